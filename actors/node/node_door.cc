@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "troupe/actors/node/public_files.h"
 #include "troupe/rpc/door_talk.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
@@ -132,7 +133,8 @@ kj::Promise<Dialed> NodeDoor::DialMember(const Accepted& client, const std::stri
       open_of_.Of(CountedPart(client.peer_address)) > MostOfOneAddress(most)) {
     return refuse("passes on too many connections; let clients reach the nodes directly");
   }
-  const auto why = workers_.files().WhyNoClient(FileBudget::DescriptorOf(*client.stream), SIZE_MAX);
+  const auto why = host_.services().Get<PublicFiles>(host_).WhyShort(
+      workers_.files(), FileBudget::DescriptorOf(*client.stream));
   if (!why.empty()) return refuse(why);
   dials_paid_ += kTimePerDial;
   return host_.network().Dial(node->addresses.front(), kMemberDialLimit).then([](Dialed&& dialed) {

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/node/arrivals.h"
 #include "troupe/actors/node/monitors.h"
+#include "troupe/actors/node/public_files.h"
 #include "troupe/rpc/send_and_close.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
@@ -81,9 +82,8 @@ void NodeListener::Accept(Membership& membership, kj::TaskSet& tasks) {
 
 kj::Promise<void> NodeListener::AcceptLoop(Membership& membership, kj::TaskSet& tasks) {
   return listener_->Accept().then([this, &membership, &tasks](Accepted&& accepted) {
-    if (!workers_.files()
-             .WhyNoClient(FileBudget::DescriptorOf(*accepted.stream), SIZE_MAX)
-             .empty()) {
+    const uint64_t file = FileBudget::DescriptorOf(*accepted.stream);
+    if (!host_.services().Get<PublicFiles>(host_).WhyShort(workers_.files(), file).empty()) {
       short_of_files_until_ = host_.clock().Now() + kShortOfFilesFor;
     }
     const std::string peer = accepted.peer_address;

@@ -5,6 +5,7 @@
 
 #include "troupe/actors/node/arrivals.h"
 #include "troupe/actors/node/node_workers.h"
+#include "troupe/actors/node/public_files.h"
 #include "troupe/actors/program/ready_line.h"
 #include "troupe/membership/membership.h"
 #include "troupe/public_port/worker/public_errors.h"
@@ -122,6 +123,7 @@ void PublicNode::HandOver(Accepted accepted) {
   auto seated = shared_->limits.SeatAtPort(shared_->proxies.Has(peer) ? "" : CountedPart(peer),
                                            fits ? room : 0);
   if (seated.refusal) return TurnAway(kj::mv(accepted), ProblemOf(*seated.refusal));
+  host_.services().Get<PublicFiles>(host_).open = shared_->limits.figures().connections;
   do {
     last_worker_ = (last_worker_ + 1) % blocked.size();
   } while (!blocked[last_worker_].empty());
@@ -154,6 +156,7 @@ Task<void> PublicNode::Watch() {
     shared_->ready = serves_ && !drains_ && node_.WhyNotReady().empty();
     shared_->in_cluster = serves_ && IsInCluster(node_);
     shared_->room.most_bytes = node_.workers().memory().buffers().most_bytes.load();
+    host_.services().Get<PublicFiles>(host_).open = shared_->limits.figures().connections;
     const auto refused = shared_->limits.figures().refused;
     if (refused != logged && host_.clock().Now() >= quiet_until) {
       for (size_t i = 0; i < refused.size(); ++i) {

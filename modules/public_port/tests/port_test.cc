@@ -4,6 +4,7 @@
 
 #include "public_fixture.h"
 #include "seeds.h"
+#include "troupe/actors/node/public_files.h"
 
 namespace troupe {
 namespace {
@@ -178,6 +179,20 @@ TEST_P(PublicPortTest, AVisitorNeedsAnIdempotencyKeyThatOthersCannotGuess) {
   EXPECT_THAT(Ask(add("order 17")), Is(400, "an idempotency key without a token must be secret"));
   for (const char* from : {"phone", "other"})
     EXPECT_THAT(Connect("a", from).Ask(add("6f1c0a9be2d47358c1a0")), EndsWith(":1}"));
+}
+
+TEST_P(PublicPortTest, ManySocketsAreNoShortageOfFiles) {
+  Start();
+  PublicPeer peer = Connect();
+  peer.Ask(Get("/health"));
+  Host& host = cluster_->world().machine("a").control();
+  PublicFiles files = host.services().Get<PublicFiles>(host);
+  EXPECT_EQ(files.open, 1u);
+  const FileBudget budget(20'000, 2);
+  EXPECT_NE(files.WhyShort(budget, 15'500), "");
+  files.open = 15'000;
+  EXPECT_EQ(files.WhyShort(budget, 15'500), "");
+  EXPECT_NE(files.WhyShort(budget, 17'000), "");
 }
 
 TEST_P(PublicPortTest, OnlyItsOwnPagesAndNamedSitesMayCall) {
