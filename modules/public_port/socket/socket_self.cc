@@ -28,8 +28,8 @@ void SocketSelf::Refuse(const SocketMessage& request, HttpReply problem) {
 }
 
 bool SocketSelf::CloseIfExpired() {
-  if (user && user->expires <= worker.host.clock().WallNow())
-    Refuse(0, Problem(401, "the token has expired"));
+  if (const char* why = user ? worker.users.WhyVoid(*user) : nullptr)
+    Refuse(0, Problem(401, absl::StrCat("the token ", why)));
   return endpoint.closed();
 }
 

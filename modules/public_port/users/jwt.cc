@@ -37,7 +37,7 @@ bool IsSignedBy(const std::string& token, const JwtKey& key) {
 }
 
 // Keys and addresses in the header (jwk, jku, x5c, x5u) are never looked at.
-absl::Status CheckSignature(const std::string& token, const JwtKeys& keys) {
+absl::StatusOr<size_t> FindSigner(const std::string& token, const JwtKeys& keys) {
   const JoseJson header = LooksLikeJwt(token) ? PartOfJwt(token, 0) : nullptr;
   if (header == nullptr) return absl::UnauthenticatedError("it is no signed JWT");
   const std::string algorithm = JoseText(header.get(), "alg"), id = JoseText(header.get(), "kid");
@@ -49,7 +49,7 @@ absl::Status CheckSignature(const std::string& token, const JwtKeys& keys) {
   for (const JwtKey& key : keys) {
     if (!id.empty() && !key.id.empty() && key.id != id) continue;
     is_known = true;
-    if (key.Fits(algorithm) && IsSignedBy(token, key)) return absl::OkStatus();
+    if (key.Fits(algorithm) && IsSignedBy(token, key)) return key.hash;
   }
   return is_known ? absl::UnauthenticatedError("its signature is wrong")
                   : absl::NotFoundError("no key has its `kid`");
@@ -148,11 +148,13 @@ bool LooksLikeJwt(std::string_view token) {
          std::ranges::all_of(token, fits);
 }
 
-absl::StatusOr<User> VerifyJwt(const std::string& token, const JwtKeys& keys,
-                               const JwtOptions& options, absl::Time now) {
-  if (auto is_signed = CheckSignature(token, keys); !is_signed.ok()) return is_signed;
+absl::StatusOr<KnownUser> VerifyJwt(const std::string& token, const JwtKeys& keys,
+                                    const JwtOptions& options, absl::Time now) {
+  const auto signer = FindSigner(token, keys);
+  if (!signer.ok()) return signer.status();
   const JoseJson claims = PartOfJwt(token, token.find('.') + 1);
-  User user;
+  KnownUser user;
+  user.signer = *signer;
   const std::string wrong =
       claims == nullptr ? "its claims are malformed" : ReadClaims(claims.get(), options, now, user);
   if (!wrong.empty()) return absl::UnauthenticatedError(wrong);

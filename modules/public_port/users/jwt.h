@@ -5,13 +5,14 @@
 
 #include "troupe/public_port/users.h"
 #include "troupe/public_port/users/jwt_keys.h"
+#include "troupe/public_port/users/known_user.h"
 
 namespace troupe {
 
 bool LooksLikeJwt(std::string_view token);
 
 // Errors, which quote nothing of the token: NotFound if no key has its `kid`, else Unauthenticated.
-absl::StatusOr<User> VerifyJwt(const std::string& token, const JwtKeys& keys,
-                               const JwtOptions& options, absl::Time now);
+absl::StatusOr<KnownUser> VerifyJwt(const std::string& token, const JwtKeys& keys,
+                                    const JwtOptions& options, absl::Time now);
 
 }  // namespace troupe

@@ -24,6 +24,7 @@ void AddJwk(json_t* jwk, KeyForm form, JwtKeys& out) {
   cjose_jwk_t* const imported = cjose_jwk_import_json(jwk, &error);
   if (imported == nullptr) return;
   JwtKey key{{imported, cjose_jwk_release}, JoseText(jwk, "kid"), JoseText(jwk, "alg")};
+  key.hash = std::hash<std::string>()(JoseText(jwk, "n") + JoseText(jwk, "x") + JoseText(jwk, "k"));
   const size_t bits_min = kind == "RSA" ? kJwtRsaBitsMin : 8 * kJwtSecretBytesMin;
   if (cjose_jwk_get_keysize(imported, &error) >= bits_min) out.push_back(std::move(key));
 }

@@ -19,6 +19,7 @@ struct JwtKey {
   std::shared_ptr<cjose_jwk_t> jwk;
   std::string id = {};         // Empty if it fits any `kid`.
   std::string algorithm = {};  // Empty if it fits all algorithms of its kind.
+  size_t hash = 0;             // Of the key's numbers. Finds it among later keys.
 
   bool Fits(std::string_view alg) const;
 };

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 
 #include "troupe/actors/call_metadata.h"
 #include "troupe/public_port/users.h"
@@ -9,7 +10,8 @@
 namespace troupe {
 
 struct KnownUser : User {
-  CallMetadata metadata = {};  // For each call of this user. Never empty.
+  CallMetadata metadata = {};                   // For each call of this user. Never empty.
+  std::optional<size_t> signer = std::nullopt;  // The JwtKey::hash for a JWT.
 
   bool is_visitor() const { return name.empty(); }
 };

@@ -23,7 +23,7 @@ size_t BytesOfLogin(const KnownUser& user) {
 }
 
 // Throws FAILED if the user does not fit into the metadata of calls.
-SharedUser MakeKnown(User user, const std::vector<std::string>& passed_claims) {
+SharedUser MakeKnown(KnownUser user, const std::vector<std::string>& passed_claims) {
   const auto is_control = [](unsigned char c) { return c < 0x20 || c == 0x7f; };
   if (user.name.empty() || user.name.size() > kUserNameBytesMax ||
       std::ranges::any_of(user.name, is_control)) {
@@ -33,8 +33,8 @@ SharedUser MakeKnown(User user, const std::vector<std::string>& passed_claims) {
   Claims passed;
   for (const std::string& name : passed_claims)
     passed.insert(user.claims.lower_bound(name), user.claims.upper_bound(name));
-  CallMetadata metadata = MetadataOfUser(user.name, passed);
-  return std::make_shared<KnownUser>(KnownUser{std::move(user), std::move(metadata)});
+  user.metadata = MetadataOfUser(user.name, passed);
+  return std::make_shared<KnownUser>(std::move(user));
 }
 
 }  // namespace
@@ -109,7 +109,8 @@ kj::Promise<Logins::Found> Logins::ByFunction(const std::string& token) {
       .attach(kj::mv(attempt), kj::defer([this] { --asking_; }))
       .then(
           [](std::optional<User>&& user) -> kj::Promise<Found> {
-            return user ? Found(*std::move(user)) : Found(absl::NotFoundError("it is unknown"));
+            return user ? Found(KnownUser{*std::move(user)})
+                        : Found(absl::NotFoundError("it is unknown"));
           },
           [this](kj::Exception&& error) -> kj::Promise<Found> { return Conceal("token", error); });
 }

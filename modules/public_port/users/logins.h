@@ -28,7 +28,7 @@ class Logins {
 
  private:
   using Digest = std::array<unsigned char, 32>;
-  using Found = absl::StatusOr<User>;  // Unavailable if there is no answer now.
+  using Found = absl::StatusOr<KnownUser>;  // Unavailable if there is no answer now.
   struct Remembered {
     SharedUser user;
     absl::Time until;                     // By the wall clock.

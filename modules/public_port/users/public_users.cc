@@ -56,6 +56,7 @@ PublicUsers::PublicUsers(Host& host, NodeUsers& node, kj::Own<CallOrigin> origin
       origin_(kj::mv(origin)),
       logins_(kj::heap<Logins>(host, node, Share(origin_))),
       rules_(node.rules()),
+      keys_(node.keys()),
       following_(FollowRules().eagerlyEvaluate(nullptr)) {
   ExpectChange();
 }
@@ -65,6 +66,16 @@ PublicUsers::~PublicUsers() noexcept(false) = default;
 kj::Promise<SharedUser> PublicUsers::Identify(const std::string& token,
                                               const std::string& address) {
   return logins_->Identify(token, address);
+}
+
+const char* PublicUsers::WhyVoid(const KnownUser& user) const {
+  if (host_.clock().WallNow() >= user.expires) return "has expired";
+  const auto has_signer = [&user](const JwtKeys& keys) {
+    return std::ranges::count(keys, *user.signer, &JwtKey::hash) > 0;
+  };
+  // `keys_` needs no lock, but may lack a new key.
+  if (!user.signer || has_signer(*keys_) || has_signer(*node_.keys())) return nullptr;
+  return "has expired with its key";
 }
 
 std::optional<uint64_t> PublicUsers::TypeNamed(std::string_view name) const {
@@ -87,8 +98,7 @@ bool PublicUsers::Offers(const Wish& wish) const {
 }
 
 Rules::Verdict PublicUsers::VerdictOn(const KnownUser& user, const Wish& wish) const {
-  if (host_.clock().WallNow() >= user.expires || !IsPlainKey(wish.key) ||
-      wish.key.size() > kKeyBytesMax)
+  if (WhyVoid(user) != nullptr || !IsPlainKey(wish.key) || wish.key.size() > kKeyBytesMax)
     return {};
   const Rules& rules = user.is_visitor() ? rules_->of_visitors : rules_->of_users;
   return rules.Judge(WishInRules(wish).request, {user.name, &user.claims});
@@ -96,7 +106,7 @@ Rules::Verdict PublicUsers::VerdictOn(const KnownUser& user, const Wish& wish) c
 
 kj::Exception PublicUsers::Refusal(const KnownUser& user, const Wish& wish) const {
   constexpr const char* kDeeds[] = {"call", "read", "publish to", "attend", "pass a ref to"};
-  if (host_.clock().WallNow() >= user.expires) return BadToken("it has expired");
+  if (const char* why = WhyVoid(user)) return BadToken(absl::StrCat("it ", why));
   if (wish.verb != Verb::kPass && !Offers(wish))
     return Unimplemented("the public port offers no such method or topic");
   const auto& rules = rules_->of_users.list();
@@ -187,10 +197,13 @@ Task<void> PublicUsers::CheckAgain(SharedUser user, Wish wish) {
 }
 
 kj::Promise<void> PublicUsers::FollowRules() {
-  if (node_.options().rules_file.empty()) return kj::READY_NOW;
+  const UsersOptions& options = node_.options();
+  if (options.rules_file.empty() && options.jwt.keys.empty() && options.jwt.secret_file.empty())
+    return kj::READY_NOW;
   return host_.timer().afterDelay(ToKj(kFileWatchPeriod / 4)).then([this] {
-    if (auto newest = node_.rules(); newest != rules_) {
-      rules_ = std::move(newest);
+    if (node_.rules() != rules_ || node_.keys() != keys_) {
+      rules_ = node_.rules();
+      keys_ = node_.keys();
       change_->fulfill();
       ExpectChange();
     }

@@ -18,6 +18,7 @@ namespace troupe {
 
 class Logins;
 class NodeUsers;
+struct JwtKey;
 struct PublicRules;
 
 // What a user wants to do.
@@ -36,6 +37,8 @@ class PublicUsers {
 
   // An empty token gives a visitor. `address` pays for the check of a new token.
   kj::Promise<SharedUser> Identify(const std::string& token, const std::string& address);
+  // Returns why the user's token counts no longer, such as "has expired", or null.
+  const char* WhyVoid(const KnownUser& user) const;
 
   // Finds only types that a rule names, by name or as "@0xID".
   std::optional<uint64_t> TypeNamed(std::string_view name) const;
@@ -48,7 +51,7 @@ class PublicUsers {
                                          const Payload& params = {});
   kj::Promise<void> Check(const SharedUser& user, const Wish& wish, const Payload& params = {});
 
-  // For reading and attending, after Check(). Never resolves. Rejects when the token expires, or
+  // For reading and attending, after Check(). Never resolves. Rejects when the token is void, or
   // when new rules or the asked actor forbid the wish.
   kj::Promise<void> WhileAllowed(SharedUser user, Wish wish);
   kj::Promise<void> WhenRulesChange() { return changed_.addBranch(); }
@@ -71,6 +74,7 @@ class PublicUsers {
   kj::Own<CallOrigin> origin_;
   kj::Own<Logins> logins_;
   std::shared_ptr<const PublicRules> rules_;
+  std::shared_ptr<const std::vector<JwtKey>> keys_;
   kj::Own<kj::PromiseFulfiller<void>> change_;
   kj::ForkedPromise<void> changed_ = nullptr;
   kj::Promise<void> following_;

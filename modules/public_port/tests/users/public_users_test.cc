@@ -179,6 +179,20 @@ TEST_F(PublicUsersTest, AWithdrawnSecretVoidsRememberedTokens) {
   EXPECT_EQ(Identify(Token("ann")), kFine);
 }
 
+TEST_F(PublicUsersTest, ReadingOutlastsANewSecretAndEndsWithItsOwn) {
+  const std::string first(32, 'a'), second(32, 'b');
+  options.allow = {"read Till"};
+  options.jwt = {.secret_file = Write(first)};
+  Start();
+  BeginToRead("a");
+  Write(second + "\n" + first);
+  harness.Advance(absl::Seconds(2));
+  EXPECT_EQ(end_of_reading, "");
+  Write(second);
+  harness.Advance(absl::Seconds(2));
+  EXPECT_EQ(end_of_reading, "the token is not valid: it has expired with its key");
+}
+
 Task<std::optional<User>> AskTheClub(const LoginAttempt& attempt) {
   if (attempt.token == "slow") co_await attempt.host.timer().afterDelay(kj::HOURS);
   const bool is_member = co_await attempt.Get<Club>(attempt.token).IsMember("ann");
