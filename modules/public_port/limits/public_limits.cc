@@ -69,6 +69,12 @@ PublicLimits::Seated PublicLimits::SeatOfUser(const std::string& user) {
   return Count(of_users_, user, kOfUser, user.empty() ? SIZE_MAX : options_.user_connections);
 }
 
+kj::Own<PublicLimits::Seat> PublicLimits::SeatOfCaller(const std::string& user) {
+  const std::lock_guard lock(mutex_);
+  if (of_callers_.Of(user) >= options_.user_connections) return {};
+  return kj::heap<Counted>(mutex_, of_callers_, user);
+}
+
 PublicLimits::Seated PublicLimits::SeatOfAddress(const std::string& address) {
   const std::lock_guard lock(mutex_);
   return Count(of_addresses_, address, kOfAddress,

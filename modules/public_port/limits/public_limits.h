@@ -60,6 +60,8 @@ class PublicLimits {
   void ChargeBytes(absl::Time now, std::string_view user, std::string_view address, size_t bytes);
 
   Seated SeatOfUser(const std::string& user);
+  // For a connection with only calls of this user. Null if the user has too many of these.
+  kj::Own<Seat> SeatOfCaller(const std::string& user);
   Seated SeatOfAddress(const std::string& address);
   // For a new connection from `address`, if the node has room for `room` connections in all. The
   // last sixteenth is for addresses that have few.
@@ -75,7 +77,8 @@ class PublicLimits {
   const PublicLimitOptions options_;
   mutable std::mutex mutex_;
   RateTable user_rates_, address_rates_;
-  AddressCounts of_users_, of_addresses_, of_port_;  // The last has only the empty key.
+  AddressCounts of_users_, of_callers_, of_addresses_;
+  AddressCounts of_port_;  // Has only the empty key.
   Figures figures_;
 };
 

@@ -32,6 +32,7 @@ struct PublicServer::Connection {
   kj::Own<kj::PromiseFulfiller<void>> known;  // Takes the connection out of `strangers_`.
   std::string address;                        // Of the client that has sent the last request.
   kj::Own<PublicLimits::Seat> seat;           // Of that address, if `peer` is a proxy.
+  kj::Own<PublicLimits::Seat> of_caller;      // Without it, a user's calls do not make it known.
   kj::Promise<void> socket = kj::READY_NOW;   // Serves the connection after an upgrade.
 };
 
@@ -62,7 +63,8 @@ kj::Promise<void> PublicServer::Serve(kj::Own<kj::AsyncIoStream> stream, const s
   auto served =
       connection->http.Serve([this, &open = *connection] { return Answer(open); }).AsPromise();
   return served.then([connection = kj::mv(connection)]() mutable {
-    return connection->socket.attach(kj::mv(connection->seat));  // All else is freed.
+    // All else is freed.
+    return connection->socket.attach(kj::mv(connection->seat), kj::mv(connection->of_caller));
   });
 }
 
@@ -134,8 +136,11 @@ kj::Promise<HttpReply> PublicServer::AnswerUser(Connection& connection, PublicPa
                     : path == PublicPath::kEvents ? Verb::kRead
                                                   : Verb::kPublish;
   auto answer = request->Answer(verb).AsPromise();
-  return answer.then([&connection, request = kj::mv(request)](HttpReply&& reply) {
-    if (request->has_user() || reply.events != nullptr) connection.known->fulfill();
+  return answer.then([this, &connection, request = kj::mv(request)](HttpReply&& reply) {
+    if (connection.of_caller.get() == nullptr && !request->user_name().empty())
+      connection.of_caller = worker_.limits.SeatOfCaller(request->user_name());
+    if (connection.of_caller.get() != nullptr || reply.events != nullptr)
+      connection.known->fulfill();
     return std::move(reply);
   });
 }

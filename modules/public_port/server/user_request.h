@@ -19,7 +19,7 @@ class UserRequest {
   KJ_DISALLOW_COPY(UserRequest);
 
   Task<HttpReply> Answer(Verb verb);
-  bool has_user() const { return user_ != nullptr && !user_->is_visitor(); }
+  std::string user_name() const { return user_ ? user_->name : ""; }
 
  private:
   void ReadQueryOfEvents();

@@ -195,6 +195,14 @@ TEST_P(PublicPortTest, ManySocketsAreNoShortageOfFiles) {
   EXPECT_NE(files.WhyShort(budget, 17'000), "");
 }
 
+TEST_P(PublicPortTest, OneUserCannotFillThePortWithIdleConnections) {
+  options_.limits = {.user_connections = 2, .connections = 64};
+  Start();
+  std::list<PublicPeer> peers;
+  for (int i = 0; i < 70; ++i) peers.emplace_back(Connect()).Ask(Call("eve", "add"));
+  EXPECT_THAT(Ask(Call("ann", "add")), Is(200));
+}
+
 TEST_P(PublicPortTest, OnlyItsOwnPagesAndNamedSitesMayCall) {
   options_.origins = {"https://friend.example"};
   options_.pages = {{"index.html", "hello"}, {"js/app.js", "go()"}};
