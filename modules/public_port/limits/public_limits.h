@@ -50,6 +50,8 @@ class PublicLimits {
   explicit PublicLimits(const PublicLimitOptions& options)
       : options_(options), user_rates_(options.user_rate), address_rates_(options.address_rate) {}
 
+  // So much of a subscription counts for the rate, because a client can ask for old messages again.
+  static constexpr size_t kChargedPushBytes = 8 << 20;
   // Returns as how many requests a message of this size counts.
   static size_t CostOf(size_t bytes) { return 1 + bytes / (16 << 10); }
   // Counts `cost` requests, unless the user or the address has to wait. A refused request costs

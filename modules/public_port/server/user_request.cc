@@ -24,6 +24,8 @@ class EndingEvents {
     return events_().exclusiveJoin(ended_.addBranch().then([this] { return Next(); }));
   }
 
+  size_t bytes = 0;  // Of the events so far.
+
  private:
   const decltype(HttpReply::events) events_;
   std::optional<std::string> last_;
@@ -47,7 +49,7 @@ Task<HttpReply> UserRequest::Answer(Verb verb) {
   auto identified = worker_.users.Identify(std::exchange(request_.token, ""), address_);
   auto user = co_await Settled(identified);
   if (user.ok()) user_ = user.value();
-  if (auto refusal = worker_.limits.Take(worker_.self.Now(), user_ ? user_->name : "", address_))
+  if (auto refusal = worker_.limits.Take(worker_.self.Now(), user_name(), address_))
     co_return ProblemOf(*refusal);
   if (!user.ok()) co_return RefusalByRules(user.exception());
 
@@ -99,7 +101,14 @@ Task<HttpReply> UserRequest::Stream() {
   HttpReply reply = co_await opened;
   if (reply.events == nullptr) co_return reply;
   auto events = std::make_shared<EndingEvents>(reply.events, end.attach(kj::mv(seated.seat)));
-  reply.events = [events] { return events->Next(); };
+  reply.events = [events, &worker = worker_, user = user_, address = address_] {
+    return events->Next().then(
+        [&bytes = events->bytes, &worker, user, address](std::string&& text) {
+          if (std::exchange(bytes, bytes + text.size()) < PublicLimits::kChargedPushBytes)
+            worker.limits.ChargeBytes(worker.self.Now(), user->name, address, text.size());
+          return std::move(text);
+        });
+  };
   co_return reply;
 }
 

@@ -12,8 +12,6 @@ namespace {
 constexpr size_t kStandingRequestsMax = 256;  // They take about 2 kB each.
 // Each topic holds an open call of the worker, and with too many of these all readers must poll.
 constexpr size_t kTopicsOfPayerMax = 1024;
-// So much of a subscription counts for the rate, because a client can ask for old messages again.
-constexpr size_t kChargedPushBytes = 8 << 20;
 
 }  // namespace
 
@@ -151,7 +149,7 @@ void StandingRequests::Refill() {
     while (more && self_.endpoint.has_room()) more = PushNext(entry);
     if (!more) continue;
     due_.push_back(entry.id);
-    if (before < kChargedPushBytes) self_.ChargeBytes(entry.pushed_bytes - before);
+    if (before < PublicLimits::kChargedPushBytes) self_.ChargeBytes(entry.pushed_bytes - before);
   }
 }
 

@@ -203,6 +203,17 @@ TEST_P(PublicPortTest, OneUserCannotFillThePortWithIdleConnections) {
   EXPECT_THAT(Ask(Call("ann", "add")), Is(200));
 }
 
+TEST_P(PublicPortTest, LargeEventsCountForTheRateOfTheirReader) {
+  options_.limits.user_rate = 1;
+  Start();
+  PublicPeer reader = Connect();
+  ASSERT_THAT(reader.Ask(Events("ann")), Is(200));
+  const std::string body = R"({"topic":"ann","text":")" + std::string(50'000, 'x') + "!\"}";
+  ASSERT_THAT(Ask(Call("bob", "say", body)), Is(200));
+  ASSERT_THAT(reader.ReadUntil("x!"), EndsWith("x!"));
+  EXPECT_THAT(Ask(Events("ann")), Is(429));
+}
+
 TEST_P(PublicPortTest, OnlyItsOwnPagesAndNamedSitesMayCall) {
   options_.origins = {"https://friend.example"};
   options_.pages = {{"index.html", "hello"}, {"js/app.js", "go()"}};
