@@ -106,7 +106,7 @@ kj::Promise<HttpReply> PublicServer::Route(Connection& connection) {
     return *why;
   if (of_user) return AnswerUser(connection, path);
   if (path == kSocket) return Upgrade(connection);
-  if (path == kOpenApi) return DescribePublic(worker_);
+  if (path == kOpenApi) return sockets_.Describe();
   HttpReply page = worker_.shared.pages.Show(request);
   worker_.limits.ChargeBytes(worker_.self.Now(), "", connection.address, page.body.size());
   return page;

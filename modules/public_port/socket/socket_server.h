@@ -21,12 +21,12 @@ class SocketServer {
   kj::Promise<void> Serve(websocket::Endpoint::Opening opening, std::string address,
                           kj::Own<kj::PromiseFulfiller<void>> known);
   Task<void> SendAllAway();
+  kj::Promise<HttpReply> Describe();  // DescribePublic(), made at most once a second.
 
  private:
   friend class SocketTalk;
 
   Task<void> WatchNode();
-  kj::Promise<HttpReply> Describe();
 
   PublicWorker& worker_;
   Visits visits_{worker_.parts};

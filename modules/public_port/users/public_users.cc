@@ -1,6 +1,6 @@
 #include "troupe/public_port/users/public_users.h"
 
-#include <set>
+#include <algorithm>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
@@ -87,12 +87,6 @@ std::optional<uint64_t> PublicUsers::TypeNamed(std::string_view name) const {
   return std::nullopt;
 }
 
-std::vector<uint64_t> PublicUsers::types() const {
-  std::set<uint64_t> named;
-  for (const Rule& rule : rules_->of_users.list()) named.insert(rule.type);
-  return {named.begin(), named.end()};
-}
-
 bool PublicUsers::Offers(const Wish& wish) const {
   return rules_->of_users.Names(WishInRules(wish).request);
 }
@@ -173,7 +167,7 @@ kj::Promise<void> PublicUsers::WhileAllowed(SharedUser user, Wish wish) {
   const absl::Duration pause =  // The wall clock may jump.
       std::min(verdict.allowed ? absl::Minutes(1) : node_.options().recheck,
                user->expires - host_.clock().WallNow());
-  return WhenRulesChange()
+  return changed_.addBranch()
       .exclusiveJoin(host_.timer().afterDelay(ToKj(std::max(pause, absl::Milliseconds(10)))))
       .then([this, user = std::move(user), wish = std::move(wish)] {
         if (VerdictOn(*user, wish).questions.empty()) return WhileAllowed(user, wish);

@@ -42,7 +42,6 @@ class PublicUsers {
 
   // Finds only types that a rule names, by name or as "@0xID".
   std::optional<uint64_t> TypeNamed(std::string_view name) const;
-  std::vector<uint64_t> types() const;
   bool Offers(const Wish& wish) const;  // To anybody, for any key.
 
   // Returns nothing if the wish is allowed at once. Otherwise the promise rejects, or resolves when
@@ -54,7 +53,6 @@ class PublicUsers {
   // For reading and attending, after Check(). Never resolves. Rejects when the token is void, or
   // when new rules or the asked actor forbid the wish.
   kj::Promise<void> WhileAllowed(SharedUser user, Wish wish);
-  kj::Promise<void> WhenRulesChange() { return changed_.addBranch(); }
 
  private:
   struct Doubt {
