@@ -18,3 +18,7 @@ struct StallState { value @0 :UInt64; }
 interface Crier $Troupe.actor() {
   said @0 (text :Text) -> ();
 }
+
+interface Warden $Troupe.actor() {
+  admits @0 (user :Text) -> (yes :Bool) $Troupe.readOnly;
+}

@@ -2,10 +2,15 @@
 #include "plaza.h"
 #include "troupe/actors/main.h"
 #include "troupe/http/http.h"
+#include "troupe/permissions/authorization.h"
 #include "troupe/public_port/public_port.h"
 
 int main(int argc, char** argv) {
   troupe::Registry registry;
   troupe::HostPlaza(registry);
-  return troupe::Main(argc, argv, registry).With<troupe::Http>().With<troupe::PublicPort>().Run();
+  return troupe::Main(argc, argv, registry)
+      .With<troupe::Http>()
+      .With<troupe::PermissionsFile>()
+      .With<troupe::PublicPort>()
+      .Run();
 }

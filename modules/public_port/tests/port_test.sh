@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# port_test.sh PLAZA: checks the settings of the public port, that real clients are understood on
-# both ports, and that the public leaves file descriptors to the cluster.
+# port_test.sh PLAZA TROUPE: checks the settings of the public port, that real clients are
+# understood on both ports, and that the public leaves file descriptors to the cluster.
 set -euo pipefail
 
 node=("$1" --listen 127.0.0.1:0 --workers 1 --public-rules rules.toml)
 work=$(mktemp -d) pid=
 cd "$work"
 trap 'kill -9 $pid 2>/dev/null; rm -rf "$work"' EXIT
-echo 'anonymous = ["Stall.add/*"]' >rules.toml
+echo 'anonymous = ["Stall.add/*", "read Crier", "publish Crier"]' >rules.toml
 mkdir -p site/js && echo hello >site/js/app.js && echo hidden >site/.env
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=plaza \
   -addext subjectAltName=IP:127.0.0.1 -keyout tls.key -out tls.crt 2>/dev/null
@@ -53,6 +53,10 @@ done
 )
 kill $pid && wait $pid
 
-start --public-cert tls.crt --public-key tls.key
+"$2" certs certs >/dev/null
+echo 'anonymous = []' >permissions.toml
+start --public-cert tls.crt --public-key tls.key --certs certs/node --permissions permissions.toml
+says '{"number":1}' curl -s --cacert tls.crt "$public/topics/Crier/a/said" --json '{"text":"hi"}'
+says 'id: ' curl -sN --cacert tls.crt "$public/topics/Crier/a" --max-time 3
 says '{"value"' curl -s --cacert tls.crt "$public/actors/Stall/a/add" --json '{}'
 says https:// curl -s "${public/https/http}/"

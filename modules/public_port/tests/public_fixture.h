@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -69,7 +70,9 @@ class PublicFixture : public ::testing::TestWithParam<uint64_t> {
     registry_.With<Http>();
     registry_.With<PublicPort>(options_);
     cluster_ = std::make_unique<sim::Cluster>(
-        sim::ClusterOptions{.seed = GetParam(), .nodes = nodes, .workers = workers}, registry_);
+        sim::ClusterOptions{
+            .seed = GetParam(), .nodes = nodes, .workers = workers, .roles = roles_},
+        registry_);
     ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
   }
   // `from` names the client's computer.
@@ -99,6 +102,7 @@ class PublicFixture : public ::testing::TestWithParam<uint64_t> {
   }
 
   PublicPortOptions options_ = {.listen = "0.0.0.0:8080", .plain = true};  // Read by Start().
+  std::map<std::string, std::vector<std::string>> roles_;
   Registry registry_;
   std::unique_ptr<sim::Cluster> cluster_;
   std::set<std::string> computers_;
