@@ -170,10 +170,6 @@ using JudgePeer = kj::Function<std::optional<RefusalReason>(const Introduction& 
 kj::Promise<kj::Own<Link>> AcceptLink(Host& host, kj::Own<kj::AsyncIoStream> stream,
                                       Introduction ours, JudgePeer judge);
 
-// Encrypts an accepted connection that does not use troupe's protocol. Rejects if that takes longer
-// than kHelloLimit.
-kj::Promise<Encrypted> EncryptAccepted(Host& host, kj::Own<kj::AsyncIoStream> stream);
-
 // Reads the peer's hello without encryption, and refuses the peer.
 kj::Promise<void> RefuseLink(Host& host, kj::Own<kj::AsyncIoStream> stream, Introduction ours,
                              RefusalReason reason);
