@@ -2,9 +2,12 @@
 
 #include <openssl/sha.h>
 
+#include <charconv>
+
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/argument_hash.h"
 #include "troupe/actors/calls/worker_sender.h"
+#include "troupe/actors/channels/visitor_group.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/rpc/status.h"
 
@@ -35,6 +38,13 @@ Id128 PrincipalOf(const CallHeader& call) {
   SHA256(reinterpret_cast<const unsigned char*>(text.data()), text.size(),
          reinterpret_cast<unsigned char*>(digest));
   return {digest[0], digest[1]};
+}
+
+uint64_t AccountOf(const CallHeader& call) {
+  uint64_t group = 0;
+  const std::string_view text = call.metadata.Find(kVisitorGroup);
+  if (!text.empty()) std::from_chars(text.data(), text.data() + text.size(), group);
+  return PrincipalOf(call).lo + group;
 }
 
 // A key belongs to one actor and one principal.
@@ -90,7 +100,7 @@ ClientCalls::Sender* ClientCalls::SenderFor(const CallHeader& call) {
   const Id128& id = call.sending.sender;
   const auto known = senders_.find(id.lo | kClientBit);
   if (known != senders_.end() && known->second.charged > 0) return &known->second;
-  const uint64_t principal = id.hi == kWorkerSender ? kWorkerSender : PrincipalOf(call).lo;
+  const uint64_t principal = id.hi == kWorkerSender ? kWorkerSender : AccountOf(call);
   if (known == senders_.end() && principal != kWorkerSender && !call.sending.taken &&
       quotas_.IsUsedUp({Quotas::Use::kAnswers, principal}))
     return nullptr;
@@ -266,8 +276,7 @@ bool ClientCalls::MayBegin(InboundCall& call, Sender& sender, Effect effect) {
   }
   using enum Quotas::Use;
   if (KeyIn(header) != nullptr) {
-    return !quotas_.IsUsedUp({kKeys, PrincipalOf(header).lo}) ||
-           TurnAway(call, OverQuota(call, kKeys));
+    return !quotas_.IsUsedUp({kKeys, AccountOf(header)}) || TurnAway(call, OverQuota(call, kKeys));
   }
   const Quotas::Account account{kAnswers, sender.principal};
   if (!quotas_.IsUsedUp(account)) return true;
@@ -305,7 +314,7 @@ void ClientCalls::Open(InboundCall& call, Sender& sender, Slot& slot) {
     Key& key = at->second;
     key.open = &call;
     key.checksum = ChecksumOf(call);
-    if (is_new) key.principal = PrincipalOf(call.header()).lo;
+    if (is_new) key.principal = AccountOf(call.header());
     stored = key.stored;
   }
   call.ChangeHeader().interrupted = stored && stored->note<StoredNote>().outcome == Ending::kOpen;

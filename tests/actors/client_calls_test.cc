@@ -5,6 +5,7 @@
 
 #include "mutating.h"
 #include "troupe/actors/calls/worker_sender.h"
+#include "troupe/actors/channels/visitor_group.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/rpc/status.h"
 #include "troupe/sim/sim_world.h"
@@ -149,6 +150,26 @@ TEST_F(ClientCallsTest, AHundredGreedyPrincipalsLeaveRoomAndAllTogetherAreBounde
     ASSERT_TRUE(user > 100 || keys > before + 30) << user;
   }
   EXPECT_EQ(Send({.sender = {9, 9}, .sequence = 1}), "ran");
+}
+
+TEST_F(ClientCallsTest, VisitorsPayByAddressAndLeaveRoomForUsers) {
+  uint64_t keys = 0, sequence = 0;
+  const auto send = [&](uint64_t key, size_t group) {
+    ++sequence;
+    return Send(
+        {.sender = {kWorkerSender, 7}, .sequence = sequence, .first_open = sequence},
+        {.actor = {},
+         .id = ClientCall{{key, key}, kChosenId},
+         .metadata =
+             CallMetadata().With(kUser, "visitor").With(kVisitorGroup, std::to_string(group))});
+  };
+  for (size_t group = 0; group < kVisitorGroups; ++group) {
+    ASSERT_EQ(send(keys++, group), "ran");
+    while (send(keys, group) == "ran") ASSERT_LT(++keys, 100'000u);
+  }
+  EXPECT_EQ(send(0, 1), "stored") << "a repeat from another address";
+  for (int user = 0; user < 5000; ++user)
+    ASSERT_EQ(SendKey(0, std::to_string(user).c_str()), "ran");
 }
 
 TEST_F(ClientCallsTest, ManySendersEvadeNoQuotaAndStopNobodyElse) {

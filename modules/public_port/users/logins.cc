@@ -3,6 +3,7 @@
 #include <openssl/sha.h>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/channels/visitor_group.h"
 #include "troupe/actors/who_calls.h"
 #include "troupe/public_port/users/jwt.h"
 #include "troupe/rpc/status.h"
@@ -37,6 +38,12 @@ SharedUser MakeKnown(KnownUser user, const std::vector<std::string>& passed_clai
   return std::make_shared<KnownUser>(std::move(user));
 }
 
+SharedUser VisitorAt(const std::string& address) {
+  const std::string group = std::to_string(std::hash<std::string>()(address) % kVisitorGroups);
+  return std::make_shared<KnownUser>(
+      KnownUser{User(), MetadataOfUser("").With(kVisitorGroup, group)});
+}
+
 }  // namespace
 
 kj::Exception BadToken(const std::string& why) {
@@ -44,13 +51,10 @@ kj::Exception BadToken(const std::string& why) {
 }
 
 Logins::Logins(Host& host, NodeUsers& node, kj::Own<CallOrigin> origin)
-    : host_(host),
-      node_(node),
-      origin_(kj::mv(origin)),
-      visitor_(std::make_shared<KnownUser>(KnownUser{User(), MetadataOfUser("")})) {}
+    : host_(host), node_(node), origin_(kj::mv(origin)) {}
 
 kj::Promise<SharedUser> Logins::Identify(const std::string& token, const std::string& address) {
-  if (token.empty()) return SharedUser(visitor_);
+  if (token.empty()) return VisitorAt(address);
   if (token.size() > kUserTokenBytesMax)
     return BadToken(absl::StrCat("it has more than ", kUserTokenBytesMax, " bytes"));
   Digest digest;

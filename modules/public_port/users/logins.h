@@ -43,7 +43,6 @@ class Logins {
   Host& host_;
   NodeUsers& node_;
   kj::Own<CallOrigin> origin_;
-  const SharedUser visitor_;
   absl::flat_hash_map<Digest, Remembered> young_, old_;  // A full `young_` replaces `old_`.
   size_t young_bytes_ = 0;
   size_t waiting_ = 0;  // For keys.
