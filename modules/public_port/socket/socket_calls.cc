@@ -42,7 +42,8 @@ void WrapForTopic(CallHeader& header, Payload& params) {
 bool SocketCalls::has_room() const {
   const auto found = loads_.find(self_.Payer());
   const Load load = found == loads_.end() ? Load() : found->second;
-  return open_ < kOpenMax && load.calls < kLoadOfUserMax.calls && load.bytes < kLoadOfUserMax.bytes;
+  return line_->open < kOpenMax && load.calls < kLoadOfUserMax.calls &&
+         load.bytes < kLoadOfUserMax.bytes;
 }
 
 Task<void> SocketCalls::Begin(SocketMessage& message) {
@@ -108,16 +109,18 @@ void SocketCalls::Send(const SocketMessage& message, HttpCall& call) {
   if (self_.endpoint.CloseIfLagging(now)) return;
   const absl::Duration limit =
       std::min(message.timeout.value_or(method.deadline.value_or(kDeadlineDefault)), kDeadlineMax);
-  auto answer = [this, &method, id = message.id, type = message.type](Payload&& results) {
-    self_.Answer(id, ResultsOf(type, method, std::move(results)));
+  auto answer = [this, &line = *line_, &method, id = message.id,
+                 type = message.type](Payload&& results) {
+    if (!line.closed) self_.Answer(id, ResultsOf(type, method, std::move(results)));
   };
-  auto fail = [this, &method, id = message.id, repeated = message.repeated,
+  auto fail = [this, &line = *line_, &method, id = message.id, repeated = message.repeated,
                late = now + limit * 0.9](kj::Exception&& e) {
+    if (line.closed) return;
     const HttpReply problem = ProblemOfCall(worker_.calls, method, e, worker_.self.Now() > late);
     const bool is_known = !repeated || IsFromCallee(e) || ErrorCodeOf(e) == ErrorCode::kResultGone;
     self_.Refuse(id, is_known ? problem : MayHaveRun(problem));
   };
-  auto sent = caller_.Call(std::move(header), std::move(call.params), now + limit);
+  auto sent = line_->caller.Call(std::move(header), std::move(call.params), now + limit);
   Track(sent.then(kj::mv(answer)).catch_(kj::mv(fail)).attach(kj::mv(call.schema)), bytes);
 }
 
@@ -142,13 +145,13 @@ std::string SocketCalls::ResultsOf(SocketRequest type, const TypeSchema::Method&
 
 void SocketCalls::Track(kj::Promise<void> call, size_t bytes) {
   const auto load = loads_.try_emplace(self_.Payer()).first;
-  ++open_;
+  ++line_->open;
   ++load->second.calls;
   load->second.bytes += bytes;
-  tasks_.add(call.attach(kj::defer([this, load, bytes] {
-    --open_;
+  tasks_.add(call.attach(kj::defer([line = line_, &loads = loads_, load, bytes] {
+    --line->open;
     load->second.bytes -= bytes;
-    if (--load->second.calls == 0) loads_.erase(load);
+    if (--load->second.calls == 0) loads.erase(load);
   })));
 }
 

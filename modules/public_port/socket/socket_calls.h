@@ -1,10 +1,12 @@
 // SocketCalls: relays the calls of one socket, so that each runs once and in order, through however
 // many nodes its client repeats it (README.md S1 to S6).
 //
-// For one event loop only. Its end drops the answers of open calls, which may still run.
+// For one event loop only. Its end drops the answers of open calls, which count for their user
+// until they end.
 #pragma once
 
 #include <map>
+#include <memory>
 #include <string>
 
 #include "troupe/actors/calls/router.h"
@@ -22,7 +24,10 @@ class SocketCalls {
   };
   using Loads = std::map<std::string, Load>;  // The open calls of each user on one worker.
 
-  SocketCalls(SocketSelf& self, Loads& loads) : self_(self), loads_(loads) {}
+  // `loads` outlives `tasks`, which gets the open calls.
+  SocketCalls(SocketSelf& self, Loads& loads, Tasks& tasks)
+      : self_(self), loads_(loads), tasks_(tasks) {}
+  ~SocketCalls() { line_->closed = true; }
   KJ_DISALLOW_COPY(SocketCalls);
 
   bool has_room() const;
@@ -30,6 +35,14 @@ class SocketCalls {
   Task<void> Begin(SocketMessage& message);
 
  private:
+  // Lasts until the socket and its last call have ended.
+  struct Line {
+    explicit Line(Router& router) : caller(router) {}
+    Router::Caller caller;
+    size_t open = 0;
+    bool closed = false;
+  };
+
   std::optional<HttpReply> WhyOutOfOrder(const SocketMessage& message);
   std::optional<HttpReply> Read(SocketMessage& message, HttpCall& call);
   void Send(const SocketMessage& message, HttpCall& call);
@@ -40,10 +53,9 @@ class SocketCalls {
   SocketSelf& self_;
   PublicWorker& worker_ = self_.worker;
   Loads& loads_;
-  size_t open_ = 0;
+  Tasks& tasks_;
   uint64_t sequence_ = 0;  // Of the last call.
-  Router::Caller caller_{worker_.parts.router};
-  Tasks tasks_{worker_.host.log(), "a call of a socket could not be answered"};
+  const std::shared_ptr<Line> line_ = std::make_shared<Line>(worker_.parts.router);
 };
 
 }  // namespace troupe

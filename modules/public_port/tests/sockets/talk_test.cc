@@ -120,6 +120,20 @@ TEST_P(SocketTalkTest, ACallBeyondTheOpenOnesWaits) {
   EXPECT_GE(ann.waits, 3);
 }
 
+TEST_P(SocketTalkTest, TheCallsOfClosedSocketsCountUntilTheyEnd) {
+  Start({"a", "b", "c"}, 1);
+  const absl::Time begun = Now();
+  for (int socket = 0; socket < 4; ++socket) {
+    auto ann = Login("ann");
+    for (int i = 0; i < 64; ++i)
+      ann.Say("{'type':'call','id':1,'path':'/actors/Stall/", 64 * socket + i,
+              "/slow','params':{'ms':5000}}");
+    ASSERT_EQ(ann.Ask("{'type':'ping'}"), "{'type':'pong'}");
+  }
+  EXPECT_EQ(Login("ann").Ask(Add(1, "ann")), Value(1, 1));
+  EXPECT_GT(Now() - begun, absl::Seconds(4));
+}
+
 INSTANTIATE_TEST_SUITE_P(Seeds, SocketTalkTest, ::testing::ValuesIn(SeedsOr(1, 1)));
 
 }  // namespace
