@@ -112,7 +112,7 @@ std::optional<JsonCalls::Declared> JsonCalls::FindDeclared(const TypeSchema::Met
 Payload JsonCalls::ParamsOf(const TypeSchema::Method& method, std::string_view json) {
   OutgoingMessage message;
   auto root = message.root().initAs<capnp::DynamicStruct>(method.schema.getParamType());
-  if (!json.empty()) FromJson(json, root, origin_, *map_());
+  if (!json.empty()) FromJson(json, root, origin_, *map_(), hides_type);
   return message.Take();
 }
 

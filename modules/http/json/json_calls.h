@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -44,6 +45,7 @@ class JsonCalls {
   // Converts the parameters of a call from a JSON object to a message. An empty text counts as an
   // empty object. Throws the same errors as FromJson().
   Payload ParamsOf(const TypeSchema::Method& method, std::string_view json);
+  std::function<bool(uint64_t type)> hides_type;  // From the refs in parameters. May be null.
   // Calls a method, and resolves to its results as a JSON object. Rejects as any call does.
   kj::Promise<std::string> Call(SharedSchema schema, const TypeSchema::Method& method,
                                 const ActorId& actor, Payload params, CallOptions options);

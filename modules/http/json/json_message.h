@@ -14,6 +14,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <string>
 #include <string_view>
 
@@ -30,8 +31,10 @@ std::string ToJson(capnp::DynamicStruct::Reader message, const ClusterState& map
 
 // Reads a JSON object into `out`. Fields that are missing keep their default values. If the message
 // contains refs, `refs` sends the calls that are made by these refs. Throws FAILED, naming the
-// field and what was expected, if the text is not valid or does not fit the schema.
+// field and what was expected, if the text is not valid or does not fit the schema. Types for which
+// `hides` returns true seem not to exist.
 void FromJson(std::string_view json, capnp::DynamicStruct::Builder out,
-              const kj::Own<CallOrigin>& refs, const ClusterState& map);
+              const kj::Own<CallOrigin>& refs, const ClusterState& map,
+              const std::function<bool(uint64_t)>& hides = nullptr);
 
 }  // namespace troupe

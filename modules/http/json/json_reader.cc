@@ -66,7 +66,9 @@ bool HasHalfSurrogate(std::string_view text) {
 
 class JsonReader {
  public:
-  JsonReader(const kj::Own<CallOrigin>& refs, const ClusterState& map) : refs_(refs), map_(map) {}
+  JsonReader(const kj::Own<CallOrigin>& refs, const ClusterState& map,
+             const std::function<bool(uint64_t)>& hides)
+      : refs_(refs), map_(map), hides_(hides) {}
 
   void Read(const Value& in, capnp::DynamicStruct::Builder out) {
     if (!in.IsObject()) Refuse("an object", in);
@@ -274,7 +276,8 @@ class JsonReader {
       Refuse("an actor as TYPE/KEY, such as \"Account/alice\"", in);
     auto actor = ActorNamed(name, map_);
     // That error lists all types, which not every caller may know.
-    if (absl::IsNotFound(actor.status())) Refuse("an actor of a type that a node hosts", in);
+    if (hides_ ? !actor.ok() || hides_(actor->type) : absl::IsNotFound(actor.status()))
+      Refuse("an actor of a type that a node hosts", in);
     if (!actor.ok()) Throw(std::string(actor.status().message()));
     if (actor->key.size() > kKeyBytesMax) {
       Throw(absl::StrCat("the key of an actor has at most ", kKeyBytesMax, " bytes"));
@@ -289,13 +292,15 @@ class JsonReader {
 
   const kj::Own<CallOrigin>& refs_;
   const ClusterState& map_;
+  const std::function<bool(uint64_t)>& hides_;
   std::vector<std::string> path_;
 };
 
 }  // namespace
 
 void FromJson(std::string_view json, capnp::DynamicStruct::Builder out,
-              const kj::Own<CallOrigin>& refs, const ClusterState& map) {
+              const kj::Own<CallOrigin>& refs, const ClusterState& map,
+              const std::function<bool(uint64_t)>& hides) {
   constexpr unsigned kFlags = rapidjson::kParseIterativeFlag | rapidjson::kParseFullPrecisionFlag |
                               rapidjson::kParseValidateEncodingFlag;
   const bool readable =
@@ -311,7 +316,7 @@ void FromJson(std::string_view json, capnp::DynamicStruct::Builder out,
         "this is not valid JSON: ", rapidjson::GetParseError_En(document.GetParseError()),
         " At byte ", document.GetErrorOffset(), ".")));
   }
-  JsonReader(refs, map).Read(document, out);
+  JsonReader(refs, map, hides).Read(document, out);
 }
 
 }  // namespace troupe

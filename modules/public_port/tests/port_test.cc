@@ -70,6 +70,8 @@ TEST_P(PublicPortTest, ErrorsTellOnlyWhatTheMethodSays) {
   EXPECT_THAT(Ask(Call("ann", "refuse", R"({"text":"sold out"})")), Is(422, "sold out"));
   EXPECT_THAT(Ask(Call("ann", "meet", R"({"other":"None/x"})")),
               AllOf(Is(400), Not(HasSubstr("Topic"))));
+  EXPECT_THAT(Ask(Call("ann", "meet", R"({"other":"Topic/x"})")),
+              Is(400, "a type that a node hosts"));
   EXPECT_THAT(Ask(Call("ann", "meet", R"({"other":"Stall/bob"})")), Is(403));
   EXPECT_THAT(Ask(Call("ann", "big", R"({"bytes":20000000})")),
               Is(422, "the call has failed inside the service"));

@@ -87,6 +87,10 @@ std::optional<uint64_t> PublicUsers::TypeNamed(std::string_view name) const {
   return std::nullopt;
 }
 
+bool PublicUsers::NamesType(uint64_t type) const {
+  return std::ranges::count(rules_->of_users.list(), type, &Rule::type) > 0;
+}
+
 bool PublicUsers::Offers(const Wish& wish) const {
   return rules_->of_users.Names(WishInRules(wish).request);
 }

@@ -42,6 +42,7 @@ class PublicUsers {
 
   // Finds only types that a rule names, by name or as "@0xID".
   std::optional<uint64_t> TypeNamed(std::string_view name) const;
+  bool NamesType(uint64_t type) const;
   bool Offers(const Wish& wish) const;  // To anybody, for any key.
 
   // Returns nothing if the wish is allowed at once. Otherwise the promise rejects, or resolves when

@@ -34,7 +34,9 @@ PublicWorker::PublicWorker(const WorkerParts& of_worker, PublicShared& of_node)
     : parts(of_worker),
       shared(of_node),
       calls(
-          kj::refcounted<PublicOrigin>(*this), [this] { return self.map; }, &self.registry) {}
+          kj::refcounted<PublicOrigin>(*this), [this] { return self.map; }, &self.registry) {
+  calls.hides_type = [this](uint64_t type) { return !users.NamesType(type); };
+}
 
 std::optional<kj::Exception> PublicWorker::WhyNoMemoryFor(size_t call_bytes) {
   self.memory.OnTaken(call_bytes + kWaitingCallBytes);
