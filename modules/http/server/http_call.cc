@@ -135,6 +135,7 @@ HttpReply ProblemOfCall(JsonCalls& calls, const TypeSchema::Method& method,
     Json body = Json::Raw(problem.body);
     body.Add({{"error", declared->name}, {"value", Json::Raw(declared->value)}});
     problem.body = body.text();
+    problem.cause = nullptr;
   }
   return problem;
 }

@@ -123,7 +123,7 @@ HttpReply ProblemOf(const kj::Exception& error, bool late) {
     case kj::Exception::Type::FAILED:
       break;
   }
-  if (of_method) return Problem(422, text, "failed");
+  if (of_method) return quote(422, "failed");
   switch (ErrorCodeOf(error)) {
     case ErrorCode::kNeedsToken:
       return quote(401);

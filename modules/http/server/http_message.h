@@ -31,7 +31,7 @@ struct HttpReply {
   std::function<kj::Promise<std::string>()> events = nullptr;
 
   std::string kind = {};  // Of a Problem().
-  // The error whose words the body quotes, unless a method has failed with them.
+  // The error whose words the body quotes, unless the called method declares it.
   std::shared_ptr<const kj::Exception> cause = nullptr;
 };
 

@@ -5,6 +5,7 @@
 
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/public_port/worker/public_errors.h"
+#include "troupe/runtime/call_error.h"
 
 namespace troupe {
 namespace {
@@ -85,7 +86,9 @@ void StandingRequests::Enter(Entry& entry) {
                          if (!entry.ended) self_.Answer(entry.id, "{}");
                        })
                        .eagerlyEvaluate([this, &entry](kj::Exception&& e) {
-                         Refuse(entry, ProblemOf(e, false));
+                         HttpReply problem = ProblemOf(e, false);
+                         if (internal::FindValue(e)) problem.cause = nullptr;  // It is declared.
+                         Refuse(entry, std::move(problem));
                        });
 }
 

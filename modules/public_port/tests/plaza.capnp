@@ -8,11 +8,12 @@ interface Stall $Troupe.actor(state = "StallState") {
   value @1 () -> (value :UInt64) $Troupe.readOnly;
   say @2 (topic :Text, text :Text) -> ();  # Publishes Crier.said.
   slow @3 (ms :UInt32) -> (value :UInt64);  # Adds 1, and then waits.
-  refuse @4 (text :Text) -> ();
+  refuse @4 (text :Text) -> () $Troupe.throws(["NoDeal"]);  # Without a text, a check fails.
   big @5 (bytes :UInt32) -> (text :Text) $Troupe.readOnly;
   secret @6 () -> ();
   meet @7 (other :Stall) -> ();
 }
+struct NoDeal { why @0 :Text; }
 struct StallState { value @0 :UInt64; }
 
 interface Crier $Troupe.actor() {

@@ -26,7 +26,10 @@ class StallActor final : public Stall::Actor, public Visited {
     co_await slept;
     co_return state_.value;
   }
-  Task<void> Refuse(std::string text) override { throw std::runtime_error(text); }
+  Task<void> Refuse(std::string text) override {
+    KJ_REQUIRE(!text.empty());
+    throw NoDeal::Error({text});
+  }
   Task<std::string> Big(uint32_t bytes) override { co_return std::string(bytes, 'x'); }
   Task<void> Secret() override { co_return; }
   Task<void> Meet(Stall::Ref) override { co_return; }

@@ -65,9 +65,10 @@ TEST_P(PublicPortTest, WhatIsNotPublicLooksLikeWhatDoesNotExist) {
                     Not(HasSubstr("secret"))));
 }
 
-TEST_P(PublicPortTest, ErrorsTellOnlyWhatTheMethodSays) {
+TEST_P(PublicPortTest, ErrorsTellOnlyWhatTheMethodDeclares) {
   Start();
   EXPECT_THAT(Ask(Call("ann", "refuse", R"({"text":"sold out"})")), Is(422, "sold out"));
+  EXPECT_THAT(Ask(Call("ann", "refuse")), Is(422, "the call has failed inside the service"));
   EXPECT_THAT(Ask(Call("ann", "meet", R"({"other":"None/x"})")),
               AllOf(Is(400), Not(HasSubstr("Topic"))));
   EXPECT_THAT(Ask(Call("ann", "meet", R"({"other":"Topic/x"})")),

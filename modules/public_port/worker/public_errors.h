@@ -14,8 +14,8 @@ HttpReply ProblemOf(const PublicLimits::Refusal& refusal);
 // For an error of PublicUsers, whose words are meant for users.
 HttpReply RefusalByRules(const kj::Exception& error);
 
-// Returns a reply of ProblemOf() or ProblemOfCall() without the words of troupe, which name nodes,
-// addresses and other actors. These go to the log. The words with which a method fails stay.
+// Returns a reply of ProblemOf() or ProblemOfCall() without the words of its error, which may name
+// nodes, other actors and code. These go to the log. An error that the method declares stays.
 HttpReply ForPublic(Host& host, HttpReply reply);
 
 }  // namespace troupe

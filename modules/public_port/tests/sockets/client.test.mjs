@@ -42,7 +42,7 @@ test("with one node", { concurrency: true }, async (t) => {
       const stall = client.actor("Stall", "ann");
       assert.deepEqual(await stall.add({ by: 2n ** 60n }), { value: 2n ** 60n });
       assert.equal((await stall.big({ bytes: 1e6 })).text.length, 1e6);
-      await assert.rejects(stall.refuse({ text: "nö" }), { kind: "failed", message: /nö/ });
+      await assert.rejects(stall.refuse({ text: "nö" }), { kind: "failed", value: { why: "nö" } });
       await assert.rejects(stall.add({ bye: 1 }), { kind: "refused", status: 400 });
       await assert.rejects(stall.refuse({ text: "\ud800" }), { kind: "refused", status: 400 });
       await assert.rejects(stall.refuse({ text: "x".repeat(3e5) }), { status: 413 });
