@@ -5,6 +5,7 @@
 #include <openssl/evp.h>
 #include <openssl/rand.h>
 
+#include <atomic>
 #include <string>
 #include <utility>
 
@@ -23,16 +24,30 @@ class LoginActor final : public Login::Actor {
     if (password.size() < 8) throw Refused::Error({"A password has at least 8 characters."});
 
     if (state_.salt.empty()) state_.salt = NewSalt();
-    // The hash is slow on purpose, so it runs on another thread.
-    auto hashing =
-        context().Offload([password, salt = state_.salt] { return Hash(password, salt); });
-    const std::string hash = co_await hashing;
+    const std::string hash = co_await HashInTurn(password);
     if (state_.hash.empty()) state_.hash = hash;
-    if (CRYPTO_memcmp(hash.data(), state_.hash.data(), hash.size()) != 0)
+    if (CRYPTO_memcmp(hash.data(), state_.hash.data(), hash.size()) != 0) {
+      co_await context().Sleep(absl::Seconds(2));  // The next guess at this name waits, too.
       throw Refused::Error({"This name has another password."});
+    }
 
     const troupe::User user{.name = name, .expires = context().WallNow() + absl::Hours(24)};
     co_return troupe::SignToken(user, jwt_);
+  }
+
+  struct Hashing {
+    ~Hashing() { --hashing_; }
+  };
+  // The hash is slow on purpose, so it runs on another thread, and a node makes two at a time.
+  Task<std::string> HashInTurn(std::string password) {
+    for (int tries = 0; ++hashing_ > 2; ++tries) {
+      --hashing_;
+      if (tries == 20) throw Refused::Error({"Too many are signing in. Try again."});
+      co_await context().Sleep(absl::Milliseconds(250));
+    }
+    const Hashing counted;
+    auto hash = context().Offload([password, salt = state_.salt] { return Hash(password, salt); });
+    co_return co_await hash;
   }
 
   static bool IsName(const std::string& name) {
@@ -56,5 +71,6 @@ class LoginActor final : public Login::Actor {
     return reinterpret_cast<unsigned char*>(text.data());
   }
 
+  static inline std::atomic<int> hashing_ = 0;
   const troupe::JwtOptions jwt_;
 };
