@@ -109,9 +109,13 @@ export type Topic<Messages, Received = Messages> = AsyncIterable<Message<Receive
 };
 
 /** `missed` says how many messages the topic had already deleted when the client asked for them. */
-export type Message<Messages> =
+export type Message<Messages> = {
+  /** Who has published it through the public port: `""` for a visitor. Missing if the service has. */
+  user?: string;
+} & (
   | { [M in keyof Messages]: { id: string; method: M; params: Messages[M] } }[keyof Messages]
-  | { id: string; method: "missed"; params: { count: number } };
+  | { id: string; method: "missed"; params: { count: number } }
+);
 
 /** An actor in results. `T` is its interface. */
 export type Ref<T> = T extends keyof Actors ? Actors[T] : AnyActor;

@@ -80,10 +80,10 @@ export class Client {
       const headers = { Accept: "text/event-stream", ...(after && { "Last-Event-ID": after }) };
       const reader = await this.#send(path, { headers }, limits, streamOf);
       try {
-        for await (const { id = after, event, data } of eventsOf(reader, signal)) {
+        for await (const { id = after, event, data, user } of eventsOf(reader, signal)) {
           after = id;
           if (data === undefined) continue;
-          yield this.#refs.messageOf(path, id, event, JSON.parse(data));
+          yield this.#refs.messageOf(path, id, event, JSON.parse(data), user && JSON.parse(user));
         }
       } finally {
         reader.cancel().catch(() => {});

@@ -47,8 +47,9 @@ export class Refs {
     return this.#read("results", path, results);
   }
 
-  async messageOf(path, id, method, json) {
-    return { id, method, params: await this.#read("params", `${path}/${method}`, json) };
+  async messageOf(path, id, method, json, user) {
+    const params = await this.#read("params", `${path}/${method}`, json);
+    return { id, method, params, ...(user !== undefined && { user }) };
   }
 
   // `key` is written as in URLs, because the key of an actor may have bytes that are not text.

@@ -49,8 +49,8 @@ export class Subscription {
     try {
       while (this.#unread.length > 0 || !this.#end) {
         if (this.#unread.length > 0) {
-          const { place, method, params } = this.#unread.shift();
-          yield this.#refs.messageOf(this.#path, place, method, params);
+          const { place, method, params, user } = this.#unread.shift();
+          yield this.#refs.messageOf(this.#path, place, method, params, user);
         } else {
           await new Promise((resolve) => {
             this.#wake = resolve;

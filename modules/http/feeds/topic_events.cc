@@ -19,6 +19,7 @@ void AppendEvent(const TopicEvent& event, std::string& out) {
   absl::StrAppend(&out, "id: ", event.place.log, "-", event.place.next - 1);
   if (event.kind == kMissed)
     absl::StrAppend(&out, "\nevent: missed\ndata: {\"count\":", event.missed, "}");
+  if (!event.user.empty()) out.append("\nuser: ").append(event.user);
   if (event.kind == kMessage)
     out.append("\nevent: ").append(event.method).append("\ndata: ").append(event.json);
   out += "\n\n";

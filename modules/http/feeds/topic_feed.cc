@@ -5,12 +5,19 @@
 
 #include "troupe/actors/calls/ref_message.h"
 #include "troupe/actors/credentials.h"
+#include "troupe/actors/who_calls.h"
 #include "troupe/http/json/json_message.h"
+#include "troupe/runtime/json_text.h"
 
 namespace troupe {
 namespace {
 
 constexpr size_t kWokenAtOnce = 128;  // Each reader writes. The worker's other work goes between.
+
+std::string UserAsJson(const CallMetadata& publisher) {
+  const CallerInfo who = WhoCalls(publisher);
+  return who.is_public ? QuotedJson(who.user) : std::string();
+}
 
 }  // namespace
 
@@ -199,7 +206,7 @@ MessageCache::Message TopicFeed::Convert(const TopicMessage& message) {
     IncomingMessage params(message.params, shared_.calls.origin());
     std::string json =
         ToJson(params.root().getAs<capnp::DynamicStruct>(method->schema.getParamType()), *map);
-    return {method->name, std::move(json), std::string(message.publisher.Find(kUser))};
+    return {method->name, std::move(json), UserAsJson(message.publisher)};
   } catch (const kj::Exception&) {
     return {};
   }

@@ -176,7 +176,8 @@ bool StandingRequests::PushNext(Entry& entry) {
   if (event->kind == kMissed)
     send({head, R"(,"method":"missed","params":{"count":)", std::to_string(event->missed), "}}"});
   if (event->kind == kMessage)
-    send({head, R"(,"method":")", event->method, R"(","params":)", event->json, "}"});
+    send({head, event->user.empty() ? "" : R"(,"user":)", event->user, R"(,"method":")",
+          event->method, R"(","params":)", event->json, "}"});
   return true;
 }
 

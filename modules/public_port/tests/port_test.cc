@@ -100,8 +100,8 @@ TEST_P(PublicPortTest, EventsEndWithTheTokenAndGoOnWithANewOne) {
   place.pop_back();
   EXPECT_THAT(Ask(Post("/topics/Crier/ann/said", R"({"text":"hi"})", As(Token("ann")))), Is(200));
   EXPECT_THAT(reader.ReadUntil("the end"),
-              AllOf(HasSubstr("\"hi\""), HasSubstr("event: troupe-end"), HasSubstr("expired"),
-                    EndsWith("\r\n0\r\n\r\n")));
+              AllOf(HasSubstr("\"hi\""), HasSubstr("user: \"ann\""), HasSubstr("event: troupe-end"),
+                    HasSubstr("expired"), EndsWith("\r\n0\r\n\r\n")));
   EXPECT_TRUE(reader.ended);
   PublicPeer again = Connect("b");
   again.Send(Get("/topics/Crier/ann?last_event_id=" + place, As(Token("ann"))));

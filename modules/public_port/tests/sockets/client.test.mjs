@@ -57,6 +57,13 @@ test("with one node", { concurrency: true }, async (t) => {
       await assert.rejects(stall.add(), { kind: "refused", message: "the client is closed" });
     },
 
+    async "a message names the user who has published it"() {
+      const client = plaza.login("ida");
+      const messages = await client.subscribe("Crier", "signed");
+      await client.topic("Crier", "signed").said({ text: "hi" });
+      assert.equal((await messages[Symbol.asyncIterator]().next()).value.user, "ida");
+    },
+
     async "calls beyond the rate wait, and keep their order"() {
       const stall = plaza.login("bob").actor("Stall", "bob");
       const all = await Promise.all(Array.from({ length: 1_500 }, () => stall.add({ by: 1 })));

@@ -134,6 +134,16 @@ TEST_P(SocketTalkTest, TheCallsOfClosedSocketsCountUntilTheyEnd) {
   EXPECT_GT(Now() - begun, absl::Seconds(4));
 }
 
+TEST_P(SocketTalkTest, AMessageNamesTheUserWhoHasPublishedIt) {
+  Start();
+  auto ann = Login("ann"), bob = Login("bob", "b");
+  ann.Ask(Subscribe(1));
+  bob.Ask(Publish(1, "I am cleo"));
+  EXPECT_THAT(ann.Hear(), HasSubstr("'user':'bob','method':'said'"));
+  bob.Ask("{'type':'enter','id':2,'path':'/actors/Stall/x'}");
+  EXPECT_THAT(ann.Hear(), AllOf(HasSubstr("bob joins"), Not(HasSubstr("'user'"))));
+}
+
 INSTANTIATE_TEST_SUITE_P(Seeds, SocketTalkTest, ::testing::ValuesIn(SeedsOr(1, 1)));
 
 }  // namespace
