@@ -1,5 +1,6 @@
 #include "troupe/presence/protocol/visitor.h"
 
+#include <deque>
 #include <list>
 #include <optional>
 #include <utility>
@@ -26,6 +27,7 @@ constexpr size_t kVisitsOfVisitorMax = 64;
 constexpr size_t kVisitsOfUserMax = 2048;
 constexpr size_t kVisitsMax = 500'000;
 
+constexpr size_t kReportsBegunAtOnce = 128;  // A new map or a drain may make all visits report.
 constexpr absl::Duration kReportLimit = absl::Seconds(10);
 constexpr Backoff kReportAgain{absl::Milliseconds(2), absl::Milliseconds(500)};
 constexpr kj::Duration kMapLook = 200 * kj::MILLISECONDS;  // Far below a useful grace time.
@@ -35,6 +37,7 @@ constexpr kj::Duration kMapLook = 200 * kj::MILLISECONDS;  // Far below a useful
 struct VisitsOfWorker {
   explicit VisitsOfWorker(const WorkerParts& worker) : self(worker.self), router(worker.router) {}
   Task<void> FollowMaps();
+  Task<void> BeginReports();
 
   WorkerSelf& self;
   Router& router;
@@ -43,6 +46,7 @@ struct VisitsOfWorker {
   bool follows_maps = false;
   std::list<ActorVisit*> visits;
   absl::flat_hash_map<std::string, size_t> visits_of_user;
+  std::deque<std::shared_ptr<ActorVisit>> due;  // BeginReports() runs while there are any.
   Tasks tasks{self.host.log(), "a report of presence failed"};
 };
 
@@ -66,6 +70,7 @@ class ActorVisit : public std::enable_shared_from_this<ActorVisit> {
   bool here() const { return report_.state == SeatState::kHere; }
   kj::Promise<void> Enter();
   void End(SeatState how, std::optional<kj::Exception> why = std::nullopt);
+  Task<void> ReportUntilAnswered();
   void OnMap() {
     if (here() && Era() != era_) Report();
   }
@@ -79,7 +84,6 @@ class ActorVisit : public std::enable_shared_from_this<ActorVisit> {
 
   uint64_t Era() const;
   void Report();
-  Task<void> ReportUntilAnswered();
   kj::Promise<void> Send();
   void OnAnswer(const Payload& results);
   void OnError(kj::Exception&& error);
@@ -126,8 +130,20 @@ uint64_t ActorVisit::Era() const {
 void ActorVisit::Report() {
   must_send_ = true;
   if (std::exchange(reporting_, true)) return;
-  auto reported = kj::evalLater([this] { return ReportUntilAnswered().AsPromise(); });
-  all_.tasks.add(reported.attach(shared_from_this()));
+  all_.due.push_back(shared_from_this());
+  if (all_.due.size() == 1)
+    all_.tasks.add(kj::evalLater([&all = all_] { return all.BeginReports().AsPromise(); }));
+}
+
+Task<void> VisitsOfWorker::BeginReports() {
+  for (size_t begun = 1; !due.empty(); ++begun) {
+    if (begun % kReportsBegunAtOnce == 0) {
+      auto pause = self.host.timer().afterDelay(0 * kj::SECONDS);
+      co_await pause;
+    }
+    tasks.add(due.front()->ReportUntilAnswered().AsPromise().attach(kj::cp(due.front())));
+    due.pop_front();
+  }
 }
 
 Task<void> ActorVisit::ReportUntilAnswered() {
