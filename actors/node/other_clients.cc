@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/node/ask_node.h"
 #include "troupe/actors/node/client_identity.h"
 #include "troupe/actors/node/gateway.h"
 #include "troupe/actors/node/monitors.h"
@@ -58,16 +59,7 @@ Task<void> OtherClients::Identify(kj::Own<kj::AsyncIoStream> stream, char first,
 }
 
 kj::Promise<bool> OtherClients::IsReady() {
-  auto answer = kj::newPromiseAndFulfiller<bool>();
-  auto ready = std::make_shared<bool>();
-  self_.control.OnNode(
-      self_.options.index,
-      [ready](NodeSelf& node) -> kj::Promise<void> {
-        *ready = node.WhyNotReady().empty();
-        return kj::READY_NOW;
-      },
-      [ready, done = kj::mv(answer.fulfiller)]() mutable { done->fulfill(kj::cp(*ready)); });
-  return kj::mv(answer.promise);
+  return AskNode<bool>(self_, [](NodeSelf& node) { return node.WhyNotReady().empty(); });
 }
 
 void OtherClients::Serve(Encrypted connection, uint64_t file, char first,

@@ -1,22 +1,16 @@
 #include "troupe/http/server/node_pages.h"
 
-#include <memory>
 #include <utility>
+
+#include "troupe/actors/node/ask_node.h"
 
 namespace troupe {
 
 // Runs `ask` on the control loop.
 template <typename T, typename Ask>
 kj::Promise<T> NodePages::AskNode(Ask ask) {
-  auto paf = kj::newPromiseAndFulfiller<T>();
-  auto answer = std::make_shared<T>();
-  worker_.control.OnNode(
-      worker_.options.index,
-      [answer, ask = std::move(ask)](NodeSelf& node) {
-        return kj::Promise<T>(ask(node)).then([answer](T&& got) { *answer = std::move(got); });
-      },
-      [answer, done = kj::mv(paf.fulfiller)]() mutable { done->fulfill(std::move(*answer)); });
-  return worker_.host.timer().timeoutAfter(5 * kj::SECONDS, kj::mv(paf.promise));
+  return worker_.host.timer().timeoutAfter(5 * kj::SECONDS,
+                                           troupe::AskNode<T>(worker_, std::move(ask)));
 }
 
 kj::Promise<std::string> NodePages::Metrics() { return AskNode<std::string>(&CollectMetrics); }
