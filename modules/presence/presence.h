@@ -22,7 +22,7 @@ namespace troupe {
 // A second base class for actors that users may enter. Both functions run as turns.
 class Visited {
  public:
-  // Throw to refuse the user, who gets the error. The turn is then undone like a failed call.
+  // Throw to refuse the user, who reads only declared errors. The turn is undone then.
   virtual Task<void> OnJoin(std::string /*user*/) { return kj::READY_NOW; }
   // If this fails, it counts as a failure of the actor, and runs again later.
   virtual Task<void> OnLeave(std::string /*user*/) { return kj::READY_NOW; }
