@@ -152,7 +152,7 @@ void ActorParts::Deliver(kj::Own<InboundCall> call, size_t waiting_max,
                          const std::string& no_room) {
   const CallHeader& header = call->header();
   const auto refuse = [&call](kj::Exception why) { call->Finish(std::move(why)); };
-  const DeepPart* part = FindDeep(TableOf(header));
+  DeepPart* part = FindDeep(TableOf(header));
   const bool erasure = IsErase(header);
   if (erasure ? self.worker.registry().ModuleOf(kEraseTable) == nullptr : part == nullptr) {
     const auto why =
@@ -166,6 +166,9 @@ void ActorParts::Deliver(kj::Own<InboundCall> call, size_t waiting_max,
         Failed(absl::StrCat(self.Describe(*call), ": there is no method ", header.method_id)));
   }
   const bool urgent = HasFlag(header, kUrgent);
+  // What is about a claim that the actor does not have need not wait for the running turn.
+  auto* holder = urgent && kept.open() ? dynamic_cast<Holder*>(part) : nullptr;
+  if (holder != nullptr && holder->Refuses(call)) return;
   Queue& queue = urgent ? urgent_ : others_;
   if (queue.size() >= waiting_max) {
     return refuse(Overloaded(absl::StrCat(self.Describe(*call), ": ", queue.size(),

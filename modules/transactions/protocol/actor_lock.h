@@ -46,6 +46,7 @@ struct TransactionStamp {
 struct TransactionClaim : Claim {
   TransactionStamp stamp;
   absl::Time arrived;
+  CallMetadata caller = {};  // As it was before the interceptors.
 };
 inline const TransactionStamp& StampOf(const Claim& claim) {
   return static_cast<const TransactionClaim&>(claim).stamp;

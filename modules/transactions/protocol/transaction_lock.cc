@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/actor_parts.h"
+#include "troupe/actors/node/call_rights.h"
 #include "troupe/rpc/message_bytes.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/backoff.h"
@@ -70,6 +71,8 @@ class TransactionLock final : public Holder {
   }
   size_t CountWaiting(uint64_t owner) const;
   LockVerdict VerdictOn(const Claim& claim) const;
+  std::optional<kj::Exception> WhyNotItsFirst(const Claim& claim) const;
+  bool AnswersWithinTurn(kj::Own<InboundCall>& call);
   void Begin(ActorLock lock);
   Payload Perform(const InboundCall& call);
   CommitReply Commit(const InboundCall& call);
@@ -160,8 +163,24 @@ LockVerdict TransactionLock::VerdictOn(const Claim& claim) const {
   return mailbox_.size() >= room && CountWaiting(stamp.owner) >= room ? kConflict : verdict;
 }
 
+// A client may name only a first participant at which it may also commit.
+std::optional<kj::Exception> TransactionLock::WhyNotItsFirst(const Claim& claim) const {
+  const TransactionStamp& stamp = StampOf(claim);
+  const Registry& registry = self_.worker.registry();
+  if (stamp.owner == 0 || !registry.judges_callers() || stamp.first == self_.id)
+    return std::nullopt;
+  CallHeader commit{stamp.first, kActivationInterface, kCommitMethod};
+  commit.metadata = static_cast<const TransactionClaim&>(claim).caller;
+  return CallRights(registry).Admit(commit, self_.worker.map());
+}
+
 // Refuses a call if its transaction may neither run nor wait at this actor.
 bool TransactionLock::Refuses(kj::Own<InboundCall>& call) {
+  if (call->header().claim == nullptr) return AnswersWithinTurn(call);
+  if (auto why = WhyNotItsFirst(*call->header().claim)) {
+    call->Finish(*std::move(why));
+    return true;
+  }
   const auto verdict = VerdictOn(*call->header().claim);
   TransactedAnswer answer;
   if (verdict == LockVerdict::kConflict) {
@@ -295,6 +314,28 @@ void TransactionLock::Hear(const ActorCall& letter, uint16_t method, const LockN
   if (method == kFinishMethod) return Keep();
   // An actor that cannot even be asked has neither a lock nor a commit to tell.
   RollBack("its first participant says that it was aborted");
+}
+
+// Takes a letter about a run that has no lock here. The running turn cannot change the answer, and
+// a commit has posted its Finish before. The other letters count, because an Ask may be behind
+// them.
+bool TransactionLock::AnswersWithinTurn(kj::Own<InboundCall>& call) {
+  const CallHeader& header = call->header();
+  const uint16_t method = header.method_id;
+  if (!IsLetter(header.id) || method == kCommitMethod || method == kReleaseMethod) return false;
+  LockName name;
+  const auto unreadable = kj::runCatchingExceptions([&] { name = DecodeLockName(call->params()); });
+  if (unreadable != nullptr || (locked() && lock_->id == name.id)) return false;
+  const ActorCall& letter = std::get<ActorCall>(header.id);
+  if (method == kAskMethod && !letter.returned) {
+    const Payload params = Encode(name);
+    const Letter::Content over{self_.id, letter.caller, kActivationInterface, kOverMethod,
+                               params.words()};
+    kept_.Post(Letter(over));  // TellPart() would make it a part of the turn.
+    kept_.MarkDirty();
+  }
+  calls_.Answer(kj::mv(call), EmptyResults());
+  return true;
 }
 
 // ---- The end of the lock

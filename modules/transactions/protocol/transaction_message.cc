@@ -179,8 +179,11 @@ kj::Own<InboundCall> UnwrapTransacted(kj::Own<InboundCall> call) {
   header.method_id = inner.method_id;
   inner.stamp.id = BoundRunId(inner.stamp.id, header);
   inner.stamp.owner = OwnerOfRun(header);
-  header.claim = std::make_shared<const TransactionClaim>(TransactionClaim{
-      {Transactions::kTable, inner.stamp.id}, std::move(inner.stamp), call->arrived()});
+  header.claim = std::make_shared<const TransactionClaim>(
+      TransactionClaim{{Transactions::kTable, inner.stamp.id},
+                       std::move(inner.stamp),
+                       call->arrived(),
+                       header.metadata});
   const absl::Time deadline = call->deadline();
   return kj::heap<InboundCall>(
       std::move(header), std::move(inner.params), deadline,

@@ -27,6 +27,11 @@ class EndsTest : public HostileFixture {
                                  kLookMethod,
                                  EmptyResults()});
   }
+  void LockBehind(const ActorId& first) {
+    const TransactedCall call{
+        {kRun, 0, kLockLimitMax, first, {}}, capnp::typeId<Purse>(), kLookMethod, EmptyResults()};
+    Ask(*liar_, "p0", kTransactedMethod, Encode(call));
+  }
   Grant Lock(const std::string& key, const std::string& first) {
     const auto answer = DecodeTransactedAnswer(Ask(*liar_, key, kTransactedMethod, Locking(first)));
     return std::get<TransactedAnswer::Done>(answer.body).grant;
@@ -63,6 +68,19 @@ TEST_P(EndsTest, OnlyTheFirstParticipantCommitsAndOnlyWithHostedOthers) {
   EXPECT_THAT(Commit("p0", {kRun, first, {{{kUnhostedType, "x"}, second}}}),
               HasSubstr("no node serves its participant "));
   EXPECT_EQ(Commit("p0", {kRun, first, {{PurseId("p1"), second}}}), "");
+}
+
+TEST_P(EndsTest, ALongMethodOfAFalseFirstParticipantKeepsNoLock) {
+  auto dozing = client_->Get<Porter>("sleepy").Doze();
+  cluster_->Run(absl::Milliseconds(200));
+  LockBehind({capnp::typeId<Porter>(), "sleepy"});
+  EXPECT_THAT(Waits(), HasSubstr("is locked"));
+  Wait(At("p0").WithDeadline(absl::Seconds(4)).Deposit(1));
+}
+
+TEST_P(EndsTest, AClientNamesNoFirstParticipantThatItMayNotLock) {
+  LockBehind({capnp::typeId<Counter>(), "x"});
+  EXPECT_EQ(Waits(), "");
 }
 
 TEST_P(EndsTest, NobodyEndsTheRunOfAnotherPrincipal) {

@@ -31,7 +31,10 @@ class PorterActor final : public WithWorkflows<Porter, PorterActor>, public Watc
   Task<void> Knock() override {
     if (context().id().key == "closed") co_await Fail(Overloaded("closed\x1b[2J"));
   }
-  Task<void> Doze() override { co_await context().Sleep(absl::Milliseconds(200)); }
+  Task<void> Doze() override {
+    const int ms = context().id().key == "sleepy" ? 20'000 : 200;
+    co_await context().Sleep(absl::Milliseconds(ms));
+  }
   Task<void> OnNotice(const Notice&) override { co_return; }
   void Save(PorterState::Builder) const override {}
   void Load(PorterState::Reader) override {}
