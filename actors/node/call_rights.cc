@@ -71,7 +71,14 @@ std::optional<kj::Exception> CallRights::WhyNot(const CallMetadata& caller, cons
   } else if (!IsObserverKey(actor.key)) {
     right.kind = Right::Kind::kType;  // It cannot run on this node.
   }
-  if (auto why = authorizer_->WhyNot(caller, right)) return why;
+  if (auto why = authorizer_->WhyNot(caller, right)) {
+    if (right.method.empty() || !WhyNotKnow(caller, actor.type, map)) return why;
+    // The names of the methods are a part of the schema.
+    right.kind = Right::Kind::kType;
+    right.method = {};
+    auto nameless = authorizer_->WhyNot(caller, right);
+    return nameless ? nameless : why;
+  }
   return call.claim == nullptr ? std::nullopt : WhyNotOwn(call, right);
 }
 

@@ -113,6 +113,14 @@ TEST_P(RightsTest, AMadeUpTicketDoesNotTellWhetherAnActorExists) {
   }
 }
 
+TEST_P(RightsTest, RefusalsTellAStrangerNothingOfTheSchema) {
+  Begin("'Relay'");
+  EXPECT_EQ(Try({kRelayType, "x"}, kRelayType, 0), Try({kRelayType, "x"}, kRelayType, 1));
+  const std::string path = "/actors/Relay/troupe-facet:05" + std::string(30, '0') + ":x/value?zz=1";
+  EXPECT_THAT(Page(path).body, HasSubstr("details need a right on its type"));
+  EXPECT_THAT(Page(path, kAnnsToken).body, HasSubstr("zz"));
+}
+
 TEST_P(RightsTest, ARuleNamesKeysAndEndsOnAnOpenConnection) {
   Begin("'Relay/{user}'", {"a", "b", "c"});
   EXPECT_EQ(cluster_->Await(Ann("ann").Add(1)), 1u);
