@@ -2,6 +2,7 @@
 
 #include <openssl/sha.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "troupe/actors/calls/relayed_call.h"
@@ -9,11 +10,14 @@
 #include "troupe/patterns/topics/named_key.h"
 #include "troupe/patterns/topics/topic_message.h"
 #include "troupe/public_port/worker/public_errors.h"
+#include "troupe/runtime/kj_time.h"
 
 namespace troupe {
 namespace {
 
 constexpr SocketCalls::Load kLoadOfUserMax = {4 * SocketCalls::kOpenMax, 2 << 20};
+// With the lag of a connection, this must stay below a minute (S4).
+constexpr absl::Duration kHeldCallWaits = absl::Seconds(20);
 
 // Nobody can choose a session that gives the sender of another user or actor.
 Id128 SenderOfSession(const SocketSelf& self, const ActorId& actor) {
@@ -59,12 +63,46 @@ Task<void> SocketCalls::Begin(SocketMessage& message) {
   if (!wish.method || !worker_.users.Offers(wish)) co_return self_.Refuse(message, NotPublic());
   if (auto why = Read(message, call)) co_return self_.Refuse(message, *std::move(why));
   wish.key = call.actor.key;
-  auto judged = worker_.users.Judge(self_.user, wish, call.params);
-  if (judged) {
-    auto verdict = co_await Settled(*judged);
-    if (!verdict.ok()) co_return self_.Refuse(message, RefusalByRules(verdict.exception()));
-  }
-  Send(message, call);
+  SendIfAllowed(message, call, wish);
+}
+
+// A rule may ask a busy actor. Only the later calls to the same actor wait for that.
+void SocketCalls::SendIfAllowed(SocketMessage& message, HttpCall& call, const Wish& wish) {
+  const bool is_next = held_.empty() || !held_.contains({wish.type, wish.key});
+  auto verdict = is_next ? worker_.users.Judge(self_.user, wish, call.params) : std::nullopt;
+  if (is_next && !verdict) return Send(message, sequence_, call);
+  const auto lane = held_.try_emplace({wish.type, wish.key}).first;
+  auto counted = Count(call.params.size_bytes() + message.params.size());
+  lane->second.push_back(
+      {message, std::move(call), wish, sequence_, worker_.self.Now(), std::move(counted)});
+  if (verdict) verdicts_.add(SendHeld(lane, kj::mv(*verdict)));
+}
+
+kj::Promise<void> SocketCalls::SendHeld(HeldByActor::iterator lane, kj::Promise<void> verdict) {
+  Held& held = lane->second.front();
+  auto send = [this, &held] { Send(held.message, held.sequence, held.call); };
+  auto refuse = [this, &held](kj::Exception&& e) { self_.Refuse(held.message, RefusalByRules(e)); };
+  auto fail = [this, &held](kj::Exception&& e) { self_.Refuse(held.message, ProblemOf(e, false)); };
+  auto go_on = [this, lane]() -> kj::Promise<void> {
+    lane->second.pop_front();
+    if (lane->second.empty()) {
+      held_.erase(lane);
+      return kj::READY_NOW;
+    }
+    const Held& next = lane->second.front();
+    return SendHeld(lane, kj::evalNow([&] {
+                      return worker_.users.Check(self_.user, next.wish, next.call.params);
+                    }));
+  };
+  const auto left =
+      std::max(held.since + kHeldCallWaits - worker_.self.Now(), absl::ZeroDuration());
+  auto late = worker_.host.timer().afterDelay(ToKj(left)).then([]() -> kj::Promise<void> {
+    return Overloaded("the service cannot answer now: try again");
+  });
+  return verdict.exclusiveJoin(kj::mv(late))
+      .then(kj::mv(send), kj::mv(refuse))
+      .catch_(kj::mv(fail))
+      .then(kj::mv(go_on));
 }
 
 std::optional<HttpReply> SocketCalls::WhyOutOfOrder(const SocketMessage& message) {
@@ -90,7 +128,7 @@ std::optional<HttpReply> SocketCalls::Read(SocketMessage& message, HttpCall& cal
                    [this](const CallMetadata&) { return self_.user->metadata; });
 }
 
-void SocketCalls::Send(const SocketMessage& message, HttpCall& call) {
+void SocketCalls::Send(const SocketMessage& message, uint64_t sequence, HttpCall& call) {
   const TypeSchema::Method& method = *call.method;
   CallHeader header{std::move(call.actor), method.interface_id, method.id};
   if (message.type == SocketRequest::kPublish) {
@@ -100,7 +138,7 @@ void SocketCalls::Send(const SocketMessage& message, HttpCall& call) {
   header.metadata = call.options.metadata;
   if (call.options.id) header.id = ClientCall{*call.options.id, kChosenId};
   if (message.fail_fast) header.patience = wire::Patience::FAIL_FAST;
-  Number(message, header);
+  Number(message, sequence, header);
 
   const size_t bytes = call.params.size_bytes();
   if (auto why = worker_.WhyNoMemoryFor(bytes))
@@ -121,14 +159,16 @@ void SocketCalls::Send(const SocketMessage& message, HttpCall& call) {
     self_.Refuse(id, is_known ? problem : MayHaveRun(problem));
   };
   auto sent = line_->caller.Call(std::move(header), std::move(call.params), now + limit);
-  Track(sent.then(kj::mv(answer)).catch_(kj::mv(fail)).attach(kj::mv(call.schema)), bytes);
+  tasks_.add(
+      sent.then(kj::mv(answer)).catch_(kj::mv(fail)).attach(kj::mv(call.schema), Count(bytes)));
 }
 
-void SocketCalls::Number(const SocketMessage& message, CallHeader& header) const {
+void SocketCalls::Number(const SocketMessage& message, uint64_t sequence,
+                         CallHeader& header) const {
   Relay({.sender = SenderOfSession(self_, header.actor),
          .relay = self_.connection,
-         .sequence = sequence_,
-         .first_open = self_.resumable ? message.oldest : sequence_,
+         .sequence = sequence,
+         .first_open = self_.resumable ? message.oldest : sequence,
          .may_have_run = message.repeated},
         header);
 }
@@ -143,16 +183,16 @@ std::string SocketCalls::ResultsOf(SocketRequest type, const TypeSchema::Method&
                 *worker_.self.map);
 }
 
-void SocketCalls::Track(kj::Promise<void> call, size_t bytes) {
+std::shared_ptr<void> SocketCalls::Count(size_t bytes) {
   const auto load = loads_.try_emplace(self_.Payer()).first;
   ++line_->open;
   ++load->second.calls;
   load->second.bytes += bytes;
-  tasks_.add(call.attach(kj::defer([line = line_, &loads = loads_, load, bytes] {
+  return std::shared_ptr<void>(nullptr, [line = line_, &loads = loads_, load, bytes](void*) {
     --line->open;
     load->second.bytes -= bytes;
     if (--load->second.calls == 0) loads.erase(load);
-  })));
+  });
 }
 
 }  // namespace troupe

@@ -5,9 +5,11 @@
 // until they end.
 #pragma once
 
+#include <list>
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "troupe/actors/calls/router.h"
 #include "troupe/http/server/http_call.h"
@@ -31,7 +33,8 @@ class SocketCalls {
   KJ_DISALLOW_COPY(SocketCalls);
 
   bool has_room() const;
-  // For kCall and kPublish. Resolves when the call is sent or refused, and the next may begin.
+  // For kCall and kPublish. Resolves when the call is sent, refused or held, and the next may
+  // begin.
   Task<void> Begin(SocketMessage& message);
 
  private:
@@ -43,12 +46,25 @@ class SocketCalls {
     bool closed = false;
   };
 
+  // A call that waits for its verdict, or behind such a call to the same actor.
+  struct Held {
+    SocketMessage message;
+    HttpCall call;
+    Wish wish;
+    uint64_t sequence;
+    absl::Time since;
+    std::shared_ptr<void> counted;
+  };
+  using HeldByActor = std::map<std::pair<uint64_t, std::string>, std::list<Held>>;
+
+  void SendIfAllowed(SocketMessage& message, HttpCall& call, const Wish& wish);
+  kj::Promise<void> SendHeld(HeldByActor::iterator lane, kj::Promise<void> verdict);
   std::optional<HttpReply> WhyOutOfOrder(const SocketMessage& message);
   std::optional<HttpReply> Read(SocketMessage& message, HttpCall& call);
-  void Send(const SocketMessage& message, HttpCall& call);
-  void Number(const SocketMessage& message, CallHeader& header) const;
+  void Send(const SocketMessage& message, uint64_t sequence, HttpCall& call);
+  void Number(const SocketMessage& message, uint64_t sequence, CallHeader& header) const;
   std::string ResultsOf(SocketRequest type, const TypeSchema::Method& method, Payload payload);
-  void Track(kj::Promise<void> call, size_t bytes);
+  std::shared_ptr<void> Count(size_t bytes);  // As an open call, while the result lives.
 
   SocketSelf& self_;
   PublicWorker& worker_ = self_.worker;
@@ -56,6 +72,8 @@ class SocketCalls {
   Tasks& tasks_;
   uint64_t sequence_ = 0;  // Of the last call.
   const std::shared_ptr<Line> line_ = std::make_shared<Line>(worker_.parts.router);
+  HeldByActor held_;
+  Tasks verdicts_{worker_.host.log(), "the calls of a socket could not be judged"};
 };
 
 }  // namespace troupe

@@ -34,17 +34,30 @@ Task<void> StandingRequests::Add(const SocketMessage& message) {
   if (!type) co_return self_.Refuse(id, NotPublic());
   const bool reads = message.type == SocketRequest::kSubscribe;
   const Wish wish{reads ? Verb::kRead : Verb::kAttend, *type, message.path[2]};
-  auto checked = worker_.users.Check(self_.user, wish);
-  auto verdict = co_await Settled(checked);
-  if (!verdict.ok()) co_return self_.Refuse(id, RefusalByRules(verdict.exception()));
+  auto judged = worker_.users.Judge(self_.user, wish, Payload());
+  if (judged && self_.user->is_visitor()) {  // An entry would give its socket the right to stay.
+    auto verdict = co_await Settled(*judged);
+    if (!verdict.ok()) co_return self_.Refuse(id, RefusalByRules(verdict.exception()));
+    judged.reset();
+  }
   if (auto why = WhyNotAdded(wish)) co_return self_.Refuse(id, *std::move(why));
   auto found = worker_.calls.SchemaOf(*type);
   const JsonCalls::SharedSchema schema = co_await found;
 
   Entry& entry = *(entries_[id] = kj::heap(Entry{id, wish}));
   of_payers_.Add(self_.Payer());
+  if (!judged) co_return Begin(entry, schema, message.after);
+  // A rule may ask a busy actor, for which the other requests do not wait.
+  entry.judged =
+      judged->then([this, &entry, schema, from = message.after] { Begin(entry, schema, from); })
+          .eagerlyEvaluate([this, &entry](kj::Exception&& e) { Refuse(entry, RefusalByRules(e)); });
+}
+
+void StandingRequests::Begin(Entry& entry, JsonCalls::SharedSchema schema, TopicPlace from) {
+  if (entry.ended) return;
   Guard(entry);
-  const auto begin = [&] { reads ? Subscribe(entry, schema, message.after) : Enter(entry); };
+  const bool reads = entry.wish.verb == Verb::kRead;
+  const auto begin = [&] { reads ? Subscribe(entry, schema, from) : Enter(entry); };
   KJ_IF_MAYBE (e, kj::runCatchingExceptions(kj::cp(begin))) Refuse(entry, Problem(400, Words(*e)));
 }
 
@@ -128,7 +141,8 @@ void StandingRequests::End(uint64_t id) {
   of_payers_.Remove(self_.Payer());
   entry.cursor = nullptr;
   std::erase(due_, id);
-  if (entry.wish.verb == Verb::kAttend) visitor_->Leave({entry.wish.type, entry.wish.key});
+  if (entry.wish.verb == Verb::kAttend && visitor_)
+    visitor_->Leave({entry.wish.type, entry.wish.key});
   tasks_.add(kj::evalLater([] {}).attach(kj::mv(found.mapped())));  // Its promise may be running.
 }
 

@@ -33,6 +33,7 @@ class StandingRequests {
   struct Entry {
     uint64_t id;
     Wish wish;
+    kj::Promise<void> judged = nullptr;
     bool ended = false;
     std::unique_ptr<TopicCursor> cursor = nullptr;
     size_t pushed_bytes = 0;
@@ -40,6 +41,7 @@ class StandingRequests {
   };
 
   std::optional<HttpReply> WhyNotAdded(const Wish& wish) const;
+  void Begin(Entry& entry, JsonCalls::SharedSchema schema, TopicPlace from);
   void Subscribe(Entry& entry, JsonCalls::SharedSchema language, TopicPlace from);
   void Enter(Entry& entry);
   void Guard(Entry& entry);

@@ -55,6 +55,24 @@ TEST_P(SocketTalkTest, EachRequestIsJudged) {
   EXPECT_THAT(ann.Hear(), StartsWith("close 1008"));
 }
 
+TEST_P(SocketTalkTest, ARuleThatAsksABusyActorDelaysOnlyTheCallsToIt) {
+  options_.users.allow = {"Stall.add/* if Stall.serves", "read Crier/* if Stall.serves",
+                          "Stall.slow/*", "Stall.value/*"};
+  Start();
+  auto ann = Login("ann"), bob = Login("bob");
+  bob.Say("{'type':'call','id':1,'path':'/actors/Stall/hall/slow','params':{'ms':2000}}");
+  cluster_->Run(absl::Milliseconds(300));
+  const absl::Time begun = Now();
+  ann.Say(Add(1, "hall"));
+  ann.Say("{'type':'call','id':2,'path':'/actors/Stall/hall/value'}");
+  EXPECT_EQ(ann.Ask(Add(3, "ann")), Value(3, 1));
+  bob.Say(Subscribe(2));
+  EXPECT_EQ(bob.Ask(Add(3, "bob")), Value(3, 1));
+  EXPECT_LT(Now() - begun, absl::Seconds(1));
+  EXPECT_THAT(ann.Hear() + ann.Hear(), AllOf(HasSubstr(Value(1, 2)), HasSubstr(Value(2, 2))));
+  EXPECT_THAT(bob.Hear() + bob.Hear(), HasSubstr("subscribed"));
+}
+
 TEST_P(SocketTalkTest, TheSchemaHasTheMessagesThatUsersMayOnlyRead) {
   options_.users.allow = {"read Crier/*"};
   Start();
