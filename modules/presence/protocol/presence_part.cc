@@ -9,6 +9,7 @@
 #include "troupe/actors/program/settings.h"
 #include "troupe/presence/presence.codec.h"
 #include "troupe/presence/protocol/guest_book.h"
+#include "troupe/presence/protocol/seat_error.h"
 #include "troupe/presence/protocol/seat_method.h"
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/words.h"
@@ -121,10 +122,12 @@ Payload PresencePart::Enter(const Report& report) {
       return Payload::Own(CopyWords(guest.refusal));
     case Guest::Taken::kOutdated:
       return AnswerOf(Failed(absl::StrCat("a newer connection of this session has entered ",
-                                          actor_.Name(), ": use that one")));
+                                          actor_.Name(), ": use that one"),
+                             kSeatRefused));
     case Guest::Taken::kNoSeat:
       return AnswerOf(Failed(absl::StrCat("this user is in ", actor_.Name(), " with ", kSeatsMax,
-                                          " sockets already: close one first")));
+                                          " sockets already: close one first"),
+                             kSeatRefused));
   }
   KJ_UNREACHABLE;
 }

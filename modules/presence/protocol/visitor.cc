@@ -13,6 +13,7 @@
 #include "troupe/actors/node/worker_extension.h"
 #include "troupe/actors/node/worker_self.h"
 #include "troupe/presence/presence.codec.h"
+#include "troupe/presence/protocol/seat_error.h"
 #include "troupe/presence/protocol/seat_method.h"
 #include "troupe/runtime/backoff.h"
 #include "troupe/runtime/kj_time.h"
@@ -234,7 +235,8 @@ kj::Promise<void> Visitor::Enter(const ActorId& actor) {
   if (const auto found = visits_.find(actor); found != visits_.end()) return found->second->Enter();
   if (visits_.size() >= kVisitsOfVisitorMax) {
     return Failed(absl::StrCat("a socket may be in at most ", kVisitsOfVisitorMax,
-                               " actors: leave one first"));
+                               " actors: leave one first"),
+                  presence::kSeatRefused);
   }
   const auto of_user = all_.visits_of_user.find(user_);
   if (all_.visits.size() >= kVisitsMax ||

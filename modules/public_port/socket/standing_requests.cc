@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "troupe/actors/names/observer_key.h"
+#include "troupe/presence/protocol/seat_error.h"
 #include "troupe/public_port/worker/public_errors.h"
 #include "troupe/runtime/call_error.h"
 
@@ -100,7 +101,8 @@ void StandingRequests::Enter(Entry& entry) {
                        })
                        .eagerlyEvaluate([this, &entry](kj::Exception&& e) {
                          HttpReply problem = ProblemOf(e, false);
-                         if (internal::FindValue(e)) problem.cause = nullptr;  // It is declared.
+                         if (internal::FindValue(e) || ErrorCodeOf(e) == presence::kSeatRefused)
+                           problem.cause = nullptr;  // Its words are for the user.
                          Refuse(entry, std::move(problem));
                        });
 }

@@ -98,6 +98,16 @@ TEST_P(SocketTalkTest, ASubscriptionEndsWithItsRightOrItsToken) {
   EXPECT_THAT(ann.Hear(), StartsWith("close 1008"));
 }
 
+TEST_P(SocketTalkTest, ATabTooManyIsToldWhyItCannotEnter) {
+  Start();
+  std::vector<std::unique_ptr<SocketPeer>> tabs;
+  for (int i = 0; i <= 16; ++i) {
+    tabs.push_back(std::make_unique<SocketPeer>(Login("ann")));
+    EXPECT_THAT(tabs.back()->Ask("{'type':'enter','id':1,'path':'/actors/Stall/x'}"),
+                HasSubstr(i < 16 ? "'result'" : "close one first"));
+  }
+}
+
 TEST_P(SocketTalkTest, SubscriptionsAreBounded) {
   Start();
   auto ann = Login("ann");

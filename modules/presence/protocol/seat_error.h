@@ -1,0 +1,10 @@
+// The code of those refusals of presence whose words are meant for the user.
+#pragma once
+
+#include "troupe/rpc/status.h"
+
+namespace troupe::presence {
+
+inline constexpr ErrorCode kSeatRefused{320};
+
+}  // namespace troupe::presence
