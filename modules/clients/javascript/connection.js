@@ -10,7 +10,7 @@ const patience = { waiting: 500, idle: 1_000, opening: 1_000, doublings: 5 };
 const steadyAfter = 10_000; // A connection that has lasted so long makes up for earlier failures.
 const toldToWait = 1_500; // A node that is not reading says so every second.
 const pause = { first: 50, longest: 3_000 };
-const tokenWait = 30_000;
+const tokenWait = 30_000; // For the token function to return, or to stop returning refused tokens.
 const longestTimer = 2 ** 31 - 1;
 const abandoned = 4000; // Unlike the close code 1000, it does not say that the user has left.
 
@@ -28,6 +28,7 @@ export class Connection {
   #number = 0;
   #token; // Undefined if the token function has to be asked.
   #refusals = 0; // Of tokens, in a row.
+  #refusedSince;
   #failures = 0;
   #silences = 0;
   #roundTrip = 0;
@@ -64,6 +65,11 @@ export class Connection {
     this.#after(askAfter.waiting, () => this.#watch());
   }
 
+  // A node takes messages in their order, so all later requests have the new token.
+  async renew() {
+    this.#use(await this.#askForToken());
+  }
+
   close(error) {
     if (this.state === "closed") return;
     this.#drop(1000);
@@ -73,7 +79,8 @@ export class Connection {
 
   async #connect() {
     try {
-      this.#token ??= await this.#askForToken();
+      const token = this.#token ?? (await this.#askForToken());
+      this.#token ??= token; // renew() may have been faster.
     } catch (cause) {
       return this.#retry(lost(`the token function failed: ${cause?.message}`, cause));
     }
@@ -106,6 +113,11 @@ export class Connection {
     } finally {
       clearTimeout(timer);
     }
+  }
+
+  #use(token) {
+    this.#token = token;
+    this.send(JSON.stringify({ type: "token", token }));
   }
 
   #sayHello() {
@@ -153,7 +165,9 @@ export class Connection {
   #onRefused(error) {
     const renews = error.status === 401 && typeof this.#options.token === "function";
     if (renews) this.#token = undefined;
-    if (renews ? ++this.#refusals > 3 : isFinal(error)) this.close(error);
+    if (renews && this.#refusals++ === 0) this.#refusedSince = performance.now();
+    const hopeless = this.#refusals > 3 && performance.now() - this.#refusedSince > tokenWait;
+    if (renews ? hopeless : isFinal(error)) this.close(error);
     else this.#retry(error);
   }
 
@@ -165,8 +179,7 @@ export class Connection {
       const token = await this.#askForToken().catch(() => this.#token);
       if (socket !== this.#socket) return;
       if (token === this.#token) return this.#renewBefore(end);
-      this.#token = token;
-      this.send(JSON.stringify({ type: "token", token }));
+      this.#use(token);
     };
     const delay = (end - performance.now()) * (0.7 + Math.random() / 5);
     clearTimeout(this.#renewal);

@@ -169,6 +169,9 @@ export class SocketClient {
   /** Makes the user present at an actor, until `leave()` or the end of this client. */
   enter(type: ActorType, key: string): Promise<Stay>;
 
+  /** Asks the `token` function now, for new claims. Once it resolves, requests use that token. */
+  renew(): Promise<void>;
+
   readonly state: SocketState;
   /** The name by which the cluster knows the caller, once the client was open. */
   readonly user?: string;
@@ -182,7 +185,10 @@ export class SocketClient {
 export type SocketState = "connecting" | "open" | "closed";
 
 export interface SocketOptions {
-  /** A function is asked again shortly before its token expires, and if a node refuses it. */
+  /**
+   * A function is asked again shortly before its token expires, and if a node refuses it. After 30
+   * seconds of refusals, the client closes.
+   */
   token?: string | (() => string | Promise<string>);
   /** How long a call may take, in milliseconds, through all connections. The default is 30,000. */
   timeout?: number;

@@ -81,6 +81,11 @@ export class SocketClient {
     return { leave, ended };
   }
 
+  async renew() {
+    this.#requireUsable({});
+    await this.#connection.renew();
+  }
+
   close() {
     this.#connection.close();
   }

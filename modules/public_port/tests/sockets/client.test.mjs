@@ -96,6 +96,15 @@ test("with one node", { concurrency: true }, async (t) => {
       assert.equal(await heard, "still here");
     },
 
+    async "a client outlasts stale tokens, and takes a new one on demand"() {
+      let tokens = 0;
+      const token = () => plaza.token(tokens < 7 ? "ida" : "jo", ++tokens < 7 ? -60 : 600);
+      const ida = plaza.login("ida", { token });
+      await ida.subscribe("Crier", "stale");
+      await ida.renew();
+      await assert.rejects(ida.subscribe("Crier", "stale"), { message: /same user/ });
+    },
+
     async "a user is present until the last stay ends, or the client closes"() {
       const news = (await plaza.login("gus").subscribe("Crier", "hall"))[Symbol.asyncIterator]();
       const hear = async (text) => assert.equal((await news.next()).value.params.text, text);
