@@ -71,7 +71,7 @@ class TransactionLock final : public Holder {
   }
   size_t CountWaiting(uint64_t owner) const;
   LockVerdict VerdictOn(const Claim& claim) const;
-  std::optional<kj::Exception> WhyNotItsFirst(const Claim& claim) const;
+  std::optional<kj::Exception> WhyNotItsFirst(const CallHeader& call) const;
   bool AnswersWithinTurn(kj::Own<InboundCall>& call);
   void Begin(ActorLock lock);
   Payload Perform(const InboundCall& call);
@@ -164,12 +164,14 @@ LockVerdict TransactionLock::VerdictOn(const Claim& claim) const {
 }
 
 // A client may name only a first participant at which it may also commit.
-std::optional<kj::Exception> TransactionLock::WhyNotItsFirst(const Claim& claim) const {
+std::optional<kj::Exception> TransactionLock::WhyNotItsFirst(const CallHeader& call) const {
+  const Claim& claim = *call.claim;
   const TransactionStamp& stamp = StampOf(claim);
   const Registry& registry = self_.worker.registry();
   if (stamp.owner == 0 || !registry.judges_callers() || stamp.first == self_.id)
     return std::nullopt;
   CallHeader commit{stamp.first, kActivationInterface, kCommitMethod};
+  commit.by_actor = call.by_actor;
   commit.metadata = static_cast<const TransactionClaim&>(claim).caller;
   return CallRights(registry).Admit(commit, self_.worker.map());
 }
@@ -177,7 +179,7 @@ std::optional<kj::Exception> TransactionLock::WhyNotItsFirst(const Claim& claim)
 // Refuses a call if its transaction may neither run nor wait at this actor.
 bool TransactionLock::Refuses(kj::Own<InboundCall>& call) {
   if (call->header().claim == nullptr) return AnswersWithinTurn(call);
-  if (auto why = WhyNotItsFirst(*call->header().claim)) {
+  if (auto why = WhyNotItsFirst(call->header())) {
     call->Finish(*std::move(why));
     return true;
   }
