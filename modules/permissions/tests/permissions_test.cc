@@ -132,7 +132,7 @@ TEST_P(SuspendedActorTest, OnlyWhoMayCallAnActorHearsWhatItFailedOf) {
   }
   EXPECT_THAT(error, HasSubstr("Clerk/x is suspended: "));
   EXPECT_THAT(error, HasSubstr("told to fail to activate"));
-  EXPECT_THAT(FailToAdd("x"), HasSubstr("not allowed: Clerk.add of Clerk needs a token"));
+  EXPECT_THAT(FailToAdd("x"), HasSubstr("not allowed: any method of Clerk needs a token"));
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, SuspendedActorTest,

@@ -5,6 +5,6 @@
 
 namespace troupe::presence {
 
-inline constexpr ErrorCode kSeatRefused{320};
+inline constexpr ErrorCode kSeatRefused{258};
 
 }  // namespace troupe::presence

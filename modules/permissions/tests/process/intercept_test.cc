@@ -74,7 +74,7 @@ TEST_F(InterceptProcessTest, ANodeAsksForTokensAndWritesSpans) {
         .AsPromise()
         .then([](auto&&) {}, [&](kj::Exception&& e) { refusal = Words(e); })
         .wait(wait);
-    EXPECT_THAT(refusal, HasSubstr("not allowed: Greeter.greet of Greeter needs a token"));
+    EXPECT_THAT(refusal, HasSubstr("not allowed: any method of Greeter needs a token"));
     EXPECT_EQ(reader.Get<Greeter>("world").Greet("reader").Wait(wait).times, 2u);
   }
   EXPECT_THAT(EndNodes(nodes), ::testing::IsEmpty());
