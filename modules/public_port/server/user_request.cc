@@ -81,6 +81,11 @@ Task<HttpReply> UserRequest::Send(JsonCalls::SharedSchema schema, std::string bo
     wish_.key = call.actor.key;
     std::string().swap(body);  // Only the parameters count as memory of the call.
   }
+  const std::string payer = PayerOf(user_->name, address_);
+  if (!worker_.loads.HasRoom(payer))
+    co_return Problem(429, "this user or address has too many open calls; call later",
+                      "overloaded");
+  const auto counted = worker_.loads.Count(payer, call.params.size_bytes());
   auto checked = worker_.users.Check(user_, wish_, call.params);
   auto verdict = co_await Settled(checked);
   if (!verdict.ok()) co_return RefusalByRules(verdict.exception());

@@ -15,7 +15,6 @@
 namespace troupe {
 namespace {
 
-constexpr SocketCalls::Load kLoadOfUserMax = {4 * SocketCalls::kOpenMax, 2 << 20};
 // With the lag of a connection, this must stay below a minute (S4).
 constexpr absl::Duration kHeldCallWaits = absl::Seconds(20);
 
@@ -44,10 +43,7 @@ void WrapForTopic(CallHeader& header, Payload& params) {
 }  // namespace
 
 bool SocketCalls::has_room() const {
-  const auto found = loads_.find(self_.Payer());
-  const Load load = found == loads_.end() ? Load() : found->second;
-  return line_->open < kOpenMax && load.calls < kLoadOfUserMax.calls &&
-         load.bytes < kLoadOfUserMax.bytes;
+  return line_->open < kOpenMax && worker_.loads.HasRoom(self_.Payer());
 }
 
 Task<void> SocketCalls::Begin(SocketMessage& message) {
@@ -184,15 +180,9 @@ std::string SocketCalls::ResultsOf(SocketRequest type, const TypeSchema::Method&
 }
 
 std::shared_ptr<void> SocketCalls::Count(size_t bytes) {
-  const auto load = loads_.try_emplace(self_.Payer()).first;
   ++line_->open;
-  ++load->second.calls;
-  load->second.bytes += bytes;
-  return std::shared_ptr<void>(nullptr, [line = line_, &loads = loads_, load, bytes](void*) {
-    --line->open;
-    load->second.bytes -= bytes;
-    if (--load->second.calls == 0) loads.erase(load);
-  });
+  auto of_user = worker_.loads.Count(self_.Payer(), bytes);
+  return std::shared_ptr<void>(nullptr, [line = line_, of_user](void*) { --line->open; });
 }
 
 }  // namespace troupe

@@ -21,14 +21,8 @@ class SocketCalls {
  public:
   static constexpr size_t kOpenMax = 64;  // A small part of a mailbox.
 
-  struct Load {
-    size_t calls = 0, bytes = 0;
-  };
-  using Loads = std::map<std::string, Load>;  // The open calls of each user on one worker.
-
-  // `loads` outlives `tasks`, which gets the open calls.
-  SocketCalls(SocketSelf& self, Loads& loads, Tasks& tasks)
-      : self_(self), loads_(loads), tasks_(tasks) {}
+  // `tasks` gets the open calls.
+  SocketCalls(SocketSelf& self, Tasks& tasks) : self_(self), tasks_(tasks) {}
   ~SocketCalls() { line_->closed = true; }
   KJ_DISALLOW_COPY(SocketCalls);
 
@@ -68,7 +62,6 @@ class SocketCalls {
 
   SocketSelf& self_;
   PublicWorker& worker_ = self_.worker;
-  Loads& loads_;
   Tasks& tasks_;
   uint64_t sequence_ = 0;  // Of the last call.
   const std::shared_ptr<Line> line_ = std::make_shared<Line>(worker_.parts.router);

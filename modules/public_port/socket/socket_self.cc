@@ -37,9 +37,7 @@ void SocketSelf::ChargeBytes(size_t bytes) {
   worker.limits.ChargeBytes(worker.self.Now(), name(), address, bytes);
 }
 
-std::string SocketSelf::Payer() const {
-  return user->is_visitor() ? absl::StrCat("at ", address) : absl::StrCat("of ", user->name);
-}
+std::string SocketSelf::Payer() const { return PayerOf(user->name, address); }
 
 HttpReply MayHaveRun(const HttpReply& problem) {
   return Problem(

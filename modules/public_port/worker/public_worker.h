@@ -12,6 +12,7 @@
 #include "troupe/http/json/json_calls.h"
 #include "troupe/http/server/http_topics.h"
 #include "troupe/http/server/node_pages.h"
+#include "troupe/public_port/limits/call_loads.h"
 #include "troupe/public_port/limits/proxies.h"
 #include "troupe/public_port/limits/public_limits.h"
 #include "troupe/public_port/public_port.h"
@@ -53,6 +54,7 @@ struct PublicWorker {
   const PublicPortOptions& options = shared.options;
   PublicLimits& limits = shared.limits;
   PeerBuffers buffers{host.timer(), shared.room};
+  CallLoads loads;
   JsonCalls calls;
   HttpTopics topics{host, calls};
   NodePages node{self};

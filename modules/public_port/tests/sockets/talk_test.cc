@@ -162,6 +162,19 @@ TEST_P(SocketTalkTest, TheCallsOfClosedSocketsCountUntilTheyEnd) {
   EXPECT_GT(Now() - begun, absl::Seconds(4));
 }
 
+TEST_P(SocketTalkTest, TheOpenCallsOfAUserAreBoundedByHttpToo) {
+  Start({"a", "b", "c"}, 1);
+  for (int i = 0; i < 256; ++i) {
+    PublicPeer peer = Connect();
+    peer.Send(
+        Post(absl::StrCat("/actors/Stall/", i, "/slow"), R"({"ms":20000})", As(Token("ann"))));
+    cluster_->Run(absl::Milliseconds(10));
+  }
+  EXPECT_THAT(Ask(Post("/actors/Stall/ann/add", "{}", As(Token("ann")))),
+              HasSubstr("has too many open calls"));
+  EXPECT_EQ(Login("bob").Ask(Add(1, "bob")), Value(1, 1));
+}
+
 TEST_P(SocketTalkTest, AMessageNamesTheUserWhoHasPublishedIt) {
   Start();
   auto ann = Login("ann"), bob = Login("bob", "b");
