@@ -74,6 +74,16 @@ void SocketCalls::SendIfAllowed(SocketMessage& message, HttpCall& call, const Wi
   if (verdict) verdicts_.add(SendHeld(lane, kj::mv(*verdict)));
 }
 
+// A question has less time than a call, which should outlast a failover of the asked actor.
+kj::Promise<void> SocketCalls::AskUntilKnown(const Held& held, kj::Promise<void> verdict) {
+  return verdict.catch_([this, &held](kj::Exception&& e) -> kj::Promise<void> {
+    if (ErrorCodeOf(e) != ErrorCode::kBusy || held.message.fail_fast) return kj::mv(e);
+    return worker_.host.timer().afterDelay(1 * kj::SECONDS).then([this, &held] {
+      return AskUntilKnown(held, worker_.users.Check(self_.user, held.wish, held.call.params));
+    });
+  });
+}
+
 kj::Promise<void> SocketCalls::SendHeld(HeldByActor::iterator lane, kj::Promise<void> verdict) {
   Held& held = lane->second.front();
   auto send = [this, &held] { Send(held.message, held.sequence, held.call); };
@@ -90,12 +100,13 @@ kj::Promise<void> SocketCalls::SendHeld(HeldByActor::iterator lane, kj::Promise<
                       return worker_.users.Check(self_.user, next.wish, next.call.params);
                     }));
   };
-  const auto left =
-      std::max(held.since + kHeldCallWaits - worker_.self.Now(), absl::ZeroDuration());
+  const auto limit = std::min(held.message.timeout.value_or(kHeldCallWaits), kHeldCallWaits);
+  const auto left = std::max(held.since + limit - worker_.self.Now(), absl::ZeroDuration());
   auto late = worker_.host.timer().afterDelay(ToKj(left)).then([]() -> kj::Promise<void> {
     return Overloaded("the service cannot answer now: try again");
   });
-  return verdict.exclusiveJoin(kj::mv(late))
+  return AskUntilKnown(held, kj::mv(verdict))
+      .exclusiveJoin(kj::mv(late))
       .then(kj::mv(send), kj::mv(refuse))
       .catch_(kj::mv(fail))
       .then(kj::mv(go_on));

@@ -52,6 +52,7 @@ class SocketCalls {
   using HeldByActor = std::map<std::pair<uint64_t, std::string>, std::list<Held>>;
 
   void SendIfAllowed(SocketMessage& message, HttpCall& call, const Wish& wish);
+  kj::Promise<void> AskUntilKnown(const Held& held, kj::Promise<void> verdict);
   kj::Promise<void> SendHeld(HeldByActor::iterator lane, kj::Promise<void> verdict);
   std::optional<HttpReply> WhyOutOfOrder(const SocketMessage& message);
   std::optional<HttpReply> Read(SocketMessage& message, HttpCall& call);

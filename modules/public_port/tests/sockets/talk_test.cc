@@ -73,6 +73,15 @@ TEST_P(SocketTalkTest, ARuleThatAsksABusyActorDelaysOnlyTheCallsToIt) {
   EXPECT_THAT(bob.Hear() + bob.Hear(), HasSubstr("subscribed"));
 }
 
+TEST_P(SocketTalkTest, ACallOutlastsAQuestionThatGetsNoAnswerInTime) {
+  options_.users.allow = {"Stall.add/* if Stall.serves", "Stall.slow/*"};
+  Start();
+  auto bob = Login("bob");
+  bob.Say("{'type':'call','id':1,'path':'/actors/Stall/hall/slow','params':{'ms':7000}}");
+  cluster_->Run(absl::Milliseconds(300));
+  EXPECT_EQ(Login("ann").Ask(Add(1, "hall")), Value(1, 2));
+}
+
 TEST_P(SocketTalkTest, TheSchemaHasTheMessagesThatUsersMayOnlyRead) {
   options_.users.allow = {"read Crier/*"};
   Start();
