@@ -32,6 +32,15 @@ class EndingEvents {
   kj::ForkedPromise<void> ended_;
 };
 
+// The promise may outlive the request.
+kj::Promise<HttpReply> PublishAs(SharedUser user, HttpTopics& topics, const HttpRequest& request,
+                                 std::string body) {
+  auto copy = kj::heap<HttpRequest>(request);
+  auto identify = kj::heap<Identify>([user](const CallMetadata&) { return user->metadata; });
+  auto sent = topics.Publish(*copy, std::move(body), *identify);
+  return sent.attach(kj::mv(copy), kj::mv(identify));
+}
+
 }  // namespace
 
 // An EventSource cannot set headers. When it reconnects, its own header names a later event.
@@ -85,14 +94,20 @@ Task<HttpReply> UserRequest::Send(JsonCalls::SharedSchema schema, std::string bo
   if (!worker_.loads.HasRoom(payer))
     co_return Problem(429, "this user or address has too many open calls; call later",
                       "overloaded");
-  const auto counted = worker_.loads.Count(payer, call.params.size_bytes());
+  auto counted = worker_.loads.Count(payer, call.params.size_bytes());
   auto checked = worker_.users.Check(user_, wish_, call.params);
   auto verdict = co_await Settled(checked);
   if (!verdict.ok()) co_return RefusalByRules(verdict.exception());
   auto sent = wish_.verb == Verb::kCall
                   ? call.Send(worker_.host, worker_.calls, worker_.node)
-                  : worker_.topics.Publish(request_, std::move(body), identify_);
-  co_return co_await sent;
+                  : PublishAs(user_, worker_.topics, request_, std::move(body));
+  // The call stays in its mailbox if the connection is pushed out, so it goes on counting.
+  auto shared = sent.fork();
+  worker_.open_calls.add(shared.addBranch()
+                             .then([](HttpReply&&) {}, [](kj::Exception&&) {})
+                             .attach(std::move(counted)));
+  auto answered = shared.addBranch();
+  co_return co_await answered;
 }
 
 Task<HttpReply> UserRequest::Stream() {

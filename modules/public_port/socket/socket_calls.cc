@@ -166,7 +166,7 @@ void SocketCalls::Send(const SocketMessage& message, uint64_t sequence, HttpCall
     self_.Refuse(id, is_known ? problem : MayHaveRun(problem));
   };
   auto sent = line_->caller.Call(std::move(header), std::move(call.params), now + limit);
-  tasks_.add(
+  worker_.open_calls.add(
       sent.then(kj::mv(answer)).catch_(kj::mv(fail)).attach(kj::mv(call.schema), Count(bytes)));
 }
 

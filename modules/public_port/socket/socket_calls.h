@@ -21,8 +21,7 @@ class SocketCalls {
  public:
   static constexpr size_t kOpenMax = 64;  // A small part of a mailbox.
 
-  // `tasks` gets the open calls.
-  SocketCalls(SocketSelf& self, Tasks& tasks) : self_(self), tasks_(tasks) {}
+  explicit SocketCalls(SocketSelf& self) : self_(self) {}
   ~SocketCalls() { line_->closed = true; }
   KJ_DISALLOW_COPY(SocketCalls);
 
@@ -63,7 +62,6 @@ class SocketCalls {
 
   SocketSelf& self_;
   PublicWorker& worker_ = self_.worker;
-  Tasks& tasks_;
   uint64_t sequence_ = 0;  // Of the last call.
   const std::shared_ptr<Line> line_ = std::make_shared<Line>(worker_.parts.router);
   HeldByActor held_;

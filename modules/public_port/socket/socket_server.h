@@ -30,7 +30,6 @@ class SocketServer {
 
   PublicWorker& worker_;
   Visits visits_{worker_.parts};
-  Tasks open_calls_{worker_.host.log(), "a call of a socket could not be answered"};
   AddressCounts standing_;  // By SocketSelf::Payer().
   std::list<SocketSelf*> sockets_;
   absl::Time described_ = absl::InfinitePast();

@@ -42,7 +42,7 @@ class SocketTalk {
   const std::list<SocketSelf*>::iterator listed_;
   kj::Own<kj::PromiseFulfiller<void>> known_;
   kj::Own<PublicLimits::Seat> seat_;
-  SocketCalls calls_{self_, server_.open_calls_};
+  SocketCalls calls_{self_};
   StandingRequests standing_{self_, server_.visits_, server_.standing_};
   absl::Time said_wait_ = absl::InfinitePast();
   kj::Promise<void> deadline_;  // Of the hello, and then of the token.

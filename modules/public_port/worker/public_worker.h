@@ -59,6 +59,7 @@ struct PublicWorker {
   HttpTopics topics{host, calls};
   NodePages node{self};
   PublicUsers users{host, shared.users, calls.origin()};
+  Tasks open_calls{host.log(), "a public call could not be answered"};  // Outlast connections.
 };
 
 }  // namespace troupe
