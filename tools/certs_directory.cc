@@ -256,6 +256,12 @@ std::string Renew(const CertsCommand& command) {
                   command.days, " days", hosts.empty() ? "" : ", also as ", hosts, "\n", client,
                   ": for the client \"", command.client, "\", such as `troupe status --certs ",
                   client, "`\n");
+  for (const std::string& name : directory.Names()) {
+    const X509List issued = directory.IssuedTo(name);
+    if (name == "node" || name == command.client || directory.IsRevoked(*issued.back())) continue;
+    absl::StrAppend(&out, directory.Folder(name), ": ends on ", UtcText(EndOf(*issued.back())),
+                    ". Renew it with --client ", name, "\n");
+  }
   const absl::Time end = EndOf(*authority.certificate);
   if (end > absl::Now() + absl::Hours(24) * command.days - absl::Hours(1)) return out;
   return absl::StrCat(out, "But the authority expires on ", UtcText(end),
