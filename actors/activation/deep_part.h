@@ -36,7 +36,8 @@ class DeepPart : public ActorPart {
 
 class Holder : public DeepPart {
  public:
-  // Answers a call with a claim of this module if it may neither run nor wait. Returns true then.
+  // Answers a call with a claim of this module if it may neither run nor wait, or an urgent call
+  // that needs no turn. Returns true then.
   virtual bool Refuses(kj::Own<InboundCall>& call) = 0;
   // Called when the turn of such a call begins. Must take a savepoint if the actor has none.
   virtual void OnTurn(const Claim& claim) = 0;

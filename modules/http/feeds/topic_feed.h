@@ -66,7 +66,7 @@ class TopicFeed {
 struct TopicFeeds::Shared {
   Host& host;
   JsonCalls& calls;
-  const size_t bytes_max;
+  const size_t bytes_max, feeds_max;
   MessageCache cache = {};
   uint64_t reads = 0;
   std::map<ActorId, std::optional<TopicFeed>> feeds = {};

@@ -4,6 +4,7 @@
 
 #include "troupe/http/feeds/topic_feed.h"
 #include "troupe/patterns/topics/named_key.h"
+#include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
 
 namespace troupe {
@@ -35,8 +36,8 @@ kj::Promise<void> TopicFeeds::Shared::Sweep() {
   return kj::READY_NOW;
 }
 
-TopicFeeds::TopicFeeds(Host& host, JsonCalls& calls, size_t bytes_max)
-    : shared_(new Shared{host, calls, bytes_max}) {}
+TopicFeeds::TopicFeeds(Host& host, JsonCalls& calls, size_t bytes_max, size_t feeds_max)
+    : shared_(new Shared{host, calls, bytes_max, feeds_max}) {}
 TopicFeeds::~TopicFeeds() noexcept(false) = default;
 
 std::unique_ptr<TopicCursor> TopicFeeds::Follow(uint64_t language_id,
@@ -44,6 +45,8 @@ std::unique_ptr<TopicCursor> TopicFeeds::Follow(uint64_t language_id,
                                                 std::string_view name, TopicPlace from,
                                                 std::function<void()> wake) {
   const ActorId id{capnp::typeId<schema::Topic>(), NamedKey("topic", name, language_id)};
+  if (shared_->feeds.size() >= shared_->feeds_max && !shared_->feeds.contains(id))
+    kj::throwFatalException(Overloaded("this node reads too many topics; subscribe later"));
   auto& [topic, feed] = *shared_->feeds.try_emplace(id).first;
   if (!feed) feed.emplace(*shared_, topic);
   return feed->Follow(std::move(language), from, std::move(wake));

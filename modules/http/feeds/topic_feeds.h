@@ -54,15 +54,19 @@ class TopicFeeds {
   // For the messages of all feeds. Beyond it the oldest go, and slow readers get them again from
   // the topic.
   static constexpr size_t kBytesMax = 32 << 20;
+  // Each feed takes about 10 kB and one open call. From 32,768 open calls on, a worker's feeds
+  // would poll, and leave it no time.
+  static constexpr size_t kFeedsMax = 24'576;
 
   // Both references outlive this object, which outlives its cursors.
-  TopicFeeds(Host& host, JsonCalls& calls, size_t bytes_max = kBytesMax);
+  TopicFeeds(Host& host, JsonCalls& calls, size_t bytes_max = kBytesMax,
+             size_t feeds_max = kFeedsMax);
   ~TopicFeeds() noexcept(false);
 
   // Begins to read the topic `name` of the interface `language_id`, at any place that a client
   // names, or from now on if `from` is empty. Call Next() at once. `wake` is called from the event
   // loop, never from within these functions, and may use, make and destroy any cursors. Throws
-  // FAILED if the name is empty or too long.
+  // FAILED if the name is empty or too long, and OVERLOADED if there is no room for another feed.
   std::unique_ptr<TopicCursor> Follow(uint64_t language_id, JsonCalls::SharedSchema language,
                                       std::string_view name, TopicPlace from,
                                       std::function<void()> wake);

@@ -57,6 +57,20 @@ class TopicFeedsTest : public TopicTest {
   std::deque<FeedReader> readers_;
 };
 
+TEST_P(TopicFeedsTest, AFullWorkerTakesReadersOnlyForItsTopics) {
+  Begin();
+  Open();
+  feeds_.emplace(client_->host(), *calls_, TopicFeeds::kBytesMax, 1);
+  Join();
+  EXPECT_THAT(ErrorOf(kj::evalNow([&] { Join({}, "weekly"); })),
+              HasSubstr("this node reads too many topics; subscribe later"));
+  FeedReader& second = Join();
+  Settle();
+  Publish();
+  Settle();
+  EXPECT_THAT(second.numbers, ElementsAre(1));
+}
+
 TEST_P(TopicFeedsTest, ThousandsWhoComeWithAnyPlacesCostFewReads) {
   Begin({.messages_max = 100});
   Open();

@@ -85,8 +85,9 @@ Task<TopicPage> TopicReader::Await(TopicPlace from) {
     if (page.ok() && page.value().span.end() != from) co_return page.Get();
     if (!page.ok() && IsFinalForReader(page.exception()) && !std::exchange(warned, true))
       WarnOfTopic(host_.log(), topic_, page.exception());
-    // A node that has no room for waiting calls answers at once. The reader then polls.
-    const bool has_waited = host_.clock().Now() - began >= kReadTopicAgain.max;
+    // A node that has no room for waiting calls answers at once. The reader then polls, and pauses
+    // even if the answer was slow.
+    const bool has_waited = host_.clock().Now() - began > kDeadlineWithoutWait;
     pause = has_waited ? absl::ZeroDuration() : kReadTopicAgain.Next(pause);
     auto paused = host_.timer().afterDelay(ToKj(pause));
     co_await paused;

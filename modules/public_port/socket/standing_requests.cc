@@ -12,8 +12,8 @@ namespace troupe {
 namespace {
 
 constexpr size_t kStandingRequestsMax = 256;  // They take about 2 kB each.
-// Each topic holds an open call of the worker, and with too many of these all readers must poll.
-constexpr size_t kTopicsOfPayerMax = 1024;
+// The second half of a worker's feeds is for those who read few topics.
+size_t TopicsOfPayerMax(size_t feeds) { return feeds < TopicFeeds::kFeedsMax / 2 ? 1024 : 16; }
 
 }  // namespace
 
@@ -59,7 +59,10 @@ void StandingRequests::Begin(Entry& entry, JsonCalls::SharedSchema schema, Topic
   Guard(entry);
   const bool reads = entry.wish.verb == Verb::kRead;
   const auto begin = [&] { reads ? Subscribe(entry, schema, from) : Enter(entry); };
-  KJ_IF_MAYBE (e, kj::runCatchingExceptions(kj::cp(begin))) Refuse(entry, Problem(400, Words(*e)));
+  KJ_IF_MAYBE (e, kj::runCatchingExceptions(kj::cp(begin))) {
+    const bool full = e->getType() == kj::Exception::Type::OVERLOADED;
+    Refuse(entry, full ? Problem(503, Words(*e), "overloaded") : Problem(400, Words(*e)));
+  }
 }
 
 std::optional<HttpReply> StandingRequests::WhyNotAdded(const Wish& wish) const {
@@ -71,9 +74,9 @@ std::optional<HttpReply> StandingRequests::WhyNotAdded(const Wish& wish) const {
                    absl::StrCat("member path: expected a key of at most ", kKeyBytesMax, " bytes"));
   if (wish.verb == Verb::kRead) {
     // Many visitors may share an address, so each socket gets one.
-    const size_t topics =
-        std::min<size_t>(of_payers_.Of(self_.Payer()), worker_.topics.feeds().counts().feeds);
-    if (entries_.empty() || topics < kTopicsOfPayerMax) return std::nullopt;
+    const size_t feeds = worker_.topics.feeds().counts().feeds;
+    const size_t topics = std::min<size_t>(of_payers_.Of(self_.Payer()), feeds);
+    if (entries_.empty() || topics < TopicsOfPayerMax(feeds)) return std::nullopt;
     return Problem(429, "this user or address reads too many topics; subscribe later",
                    "overloaded");
   }
