@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "troupe/runtime/certificates.h"
 #include "troupe/runtime/host.h"
 
 namespace troupe {
@@ -16,6 +17,11 @@ std::vector<std::string> CertificateNotices(Host& host);
 
 // Ends the connections of clients whose certificates have expired since their handshakes.
 void EndExpiredClients(Host& host);
+
+// Refuses `next` if it loses what `current` has: the revocation list, or an authority that vouches
+// for the own certificate. Both must have passed CheckCertificates() once.
+absl::Status CheckRenewal(const Certificates& current, const Certificates& next,
+                          const std::string& directory);
 
 // Logs once that the new `files` cannot be used, and keeps a notice until `reason` is empty.
 void NoteRefusedRenewal(Host& host, const std::string& files, const std::string& reason);

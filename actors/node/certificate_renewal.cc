@@ -19,7 +19,9 @@ kj::Promise<void> CertificateRenewal::Look() {
         if (std::error_code error; !std::filesystem::exists(directory, error) && !error) {
           *found = absl::NotFoundError("");
         } else if (found->ok() && **found != current) {
-          if (auto checked = check(**found, directory); !checked.ok()) *found = checked;
+          absl::Status checked = check(**found, directory);
+          if (checked.ok()) checked = CheckRenewal(current, **found, directory);
+          if (!checked.ok()) *found = checked;
         }
       })
       .then([this, found] { TakeUp(std::move(*found)); });

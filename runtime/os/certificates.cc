@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/runtime/certificate_notices.h"
 #include "troupe/runtime/os/tls_context.h"
 #include "troupe/runtime/read_file.h"
 
@@ -72,6 +73,22 @@ absl::Status CheckNodeCertificates(const Certificates& certificates, const std::
     if (!why.empty()) return BadOwnCertificate(directory, "would be refused by the nodes: " + why);
   }
   return absl::OkStatus();
+}
+
+absl::Status CheckRenewal(const Certificates& current, const Certificates& next,
+                          const std::string& directory) {
+  if (!current.revoked.empty() && next.revoked.empty()) {
+    return absl::InvalidArgumentError(
+        directory + "/ca.crl is gone, which would let the revoked in: copy it back");
+  }
+  const auto why_not = [](const Certificates& files) {
+    return VerifyChain(CertificatesIn(files.certificate), CertificatesIn(files.authority),
+                       X509_PURPOSE_SSL_CLIENT)
+        .error;
+  };
+  const std::string why = why_not(next);
+  if (why.empty() || !why_not(current).empty()) return absl::OkStatus();
+  return BadOwnCertificate(directory, "would be refused by the nodes: " + why);
 }
 
 absl::StatusOr<Certificates> ReadCertificates(const std::string& directory) {

@@ -1,5 +1,6 @@
 // Certificates over their life: other authorities, renewal, rotation, revocation and expiry.
 #include "certificates_fixture.h"
+#include "troupe/runtime/certificate_notices.h"
 
 namespace troupe {
 namespace {
@@ -84,6 +85,28 @@ TEST_F(CertificateLife, ANodeRefusesARenewalThatWouldNotVerifyAndItsStatusSaysSo
                                    HasSubstr("the certificate of this node expires on")));
   Shell("echo nonsense >certs/node/ca.crl");
   EXPECT_THAT(WhyNoNode("certs/node"), HasSubstr("has no revocation list, or a damaged one"));
+}
+
+TEST_F(CertificateLife, TheRevokedStayOutIfTheListVanishes) {
+  Troupe("certs --client ann " + certs());
+  Shell("cp -r certs/ann stolen");
+  Troupe("certs revoke ann " + certs());
+  ClusterProcesses nodes(Plan(1));
+  nodes.StartAll();
+  ASSERT_TRUE(Logs(nodes.nodes()[0], "ready"));
+  Shell("rm certs/node/ca.crl");
+  nodes.Kill(0, SIGHUP);
+  ASSERT_TRUE(Logs(nodes.nodes()[0], "ca.crl is gone, which would let the revoked in"));
+  EXPECT_THAT(ErrorWith("stolen", nodes), HasSubstr("it is revoked"));
+}
+
+TEST_F(CertificateLife, AClientTakesARenewalOfAForeignAuthorityOnlyIfItHadOne) {
+  Troupe("certs " + directory_ + "/other");
+  Sign("foreign", "client", "other/authority/ca");
+  const auto own = ReadCertificates(certs() + "/client").value();
+  const auto foreign = ReadCertificates(directory_ + "/foreign").value();
+  EXPECT_THAT(CheckRenewal(own, foreign, "").ToString(), HasSubstr("would be refused"));
+  EXPECT_TRUE(CheckRenewal(foreign, foreign, "").ok());
 }
 
 TEST_F(CertificateLife, TheCommandRefusesARenewalThatWouldNotVerify) {
