@@ -5,6 +5,7 @@
 #include "troupe/actors/call.capnp.h"
 #include "troupe/actors/node/node_impl.h"
 #include "troupe/actors/node/status_of_node.h"
+#include "troupe/runtime/certificate_notices.h"
 #include "troupe/runtime/version.h"
 
 namespace troupe {
@@ -81,6 +82,8 @@ kj::Promise<Payload> Node::Impl::CollectStatus() {
       turns[i].setMilliseconds(
           static_cast<uint64_t>(absl::ToInt64Milliseconds(sum.long_turns[i].since)));
     }
+    if (const uint32_t trust = TrustFingerprint(machine_.control()))
+      sum.top.push_back({TopEntry::Kind{kTrustEntryKind}, "", trust});
     auto top = out.initTop(static_cast<unsigned>(sum.top.size()));
     for (unsigned i = 0; i < top.size(); ++i) {
       top[i].setKind(static_cast<uint8_t>(sum.top[i].kind));

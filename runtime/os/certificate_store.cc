@@ -13,9 +13,11 @@
 
 namespace troupe {
 
-CertificateStore::Peer::Peer(CertificateStore& store, int socket, std::vector<std::string> chain,
-                             absl::Time end)
-    : store_(store), socket_(socket), chain_(std::move(chain)), end_(end) {
+constexpr size_t kExpiringClientsNamed = 5;
+
+CertificateStore::Peer::Peer(CertificateStore& store, int socket, std::string name,
+                             std::vector<std::string> chain, absl::Time end)
+    : store_(store), socket_(socket), name_(std::move(name)), chain_(std::move(chain)), end_(end) {
   const std::lock_guard lock(store_.mutex_);
   store_.peers_.insert(this);
   EndIfDistrusted();  // The handshake may have used an older list.
@@ -86,6 +88,15 @@ std::vector<std::string> CertificateStore::Notices(absl::Time now) const {
     notices.push_back(absl::StrCat(certificate, end < now ? " has expired on " : " expires on ",
                                    UtcText(end), ": renew it"));
   }
+  std::set<std::pair<absl::Time, std::string>> clients;
+  for (const Peer* peer : peers_) {
+    if (peer->end_ - now <= kRenewBefore) clients.emplace(peer->end_, peer->name_);
+    if (clients.size() > kExpiringClientsNamed) clients.erase(std::prev(clients.end()));
+  }
+  for (const auto& [end, name] : clients) {
+    notices.push_back(absl::StrCat("the certificate with which client ", name,
+                                   " has connected expires on ", UtcText(end), ": renew it"));
+  }
   for (const auto& [files, reason] : refusals_) {
     if (!reason.empty()) notices.push_back("the old certificates stay in use, because " + reason);
   }
@@ -96,6 +107,12 @@ std::vector<std::string> CertificateNotices(Host& host) {
   Security* const security = SecurityOf(host);
   if (security == nullptr) return {};
   return security->certificates.Notices(host.clock().WallNow());
+}
+
+uint32_t TrustFingerprint(Host& host) {
+  Security* const security = SecurityOf(host);
+  const SharedTlsContext context = security != nullptr ? security->certificates.Get() : nullptr;
+  return context ? context->trust : 0;
 }
 
 void EndExpiredClients(Host& host) {

@@ -25,7 +25,8 @@ class CertificateStore {
   class Peer {
    public:
     // `chain` has the SerialOf() of its certificates, and `end` is their first. A node has none.
-    Peer(CertificateStore& store, int socket, std::vector<std::string> chain, absl::Time end);
+    Peer(CertificateStore& store, int socket, std::string name, std::vector<std::string> chain,
+         absl::Time end);
     ~Peer();
     const char* fault() const { return fault_; }  // Unless it is null, the socket is shut down.
 
@@ -36,6 +37,7 @@ class CertificateStore {
 
     CertificateStore& store_;
     const int socket_;
+    const std::string name_;
     const std::vector<std::string> chain_;
     const absl::Time end_;
     std::atomic<const char*> fault_ = nullptr;

@@ -1,9 +1,12 @@
 #include "troupe/runtime/os/tls_context.h"
 
+#include <openssl/sha.h>
+
 #include <algorithm>
 #include <string_view>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "kj/debug.h"
 
 namespace troupe {
@@ -56,6 +59,16 @@ absl::StatusOr<X509List> SetIdentity(TlsContext& context, const PemFile& chain,
   return shown;
 }
 
+uint32_t FingerprintOfTrust(const TlsContext& context) {
+  const std::string all =
+      absl::StrJoin(context.authorities, ",") + ";" + absl::StrJoin(context.revoked, ",");
+  unsigned char hash[SHA256_DIGEST_LENGTH] = {};
+  EVP_Digest(all.data(), all.size(), hash, nullptr, EVP_sha256(), nullptr);
+  uint32_t first = 0;
+  for (int i = 0; i < 4; ++i) first = first << 8 | hash[i];
+  return first | 1;
+}
+
 // OpenSSL has checked the lengths in `offers`.
 int ChooseHttp(SSL*, const unsigned char** out, unsigned char* out_size,
                const unsigned char* offers, unsigned size, void*) {
@@ -91,6 +104,7 @@ absl::StatusOr<SharedTlsContext> ClusterContext(const Certificates& certificates
   SSL_CTX_set_cert_store(ssl, StoreOf(authorities).release());
   for (const auto& authority : authorities) context->authorities.insert(SerialOf(*authority));
   context->revoked = SerialsRevokedBy(certificates.revoked);
+  context->trust = FingerprintOfTrust(*context);
   const X509List chain = VerifyChain(*shown, authorities, X509_PURPOSE_SSL_CLIENT).chain;
   if (shown->size() == 1 && chain.size() > 1) ShowIssuers(ssl, chain);
   for (size_t i = 1; i < chain.size(); ++i) {

@@ -19,6 +19,7 @@ struct TlsContext {
   std::unique_ptr<SSL_CTX, decltype(&SSL_CTX_free)> ssl{SSL_CTX_new(TLS_method()), SSL_CTX_free};
   std::set<std::string> revoked;                      // See SerialOf().
   std::set<std::string> authorities;                  // Likewise.
+  uint32_t trust = 0;                                 // A fingerprint of these two.
   absl::Time end;                                     // Of the own certificate.
   absl::Time authority_end = absl::InfiniteFuture();  // The first end among its issuers.
 };

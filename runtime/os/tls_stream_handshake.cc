@@ -24,7 +24,8 @@ kj::Promise<void> TlsStream::Handshake(Security& security) {
     if (SSL_get0_peer_certificate(ssl()) == nullptr) return;
     const auto* const chain = SSL_get0_verified_chain(ssl());
     std::vector<std::string> serials;
-    const bool is_node = CommonNameOf(*SSL_get0_peer_certificate(ssl())) == kNodeCertificateName;
+    const std::string name = CommonNameOf(*SSL_get0_peer_certificate(ssl()));
+    const bool is_node = name == kNodeCertificateName;
     absl::Time end = absl::InfiniteFuture();
     for (int i = 0; i < sk_X509_num(chain); ++i) {
       const X509& certificate = *sk_X509_value(chain, i);
@@ -32,7 +33,7 @@ kj::Promise<void> TlsStream::Handshake(Security& security) {
       if (!is_node) end = std::min(end, EndOf(certificate));
     }
     peer_ = std::make_unique<CertificateStore::Peer>(security.certificates, getFd().orDefault(-1),
-                                                     std::move(serials), end);
+                                                     name, std::move(serials), end);
   });
 }
 

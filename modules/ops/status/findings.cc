@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "troupe/runtime/certificate_notices.h"
 
 namespace troupe {
 namespace {
@@ -251,6 +252,23 @@ void FindMissingCopies(const StatusReport& report, std::vector<Finding>& out) {
   }
 }
 
+void FindUnequalTrust(const StatusReport& report, std::vector<Finding>& out) {
+  std::map<uint64_t, std::vector<std::string>> nodes;  // By fingerprint.
+  for (const NodeRow& node : report.nodes) {
+    for (const TopEntry& entry : node.answer.top) {
+      if (entry.kind == TopEntry::Kind{kTrustEntryKind}) nodes[entry.value].push_back(node.name);
+    }
+  }
+  if (nodes.size() < 2) return;
+  std::vector<std::string> groups;
+  for (const auto& [trust, names] : nodes) groups.push_back(JoinNames(names));
+  std::ranges::sort(groups);
+  out.push_back({Grade::kWarning,
+                 "The nodes have different authorities or revocation lists: one set on " +
+                     absl::StrJoin(groups, ", another on "),
+                 "Copy the newest ca.crt and ca.crl to all nodes"});
+}
+
 // The list keeps older calls, too, but they no longer say how the cluster is.
 void FindFailedCalls(const StatusReport& report, std::vector<Finding>& out) {
   absl::Time now = absl::InfinitePast();
@@ -276,6 +294,7 @@ std::vector<Finding> FindingsOf(const StatusReport& report) {
   FindSlow(report, out);
   FindNodes(report, out);
   FindShards(report, out);
+  FindUnequalTrust(report, out);  // Before the notices, which may last for weeks.
   FindActors(report, out);
   FindMissingCopies(report, out);  // After the notices of the nodes, which may name the cause.
   FindAbandonedTypes(report, out);

@@ -109,6 +109,34 @@ TEST_F(CertificateLife, AClientTakesARenewalOfAForeignAuthorityOnlyIfItHadOne) {
   EXPECT_TRUE(CheckRenewal(foreign, foreign, "").ok());
 }
 
+TEST_F(CertificateLife, TheStatusSaysThatANodeHasMissedARevocation) {
+  Troupe("certs --client ann " + certs());
+  Shell("cp -r certs/node late");
+  Troupe("certs revoke ann " + certs());
+  auto plan = Plan(2);
+  plan.places[0].arguments = std::exchange(plan.arguments, {});
+  plan.places[1].arguments = {"--certs", directory_ + "/late"};
+  ClusterProcesses nodes(plan);
+  nodes.StartAll();
+  for (const auto& node : nodes.nodes()) ASSERT_TRUE(Logs(node, "ready"));
+  const auto warns = [&] {
+    return Status(nodes).find("different authorities") != std::string::npos;
+  };
+  for (const auto end = absl::Now() + kLimit; !warns();) ASSERT_LT(absl::Now(), end);
+  Shell("cp certs/node/ca.crl late");
+  Reload(nodes, 1, 1);
+  EXPECT_FALSE(warns());
+}
+
+TEST_F(CertificateLife, TheStatusNamesAClientWhoseCertificateExpiresSoon) {
+  Sign("shop", "shop", ours_, "-days 5");
+  ClusterProcesses nodes(Plan(1));
+  nodes.StartAll();
+  Client shop({.nodes = nodes.addresses(), .certs = directory_ + "/shop"});
+  shop.Get<Greeter>("x").Greet("a").Wait();
+  EXPECT_THAT(Status(nodes), HasSubstr("client shop has connected expires on"));
+}
+
 TEST_F(CertificateLife, TheCommandRefusesARenewalThatWouldNotVerify) {
   const std::string before = TextOf(certs() + "/node/tls.crt");
   Shell("rm -r certs/authority");
