@@ -98,7 +98,7 @@ std::vector<std::string> CertificateStore::Notices(absl::Time now) const {
                                    " has connected expires on ", UtcText(end), ": renew it"));
   }
   for (const auto& [files, reason] : refusals_) {
-    if (!reason.empty()) notices.push_back("the old certificates stay in use, because " + reason);
+    if (!reason.empty()) notices.push_back(reason);
   }
   return notices;
 }
@@ -120,7 +120,9 @@ void EndExpiredClients(Host& host) {
 }
 
 void NoteRefusedRenewal(Host& host, const std::string& files, const std::string& reason) {
-  if (!SecurityOf(host)->certificates.NoteRefusal(files, reason) || reason.empty()) return;
+  const std::string notice =
+      reason.empty() ? "" : "the old certificates stay in use, because " + reason;
+  if (!SecurityOf(host)->certificates.NoteRefusal(files, notice) || reason.empty()) return;
   host.log().Warning("the new certificates cannot be used; the old ones stay in use",
                      {{"reason", reason}});
 }

@@ -16,6 +16,12 @@ constexpr auto kPublicFilesPause = 2 * kj::SECONDS;
 // Whoever steals the keys for tickets can read the sessions of TLS 1.2 that were made with them.
 constexpr absl::Duration kTicketKeysLife = absl::Hours(12);
 
+// A flawed certificate never replaces a good one. But it is better than a node that does not start.
+std::string WhyWorse(const TlsContext& next, const TlsContext& current) {
+  if (!current.flaw.empty() || current.end < absl::Now()) return "";
+  return current.has_intermediate && !next.has_issuer ? kLacksIssuer : next.flaw;
+}
+
 class FileServerTls final : public ServerTls, public std::enable_shared_from_this<FileServerTls> {
  public:
   FileServerTls(std::string chain_file, std::string key_file)
@@ -27,9 +33,14 @@ class FileServerTls final : public ServerTls, public std::enable_shared_from_thi
     const auto chain = ReadFile(chain_file_), key = ReadFile(key_file_);
     if (!chain.ok() || !key.ok()) return chain.ok() ? key.status() : chain.status();
     const bool changed = *chain + *key != loaded_;
-    if (!changed && absl::Now() < loaded_at_ + kTicketKeysLife) return false;
+    const SharedTlsContext current = Context();
+    // A flaw may pass with time.
+    if (!changed && absl::Now() < loaded_at_ + kTicketKeysLife && current->flaw.empty())
+      return false;
     auto made = PublicContext({chain_file_, *chain}, {key_file_, *key});
     if (!made.ok()) return made.status();
+    if (const std::string why = current ? WhyWorse(**made, *current) : ""; !why.empty())
+      return absl::InvalidArgumentError(chain_file_ + " " + why);
     loaded_ = *chain + *key;
     loaded_at_ = absl::Now();
     const std::lock_guard lock(mutex_);
@@ -38,7 +49,7 @@ class FileServerTls final : public ServerTls, public std::enable_shared_from_thi
   }
 
   kj::Promise<void> Follow(Host& host) override {
-    SecurityOf(host)->certificates.NoteEnd("the certificate of the public port", Context()->end);
+    Report(host);
     return host.timer()
         .afterDelay(kPublicFilesPause)
         .then([this, &host] { return Look(host); })
@@ -60,6 +71,17 @@ class FileServerTls final : public ServerTls, public std::enable_shared_from_thi
   SharedTlsContext Context() {
     const std::lock_guard lock(mutex_);
     return context_;
+  }
+
+  void Report(Host& host) {
+    const SharedTlsContext context = Context();
+    CertificateStore& store = SecurityOf(host)->certificates;
+    store.NoteEnd("the certificate of the public port", context->end);
+    const std::string notice =
+        context->flaw.empty()
+            ? ""
+            : "browsers will refuse the public port: " + chain_file_ + " " + context->flaw;
+    if (store.NoteRefusal("the public port", notice) && !notice.empty()) host.log().Error(notice);
   }
 
   kj::Promise<void> Look(Host& host) {

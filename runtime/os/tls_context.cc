@@ -69,6 +69,25 @@ uint32_t FingerprintOfTrust(const TlsContext& context) {
   return first | 1;
 }
 
+// Returns the certificate that has signed the first one, or null.
+const X509* IssuerAmong(const X509List& shown) {
+  const auto found = std::ranges::find_if(shown, [&](const auto& one) {
+    return X509_verify(shown[0].get(), X509_get0_pubkey(one.get())) == 1;
+  });
+  TakeOpenSslError();
+  return found == shown.end() ? nullptr : found->get();
+}
+
+// Their roots are unknown here, and above the issuer they may find a way of their own.
+std::string WhyBrowsersRefuse(const X509List& shown, const X509* issuer) {
+  if (auto why = WhyNotValidNow(*shown[0]); !why.empty()) return why;
+  if (X509_check_purpose(shown[0].get(), X509_PURPOSE_SSL_SERVER, 0) != 1)
+    return "lacks the usage serverAuth";
+  if (issuer == nullptr) return shown.size() > 1 ? kLacksIssuer : "";
+  const std::string why = WhyNotValidNow(*issuer);
+  return why.empty() ? "" : "has an issuer that " + why;
+}
+
 // OpenSSL has checked the lengths in `offers`.
 int ChooseHttp(SSL*, const unsigned char** out, unsigned char* out_size,
                const unsigned char* offers, unsigned size, void*) {
@@ -117,7 +136,14 @@ absl::StatusOr<SharedTlsContext> PublicContext(const PemFile& chain, const PemFi
   auto context = std::make_shared<TlsContext>();
   const auto shown = SetIdentity(*context, chain, key);
   if (!shown.ok()) return shown.status();
-  if (auto why = WhyNotValidNow(*shown->front()); !why.empty()) return BadPem(chain.name, why);
+  const X509* const issuer = IssuerAmong(*shown);
+  context->flaw = WhyBrowsersRefuse(*shown, issuer);
+  if (issuer != nullptr) {
+    context->has_issuer = true;
+    context->has_intermediate =
+        X509_NAME_cmp(X509_get_subject_name(issuer), X509_get_issuer_name(issuer)) != 0;
+    context->end = std::min(context->end, EndOf(*issuer));
+  }
   SSL_CTX* const ssl = context->ssl.get();
   SSL_CTX_set_min_proto_version(ssl, TLS1_2_VERSION);
   KJ_REQUIRE(SSL_CTX_set_cipher_list(ssl, "ECDHE+AESGCM:ECDHE+CHACHA20") == 1);

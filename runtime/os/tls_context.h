@@ -22,8 +22,14 @@ struct TlsContext {
   uint32_t trust = 0;                                 // A fingerprint of these two.
   absl::Time end;                                     // Of the own certificate.
   absl::Time authority_end = absl::InfiniteFuture();  // The first end among its issuers.
+  // For the public port only:
+  std::string flaw;               // Why browsers would have refused it when it was made, or empty.
+  bool has_issuer = false;        // The file has the certificate's issuer.
+  bool has_intermediate = false;  // That issuer is no root.
 };
 using SharedTlsContext = std::shared_ptr<const TlsContext>;
+
+inline constexpr char kLacksIssuer[] = "lacks the certificate of its issuer: use the full chain";
 
 struct PemFile {
   std::string name;

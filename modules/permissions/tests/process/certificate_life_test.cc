@@ -1,6 +1,7 @@
 // Certificates over their life: other authorities, renewal, rotation, revocation and expiry.
 #include "certificates_fixture.h"
 #include "troupe/runtime/certificate_notices.h"
+#include "troupe/runtime/server_tls.h"
 
 namespace troupe {
 namespace {
@@ -135,6 +136,28 @@ TEST_F(CertificateLife, TheStatusNamesAClientWhoseCertificateExpiresSoon) {
   Client shop({.nodes = nodes.addresses(), .certs = directory_ + "/shop"});
   shop.Get<Greeter>("x").Greet("a").Wait();
   EXPECT_THAT(Status(nodes), HasSubstr("client shop has connected expires on"));
+}
+
+TEST_F(CertificateLife, ThePublicPortStartsWithAFlawedCertificateAndSaysSo) {
+  const std::string past = "-startdate 200101000000Z -enddate 200102000000Z";
+  Sign("late", "site", ours_, past);
+  Sign("usage", "site", ours_, "-days 100", "extendedKeyUsage=clientAuth");
+  Sign("mid", "mid", ours_, past, "basicConstraints=CA:TRUE");
+  Sign("below", "site", "mid/tls");
+  Sign("wrong", "site", ours_);
+  Shell("cat mid/tls.crt | tee -a below/tls.crt wrong/tls.crt");
+  auto machine = UvMachine::Create({.node = "n"}).value();
+  for (const auto& [folder, why] :
+       {std::pair{"/late", "has expired"}, std::pair{"/usage", "lacks the usage serverAuth"},
+        std::pair{"/below", "has an issuer that has expired"},
+        std::pair{"/wrong", "lacks the certificate of its issuer"}}) {
+    const std::string files = directory_ + folder + "/tls";
+    const auto tls = ServerTls::Open(files + ".crt", files + ".key").value();
+    auto following = tls->Follow(machine->control());
+    EXPECT_THAT(CertificateNotices(machine->control()),
+                ::testing::Contains(
+                    AllOf(HasSubstr("browsers will refuse the public port"), HasSubstr(why))));
+  }
 }
 
 TEST_F(CertificateLife, TheCommandRefusesARenewalThatWouldNotVerify) {

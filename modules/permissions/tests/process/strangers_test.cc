@@ -189,6 +189,16 @@ TEST_F(ServerTlsTest, SpeaksOnlyModernTlsAndResumes) {
               HasSubstr("this port uses TLS: use https:// or wss://"));
 }
 
+TEST_F(ServerTlsTest, RefusesARenewalThatBrowsersWouldRefuse) {
+  Make("second", "rsa:2048 -addext extendedKeyUsage=clientAuth");
+  auto following = tls_->Follow(host_).eagerlyEvaluate(nullptr);
+  for (const auto end = absl::Now() + kLimit; CertificateNotices(host_).size() < 2;) {
+    ASSERT_LT(absl::Now(), end);
+    host_.timer().afterDelay(20 * kj::MILLISECONDS).wait(machine_->wait_scope());
+  }
+  EXPECT_THAT(Visit(""), HasSubstr("first"));
+}
+
 TEST_F(ServerTlsTest, FollowsItsFilesButKeepsTheOldOnesIfTheyAreBad) {
   auto following = tls_->Follow(host_).eagerlyEvaluate(nullptr);
   EXPECT_THAT(CertificateNotices(host_),
