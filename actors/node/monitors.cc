@@ -21,7 +21,8 @@ constexpr char kHowToConnect[] =
 
 // Returns the path of a request that only reads, or else an empty text.
 std::string_view MonitoredPath(std::string_view line) {
-  if (!line.starts_with("GET ") && !line.starts_with("HEAD ")) return "";
+  if (!line.starts_with("GET ") && !line.starts_with("HEAD ") && !line.starts_with("OPTIONS "))
+    return "";
   line.remove_prefix(line.find(' ') + 1);
   line = line.substr(0, line.find_first_of(" ?\r\n"));
   if (!line.starts_with("http://") && !line.starts_with("https://")) return line;

@@ -90,6 +90,7 @@ TEST_F(Strangers, AMonitorLearnsOnlyWhetherANodeRunsAndServes) {
     for (const auto ask : {AskPlainly, AskByTls}) {
       EXPECT_THAT(ask(at, "HEAD http://n1/health?x"), HasSubstr("200 OK"));
       EXPECT_THAT(ask(at, "GET /ready"), HasSubstr(started == 0 ? "503 Service" : "200 OK"));
+      EXPECT_THAT(ask(at, "OPTIONS /health"), HasSubstr("200 OK"));
       for (const char* more :
            {"GET /metrics", "GET /health/../cluster", "POST /actors/Greeter/a/greet"}) {
         EXPECT_THAT(ask(at, more),
