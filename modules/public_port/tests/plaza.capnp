@@ -12,7 +12,7 @@ interface Stall $Troupe.actor(state = "StallState") {
   big @5 (bytes :UInt32) -> (text :Text) $Troupe.readOnly;
   secret @6 () -> ();
   meet @7 (other :Stall) -> ();
-  serves @8 (user :Text) -> (yes :Bool) $Troupe.readOnly;
+  welcomes @8 (user :Text) -> (yes :Bool) $Troupe.readOnly;
 }
 struct NoDeal { why @0 :Text; }
 struct StallState { value @0 :UInt64; }

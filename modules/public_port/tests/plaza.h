@@ -31,7 +31,7 @@ class StallActor final : public Stall::Actor, public Visited {
     throw NoDeal::Error({text});
   }
   Task<std::string> Big(uint32_t bytes) override { co_return std::string(bytes, 'x'); }
-  Task<bool> Serves(std::string) override { co_return true; }
+  Task<bool> Welcomes(std::string) override { co_return true; }
   Task<void> Secret() override { co_return; }
   Task<void> Meet(Stall::Ref) override { co_return; }
 };

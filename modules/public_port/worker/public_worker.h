@@ -20,6 +20,7 @@
 #include "troupe/public_port/worker/public_pages.h"
 #include "troupe/rpc/peer_buffers.h"
 #include "troupe/runtime/server_tls.h"
+#include "troupe/runtime/tasks.h"
 
 namespace troupe {
 

@@ -56,7 +56,7 @@ TEST_P(SocketTalkTest, EachRequestIsJudged) {
 }
 
 TEST_P(SocketTalkTest, ARuleThatAsksABusyActorDelaysOnlyTheCallsToIt) {
-  options_.users.allow = {"Stall.add/* if Stall.serves", "read Crier/* if Stall.serves",
+  options_.users.allow = {"Stall.add/* if Stall.welcomes", "read Crier/* if Stall.welcomes",
                           "Stall.slow/*", "Stall.value/*"};
   Start();
   auto ann = Login("ann"), bob = Login("bob");
@@ -74,7 +74,7 @@ TEST_P(SocketTalkTest, ARuleThatAsksABusyActorDelaysOnlyTheCallsToIt) {
 }
 
 TEST_P(SocketTalkTest, ACallOutlastsAQuestionThatGetsNoAnswerInTime) {
-  options_.users.allow = {"Stall.add/* if Stall.serves", "Stall.slow/*"};
+  options_.users.allow = {"Stall.add/* if Stall.welcomes", "Stall.slow/*"};
   Start();
   auto bob = Login("bob");
   bob.Say("{'type':'call','id':1,'path':'/actors/Stall/hall/slow','params':{'ms':7000}}");
