@@ -5,6 +5,7 @@
 #include <sys/uio.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "kj/debug.h"
 #include "kj/vector.h"
@@ -15,6 +16,11 @@ namespace troupe {
 
 namespace {
 constexpr size_t kPiecesPerCall = 64;  // Writes with more pieces take several system calls.
+// A stream's share of a round ends when both are used, so quiet and cheap streams never wait.
+constexpr size_t kShareBytes = 16 << 10;
+constexpr kj::Duration kShareTime = 2 * kj::MILLISECONDS;
+// A loop that other work keeps busy for so long must still read.
+constexpr kj::Duration kRoundTimeMax = 5 * kj::SECONDS;
 }  // namespace
 
 // A read that waits for data. The read's promise owns this object. If the caller drops the promise
@@ -73,7 +79,7 @@ class UvStream::WriteOp {
 };
 
 UvStream::UvStream(UvEventPort& port, OwnFd fd)
-    : fd_(kj::mv(fd)), watcher_(kj::heap<FdWatcher>(port, fd_.get(), *this)) {
+    : port_(port), fd_(kj::mv(fd)), watcher_(kj::heap<FdWatcher>(port, fd_.get(), *this)) {
   const int on = 1;
   // The call fails on Unix sockets, which does no harm.
   ::setsockopt(fd_.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
@@ -114,7 +120,14 @@ kj::Promise<size_t> UvStream::tryRead(void* buffer, size_t min_bytes, size_t max
   return kj::newAdaptedPromise<size_t, ReadOp>(*this, reading);
 }
 
+bool UvStream::HasHadItsShare() const {
+  if (round_bytes_ < kShareBytes) return false;
+  const kj::Duration age = port_.timer().now() - round_began_;
+  return age > kShareTime && age < kRoundTimeMax;
+}
+
 UvStream::Progress UvStream::ReadSome(Reading& reading) {
+  if (HasHadItsShare()) return Progress::kBlocked;
   while (true) {
     const size_t room = reading.max - reading.have;
     ssize_t n = Retrying([&] { return ::recv(fd_.get(), reading.buffer + reading.have, room, 0); });
@@ -125,6 +138,10 @@ UvStream::Progress UvStream::ReadSome(Reading& reading) {
     }
     drained_ = n != 0 && static_cast<size_t>(n) < room;
     reading.have += static_cast<size_t>(n);
+    if (std::exchange(round_bytes_, round_bytes_ + static_cast<size_t>(n)) == 0) {
+      round_began_ = port_.timer().now();
+      end_round_.RequestLast();
+    }
     if (n == 0 || reading.have >= reading.min) return Progress::kDone;
     if (drained_) return Progress::kBlocked;
   }

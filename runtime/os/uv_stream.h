@@ -4,11 +4,15 @@
 // time. Dropping the promise of a read or write cancels it. Bytes that a cancelled read has already
 // taken are lost, and a cancelled write may have sent a part of its bytes. When the connection
 // fails, operations reject with DISCONNECTED.
+//
+// A loop sends its answers and changes when it has run out of events. So that no peer can put this
+// off for ever, a stream that keeps the loop busy stops reading until then.
 #pragma once
 
 #include "kj/array.h"
 #include "kj/async-io.h"
 #include "kj/async.h"
+#include "troupe/runtime/deferred.h"
 #include "troupe/runtime/os/fd_watcher.h"
 #include "troupe/runtime/os/posix.h"
 
@@ -47,6 +51,7 @@ class UvStream final : public kj::AsyncIoStream, public FdWatcher::Observer {
   class ReadOp;
   class WriteOp;
 
+  bool HasHadItsShare() const;
   Progress ReadSome(Reading& reading);
   Progress WriteSome(Writing& writing);
   kj::Promise<void> StartWrite(Writing writing);
@@ -55,6 +60,7 @@ class UvStream final : public kj::AsyncIoStream, public FdWatcher::Observer {
   void CheckHangUp();
   void OnFdReady(unsigned events) override;
 
+  UvEventPort& port_;
   OwnFd fd_;
   kj::Own<FdWatcher> watcher_;
   ReadOp* reader_ = nullptr;
@@ -62,6 +68,10 @@ class UvStream final : public kj::AsyncIoStream, public FdWatcher::Observer {
   // True if the last read emptied the socket. Then the next read first waits until new data has
   // arrived.
   bool drained_ = false;
+  // A round begins with a read, and ends when the loop has run out of events.
+  size_t round_bytes_ = 0;
+  kj::TimePoint round_began_ = kj::origin<kj::TimePoint>();
+  Deferred end_round_{[this] { round_bytes_ = 0; }};
   kj::Own<kj::PromiseFulfiller<void>> hang_up_;  // Set while a caller waits for the hang-up.
   kj::Maybe<kj::ForkedPromise<void>> hang_up_promise_;
 };

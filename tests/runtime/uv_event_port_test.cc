@@ -1,7 +1,10 @@
 // Tests of UvEventPort: timers, wake-ups and work on the thread pool.
 #include "troupe/runtime/os/uv_event_port.h"
 
+#include <sys/socket.h>
+
 #include <atomic>
+#include <functional>
 #include <stdexcept>
 #include <thread>
 #include <vector>
@@ -10,6 +13,7 @@
 #include "gtest/gtest.h"
 #include "kj/debug.h"
 #include "kj/vector.h"
+#include "troupe/runtime/os/uv_stream.h"
 #include "uv_loop.h"
 
 namespace troupe {
@@ -55,6 +59,25 @@ TEST(UvTimer, EarlierTimerReplacesALaterOne) {
   const kj::TimePoint start = Now();
   loop.timer().afterDelay(2 * kj::MILLISECONDS).wait(loop.scope);
   EXPECT_LT(Now() - start, 2 * kj::SECONDS);
+}
+
+TEST(UvEventPort, RunsOutOfEventsAlthoughAStreamNeverRunsDry) {
+  UvLoop loop;
+  loop.scope.setBusyPollInterval(kBusyPollInterval);
+  int ends[2];
+  ASSERT_EQ(::socketpair(AF_UNIX, SOCK_STREAM, 0, ends), 0);
+  const OwnFd peer(ends[1]);
+  UvStream stream(UvEventPort::Current(), OwnFd(ends[0]));
+  char bytes[1024] = {};
+  int reads_left = 100'000, left_at_rest = 0;
+  std::function<kj::Promise<void>()> flood = [&]() -> kj::Promise<void> {
+    if (--reads_left == 0) return kj::READY_NOW;
+    ::send(peer.get(), bytes, sizeof bytes, 0);
+    return stream.read(bytes, sizeof bytes).then([&] { return flood(); });
+  };
+  auto rest = kj::evalLast([&] { left_at_rest = reads_left; }).eagerlyEvaluate(nullptr);
+  flood().wait(loop.scope);
+  EXPECT_GT(left_at_rest, 0);
 }
 
 TEST(UvEventPort, FulfillerOfAnotherThreadWakesIt) {
