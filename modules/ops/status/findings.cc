@@ -292,9 +292,9 @@ std::vector<Finding> FindingsOf(const StatusReport& report) {
   }
   std::vector<Finding> out;
   FindSlow(report, out);
+  FindUnequalTrust(report, out);  // It may cause the next warnings, some of which last for weeks.
   FindNodes(report, out);
   FindShards(report, out);
-  FindUnequalTrust(report, out);  // Before the notices, which may last for weeks.
   FindActors(report, out);
   FindMissingCopies(report, out);  // After the notices of the nodes, which may name the cause.
   FindAbandonedTypes(report, out);
