@@ -113,7 +113,9 @@ CallHeader DecodeCall(wire::CallFrame::Reader in) {
   out.patience = in.getPatience();
   out.by_actor = in.getByActor();
   if (in.hasMetadata()) {
-    KJ_REQUIRE(in.getMetadata().size() <= kMetadataMax, "a call has too many entries of metadata");
+    KJ_REQUIRE(in.getMetadata().size() <= kMetadataMax,
+               "a call has more than 16 entries of metadata");
+    static_assert(kMetadataMax == 16);
     out.metadata = DecodeMetadata(in.getMetadata());
   }
   if (!in.hasChain()) return out;

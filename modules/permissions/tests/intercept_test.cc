@@ -167,9 +167,13 @@ TEST_P(InterceptTest, CallsOfATransactionAreJudgedOneByOne) {
 TEST_P(InterceptTest, WhatAnActorDoesByItselfHasNoMetadata) {
   Begin();
   cluster_->Await(At("x").Later("later"));
-  cluster_->Await(At("x").PassInRead("read"));
   EXPECT_TRUE(Sees("before Relay.add of later for  by an actor"));
-  EXPECT_TRUE(Sees("before Relay.add of read for  by an actor"));
+}
+
+TEST_P(InterceptTest, AReadHandsItsMetadataOn) {
+  Begin();
+  cluster_->Await(At("x").PassInRead("read"));
+  EXPECT_TRUE(Sees("before Relay.add of read for ann by an actor"));
 }
 
 TEST_P(InterceptTest, WhatATurnOrAnInterceptorAddsIsHandedOnFromThere) {

@@ -148,7 +148,9 @@ TEST_F(CertificatesTest, ACertificateSaysWhatAClientMayDo) {
     const auto access = " --certs " + certs() + "/" + client + " --nodes " + nodes.addresses()[0];
     for (const char* asks : {"state Greeter/world", "resume Greeter/world"}) {
       const auto told = Troupe(asks + access);
-      EXPECT_EQ(told.find("is not one of an operator") == told.npos, operates) << told;
+      // A client without any right fails earlier, at the schema.
+      const char* refusal = allowed ? "is not one of an operator" : "not allowed";
+      EXPECT_EQ(told.find(refusal) == told.npos, operates) << told;
     }
     EXPECT_THAT(Troupe("call Greeter/world greet '{\"name\":\"x\"}'" + access),
                 HasSubstr(allowed ? "code 0" : "code 1"));
