@@ -10,7 +10,6 @@
 #include "troupe/permissions/authorization.h"
 #include "troupe/permissions/narrow.h"
 #include "troupe/presence/presence.h"
-#include "troupe/public_port/public_port.h"
 #include "troupe/queries/queries.h"
 #include "troupe/reminders/reminders.h"
 #include "troupe/state_map/state_map.h"
@@ -32,7 +31,6 @@ void AddLinkedModules(Registry& registry) {
   registry.With<LoadBalancing>();
   registry.With<NarrowRefs>();
   registry.With<Pools>();
-  registry.With<PublicPort>();
   registry.With<Presence>();
   registry.With<Queries>();
   registry.With<Reminders>();
