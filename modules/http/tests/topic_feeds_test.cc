@@ -62,7 +62,7 @@ TEST_P(TopicFeedsTest, AFullWorkerTakesReadersOnlyForItsTopics) {
   Open();
   feeds_.emplace(client_->host(), *calls_, TopicFeeds::kBytesMax, 1);
   Join();
-  EXPECT_THAT(ErrorOf(kj::evalNow([&] { Join({}, "weekly"); })),
+  EXPECT_THAT(ErrorOf(kj::evalLater([&] { Join({}, "weekly"); })),
               HasSubstr("this node reads too many topics; subscribe later"));
   FeedReader& second = Join();
   Settle();
