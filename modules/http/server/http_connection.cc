@@ -26,7 +26,6 @@ kj::Duration TimeForTransfer(size_t bytes) {
 }  // namespace
 
 Task<void> HttpConnection::Serve(std::function<kj::Promise<HttpReply>()> answer) {
-  kj::TimePoint polled = timer_.now();  // It advances only when the loop looks for other work.
   for (size_t count = 1; !request_.closes; ++count) {
     request_ = {};
     auto head = ReceiveHead(count == 1 ? kHeadLimit : kIdleLimit);
@@ -47,8 +46,8 @@ Task<void> HttpConnection::Serve(std::function<kj::Promise<HttpReply>()> answer)
       co_await skipped;
       request_.closes = ignored.problem.has_value();
     }
-    if (count % kStepsAtOnce == 0 && std::exchange(polled, timer_.now()) == timer_.now()) {
-      auto pause = timer_.afterDelay(0 * kj::SECONDS);
+    if (count % kStepsAtOnce == 0) {  // Lets the loop send, and then read other connections.
+      auto pause = kj::evalLast([this] { return timer_.afterDelay(0 * kj::SECONDS); });
       co_await pause;
     }
   }
