@@ -1,14 +1,9 @@
 #include "troupe/actors/channels/client_calls.h"
 
-#include <openssl/sha.h>
-
-#include <charconv>
-
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/argument_hash.h"
 #include "troupe/actors/calls/worker_sender.h"
-#include "troupe/actors/channels/visitor_group.h"
-#include "troupe/actors/credentials.h"
+#include "troupe/actors/channels/principal.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -24,34 +19,6 @@ constexpr size_t kKeysExpiredAtOnce = 1 << 16;
 
 // What the primary and the logs of three copies need.
 size_t CostOf(size_t answers, size_t result_bytes) { return 1024 * answers + 4 * result_bytes; }
-
-// Nobody can choose a name or a token that has the hash of another.
-Id128 PrincipalOf(const CallHeader& call) {
-  if (call.metadata.empty()) return {};
-  std::string text;
-  const CallMetadata credentials = Credentials(call.metadata);
-  for (const auto& [name, value] : credentials.entries()) {
-    if (name != kPublishedByClient) absl::StrAppend(&text, name, "=", value.size(), ":", value);
-  }
-  if (text.empty()) return {};
-  uint64_t digest[SHA256_DIGEST_LENGTH / sizeof(uint64_t)];
-  SHA256(reinterpret_cast<const unsigned char*>(text.data()), text.size(),
-         reinterpret_cast<unsigned char*>(digest));
-  return {digest[0], digest[1]};
-}
-
-uint64_t AccountOf(const CallHeader& call) {
-  uint64_t group = 0;
-  const std::string_view text = call.metadata.Find(kVisitorGroup);
-  if (!text.empty()) std::from_chars(text.data(), text.data() + text.size(), group);
-  return PrincipalOf(call).lo + group;
-}
-
-// A key belongs to one actor and one principal.
-Id128 NameOfKey(const Id128& key, const CallHeader& call) {
-  const Id128 principal = PrincipalOf(call);
-  return DerivedId(key, call.actor, principal.lo, 0, principal.hi);
-}
 
 bool Overtakes(const CallSlot& slot) {
   return slot.stored != nullptr || (slot.changes && (slot.admitted || slot.open != nullptr));

@@ -1,7 +1,7 @@
 // Quotas: how much memory the keys, and the stored answers, of each principal take on one worker.
 //
-// Not thread-safe. A principal is a hash of a caller's credentials. Its quota is a share of the
-// room that is still free, so the sum is bounded, and those who have taken much are refused first.
+// Not thread-safe. The quota of a principal (principal.h) is a share of the room
+// that is still free, so the sum is bounded, and those who have taken much are refused first.
 // Rules: docs/channels.md C7, C19. Source: Choudhury & Hahne, "Dynamic Queue Length Thresholds for
 // Shared-Memory Packet Switches", 1998.
 #pragma once

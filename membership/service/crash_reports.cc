@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "troupe/runtime/hashed_id.h"
 #include "troupe/runtime/kj_time.h"
 
 namespace troupe {
@@ -18,11 +19,7 @@ constexpr absl::Duration kReportCrashAfter = absl::Milliseconds(100);
 constexpr absl::Duration kReportCrashLimit = absl::Seconds(2);
 
 Id128 NonceOf(const Id128& secret) {
-  unsigned char hash[SHA256_DIGEST_LENGTH];
-  SHA256(reinterpret_cast<const unsigned char*>(&secret), sizeof secret, hash);
-  Id128 nonce;
-  std::memcpy(static_cast<void*>(&nonce), hash, sizeof nonce);
-  return nonce;
+  return HashedId({reinterpret_cast<const char*>(&secret), sizeof secret});
 }
 
 // Encrypts or decrypts with AES-256 in counter mode. A signal handler cannot run a cipher, so the

@@ -1,8 +1,5 @@
 #include "troupe/http/server/http_call.h"
 
-#include <openssl/sha.h>
-
-#include <cstring>
 #include <vector>
 
 #include "absl/strings/match.h"
@@ -16,6 +13,7 @@
 #include "troupe/http/server/node_pages.h"
 #include "troupe/http/server/webhook.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/hashed_id.h"
 
 namespace troupe {
 namespace {
@@ -33,12 +31,7 @@ Id128 IdOf(const std::string& key, const CallMetadata& metadata) {
   for (const auto& [name, value] : credentials.entries()) {
     text.append(1, '\0').append(name).append(1, '\0').append(value);
   }
-  unsigned char digest[SHA256_DIGEST_LENGTH];
-  SHA256(reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest);
-  Id128 out;
-  std::memcpy(&out.hi, digest, sizeof out.hi);
-  std::memcpy(&out.lo, digest + sizeof out.hi, sizeof out.lo);
-  return out;
+  return HashedId(text);
 }
 
 // A node that was excluded only because it stood still is back within this time.

@@ -1,7 +1,5 @@
 #include "troupe/public_port/socket/socket_calls.h"
 
-#include <openssl/sha.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -10,6 +8,7 @@
 #include "troupe/patterns/topics/named_key.h"
 #include "troupe/patterns/topics/topic_message.h"
 #include "troupe/public_port/worker/public_errors.h"
+#include "troupe/runtime/hashed_id.h"
 #include "troupe/runtime/kj_time.h"
 
 namespace troupe {
@@ -23,10 +22,7 @@ Id128 SenderOfSession(const SocketSelf& self, const ActorId& actor) {
   const std::string& user = self.user->name;
   const std::string text = absl::StrCat("socket ", user.size(), ":", user, self.session.size(), ":",
                                         self.session, actor.type, ":", actor.key);
-  uint64_t digest[SHA256_DIGEST_LENGTH / sizeof(uint64_t)];
-  SHA256(reinterpret_cast<const unsigned char*>(text.data()), text.size(),
-         reinterpret_cast<unsigned char*>(digest));
-  return {digest[0], digest[1]};
+  return HashedId(text);
 }
 
 // Makes a call to the topic of that name and language, which has the given call as its message.

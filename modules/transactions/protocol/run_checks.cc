@@ -1,9 +1,6 @@
 #include "troupe/transactions/protocol/run_checks.h"
 
-#include <openssl/sha.h>
-
 #include <algorithm>
-#include <cstring>
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/credentials.h"
@@ -13,6 +10,7 @@
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/actors/names/ticket_key.h"
+#include "troupe/runtime/hashed_id.h"
 
 namespace troupe {
 
@@ -28,11 +26,7 @@ Id128 BoundRunId(const Id128& said, const CallHeader& call) {
     const std::string value(credentials.Find(key));
     absl::StrAppend(&text, " ", value.size(), " ", value);
   }
-  unsigned char digest[SHA256_DIGEST_LENGTH];
-  SHA256(reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest);
-  uint64_t words[2];
-  std::memcpy(words, digest, sizeof words);
-  return {words[0], words[1]};
+  return HashedId(text);
 }
 
 std::string WhyNoParticipant(const ActorId& actor, const ClusterState& map) {
