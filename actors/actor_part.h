@@ -13,6 +13,7 @@
 #include <string>
 #include <string_view>
 
+#include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "kj/async.h"
 #include "kj/function.h"
@@ -54,11 +55,11 @@ class ActorPart {
   // deleted anyway.
   virtual void OnErase() {}
 
-  // Called for a call through a ref with a ticket of this module (names/ticket_key.h). Returns why
-  // the call is not allowed, or an empty text.
-  virtual std::string WhyNot(std::string_view /*ticket*/, uint64_t /*interface_id*/,
-                             uint16_t /*method_id*/) const {
-    return "its ref is not valid";
+  // Called for a call through a ref with a ticket of this module (names/ticket_key.h). Returns
+  // NotFound if the ticket is made up or revoked. The caller gets the message of any other error.
+  virtual absl::Status CheckTicket(std::string_view /*ticket*/, uint64_t /*interface_id*/,
+                                   uint16_t /*method_id*/) const {
+    return absl::NotFoundError("");
   }
 
   virtual DeepPart* deep() { return nullptr; }  // For troupe's own modules.

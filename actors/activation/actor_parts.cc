@@ -227,18 +227,18 @@ void ActorParts::BetweenTurns() {
 std::optional<kj::Exception> ActorParts::WhyNotByTicket(const InboundCall& call) {
   const CallHeader& header = call.header();
   const std::string_view ticket = header.metadata.Find(kTicket);
-  const std::string unknown = "its ref is not valid";  // What ActorPart::WhyNot() says.
-  std::string why = unknown;
+  absl::Status verdict = absl::NotFoundError("");
   const auto ask = [&] {
     const UserCode code = self.CodeFor(call);
     const UserCode::Scope scope(code);
     const ActorPart* part = Find(TicketKey::TableOf(ticket));
-    if (part != nullptr) why = part->WhyNot(ticket, header.interface_id, header.method_id);
+    if (part != nullptr) verdict = part->CheckTicket(ticket, header.interface_id, header.method_id);
   };
-  KJ_IF_MAYBE (e, kj::runCatchingExceptions(ask)) why = "its ref cannot be checked: " + Words(*e);
-  if (why.empty()) return std::nullopt;
-  if (why == unknown) return UnknownTicket(self.worker.NameOf(self.id));
-  return Failed(absl::StrCat("not allowed: ", self.Describe(call), ": ", why),
+  KJ_IF_MAYBE (e, kj::runCatchingExceptions(ask))
+    verdict = absl::InternalError("its ref cannot be checked: " + Words(*e));
+  if (verdict.ok()) return std::nullopt;
+  if (absl::IsNotFound(verdict)) return UnknownTicket(self.worker.NameOf(self.id));
+  return Failed(absl::StrCat("not allowed: ", self.Describe(call), ": ", verdict.message()),
                 ErrorCode::kNotAllowed);
 }
 

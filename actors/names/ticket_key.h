@@ -1,5 +1,5 @@
 // TicketKey: the key in a ref that carries a ticket. A module hands out such refs, and checks each
-// call through them (ActorPart::WhyNot()). A call that it lets pass needs no other permission.
+// call through them (ActorPart::CheckTicket()). A call that passes needs no other permission.
 //
 // Plain values; pure. The key is "troupe-facet:", a secret of 32 hexadecimal digits, ":", and the
 // key of the actor. The caller sends the secret in the metadata of the call. Its first two digits

@@ -58,13 +58,14 @@ struct FacetPart final : ActorPart {
     return static_cast<FacetPart&>(actor.Part(NarrowRefs::kTable, "troupe::NarrowRefs", called));
   }
 
-  std::string WhyNot(std::string_view ticket, uint64_t interface_id,
-                     uint16_t method_id) const override {
+  absl::Status CheckTicket(std::string_view ticket, uint64_t interface_id,
+                           uint16_t method_id) const override {
     const auto& facets = row.Get().by_secret;
     const auto facet = facets.find(ticket);
-    if (facet == facets.end()) return ActorPart::WhyNot(ticket, interface_id, method_id);
+    if (facet == facets.end()) return absl::NotFoundError("");
     const bool listed = std::ranges::count(facet->second, MethodId{interface_id, method_id}) > 0;
-    return listed ? "" : "the ref by which it was called is for some methods only";
+    if (listed) return absl::OkStatus();
+    return absl::PermissionDeniedError("the ref by which it was called is for some methods only");
   }
 
   ActorAccess& actor;
