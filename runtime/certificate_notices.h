@@ -16,10 +16,8 @@ inline constexpr absl::Duration kRenewBefore = absl::Hours(21 * 24);
 // Returns a sentence for each certificate that expires soon, and each renewal that was refused.
 std::vector<std::string> CertificateNotices(Host& host);
 
-// A fingerprint of the authorities and revocations in use, or 0 without certificates. The status
-// carries it as a TopEntry of this kind, which `troupe top` ignores.
+// A fingerprint of the authorities and revocations in use, or 0 without certificates.
 uint32_t TrustFingerprint(Host& host);
-inline constexpr uint8_t kTrustEntryKind = 255;
 
 // Ends the connections of clients whose certificates have expired since their handshakes.
 void EndExpiredClients(Host& host);

@@ -70,6 +70,7 @@ kj::Promise<Payload> Node::Impl::CollectStatus() {
     if (figures.certificates_end != absl::InfiniteFuture()) {
       checkup.setCertificatesEnd(absl::ToUnixSeconds(figures.certificates_end));
     }
+    checkup.setTrust(TrustFingerprint(machine_.control()));
     checkup.setWorkers(static_cast<uint32_t>(options_.workers));
     auto by_type = out.initCallFigures(static_cast<unsigned>(sum.calls.size()));
     unsigned next_figures = 0;
@@ -82,8 +83,6 @@ kj::Promise<Payload> Node::Impl::CollectStatus() {
       turns[i].setMilliseconds(
           static_cast<uint64_t>(absl::ToInt64Milliseconds(sum.long_turns[i].since)));
     }
-    if (const uint32_t trust = TrustFingerprint(machine_.control()))
-      sum.top.push_back({TopEntry::Kind{kTrustEntryKind}, "", trust});
     auto top = out.initTop(static_cast<unsigned>(sum.top.size()));
     for (unsigned i = 0; i < top.size(); ++i) {
       top[i].setKind(static_cast<uint8_t>(sum.top[i].kind));

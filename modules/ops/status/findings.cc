@@ -5,7 +5,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
-#include "troupe/runtime/certificate_notices.h"
 
 namespace troupe {
 namespace {
@@ -255,9 +254,7 @@ void FindMissingCopies(const StatusReport& report, std::vector<Finding>& out) {
 void FindUnequalTrust(const StatusReport& report, std::vector<Finding>& out) {
   std::map<uint64_t, std::vector<std::string>> nodes;  // By fingerprint.
   for (const NodeRow& node : report.nodes) {
-    for (const TopEntry& entry : node.answer.top) {
-      if (entry.kind == TopEntry::Kind{kTrustEntryKind}) nodes[entry.value].push_back(node.name);
-    }
+    if (node.answer.trust != 0) nodes[node.answer.trust].push_back(node.name);
   }
   if (nodes.size() < 2) return;
   std::vector<std::string> groups;

@@ -61,6 +61,7 @@ struct NodeAnswer {
   std::vector<LongTurn> long_turns = {};  // Some methods that have been running for long.
   FailedCalls failed_calls = {};
   std::vector<TopEntry> top = {};
+  uint32_t trust = 0;  // See TrustFingerprint().
 };
 
 struct NodeRow {
