@@ -11,6 +11,7 @@
 // be a node, see embedded_node.h.
 #pragma once
 
+#include <concepts>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -47,8 +48,8 @@ class Main {
   }
   // Like Host() above, but the function `make` creates the actor objects. Use it for actors that
   // need other objects of the program. `make` is called on the event loops of the workers.
-  template <typename ActorClass>
-  Main& Host(std::function<kj::Own<ActorBase>()> make, ActorTypeOptions options = {}) {
+  template <typename ActorClass, std::invocable Make>
+  Main& Host(Make make, ActorTypeOptions options = {}) {
     registry_.Host<ActorClass>(std::move(make), options);
     return *this;
   }

@@ -3,6 +3,7 @@
 // main() adds the types before the node starts. After that, the workers only read the registry.
 #pragma once
 
+#include <concepts>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -118,8 +119,9 @@ class Registry {
   }
   // Like Host() above, but the function `make` creates the actor objects. Use it for actors that
   // need other objects of the program. `make` is called on the event loops of the workers.
-  template <typename ActorClass>
-  void Host(std::function<kj::Own<ActorBase>()> make, ActorTypeOptions options = {}) {
+  // If it were a std::function, clang 16 would reject Host<A>({.role = "x"}).
+  template <typename ActorClass, std::invocable Make>
+  void Host(Make make, ActorTypeOptions options = {}) {
     static_assert(InheritsSave<ActorClass> == InheritsLoad<ActorClass>,
                   "override both Save() and Load(), or neither and use state_");
     ActorType type;

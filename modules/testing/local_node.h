@@ -17,6 +17,7 @@
 // Await waits at most kAwaitLimit. Misuse throws kj::Exception.
 #pragma once
 
+#include <concepts>
 #include <cstddef>
 #include <functional>
 #include <optional>
@@ -49,8 +50,8 @@ class LocalNode : public Awaiting<LocalNode> {
     RequireNotStarted();
     registry_.Host<ActorClass>(options);
   }
-  template <typename ActorClass>
-  void Host(std::function<kj::Own<ActorBase>()> make, ActorTypeOptions options = {}) {
+  template <typename ActorClass, std::invocable Make>
+  void Host(Make make, ActorTypeOptions options = {}) {
     RequireNotStarted();
     registry_.Host<ActorClass>(std::move(make), options);
   }

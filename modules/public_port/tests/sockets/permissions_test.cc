@@ -23,7 +23,7 @@ INSTANTIATE_TEST_SUITE_P(Seeds, PublicPermissionsTest, ::testing::ValuesIn(Seeds
 
 TEST_P(PublicPermissionsTest, ThePortNeedsNoPermissionsAndLendsNone) {
   registry_.With<Authorization>(Permissions::Parse("anonymous = []", "test").value());
-  registry_.Host<WardenActor>(ActorTypeOptions{.role = "back"});
+  registry_.Host<WardenActor>({.role = "back"});
   roles_["a"] = {"default"};  // So it has to ask for the schema.
   options_.users.types = {capnp::Schema::from<Warden>()};
   options_.users.allow = {"Warden", "Stall.add", "publish Crier", "read Crier if Warden.admits"};
