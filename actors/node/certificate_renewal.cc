@@ -1,36 +1,30 @@
 #include "troupe/actors/node/certificate_renewal.h"
 
 #include <filesystem>
-#include <memory>
 #include <utility>
 
 #include "absl/status/statusor.h"
 #include "troupe/runtime/certificate_notices.h"
+#include "troupe/runtime/reread.h"
 
 namespace troupe {
 
 kj::Promise<void> CertificateRenewal::Look() {
-  // The thread that reads the files may still run when this object is gone. So the thread writes to
-  // a shared result, not to this object.
-  auto found = std::make_shared<absl::StatusOr<Certificates>>();
-  return machine_
-      .Offload([directory = directory_, current = current_, check = check_, found] {
-        *found = ReadCertificateFiles(directory);
-        if (std::error_code error; !std::filesystem::exists(directory, error) && !error) {
-          *found = absl::NotFoundError("");
-        } else if (found->ok() && **found != current) {
-          absl::Status checked = check(**found, directory);
-          if (checked.ok()) checked = CheckRenewal(current, **found, directory);
-          if (!checked.ok()) *found = checked;
-        }
-      })
-      .then([this, found] { TakeUp(std::move(*found)); });
+  using Found = absl::StatusOr<Certificates>;
+  auto read = [directory = directory_, current = current_, check = check_]() -> Found {
+    Found found = ReadCertificateFiles(directory);
+    if (std::error_code error; !std::filesystem::exists(directory, error) && !error)
+      return absl::NotFoundError("");
+    if (!found.ok() || *found == current) return found;
+    absl::Status checked = check(*found, directory);
+    if (checked.ok()) checked = CheckRenewal(current, *found, directory);
+    return checked.ok() ? found : Found(checked);
+  };
+  return Reread(machine_.control(), read, [this](Found found) { TakeUp(std::move(found)); });
 }
 
 kj::Promise<void> CertificateRenewal::Run() {
-  return machine_.control().timer().afterDelay(kPause).then([this] { return Look(); }).then([this] {
-    return Run();
-  });
+  return KeepRereading(machine_.control(), kPause, [this] { return Look(); });
 }
 
 void CertificateRenewal::TakeUp(absl::StatusOr<Certificates> read) {

@@ -23,7 +23,7 @@
 #include "troupe/runtime/os/file_descriptors.h"
 #include "troupe/runtime/program_build.h"
 #include "troupe/runtime/read_file.h"
-#include "troupe/runtime/task.h"
+#include "troupe/runtime/reread.h"
 #include "troupe/runtime/usable_cores.h"
 #include "troupe/runtime/uv_machine.h"
 #include "troupe/runtime/version.h"
@@ -103,22 +103,20 @@ class WholeProcess final : public NodeOwner {
 };
 
 // Gossip keys change together with certificates, so they need no signal either.
-Task<void> FollowGossipKeys(UvMachine& machine, Node& node, std::string path) {
-  const auto keys = std::make_shared<absl::StatusOr<GossipKeys>>();
-  while (true) {
-    auto pause = machine.control().timer().afterDelay(CertificateRenewal::kPause);
-    co_await pause;
-    auto reading = machine.Offload([keys, path] {
-      std::error_code error;  // The file may be gone, or a pipe that can be read only once.
-      *keys = std::filesystem::is_regular_file(path, error) ? ReadGossipKeys(path)
-                                                            : absl::NotFoundError("");
-    });
-    co_await reading;
-    absl::Status set = keys->status();
+kj::Promise<void> FollowGossipKeys(Host& host, Node& node, const std::string& path) {
+  auto read = [path] {
+    std::error_code error;  // The file may be gone, or a pipe that can be read only once.
+    return std::filesystem::is_regular_file(path, error) ? ReadGossipKeys(path)
+                                                         : absl::NotFoundError("");
+  };
+  auto take = [&host, &node, path](const absl::StatusOr<GossipKeys>& keys) {
+    absl::Status set = keys.status();
     Membership& membership = node.membership();
-    if (set.ok() && **keys != membership.gossip_keys()) set = membership.SetGossipKeys(**keys);
-    NoteRefusedRenewal(machine.control(), path, std::string(set.message()));
-  }
+    if (set.ok() && *keys != membership.gossip_keys()) set = membership.SetGossipKeys(*keys);
+    NoteRefusedRenewal(host, path, std::string(set.message()));
+  };
+  return KeepRereading(host, CertificateRenewal::kPause,
+                       [&host, read, take] { return Reread(host, read, take); });
 }
 
 }  // namespace
@@ -293,10 +291,9 @@ int Main::RunOn(UvMachine& machine, const NodeSettings& settings, CertificateRen
                      ? kj::Promise<void>(kj::NEVER_DONE)
                      : FollowAdvertised(machine.control(), node, advertise, membership.listen);
   auto reloads = ReloadKeys(machine, node, settings.gossip_key_file, renewal);
-  auto renews = renewal != nullptr
-                    ? renewal->Run().exclusiveJoin(
-                          FollowGossipKeys(machine, node, *settings.gossip_key_file).AsPromise())
-                    : kj::Promise<void>(kj::NEVER_DONE);
+  auto renews = renewal != nullptr ? renewal->Run().exclusiveJoin(FollowGossipKeys(
+                                         machine.control(), node, *settings.gossip_key_file))
+                                   : kj::Promise<void>(kj::NEVER_DONE);
   const int code = ended.exclusiveJoin(kj::mv(failed))
                        .exclusiveJoin(kj::mv(cut))
                        .exclusiveJoin(kj::mv(reloads))

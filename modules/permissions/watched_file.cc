@@ -4,6 +4,7 @@
 #include "troupe/actors/node/status_of_node.h"
 #include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/read_file.h"
+#include "troupe/runtime/reread.h"
 
 namespace troupe {
 
@@ -18,14 +19,10 @@ WatchedFile::WatchedFile(Host& host, std::string what, std::string path, std::st
       watching_(Watch().eagerlyEvaluate(nullptr)) {}
 
 kj::Promise<void> WatchedFile::Watch() {
-  auto text = std::make_shared<Text>();
-  return host_.timer()
-      .afterDelay(ToKj(kFileWatchPeriod))
-      .then([this, text] {
-        return host_.OffloadRead([text, path = path_] { *text = ReadFile(path); });
-      })
-      .then([this, text] { OnRead(*text); }, [](kj::Exception&&) {})  // The threads are busy.
-      .then([this] { return Watch(); });
+  return KeepRereading(host_, ToKj(kFileWatchPeriod), [this] {
+    auto read = [path = path_] { return ReadFile(path); };
+    return Reread(host_, read, [this](const Text& text) { OnRead(text); });
+  });
 }
 
 void WatchedFile::OnRead(const Text& text) {

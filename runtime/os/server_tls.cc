@@ -7,6 +7,7 @@
 #include "troupe/runtime/certificate_notices.h"
 #include "troupe/runtime/os/tls_stream.h"
 #include "troupe/runtime/read_file.h"
+#include "troupe/runtime/reread.h"
 
 namespace troupe {
 namespace {
@@ -50,10 +51,7 @@ class FileServerTls final : public ServerTls, public std::enable_shared_from_thi
 
   kj::Promise<void> Follow(Host& host) override {
     Report(host);
-    return host.timer()
-        .afterDelay(kPublicFilesPause)
-        .then([this, &host] { return Look(host); })
-        .then([this, &host] { return Follow(host); });
+    return KeepRereading(host, kPublicFilesPause, [this, &host] { return Look(host); });
   }
 
   kj::Promise<kj::Own<kj::AsyncIoStream>> Accept(Host& host,
@@ -85,13 +83,13 @@ class FileServerTls final : public ServerTls, public std::enable_shared_from_thi
   }
 
   kj::Promise<void> Look(Host& host) {
-    auto changed = std::make_shared<absl::StatusOr<bool>>();
-    return host.OffloadRead([self = shared_from_this(), changed] { *changed = self->Load(); })
-        .then([this, &host, changed] {
-          NoteRefusedRenewal(host, chain_file_, std::string(changed->status().message()));
-          if (!changed->value_or(false)) return;
-          host.log().Info("new certificates are in use", {{"file", chain_file_}});
-        });
+    auto load = [self = shared_from_this()] { return self->Load(); };
+    return Reread(host, load, [this, &host](const absl::StatusOr<bool>& changed) {
+      NoteRefusedRenewal(host, chain_file_, std::string(changed.status().message()));
+      if (changed.value_or(false))
+        host.log().Info("new certificates are in use", {{"file", chain_file_}});
+      Report(host);
+    });
   }
 
   const std::string chain_file_, key_file_;
