@@ -8,7 +8,6 @@
 #include <atomic>
 #include <cerrno>
 #include <chrono>
-#include <map>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -16,8 +15,8 @@
 
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
+#include "troupe/runtime/event_throttles.h"
 #include "troupe/runtime/json_text.h"
-#include "troupe/runtime/log_throttle.h"
 #include "troupe/runtime/printable.h"
 
 namespace troupe {
@@ -113,16 +112,11 @@ class StandardError final : public LogSink {
  private:
   // If poll() reports that a pipe has room, the pipe accepts this many bytes without blocking.
   static constexpr size_t kLineMax = PIPE_BUF;
-  static constexpr size_t kEventsMax = 1024;  // More than troupe has, but a few texts vary.
 
   // Callers can cause many kinds of warnings, and must not fill the disk with any of them.
   std::optional<uint64_t> Admit(std::string_view event) {
-    const std::lock_guard lock(mutex_);
-    if (throttles_.size() >= kEventsMax) throttles_.clear();
     const auto steady = absl::FromChrono(std::chrono::steady_clock::now().time_since_epoch());
-    auto& throttle =
-        throttles_.try_emplace(std::string(event), 100, absl::Seconds(10)).first->second;
-    return throttle.Admit(absl::UnixEpoch() + steady);
+    return throttles_.Admit(event, absl::UnixEpoch() + steady);
   }
 
   static std::string TextLine(LogLevel level, std::string_view node, std::string_view event,
@@ -190,8 +184,8 @@ class StandardError final : public LogSink {
     WriteLine(line);
   }
 
+  EventThrottles throttles_{100};
   std::mutex mutex_;
-  std::map<std::string, LogThrottle> throttles_;  // By event.
   uint64_t lost_ = 0;
   std::atomic<LogLevel> least_{LogLevel::kInfo};
   std::atomic<LogFormat> format_{LogFormat::kText};

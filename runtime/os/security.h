@@ -1,13 +1,7 @@
 // Security: what all event loops of one machine share to meet peers. Thread-safe.
 #pragma once
 
-#include <map>
-#include <mutex>
-#include <optional>
-#include <string>
-#include <string_view>
-
-#include "troupe/runtime/log_throttle.h"
+#include "troupe/runtime/event_throttles.h"
 #include "troupe/runtime/os/certificate_store.h"
 #include "troupe/runtime/os/stranger_threads.h"
 
@@ -15,22 +9,11 @@ namespace troupe {
 
 class Host;
 
-// A LogThrottle for each event. Events are constant texts, so there are few.
-class EventThrottles {
- public:
-  std::optional<uint64_t> Admit(std::string_view event, absl::Time now) {
-    const std::lock_guard lock(mutex_);
-    return of_.try_emplace(std::string(event), 3, absl::Seconds(10)).first->second.Admit(now);
-  }
-
- private:
-  std::mutex mutex_;
-  std::map<std::string, LogThrottle> of_;
-};
+inline constexpr uint32_t kStrangerLogLines = 3;  // For each event and period.
 
 struct Security {
   CertificateStore certificates;
-  EventThrottles log_lines;
+  EventThrottles log_lines{kStrangerLogLines};
   StrangerThreads strangers;
 };
 

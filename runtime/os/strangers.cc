@@ -36,7 +36,7 @@ class ThrottledSink final : public LogSink {
   }
 
   Host& host_;
-  EventThrottles simulated_;
+  EventThrottles simulated_{kStrangerLogLines};
   EventThrottles& throttles_;
 };
 
