@@ -17,6 +17,7 @@
 #include <memory>
 
 #include "troupe/actors/actor.h"
+#include "troupe/actors/authorizer.h"
 #include "troupe/actors/call_metadata.h"
 #include "troupe/actors/module.h"
 #include "troupe/actors/state/restored_rows.h"
@@ -81,6 +82,7 @@ class Topic final : public Actor<schema::Topic, schema::TopicState>, public Remi
   const std::unique_ptr<TopicSubscribers> subscribers_;
   std::optional<bool> reminded_;  // Whether the reminder for deliveries is set, if that is known.
   uint64_t rights_version_ = 0;   // By which the subscribers were last judged.
+  std::optional<const Authorizer*> authorizer_;  // Kept, because finding it is slow.
   ActorTimer soon_;
 };
 

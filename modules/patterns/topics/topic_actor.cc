@@ -72,7 +72,8 @@ void Topic::DropForbidden() {
   const ActorParts& topic = PartsOfTopic(context());
   if (subscribers_->by_serial.empty() || topic.kept.turn->tentative) return;
   const ActorSelf& self = topic.self;
-  const Authorizer* authorizer = AuthorizerOf(self.worker.registry());
+  if (!authorizer_) authorizer_ = AuthorizerOf(self.worker.registry());
+  const Authorizer* authorizer = *authorizer_;
   const uint64_t version = authorizer == nullptr ? 0 : authorizer->version();
   if (std::exchange(rights_version_, version) == version) return;
   const Right right{Right::Kind::kMethod, self.id.type, "Topic", self.id.key, "Topic.subscribe"};
