@@ -73,6 +73,29 @@ std::string JsonOf(const HttpRequest& request, const TypeSchema::Method& method)
   return out.empty() ? "{}" : out + "}";
 }
 
+std::optional<HttpReply> WhyNotCalled(const HttpRequest& request, const std::string& body,
+                                      const TypeSchema& type, const TypeSchema::Method* method) {
+  if (method == nullptr) {
+    std::vector<std::string> names;
+    for (const auto& [name, one] : type.methods()) names.push_back(name);
+    // The ticket is not checked yet.
+    if (TicketKey::Decode(request.path[2])) names = {"those that the ref allows"};
+    return Problem(404, absl::StrCat("type ", type.name(), " has no method ", request.path[3],
+                                     "; expected one of ", absl::StrJoin(names, ", ")));
+  }
+  if (!request.reads() && !request.is_webhook() && !request.query.empty()) {
+    return Problem(400, absl::StrCat("the parameters of a POST are in its body, as JSON; the query "
+                                     "cannot have ",
+                                     request.query.front().first));
+  }
+  if (!body.empty() && !request.is_webhook() &&
+      !absl::StartsWithIgnoreCase(request.content_type, "application/json")) {
+    return Problem(415, absl::StrCat("header Content-Type: expected application/json, got \"",
+                                     request.content_type, "\""));
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 CallOptions OptionsOf(const HttpRequest& request, const Identify& identify) {
@@ -96,29 +119,6 @@ CallOptions OptionsOf(const HttpRequest& request, const Identify& identify) {
     options.id = IdOf(request.idempotency_key, options.metadata);
   }
   return options;
-}
-
-std::optional<HttpReply> WhyNotCalled(const HttpRequest& request, const std::string& body,
-                                      const TypeSchema& type, const TypeSchema::Method* method) {
-  if (method == nullptr) {
-    std::vector<std::string> names;
-    for (const auto& [name, one] : type.methods()) names.push_back(name);
-    // The ticket is not checked yet.
-    if (TicketKey::Decode(request.path[2])) names = {"those that the ref allows"};
-    return Problem(404, absl::StrCat("type ", type.name(), " has no method ", request.path[3],
-                                     "; expected one of ", absl::StrJoin(names, ", ")));
-  }
-  if (!request.reads() && !request.is_webhook() && !request.query.empty()) {
-    return Problem(400, absl::StrCat("the parameters of a POST are in its body, as JSON; the query "
-                                     "cannot have ",
-                                     request.query.front().first));
-  }
-  if (!body.empty() && !request.is_webhook() &&
-      !absl::StartsWithIgnoreCase(request.content_type, "application/json")) {
-    return Problem(415, absl::StrCat("header Content-Type: expected application/json, got \"",
-                                     request.content_type, "\""));
-  }
-  return std::nullopt;
 }
 
 HttpReply ProblemOfCall(JsonCalls& calls, const TypeSchema::Method& method,

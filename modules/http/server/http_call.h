@@ -22,12 +22,6 @@ using Identify = std::function<CallMetadata(const CallMetadata& sent)>;
 // too long.
 CallOptions OptionsOf(const HttpRequest& request, const Identify& identify);
 
-// Returns an error reply if the call cannot be made, because `method` is null (the type has no such
-// method), because a POST request has parameters in its query, or because the body is not JSON
-// according to its Content-Type. Otherwise returns nothing.
-std::optional<HttpReply> WhyNotCalled(const HttpRequest& request, const std::string& body,
-                                      const TypeSchema& type, const TypeSchema::Method* method);
-
 // Like ProblemOf(), and adds the name and value of an error that the method declares.
 HttpReply ProblemOfCall(JsonCalls& calls, const TypeSchema::Method& method,
                         const kj::Exception& error, bool late);

@@ -43,28 +43,25 @@ kj::Promise<HttpReply> HttpTopics::Publish(const HttpRequest& request, std::stri
   const auto language = calls_.TypeNamed(request.path[1]);
   if (!language.ok()) return Problem(404, std::string(language.status().message()));
   return calls_.SchemaOf(*language).then(
-      [this, &request, &identify, body = std::move(body),
-       language = *language](JsonCalls::SharedSchema schema) -> kj::Promise<HttpReply> {
-        const auto* method = schema->Find(request.path[3]);
-        if (auto why = WhyNotCalled(request, body, *schema, method)) return *std::move(why);
-        TopicMessage message{method->interface_id, method->id, {}};
-        CallOptions options;
-        KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] {
-                       options = OptionsOf(request, identify);
-                       message.params = calls_.ParamsOf(*method, body);
-                     })) {
-          return Problem(400, Words(*e));
-        }
-        auto topic = ReferTo(calls_.origin(), TopicOf(request, language), std::move(options))
-                         .castAs<schema::Topic>();
-        auto publish = topic.publishRequest();
-        WriteMessage(message, publish.initMessages(1)[0]);
-        return publish.send().then(
-            [](auto&& results) {
-              return HttpReply{.body = Json::Object({{"number", results.getFirst()}}).text()};
-            },
-            [](kj::Exception&& e) { return ProblemOf(e, false); });
+      [this, &request, &identify,
+       body = std::move(body)](JsonCalls::SharedSchema schema) -> kj::Promise<HttpReply> {
+        HttpCall call{schema};
+        if (auto why = call.Read(calls_, request, body, identify)) return *std::move(why);
+        return Publish(request, std::move(call));
       });
+}
+
+kj::Promise<HttpReply> HttpTopics::Publish(const HttpRequest& request, HttpCall call) {
+  auto topic = ReferTo(calls_.origin(), TopicOf(request, call.actor.type), std::move(call.options))
+                   .castAs<schema::Topic>();
+  auto publish = topic.publishRequest();
+  WriteMessage({call.method->interface_id, call.method->id, std::move(call.params)},
+               publish.initMessages(1)[0]);
+  return publish.send().then(
+      [](auto&& results) {
+        return HttpReply{.body = Json::Object({{"number", results.getFirst()}}).text()};
+      },
+      [](kj::Exception&& e) { return ProblemOf(e, false); });
 }
 
 TopicEvents::Judge HttpTopics::JudgeOf(ActorId topic, CallMetadata reader) {

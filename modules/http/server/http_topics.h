@@ -27,6 +27,8 @@ class HttpTopics {
   // Handles POST /topics/TYPE/NAME/METHOD.
   kj::Promise<HttpReply> Publish(const HttpRequest& request, std::string body,
                                  const Identify& identify);
+  // Publishes a call that was read from `request`. The promise may outlive the request.
+  kj::Promise<HttpReply> Publish(const HttpRequest& request, HttpCall call);
 
   // Handles GET /topics/TYPE/NAME. If the topic cannot be read, `events` is null, and `problem` is
   // the answer. The promise never rejects. A user of the public port must have been judged there.

@@ -32,15 +32,6 @@ class EndingEvents {
   kj::ForkedPromise<void> ended_;
 };
 
-// The promise may outlive the request.
-kj::Promise<HttpReply> PublishAs(SharedUser user, HttpTopics& topics, const HttpRequest& request,
-                                 std::string body) {
-  auto copy = kj::heap<HttpRequest>(request);
-  auto identify = kj::heap<Identify>([user](const CallMetadata&) { return user->metadata; });
-  auto sent = topics.Publish(*copy, std::move(body), *identify);
-  return sent.attach(kj::mv(copy), kj::mv(identify));
-}
-
 }  // namespace
 
 // An EventSource cannot set headers. When it reconnects, its own header names a later event.
@@ -63,7 +54,7 @@ Task<HttpReply> UserRequest::Answer(Verb verb) {
   if (!user.ok()) co_return RefusalByRules(user.exception());
 
   const auto type = worker_.users.TypeNamed(request_.path[1]);
-  // HttpTopics looks the name up again, and must find the type that is judged here.
+  // For readers, HttpTopics looks the name up again, and must find the type that is judged here.
   if (!type ||
       (verb != Verb::kCall && worker_.calls.TypeNamed(request_.path[1]).value_or(0) != *type))
     co_return NotPublic();
@@ -86,10 +77,8 @@ Task<HttpReply> UserRequest::Send(JsonCalls::SharedSchema schema, std::string bo
   worker_.limits.ChargeBytes(worker_.self.Now(), user_->name, address_, body.size());
   HttpCall call{schema};
   if (auto why = call.Read(worker_.calls, request_, body, identify_)) co_return *std::move(why);
-  if (wish_.verb == Verb::kCall) {
-    wish_.key = call.actor.key;
-    std::string().swap(body);  // Only the parameters count as memory of the call.
-  }
+  if (wish_.verb == Verb::kCall) wish_.key = call.actor.key;
+  std::string().swap(body);  // Only the parameters count as memory of the call.
   const std::string payer = PayerOf(user_->name, address_);
   if (!worker_.loads.HasRoom(payer))
     co_return Problem(429, "this user or address has too many open calls; call later",
@@ -98,9 +87,8 @@ Task<HttpReply> UserRequest::Send(JsonCalls::SharedSchema schema, std::string bo
   auto checked = worker_.users.Check(user_, wish_, call.params);
   auto verdict = co_await Settled(checked);
   if (!verdict.ok()) co_return RefusalByRules(verdict.exception());
-  auto sent = wish_.verb == Verb::kCall
-                  ? call.Send(worker_.host, worker_.calls, worker_.node)
-                  : PublishAs(user_, worker_.topics, request_, std::move(body));
+  auto sent = wish_.verb == Verb::kCall ? call.Send(worker_.host, worker_.calls, worker_.node)
+                                        : worker_.topics.Publish(request_, std::move(call));
   // The call stays in its mailbox if the connection is pushed out, so it goes on counting.
   auto shared = sent.fork();
   worker_.open_calls.add(shared.addBranch()
