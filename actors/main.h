@@ -48,8 +48,8 @@ class Main {
   }
   // Like Host() above, but the function `make` creates the actor objects. Use it for actors that
   // need other objects of the program. `make` is called on the event loops of the workers.
-  template <typename ActorClass, std::invocable Make>
-  Main& Host(Make make, ActorTypeOptions options = {}) {
+  template <typename ActorClass, std::invocable Factory>
+  Main& Host(Factory make, ActorTypeOptions options = {}) {
     registry_.Host<ActorClass>(std::move(make), options);
     return *this;
   }

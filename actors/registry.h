@@ -120,8 +120,8 @@ class Registry {
   // Like Host() above, but the function `make` creates the actor objects. Use it for actors that
   // need other objects of the program. `make` is called on the event loops of the workers.
   // If it were a std::function, clang 16 would reject Host<A>({.role = "x"}).
-  template <typename ActorClass, std::invocable Make>
-  void Host(Make make, ActorTypeOptions options = {}) {
+  template <typename ActorClass, std::invocable Factory>
+  void Host(Factory make, ActorTypeOptions options = {}) {
     static_assert(InheritsSave<ActorClass> == InheritsLoad<ActorClass>,
                   "override both Save() and Load(), or neither and use state_");
     ActorType type;

@@ -87,8 +87,8 @@ class Harness : public Awaiting<Harness> {
   }
   // Hosts an actor type whose objects are created by `make`. Use this for actors that need
   // something from the test.
-  template <typename ActorClass, std::invocable Make>
-  void Host(Make make, ActorTypeOptions options = {}) {
+  template <typename ActorClass, std::invocable Factory>
+  void Host(Factory make, ActorTypeOptions options = {}) {
     auto schema = capnp::Schema::from<typename ActorClass::ActorInterface>();
     std::optional<capnp::StructSchema> state;
     using State = internal::StateOfClass<ActorClass>;

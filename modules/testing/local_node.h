@@ -50,8 +50,8 @@ class LocalNode : public Awaiting<LocalNode> {
     RequireNotStarted();
     registry_.Host<ActorClass>(options);
   }
-  template <typename ActorClass, std::invocable Make>
-  void Host(Make make, ActorTypeOptions options = {}) {
+  template <typename ActorClass, std::invocable Factory>
+  void Host(Factory make, ActorTypeOptions options = {}) {
     RequireNotStarted();
     registry_.Host<ActorClass>(std::move(make), options);
   }
