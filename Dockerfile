@@ -11,11 +11,13 @@ COPY . /troupe
 ARG SAMPLE=hello
 RUN /troupe/dev build release troupe-${SAMPLE}-static troupe-static && mkdir -p /out/data && \
     cp /troupe/build/release/static/troupe-${SAMPLE} /out/node && \
-    cp /troupe/build/release/static/troupe /out/troupe
+    cp /troupe/build/release/static/troupe /out/troupe && \
+    /troupe/deploy/notices.sh >/out/NOTICES
 
 FROM scratch
 COPY --from=compiled /out/troupe /usr/bin/troupe
 COPY --from=compiled /out/node /node
+COPY --from=compiled /out/NOTICES /NOTICES
 COPY --from=compiled --chown=65532:65532 /out/data /data
 USER 65532:65532
 # Each setting of a node can be an environment variable; `podman run IMAGE --help` lists them.

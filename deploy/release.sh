@@ -18,7 +18,8 @@ pack() {
 cp build/packages/*.deb "$out"
 git archive --prefix "$name/" --output "$out/$name.tar.gz" HEAD
 git archive --prefix "$name-deploy/" --output "$out/$name-deploy.tar.gz" HEAD:deploy kubernetes prometheus
-pack "$name-linux-$machine" ./LICENSE --directory "$static" ./troupe
+deploy/notices.sh >"$static/NOTICES"
+pack "$name-linux-$machine" ./LICENSE --directory "$static" ./NOTICES ./troupe
 pack "$name-docs" --directory build/site .
 
 deploy/image.sh "$static/troupe-hello" "troupe-hello:$version" >/dev/null

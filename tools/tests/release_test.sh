@@ -34,6 +34,7 @@ for _ in {1..60}; do ! podman exec "$node" /node --probe ready &>/dev/null || br
 greets "the command in the image" podman exec "$node" troupe call Greeter/world greet
 
 tar -xf "$dist/$name"-linux-*.tar.gz
+grep --quiet "OpenSSL Project" "$name"-linux-*/NOTICES
 greets "the command without any library" chroot "$name"-linux-* /troupe call Greeter/world greet
 
 /usr/bin/python3 -m venv python
