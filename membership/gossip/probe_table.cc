@@ -29,7 +29,7 @@ void ProbeTable::EndProbesOf(std::string_view name) {
 }
 
 bool ProbeTable::AddRelay(Relay relay) {
-  if (relays_.size() >= kRelaysMax) return false;
+  if (relays_.size() >= kRelayedPingsMax) return false;
   uint64_t sequence = relay.sequence;
   relays_[sequence] = std::move(relay);
   return true;

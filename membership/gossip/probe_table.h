@@ -2,7 +2,7 @@
 // those that it sends to help other nodes.
 //
 // The table only keeps state and deadlines; prober.cc sends the messages. Not thread-safe. The
-// table has at most one probe per member, and kRelaysMax pings for other nodes.
+// table has at most one probe per member, and kRelayedPingsMax pings for other nodes.
 #pragma once
 
 #include <cstdint>
@@ -19,7 +19,7 @@ namespace troupe {
 
 // How many pings this node may have under way on behalf of other nodes (indirect probes). Each
 // takes at most one probe timeout. A node that asks beyond this limit gets a Nack at once.
-inline constexpr size_t kRelaysMax = 1024;
+inline constexpr size_t kRelayedPingsMax = 1024;
 
 // One probe of a member by this node: first a direct ping, then pings by other members and a
 // request over the connection to the member (the link), then the result.
@@ -59,7 +59,7 @@ class ProbeTable {
   void EndProbesOf(std::string_view name);
 
   // Records a ping that this node sends on behalf of another node (an indirect probe). Returns
-  // false if kRelaysMax such pings are under way already.
+  // false if kRelayedPingsMax such pings are under way already.
   bool AddRelay(Relay relay);
   std::optional<Relay> TakeRelay(uint64_t sequence);
 

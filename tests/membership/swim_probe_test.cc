@@ -338,7 +338,7 @@ TEST_F(SwimProbe, HelperThatDoesNotKnowTheTargetSendsANackAtOnce) {
 
 TEST_F(SwimProbe, RelaysAreBounded) {
   Know({"a", "t"});
-  for (uint64_t i = 0; i < kRelaysMax + 10; ++i) HearBody("a", PingReq{i, "t", NonceOf("t")});
+  for (uint64_t i = 0; i < kRelayedPingsMax + 10; ++i) HearBody("a", PingReq{i, "t", NonceOf("t")});
   EXPECT_EQ(SentBodies<Nack>().size(), 10u);
 }
 
