@@ -39,7 +39,7 @@ constexpr PeerFigure kP50 = {"/p50", "us", Result::Bound::kAtMost,
 constexpr PeerFigure kP99 = {"/p99", "us", Result::Bound::kAtMost,
                              [](const LoopResult& r) { return Quantile(r.latencies_us, 0.99); }};
 
-struct Contender {
+struct Entrant {
   const char* name;
   std::function<LoopResult()> round;
 };
@@ -170,7 +170,7 @@ class PeersBench {
   }
 
   // The contenders take turns, because the speed of a shared machine changes from second to second.
-  void Compare(const Contender& first, const Contender& second,
+  void Compare(const Entrant& first, const Entrant& second,
                const std::vector<PeerFigure>& figures = {kRate}) {
     std::vector<Rounds> firsts(figures.size()), seconds(figures.size());
     first.round();  // Warms up.
