@@ -29,6 +29,8 @@ inline constexpr char kPublishedByClient[] = "troupe-published-by-client";
 // The keys of the entries that a public port adds (who_calls.h). kUser is "user:NAME" or "visitor".
 inline constexpr char kUser[] = "troupe-user";
 inline constexpr char kUserClaims[] = "troupe-claims";
+// The key of the entry with the result of Authorizer::RationOf().
+inline constexpr char kRationed[] = "troupe-rationed";
 // Only in what ActorContext::Metadata() returns: the user or certificate has made this very call.
 inline constexpr char kDirectCaller[] = "troupe-direct";
 inline constexpr const char* kCredentialKeys[] = {kCertificate, kAnonymous, kTokenHash,

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/cut_turn.h"
+#include "troupe/actors/activation/ration.h"
 #include "troupe/actors/activation/turn.h"
 #include "troupe/actors/calls/interception.h"
 #include "troupe/actors/names/ticket_key.h"
@@ -170,6 +171,13 @@ bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
   if (!full.empty()) {
     call->Finish(Overloaded(absl::StrCat(self_.Describe(*call), ": ", full)));
     return true;
+  }
+  // What actors do for a call goes on, or a caller could make a method fail halfway.
+  if (!read_only && !call->header().metadata.empty() && !IsFromActor(*call)) {
+    if (auto why = WhyOverRation(self_, call->header().metadata)) {
+      call->Finish(*std::move(why));
+      return true;
+    }
   }
   if (waiting >= (nested ? kMailboxMax : MailboxLimitFor(*call)) && !kept_.IsOfSavepoint(*call)) {
     call->Finish(Overloaded(absl::StrCat("the mailbox of ", self_.Name(), " is full (", waiting,

@@ -1,9 +1,11 @@
 #include "troupe/actors/activation/actor_object.h"
 
+#include <algorithm>
 #include <bit>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/activation/ration.h"
 #include "troupe/actors/calls/ref_message.h"
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/words.h"
@@ -11,6 +13,17 @@
 #include "troupe/runtime/work.h"
 
 namespace troupe {
+namespace {
+
+bool AreOfPartAlone(const KeptState& kept) {
+  return kept.open() && kept.turn->part != 0 &&
+         std::ranges::all_of(kept.rows->unsaved().list(), [&kept](const auto& change) {
+           const auto& [id, row] = change;
+           return TableOfRow(id) == kept.turn->part;
+         });
+}
+
+}  // namespace
 
 kj::Maybe<kj::Exception> ActorObject::Make(ActorContext& context, kj::Own<CallOrigin> refs,
                                            uint32_t& state_version) {
@@ -101,9 +114,10 @@ void ActorObject::SaveOrThrow(const std::string& before, Admit admit) {
   const Payload encoded = Encode(message);
   const std::string_view bytes = encoded.bytes();
   // An actor with rows always gets a stored state, even if Save() writes nothing.
-  // Otherwise the state_version with which the rows were written would not be stored.
+  // Otherwise the state_version with which the rows were written would not be stored. But
+  // the rows that a part writes in its own turn do not depend on that, and may soon be gone.
   const bool with_rows = kept_.has_unsaved_rows();
-  const std::string& old = with_rows ? *kept_.state : before;
+  const std::string& old = with_rows && !AreOfPartAlone(kept_) ? *kept_.state : before;
   WorkerMemory& memory = self_.worker.memory();
   memory.OnTaken(bytes.size() + (with_rows ? kept_.rows->unsaved().bytes() : 0));
   const int64_t growth =
@@ -118,6 +132,8 @@ void ActorObject::SaveOrThrow(const std::string& before, Admit admit) {
                                                 " can be kept, so the turn has been undone")));
   }
   kept_.SaveRows();
+  if (growth != 0 && kept_.open() && !kept_.turn->frame.metadata.empty())
+    ChargeRation(self_, kept_.turn->frame.metadata, growth + (old.empty() ? kNewActorBytes : 0));
   if (bytes == old) return;
   Overwrite(kept_.state, bytes);
   kept_.state_changed = true;

@@ -38,6 +38,8 @@ std::optional<kj::Exception> CallRights::AdmitOfClient(CallHeader& call,
     // A made-up token must not get a quota of its own.
     caller = caller.With(kAuthorization, "").With(kAnonymous, "true");
   }
+  if (const auto name = authorizer_->RationOf(caller); !name.empty())
+    caller = caller.With(kRationed, name);
   if (authorizer_->Relays(call.actor.type)) caller = caller.With(kPublishedByClient, "true");
   return std::nullopt;
 }

@@ -16,6 +16,8 @@ constexpr uint64_t kLevelEndPercent = 1;
 constexpr uint64_t kResidentPercent = 88;
 constexpr uint64_t kReusablePercent = 5;
 
+// As long as a topic keeps its messages. Not while memory is low, or a patient payer could fill it.
+constexpr absl::Duration kHalveRationsEvery = absl::Hours(24);
 constexpr absl::Duration kReadLimitEvery = absl::Seconds(1);
 // The pause after tidying the heap, as a multiple of the time that it took. Workers may have to
 // wait during that time.
@@ -72,6 +74,10 @@ void MemoryBudget::Measure() {
 
 kj::Promise<void> MemoryBudget::Look() {
   Clock& clock = machine_->control().clock();
+  if (clock.Now() >= next_halving_ && level() == MemoryLevel::kEnough) {
+    next_halving_ = clock.Now() + kHalveRationsEvery;
+    rations_.Halve();
+  }
   if (clock.Now() >= next_limit_) {
     next_limit_ = clock.Now() + kReadLimitEvery;
     return machine_->ReadMemoryLimit().then([this](std::optional<uint64_t> limit) {

@@ -15,6 +15,7 @@
 
 #include "absl/time/time.h"
 #include "kj/async.h"
+#include "troupe/actors/state/rations.h"
 #include "troupe/rpc/peer_buffers.h"
 #include "troupe/runtime/host.h"
 #include "troupe/runtime/ids.h"
@@ -62,6 +63,7 @@ class MemoryBudget {
   // Returns the limit for each account in the Quotas of a worker: its part of a quarter of all.
   size_t QuotaBytes() const { return limit_ == 0 ? SIZE_MAX : limit_ / 4 / workers_; }
   PeerBuffers::Room& buffers() { return buffers_; }
+  Rations& rations() { return rations_; }
 
  private:
   void SetLimit(uint64_t of_machine);
@@ -76,7 +78,9 @@ class MemoryBudget {
   std::atomic<MemoryLevel> peak_ = MemoryLevel::kEnough;
   absl::Time next_limit_ = absl::InfinitePast();
   absl::Time next_tidying_ = absl::InfinitePast();
+  absl::Time next_halving_ = absl::InfinitePast();
   PeerBuffers::Room buffers_;
+  Rations rations_;
 };
 
 // Used on one event loop only.

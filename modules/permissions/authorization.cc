@@ -82,7 +82,7 @@ absl::Status CheckKeys(const toml::table& table, const std::string& path,
         Place(path, node),
         absl::StrCat("unknown key \"", std::string(key.str()), "\" of permissions, expected ",
                      known.size() == 2 ? "anonymous or [[principal]]"
-                                       : "name, token, certificate, operator or allow"));
+                                       : "name, token, certificate, operator, rationed or allow"));
   }
   return absl::OkStatus();
 }
@@ -99,6 +99,10 @@ absl::Status Read(const toml::table& table, const std::string& path, const char*
   return Bad(Place(path, *value),
              absl::StrCat("expected ", std::is_same_v<T, bool> ? "true or false" : "a text",
                           " for \"", key, "\""));
+}
+
+Permissions::Proof ProofIn(const CallMetadata& caller) {
+  return {caller.Find(kAuthorization), caller.Find(kTokenHash), caller.Find(kCertificate)};
 }
 
 }  // namespace
@@ -126,20 +130,21 @@ absl::StatusOr<Permissions> Permissions::Parse(const std::string& text, const st
   for (const auto& item : *list->as_array()) {
     const toml::table& table = *item.as_table();
     const auto known =
-        CheckKeys(table, path, {"name", "token", "certificate", "operator", "allow"});
+        CheckKeys(table, path, {"name", "token", "certificate", "operator", "rationed", "allow"});
     if (!known.ok()) return known;
     Entry entry;
     entry.place = Place(path, table);
     std::optional<std::string> name;
-    std::optional<bool> is_operator;
+    std::optional<bool> is_operator, rationed;
     for (const absl::Status& read :
          {Read(table, path, "name", name), Read(table, path, "token", entry.token),
           Read(table, path, "certificate", entry.certificate),
-          Read(table, path, "operator", is_operator)}) {
+          Read(table, path, "operator", is_operator), Read(table, path, "rationed", rationed)}) {
       if (!read.ok()) return read;
     }
     entry.name = name.value_or("");
     entry.is_operator = is_operator.value_or(false);
+    entry.rationed = rationed.value_or(false);
     if (const auto* allow = table.get("allow")) {
       auto rules = RulesIn(*allow, path, names, out.unknown_);
       if (!rules.ok()) return rules.status();
@@ -151,7 +156,7 @@ absl::StatusOr<Permissions> Permissions::Parse(const std::string& text, const st
 }
 
 absl::Status Permissions::Add(Entry entry) {
-  const auto& [place, name, token, certificate, is_operator, allow] = entry;
+  const auto& [place, name, token, certificate, is_operator, rationed, allow] = entry;
   if (name.empty()) return Bad(place, "a principal needs a name");
   if (certificate && (token || certificate->empty())) {
     return Bad(place, absl::StrCat("principal ", name,
@@ -170,7 +175,8 @@ absl::Status Permissions::Add(Entry entry) {
   if (!allow) {
     return Bad(place, absl::StrCat("principal ", name, " is allowed nothing: add allow"));
   }
-  Principal principal{name, *allow, is_operator};
+  Principal principal{name, *allow, is_operator, rationed};
+  any_rationed_ |= rationed;
   const bool added = certificate
                          ? by_certificate_.emplace(*certificate, std::move(principal)).second
                          : by_token_.emplace(DigestOf(*token), std::move(principal)).second;
@@ -233,6 +239,11 @@ std::string Permissions::WhyNot(const Proof& proof, const Right& right) const {
                       kAuthorization, "\"");
 }
 
+std::string Permissions::RationOf(const Proof& proof) const {
+  const Principal* principal = Find(proof);
+  return principal != nullptr && principal->rationed ? "principal " + principal->name : "";
+}
+
 std::string Permissions::WhyNoOperator(std::string_view certificate) const {
   const Principal* principal = Find({.certificate = certificate});
   if (certificate == kNodeCertificateName || (principal && principal->is_operator)) return "";
@@ -241,8 +252,13 @@ std::string Permissions::WhyNoOperator(std::string_view certificate) const {
 }
 
 void Authorization::Replace(Permissions permissions) const {
+  rations_ = permissions.any_rationed();
   permissions_.Set(std::move(permissions));
   ++version_;
+}
+
+std::string Authorization::RationOf(const CallMetadata& caller) const {
+  return rations_ ? permissions_.Get()->RationOf(ProofIn(caller)) : "";
 }
 
 bool Authorization::Relays(uint64_t type) const { return type == capnp::typeId<schema::Topic>(); }
@@ -250,8 +266,7 @@ bool Authorization::Relays(uint64_t type) const { return type == capnp::typeId<s
 std::optional<kj::Exception> Authorization::WhyNot(const CallMetadata& caller,
                                                    const Right& right) const {
   using enum Right::Kind;
-  const Permissions::Proof proof{caller.Find(kAuthorization), caller.Find(kTokenHash),
-                                 caller.Find(kCertificate)};
+  const Permissions::Proof proof = ProofIn(caller);
   const bool named = operators_ == Operators::kNamed || !proof.certificate.empty();
   if (!caller.Find(kUser).empty()) {  // The public port has judged it, by its own rules.
     if (right.kind != kOperator && right.kind != kState && !IsOwnOfTroupe(right.method)) return {};

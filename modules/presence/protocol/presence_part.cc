@@ -6,7 +6,9 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/actor_parts.h"
+#include "troupe/actors/activation/ration.h"
 #include "troupe/actors/program/settings.h"
+#include "troupe/actors/who_calls.h"
 #include "troupe/presence/presence.codec.h"
 #include "troupe/presence/protocol/guest_book.h"
 #include "troupe/presence/protocol/seat_error.h"
@@ -104,6 +106,7 @@ std::optional<kj::Exception> PresencePart::WhyNoRoomFor(const std::string& user)
     return Overloaded(absl::StrCat(actor_.Name(), " has had ", users_max_,
                                    " users in the last minute; enter it later"));
   }
+  if (auto why = WhyOverRation(actor_.self, MetadataOfUser(user))) return why;
   const std::string why = actor_.self.shard.WhyNoMemory(MemoryLevel::kFull);
   if (why.empty()) return std::nullopt;
   return Overloaded(why, ErrorCode::kMemoryFull);
@@ -112,6 +115,9 @@ std::optional<kj::Exception> PresencePart::WhyNoRoomFor(const std::string& user)
 Payload PresencePart::Enter(const Report& report) {
   if (map().version < report.map_version || !IsAlive(report.boot, map()))
     return AnswerOf(wire::SeatAnswer::AGAIN);
+  // OnJoin() has no caller who could pay for the actor or topic that it may create.
+  if (Book().head().guests == 0 && actor_.kept.state->empty())
+    ChargeRation(actor_.self, MetadataOfUser(report.user), kNewActorBytes);
   const Guest::Taken taken = BookNow().Take(report);
   minded_ = nullptr;  // The node may be new.
   const Guest guest = Book().Find(report.user);

@@ -127,6 +127,13 @@ class PresenceTest : public ClusterFixture {
   std::string home_, near_, far_;  // The hall's node, and the other two.
 };
 
+TEST_P(PresenceTest, AVisitThatChangesNoStateStoresNoActor) {
+  Enter("ann", near_, "empty").LeaveAll();
+  After(70);
+  cluster_->node("a").ForEachReplica(
+      [](const ShardReplica& copy) { EXPECT_FALSE(copy.store().Has(HallId("empty"))); });
+}
+
 TEST_P(PresenceTest, AUserLeavesAtOnceWithTheLastTabAndNothingRemains) {
   Visitor& first = Enter("ann", near_);
   Visitor& second = Enter("ann/2", far_);

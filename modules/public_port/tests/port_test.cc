@@ -41,6 +41,24 @@ class PublicPortTest : public PublicFixture {
 };
 INSTANTIATE_TEST_SUITE_P(Seeds, PublicPortTest, ::testing::ValuesIn(SeedsOr(1, 1)));
 
+TEST_P(PublicPortTest, AUserWithManyNewTopicsIsStoppedAtHalfOfTheMemory) {
+  Start({"a"});
+  const auto use = [this](uint64_t percent) {
+    cluster_->world().SetMemory("a", 20'000'000, [percent] { return 200'000 * percent; });
+    cluster_->Run(absl::Seconds(2));
+  };
+  PublicPeer peer = Connect();
+  const auto say = [&](const std::string& user, int topic) {
+    return peer.Ask(Call(user, "say", absl::StrCat(R"({"text":"","topic":"t)", topic, "\"}")));
+  };
+  use(40);
+  for (int topic = 0; topic < 200; ++topic) ASSERT_THAT(say("eve", topic), Is(200));
+  use(50);
+  EXPECT_THAT(say("eve", 200), Is(503));
+  EXPECT_THAT(peer.Ask(Call("eve", "value")), Is(200));
+  EXPECT_THAT(say("ann", 200), Is(200));
+}
+
 TEST_P(PublicPortTest, WhatIsNotPublicLooksLikeWhatDoesNotExist) {
   Start();
   const std::string ann = As(Token("ann")), nothing = Ask(Get("/nothing"));

@@ -187,6 +187,23 @@ TEST_P(EndsTest, ToldCallsThatAreRefusedForAWeekFail) {
   EXPECT_EQ(Logged(Letter::Kind::kCall), 0u);
 }
 
+TEST_P(EndsTest, OnlyARationedClientRunsOutOfNewActors) {
+  for (const std::string& node : cluster_->names())
+    cluster_->world().SetMemory(node, 10'000'000, [] { return 5'000'000; });
+  cluster_->Run(absl::Seconds(2));
+  const auto create = [this](const std::string& token) {
+    std::string error = "no error";
+    for (int i = 0; i < 400 && error == "no error"; ++i)
+      error = ErrorOf(client_->Get<Porter>(absl::StrCat(token, i))
+                          .WithMetadata(kAuthorization, token)
+                          .Knock()
+                          .AsPromise());
+    return error;
+  };
+  EXPECT_THAT(create(kFewRights), HasSubstr("principal few has stored more than its ration of "));
+  EXPECT_EQ(create(""), "no error");
+}
+
 TEST_P(EndsTest, TheStatusShowsAKeyWithItsEscapesSpelledOut) {
   auto call = client_->Get<Counter>("\x1b[31m").neverRequest().send();
   cluster_->Run(absl::Seconds(4));

@@ -61,6 +61,7 @@ class HostileFixture : public PurseFixture {
         [[principal]]
         name = "few"
         token = "the-token-of-few-rights"
+        rationed = true
         allow = ["Purse.look", "Purse.$lock", "Porter", "Porter.$lock", "Topic", "Group"]
         [[principal]]
         name = "none"

@@ -1,0 +1,19 @@
+// Charges the growth of an actor to the caller who has caused it (state/rations.h). Durable actors
+// cost nothing, because they leave the memory.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "troupe/actors/activation/actor_self.h"
+
+namespace troupe {
+
+inline constexpr int64_t kNewActorBytes = 2
+                                          << 10;  // Its key, books and entries, without its state.
+
+void ChargeRation(const ActorSelf& actor, const CallMetadata& caller, int64_t growth_bytes);
+// Returns the refusal if the caller may not begin a change now.
+std::optional<kj::Exception> WhyOverRation(const ActorSelf& actor, const CallMetadata& caller);
+
+}  // namespace troupe
