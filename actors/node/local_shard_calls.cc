@@ -10,7 +10,9 @@
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/names/shard_of.h"
+#include "troupe/actors/names/ticket_key.h"
 #include "troupe/actors/node/local_shard.h"
+#include "troupe/actors/state/actor_books.h"
 #include "troupe/membership/map/stored_types.h"
 #include "troupe/rpc/status.h"
 
@@ -180,7 +182,11 @@ std::optional<kj::Exception> LocalShard::WhyNotByTicket(const InboundCall& call)
       channels().clients().IsRepeat(header))  // The call may have revoked its own ticket.
     return std::nullopt;
   const StoredActor* stored = store().Find(header.actor);
-  if (activations_.Find(header.actor) != nullptr || (stored != nullptr && !stored->books.empty()))
+  const TableId table = TicketKey::TableOf(header.metadata.Find(kTicket));
+  const Module* module = registry_.ModuleOf(table);
+  const bool has_tickets = stored != nullptr && module != nullptr && module->has_tickets() &&
+                           (BooksSummary::Of(stored->books).agenda.tables & SetOf(table)) != 0;
+  if (has_tickets || activations_.Find(header.actor) != nullptr)
     return Activate(header.actor, *type).WhyNotByTicket(call);
   return UnknownTicket(worker_.NameOf(header.actor));
 }

@@ -37,6 +37,7 @@ class NarrowRefs final : public Module {
   static constexpr TableId kTable = 5;
   TableId table() const override { return kTable; }
   bool built_in() const override { return true; }
+  bool has_tickets() const override { return true; }
   std::unique_ptr<ActorPart> MakePart(ActorAccess& actor) const override;
 };
 

@@ -113,6 +113,18 @@ TEST_P(RightsTest, AMadeUpTicketDoesNotTellWhetherAnActorExists) {
   }
 }
 
+TEST_P(RightsTest, AMadeUpTicketLoadsNoActorThatHasGivenOutNone) {
+  Begin("'Topic'");
+  PublishAdd();
+  cluster_->Run(absl::Minutes(15));
+  ASSERT_EQ(Activations(), 0u);
+  const ActorId news{capnp::typeId<schema::Topic>(), NamedKey("topic", "news", kRelayType)};
+  for (const std::string table : {"05", "08", "ff"})
+    EXPECT_THAT(Try(news, news.type, 0, {{kTicket, table + std::string(30, '0')}}),
+                HasSubstr("is not valid"));
+  EXPECT_EQ(Activations(), 0u);
+}
+
 TEST_P(RightsTest, RefusalsTellAStrangerNothingOfTheSchema) {
   Begin("'Relay'");
   EXPECT_EQ(Try({kRelayType, "x"}, kRelayType, 0), Try({kRelayType, "x"}, kRelayType, 1));
