@@ -120,9 +120,9 @@ struct CallFrame {
 enum Patience {
   # What an overloaded worker does with a client's call (docs/channels.md C20).
   willWait @0;    # Sends it back, and says when its turn will come.
-  hasWaited @1;   # Admits it, unless its answer would be late.
+  hasWaited @1;   # Admits it if its turn has come, unless its answer would be late.
   failFast @2;    # Refuses it.
-  mayHaveRun @3;  # Admits it, because an earlier sending may have taken effect (C7).
+  mayHaveRun @3;  # As hasWaited, but never refuses it: an earlier sending may have run (C7).
 }
 
 struct Metadatum {

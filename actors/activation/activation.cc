@@ -202,9 +202,7 @@ bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
 
 bool Activation::RefusesAsOverload(InboundCall& call) {
   const CallHeader& header = call.header();
-  if (IsFromActor(call) || header.claim != nullptr || header.interrupted ||
-      header.patience == wire::Patience::MAY_HAVE_RUN)
-    return false;
+  if (IsFromActor(call) || header.claim != nullptr || header.interrupted) return false;
   // The waiting actors take turns. To wait for one actor alone is no overload.
   TurnSlice& slice = self_.worker.slice();
   const bool waits = pace_ == Pace::kPausing && slice.waiting() > 0;
@@ -218,8 +216,10 @@ bool Activation::RefusesAsOverload(InboundCall& call) {
   const int64_t ms = absl::ToInt64Milliseconds(*away) + 1;
   std::string why = absl::StrCat(self_.Describe(call), " did not run: node ", self_.worker.node(),
                                  " has more work than it can do; call again in ", ms, " ms");
-  *away < patience ? call.Finish(Moved{0, std::move(why), absl::Milliseconds(ms)})
-                   : call.Finish(Overloaded(why, ErrorCode::kBusy));
+  // A refusal would say that no earlier sending has had an effect.
+  const bool comes_back = *away < patience || header.patience == wire::Patience::MAY_HAVE_RUN;
+  comes_back ? call.Finish(Moved{0, std::move(why), absl::Milliseconds(ms)})
+             : call.Finish(Overloaded(why, ErrorCode::kBusy));
   return true;
 }
 

@@ -7,8 +7,10 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <map>
 #include <optional>
 #include <set>
+#include <utility>
 
 #include "absl/time/time.h"
 #include "troupe/actors/calls/call.h"
@@ -52,24 +54,60 @@ class Overload {
     if (awaits && !backlogs_.empty()) backlog = all_backlogs_ - *backlogs_.rbegin();
     if (turns < kTurnsMin && backlog <= kTarget) return std::nullopt;
     // A burst passes, and so does a call that comes back, unless the answer would be late.
-    if ((now < since_ + kInterval || call.header().patience == wire::Patience::HAS_WAITED) &&
+    if ((now < since_ + kInterval || HasWaited(now, call.header())) &&
         now + 2 * (cost * turns + backlog) < call.deadline())
       return std::nullopt;
     // A backlog is a rough guess, so it must not put callers off for long.
     const auto begin = std::max(promised_, now + cost * turns + std::min(backlog, 4 * kTarget));
     const absl::Duration away = begin - now - kTarget;
     if (away <= absl::ZeroDuration()) return std::nullopt;
-    if (away < patience) promised_ = begin + cost;
+    if (away < patience) {
+      promised_ = begin + cost;
+      KeepPlace(now, call.header(), {now + away, call.deadline()});
+    }
     return away;
   }
 
  private:
+  // The time in which the calls of one lane may come back.
+  struct Place {
+    absl::Time from, until;
+  };
+  static Id128 NameOfPlace(const CallHeader& call) {
+    return DerivedId(call.sending.sender, call.actor, 0, 0, call.sending.lane);
+  }
+  Place* FindPlace(const Id128& name) {
+    for (auto* places : {&places_, &older_places_}) {
+      if (const auto found = places->find(name); found != places->end()) return &found->second;
+    }
+    return nullptr;
+  }
+  // A lane rests until the first time that it was given.
+  void KeepPlace(absl::Time now, const CallHeader& call, Place place) {
+    const Id128 name = NameOfPlace(call);
+    if (const Place* first = FindPlace(name); first != nullptr && first->from > now) return;
+    if (places_.size() >= kPlacesMax) older_places_ = std::exchange(places_, {});
+    places_[name] = place;
+  }
+  // The other calls of the lane follow at once. The caller's clock may be a little fast.
+  bool HasWaited(absl::Time now, const CallHeader& call) {
+    if (call.patience != wire::Patience::HAS_WAITED &&
+        call.patience != wire::Patience::MAY_HAVE_RUN)
+      return false;
+    Place* const place = FindPlace(NameOfPlace(call));
+    if (place == nullptr || now + kTarget < place->from || now > place->until) return false;
+    place->until = std::min(place->until, now + kInterval);
+    return true;
+  }
+
+  static constexpr size_t kPlacesMax = 1 << 15;  // 3 MB. A forgotten caller waits once more.
   static constexpr absl::Duration kTarget = absl::Milliseconds(50);
   static constexpr absl::Duration kInterval = absl::Milliseconds(100);
   static constexpr absl::Duration kSampleMax = absl::Milliseconds(20);
   static constexpr int64_t kSamplesMax = 128;
   static constexpr size_t kTurnsMin = 8;  // With fewer, the worker could run out of work.
 
+  std::map<Id128, Place> places_, older_places_;
   std::multiset<absl::Duration> backlogs_;
   absl::Duration all_backlogs_;
   absl::Duration awaited_turn_;  // A moving average.

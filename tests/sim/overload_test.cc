@@ -1,4 +1,5 @@
 // Tests of workers that get more calls than they can run (docs/channels.md C20).
+#include "troupe/actors/activation/overload.h"
 #include "neighbor_fixture.h"
 #include "seeds.h"
 
@@ -84,6 +85,25 @@ TEST_P(OverloadTest, PatientCallersWaitAboutEquallyLong) {
 TEST_P(OverloadTest, WaitingForOneActorIsNone) {
   Offer(3 * kCapacity, 1, 1);
   EXPECT_THAT(refused_, ::testing::IsEmpty());
+}
+
+TEST(Overload, BelievesThatACallHasWaitedOnlyAtTheTimeThatItWasGiven) {
+  for (const auto claim : {wire::Patience::HAS_WAITED, wire::Patience::MAY_HAVE_RUN}) {
+    Overload overload;
+    absl::Time now = absl::UnixEpoch();
+    overload.OnSaturated(now);
+    for (int i = 0; i < 500; ++i) overload.OnTurn(now += absl::Milliseconds(5));
+    const InboundCall call(CallHeader{.actor = {1, "x"}, .patience = claim}, Payload(),
+                           now + absl::Minutes(1), [](CallOutcome&&) {});
+    const auto judge = [&](absl::Time at) {
+      return overload.Judge(at, call, 200, absl::Seconds(30));
+    };
+    const auto away = judge(now);
+    ASSERT_TRUE(away);
+    EXPECT_TRUE(judge(now + *away / 2));
+    EXPECT_FALSE(judge(now + *away));
+    EXPECT_TRUE(judge(now + *away + absl::Seconds(1)));
+  }
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, OverloadTest, ::testing::ValuesIn(SeedsOr(1, 1)));
