@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/part_method.h"
 #include "troupe/actors/calls/ref_message.h"
 #include "troupe/actors/calls/wait_method.h"
 #include "troupe/actors/channels/parcel.h"
@@ -18,6 +19,16 @@
 #include "troupe/runtime/strangers.h"
 
 namespace troupe {
+namespace {
+
+// Returns true for the small calls by which an operator finds and ends trouble.
+bool IsCommand(const CallHeader& call, size_t bytes) {
+  constexpr size_t kCommandBytesMax = 4 << 10;
+  return call.interface_id == kActivationInterface && bytes <= kCommandBytesMax &&
+         (IsErase(call) || (TableOf(call) == 0 && !IsWait(call)));
+}
+
+}  // namespace
 
 class InboundLinks::Reporter final : public wire::Reporter::Server {
  public:
@@ -238,12 +249,18 @@ void InboundLinks::OnCallFrame(uint64_t id, Session& session, kj::Own<Frame> fra
   const size_t bytes = frame->payload().size() * sizeof(capnp::word) + kWaitingCallBytes;
   ++session.calls;
   const auto refuse = [&](auto why) { Answer(id, number, RefusalOf(in.getPatience(), why)); };
-  if (auto full = NoRoomFor(session, bytes)) return refuse(Overloaded(*full));
   auto header = DecodeCall(in);
+  const bool of_client = session.link->peer().role == Role::kClient;
+  const bool command =
+      of_client && IsCommand(header, bytes) && session.identity.WhyNoOperator().empty();
+  size_t* const held = command ? nullptr : session.held_bytes;
+  size_t& room = command ? held_command_bytes_ : held_call_bytes_;
+  // One certificate gets three quarters of the room that the others leave.
+  if (auto full = NoRoomFor(session, bytes, room + (held == nullptr ? 0 : *held / 3)))
+    return refuse(Overloaded(*full));
   // Throws if the payload is not a valid message. So actors never get a message that cannot be
   // read.
   CheckMessage(frame->payload());
-  const bool of_client = session.link->peer().role == Role::kClient;
   if (of_client) {
     if (auto why = session.identity.Adopt(header, {nullptr, frame->payload()}, self_.map.get()))
       return refuse(*why);
@@ -256,16 +273,15 @@ void InboundLinks::OnCallFrame(uint64_t id, Session& session, kj::Own<Frame> fra
   // Waiting calls get half of the room, and those of clients a quarter.
   if (IsWait(header) && self_.WhyNoMemoryFor(bytes, (of_client ? 4 : 2) * held_call_bytes_))
     deadline = std::min(deadline, self_.Now() + kDeadlineWithoutWait);
-  held_call_bytes_ += bytes;
-  size_t* const held = session.held_bytes;
+  room += bytes;
   if (held != nullptr) *held += bytes;
   self_.memory.OnTaken(bytes);
   // A frame keeps the whole buffer that it was read into, which may be much more than is counted.
   const bool copies = self_.memory.level() >= MemoryLevel::kLow || IsWait(header);
   Payload params = copies ? Payload::Copy(frame->payload()) : Payload::Of(kj::mv(frame));
   auto call = kj::heap<InboundCall>(std::move(header), std::move(params), deadline,
-                                    [this, id, number, bytes, held](CallOutcome&& outcome) {
-                                      held_call_bytes_ -= bytes;
+                                    [this, id, number, bytes, held, &room](CallOutcome&& outcome) {
+                                      room -= bytes;
                                       if (held != nullptr) *held -= bytes;
                                       Answer(id, number, std::move(outcome));
                                     });
@@ -285,17 +301,15 @@ kj::Exception InboundLinks::SchemaConflict(const CallHeader& call,
                              ". Build it with the schema of the cluster"));
 }
 
-std::optional<std::string> InboundLinks::NoRoomFor(const Session& session,
-                                                   size_t call_bytes) const {
+std::optional<std::string> InboundLinks::NoRoomFor(const Session& session, size_t call_bytes,
+                                                   size_t held_bytes) const {
   const auto& limits = self_.options.limits;
   if (session.calls > limits.session_calls) {
     return absl::StrCat("more than ", limits.session_calls,
                         " calls are unanswered on one connection to node ", self_.introduction.node,
                         "; call again later");
   }
-  // One certificate gets three quarters of the room that the others leave.
-  const size_t surcharge = session.held_bytes == nullptr ? 0 : *session.held_bytes / 3;
-  return self_.WhyNoMemoryFor(call_bytes, held_call_bytes_ + surcharge);
+  return self_.WhyNoMemoryFor(call_bytes, held_bytes);
 }
 
 void InboundLinks::Answer(uint64_t session, uint64_t number, CallOutcome&& outcome) {

@@ -91,7 +91,8 @@ class InboundLinks final : private Link::Receiver {
   void Open(kj::Own<Link> link, const std::string& address);
   void Close(std::map<uint64_t, Session>::iterator session);
   void OnCallFrame(uint64_t id, Session& session, kj::Own<Frame> frame);
-  std::optional<std::string> NoRoomFor(const Session& session, size_t call_bytes) const;
+  std::optional<std::string> NoRoomFor(const Session& session, size_t call_bytes,
+                                       size_t held_bytes) const;
   void Answer(uint64_t session, uint64_t number, CallOutcome&& outcome);
   void OnParcels(Frame& frame);
   kj::Promise<Payload> StatusFor(uint64_t id);
@@ -108,6 +109,7 @@ class InboundLinks final : private Link::Receiver {
   AddressCounts clients_of_;
   NewConnections newcomers_;
   OtherClients others_;
+  size_t held_command_bytes_ = 0;  // The commands of operators have room of their own.
   size_t held_call_bytes_ = 0;
   std::map<std::string, size_t> held_of_;  // The part of each certificate in that.
   std::vector<uint64_t> status_wanted_;    // A session for each call that the next status answers.

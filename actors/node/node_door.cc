@@ -110,6 +110,19 @@ Task<std::optional<Greeting>> NodeDoor::Answer(Accepted& client, const Membershi
   co_return std::nullopt;
 }
 
+// The last quarter of a burst is for addresses that have dialed little.
+bool NodeDoor::MayDialFor(const std::string& address) {
+  constexpr size_t kFewDials = 64;
+  const absl::Duration burst = kPassedMax * kTimePerDial;
+  const absl::Time now = host_.clock().Now();
+  if (now > dials_counted_ + burst) {
+    dials_counted_ = now;
+    dials_of_ = {};
+  }
+  dials_paid_ = std::max(dials_paid_, now - burst);
+  return dials_paid_ <= (dials_of_.Of(address) < kFewDials ? now : now - burst / 4);
+}
+
 // The result is connected and has no stream if this node itself is wanted.
 kj::Promise<Dialed> NodeDoor::DialMember(const Accepted& client, const std::string& wanted,
                                          const Membership& membership) {
@@ -127,16 +140,15 @@ kj::Promise<Dialed> NodeDoor::DialMember(const Accepted& client, const std::stri
     return refuse("knows no such member");
   }
   const size_t most = std::min(kPassedMax, workers_.memory().ConnectionsMax());
-  const absl::Time now = host_.clock().Now();
-  dials_paid_ = std::max(dials_paid_, now - kPassedMax * kTimePerDial);
-  if (dials_paid_ > now || open_ > most ||
-      open_of_.Of(CountedPart(client.peer_address)) > MostOfOneAddress(most)) {
+  const std::string address = CountedPart(client.peer_address);
+  if (!MayDialFor(address) || open_ > most || open_of_.Of(address) > MostOfOneAddress(most)) {
     return refuse("passes on too many connections; let clients reach the nodes directly");
   }
   const auto why = host_.services().Get<PublicFiles>(host_).WhyShort(
       workers_.files(), FileBudget::DescriptorOf(*client.stream));
   if (!why.empty()) return refuse(why);
   dials_paid_ += kTimePerDial;
+  dials_of_.Add(address);
   return host_.network().Dial(node->addresses.front(), kMemberDialLimit).then([](Dialed&& dialed) {
     dialed.detail.insert(0, "cannot reach it either: ");
     return kj::mv(dialed);

@@ -31,6 +31,7 @@ class NodeDoor {
                                        kj::TaskSet& tasks);
 
  private:
+  bool MayDialFor(const std::string& address);
   kj::Promise<Dialed> DialMember(const Accepted& client, const std::string& wanted,
                                  const Membership& membership);
 
@@ -39,6 +40,8 @@ class NodeDoor {
   size_t open_ = 0;  // Connections that are passed on, or wait for that.
   AddressCounts open_of_;
   absl::Time dials_paid_ = absl::InfinitePast();  // Each dial moves this time on.
+  AddressCounts dials_of_;                        // Since `dials_counted_`.
+  absl::Time dials_counted_ = absl::InfinitePast();
 };
 
 }  // namespace troupe

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "troupe/actors/channels/principal.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/actors/replication.capnp.h"
@@ -35,6 +36,7 @@ class Worker::OwnOrigin final : public CallOrigin {
   explicit OwnOrigin(Worker& worker) : worker_(worker) {}
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                             Payload params, const CallOptions& options) override {
+    uint64_t principal = 0;
     if (const WorkerSelf& self = worker_.self_; self.rights.authorizer() != nullptr && self.map) {
       // The actor's node judges the call. But what is clearly forbidden takes no room here.
       CallHeader copy{.actor = target,
@@ -42,19 +44,34 @@ class Worker::OwnOrigin final : public CallOrigin {
                       .method_id = method_id,
                       .metadata = options.metadata};
       if (auto why = self.rights.Admit(copy, *self.map)) return *std::move(why);
+      principal = AccountOf(copy);
     }
     const Router& router = worker_.router_;
+    // A principal's own calls count three times, so it leaves room for others and for the public.
+    const auto own = held_of_->find(principal);
+    const size_t surcharge = own == held_of_->end() ? 0 : 2 * own->second;
     worker_.self_.memory.OnTaken(params.size_bytes() + kWaitingCallBytes);
     if (auto why = worker_.self_.WhyNoMemoryFor(
             params.size_bytes(),
-            router.outstanding_bytes() + router.outstanding() * kWaitingCallBytes)) {
+            router.outstanding_bytes() + router.outstanding() * kWaitingCallBytes + surcharge)) {
       return Overloaded(*why);
     }
-    return worker_.own_caller_.Call({target, interface_id, method_id}, std::move(params), options);
+    const size_t bytes = std::max(params.size_bytes(), kCountedBytesMin);
+    auto answer =
+        worker_.own_caller_.Call({target, interface_id, method_id}, std::move(params), options);
+    if (principal == 0) return answer;
+    (*held_of_)[principal] += bytes;
+    return answer.attach(kj::defer([held_of = held_of_, principal, bytes] {
+      if (((*held_of)[principal] -= bytes) == 0) held_of->erase(principal);
+    }));
   }
 
  private:
+  static constexpr size_t kCountedBytesMin = 4
+                                             << 10;  // The router also limits the number of calls.
+
   Worker& worker_;
+  const std::shared_ptr<HeldBytes> held_of_ = worker_.held_of_;  // A promise may outlive both.
 };
 
 Worker::Worker(Host& host, const Registry& registry, WorkerControl& control, WorkerOptions options,

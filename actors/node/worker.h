@@ -197,6 +197,8 @@ class Worker final : public WorkerBody,
   mutable SteadyWall wall_;
   LinkPool links_;
   Router router_;
+  using HeldBytes = std::map<uint64_t, size_t>;  // Of each principal's calls through OwnOrigin.
+  const std::shared_ptr<HeldBytes> held_of_ = std::make_shared<HeldBytes>();
   Quotas quotas_{*self_.options.memory};
   Router::Caller own_caller_;
   ShardCopies copies_;

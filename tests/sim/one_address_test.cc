@@ -196,6 +196,8 @@ TEST_P(OneAddressTest, AClientThatKeepsHangingUpDoesNotUseUpTheDoorsPorts) {
   int dials = 0;
   while (dials < 3000 && AskDoorFor("b").outcome == DialOutcome::kConnected) ++dials;
   EXPECT_LT(dials, 3000);
+  client_ = &cluster_->AddClient("other");
+  for (int i = 0; i < 30; ++i) ASSERT_EQ(AskDoorFor("b").outcome, DialOutcome::kConnected);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, OneAddressTest, ::testing::Range<uint64_t>(1, 7));
