@@ -139,6 +139,10 @@ class Activation final : private ActorTurns,
   // suspended.
   absl::Status Unsuspend();
   std::string WhySuspended() const;
+  // For operators: the told calls in the mailbox, except one whose turn has begun before a
+  // failover.
+  size_t CountTold() const;
+  size_t DropTold(const kj::Exception& why);  // Returns how many have failed.
   // Called when the bugs of this actor in the cluster map have changed (P8.4).
   void OnQuarantine();
 
@@ -236,6 +240,7 @@ class Activation final : private ActorTurns,
   void OnFailedCall(const kj::Exception& failure);
   void OnFailedOwnTurn(const kj::Exception& failure, TurnKind kind, TableId part = 0);
   void TellOfEnd(ActorEnd end, const kj::Exception& why);
+  const InboundCall* CutCall() const { return kept_.begins_anew ? mailbox_.FirstCall() : nullptr; }
   void RefuseWaiting(const kj::Exception& why);
   std::optional<kj::Exception> Refusal(const InboundCall& call) const;
   void OnRollBack() override;

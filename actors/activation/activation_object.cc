@@ -138,6 +138,23 @@ void Activation::RefuseWaiting(const kj::Exception& why) {
   }
 }
 
+size_t Activation::CountTold() const {
+  size_t count = 0;
+  for (size_t i = CutCall() == nullptr ? 0 : 1; i < mailbox_.size(); ++i) {
+    const InboundCall* call = mailbox_.at(i).call.get();
+    count += call != nullptr && IsToldLetter(call->header().id);
+  }
+  return count;
+}
+
+size_t Activation::DropTold(const kj::Exception& why) {
+  auto calls = mailbox_.TakeCalls([cut = CutCall()](const InboundCall& call) {
+    return &call != cut && IsToldLetter(call.header().id);
+  });
+  for (auto& call : calls) call->Finish(kj::cp(why));
+  return calls.size();
+}
+
 absl::Status Activation::Unsuspend() {
   if (auto released = failures_.Release(); !released.ok()) return released;
   AnnounceWake();

@@ -73,17 +73,25 @@ void AnswerWaits(LocalShard& shard, const ClusterState& map, wire::WaitsRequest:
     entries.push_back({NameOf(actor->id(), &map), 0, "is locked" + holder->WhoHolds()});
     if (action == Action::UNLOCK) holder->EndSoon();
   }
+  const kj::Exception dropped = Failed("an operator has dropped the call");
   Deliveries& deliveries = shard.channels().deliveries();
   for (const Deliveries::Waiting& lane : deliveries.ListTold()) {
     std::string name = NameOf(lane.target, &map);
     if (action == Action::UNLOCK || !FitsPattern(name, pattern)) continue;
-    const size_t count = action == Action::DROP_CALLS
-                             ? deliveries.Drop(lane, Failed("an operator has dropped the call"))
-                             : lane.letters;
+    const size_t count =
+        action == Action::DROP_CALLS ? deliveries.Drop(lane, dropped) : lane.letters;
     if (count == 0) continue;
     entries.push_back({std::move(name), count,
                        absl::StrCat("from ", NameOf(lane.caller, &map),
                                     lane.trouble.empty() ? "" : ": ", lane.trouble)});
+  }
+  for (Activation* actor : shard.activations().List()) {
+    if (action == Action::UNLOCK || actor->CountTold() == 0) continue;
+    std::string name = NameOf(actor->id(), &map);
+    if (!FitsPattern(name, pattern)) continue;
+    const size_t count =
+        action == Action::DROP_CALLS ? actor->DropTold(dropped) : actor->CountTold();
+    entries.push_back({std::move(name), count, "in its mailbox"});
   }
   shard.AnswerWhenSafe(kj::mv(call), EncodeWaits(entries));
 }

@@ -204,6 +204,16 @@ TEST_P(EndsTest, OnlyARationedClientRunsOutOfNewActors) {
   EXPECT_EQ(create(""), "no error");
 }
 
+TEST_P(EndsTest, AnOperatorSeesAndDropsAToldCallInAMailbox) {
+  auto dozing = client_->Get<Porter>("sleepy").Doze();
+  cluster_->Run(absl::Milliseconds(200));
+  Tell({capnp::typeId<Porter>(), "sleepy"});
+  cluster_->Run(absl::Seconds(1));
+  EXPECT_EQ(Waits(), "Porter/sleepy 1 in its mailbox\n");
+  EXPECT_NE(Waits(Action::DROP_CALLS, "Porter/sleepy"), "");
+  EXPECT_EQ(Logged(Letter::Kind::kCall), 0u);
+}
+
 TEST_P(EndsTest, TheStatusShowsAKeyWithItsEscapesSpelledOut) {
   auto call = client_->Get<Counter>("\x1b[31m").neverRequest().send();
   cluster_->Run(absl::Seconds(4));
