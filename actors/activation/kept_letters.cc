@@ -18,12 +18,21 @@ namespace {
 // So long a call waits for its method if a client may have made up its target (C22).
 constexpr absl::Duration kDoubtfulCallWaits = absl::Seconds(30);
 
+// Returns true if the program has named the target's type by Know(), so it may start later.
+bool IsExpected(const Registry& registry, const Letter::Content& call) {
+  const auto known = registry.languages().find(call.target.type);
+  return known != registry.languages().end() &&
+         (TableOf(call) != 0 || known->second.findSuperclass(call.interface_id) != nullptr);
+}
+
 // Returns true unless this node has the method, or only other programs host the type. Of a method
 // that the program has chosen, it needs only the interface: a newer node may have published it.
 bool SeemsMadeUp(const ActivationWorker& worker, const Letter::Content& call) {
   if (IsObserverKey(call.target.key)) return false;
   const ActorType* type = worker.registry().Find(call.target.type);
-  if (type == nullptr) return worker.map().FindType(call.target.type) == nullptr;
+  if (type == nullptr)
+    return worker.map().FindType(call.target.type) == nullptr &&
+           !IsExpected(worker.registry(), call);
   if (TableOf(call) != 0 || type->FindMethod(call.interface_id, call.method_id)) return false;
   return !call.metadata.Find(kPublishedByClient).empty() ||
          type->interface.findSuperclass(call.interface_id) == nullptr;

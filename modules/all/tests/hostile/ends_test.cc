@@ -214,6 +214,14 @@ TEST_P(EndsTest, AnOperatorSeesAndDropsAToldCallInAMailbox) {
   EXPECT_EQ(Logged(Letter::Kind::kCall), 0u);
 }
 
+TEST_P(EndsTest, AToldCallAndAWatchWaitForAKnownTypeThatStartsLate) {
+  const ActorId late{capnp::typeId<LatePorter>(), "x"};
+  Tell(late);
+  Wait(client_->Get<Porter>("y").KeepWatch("", ReferTo<Porter>(client_->Origin(), late)));
+  cluster_->Run(absl::Minutes(1));
+  EXPECT_EQ(Logged(Letter::Kind::kCall), 2u);
+}
+
 TEST_P(EndsTest, TheStatusShowsAKeyWithItsEscapesSpelledOut) {
   auto call = client_->Get<Counter>("\x1b[31m").neverRequest().send();
   cluster_->Run(absl::Seconds(4));

@@ -54,6 +54,7 @@ class HostileFixture : public PurseFixture {
   // The honest client is anonymous.
   HostileFixture() {
     registry_.Host<PorterActor>();
+    registry_.Know<LatePorter>();
     registry_.Host<Topic>();
     registry_.Host<Group>();
     auto permissions = Permissions::Parse(R"(

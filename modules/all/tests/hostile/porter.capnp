@@ -16,4 +16,6 @@ interface Porter extends(HasWorkflows) $Troupe.actor(state = "PorterState") {
   doze @5 () -> ();   # Takes 200 ms.
 }
 
+interface LatePorter extends(Porter) {}  # Known, but not hosted.
+
 struct PorterState { knocks @0 :UInt64; }
