@@ -59,6 +59,18 @@ TEST_P(PublicPortTest, AUserWithManyNewTopicsIsStoppedAtHalfOfTheMemory) {
   EXPECT_THAT(say("ann", 200), Is(200));
 }
 
+TEST_P(PublicPortTest, AFloodOfBadTokensIsSlowedDownAndOthersAreNot) {
+  Start({"a"}, 1);
+  std::list<PublicPeer> flood;
+  while (flood.size() < 300) flood.push_back(Connect());
+  const absl::Time began = cluster_->world().Now();
+  for (PublicPeer& peer : flood) peer.Send(Get("/actors/Stall/eve/value", As("a.b.c")));
+  EXPECT_THAT(Ask(Call("ann", "value")), Is(200));
+  EXPECT_LT(cluster_->world().Now() - began, absl::Milliseconds(50));
+  for (PublicPeer& peer : flood) EXPECT_THAT(peer.ReadAnswer(), Is(401));
+  EXPECT_GT(cluster_->world().Now() - began, absl::Milliseconds(290));
+}
+
 TEST_P(PublicPortTest, WhatIsNotPublicLooksLikeWhatDoesNotExist) {
   Start();
   const std::string ann = As(Token("ann")), nothing = Ask(Get("/nothing"));

@@ -2,6 +2,8 @@
 
 #include <openssl/sha.h>
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/channels/visitor_group.h"
 #include "troupe/actors/who_calls.h"
@@ -15,6 +17,9 @@ namespace {
 
 constexpr size_t kYoungLoginsBytesMax = 4 << 20;  // Some thousand users.
 constexpr size_t kWaitingLoginsMax = 4096;        // Each holds its token.
+// A connection waits for its refusal, so this pace leaves the worker to others in a flood.
+constexpr absl::Duration kTimePerRefusal = absl::Milliseconds(1);
+constexpr absl::Duration kRefusalDelayMax = absl::Seconds(2);
 constexpr char kNoLoginNow[] = "cannot check the token now: try again";
 
 size_t BytesOfLogin(const KnownUser& user) {
@@ -56,7 +61,7 @@ Logins::Logins(Host& host, NodeUsers& node, kj::Own<CallOrigin> origin)
 kj::Promise<SharedUser> Logins::Identify(const std::string& token, const std::string& address) {
   if (token.empty()) return VisitorAt(address);
   if (token.size() > kUserTokenBytesMax)
-    return BadToken(absl::StrCat("it has more than ", kUserTokenBytesMax, " bytes"));
+    return Refuse(absl::StrCat("it has more than ", kUserTokenBytesMax, " bytes"));
   Digest digest;
   SHA256(reinterpret_cast<const unsigned char*>(token.data()), token.size(), digest.data());
   const absl::Time now = host_.clock().WallNow();
@@ -68,7 +73,7 @@ kj::Promise<SharedUser> Logins::Identify(const std::string& token, const std::st
   }
   const bool is_jwt = entry.keys != nullptr && LooksLikeJwt(token);
   if (!is_jwt && node_.options().authenticate == nullptr)
-    return BadToken(entry.keys ? "it is no signed JWT" : "this port has no keys to check it");
+    return Refuse(entry.keys ? "it is no signed JWT" : "this port has no keys to check it");
   if (!is_jwt) entry.until = now + node_.options().recheck;
   auto finding = is_jwt ? ByKeys(token, address).AsPromise() : ByFunction(token);
   return finding.then(
@@ -121,11 +126,11 @@ kj::Promise<Logins::Found> Logins::ByFunction(const std::string& token) {
 
 kj::Promise<SharedUser> Logins::Admit(Found found, const Digest& digest, Remembered entry) {
   if (absl::IsUnavailable(found.status())) return Overloaded(kNoLoginNow, ErrorCode::kBusy);
-  if (!found.ok()) return BadToken(std::string(found.status().message()));
-  if (found->expires <= host_.clock().WallNow()) return BadToken("it has expired");
+  if (!found.ok()) return Refuse(std::string(found.status().message()));
+  if (found->expires <= host_.clock().WallNow()) return Refuse("it has expired");
   auto unfit = kj::runCatchingExceptions(
       [&] { entry.user = MakeKnown(*std::move(found), node_.options().passed_claims); });
-  KJ_IF_MAYBE (e, unfit) return BadToken(Words(*e));
+  KJ_IF_MAYBE (e, unfit) return Refuse(Words(*e));
   if (young_bytes_ > kYoungLoginsBytesMax) {
     old_ = std::exchange(young_, {});
     young_bytes_ = 0;
@@ -134,6 +139,15 @@ kj::Promise<SharedUser> Logins::Admit(Found found, const Digest& digest, Remembe
   entry.until = std::min(entry.until, entry.user->expires);
   young_[digest] = entry;
   return std::move(entry.user);
+}
+
+kj::Promise<SharedUser> Logins::Refuse(std::string why) {
+  const absl::Time now = host_.clock().Now();
+  last_refusal_ = std::clamp(last_refusal_ + kTimePerRefusal, now, now + kRefusalDelayMax);
+  if (last_refusal_ == now) return BadToken(why);
+  return host_.timer()
+      .afterDelay(ToKj(last_refusal_ - now))
+      .then([why = std::move(why)]() -> kj::Promise<SharedUser> { return BadToken(why); });
 }
 
 kj::Exception Logins::Conceal(const char* checked, const kj::Exception& error) {

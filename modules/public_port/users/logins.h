@@ -38,6 +38,7 @@ class Logins {
   Task<Found> ByKeys(std::string token, std::string address);
   kj::Promise<Found> Verify(const std::string& token, const std::string& address);
   kj::Promise<Found> ByFunction(const std::string& token);
+  kj::Promise<SharedUser> Refuse(std::string why);
   kj::Promise<SharedUser> Admit(Found found, const Digest& digest, Remembered entry);
 
   Host& host_;
@@ -45,8 +46,9 @@ class Logins {
   kj::Own<CallOrigin> origin_;
   absl::flat_hash_map<Digest, Remembered> young_, old_;  // A full `young_` replaces `old_`.
   size_t young_bytes_ = 0;
-  size_t waiting_ = 0;  // For keys.
-  size_t asking_ = 0;   // The function.
+  size_t waiting_ = 0;                              // For keys.
+  size_t asking_ = 0;                               // The function.
+  absl::Time last_refusal_ = absl::InfinitePast();  // May lie ahead.
   LogThrottle warnings_{3, absl::Seconds(10)};
 };
 
