@@ -132,7 +132,9 @@ void ActorObject::SaveOrThrow(const std::string& before, Admit admit) {
                                                 " can be kept, so the turn has been undone")));
   }
   kept_.SaveRows();
-  if (growth != 0 && kept_.open() && !kept_.turn->frame.metadata.empty())
+  // What a tentative turn frees may come back.
+  const bool counts = growth > 0 || (growth < 0 && kept_.savepoint == nullptr);
+  if (counts && kept_.open() && !kept_.turn->frame.metadata.empty())
     ChargeRation(self_, kept_.turn->frame.metadata, growth + (old.empty() ? kNewActorBytes : 0));
   if (bytes == old) return;
   Overwrite(kept_.state, bytes);

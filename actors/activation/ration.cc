@@ -21,7 +21,7 @@ std::optional<uint64_t> PayerIn(const CallMetadata& caller) {
 }  // namespace
 
 void ChargeRation(const ActorSelf& actor, const CallMetadata& caller, int64_t growth_bytes) {
-  if (const auto payer = PayerIn(caller); payer && !actor.type.options.durable)
+  if (const auto payer = PayerIn(caller); payer && !actor.type.durable)
     actor.worker.memory().budget().rations().Charge(*payer, growth_bytes);
 }
 

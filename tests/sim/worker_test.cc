@@ -154,10 +154,11 @@ class WorkerLimitsTest : public WorkerTest, private Link::Receiver {
     ours.node = "client";
     return Await(DialLink(*client_, Address(), LinkKind::kData, 0, ours, absl::Seconds(2)));
   }
-  void SendCall(Link& link, uint64_t number, ShardId shard, uint16_t method) {
+  void SendCall(Link& link, uint64_t number, ShardId shard, uint16_t method,
+                uint64_t interface_id = capnp::typeId<Counter>()) {
     capnp::MallocMessageBuilder message;
     CallHeader header{.actor = CounterId(KeyIn(shard)),
-                      .interface_id = capnp::typeId<Counter>(),
+                      .interface_id = interface_id,
                       .method_id = method,
                       .id = ClientCall{{7, 7}, number},
                       .sending = {{7, 7}, number, number, number}};
@@ -353,6 +354,18 @@ TEST_F(WorkerLimitsTest, CallsThatHoldTooManyBytesAreToldUntilOthersAreAnswered)
   call(*second.link, 9);
   EXPECT_THAT(control_.forwarded, ElementsAre(1, 2, 3, 5, 6, 7, 9));
   EXPECT_EQ(results_, 5);
+}
+
+TEST_F(WorkerLimitsTest, AnOperatorsCommandPassesWhileCallsHaveTakenAllRoom) {
+  auto client = DialAsClient(), admin = DialAsClient();
+  client.link->Start(receiver());
+  admin.link->Start(receiver());
+  for (uint64_t i = 1; i <= 3; ++i) SendCall(*client.link, i, 1, kAdd);
+  world_.RunFor(absl::Milliseconds(100));
+  SendCall(*admin.link, 4, 1, kAdd);
+  SendCall(*admin.link, 5, 1, kTraceMethod, kActivationInterface);
+  world_.RunFor(absl::Milliseconds(100));
+  EXPECT_THAT(control_.forwarded, ElementsAre(1, 2, 3, 5));
 }
 
 TEST_F(WorkerLimitsTest, TheClientThatHasNotReadForLongestIsEndedFirst) {
