@@ -23,10 +23,12 @@ troupe_test(all_bank_test SOURCES bank/bank_test.cc DEPENDS troupe::storm ops_te
 troupe_schema(all_bank_test ${PROJECT_SOURCE_DIR}/samples/bank/bank.capnp)
 target_include_directories(all_bank_test
   PRIVATE ${PROJECT_SOURCE_DIR}/samples/bank ${PROJECT_SOURCE_DIR}/tests/sim)
-troupe_test(all_hostile_test SOURCES hostile/ends_test.cc hostile/fuzz_test.cc
-  DEPENDS troupe::sim troupe_test_actors transactions_test_actors
+file(GLOB sources CONFIGURE_DEPENDS hostile/*_test.cc)
+troupe_test(all_hostile_test SOURCES ${sources}
+  DEPENDS troupe::sim troupe::compute troupe_test_actors transactions_test_actors
   PRECOMPILED troupe_precompiled_sim_test TIMEOUT 1200)
 troupe_schema(all_hostile_test hostile/porter.capnp)
+target_include_directories(all_hostile_test PRIVATE ${PROJECT_SOURCE_DIR}/modules/compute/tests)
 # Two processes must run the same seeds alike. `.ci/long` compares two different builds.
 troupe_add_test(all_hashes_test TIMEOUT 300 COMMAND ${PROJECT_SOURCE_DIR}/dev sim --compare
   $<TARGET_FILE:troupe-sim> $<TARGET_FILE:troupe-sim> --nodes 3 --minutes 0.03 --seeds 1..5)
