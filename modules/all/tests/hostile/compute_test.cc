@@ -2,6 +2,7 @@
 #include "bag_grid.h"
 #include "blob_cluster.h"
 #include "seeds.h"
+#include "troupe/actors/calls/capnp_version.h"
 #include "troupe/compute/bags/bag.capnp.h"
 #include "troupe/compute/blobs/blob_wire.h"
 
@@ -38,12 +39,11 @@ class HostileComputeTest : public ::testing::TestWithParam<uint64_t> {
   kj::Promise<void> CallBag(Client& client) {
     constexpr uint16_t kVolunteerMethod = 8;
     const uint64_t type = capnp::typeId<compute::TaskBag>();
-    auto call = ReferTo(client.Origin(), {type, "work"},
-                        {.metadata = {{kAuthorization, "the-secret-token-of-eve"}}})
-                    .typelessRequest(type,
-                                     random_.Chance(0.8) ? kVolunteerMethod
-                                                         : static_cast<uint16_t>(random_.Below(8)),
-                                     nullptr);
+    auto callee = ReferTo(client.Origin(), {type, "work"},
+                          {.metadata = {{kAuthorization, "the-secret-token-of-eve"}}});
+    auto call = TypelessRequest(
+        callee, type,
+        random_.Chance(0.8) ? kVolunteerMethod : static_cast<uint16_t>(random_.Below(8)));
     Invent(call.initAs<compute::BagReport>());
     return call.send().then(
         [this](capnp::Response<capnp::AnyPointer>&& answer) {

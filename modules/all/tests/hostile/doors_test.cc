@@ -3,6 +3,7 @@
 #include "capnp/rpc-twoparty.h"
 #include "hostile_fixture.h"
 #include "seeds.h"
+#include "troupe/actors/calls/capnp_version.h"
 #include "troupe/actors/gateway.capnp.h"
 #include "troupe/queries/queries.h"
 
@@ -101,9 +102,8 @@ class HostileDoorsTest : public HostileFixture {
       const uint16_t method =
           of_framework ? OneOf({kEraseMethod, kTransactedMethod, kFinishMethod, kImportMethod})
                        : static_cast<uint16_t>(random_.Below(7));
-      auto call =
-          ActorAt(connection, actor)
-              .typelessRequest(of_framework ? kActivationInterface : actor.type, method, nullptr);
+      auto callee = ActorAt(connection, actor);
+      auto call = TypelessRequest(callee, of_framework ? kActivationInterface : actor.type, method);
       call.initAs<Porter::ByTellParams>().setTo(
           random_.Chance(0.2) ? Porter::Client(kj::heap<OwnObject>())
                               : ActorAt(connection, SomeActor()).castAs<Porter>());
