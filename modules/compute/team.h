@@ -26,14 +26,19 @@ class Client;
 inline constexpr int kRanksMax = 1024;
 inline constexpr size_t kRankResultBytesMax = 4096;
 
+// One computer, and how many ranks it has room for.
+struct TeamSlots {
+  std::vector<std::string> nodes;  // The names of the computer's nodes. They need not be up.
+  int count = 1;
+};
+
 struct TeamOptions {
   // The name of the function. If empty, the function that the program has registered first.
   std::string function = "";
   int ranks = 1;
   std::vector<std::string> arguments = {};  // For Rank::arguments(). At most 64 KiB in all.
-  // The name of the node on which each rank starts. If empty, all nodes get equally many ranks, and
-  // neighbouring ranks share a node. The ranks of a node that is gone go to the nodes with the
-  // fewest ranks.
+  // The name of the node on which each rank starts. If empty, the computers get ranks in proportion
+  // to their slots, and neighbouring ranks share a node.
   std::vector<std::string> nodes = {};
   // A rank that waits this long for another rank fails, and names the other rank.
   absl::Duration wait_limit = absl::Minutes(10);
@@ -42,6 +47,14 @@ struct TeamOptions {
   // On how many nodes the data of a saved step is stored: 2 or 3. With 3 copies and five nodes, the
   // team survives two deaths at once.
   int copies = 2;
+  // The ranks of a node that is gone go to the computers with the fewest ranks per slot. When there
+  // is room again, they leave an overfull computer after the next saved step. A node that is not
+  // listed gets ranks only if no listed node is up. If empty, each node counts as one slot.
+  std::vector<TeamSlots> slots = {};
+  // If not empty, saved steps are also written to this directory, and a new team goes on from the
+  // newest step in it. That team must have the same function, arguments and number of ranks. A team
+  // that finishes removes its steps. All nodes must see the directory, within their shared-dirs.
+  std::string save_dir = "";
 };
 
 struct TeamStatus {
@@ -55,6 +68,8 @@ struct TeamStatus {
   // The saved step from which the newest restart has begun. Nothing if it began without one.
   std::optional<uint64_t> restored_step;
   std::string restart_reason;  // Unless the team has failed: the reason for the newest restart.
+  // If failed: that of the rank at fault, or else 1. If finished: the highest of all ranks.
+  int exit_code = 0;
 };
 
 class Team {

@@ -48,7 +48,7 @@ class LocalTeam::Epoch final : public RankEvents {
   void OnSave(uint32_t rank, uint64_t step, uint64_t balance, SharedBytes bytes) override {
     team_.tasks_.add(team_.Store(rank, {step, {}, balance}, std::move(bytes)));
   }
-  void OnFinished(uint32_t rank, std::string result) override {
+  void OnFinished(uint32_t rank, std::string result, int) override {
     team_.news_.results[rank] = std::move(result);
     if (++finished_ == ranks.size()) team_.AskActor();
   }
@@ -57,7 +57,9 @@ class LocalTeam::Epoch final : public RankEvents {
   // connections, and report them after Delay(). Report after half that time, so that the team's
   // actor hears of the real cause first.
   void OnInterrupted(std::string why) override { team_.Interrupt(std::move(why), Delay() / 2); }
-  void OnFailed(std::string why) override { team_.Fail(std::move(why)); }
+  void OnKilled(std::string why) override { team_.Interrupt(std::move(why), absl::ZeroDuration()); }
+  void OnCrashed(uint32_t, std::string why, int) override { OnKilled(std::move(why)); }
+  void OnFailed(std::string why, int) override { team_.Fail(std::move(why)); }
 
   std::map<uint32_t, RankThread> ranks;
 

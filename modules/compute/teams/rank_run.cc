@@ -2,23 +2,14 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/compute/node/temporary_error.h"
+#include "troupe/compute/teams/saved_parts.h"
 #include "troupe/compute/teams/saved_pieces.h"
 #include "troupe/runtime/kj_time.h"
 
 namespace troupe {
 namespace {
 
-// How long a restarted rank waits for its checkpoint if no node has it. A node with a copy may come
-// back: it may just have been unreachable, or it may restart with its files.
-constexpr absl::Duration kWaitForLostPart = absl::Seconds(20);
-constexpr absl::Duration kLookForLostPartEvery = absl::Milliseconds(250);
-
 [[noreturn]] void FailRank(const std::string& why) { kj::throwFatalException(Failed(why)); }
-
-Task<Outcome<SharedBytes>> OutcomeOf(Task<SharedBytes> task) {
-  auto outcome = co_await Settled(task);
-  co_return kj::mv(outcome);
-}
 
 }  // namespace
 
@@ -73,7 +64,7 @@ MessengerOptions RankRun::OptionsOfMessenger() {
           setup.poll,
           [this](std::string why) { Report([why](RankEvents& to) { to.OnBroken(why); }); },
           [this](const std::string& error) {
-            Report([why = WithRank(error)](RankEvents& to) { to.OnFailed(why); });
+            Report([why = WithRank(error)](RankEvents& to) { to.OnFailed(why, 1); });
           }};
 }
 
@@ -92,9 +83,11 @@ void RankRun::Run() {
   KJ_IF_MAYBE (e, error) {
     const bool restart = MayBeTemporary(*e);
     const auto why = WithRank(Words(*e));
-    Report([restart, why](RankEvents& to) { restart ? to.OnInterrupted(why) : to.OnFailed(why); });
+    Report(
+        [restart, why](RankEvents& to) { restart ? to.OnInterrupted(why) : to.OnFailed(why, 1); });
   } else {
-    Report([rank = setup.rank, result = result_](RankEvents& to) { to.OnFinished(rank, result); });
+    Report(
+        [rank = setup.rank, result = result_](RankEvents& to) { to.OnFinished(rank, result, 0); });
   }
   while (true) thread.Park();
 }
@@ -126,31 +119,10 @@ std::optional<uint64_t> RankRun::Restore(std::initializer_list<RestoreTarget> da
     FailRank("Restore() was called after Save(): call it at the start of the function");
   }
   if (!last_step_) return std::nullopt;
-  const absl::Status split = SplitPieces(FetchPart(setup.team->saved.at(setup.rank)), data);
+  const absl::Status split =
+      SplitPieces(FetchPart(thread, blobs(), setup.name, *setup.team, setup.rank), data);
   if (!split.ok()) FailRank(std::string(split.message()));
   return last_step_;
-}
-
-SharedBytes RankRun::FetchPart(const RankPart& part) {
-  Host& host = thread.host();
-  const absl::Time give_up_at = host.clock().Now() + kWaitForLostPart;
-  for (bool first = true;; first = false) {
-    auto got = thread.Wait(OutcomeOf(blobs().Get(part.blob)));
-    if (got.ok()) return std::move(got.value());
-    const auto data = absl::StrCat("its data of step ", part.step);
-    if (!IsBlobLost(got.exception())) {
-      kj::throwFatalException(
-          Overloaded(absl::StrCat(data, " cannot be read: ", Words(got.exception()))));
-    }
-    if (host.clock().Now() >= give_up_at) {
-      FailRank(absl::StrCat(data, " is lost, because all nodes with a copy have died"));
-    }
-    if (first) {
-      host.log().Warning("no node has the saved step of this rank; waits for one to come back",
-                         {{"team", setup.name}, {"rank", setup.rank}, {"step", part.step}});
-    }
-    thread.Wait(host.timer().afterDelay(ToKj(kLookForLostPartEvery)));
-  }
 }
 
 void RankRun::SetResult(std::string text) {

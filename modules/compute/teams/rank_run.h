@@ -14,25 +14,10 @@
 #include "troupe/compute/program.h"
 #include "troupe/compute/teams/collectives.h"
 #include "troupe/compute/teams/messenger.h"
+#include "troupe/compute/teams/rank_events.h"
 #include "troupe/compute/teams/team_state.h"
 
 namespace troupe {
-
-// The functions are called on the compute thread, and only while the object exists.
-class RankEvents {
- public:
-  // The rank has copied its data for a step, and the bytes should now be stored.
-  virtual void OnSave(uint32_t rank, uint64_t step, uint64_t balance, SharedBytes bytes) = 0;
-  virtual void OnFinished(uint32_t rank, std::string result) = 0;
-  virtual void OnBroken(std::string why) = 0;  // A connection to another rank has broken.
-  // The rank's function has thrown. OnInterrupted() reports an error that may be temporary, and
-  // OnFailed() reports an error that ends the team.
-  virtual void OnInterrupted(std::string why) = 0;
-  virtual void OnFailed(std::string why) = 0;
-
- protected:
-  ~RankEvents() = default;
-};
 
 // All that the thread of a rank needs.
 struct RankSetup {
@@ -88,7 +73,6 @@ class RankRun {
   void Report(Event event);
   MessengerOptions OptionsOfMessenger();
   std::string WithRank(const std::string& error) const;
-  SharedBytes FetchPart(const RankPart& part);
 
   std::optional<uint64_t> last_step_;   // The newest step that this rank has saved.
   std::optional<uint64_t> saved_step_;  // The newest step that all ranks have saved.

@@ -28,6 +28,7 @@ struct TeamNode {
   name @0 :Text;
   boot @1 :UInt64;
   address @2 :Text;
+  zone @3 :Text;
 }
 
 struct TeamCandidates {
@@ -52,6 +53,8 @@ struct RankResult {
 struct TeamRecord {
   idHi @0 :UInt64;  # Random. Tells this team from earlier teams of the same name.
   idLo @1 :UInt64;
+  secretHi @21 :UInt64;
+  secretLo @22 :UInt64;
 
   function @2 :Text;  # This field and the next six are the TeamOptions (team.h).
   ranks @3 :UInt32;

@@ -17,6 +17,7 @@ Task<void> StartTeam(Client& client, std::string name, TeamOptions options) {
   co_await connected;
   TeamState wish;
   wish.id = client.host().RandomId();
+  wish.secret = client.host().RandomId();
   wish.options = std::move(options);
   wish.candidates = TeamCandidates::Of(*client.map());
   if (wish.candidates.nodes.empty()) {

@@ -19,6 +19,7 @@ class TeamActor final : public compute::RankTeam::Actor {
     auto team = TeamState::Start(wish.id, std::move(wish.options), std::move(wish.candidates));
     if (!team.ok()) co_await Fail(std::string(team.status().message()));
     team_ = *std::move(team);
+    team_.secret = wish.secret;
     TellNodes();
   }
   Task<void> Sync(compute::NodeNews::Reader news,

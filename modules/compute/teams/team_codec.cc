@@ -21,12 +21,14 @@ void WriteNodes(const std::vector<TeamNode>& nodes, capnp::List<compute::TeamNod
   for (unsigned i = 0; const auto& node : nodes) {
     out[i].setName(node.name.c_str());
     out[i].setBoot(node.boot);
+    out[i].setZone(node.zone.c_str());
     out[i++].setAddress(node.address.c_str());
   }
 }
 std::vector<TeamNode> ReadNodes(capnp::List<compute::TeamNode>::Reader in) {
   std::vector<TeamNode> nodes;
-  for (auto node : in) nodes.push_back({node.getName(), node.getBoot(), node.getAddress()});
+  for (auto node : in)
+    nodes.push_back({node.getName(), node.getBoot(), node.getAddress(), node.getZone()});
   return nodes;
 }
 
@@ -90,6 +92,8 @@ void WriteTeam(const TeamState& team, RecordFor reader, compute::TeamRecord::Bui
   WriteNodes(team.nodes, out.initNodes(team.nodes.size()));
   out.setNodeOfRank(kj::arrayPtr(team.node_of_rank.data(), team.node_of_rank.size()));
   if (reader != RecordFor::kClient) {
+    out.setSecretHi(team.secret.hi);
+    out.setSecretLo(team.secret.lo);
     WriteParts(team.saved, out.initSaved(team.saved.size()));
   } else if (const auto step = team.saved_step()) {
     out.initSaved(1)[0].setStep(*step);
@@ -108,6 +112,7 @@ void WriteTeam(const TeamState& team, RecordFor reader, compute::TeamRecord::Bui
 TeamState ReadTeam(compute::TeamRecord::Reader in) {
   TeamState team;
   team.id = {in.getIdHi(), in.getIdLo()};
+  team.secret = {in.getSecretHi(), in.getSecretLo()};
   team.options = {in.getFunction(),
                   static_cast<int>(in.getRanks()),
                   ReadTexts(in.getArguments()),

@@ -45,10 +45,16 @@ absl::Status CheckTeamOptions(const TeamOptions& options) {
 
 }  // namespace
 
+std::string TeamNode::computer() const {
+  const auto host = address.starts_with("127.") ? "127" : address.substr(0, address.rfind(':'));
+  return absl::StrCat(host, "/", zone);
+}
+
 TeamCandidates TeamCandidates::Of(const ClusterState& map) {
   TeamCandidates out{map.version, {}};
   for (const NodeEntry* node : ComputeNodes(map)) {
-    if (!node->addresses.empty()) out.nodes.push_back({node->name, node->boot, node->addresses[0]});
+    if (!node->addresses.empty())
+      out.nodes.push_back({node->name, node->boot, node->addresses[0], node->zone});
   }
   return out;
 }

@@ -17,9 +17,13 @@
 namespace troupe {
 
 struct TeamNode {
+  // Equal for nodes that can share memory.
+  std::string computer() const;
+
   std::string name;
   Boot boot = 0;
   std::string address;
+  std::string zone = "";
 };
 
 // The nodes that can run ranks, according to one version of the cluster map.
@@ -66,6 +70,7 @@ struct TeamState {
   TeamStatus Status() const;
 
   Id128 id;
+  Id128 secret;  // Keys the connections between ranks. Clients never get it.
   TeamOptions options;
   TeamStatus::State state = TeamStatus::State::kUnknown;
   uint32_t epoch = 0;

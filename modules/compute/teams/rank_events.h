@@ -1,0 +1,30 @@
+// RankEvents: what a node learns about the ranks that it runs.
+//
+// The functions are called on the compute thread, and only while the object exists.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "troupe/compute/blob.h"
+
+namespace troupe {
+
+class RankEvents {
+ public:
+  // The rank has copied its data for a step, and the bytes should now be stored.
+  virtual void OnSave(uint32_t rank, uint64_t step, uint64_t balance, SharedBytes bytes) = 0;
+  virtual void OnFinished(uint32_t rank, std::string result, int exit_code) = 0;
+
+  // Each of the following events stops all ranks of this node. `why` names the rank.
+  virtual void OnBroken(std::string why) = 0;       // A connection to another rank has broken.
+  virtual void OnInterrupted(std::string why) = 0;  // An error that may be temporary.
+  virtual void OnKilled(std::string why) = 0;       // The rank's process was killed from outside.
+  virtual void OnCrashed(uint32_t rank, std::string why, int exit_code) = 0;
+  virtual void OnFailed(std::string why, int exit_code) = 0;  // An error that ends the team.
+
+ protected:
+  ~RankEvents() = default;
+};
+
+}  // namespace troupe
