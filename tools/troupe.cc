@@ -26,6 +26,7 @@
 #include "restart_command.h"
 #include "run/run_command.h"
 #include "run/run_keeper.h"
+#include "run/run_node.h"
 #include "top_command.h"
 #include "trace_command.h"
 #include "troupe/actors/client.h"
@@ -260,6 +261,7 @@ int Run(const Arguments& arguments) {
   // A --help after the name of the program is an argument of that program.
   if (name == "run") return RunLaunchCommand({arguments.begin() + 1, arguments.end()});
   if (name == kKeeperCommand) return RunKeeper();
+  if (name == kRunNodeCommand) return RunNodeOfCommand(arguments);
   const std::vector<Subcommand> commands = Commands();
   const auto command = std::ranges::find(commands, name, &Subcommand::name);
   const bool known = command != commands.end();

@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "certs_command.h"
 #include "operator_command.h"
+#include "run_program.h"
 #include "run_team.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/os/file_descriptors.h"
@@ -31,11 +32,8 @@ RunSurroundings SurroundingsHere() {
   std::array<char, 256> name = {};
   ::gethostname(name.data(), name.size() - 1);
   std::error_code error;
-  RunSurroundings here{name.data(),
-                       std::filesystem::read_symlink("/proc/self/exe", error),
-                       std::filesystem::current_path(error),
-                       {},
-                       ReadFile};
+  RunSurroundings here{name.data(), OwnPath(), std::filesystem::current_path(error), {}, ReadFile};
+  here.read_executable = ReadExecutable;
   here.is_link = [](const std::string& path) {
     std::error_code unknown;
     return std::filesystem::is_symlink(path, unknown);
@@ -99,13 +97,16 @@ std::vector<std::string> Launch(const RunOptions& options, RunPlan plan, Console
 }  // namespace
 
 int RunLaunchCommand(const std::vector<std::string>& arguments) {
-  const auto options = ReadRunOptions(arguments);
+  auto options = ReadRunOptions(arguments);
   if (!options.ok()) return RefuseArguments(options.status());
   if (options->help) {
     std::cout << RunHelp();
     return 0;
   }
-  auto plan = PlanRun(*options, SurroundingsHere());
+  const RunSurroundings here = SurroundingsHere();
+  options = ResolveProgram(*std::move(options), here);
+  if (!options.ok()) return RefuseArguments(options.status());
+  auto plan = PlanRun(*options, here);
   if (!plan.ok()) return RefuseArguments(plan.status());
   // If standard input, output or error is closed, opens /dev/null in its place. Otherwise a pipe
   // that is created later could get file descriptor 0, 1 or 2.

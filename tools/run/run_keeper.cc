@@ -221,6 +221,7 @@ class Keeper {
 
   absl::Status StartNode(std::vector<std::string> command) {
     command.insert(command.end(), {"--listen", address_});
+    if (command.front().empty()) command.front() = own_path_;
     if (!certificates_.empty()) {
       if (absl::Status written = directory_.Write(certificates_); !written.ok()) return written;
       command.insert(command.end(), {"--certs", directory_.path()});
@@ -243,6 +244,7 @@ class Keeper {
     return how;
   }
 
+  const std::string own_path_ = OwnPath();
   const kj::AutoCloseFd signals_ = OpenSignals();
   LineReader orders_{kj::AutoCloseFd(STDIN_FILENO), kKeeperMessageBytesMax};
   std::string unsent_;

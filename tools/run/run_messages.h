@@ -15,13 +15,14 @@ namespace troupe {
 // A longer line of a node's output is forwarded in pieces.
 inline constexpr size_t kOutputLineBytesMax = 64 * 1024;
 inline constexpr size_t kKeeperMessageBytesMax = 8 * kOutputLineBytesMax;
-inline constexpr char kKeeperVersion[] = "1";
+inline constexpr char kKeeperVersion[] = "2";
 
 struct KeeperMessage {
   // The kinds of messages from the launcher to the keeper. Words in capitals name the fields.
   // kPrepare has HOST, DIRECTORY, FIRST PORT, LAST PORT. The keeper changes to the directory,
   // reserves a port in this range, and answers with kReady. An empty HOST means the loopback
   // address, and port 0 means any port.
+  // An empty PROGRAM means the keeper's own.
   static constexpr char kPrepare[] = "prepare";
   static constexpr char kVariable[] = "variable";        // NAME, VALUE: for the environment.
   static constexpr char kCertificate[] = "certificate";  // NAME, TEXT: a file for --certs.

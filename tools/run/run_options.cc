@@ -15,8 +15,8 @@ namespace {
 constexpr int kNodesHereMax = 64;
 constexpr const char* kRunUsage = R"(usage: troupe run [-n RANKS] [FLAG]... PROGRAM [ARGUMENT]...
 
-Starts PROGRAM, a troupe::Program, as a node on each computer, runs a team with the arguments, and
-prints the results of the ranks. If a node dies, the team goes on from its last saved step. The
+Runs the ranks of PROGRAM, which is an MPI program, a troupe::Program or any command, with a node
+on each computer. If a rank or a node dies, all ranks go on from their last saved step. The
 computers come from --hosts, --hostfile, or a Slurm allocation. Otherwise three nodes run here.
 
 )";
@@ -87,6 +87,13 @@ void AddNetworkFlags(Flags& flags, RunOptions& options) {
 }
 
 void AddNodeFlags(Flags& flags, RunOptions& options) {
+  flags.Add({"as", "ROLE", "", "node or rank",
+             "Starts PROGRAM as each node or as each rank, without a look at its file. A script "
+             "that starts a troupe::Program needs --as node."},
+            [&options](const std::string& value) {
+              options.role = value == "node" ? ProgramRole::kNode : ProgramRole::kRank;
+              return value == "node" || value == "rank";
+            });
   flags.Add({"env", "NAME[=VALUE]", "", "the name of a variable",
              "Sets a variable in the environment of the nodes, by default to its value here. -x is "
              "short for it. May be repeated."},

@@ -21,11 +21,16 @@ struct PlannedKill {
   std::optional<uint64_t> saved_step = {};  // The team must have saved this step or a later one.
 };
 
+// A troupe::Program is started once for each node, and any other program once for each rank.
+enum class ProgramRole : uint8_t { kNode, kRank };
+
 struct RunOptions {
   bool help = false;
   std::string program;
-  TeamOptions team = {.ranks = 0};  // 0 ranks means one for each slot.
-  RunComputers computers;           // From --hosts.
+  std::optional<ProgramRole> role;
+  // 0 ranks means one for each slot. A rank may well wait for hours while another one computes.
+  TeamOptions team = {.ranks = 0, .wait_limit = absl::Hours(24)};
+  RunComputers computers;  // From --hosts.
   std::string hostfile;
   int nodes_here = 0;  // 0 if --nodes-here is not set.
   std::string ssh = "ssh -T -o BatchMode=yes -o ConnectTimeout=5 -o ServerAliveInterval=10";

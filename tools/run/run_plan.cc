@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "run_keeper.h"
+#include "run_node.h"
 
 namespace troupe {
 namespace {
@@ -94,11 +95,17 @@ absl::StatusOr<std::vector<KeeperMessage>> VariableOrders(const RunOptions& opti
         {KeeperMessage::kVariable,
          {name, equals == variable.npos ? VariableOf(here, name) : variable.substr(equals + 1)}});
   }
+  if (options.role == ProgramRole::kRank) {
+    KeeperMessage command{KeeperMessage::kStart, options.team.arguments};
+    command.fields.insert(command.fields.begin(), options.program);
+    orders.push_back({KeeperMessage::kVariable, {kRankCommandVariable, command.Encode()}});
+  }
   return orders;
 }
 
 // The nodes share the working directory, and each argument that may be a path to another place.
 std::vector<std::string> SharedDirsFlags(const RunOptions& options, const RunSurroundings& here) {
+  if (options.role == ProgramRole::kRank) return {};
   std::vector<std::string> flags = {"--shared-dirs=."};
   for (std::string path : options.team.arguments) {
     if (path.starts_with('-')) path.erase(0, path.find('=') + 1);
@@ -115,6 +122,10 @@ std::vector<std::string> NodeCommand(const RunOptions& options, const RunPlan& p
   std::vector<std::string> command = {options.program,    absl::StrCat("--name=n", node + 1),
                                       "--cluster=troupe", absl::StrCat("--shards=", shards),
                                       "--workers=1",      "--log-level=" + options.log_level};
+  if (options.role == ProgramRole::kRank) {
+    command.front() = kRunNodeCommand;
+    command.insert(command.begin(), "");
+  }
   // With a zone for each computer, the copies of a shard go to different computers.
   if (plan.computers.size() > 1)
     command.push_back(absl::StrCat("--zone=host", plan.computer_of_node[node] + 1));

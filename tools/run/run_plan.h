@@ -10,6 +10,7 @@
 
 #include "absl/status/statusor.h"
 #include "run_computers.h"
+#include "run_executable.h"
 #include "run_messages.h"
 #include "run_options.h"
 
@@ -23,6 +24,7 @@ struct RunSurroundings {
   std::map<std::string, std::string> environment = {};
   std::function<absl::StatusOr<std::string>(const std::string& path)> read_file = nullptr;
   std::function<bool(const std::string& path)> is_link = nullptr;
+  std::function<std::optional<Executable>(const std::string& path)> read_executable = nullptr;
 };
 
 struct PlannedNode {

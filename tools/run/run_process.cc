@@ -11,6 +11,7 @@
 #include <cerrno>
 #include <csignal>
 #include <cstring>
+#include <filesystem>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -139,6 +140,11 @@ bool WasKilled(int status) {
   return std::ranges::any_of(std::array{SIGKILL, SIGTERM, SIGINT, SIGHUP}, [status](int signal) {
     return WIFSIGNALED(status) && WTERMSIG(status) == signal;
   });
+}
+
+std::string OwnPath() {
+  std::error_code unknown;
+  return std::filesystem::read_symlink("/proc/self/exe", unknown);
 }
 
 bool WriteAll(int fd, std::string_view bytes) {

@@ -64,6 +64,8 @@ std::string DescribeEnd(int status);  // Such as "signal 11 (Segmentation fault)
 // other signals.
 bool WasKilled(int status);
 
+std::string OwnPath();  // Of the program that this process runs.
+
 // Returns false if not all bytes could be written, for example because the reader has ended.
 bool WriteAll(int fd, std::string_view bytes);
 

@@ -11,6 +11,13 @@
 #include "troupe/compute/program/task_main.h"
 #include "troupe/runtime/flags.h"
 
+// By this ELF note, `troupe run` knows that the program is a node. `strip` keeps notes.
+asm(R"(.pushsection .note.troupe, "a", %note
+       .balign 4
+       .long 16, 0, 0x74727065
+       .asciz "troupe::Program"
+       .popsection)");
+
 namespace troupe {
 namespace {
 

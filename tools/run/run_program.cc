@@ -1,0 +1,67 @@
+#include "run_program.h"
+
+#include <filesystem>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+
+namespace troupe {
+namespace {
+
+std::optional<Executable> FindExecutable(const std::string& name, const RunOptions& options,
+                                         const RunSurroundings& here) {
+  const std::filesystem::path directory = here.directory;
+  if (name.find('/') != name.npos) return here.read_executable(directory / name);
+  std::string path = here.environment.contains("PATH") ? here.environment.at("PATH") : "/usr/bin";
+  for (const std::string& variable : options.variables) {
+    if (variable.starts_with("PATH=")) path = variable.substr(5);
+  }
+  for (const std::string& entry : std::vector<std::string>(absl::StrSplit(path, ':'))) {
+    if (auto found = here.read_executable(directory / entry / name)) return found;
+  }
+  return std::nullopt;
+}
+
+// With another MPI, each process would take itself for the only rank.
+absl::Status CheckOwnMpi(const std::string& name, const Executable& executable) {
+  for (const std::string& library : executable.libraries) {
+    if (!library.starts_with("libmpi.so") && !library.starts_with("libmpich") &&
+        !library.starts_with("libmpi_mpifh") && !library.starts_with("libmpifort")) {
+      continue;
+    }
+    return absl::InvalidArgumentError(
+        absl::StrCat(name, " is linked with another MPI (", library,
+                     "): build it with troupe-mpicc or troupe-mpicxx, or insist with --as rank"));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<RunOptions> ResolveProgram(RunOptions options, const RunSurroundings& here) {
+  if (options.role) return options;
+  const std::string name = options.program;
+  auto program = FindExecutable(name, options, here);
+  const bool bare = name.find('/') == name.npos;
+  if (!program && bare) {  // mpirun also looks into the working directory.
+    options.program = "./" + name;
+    program = FindExecutable(options.program, options, here);
+  }
+  if (!program) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("cannot start ", name, ": there is no such executable file",
+                     bare ? " in PATH or in the working directory" : ""));
+  }
+  options.role = program->is_node ? ProgramRole::kNode : ProgramRole::kRank;
+  if (program->is_node) return options;
+  absl::Status own = CheckOwnMpi(name, *program);
+  // After env or valgrind, the real program is an argument.
+  for (const std::string& word : options.team.arguments) {
+    if (word.find('/') == word.npos) continue;
+    own.Update(CheckOwnMpi(word, FindExecutable(word, options, here).value_or(Executable())));
+  }
+  if (!own.ok()) return own;
+  return options;
+}
+
+}  // namespace troupe
