@@ -26,9 +26,16 @@ namespace troupe {
 
 using RankFunction = std::function<void(Rank&)>;
 
+// What the ranks of a team run.
+struct RankCode {
+  RankFunction function = nullptr;
+  std::vector<std::string> command = {};  // Of their processes. If it is empty, they are threads.
+  std::function<int()> open_input = nullptr;
+};
+
 // The functions of a program, by their names.
 struct Functions {
-  std::vector<std::pair<std::string, RankFunction>> teams;  // In the order of their registration.
+  std::vector<std::pair<std::string, RankCode>> teams;  // In the order of their registration.
   TaskFunctions tasks;
   TaskWorkerOptions worker;
 };
@@ -38,7 +45,16 @@ class Program {
   Program();
 
   // Registers the function that each rank of a team runs. Throws FAILED if the name is taken.
-  Program& Team(std::string name, RankFunction function);
+  Program& Team(std::string name, RankFunction function) {
+    return AddTeam(std::move(name), {std::move(function)});
+  }
+  // Registers a command, such as an MPI program, that each rank of a team runs. It never gets the
+  // team's arguments. `open_input` returns a new descriptor for the standard input of rank 0.
+  // Throws FAILED if the name is taken or the command is empty. Not for the simulator.
+  Program& Command(std::string name, std::vector<std::string> command,
+                   std::function<int()> open_input = nullptr) {
+    return AddTeam(std::move(name), {nullptr, std::move(command), std::move(open_input)});
+  }
 
   // Registers the function that runs the tasks of a bag (task_function.h, bag.h). Throws FAILED if
   // the name is taken.
@@ -74,10 +90,12 @@ class Program {
   Registry& registry() { return registry_; }
 
   // Runs the node, and returns the exit code, as Main::Run() does. With the flag --volunteer, runs
-  // a volunteer instead (volunteer.h). A child process for tasks runs main() up to this call again.
+  // a volunteer instead (volunteer.h). The processes of ranks and tasks run main() up to this call
+  // again.
   int Run(int argc, char** argv);
 
  private:
+  Program& AddTeam(std::string name, RankCode code);
   Program& AddTasks(std::string name, TaskFunction function);
 
   std::shared_ptr<Functions> functions_ = std::make_shared<Functions>();

@@ -1,4 +1,4 @@
-// Rank: one of the threads of a team. Ranks exchange messages, and survive the death of a node.
+// Rank: one of the processes of a team. Ranks exchange messages, and survive the death of a node.
 //
 //   void Heat(troupe::Rank& me) {
 //     std::vector<double> cells(...);                 // This rank's part of the plate.
@@ -13,18 +13,20 @@
 //
 // If a node with ranks dies, the function ends at all ranks, and starts again at all ranks.
 // Restore() then returns the newest step that all ranks have saved. No rank ever receives a message
-// of the earlier run. To end the function, a call of Rank throws ThreadStopped (blocking_thread.h).
-// A `catch (...)` must throw it again. See docs/guide/teams.md.
+// of the earlier run. See docs/guide/teams.md.
+//
+// In the simulator, and in a node without Program::Run(), a rank is a thread. To end it, a call of
+// Rank throws ThreadStopped (blocking_thread.h), which a `catch (...)` must throw again.
 //
 // Data: the functions take any object that can be copied as bytes, such as a double or a plain
 // struct, or a contiguous range of such objects, such as a std::vector or a std::span. They never
 // resize a range. Counts are numbers of elements.
 //
 // Errors: a wrong argument, a message of the wrong size, and a wait longer than
-// TeamOptions::wait_limit throw FAILED. If the function throws any exception, the team fails.
+// TeamOptions::wait_limit throw RankError. If the function throws any exception, the team fails.
 //
-// Threads: only the rank's own thread may use its Rank. Messages move only while that thread is in
-// a function of Rank.
+// Threads: only the rank's own thread may use its Rank. Messages move only while that thread waits
+// for other ranks, or tests a Request.
 //
 // Sources: the operations are those of the MPI standard. The recovery is that of Reinit
 // (Chakraborty et al., "EReinit: scalable and efficient fault-tolerance for bulk-synchronous MPI
@@ -47,7 +49,7 @@ namespace troupe {
 
 class Client;
 class RankRun;
-struct Transfer;
+class Transfer;
 
 // A send or receive that is under way. Its data must not be used until Wait() has returned. If a
 // Request is destroyed before its transfer is complete, the rank fails at its next call.
@@ -63,8 +65,9 @@ class [[nodiscard]] Request {
 
  private:
   friend class Rank;
-  explicit Request(RankRun& run);
+  Request(RankRun& run, size_t bytes);
   RankRun* run_ = nullptr;
+  size_t bytes_ = 0;
   std::unique_ptr<Transfer> transfer_;
 };
 
@@ -176,7 +179,7 @@ class Rank {
   auto Wait(Awaitable task) {
     return thread().Wait(kj::mv(task));
   }
-  void Sleep(absl::Duration time);  // Takes virtual time in the simulator. Messages move meanwhile.
+  void Sleep(absl::Duration time);  // Takes virtual time in the simulator.
   BlockingThread& thread();
 
  private:

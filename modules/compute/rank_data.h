@@ -8,9 +8,15 @@
 #include <functional>
 #include <ranges>
 #include <span>
+#include <stdexcept>
 #include <type_traits>
 
 namespace troupe {
+
+// A mistake of a rank, such as a wrong argument or a message of the wrong size.
+struct RankError : std::runtime_error {
+  using std::runtime_error::runtime_error;
+};
 
 // A type whose bytes mean the same in another process.
 template <typename T>

@@ -122,6 +122,7 @@ absl::StatusOr<SharedTlsContext> ClusterContext(const Certificates& certificates
   SSL_CTX_set_num_tickets(ssl, 0);
   SSL_CTX_set_cert_store(ssl, StoreOf(authorities).release());
   for (const auto& authority : authorities) context->authorities.insert(SerialOf(*authority));
+  context->files = certificates;
   context->revoked = SerialsRevokedBy(certificates.revoked);
   context->trust = FingerprintOfTrust(*context);
   const X509List chain = VerifyChain(*shown, authorities, X509_PURPOSE_SSL_CLIENT).chain;

@@ -22,6 +22,7 @@ struct TlsContext {
   uint32_t trust = 0;                                 // A fingerprint of these two.
   absl::Time end;                                     // Of the own certificate.
   absl::Time authority_end = absl::InfiniteFuture();  // The first end among its issuers.
+  Certificates files;  // Of the cluster's port: from what it was made.
   // For the public port only:
   std::string flaw;               // Why browsers would have refused it when it was made, or empty.
   bool has_issuer = false;        // The file has the certificate's issuer.

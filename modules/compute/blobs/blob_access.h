@@ -39,6 +39,7 @@ struct BlobAccess {
   Host& host;
   const SharedMap& map;
   BlobLinks links;
+  Boot beside = 0;  // In the process of a rank: its node, for PutOptions::here.
   // The other members are set only in a node, which reaches its own store without a connection.
   BlobStore* store = nullptr;
   Boot boot = 0;
@@ -46,6 +47,8 @@ struct BlobAccess {
   // for the cluster map by which the writer chose the nodes.
   std::function<void(const BlobInfo&, uint64_t layout)> on_put;
 };
+
+Blobs BlobsBeside(Client& client, Boot node);
 
 // An operation asks the nodes in rounds. It gives up if the rounds achieve nothing for some time.
 class BlobPatience {

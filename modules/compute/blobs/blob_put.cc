@@ -147,8 +147,9 @@ Task<Blob> BlobAccess::Put(SharedBytes bytes, PutOptions options) {
                 .copies = static_cast<uint32_t>(options.copies),
                 .durable = options.durable};
   info.blob.id.lo = (info.blob.id.lo & ~kDurableBlobBit) | (options.durable ? kDurableBlobBit : 0);
-  const NodeEntry* here = options.here && boot != 0 ? map->FindBoot(boot) : nullptr;
-  if (here != nullptr && CanStoreBlob(*here, info.blob)) info.blob.home = boot;
+  const Boot home = boot != 0 ? boot : beside;
+  const NodeEntry* here = options.here && home != 0 ? map->FindBoot(home) : nullptr;
+  if (here != nullptr && CanStoreBlob(*here, info.blob)) info.blob.home = home;
   if (bytes.size() == 0) co_return info.blob;  // No node needs to store an empty blob.
   if (options.keep_unread != absl::InfiniteDuration()) {
     info.keep_unread_ms = std::max<int64_t>(1, absl::ToInt64Milliseconds(options.keep_unread));

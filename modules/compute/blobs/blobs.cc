@@ -14,7 +14,9 @@ constexpr absl::Duration kBlobConnectLimit = absl::Seconds(10);
 
 class ClientBlobs final : public BlobBackend {
  public:
-  explicit ClientBlobs(Client& client) : client_(client), access_(client) {}
+  ClientBlobs(Client& client, Boot beside) : client_(client), access_(client) {
+    access_.beside = beside;
+  }
 
   kj::Promise<Blob> Put(SharedBytes bytes, PutOptions options) override {
     return Connected().then([this, bytes = std::move(bytes), options]() mutable {
@@ -47,7 +49,11 @@ Task<T> StartBlobWork(kj::Promise<T> work, std::shared_ptr<BlobBackend> backend)
 
 }  // namespace
 
-Blobs::Blobs(Client& client) : backend_(std::make_shared<ClientBlobs>(client)) {}
+Blobs::Blobs(Client& client) : Blobs(BlobsBeside(client, 0)) {}
+
+Blobs BlobsBeside(Client& client, Boot node) {
+  return Blobs(std::make_shared<ClientBlobs>(client, node));
+}
 
 Task<Blob> Blobs::Put(SharedBytes bytes, PutOptions options) const {
   if (options.copies < 1 || options.copies > static_cast<int>(kBlobCopiesMax)) {

@@ -9,6 +9,8 @@ namespace {
 
 constexpr absl::Duration kBulkOpenLimit = absl::Seconds(5);
 
+}  // namespace
+
 kj::Promise<BulkConnection> EncryptBulk(Host& host, kj::Own<kj::AsyncIoStream> stream, Side side) {
   auto* socket = stream.get();
   if (!host.network().encrypts()) return BulkConnection{kj::mv(stream), socket};
@@ -17,9 +19,7 @@ kj::Promise<BulkConnection> EncryptBulk(Host& host, kj::Own<kj::AsyncIoStream> s
   });
 }
 
-}  // namespace
-
-Task<BulkConnection> DialBulk(Host& host, Way way, BulkAddress to) {
+Task<kj::Own<kj::AsyncIoStream>> DialPlainBulk(Host& host, Way way, BulkAddress to) {
   auto dialing = DialWay(host, way, kBulkOpenLimit);
   auto dialed = co_await dialing;
   if (dialed.outcome != DialOutcome::kConnected) co_await Fail(Disconnected(dialed.detail));
@@ -29,7 +29,13 @@ Task<BulkConnection> DialBulk(Host& host, Way way, BulkAddress to) {
   } first{MakePreamble(LinkKind::kBulk, 0, host.network().encrypts()), to};
   auto sent = dialed.stream->write(&first, sizeof first);
   co_await sent;
-  auto encrypting = EncryptBulk(host, kj::mv(dialed.stream), Side::kDialed);
+  co_return kj::mv(dialed.stream);
+}
+
+Task<BulkConnection> DialBulk(Host& host, Way way, BulkAddress to) {
+  auto dialing = DialPlainBulk(host, std::move(way), to);
+  auto stream = co_await dialing;
+  auto encrypting = EncryptBulk(host, kj::mv(stream), Side::kDialed);
   auto connection = co_await encrypting;
   co_return kj::mv(connection);
 }

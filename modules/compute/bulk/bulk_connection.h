@@ -53,6 +53,9 @@ struct BulkArrival {
 // With certificates, the promise also waits without a limit until the peer's thread has taken the
 // connection over.
 Task<BulkConnection> DialBulk(Host& host, Way way, BulkAddress to);
+// Its two halves.
+Task<kj::Own<kj::AsyncIoStream>> DialPlainBulk(Host& host, Way way, BulkAddress to);
+kj::Promise<BulkConnection> EncryptBulk(Host& host, kj::Own<kj::AsyncIoStream> stream, Side side);
 // Reads the address of an accepted connection whose preamble was read. Rejects after 5 s.
 kj::Promise<BulkArrival> ReadBulkAddress(Host& host, kj::Own<kj::AsyncIoStream> stream,
                                          std::string peer);

@@ -1,20 +1,12 @@
 #include "troupe/compute/os/twin_process.h"
 
 #include <fcntl.h>
-#include <sched.h>
-#include <spawn.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
-#include <sys/wait.h>
 
 #include <algorithm>
-#include <cmath>
 #include <csignal>
 #include <cstdlib>
-#include <fstream>
 #include <vector>
-
-#include "troupe/runtime/os/posix.h"
 
 namespace troupe {
 namespace {
@@ -32,20 +24,6 @@ bool KeepWaitingForTwin(const TwinChannel::GiveUp& give_up) {
   return (errno == EAGAIN || errno == EINTR) && !give_up();
 }
 
-std::vector<std::string> OwnArguments() {
-  std::vector<std::string> arguments;
-  std::ifstream file("/proc/self/cmdline");
-  for (std::string one; std::getline(file, one, '\0');) arguments.push_back(one);
-  return arguments;
-}
-
-std::vector<char*> PointersTo(std::vector<std::string>& texts) {
-  std::vector<char*> pointers;
-  for (std::string& text : texts) pointers.push_back(text.data());
-  pointers.push_back(nullptr);
-  return pointers;
-}
-
 }  // namespace
 
 std::unique_ptr<TwinChannel> TwinChannel::ToParent() {
@@ -54,8 +32,7 @@ std::unique_ptr<TwinChannel> TwinChannel::ToParent() {
   const int fd = std::atoi(value);
   ::unsetenv(kTwinVariable);
   ::fcntl(fd, F_SETFD, FD_CLOEXEC);
-  ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-  // A Ctrl-C reaches both processes. The parent decides when the child ends.
+  // A signal by name reaches both processes. The parent decides when the child ends.
   for (const int signal : {SIGINT, SIGTERM, SIGHUP}) std::signal(signal, [](int) {});
   return std::make_unique<TwinChannel>(fd);
 }
@@ -65,8 +42,6 @@ TwinChannel::TwinChannel(int fd) : fd_(fd) {
     ::setsockopt(fd_, SOL_SOCKET, option, &kTwinWaitLimit, sizeof kTwinWaitLimit);
   }
 }
-
-TwinChannel::~TwinChannel() { ::close(fd_); }
 
 bool TwinChannel::Send(std::initializer_list<std::string_view> messages, const GiveUp& give_up) {
   std::vector<uint64_t> sizes;
@@ -124,45 +99,9 @@ bool TwinChannel::Read(char* into, size_t size, const GiveUp& give_up) {
 }
 
 absl::StatusOr<std::unique_ptr<TwinProcess>> TwinProcess::Start() {
-  int fds[2];
-  if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) != 0) {
-    return absl::UnavailableError(absl::StrCat("socketpair: ", ErrnoText(errno)));
-  }
-  OwnFd ours(fds[0]);
-  const OwnFd theirs(fds[1]);
-  std::vector<std::string> arguments = OwnArguments();
-  std::vector<std::string> environment = {absl::StrCat(kTwinVariable, "=", theirs.get())};
-  for (char** entry = environ; *entry != nullptr; ++entry) environment.push_back(*entry);
-
-  posix_spawn_file_actions_t actions;
-  ::posix_spawn_file_actions_init(&actions);
-  // Duplicating a descriptor onto itself only clears its close-on-exec flag, so the child keeps it.
-  ::posix_spawn_file_actions_adddup2(&actions, theirs.get(), theirs.get());
-  pid_t pid = 0;
-  const int error = ::posix_spawn(&pid, "/proc/self/exe", &actions, nullptr,
-                                  PointersTo(arguments).data(), PointersTo(environment).data());
-  ::posix_spawn_file_actions_destroy(&actions);
-  if (error != 0) return absl::UnavailableError(absl::StrCat("posix_spawn: ", ErrnoText(error)));
-  return std::make_unique<TwinProcess>(pid, ours.release());
-}
-
-bool TwinProcess::ended() const {
-  siginfo_t info{};
-  return pid_ == 0 ||
-         ::waitid(P_PID, static_cast<id_t>(pid_), &info, WEXITED | WNOHANG | WNOWAIT) != 0 ||
-         info.si_pid != 0;
-}
-
-std::string TwinProcess::End() {
-  if (pid_ == 0) return "has ended";
-  const int pid = std::exchange(pid_, 0);
-  ::kill(pid, SIGKILL);  // Does not change the status of a process that is ending already.
-  int status = 0;
-  if (Retrying([&] { return ::waitpid(pid, &status, 0); }) < 0) return "has ended";
-  if (!WIFSIGNALED(status)) return absl::StrCat("exited with code ", WEXITSTATUS(status));
-  const char* name = ::sigabbrev_np(WTERMSIG(status));
-  return name == nullptr ? absl::StrCat("got signal ", WTERMSIG(status))
-                         : absl::StrCat("got SIG", name);
+  auto child = ChildProcess::Start({kOwnProgram, OwnArguments(), kTwinVariable, SOCK_STREAM});
+  if (!child.ok()) return child.status();
+  return std::make_unique<TwinProcess>(*std::move(child));
 }
 
 }  // namespace troupe

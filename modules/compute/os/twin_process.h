@@ -2,8 +2,7 @@
 // messages with its parent. The parent uses it for work that may crash.
 //
 // The functions block, and the simulator does not replace them. So call them only on a
-// BlockingThread, and only in code that the simulator does not run. The child is killed when the
-// thread that has started it ends.
+// BlockingThread, and only in code that the simulator does not run.
 #pragma once
 
 #include <functional>
@@ -13,7 +12,7 @@
 #include <string>
 #include <string_view>
 
-#include "absl/status/statusor.h"
+#include "troupe/compute/os/child_process.h"
 
 namespace troupe {
 
@@ -28,8 +27,7 @@ class TwinChannel {
   // once, before the process starts threads.
   static std::unique_ptr<TwinChannel> ToParent();
 
-  explicit TwinChannel(int fd);
-  ~TwinChannel();
+  explicit TwinChannel(int fd);  // Does not own it.
   TwinChannel(const TwinChannel&) = delete;
   TwinChannel& operator=(const TwinChannel&) = delete;
 
@@ -49,19 +47,16 @@ class TwinProcess {
  public:
   // Errors: Unavailable if the system cannot start the process.
   static absl::StatusOr<std::unique_ptr<TwinProcess>> Start();
-  TwinProcess(int pid, int fd) : pid_(pid), channel_(fd) {}  // Use Start().
-  ~TwinProcess() { End(); }
+  explicit TwinProcess(std::unique_ptr<ChildProcess> child) : child_(std::move(child)) {}
 
   TwinChannel& channel() { return channel_; }
-  // Returns true if the child process has ended. Its channel may still be open then, because
-  // processes that the child has started can inherit the socket.
-  bool ended() const;
+  bool ended() const { return child_->ended(); }
   // Kills the child if it still runs. Returns how it has ended, such as "got SIGSEGV".
-  std::string End();
+  std::string End() { return HowItEnded(child_->End()); }
 
  private:
-  int pid_;  // 0 after End().
-  TwinChannel channel_;
+  const std::unique_ptr<ChildProcess> child_;
+  TwinChannel channel_{child_->channel()};
 };
 
 }  // namespace troupe

@@ -25,12 +25,15 @@ Program::Program() {
   HostBags(registry_);
 }
 
-Program& Program::Team(std::string name, RankFunction function) {
+Program& Program::AddTeam(std::string name, RankCode code) {
+  if (!code.function && code.command.empty()) {
+    kj::throwFatalException(Failed(absl::StrCat("the team \"", name, "\" has nothing to run")));
+  }
   if (std::ranges::count(functions_->teams, name, [](const auto& team) { return team.first; })) {
     kj::throwFatalException(
         Failed(absl::StrCat("the program has two team functions with the name \"", name, "\"")));
   }
-  functions_->teams.emplace_back(std::move(name), std::move(function));
+  functions_->teams.emplace_back(std::move(name), std::move(code));
   return *this;
 }
 

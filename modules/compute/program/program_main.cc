@@ -7,8 +7,11 @@
 #include <utility>
 
 #include "troupe/actors/main.h"
+#include "troupe/compute/os/child_process.h"
 #include "troupe/compute/program.h"
 #include "troupe/compute/program/task_main.h"
+#include "troupe/compute/ranks/process_host.h"
+#include "troupe/compute/teams/rank_run.h"
 #include "troupe/runtime/flags.h"
 
 // By this ELF note, `troupe run` knows that the program is a node. `strip` keeps notes.
@@ -37,13 +40,11 @@ void PrintLaunchHint(std::ostream& out, const char* program) {
 
 int Program::Run(int argc, char** argv) {
   // Under `troupe run`, stdout is a pipe and the node is ended with SIGKILL, so buffered output
-  // would be lost. Flush after each line, and also when a rank's function ends.
+  // would be lost.
   std::setvbuf(stdout, nullptr, _IOLBF, 0);
-  for (auto& team : functions_->teams) {
-    team.second = [function = std::move(team.second)](Rank& me) {
-      function(me);
-      std::cout.flush();
-    };
+  if (ProcessHost::HasNode()) RunAsRank(*functions_);
+  for (auto& [name, code] : functions_->teams) {
+    if (code.function) code.command = OwnArguments();
   }
   std::vector<char*> arguments(argv, argv + argc);
   if (const auto code = RunOnlyTasks(arguments, *functions_)) return *code;

@@ -5,7 +5,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "capnp/message.h"
-#include "troupe/compute/os/twin_process.h"
 #include "troupe/compute/teams/team_codec.h"
 #include "troupe/runtime/backoff.h"
 #include "troupe/runtime/usable_cores.h"
@@ -24,18 +23,11 @@ constexpr Backoff kWaitForMap{absl::Milliseconds(500), absl::Seconds(2)};
 // pauses until the checkpoint is complete. Polling is cheaper than a notification through the Jobs
 // actor, which would make all nodes read the list of all jobs.
 constexpr Backoff kAskIfSaved{absl::Milliseconds(1), absl::Milliseconds(100)};
-// How long a waiting rank busy-polls before it sleeps. Waking a thread costs about 30 us, which is
-// negligible after a wait of 1 ms.
-constexpr absl::Duration kRankPoll = absl::Milliseconds(1);
 // With more ranks, the node's own threads may get too little time to answer heartbeats.
 constexpr size_t kRanksPerCoreAdvised = 32;
 // Checkpoint blobs expire if nobody reads them for this long. That cleans up blobs whose node has
 // died before it could erase them.
 constexpr absl::Duration kKeepParts = absl::Hours(7 * 24);
-
-std::string_view ComputerOf(std::string_view address) {
-  return address.starts_with("127.") ? "" : address.substr(0, address.rfind(':'));
-}
 
 }  // namespace
 
@@ -161,32 +153,20 @@ void LocalTeam::StartRanks() {
     loop_.host.log().Info("team starts again", {{"team", name_}, {"reason", team_->why}});
   }
   epoch_ = std::make_shared<Epoch>(*this);
-  const absl::Duration poll = PollTime();
   for (uint32_t rank = 0; rank < team_->node_of_rank.size(); ++rank) {
     if (team_->NodeOf(rank).boot != loop_.boot) continue;
     if (const auto part = team_->saved.find(rank); part != team_->saved.end()) {
       own_parts_[part->second.blob] = {team_->id, team_->saved_in_epoch, part->second.step};
     }
-    epoch_->ranks.try_emplace(rank, loop_.machine,
-                              RankSetup{name_, team_, rank, loop_.map->cluster, poll,
-                                        function->second, loop_.access, epoch_});
+    epoch_->ranks.try_emplace(
+        rank, loop_.machine,
+        RankSetup{name_, team_, rank, loop_.map->cluster, function->second, loop_.access, epoch_});
   }
   if (team_->epoch == 0 && epoch_->ranks.size() > kRanksPerCoreAdvised * UsableCores()) {
     loop_.host.log().Warning(
         "far more ranks than cores: the cluster may take this node for dead",
         {{"team", name_}, {"ranks", epoch_->ranks.size()}, {"cores", UsableCores()}});
   }
-}
-
-// Returns how long a waiting rank busy-polls before it sleeps. The time is zero unless each rank on
-// this computer can have a core of its own.
-absl::Duration LocalTeam::PollTime() const {
-  const auto here =
-      ComputerOf(std::ranges::find(team_->nodes, loop_.boot, &TeamNode::boot)->address);
-  const size_t ranks = std::ranges::count_if(team_->node_of_rank, [&](uint16_t node) {
-    return ComputerOf(team_->nodes[node].address) == here;
-  });
-  return ranks <= UsableCores() ? kRankPoll : absl::ZeroDuration();
 }
 
 void LocalTeam::OnMap() {

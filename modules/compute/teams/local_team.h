@@ -13,12 +13,12 @@
 
 #include "troupe/compute/node/compute_loop.h"
 #include "troupe/compute/node/wakeup.h"
-#include "troupe/compute/teams/rank_run.h"
+#include "troupe/compute/teams/rank_keeper.h"
 #include "troupe/runtime/tasks.h"
 
 namespace troupe {
 
-using TeamFunctions = std::vector<std::pair<std::string, RankFunction>>;
+using TeamFunctions = std::vector<std::pair<std::string, RankCode>>;
 
 class LocalTeam {
  public:
@@ -50,7 +50,6 @@ class LocalTeam {
   bool has_all_parts() const;  // True if all ranks of this node have stored the next step.
   void OnTeam(TeamState team);
   void StartRanks();
-  absl::Duration PollTime() const;
   void Interrupt(std::string why, absl::Duration delay);
   void Fail(std::string why);
   Task<void> Store(uint32_t rank, RankPart part, SharedBytes bytes);

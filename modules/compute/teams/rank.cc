@@ -4,6 +4,7 @@
 #include <numeric>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/compute/team.h"
 #include "troupe/compute/teams/rank_run.h"
 #include "troupe/runtime/kj_time.h"
 
@@ -12,7 +13,7 @@ namespace {
 
 template <typename... Words>
 [[noreturn]] void RefuseArgument(const char* function, const Words&... words) {
-  kj::throwFatalException(Failed(absl::StrCat(function, "() ", words...)));
+  throw RankError(absl::StrCat(function, "() ", words...));
 }
 
 // Throws if `rank` or `tag` is invalid. Returns false for the ranks -1 and size(), which are
@@ -65,67 +66,81 @@ void CheckOwnPart(const char* function, const Rank& me, const Collectives::Offse
                  part);
 }
 
+// Waits for a transfer of `bytes` bytes.
+void AwaitExactly(Messenger& messenger, const Transfer& transfer, size_t bytes) {
+  messenger.Wait(transfer);
+  const auto& [envelope, size] = transfer.arrival();
+  if (size == bytes) return;
+  messenger.Fail(absl::StrCat("it expects ", bytes, " bytes for a message with tag ", envelope.tag,
+                              ", but ", messenger.NameOf(envelope.peer), " has sent ", size));
+}
+
 }  // namespace
 
 Request::Request() = default;
-Request::Request(RankRun& run) : run_(&run), transfer_(std::make_unique<Transfer>()) {}
+Request::Request(RankRun& run, size_t bytes)
+    : run_(&run), bytes_(bytes), transfer_(std::make_unique<Transfer>()) {}
 Request::Request(Request&&) noexcept = default;
 Request& Request::operator=(Request&&) noexcept = default;
 Request::~Request() = default;
 
 void Request::Wait() {
-  if (transfer_ != nullptr) run_->messenger.Wait(*transfer_);
+  if (transfer_ != nullptr) AwaitExactly(run_->messenger, *transfer_, bytes_);
 }
 
 bool Request::Test() {
   if (transfer_ != nullptr && !transfer_->done()) run_->messenger.Poll();
-  return transfer_ == nullptr || transfer_->done();
+  if (transfer_ != nullptr && !transfer_->done()) return false;
+  Wait();
+  return true;
 }
 
 int Rank::index() const { return run_.messenger.index(); }
 int Rank::size() const { return run_.messenger.size(); }
-const std::string& Rank::team() const { return run_.setup.name; }
-const std::vector<std::string>& Rank::arguments() const {
-  return run_.setup.team->options.arguments;
-}
-int Rank::restarts() const { return static_cast<int>(run_.setup.team->epoch); }
+const std::string& Rank::team() const { return run_.welcome.team; }
+const std::vector<std::string>& Rank::arguments() const { return run_.welcome.arguments; }
+int Rank::restarts() const { return run_.host.restarts; }
 
 void Rank::Send(int to, Input data, int tag) {
   CheckPeer("Send", *this, to, tag);
-  run_.messenger.Exchange(to, data.bytes, -1, {}, tag);
+  Exchange(to, data, -1, {}, tag);
 }
 
 void Rank::Receive(int from, Output data, int tag) {
   CheckPeer("Receive", *this, from, tag);
-  run_.messenger.Exchange(-1, {}, from, data.bytes, tag);
+  Exchange(-1, {}, from, data, tag);
 }
 
 size_t Rank::Probe(int from, int tag) {
-  return CheckPeer("Probe", *this, from, tag) ? run_.messenger.Probe(from, tag) : 0;
+  return CheckPeer("Probe", *this, from, tag) ? run_.messenger.Probe({from, tag}).size : 0;
 }
 
 void Rank::Exchange(int to, Input send, int from, Output receive, int tag) {
-  CheckPeer("Exchange", *this, to, tag);
-  CheckPeer("Exchange", *this, from, tag);
+  const bool sends = CheckPeer("Exchange", *this, to, tag);
+  const bool receives = CheckPeer("Exchange", *this, from, tag);
   const auto a = send.bytes;
   const auto b = std::as_bytes(receive.bytes);
   if (std::less()(a.data(), b.data() + b.size()) && std::less()(b.data(), a.data() + a.size())) {
     RefuseArgument("Exchange", "must not receive into the data that it sends");
   }
-  run_.messenger.Exchange(to, send.bytes, from, receive.bytes, tag);
+  Transfer sending, receiving;
+  if (receives) run_.messenger.StartReceive(receiving, {from, tag}, receive.bytes);
+  if (sends) run_.messenger.StartSend(sending, {to, tag}, send.bytes);
+  if (receives) AwaitExactly(run_.messenger, receiving, receive.bytes.size());
+  run_.messenger.Wait(sending);
 }
 
 Request Rank::StartSend(int to, Input data, int tag) {
   if (!CheckPeer("StartSend", *this, to, tag)) return {};
-  Request request(run_);
-  run_.messenger.StartSend(*request.transfer_, to, tag, data.bytes);
+  Request request(run_, data.bytes.size());
+  run_.messenger.StartSend(*request.transfer_, {to, tag}, data.bytes);
   return request;
 }
 
 Request Rank::StartReceive(int from, Output data, int tag) {
   if (!CheckPeer("StartReceive", *this, from, tag)) return {};
-  Request request(run_);
-  run_.messenger.StartReceive(*request.transfer_, from, tag, data.bytes);
+  Request request(run_, data.bytes.size());
+  run_.messenger.StartReceive(*request.transfer_, {from, tag}, data.bytes);
   return request;
 }
 
@@ -188,11 +203,20 @@ void Rank::ScanBytes(Output data, const Reduction& reduction) {
   run_.collectives.Scan(data.bytes, reduction);
 }
 
-void Rank::SaveBytes(uint64_t step, std::initializer_list<Input> data) { run_.Save(step, data); }
-std::optional<uint64_t> Rank::RestoreBytes(std::initializer_list<RestoreTarget> data) {
-  return run_.Restore(data);
+void Rank::SaveBytes(uint64_t step, std::initializer_list<Input> data) {
+  run_.checkpoints.Save(step, data);
 }
-void Rank::SetResult(std::string text) { run_.SetResult(std::move(text)); }
+std::optional<uint64_t> Rank::RestoreBytes(std::initializer_list<RestoreTarget> data) {
+  return run_.checkpoints.Restore(data);
+}
+void Rank::SetResult(std::string text) {
+  if (text.size() > kRankResultBytesMax) {
+    throw RankError(absl::StrCat("the result of a rank may have ", kRankResultBytesMax,
+                                 " bytes, but this one has ", text.size(),
+                                 ": write larger results to a file or a blob"));
+  }
+  run_.result = std::move(text);
+}
 Client& Rank::client() { return run_.client(); }
 Blobs Rank::blobs() { return run_.blobs(); }
 void Rank::Sleep(absl::Duration time) { Wait(thread().host().timer().afterDelay(ToKj(time))); }

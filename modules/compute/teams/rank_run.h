@@ -1,83 +1,48 @@
-// RankRun: runs the function of one rank in one epoch of a team, on the rank's own thread.
-//
-// Rank (rank.h) is its public face. The team service (team_service.h) starts the thread, and learns
-// through RankEvents what the rank does.
+// RankRun: runs the function of one rank in one epoch of a team. Rank (rank.h) is its public face.
 #pragma once
 
 #include <functional>
 #include <memory>
 #include <optional>
 #include <string>
-#include <vector>
 
-#include "troupe/compute/node/compute_loop.h"
+#include "troupe/actors/client.h"
 #include "troupe/compute/program.h"
-#include "troupe/compute/teams/collectives.h"
-#include "troupe/compute/teams/messenger.h"
-#include "troupe/compute/teams/rank_events.h"
-#include "troupe/compute/teams/team_state.h"
+#include "troupe/compute/ranks/checkpoints.h"
+#include "troupe/compute/ranks/collectives.h"
+#include "troupe/compute/ranks/node_channel.h"
 
 namespace troupe {
 
-// All that the thread of a rank needs.
-struct RankSetup {
-  std::string name;                       // Of the team.
-  std::shared_ptr<const TeamState> team;  // As it was when the epoch began.
-  uint32_t rank;
-  Id128 cluster;
-  absl::Duration poll;
-  RankFunction function;
-  NodeAccess node;
-  std::weak_ptr<RankEvents> events;
-};
-
-// Owns the thread of a rank. For the compute thread. The destructor stops the rank.
-class RankThread {
- public:
-  RankThread(Machine& machine, RankSetup setup);
-  ~RankThread() noexcept {}
-
-  void OnArrival(BulkArrival arrival);  // Takes one connection from each other rank.
-  void OnStepSaved(uint64_t step);      // All ranks' parts of this step are stored.
-
- private:
-  // Only the rank's thread uses the pointer. The thread sets it before it first waits.
-  std::shared_ptr<RankRun*> run_ = std::make_shared<RankRun*>();
-  std::vector<bool> arrived_;  // For each rank: true if a connection from it has arrived.
-  kj::Own<ThreadHandle> thread_;
-};
-
 class RankRun {
  public:
-  RankRun(BlockingThread& thread, const RankSetup& setup);
-  ~RankRun();
+  // Without `blobs`, the rank reaches blobs as a client does.
+  RankRun(BlockingThread& thread, RankHost& host, const Welcome& welcome,
+          std::optional<Blobs> blobs)
+      : thread(thread), host(host), welcome(welcome), blobs_(std::move(blobs)) {}
 
-  // Runs the function, and then serves the rank's connections until the thread is stopped.
-  void Run();
-  void OnStepSaved(uint64_t step);
-
-  // Rank::Save(), Rank::Restore() and the others call these functions. rank.h describes them.
-  void Save(uint64_t step, std::initializer_list<Input> data);
-  std::optional<uint64_t> Restore(std::initializer_list<RestoreTarget> data);
-  void SetResult(std::string text);
+  // Runs the function, and then serves the other ranks. Ends only by an exception.
+  void Run(const RankFunction& function);
   Client& client();
-  Blobs blobs() { return setup.node.BlobsFor(thread.inbox()); }
+  Blobs blobs();
 
   BlockingThread& thread;
-  const RankSetup& setup;
-  Messenger messenger;
-  Collectives collectives;
+  RankHost& host;
+  const Welcome& welcome;
+  Messenger messenger{host};
+  Collectives collectives{messenger};
+  Checkpoints checkpoints{host, messenger};
+  std::string result;
 
  private:
-  template <typename Event>
-  void Report(Event event);
-  MessengerOptions OptionsOfMessenger();
-  std::string WithRank(const std::string& error) const;
-
-  std::optional<uint64_t> last_step_;   // The newest step that this rank has saved.
-  std::optional<uint64_t> saved_step_;  // The newest step that all ranks have saved.
-  std::string result_;
   std::unique_ptr<Client> client_;  // Null before its first use.
+  std::optional<Blobs> blobs_;
 };
+
+// Calls `work`. If it throws anything but ThreadStopped, returns what the node must hear.
+std::optional<std::pair<RankReport, std::string>> ErrorOfRank(const std::function<void()>& work);
+
+// Runs the rank for which a node has started this process, until the node kills it.
+[[noreturn]] void RunAsRank(const Functions& functions);
 
 }  // namespace troupe

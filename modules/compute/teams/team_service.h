@@ -13,6 +13,6 @@ namespace troupe {
 
 // Both arguments must outlive the service.
 std::unique_ptr<NodeService> StartTeamService(
-    ComputeLoop& loop, const std::vector<std::pair<std::string, RankFunction>>& functions);
+    ComputeLoop& loop, const std::vector<std::pair<std::string, RankCode>>& functions);
 
 }  // namespace troupe

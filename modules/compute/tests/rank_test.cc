@@ -2,7 +2,7 @@
 // an error that names them.
 #include <gmock/gmock.h>
 
-#include "troupe/compute/teams/saved_pieces.h"
+#include "troupe/compute/ranks/pieces.h"
 
 #include <array>
 #include <numeric>
@@ -254,9 +254,7 @@ TEST(RankMistakes, ARankThatWaitsForRanksThatNeverSaveSaysSoInTheLog) {
 
 TEST(SavedPieces, SizesBeyondTheEndOfTheBytesAreRefused) {
   for (const auto& words : {std::vector<uint64_t>{}, {1}, {1, 9, 0}, {1, ~uint64_t{0}}, {7, 0}}) {
-    std::vector<char> target;
-    const SharedBytes saved(std::as_bytes(std::span(words)), nullptr);
-    EXPECT_TRUE(absl::IsDataLoss(SplitPieces(saved, {RestoreTarget(target)})));
+    EXPECT_THROW(SplitPieces(std::as_bytes(std::span(words))), RankError);
   }
 }
 

@@ -14,9 +14,22 @@
 #include <vector>
 
 #include "troupe/compute/rank_data.h"
-#include "troupe/compute/teams/messenger.h"
+#include "troupe/compute/ranks/messenger.h"
 
 namespace troupe {
+
+enum class Collective : int32_t {
+  kBarrier,
+  kBroadcast,
+  kScatter,
+  kGather,
+  kAllGather,
+  kAllToAll,
+  kReduce,
+  kAllReduce,
+  kReduceScatter,
+  kScan
+};
 
 class Collectives {
  public:

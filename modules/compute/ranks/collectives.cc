@@ -1,4 +1,4 @@
-#include "troupe/compute/teams/collectives.h"
+#include "troupe/compute/ranks/collectives.h"
 
 #include <algorithm>
 #include <bit>
@@ -69,7 +69,7 @@ void Collectives::Scatter(ConstBytes all, const Offsets& offsets, Bytes mine, in
   std::vector<Transfer> sends(ranks_);
   for (int rank = 0; rank < ranks_; ++rank) {
     if (rank == me_) continue;
-    messenger_.StartSend(sends[rank], rank, static_cast<int32_t>(Collective::kScatter),
+    messenger_.StartSend(sends[rank], {rank, static_cast<int32_t>(Collective::kScatter), 1},
                          PartOf(all, offsets, rank));
   }
   for (auto& send : sends) messenger_.Wait(send);
@@ -83,7 +83,7 @@ void Collectives::Gather(ConstBytes mine, Bytes all, const Offsets& offsets, int
   std::vector<Transfer> receives(ranks_);
   for (int rank = 0; rank < ranks_; ++rank) {
     if (rank == me_) continue;
-    messenger_.StartReceive(receives[rank], rank, static_cast<int32_t>(tag),
+    messenger_.StartReceive(receives[rank], {rank, static_cast<int32_t>(tag), 1},
                             PartOf(all, offsets, rank));
   }
   for (auto& receive : receives) messenger_.Wait(receive);
@@ -110,12 +110,12 @@ void Collectives::AllToAll(ConstBytes send, const Offsets& send_offsets, Bytes r
   // Each rank begins with another partner, so that no rank gets all messages at once.
   for (int step = 1; step < ranks_; ++step) {
     const int from = (me_ - step + ranks_) % ranks_;
-    messenger_.StartReceive(transfers[step], from, static_cast<int32_t>(tag),
+    messenger_.StartReceive(transfers[step], {from, static_cast<int32_t>(tag), 1},
                             PartOf(receive, receive_offsets, from));
   }
   for (int step = 1; step < ranks_; ++step) {
     const int to = (me_ + step) % ranks_;
-    messenger_.StartSend(transfers[ranks_ + step], to, static_cast<int32_t>(tag),
+    messenger_.StartSend(transfers[ranks_ + step], {to, static_cast<int32_t>(tag), 1},
                          PartOf(send, send_offsets, to));
   }
   CopyBytes(PartOf(send, send_offsets, me_), PartOf(receive, receive_offsets, me_));
@@ -228,7 +228,12 @@ void Collectives::Receive(int from, Bytes data, Collective tag) {
 }
 
 void Collectives::Exchange(int to, ConstBytes send, int from, Bytes receive, Collective tag) {
-  messenger_.Exchange(to, send, from, receive, static_cast<int32_t>(tag));
+  Transfer sending, receiving;
+  if (from >= 0 && from < ranks_)
+    messenger_.StartReceive(receiving, {from, int32_t(tag), 1}, receive);
+  if (to >= 0 && to < ranks_) messenger_.StartSend(sending, {to, int32_t(tag), 1}, send);
+  messenger_.Wait(receiving);
+  messenger_.Wait(sending);
 }
 
 void Collectives::Combine(Bytes mine, int other, ConstBytes theirs,

@@ -1,0 +1,49 @@
+// ChildProcess: a process for work that may crash, with a Unix socket to its parent.
+//
+// The child and its own children are a process group, which is killed with this object, or when the
+// parent dies. The functions may block, and the simulator does not replace them.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "troupe/runtime/os/own_fd.h"
+
+namespace troupe {
+
+inline constexpr char kOwnProgram[] = "/proc/self/exe";
+std::vector<std::string> OwnArguments();
+
+struct ChildOptions {
+  std::string program;                      // Without a slash, it is searched in PATH.
+  std::vector<std::string> arguments;       // With argument 0.
+  std::string channel_variable;             // Tells the child the descriptor of its socket.
+  int channel_type;                         // Such as SOCK_STREAM.
+  int input = -1;                           // Its standard input, if not that of the parent.
+  std::vector<std::string> variables = {};  // NAME=VALUE, beside those of the parent.
+};
+
+class ChildProcess {
+ public:
+  // Errors: Unavailable, with the name of the program.
+  static absl::StatusOr<std::unique_ptr<ChildProcess>> Start(ChildOptions options);
+  ~ChildProcess() { End(); }
+
+  int channel() const { return channel_.get(); }
+  // The channel may still be open then, because the child's children can inherit it.
+  bool ended() const;
+  bool stopped() const;  // By a signal, not by a debugger.
+  int End();             // Kills the group. Returns the child's status, as waitpid() does.
+
+ private:
+  bool IsIn(int state) const;
+
+  int pid_ = 0;  // 0 after End().
+  OwnFd channel_, lifeline_;
+};
+
+std::string HowItEnded(int status);  // Such as "got SIGSEGV".
+
+}  // namespace troupe

@@ -1,0 +1,224 @@
+#include "troupe/compute/ranks/process_host.h"
+
+#include <fcntl.h>
+#include <sched.h>
+#include <sys/socket.h>
+
+#include <cstdio>
+#include <cstdlib>
+
+#include "absl/strings/str_cat.h"
+#include "troupe/compute/ranks/connections.h"
+#include "troupe/compute/ranks/crash_report.h"
+
+namespace troupe {
+namespace {
+
+// A waiting rank spins, then yields its core between looks, and then sleeps. Waking takes up to
+// 0.1 ms, which is little after kYieldFor. Without a core of its own, a rank makes way much sooner.
+constexpr uint64_t kSpinRounds = 1000;
+constexpr absl::Duration kYieldFor = absl::Milliseconds(20);
+constexpr absl::Duration kYieldForIfCrowded = absl::Microseconds(500);
+constexpr int kSleepMsMax = 50;
+
+int FindChannel() {
+  const char* const variable = std::getenv(kRankChannelVariable);
+  if (variable == nullptr) return -1;
+  std::setvbuf(stdout, nullptr, _IOLBF, 0);  // It is a pipe, and a kill would lose the buffer.
+  ReportCrashesTo(std::atoi(variable));
+  return std::atoi(variable);
+}
+// Before main(), because a program may print and crash before it joins.
+const int kNodeChannel = FindChannel();
+
+}  // namespace
+
+bool ProcessHost::HasNode() { return kNodeChannel >= 0; }
+
+std::unique_ptr<ProcessHost> ProcessHost::Join() {
+  auto host = std::make_unique<ProcessHost>();
+  if (HasNode()) {
+    ::unsetenv(kRankChannelVariable);  // Programs that the rank starts are no ranks.
+    CheckSystem(::fcntl(kNodeChannel, F_SETFD, FD_CLOEXEC),
+                "reach its node: a wrapper has closed the descriptor that it inherits");
+    host->welcome_ = Welcome::Read(host->Ask({NoteHead::kJoin, kRankChannelVersion}));
+  }
+  static_cast<RankPlace&>(*host) = host->welcome_.place;
+  host->saved_step_ = host->restored_step;
+  host->ShareMemory();
+  host->MoveToOwnCore();
+  return host;
+}
+
+void ProcessHost::ShareMemory() {
+  const absl::Time since = Now();
+  bool warned = false;
+  memory_.emplace(welcome_, [&](int other) {
+    const absl::Duration waited = Now() - since;
+    ::usleep(std::clamp<int64_t>(absl::ToInt64Microseconds(waited / 16), 200, 50'000));
+    const auto why = absl::StrCat("it still waits for rank ", other,
+                                  " to start (nodes with one address and zone must share memory)");
+    if (waited > wait_limit) throw RankError(why);
+    if (waited > absl::Seconds(30) && !std::exchange(warned, true))
+      Report(RankReport::kWarning, why);
+  });
+}
+
+// Ranks that start on one core can stay there for long, because they take turns. This does not bind
+// the rank, whose threads may need more cores.
+void ProcessHost::MoveToOwnCore() const {
+  cpu_set_t allowed, own = {};
+  if (nodes.size() == 1 || ::sched_getaffinity(0, sizeof allowed, &allowed) != 0) return;
+  for (int core = 0, before = rank % CPU_COUNT(&allowed); before >= 0; ++core) {
+    if (CPU_ISSET(core, &allowed) && before-- == 0) CPU_SET(core, &own);
+  }
+  for (const cpu_set_t* cores : {&own, &allowed}) ::sched_setaffinity(0, sizeof own, cores);
+}
+
+void ProcessHost::Leave() {
+  const auto delivered = [](const auto& entry) { return entry.second->HasDelivered(); };
+  while (std::ranges::count_if(sockets_, delivered) < std::ssize(sockets_)) PollFiles(1);
+  SendNote(kNodeChannel, {NoteHead::kLeave});
+}
+
+void ProcessHost::Abort(const std::string& why, int exit_code) {
+  std::fflush(nullptr);
+  if (!SendNote(kNodeChannel, {NoteHead::kAbort}, why)) {
+    std::fprintf(stderr, "troupe: %s\n", why.c_str());
+  }
+  std::_Exit(exit_code);
+}
+
+// ---- Pipes
+
+Pipe& ProcessHost::PipeTo(int other) {
+  if (!pipes_.contains(other) && computers[other] != computers[rank]) {
+    SendNote(kNodeChannel, {NoteHead::kDial, static_cast<uint64_t>(other)});
+  }
+  return AddPipe(other);
+}
+
+Pipe& ProcessHost::AddPipe(int other) {
+  auto& pipe = pipes_[other];
+  if (pipe != nullptr) return *pipe;
+  piped_.push_back(other);
+  const bool is_near = computers[other] == computers[rank];
+  return *(pipe = is_near ? memory_->Open(other) : std::make_unique<Connections>());
+}
+
+const std::vector<int>& ProcessHost::Look() {
+  while (const auto other = memory_->NextOpener()) AddPipe(*other);
+  // A system call in each round would triple the time of a message in shared memory.
+  const size_t near = memory_->ranks().size();
+  ++looks_;
+  if (near < nodes.size() && (near == 1 || welcome_.crowded || looks_ % 8 == 0)) PollFiles(0);
+  return piped_;
+}
+
+// Returns true if any file has had news.
+bool ProcessHost::PollFiles(int milliseconds) {
+  files_ = {{kNodeChannel, POLLIN, 0}, {milliseconds > 0 ? memory_->bell() : -1, POLLIN, 0}};
+  for (const auto& [other, socket] : sockets_) files_.push_back(socket->Wish());
+  if (::poll(files_.data(), files_.size(), milliseconds) <= 0) return false;
+  for (size_t i = 2; i < files_.size(); ++i) {
+    if (files_[i].revents != 0) sockets_[i - 2].second->OnReady(files_[i].revents);
+  }
+  if (files_[1].revents != 0) ::recv(memory_->bell(), nullptr, 0, 0);
+  if (files_[0].revents != 0) ReadNotes();
+  return true;
+}
+
+// Reports trouble only when it has lasted: at the end, ranks exit while others still read.
+void ProcessHost::CheckSockets() {
+  if (sockets_.empty() || Now() < check_at_) return;
+  check_at_ = Now() + absl::Milliseconds(500);
+  for (const auto& [other, socket] : sockets_) {
+    const std::string why = socket->Trouble();
+    if (why.empty()) continue;
+    if (++troubled_checks_ == 4) Report(RankReport::kBroken, Broken(other, why));
+    return;
+  }
+  troubled_checks_ = 0;
+}
+
+// ---- Time
+
+bool ProcessHost::Idle(uint64_t rounds) {
+  const uint64_t spins = welcome_.crowded ? 0 : sockets_.empty() ? kSpinRounds : kSpinRounds / 8;
+  if (rounds == 0 && std::exchange(next_sleep_ms_, 0) > 0) memory_->SetSleeping(false);
+  if (rounds < spins) return false;
+  const absl::Time now = Now();
+  if (rounds == spins) idle_since_ = now;
+  if (now - idle_since_ < (welcome_.crowded ? kYieldForIfCrowded : kYieldFor)) {
+    ::sched_yield();
+    return now - idle_since_ > absl::Milliseconds(1);
+  }
+  // One more round follows SetSleeping(), for what was written before.
+  if (next_sleep_ms_ == 0 || PollFiles(next_sleep_ms_)) next_sleep_ms_ = 0;
+  memory_->SetSleeping(true);
+  next_sleep_ms_ = std::min(2 * next_sleep_ms_ + 1, kSleepMsMax);
+  CheckSockets();
+  return true;
+}
+
+void ProcessHost::Yield() {
+  if (!welcome_.crowded && looks_ % kSpinRounds != 0) return;
+  ::sched_yield();
+  CheckSockets();
+}
+
+absl::Time ProcessHost::Now() {
+  return absl::UnixEpoch() + absl::FromChrono(std::chrono::steady_clock::now().time_since_epoch());
+}
+
+// ---- The node
+
+void ProcessHost::Report(RankReport report, const std::string& text) {
+  if (report == RankReport::kWarning) {
+    std::fprintf(stderr, "troupe: %s: %s\n", NameOf(rank).c_str(), text.c_str());
+    return;
+  }
+  std::fflush(nullptr);  // The node may now kill the process.
+  SendNote(kNodeChannel, {NoteHead::kReport, static_cast<uint64_t>(report)}, text);
+}
+
+void ProcessHost::StorePart(uint64_t step, uint64_t balance, std::span<const ConstBytes> pieces) {
+  if (!HasNode()) return void(saved_step_ = step);
+  const MemoryFile part = MemoryFile::Of(pieces);
+  const bool sent = SendNote(kNodeChannel, {NoteHead::kStore, step, balance}, "", part.fd.get());
+  CheckSystem(sent ? 0 : -1, "reach its node");
+}
+
+void ProcessHost::LoadPart(const std::function<void(ConstBytes)>& use) {
+  use(*Ask({NoteHead::kLoad}).Map());
+}
+
+std::optional<uint64_t> ProcessHost::SavedStep() {
+  if (HasNode()) ReadNotes();
+  return saved_step_;
+}
+
+// The node answers, or else ends this process.
+MemoryFile ProcessHost::Ask(NoteHead question) {
+  CheckSystem(SendNote(kNodeChannel, question) ? 0 : -1, "reach its node");
+  for (pollfd channel{kNodeChannel, POLLIN, 0}; !answer_; ReadNotes()) ::poll(&channel, 1, -1);
+  return MemoryFile(std::move(answer_));
+}
+
+void ProcessHost::ReadNotes() {
+  while (auto note = ReceiveNote(kNodeChannel)) {
+    if (note->head.kind == NoteHead::kAnswer) return void(answer_ = std::move(note->file));
+    if (note->head.kind == NoteHead::kSaved) {
+      saved_step_ = note->head.number;
+    } else if (const int other = note->head.number; computers[other] != computers[rank]) {
+      const bool dialed = note->head.kind == NoteHead::kDialed;
+      auto socket = std::make_unique<RankSocket>(std::move(note->file), welcome_,
+                                                 dialed ? rank : other, dialed ? other : rank);
+      static_cast<Connections&>(AddPipe(other)).Add(*socket);
+      sockets_.emplace_back(other, std::move(socket));
+    }
+  }
+  if (errno != EAGAIN) std::_Exit(1);  // The node has died.
+}
+
+}  // namespace troupe

@@ -1,0 +1,59 @@
+// ProcessHost: the host of a rank that is a process. It reaches the ranks of its computer through
+// shared memory, and the others through sockets, which its node dials and accepts for it.
+#pragma once
+
+#include <chrono>
+#include <map>
+
+#include "troupe/compute/ranks/rank_socket.h"
+#include "troupe/compute/ranks/shared_memory.h"
+
+namespace troupe {
+
+class ProcessHost final : public RankHost {
+ public:
+  static bool HasNode();  // True if a node has started this process as a rank.
+  // Joins the team of that node, and waits for the other ranks of this computer. Without a node,
+  // the process is the only rank, and saves nothing. Call it once. Errors: RankError.
+  static std::unique_ptr<ProcessHost> Join();
+  // Waits until the other computers have all that this rank has sent. The process may then exit.
+  void Leave();
+  // Ends this process and the team. The node adds the rank's name to `why`.
+  [[noreturn]] static void Abort(const std::string& why, int exit_code);
+  const Welcome& welcome() const { return welcome_; }
+
+  Pipe& PipeTo(int other) override;
+  const std::vector<int>& Look() override;
+  bool Idle(uint64_t rounds) override;
+  void Yield() override;
+  absl::Time Now() override;
+  void Report(RankReport report, const std::string& text) override;
+  void StorePart(uint64_t step, uint64_t balance, std::span<const ConstBytes> pieces) override;
+  void LoadPart(const std::function<void(ConstBytes)>& use) override;
+  std::optional<uint64_t> SavedStep() override;
+
+ private:
+  void ShareMemory();
+  void MoveToOwnCore() const;
+  Pipe& AddPipe(int other);
+  MemoryFile Ask(NoteHead question);
+  void ReadNotes();
+  bool PollFiles(int milliseconds);
+  void CheckSockets();
+
+  Welcome welcome_;
+  std::optional<SharedMemory> memory_;
+  std::vector<std::pair<int, std::unique_ptr<RankSocket>>> sockets_;  // With the other rank.
+  std::map<int, std::unique_ptr<Pipe>> pipes_;
+  std::vector<int> piped_;  // The keys of `pipes_`.
+  std::vector<pollfd> files_;
+  OwnFd answer_;
+  std::optional<uint64_t> saved_step_;
+  uint64_t looks_ = 0;
+  absl::Time idle_since_;
+  int next_sleep_ms_ = 0;  // 0 while the other ranks take this one for awake.
+  absl::Time check_at_;
+  int troubled_checks_ = 0;
+};
+
+}  // namespace troupe

@@ -1,0 +1,199 @@
+#include "troupe/compute/ranks/shared_memory.h"
+
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/uio.h>
+
+#include <algorithm>
+#include <atomic>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+
+namespace troupe {
+
+// What the others need to know about a rank. All shared memory begins as zeros.
+struct alignas(128) SharedMemory::Seat {
+  std::atomic<bool> sleeping;
+  pid_t pid;
+  const Welcome::Secret* secret;  // In the rank's own memory.
+  alignas(128) std::atomic<uint32_t> opener_count;
+  std::atomic<uint16_t> openers[1024];  // Each is a rank plus 1.
+};
+
+// Each write fills the next slot. Few bytes lie in the slot itself, so that a small message costs
+// the reader one cache miss. More bytes lie in `bulk`.
+struct SharedMemory::Ring {
+  static constexpr size_t kSlots = 256, kBulkBytes = 128 << 10;
+  struct alignas(128) Slot {
+    std::atomic<uint32_t> number;  // Counts the writes. Is stored last.
+    uint32_t size;
+    std::byte bytes[120];
+  };
+  struct alignas(8) Position {
+    // Returns the place for a write of this size, and moves behind it.
+    std::byte* Advance(Ring& ring, size_t size) {
+      Slot& slot = ring.slots[slots++ % kSlots];
+      if (size <= sizeof slot.bytes) return slot.bytes;
+      return ring.bulk + std::exchange(bytes, bytes + (size + 127) / 128 * 128) % kBulkBytes;
+    }
+    uint32_t slots, bytes;
+  };
+
+  std::atomic<Position> read;
+  Slot slots[kSlots];
+  std::byte bulk[kBulkBytes];
+};
+
+class SharedMemory::RingPipe final : public Pipe {
+ public:
+  RingPipe(SharedMemory& memory, size_t other)
+      : memory_(memory),
+        seat_(memory.seats_[other]),
+        bell_(memory.BellOf(memory.ranks_[other])),
+        out_(memory.rings_[other * memory.ranks_.size() + memory.own_]),
+        in_(memory.rings_[memory.own_ * memory.ranks_.size() + other]) {
+    eager_bytes_max = 8 << 10;  // Above this, a system call costs less than a second copy.
+  }
+
+  size_t Write(ConstBytes head, ConstBytes body) override {
+    // A quarter at a time, so that the reader copies while the writer does.
+    const size_t size = std::min({head.size() + body.size(), Ring::kBulkBytes / 4,
+                                  Ring::kBulkBytes - written_.bytes % Ring::kBulkBytes});
+    if (!HasRoom(size)) freed_ = out_.read.load(std::memory_order_acquire);
+    if (!HasRoom(size)) return 0;
+    Ring::Slot& slot = out_.slots[written_.slots % Ring::kSlots];
+    std::byte* const to = written_.Advance(out_, size);
+    std::copy_n(body.data(), size - head.size(), to + head.size());
+    std::ranges::copy(head, to);
+    slot.size = size;
+    slot.number.store(written_.slots, std::memory_order_release);
+    Wake();
+    return size;
+  }
+
+  size_t Read(MutableBytes into) override {
+    if (unread_.empty()) {
+      const Ring::Slot& slot = in_.slots[read_.slots % Ring::kSlots];
+      if (slot.number.load(std::memory_order_acquire) != read_.slots + 1) return 0;
+      unread_ = {read_.Advance(in_, slot.size), slot.size};
+    }
+    const size_t count = TakeBytes(unread_, into);
+    if (!unread_.empty()) return count;
+    in_.read.store(read_, std::memory_order_release);
+    // A writer waits only for a ring that is more than half full.
+    if (read_.slots - rung_.slots >= Ring::kSlots / 4 ||
+        read_.bytes - rung_.bytes >= Ring::kBulkBytes / 4) {
+      rung_ = read_;
+      Wake();
+    }
+    return count;
+  }
+
+  bool Copy(uint64_t address, MutableBytes into) override {
+    if (!can_copy_) {  // In another container, the pid may be that of a stranger.
+      Welcome::Secret theirs;
+      can_copy_ = CopyFrom(reinterpret_cast<uintptr_t>(seat_.secret), Output(theirs).bytes) &&
+                  theirs == memory_.secret_;
+    }
+    return *can_copy_ && CopyFrom(address, into);
+  }
+
+ private:
+  bool HasRoom(size_t size) const {
+    return written_.slots - freed_.slots < Ring::kSlots &&
+           written_.bytes - freed_.bytes + size <= Ring::kBulkBytes;
+  }
+  void Wake() {
+    if (seat_.sleeping.load(std::memory_order_relaxed) && seat_.sleeping.exchange(false)) {
+      SendNote(memory_.bell(), {}, "", -1, &bell_);
+    }
+  }
+  bool CopyFrom(uint64_t address, MutableBytes into) const {
+    for (ssize_t count; !into.empty(); address += count, into = into.subspan(count)) {
+      const iovec to{into.data(), into.size()}, from{reinterpret_cast<void*>(address), into.size()};
+      if ((count = ::process_vm_readv(seat_.pid, &to, 1, &from, 1, 0)) <= 0) return false;
+    }
+    return true;
+  }
+
+  const SharedMemory& memory_;
+  Seat& seat_;
+  const sockaddr_un bell_;
+  Ring &out_, &in_;
+  Ring::Position written_ = {}, freed_ = {}, read_ = {}, rung_ = {};
+  ConstBytes unread_;
+  std::optional<bool> can_copy_;  // Unknown before the first try.
+};
+
+SharedMemory::SharedMemory(const Welcome& welcome, const std::function<void(int)>& pause)
+    : secret_(welcome.secret),
+      bell_(::socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)) {
+  const RankPlace& place = welcome.place;
+  for (size_t rank = 0; rank < place.computers.size(); ++rank) {
+    if (place.computers[rank] == place.computers[place.rank]) ranks_.push_back(rank);
+  }
+  own_ = IndexOf(place.rank);
+  if (ranks_.size() > 1) {
+    const sockaddr_un name = BellOf(place.rank);
+    CheckSystem(::bind(bell(), reinterpret_cast<const sockaddr*>(&name), sizeof name), "listen");
+    ::prctl(PR_SET_PTRACER, PR_SET_PTRACER_ANY);  // Lets processes of this user copy, despite Yama.
+  }
+  memory_ = Share(pause).Map();
+  ::madvise(memory_->data(), memory_->size(), MADV_DONTDUMP);  // Most of it is never touched.
+  seats_ = reinterpret_cast<Seat*>(memory_->data());
+  rings_ = reinterpret_cast<Ring*>(seats_ + ranks_.size());
+  seats_[own_].pid = ::getpid();
+  seats_[own_].secret = &secret_;
+}
+
+// The first rank makes the memory, and sends it to the others. Anybody can write to a bell, so it
+// comes with a key.
+MemoryFile SharedMemory::Share(const std::function<void(int)>& pause) {
+  const auto key = DeriveKey(secret_, "memory");
+  const std::string proof(key.begin(), key.end());
+  while (own_ != 0) {
+    auto note = ReceiveNote(bell());
+    if (note && note->text == proof) return MemoryFile(std::move(note->file));
+    pause(ranks_[0]);
+  }
+  MemoryFile file;
+  const size_t size = ranks_.size() * (sizeof(Seat) + ranks_.size() * sizeof(Ring));
+  CheckSystem(::ftruncate(file.fd.get(), size), "share memory");
+  for (const int rank : std::span(ranks_).subspan(1)) {
+    const sockaddr_un name = BellOf(rank);
+    while (!SendNote(bell(), {}, proof, file.fd.get(), &name)) pause(rank);
+  }
+  return file;
+}
+
+// An abstract name (unix(7)) that nobody else can guess, and so cannot take first.
+sockaddr_un SharedMemory::BellOf(int rank) const {
+  const auto key = DeriveKey(secret_, absl::StrCat("bell ", rank));
+  sockaddr_un name{AF_UNIX, {}};
+  ("troupe-rank-" + absl::BytesToHexString(std::string(key.begin(), key.end())))
+      .copy(name.sun_path + 1, sizeof name.sun_path - 1);
+  return name;
+}
+
+size_t SharedMemory::IndexOf(int rank) const {
+  return std::ranges::lower_bound(ranks_, rank) - ranks_.begin();
+}
+
+std::unique_ptr<Pipe> SharedMemory::Open(int rank) {
+  Seat& other = seats_[IndexOf(rank)];
+  other.openers[other.opener_count++] = ranks_[own_] + 1;
+  return std::make_unique<RingPipe>(*this, IndexOf(rank));
+}
+
+std::optional<int> SharedMemory::NextOpener() {
+  const int opener = seats_[own_].openers[openers_seen_];
+  if (opener == 0) return std::nullopt;
+  ++openers_seen_;
+  return opener - 1;
+}
+
+void SharedMemory::SetSleeping(bool sleeping) { seats_[own_].sleeping = sleeping; }
+
+}  // namespace troupe

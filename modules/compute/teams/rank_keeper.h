@@ -1,0 +1,67 @@
+// RankKeeper: does what one rank needs from its node in one epoch. It has a thread of its own, on
+// which it either watches the rank's process (rank_process.h) or runs the rank (thread_host.h).
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "troupe/compute/node/compute_loop.h"
+#include "troupe/compute/program.h"
+#include "troupe/compute/ranks/node_channel.h"
+#include "troupe/compute/teams/rank_events.h"
+#include "troupe/compute/teams/team_state.h"
+
+namespace troupe {
+
+struct RankSetup {
+  std::string name;                       // Of the team.
+  std::shared_ptr<const TeamState> team;  // As it was when the epoch began.
+  uint32_t rank;
+  Id128 cluster;
+  RankCode code;
+  NodeAccess node;
+  std::weak_ptr<RankEvents> events;
+};
+
+class RankKeeper {
+ public:
+  RankKeeper(BlockingThread& thread, const RankSetup& setup, Welcome welcome)
+      : thread_(thread), setup_(setup), welcome_(std::move(welcome)) {}
+  virtual ~RankKeeper() noexcept {}
+
+  virtual void Run() = 0;  // Returns when the rank has ended. An exception is the rank's error.
+  virtual void OnArrival(BulkArrival arrival) = 0;
+  virtual void OnStepSaved(uint64_t step) = 0;
+  void TellNode(RankReport report, const std::string& text);
+
+ protected:
+  void Post(std::function<void(RankEvents&, uint32_t rank)> event);
+  std::string WithRank(const std::string& error) const;
+  // Returns a connection that is not encrypted yet. If that fails, tells the node and returns null.
+  kj::Promise<kj::Own<kj::AsyncIoStream>> Dial(int other);
+  Blobs blobs() { return setup_.node.BlobsFor(thread_.inbox()); }
+  SharedBytes Load();
+
+  BlockingThread& thread_;
+  const RankSetup& setup_;
+  Welcome welcome_;
+};
+
+// Owns the thread of a keeper. For the compute thread. The destructor stops the rank.
+class RankThread {
+ public:
+  RankThread(Machine& machine, RankSetup setup);
+  ~RankThread() noexcept {}
+
+  void OnArrival(BulkArrival arrival);  // Takes one connection from each other rank.
+  void OnStepSaved(uint64_t step);      // All ranks' parts of this step are stored.
+
+ private:
+  // Only the keeper's thread uses the pointer. The thread sets it before it first waits.
+  std::shared_ptr<RankKeeper*> keeper_ = std::make_shared<RankKeeper*>();
+  std::vector<bool> arrived_;  // For each rank: true if a connection from it has arrived.
+  kj::Own<ThreadHandle> thread_;
+};
+
+}  // namespace troupe

@@ -1,0 +1,185 @@
+#include "troupe/compute/teams/rank_process.h"
+
+#include <fcntl.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+
+#include <deque>
+
+#include "troupe/compute/os/child_process.h"
+#include "troupe/compute/shared_dirs.h"
+#include "troupe/runtime/os/fd_watcher.h"
+#include "troupe/runtime/os/security.h"
+#include "troupe/runtime/os/tls_context.h"
+#include "troupe/runtime/os/uv_host.h"
+
+namespace troupe {
+namespace {
+
+// The end of the channel shows the end of the process, unless its own children still have it.
+constexpr auto kLookAtProcessEvery = 250 * kj::MILLISECONDS;
+constexpr int kLooksAtStoppedMax = 20;
+// Often all ranks exit with an error, and only rank 0 says why. It gets this time.
+constexpr auto kTimeForLastWords = 300 * kj::MILLISECONDS;
+
+class RankProcess final : public RankKeeper, private FdWatcher::Observer {
+ public:
+  using RankKeeper::RankKeeper;
+  ~RankProcess() noexcept override {}
+
+  void Run() override {
+    Start();
+    for (kj::Duration soon = 100 * kj::MICROSECONDS; !child_->ended();) {
+      Serve();
+      if (!watcher_) soon = std::min(soon + soon / 2, kLookAtProcessEvery);
+      auto alarm = host_.timer().afterDelay(watcher_ ? kLookAtProcessEvery : soon);
+      alarm = alarm.then([this] { Look(); }).eagerlyEvaluate(nullptr);
+      thread_.Park();
+    }
+    Serve();
+    watcher_.reset();
+    OnEnd(child_->End());
+  }
+  void OnArrival(BulkArrival arrival) override {
+    PassOn(NoteHead::kAccepted, arrival.to.from, host_.network().Attach(kj::mv(arrival.stream)));
+  }
+  void OnStepSaved(uint64_t step) override { Send({{NoteHead::kSaved, step}}); }
+
+ private:
+  void Start() {
+    const RankCode& code = setup_.code;
+    const bool reads = setup_.rank == 0 && code.open_input;
+    const OwnFd input(reads ? code.open_input() : ::open("/dev/null", O_RDONLY | O_CLOEXEC));
+    auto child = ChildProcess::Start({code.function ? kOwnProgram : code.command[0],
+                                      code.command,
+                                      kRankChannelVariable,
+                                      SOCK_SEQPACKET,
+                                      input.get(),
+                                      {absl::StrCat("TROUPE_RANK=", setup_.rank),
+                                       absl::StrCat("TROUPE_RANKS=", welcome_.place.nodes.size()),
+                                       absl::StrCat("TROUPE_RESTARTS=", welcome_.place.restarts)}});
+    if (!child.ok()) throw RankError(std::string(child.status().message()));
+    child_ = *std::move(child);
+    Observer& observer = *this;
+    watcher_.emplace(dynamic_cast<UvHost&>(host_).port(), child_->channel(), observer);
+  }
+
+  // A rank that somebody has stopped would stall the team in silence.
+  void Look() {
+    looks_at_stopped_ = child_->stopped() ? looks_at_stopped_ + 1 : 0;
+    if (looks_at_stopped_ == kLooksAtStoppedMax) OnKilled(WithRank("it was stopped by a signal"));
+    thread_.Unpark();
+  }
+  void OnFdReady(unsigned) override {
+    watcher_->Watch(FdWatcher::kNone);
+    thread_.Unpark();
+  }
+  void Send(Note note) {
+    unsent_.push_back(std::move(note));
+    thread_.Unpark();
+  }
+
+  void Serve() {
+    if (!watcher_) return;
+    while (auto note = ReceiveNote(child_->channel())) OnNote(*note);
+    if (errno != EAGAIN) return watcher_.reset();
+    while (has_joined_ && !unsent_.empty() &&
+           SendNote(child_->channel(), unsent_[0].head, "", unsent_[0].file.get())) {
+      unsent_.pop_front();
+    }
+    const bool is_full = has_joined_ && !unsent_.empty() && errno == EAGAIN;
+    watcher_->Watch(FdWatcher::kReadable | (is_full ? FdWatcher::kWritable : FdWatcher::kNone));
+  }
+
+  void OnNote(Note& note) {
+    const NoteHead head = note.head;
+    if (head.kind == NoteHead::kJoin) {
+      OnJoin(head.number);
+    } else if (head.kind == NoteHead::kLoad && welcome_.place.restored_step) {
+      MemoryFile part;
+      part.Append(Load().bytes());
+      Send({{NoteHead::kAnswer}, "", std::move(part.fd)});
+    } else if (head.kind == NoteHead::kDial && head.number < welcome_.place.nodes.size()) {
+      tasks_.add(Dial(head.number).then([this, head](kj::Own<kj::AsyncIoStream> stream) {
+        if (stream.get() != nullptr) PassOn(NoteHead::kDialed, head.number, kj::mv(stream));
+      }));
+    } else if (head.kind == NoteHead::kStore) {
+      Post([head, part = MemoryFile(std::move(note.file)).Map()](RankEvents& to, uint32_t rank) {
+        to.OnSave(rank, head.number, head.balance, {*part, part});
+      });
+    } else if (head.kind == NoteHead::kReport) {
+      TellNode(static_cast<RankReport>(head.number), note.text);
+    } else if (head.kind == NoteHead::kStack) {
+      stack_ = note.text;
+    } else if (head.kind == NoteHead::kAbort) {
+      abort_ = note.text;
+    } else if (head.kind == NoteHead::kLeave) {
+      has_left_ = true;
+    } else {
+      throw RankError("it has written to the descriptor by which it reaches its node");
+    }
+  }
+
+  void OnJoin(uint64_t version) {
+    if (version != kRankChannelVersion)
+      throw RankError("it was built for another version of troupe");
+    if (std::exchange(has_joined_, true)) throw RankError("it has started a second MPI program");
+    const auto tls = SecurityOf(host_)->certificates.Get();
+    welcome_.encrypts = tls != nullptr;
+    if (setup_.code.function && tls) {  // For Rank::client().
+      const auto& [authority, certificate, key, revoked] = tls->files;
+      welcome_.certificates = {authority, certificate, key, revoked};
+    }
+    welcome_.shared = GetSharedDirs().paths;
+    welcome_.not_shared = GetSharedDirs().except;
+    unsent_.push_front({{NoteHead::kAnswer}, "", welcome_.Write().fd});
+  }
+
+  void PassOn(NoteHead::Kind kind, uint64_t other, kj::Own<kj::AsyncIoStream> stream) {
+    OwnFd socket(::fcntl(stream->getFd().orDefault(-1), F_DUPFD_CLOEXEC, 0));
+    if (socket) return Send({{kind, other}, "", std::move(socket)});
+    TellNode(RankReport::kBroken, welcome_.place.Broken(other, ErrnoText(errno)));
+  }
+
+  void OnKilled(const std::string& why) {
+    Post([why](RankEvents& to, uint32_t) { to.OnKilled(why); });
+  }
+
+  // A script around the program tells of a signal by an exit code, as shells do.
+  void OnEnd(int status) {
+    const int code = WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
+    std::string why = WithRank(abort_.value_or("it " + HowItEnded(status)));
+    const auto is = [code](auto... signal) { return ((code == 128 + signal) || ...); };
+    if (!abort_ && is(SIGKILL, SIGTERM, SIGINT, SIGHUP)) return OnKilled(why);
+    if (!abort_ && (WIFSIGNALED(status) || (code > 128 && !stack_.empty()))) {
+      why += stack_;
+      return Post([why, code](RankEvents& to, uint32_t rank) { to.OnCrashed(rank, why, code); });
+    }
+    const bool is_needed = has_joined_ || setup_.code.function;
+    if (!abort_ && (has_left_ || (code == 0 && !is_needed))) {
+      return Post([code](RankEvents& to, uint32_t rank) { to.OnFinished(rank, "", code); });
+    }
+    if (!abort_ && has_joined_ && !setup_.code.function) why += " before MPI_Finalize()";
+    if (setup_.rank != 0) thread_.Wait(host_.timer().afterDelay(kTimeForLastWords));
+    Post([why, code](RankEvents& to, uint32_t) { to.OnFailed(why, std::max(code, 1)); });
+  }
+
+  Host& host_ = thread_.host();
+  std::unique_ptr<ChildProcess> child_;
+  std::optional<FdWatcher> watcher_;  // Of the channel, while it is open.
+  std::deque<Note> unsent_;           // Has at most two connections for each rank.
+  bool has_joined_ = false, has_left_ = false;
+  int looks_at_stopped_ = 0;
+  std::string stack_;
+  std::optional<std::string> abort_;
+  Tasks tasks_{host_.log(), "rank task failed"};
+};
+
+}  // namespace
+
+std::unique_ptr<RankKeeper> KeepRankProcess(BlockingThread& thread, const RankSetup& setup,
+                                            Welcome welcome) {
+  return std::make_unique<RankProcess>(thread, setup, std::move(welcome));
+}
+
+}  // namespace troupe
