@@ -42,18 +42,22 @@ struct TeamOptions {
   std::vector<std::string> nodes = {};
   // A rank that waits this long for another rank fails, and names the other rank.
   absl::Duration wait_limit = absl::Minutes(10);
-  // The team fails if it has to start again more often than this without saving a step.
+  // The team fails if it has to start again more often than this without progress: a saved step, or
+  // a run of over a minute that was longer than all earlier ones together.
   int restarts_max = 32;
   // On how many nodes the data of a saved step is stored: 2 or 3. With 3 copies and five nodes, the
   // team survives two deaths at once.
   int copies = 2;
   // The ranks of a node that is gone go to the computers with the fewest ranks per slot. When there
   // is room again, they leave an overfull computer after the next saved step. A node that is not
-  // listed gets ranks only if no listed node is up. If empty, each node counts as one slot.
+  // listed gets ranks only if no listed node is up. If empty, all nodes count alike, and ranks
+  // leave only nodes that are gone.
   std::vector<TeamSlots> slots = {};
   // If not empty, saved steps are also written to this directory, and a new team goes on from the
   // newest step in it. That team must have the same function, arguments and number of ranks. A team
-  // that finishes removes its steps. All nodes must see the directory, within their shared-dirs.
+  // that finishes with exit code 0 removes its steps. The ranks never wait for the disk: a slow one
+  // skips steps. It needs room for three. All nodes must see the directory, within their
+  // shared-dirs.
   std::string save_dir = "";
 };
 
@@ -67,7 +71,9 @@ struct TeamStatus {
   std::string error;                   // If failed: why.
   // The saved step from which the newest restart has begun. Nothing if it began without one.
   std::optional<uint64_t> restored_step;
-  std::string restart_reason;  // Unless the team has failed: the reason for the newest restart.
+  // Unless the team has failed: the reason for the newest restart, and what save_dir had.
+  std::string restart_reason;
+  std::string warning;  // The newest trouble that has not stopped the team, such as a full disk.
   // If failed: that of the rank at fault, or else 1. If finished: the highest of all ranks.
   int exit_code = 0;
 };

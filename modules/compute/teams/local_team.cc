@@ -1,6 +1,7 @@
 #include "troupe/compute/teams/local_team.h"
 
 #include <algorithm>
+#include <set>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -15,9 +16,15 @@ namespace {
 // The node polls the team's actor this often, in case a notification was lost.
 constexpr absl::Duration kAskTeamEvery = absl::Seconds(2);
 constexpr absl::Duration kAskTeamAgain = absl::Milliseconds(100);  // After a call that failed.
+constexpr absl::Duration kTeamActorSilence = absl::Seconds(5);     // Longer than any failover.
+// If no node has a saved part, one with a copy may come back. A team without a save_dir waits for
+// that, but only for a tenth of its age, which is the work at stake.
+constexpr absl::Duration kWaitForLostPartMax = absl::Seconds(20);
 // How long a node waits after a broken connection before it asks for a restart of the team. The
 // usual cause is a dead node. Until the cluster map shows that death, a restart would put ranks on
 // the dead node again. The map can take some hundred milliseconds, and ends the wait at once.
+// The wait grows only while epochs are short.
+constexpr absl::Duration kShortEpoch = absl::Seconds(30);
 constexpr Backoff kWaitForMap{absl::Milliseconds(500), absl::Seconds(2)};
 // After a node has reported the checkpoint data of its ranks, it polls the team's actor with these
 // pauses until the checkpoint is complete. Polling is cheaper than a notification through the Jobs
@@ -38,29 +45,45 @@ class LocalTeam::Epoch final : public RankEvents {
   explicit Epoch(LocalTeam& team) : team_(team) {}
 
   void OnSave(uint32_t rank, uint64_t step, uint64_t balance, SharedBytes bytes) override {
-    team_.tasks_.add(team_.Store(rank, {step, {}, balance}, std::move(bytes)));
+    const uint64_t origin = team_.team_->id.lo + team_.team_->epoch;
+    team_.tasks_.add(team_.Store(rank, {step, {}, balance, origin}, std::move(bytes)));
   }
-  void OnFinished(uint32_t rank, std::string result, int) override {
+  void OnFinished(uint32_t rank, std::string result, int exit_code) override {
+    team_.news_.exit_code = std::max(team_.news_.exit_code, exit_code);
     team_.news_.results[rank] = std::move(result);
     if (++finished_ == ranks.size()) team_.AskActor();
   }
+  void OnPartMissing(std::string why) override {
+    const TeamState& team = *team_.team_;
+    const auto patience = std::min((team.epoch_began - team.began) / 10, kWaitForLostPartMax);
+    if (team.options.save_dir.empty() && age() < patience) {
+      return team_.Warn(why + "; the team waits a little for a node with a copy to come back");
+    }
+    team_.news_.step_is_lost = true;
+    OnKilled(std::move(why));
+  }
   void OnBroken(std::string why) override { team_.Interrupt(std::move(why), Delay()); }
-  // A rank here has had an error, so this node stops its ranks. Other nodes then see broken
-  // connections, and report them after Delay(). Report after half that time, so that the team's
-  // actor hears of the real cause first.
+  // Other nodes may see broken connections, and report them after Delay(). Report after half that
+  // time, so that the team's actor hears of the real cause first.
   void OnInterrupted(std::string why) override { team_.Interrupt(std::move(why), Delay() / 2); }
   void OnKilled(std::string why) override { team_.Interrupt(std::move(why), absl::ZeroDuration()); }
-  void OnCrashed(uint32_t, std::string why, int) override { OnKilled(std::move(why)); }
-  void OnFailed(std::string why, int) override { team_.Fail(std::move(why)); }
+  void OnCrashed(uint32_t rank, std::string why, int exit_code) override {
+    team_.news_.crashed_rank = rank;
+    team_.news_.exit_code = exit_code;
+    OnKilled(std::move(why));
+  }
+  void OnFailed(std::string why, int exit_code) override { team_.Fail(std::move(why), exit_code); }
 
   std::map<uint32_t, RankThread> ranks;
 
  private:
+  absl::Duration age() const { return team_.loop_.host.clock().Now() - began_; }
   absl::Duration Delay() const {
-    return kWaitForMap.Doubled(team_.team_->epoch - team_.team_->saved_in_epoch);
+    return kWaitForMap.Doubled(age() < kShortEpoch ? team_.team_->setbacks : 0);
   }
 
   LocalTeam& team_;
+  const absl::Time began_ = team_.loop_.host.clock().Now();
   size_t finished_ = 0;
 };
 
@@ -79,10 +102,8 @@ LocalTeam::~LocalTeam() = default;
 Task<void> LocalTeam::Run() {
   const auto actor = loop_.client.Get<compute::RankTeam>(name_, {.deadline = kAskTeamEvery});
   Clock& clock = loop_.host.clock();
-  while (true) {
-    NodeNews news = news_;
-    if (clock.Now() < report_at_) news.interruption.clear();
-    if (!news.interruption.empty()) news.candidates = TeamCandidates::Of(*loop_.map);
+  for (absl::Time answered = clock.Now();;) {
+    const NodeNews news = NewsToSend();
     capnp::MallocMessageBuilder message;
     WriteNews(news, message.initRoot<compute::NodeNews>());
     asked_ = false;
@@ -90,19 +111,41 @@ Task<void> LocalTeam::Run() {
     auto answer = co_await Settled(asking);
     absl::Duration pause = kAskTeamAgain;
     if (answer.ok()) {
-      for (const auto& [rank, text] : news.results) news_.results.erase(rank);
+      answered = clock.Now();
+      OnSent(news);
       OnTeam(ReadTeam(answer.value().getTeam()));
       if (!team_->running() && !asked_ && storing_ == 0) co_return;
       pause = NextPause();
+    } else if (clock.Now() - answered > kTeamActorSilence) {
+      answered = absl::InfiniteFuture();
+      loop_.host.log().Warning("the team can neither save nor start again until its actor answers",
+                               {{"team", name_}, {"reason", Words(answer.exception())}});
     }
     auto sleep = wakeup_.Sleep(pause);
     co_await sleep;
   }
 }
 
+NodeNews LocalTeam::NewsToSend() const {
+  NodeNews news = news_;
+  if (loop_.host.clock().Now() < report_at_) news.interruption.clear();
+  const bool may_restart = !news.interruption.empty() || !news.parts.empty();
+  if (may_restart && loop_.map->version > team_->candidates.map_version) {
+    news.candidates = TeamCandidates::Of(*loop_.map);
+  }
+  return news;
+}
+
+void LocalTeam::OnSent(const NodeNews& news) {
+  for (const auto& [rank, text] : news.results) news_.results.erase(rank);
+  if (news.done) news_.done.reset();
+  if (news.warning == news_.warning) news_.warning.clear();
+}
+
 absl::Duration LocalTeam::NextPause() {
   if (!news_.interruption.empty()) return report_at_ - loop_.host.clock().Now();
-  return has_all_parts() ? kAskIfSaved.Doubled(asked_if_saved_++) : kAskTeamEvery;
+  if (has_all_parts()) return kAskIfSaved.Doubled(asked_if_saved_++);
+  return epoch_ != nullptr && team_->saved_awaits_disk ? kAskIfSaved.max : kAskTeamEvery;
 }
 
 bool LocalTeam::has_all_parts() const {
@@ -116,13 +159,15 @@ void LocalTeam::AskActor() {
 
 void LocalTeam::OnTeam(TeamState team) {
   const auto before = std::exchange(team_, std::make_shared<TeamState>(std::move(team)));
-  if (team_->id != before->id || team_->epoch != before->epoch || !team_->running()) {
+  const bool has_opened = before->phase == TeamPhase::kOpening && team_->phase != before->phase;
+  if (team_->id != before->id || has_opened || team_->epoch != before->epoch || !team_->running()) {
     epoch_ = nullptr;
     news_ = {};
     news_.team = team_->id;
     news_.epoch = team_->epoch;
     report_at_ = absl::InfinitePast();
-    if (team_->running()) {
+    warned_.clear();
+    if (team_->running() && team_->phase == TeamPhase::kComputing) {
       KJ_IF_MAYBE (e, kj::runCatchingExceptions([this] { StartRanks(); })) {
         Fail(absl::StrCat("node ", loop_.node, " cannot start its ranks: ", Words(*e)));
       }
@@ -136,6 +181,8 @@ void LocalTeam::OnTeam(TeamState team) {
     }
   }
   EraseOldParts();
+  if (disk_is_busy_ || news_.done || !news_.failure.empty()) return;
+  if (auto chore = team_->ChoreOf(loop_.boot)) tasks_.add(DoChore(*std::move(chore)));
 }
 
 void LocalTeam::StartRanks() {
@@ -155,9 +202,6 @@ void LocalTeam::StartRanks() {
   epoch_ = std::make_shared<Epoch>(*this);
   for (uint32_t rank = 0; rank < team_->node_of_rank.size(); ++rank) {
     if (team_->NodeOf(rank).boot != loop_.boot) continue;
-    if (const auto part = team_->saved.find(rank); part != team_->saved.end()) {
-      own_parts_[part->second.blob] = {team_->id, team_->saved_in_epoch, part->second.step};
-    }
     epoch_->ranks.try_emplace(
         rank, loop_.machine,
         RankSetup{name_, team_, rank, loop_.map->cluster, function->second, loop_.access, epoch_});
@@ -170,34 +214,59 @@ void LocalTeam::StartRanks() {
 }
 
 void LocalTeam::OnMap() {
-  // Look for dead nodes only if this node's cluster map is newer than the map by which the team's
-  // actor placed the ranks. An older map may lack a node merely because it has just joined.
-  if (!team_->running() || loop_.map->version <= team_->candidates.map_version) return;
+  // A map that is older than the actor's may lack a node merely because it has just joined.
+  if (!team_->running() || loop_.map->version < team_->candidates.map_version) return;
   for (const TeamNode& node : team_->nodes) {
     if (loop_.map->IsUp(node.boot)) continue;
     return Interrupt(absl::StrCat("node ", node.name, " is gone"), absl::ZeroDuration());
   }
 }
 
-// Stops the ranks at once, and lets the actor know after `delay`.
+// Lets the actor know after `delay`. Until then the ranks stay, so that one of them can still
+// report a crash as the real cause.
 void LocalTeam::Interrupt(std::string why, absl::Duration delay) {
-  if (!news_.interruption.empty() && delay > absl::ZeroDuration()) return;
-  epoch_ = nullptr;
+  const absl::Time at = loop_.host.clock().Now() + delay;
+  const bool replaces = delay == absl::ZeroDuration() ? epoch_ != nullptr : at < report_at_;
+  if (!news_.interruption.empty() && !replaces) return;
+  if (delay == absl::ZeroDuration()) epoch_ = nullptr;
   news_.interruption = std::move(why);
-  report_at_ = loop_.host.clock().Now() + delay;
+  report_at_ = at;
   AskActor();
 }
 
-void LocalTeam::Fail(std::string why) {
+void LocalTeam::Fail(std::string why, int exit_code) {
   epoch_ = nullptr;
   news_.failure = std::move(why);
+  news_.exit_code = exit_code;
   AskActor();
+}
+
+void LocalTeam::Warn(std::string what) {
+  if (std::exchange(warned_, what) == what) return;
+  loop_.host.log().Warning("team in trouble", {{"team", name_}, {"reason", what}});
+  news_.warning = std::move(what);
+  AskActor();
+}
+
+Task<void> LocalTeam::DoChore(DiskChore chore) {
+  const auto team = team_;
+  disk_is_busy_ = true;
+  auto doing = disk_.Do(team, chore);
+  auto done = co_await Settled(doing);
+  disk_is_busy_ = false;
+  AskActor();
+  if (team->id != team_->id || team->epoch != team_->epoch || !team_->running()) co_return;
+  news_.done = done.ok() ? done.value() : chore;
+  if (done.ok()) co_return;
+  const auto why = absl::StrCat("save_dir cannot be used: ", Words(done.exception()));
+  chore.phase == TeamPhase::kOpening ? Fail(why) : Warn(why);
 }
 
 bool LocalTeam::Take(BulkArrival& arrival) {
   const BulkAddress to = arrival.to;
   if (to.team != team_->id) return false;
-  if (to.epoch > team_->epoch && team_->running()) {
+  const bool is_opening = to.epoch == team_->epoch && team_->phase == TeamPhase::kOpening;
+  if ((to.epoch > team_->epoch || is_opening) && team_->running()) {
     AskActor();
     return false;
   }
@@ -230,13 +299,20 @@ Task<void> LocalTeam::Store(uint32_t rank, RankPart part, SharedBytes bytes) {
 }
 
 void LocalTeam::EraseOldParts() {
-  std::erase_if(own_parts_, [this](const auto& entry) {
-    const auto& [blob, own] = entry;
-    if (own.team == team_->id && team_->running()) {
-      const bool is_saved = own.epoch == team_->saved_in_epoch && own.step == team_->saved_step();
-      const bool may_be_saved = own.epoch == team_->epoch && own.step > team_->saved_step();
-      if (is_saved || may_be_saved) return false;
+  std::set<Blob> needed;
+  for (const auto* parts : {&team_->saved, &team_->unwritten}) {
+    for (const auto& [rank, part] : *parts) {
+      if (!part.blob || !team_->running()) continue;
+      needed.insert(part.blob);
+      // The node that has stored the part may be dead.
+      if (team_->NodeOf(rank).boot == loop_.boot) own_parts_.try_emplace(part.blob);
     }
+  }
+  std::erase_if(own_parts_, [&](const auto& entry) {
+    const auto& [blob, own] = entry;
+    const bool may_be_saved = team_->running() && own.team == team_->id &&
+                              own.epoch == team_->epoch && own.step > team_->saved_step();
+    if (may_be_saved || needed.contains(blob)) return false;
     // Ignore errors: if the blob cannot be erased now, it expires later.
     erasures_.add(loop_.access.blob_backend->Erase(blob).catch_([](kj::Exception&&) {}));
     return true;

@@ -14,6 +14,7 @@
 #include "troupe/compute/node/compute_loop.h"
 #include "troupe/compute/node/wakeup.h"
 #include "troupe/compute/teams/rank_keeper.h"
+#include "troupe/compute/teams/saved_parts.h"
 #include "troupe/runtime/tasks.h"
 
 namespace troupe {
@@ -46,12 +47,16 @@ class LocalTeam {
     uint64_t step;
   };
 
+  NodeNews NewsToSend() const;
+  void OnSent(const NodeNews& news);
   absl::Duration NextPause();
   bool has_all_parts() const;  // True if all ranks of this node have stored the next step.
   void OnTeam(TeamState team);
   void StartRanks();
   void Interrupt(std::string why, absl::Duration delay);
-  void Fail(std::string why);
+  void Fail(std::string why, int exit_code = 1);
+  void Warn(std::string what);
+  Task<void> DoChore(DiskChore chore);
   Task<void> Store(uint32_t rank, RankPart part, SharedBytes bytes);
   void EraseOldParts();
 
@@ -68,6 +73,9 @@ class LocalTeam {
   std::shared_ptr<Epoch> epoch_;  // Null while no ranks run.
   std::map<Blob, OwnPart> own_parts_;
   size_t storing_ = 0;
+  std::string warned_;  // The newest warning.
+  TeamDisk disk_{loop_};
+  bool disk_is_busy_ = false;
   Wakeup wakeup_;
   Tasks tasks_;
 };

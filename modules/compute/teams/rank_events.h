@@ -15,8 +15,9 @@ class RankEvents {
   // The rank has copied its data for a step, and the bytes should now be stored.
   virtual void OnSave(uint32_t rank, uint64_t step, uint64_t balance, SharedBytes bytes) = 0;
   virtual void OnFinished(uint32_t rank, std::string result, int exit_code) = 0;
+  virtual void OnPartMissing(std::string why) = 0;  // See FetchPart().
 
-  // Each of the following events stops all ranks of this node. `why` names the rank.
+  // Each of the following events ends the epoch. `why` names the rank.
   virtual void OnBroken(std::string why) = 0;       // A connection to another rank has broken.
   virtual void OnInterrupted(std::string why) = 0;  // An error that may be temporary.
   virtual void OnKilled(std::string why) = 0;       // The rank's process was killed from outside.

@@ -73,7 +73,9 @@ kj::Promise<kj::Own<kj::AsyncIoStream>> RankKeeper::Dial(int other) {
 }
 
 SharedBytes RankKeeper::Load() {
-  return FetchPart(thread_, blobs(), setup_.name, *setup_.team, setup_.rank);
+  return FetchPart(thread_, blobs(), *setup_.team, setup_.rank, [this](std::string why) {
+    Post([why](RankEvents& to, uint32_t) { to.OnPartMissing(why); });
+  });
 }
 
 RankThread::RankThread(Machine& machine, RankSetup setup)

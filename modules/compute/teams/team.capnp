@@ -3,7 +3,7 @@
 #
 # Each node calls sync() when its ranks have news, when a node with ranks is gone, while it waits for
 # a step to be saved, and when Jobs (node/jobs.capnp) says that an epoch has begun or the team has
-# ended. The node then does what the answer says.
+# ended. The node then does what the answer says. team_state.h explains the fields.
 
 @0x9b3e71c5d08a46f2;
 
@@ -43,6 +43,18 @@ struct RankPart {
   step @1 :UInt64;
   blob @2 :Blob;
   balance @3 :UInt64;  # Hashes of the sent messages minus hashes of the received messages.
+  origin @4 :UInt64;
+}
+
+struct TeamSlots {
+  nodes @0 :List(Text);
+  count @1 :Int32;
+}
+
+struct DiskChore {
+  phase @0 :UInt8;
+  parts @1 :List(RankPart);
+  note @2 :Text;
 }
 
 struct RankResult {
@@ -56,17 +68,19 @@ struct TeamRecord {
   secretHi @21 :UInt64;
   secretLo @22 :UInt64;
 
-  function @2 :Text;  # This field and the next six are the TeamOptions (team.h).
+  function @2 :Text;  # This field and the next eight are the TeamOptions (team.h).
   ranks @3 :UInt32;
   arguments @4 :List(Text);
   firstNodes @5 :List(Text);
   waitLimitMs @6 :UInt64;
   restartsMax @7 :UInt32;
   copies @20 :Int32;
+  slots @23 :List(TeamSlots);
+  saveDir @24 :Text;
 
   state @8 :UInt8;          # A TeamStatus::State.
   epoch @9 :UInt32;         # The number of restarts.
-  savedInEpoch @10 :UInt32; # The epoch in which the newest step was saved.
+  setbacks @10 :UInt32;
   why @11 :Text;            # The reason of the failure, or else of the last restart.
   candidates @12 :TeamCandidates;
   nodes @13 :List(TeamNode);     # The nodes that have ranks.
@@ -76,6 +90,15 @@ struct TeamRecord {
   results @17 :List(RankResult); # Of the ranks that have finished in this epoch.
   hasRestoredStep @18 :Bool;     # True if a step was saved when this epoch began.
   restoredStep @19 :UInt64;
+  phase @25 :UInt8;
+  beganMs @26 :Int64;
+  epochBeganMs @27 :Int64;
+  returns @28 :UInt32;
+  crashed @29 :List(UInt16);
+  exitCode @30 :Int32;
+  warning @31 :Text;
+  unwritten @32 :List(RankPart);
+  savedAwaitsDisk @33 :Bool;
 }
 
 struct NodeNews {
@@ -84,8 +107,13 @@ struct NodeNews {
   idLo @1 :UInt64;
   epoch @2 :UInt32;
   interruption @3 :Text;  # If set: why the ranks must start again.
-  candidates @4 :TeamCandidates;  # Set if there is an interruption.
+  candidates @4 :TeamCandidates;  # Set with an interruption or parts, if newer than the actor's.
   failure @5 :Text;       # If set: why the team must fail.
   parts @6 :List(RankPart);
   results @7 :List(RankResult);
+  exitCode @8 :Int32;
+  crashedRank @9 :Int32 = -1;
+  stepIsLost @10 :Bool;
+  warning @11 :Text;
+  done @12 :DiskChore;
 }

@@ -10,6 +10,9 @@
 namespace troupe {
 namespace {
 
+constexpr size_t kTeamArgumentBytesMax = 64 << 10;
+constexpr size_t kTeamPlaceBytesMax = 64 << 10;  // Of save_dir and the names in slots.
+
 // These functions take the name by value, so that their tasks may outlive the Team.
 
 Task<void> StartTeam(Client& client, std::string name, TeamOptions options) {
@@ -54,6 +57,49 @@ Task<TeamStatus> WaitForTeam(Client& client, std::string name) {
 }
 
 }  // namespace
+
+absl::Status CheckTeamOptions(const TeamOptions& options) {
+  const auto wrong = [](const auto&... words) {
+    return absl::InvalidArgumentError(absl::StrCat(words...));
+  };
+  if (options.ranks < 1 || options.ranks > kRanksMax) {
+    return wrong("a team must have 1 to ", kRanksMax, " ranks, but this one has ", options.ranks);
+  }
+  if (!options.nodes.empty() && std::ssize(options.nodes) != options.ranks) {
+    return wrong("TeamOptions::nodes must name a node for each of the ", options.ranks,
+                 " ranks, but has ", options.nodes.size(), " names");
+  }
+  if (options.function.size() > kKeyBytesMax) {
+    return wrong("the name of a team's function may have ", kKeyBytesMax,
+                 " bytes, but this one has ", options.function.size());
+  }
+  if (options.copies != 2 && options.copies != 3) {
+    return wrong("TeamOptions::copies must be 2 or 3, but is ", options.copies);
+  }
+  size_t bytes = 0;
+  for (const auto& argument : options.arguments) bytes += argument.size() + 1;
+  if (bytes > kTeamArgumentBytesMax) {
+    return wrong("the arguments of a team may have ", kTeamArgumentBytesMax,
+                 " bytes, but these have ", bytes, ": pass large data as a blob");
+  }
+  bytes = options.save_dir.size();
+  for (const TeamSlots& computer : options.slots) {
+    if (computer.count < 1 || computer.nodes.empty()) {
+      return wrong("each entry of TeamOptions::slots needs a node and a count of at least 1");
+    }
+    for (const auto& name : computer.nodes) bytes += name.size() + 1;
+  }
+  if (bytes > kTeamPlaceBytesMax) {
+    return wrong("slots and save_dir may have ", kTeamPlaceBytesMax, " bytes, but have ", bytes);
+  }
+  if (options.wait_limit < absl::Seconds(1) || options.restarts_max < 0) {
+    return wrong(
+        "TeamOptions::wait_limit must be at least 1s and restarts_max at least 0, but "
+        "they are ",
+        absl::FormatDuration(options.wait_limit), " and ", options.restarts_max);
+  }
+  return absl::OkStatus();
+}
 
 Task<void> Team::Start(TeamOptions options) const {
   return StartTeam(*client_, name_, std::move(options));

@@ -16,7 +16,8 @@ class TeamActor final : public compute::RankTeam::Actor {
     if (name().find('\0') != std::string::npos) co_await Fail("the name of a team has a zero byte");
     TeamState wish = ReadTeam(in);
     if (wish.id.IsZero() || wish.id == team_.id) co_await Fail("a new team needs a new id");
-    auto team = TeamState::Start(wish.id, std::move(wish.options), std::move(wish.candidates));
+    auto team = TeamState::Start(wish.id, std::move(wish.options), std::move(wish.candidates),
+                                 context().WallNow());
     if (!team.ok()) co_await Fail(std::string(team.status().message()));
     team_ = *std::move(team);
     team_.secret = wish.secret;
@@ -24,7 +25,7 @@ class TeamActor final : public compute::RankTeam::Actor {
   }
   Task<void> Sync(compute::NodeNews::Reader news,
                   compute::RankTeam::SyncResults::Builder out) override {
-    if (team_.Apply(ReadNews(news))) TellNodes();
+    if (team_.Apply(ReadNews(news), context().WallNow())) TellNodes();
     WriteTeam(team_, RecordFor::kNode, out.initTeam());
     co_return;
   }

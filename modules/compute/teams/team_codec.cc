@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "troupe/rpc/status.h"
+
 namespace troupe {
 namespace {
 
@@ -45,13 +47,15 @@ void WriteParts(const std::map<uint32_t, RankPart>& parts, PartList::Builder out
     out[i].setRank(rank);
     out[i].setStep(part.step);
     part.blob.Write(out[i].initBlob());
+    out[i].setOrigin(part.origin);
     out[i++].setBalance(part.balance);
   }
 }
 std::map<uint32_t, RankPart> ReadParts(PartList::Reader in) {
   std::map<uint32_t, RankPart> parts;
   for (auto part : in) {
-    parts[part.getRank()] = {part.getStep(), Blob::Read(part.getBlob()), part.getBalance()};
+    parts[part.getRank()] = {part.getStep(), Blob::Read(part.getBlob()), part.getBalance(),
+                             part.getOrigin()};
   }
   return parts;
 }
@@ -70,12 +74,11 @@ std::map<uint32_t, std::string> ReadResults(ResultList::Reader in) {
   return results;
 }
 
-}  // namespace
+std::string ReadReason(capnp::Text::Reader in) {
+  return {in.begin(), std::min(in.size(), kFailureTextBytesMax)};
+}
 
-void WriteTeam(const TeamState& team, RecordFor reader, compute::TeamRecord::Builder out) {
-  const TeamOptions& options = team.options;
-  out.setIdHi(team.id.hi);
-  out.setIdLo(team.id.lo);
+void WriteTeamOptions(const TeamOptions& options, compute::TeamRecord::Builder out) {
   out.setFunction(options.function.c_str());
   out.setRanks(options.ranks);
   WriteTexts(options.arguments, out.initArguments(options.arguments.size()));
@@ -83,9 +86,31 @@ void WriteTeam(const TeamState& team, RecordFor reader, compute::TeamRecord::Bui
   out.setWaitLimitMs(absl::ToInt64Milliseconds(std::max(options.wait_limit, absl::ZeroDuration())));
   out.setRestartsMax(options.restarts_max);
   out.setCopies(options.copies);
+  auto slots = out.initSlots(options.slots.size());
+  for (unsigned i = 0; const TeamSlots& computer : options.slots) {
+    WriteTexts(computer.nodes, slots[i].initNodes(computer.nodes.size()));
+    slots[i++].setCount(computer.count);
+  }
+  out.setSaveDir(options.save_dir.c_str());
+}
+
+}  // namespace
+
+void WriteTeam(const TeamState& team, RecordFor reader, compute::TeamRecord::Builder out) {
+  out.setIdHi(team.id.hi);
+  out.setIdLo(team.id.lo);
+  WriteTeamOptions(team.options, out);
   out.setState(static_cast<uint8_t>(team.state));
   out.setEpoch(team.epoch);
-  out.setSavedInEpoch(team.saved_in_epoch);
+  out.setPhase(static_cast<uint8_t>(team.phase));
+  out.setBeganMs(absl::ToUnixMillis(team.began));
+  out.setEpochBeganMs(absl::ToUnixMillis(team.epoch_began));
+  out.setSetbacks(team.setbacks);
+  out.setReturns(team.returns);
+  out.setCrashed(kj::arrayPtr(team.crashed.data(), team.crashed.size()));
+  out.setExitCode(team.exit_code);
+  out.setWarning(team.warning.c_str());
+  out.setSavedAwaitsDisk(team.saved_awaits_disk);
   out.setHasRestoredStep(team.restored_step.has_value());
   out.setRestoredStep(team.restored_step.value_or(0));
   out.setWhy(team.why.c_str());
@@ -95,6 +120,7 @@ void WriteTeam(const TeamState& team, RecordFor reader, compute::TeamRecord::Bui
     out.setSecretHi(team.secret.hi);
     out.setSecretLo(team.secret.lo);
     WriteParts(team.saved, out.initSaved(team.saved.size()));
+    WriteParts(team.unwritten, out.initUnwritten(team.unwritten.size()));
   } else if (const auto step = team.saved_step()) {
     out.initSaved(1)[0].setStep(*step);
   }
@@ -120,9 +146,22 @@ TeamState ReadTeam(compute::TeamRecord::Reader in) {
                   absl::Milliseconds(in.getWaitLimitMs()),
                   static_cast<int>(in.getRestartsMax()),
                   in.getCopies()};
+  for (auto computer : in.getSlots()) {
+    team.options.slots.push_back({ReadTexts(computer.getNodes()), computer.getCount()});
+  }
+  team.options.save_dir = in.getSaveDir();
   team.state = static_cast<TeamStatus::State>(in.getState());
   team.epoch = in.getEpoch();
-  team.saved_in_epoch = in.getSavedInEpoch();
+  team.phase = static_cast<TeamPhase>(in.getPhase());
+  team.began = absl::FromUnixMillis(in.getBeganMs());
+  team.epoch_began = absl::FromUnixMillis(in.getEpochBeganMs());
+  team.setbacks = in.getSetbacks();
+  team.returns = in.getReturns();
+  for (uint16_t rank : in.getCrashed()) team.crashed.push_back(rank);
+  team.exit_code = in.getExitCode();
+  team.warning = in.getWarning();
+  team.saved_awaits_disk = in.getSavedAwaitsDisk();
+  team.unwritten = ReadParts(in.getUnwritten());
   if (in.getHasRestoredStep()) team.restored_step = in.getRestoredStep();
   team.why = in.getWhy();
   team.candidates = ReadCandidates(in.getCandidates());
@@ -143,12 +182,30 @@ void WriteNews(const NodeNews& news, compute::NodeNews::Builder out) {
   out.setFailure(news.failure.c_str());
   WriteParts(news.parts, out.initParts(news.parts.size()));
   WriteResults(news.results, out.initResults(news.results.size()));
+  out.setExitCode(news.exit_code);
+  if (news.crashed_rank) out.setCrashedRank(*news.crashed_rank);
+  out.setStepIsLost(news.step_is_lost);
+  out.setWarning(news.warning.c_str());
+  if (!news.done) return;
+  auto done = out.initDone();
+  done.setPhase(static_cast<uint8_t>(news.done->phase));
+  WriteParts(news.done->parts, done.initParts(news.done->parts.size()));
+  done.setNote(news.done->note.c_str());
 }
 
 NodeNews ReadNews(compute::NodeNews::Reader in) {
-  return {{in.getIdHi(), in.getIdLo()},       in.getEpoch(),   in.getInterruption(),
-          ReadCandidates(in.getCandidates()), in.getFailure(), ReadParts(in.getParts()),
-          ReadResults(in.getResults())};
+  NodeNews news{{in.getIdHi(), in.getIdLo()},     in.getEpoch(),
+                ReadReason(in.getInterruption()), ReadCandidates(in.getCandidates()),
+                ReadReason(in.getFailure()),      ReadParts(in.getParts()),
+                ReadResults(in.getResults()),     in.getExitCode()};
+  if (in.getCrashedRank() >= 0) news.crashed_rank = in.getCrashedRank();
+  news.step_is_lost = in.getStepIsLost();
+  news.warning = ReadReason(in.getWarning());
+  if (const auto done = in.getDone(); in.hasDone()) {
+    news.done = DiskChore{static_cast<TeamPhase>(done.getPhase()), ReadParts(done.getParts()),
+                          ReadReason(done.getNote())};
+  }
+  return news;
 }
 
 }  // namespace troupe

@@ -4,44 +4,17 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/compute/node/jobs.h"
+#include "troupe/compute/teams/team_placement.h"
+#include "troupe/runtime/backoff.h"
 
 namespace troupe {
 namespace {
 
-constexpr size_t kTeamArgumentBytesMax = 64 << 10;
-
-absl::Status CheckTeamOptions(const TeamOptions& options) {
-  const auto wrong = [](const auto&... words) {
-    return absl::InvalidArgumentError(absl::StrCat(words...));
-  };
-  if (options.ranks < 1 || options.ranks > kRanksMax) {
-    return wrong("a team must have 1 to ", kRanksMax, " ranks, but this one has ", options.ranks);
-  }
-  if (!options.nodes.empty() && std::ssize(options.nodes) != options.ranks) {
-    return wrong("TeamOptions::nodes must name a node for each of the ", options.ranks,
-                 " ranks, but has ", options.nodes.size(), " names");
-  }
-  if (options.function.size() > kKeyBytesMax) {
-    return wrong("the name of a team's function may have ", kKeyBytesMax,
-                 " bytes, but this one has ", options.function.size());
-  }
-  if (options.copies != 2 && options.copies != 3) {
-    return wrong("TeamOptions::copies must be 2 or 3, but is ", options.copies);
-  }
-  size_t bytes = 0;
-  for (const auto& argument : options.arguments) bytes += argument.size() + 1;
-  if (bytes > kTeamArgumentBytesMax) {
-    return wrong("the arguments of a team may have ", kTeamArgumentBytesMax,
-                 " bytes, but these have ", bytes, ": pass large data as a blob");
-  }
-  if (options.wait_limit < absl::Seconds(1) || options.restarts_max < 0) {
-    return wrong(
-        "TeamOptions::wait_limit must be at least 1s and restarts_max at least 0, but "
-        "they are ",
-        absl::FormatDuration(options.wait_limit), " and ", options.restarts_max);
-  }
-  return absl::OkStatus();
-}
+// If all ranks have the same bug, a different one may be the first to crash each time.
+constexpr size_t kCrashedRanksMax = 2;
+// The age of an epoch before a planned restart. It doubles with each such restart, so that a
+// computer that comes and goes costs little.
+constexpr Backoff kAgeForReturn{absl::Seconds(1), absl::Minutes(10)};
 
 }  // namespace
 
@@ -59,125 +32,200 @@ TeamCandidates TeamCandidates::Of(const ClusterState& map) {
   return out;
 }
 
-bool TeamCandidates::Has(Boot boot) const {
-  return std::ranges::find(nodes, boot, &TeamNode::boot) != nodes.end();
-}
-
-absl::StatusOr<TeamState> TeamState::Start(Id128 id, TeamOptions options,
-                                           TeamCandidates candidates) {
+absl::StatusOr<TeamState> TeamState::Start(Id128 id, TeamOptions options, TeamCandidates candidates,
+                                           absl::Time now) {
   if (auto checked = CheckTeamOptions(options); !checked.ok()) return checked;
   TeamState team;
   team.id = id;
   team.options = std::move(options);
   team.state = TeamStatus::State::kRunning;
+  if (!team.options.save_dir.empty()) team.phase = TeamPhase::kOpening;
+  team.began = team.epoch_began = now;
   team.candidates = std::move(candidates);
   const auto& up = team.candidates.nodes;
   if (up.empty()) return absl::InvalidArgumentError("no node that can run ranks is up");
   const auto ranks = static_cast<size_t>(team.options.ranks);
-  std::vector<const TeamNode*> wanted;
+  std::vector<std::optional<size_t>> wanted(ranks);
   for (size_t rank = 0; rank < ranks; ++rank) {
-    if (team.options.nodes.empty()) {
-      // Different teams begin at different nodes, so that small teams spread over the cluster.
-      wanted.push_back(&up[(id.lo % up.size() + rank * up.size() / ranks) % up.size()]);
-    } else {
+    if (!team.options.nodes.empty()) {
       const auto node = std::ranges::find(up, team.options.nodes[rank], &TeamNode::name);
-      wanted.push_back(node == up.end() ? nullptr : &*node);
+      if (node != up.end()) wanted[rank] = node - up.begin();
+    } else if (team.options.slots.empty()) {
+      // Different teams begin at different nodes, so that small teams spread over the cluster.
+      wanted[rank] = (id.lo % up.size() + rank * up.size() / ranks) % up.size();
     }
   }
   team.options.nodes.clear();
-  team.Place(std::move(wanted));
+  team.Place(wanted);
   return team;
 }
 
-// `wanted` has a pointer into `candidates` for each rank, or null if any node will do.
-void TeamState::Place(std::vector<const TeamNode*> wanted) {
-  const auto index = [this](const TeamNode* node) { return node - candidates.nodes.data(); };
-  std::vector<int> ranks_at(candidates.nodes.size());
-  for (const TeamNode* node : wanted) {
-    if (node != nullptr) ++ranks_at[index(node)];
-  }
+// Returns the node of each rank as an index into `candidates`, or nothing if that node is gone.
+std::vector<std::optional<size_t>> TeamState::PresentNodes() const {
+  std::map<Boot, std::optional<size_t>> up;
+  for (size_t index = 0; const auto& node : candidates.nodes) up[node.boot] = index++;
+  std::vector<std::optional<size_t>> present;
+  for (uint16_t node : node_of_rank) present.push_back(up[nodes[node].boot]);
+  return present;
+}
+
+void TeamState::Place(const std::vector<std::optional<size_t>>& wanted) {
+  const TeamPlacement placement(options.slots, candidates.nodes, wanted);
   nodes.clear();
   node_of_rank.clear();
-  std::map<const TeamNode*, uint16_t> used;
-  for (const TeamNode* node : wanted) {
-    if (node == nullptr) {
-      const auto fewest = std::ranges::min_element(ranks_at);
-      ++*fewest;
-      node = &candidates.nodes[fewest - ranks_at.begin()];
-    }
+  std::map<size_t, uint16_t> used;
+  for (size_t node : placement.node_of_rank()) {
     const auto [entry, is_new] = used.emplace(node, nodes.size());
-    if (is_new) nodes.push_back(*node);
+    if (is_new) nodes.push_back(candidates.nodes[node]);
     node_of_rank.push_back(entry->second);
   }
 }
 
-bool TeamState::Apply(const NodeNews& news) {
+// The first placement is the user's choice, even if it overfills a computer.
+bool TeamState::ShouldMove() const {
+  return epoch > 0 && TeamPlacement(options.slots, candidates.nodes, PresentNodes()).CanRelieve();
+}
+
+bool TeamState::Apply(const NodeNews& news, absl::Time now) {
   if (!running() || news.team != id || news.epoch != epoch) return false;
   if (news.candidates.map_version > candidates.map_version && !news.candidates.nodes.empty()) {
     candidates = news.candidates;
   }
+  if (!news.warning.empty()) warning = news.warning;
   if (!news.failure.empty()) {
-    Fail(news.failure);
+    Fail(news.failure, news.exit_code);
     return true;
   }
-  AddParts(news.parts);
+  const TeamPhase phase_before = phase;
+  if (news.done && news.done->phase == phase) OnChoreDone(*news.done);
+  const bool has_saved = running() && AddParts(news.parts);
   if (!running()) return true;
   for (const auto& [rank, text] : news.results) {
     if (rank < node_of_rank.size()) results[rank] = text.substr(0, kRankResultBytesMax);
+    exit_code = std::max(exit_code, news.exit_code);
   }
   if (results.size() == node_of_rank.size()) {
-    End(TeamStatus::State::kFinished);
+    OnAllFinished(news);
   } else if (!news.interruption.empty()) {
-    Restart(news.interruption);
-  } else {
-    return false;
+    OnInterruption(news, now);
+  } else if (has_saved && results.empty() && now - epoch_began >= kAgeForReturn.Doubled(returns) &&
+             ShouldMove()) {
+    ++returns;
+    Restart("ranks return to a computer that has room for them", now);
   }
-  return true;
+  if (unwritten.empty() && std::exchange(saved_awaits_disk, false)) unwritten = saved;
+  return !running() || epoch != news.epoch || phase != phase_before;
 }
 
-void TeamState::AddParts(const std::map<uint32_t, RankPart>& parts) {
+// Returns true if the parts complete a step.
+bool TeamState::AddParts(const std::map<uint32_t, RankPart>& parts) {
   for (const auto& [rank, part] : parts) {
     if (rank >= node_of_rank.size() || part.step <= saved_step()) continue;
     if (!saving.empty() && saving.begin()->second.step != part.step) {
       Fail(absl::StrCat("all ranks must save the same steps, but rank ", saving.begin()->first,
                         " has saved step ", saving.begin()->second.step, " and rank ", rank,
                         " step ", part.step));
-      return;
+      return false;
     }
     saving[rank] = part;
   }
-  if (saving.size() < node_of_rank.size()) return;
+  if (saving.size() < node_of_rank.size()) return false;
   uint64_t balance = 0;
   for (const auto& [rank, part] : saving) balance += part.balance;
   if (balance != 0) {
     Fail(absl::StrCat(
         "a message was on its way when the ranks saved step ", saving.begin()->second.step,
         ", so a restart would lose it: receive all messages of a step before Save()"));
-    return;
+    return false;
   }
   saved = std::exchange(saving, {});
-  saved_in_epoch = epoch;
+  saved_awaits_disk = !options.save_dir.empty();
+  // The first step after a crash is no progress yet: the program may crash after each Save().
+  if (std::exchange(crashed, {}).empty()) setbacks = 0;
+  return true;
 }
 
-void TeamState::Restart(const std::string& reason) {
-  if (epoch - saved_in_epoch >= static_cast<uint32_t>(options.restarts_max)) {
-    return Fail(absl::StrCat("the ranks have started again ", epoch - saved_in_epoch,
+std::optional<DiskChore> TeamState::ChoreOf(Boot node) const {
+  if (!running()) return std::nullopt;
+  DiskChore chore{phase};
+  for (const auto& [rank, part] : unwritten) {
+    if (NodeOf(rank).boot == node) chore.parts[rank] = part;
+  }
+  const bool has_work =
+      phase == TeamPhase::kComputing ? !chore.parts.empty() : NodeOf(0).boot == node;
+  return has_work ? std::optional(chore) : std::nullopt;
+}
+
+void TeamState::OnChoreDone(const DiskChore& chore) {
+  if (phase == TeamPhase::kClosing) return End(TeamStatus::State::kFinished);
+  if (phase == TeamPhase::kComputing) {
+    for (const auto& [rank, part] : chore.parts) {
+      if (unwritten.contains(rank) && unwritten[rank].step == part.step) unwritten.erase(rank);
+    }
+    return;
+  }
+  phase = TeamPhase::kComputing;
+  for (uint32_t rank = 0; !chore.parts.empty() && rank < node_of_rank.size(); ++rank) {
+    saved[rank] = chore.parts.begin()->second;
+  }
+  restored_step = saved_step();
+  absl::StrAppend(&why, why.empty() ? "" : "; ", chore.note);
+}
+
+void TeamState::OnAllFinished(const NodeNews& news) {
+  if (options.save_dir.empty()) return End(TeamStatus::State::kFinished);
+  if (!news.interruption.empty()) {
+    warning = absl::StrCat("steps may remain in ", options.save_dir, ": ", news.interruption);
+    return End(TeamStatus::State::kFinished);
+  }
+  if (exit_code == 0) saved_awaits_disk = false;
+  if (saved_awaits_disk || !unwritten.empty()) return;
+  if (exit_code != 0) return End(TeamStatus::State::kFinished);
+  phase = TeamPhase::kClosing;
+}
+
+void TeamState::OnInterruption(const NodeNews& news, absl::Time now) {
+  std::string reason = news.interruption;
+  if (now - epoch_began > std::max(epoch_began - began, absl::Minutes(1))) setbacks = 0;
+  const bool gives_up = setbacks >= static_cast<uint32_t>(options.restarts_max);
+  if (const auto rank = news.crashed_rank) {
+    if (gives_up || std::ranges::count(crashed, *rank) > 0 || crashed.size() >= kCrashedRanksMax) {
+      return Fail(reason, news.exit_code);
+    }
+    crashed.push_back(*rank);
+  } else if (gives_up) {
+    return Fail(absl::StrCat("the ranks have started again ", setbacks,
                              " times without saving a step (restarts_max), and now: ", reason));
   }
-  ++epoch;
-  restored_step = saved_step();
-  why = reason;
-  saving.clear();
-  results.clear();
-  std::map<Boot, const TeamNode*> up;
-  for (const auto& node : candidates.nodes) up[node.boot] = &node;
-  std::vector<const TeamNode*> wanted;
-  for (size_t rank = 0; rank < node_of_rank.size(); ++rank) wanted.push_back(up[NodeOf(rank).boot]);
-  Place(std::move(wanted));
+  ++setbacks;
+  if (news.step_is_lost && saved_step() == restored_step) {
+    saved.clear();
+    unwritten.clear();
+    if (options.save_dir.empty()) {
+      reason += ", so the team starts from the beginning";
+    } else {
+      phase = TeamPhase::kOpening;
+    }
+    warning = reason;  // The next restart may replace `why` before anybody has read it.
+    saved_awaits_disk = false;
+  }
+  Restart(std::move(reason), now);
 }
 
-void TeamState::Fail(std::string reason) {
+void TeamState::Restart(std::string reason, absl::Time now) {
+  ++epoch;
+  epoch_began = now;
+  restored_step = saved_step();
   why = std::move(reason);
+  exit_code = 0;
+  saving.clear();
+  results.clear();
+  Place(ShouldMove() ? std::vector<std::optional<size_t>>(options.ranks) : PresentNodes());
+}
+
+void TeamState::Fail(std::string reason, int code) {
+  why = std::move(reason);
+  exit_code = code == 0 ? 1 : code;
   results.clear();
   End(TeamStatus::State::kFailed);
 }
@@ -199,6 +247,8 @@ TeamStatus TeamState::Status() const {
   out.restarts = static_cast<int>(epoch);
   out.saved_step = saved_step();
   out.restored_step = restored_step;
+  out.warning = warning;
+  out.exit_code = exit_code;
   for (size_t rank = 0; rank < node_of_rank.size(); ++rank) out.nodes.push_back(NodeOf(rank).name);
   if (state == TeamStatus::State::kFinished) {
     for (const auto& [rank, text] : results) out.results.push_back(text);

@@ -16,6 +16,8 @@
 
 namespace troupe {
 
+absl::Status CheckTeamOptions(const TeamOptions& options);  // Errors: InvalidArgument.
+
 struct TeamNode {
   // Equal for nodes that can share memory.
   std::string computer() const;
@@ -29,7 +31,6 @@ struct TeamNode {
 // The nodes that can run ranks, according to one version of the cluster map.
 struct TeamCandidates {
   static TeamCandidates Of(const ClusterState& map);
-  bool Has(Boot boot) const;
 
   uint64_t map_version = 0;
   std::vector<TeamNode> nodes;
@@ -38,43 +39,70 @@ struct TeamCandidates {
 // The data that one rank has saved.
 struct RankPart {
   uint64_t step = 0;
-  Blob blob;
+  Blob blob;  // None if the part is only in save_dir.
   // Detects messages that were in flight at the checkpoint. It is the sum of the hashes of all
   // messages that the rank had sent, minus the sum for those it had received. If no message was in
   // flight, the balances of all ranks add up to zero.
   uint64_t balance = 0;
+  uint64_t origin = 0;  // Differs for each team and epoch.
+};
+
+// Ranks start in kComputing. Only a team with a save_dir has the other phases, in which the node of
+// rank 0 looks for the newest step there, or removes all steps.
+enum class TeamPhase : uint8_t { kComputing, kOpening, kClosing };
+
+// Work of one node in save_dir.
+struct DiskChore {
+  TeamPhase phase;
+  std::map<uint32_t, RankPart> parts =
+      {};                 // The parts to write, or one of the step that was found.
+  std::string note = "";  // What was found, in words.
 };
 
 // What a node reports to the team's actor about one run (epoch) of the team.
 struct NodeNews {
-  Id128 team;
+  Id128 team = {};
   uint32_t epoch = 0;
-  std::string interruption;  // If not empty: why the ranks must start again.
-  TeamCandidates candidates;
-  std::string failure;  // If not empty: why the team must fail.
-  std::map<uint32_t, RankPart> parts;
-  std::map<uint32_t, std::string> results;  // Of the ranks that have finished.
+  std::string interruption = "";  // If not empty: why the ranks must start again.
+  TeamCandidates candidates = {};
+  std::string failure = "";  // If not empty: why the team must fail.
+  std::map<uint32_t, RankPart> parts = {};
+  std::map<uint32_t, std::string> results = {};  // Of the ranks that have finished.
+  int exit_code = 0;  // Of the failure or crash, or else the highest of the finished ranks.
+  std::optional<uint32_t> crashed_rank = {};  // The cause of the interruption, if it is a crash.
+  bool step_is_lost = false;                  // Another cause.
+  std::string warning = "";
+  std::optional<DiskChore> done = {};  // Also if it has failed.
 };
 
 struct TeamState {
   // Returns a running team. Errors: InvalidArgument if the options are wrong.
-  static absl::StatusOr<TeamState> Start(Id128 id, TeamOptions options, TeamCandidates candidates);
+  static absl::StatusOr<TeamState> Start(Id128 id, TeamOptions options, TeamCandidates candidates,
+                                         absl::Time now);
 
-  // Applies the news of a node. Returns true if a new epoch has begun or the team has ended.
-  bool Apply(const NodeNews& news);
-  void Fail(std::string reason);
+  // Applies the news of a node. Returns true if an epoch or phase has begun, or the team has ended.
+  bool Apply(const NodeNews& news, absl::Time now);
+  void Fail(std::string reason, int code = 1);
 
   bool running() const { return state == TeamStatus::State::kRunning; }
   std::optional<uint64_t> saved_step() const;
   const TeamNode& NodeOf(size_t rank) const { return nodes[node_of_rank[rank]]; }
   TeamStatus Status() const;
+  std::optional<DiskChore> ChoreOf(Boot node) const;
 
   Id128 id;
   Id128 secret;  // Keys the connections between ranks. Clients never get it.
   TeamOptions options;
   TeamStatus::State state = TeamStatus::State::kUnknown;
   uint32_t epoch = 0;
-  uint32_t saved_in_epoch = 0;
+  TeamPhase phase = TeamPhase::kComputing;
+  absl::Time began;
+  absl::Time epoch_began;
+  uint32_t setbacks = 0;          // The restarts that count against restarts_max.
+  uint32_t returns = 0;           // The planned restarts.
+  std::vector<uint16_t> crashed;  // The ranks that have crashed since the last saved step.
+  int exit_code = 0;
+  std::string warning;
   std::optional<uint64_t> restored_step;  // The saved step at the start of this epoch.
   std::string why;                        // The reason of the failure, or else of the last restart.
   TeamCandidates candidates;
@@ -85,11 +113,18 @@ struct TeamState {
   std::map<uint32_t, RankPart> saved;
   std::map<uint32_t, RankPart> saving;
   std::map<uint32_t, std::string> results;
+  std::map<uint32_t, RankPart> unwritten;  // Of the step that is on its way to save_dir.
+  bool saved_awaits_disk = false;          // True if `saved` is to follow that step.
 
  private:
-  void Restart(const std::string& reason);
-  void Place(std::vector<const TeamNode*> wanted);
-  void AddParts(const std::map<uint32_t, RankPart>& parts);
+  std::vector<std::optional<size_t>> PresentNodes() const;
+  void Place(const std::vector<std::optional<size_t>>& wanted);
+  bool ShouldMove() const;
+  bool AddParts(const std::map<uint32_t, RankPart>& parts);
+  void OnChoreDone(const DiskChore& chore);
+  void OnAllFinished(const NodeNews& news);
+  void OnInterruption(const NodeNews& news, absl::Time now);
+  void Restart(std::string reason, absl::Time now);
   void End(TeamStatus::State end);
 };
 

@@ -118,28 +118,72 @@ TEST(TeamFaults, WithThreeCopiesATeamSurvivesTwoDeathsAtOnce) {
 
 // Each rank's checkpoint is stored on two nodes. With 30 ranks on five nodes, killing any two nodes
 // destroys both copies of some rank's checkpoint.
-TEST(TeamFaults, ATeamWhoseSavedStepIsLostFailsAndSaysSo) {
+TEST(TeamFaults, ATeamWhoseSavedStepIsLostStartsFromTheBeginningAndSaysSo) {
+  const auto expected = WithoutFaults(60, 30);
   Simulation run(60, {.nodes = {"a", "b", "c", "d", "e"}});
   run.world.Start({.ranks = 30});
   run.world.cluster.Run(absl::Seconds(1));
   run.world.cluster.Kill("a");
   run.world.cluster.Kill("b");
-  run.world.cluster.Run(absl::Seconds(25));
-  const TeamStatus end = run.world.Status();
-  EXPECT_THAT(end.error, HasSubstr("is lost, because all nodes with a copy have died"));
-  EXPECT_LE(end.restarts, 2);
+  run.world.cluster.Run(absl::Seconds(1));
+  EXPECT_THAT(run.world.Status().restart_reason, HasSubstr("starts from the beginning"));
+  EXPECT_EQ(run.world.Wait().results, expected);
 }
 
-TEST(TeamFaults, ATeamGoesOnIfTheNodesWithItsSavedStepComeBack) {
-  const auto expected = WithoutFaults(60, 30);
-  Simulation run(60, {.nodes = {"a", "b", "c", "d", "e"}});
-  run.world.Start({.ranks = 30});
+TEST(TeamFaults, AllRanksWorkAgainSoonAfterTwoKillsInQuickSuccession) {
+  for (const uint64_t gap_ms : {0, 2, 5, 10, 20, 40, 80, 160}) {
+    Simulation run(1000, {.seed = gap_ms + 1, .nodes = {"a", "b", "c", "d", "e"}});
+    run.world.Start({.ranks = 10});
+    run.world.cluster.Run(absl::Seconds(1));
+    run.world.cluster.Kill("b");
+    run.world.cluster.Run(absl::Milliseconds(gap_ms));
+    run.world.cluster.Kill("a");
+    run.world.cluster.Run(absl::Seconds(1));
+    const TeamStatus status = run.world.Status();
+    EXPECT_EQ(run.witness.working[status.restarts], 10) << gap_ms;
+    EXPECT_GT(status.saved_step, status.restored_step) << gap_ms;
+  }
+}
+
+TEST(TeamFaults, TheLastNodeSaysThatTheTeamCannotGoOn) {
+  Simulation run(60);
+  run.world.Start({.ranks = 3});
   run.world.cluster.Run(absl::Seconds(1));
-  for (const char* node : {"a", "b"}) run.world.cluster.Isolate(node);
-  run.world.cluster.Run(absl::Seconds(10));
-  EXPECT_TRUE(run.world.cluster.world().log().Contains("no node has the saved step"));
-  run.world.cluster.Heal();
-  EXPECT_EQ(run.world.Wait().results, expected);
+  for (const char* node : {"a", "b"}) run.world.cluster.Kill(node);
+  run.world.cluster.Run(absl::Seconds(8));
+  EXPECT_TRUE(run.world.cluster.world().log().Contains("can neither save nor start again"));
+}
+
+TEST(TeamFaults, RanksReturnToAComputerThatHasReturned) {
+  const auto expected = WithoutFaults(200, 4);
+  Simulation run(200);
+  run.world.Start({.ranks = 4, .slots = {{{"c"}, 2}, {{"a", "b"}, 2}}});
+  run.world.cluster.Run(absl::Seconds(1));
+  run.world.cluster.Kill("c");
+  run.world.cluster.Run(absl::Seconds(1));
+  run.world.cluster.Restart("c");
+  const TeamStatus end = run.world.Wait();
+  EXPECT_THAT(end.nodes, ::testing::ElementsAre("c", "c", "a", "b"));
+  EXPECT_EQ(end.restarts, 2);
+  EXPECT_EQ(end.results, expected);
+}
+
+TEST(TeamFaults, AnOldTeamWaitsForTheNodesWithItsSavedStep) {
+  TeamWorld world(
+      [](Rank& me) {
+        int value = 0;
+        if (me.Restore(value)) return;
+        me.Save(1, value);
+        me.Sleep(absl::Hours(1));
+      },
+      {.nodes = {"a", "b", "c", "d", "e"}});
+  world.Start({.ranks = 30});
+  world.cluster.Run(absl::Seconds(200));
+  for (const char* node : {"a", "b"}) world.cluster.Isolate(node);
+  world.cluster.Run(absl::Seconds(10));
+  EXPECT_THAT(world.Status().warning, HasSubstr("no node has the saved step"));
+  world.cluster.Heal();
+  EXPECT_EQ(world.Wait().restored_step, 1u);
 }
 
 TEST(TeamFaults, NodesThatJoinAnewRunRanksAgain) {
@@ -253,14 +297,14 @@ TEST(TeamFaults, ALostShardOrBlobFailsTheTeamAtOnce) {
 }
 
 TEST(TeamFaults, NewsOfAnEarlierEpochChangeNothing) {
-  auto team = *TeamState::Start({1, 2}, {.ranks = 2}, {1, {{"a", 1, ""}, {"b", 2, ""}}});
+  auto team = *TeamState::Start({1, 2}, {.ranks = 2}, {1, {{"a", 1, ""}, {"b", 2, ""}}}, {});
   NodeNews old{{1, 2}, 0, "", {}, "", {{0, {5, {}, 0}}}, {{0, "old"}}};
-  EXPECT_FALSE(team.Apply(old));
-  EXPECT_TRUE(team.Apply({{1, 2}, 0, "b is gone", {2, {{"a", 1, ""}}}, "", {}, {}}));
+  EXPECT_FALSE(team.Apply(old, {}));
+  EXPECT_TRUE(team.Apply({{1, 2}, 0, "b is gone", {2, {{"a", 1, ""}}}, "", {}, {}}, {}));
   EXPECT_EQ(team.Status().nodes, (std::vector<std::string>{"a", "a"}));
   old.failure = "old";
-  EXPECT_FALSE(team.Apply(old));
-  EXPECT_FALSE(team.Apply({{1, 2}, 1, "", {}, "", {{1, {5, {}, 0}}}, {{1, "new"}}}));
+  EXPECT_FALSE(team.Apply(old, {}));
+  EXPECT_FALSE(team.Apply({{1, 2}, 1, "", {}, "", {{1, {5, {}, 0}}}, {{1, "new"}}}, {}));
   EXPECT_TRUE(team.running());
   EXPECT_EQ(team.saved_step(), std::nullopt);
 }

@@ -1,0 +1,102 @@
+// TeamState: when crashes and restarts end a team, where ranks run, and which steps go to the disk.
+#include "troupe/compute/teams/team_state.h"
+
+#include <gtest/gtest.h>
+
+#include "absl/strings/str_join.h"
+
+namespace troupe::team_state_test {
+
+// The name of each node is one letter.
+struct Crew {
+  explicit Crew(TeamOptions options) : team(*TeamState::Start({1, 2}, options, Up("abcd"), now)) {}
+
+  TeamCandidates Up(std::string_view names) {
+    TeamCandidates up{++map_version, {}};
+    for (char name : names) up.nodes.push_back({{name}, static_cast<Boot>(name), ""});
+    return up;
+  }
+  void Tell(NodeNews news, std::string_view up = "abcd") {
+    news.team = team.id;
+    news.epoch = team.epoch;
+    news.candidates = Up(up);
+    team.Apply(news, now += absl::Seconds(1));
+  }
+  void Interrupt(std::string_view up = "abcd") { Tell({.interruption = "gone"}, up); }
+  void Crash(uint32_t rank) {
+    Tell({.interruption = "stack", .exit_code = 139, .crashed_rank = rank});
+  }
+  void Save(std::string_view up = "abcd") {
+    NodeNews news;
+    for (int rank = 0; rank < team.options.ranks; ++rank) {
+      news.parts[rank].step = team.saved_step().value_or(0) + 1;
+    }
+    Tell(news, up);
+  }
+  std::string places() const { return absl::StrJoin(team.Status().nodes, ""); }
+
+  uint64_t map_version = 0;
+  absl::Time now;
+  TeamState team;
+};
+
+TEST(TeamState, ASecondCrashOfARankAtOneStepFailsTheTeam) {
+  Crew crew({.ranks = 2});
+  crew.Crash(0);
+  crew.Save();
+  crew.Crash(0);
+  crew.Crash(1);
+  crew.Interrupt();
+  ASSERT_TRUE(crew.team.running());
+  crew.Crash(0);
+  EXPECT_EQ(crew.team.Status().error, "stack");
+  EXPECT_EQ(crew.team.Status().exit_code, 139);
+}
+
+TEST(TeamState, AProgramThatCrashesAfterEachSaveFails) {
+  Crew crew({.restarts_max = 3});
+  for (int i = 0; i < 4; ++i) {
+    crew.Save();
+    crew.Crash(0);
+  }
+  EXPECT_EQ(crew.team.Status().error, "stack");
+}
+
+TEST(TeamState, AProgramThatNeverSavesGoesOnOnlyWhileItGetsFurther) {
+  Crew crew({.restarts_max = 1});
+  for (int hours : {1, 2, 5, 5}) {
+    EXPECT_TRUE(crew.team.running());
+    crew.now += absl::Hours(hours);
+    crew.Interrupt();
+  }
+  EXPECT_FALSE(crew.team.running());
+}
+
+TEST(TeamState, RanksMoveOnlyToRelieveAComputerAndEverMoreRarely) {
+  Crew crew({.ranks = 4, .restarts_max = 1, .slots = {{{"a", "b"}, 1}, {{"c"}, 3}}});
+  EXPECT_EQ(crew.places(), "accc");
+  crew.Interrupt("bcd");
+  crew.Save();
+  EXPECT_EQ(crew.places(), "bccc");
+  for (int seconds : {1, 2, 4}) {
+    crew.Interrupt("bd");
+    while (seconds-- > 0) {
+      EXPECT_EQ(crew.places(), "bbbb");
+      crew.Save();
+    }
+    EXPECT_EQ(crew.places(), "accc");
+  }
+}
+
+TEST(TeamState, ASlowDiskSkipsSteps) {
+  Crew crew({.nodes = {"a"}, .save_dir = "steps"});
+  crew.Tell({.done = crew.team.ChoreOf('a')});
+  for (int i = 0; i < 5; ++i) crew.Save();
+  for (uint64_t step : {1, 5}) {
+    EXPECT_EQ(crew.team.ChoreOf('a').value().parts.at(0).step, step);
+    crew.Tell({.done = crew.team.ChoreOf('a')});
+  }
+  EXPECT_FALSE(crew.team.ChoreOf('a'));
+}
+
+}  // namespace troupe::team_state_test
