@@ -32,10 +32,9 @@ void CheckRoot(const char* function, const Rank& me, int root) {
   RefuseArgument(function, "got rank ", root, ", but the team has the ranks 0 to ", me.size() - 1);
 }
 
-// Returns where the parts of the ranks begin in `all`, which is an Input or an Output.
+// Returns the part of each rank in `all`, which is an Input or an Output.
 template <typename Data>
-Collectives::Offsets OffsetsOf(const char* function, const Rank& me, const Data& all,
-                               Rank::Counts counts) {
+auto PartsOfRanks(const char* function, const Rank& me, const Data& all, Rank::Counts counts) {
   const size_t ranks = me.size(), elements = all.bytes.size() / all.element_bytes;
   if (counts.empty() && elements % ranks != 0) {
     RefuseArgument(function, "cannot divide ", elements, " elements equally among ", ranks,
@@ -45,22 +44,24 @@ Collectives::Offsets OffsetsOf(const char* function, const Rank& me, const Data&
     RefuseArgument(function, "needs a count for each of the ", ranks, " ranks, but got ",
                    counts.size());
   }
-  Collectives::Offsets offsets = {0};
+  std::vector<decltype(all.bytes)> parts(ranks);
+  size_t end = 0;
   for (size_t rank = 0; rank < ranks; ++rank) {
     const size_t count = counts.empty() ? elements / ranks : counts[rank];
-    offsets.push_back(offsets.back() + std::min(count, elements + 1) * all.element_bytes);
+    const size_t bytes = std::min(count, elements + 1) * all.element_bytes;
+    end += bytes;
+    if (end <= all.bytes.size()) parts[rank] = all.bytes.first(end).last(bytes);
   }
-  if (offsets.back() != all.bytes.size()) {
+  if (end != all.bytes.size()) {
     RefuseArgument(function, "got counts that add up to ",
                    std::accumulate(counts.begin(), counts.end(), size_t{0}), ", but the data has ",
                    elements, " elements");
   }
-  return offsets;
+  return parts;
 }
 
-void CheckOwnPart(const char* function, const Rank& me, const Collectives::Offsets& offsets,
-                  size_t bytes) {
-  const size_t part = offsets[me.index() + 1] - offsets[me.index()];
+void CheckOwnPart(const char* function, const Rank& me, const auto& parts, size_t bytes) {
+  const size_t part = parts[me.index()].size();
   if (part == bytes) return;
   RefuseArgument(function, "got ", bytes, " bytes for this rank's own part, but that part has ",
                  part);
@@ -144,63 +145,63 @@ Request Rank::StartReceive(int from, Output data, int tag) {
   return request;
 }
 
-void Rank::Barrier() { run_.collectives.Barrier(); }
+void Rank::Barrier() { run_.collective.Barrier().Run(); }
 
 void Rank::Broadcast(Output data, int root) {
   CheckRoot("Broadcast", *this, root);
-  run_.collectives.Broadcast(data.bytes, root);
+  run_.collective.Broadcast(data.bytes, root).Run();
 }
 
 void Rank::Scatter(Input all, Output mine, int root, Counts counts) {
   CheckRoot("Scatter", *this, root);
-  Collectives::Offsets offsets;
+  std::vector<ConstBytes> parts;
   if (index() == root) {
-    offsets = OffsetsOf("Scatter", *this, all, counts);
-    CheckOwnPart("Scatter", *this, offsets, mine.bytes.size());
+    parts = PartsOfRanks("Scatter", *this, all, counts);
+    CheckOwnPart("Scatter", *this, parts, mine.bytes.size());
   }
-  run_.collectives.Scatter(all.bytes, offsets, mine.bytes, root);
+  run_.collective.Scatter(parts, mine.bytes, root).Run();
 }
 
 void Rank::Gather(Input mine, Output all, int root, Counts counts) {
   CheckRoot("Gather", *this, root);
-  Collectives::Offsets offsets;
+  std::vector<MutableBytes> parts;
   if (index() == root) {
-    offsets = OffsetsOf("Gather", *this, all, counts);
-    CheckOwnPart("Gather", *this, offsets, mine.bytes.size());
+    parts = PartsOfRanks("Gather", *this, all, counts);
+    CheckOwnPart("Gather", *this, parts, mine.bytes.size());
   }
-  run_.collectives.Gather(mine.bytes, all.bytes, offsets, root);
+  run_.collective.Gather(mine.bytes, parts, root).Run();
 }
 
 void Rank::AllGather(Input mine, Output all, Counts counts) {
-  const auto offsets = OffsetsOf("AllGather", *this, all, counts);
-  CheckOwnPart("AllGather", *this, offsets, mine.bytes.size());
-  run_.collectives.AllGather(mine.bytes, all.bytes, offsets);
+  const auto parts = PartsOfRanks("AllGather", *this, all, counts);
+  CheckOwnPart("AllGather", *this, parts, mine.bytes.size());
+  run_.collective.AllGather(mine.bytes, parts).Run();
 }
 
 void Rank::AllToAll(Input send, Output receive, Counts send_counts, Counts receive_counts) {
-  const auto sent = OffsetsOf("AllToAll", *this, send, send_counts);
-  const auto received = OffsetsOf("AllToAll", *this, receive, receive_counts);
-  CheckOwnPart("AllToAll", *this, received, sent[index() + 1] - sent[index()]);
-  run_.collectives.AllToAll(send.bytes, sent, receive.bytes, received);
+  const auto sent = PartsOfRanks("AllToAll", *this, send, send_counts);
+  const auto received = PartsOfRanks("AllToAll", *this, receive, receive_counts);
+  CheckOwnPart("AllToAll", *this, received, sent[index()].size());
+  run_.collective.AllToAll(sent, received).Run();
 }
 
 void Rank::ReduceBytes(Output data, const Reduction& reduction, int root) {
   CheckRoot("Reduce", *this, root);
-  run_.collectives.Reduce(data.bytes, reduction, root);
+  run_.collective.Reduce(data.bytes, data.bytes, reduction, root).Run();
 }
 
 void Rank::AllReduceBytes(Output data, const Reduction& reduction) {
-  run_.collectives.AllReduce(data.bytes, reduction);
+  run_.collective.AllReduce(data.bytes, data.bytes, reduction).Run();
 }
 
 void Rank::ReduceScatterBytes(Input all, Output mine, const Reduction& reduction, Counts counts) {
-  const auto offsets = OffsetsOf("ReduceScatter", *this, all, counts);
-  CheckOwnPart("ReduceScatter", *this, offsets, mine.bytes.size());
-  run_.collectives.ReduceScatter(all.bytes, offsets, mine.bytes, reduction);
+  const auto parts = PartsOfRanks("ReduceScatter", *this, all, counts);
+  CheckOwnPart("ReduceScatter", *this, parts, mine.bytes.size());
+  run_.collective.ReduceScatter(parts, mine.bytes, reduction).Run();
 }
 
 void Rank::ScanBytes(Output data, const Reduction& reduction) {
-  run_.collectives.Scan(data.bytes, reduction);
+  run_.collective.Scan(data.bytes, data.bytes, reduction).Run();
 }
 
 void Rank::SaveBytes(uint64_t step, std::initializer_list<Input> data) {

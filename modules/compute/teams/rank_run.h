@@ -9,7 +9,7 @@
 #include "troupe/actors/client.h"
 #include "troupe/compute/program.h"
 #include "troupe/compute/ranks/checkpoints.h"
-#include "troupe/compute/ranks/collectives.h"
+#include "troupe/compute/ranks/collective.h"
 #include "troupe/compute/ranks/node_channel.h"
 
 namespace troupe {
@@ -30,7 +30,8 @@ class RankRun {
   RankHost& host;
   const Welcome& welcome;
   Messenger messenger{host};
-  Collectives collectives{messenger};
+  const RankGroup all = RankGroup::OfAll(messenger, /*context=*/0);
+  Collective collective{messenger, all, /*lane=*/1};
   Checkpoints checkpoints{host, messenger};
   std::string result;
 
