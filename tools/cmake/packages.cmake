@@ -14,7 +14,7 @@ add_custom_command(OUTPUT ${made}/troupe.1 ${made}/troupe.bash ${made}/_troupe
   DEPENDS troupe ${from}/describe.sh VERBATIM)
 add_custom_target(troupe_package_files ALL
   DEPENDS ${made}/troupe.1 ${made}/troupe.bash ${made}/_troupe capnpc-troupe troupe troupe_testing
-          troupe_all troupe_storm)
+          troupe_all troupe_storm troupe_mpi)
 
 # `cmake --install` without a component leaves these files out.
 install(TARGETS troupe DESTINATION bin COMPONENT tools EXCLUDE_FROM_ALL)
@@ -74,7 +74,7 @@ libabsl-dev, libssl-dev, libgmock-dev")
 set(CPACK_COMPONENT_TROUPE_DESCRIPTION "framework for distributed actors (development files)
 ${about}
 This package has the libraries, the headers, the code generator for schemas,
-and the project that the command troupe new creates.")
+troupe-mpicc, and the project that the command troupe new creates.")
 
 set(CPACK_DEBIAN_NODE_PACKAGE_NAME troupe-node)
 set(CPACK_DEBIAN_NODE_PACKAGE_SECTION admin)

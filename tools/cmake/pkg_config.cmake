@@ -1,9 +1,9 @@
 # Installs the files for pkg-config, with which Makefiles and other build tools than CMake find
 # troupe: troupe-actors for nodes, troupe-client for programs that only call actors, and
 # troupe-MODULE for each module.
+file(RELATIVE_PATH include /${CMAKE_INSTALL_LIBDIR}/pkgconfig /${CMAKE_INSTALL_INCLUDEDIR})
 function(troupe_pkg_config name description requires libraries)
   set(file ${PROJECT_BINARY_DIR}/pkgconfig/troupe-${name}.pc)
-  file(RELATIVE_PATH include /${CMAKE_INSTALL_LIBDIR}/pkgconfig /${CMAKE_INSTALL_INCLUDEDIR})
   configure_file(${PROJECT_SOURCE_DIR}/tools/cmake/troupe.pc.in ${file} @ONLY)
   install(FILES ${file} DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT troupe)
 endfunction()
@@ -23,3 +23,8 @@ endforeach()
 # As troupe::client (actors/CMakeLists.txt).
 troupe_pkg_config(client "Programs that only call the actors of a troupe cluster"
   "troupe-actors" "-Wl,--gc-sections -Wl,--as-needed")
+if(TARGET troupe_mpi)
+  file(RELATIVE_PATH include /${CMAKE_INSTALL_LIBDIR}/pkgconfig /lib/troupe/mpi/include)
+  troupe_pkg_config(mpi "MPI programs that troupe runs" ""
+    "-L\${includedir}/../lib -Wl,-rpath,\${includedir}/../lib -ltroupe_mpi")
+endif()

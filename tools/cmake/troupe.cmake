@@ -92,7 +92,7 @@ endfunction()
 
 # troupe_layer(name DEPENDS ... [SOURCES ...] [ROOMS ...] [ACTORS ...]): builds the current
 # folder as a library. It has the schemas at the top of the folder, and all sources except those of
-# tests and samples, or only the SOURCES. ACTORS are schemas for troupe_schema(), and not installed.
+# tests, samples and mpi, or only the SOURCES. ACTORS are schemas for troupe_schema(), and not installed.
 # CODECS are those schemas at the top that use the annotations of rpc/codec.capnp.
 # HEADERS lists the headers that users may include. By default, these are all at the top.
 #
@@ -105,7 +105,7 @@ function(troupe_layer name)
   cmake_parse_arguments(ARG "" "" "SOURCES;ROOMS;COLD;ACTORS;CODECS;DEPENDS;HEADERS" ${ARGN})
   if(NOT ARG_SOURCES)
     file(GLOB_RECURSE ARG_SOURCES CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cc)
-    list(FILTER ARG_SOURCES EXCLUDE REGEX "^(tests|samples)/")
+    list(FILTER ARG_SOURCES EXCLUDE REGEX "^(tests|samples|mpi)/")
   endif()
   file(GLOB schemas CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.capnp)
   set(root ${PROJECT_BINARY_DIR}/include/${name})

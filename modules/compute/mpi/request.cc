@@ -1,0 +1,116 @@
+#include "troupe/compute/mpi/request.h"
+
+namespace troupe::mpi {
+namespace {
+
+auto& background = *new std::vector<std::shared_ptr<Request>>;
+
+// Buffered sends copy their data to the heap. The attached buffer only sets their limit.
+MutableBytes attached;
+size_t buffered_bytes = 0;
+
+void StartBuffered(Envelope to, const Buffer& buffer) {
+  const size_t size = buffer.bytes().size();
+  if (buffered_bytes > 0) messenger->Poll();
+  if (buffered_bytes + size > attached.size()) {
+    Refuse(MPI_ERR_BUFFER, "needs ", buffered_bytes + size,
+           " bytes from MPI_Buffer_attach(), but has ", attached.size());
+  }
+  auto copy = Request::New(MPI_COMM_WORLD, Action::kBufferedSend);
+  copy->buffer = buffer.Snapshot();
+  messenger->StartSend(copy->transfer, to, copy->buffer.bytes());
+  if (!copy->transfer.done()) buffered_bytes += size;
+  MoveToBackground(std::move(copy));
+}
+
+}  // namespace
+
+void StartTransfer(Transfer& transfer, Action action, Envelope envelope, const Buffer& buffer) {
+  if (envelope.peer == MPI_PROC_NULL) return;
+  if (action == Action::kReceive)
+    return messenger->StartReceive(transfer, envelope, buffer.bytes());
+  if (action == Action::kBufferedSend) return StartBuffered(envelope, buffer);
+  const auto mode = action == Action::kSend ? SendMode::kStandard : SendMode::kSynchronous;
+  messenger->StartSend(transfer, envelope, buffer.Pack(), mode);
+}
+
+void DeliverMessage(const Communicator& comm, Envelope from, const Transfer& receive,
+                    const Buffer& buffer, MPI_Status* status) {
+  if (from.peer == MPI_PROC_NULL) return SetStatus(status, MPI_PROC_NULL);
+  const auto& [envelope, sent] = receive.arrival();
+  const size_t size = std::min<size_t>(sent, buffer.bytes().size());
+  buffer.Unpack(size);
+  SetStatus(status, comm.index_of[envelope.peer], envelope.tag, size);
+  if (size == sent) return;
+  throw Refusal{
+      MPI_ERR_TRUNCATE,
+      absl::StrCat("has room for ", size, " bytes, but ", messenger->NameOf(envelope.peer),
+                   " has sent ", sent, " with tag ", envelope.tag),
+      comm.handle};
+}
+
+void Request::Start() {
+  if (is_active) Refuse(MPI_ERR_REQUEST, "got a request that is still active: wait for it first");
+  StartTransfer(transfer, action, envelope, buffer);
+  is_active = true;
+  is_cancelled = false;
+}
+
+int StartCollective(MPI_Comm comm, MPI_Request* handle, const std::function<void(Operation&)>& plan,
+                    const char* function) {
+  const auto body = [&] {
+    const auto request = Request::New(comm, Action::kCollective);
+    uint32_t& count = request->comm->non_blocking_count;
+    request->operation =
+        std::make_unique<Operation>(*request->comm, kNonBlocking, count & INT32_MAX);
+    plan(*request->operation);
+    ++count;
+    request->is_active = true;
+    At(handle) = requests.Add(request);
+    MoveToBackground(request);
+  };
+  return Call(comm, body, function);
+}
+
+void MoveToBackground(std::shared_ptr<Request> request) {
+  if (!request->Awaited()) return request->Deliver(MPI_STATUS_IGNORE);
+  background.push_back(std::move(request));
+}
+
+void AdvanceBackground() {
+  std::erase_if(background, [](const std::shared_ptr<Request>& request) {
+    if (request->Awaited()) return false;
+    if (request->action == Action::kBufferedSend) buffered_bytes -= request->buffer.bytes().size();
+    try {
+      request->Deliver(MPI_STATUS_IGNORE);
+    } catch (const Refusal& refusal) {
+      messenger->Fail("a freed request " + refusal.text);
+    }
+    return true;
+  });
+}
+
+void FinishBackground() {
+  // A freed receive may never get a message.
+  const auto is_receive = [](const auto& request) { return request->action == Action::kReceive; };
+  Await([&] { return std::ranges::all_of(background, is_receive); }, "its last sends");
+}
+
+extern "C" {
+
+int MPI_Buffer_attach(void* memory, int size) {
+  return Call([&] {
+    if (!attached.empty()) Refuse(MPI_ERR_BUFFER, "needs MPI_Buffer_detach() first");
+    attached = Array(static_cast<std::byte*>(memory), size);
+  });
+}
+int MPI_Buffer_detach(void* memory, int* size) {
+  return Call([&] {
+    Await([] { return buffered_bytes == 0; }, "its buffered sends");
+    At(static_cast<void**>(memory)) = attached.data();
+    At(size) = std::exchange(attached, {}).size();
+  });
+}
+
+}  // extern "C"
+}  // namespace troupe::mpi
