@@ -7,45 +7,17 @@
 #include <sys/wait.h>
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "troupe/compute/node/jobs.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
 
 namespace troupe {
-namespace {
-
-constexpr auto kStartLookPause = 2 * kj::MILLISECONDS;
-constexpr size_t kRunFoundersMax = 16;  // Further nodes join the cluster of the first ones.
-// If a node is killed while the cluster starts, the launcher starts all nodes again. It gives up
-// after this many attempts: the kills then probably come from a lack of memory, not from a person
-// or a test.
-constexpr int kRunStartsMax = 10;
-
-std::vector<std::string> NamesIn(const RunPlan& plan) {
-  std::vector<std::string> names;
-  for (const PlannedNode& node : plan.nodes) names.push_back(node.name);
-  return names;
-}
-
-// Returns a text such as "ranks 4-7". The ranks of one node have consecutive numbers.
-std::string RanksOn(const std::string& node, const std::vector<std::string>& nodes_of_ranks) {
-  const auto first = std::ranges::find(nodes_of_ranks, node) - nodes_of_ranks.begin();
-  const auto count = std::ranges::count(nodes_of_ranks, node);
-  if (count == 0) return "no ranks";
-  return count == 1 ? absl::StrCat("rank ", first)
-                    : absl::StrCat("ranks ", first, "-", first + count - 1);
-}
-
-}  // namespace
 
 RunCluster::RunCluster(Host& host, const RunOptions& options, RunPlan plan, Console& console)
     : host_(host),
       options_(options),
       plan_(std::move(plan)),
       console_(console),
-      roster_(NamesIn(plan_)),
-      nodes_(plan_.nodes.size()),
-      restarts_(host.log(), "a node was not started again") {}
+      nodes_(plan_.nodes.size()) {}
 
 // Tells all nodes to end at the same time, so that no node has time to log errors about the death
 // of another.
@@ -55,154 +27,18 @@ RunCluster::~RunCluster() noexcept(false) {
   }
 }
 
-Task<std::vector<std::string>> RunCluster::Start() {
-  // If one of the first nodes dies while they create the cluster, the others may wait for it for
-  // ever (docs/protocol.md P2.11). The cluster has no state yet, so the launcher then ends all
-  // nodes and tries again.
-  for (int starts = 1;; ++starts) {
-    auto forming = FormCluster();
-    auto formed = co_await Settled(forming);
-    if (last_death_.empty()) {
-      if (formed.ok()) break;
-      co_await Fail(kj::mv(formed.exception()));
-    }
-    if (last_cause_ == Cause::kOwnFault) co_await Fail(last_death_);
-    if (starts == kRunStartsMax) {
-      co_await Fail(absl::StrCat("nodes were killed in each of ", starts,
-                                 " starts (has a computer too little memory?)", LastDeath()));
-    }
-    console_.Say(last_death_ + "; all nodes start again");
-    auto ending = EndNodes();
-    co_await ending;
-  }
-  std::vector<std::string> nodes_of_ranks = NodesOfRanks();
-  if (ComputeNodes(*client_->map()).empty()) {
-    co_await Fail(absl::StrCat(
-        options_.program, " is a node, but runs no teams: its roles must include the default one"));
-  }
-  formed_ = true;
-  for (size_t i = 0; i < nodes_.size() && !options_.quiet; ++i) {
-    console_.Say(absl::StrCat(Named(i), ": pid ", nodes_[i].pid, ", address ", nodes_[i].address,
-                              ", ", RanksOn(plan_.nodes[i].name, nodes_of_ranks)));
-  }
-  co_return nodes_of_ranks;
-}
-
-Task<void> RunCluster::FormCluster() {
-  for (size_t i = 0; i < nodes_.size(); ++i) {
-    if (nodes_[i].link == nullptr) StartKeeper(i);
-  }
-  auto ready =
-      AwaitAll([this](size_t i) { return nodes_[i].ready; }, "got no answer from its computer");
-  co_await ready;
-  NodesOfRanks();  // Throws if the ranks do not fit, before any node starts.
-  const size_t founders = Founders().size();
-  for (size_t i = 0; i < founders; ++i) StartNode(i);
-  const absl::Time limit = host_.clock().Now() + options_.start_limit;
-  for (size_t i = 0; i < founders; ++i) {
-    auto listening = AwaitListening(i, limit);
-    co_await listening;
-  }
-  client_.emplace(host_, ClientOptions{.nodes = Founders(), .name = "troupe run"});
-  client_->OnMapChange([this](const ClusterState&) { OnMap(); });
-  const std::string complaint =
-      "listens, but has not joined the cluster (can the computers reach each other by TCP and "
-      "UDP?)";
-  auto founded =
-      AwaitAll([=, this](size_t i) { return i >= founders || roster_.IsMember(i); }, complaint);
-  co_await founded;
-  for (size_t i = founders; i < nodes_.size(); ++i) StartNode(i);
-  auto joined = AwaitAll([this](size_t i) { return roster_.IsMember(i); }, complaint);
-  co_await joined;
-  auto whole = AwaitAll([this](size_t) { return roster_.IsWhole(); },
-                        "is a member, but the cluster has not made all its copies");
-  co_await whole;
-}
-
-// Kills the nodes of a failed start, and forgets their cluster. The nodes' parent processes (the
-// keepers) go on running, and keep the nodes' ports reserved.
-Task<void> RunCluster::EndNodes() {
-  client_.reset();
-  for (Node& node : nodes_) {
-    if (node.started) node.link->Send({KeeperMessage::kKill});
-  }
-  const absl::Time limit = host_.clock().Now() + options_.start_limit;
-  for (size_t i = 0; i < nodes_.size(); ++i) {
-    while (nodes_[i].started) {
-      if (host_.clock().Now() > limit) {
-        co_await Fail(absl::StrCat(Named(i), " got no answer from its computer within ",
-                                   absl::FormatDuration(options_.start_limit), " (--start-limit)"));
-      }
-      co_await host_.timer().afterDelay(kStartLookPause);
-    }
-  }
-  roster_ = Roster(NamesIn(plan_));
-  last_death_.clear();
-}
-
-// Waits until `done` is true for all nodes. `complaint` says what is wrong with a slow node.
-Task<void> RunCluster::AwaitAll(std::function<bool(size_t)> done, std::string complaint) {
-  const absl::Time limit = host_.clock().Now() + options_.start_limit;
-  for (size_t i = 0; i < nodes_.size(); ++i) {
-    while (last_death_.empty() && !done(i)) {
-      if (host_.clock().Now() > limit) {
-        co_await Fail(absl::StrCat(Named(i), " ", complaint, " within ",
-                                   absl::FormatDuration(options_.start_limit), " (--start-limit)"));
-      }
-      co_await host_.timer().afterDelay(kStartLookPause);
-    }
-  }
-  if (!last_death_.empty()) co_await Fail(last_death_);
-}
-
-// A client that finds no node waits a second before it tries again, so the launcher waits until the
-// node listens before it creates its client.
-Task<void> RunCluster::AwaitListening(size_t node, absl::Time limit) {
-  while (last_death_.empty()) {
-    auto dialing = host_.network().Dial(nodes_[node].address, absl::Seconds(1));
-    const Dialed dialed = co_await dialing;
-    nodes_[node].listens = dialed.outcome == DialOutcome::kConnected;
-    if (nodes_[node].listens) co_return;
-    if (host_.clock().Now() > limit) {
-      co_await Fail(absl::StrCat(
-          Named(node), " does not listen at ", nodes_[node].address, " after ",
-          absl::FormatDuration(options_.start_limit), " (--start-limit): is ", options_.program,
-          " a troupe::Program", plan_.on_loopback ? "?" : ", and does a firewall allow the port?"));
-    }
-    co_await host_.timer().afterDelay(kStartLookPause);
-  }
-  co_await Fail(last_death_);
-}
-
-std::vector<std::string> RunCluster::NodesOfRanks() const {
-  RunComputers computers = plan_.computers;
-  for (size_t i = 0; i < nodes_.size(); ++i) {
-    int& slots = computers[plan_.computer_of_node[i]].slots;
-    if (slots == 0) slots = std::clamp(nodes_[i].cores, 1, kRanksMax);
-  }
-  const auto placed = PlaceRanks(computers, plan_.computer_of_node, options_.team.ranks);
-  if (!placed.ok()) throw Failed(std::string(placed.status().message()));
-  std::vector<std::string> names;
-  for (const size_t node : *placed) names.push_back(plan_.nodes[node].name);
-  return names;
-}
-
-std::vector<std::string> RunCluster::Founders() const {
-  std::vector<std::string> addresses;
-  for (size_t i = 0; i < std::min(nodes_.size(), kRunFoundersMax); ++i) {
-    addresses.push_back(nodes_[i].address);
-  }
-  return addresses;
-}
-
-void RunCluster::StartKeeper(size_t node) {
-  auto process = StartProcess(plan_.nodes[node].keeper, WithoutParent::kGoesOn);
-  if (!process.ok()) return OnDeath(node, absl::StrCat("failed: ", process.status().message()));
-  auto post = [&host = host_, alive = std::weak_ptr(alive_)](std::function<void()> event) {
+std::function<void(std::function<void()>)> RunCluster::Poster() const {
+  return [&host = host_, alive = std::weak_ptr(alive_)](std::function<void()> event) {
     host.PostControl([alive, event = std::move(event)] {
       if (!alive.expired()) event();
     });
   };
+}
+
+void RunCluster::StartKeeper(size_t node) {
+  auto process = StartProcess(plan_.nodes[node].keeper, ChildRole::kKeeper);
+  if (!process.ok()) return OnDeath(node, absl::StrCat("failed: ", process.status().message()));
+  const auto post = Poster();
   KeeperLink::Events events{
       [=, this](KeeperMessage message) { post([=, this] { OnMessage(node, message); }); },
       [=, this](int status, std::string why) { post([=, this] { OnClosed(node, status, why); }); }};
@@ -219,7 +55,8 @@ void RunCluster::StartNode(size_t index) {
   if (node.link == nullptr) return StartKeeper(index);
   if (!node.ready) return;
   KeeperMessage order{KeeperMessage::kStart, plan_.nodes[index].command};
-  order.fields.push_back("--join=" + absl::StrJoin(Founders(), ","));
+  order.fields.push_back("--cluster=" + cluster_name_);
+  order.fields.push_back("--join=" + absl::StrJoin(FounderAddresses(), ","));
   // A node creates a new cluster only when it has found --expect nodes. A restarted node must join
   // the existing cluster instead. So once the cluster has formed, --expect is one higher than the
   // number of nodes in --join.
@@ -247,6 +84,21 @@ void RunCluster::OnMessage(size_t index, const KeeperMessage& message) {
     if (formed_) console_.Say(absl::StrCat(Named(index), " starts again: pid ", node.pid));
   } else if (message.kind == KeeperMessage::kDied) {
     OnNodeEnded(index, std::atoi(message.field(0).c_str()));
+  } else if (message.kind == KeeperMessage::kWantsInput) {
+    const std::string offset = message.field(0);
+    input_.Ask(index, std::strtoull(offset.c_str(), nullptr, 10),
+               [=, this, post = Poster()](absl::StatusOr<std::string> piece) {
+                 post([=, this] { OnInput(index, offset, piece); });
+               });
+  }
+}
+
+void RunCluster::OnInput(size_t node, const std::string& offset,
+                         const absl::StatusOr<std::string>& piece) {
+  if (!piece.ok()) {
+    input_failure_ = std::string(piece.status().message());
+  } else if (nodes_[node].started) {
+    nodes_[node].link->Send({KeeperMessage::kInput, {offset, *piece}});
   }
 }
 
@@ -257,7 +109,7 @@ void RunCluster::OnNodeEnded(size_t index, int status) {
   // also counts as a kill.
   const bool killed = WasKilled(status) || (node.listens && status == 0);
   if (!formed_) what += " while it started";
-  if (!formed_ && !killed) {
+  if (!formed_ && !killed && options_.role == ProgramRole::kNode) {
     what += WIFSIGNALED(status)
                 ? absl::StrCat(": ", options_.program, " has crashed before any rank ran")
                 : absl::StrCat(": is ", options_.program,
@@ -283,20 +135,41 @@ void RunCluster::OnClosed(size_t index, int status, const std::string& why) {
 
 void RunCluster::OnDeath(size_t index, const std::string& what, Cause cause) {
   Node& node = nodes_[index];
-  node.pid.clear();
+  const bool ran = !std::exchange(node.pid, "").empty();
   node.started = node.wanted = node.joined = node.killed = false;
   const std::string text = absl::StrCat(Named(index), " ", what);
-  if (formed_ || last_death_.empty()) {
+  const bool away = roster_.IsAway(index);
+  if (!away && (formed_ || last_death_.empty())) {
     last_death_ = text;
     last_cause_ = cause;
   }
-  if (!formed_) return;
-  console_.Say(text);
-  ++deaths_;
-  node.resting = true;
-  const auto pause = roster_.OnDeath(host_.clock().Now(), index);
-  if (!pause) return console_.Say(Named(index) + " has failed too often, and stays down");
-  restarts_.add(host_.timer().afterDelay(ToKj(*pause)).then([this, index] { StartNode(index); }));
+  if (!formed_ || std::exchange(node.resting, true)) return;
+  if (ran) ++deaths_;
+  if (ran || !away) console_.Say(text);
+  const absl::Duration pause = roster_.OnDeath(index);
+  if (!away && roster_.IsAway(index)) {
+    console_.Say(absl::StrCat(Named(index), " stays away, and is tried again every ",
+                              absl::FormatDuration(pause)));
+  }
+  restarts_->add(host_.timer().afterDelay(ToKj(pause)).then([this, index] { StartNode(index); }));
+}
+
+std::optional<std::string> RunCluster::Check() {
+  if (!input_failure_.empty()) throw Failed(input_failure_);
+  if (console_.output.broken()) throw Failed("cannot write to the standard output");
+  const absl::Time now = host_.clock().Now();
+  for (size_t i = 0; i < nodes_.size(); ++i) {
+    // Its ranks may still run, and the cluster lacks its vote.
+    if (roster_.StandsStill(now, i)) KillNode(i, "because the others do not hear from it");
+  }
+  return roster_.WhyLost(now);
+}
+
+void RunCluster::KillNode(size_t index, const char* why) {
+  Node& node = nodes_[index];
+  if (!node.started || std::exchange(node.killed, true)) return;
+  node.link->Send({KeeperMessage::kKill});
+  console_.Say(absl::StrCat("killing ", Named(index), " (pid ", node.pid, ") ", why));
 }
 
 void RunCluster::OnMap() {
@@ -313,9 +186,7 @@ bool RunCluster::Kill(const std::string& name) {
   const auto index = static_cast<size_t>(planned - plan_.nodes.begin());
   if (index == nodes_.size() || !roster_.IsMember(index)) return false;
   if (std::ranges::any_of(nodes_, &Node::killed)) return false;
-  nodes_[index].killed = true;
-  nodes_[index].link->Send({KeeperMessage::kKill});
-  console_.Say(absl::StrCat("killing ", Named(index), " (pid ", nodes_[index].pid, ") as planned"));
+  KillNode(index, "as planned");
   return true;
 }
 

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "run_input.h"
 #include "run_keeper_link.h"
 #include "run_plan.h"
 #include "run_roster.h"
@@ -21,7 +22,7 @@
 namespace troupe {
 
 struct Console {
-  void Say(const std::string& text) { errors.Write("troupe: " + text + "\n"); }
+  void Say(const std::string& text) { errors.WriteLine("troupe: " + text); }
   SharedOutput output{1};
   SharedOutput errors{2};
 };
@@ -33,14 +34,18 @@ class RunCluster {
   // Kills all nodes, and waits until their last output is printed.
   ~RunCluster() noexcept(false);
 
-  // Starts the nodes, and resolves when all have joined the cluster. The result has, for each rank,
-  // the name of its node. If somebody kills a node meanwhile, all nodes start again. Rejects with
-  // FAILED if a computer or node fails by itself or is too slow.
-  Task<std::vector<std::string>> Start();
+  // Starts the nodes, and resolves with the team to run when all have joined the cluster. If
+  // somebody kills a node meanwhile, all nodes start again. Rejects with FAILED if a computer or
+  // node fails by itself or is too slow. A further call replaces the cluster and client() by new
+  // ones, on the computers that answer.
+  Task<TeamOptions> Start();
 
   // Call the remaining functions only after Start() has resolved.
   Client& client() { return *client_; }
   const Roster& roster() const { return roster_; }
+  // Call this often. Kills nodes that stand still, and returns why the cluster is lost, if it is.
+  // Throws FAILED if the standard input or output has failed.
+  std::optional<std::string> Check();
   // Sends SIGKILL to the node with this name. Does nothing, and returns false, if the node is no
   // member, or if a node that was killed before has not died yet.
   bool Kill(const std::string& name);
@@ -51,6 +56,8 @@ class RunCluster {
 
  private:
   struct Node {
+    bool idle() const { return ready && !started; }
+
     std::unique_ptr<KeeperLink> link;  // Null while the node has no keeper.
     bool ready = false;                // True if the present keeper has reserved `address`.
     std::string address;
@@ -61,7 +68,7 @@ class RunCluster {
     bool resting = false;  // True from the node's death until its next start.
     bool wanted = false;   // True if the node is to start as soon as its keeper is ready.
     bool joined = false;   // True once the keeper was told that the present process is a member.
-    bool killed = false;   // True between Kill() and the notice of the death.
+    bool killed = false;   // True between KillNode() and the notice of the death.
     std::string failure;   // Why the keeper has ended, in its own words.
   };
 
@@ -71,12 +78,20 @@ class RunCluster {
   Task<void> AwaitListening(size_t node, absl::Time limit);
   Task<void> FormCluster();
   Task<void> EndNodes();
-  std::vector<std::string> NodesOfRanks() const;
-  std::vector<std::string> Founders() const;
+  Task<void> GatherAllKeepers();
+  Task<void> GatherSomeKeepers();
+  Task<void> AwaitAtMost(absl::Duration time, std::function<bool()> done);
+  void ReportNodes() const;
+  std::vector<size_t> Founders() const;
+  std::vector<std::string> FounderAddresses() const;
 
+  // Returns a function with which other threads post events to the event loop.
+  std::function<void(std::function<void()>)> Poster() const;
   void StartKeeper(size_t node);
   void StartNode(size_t node);
+  void KillNode(size_t node, const char* why);
   void OnMessage(size_t node, const KeeperMessage& message);
+  void OnInput(size_t node, const std::string& offset, const absl::StatusOr<std::string>& piece);
   void OnClosed(size_t node, int status, const std::string& why);
   void OnNodeEnded(size_t node, int status);
   void OnDeath(size_t node, const std::string& what, Cause cause = Cause::kOwnFault);
@@ -87,19 +102,23 @@ class RunCluster {
   const RunOptions& options_;
   const RunPlan plan_;
   Console& console_;
-  Roster roster_;
+  Roster roster_{std::vector<std::string>()};
   std::vector<Node> nodes_;
+  TeamOptions team_;
+  RunInput input_;
+  std::string input_failure_;
+  int clusters_ = 0;  // How many have formed so far.
+  std::string cluster_name_ = "troupe";
   bool formed_ = false;
   size_t deaths_ = 0;
   // The description and the cause of the latest death of a node. While the cluster is still
   // forming, they keep the first death, because that death makes the start fail.
   std::string last_death_;
   Cause last_cause_ = Cause::kOwnFault;
-  // The links' threads post events to the event loop. This pointer expires with this object, and
-  // events that are still queued are then dropped.
+  // Expires with this object. Posted events that are still queued are then dropped.
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>();
   std::optional<Client> client_;
-  Tasks restarts_;
+  std::optional<Tasks> restarts_;
 };
 
 }  // namespace troupe

@@ -75,10 +75,9 @@ std::optional<Certificates> AddCertificates(const RunOptions& options, RunPlan& 
   return all.client;
 }
 
-// Runs the program on a new cluster, waits until all nodes have ended, and returns the ranks'
-// results. If SIGINT or SIGTERM interrupts the run, sets `signal` and returns an empty list.
-std::vector<std::string> Launch(const RunOptions& options, RunPlan plan, Console& console,
-                                int& signal) {
+// Runs the program on a new cluster, waits until all nodes have ended, and returns the team's last
+// status. If SIGINT or SIGTERM interrupts the run, sets `signal` and returns an empty status.
+TeamStatus Launch(const RunOptions& options, RunPlan plan, Console& console, int& signal) {
   SetStandardErrorLogLevel(LogLevel::kError);
   auto machine = ValueOrThrow(
       UvMachine::Create({.node = "troupe", .certificates = AddCertificates(options, plan)}));
@@ -90,8 +89,37 @@ std::vector<std::string> Launch(const RunOptions& options, RunPlan plan, Console
   });
   RunCluster cluster(machine->control(), options, std::move(plan), console);
   return interrupted.exclusiveJoin(RunTeam(machine->control(), options, cluster, console))
-      .wait(machine->wait_scope())
-      .results;
+      .wait(machine->wait_scope());
+}
+
+// Enters the ranks' working directory in `here`, and creates the directory for saved steps.
+absl::Status PrepareDirectories(RunOptions& options, RunSurroundings& here) {
+  const std::filesystem::path start = here.directory;
+  std::error_code error;
+  if (!options.directory.empty()) {
+    here.directory = start / options.directory;
+    if (!std::filesystem::is_directory(here.directory, error)) {
+      return absl::InvalidArgumentError("--wdir: there is no directory " + here.directory);
+    }
+  }
+  std::string& save_dir = options.team.save_dir;
+  if (save_dir.empty()) return absl::OkStatus();
+  save_dir = start / save_dir;
+  std::filesystem::create_directories(save_dir, error);
+  if (!error) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      absl::StrCat("--save-dir: cannot create ", save_dir, ": ", error.message()));
+}
+
+// Prints the results or the error after all output of the ranks. Returns the exit code.
+int Conclude(const TeamStatus& end, Console& console) {
+  for (const std::string& result : end.results) {
+    if (!result.empty()) console.output.WriteLine(result);
+  }
+  if (end.state == TeamStatus::State::kFailed) console.Say("the team has failed: " + end.error);
+  if (console.output.broken()) throw Failed("cannot write to the standard output");
+  // A shell sees only the lowest byte, and MPI_Abort(256) must not look like a success.
+  return end.exit_code != 0 && end.exit_code % 256 == 0 ? 1 : end.exit_code;
 }
 
 }  // namespace
@@ -103,7 +131,8 @@ int RunLaunchCommand(const std::vector<std::string>& arguments) {
     std::cout << RunHelp();
     return 0;
   }
-  const RunSurroundings here = SurroundingsHere();
+  RunSurroundings here = SurroundingsHere();
+  if (auto made = PrepareDirectories(*options, here); !made.ok()) return RefuseArguments(made);
   options = ResolveProgram(*std::move(options), here);
   if (!options.ok()) return RefuseArguments(options.status());
   auto plan = PlanRun(*options, here);
@@ -117,12 +146,10 @@ int RunLaunchCommand(const std::vector<std::string>& arguments) {
   std::signal(SIGCHLD, SIG_DFL);  // If it is ignored, the exit codes of children are lost.
   Console console;
   int signal = 0;
-  for (const std::string& result : Launch(*options, *std::move(plan), console, signal)) {
-    if (!result.empty()) console.output.Write(result.ends_with('\n') ? result : result + "\n");
-  }
-  if (signal != 0) std::raise(signal);  // So the shell knows that the run was interrupted.
-  if (console.output.broken()) throw Failed("cannot write to the standard output");
-  return signal != 0 ? 1 : 0;
+  const TeamStatus end = Launch(*options, *std::move(plan), console, signal);
+  if (signal == 0) return Conclude(end, console);
+  std::raise(signal);  // So the shell knows that the run was interrupted.
+  return 1;
 }
 
 }  // namespace troupe

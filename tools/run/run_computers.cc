@@ -45,6 +45,18 @@ std::optional<RunComputer> ComputerNamed(std::string text) {
   return computer;
 }
 
+// Also reads the slots after a colon. Without them, the computer gets `slots`.
+std::optional<RunComputer> ComputerWithSlots(const std::string& text, std::optional<int> slots) {
+  auto computer = ComputerNamed(text);
+  if (const size_t colon = text.rfind(':'); !computer && colon != text.npos) {
+    computer = ComputerNamed(text.substr(0, colon));
+    slots = NumberWithin(text.substr(colon + 1), 1, kRanksMax);
+  }
+  if (!computer || !slots) return {};
+  computer->slots = *slots;
+  return computer;
+}
+
 // Adds a computer to the list, or adds its slots to the computer's earlier entry.
 absl::Status AddComputer(RunComputers& computers, RunComputer computer, const std::string& where) {
   const auto known = std::ranges::find(computers, computer.name, &RunComputer::name);
@@ -60,6 +72,9 @@ absl::Status AddComputer(RunComputers& computers, RunComputer computer, const st
     return Expected(where, absl::StrCat("the same user as before for ", computer.name),
                     computer.user);
   }
+  if (computer.ssh_port != known->ssh_port) {
+    return Expected(where, "the same port as before", computer.name);
+  }
   if (known->user.empty()) known->user = computer.user;
   known->slots = std::min(std::max(known->slots, 1) + std::max(computer.slots, 1), kRanksMax);
   const bool limited = known->slots_max != 0 && computer.slots_max != 0;
@@ -67,20 +82,30 @@ absl::Status AddComputer(RunComputers& computers, RunComputer computer, const st
   return absl::OkStatus();
 }
 
+// Returns false if the key or the value is wrong.
+bool SetHostfileKey(RunComputer& computer, const std::string& key, const std::string& value) {
+  const auto set = [&value](int& number, int most) {
+    number = NumberWithin(value, 1, most).value_or(0);
+    return number != 0;
+  };
+  if (key == "slots" || key == "cpu" || key == "count") return set(computer.slots, kRanksMax);
+  if (key == "max_slots" || key == "max-slots") return set(computer.slots_max, kRanksMax);
+  if (key == "port") return set(computer.ssh_port, 65535);
+  if (key != "user" && key != "username") return key == "binding";  // We bind no ranks.
+  computer.user = value;
+  return IsPlainName(value);
+}
+
 absl::StatusOr<RunComputer> ParseHostfileLine(const std::string& line, const std::string& where) {
-  const Texts words = absl::StrSplit(line, absl::ByAnyChar(" \t="), absl::SkipEmpty());
-  auto computer = words.empty() ? std::nullopt : ComputerNamed(words.front());
-  if (!computer) return Expected(where, "HOST or USER@HOST at the start of the line", line);
-  computer->slots = 0;
+  Texts words = absl::StrSplit(line, absl::ByAnyChar(" \t="), absl::SkipEmpty());
+  auto computer = words.empty() ? std::nullopt : ComputerWithSlots(words.front(), 0);
+  if (!computer) return Expected(where, "[USER@]HOST[:SLOTS] at the start of the line", line);
+  if (words.size() > 1 && absl::ascii_isdigit(words[1][0])) words = {words[0], "slots", words[1]};
   for (size_t i = 1; i < words.size(); i += 2) {
-    const bool limit = words[i] == "max_slots" || words[i] == "max-slots";
-    const bool slots = words[i] == "slots" || words[i] == "cpu" || words[i] == "count";
-    const auto count = NumberWithin(i + 1 < words.size() ? words[i + 1] : "", 1, kRanksMax);
-    if (!count || !(limit || slots)) {
+    if (!SetHostfileKey(*computer, words[i], i + 1 < words.size() ? words[i + 1] : "")) {
       return Expected(where, absl::StrCat("slots=N or max_slots=N, with N from 1 to ", kRanksMax),
                       line);
     }
-    (limit ? computer->slots_max : computer->slots) = *count;
   }
   if (computer->slots == 0) computer->slots = computer->slots_max;
   if (computer->slots_max != 0 && computer->slots > computer->slots_max) {
@@ -171,18 +196,13 @@ absl::StatusOr<std::vector<int>> CountRanks(const RunComputers& computers, int r
 
 }  // namespace
 
-absl::StatusOr<RunComputers> ParseComputerList(std::string_view text) {
-  RunComputers computers;
+absl::StatusOr<RunComputers> ParseComputerList(std::string_view text, RunComputers computers) {
   for (const std::string& entry : Texts(absl::StrSplit(std::string(text), ','))) {
-    const size_t colon = entry.find(':', entry.find(']') + 1);  // Without ']', searches from 0.
-    auto computer = ComputerNamed(entry.substr(0, colon));
-    const auto slots =
-        NumberWithin(colon == entry.npos ? "1" : entry.substr(colon + 1), 1, kRanksMax);
-    if (!computer || !slots) {
+    auto computer = ComputerWithSlots(entry, 1);
+    if (!computer) {
       return Expected("--hosts",
                       absl::StrCat("[USER@]HOST[:SLOTS], with 1 to ", kRanksMax, " slots"), entry);
     }
-    computer->slots = *slots;
     if (auto added = AddComputer(computers, *std::move(computer), "--hosts"); !added.ok())
       return added;
   }
@@ -191,6 +211,7 @@ absl::StatusOr<RunComputers> ParseComputerList(std::string_view text) {
 
 absl::StatusOr<RunComputers> ParseHostfile(std::string_view text, const std::string& path) {
   RunComputers computers;
+  if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);  // A byte order mark.
   int number = 0;
   for (std::string& line : Texts(absl::StrSplit(std::string(text), '\n'))) {
     const std::string where = absl::StrCat(path, ":", ++number);

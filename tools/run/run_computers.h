@@ -22,13 +22,16 @@ struct RunComputer {
   std::string user = "";  // For ssh. Empty if ssh chooses the user.
   int slots = 1;      // The number of ranks that the computer has room for. 0 means one per core.
   int slots_max = 0;  // The most ranks that start on the computer. 0 means no limit.
+  int ssh_port = 0;   // 0 if ssh chooses the port.
   friend bool operator==(const RunComputer&, const RunComputer&) = default;
 };
 using RunComputers = std::vector<RunComputer>;
 
-// Reads a list such as "a:4,me@b,[::1]:2". The slots of a repeated computer add up.
-absl::StatusOr<RunComputers> ParseComputerList(std::string_view text);
-// Reads lines such as "me@a slots=4 max_slots=8 # comment". `path` is only for error messages.
+// Reads a list such as "a:4,me@b,[::1]:2", and appends it to `computers`. The slots of a repeated
+// computer add up.
+absl::StatusOr<RunComputers> ParseComputerList(std::string_view text, RunComputers computers = {});
+// Reads lines such as "me@a slots=4 max_slots=8 # comment" (Open MPI), "a:4" (MPICH) or
+// "a 4 QUEUE CORES" (Grid Engine). `path` is only for error messages.
 absl::StatusOr<RunComputers> ParseHostfile(std::string_view text, const std::string& path);
 // Reads the values of SLURM_JOB_NODELIST, such as "n[01-03,7],gpu", and of SLURM_TASKS_PER_NODE,
 // such as "2(x4),1". If `tasks_per_node` is empty, each computer has one slot.

@@ -1,100 +1,33 @@
 #include "run_keeper.h"
 
 #include <fcntl.h>
-#include <netdb.h>
 #include <poll.h>
 #include <sched.h>
+#include <sys/prctl.h>
 #include <sys/signalfd.h>
-#include <sys/socket.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <array>
-#include <cerrno>
 #include <csignal>
 #include <cstdlib>
-#include <cstring>
 #include <filesystem>
 #include <map>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
-#include "run_computers.h"
+#include "run_input_feed.h"
 #include "run_messages.h"
+#include "run_port.h"
 #include "run_process.h"
 #include "troupe/actors/names/setting_values.h"
-#include "troupe/runtime/os/local_addresses.h"
 #include "troupe/runtime/socket_address.h"
 
 namespace troupe {
 namespace {
 
 constexpr int kAlivePauseMs = 10'000;
-constexpr int kFreePortTriesMax = 100;
-
-absl::Status SystemFailure(const std::string& what) {
-  return absl::UnavailableError(absl::StrCat(what, ": ", std::strerror(errno)));
-}
-
-// Returns a numeric address as LocalAddresses() writes it.
-std::string Bracketed(const std::string& host) {
-  return host.find(':') == host.npos ? host : absl::StrCat("[", host, "]");
-}
-
-void AppendAddressesOf(const std::string& name, std::vector<std::string>& out) {
-  addrinfo* found = nullptr;
-  if (::getaddrinfo(name.c_str(), nullptr, nullptr, &found) != 0) return;
-  for (const addrinfo* entry = found; entry != nullptr; entry = entry->ai_next) {
-    char host[NI_MAXHOST];
-    if (::getnameinfo(entry->ai_addr, entry->ai_addrlen, host, sizeof host, nullptr, 0,
-                      NI_NUMERICHOST) == 0) {
-      out.push_back(Bracketed(host));
-    }
-  }
-  ::freeaddrinfo(found);
-}
-
-// Returns the address of this computer at which other computers most likely reach it. `name` is the
-// name by which the user knows this computer.
-std::string OwnAddress(const std::string& name) {
-  std::vector<std::string> ours = LocalAddresses(AF_INET);
-  std::ranges::copy(LocalAddresses(AF_INET6), std::back_inserter(ours));
-  std::vector<std::string> wanted;
-  if (ours.size() > 1) AppendAddressesOf(name, wanted);
-  // If the name has IPv4 and IPv6 addresses, IPv4 comes first, so that all computers choose the
-  // same family.
-  std::ranges::stable_partition(wanted, [](const std::string& host) { return host[0] != '['; });
-  if (const char* connection = std::getenv("SSH_CONNECTION")) {
-    // The client's address and port, then the server's address and port.
-    const std::vector<std::string> words = absl::StrSplit(connection, ' ');
-    if (words.size() == 4) wanted.push_back(Bracketed(words[2]));
-  }
-  return ChooseNodeAddress(ours, wanted);
-}
-
-kj::AutoCloseFd BoundSocket(const std::string& host_and_port, int type) {
-  const auto address = SocketAddress::Parse(host_and_port);
-  if (!address.ok()) return nullptr;
-  kj::AutoCloseFd socket(::socket(address->family(), type | SOCK_CLOEXEC, 0));
-  if (::bind(socket, address->data(), address->size()) != 0) return nullptr;
-  return socket;
-}
-
-// Returns a bound TCP socket whose port is also free for UDP. The socket does not listen and has
-// SO_REUSEADDR, so the node can listen on the port, but no other keeper can reserve it.
-absl::StatusOr<kj::AutoCloseFd> ReservePort(const std::string& host, int first, int last) {
-  for (int i = 0; i < (first == 0 ? kFreePortTriesMax : last - first + 1); ++i) {
-    auto socket = BoundSocket(absl::StrCat(host, ":", first == 0 ? 0 : first + i), SOCK_STREAM);
-    if (socket == nullptr) continue;
-    if (BoundSocket(SocketAddress::OfBound(socket).ToString(), SOCK_DGRAM) == nullptr) continue;
-    const int on = 1;
-    ::setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-    return socket;
-  }
-  return SystemFailure(absl::StrCat("found no free port at ", host,
-                                    first == 0 ? "" : absl::StrCat(" from ", first, " to ", last)));
-}
+constexpr int kPromptPauseMs = 100;  // After this much silence, half a line is forwarded, too.
 
 int CoresHere() {
   cpu_set_t cores;
@@ -123,12 +56,12 @@ class SecretDirectory {
     const char* const temporary = std::getenv("TMPDIR");
     std::string path = absl::StrCat(temporary != nullptr && *temporary != 0 ? temporary : "/tmp",
                                     "/troupe-run-XXXXXX");
-    if (::mkdtemp(path.data()) == nullptr) return SystemFailure("cannot create " + path);
+    if (::mkdtemp(path.data()) == nullptr) return ErrnoFailure("cannot create " + path);
     path_ = path;
     for (const auto& [name, text] : files) {
       path = absl::StrCat(path_, "/", name);
       const kj::AutoCloseFd file(::open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
-      if (file.get() < 0 || !WriteAll(file, text)) return SystemFailure("cannot write " + path);
+      if (file.get() < 0 || !WriteAll(file, text)) return ErrnoFailure("cannot write " + path);
     }
     return absl::OkStatus();
   }
@@ -145,7 +78,8 @@ class SecretDirectory {
 class Keeper {
  public:
   void Run() {
-    unsent_ = "\n";  // Ends the last line of a login script.
+    ::prctl(PR_SET_CHILD_SUBREAPER, 1);  // We inherit the processes that the node leaves behind.
+    unsent_ = "\n";                      // Ends the last line of a login script.
     Send({KeeperMessage::kHello, {kKeeperVersion}});
     while (Flush() && !ending_ && orders_.fd() >= 0) Step();
     if (node_ != 0) EndNode();
@@ -160,15 +94,25 @@ class Keeper {
   bool Flush() { return WriteAll(STDOUT_FILENO, std::exchange(unsent_, "")); }
 
   void Step() {
-    std::array<pollfd, 4> files = {{{output_.fd(), POLLIN, 0},
+    std::array<pollfd, 6> files = {{{output_.fd(), POLLIN, 0},
                                     {errors_.fd(), POLLIN, 0},
+                                    input_.room(),
+                                    input_.node(),
                                     {signals_, POLLIN, 0},
                                     {orders_.fd(), POLLIN, 0}}};
-    if (::poll(files.data(), files.size(), kAlivePauseMs) == 0) Send({KeeperMessage::kAlive});
+    const bool prompts = output_.has_unfinished() || errors_.has_unfinished();
+    if (::poll(files.data(), files.size(), prompts ? kPromptPauseMs : kAlivePauseMs) == 0) {
+      output_.TakeUnfinished(Forward(KeeperMessage::kOutput));
+      errors_.TakeUnfinished(Forward(KeeperMessage::kErrors));
+      Send({KeeperMessage::kAlive});
+    }
     if (files[0].revents != 0) output_.Read(Forward(KeeperMessage::kOutput));
     if (files[1].revents != 0) errors_.Read(Forward(KeeperMessage::kErrors));
-    if (files[2].revents != 0) OnSignal();
-    if (files[3].revents != 0) orders_.Read([this](std::string_view line) { OnOrder(line); });
+    if (files[2].revents != 0) input_.OnRoom();
+    if (files[3].revents != 0) input_.OnNode();
+    if (files[4].revents != 0) OnSignal();
+    if (files[5].revents != 0) orders_.Read([this](std::string_view line) { OnOrder(line); });
+    if (const auto question = input_.TakeQuestion()) Send(*question);
   }
 
   void OnSignal() {
@@ -178,6 +122,10 @@ class Keeper {
       ending_ = true;
     } else if (node_ != 0 && HasEnded(node_)) {
       Send({KeeperMessage::kDied, {std::to_string(EndNode())}});
+    } else {
+      for (const pid_t orphan : OwnChildren()) {
+        if (orphan != node_) ::waitpid(orphan, nullptr, WNOHANG);
+      }
     }
   }
 
@@ -195,6 +143,8 @@ class Keeper {
       ::setenv(order.field(0).c_str(), order.field(1).c_str(), 1);
     } else if (order.kind == KeeperMessage::kCertificate && IsName(order.field(0))) {
       certificates_[order.field(0)] = order.field(1);
+    } else if (order.kind == KeeperMessage::kInput) {
+      input_.OnInput(order);
     } else if (order.kind == KeeperMessage::kJoined) {
       directory_.Remove();
     } else if (order.kind == KeeperMessage::kKill && node_ != 0) {
@@ -206,7 +156,7 @@ class Keeper {
   absl::Status Prepare(const KeeperMessage& order) {
     const std::string directory = order.field(1);
     if (::chdir(directory.c_str()) != 0) {
-      return SystemFailure(absl::StrCat("cannot change to the working directory ", directory));
+      return ErrnoFailure(absl::StrCat("cannot change to the working directory ", directory));
     }
     ::setenv("PWD", directory.c_str(), 1);
     const std::string host = order.field(0).empty() ? "127.0.0.1" : OwnAddress(order.field(0));
@@ -226,18 +176,22 @@ class Keeper {
       if (absl::Status written = directory_.Write(certificates_); !written.ok()) return written;
       command.insert(command.end(), {"--certs", directory_.path()});
     }
-    auto child = StartProcess(command, WithoutParent::kIsKilled);
+    auto child = StartProcess(command, ChildRole::kNode);
     if (!child.ok()) return child.status();
     node_ = child->pid;
+    input_ = InputFeed(kj::mv(child->input));
     output_ = LineReader(kj::mv(child->output), kOutputLineBytesMax);
     errors_ = LineReader(kj::mv(child->errors), kOutputLineBytesMax);
     Send({KeeperMessage::kStarted, {absl::StrCat(node_)}});
     return absl::OkStatus();
   }
 
-  // Kills the node unless it has ended, and forwards its last output. Returns how it has ended.
+  // Kills the node and all that it has started, and forwards their last output. Returns how the
+  // node has ended.
   int EndNode() {
     const int how = EndProcess(std::exchange(node_, 0));
+    EndOwnChildren();
+    input_ = InputFeed();
     directory_.Remove();
     output_.Finish(Forward(KeeperMessage::kOutput));
     errors_.Finish(Forward(KeeperMessage::kErrors));
@@ -256,6 +210,7 @@ class Keeper {
   // cluster, so that no files stay behind if this process is killed later.
   SecretDirectory directory_;
   pid_t node_ = 0;  // 0 while no node runs.
+  InputFeed input_;
   LineReader output_;
   LineReader errors_;
 };

@@ -27,6 +27,12 @@ void SharedOutput::Write(std::string_view text) {
   if (text.empty()) return;
   const std::lock_guard lock(mutex_);
   if (!WriteAll(fd_, text)) broken_ = true;
+  within_line_ = !text.ends_with('\n');
+}
+
+void SharedOutput::WriteLine(const std::string& text) {
+  const std::lock_guard lock(mutex_);
+  Write(absl::StrCat(within_line_ ? "\n" : "", text, text.ends_with('\n') ? "" : "\n"));
 }
 
 KeeperLink::KeeperLink(ChildProcess process, SharedOutput& output, SharedOutput& errors,

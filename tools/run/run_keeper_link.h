@@ -22,11 +22,13 @@ class SharedOutput {
  public:
   explicit SharedOutput(int fd) : fd_(fd) {}
   void Write(std::string_view text);
-  bool broken() const { return broken_; }  // True once a write has failed.
+  void WriteLine(const std::string& text);  // Ends an unfinished line before and after the text.
+  bool broken() const { return broken_; }   // True once a write has failed.
 
  private:
   const int fd_;
-  std::mutex mutex_;
+  std::recursive_mutex mutex_;
+  bool within_line_ = false;
   std::atomic<bool> broken_ = false;
 };
 

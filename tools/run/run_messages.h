@@ -29,6 +29,7 @@ struct KeeperMessage {
   static constexpr char kStart[] = "start";              // PROGRAM, ARGUMENT...: start the node.
   static constexpr char kJoined[] = "joined";            // The node has read its certificates.
   static constexpr char kKill[] = "kill";                // Send SIGKILL to the node.
+  static constexpr char kInput[] = "in";  // OFFSET, TEXT: answers kWantsInput. Empty at the end.
 
   // From the keeper to the launcher:
   static constexpr char kHello[] = "troupe-keeper";  // VERSION: the keeper's first message.
@@ -36,6 +37,7 @@ struct KeeperMessage {
   static constexpr char kStarted[] = "started";      // PID.
   static constexpr char kOutput[] = "out";           // TEXT: from the node's standard output.
   static constexpr char kErrors[] = "err";           // TEXT: from the node's standard error.
+  static constexpr char kWantsInput[] = "want";      // OFFSET in the launcher's standard input.
   static constexpr char kDied[] = "died";            // STATUS of waitpid(): the node has ended.
   static constexpr char kFailed[] = "failed";        // WHY: the keeper ends.
   static constexpr char kAlive[] = "alive";          // Makes TCP notice a broken connection.

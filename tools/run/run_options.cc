@@ -6,6 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "run_mpirun_flags.h"
 #include "troupe/actors/names/setting_values.h"
 #include "troupe/runtime/flags.h"
 
@@ -21,8 +22,10 @@ computers come from --hosts, --hostfile, or a Slurm allocation. Otherwise three 
 
 )";
 constexpr const char* kRunExitCodes = R"(
-Exit codes: 0 the team has finished; 1 the team has failed or could not start; 2 the command line or
-the list of computers is not valid.
+The common flags of mpirun work, too. Those that only tune, such as --bind-to and --mca, are ignored.
+
+The exit code is that of the rank at fault, or of MPI_Abort(). Otherwise: 0 the team has finished;
+1 it has failed or could not start; 2 the command line or the list of computers is not valid.
 )";
 
 bool ReadTime(const std::string& text, absl::Duration& time) {
@@ -30,17 +33,25 @@ bool ReadTime(const std::string& text, absl::Duration& time) {
 }
 
 void AddTeamFlags(Flags& flags, TeamOptions& team) {
-  flags.Add({"ranks", "N", "", absl::StrCat("a number from 1 to ", kRanksMax),
-             "The number of ranks. -n is short for it. The default is one rank for each slot, or "
-             "for each node if no computers are named."},
-            [&team](const std::string& value) {
-              return CountWithin(value, 1, kRanksMax) && absl::SimpleAtoi(value, &team.ranks);
-            });
+  flags.Add(
+      {"ranks", "N", "", absl::StrCat("a number from 1 to ", kRanksMax),
+       "The number of ranks. -n is short for it. The default is one rank for each slot. If no "
+       "computers are named, a slot is a core, or a node of a troupe::Program."},
+      [&team](const std::string& value) {
+        return CountWithin(value, 1, kRanksMax) && absl::SimpleAtoi(value, &team.ranks);
+      });
   flags.Text("team", "FUNCTION", team.function,
              "The function that the ranks run. The default is the program's first function.");
   flags.Number("copies", team.copies, {2, 3},
                "On how many nodes a saved step is stored. With 3, the run has at least five nodes, "
                "and survives two deaths at the same moment.");
+  flags.Add({"save-dir", "DIR", "", "a path without a comma",
+             "Also writes saved steps to this directory, which all computers must share. The same "
+             "command goes on from there later."},
+            [&team](const std::string& value) {
+              team.save_dir = value;
+              return !value.empty() && value.find(',') == value.npos;
+            });
   flags.Number("restarts-max", team.restarts_max, {0, 1000},
                "How often the team may start again without saving a step.");
   flags.Add({"wait-limit", "DURATION", absl::FormatDuration(team.wait_limit), "a time such as 30s",
@@ -51,14 +62,17 @@ void AddTeamFlags(Flags& flags, TeamOptions& team) {
 void AddComputerFlags(Flags& flags, RunOptions& options) {
   flags.Add({"hosts", "HOST:SLOTS,...", "", "",
              "Starts the nodes on these computers, by ssh. An entry may be USER@HOST. Without "
-             ":SLOTS, it has room for one rank."},
+             ":SLOTS, it has room for one rank. May be repeated."},
             [&options](const std::string& value) {
-              auto computers = ParseComputerList(value);
+              auto computers = ParseComputerList(value, options.computers);
               if (computers.ok()) options.computers = *computers;
               return computers.status();
             });
   flags.Text("hostfile", "FILE", options.hostfile,
-             "Like --hosts, but reads the computers from a hostfile of Open MPI.");
+             "Like --hosts, but reads the computers from lines such as HOST:4 or HOST slots=4.");
+  flags.Number("ppn", options.ranks_per_computer, {0, kRanksMax},
+               "Gives each computer so many slots. With 0, the list of computers decides.");
+  flags.Text("wdir", "DIR", options.directory, "The working directory of the ranks.");
   flags.Add({"nodes-here", "N", "", absl::StrCat("a number from 1 to ", kNodesHereMax),
              "Starts so many nodes on this computer, even within a Slurm allocation."},
             [&options](const std::string& value) {
@@ -117,6 +131,13 @@ void AddNodeFlags(Flags& flags, RunOptions& options) {
       {"start-limit", "DURATION", absl::FormatDuration(options.start_limit), "a time such as 30s",
        "How long a computer may take to answer, a node to listen, and the cluster to form."},
       [&options](const std::string& value) { return ReadTime(value, options.start_limit); });
+  flags.Add({"silence-limit", "DURATION", absl::FormatDuration(options.silence_limit),
+             "a time of at least 3s",
+             "If the cluster does not answer for so long, all nodes start again."},
+            [&options](const std::string& value) {
+              return ReadTime(value, options.silence_limit) &&
+                     options.silence_limit >= absl::Seconds(3);
+            });
 }
 
 void AddKillFlags(Flags& flags, std::vector<PlannedKill>& kills) {
@@ -149,14 +170,9 @@ bool IsSwitch(const std::string& flag) {
   return RunFlags(unused).Read({flag}).ok();
 }
 
-// Translates a flag of mpirun, such as -np, to our long flag. Returns any other word unchanged.
-std::string LongFlag(const std::string& word) {
-  if (word == "-n" || word == "-np") return "--ranks";
-  if (word == "-x") return "--env";
-  if (word == "-H" || word == "--host") return "--hosts";
-  if (word.starts_with("-n") && CountWithin(word.substr(2), 0, UINT64_MAX)) {
-    return absl::StrCat("--ranks=", word.substr(2));
-  }
+std::string TakeWord(std::deque<std::string>& words) {
+  std::string word = std::move(words.front());
+  words.pop_front();
   return word;
 }
 
@@ -178,19 +194,21 @@ absl::Status CheckRunOptions(const RunOptions& options) {
 absl::StatusOr<RunOptions> ReadRunOptions(const std::vector<std::string>& arguments) {
   RunOptions options;
   std::vector<std::string> own;  // The arguments before the program.
-  auto next = arguments.begin();
-  while (next != arguments.end() && next->starts_with('-')) {
-    const std::string flag = LongFlag(*next++);
+  std::deque<std::string> words(arguments.begin(), arguments.end());
+  while (true) {
+    if (absl::Status known = TranslateMpirunFlag(words); !known.ok()) return known;
+    if (words.empty() || !words.front().starts_with('-')) break;
+    const std::string flag = TakeWord(words);
     if (flag == "--") break;
     options.help = AsksForHelp({flag});
     if (options.help) return options;
     own.push_back(flag);
     const bool complete = flag.find('=') != flag.npos || IsSwitch(flag);
-    if (!complete && next != arguments.end()) own.push_back(*next++);
+    if (!complete && !words.empty()) own.push_back(TakeWord(words));
   }
   if (absl::Status read = RunFlags(options).Read(own); !read.ok()) return read;
-  if (next != arguments.end()) options.program = *next++;
-  options.team.arguments.assign(next, arguments.end());
+  if (!words.empty()) options.program = TakeWord(words);
+  options.team.arguments.assign(words.begin(), words.end());
   if (absl::Status valid = CheckRunOptions(options); !valid.ok()) return valid;
   return options;
 }

@@ -32,7 +32,9 @@ struct RunOptions {
   TeamOptions team = {.ranks = 0, .wait_limit = absl::Hours(24)};
   RunComputers computers;  // From --hosts.
   std::string hostfile;
-  int nodes_here = 0;  // 0 if --nodes-here is not set.
+  int ranks_per_computer = 0;  // If not 0, it replaces the slots of each computer.
+  std::string directory;       // From --wdir.
+  int nodes_here = 0;          // 0 if --nodes-here is not set.
   std::string ssh = "ssh -T -o BatchMode=yes -o ConnectTimeout=5 -o ServerAliveInterval=10";
   std::string certs;
   bool insecure = false;
@@ -42,6 +44,7 @@ struct RunOptions {
   std::vector<std::string> node_flags;
   std::string log_level = "error";
   absl::Duration start_limit = absl::Seconds(10);
+  absl::Duration silence_limit = absl::Seconds(20);
   std::vector<PlannedKill> kills;
   bool quiet = false;
 };

@@ -31,8 +31,10 @@ Starter ChooseStarter(const RunOptions& options, const RunSurroundings& here) {
 
 absl::StatusOr<RunComputers> ChooseComputers(const RunOptions& options, const RunSurroundings& here,
                                              Starter starter, size_t nodes_min) {
-  if (starter == Starter::kNone)
-    return RunComputers{{"localhost", "", static_cast<int>(nodes_min)}};
+  if (starter == Starter::kNone) {
+    const int slots = options.role == ProgramRole::kRank ? 0 : static_cast<int>(nodes_min);
+    return RunComputers{{"localhost", "", slots}};
+  }
   if (starter == Starter::kSrun) {
     return ParseSlurmComputers(VariableOf(here, "SLURM_JOB_NODELIST"),
                                VariableOf(here, "SLURM_TASKS_PER_NODE"));
@@ -43,10 +45,16 @@ absl::StatusOr<RunComputers> ChooseComputers(const RunOptions& options, const Ru
   return ParseHostfile(*text, options.hostfile);
 }
 
+std::string SshDestination(const RunComputer& computer) {
+  const std::string user = computer.user.empty() ? "" : computer.user + "@";
+  if (computer.ssh_port == 0) return user + computer.name;
+  return absl::StrCat("ssh://", user, computer.name, ":", computer.ssh_port);
+}
+
 std::vector<std::string> KeeperCommand(const RunOptions& options, const RunSurroundings& here,
                                        Starter starter, const RunComputer& computer) {
   const bool own =
-      computer.user.empty() && (computer.name == "localhost" || computer.name == here.host_name);
+      SshDestination(computer) == "localhost" || SshDestination(computer) == here.host_name;
   if (starter == Starter::kNone || (starter == Starter::kSsh && own)) {
     return {here.troupe_path, kKeeperCommand};
   }
@@ -77,7 +85,7 @@ std::vector<std::string> KeeperCommand(const RunOptions& options, const RunSurro
           "-c",
           absl::StrCat(options.ssh, " \"$@\""),
           "sh",
-          absl::StrCat(computer.user, computer.user.empty() ? "" : "@", computer.name),
+          SshDestination(computer),
           absl::StrCat("exec /bin/sh -c ", QuoteForShell(script), " ",
                        QuoteForShell(here.troupe_path))};
 }
@@ -103,10 +111,13 @@ absl::StatusOr<std::vector<KeeperMessage>> VariableOrders(const RunOptions& opti
   return orders;
 }
 
-// The nodes share the working directory, and each argument that may be a path to another place.
+// The nodes share the directory for saved steps. Those of a troupe::Program also share the working
+// directory, and each argument that may be a path to another place.
 std::vector<std::string> SharedDirsFlags(const RunOptions& options, const RunSurroundings& here) {
-  if (options.role == ProgramRole::kRank) return {};
-  std::vector<std::string> flags = {"--shared-dirs=."};
+  std::vector<std::string> flags;
+  if (!options.team.save_dir.empty()) flags.push_back("--shared-dirs=" + options.team.save_dir);
+  if (options.role == ProgramRole::kRank) return flags;
+  flags.push_back("--shared-dirs=.");
   for (std::string path : options.team.arguments) {
     if (path.starts_with('-')) path.erase(0, path.find('=') + 1);
     if (path.size() >= PATH_MAX || path.find(',') != path.npos) continue;
@@ -119,9 +130,9 @@ std::vector<std::string> SharedDirsFlags(const RunOptions& options, const RunSur
 
 std::vector<std::string> NodeCommand(const RunOptions& options, const RunPlan& plan, size_t node) {
   const size_t shards = std::max(kRunShardsMin, kRunShardsPerNode * plan.computer_of_node.size());
-  std::vector<std::string> command = {options.program,    absl::StrCat("--name=n", node + 1),
-                                      "--cluster=troupe", absl::StrCat("--shards=", shards),
-                                      "--workers=1",      "--log-level=" + options.log_level};
+  std::vector<std::string> command = {options.program, absl::StrCat("--name=n", node + 1),
+                                      absl::StrCat("--shards=", shards), "--workers=1",
+                                      "--log-level=" + options.log_level};
   if (options.role == ProgramRole::kRank) {
     command.front() = kRunNodeCommand;
     command.insert(command.begin(), "");
@@ -144,8 +155,11 @@ absl::StatusOr<RunPlan> PlanRun(const RunOptions& options, const RunSurroundings
   const size_t nodes_min = options.nodes_here != 0
                                ? static_cast<size_t>(options.nodes_here)
                                : kRunNodesMin + 2 * static_cast<size_t>(options.team.copies - 2);
-  const auto computers = ChooseComputers(options, here, starter, nodes_min);
+  auto computers = ChooseComputers(options, here, starter, nodes_min);
   if (!computers.ok()) return computers.status();
+  for (RunComputer& computer : *computers) {
+    if (options.ranks_per_computer != 0) computer.slots = options.ranks_per_computer;
+  }
   const auto variables = VariableOrders(options, here);
   if (!variables.ok()) return variables.status();
   const std::vector<std::string> shared = SharedDirsFlags(options, here);
@@ -165,6 +179,36 @@ absl::StatusOr<RunPlan> PlanRun(const RunOptions& options, const RunSurroundings
     plan.nodes.push_back(std::move(node));
   }
   return plan;
+}
+
+absl::StatusOr<TeamOptions> PlanTeam(const RunOptions& options, const RunPlan& plan,
+                                     const std::vector<int>& cores) {
+  TeamOptions team = options.team;
+  // The arguments tell the saved steps of this command from those of another.
+  if (options.role == ProgramRole::kRank) {
+    team.arguments.insert(team.arguments.begin(),
+                          options.program.substr(options.program.rfind('/') + 1));
+  }
+  RunComputers computers = plan.computers;
+  team.slots.resize(computers.size());
+  for (size_t i = 0; i < plan.nodes.size(); ++i) {
+    const size_t computer = plan.computer_of_node[i];
+    int& slots = computers[computer].slots;
+    if (slots == 0) slots = std::clamp(cores[i], 1, kRanksMax);
+    team.slots[computer].nodes.push_back(plan.nodes[i].name);
+    team.slots[computer].count = slots;
+  }
+  const auto placed = PlaceRanks(computers, plan.computer_of_node, team.ranks);
+  if (!placed.ok()) return placed.status();
+  team.ranks = static_cast<int>(placed->size());
+  std::vector<int> ranks(computers.size());
+  for (const size_t node : *placed) {
+    team.nodes.push_back(plan.nodes[node].name);
+    // No computer counts as overfull with the ranks that it gets at first.
+    const size_t computer = plan.computer_of_node[node];
+    team.slots[computer].count = std::max(team.slots[computer].count, ++ranks[computer]);
+  }
+  return team;
 }
 
 }  // namespace troupe

@@ -32,7 +32,7 @@ struct PlannedNode {
   std::string place;                  // For messages: " on HOST". Empty without named computers.
   std::vector<std::string> keeper;    // The command that starts the node's keeper.
   std::vector<KeeperMessage> orders;  // The first messages to the keeper.
-  // The node's command line. It still lacks the addresses and the certificates.
+  // The node's command line. It still lacks the cluster, the addresses and the certificates.
   std::vector<std::string> command;
 };
 
@@ -44,5 +44,8 @@ struct RunPlan {
 };
 
 absl::StatusOr<RunPlan> PlanRun(const RunOptions& options, const RunSurroundings& here);
+// Places the ranks. `cores` has, for each node, the number of cores of its computer.
+absl::StatusOr<TeamOptions> PlanTeam(const RunOptions& options, const RunPlan& plan,
+                                     const std::vector<int>& cores);
 
 }  // namespace troupe

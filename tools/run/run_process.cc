@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -12,6 +13,8 @@
 #include <csignal>
 #include <cstring>
 #include <filesystem>
+#include <fstream>
+#include <iterator>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -27,7 +30,13 @@ constexpr int kLastReadsMax = 16;
 struct Pipe {
   bool Open() {
     int ends[2];
-    if (::pipe2(ends, O_CLOEXEC) != 0) return false;
+    return ::pipe2(ends, O_CLOEXEC) == 0 && Own(ends);
+  }
+  bool OpenAsSocket() {
+    int ends[2];
+    return ::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) == 0 && Own(ends);
+  }
+  bool Own(const int* ends) {
     read = kj::AutoCloseFd(ends[0]);
     write = kj::AutoCloseFd(ends[1]);
     return true;
@@ -84,18 +93,22 @@ void LineReader::Finish(Take take) {
   pollfd ready{fd(), POLLIN, 0};
   for (int i = 0; i<kLastReadsMax&& ::poll(&ready, 1, 0)> 0 && ReadSome(take); ++i) {
   }
-  if (!unfinished_.empty()) take(std::exchange(unfinished_, "") + '\n');
+  TakeUnfinished(take);
   pipe_ = nullptr;
 }
 
-absl::StatusOr<ChildProcess> StartProcess(const std::vector<std::string>& command,
-                                          WithoutParent without_parent) {
+void LineReader::TakeUnfinished(Take take) {
+  if (has_unfinished()) take(std::exchange(unfinished_, ""));
+}
+
+absl::StatusOr<ChildProcess> StartProcess(const std::vector<std::string>& command, ChildRole role) {
   std::vector<char*> arguments;
   for (const std::string& word : command) arguments.push_back(const_cast<char*>(word.c_str()));
   arguments.push_back(nullptr);
   Pipe input, output, errors, failure;
-  const bool opened = input.Open() && output.Open() && errors.Open() && failure.Open();
-  const pid_t dies_with = without_parent == WithoutParent::kIsKilled ? ::getpid() : 0;
+  const bool opened = (role == ChildRole::kNode ? input.OpenAsSocket() : input.Open()) &&
+                      output.Open() && errors.Open() && failure.Open();
+  const pid_t dies_with = role == ChildRole::kNode ? ::getpid() : 0;
   const pid_t pid = opened ? ::fork() : -1;
   if (pid < 0) return CannotStart(command.front(), errno);
   int error = 0;
@@ -131,6 +144,20 @@ int EndProcess(pid_t child) {
   return status;
 }
 
+std::vector<pid_t> OwnChildren() {
+  std::ifstream list("/proc/thread-self/children");
+  return {std::istream_iterator<pid_t>(list), std::istream_iterator<pid_t>()};
+}
+
+void EndOwnChildren() {
+  while (true) {
+    std::vector<pid_t> killed = OwnChildren();
+    std::erase_if(killed, [](pid_t child) { return ::kill(child, SIGKILL) != 0; });
+    if (killed.empty()) return;
+    for (const pid_t child : killed) EndProcess(child);
+  }
+}
+
 std::string DescribeEnd(int status) {
   if (!WIFSIGNALED(status)) return absl::StrCat("exit code ", WEXITSTATUS(status));
   return absl::StrCat("signal ", WTERMSIG(status), " (", ::strsignal(WTERMSIG(status)), ")");
@@ -145,6 +172,10 @@ bool WasKilled(int status) {
 std::string OwnPath() {
   std::error_code unknown;
   return std::filesystem::read_symlink("/proc/self/exe", unknown);
+}
+
+absl::Status ErrnoFailure(const std::string& what) {
+  return absl::UnavailableError(absl::StrCat(what, ": ", std::strerror(errno)));
 }
 
 bool WriteAll(int fd, std::string_view bytes) {

@@ -19,7 +19,7 @@ namespace troupe {
 // Splits the bytes from a pipe into lines.
 class LineReader {
  public:
-  // Gets a line with its '\n', or a piece of a longer line without one.
+  // Gets a line with its '\n', or a piece of a line without one.
   using Take = absl::FunctionRef<void(std::string_view)>;
 
   LineReader() = default;
@@ -29,8 +29,10 @@ class LineReader {
   int fd() const { return pipe_.get(); }  // -1 once the pipe has ended.
   // Reads once. At the end of the pipe, calls Finish().
   void Read(Take take);
-  // Reads what the pipe has now, adds a '\n' to an unfinished last line, and closes the pipe.
+  // Reads what the pipe has now, also an unfinished last line, and closes the pipe.
   void Finish(Take take);
+  bool has_unfinished() const { return !unfinished_.empty(); }
+  void TakeUnfinished(Take take);
 
  private:
   bool ReadSome(Take take);  // Returns false at the end of the pipe.
@@ -49,16 +51,19 @@ struct ChildProcess {
   kj::AutoCloseFd errors;
 };
 
-enum class WithoutParent : uint8_t { kGoesOn, kIsKilled };  // What happens if the caller dies.
+// A node is killed if the caller dies, and its standard input is a socket (run_input_feed.h).
+enum class ChildRole : uint8_t { kKeeper, kNode };
 
 // Starts a program. A name without '/' is searched in PATH. Errors: Unavailable, naming the
 // program.
-absl::StatusOr<ChildProcess> StartProcess(const std::vector<std::string>& command,
-                                          WithoutParent without_parent);
+absl::StatusOr<ChildProcess> StartProcess(const std::vector<std::string>& command, ChildRole role);
 // Returns true if the child has ended. It keeps its pid until EndProcess() is called.
 bool HasEnded(pid_t child);
 // Kills the child's process group, and waits for the child. Returns its status from waitpid().
 int EndProcess(pid_t child);
+// These two are for a process with one thread.
+std::vector<pid_t> OwnChildren();
+void EndOwnChildren();                // Also those that this process inherits meanwhile.
 std::string DescribeEnd(int status);  // Such as "signal 11 (Segmentation fault)" or "exit code 1".
 // Returns true for a signal with which somebody else ends a process, such as SIGKILL. A crash has
 // other signals.
@@ -66,6 +71,7 @@ bool WasKilled(int status);
 
 std::string OwnPath();  // Of the program that this process runs.
 
+absl::Status ErrnoFailure(const std::string& what);  // Appends the text for errno.
 // Returns false if not all bytes could be written, for example because the reader has ended.
 bool WriteAll(int fd, std::string_view bytes);
 

@@ -1,5 +1,6 @@
 #include "run_program.h"
 
+#include <algorithm>
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
@@ -54,6 +55,10 @@ absl::StatusOr<RunOptions> ResolveProgram(RunOptions options, const RunSurroundi
   }
   options.role = program->is_node ? ProgramRole::kNode : ProgramRole::kRank;
   if (program->is_node) return options;
+  if (std::ranges::count(options.team.arguments, ":") > 0) {
+    return absl::InvalidArgumentError(
+        "all ranks run the same command: if \":\" is an argument of it, insist with --as rank");
+  }
   absl::Status own = CheckOwnMpi(name, *program);
   // After env or valgrind, the real program is an argument.
   for (const std::string& word : options.team.arguments) {

@@ -10,7 +10,13 @@ namespace troupe {
 namespace {
 
 constexpr absl::Duration kFirstRestartPause = absl::Milliseconds(100);
-constexpr int kFailedStartsMax = 10;  // The pauses double, so the last try is after 100 s.
+constexpr int kFailedStartsMax = 7;  // The pauses double so often, which makes 13 s.
+
+// Returns true if `holds` was true in all calls of the last kDoubtTime.
+bool HasLasted(bool holds, absl::Time now, absl::Time& since) {
+  since = holds ? std::min(since, now) : absl::InfiniteFuture();
+  return now - since >= Roster::kDoubtTime;
+}
 
 }  // namespace
 
@@ -23,23 +29,24 @@ void Roster::OnMap(SharedMap map) {
   // A node's process may join the cluster and die before the launcher sees a map that lists it. So
   // if a node is not running now, any process that the new map lists for it must be dead. `boot`
   // identifies that process.
-  for (Node& node : nodes_) {
+  for (size_t i = 0; i < nodes_.size(); ++i) {
+    Node& node = nodes_[i];
     const NodeEntry* const entry = map_->FindNode(node.name);
     if (!node.runs && entry != nullptr) node.dead_boot = entry->boot;
+    if (!IsMember(i)) continue;
+    node.was_member = true;
+    node.away = false;
   }
 }
 
 void Roster::OnStarted(size_t node) { nodes_[node].runs = true; }
 
-std::optional<absl::Duration> Roster::OnDeath(absl::Time now, size_t index) {
+absl::Duration Roster::OnDeath(size_t index) {
   Node& node = nodes_[index];
-  node.failed_starts = IsMember(index) ? 0 : node.failed_starts + 1;
-  node.runs = false;
+  node.failed_starts = node.was_member ? 0 : std::min(node.failed_starts + 1, kFailedStartsMax);
+  node.runs = node.was_member = false;
   if (const NodeEntry* entry = map_->FindNode(node.name)) node.dead_boot = entry->boot;
-  std::erase_if(node.deaths, [now](absl::Time death) { return now - death > kDeathsWindow; });
-  node.deaths.push_back(now);
-  node.given_up = node.deaths.size() >= kDeathsMax || node.failed_starts >= kFailedStartsMax;
-  if (node.given_up) return std::nullopt;
+  if (node.failed_starts == kFailedStartsMax) node.away = true;
   return kFirstRestartPause * (1 << node.failed_starts);
 }
 
@@ -53,7 +60,7 @@ bool Roster::IsMember(size_t index) const {
 bool Roster::IsWhole() const {
   size_t members = 0;
   for (size_t i = 0; i < nodes_.size(); ++i) {
-    if (!IsMember(i) && !nodes_[i].given_up) return false;
+    if (!IsMember(i) && !nodes_[i].away) return false;
     members += IsMember(i);
   }
   const size_t copies = std::min<size_t>(members, map_->config.replicas);
@@ -71,21 +78,25 @@ bool Roster::Lives(const VoterId& voter) const {
          (voter.id == entry->nonce || voter.id == entry->storage);
 }
 
-std::optional<std::string> Roster::WhyLost(absl::Duration silence) const {
+std::optional<std::string> Roster::WhyLost(absl::Time now) {
   const auto& voters = map_->voters;
   const auto dead = static_cast<size_t>(
       std::ranges::count_if(voters, [this](const VoterId& voter) { return !Lives(voter); }));
-  if (2 * dead >= voters.size() && silence > kSilenceAfterDeathsMax) {
+  if (HasLasted(2 * dead >= voters.size(), now, outvoted_since_)) {
     return absl::StrCat(dead, " of its ", voters.size(),
                         " voting nodes died before they were replaced");
   }
   if (std::ranges::count(map_->shards, ShardState::kLost, &ShardEntry::state) > 0) {
     return "all nodes with copies of a part of its state have died";
   }
-  if (silence > kSilenceMax) {
-    return absl::StrCat("it has not answered for ", absl::FormatDuration(kSilenceMax));
-  }
   return std::nullopt;
+}
+
+bool Roster::StandsStill(absl::Time now, size_t index) {
+  Node& node = nodes_[index];
+  const NodeEntry* const entry = map_->FindNode(node.name);
+  const bool excluded = entry == nullptr || entry->state == NodeState::kExcluded;
+  return HasLasted(node.was_member && excluded, now, node.excluded_since);
 }
 
 }  // namespace troupe

@@ -1,10 +1,14 @@
 #include "run_team.h"
 
+#include <algorithm>
+#include <span>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "run_saved_step.h"
+#include "run_team_report.h"
+#include "troupe/compute/node/jobs.h"
+#include "troupe/compute/node/wakeup.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
 
@@ -12,150 +16,186 @@ namespace troupe {
 namespace {
 
 constexpr char kRunTeamName[] = "run";
-// The launcher asks for the team's status often while the team is young or a kill is planned, and
-// less often later, so that it does not disturb a long run.
-constexpr absl::Duration kStatusPauseMin = absl::Milliseconds(10);
-constexpr absl::Duration kStatusPauseMax = absl::Milliseconds(100);
+// The cluster tells the launcher when the team restarts or ends. So the launcher rarely asks, and
+// leaves the cores to the ranks, unless it waits for the moment of a kill or for a recovery.
+constexpr absl::Duration kStatusPause = absl::Seconds(1);
+constexpr absl::Duration kStatusPauseBeforeKill = absl::Milliseconds(10);
+constexpr absl::Duration kStatusPauseInRecovery = absl::Milliseconds(100);
+constexpr absl::Duration kClusterCheckPause = absl::Milliseconds(250);
+constexpr absl::Duration kSilenceToReport = absl::Seconds(4);  // Longer than any failover.
+constexpr int kProbedTeams = 64;
+// Of clusters in a row that have added no step to --save-dir.
+constexpr int kLostClustersMax = 10;
 
+// What outlasts a lost cluster.
+struct RunProgress {
+  absl::Time started;
+  std::span<const PlannedKill> kills;  // Those still to come.
+  int restarts = 0;
+};
+
+// Runs the team in one cluster.
 class TeamWatch {
  public:
-  TeamWatch(Host& host, const RunOptions& options, RunCluster& cluster, Console& console)
-      : host_(host), options_(options), cluster_(cluster), console_(console) {}
+  TeamWatch(const RunOptions& options, RunCluster& cluster, Console& console, RunProgress& progress)
+      : options_(options), cluster_(cluster), console_(console), progress_(progress) {}
 
-  Task<TeamStatus> Follow(std::vector<std::string> nodes_of_ranks) {
-    TeamOptions team_options = options_.team;
-    team_options.ranks = static_cast<int>(nodes_of_ranks.size());
-    team_options.nodes = std::move(nodes_of_ranks);
-    auto starting = team_.Start(std::move(team_options));
-    co_await starting;
-    started_ = answered_ = host_.clock().Now();
+  // Resolves when the team has ended, or else with the reason why the cluster is lost.
+  Task<std::optional<std::string>> Run(TeamOptions team) {
+    auto news = WatchJobs(cluster_.client(), kLauncherWatcher,
+                          [this](const std::vector<Job>&) { wakeup_.Wake(); });
+    auto ending = Follow(std::move(team))
+                      .AsPromise()
+                      .exclusiveJoin(AwaitLoss())
+                      .exclusiveJoin(ProbeShards())
+                      .exclusiveJoin(kj::mv(news));
+    co_await ending;
+    co_return loss_;
+  }
+  const TeamStatus& status() const { return report_.last(); }
+
+ private:
+  absl::Time Now() const { return host_.clock().Now(); }
+
+  Task<void> Follow(TeamOptions team) {
+    auto starting = team_.Start(std::move(team));
+    auto started = co_await Settled(starting);
+    // If deaths have made the call fail, the status shows whether the team runs.
+    if (!started.ok() && cluster_.deaths() == 0) co_await Fail(kj::mv(started.exception()));
     while (true) {
-      // A failed Status() call is simply repeated. FailWhenLost() decides when to give up.
+      // A failed call is simply repeated. AwaitLoss() decides when to give up.
       const size_t deaths = cluster_.deaths();
       auto asking = team_.Status();
       auto answer = co_await Settled(asking);
-      if (answer.ok()) saved_step_.OnStatus(answer.value(), deaths);
-      if (answer.ok() && OnStatus(answer.value())) co_return std::move(answer.value());
-      const bool hurried = kills_ < options_.kills.size();
-      co_await host_.timer().afterDelay(ToKj(
-          hurried ? kStatusPauseMin : std::clamp(age() / 20, kStatusPauseMin, kStatusPauseMax)));
+      if (answer.ok() && !OnStatus(answer.value(), deaths)) co_return;
+      auto sleep = wakeup_.Sleep(Pause());
+      co_await sleep;
     }
   }
 
-  Task<TeamStatus> FailWhenLost() {
-    while (true) {
-      const absl::Time before = host_.clock().Now();
-      co_await host_.timer().afterDelay(ToKj(kStatusPauseMax));
-      // If the sleep took far too long, this process was suspended, as by Ctrl-Z. That time must
-      // not count as time in which the cluster did not answer.
-      const absl::Time now = host_.clock().Now();
-      if (now - before > 10 * kStatusPauseMax) answered_ = now;
-      if (const auto why = cluster_.roster().WhyLost(now - answered_)) {
-        co_await Fail(absl::StrCat("the cluster is lost, because ", *why, cluster_.LastDeath()));
-      }
-      if (console_.output.broken()) co_await Fail("cannot write to the standard output");
-    }
+  absl::Duration Pause() const {
+    if (!progress_.kills.empty()) return kStatusPauseBeforeKill;
+    return report_.HasRecovered() ? kStatusPause : kStatusPauseInRecovery;
   }
 
- private:
-  absl::Duration age() const { return host_.clock().Now() - started_; }
-
-  // Returns true if the team has finished. Throws if it has failed.
-  bool OnStatus(const TeamStatus& status) {
-    answered_ = host_.clock().Now();
+  // Returns true while the team runs.
+  bool OnStatus(const TeamStatus& status, size_t deaths) {
+    answered_ = Now();
     if (status.state == TeamStatus::State::kUnknown) {
-      throw Failed(absl::StrCat("the cluster has forgotten the team", cluster_.LastDeath()));
+      loss_ = "it has forgotten the team";
+      return false;
     }
-    if (status.state == TeamStatus::State::kFailed) {
-      throw Failed(absl::StrCat("the team has failed: ", status.error, cluster_.LastDeath()));
-    }
-    if (status.restarts > std::exchange(restarts_, status.restarts)) ReportRestart(status);
-    if (status.state == TeamStatus::State::kFinished) {
-      ReportEnd();
-      return true;
-    }
-    ReportCopies(status);
+    report_.OnStatus(status, deaths);
+    if (status.state != TeamStatus::State::kRunning) return false;
     KillIfDue(status);
-    return false;
-  }
-
-  void ReportRestart(const TeamStatus& status) {
-    // If a node has died, RunCluster has printed that already. So this prints only the other
-    // reasons, such as a silent node or a broken link.
-    if (std::exchange(deaths_at_restart_, cluster_.deaths()) == cluster_.deaths()) {
-      console_.Say("the ranks were interrupted: " + status.restart_reason);
-    }
-    const auto& step = status.restored_step;
-    console_.Say(absl::StrCat("the team starts again from ",
-                              step ? absl::StrCat("step ", *step) : "the beginning", " (restart ",
-                              status.restarts, ")"));
-  }
-
-  bool HasRecovered() const {
-    return cluster_.roster().IsWhole() && saved_step_.HasAllCopies(cluster_.deaths());
-  }
-
-  void ReportCopies(const TeamStatus& status) {
-    const size_t deaths = cluster_.deaths();
-    if (deaths == deaths_recovered_ || !cluster_.roster().IsWhole()) return;
-    const auto& step = status.saved_step;
-    if (HasRecovered()) {
-      deaths_recovered_ = deaths;
-      console_.Say(absl::StrCat("the run has recovered: all actors",
-                                step ? absl::StrCat(" and step ", *step) : "",
-                                " have their copies"));
-    } else if (step && std::exchange(deaths_warned_, deaths) != deaths) {
-      console_.Say(absl::StrCat("step ", *step, " may still lack a copy"));
-    }
-  }
-
-  void ReportEnd() {
-    if (kills_ < options_.kills.size()) console_.Say("the team has finished before a planned kill");
-    if (options_.quiet) return;
-    console_.Say(absl::StrFormat("the team has finished after %.2f s and %d restart%s",
-                                 absl::ToDoubleSeconds(age()), restarts_,
-                                 restarts_ == 1 ? "" : "s"));
+    return true;
   }
 
   // Carries out the next kill of a node that the user has asked for, if it is due and the cluster
   // has recovered from earlier deaths.
   void KillIfDue(const TeamStatus& status) {
-    if (kills_ == options_.kills.size() || status.nodes.empty()) return;
-    const PlannedKill& kill = options_.kills[kills_];
-    if (age() < kill.after || status.saved_step < kill.saved_step) return;
-    if (HasRecovered() && cluster_.Kill(status.nodes.front())) ++kills_;
+    auto& kills = progress_.kills;
+    if (kills.empty() || status.nodes.empty()) return;
+    if (Now() - progress_.started < kills[0].after || status.saved_step < kills[0].saved_step)
+      return;
+    if (report_.HasRecovered() && cluster_.Kill(status.nodes.front())) kills = kills.subspan(1);
   }
 
-  Host& host_;
+  // In a large cluster, the team's shard may answer while most nodes stand still. Questions about
+  // teams that do not exist reach the other shards.
+  Task<void> ProbeShards() {
+    for (int name = 0;;) {
+      co_await host_.timer().afterDelay(ToKj(kStatusPause));
+      auto asking = Team(cluster_.client(), absl::StrCat("probe-", name)).Status();
+      auto answer = co_await Settled(asking);
+      // Permissions may refuse the question, which is an answer, too.
+      if (!answer.ok() && answer.exception().getType() != kj::Exception::Type::FAILED) continue;
+      probed_ = Now();
+      name = (name + 1) % kProbedTeams;
+    }
+  }
+
+  Task<void> AwaitLoss() {
+    while (!loss_) {
+      const absl::Time before = Now();
+      co_await host_.timer().afterDelay(ToKj(kClusterCheckPause));
+      // If the sleep took far too long, this process was suspended, as by Ctrl-Z. That time must
+      // not count as time in which the cluster did not answer.
+      if (Now() - before > 4 * kClusterCheckPause) {
+        answered_ = probed_ = Now();
+      } else if (auto why = cluster_.Check()) {
+        loss_ = std::move(why);
+      } else {
+        OnSilence(Now() - std::min(answered_, probed_));
+      }
+    }
+  }
+
+  void OnSilence(absl::Duration silence) {
+    const std::string limit = absl::FormatDuration(options_.silence_limit) + " (--silence-limit)";
+    const bool silent = silence > kSilenceToReport;
+    if (std::exchange(silent_, silent) != silent) {
+      console_.Say(silent ? "the cluster does not answer; it counts as lost after " + limit
+                          : "the cluster answers again");
+    }
+    if (silence > options_.silence_limit) loss_ = "it has not answered for " + limit;
+  }
+
   const RunOptions& options_;
   RunCluster& cluster_;
   Console& console_;
+  RunProgress& progress_;
+  Host& host_ = cluster_.client().host();
   const Team team_{cluster_.client(), kRunTeamName};
-  absl::Time started_ = host_.clock().Now();
-  absl::Time answered_ = started_;
-  int restarts_ = 0;
-  SavedStepWatch saved_step_;
-  // Each of these three is the value of RunCluster::deaths() at the latest time that:
-  // - the team restarted (deaths_at_restart_),
-  // - "the run has recovered" was printed (deaths_recovered_),
-  // - "may still lack a copy" was printed (deaths_warned_).
-  size_t deaths_at_restart_ = 0;
-  size_t deaths_recovered_ = 0;
-  size_t deaths_warned_ = 0;
-  size_t kills_ = 0;
+  TeamReport report_{cluster_, console_};
+  Wakeup wakeup_{host_.timer()};
+  absl::Time answered_ = Now();
+  absl::Time probed_ = Now();
+  bool silent_ = false;
+  std::optional<std::string> loss_;
 };
+
+void ReportFinish(absl::Time now, const RunOptions& options, const RunProgress& progress,
+                  Console& console) {
+  if (!progress.kills.empty()) console.Say("the team has finished before a planned kill");
+  if (options.quiet) return;
+  console.Say(absl::StrFormat("the team has finished after %.2f s and %d restart%s",
+                              absl::ToDoubleSeconds(now - progress.started), progress.restarts,
+                              progress.restarts == 1 ? "" : "s"));
+}
 
 }  // namespace
 
 Task<TeamStatus> RunTeam(Host& host, const RunOptions& options, RunCluster& cluster,
                          Console& console) {
-  auto starting = cluster.Start();
-  std::vector<std::string> nodes_of_ranks = co_await starting;
-  TeamWatch watch(host, options, cluster, console);
-  auto ending =
-      watch.Follow(std::move(nodes_of_ranks)).AsPromise().exclusiveJoin(watch.FailWhenLost());
-  TeamStatus end = co_await ending;
-  co_return end;
+  RunProgress progress{absl::InfiniteFuture(), options.kills};
+  const std::string& save_dir = options.team.save_dir;
+  std::optional<uint64_t> newest_step;
+  for (int losses = 1;; ++losses, ++progress.restarts) {
+    auto starting = cluster.Start();
+    TeamOptions team = co_await starting;
+    progress.started = std::min(progress.started, host.clock().Now());
+    TeamWatch watch(options, cluster, console, progress);
+    auto running = watch.Run(std::move(team));
+    const std::optional<std::string> loss = co_await running;
+    TeamStatus status = watch.status();
+    progress.restarts += status.restarts;
+    if (status.state == TeamStatus::State::kFinished) {
+      ReportFinish(host.clock().Now(), options, progress, console);
+    }
+    if (!loss) co_return status;
+    if (!save_dir.empty() && status.saved_step > newest_step) {
+      newest_step = status.saved_step;
+      losses = 1;
+    }
+    const std::string text = "the cluster is lost, because " + *loss;
+    if (losses > std::min(kLostClustersMax, options.team.restarts_max)) {
+      co_await Fail(text + cluster.LastDeath());
+    }
+    console.Say(
+        absl::StrCat(text, "; all nodes start again, from ",
+                     save_dir.empty() ? "the beginning (there is no --save-dir)" : save_dir));
+  }
 }
 
 }  // namespace troupe

@@ -7,8 +7,9 @@
 namespace troupe {
 
 // Starts the cluster and the team, reports the team's restarts, and carries out the planned kills.
-// Returns the status of the finished team. Rejects with FAILED if the team fails, or if the cluster
-// does not start or is lost. The arguments must outlive the task.
+// If the cluster is lost, starts both again. Returns the status of the finished or failed team.
+// Rejects with FAILED if the cluster does not start, or is lost too often. The arguments must
+// outlive the task.
 Task<TeamStatus> RunTeam(Host& host, const RunOptions& options, RunCluster& cluster,
                          Console& console);
 

@@ -26,8 +26,10 @@ troupe_process_tests(tools_process PROGRAMS troupe troupe-hello troupe-wordcount
 troupe_schema(tools_process_tests ${PROJECT_SOURCE_DIR}/samples/hello/hello.capnp)
 
 troupe_test(tools_run_plan_test SOURCES run_plan_test.cc DEPENDS troupe_commands)
-troupe_test_node(troupe-test-run SOURCES run_program.cc DEPENDS troupe::compute troupe::all)
-troupe_script_test(tools_run_test run_test.sh troupe troupe-test-run troupe-hello TIMEOUT 240)
+troupe_test_node(troupe-test-run SOURCES run/run_program.cc DEPENDS troupe::compute troupe::all)
+troupe_script_test(tools_run_test run/run_test.sh troupe troupe-test-run troupe-hello TIMEOUT 240)
+troupe_test_node(troupe-test-run-mpi SOURCES run/mpi_program.cc DEPENDS troupe::mpi)
+troupe_script_test(tools_run_mpi_test run/mpi_test.sh troupe troupe-test-run-mpi TIMEOUT 240)
 
 troupe_add_test(docs_blocks_test COMMAND ${here}/docs/check_blocks.sh ${PROJECT_SOURCE_DIR})
 troupe_add_test(docs_words_test COMMAND ${here}/docs/check_words.sh ${PROJECT_SOURCE_DIR})

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "run/run_program.h"
 #include "run/run_roster.h"
 #include "run/run_saved_step.h"
 
@@ -63,6 +64,11 @@ TEST(RunComputers, ReadsAHostfile) {
              {"a\nb\na\na", "a:3 b:0"},
              {"a slots=2\na slots=3", "a:5"},
              {"a max-slots=6\nb cpu=2\n::1 count=3", "a:6/6 b:2 ::1:3"},
+             {"a:4\nb\nme@c:2 binding=user:0,1", "a:4 b:0 me@c:2"},
+             {"fd00::1\n[fd00::2]:3", "fd00::1:0 fd00::2:3"},
+             {"\xef\xbb\xbfn 8 all.q@n UNDEFINED", "n:8"},
+             {"a username=me port=2222 slots=2", "me@a:2"},
+             {"a port=1\na port=2", "f:2: expected the same port as before, got \"a\""},
              {"# none\n", "f names no computer"},
              {"a\nb slot=2",
               "f:2: expected slots=N or max_slots=N, with N from 1 to 1024, got \"b slot=2\""},
@@ -70,7 +76,7 @@ TEST(RunComputers, ReadsAHostfile) {
               "f:1: expected slots=N or max_slots=N, with N from 1 to 1024, got \"a slots=\""},
              {"a slots=3 max_slots=2",
               "f:1: expected no more slots than max_slots, got \"a slots=3 max_slots=2\""},
-             {"=", "f:1: expected HOST or USER@HOST at the start of the line, got \"=\""},
+             {"=", "f:1: expected [USER@]HOST[:SLOTS] at the start of the line, got \"=\""},
              {"me@a\nyou@a", "f:2: expected the same user as before for a, got \"you\""}}) {
     EXPECT_EQ(Shown(ParseHostfile(text, "f")), computers);
   }
@@ -146,7 +152,9 @@ TEST(RunOptions, AnErrorNamesTheFlag) {
              {"-n", "--ranks: expected a number from 1 to 1024 after it"},
              {"-n 1025 p", "--ranks: expected"},
              {"--hostfil f p", "the nearest known is --hostfile"},
-             {"-q p", "expected a flag, got \"-q\""},
+             {"-z p", "expected a flag, got \"-z\""},
+             {"--tag-output p", "--tag-output of mpirun is not supported: "},
+             {"--map-by node p", "place the ranks with --hosts or --ppn"},
              {"--kill-after 5 p", "--kill-after: expected a time"},
              {"--copies 4 p", "--copies: expected"},
              {"--ports 9-8 p", "--ports: expected"},
@@ -155,6 +163,58 @@ TEST(RunOptions, AnErrorNamesTheFlag) {
              {"--insecure --certs c p", "does not go with --certs"}}) {
     EXPECT_THAT(std::string(Options(line).status().message()), HasSubstr(error)) << line;
   }
+}
+
+TEST(RunOptions, UnderstandsTheFlagsOfMpirun) {
+  const auto options = Options(
+      "--allow-run-as-root --mca btl self --bind-to=core -host a:2 -H b -genv A 1 -genv B=2 -x C "
+      "--env D --map-by ppr:3:node -wdir /w -machinefile f --np=5 --map-by :OVERSUBSCRIBE p -f");
+  ASSERT_TRUE(options.ok()) << options.status();
+  EXPECT_EQ(Shown(options->computers), "a:2 b:1");
+  EXPECT_THAT(options->variables, ElementsAre("A=1", "B=2", "C", "D"));
+  EXPECT_EQ(options->ranks_per_computer, 3);
+  EXPECT_EQ(options->directory, "/w");
+  EXPECT_EQ(options->hostfile, "f");
+  EXPECT_EQ(options->team.ranks, 5);
+  EXPECT_THAT(options->team.arguments, ElementsAre("-f"));
+}
+
+TEST(RunProgram, IsANodeOrARankOrRefused) {
+  RunSurroundings here{"own", "/bin/troupe", "/work", {{"PATH", "/none:/bin"}}};
+  here.read_executable = [](const std::string& path) {
+    return std::map<std::string, std::optional<Executable>>{
+        {"/bin/env", Executable()},
+        {"/work/./heat", Executable{true}},
+        {"/other", Executable{false, {"libc.so.6", "libmpi.so.40"}}}}[path];
+  };
+  for (const auto& [line, outcome] :
+       Table{{"env", "rank env"},
+             {"heat", "node ./heat"},
+             {"--as rank /other", "rank /other"},
+             {"./env", "cannot start ./env: there is no such executable file"},
+             {"/other", "/other is linked with another MPI (libmpi.so.40)"},
+             {"env A=1 /other", "/other is linked with another MPI"},
+             {"env : -n 2 env", "all ranks run the same command"}}) {
+    const auto found = ResolveProgram(*Options(line), here);
+    const char* role = found.ok() && found->role == ProgramRole::kNode ? "node " : "rank ";
+    EXPECT_THAT(found.ok() ? role + found->program : found.status().ToString(), HasSubstr(outcome));
+  }
+}
+
+TEST(Executable, NamesItsLibraries) {
+  EXPECT_THAT(ReadExecutable("/bin/sh").value().libraries, Contains("libc.so.6"));
+  EXPECT_FALSE(ReadExecutable("/bin/sh")->is_node);
+  EXPECT_FALSE(ReadExecutable("/bin"));
+}
+
+TEST(RunPlan, GivesTheTeamTheSlotsOfEachComputer) {
+  const std::string line = "--as rank --hosts a,b --ppn 2 -n 5 dir/p x";
+  const TeamOptions team = PlanTeam(*Options(line), *Plan(line), {8, 8, 8}).value();
+  EXPECT_THAT(team.nodes, ElementsAre("n1", "n1", "n2", "n3", "n3"));
+  EXPECT_THAT(team.slots.at(0).nodes, ElementsAre("n1", "n2"));
+  EXPECT_EQ(team.slots.at(0).count, 3);
+  EXPECT_EQ(team.slots.at(1).count, 2);
+  EXPECT_THAT(team.arguments, ElementsAre("p", "x"));
 }
 
 TEST(RunPlan, TakesComputersFromTheFlagThenTheFileThenSlurm) {
@@ -263,7 +323,7 @@ class RosterTest : public ::testing::Test {
 
 TEST_F(RosterTest, ANewProcessIsNoMemberUntilTheMapHasIt) {
   EXPECT_TRUE(roster_.IsWhole());
-  roster_.OnDeath(now_, 0);
+  roster_.OnDeath(0);
   roster_.OnStarted(0);
   EXPECT_FALSE(roster_.IsMember(0));
   map_.nodes[0].boot = 9;
@@ -276,44 +336,42 @@ TEST_F(RosterTest, ANewProcessIsNoMemberUntilTheMapHasIt) {
   EXPECT_TRUE(roster_.IsWhole());
 }
 
-TEST_F(RosterTest, TheClusterIsLostIfMostVotersAreDeadAndTheTeamIsSilent) {
-  roster_.OnDeath(now_, 0);
-  EXPECT_EQ(roster_.WhyLost(absl::Seconds(30)), std::nullopt);
-  EXPECT_THAT(roster_.WhyLost(absl::Seconds(61)), Optional(HasSubstr("has not answered")));
+TEST_F(RosterTest, TheClusterIsLostIfMostVotersStayDead) {
+  roster_.OnDeath(0);
+  EXPECT_EQ(roster_.WhyLost(now_ - absl::Hours(1)), std::nullopt);
   roster_.OnStarted(0);
-  roster_.OnDeath(now_, 1);
-  EXPECT_EQ(roster_.WhyLost(absl::Seconds(1)), std::nullopt);
-  EXPECT_THAT(roster_.WhyLost(absl::Seconds(4)), Optional(HasSubstr("2 of its 3 voting nodes")));
+  roster_.OnDeath(1);
+  EXPECT_EQ(roster_.WhyLost(now_), std::nullopt);
+  EXPECT_THAT(roster_.WhyLost(now_ + Roster::kDoubtTime),
+              Optional(HasSubstr("2 of its 3 voting nodes")));
 }
 
 TEST_F(RosterTest, TheClusterIsLostWithAShard) {
   map_.shards[2].state = ShardState::kLost;
   Publish();
-  EXPECT_THAT(roster_.WhyLost(absl::ZeroDuration()), Optional(HasSubstr("all nodes with copies")));
+  EXPECT_THAT(roster_.WhyLost(now_), Optional(HasSubstr("all nodes with copies")));
 }
 
-TEST_F(RosterTest, GivesANodeUpOnlyIfItDiesOftenInAShortTime) {
-  auto die_and_return = [this](absl::Time now) {
-    const auto pause = roster_.OnDeath(now, 0);
-    roster_.OnStarted(0);
-    map_.nodes[0].boot += 10;
-    Publish();
-    return pause;
-  };
-  for (int i = 0; i < 30; ++i)
-    EXPECT_EQ(die_and_return(now_ + i * absl::Seconds(10)), absl::Milliseconds(100));
-  for (int i = 0; i < 9; ++i) EXPECT_TRUE(die_and_return(now_ + absl::Hours(1)));
-  EXPECT_FALSE(die_and_return(now_ + absl::Hours(1)));
+TEST_F(RosterTest, ANodeStandsStillIfItRunsButStaysExcluded) {
+  map_.nodes[0].state = NodeState::kExcluded;
+  Publish();
+  EXPECT_FALSE(roster_.StandsStill(now_, 0));
+  EXPECT_TRUE(roster_.StandsStill(now_ + Roster::kDoubtTime, 0));
+  roster_.OnDeath(0);
+  roster_.OnStarted(0);
+  EXPECT_FALSE(roster_.StandsStill(now_ + absl::Hours(1), 0));
 }
 
-TEST_F(RosterTest, TriesAnUnreachableComputerTenTimesWithGrowingPauses) {
-  absl::Time now = now_;
-  for (int i = 0; i < 10; ++i) {
-    const auto pause = roster_.OnDeath(now, 0);
-    ASSERT_EQ(pause, absl::Milliseconds(100 << i));
-    now += *pause + absl::Seconds(5);
+TEST_F(RosterTest, TriesAnUnreachableComputerUntilItReturns) {
+  for (int i = 0; i < 1000; ++i) {
+    ASSERT_EQ(roster_.OnDeath(0), absl::Milliseconds(100 << std::min(i, 7)));
   }
-  EXPECT_FALSE(roster_.OnDeath(now, 0));
+  EXPECT_TRUE(roster_.IsAway(0));
+  roster_.OnStarted(0);
+  map_.nodes[0].boot += 10;
+  Publish();
+  EXPECT_FALSE(roster_.IsAway(0));
+  EXPECT_EQ(roster_.OnDeath(0), absl::Milliseconds(100));
 }
 
 }  // namespace

@@ -37,7 +37,7 @@ class JobsActor final : public compute::Jobs::Actor, public Watching {
   Task<void> Watch(std::string node, compute::JobWatcher::Ref watcher) override {
     // Only kWatchedMax nodes get notifications. Any further nodes poll the list of jobs.
     if (watchers_.size() >= kWatchedMax && !watchers_.contains(node)) co_return;
-    WatchNode(context(), node);
+    if (node != kLauncherWatcher) WatchNode(context(), node);
     watchers_[node] = std::move(watcher);
   }
   Task<void> OnNotice(const Notice& notice) override {

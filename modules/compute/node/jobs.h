@@ -13,6 +13,8 @@ namespace troupe {
 
 class Client;
 
+inline constexpr char kLauncherWatcher[] = "troupe run";  // No node can have this name.
+
 struct Job {
   enum class Kind : uint8_t { kBag, kTeam } kind;
   std::string name;
@@ -34,7 +36,7 @@ void CloseJob(ActorContext& context, Job::Kind kind, std::string name);
 // Returns the list of jobs. For clients that poll.
 Task<std::vector<Job>> ListJobs(Client& client);
 // Calls `on_list` with the list of jobs at once, after each change, and every few seconds. Never
-// ends. `node` is the name of the caller's node.
+// ends. `node` is the name of the caller's node, or kLauncherWatcher.
 Task<void> WatchJobs(Client& client, std::string node,
                      std::function<void(const std::vector<Job>&)> on_list);
 

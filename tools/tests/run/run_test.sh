@@ -1,69 +1,11 @@
 #!/usr/bin/env bash
 # run_test.sh TROUPE PROGRAM PLAIN_NODE [CASE...]: tests `troupe run` with real processes. PROGRAM is
-# run_program.cc, and PLAIN_NODE is a node that is no troupe::Program. Scripts stand in for ssh and
-# srun. After each case, no process and no temporary file may be left.
-set -euo pipefail
-
-work=$(mktemp -d)
-trap 'kill $(jobs -p) 2>/dev/null || true; rm -rf "$work"' EXIT
-# All paths have characters that a shell treats specially.
-home="$work/it's a \$dir"
-mkdir "$home" "$work/bin" "$work/tmp"
-troupe=$home/troupe
-cp "$1" "$troupe"
-ln -s "$(realpath "$2")" "$home/my program"
+# run_program.cc, and PLAIN_NODE is a node that is no troupe::Program.
 plain_node=$(realpath "$3")
-shift 3
-cd "$home"
-ulimit -c 0
-seeds=${TROUPE_SEEDS:-1..6}
-unset SLURM_JOB_NODELIST WORD TROUPE_SEEDS
-export TMPDIR=$work/tmp PATH=$work/bin:$PATH RUN_TEST=$work
-program="./my program" out=$work/out err=$work/err
+source "$(dirname "$0")/lib.sh"
+source "$tests/false_ssh.sh"
+shift
 
-# Like ssh, this script is not the remote process, has another environment and directory, and passes
-# its command to a shell. The login prints a text of its own.
-cat >"$work/bin/ssh" <<'END'
-#!/usr/bin/env bash
-host=${*: -2:1}
-echo $$ >"$RUN_TEST/ssh.$host"
-[[ $host != hung ]] || exec sleep 60
-[[ ! -e $RUN_TEST/down.$host ]] || { echo "ssh: connect to host $host: No route to host" >&2; exit 255; }
-printf 'Welcome!'
-cd /
-exec 3<&0
-env -u WORD sh -c "${*: -1}" <&3 &
-exec 3<&- <&- >&-
-wait $!
-END
-cat >"$work/bin/srun" <<'END'
-#!/usr/bin/env bash
-echo "$*" >>"$RUN_TEST/srun"
-while [[ $1 == --* ]]; do shift; done
-exec "$@"
-END
-chmod +x "$work"/bin/*
-
-fail() {
-  echo "FAILED in $case: $*" >&2
-  tail -n 30 "$out" "$err" | cut -c1-300 >&2
-  exit 1
-}
-# run CODE ARGUMENT...: runs the launcher, which must end with this exit code.
-run() {
-  local code=0
-  timeout 60 "$troupe" run "${@:2}" >"$out" 2>"$err" || code=$?
-  ((code == $1)) || fail "exit code $code, not $1"
-}
-says() { grep -qE -- "$1" "$err" || fail "no line with: $1"; }
-prints() { [[ $(<"$out") == "$1" ]] || fail "the output is not: $1"; }
-await() {
-  for _ in {1..600}; do
-    ! "$@" || return 0
-    sleep 0.05
-  done
-  fail "waited in vain for: $*"
-}
 # start ARGUMENT...: starts a run that lasts until finish is called.
 start() {
   rm -f end
@@ -76,19 +18,6 @@ finish() {
   touch end
   wait "$launcher" || fail "exit code $?"
   prints "the sum is right"
-}
-pid_of() { sed -nE "s/^troupe: node $1.*: pid ([0-9]+).*/\1/p" "$err" | tail -n 1; }
-recovered() { (($(grep -c "the run has recovered" "$err") >= $1)); }
-children_of() { cat "/proc/$1"/task/*/children 2>/dev/null || true; }
-address_of() { sed -nE "s/^troupe: node $1.* address ([^,]+),.*/\1/p" "$err"; }
-no_files() { [[ -z $(ls -A "$TMPDIR") ]]; }
-# Keepers and nodes have the working directory of this test.
-nothing_left() {
-  local process
-  for process in /proc/[0-9]*; do
-    [[ $process == "/proc/$$" || ! $process/cwd -ef $home ]] || return 1
-  done
-  no_files
 }
 
 forwards_output_and_arguments() {
@@ -182,12 +111,12 @@ END
   # shellcheck disable=SC2016
   printf '#!/bin/sh\nkill -$SIGNAL $$\n' >doomed
   chmod +x victim doomed
-  run 0 --team echo ./victim
+  run 0 --team echo --as node ./victim
   says "node n1 .* died with signal 15 .* while it started; all nodes start again"
   says "node n1 is lost: .*; all nodes start again"
-  SIGNAL=9 run 1 ./doomed
+  SIGNAL=9 run 1 --as node ./doomed
   says "nodes were killed in each of 10 starts"
-  SIGNAL=11 run 1 ./doomed
+  SIGNAL=11 run 1 --as node ./doomed
   says "signal 11 .* while it started: ./doomed has crashed"
   ! grep -q "start again" "$err" || fail "a crash was repeated"
 }
@@ -195,7 +124,7 @@ END
 removes_the_keys_after_a_failed_restart() {
   printf '#!/bin/sh\ntest -e broken || exec "./my program" "$@"\nexit 3\n' >fragile
   chmod +x fragile
-  program=./fragile start --hosts a,b,c
+  program=./fragile start --as node --hosts a,b,c
   await no_files
   touch broken
   kill -9 "$(pid_of n3)"
@@ -232,22 +161,33 @@ reports_failures_of_the_program() {
   says "the team has failed: .*out of luck"
   run 1 --team none "$program"
   says "none"
-  run 1 --team crash "$program" all
-  says "the cluster is lost, because .*signal 11"
-  run 1 --restarts-max 2 --team crash "$program" one
-  says "(the cluster is lost|the team has failed).*signal 11"
+  run 139 --team crash "$program" all
+  run 139 --team crash "$program" one
+  says "the team has failed: .*rank 0"
+}
+
+knows_a_stripped_program() {
+  strip -o stripped "$program"
+  run 0 --team echo ./stripped
+}
+
+gives_up_when_the_cluster_is_lost_too_often() {
+  start --restarts-max 0
+  kill -9 "$(pid_of n1)" "$(pid_of n2)" "$(pid_of n3)"
+  ! wait "$launcher" || fail "exit code 0"
+  says "the cluster is lost, because .*; last of all, node .* died"
 }
 
 refuses_other_programs() {
-  run 1 ./missing
+  run 1 --as node ./missing
   says "cannot start ./missing: No such file"
-  run 1 false
+  run 1 --as node false
   says "died with exit code 1 while it started"
   printf '#!/bin/sh\nsleep 60\n' >sleeper
   chmod +x sleeper
-  run 1 --start-limit 1s ./sleeper
+  run 1 --start-limit 1s --as node ./sleeper
   says "does not listen at .* a troupe::Program"
-  run 1 "$plain_node"
+  run 1 --as node "$plain_node"
   says "exit code 2 while it started: is .* a troupe::Program"
   run 2 -n 0 "$program"
   run 2 --hostfile missing "$program"
@@ -264,7 +204,7 @@ uses_ssh_with_certificates() {
   # shellcheck disable=SC2016
   printf '#!/bin/bash\nstat -c "mode %%a" "${*: -1}"\n' >looker
   chmod +x looker
-  run 1 --hosts a ./looker
+  run 1 --hosts a --as node ./looker
   grep -q "mode 700" "$out" || fail "the keys are open"
   "$troupe" certs certs >/dev/null
   start --hosts a,b,c --certs certs
@@ -312,15 +252,4 @@ leaves_nothing_after_a_signal() {
   says "cannot write to the standard output"
 }
 
-(($# > 0)) || set -- forwards_output_and_arguments survives_planned_kills \
-  survives_the_death_of_each_node shares_a_computer_and_ports reports_failures_of_the_program \
-  refuses_other_programs uses_ssh_with_certificates survives_the_loss_of_a_computer \
-  names_a_computer_that_fails uses_slurm leaves_nothing_after_a_signal \
-  reports_no_recovery_before_a_new_step survives_two_deaths_at_once \
-  survives_kills_during_the_start starts_again_only_after_a_kill \
-  removes_the_keys_after_a_failed_restart names_the_launcher_if_started_alone
-for case; do
-  "$case"
-  await nothing_left
-  echo "ok after $SECONDS s: $case"
-done
+run_cases "$@"
