@@ -1,0 +1,47 @@
+#!/usr/bin/env bash
+# mpi_test.sh PREFIX: builds and runs MPI programs with a build or an installed copy of troupe.
+set -Eeuo pipefail
+
+prefix=$1 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+source "$here/../../../tests/work_directory.sh"
+pids=() # `troupe run` ends its nodes by itself.
+trap 'echo "failed: $BASH_COMMAND" >&2' ERR
+PATH=$prefix/bin:$PATH
+cd "$work"
+
+troupe-mpicc -c "$here/mpi/standard.c"
+troupe-mpicc standard.o -o standard
+./standard
+troupe-mpiexec -n 8 ./standard
+troupe-mpiexec -np 2 ./standard threads
+
+cmake -S "$here/mpi" -B . -G Ninja -DMPI_HOME="$prefix/lib/troupe/mpi" >/dev/null
+cmake --build .
+[[ $(troupe run -n 3 ./survivor | uniq) == '300, restored 4 bytes' ]]
+
+# build STATEMENT COMPILER...: builds a.out. Its unused function calls what troupe lacks.
+build() {
+  "${@:2}" -Wall -Wextra -pedantic -Werror - <<<"#include <mpi.h>
+    #define W MPI_COMM_WORLD
+    int x[2];
+    void Unused(MPI_File* file) { MPI_File_close(file); }
+    int main(void) { MPI_Init(0, 0); MPI_Comm_rank(W, x); $1; return MPI_Finalize(); }"
+}
+# fails ERROR COMMAND...
+fails() { ! "${@:2}" >log 2>&1 && grep -qF -- "$1" log || ! cat log; }
+
+fails MPI_Win_fence__troupe_has_no_one_sided_calls build 'MPI_Win_fence(0, 0)' troupe-mpicc -xc
+build 'MPI_Win_fence(0, 0)' troupe-mpicxx -xc++ -std=c++98 -DTROUPE_MPI_FAIL_LATE
+fails MPI_Win_fence__troupe_has_no_ ./a.out
+while IFS='|' read -r statement error; do
+  build "$statement" troupe-mpicc -xc -std=c89
+  fails "$error" ./a.out
+done <<'END'
+MPI_Send(x, 1, MPI_INT, 2, 0, W)|MPI_Send() got the rank 2, but it must be from 0 to 0
+MPI_Barrier((MPI_Comm)x)|MPI_Barrier() got a freed or unknown communicator
+MPI_Scan(x, x + 1, 1, MPI_FLOAT, MPI_BOR, W)|got an operation that is not defined for MPI_FLOAT
+MPI_Sendrecv(x, 2, MPI_INT, 0, 0, x, 1, MPI_INT, 0, 0, W, 0)|has room for 4 bytes, but rank 0
+MPI_Finalize()|must be called between MPI_Init() and MPI_Finalize()
+END
+build 'if (*x) MPI_Barrier(W)' troupe-mpicc -xc
+fails 'in Barrier(), but that rank has finished' troupe run -n 2 ./a.out
