@@ -45,15 +45,18 @@ struct BagOptions {
   int tries = 1;
   // If true, workers run the tasks in child processes, so that no task can crash a node. False
   // saves a few microseconds per task and one copy of each blob, but crashing tasks can then kill
-  // several nodes at once. Even with false, nodes use child processes in three cases: after a
-  // worker or a child process has died, for the duplicate runs of slow tasks (`second_copies`), and
-  // if `votes` is above 1.
+  // several nodes at once. Even with false, nodes use child processes after a worker or a child
+  // process has died, for the duplicate runs of slow tasks (`second_copies`), if `votes` is above
+  // 1, and with a `time_limit`.
   bool isolate = true;
   // If true, an idle worker starts a duplicate run of a task that takes much longer than the
   // others.
   bool second_copies = true;
   // A volunteer loses its tasks if the bag hears nothing from it for this long: 1 s to 1 hour.
   absl::Duration volunteer_silence = absl::Seconds(30);
+  // A run of a task that takes longer is stopped, and counts as one that has thrown. The time
+  // includes the start of a child process, but not the wait for a free worker.
+  absl::Duration time_limit = absl::InfiniteDuration();
 
   friend bool operator==(const BagOptions&, const BagOptions&) = default;
 };
@@ -64,7 +67,7 @@ struct TaskEnd {
   bool failed = false;
   std::string result;  // Empty if the task has failed. FromBytes() converts it.
   std::string error;   // If the task has failed: its last error.
-  int tries = 0;       // If the task has failed: the number of its recorded runs.
+  int tries = 0;       // If the task has failed: the number of its recorded runs. 0 if cancelled.
   // The workers that have returned the result. If the task has failed: all workers that tried it.
   std::vector<std::string> workers;
 };
@@ -121,6 +124,9 @@ class Bag {
   Task<std::vector<TaskEnd>> Failed() const;
   Task<BagStatus> Status() const;
 
+  // Stops the `count` tasks from the number `first` on, whether they run or wait. They fail with
+  // the error "cancelled". Skips the tasks that have ended or do not exist.
+  Task<void> Cancel(uint64_t first, uint64_t count = 1) const;
   // Stops the tasks, and deletes the bag with all results. Does nothing if the bag does not exist.
   Task<void> Erase() const;
 

@@ -31,8 +31,8 @@ class TaskContext {
   virtual uint64_t number() const = 0;            // The number of the task in its bag.
   virtual const std::string& common() const = 0;  // BagOptions::common.
   virtual const std::string& worker() const = 0;  // The name of the node or volunteer.
-  // Returns true once nobody needs the result any more, for example because the bag was erased, or
-  // because a second copy of the task has finished. The function may then return any result.
+  // Returns true once nobody needs the result any more, for example because the task was
+  // cancelled, or a second copy of it has finished. The function may then return any result.
   virtual bool stopped() const = 0;
 
   virtual Blobs& blobs() = 0;

@@ -23,6 +23,8 @@ interface TaskBag $Troupe.actor(state = "TaskBagState") {
   # Like next(), but returns the tasks from `first` on, up to the first task that has not ended.
   failures @4 (first :UInt64) -> BagEnds $Troupe.readOnly;
   status @5 () -> BagFigures $Troupe.readOnly;
+  cancel @9 (first :UInt64, count :UInt64) -> (refusal :Text, passed :UInt64);
+  # Deals with the first `passed` of the `count` numbers. The caller asks again for the others.
   erase @6 () -> ();
 
   # ---- For workers. There are two methods, so that permissions can allow only the second one.
@@ -44,6 +46,7 @@ struct BagSettings {  # See BagOptions.
   isolate @5 :Bool;
   secondCopies @6 :Bool;
   volunteerSilenceNanos @7 :Int64;
+  timeLimitNanos @8 :Int64 = 0x7fffffffffffffff;  # The default means no limit.
 }
 
 struct BagEnd {  # See TaskEnd.
@@ -96,6 +99,7 @@ struct BagOrders {  # See WorkerOrders (bag_messages.h).
   dropped @5 :List(UInt64);
   isolateAll @6 :Bool;
   askAgainMillis @7 :UInt32;
+  timeLimitNanos @8 :Int64;  # As in BagSettings.
   struct Given {
     ticket @0 :UInt64;
     number @1 :UInt64;

@@ -67,6 +67,15 @@ Task<void> AddToBag(BagRef bag, uint64_t first, std::vector<std::string> inputs)
   }
 }
 
+Task<void> CancelInBag(BagRef bag, uint64_t first, uint64_t count) {
+  for (uint64_t passed = 0; passed < count;) {
+    auto cancelling = bag.Cancel(first + passed, count - passed);
+    const auto answer = co_await cancelling;
+    ThrowIfBagRefused(bag, answer.refusal);
+    passed += answer.passed;
+  }
+}
+
 // Calls `ask` until the bag no longer answers "wait", and returns the ended tasks from its answer.
 Task<std::vector<TaskEnd>> AwaitEnds(Client& client, BagRef bag,
                                      std::function<EndsCall(const compute::BagWatcher::Ref&)> ask) {
@@ -127,6 +136,7 @@ Task<BagStatus> AskBagStatus(BagRef bag) {
 std::string Describe(const TaskEnd& end) {
   const std::string where = absl::StrJoin(end.workers, ", ");
   if (!end.failed) return absl::StrCat("task ", end.number, " has a result from ", where);
+  if (end.tries == 0) return absl::StrCat("task ", end.number, " was cancelled");
   return absl::StrCat("task ", end.number, " failed after ", end.tries,
                       end.tries == 1 ? " try" : " tries", " on ", where, ": ", end.error);
 }
@@ -157,6 +167,10 @@ Task<std::vector<TaskEnd>> Bag::Failed() const {
 }
 
 Task<BagStatus> Bag::Status() const { return AskBagStatus(client_->Get<compute::TaskBag>(name_)); }
+
+Task<void> Bag::Cancel(uint64_t first, uint64_t count) const {
+  return CancelInBag(client_->Get<compute::TaskBag>(name_), first, count);
+}
 
 Task<void> Bag::Erase() const { return client_->Get<compute::TaskBag>(name_).Erase(); }
 

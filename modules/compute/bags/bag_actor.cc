@@ -105,6 +105,12 @@ class TaskBagActor final : public compute::TaskBag::Actor, public Watching {
     }
     return kj::READY_NOW;
   }
+  Task<compute::TaskBag::CancelReply> Cancel(uint64_t first, uint64_t count) override {
+    if (!book_) co_return {kBagNotOpen, 0};
+    const uint64_t passed = book_->Cancel(first, count);
+    AfterTurn();
+    co_return {"", passed};
+  }
   Task<void> Erase() override {
     if (head_.listed) CloseJob(context(), Job::Kind::kBag, name());
     WakeWatchers();

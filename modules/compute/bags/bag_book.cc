@@ -37,6 +37,7 @@ std::string WhyWrong(const BagOptions& options) {
   }
   if (options.function.size() > 1024) return "BagOptions::function may have 1024 bytes";
   if (options.workers > BagOptions::Workers::kAll) return "BagOptions::workers is unknown";
+  if (options.time_limit <= absl::ZeroDuration()) return "BagOptions::time_limit must be positive";
   if (options.volunteer_silence < absl::Seconds(1) || options.volunteer_silence > absl::Hours(1)) {
     return absl::StrCat("BagOptions::volunteer_silence must be 1s to 1h, got ",
                         absl::FormatDuration(options.volunteer_silence));
@@ -65,7 +66,7 @@ std::string BagBook::Add(uint64_t first, std::span<const std::string_view> input
       tables_.tasks.Put(number, {std::string(inputs[number - first])});
     }
     if (until > from) {
-      tables_.fresh.Put(from, until - 1);
+      tables_.fresh.Put(until - 1, from);
       head_.tasks += until - from;
       new_work_ = true;
     }
@@ -73,6 +74,34 @@ std::string BagBook::Add(uint64_t first, std::span<const std::string_view> input
   }
   EndTurn();
   return "";
+}
+
+uint64_t BagBook::Cancel(uint64_t first, uint64_t count) {
+  uint64_t passed = 0;
+  for (size_t bytes = 0; passed < count && bytes < kDismissBytesPerTurn;) {
+    const auto task = tables_.tasks.From(first + passed);
+    if (!task || task->first - first >= count) {
+      passed = count;
+      break;
+    }
+    const auto& [number, record] = *task;
+    passed = number - first + 1;
+    bytes += record.input.size() + kBytesPerChangedTask;
+    if (record.end) continue;
+    TakeFromFresh(number);
+    EndTask(number, record, {.failed = true, .result = "", .error = "cancelled", .workers = {}});
+  }
+  EndTurn();
+  return passed;
+}
+
+void BagBook::TakeFromFresh(uint64_t number) {
+  const auto range = tables_.fresh.From(number);
+  if (!range || range->second > number) return;
+  const auto [last, first] = *range;
+  tables_.fresh.Erase(last);
+  if (first < number) tables_.fresh.Put(number - 1, first);
+  if (number < last) tables_.fresh.Put(last, number + 1);
 }
 
 WorkerOrders BagBook::OnReport(absl::Time now, WorkerReport report) {
@@ -83,6 +112,7 @@ WorkerOrders BagBook::OnReport(absl::Time now, WorkerReport report) {
   if (report.bag != head_.id) {
     orders.function = options_.function;
     orders.common = options_.common;
+    orders.time_limit = options_.time_limit;
     return orders;
   }
   Worker& worker = Admit(now, report);

@@ -52,6 +52,9 @@ class BagBook {
   // Adds one task for each input, numbered from `first` on. Returns an error message if the
   // arguments are invalid, else an empty text.
   std::string Add(uint64_t first, std::span<const std::string_view> inputs);
+  // Cancels tasks from `first` on. Returns with how many of the `count` numbers this turn has
+  // dealt.
+  uint64_t Cancel(uint64_t first, uint64_t count);
   WorkerOrders OnReport(absl::Time now, WorkerReport report);
   void OnNodeGone(const std::string& node);
   // Takes the tasks back from volunteers that have been silent for too long. One call does a
@@ -75,6 +78,7 @@ class BagBook {
   void Dismiss(Worker& worker, Parting parting);
   void TakeOutcome(absl::Time now, Worker& worker, WorkerReport::Finished finished);
   void EndTask(uint64_t number, const TaskRecord& record, TaskEnd end);
+  void TakeFromFresh(uint64_t number);
   void StrikeLosers(const TaskRecord& record);
   TriedBy WhoHasTried(const TaskRecord& record) const;
   bool IsSetAside(const WorkerId& id) const;

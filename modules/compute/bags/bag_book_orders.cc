@@ -163,14 +163,14 @@ void BagBook::GiveFresh(Handout& out) {
   while (out.wants()) {
     const auto range = tables_.fresh.From(0);
     if (!range) return;
-    auto [number, last] = *range;
-    tables_.fresh.Erase(number);
+    auto [last, number] = *range;
+    tables_.fresh.Erase(last);
     for (; number <= last && out.wants(); ++number) {
       TaskRecord record = OpenTask(number);
       Give(out, number, record, false);
       if (options_.votes > 1) Store(number, record);
     }
-    if (number <= last) tables_.fresh.Put(number, last);
+    if (number <= last) tables_.fresh.Put(last, number);
   }
 }
 
@@ -235,6 +235,7 @@ bool BagBook::MayRun(const Handout& out, uint64_t number, const TaskRecord& reco
 // their deaths do not harm the cluster.
 bool BagBook::IsolatesAll(const WorkerId& id) const {
   if (options_.isolate || head_.crashed) return true;
+  if (options_.time_limit != absl::InfiniteDuration()) return true;  // A thread cannot be killed.
   return !id.volunteer && (options_.votes > 1 || head_.suspects > 0);
 }
 

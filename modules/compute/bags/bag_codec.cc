@@ -13,6 +13,10 @@ constexpr char kOnlyInput = '\0';
 
 std::string CopyOfData(capnp::Data::Reader data) { return std::string(ViewOfData(data)); }
 
+absl::Duration ReadTimeLimit(int64_t nanos) {
+  return nanos == INT64_MAX ? absl::InfiniteDuration() : absl::Nanoseconds(nanos);
+}
+
 template <typename Struct, typename Fill>
 std::string PackStruct(Fill fill) {
   capnp::word scratch[64] = {};
@@ -99,6 +103,7 @@ void ToWire(const WorkerOrders& orders, compute::BagOrders::Builder out) {
   out.setBag(orders.bag);
   out.setFunction(DataOfView(orders.function));
   out.setCommon(DataOfView(orders.common));
+  out.setTimeLimitNanos(absl::ToInt64Nanoseconds(orders.time_limit));
   auto tasks = out.initTasks(orders.tasks.size());
   for (unsigned i = 0; const auto& task : orders.tasks) {
     tasks[i].setTicket(task.ticket);
@@ -118,6 +123,7 @@ WorkerOrders FromWire(compute::BagOrders::Reader in) {
   orders.bag = in.getBag();
   orders.function = CopyOfData(in.getFunction());
   orders.common = CopyOfData(in.getCommon());
+  orders.time_limit = ReadTimeLimit(in.getTimeLimitNanos());
   for (auto task : in.getTasks()) {
     orders.tasks.push_back(
         {task.getTicket(), task.getNumber(), CopyOfData(task.getInput()), task.getIsolate()});
@@ -182,6 +188,7 @@ std::string PackValue(const BagOptions& options) {
     out.setIsolate(options.isolate);
     out.setSecondCopies(options.second_copies);
     out.setVolunteerSilenceNanos(absl::ToInt64Nanoseconds(options.volunteer_silence));
+    out.setTimeLimitNanos(absl::ToInt64Nanoseconds(options.time_limit));
   });
 }
 
@@ -194,7 +201,8 @@ void UnpackValue(std::string_view bytes, BagOptions& out) {
            in.getTries(),
            in.getIsolate(),
            in.getSecondCopies(),
-           absl::Nanoseconds(in.getVolunteerSilenceNanos())};
+           absl::Nanoseconds(in.getVolunteerSilenceNanos()),
+           ReadTimeLimit(in.getTimeLimitNanos())};
   });
 }
 

@@ -14,7 +14,8 @@ namespace troupe {
 // A worker gets no further task while the inputs of its tasks have this size.
 inline constexpr size_t kLeasedBytesMax = 4 << 20;
 // The bag takes the tasks back from silent volunteers, one volunteer after another. Once one run of
-// the actor (a turn) has changed this many bytes of state, the rest waits for a later turn.
+// the actor (a turn) has changed this many bytes of state, the rest waits for a later turn. The
+// same holds for cancelling tasks.
 inline constexpr size_t kDismissBytesPerTurn = 4 << 20;
 // Changing one task dirties about two 4 KiB pages of the actor's state, plus the pages that hold
 // the task's input.

@@ -47,8 +47,9 @@ void BagLink::Poke() {
 Task<void> BagLink::Run() {
   while (true) {
     if (Now() >= JamAt()) ReturnWaiting();
+    const absl::Time next_overdue = StopOverdue();
     if (const absl::Time due = NextReport(); due > Now()) {
-      auto sleep = wakeup_.Sleep(std::min(due, JamAt()) - Now());
+      auto sleep = wakeup_.Sleep(std::min({due, JamAt(), next_overdue}) - Now());
       co_await sleep;
       continue;
     }
@@ -132,7 +133,8 @@ void BagLink::Obey(const WorkerReport& report, WorkerOrders orders) {
   if (orders.bag != bag_id_) {
     DropAll();
     bag_id_ = orders.bag;
-    shared_.reset(new SharedByTasks{bag_, std::move(orders.function), std::move(orders.common)});
+    shared_.reset(new SharedByTasks{bag_, std::move(orders.function), std::move(orders.common),
+                                    orders.time_limit});
     size_ = {};
     poked_ = true;
     return;
@@ -201,6 +203,24 @@ absl::Time BagLink::JamAt() const {
     if (!task->started) return task->arrived + kTaskJamAfter;
   }
   return absl::InfiniteFuture();
+}
+
+// Stops the tasks that have reached their time limit. Returns when the next running task will.
+absl::Time BagLink::StopOverdue() {
+  absl::Time next = absl::InfiniteFuture();
+  if (open_.empty() || shared_->time_limit == absl::InfiniteDuration()) return next;
+  for (auto entry = open_.begin(); entry != open_.end();) {
+    HeldTask& task = *entry++->second;
+    if (!task.started) continue;
+    if (const absl::Time end = task.started_at + shared_->time_limit; end > Now()) {
+      next = std::min(next, end);
+      continue;
+    }
+    task.stopped = true;
+    Finish(task.ticket, {RunOutcome::Kind::kThrew, "it ran longer than its time limit of " +
+                                                       absl::FormatDuration(shared_->time_limit)});
+  }
+  return next;
 }
 
 void BagLink::ReturnWaiting() {

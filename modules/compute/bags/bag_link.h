@@ -44,6 +44,7 @@ class BagLink {
   // Resolves once the link has told the bag that the worker leaves.
   kj::Promise<void> Left() { return running_.addBranch(); }
 
+  const std::string& bag() const { return bag_; }
   // Returns how many threads this link needs for long tasks that it has or has asked for.
   size_t threads_taken() const { return size_.long_tasks() ? open_.size() + asked_ : 0; }
 
@@ -60,6 +61,7 @@ class BagLink {
   void DropAll();
   absl::Time JamAt() const;
   void ReturnWaiting();
+  absl::Time StopOverdue();
   void Finish(uint64_t ticket, RunOutcome outcome);
   absl::Time Now() const { return client_.host().clock().Now(); }
 

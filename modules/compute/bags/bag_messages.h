@@ -59,10 +59,11 @@ struct WorkerOrders {
   };
   std::string refusal;  // If not empty, the worker must drop all tasks of this bag.
   // The id of the bag. If the worker's report had another id, the bag has ignored the report. It
-  // then sends no tasks, only `function` and `common` (the data that all its tasks share).
+  // then sends no tasks, only these three of its options.
   uint64_t bag = 0;
   std::string function;
   std::string common;
+  absl::Duration time_limit;
 
   std::vector<Given> tasks;
   std::vector<uint64_t> dropped;  // Held tickets whose results the bag does not want any more.

@@ -62,8 +62,8 @@ class BagTable {
 struct BagTables {
   BagHead& head;
   BagTable<uint64_t, TaskRecord>& tasks;  // By number.
-  // The tasks that no worker has had yet, as ranges of task numbers. The key is the first number of
-  // a range, and the value is the last.
+  // The tasks that no worker has had yet, as ranges of task numbers. The key is the last number of
+  // a range, and the value is the first.
   BagTable<uint64_t, uint64_t>& fresh;
   // The retry queue: the numbers of the tasks that need another run, oldest first. Workers get
   // these before the tasks in `fresh`.

@@ -52,7 +52,7 @@ size_t BagWorker::ThreadsFor(const BagLink& link) const {
   for (const auto& [name, bag] : bags_) {
     if (bag.link.get() != &link) free -= std::min(free, bag.link->threads_taken());
   }
-  return free;
+  return free == 0 && threads_.HasSpareFor(link.bag()) ? 1 : free;
 }
 
 // Offers the free threads to all bags in round-robin order. The bag that has freed them (`by`)

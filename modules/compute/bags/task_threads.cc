@@ -19,16 +19,46 @@ constexpr absl::Duration kWorkerUnableAfter = absl::Seconds(30);
 // A child process that has had no task for this long is ended, to free its memory. The limit is not
 // shorter because a new child may take long to start.
 constexpr absl::Duration kTaskProcessIdleMax = absl::Minutes(1);
+// A task is old after this time. Before, other bags rather wait for it than share its core.
+constexpr absl::Duration kTaskOldAfter = absl::Seconds(10);
+// How many tasks may run beyond the regular number. Few, because each may need much memory.
+constexpr size_t kSpareTasksMax = 4;
+constexpr size_t kSpareThreadsMax = 64;  // A stopped task may keep its thread for ever.
 
 }  // namespace
 
 struct TaskThreads::Shared {
+  using Queue = std::deque<std::shared_ptr<HeldTask>>;
   struct Slot {
     std::shared_ptr<HeldTask> running;
     BlockingThread* idle = nullptr;  // Set while the thread waits for a task.
     bool failed = false;             // The thread could not start a process for its last task.
     bool resting = false;
+
+    bool stuck() const { return running != nullptr && running->stopped; }
+    bool busy() const { return resting || (running != nullptr && !running->stopped); }
   };
+
+  // These four need the mutex.
+  size_t Count(auto which) const { return std::ranges::count_if(slots, which); }
+  size_t Regular() const {
+    const size_t lost = std::max(Count(&Slot::stuck), kSpareThreadsMax) - kSpareThreadsMax;
+    return options.how.threads - std::min(lost, options.how.threads);
+  }
+  bool HasSpareFor(absl::Time now, const std::string& bag) const {
+    const size_t old = Count([&](const Slot& slot) {
+      return slot.busy() && !slot.resting && now - slot.running->started_at >= kTaskOldAfter &&
+             slot.running->shared->bag != bag;
+    });
+    return old >= options.how.threads && old < Regular() + kSpareTasksMax &&
+           old == Count(&Slot::busy);
+  }
+  // Returns the first task of the queue that may start now.
+  Queue::iterator NextTask(absl::Time now) {
+    if (Count(&Slot::busy) < Regular()) return queue.begin();
+    return std::ranges::find_if(queue,
+                                [&](auto& task) { return HasSpareFor(now, task->shared->bag); });
+  }
 
   // Call this, with the mutex held, when no thread or child process could be started for a task.
   // Returns the outcome to report: kReturned at first, kUnable if the worker has failed for long.
@@ -47,7 +77,7 @@ struct TaskThreads::Shared {
 
   std::mutex mutex;  // Guards the rest.
   Host* host;        // Null once the TaskThreads object is gone.
-  std::deque<std::shared_ptr<HeldTask>> queue;
+  Queue queue;
   HeldTasks done;
   std::vector<Slot> slots;                            // One for each thread.
   absl::Time failing_since = absl::InfiniteFuture();  // No task has run since this failed start.
@@ -66,9 +96,8 @@ class TaskThreads::Runner final : public TaskContext {
         AwaitTask();
         continue;
       }
-      const absl::Time start = thread_.host().clock().Now();
       task_->outcome = RunHeldTask();
-      task_->took = thread_.host().clock().Now() - start;
+      task_->took = thread_.host().clock().Now() - task_->started_at;
       if (task_->outcome.kind == RunOutcome::Kind::kUnable) ReturnTaskAndRest();
     }
   }
@@ -94,9 +123,12 @@ class TaskThreads::Runner final : public TaskContext {
       shared_->failing_since = absl::InfiniteFuture();
       HandBack(std::move(task_));
     }
-    if (!shared_->queue.empty()) {
-      task_ = std::move(shared_->queue.front());
-      shared_->queue.pop_front();
+    slot = {nullptr, nullptr, slot.failed};
+    const absl::Time now = thread_.host().clock().Now();
+    if (const auto next = shared_->NextTask(now); next != shared_->queue.end()) {
+      task_ = std::move(*next);
+      shared_->queue.erase(next);
+      task_->started_at = now;
       task_->started = true;
     }
     slot = {task_, task_ == nullptr ? &thread_ : nullptr, slot.failed};
@@ -182,9 +214,8 @@ class TaskThreads::Runner final : public TaskContext {
 
 TaskThreads::TaskThreads(Machine& machine, Host& host, TaskThreadsOptions options,
                          std::function<void(HeldTasks)> on_done)
-    : machine_(machine),
-      shared_(std::make_shared<Shared>()),
-      threads_max_(options.how.threads == 0 ? 2 : options.how.threads) {
+    : machine_(machine), shared_(std::make_shared<Shared>()) {
+  if (options.how.threads == 0) options.how.threads = 2;
   shared_->options = std::move(options);
   shared_->on_done = std::move(on_done);
   shared_->host = &host;
@@ -206,7 +237,12 @@ void TaskThreads::Add(const HeldTasks& tasks) {
     threads_[i]->inbox()->Post([idle] { idle->Unpark(); });
     --wanted;
   }
-  while (wanted > 0 && threads_.size() < threads_max_ && StartThread()) --wanted;
+  if (wanted == 0) return;
+  const size_t most = shared_->HasSpareFor(shared_->host->clock().Now(), tasks[0]->shared->bag)
+                          ? shared_->Count(&Shared::Slot::busy) + 1
+                          : shared_->Regular();
+  const size_t stuck = shared_->Count(&Shared::Slot::stuck);
+  while (wanted > 0 && threads_.size() < most + stuck && StartThread()) --wanted;
 }
 
 // The caller must hold the mutex. If the thread cannot be started, the tasks stay in the queue
@@ -223,6 +259,9 @@ bool TaskThreads::StartThread() {
       shared_->host->log().Warning("this worker gives tasks back", {{"reason", start_error_}});
     }
     return false;
+  }
+  if (slot + 1 == shared_->options.how.threads + kSpareThreadsMax) {
+    shared_->host->log().Warning("stopped tasks keep all spare threads: restart this worker");
   }
   start_error_.clear();
   shared_->slots.emplace_back();
@@ -250,9 +289,13 @@ HeldTasks TaskThreads::TakeBack(const std::function<bool(const HeldTask&)>& whic
 
 size_t TaskThreads::usable() const {
   const std::lock_guard lock(shared_->mutex);
-  return threads_max_ - std::ranges::count_if(shared_->slots, [](const Shared::Slot& slot) {
-           return slot.resting || (slot.running != nullptr && slot.running->stopped);
-         });
+  const size_t regular = shared_->Regular();
+  return regular - std::min(regular, shared_->Count(&Shared::Slot::resting));
+}
+
+bool TaskThreads::HasSpareFor(const std::string& bag) const {
+  const std::lock_guard lock(shared_->mutex);
+  return shared_->HasSpareFor(shared_->host->clock().Now(), bag);
 }
 
 }  // namespace troupe

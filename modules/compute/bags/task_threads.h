@@ -3,6 +3,9 @@
 // A thread starts only when a task finds no idle thread. The threads have a low priority. A
 // thread that cannot start a child process gives its task back, and rests for some seconds.
 //
+// Tasks may hang, so there are spare threads. One replaces each thread whose task was stopped but
+// has not returned. And a bag gets one if old tasks of other bags occupy all regular threads.
+//
 // Threads: use a TaskThreads object only on the event loop of its Host. The task threads may
 // outlive it, until their present tasks end.
 #pragma once
@@ -23,6 +26,7 @@ struct SharedByTasks {
   std::string bag;
   std::string function;
   std::string common;
+  absl::Duration time_limit;
   std::atomic<bool> isolate_all = false;
 };
 
@@ -34,6 +38,7 @@ struct HeldTask {
   std::string input;
   bool isolate = false;
   absl::Time arrived;
+  absl::Time started_at;  // Valid once `started` is true.
   std::atomic<bool> started = false;
   std::atomic<bool> stopped = false;
   // The task thread writes these two before it hands the task back.
@@ -65,8 +70,9 @@ class TaskThreads {
   // (give it back to the bag), but kUnable if for a long time no thread could be started at all.
   RunOutcome OutcomeOfWaiting();
   // Returns how many threads can take tasks. Leaves out threads that pause after failing to start a
-  // child process, and threads that still run a cancelled task.
+  // child process.
   size_t usable() const;
+  bool HasSpareFor(const std::string& bag) const;
 
  private:
   struct Shared;
@@ -75,7 +81,6 @@ class TaskThreads {
 
   Machine& machine_;
   const std::shared_ptr<Shared> shared_;
-  const size_t threads_max_;
   std::vector<kj::Own<ThreadHandle>> threads_;
   std::string start_error_;  // Empty unless the last start of a thread has failed.
 };

@@ -18,7 +18,7 @@ using ::testing::HasSubstr;
 using Workers = BagOptions::Workers;
 
 struct Work {
-  enum Kind : uint64_t { kPlain, kThrows, kCrashes, kSlowAtFirst, kThrowsOnA };
+  enum Kind : uint64_t { kPlain, kThrows, kCrashes, kSlowAtFirst, kThrowsOnA, kHangs };
   uint64_t millis = 0;
   Kind kind = kPlain;
 };
@@ -145,6 +145,7 @@ class Grid {
     };
     if (std::ranges::count_if(own, well) > 1) started_in_vain.insert(task.number());
     if (work.kind == Work::kThrowsOnA && worker == "a") throw std::runtime_error("no mount");
+    if (work.kind == Work::kHangs) task.Sleep(absl::Hours(1000));
     if (work.kind == Work::kSlowAtFirst && own.size() == 1) work.millis = 1'000'000;
     for (uint64_t left = work.millis; left > 0; left -= std::min<uint64_t>(left, 100)) {
       if (task.stopped()) return ++stopped_runs;

@@ -83,6 +83,43 @@ TEST(BagSim, StopsAStragglerWhoseCopyHasFinishedAndTheTasksOfAnErasedBag) {
   EXPECT_EQ(grid.stopped_runs, 7);
 }
 
+TEST(BagSim, TasksThatHangFailAtTheirTimeLimit) {
+  for (const Workers workers : {Workers::kNodes, Workers::kVolunteers}) {
+    Grid grid(1);
+    grid.AddVolunteer("ann", grid.program.task_functions());
+    std::vector<Work> work(7, {0, Work::kHangs});
+    work.resize(20, {1900});
+    grid.Fill({.workers = workers, .tries = 2, .time_limit = absl::Seconds(2)}, work);
+    EXPECT_THAT(grid.Collect(20), ElementsAre(0, 1, 2, 3, 4, 5, 6));
+    EXPECT_THAT(grid.ErrorOf(grid.bag->Results(0, 1)),
+                testing::ContainsRegex("2 tries .*: it ran longer than its time limit of 2s"));
+  }
+}
+
+TEST(BagSim, CancelsRunningAndWaitingTasks) {
+  Grid grid(1);
+  std::vector<Work> work(1500, {0, Work::kHangs});
+  work[0] = work[100] = work[1499] = {};
+  grid.Fill({}, work);
+  grid.cluster->Run(absl::Seconds(1));
+  grid.cluster->Await(grid.bag->Cancel(101, 1398));
+  grid.cluster->Await(grid.bag->Cancel(0, 100));
+  grid.cluster->Await(grid.bag->Cancel(1500, UINT64_MAX));
+  EXPECT_EQ(grid.Collect(1500).size(), 1497);
+  EXPECT_EQ(grid.starts.size(), 3 + 6);
+  EXPECT_THAT(grid.ErrorOf(grid.bag->Results(0, 2)), HasSubstr("task 1 was cancelled"));
+}
+
+TEST(BagSim, TasksThatHangWithoutALimitStopNoOtherBag) {
+  Grid grid(1);
+  grid.Fill({}, std::vector<Work>(20, {0, Work::kHangs}));
+  grid.cluster->Run(absl::Seconds(1));
+  const Bag other(grid.cluster->client("driver"), "other");
+  grid.cluster->Await(other.Open({.function = "work"}));
+  grid.cluster->Await(other.Map<uint64_t>(std::vector<Work>(900, {5})), absl::Seconds(15));
+  EXPECT_EQ(grid.cluster->Await(grid.bag->Status()).running, 6);
+}
+
 TEST(BagSim, BlamesNobodyWhenANodeLeaves) {
   Grid grid(1, {"a", "b", "c", "d"});
   grid.Fill({}, std::vector<Work>(40, {2000}));

@@ -53,7 +53,7 @@ pids+=($!)
 call_as() { "$command" call "${@:2}" --nodes "$address" --certs "$work/certs/$1" 2>&1 || true; }
 all_done() { [[ $(call_as client TaskBag/empty status) =~ \"done\":\ ?\"?100 ]]; }
 until all_done; do ((SECONDS < deadline)); sleep 0.1; done
-for call in TaskBag/empty:{open,add,next,results,failures,status,erase,work} \
+for call in TaskBag/empty:{open,add,next,results,failures,status,cancel,erase,work} \
   Jobs/all:{touch,close,watch}; do
   [[ $(call_as ann "${call%:*}" "${call#*:}") == *'not allowed'* ]]
 done

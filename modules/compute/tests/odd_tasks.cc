@@ -45,9 +45,9 @@ void RunCrashingTasks(Rank& me) {
   me.SetResult(result);
 }
 
-void RunTasksThatAllCrash(Rank& me) {
+void RunTasksThatCrashOrHang(Rank& me) {
   const Bag bag(me.client(), "abort");
-  me.Wait(bag.Open());
+  me.Wait(bag.Open({.time_limit = absl::Seconds(2)}));
   me.Wait(bag.Add(0, NumbersBelow(20)));
   for (uint64_t cursor = 0; cursor < 20;) cursor += me.Wait(bag.Next(cursor)).size();
   me.SetResult(absl::StrCat(me.Wait(bag.Failed()).size(), " failed"));
@@ -130,8 +130,11 @@ int main(int argc, char** argv) {
   troupe::Program program;
   program.Team("crash", troupe::RunCrashingTasks).Tasks("square", troupe::SquareOrCrash);
   program.Team("blobs", troupe::RunBlobTask).Tasks("append", troupe::Append);
-  program.Team("abort", troupe::RunTasksThatAllCrash);
-  program.Tasks("abort", [](uint64_t) -> uint64_t { std::abort(); });
+  program.Team("abort", troupe::RunTasksThatCrashOrHang);
+  program.Tasks("abort", [](uint64_t number) -> uint64_t {
+    while (number == 0) ::pause();
+    std::abort();
+  });
   program.Team("empty", troupe::RunEmptyTasks).Tasks("empty", [](uint64_t n) { return n; });
   program.Team("stop", troupe::StopBusyTask).Tasks("read", troupe::ReadForEver);
   program.Team("volunteers", troupe::RunOnVolunteers);
