@@ -46,7 +46,7 @@ struct MapReduceOptions {
   std::string function = "";
   // The input: first the files, then the blobs. All nodes must see each file under the same path,
   // below a directory of their setting shared-dirs. A directory stands for all files below it,
-  // sorted by path.
+  // sorted by path, except hidden, marker and checksum files. gzip is unpacked.
   std::vector<std::string> files = {};
   std::vector<Blob> blobs = {};
   // The size of each record of the input, at most 16 MiB. If 0, the input consists of lines.
@@ -59,8 +59,10 @@ struct MapReduceOptions {
   // The bytes of input for each map task. If 0, the size of the input decides: 32 MiB at most.
   uint64_t split_bytes = 0;
   std::string argument = "";  // For the constructor of the job's class. At most 60 KiB.
-  // A task fails if its pairs take more memory than this. At most 2 GiB.
-  uint64_t task_bytes_max = 1 << 30;
+  // The memory that each running task uses for input and pairs, however many there are: 64 KiB to
+  // 2 GiB. A line may take half of it, and a pair an eighth.
+  uint64_t task_bytes_max = 128 << 20;
+  absl::Duration task_time_limit = absl::InfiniteDuration();  // See BagOptions::time_limit.
   // The nodes erase each blob of the job, also of its output, if nobody has read it for this long.
   absl::Duration keep_unread = absl::Hours(24);
   // If true, the tasks run in child processes, so that a crash in Map() or Reduce() kills no node.
@@ -71,8 +73,8 @@ struct MapReduceOptions {
 };
 
 struct MapReduceResult {
-  std::vector<Blob> parts;  // The output of each reduce task, on two nodes.
-  uint64_t pairs = 0;       // In all parts.
+  std::vector<std::vector<Blob>> parts;  // The output of each reduce task, in order, on two nodes.
+  uint64_t pairs = 0;                    // In all parts.
   uint64_t input_bytes = 0;
   uint64_t shuffled_bytes = 0;  // The size of the outputs of all map tasks.
   uint32_t maps = 0;            // The number of map tasks.
@@ -83,7 +85,8 @@ namespace internal {
 Task<MapReduceResult> RunMapReduce(Client& client, std::string name, JobShape shape,
                                    MapReduceOptions options);
 Task<void> EraseMapReduce(Client& client, std::string name);
-Task<void> ReadParts(Client& client, std::vector<Blob> parts, std::function<void(SharedBytes)> use);
+Task<void> ReadParts(Client& client, std::vector<std::vector<Blob>> parts,
+                     std::function<void(SharedBytes)> use);
 }  // namespace internal
 
 template <typename Job>
@@ -111,17 +114,17 @@ class MapReduce {
     });
   }
 
-  // Returns the pairs of one element of MapReduceResult::parts.
-  Task<Output> Read(Blob part) const { return Read(*client_, part); }
+  // Returns the pairs of one blob of MapReduceResult::parts.
+  Task<Output> Read(Blob blob) const { return Read(*client_, blob); }
 
   // Stops the job, erases its output, and frees its name. Does nothing if there is no such job.
   Task<void> Erase() const { return internal::EraseMapReduce(*client_, name_); }
 
  private:
-  static Task<Output> Read(Client& client, Blob part) {
+  static Task<Output> Read(Client& client, Blob blob) {
     Output pairs;
-    auto reading =
-        internal::ReadParts(client, {part}, [&pairs](SharedBytes bytes) { pairs = Output(bytes); });
+    auto reading = internal::ReadParts(client, {std::vector(1, blob)},
+                                       [&pairs](SharedBytes bytes) { pairs = Output(bytes); });
     co_await reading;
     co_return pairs;
   }

@@ -29,13 +29,15 @@
 
 namespace troupe {
 
-// The lines of a text, each without its '\n'. The last line need not end with '\n'.
+// The lines of a text, each without its "\n" or "\r\n". The last line need not have one.
 class Lines {
  public:
   explicit Lines(std::string_view text) : rest_(text), line_(text.substr(0, text.find('\n'))) {}
   Lines begin() const { return *this; }
   std::default_sentinel_t end() const { return {}; }
-  std::string_view operator*() const { return line_; }
+  std::string_view operator*() const {
+    return line_.substr(0, line_.size() - line_.ends_with('\r'));
+  }
   void operator++() { *this = Lines(rest_.substr(std::min(line_.size() + 1, rest_.size()))); }
   bool operator==(std::default_sentinel_t) const { return rest_.empty(); }
 
@@ -46,14 +48,26 @@ class Lines {
 
 namespace internal {
 
-// The input of a task, piece by piece: lines or records for a map task, pairs for a reduce task.
+// The input of a map task, in pieces of whole lines or records.
 class PieceSource {
  public:
   virtual std::optional<SharedBytes> Next() = 0;
-  virtual std::string_view name() const { return {}; }  // The origin of the newest piece.
+  virtual std::string_view name() const = 0;  // The origin of the newest piece.
 
  protected:
   ~PieceSource() = default;
+};
+
+// The input of a reduce task: its keys in sorted order, each with its values.
+class KeySource {
+ public:
+  virtual std::optional<std::string_view> NextKey() = 0;
+  virtual std::optional<std::string_view> TakeValue() = 0;  // Valid until the next call.
+  virtual size_t LoadValues() = 0;  // Brings the remaining values into memory, and counts them.
+  virtual std::string_view LoadedValue(size_t index) = 0;  // Valid until NextKey().
+
+ protected:
+  ~KeySource() = default;
 };
 
 // A job, as the tasks see it.
@@ -61,7 +75,7 @@ class UntypedJob {
  public:
   virtual ~UntypedJob() = default;
   virtual void MapAll(PieceSource& in, PartWriter& out) const = 0;
-  virtual void ReduceAll(PieceSource& in, PartWriter& out) const = 0;  // `out` has one part.
+  virtual void ReduceAll(KeySource& in, PartWriter& out) const = 0;  // `out` has one part.
 };
 
 // Lets the tasks notice if the driver was compiled with other types than they were.
@@ -104,13 +118,13 @@ class PartitionedJob : public internal::UntypedJob {
  protected:
   void Route(const PassedAs<Key>& key, std::string_view value, internal::PartWriter& out) const {
     const internal::EncodedKey<Key> encoded(key);
-    const std::optional<size_t> part = PartOf(key, out.parts().size());
+    const std::optional<size_t> part = PartOf(key, out.parts());
     out.Add(part ? *part : out.PartOf(encoded.bytes()), encoded.bytes(), value);
   }
 };
 
 // A job that combines all values of a key into one value, such as a sum or a maximum. Each task
-// folds its values at once, so it sends only one pair for each key.
+// folds its values at once, so it sends only one pair for each key, unless its memory fills up.
 template <typename Key, typename Value>
 class FoldingJob : public PartitionedJob<Key> {
  public:
@@ -121,7 +135,15 @@ class FoldingJob : public PartitionedJob<Key> {
   class Out {
    public:
     void Add(const PassedAs<Key>& key, const PassedAs<Value>& value) {
-      AddEncoded(internal::EncodedKey<Key>(key).bytes(), value);
+      const size_t number = keys_.NumberOf(internal::EncodedKey<Key>(key).bytes());
+      if (number < sums_.size()) [[likely]] {
+        const size_t before = SumBytes(number).size();
+        job_.Fold(sums_[number].value, value);
+        if (SumBytes(number).size() > before) Charge(SumBytes(number).size() - before);
+      } else {
+        sums_.push_back({Value(value)});
+        Charge(sizeof(Sum) + SumBytes(number).size());
+      }
     }
     // The path of the file that Map() reads now, or a text like "blob 3".
     std::string_view source() const { return in_.name(); }
@@ -131,13 +153,19 @@ class FoldingJob : public PartitionedJob<Key> {
     struct Sum {  // Avoids std::vector<bool>.
       Value value;
     };
-    Out(const FoldingJob& job, internal::PieceSource& in, uint64_t bytes_max)
-        : job_(job), in_(in), keys_(sizeof(Value), bytes_max) {}
-    void AddEncoded(std::string_view key, const PassedAs<Value>& value) {
-      const size_t number = keys_.NumberOf(key);
-      if (number < sums_.size()) [[likely]]
-        return job_.Fold(sums_[number].value, value);
-      sums_.push_back({Value(value)});
+    Out(const FoldingJob& job, internal::PieceSource& in, internal::PartWriter& out)
+        : job_(job), in_(in), out_(out) {}
+    void Charge(size_t bytes) {
+      sum_bytes_ += bytes;
+      if (keys_.bytes() + sum_bytes_ > out_.memory().Eighths(2)) Flush();
+    }
+    void Flush() {
+      for (size_t i = 0; i < keys_.size(); ++i) {
+        job_.Route(internal::EncodedKey<Key>::Decode(keys_.key(i)), SumBytes(i), out_);
+      }
+      keys_ = {};
+      sums_.clear();
+      sum_bytes_ = 0;
     }
     std::string_view SumBytes(size_t number) const {
       return internal::ValueBytes<Value>(sums_[number].value);
@@ -145,8 +173,10 @@ class FoldingJob : public PartitionedJob<Key> {
 
     const FoldingJob& job_;
     internal::PieceSource& in_;
+    internal::PartWriter& out_;
     internal::KeyTable keys_;
     std::vector<Sum> sums_;
+    uint64_t sum_bytes_ = 0;
   };
 
   // Calls out.Add() for each pair. `input` has whole lines, or whole records, of one file or blob.
@@ -156,35 +186,19 @@ class FoldingJob : public PartitionedJob<Key> {
 
  private:
   void MapAll(internal::PieceSource& in, internal::PartWriter& out) const final {
-    Out table(*this, in, out.bytes_max());
+    Out table(*this, in, out);
     while (const auto piece = in.Next()) Map(piece->text(), table);
-    for (size_t i = 0; i < table.keys_.size(); ++i) {
-      this->Route(internal::EncodedKey<Key>::Decode(table.keys_.key(i)), table.SumBytes(i), out);
-    }
+    table.Flush();
   }
-  void ReduceAll(internal::PieceSource& in, internal::PartWriter& out) const final {
-    internal::SortedPairs sorted(out.bytes_max());
-    sorted.Add(FoldAll(in, out.bytes_max()));
-    sorted.Sort();
-    out.Reserve(sorted.bytes());
-    for (size_t i = 0; i < sorted.size(); ++i) {
-      const internal::RawPair pair = sorted[i];
-      out.Add(0, pair.key, pair.value);
-    }
-  }
-  std::string FoldAll(internal::PieceSource& in, uint64_t bytes_max) const {
-    Out table(*this, in, bytes_max);
-    while (const auto piece = in.Next()) {
-      for (std::string_view rest = piece->text(); !rest.empty();) {
-        const internal::RawPair pair = internal::TakePair(rest);
-        table.AddEncoded(pair.key, internal::DecodeValue<Value>(pair.value));
+  void ReduceAll(internal::KeySource& in, internal::PartWriter& out) const final {
+    while (const auto key = in.NextKey()) {
+      Value sum(internal::DecodeValue<Value>(*in.TakeValue()));
+      while (const auto more = in.TakeValue()) {
+        Fold(sum, internal::DecodeValue<Value>(*more));
+        out.memory().Check("one pair", internal::ValueBytes<Value>(sum).size(), 1);
       }
+      out.Add(0, *key, internal::ValueBytes<Value>(sum));
     }
-    std::string pairs;
-    for (size_t i = 0; i < table.keys_.size(); ++i) {
-      internal::AppendPair(pairs, table.keys_.key(i), table.SumBytes(i));
-    }
-    return pairs;
   }
 };
 
@@ -216,24 +230,29 @@ class GroupingJob : public PartitionedJob<Key> {
   // The values of one key, in the order of the input. There is at least one.
   class Values {
    public:
-    size_t size() const { return end_ - begin_; }
+    // Removes and returns the next value. A std::string_view is valid until the next call. Works
+    // for any number of values. All other functions need them in half of task_bytes_max.
+    std::optional<PassedAs<Value>> Take() {
+      const auto bytes = in_.TakeValue();
+      if (!bytes) return std::nullopt;
+      return internal::DecodeValue<Value>(*bytes);
+    }
+    size_t size() const { return in_.LoadValues() - begin_; }
     PassedAs<Value> operator[](size_t index) const {
-      return internal::DecodeValue<Value>(pairs_[begin_ + index].value);
+      return internal::DecodeValue<Value>(in_.LoadedValue(begin_ + index));
     }
     // For loops like `for (auto value : values)`.
     Values begin() const { return *this; }
     std::default_sentinel_t end() const { return {}; }
     PassedAs<Value> operator*() const { return (*this)[0]; }
     void operator++() { ++begin_; }
-    bool operator==(std::default_sentinel_t) const { return begin_ == end_; }
+    bool operator==(std::default_sentinel_t) const { return size() == 0; }
 
    private:
     friend GroupingJob;
-    Values(const internal::SortedPairs& pairs, size_t begin, size_t end)
-        : pairs_(pairs), begin_(begin), end_(end) {}
-    const internal::SortedPairs& pairs_;
-    size_t begin_;
-    size_t end_;
+    explicit Values(internal::KeySource& in) : in_(in) {}
+    internal::KeySource& in_;
+    size_t begin_ = 0;
   };
 
   class Results {
@@ -256,7 +275,7 @@ class GroupingJob : public PartitionedJob<Key> {
   virtual void Reduce([[maybe_unused]] PassedAs<Key> key, [[maybe_unused]] Values values,
                       [[maybe_unused]] Results& results) const {
     if constexpr (std::is_same_v<Output, Pairs<Key, Value>>) {
-      for (const auto value : values) results.Add(key, value);
+      while (const auto value = values.Take()) results.Add(key, *value);
     } else {
       KJ_FAIL_REQUIRE("this job must override Reduce(), because its output has other types");
     }
@@ -267,15 +286,10 @@ class GroupingJob : public PartitionedJob<Key> {
     Out typed(*this, in, out);
     while (const auto piece = in.Next()) Map(piece->text(), typed);
   }
-  void ReduceAll(internal::PieceSource& in, internal::PartWriter& out) const final {
-    internal::SortedPairs sorted(out.bytes_max());
-    while (auto piece = in.Next()) sorted.Add(std::move(*piece));
-    sorted.Sort();
-    out.Reserve(sorted.bytes());
+  void ReduceAll(internal::KeySource& in, internal::PartWriter& out) const final {
     Results results(out);
-    for (size_t begin = 0, end; begin < sorted.size(); begin = end) {
-      end = sorted.EndOfKey(begin);
-      Reduce(internal::EncodedKey<Key>::Decode(sorted[begin].key), {sorted, begin, end}, results);
+    while (const auto key = in.NextKey()) {
+      Reduce(internal::EncodedKey<Key>::Decode(*key), Values(in), results);
     }
   }
 };

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -17,8 +18,23 @@
 
 namespace troupe::internal {
 
-// Throws FAILED if a task would hold more bytes of pairs than MapReduceOptions::task_bytes_max.
-void CheckTaskBytes(uint64_t bytes, uint64_t task_bytes_max);
+// How a task divides MapReduceOptions::task_bytes_max, in eighths:
+//
+//   map      input 1, folded keys 2, pairs 1, the same sorted 1, the node's copy of those 1
+//   reduce   input 2, the values of one key 4, pairs 1, the node's copy of those 1
+struct TaskMemory {
+  uint64_t bytes_max;
+
+  uint64_t Eighths(int count) const { return bytes_max / 8 * count; }
+  // Throws FAILED if `what`, which cannot be divided, takes more than its share.
+  void Check(const char* what, uint64_t bytes, int eighths) const;
+};
+
+inline constexpr size_t kPrefixBytes = 7;
+// Packs the start of a key into a number that sorts as the key does. The upper 7 bytes are the
+// key's first kPrefixBytes, padded with zeros. The lowest byte is the key's length, capped at
+// kPrefixBytes + 1.
+uint64_t PrefixOf(std::string_view key);
 
 // A key of any length, condensed to three numbers for fast comparison. For keys of up to
 // kExactBytes, equal digests mean equal keys.
@@ -61,9 +77,7 @@ struct KeyDigest {
 // Numbers the keys from 0 up, in the order in which it first sees them. Allocates only to grow.
 class KeyTable {
  public:
-  // `bytes_max` limits the memory. Each key is charged with its own bytes, its share of the hash
-  // table, and `value_bytes`.
-  KeyTable(size_t value_bytes, uint64_t bytes_max);
+  KeyTable();
 
   // Returns the number of the key. Adds the key if it is new.
   size_t NumberOf(std::string_view key) {
@@ -79,6 +93,7 @@ class KeyTable {
     }
   }
   size_t size() const { return starts_.size() - 1; }
+  uint64_t bytes() const;  // Its memory.
   std::string_view key(size_t number) const {
     return {keys_.data() + starts_[number], starts_[number + 1] - starts_[number]};
   }
@@ -94,8 +109,6 @@ class KeyTable {
   size_t Insert(size_t at, std::string_view key);
   void Grow();
 
-  const size_t value_bytes_;
-  const uint64_t bytes_max_;
   std::vector<Slot> slots_;
   size_t mask_;
   std::string keys_;
@@ -103,76 +116,54 @@ class KeyTable {
       0};  // Where each key begins in `keys_`, and where the last ends.
 };
 
-// Collects the pairs that a task makes, in one or more parts.
+// Collects the pairs that a task makes, in one or more parts, and hands them on in batches.
 class PartWriter {
  public:
+  using Sink = std::function<void(std::vector<std::string> parts)>;
   // Without `bounds`, a hash of the key chooses the part. With `bounds`, which must be sorted, a
   // key goes to part n, where n is the number of bounds that are less than or equal to the key.
-  PartWriter(size_t parts, std::optional<std::vector<std::string>> bounds, uint64_t bytes_max);
+  PartWriter(size_t parts, std::optional<std::vector<std::string>> bounds, TaskMemory memory,
+             Sink sink);
 
-  void Reserve(uint64_t bytes);  // Prepares for this many bytes in all parts together.
   size_t PartOf(std::string_view key) const;
-  // Throws FAILED if there is no such part, or if the pairs take more than `bytes_max`.
+  // Throws FAILED if there is no such part, or if the pair is too large.
   void Add(size_t part, std::string_view key, std::string_view value);
+  void Flush();  // Ends the batch. Call it after the last Add().
 
-  std::vector<std::string>& parts() { return parts_; }
+  size_t parts() const { return parts_.size(); }
   uint64_t pairs() const { return pairs_; }
-  uint64_t bytes_max() const { return bytes_max_; }
+  TaskMemory memory() const { return memory_; }
 
  private:
   std::vector<std::string> parts_;
   std::optional<std::vector<std::string>> bounds_;
   std::vector<uint64_t> bound_prefixes_;
   uint64_t pairs_ = 0;
-  uint64_t bytes_ = 0;
-  const uint64_t bytes_max_;
+  uint64_t bytes_ = 0;  // Of this batch.
+  const TaskMemory memory_;
+  const Sink sink_;
 };
 
 // Sorts pairs by key, without moving their bytes. Pairs with equal keys keep their order.
 class SortedPairs {
  public:
-  // `bytes_max` limits the memory. Each pair is charged with its own bytes plus 32.
-  explicit SortedPairs(uint64_t bytes_max) : bytes_max_(bytes_max) {}
-
-  void Add(SharedBytes pairs);
-  void Sort();  // Call it once, after the last Add() and before the functions below.
+  explicit SortedPairs(std::string pairs);
 
   size_t size() const { return entries_.size(); }
-  uint64_t bytes() const { return bytes_; }
-  RawPair operator[](size_t index) const {
-    // Prefetch a later pair: callers read the pairs in sorted order, which is scattered in memory.
-    if (index + kLookAhead < size()) {
-      const char* soon = Rest(entries_[index + kLookAhead]).data();
-      __builtin_prefetch(soon);
-      __builtin_prefetch(soon + 64);
-    }
-    std::string_view rest = Rest(entries_[index]);
-    return TakePair(rest);
-  }
-  // Returns the index of the next pair with another key, or size().
-  size_t EndOfKey(size_t index) const {
-    do ++index;
-    while (index < size() && entries_[index].prefix == kSameKey);
-    return index;
-  }
+  RawPair operator[](size_t index) const;
+  void CopyTo(std::byte* out) const;  // Writes as many bytes as the constructor got.
 
  private:
-  static constexpr size_t kLookAhead = 16;
-  static constexpr uint64_t kSameKey = UINT64_MAX;  // No key has this prefix.
   struct Entry {
-    uint64_t prefix;  // Some bytes of the key. After Sort(): kSameKey if the key is a repetition.
-    uint64_t place;   // The index in `pieces_` in the upper half, and the offset in the lower half.
+    uint64_t prefix;  // Some bytes of the key.
+    uint32_t offset;
+    uint32_t size;
   };
-  std::string_view Rest(const Entry& entry) const {
-    std::string_view text = pieces_[entry.place >> 32].text();
-    text.remove_prefix(uint32_t(entry.place));
-    return text;
-  }
+  std::string_view BytesOf(size_t index) const;
+  void Sort();
   void SortByPrefix(size_t begin, size_t end);
 
-  const uint64_t bytes_max_;
-  uint64_t bytes_ = 0;
-  std::vector<SharedBytes> pieces_;
+  const std::string pairs_;
   std::vector<Entry> entries_;
 };
 

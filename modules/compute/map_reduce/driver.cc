@@ -29,6 +29,7 @@ std::string ProblemOf(const MapReduceOptions& options) {
   if (std::ranges::count(options.blobs, Id128{}, &Blob::id))
     return "an element of blobs names no blob";
   if (options.keep_unread < absl::Minutes(1)) return "keep_unread must be at least one minute";
+  if (options.task_bytes_max < 64 << 10) return "task_bytes_max must be at least 64 KiB";
   for (const std::string& problem :
        {above("parts", options.parts, kPartsMax),
         above("record_bytes", options.record_bytes, kRecordBytesMax),
@@ -54,7 +55,7 @@ Settings SettingsOf(internal::JobShape shape, const MapReduceOptions& options) {
           options.sorted,
           options.parts,
           options.split_bytes,
-          options.task_bytes_max,
+          {options.task_bytes_max},
           absl::ToInt64Milliseconds(options.keep_unread),
           internal::KeyDigest(EncodePieces(InputsOf(options))).Hash()};
 }
@@ -75,7 +76,7 @@ class JobDriver {
       auto round = RunRound();
       co_await round;
     }
-    for (const Blob& output : outputs_) result_.shuffled_bytes += output.size;
+    for (const Blob& run : ListRuns()) result_.shuffled_bytes += run.size;
     co_return result_;
   }
   // Not empty if the job can never finish.
@@ -106,16 +107,16 @@ class JobDriver {
     const uint32_t parts = result_.parts.size();
     auto mapping = RunTasks(Step::kMap, to_map_, {.table = plan_, .parts = parts});
     co_await mapping;
-    for (uint32_t map : to_map_) outputs_[map] = ReportOf(Step::kMap, map).made;
+    for (uint32_t map : to_map_) outputs_[map] = BlobsOf(ResultOf(Step::kMap, map));
     if (round_ > 0) result_.maps_repeated += to_map_.size();
 
-    auto putting = bag_.Put(outputs_, settings_.Copies(kControlCopies));
+    auto putting = bag_.Put(ListRuns(), settings_.Copies(kControlCopies));
     const Blob list = co_await putting;
     auto indexing = RunTasks(Step::kIndex, {0}, {.list = list, .parts = parts});
     co_await indexing;
     const Report index = ReportOf(Step::kIndex, 0);
     NoteLostOutputs();
-    if (!index.made) co_return;
+    if (!to_map_.empty()) co_return;
 
     const std::vector<uint32_t> to_reduce = Missing(result_.parts);
     auto reducing = RunTasks(Step::kReduce, to_reduce, {index.list, index.made, parts});
@@ -123,10 +124,19 @@ class JobDriver {
     for (uint32_t part : to_reduce) NoteReduced(part);
   }
 
+  std::vector<Blob> ListRuns() {
+    std::vector<Blob> runs;
+    map_of_run_.clear();
+    for (uint32_t map = 0; map < outputs_.size(); ++map) {
+      runs.insert(runs.end(), outputs_[map].begin(), outputs_[map].end());
+      map_of_run_.resize(runs.size(), map);
+    }
+    return runs;
+  }
   void NoteLostOutputs() {
     const std::string_view lost = TailOf(Step::kIndex, 0);
-    for (size_t map = 0; map < outputs_.size() && map / 8 < lost.size(); ++map) {
-      if (lost[map / 8] >> map % 8 & 1) outputs_[map] = {};
+    for (size_t run = 0; run / 8 < lost.size(); ++run) {
+      if (lost[run / 8] >> run % 8 & 1) outputs_[map_of_run_.at(run)].clear();
     }
     to_map_ = Missing(outputs_);
   }
@@ -135,9 +145,10 @@ class JobDriver {
   // looks for all lost outputs (its index task), so that their map tasks can rerun in parallel.
   void NoteReduced(uint32_t part) {
     const Report report = ReportOf(Step::kReduce, part);
-    result_.parts[part] = report.made;
+    result_.parts[part] = BlobsOf(ResultOf(Step::kReduce, part));
     result_.pairs += report.count;
-    if (!report.made) outputs_.at(FromBytes<uint32_t>(TailOf(Step::kReduce, part))) = {};
+    if (report.made) return;
+    outputs_[map_of_run_.at(FromBytes<uint32_t>(TailOf(Step::kReduce, part)))].clear();
   }
 
   // Adds the tasks, unless an earlier driver has, and waits for their results. `indexes` is sorted.
@@ -188,10 +199,10 @@ class JobDriver {
     if (result == nullptr) kj::throwFatalException(Failed("the job's bag has foreign tasks"));
     return *result;
   }
-  static std::vector<uint32_t> Missing(const std::vector<Blob>& blobs) {
+  static std::vector<uint32_t> Missing(const std::vector<std::vector<Blob>>& blobs) {
     std::vector<uint32_t> missing;
     for (uint32_t i = 0; i < blobs.size(); ++i) {
-      if (!blobs[i]) missing.push_back(i);
+      if (blobs[i].empty()) missing.push_back(i);
     }
     return missing;
   }
@@ -202,8 +213,9 @@ class JobDriver {
   const MapReduceOptions& options_;
   uint32_t round_ = 0;
   Blob plan_;
-  std::vector<Blob> outputs_;     // Of each map task. Names no blob if the output is missing.
-  std::vector<uint32_t> to_map_;  // The map tasks of the next round.
+  std::vector<std::vector<Blob>> outputs_;  // The runs of each map task. None if one is missing.
+  std::vector<uint32_t> map_of_run_;        // For the last result of ListRuns().
+  std::vector<uint32_t> to_map_;            // The map tasks of the next round.
   MapReduceResult result_;
   std::string failure_;
 };
@@ -223,7 +235,8 @@ Task<MapReduceResult> RunMapReduce(Client& client, std::string name, JobShape sh
   auto opening = bag.Open({.function = options.function.empty() ? name : options.function,
                            .common = ToBytes(settings) + options.argument,
                            .tries = map_reduce::kJobTaskTries,
-                           .isolate = options.isolate});
+                           .isolate = options.isolate,
+                           .time_limit = options.task_time_limit});
   co_await opening;
 
   map_reduce::JobDriver driver(client, bag, settings, options);
@@ -248,11 +261,13 @@ Task<void> EraseMapReduce(Client& client, std::string name) {
   co_await erasing;
 }
 
-Task<void> ReadParts(Client& client, std::vector<Blob> parts,
+Task<void> ReadParts(Client& client, std::vector<std::vector<Blob>> parts,
                      std::function<void(SharedBytes)> use) {
   std::vector<map_reduce::BlobRange> ranges;
-  for (const Blob& part : parts) ranges.push_back({part, 0, part.size});
-  map_reduce::ReadAhead reads(Blobs(client), client.timer(), std::move(ranges), 0);
+  for (const auto& part : parts) {
+    for (const Blob& blob : part) ranges.push_back({blob, 0, blob.size});
+  }
+  map_reduce::ReadAhead reads(Blobs(client), client.timer(), std::move(ranges), 1);
   while (!reads.done()) {
     auto reading = reads.Next();
     SharedBytes bytes = co_await reading;

@@ -70,7 +70,7 @@ void JobBag::Note(TaskEnd end) {
   }
   const auto report = HeadOf<Report>(end.result);
   const bool is_output = TaskName::Of(end.number).step == Step::kReduce;
-  if (report.made) (is_output ? outputs_ : scratch_).insert(report.made);
+  for (const Blob& blob : BlobsOf(end.result)) (is_output ? outputs_ : scratch_).insert(blob);
   if (report.list) scratch_.insert(report.list);
   results_[end.number] = std::move(end.result);
 }

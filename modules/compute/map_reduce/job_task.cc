@@ -1,7 +1,6 @@
 #include "troupe/compute/map_reduce/job_task.h"
 
-#include "absl/strings/str_cat.h"
-#include "troupe/compute/map_file.h"
+#include "troupe/compute/bag.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/host.h"
 
@@ -9,43 +8,7 @@ namespace troupe::map_reduce {
 namespace {
 
 constexpr size_t kReadsAhead = 8;  // Enough to hide the round trips to the other nodes.
-
-class InputPieces final : public internal::PieceSource {
- public:
-  InputPieces(const JobTask& task, const std::vector<Piece>& pieces)
-      : task_(task), pieces_(pieces) {}
-
-  std::optional<SharedBytes> Next() override {
-    while (next_ < pieces_.size()) {
-      const Piece& piece = pieces_[next_++];
-      name_ = piece.name;
-      if (task_.context.stopped()) kj::throwFatalException(Failed("the task was stopped"));
-      SharedBytes bytes =
-          ReadPiece(piece, task_.settings.record_bytes, [&](uint64_t offset, uint64_t size) {
-            return piece.blob ? task_.Get({piece.blob, offset, size})
-                              : MapInputFile(piece, offset, size);
-          });
-      if (bytes.size() > 0) return bytes;
-    }
-    name_ = {};
-    return std::nullopt;
-  }
-  std::string_view name() const override { return name_; }
-
- private:
-  static SharedBytes MapInputFile(const Piece& piece, uint64_t offset, uint64_t size) {
-    const absl::StatusOr<SharedBytes> bytes = MapFile(piece.name, offset, size);
-    if (!bytes.ok()) kj::throwFatalException(Failed(std::string(bytes.status().message())));
-    if (bytes->size() == size) return *bytes;
-    kj::throwFatalException(Failed(absl::StrCat("the file had ", piece.input_bytes,
-                                                " bytes when the job began, but now less")));
-  }
-
-  const JobTask& task_;
-  const std::vector<Piece>& pieces_;
-  size_t next_ = 0;
-  std::string_view name_;
-};
+constexpr size_t kTaskBlobsMax = (kTaskBytesMax - sizeof(Report)) / sizeof(Blob);
 
 Task<std::optional<SharedBytes>> UnlessLost(Task<SharedBytes> read) {
   auto outcome = co_await Settled(read);
@@ -75,39 +38,57 @@ std::optional<SharedBytes> JobTask::NextUnlessLost(ReadAhead& reads) const {
   return context.Wait(UnlessLost(reads.Next()));
 }
 
-Blob JobTask::Put(SharedBytes bytes, PutOptions options) const {
+void JobTask::Put(SharedBytes bytes, int copies) const {
   if (context.stopped()) kj::throwFatalException(Failed("the task was stopped"));
-  return context.Wait(Patiently(context.thread().host().timer(),
-                                [&] { return context.blobs().Put(bytes, options); }));
+  settings.memory.Check("all pairs of one task", (made.size() + 1) * settings.memory.Eighths(1),
+                        kTaskBlobsMax);
+  const auto put = [&] { return context.blobs().Put(bytes, settings.Copies(copies)); };
+  made.push_back(context.Wait(Patiently(context.thread().host().timer(), put)));
 }
 
-void JobTask::MapPieces(const std::vector<Piece>& pieces, internal::PartWriter& out) const {
-  InputPieces in(*this, pieces);
-  const auto fail = [&in](const std::string& why) {
-    kj::throwFatalException(Failed(in.name().empty() ? why : std::string(in.name()) + ": " + why));
-  };
-  try {
-    job->MapAll(in, out);
-  } catch (const kj::Exception& error) {
-    fail(Words(error));
-  } catch (const std::exception& error) {
-    fail(error.what());
-  }
+std::string JobTask::ResultWith(Report report) const {
+  report.made = made.at(0);
+  return ToBytes(report) + ToBytes(made).substr(sizeof(Blob));
 }
 
-SharedBytes JoinSections(std::vector<std::string> sections) {
+SharedBytes JoinSections(std::vector<std::string> sections, Sections how) {
   uint64_t end = (sections.size() + 1) * sizeof(SectionOffset);
   std::vector<SectionOffset> offsets = {SectionOffset(end)};
   for (const std::string& section : sections) offsets.push_back(end += section.size());
-  internal::CheckTaskBytes(end, std::numeric_limits<SectionOffset>::max());
-  sections.insert(sections.begin(), ToBytes(offsets));
+  if (end > std::numeric_limits<SectionOffset>::max()) throw std::bad_alloc();
   const std::shared_ptr<std::byte> buffer = NewByteBuffer(end);
   if (buffer == nullptr) throw std::bad_alloc();
-  for (std::byte* at = buffer.get(); std::string & section : sections) {
-    const std::string bytes = std::move(section);  // Freed as soon as it is copied.
-    std::memcpy(std::exchange(at, at + bytes.size()), bytes.data(), bytes.size());
+  std::memcpy(buffer.get(), offsets.data(), offsets[0]);
+  for (size_t i = 0; i < sections.size(); ++i) {
+    if (how == Sections::kSorted) {
+      internal::SortedPairs(std::move(sections[i])).CopyTo(buffer.get() + offsets[i]);
+    } else {
+      std::memcpy(buffer.get() + offsets[i], sections[i].data(), sections[i].size());
+    }
   }
   return {{buffer.get(), end}, buffer};
+}
+
+static std::string RunStep(const JobTask& task, Step step) {
+  std::exception_ptr error;
+  LostRun lost{};
+  try {
+    if (step == Step::kPlan) return RunPlanTask(task);
+    if (step == Step::kMap) return RunMapTask(task);
+    return step == Step::kIndex ? RunIndexTask(task) : RunReduceTask(task);
+  } catch (const LostRun& run) {
+    lost = run;
+  } catch (const ThreadStopped&) {
+    throw;
+  } catch (...) {
+    error = std::current_exception();
+  }
+  // If this fails, the nodes erase the blobs later, because nobody reads them.
+  kj::runCatchingExceptions([&] {
+    for (const Blob& blob : task.made) task.context.Wait(task.context.blobs().Erase(blob));
+  });
+  if (error) std::rethrow_exception(error);
+  return ToBytes(Report{}) + ToBytes(lost.number);
 }
 
 static std::string RunJobTask(internal::JobShape shape, internal::MakeJob make,
@@ -121,10 +102,7 @@ static std::string RunJobTask(internal::JobShape shape, internal::MakeJob make,
   const TaskName name = TaskName::Of(context.number());
   const JobTask task{context, settings, FromBytes<Order>(input), name.index,
                      make(std::string_view(context.common()).substr(sizeof(Settings)))};
-  if (name.step == Step::kPlan) return RunPlanTask(task);
-  if (name.step == Step::kMap) return RunMapTask(task);
-  if (name.step == Step::kIndex) return RunIndexTask(task);
-  return RunReduceTask(task);
+  return RunStep(task, name.step);
 }
 
 }  // namespace troupe::map_reduce

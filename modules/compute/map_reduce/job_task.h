@@ -19,6 +19,7 @@ struct JobTask {
   const Order order;
   const uint32_t index;  // Of the split or the part.
   const std::unique_ptr<internal::UntypedJob> job;
+  mutable std::vector<Blob> made = {};  // By Put(). They are erased if the task throws.
 
   SharedBytes Get(const BlobRange& range) const;
   SharedBytes Get(const Blob& blob) const { return Get({blob, 0, blob.size}); }
@@ -26,14 +27,18 @@ struct JobTask {
   ReadAhead StartReads(std::vector<BlobRange> ranges) const;
   // Returns the next bytes, or nothing if their blob is lost.
   std::optional<SharedBytes> NextUnlessLost(ReadAhead& reads) const;
-  Blob Put(SharedBytes bytes, PutOptions options) const;
+  void Put(SharedBytes bytes, int copies) const;
+  std::string ResultWith(Report report) const;  // Adds the blobs that the task has made.
+};
 
-  // Calls the job's Map() for each piece. An error names the input.
-  void MapPieces(const std::vector<Piece>& pieces, internal::PartWriter& out) const;
+// A reduce task throws this, and ends with a report of the loss.
+struct LostRun {
+  uint32_t number;
 };
 
 // Returns the bytes of a blob with these sections.
-SharedBytes JoinSections(std::vector<std::string> sections);
+enum class Sections : uint8_t { kAsTheyAre, kSorted };
+SharedBytes JoinSections(std::vector<std::string> sections, Sections how = Sections::kAsTheyAre);
 
 // Each returns the result of the task: a Report, and what follows it.
 std::string RunPlanTask(const JobTask& task);

@@ -3,11 +3,11 @@
 // A job is one bag. Its tasks are, in this order:
 //
 //   plan     Lists the files, cuts them into splits, and samples the keys. Makes the plan.
-//   map      Reads one split. Makes one blob on its own node, with a section for each part.
-//   index    Reads the table of sections of each map output. Makes the index, or reports all map
-//            outputs that are lost.
-//   reduce   Reads one section of each map output. Makes one part of the job's output, or reports
-//            a map output that is lost.
+//   map      Reads one split. Makes a blob on its own node whenever its memory is full, and at the
+//            end. Such a blob, a run, has a sorted section for each part.
+//   index    Reads the table of sections of each run. Makes the index, or reports all lost runs.
+//   reduce   Merges one section of each run. Makes the blobs of one part of the job's output, or
+//            reports a lost run.
 //
 // After a report of a loss, the driver begins a new round, with only the tasks whose outputs are
 // missing. The driver decides by the results of tasks alone. So a driver that starts again comes to
@@ -15,7 +15,7 @@
 //
 // A blob with N sections begins with N + 1 offsets of type SectionOffset. Section 0 of the plan has
 // the bounds of the parts, and section i + 1 has split i. Section p of the index has one Extent for
-// each map task, which says where part p is in the output of that task.
+// each run, which says where part p is in that run.
 #pragma once
 
 #include <cstdint>
@@ -27,10 +27,9 @@
 
 namespace troupe::map_reduce {
 
-// The most map tasks in a job. A task that reports lost map outputs uses one bit per map task, and
+// The most map tasks in a job. A task that reports lost runs uses one bit per run, and
 // these bits must fit into a task's result.
 inline constexpr uint32_t kMapsMax = 1 << 16;
-inline constexpr uint64_t kIndexEntriesMax = 1 << 25;  // Maps times parts. The index has 256 MiB.
 // How many nodes store each blob that steers the job: the plan, the index and the lists of blobs.
 // Three copies make them as safe as the replicated state of the job's bag of tasks.
 inline constexpr int kControlCopies = 3;
@@ -59,7 +58,7 @@ struct Settings {
   uint32_t sorted;
   uint32_t parts;
   uint64_t split_bytes;
-  uint64_t task_bytes_max;
+  internal::TaskMemory memory;
   int64_t keep_unread_ms;  // INT64_MAX: for ever.
   uint64_t inputs_hash;    // Its only use: jobs with different inputs get different settings.
 
@@ -74,16 +73,16 @@ struct Settings {
 
 // The input of a task.
 struct Order {
-  Blob list = {};   // Plan: the inputs, as pieces. Index, reduce: the Blob of each map output.
+  Blob list = {};   // Plan: the inputs, as pieces. Index, reduce: the Blob of each run.
   Blob table = {};  // Map: the plan. Reduce: the index.
   uint32_t parts = 0;
   uint32_t nodes = 0;  // Plan: the size of the cluster.
 };
 
-// The result of a task. If map outputs are lost, their numbers follow: for a reduce task one
-// uint32_t, and for an index task one bit for each map task.
+// The result of a task. If runs are lost, their numbers follow: for a reduce task one uint32_t,
+// and for an index task one bit for each run. Otherwise the task's further blobs follow.
 struct Report {
-  Blob made = {};      // Names no blob if map outputs are lost.
+  Blob made = {};      // Names no blob if runs are lost.
   Blob list = {};      // Plan, index: Order::list. An earlier driver may have stored it.
   uint64_t count = 0;  // Plan: the bytes of the input. Reduce: the pairs of the part.
   uint32_t maps = 0;   // `maps` and `parts` are set only by the plan task.
@@ -102,6 +101,13 @@ static_assert(std::has_unique_object_representations_v<Settings>, "equal options
 template <typename Struct>
 Struct HeadOf(std::string_view bytes) {
   return FromBytes<Struct>(bytes.substr(0, sizeof(Struct)));
+}
+
+// Returns all blobs that a task has made.
+inline std::vector<Blob> BlobsOf(std::string_view result) {
+  const Blob first = HeadOf<Report>(result).made;
+  if (!first) return {};
+  return FromBytes<std::vector<Blob>>(ToBytes(first).append(result.substr(sizeof(Report))));
 }
 
 }  // namespace troupe::map_reduce

@@ -14,12 +14,18 @@ constexpr size_t kKeySlotsAtFirst = 1024;
 // After it has grown, the hash table has between half this many and this many slots per key. A
 // fuller table would have more collisions.
 constexpr size_t kSlotsPerKeyMax = 4;
-constexpr size_t kPrefixBytes = 7;
+constexpr size_t kBytesPerSortedPair = 34;  // Its two sizes, and what SortedPairs needs.
+constexpr size_t kPairsPrefetched = 16;
 constexpr size_t kPairsForBucketsMin = 2048;  // Fewer pairs sort faster by comparisons alone.
 
-// Packs the start of a key into a number that sorts as the key does. The upper 7 bytes are the
-// key's first kPrefixBytes, padded with zeros. The lowest byte is the key's length, capped at
-// kPrefixBytes + 1.
+char* WriteVarint(uint64_t number, char* out) {
+  for (; number >= 128; number >>= 7) *out++ = char(number | 128);
+  *out++ = char(number);
+  return out;
+}
+
+}  // namespace
+
 uint64_t PrefixOf(std::string_view key) {
   static_assert(std::endian::native == std::endian::little);
   uint64_t bytes = 0;
@@ -30,14 +36,6 @@ uint64_t PrefixOf(std::string_view key) {
   for (size_t i = 0; i < key.size(); ++i) bytes |= uint64_t{uint8_t(key[i])} << (56 - 8 * i);
   return bytes | key.size();
 }
-
-char* WriteVarint(uint64_t number, char* out) {
-  for (; number >= 128; number >>= 7) *out++ = char(number | 128);
-  *out++ = char(number);
-  return out;
-}
-
-}  // namespace
 
 void ThrowBadPairs() {
   kj::throwFatalException(Failed("these bytes are no pairs with the types of this job"));
@@ -50,12 +48,10 @@ void AppendPair(std::string& bytes, std::string_view key, std::string_view value
   bytes.append(key).append(value);
 }
 
-void CheckTaskBytes(uint64_t bytes, uint64_t task_bytes_max) {
-  if (bytes <= task_bytes_max) return;
-  kj::throwFatalException(
-      Failed(absl::StrCat("the pairs of this task take more than task_bytes_max = ", task_bytes_max,
-                          " bytes. Give map tasks fewer split_bytes, give reduce tasks more parts, "
-                          "or raise the limit")));
+void TaskMemory::Check(const char* what, uint64_t bytes, int eighths) const {
+  if (bytes <= Eighths(eighths)) return;
+  kj::throwFatalException(Failed(absl::StrCat("more than ", Eighths(eighths), " bytes for ", what,
+                                              ": raise task_bytes_max, which is ", bytes_max)));
 }
 
 uint64_t KeyDigest::HashOfLong(std::string_view key) {
@@ -68,16 +64,12 @@ uint64_t KeyDigest::HashOfLong(std::string_view key) {
   return hash;
 }
 
-KeyTable::KeyTable(size_t value_bytes, uint64_t bytes_max)
-    : value_bytes_(value_bytes),
-      bytes_max_(bytes_max),
-      slots_(kKeySlotsAtFirst),
-      mask_(kKeySlotsAtFirst - 1) {}
+KeyTable::KeyTable() : slots_(kKeySlotsAtFirst), mask_(kKeySlotsAtFirst - 1) {}
+
+uint64_t KeyTable::bytes() const { return keys_.size() + size() * kSlotsPerKeyMax * sizeof(Slot); }
 
 size_t KeyTable::Insert(size_t at, std::string_view key) {
   const size_t number = size();
-  const size_t bytes_per_key = kSlotsPerKeyMax * sizeof(Slot) + value_bytes_;
-  CheckTaskBytes(keys_.size() + key.size() + (number + 1) * bytes_per_key, bytes_max_);
   const KeyDigest digest(key);
   slots_[at] = {digest.first, digest.last, uint32_t(key.size()), uint32_t(number)};
   keys_.append(key);
@@ -101,15 +93,11 @@ void KeyTable::Grow() {
 }
 
 PartWriter::PartWriter(size_t parts, std::optional<std::vector<std::string>> bounds,
-                       uint64_t bytes_max)
-    : parts_(parts), bounds_(std::move(bounds)), bytes_max_(bytes_max) {
+                       TaskMemory memory, Sink sink)
+    : parts_(parts), bounds_(std::move(bounds)), memory_(memory), sink_(std::move(sink)) {
   if (!bounds_) return;
   for (const std::string& bound : *bounds_) bound_prefixes_.push_back(PrefixOf(bound));
   bound_prefixes_.resize(std::bit_ceil(bounds_->size() + 1), UINT64_MAX);
-}
-
-void PartWriter::Reserve(uint64_t bytes) {
-  for (std::string& part : parts_) part.reserve(std::min(bytes, bytes_max_) / parts_.size());
 }
 
 size_t PartWriter::PartOf(std::string_view key) const {
@@ -132,20 +120,51 @@ void PartWriter::Add(size_t part, std::string_view key, std::string_view value) 
     kj::throwFatalException(Failed(
         absl::StrCat("PartOf() returned ", part, ", but the parts are 0 to ", parts_.size() - 1)));
   }
+  const uint64_t bytes = key.size() + value.size() + kBytesPerSortedPair;
+  if (bytes_ + bytes > memory_.Eighths(1)) {
+    memory_.Check("one pair", bytes, 1);
+    Flush();
+  }
   ++pairs_;
-  bytes_ += key.size() + value.size() + 2;
-  CheckTaskBytes(bytes_, bytes_max_);
+  bytes_ += bytes;
+  if (parts_[part].empty()) parts_[part].reserve(memory_.Eighths(1) / parts());
   AppendPair(parts_[part], key, value);
 }
 
-void SortedPairs::Add(SharedBytes pairs) {
-  bytes_ += pairs.size();
-  for (std::string_view rest = pairs.text(); !rest.empty();) {
-    CheckTaskBytes(bytes_ + 2 * sizeof(Entry) * (size() + 1), bytes_max_);
-    const uint64_t place = pieces_.size() << 32 | (pairs.size() - rest.size());
-    entries_.push_back({PrefixOf(TakePair(rest).key), place});
+void PartWriter::Flush() {
+  bytes_ = 0;
+  sink_(std::exchange(parts_, std::vector<std::string>(parts())));
+}
+
+SortedPairs::SortedPairs(std::string pairs) : pairs_(std::move(pairs)) {
+  for (std::string_view rest = pairs_; !rest.empty();) {
+    const size_t before = rest.size();
+    const uint64_t prefix = PrefixOf(TakePair(rest).key);
+    entries_.push_back({prefix, uint32_t(pairs_.size() - before), uint32_t(before - rest.size())});
   }
-  pieces_.push_back(std::move(pairs));
+  Sort();
+}
+
+std::string_view SortedPairs::BytesOf(size_t index) const {
+  // Prefetch a later pair: callers read the pairs in sorted order, which is scattered in memory.
+  if (index + kPairsPrefetched < size()) {
+    const Entry& soon = entries_[index + kPairsPrefetched];
+    __builtin_prefetch(&pairs_[soon.offset]);
+    __builtin_prefetch(&pairs_[soon.offset + soon.size - 1]);
+  }
+  return {&pairs_[entries_[index].offset], entries_[index].size};
+}
+
+RawPair SortedPairs::operator[](size_t index) const {
+  std::string_view bytes = BytesOf(index);
+  return TakePair(bytes);
+}
+
+void SortedPairs::CopyTo(std::byte* out) const {
+  for (size_t i = 0; i < size(); ++i) {
+    const std::string_view bytes = BytesOf(i);
+    std::memcpy(std::exchange(out, out + bytes.size()), bytes.data(), bytes.size());
+  }
 }
 
 // Sorts by the first bytes of the keys. Each range of keys that are equal so far is then sorted by
@@ -163,9 +182,7 @@ void SortedPairs::Sort() {
     SortByPrefix(range.begin, range.end);
     for (size_t begin = range.begin, end; begin < range.end; begin = end) {
       const uint64_t prefix = entries_[begin].prefix;
-      for (end = begin + 1; end < range.end && entries_[end].prefix == prefix; ++end) {
-        entries_[end].prefix = kSameKey;
-      }
+      for (end = begin + 1; end < range.end && entries_[end].prefix == prefix;) ++end;
       if (end - begin > 1 && (prefix & 255) > kPrefixBytes) {
         open.push_back({begin, end, range.sorted_bytes + kPrefixBytes});
       }
@@ -176,7 +193,7 @@ void SortedPairs::Sort() {
 // Deals many entries into buckets of equal width first, and then sorts each bucket.
 void SortedPairs::SortByPrefix(size_t begin, size_t end) {
   const auto before = [](const Entry& a, const Entry& b) {
-    return a.prefix != b.prefix ? a.prefix < b.prefix : a.place < b.place;
+    return a.prefix != b.prefix ? a.prefix < b.prefix : a.offset < b.offset;
   };
   const std::span<Entry> entries(entries_.data() + begin, end - begin);
   if (std::ranges::is_sorted(entries, before)) return;

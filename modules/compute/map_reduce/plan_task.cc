@@ -1,36 +1,51 @@
 // The first task of a MapReduce job, which makes the plan (messages.h).
 #include <algorithm>
 #include <filesystem>
+#include <fstream>
+#include <set>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/compute/map_reduce/job_task.h"
+#include "troupe/compute/map_reduce/input.h"
 #include "troupe/compute/shared_dirs.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe::map_reduce {
 namespace {
 
-// By default, a job gets at least one reduce task per this many input bytes. The amount is larger
-// for a FoldingJob, because its map tasks combine values and so send less data.
-constexpr uint64_t kGroupedPartBytes = 32 << 20;
-constexpr uint64_t kFoldedPartBytes = 64 << 20;
+namespace fs = std::filesystem;
 
-// Adds the file, or all shared files below the directory. Links within a directory are ignored,
-// because they mostly name files that are in the directory anyway.
+// The first two cases are those of Hadoop and Spark, for files like _SUCCESS and .part-0.crc.
+bool IsNoData(const std::string& name) {
+  constexpr const char* kChecksums[] = {".crc",    ".md5",     ".sha1",      ".sha256",   ".sha512",
+                                        "MD5SUMS", "SHA1SUMS", "SHA256SUMS", "SHA512SUMS"};
+  return name.starts_with('.') || name.starts_with('_') ||
+         std::ranges::any_of(kChecksums, [&](const char* end) { return name.ends_with(end); });
+}
+
+// Follows links, but adds no file twice. `seen` has the paths to which they have led.
+void AddFilesAt(const fs::path& path, std::set<std::string>& seen, std::vector<Piece>& inputs) {
+  // Not even the names and sizes of files that are not shared may reach the driver.
+  if (!seen.insert(SharedPath(path)).second) return;
+  if (fs::is_directory(path)) {
+    for (const auto& entry : std::set(fs::directory_iterator(path), fs::directory_iterator())) {
+      if (IsNoData(entry.path().filename())) continue;
+      if (entry.is_symlink() || CheckShared(entry.path()).ok()) AddFilesAt(entry, seen, inputs);
+    }
+    return;
+  }
+  // The files of /proc have bytes, but the size 0.
+  if (fs::is_other(path) || (fs::file_size(path) == 0 && std::ifstream(path).peek() != EOF)) {
+    kj::throwFatalException(Failed(path.string() + " has no fixed size. Copy it into a file"));
+  }
+  inputs.push_back({.name = path, .input_bytes = fs::file_size(path)});
+}
+
+// Adds the file, or all shared files below the directory.
 void AddInputFiles(const std::string& path, std::vector<Piece>& inputs) {
-  namespace fs = std::filesystem;
-  SharedPath(path);  // Not even the names and sizes of other files may reach the driver.
   try {
-    if (!fs::is_directory(path)) {
-      inputs.push_back({.name = path, .input_bytes = fs::file_size(path)});
-      return;
-    }
     const size_t first = inputs.size();
-    for (const fs::directory_entry& entry : fs::recursive_directory_iterator(path)) {
-      if (entry.is_symlink() || !entry.is_regular_file() || !CheckShared(entry.path()).ok())
-        continue;
-      inputs.push_back({.name = entry.path(), .input_bytes = entry.file_size()});
-    }
+    std::set<std::string> seen;
+    AddFilesAt(path, seen, inputs);
     std::ranges::sort(inputs.begin() + first, inputs.end(), {}, &Piece::name);
   } catch (const fs::filesystem_error& error) {
     kj::throwFatalException(Failed(absl::StrCat(
@@ -58,13 +73,19 @@ std::string SampleBounds(const JobTask& task, const std::vector<Piece>& inputs, 
   // Run Map() on a sample of the input to get sample keys. Keys that the job's own PartOf() assigns
   // must not affect the bounds. PartOf() needs the real number of parts, so pass that, but no
   // bounds. All other keys then land in part 0, and only that part is used below.
-  internal::PartWriter out(parts, std::vector<std::string>(), task.settings.task_bytes_max);
-  task.MapPieces(SamplePieces(inputs, parts, task.settings.record_bytes), out);
-  internal::SortedPairs sample(UINT32_MAX);
-  sample.Add(std::move(out.parts().front()));
-  sample.Sort();
+  std::multiset<std::string> keys;  // The bounds of each batch of the sample.
+  const auto add = [&](std::vector<std::string> batch) {
+    const internal::SortedPairs sample(std::move(batch[0]));
+    for (const std::string& key : BoundsOfParts(sample, parts)) keys.insert(key);
+  };
+  internal::PartWriter out(parts, std::vector<std::string>(), task.settings.memory, add);
+  MapPieces(task, SamplePieces(inputs, parts, task.settings.record_bytes), PiecesAre::kSamples,
+            out);
+  const size_t batches = (keys.size() + parts - 2) / (parts - 1);
   std::string bounds;
-  for (const std::string& key : BoundsOfParts(sample, parts)) internal::AppendPair(bounds, key, "");
+  for (size_t i = 0; const std::string& key : keys) {
+    if (i++ % batches == batches / 2) internal::AppendPair(bounds, key, "");
+  }
   return bounds;
 }
 
@@ -75,11 +96,10 @@ std::string RunPlanTask(const JobTask& task) {
   const std::vector<Piece> inputs = ListInputs(task);
   JobSize size{0, std::max(task.order.nodes, 1u)};
   for (const Piece& input : inputs) size.input_bytes += input.input_bytes;
-  const uint32_t parts =
-      settings.parts != 0
-          ? settings.parts
-          : DefaultParts(size, settings.shape.folds ? kFoldedPartBytes : kGroupedPartBytes);
-  const uint64_t maps_max = std::min<uint64_t>(kMapsMax, kIndexEntriesMax / parts);
+  const uint32_t parts = settings.parts != 0 ? settings.parts : DefaultParts(size);
+  // The index must fit into memory, also if each map task makes a few runs.
+  const uint64_t maps_max = std::min<uint64_t>(
+      kMapsMax, std::max<uint64_t>(settings.memory.Eighths(1) / sizeof(Extent) / parts, 1));
   // The smallest split size that gives at most `maps_max` map tasks. Almost one record is added,
   // because splits are rounded down to whole records.
   const uint64_t split_bytes_min =
@@ -90,8 +110,8 @@ std::string RunPlanTask(const JobTask& task) {
   const std::vector<Split> splits = CutIntoSplits(inputs, split_bytes, settings.record_bytes);
   std::vector<std::string> sections = {SampleBounds(task, inputs, parts)};
   for (const Split& split : splits) sections.push_back(EncodePieces(split));
-  const Blob plan = task.Put(JoinSections(std::move(sections)), settings.Copies(kControlCopies));
-  return ToBytes(Report{plan, task.order.list, size.input_bytes, uint32_t(splits.size()), parts});
+  task.Put(JoinSections(std::move(sections)), kControlCopies);
+  return task.ResultWith({{}, task.order.list, size.input_bytes, uint32_t(splits.size()), parts});
 }
 
 }  // namespace troupe::map_reduce

@@ -17,6 +17,10 @@ constexpr uint64_t kSplitBytesMin = 1 << 20;
 constexpr uint64_t kSplitBytesMax = 32 << 20;
 constexpr uint64_t kSplitsPerNode = 8;
 constexpr uint64_t kPartsPerNode = 2;
+// A large input gets more parts, to use all cores. Their number is limited, because each reduce
+// task reads from each map task.
+constexpr uint64_t kPartInputBytes = 64 << 20;
+constexpr uint64_t kPartsForSizeMax = 256;
 
 // A sorted job takes this many input samples per reduce task to choose the key ranges. The sizes of
 // the resulting ranges then differ by about 6 %.
@@ -25,25 +29,12 @@ constexpr uint64_t kSampleBytes = 8 << 10;
 constexpr uint64_t kAllSamplesBytesMax = 64 << 20;
 constexpr size_t kBoundBytesMax = 256;  // Each map task reads all bounds.
 
-constexpr uint64_t kLineBytesMax = 64 << 20;  // An input with longer lines is probably no text.
-
 struct PieceNumbers {
   Blob blob;
   uint64_t input_bytes, begin, end;
 };
 
 uint64_t DivideUp(uint64_t a, uint64_t b) { return a / b + (a % b != 0); }
-
-// Rounds down to whole records, but returns at least one record.
-uint64_t WholeRecords(uint64_t bytes, uint32_t record_bytes) {
-  const uint64_t unit = std::max(record_bytes, 1u);
-  return std::max(bytes / unit, uint64_t{1}) * unit;
-}
-
-Piece PieceOf(const Piece& input, uint64_t begin, uint64_t bytes_max) {
-  return {input.name, input.blob, input.input_bytes, begin,
-          begin + std::min(bytes_max, input.input_bytes - begin)};
-}
 
 // Returns `records`, copied if they are not aligned in memory. Map() may cast the bytes to a
 // struct, so the alignment must suit any type of size `record_bytes`.
@@ -54,6 +45,16 @@ SharedBytes AlignedRecords(SharedBytes records, uint32_t record_bytes) {
 }
 
 }  // namespace
+
+uint64_t WholeRecords(uint64_t bytes, uint32_t record_bytes) {
+  const uint64_t unit = std::max(record_bytes, 1u);
+  return std::max(bytes / unit, uint64_t{1}) * unit;
+}
+
+Piece PieceOf(const Piece& input, uint64_t begin, uint64_t bytes_max) {
+  return {input.name, input.blob, input.input_bytes, begin,
+          begin + std::min(bytes_max, input.input_bytes - begin)};
+}
 
 std::string EncodePieces(const std::vector<Piece>& pieces) {
   std::string bytes;
@@ -90,11 +91,11 @@ uint64_t DefaultSplitBytes(JobSize size) {
   return std::max(DivideUp(size.input_bytes, per_round * rounds), kSplitBytesMin);
 }
 
-uint32_t DefaultParts(JobSize size, uint64_t part_input_bytes) {
+uint32_t DefaultParts(JobSize size) {
   const uint64_t for_speed =
       std::min(kPartsPerNode * size.nodes, DivideUp(size.input_bytes, kSplitBytesMin));
-  const uint64_t for_memory = DivideUp(size.input_bytes, part_input_bytes);
-  return std::clamp<uint64_t>(std::max(for_speed, for_memory), 1, kPartsMax);
+  const uint64_t for_size = std::min(DivideUp(size.input_bytes, kPartInputBytes), kPartsForSizeMax);
+  return std::clamp<uint64_t>(std::max(for_speed, for_size), 1, kPartsMax);
 }
 
 std::vector<Split> CutIntoSplits(const std::vector<Piece>& inputs, uint64_t split_bytes,
@@ -102,7 +103,7 @@ std::vector<Split> CutIntoSplits(const std::vector<Piece>& inputs, uint64_t spli
   std::vector<Split> splits;
   uint64_t room = 0;  // In the last split.
   for (const Piece& input : inputs) {
-    if (record_bytes > 0 && input.input_bytes % record_bytes != 0) {
+    if (record_bytes > 0 && input.input_bytes % record_bytes != 0 && !input.named_as_gzip()) {
       kj::throwFatalException(
           Failed(absl::StrCat(input.name, " has ", input.input_bytes,
                               " bytes, which is no multiple of record_bytes = ", record_bytes)));
@@ -114,6 +115,7 @@ std::vector<Split> CutIntoSplits(const std::vector<Piece>& inputs, uint64_t spli
       }
       const Piece& piece = splits.back().emplace_back(PieceOf(input, at, room));
       room -= piece.end - piece.begin;
+      room -= room % std::max(record_bytes, 1u);  // Packed records have any size.
       at = piece.end;
     }
   }
@@ -134,6 +136,7 @@ std::vector<Piece> SamplePieces(const std::vector<Piece>& inputs, uint32_t parts
   for (const Piece& input : inputs) {
     for (; at < input.input_bytes; at += stride) samples.push_back(PieceOf(input, at, bytes));
     at -= input.input_bytes;
+    at -= at % std::max(record_bytes, 1u);
   }
   return samples;
 }
@@ -153,7 +156,8 @@ std::vector<std::string> BoundsOfParts(const internal::SortedPairs& sample, uint
   return bounds;
 }
 
-SharedBytes ReadPiece(const Piece& piece, uint32_t record_bytes, const ReadRange& read) {
+SharedBytes ReadPiece(const Piece& piece, uint32_t record_bytes, uint64_t line_bytes_max,
+                      const ReadRange& read) {
   const uint64_t bytes = piece.end - piece.begin;
   if (bytes == 0) return {};
   if (record_bytes > 0) return AlignedRecords(read(piece.begin, bytes), record_bytes);
@@ -162,18 +166,18 @@ SharedBytes ReadPiece(const Piece& piece, uint32_t record_bytes, const ReadRange
   const uint64_t from = piece.begin - (piece.begin > 0);
   const uint64_t last = piece.end - 1 - from;
   for (uint64_t beyond = bytes / 64 + 1024;; beyond *= 16) {
-    const uint64_t to = std::min(piece.end + std::min(beyond, kLineBytesMax), piece.input_bytes);
+    const uint64_t to = std::min(piece.end + std::min(beyond, line_bytes_max), piece.input_bytes);
     const SharedBytes all = read(from, to - from);
     const size_t begin = piece.begin == 0 ? 0 : all.text().substr(0, last).find('\n') + 1;
     if (begin == 0 && piece.begin > 0) return {};  // No line begins in the piece.
     const size_t newline = all.text().find('\n', last);
     if (newline != std::string_view::npos) return all.Slice(begin, newline + 1 - begin);
     if (to == piece.input_bytes) return all.Slice(begin, all.size() - begin);
-    if (beyond >= kLineBytesMax) break;
+    if (beyond >= line_bytes_max) break;
   }
-  kj::throwFatalException(
-      Failed(absl::StrCat("the line at offset ", piece.end - 1, " has more than ", kLineBytesMax,
-                          " bytes. If the input has no lines, set record_bytes")));
+  kj::throwFatalException(Failed(absl::StrCat(
+      "the line at offset ", piece.end - 1, " has more than ", line_bytes_max,
+      " bytes. If the input has no lines, set record_bytes, else raise task_bytes_max")));
 }
 
 }  // namespace troupe::map_reduce

@@ -22,8 +22,14 @@ struct Piece {
   uint64_t input_bytes = 0;
   uint64_t begin = 0;
   uint64_t end = 0;
+
+  bool named_as_gzip() const { return name.ends_with(".gz"); }
 };
 using Split = std::vector<Piece>;  // The input of one map task.
+
+Piece PieceOf(const Piece& input, uint64_t begin, uint64_t bytes_max);
+// Rounds down to whole records, but returns at least one record.
+uint64_t WholeRecords(uint64_t bytes, uint32_t record_bytes);
 
 std::string EncodePieces(const std::vector<Piece>& pieces);
 std::vector<Piece> DecodePieces(std::string_view bytes);
@@ -36,9 +42,7 @@ struct JobSize {
   uint64_t nodes;
 };
 uint64_t DefaultSplitBytes(JobSize size);
-// Returns the default number of reduce tasks. `part_input_bytes` is how many bytes of the job's
-// input one reduce task should be responsible for.
-uint32_t DefaultParts(JobSize size, uint64_t part_input_bytes);
+uint32_t DefaultParts(JobSize size);
 
 // Cuts the inputs, in their order, into splits of `split_bytes`. Small inputs share a split.
 // `record_bytes` is 0 for lines. Throws if an input ends within a record.
@@ -53,6 +57,7 @@ std::vector<std::string> BoundsOfParts(const internal::SortedPairs& sample, uint
 
 // Returns the whole lines or records of the piece. `read` returns a range of the piece's input.
 using ReadRange = std::function<SharedBytes(uint64_t offset, uint64_t size)>;
-SharedBytes ReadPiece(const Piece& piece, uint32_t record_bytes, const ReadRange& read);
+SharedBytes ReadPiece(const Piece& piece, uint32_t record_bytes, uint64_t line_bytes_max,
+                      const ReadRange& read);
 
 }  // namespace troupe::map_reduce

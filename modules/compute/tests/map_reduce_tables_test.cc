@@ -15,7 +15,7 @@ namespace troupe::map_reduce::tables_test {
 using internal::EncodedKey;
 using testing::HasSubstr;
 
-constexpr uint64_t kPlenty = 1 << 30;
+constexpr internal::TaskMemory kPlenty{1 << 30};
 
 std::string ErrorOf(const std::function<void()>& work) {
   try {
@@ -68,7 +68,7 @@ TEST(MapReduceKeys, PairsThatAreCutOffAreRefused) {
 
 TEST(MapReduceTables, EachKeyKeepsItsNumber) {
   std::mt19937_64 random(1);
-  internal::KeyTable table(8, kPlenty);
+  internal::KeyTable table;
   std::map<std::string, size_t> numbers;
   for (int i = 0; i < 50000; ++i) {
     const std::string key = AwkwardKey(random);
@@ -81,24 +81,16 @@ TEST(MapReduceTables, EachKeyKeepsItsNumber) {
 TEST(MapReduceTables, SortingKeepsTheOrderOfEqualKeys) {
   std::mt19937_64 random(2);
   std::vector<std::pair<std::string, std::string>> expected;
-  internal::SortedPairs sorted(kPlenty);
-  for (size_t pairs : {0, 1, 20000, 9000}) {
-    std::string piece;
-    for (; pairs > 0; --pairs) {
-      expected.emplace_back(AwkwardKey(random), std::to_string(expected.size()));
-      internal::AppendPair(piece, expected.back().first, expected.back().second);
-    }
-    sorted.Add(piece);
+  std::string pairs;
+  while (expected.size() < 30000) {
+    expected.emplace_back(AwkwardKey(random), std::to_string(expected.size()));
+    internal::AppendPair(pairs, expected.back().first, expected.back().second);
   }
-  sorted.Sort();
+  const internal::SortedPairs sorted(pairs);
   std::ranges::stable_sort(
       expected, {}, [](const auto& pair) -> auto& { return pair.first; });
   ASSERT_EQ(sorted.size(), expected.size());
-  for (size_t i = 0, end = 0; i < sorted.size(); ++i) {
-    ASSERT_EQ(sorted[i].value, expected[i].second);
-    ASSERT_EQ(i == end, i == 0 || expected[i - 1].first != expected[i].first);
-    if (i == end) end = sorted.EndOfKey(i);
-  }
+  for (size_t i = 0; i < sorted.size(); ++i) ASSERT_EQ(sorted[i].value, expected[i].second);
 }
 
 TEST(MapReduceTables, BoundsChooseThePart) {
@@ -107,7 +99,7 @@ TEST(MapReduceTables, BoundsChooseThePart) {
     std::vector<std::string> bounds(count);
     for (std::string& bound : bounds) bound = AwkwardKey(random);
     std::ranges::sort(bounds);
-    const internal::PartWriter writer(count + 1, bounds, kPlenty);
+    const internal::PartWriter writer(count + 1, bounds, kPlenty, nullptr);
     for (int i = 0; i < 1000; ++i) {
       const std::string key = AwkwardKey(random);
       ASSERT_EQ(writer.PartOf(key), size_t(std::ranges::upper_bound(bounds, key) - bounds.begin()));
@@ -116,21 +108,17 @@ TEST(MapReduceTables, BoundsChooseThePart) {
 }
 
 TEST(MapReduceTables, TheHashSpreadsRegularKeys) {
-  const internal::PartWriter writer(16, std::nullopt, kPlenty);
+  const internal::PartWriter writer(16, std::nullopt, kPlenty, nullptr);
   std::vector<int> keys(16);
   for (uint64_t i = 0; i < 16000; ++i) ++keys[writer.PartOf(EncodedKey<uint64_t>(i << 8).bytes())];
   EXPECT_THAT(keys, testing::Each(testing::AllOf(testing::Gt(850), testing::Lt(1150))));
 }
 
-TEST(MapReduceTables, EachTableEndsAtItsLimit) {
-  const std::string large(2000, 'x');
-  std::string pair;
-  internal::AppendPair(pair, "key", large);
-  const auto refusal = HasSubstr("more than task_bytes_max = 1000");
-  EXPECT_THAT(ErrorOf([&] { internal::KeyTable(8, 1000).NumberOf(large); }), refusal);
-  EXPECT_THAT(ErrorOf([&] { internal::PartWriter(1, {}, 1000).Add(0, "", large); }), refusal);
-  EXPECT_THAT(ErrorOf([&] { internal::SortedPairs(1000).Add(pair); }), refusal);
-  EXPECT_THAT(ErrorOf([&] { internal::PartWriter(2, {}, 1000).Add(2, "", ""); }),
+TEST(MapReduceTables, AWriterRefusesAHugePairAndAWrongPart) {
+  internal::PartWriter writer(2, {}, {8000}, nullptr);
+  EXPECT_EQ(ErrorOf([&] { writer.Add(0, "", std::string(2000, 'x')); }),
+            "more than 1000 bytes for one pair: raise task_bytes_max, which is 8000");
+  EXPECT_THAT(ErrorOf([&] { writer.Add(2, "", ""); }),
               HasSubstr("PartOf() returned 2, but the parts are 0 to 1"));
 }
 
@@ -148,7 +136,7 @@ TEST(MapReduceSplits, EachLineIsInExactlyOneSplit) {
     std::vector<std::string> lines;
     for (const Split& split : CutIntoSplits(inputs, split_bytes, 0)) {
       for (const Piece& piece : DecodePieces(EncodePieces(split))) {
-        const SharedBytes bytes = ReadPiece(piece, 0, [&](uint64_t offset, uint64_t size) {
+        const SharedBytes bytes = ReadPiece(piece, 0, 4000, [&](uint64_t offset, uint64_t size) {
           return texts.at(piece.name).substr(offset, size);
         });
         for (std::string_view line : Lines(bytes.text())) lines.emplace_back(line);
@@ -168,10 +156,10 @@ TEST(MapReduceSplits, NoRecordIsCut) {
 }
 
 TEST(MapReduceSplits, AnInputWithoutLinesIsRefused) {
-  const SharedBytes zeros = std::string(65 << 20, '\0');
+  const SharedBytes zeros = std::string(5000, '\0');
   const ReadRange read = [&](uint64_t offset, uint64_t size) { return zeros.Slice(offset, size); };
   EXPECT_THAT(ErrorOf([&] {
-                ReadPiece({"a", {}, zeros.size(), 0, 10}, 0, read);
+                ReadPiece({"a", {}, zeros.size(), 0, 10}, 0, 4000, read);
               }),
               HasSubstr("set record_bytes"));
 }

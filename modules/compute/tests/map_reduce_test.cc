@@ -2,6 +2,8 @@
 // MapReduce. After a node has died, only tasks whose output is missing may run again.
 #include "troupe/compute/map_reduce.h"
 
+#include <zlib.h>
+
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
@@ -105,10 +107,10 @@ class World {
     }
     return options;
   }
-  MapReduceOptions RandomRecords() {
+  MapReduceOptions RandomRecords(uint32_t count = 4000, uint32_t keys = 3000) {
     std::vector<int32_t> numbers;
-    for (uint32_t i = 0; i < 4000; ++i) {
-      records.emplace_back(int32_t(random() % 3000) - 1500, i);
+    for (uint32_t i = 0; i < count; ++i) {
+      records.emplace_back(int32_t(random() % keys) - 1500, i);
       numbers.insert(numbers.end(), {records.back().first, int32_t(i)});
     }
     std::ranges::sort(records);
@@ -117,7 +119,8 @@ class World {
             .record_bytes = 8,
             .sorted = true,
             .parts = 12,
-            .split_bytes = 1500};
+            .split_bytes = 3000,
+            .task_bytes_max = 64 << 10};
   }
 
   // Starts the job named "job", or continues it if it exists already. The driver, the client that
@@ -220,7 +223,7 @@ TEST(MapReduceJob, CountsAndLeavesOnlyItsOutput) {
   const MapReduce<CountLines> job(world.client(), "job");
   world.cluster.Await(job.Erase());
   world.cluster.Await(job.Erase());
-  for (const Blob& part : result.parts) EXPECT_TRUE(world.IsGone(part));
+  for (const auto& part : result.parts) EXPECT_TRUE(world.IsGone(part[0]));
   world.Start<SortNumbers>(world.RandomRecords());
   world.ExpectSorted(world.Finish());
 }
@@ -230,7 +233,8 @@ TEST(MapReduceJob, SortsIntoPartsOfAboutEqualSize) {
   world.Start<SortNumbers>(world.RandomRecords());
   const MapReduceResult result = world.Finish();
   world.ExpectSorted(result);
-  for (const Blob& part : result.parts) EXPECT_NEAR(part.size, 4000 * 10 / 12, 400);
+  for (const auto& part : result.parts)
+    EXPECT_NEAR(part[0].size + part.at(1).size, 4000 * 10 / 12, 400);
 }
 
 TEST(MapReduceJob, ReducesWithAnArgumentAndOwnParts) {
@@ -240,10 +244,10 @@ TEST(MapReduceJob, ReducesWithAnArgumentAndOwnParts) {
   world.Start<FindLines>(
       {.function = "find", .blobs = {first, second}, .parts = 2, .argument = "a"});
   std::vector<std::string> parts;
-  for (const Blob& part : world.Finish().parts) {
+  for (const auto& part : world.Finish().parts) {
     std::string& text = parts.emplace_back();
     for (auto [line, sources] :
-         world.cluster.Await(MapReduce<FindLines>(world.client(), "job").Read(part))) {
+         world.cluster.Await(MapReduce<FindLines>(world.client(), "job").Read(part[0]))) {
       text.append(line).append(": ").append(sources).append(";");
     }
   }
@@ -327,9 +331,81 @@ TEST(MapReduceJob, ReadsOnlySharedFiles) {
     // A driver can also write the input of a map task itself.
     EXPECT_TRUE(absl::IsPermissionDenied(MapFile(top + path).status())) << path;
   }
+  for (const std::string link : {"/in/dangling", "/in/door"}) {
+    EXPECT_THAT(error_of("/in"), HasSubstr(link + " is not shared"));
+    fs::remove(top + link);
+  }
   world.counts = {{"/in/text", 2}};
   world.Start<CountLines>({.function = "count", .files = {top + "/in", top + "/in/alias"}});
   world.ExpectCounts(world.Finish());
+}
+
+std::string Gzip(std::string text) {
+  std::string packed(text.size() + 100, 0);
+  z_stream stream = {};
+  deflateInit2(&stream, 1, Z_DEFLATED, 16 + MAX_WBITS, 8, Z_DEFAULT_STRATEGY);
+  stream.next_in = reinterpret_cast<Bytef*>(text.data());
+  stream.avail_in = text.size();
+  stream.next_out = reinterpret_cast<Bytef*>(packed.data());
+  stream.avail_out = packed.size();
+  deflate(&stream, Z_FINISH);
+  deflateEnd(&stream);
+  return packed.substr(0, stream.total_out);
+}
+
+TEST(MapReduceInput, DirtyFilesGiveTheirLines) {
+  const std::string top = testing::TempDir() + "troupe-dirty-" + std::to_string(getpid());
+  KJ_DEFER(std::filesystem::remove_all(top));
+  std::filesystem::create_directories(top + "/_temporary");
+  for (const char* name : {"/_SUCCESS", "/.a.crc", "/a.sha256", "/_temporary/a", "/_linked"}) {
+    std::ofstream(top + name) << name;
+  }
+  std::filesystem::create_symlink("_linked", top + "/link");
+  std::filesystem::create_symlink(".", top + "/circle");
+  std::ofstream(top + "/windows") << "\uFEFFapple\r\npear\r\napple";
+  std::ofstream(top + "/members") << Gzip("\uFEFFapple\npe") << Gzip("") << Gzip("ar") << '\0';
+  SetSharedDirs({{top, "/proc/loadavg"}});
+  World world(1);
+  EXPECT_THAT(world.ErrorOf<CountLines>({.function = "count", .files = {"/proc/loadavg"}}),
+              HasSubstr("/proc/loadavg has no fixed size"));
+  world.counts = {{"apple", 3}, {"pear", 2}, {"/_linked", 1}};
+  world.Start<CountLines>(
+      {.function = "count", .files = {top}, .sorted = true, .parts = 2, .split_bytes = 2});
+  world.ExpectCounts(world.Finish());
+}
+
+TEST(MapReduceInput, DamagedAndForeignInputIsRefusedByName) {
+  World world(1);
+  const auto error_of = [&](std::string bytes) {
+    return world.ErrorOf<CountLines>({.function = "count", .blobs = {world.Put(bytes)}});
+  };
+  for (const std::string& bytes : {Gzip("pear\n").substr(0, 20), Gzip("pear\n") + "more"}) {
+    EXPECT_THAT(error_of(bytes), HasSubstr("blob 0: its gzip data is damaged"));
+  }
+  EXPECT_THAT(error_of("BZh91AY&SY"), HasSubstr("blob 0: it has the format bzip2"));
+  EXPECT_THAT(error_of(Gzip("\xff\xfep")), HasSubstr("it has the format UTF-16"));
+}
+
+TEST(MapReduceMemory, OneGzipFileAndOneKeyMayExceedTheLimit) {
+  World world(1);
+  std::string text;
+  for (int i = 0; i < 20000; ++i) {
+    const std::string line = i % 4 ? "frequent" : "frequent" + std::to_string(i % 9000);
+    ++world.counts[line];
+    text += line + "\n";
+  }
+  MapReduceOptions options{
+      .function = "lengths", .blobs = {world.Put(Gzip(text))}, .task_bytes_max = 64 << 10};
+  EXPECT_THAT(world.ErrorOf<CountLengths>(options), HasSubstr("bytes for the values of one key"));
+  options.function = "count";
+  world.Start<CountLines>(options);
+  world.ExpectCounts(world.Finish());
+}
+
+TEST(MapReduceMemory, EqualKeysBeyondTheLimitKeepTheirOrder) {
+  World world(1);
+  world.Start<SortNumbers>(world.RandomRecords(20000, 2));
+  world.ExpectSorted(world.Finish());
 }
 
 // The error of a failed map task says which input the task had. The driver (the client that runs

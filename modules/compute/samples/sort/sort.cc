@@ -33,9 +33,13 @@ void Sort(troupe::Rank& me) {
     std::filesystem::remove(output + ".run" + std::to_string(run));
   }
   std::ofstream file(draft, std::ios::binary);
-  me.Wait(job.ForEach(
-      sorted, [&file](std::string_view key, std::string_view rest) { file << key << rest; }));
-  if (!file.flush()) throw std::runtime_error("cannot write " + draft);
+  std::string records;  // Few large writes are much faster than many small ones.
+  me.Wait(job.ForEach(sorted, [&](std::string_view key, std::string_view rest) {
+    if (records.append(key).append(rest).size() < 500'000) return;
+    file << records;
+    records.clear();
+  }));
+  if (!(file << records).flush()) throw std::runtime_error("cannot write " + draft);
   std::filesystem::rename(draft, output);
 
   me.SetResult(std::to_string(sorted.pairs) + " records sorted; " +

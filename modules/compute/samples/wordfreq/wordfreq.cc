@@ -1,6 +1,6 @@
 // Counts the words of files with MapReduce, and plots how their frequency falls with their rank.
 //
-//   troupe run -n 1 ./troupe-wordfreq /usr/include
+//   troupe run -n 1 ./troupe-wordfreq /usr/include/linux
 //
 // Writes wordfreq.txt, with the most frequent word first, and wordfreq.svg.
 #include <algorithm>
