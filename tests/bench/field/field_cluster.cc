@@ -66,12 +66,9 @@ void FieldCluster::Sleep(absl::Duration time) {
   machine_->control().timer().afterDelay(troupe::ToKj(time)).wait(machine_->wait_scope());
 }
 
-double FieldCluster::RunPair(const std::string& function, const std::string& argument) {
+double FieldCluster::RunPair(const std::string& function) {
   const troupe::Team team(client(), function);
-  Wait(team.Start({.function = function,
-                   .ranks = 2,
-                   .arguments = {argument},
-                   .nodes = {NameOf(0), NameOf(1)}}));
+  Wait(team.Start({.function = function, .ranks = 2, .nodes = {NameOf(0), NameOf(1)}}));
   const troupe::TeamStatus end = Wait(team.Wait());
   if (end.restarts != 0) throw std::runtime_error("a team has started again while it was measured");
   return std::stod(end.results.at(0));

@@ -35,7 +35,7 @@ class FieldCluster {
         .wait(machine_->wait_scope());
   }
   // Runs a team function with two ranks on two nodes. Returns the result of rank 0, a number.
-  double RunPair(const std::string& function, const std::string& argument = "");
+  double RunPair(const std::string& function);
 
  private:
   std::array<std::optional<ChildProcess>, kNodes> nodes_;

@@ -15,9 +15,7 @@ struct FieldSettings {
   std::string text;  // The file whose words are counted. If empty, the benchmark makes a text.
 };
 
-void AddMessageLoops(troupe::Program& program);
-void MeasureRoundTrip(const FieldSettings& settings, Report& report);
-void MeasureAllReduce(const FieldSettings& settings, Report& report);
+void MeasureMessages(const FieldSettings& settings, Report& report);
 
 void AddBlobFetch(troupe::Program& program);
 void MeasureBlob(const FieldSettings& settings, Report& report);

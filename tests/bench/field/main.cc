@@ -16,8 +16,7 @@ namespace {
 
 constexpr char kFieldUsage[] = R"(usage: ./dev bench field [FIGURE]... [FLAG]...
 
-  round-trip   8 bytes between ranks on two nodes, beside Open MPI over TCP
-  all-reduce   16 MiB on two ranks, beside Open MPI over TCP
+  messages     round trips, streams and all-reduces of an MPI program, beside Open MPI
   blob         256 MiB from another node, beside raw TCP
   tasks        empty tasks per second
   words        word count on one and more cores, beside a plain loop
@@ -32,8 +31,7 @@ struct Figure {
   const char* name;
   void (*measure)(const FieldSettings&, Report&);
 };
-constexpr Figure kFigures[] = {{"round-trip", MeasureRoundTrip},
-                               {"all-reduce", MeasureAllReduce},
+constexpr Figure kFigures[] = {{"messages", MeasureMessages},
                                {"blob", MeasureBlob},
                                {"tasks", MeasureTasks},
                                {"words", MeasureWordCount},
@@ -47,8 +45,7 @@ struct FieldCommand {
 
 int RunNode(int argc, char** argv) {
   troupe::Program program;
-  for (auto add : {AddMessageLoops, AddBlobFetch, AddEmptyTasks, AddWordCount, AddSteps})
-    add(program);
+  for (auto add : {AddBlobFetch, AddEmptyTasks, AddWordCount, AddSteps}) add(program);
   return program.Run(argc, argv);
 }
 

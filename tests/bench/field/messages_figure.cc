@@ -1,72 +1,67 @@
-// Measures a round trip and an all-reduce between two ranks, with troupe and with Open MPI.
+// Runs mpi_loops.cc with troupe and with Open MPI, in alternating rounds.
+#include <array>
 #include <filesystem>
-#include <stdexcept>
 
+#include "../server_process.h"
 #include "absl/strings/str_format.h"
-#include "field_cluster.h"
 #include "field_figures.h"
-#include "message_loops.h"
 #include "rounds.h"
 
 namespace {
 
-class TroupeRanks {
- public:
-  explicit TroupeRanks(troupe::Rank& me) : me_(me) {}
-  int index() const { return me_.index(); }
-  void Send(uint64_t number) { me_.Send(1 - index(), number); }
-  void Receive(uint64_t& number) { me_.Receive(1 - index(), number); }
-  void Barrier() { me_.Barrier(); }
-  void Sum(std::vector<double>& numbers) { me_.AllReduce(numbers, troupe::kSum); }
-
- private:
-  troupe::Rank& me_;
+struct MessageLoop {
+  const char* name;
+  const char* unit;
+  Result::Bound bound = Result::Bound::kAtMost;
 };
+constexpr MessageLoop kLoops[] = {{"round-trip-8B", "us"},
+                                  {"stream-64KiB", "GB/s", Result::Bound::kAtLeast},
+                                  {"stream-4MiB", "GB/s", Result::Bound::kAtLeast},
+                                  {"all-reduce-8B", "us"},
+                                  {"all-reduce-16MiB", "ms"}};
+template <typename T>
+using PerLoop = std::array<T, std::size(kLoops)>;
 
-double MpiSeconds(const std::string& loop) {
-  const auto peer =
-      std::filesystem::canonical("/proc/self/exe").replace_filename("troupe-bench-mpi");
-  if (!std::filesystem::exists(peer)) {
-    throw std::runtime_error(peer.string() + " is missing; ./dev bench field builds it");
-  }
-  ChildProcess mpirun({"mpirun.openmpi", "--allow-run-as-root", "--use-hwthread-cpus",
-                       "--oversubscribe", "--stdin", "none", "--mca", "pml", "ob1", "--mca", "btl",
-                       "self,tcp", "--mca", "btl_tcp_if_include", "lo", "-np", "2", peer, loop},
-                      -1);
-  const double seconds = mpirun.ReadNumber();
-  mpirun.AwaitEnd();
-  return seconds;
+// Runs a shell command in which $0 is the folder of this program.
+void AddRound(const std::string& command, PerLoop<Rounds>& loops) {
+  const auto bin = std::filesystem::canonical("/proc/self/exe").parent_path();
+  ChildProcess run({"sh", "-c", "exec </dev/null " + command, bin}, -1);
+  for (Rounds& rounds : loops) rounds.push_back(run.ReadNumber());
+  run.AwaitEnd();
 }
 
-// `scale` converts seconds to `unit`.
-void Compare(const std::string& loop, double scale, const std::string& unit, double target,
-             const FieldSettings& settings, Report& report) {
-  FieldCluster cluster;
-  Rounds ours, theirs;
-  for (int round = 0; round < settings.rounds; ++round) {
-    ours.push_back(scale * cluster.RunPair("loop", loop));
-    theirs.push_back(scale * MpiSeconds(loop));
+void Compare(const std::string& way, const std::string& our_flags, const std::string& their_flags,
+             const PerLoop<std::optional<double>>& targets, int rounds, Report& report) {
+  PerLoop<Rounds> ours, theirs;
+  for (int round = 0; round < rounds; ++round) {
+    AddRound(
+        "\"$0\"/troupe run --quiet --restarts-max 0 -n 2 " + our_flags + " \"$0\"/troupe-bench-mpi",
+        ours);
+    AddRound("mpirun.openmpi --allow-run-as-root --use-hwthread-cpus -n 2 " + their_flags +
+                 " \"$0\"/troupe-bench-openmpi",
+             theirs);
   }
-  report.Add(Summary("field/" + loop + "/troupe", ours, unit));
-  report.Add(Summary("field/" + loop + "/mpi", theirs, unit));
-  report.Add(Summary("field/" + loop + "/over_mpi", Ratios(ours, theirs), "x", target));
+  for (size_t i = 0; i < ours.size(); ++i) {
+    const std::string name = "field/" + way + "/" + kLoops[i].name;
+    report.Add(Summary(name + "/troupe", ours[i], kLoops[i].unit));
+    report.Add(Summary(name + "/mpi", theirs[i], kLoops[i].unit));
+    report.Add(
+        Summary(name + "/over_mpi", Ratios(ours[i], theirs[i]), "x", targets[i], kLoops[i].bound));
+  }
 }
 
 }  // namespace
 
-void AddMessageLoops(troupe::Program& program) {
-  program.Team("loop", [](troupe::Rank& me) {
-    TroupeRanks ranks(me);
-    me.SetResult(absl::StrFormat("%.9g", LoopSeconds(me.arguments().at(0), ranks)));
-  });
-}
+void MeasureMessages(const FieldSettings& settings, Report& report) {
+  report.Begin("Two ranks on one computer, beside Open MPI with its default transport");
+  Compare("here", "", "", {2, 0.8, 0.8}, settings.rounds, report);
 
-void MeasureRoundTrip(const FieldSettings& settings, Report& report) {
-  report.Begin("Round trip of 8 bytes between ranks on two nodes, beside Open MPI over TCP");
-  Compare("round-trip", 1e6, "us", 1.43, settings, report);  // 20 us where Open MPI takes 14 us.
-}
-
-void MeasureAllReduce(const FieldSettings& settings, Report& report) {
-  report.Begin("All-reduce of 16 MiB of doubles, in place, on two nodes, beside Open MPI over TCP");
-  Compare("all-reduce", 1e3, "ms", 1, settings, report);
+  // In place of ssh, a shell function gives processor N to the "computer" 127.35.N.1.
+  report.Begin("Two ranks as on two computers, with TLS, beside Open MPI over TCP without TLS");
+  const std::string computers = absl::StrFormat(
+      "--hosts 127.35.%d.1,127.35.%d.1 "
+      R"(--ssh 'on() { exec taskset -c $(echo $1 | cut -d. -f3) sh -c "$2"; }; on')",
+      Processors().at(0), Processors().at(1));
+  Compare("tls", computers, "--mca pml ob1 --mca btl self,tcp --mca btl_tcp_if_include lo", {1.5},
+          settings.rounds, report);
 }
