@@ -10,34 +10,31 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
-
-#include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
-#include "absl/strings/str_replace.h"
-#include "kj/exception.h"
+#include <stdexcept>
 
 namespace troupe::samples {
 namespace {
-
-using absl::StrAppend;
-using absl::StrAppendFormat;
-using absl::StrFormat;
 
 // The frame of the data within a picture of 640 x 400 pixels.
 constexpr double kFrameLeft = 76, kFrameRight = 616, kFrameTop = 56, kFrameBottom = 348;
 constexpr int kShades = 32;  // Colours of a heat map.
 
+std::string Escaped(const std::string& text) {
+  std::string escaped;
+  for (char c : text) escaped += c == '&' ? "&amp;" : c == '<' ? "&lt;" : std::string(1, c);
+  return escaped;
+}
+
 std::string SvgText(double x, double y, const std::string& text, const char* attributes = "") {
-  return StrFormat("<text x='%.1f' y='%.1f' %s>%s</text>\n", x, y, attributes,
-                   absl::StrReplaceAll(text, {{"&", "&amp;"}, {"<", "&lt;"}}));
+  return Format("<text x='%.1f' y='%.1f' %s>%s</text>\n", x, y, attributes, Escaped(text));
 }
 
 std::string SvgDocument(const std::string& title, const std::string& body) {
-  return absl::StrCat(
+  return Format(
       "<svg xmlns='http://www.w3.org/2000/svg' width='640' height='400' viewBox='0 0 640 400' "
       "font-family='sans-serif' font-size='12' text-anchor='middle'>\n"
-      "<rect width='640' height='400' fill='white'/>\n",
-      SvgText(320, 24, title, "font-size='15'"), body, "</svg>\n");
+      "<rect width='640' height='400' fill='white'/>\n%s%s</svg>\n",
+      SvgText(320, 24, title, "font-size='15'"), body);
 }
 
 // Converts the values of one axis to pixels.
@@ -88,16 +85,16 @@ class Ruler {
 std::string SvgAxes(const Plot& plot, const Ruler& x, const Ruler& y) {
   std::string grid, texts;
   for (double tick : x.Ticks()) {
-    StrAppendFormat(&grid, "M%.1f %gV%g", x.Pixel(tick), kFrameTop, kFrameBottom);
-    texts += SvgText(x.Pixel(tick), kFrameBottom + 16, StrFormat("%g", tick));
+    grid += Format("M%.1f %gV%g", x.Pixel(tick), kFrameTop, kFrameBottom);
+    texts += SvgText(x.Pixel(tick), kFrameBottom + 16, Format("%g", tick));
   }
   for (double tick : y.Ticks()) {
-    StrAppendFormat(&grid, "M%g %.1fH%g", kFrameLeft, y.Pixel(tick), kFrameRight);
-    texts += SvgText(kFrameLeft - 6, y.Pixel(tick) + 4, StrFormat("%g", tick), "text-anchor='end'");
+    grid += Format("M%g %.1fH%g", kFrameLeft, y.Pixel(tick), kFrameRight);
+    texts += SvgText(kFrameLeft - 6, y.Pixel(tick) + 4, Format("%g", tick), "text-anchor='end'");
   }
   texts += SvgText((kFrameLeft + kFrameRight) / 2, kFrameBottom + 38, plot.x.label);
   texts += SvgText(-(kFrameTop + kFrameBottom) / 2, 18, plot.y.label, "transform='rotate(-90)'");
-  return StrFormat(
+  return Format(
       "<path d='%s' stroke='#e4e4e4'/>\n<path d='M%g %gH%gV%gH%gz' fill='none' stroke='#888'/>\n%s",
       grid, kFrameLeft, kFrameTop, kFrameRight, kFrameBottom, kFrameLeft, texts);
 }
@@ -114,11 +111,11 @@ std::string SvgSeries(const Series& series, const char* colour, const Ruler& x, 
   for (const Point& point : series.points) {
     if (!x.Shows(point.x) || !y.Shows(point.y)) continue;
     const bool joined = series.style == Series::Style::kLine && !path.empty();
-    StrAppendFormat(&path, "%c%.1f %.1f", joined ? 'L' : 'M', x.Pixel(point.x), y.Pixel(point.y));
+    path += Format("%c%.1f %.1f", joined ? 'L' : 'M', x.Pixel(point.x), y.Pixel(point.y));
     if (series.style == Series::Style::kDots) path += "h0";
     if (series.style == Series::Style::kCrosses) path += "m-5-5l10 10m0-10l-10 10";
   }
-  return StrFormat(
+  return Format(
       "<path d='%s' fill='none' stroke='%s' stroke-width='%d' stroke-linecap='round' "
       "stroke-linejoin='round'/>\n",
       path, colour, series.style == Series::Style::kDots ? 5 : 2);
@@ -129,11 +126,10 @@ std::string SvgLegend(const Plot& plot) {
   for (size_t i = 0; i < plot.series.size(); ++i) {
     if (plot.series[i].name.empty()) continue;
     const bool crosses = plot.series[i].style == Series::Style::kCrosses;
-    StrAppendFormat(&names, "<tspan dx='12' fill='%s'>%s %s</tspan>", ColourOfSeries(plot, i),
-                    crosses ? "&#215;" : "&#9679;",
-                    absl::StrReplaceAll(plot.series[i].name, {{"&", "&amp;"}, {"<", "&lt;"}}));
+    names += Format("<tspan dx='12' fill='%s'>%s %s</tspan>", ColourOfSeries(plot, i),
+                    crosses ? "&#215;" : "&#9679;", Escaped(plot.series[i].name));
   }
-  return StrFormat("<text x='320' y='%g'>%s</text>\n", kFrameTop - 9, names);
+  return Format("<text x='320' y='%g'>%s</text>\n", kFrameTop - 9, names);
 }
 
 // Returns a colour from dark blue (0) through red to light yellow (kShades - 1).
@@ -145,7 +141,7 @@ std::string ColourOfShade(int shade) {
   std::string colour = "#";
   for (int i = 0; i < 3; ++i) {
     const double part = std::lerp(kStops[stop][i], kStops[stop + 1][i], place - stop);
-    StrAppendFormat(&colour, "%02x", static_cast<int>(part));
+    colour += Format("%02x", static_cast<int>(part));
   }
   return colour;
 }
@@ -165,7 +161,7 @@ std::array<std::string, kShades> PathsOfShades(const HeatMap& map, double least,
       ++end;
     } while (end < map.values.size() && end % map.columns != 0 && shade_of(end) == shade);
     if (shade < 0) continue;
-    StrAppend(&paths[shade], "M", first % map.columns, " ", first / map.columns, "h", end - first);
+    paths[shade] += Format("M%zu %zuh%zu", first % map.columns, first / map.columns, end - first);
   }
   return paths;
 }
@@ -199,17 +195,16 @@ std::string Svg(const HeatMap& map) {
   const auto paths = PathsOfShades(map, least, most);
   for (int shade = 0; shade < kShades; ++shade) {
     const std::string colour = ColourOfShade(shade);
-    StrAppendFormat(&cells, "<path stroke='%s' d='%s'/>\n", colour, paths[shade]);
-    StrAppendFormat(&bar, "<path fill='%s' d='M%.0f %dh14v7h-14z'/>\n", colour, bar_left,
-                    302 - 6 * shade);
+    cells += Format("<path stroke='%s' d='%s'/>\n", colour, paths[shade]);
+    bar += Format("<path fill='%s' d='M%.0f %dh14v7h-14z'/>\n", colour, bar_left, 302 - 6 * shade);
   }
   return SvgDocument(
       map.title,
-      StrFormat("<g shape-rendering='crispEdges'><g transform='translate(%g %g) scale(%g)'>\n"
-                "%s</g>\n%s</g>\n",
-                left, top + cell / 2, cell, cells, bar) +
-          SvgText(bar_left + 19, 124, StrFormat("%.4g", most), "text-anchor='start'") +
-          SvgText(bar_left + 19, 309, StrFormat("%.4g", least), "text-anchor='start'") +
+      Format("<g shape-rendering='crispEdges'><g transform='translate(%g %g) scale(%g)'>\n"
+             "%s</g>\n%s</g>\n",
+             left, top + cell / 2, cell, cells, bar) +
+          SvgText(bar_left + 19, 124, Format("%.4g", most), "text-anchor='start'") +
+          SvgText(bar_left + 19, 309, Format("%.4g", least), "text-anchor='start'") +
           SvgText(-212, bar_left + 32, map.label, "transform='rotate(-90)'"));
 }
 
@@ -222,9 +217,7 @@ void WritePicture(const std::string& path, const std::string& svg) {
   if (file >= 0) close(file);
   if (written) return;
   if (file >= 0) unlink(temporary.c_str());
-  kj::throwFatalException(
-      kj::Exception(kj::Exception::Type::FAILED, __FILE__, __LINE__,
-                    kj::str("cannot write the picture ", path.c_str(), ": ", strerror(error))));
+  throw std::runtime_error("cannot write the picture " + path + ": " + strerror(error));
 }
 
 }  // namespace troupe::samples

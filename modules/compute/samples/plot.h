@@ -5,11 +5,20 @@
 //   WritePicture("error.svg", Svg(plot));
 #pragma once
 
-#include <cstddef>
+#include <cstdio>
 #include <string>
 #include <vector>
 
 namespace troupe::samples {
+
+// Like sprintf(), but %s also takes a std::string.
+inline const char* ForPrintf(const std::string& text) { return text.c_str(); }
+auto ForPrintf(auto value) { return value; }
+std::string Format(const char* format, const auto&... values) {
+  std::string text(std::snprintf(nullptr, 0, format, ForPrintf(values)...), ' ');
+  std::snprintf(text.data(), text.size() + 1, format, ForPrintf(values)...);
+  return text;
+}
 
 enum class Scale { kLinear, kLog };
 
@@ -50,7 +59,7 @@ std::string Svg(const Plot& plot);
 std::string Svg(const HeatMap& map);
 
 // Writes a temporary file and renames it, so that `path` never has half a picture, even if a node
-// dies or two runs write at once. Throws FAILED if the file cannot be written.
+// dies or two runs write at once. Throws if the file cannot be written.
 void WritePicture(const std::string& path, const std::string& svg);
 
 }  // namespace troupe::samples

@@ -1,48 +1,40 @@
-// What the team samples share: their options, and the check of their results.
-// See docs/guide/parallel-samples.md.
+// Sample: the options of one rank of a sample, and the check of its results.
+// Errors: std::runtime_error. See docs/guide/parallel-samples.md.
 #pragma once
 
-#include <cstddef>
+#include <stdexcept>
 #include <string>
 #include <vector>
 
 #include "plot.h"
-#include "troupe/compute/blocks.h"
-#include "troupe/runtime/flags.h"
 
 namespace troupe::samples {
 
-// Throws FAILED, so that the whole team fails with this text.
-[[noreturn]] void FailTeam(const std::string& why);
-
-// One rank's run of a sample.
 class Sample {
  public:
-  // Reads the rank's arguments: --pause MS, --picture FILE, and the sample's own `flags`.
-  explicit Sample(Rank& me, Flags flags = {});
+  // Reads --pause MS, --picture FILE and --data FILE. Each file passes `resolve`, if that is given.
+  Sample(int rank, const std::vector<std::string>& arguments,
+         std::string (*resolve)(const std::string&) = nullptr);
 
   // Waits as long as --pause says. The samples call it once for each step that they save, so that
   // there is time to kill a node.
   void Pause() const;
 
-  // Adds `value` with all its digits to the team's result. Only the value of rank 0 counts.
+  // Adds `value` with all its digits to the result. Only the value of rank 0 counts.
   void Report(const std::string& name, double value);
-  // Like Report(), but fails the team if `value` differs from `expected` by more than the relative
-  // error `tolerance`.
+  // Like Report(), but throws if the relative error of `value` is greater than `tolerance`.
   void Verify(const std::string& name, double value, double expected, double tolerance = 0);
+  const std::string& result() const { return result_; }
 
-  bool wants_picture() const { return !picture_path_.empty(); }
+  const std::string& data_path() const { return data_path_; }
   // Writes the Plot or HeatMap of rank 0, if --picture was given.
-  template <typename Picture>
-  void Draw(const Picture& picture) const {
-    if (wants_picture() && me_.index() == 0) WritePicture(picture_path_, Svg(picture));
+  void Draw(const auto& picture) const {
+    if (!picture_path_.empty() && rank_ == 0) WritePicture(picture_path_, Svg(picture));
   }
 
  private:
-  Rank& me_;
-  int pause_ms_ = 0;
-  std::string picture_path_;
-  std::string result_;
+  int rank_, pause_ms_ = 0;
+  std::string picture_path_, data_path_, result_;
 };
 
 // Returns the points (1, values[0]), (2, values[1]), and so on.

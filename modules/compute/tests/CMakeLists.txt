@@ -6,8 +6,9 @@ troupe_process_tests(compute_process PROGRAMS troupe-parallel-node DEPENDS troup
 
 troupe_test_node(troupe-odd-tasks SOURCES odd_tasks.cc DEPENDS troupe::compute troupe::all)
 set(bin ${PROJECT_BINARY_DIR}/bin)
+set(mpi_samples troupe-heat troupe-stencil troupe-ep troupe-is troupe-cg troupe-mg troupe-ft)
 foreach(test "files;troupe-files-node"
-             "teams;${bin};${PROJECT_SOURCE_DIR};NEEDS;troupe-pi;troupe-heat;troupe-nas;troupe-learning"
+             "teams;${bin};${PROJECT_SOURCE_DIR};NEEDS;${mpi_samples};troupe-learning"
              "bags;troupe-primes;troupe-odd-tasks"
              "signals;${bin};NEEDS;troupe-signals"
              "wordfreq;${bin};NEEDS;troupe-wordfreq;troupe-sort")

@@ -9,12 +9,13 @@ source "$(dirname "${BASH_SOURCE[0]}")/../../../tests/work_directory.sh"
 pids=() # `troupe run` ends its nodes by itself.
 trap 'echo "failed: $BASH_COMMAND" >&2; tail -n 20 "$work/log" >&2' ERR
 
-# check PROGRAM FUNCTION RANKS STEP PAUSE [ARGUMENT]...: the kill comes when STEP is saved. PAUSE is
+# check PROGRAM[:TEAM] RANKS STEP PAUSE [ARGUMENT]...: the kill comes when STEP is saved. PAUSE is
 # such that the rest of the run takes most of a second.
 check() {
-  local program=$bin/troupe-$1 function=$2 ranks=$3 step=$4 pause=$5
-  shift 5
-  local run=("$command" run -n "$ranks" --team "$function") calm killed
+  local name=$1 program=$bin/troupe-${1%:*} ranks=$2 step=$3 pause=$4
+  shift 4
+  local run=("$command" run -n "$ranks") calm killed
+  [[ $name != *:* ]] || run+=(--team "${name#*:}")
   calm=$("${run[@]}" "$program" "$@" --picture "$work/calm.svg" 2>"$work/log")
   [[ $calm == *' = '* ]]
   # On a busy machine, the team may finish before the kill. Then it gets longer pauses.
@@ -24,11 +25,11 @@ check() {
     grep -q 'finished after .* 0 restarts' "$work/log" || break
   done
   grep -q 'the team starts again from step [1-9]' "$work/log"
-  diff <(echo "$calm") <(echo "$killed")
+  diff <(echo "$calm") <(uniq <<<"$killed") # A late kill lets an MPI program print twice.
   grep -q '</svg>' "$work/killed.svg"
   cmp "$work/calm.svg" "$work/killed.svg"
   rm "$work"/*.svg
-  echo "$function, $ranks ranks: $killed"
+  echo "$name, $ranks ranks: $killed"
 }
 
 # refuses ERROR ARGUMENT...: the run must fail with this error.
@@ -40,17 +41,18 @@ refuses() {
   grep -qF -- "$error" "$work/log"
 }
 
-check heat heat 8 300 50
-check heat stencil 5 5 40
-check nas ep 4 4 50
-check nas is 7 3 80
-check nas cg 6 4 50
-check nas mg 7 1 200
-check nas ft 5 2 150
-check learning digits 3 60 50 --data "$data/digits.csv"
-check learning kmeans 8 1 300 --data "$data/iris.csv"
+check heat 8 300 50
+check stencil 5 5 40
+check ep 4 4 50
+check is 7 3 80
+check cg 6 4 50
+check mg 7 1 200
+check ft 5 2 150
+check learning:digits 3 60 50 --data "$data/digits.csv"
+check learning:kmeans 8 1 300 --data "$data/iris.csv"
 
 # A wrong result fails the team.
 sed '1s/^5.1/5.2/' "$data/iris.csv" >"$work/other.csv"
 refuses 'wrong result: sum of squares' --team kmeans "$bin/troupe-learning" --data "$work/other.csv"
+refuses "got '--pause soon'" "$bin/troupe-heat" --pause soon
 refuses 'iris.csv:1: expected a line of 65 numbers' "$bin/troupe-learning" --data "$data/iris.csv"

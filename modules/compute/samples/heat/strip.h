@@ -4,48 +4,43 @@
 // neighbours' rows. At the edges of the grid, it holds the boundary values.
 #pragma once
 
-#include <span>
-#include <string>
-#include <vector>
-
-#include "../sample.h"
-
-namespace troupe::samples {
+#include "../world.h"
 
 class Strip {
  public:
   // The grid has `side` x `side` cells. All cells begin with 0.
-  Strip(const Rank& me, int side, int halo)
-      : rows_(Blocks(me, side).mine()),
+  Strip(int side, int halo)
+      : rows_(Share::Of(side)),
         halo_(halo),
         width_(side + 2 * halo),
         cells_((rows_.size() + 2 * halo) * width_) {
-    if (me.size() > side / halo) {
-      FailTeam("this grid is enough for " + std::to_string(side / halo) + " ranks, got " +
-               std::to_string(me.size()));
+    if (ranks > side / halo) {
+      throw std::runtime_error(
+          Format("this grid is enough for %d ranks, got %d", side / halo, ranks));
     }
   }
 
-  Block rows() const { return rows_; }
+  Share rows() const { return rows_; }
   // `row` and `column` count from the corner of the whole grid.
   double& operator()(int row, int column) {
     return cells_[(row - rows_.first + halo_) * width_ + column + halo_];
   }
   std::span<double> cells() { return cells_; }
 
-  // The rows that the neighbours need.
-  std::span<double> top() { return RowsFrom(rows_.first); }
-  std::span<double> bottom() { return RowsFrom(rows_.end - halo_); }
-  // The copies of the neighbours' rows.
-  std::span<double> above() { return RowsFrom(rows_.first - halo_); }
-  std::span<double> below() { return RowsFrom(rows_.end); }
+  // Updates the copies of the neighbours' rows. All ranks must call it.
+  void ExchangeRows() {
+    if (my_rank > 0) Exchange(my_rank - 1, rows_.first, rows_.first - halo_);
+    if (my_rank < ranks - 1) Exchange(my_rank + 1, rows_.end - halo_, rows_.end);
+  }
 
  private:
-  std::span<double> RowsFrom(int row) { return std::span(&(*this)(row, -halo_), halo_ * width_); }
+  void Exchange(int with, int sent_row, int received_row) {
+    MPI_Sendrecv(&(*this)(sent_row, -halo_), halo_ * width_, MPI_DOUBLE, with, 0,
+                 &(*this)(received_row, -halo_), halo_ * width_, MPI_DOUBLE, with, 0,
+                 MPI_COMM_WORLD, MPI_STATUS_IGNORE);
+  }
 
-  Block rows_;
+  Share rows_;
   int halo_, width_;
   std::vector<double> cells_;
 };
-
-}  // namespace troupe::samples

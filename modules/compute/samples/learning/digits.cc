@@ -120,9 +120,8 @@ HeatMap MapOfModel(const Model& model) {
 }  // namespace
 
 void Digits(Rank& me) {
-  std::string path;
-  Sample sample(me, DataFlag(path));
-  const std::vector<Image> all = ReadExamples<kPixels>(me, path, kTestImages.end);
+  Sample sample(me.index(), me.arguments(), SharedPath);
+  const std::vector<Image> all = ReadExamples<kPixels>(me, sample.data_path(), kTestImages.end);
   const std::vector<Image> images = ScatterExamples(me, all, kTrainingImages);
 
   const auto now = std::make_unique<Training>();  // Over 100 kB, so not on the stack.
@@ -142,6 +141,7 @@ void Digits(Rank& me) {
   sample.Verify("loss", now->loss.value, 325.080124, 1e-8);
   const std::vector<Image> tests = ScatterExamples(me, all, kTestImages);
   sample.Verify("accuracy", Accuracy(me, now->model, tests), 0.933333, 1e-6);
+  me.SetResult(sample.result());
 }
 
 }  // namespace troupe::samples

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "../sample.h"
+#include "troupe/compute/blocks.h"
 #include "troupe/compute/shared_dirs.h"
 
 namespace troupe::samples {
@@ -19,22 +20,15 @@ struct Example {
   int label;
 };
 
-// Returns the flag --data, which sets `path`.
-inline Flags DataFlag(std::string& path) {
-  Flags flags;
-  flags.Text("data", "FILE", path, "The examples.");
-  return flags;
-}
-
 // Returns `count` examples at rank 0, and none at the other ranks. Each line of the file has the
 // features and the label of one example, separated by commas.
 template <size_t kFeatures>
 std::vector<Example<kFeatures>> ReadExamples(const Rank& me, const std::string& path, int count) {
   if (me.index() != 0) return {};
-  std::ifstream file(path.empty() ? path : SharedPath(path));
+  std::ifstream file(path);
   if (!file)
-    FailTeam("--data must name a file of modules/compute/samples/learning/data, got '" + path +
-             "'");
+    throw std::runtime_error(
+        "--data must name a file of modules/compute/samples/learning/data, got '" + path + "'");
   std::vector<Example<kFeatures>> examples(count);
   for (int i = 0; i < count; ++i) {
     std::string line;
@@ -43,8 +37,8 @@ std::vector<Example<kFeatures>> ReadExamples(const Rank& me, const std::string& 
     char comma = 0;
     for (double& feature : examples[i].features) fields >> feature >> comma;
     if (!(fields >> examples[i].label) || !(fields >> std::ws).eof()) {
-      FailTeam(path + ":" + std::to_string(i + 1) + ": expected a line of " +
-               std::to_string(kFeatures + 1) + " numbers, separated by commas");
+      throw std::runtime_error(path + ":" + std::to_string(i + 1) + ": expected a line of " +
+                               std::to_string(kFeatures + 1) + " numbers, separated by commas");
     }
   }
   return examples;

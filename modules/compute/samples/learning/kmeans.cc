@@ -77,9 +77,8 @@ Plot PlotOfGroups(Rank& me, const std::vector<Flower>& mine, const Centres& cent
 }  // namespace
 
 void KMeans(Rank& me) {
-  std::string path;
-  Sample sample(me, DataFlag(path));
-  const std::vector<Flower> all = ReadExamples<kMeasures>(me, path, kFlowers);
+  Sample sample(me.index(), me.arguments(), SharedPath);
+  const std::vector<Flower> all = ReadExamples<kMeasures>(me, sample.data_path(), kFlowers);
   std::vector<Flower> flowers = ScatterExamples(me, all, {0, kFlowers});
   Centres centres;
   if (me.index() == 0) centres = {all[0].features, all[50].features, all[100].features};
@@ -94,12 +93,13 @@ void KMeans(Rank& me) {
     sample.Pause();
   }
 
-  if (sample.wants_picture()) sample.Draw(PlotOfGroups(me, flowers, centres));
+  sample.Draw(PlotOfGroups(me, flowers, centres));
   const double squares = groups[0].squares + groups[1].squares + groups[2].squares;
   sample.Verify("sum of squares", squares, 78.85144142614601, 1e-13);
   sample.Verify("size 1", groups[0].size, 50);
   sample.Verify("size 2", groups[1].size, 62);
   sample.Verify("size 3", groups[2].size, 38);
+  me.SetResult(sample.result());
 }
 
 }  // namespace troupe::samples

@@ -1,11 +1,11 @@
 // NasRandom: the random numbers of the NAS kernels, x' = 5^13 x mod 2^46.
 //
 // A rank can jump to any place of the sequence, so the data does not depend on the number of ranks.
+// Source of all five kernels, in class S: Bailey et al., "The NAS Parallel Benchmarks", report
+// RNR-94-007, 1994. The values for the verification are those of version 3.4.
 #pragma once
 
 #include <cstdint>
-
-namespace troupe::samples {
 
 class NasRandom {
  public:
@@ -27,5 +27,3 @@ class NasRandom {
   static constexpr uint64_t kModulus = uint64_t{1} << 46;
   uint64_t state_;
 };
-
-}  // namespace troupe::samples

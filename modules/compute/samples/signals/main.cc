@@ -13,6 +13,7 @@
 #include "troupe/actors/client.h"
 #include "troupe/compute/bag.h"
 #include "troupe/compute/program.h"
+#include "troupe/compute/shared_dirs.h"
 
 namespace troupe::samples {
 namespace {
@@ -32,7 +33,7 @@ std::vector<Peak> SearchByVolunteers(Rank& me, const Bag& bag) {
   std::vector<Peak> peaks(kChunks);
   for (uint64_t cursor = 0; cursor < kChunks;) {
     for (const TaskEnd& end : me.Wait(bag.Next(cursor))) {
-      if (end.failed) FailTeam(Describe(end));
+      if (end.failed) throw std::runtime_error(Describe(end));
       peaks[end.number] = FromBytes<Peak>(end.result);
       if (++cursor % 250 == 0) std::cout << cursor << " chunks are confirmed" << std::endl;
     }
@@ -44,10 +45,12 @@ std::vector<Peak> SearchByVolunteers(Rank& me, const Bag& bag) {
 void CheckPeaks(const std::vector<Peak>& peaks) {
   for (uint32_t chunk = 0; chunk < kChunks; ++chunk) {
     const Peak peak = peaks[chunk];
-    if (peak != SearchChunk(chunk)) FailTeam(absl::StrCat("wrong peak in chunk ", chunk));
+    if (peak != SearchChunk(chunk))
+      throw std::runtime_error(absl::StrCat("wrong peak in chunk ", chunk));
     const auto planted = PlantedFrequency(chunk);
     if (peak.is_signal() ? planted != peak.frequency : planted.has_value()) {
-      FailTeam(absl::StrCat("the search has missed or invented a signal in chunk ", chunk));
+      throw std::runtime_error(
+          absl::StrCat("the search has missed or invented a signal in chunk ", chunk));
     }
   }
 }
@@ -63,7 +66,7 @@ Plot PlotPeaks(const std::vector<Peak>& peaks) {
 }
 
 void SearchSignals(Rank& me) {
-  Sample sample(me);
+  Sample sample(me.index(), me.arguments(), SharedPath);
   const Bag bag(me.client(), "signals");
   const std::vector<Peak> peaks = SearchByVolunteers(me, bag);
   CheckPeaks(peaks);
