@@ -14,7 +14,7 @@ add_custom_command(OUTPUT ${made}/troupe.1 ${made}/troupe.bash ${made}/_troupe
   DEPENDS troupe ${from}/describe.sh VERBATIM)
 add_custom_target(troupe_package_files ALL
   DEPENDS ${made}/troupe.1 ${made}/troupe.bash ${made}/_troupe capnpc-troupe troupe troupe_testing
-          troupe_all troupe_storm)
+          troupe_all troupe_storm troupe_mpi)
 
 # `cmake --install` without a component leaves these files out.
 install(TARGETS troupe DESTINATION bin COMPONENT tools EXCLUDE_FROM_ALL)
@@ -69,12 +69,12 @@ set(CPACK_DEBIAN_TROUPE_PACKAGE_SHLIBDEPS ON)
 set(CPACK_COMPONENT_TROUPE_DEPENDS tools)
 # All packages that the project of `troupe new` needs.
 set(CPACK_DEBIAN_TROUPE_PACKAGE_DEPENDS "g++ (>= 4:12), cmake (>= 3.24), make, pkgconf, capnproto, \
-libcapnp-dev, libuv1-dev, librocksdb-dev, libcjose-dev, libjansson-dev, \
+libcapnp-dev, libuv1-dev, librocksdb-dev, libcjose-dev, libjansson-dev, zlib1g-dev, \
 libabsl-dev, libssl-dev, libgmock-dev")
 set(CPACK_COMPONENT_TROUPE_DESCRIPTION "framework for distributed actors (development files)
 ${about}
 This package has the libraries, the headers, the code generator for schemas,
-and the project that the command troupe new creates.")
+troupe-mpicc, and the project that the command troupe new creates.")
 
 set(CPACK_DEBIAN_NODE_PACKAGE_NAME troupe-node)
 set(CPACK_DEBIAN_NODE_PACKAGE_SECTION admin)
@@ -83,7 +83,7 @@ set(CPACK_COMPONENT_NODE_DEPENDS tools)
 file(REAL_PATH "${pkgcfg_lib_ROCKSDB_rocksdb}" rocksdb)
 execute_process(COMMAND dpkg-query --search ${rocksdb} OUTPUT_VARIABLE rocksdb ERROR_QUIET)
 string(REGEX REPLACE ":.*" "" rocksdb "${rocksdb}")
-set(CPACK_DEBIAN_NODE_PACKAGE_DEPENDS "systemd, ${rocksdb}, libcjose0, libjansson4")
+set(CPACK_DEBIAN_NODE_PACKAGE_DEPENDS "systemd, ${rocksdb}, libcjose0, libjansson4, zlib1g")
 set(CPACK_DEBIAN_NODE_PACKAGE_CONTROL_EXTRA ${from}/postinst)
 set(CPACK_COMPONENT_NODE_DESCRIPTION "framework for distributed actors (nodes as services)
 ${about}

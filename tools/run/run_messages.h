@@ -15,19 +15,21 @@ namespace troupe {
 // A longer line of a node's output is forwarded in pieces.
 inline constexpr size_t kOutputLineBytesMax = 64 * 1024;
 inline constexpr size_t kKeeperMessageBytesMax = 8 * kOutputLineBytesMax;
-inline constexpr char kKeeperVersion[] = "1";
+inline constexpr char kKeeperVersion[] = "2";
 
 struct KeeperMessage {
   // The kinds of messages from the launcher to the keeper. Words in capitals name the fields.
   // kPrepare has HOST, DIRECTORY, FIRST PORT, LAST PORT. The keeper changes to the directory,
   // reserves a port in this range, and answers with kReady. An empty HOST means the loopback
   // address, and port 0 means any port.
+  // An empty PROGRAM means the keeper's own.
   static constexpr char kPrepare[] = "prepare";
   static constexpr char kVariable[] = "variable";        // NAME, VALUE: for the environment.
   static constexpr char kCertificate[] = "certificate";  // NAME, TEXT: a file for --certs.
   static constexpr char kStart[] = "start";              // PROGRAM, ARGUMENT...: start the node.
   static constexpr char kJoined[] = "joined";            // The node has read its certificates.
   static constexpr char kKill[] = "kill";                // Send SIGKILL to the node.
+  static constexpr char kInput[] = "in";  // OFFSET, TEXT: answers kWantsInput. Empty at the end.
 
   // From the keeper to the launcher:
   static constexpr char kHello[] = "troupe-keeper";  // VERSION: the keeper's first message.
@@ -35,6 +37,7 @@ struct KeeperMessage {
   static constexpr char kStarted[] = "started";      // PID.
   static constexpr char kOutput[] = "out";           // TEXT: from the node's standard output.
   static constexpr char kErrors[] = "err";           // TEXT: from the node's standard error.
+  static constexpr char kWantsInput[] = "want";      // OFFSET in the launcher's standard input.
   static constexpr char kDied[] = "died";            // STATUS of waitpid(): the node has ended.
   static constexpr char kFailed[] = "failed";        // WHY: the keeper ends.
   static constexpr char kAlive[] = "alive";          // Makes TCP notice a broken connection.

@@ -10,6 +10,7 @@
 
 #include "absl/status/statusor.h"
 #include "run_computers.h"
+#include "run_executable.h"
 #include "run_messages.h"
 #include "run_options.h"
 
@@ -23,6 +24,7 @@ struct RunSurroundings {
   std::map<std::string, std::string> environment = {};
   std::function<absl::StatusOr<std::string>(const std::string& path)> read_file = nullptr;
   std::function<bool(const std::string& path)> is_link = nullptr;
+  std::function<std::optional<Executable>(const std::string& path)> read_executable = nullptr;
 };
 
 struct PlannedNode {
@@ -30,7 +32,7 @@ struct PlannedNode {
   std::string place;                  // For messages: " on HOST". Empty without named computers.
   std::vector<std::string> keeper;    // The command that starts the node's keeper.
   std::vector<KeeperMessage> orders;  // The first messages to the keeper.
-  // The node's command line. It still lacks the addresses and the certificates.
+  // The node's command line. It still lacks the cluster, the addresses and the certificates.
   std::vector<std::string> command;
 };
 
@@ -42,5 +44,8 @@ struct RunPlan {
 };
 
 absl::StatusOr<RunPlan> PlanRun(const RunOptions& options, const RunSurroundings& here);
+// Places the ranks. `cores` has, for each node, the number of cores of its computer.
+absl::StatusOr<TeamOptions> PlanTeam(const RunOptions& options, const RunPlan& plan,
+                                     const std::vector<int>& cores);
 
 }  // namespace troupe

@@ -6,8 +6,9 @@ troupe_process_tests(compute_process PROGRAMS troupe-parallel-node DEPENDS troup
 
 troupe_test_node(troupe-odd-tasks SOURCES odd_tasks.cc DEPENDS troupe::compute troupe::all)
 set(bin ${PROJECT_BINARY_DIR}/bin)
+set(mpi_samples troupe-heat troupe-stencil troupe-ep troupe-is troupe-cg troupe-mg troupe-ft)
 foreach(test "files;troupe-files-node"
-             "teams;${bin};${PROJECT_SOURCE_DIR};NEEDS;troupe-pi;troupe-heat;troupe-nas;troupe-learning"
+             "teams;${bin};${PROJECT_SOURCE_DIR};NEEDS;${mpi_samples};troupe-learning"
              "bags;troupe-primes;troupe-odd-tasks"
              "signals;${bin};NEEDS;troupe-signals"
              "wordfreq;${bin};NEEDS;troupe-wordfreq;troupe-sort")
@@ -16,3 +17,6 @@ foreach(test "files;troupe-files-node"
 endforeach()
 troupe_script_test(compute_files_with_permissions_test files_test.sh troupe troupe-files-node certs
   TIMEOUT 240)
+if(NOT TROUPE_SANITIZE)  # The programs would need the sanitizer's runtime, too.
+  troupe_script_test(compute_mpi_test mpi_test.sh ${PROJECT_BINARY_DIR} NEEDS troupe troupe_mpi)
+endif()
