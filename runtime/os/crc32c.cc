@@ -6,21 +6,35 @@ namespace troupe {
 
 namespace {
 
-constexpr std::array<uint32_t, 256> kTable = [] {
-  std::array<uint32_t, 256> table{};
+constexpr size_t kCrcStepBytes = 16;
+
+// Table n has the effect of a byte that n more follow. So the lookups of one step do not wait for
+// each other ("slicing": Kounavis and Berry, 2005).
+constexpr auto kCrcTables = [] {
+  std::array<std::array<uint32_t, 256>, kCrcStepBytes> tables{};
   for (uint32_t i = 0; i < 256; ++i) {
     uint32_t crc = i;
-    for (int bit = 0; bit < 8; ++bit) crc = (crc >> 1) ^ ((crc & 1) ? 0x82f63b78u : 0u);
-    table[i] = crc;
+    for (auto& table : tables) {
+      for (int bit = 0; bit < 8; ++bit) crc = (crc >> 1) ^ ((crc & 1) ? 0x82f63b78u : 0u);
+      table[i] = crc;
+    }
   }
-  return table;
+  return tables;
 }();
 
 }  // namespace
 
 uint32_t Crc32c(std::span<const std::byte> bytes, uint32_t seed) {
   uint32_t crc = ~seed;
-  for (std::byte b : bytes) crc = (crc >> 8) ^ kTable[(crc ^ static_cast<uint32_t>(b)) & 0xff];
+  for (; bytes.size() >= kCrcStepBytes; bytes = bytes.subspan(kCrcStepBytes)) {
+    uint32_t next = 0;
+#pragma GCC unroll 16
+    for (size_t i = 0; i < kCrcStepBytes; ++i, crc >>= 8)
+      next ^= kCrcTables[kCrcStepBytes - 1 - i][(crc ^ static_cast<uint32_t>(bytes[i])) & 0xff];
+    crc = next;
+  }
+  for (std::byte b : bytes)
+    crc = (crc >> 8) ^ kCrcTables[0][(crc ^ static_cast<uint32_t>(b)) & 0xff];
   return ~crc;
 }
 

@@ -55,6 +55,7 @@ class FileDataDirectoryTest : public testing::Test {
 TEST(Crc32c, AgreesWithItsTestVector) {
   EXPECT_EQ(Crc32c(Bytes("123456789")), 0xe3069283u);
   EXPECT_EQ(Crc32c(Bytes("6789"), Crc32c(Bytes("12345"))), 0xe3069283u);
+  EXPECT_EQ(Crc32c(Bytes("The quick brown fox jumps over the lazy dog")), 0x22620404u);
 }
 
 TEST_F(FileDataDirectoryTest, ReadsBackAlsoAfterReopening) {
