@@ -48,6 +48,14 @@ constexpr uint64_t kLongestSleepMs = 1000 * 60 * 60;
 // How long the destructor of a port waits for work that still runs on the thread pool.
 constexpr uint64_t kFarewellMs = 2000;
 
+constexpr unsigned kBusyPollInterval = 200;  // KJ events between two calls of poll().
+// For so long, a round looks at sockets and timers.
+constexpr kj::Duration kRoundTakesInput = 2 * kj::MILLISECONDS;
+// One look at the sockets brings much more than one at the inbox, which must keep up with them.
+constexpr int kLateInboxRunsMax = 16;
+// A loop whose own events never end must still read, and notice its deadlines.
+constexpr kj::Duration kEndlessRound = 1 * kj::SECONDS;
+
 kj::TimePoint Now() { return kj::systemPreciseMonotonicClock().now(); }
 
 void Check(int result, const char* what) { KJ_REQUIRE(result == 0, what, uv_strerror(result)); }
@@ -171,6 +179,11 @@ UvEventPort& UvEventPort::Current() {
   return *current_port;
 }
 
+void UvEventPort::PollWhileBusy(kj::EventLoop& events, kj::WaitScope& scope) {
+  events_ = &events;
+  scope.setBusyPollInterval(kBusyPollInterval);
+}
+
 uv_loop_s* UvEventPort::loop() { return &handles_->loop; }
 
 kj::Timer& UvEventPort::timer() {
@@ -190,14 +203,29 @@ bool UvEventPort::wait() {
   pauses_.store(pauses() + 1, std::memory_order_relaxed);
   if (timer_.now() < poll_until_) {
     ::sched_yield();  // The thread that this one waits for may need the same core.
-    return Turn(Sleep::kForbidden);
+    return BeginRound(Sleep::kForbidden);
   }
-  return Turn(inbox_.RunSome() ? Sleep::kForbidden : Sleep::kAllowed);
+  return BeginRound(inbox_.RunSome() ? Sleep::kForbidden : Sleep::kAllowed);
 }
 
-bool UvEventPort::poll() { return Turn(Sleep::kForbidden); }
+bool UvEventPort::poll() {
+  const bool busy = events_ != nullptr && events_->isRunnable();
+  const kj::Duration age = Now() - round_began_;
+  if (!busy || age >= kEndlessRound) return BeginRound(Sleep::kForbidden);
+  if (age < kRoundTakesInput) return Turn(Sleep::kForbidden);
+  // Timers wait with the sockets, or they would take an unread answer for silence.
+  if (++late_polls_ <= kLateInboxRunsMax) inbox_.RunSome();
+  return false;
+}
 
 void UvEventPort::wake() const { inbox_.Wake(); }
+
+bool UvEventPort::BeginRound(Sleep sleep) {
+  const bool woken = Turn(sleep);
+  round_began_ = timer_.now();
+  late_polls_ = 0;
+  return woken;
+}
 
 bool UvEventPort::Turn(Sleep sleep) {
   KJ_REQUIRE(!port_is_inherited,

@@ -4,10 +4,13 @@
 // advances the KJ clock. Other threads wake the loop through the inbox's own eventfd, because
 // uv_async_send() of libuv 1.44 is several times slower.
 //
+// A loop sends its answers, changes and heartbeats when it runs out of events, which ends a
+// *round*. Thousands of sockets could put that off for seconds. So a round takes input only at its
+// beginning.
+//
 // Threads: a thread has at most one UvEventPort, and makes, uses and destroys this port itself.
 // Other threads may only call wake(). Destroy everything made on the port (watchers, streams,
-// timers) before the port. Call setBusyPollInterval(kBusyPollInterval) on the loop's WaitScope.
-// Otherwise a busy loop never looks at its sockets.
+// timers) before the port.
 #pragma once
 
 #include <atomic>
@@ -22,8 +25,6 @@ struct uv_loop_s;
 
 namespace troupe {
 
-inline constexpr unsigned kBusyPollInterval = 200;  // KJ events between two looks at the sockets.
-
 class UvEventPort final : public kj::EventPort {
  public:
   explicit UvEventPort(Inbox& inbox);
@@ -31,6 +32,9 @@ class UvEventPort final : public kj::EventPort {
 
   // Returns the event port of the calling thread. The thread must have one.
   static UvEventPort& Current();
+
+  // Call this once with the loop of this port. Otherwise a busy loop never looks at its sockets.
+  void PollWhileBusy(kj::EventLoop& events, kj::WaitScope& scope);
 
   uv_loop_s* loop();
   kj::Timer& timer();
@@ -57,6 +61,7 @@ class UvEventPort final : public kj::EventPort {
 
  private:
   enum class Sleep { kAllowed, kForbidden };
+  bool BeginRound(Sleep sleep);
   bool Turn(Sleep sleep);
   void ArmTimer();
 
@@ -78,6 +83,9 @@ class UvEventPort final : public kj::EventPort {
   bool uses_exact_timer_ = false;
   std::atomic<uint64_t> pauses_ = 0;
   kj::TimePoint poll_until_ = kj::origin<kj::TimePoint>();
+  kj::EventLoop* events_ = nullptr;
+  kj::TimePoint round_began_ = timer_.now();
+  int late_polls_ = 0;  // Of this round.
   Handles* handles_;  // Deleted by the destructor, or leaked if work on the thread pool still runs.
 };
 

@@ -58,7 +58,7 @@ class UvHost final : public Host {
   struct Loop {
     Loop(Inbox& inbox, Security& security)
         : port(inbox), loop(port), scope(loop), network(port, security) {
-      scope.setBusyPollInterval(kBusyPollInterval);
+      port.PollWhileBusy(loop, scope);
     }
     const UserCode::Slot& running = UserCode::Slot::OfThisThread();
     UvEventPort port;

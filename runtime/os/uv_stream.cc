@@ -16,7 +16,7 @@ namespace troupe {
 
 namespace {
 constexpr size_t kPiecesPerCall = 64;  // Writes with more pieces take several system calls.
-// A stream's share of a round ends when both are used, so quiet and cheap streams never wait.
+// A stream's share of a round is these bytes and then this time, so cheap streams never wait.
 constexpr size_t kShareBytes = 16 << 10;
 constexpr kj::Duration kShareTime = 2 * kj::MILLISECONDS;
 // A loop that other work keeps busy for so long must still read.
@@ -79,7 +79,7 @@ class UvStream::WriteOp {
 };
 
 UvStream::UvStream(UvEventPort& port, OwnFd fd)
-    : port_(port), fd_(kj::mv(fd)), watcher_(kj::heap<FdWatcher>(port, fd_.get(), *this)) {
+    : fd_(kj::mv(fd)), watcher_(kj::heap<FdWatcher>(port, fd_.get(), *this)) {
   const int on = 1;
   // The call fails on Unix sockets, which does no harm.
   ::setsockopt(fd_.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
@@ -120,9 +120,11 @@ kj::Promise<size_t> UvStream::tryRead(void* buffer, size_t min_bytes, size_t max
   return kj::newAdaptedPromise<size_t, ReadOp>(*this, reading);
 }
 
-bool UvStream::HasHadItsShare() const {
+bool UvStream::HasHadItsShare() {
   if (round_bytes_ < kShareBytes) return false;
-  const kj::Duration age = port_.timer().now() - round_began_;
+  const kj::TimePoint now = kj::systemPreciseMonotonicClock().now();
+  if (!share_bytes_used_) share_bytes_used_ = now;
+  const kj::Duration age = now - *share_bytes_used_;
   return age > kShareTime && age < kRoundTimeMax;
 }
 
@@ -139,7 +141,7 @@ UvStream::Progress UvStream::ReadSome(Reading& reading) {
     drained_ = n != 0 && static_cast<size_t>(n) < room;
     reading.have += static_cast<size_t>(n);
     if (std::exchange(round_bytes_, round_bytes_ + static_cast<size_t>(n)) == 0) {
-      round_began_ = port_.timer().now();
+      share_bytes_used_.reset();
       end_round_.RequestLast();
     }
     if (n == 0 || reading.have >= reading.min) return Progress::kDone;

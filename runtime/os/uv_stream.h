@@ -5,9 +5,10 @@
 // taken are lost, and a cancelled write may have sent a part of its bytes. When the connection
 // fails, operations reject with DISCONNECTED.
 //
-// A loop sends its answers and changes when it has run out of events. So that no peer can put this
-// off for ever, a stream that keeps the loop busy stops reading until then.
+// A stream that keeps the loop busy stops reading until the round has ended (uv_event_port.h).
 #pragma once
+
+#include <optional>
 
 #include "kj/array.h"
 #include "kj/async-io.h"
@@ -51,7 +52,7 @@ class UvStream final : public kj::AsyncIoStream, public FdWatcher::Observer {
   class ReadOp;
   class WriteOp;
 
-  bool HasHadItsShare() const;
+  bool HasHadItsShare();
   Progress ReadSome(Reading& reading);
   Progress WriteSome(Writing& writing);
   kj::Promise<void> StartWrite(Writing writing);
@@ -60,7 +61,6 @@ class UvStream final : public kj::AsyncIoStream, public FdWatcher::Observer {
   void CheckHangUp();
   void OnFdReady(unsigned events) override;
 
-  UvEventPort& port_;
   OwnFd fd_;
   kj::Own<FdWatcher> watcher_;
   ReadOp* reader_ = nullptr;
@@ -70,7 +70,7 @@ class UvStream final : public kj::AsyncIoStream, public FdWatcher::Observer {
   bool drained_ = false;
   // A round begins with a read, and ends when the loop has run out of events.
   size_t round_bytes_ = 0;
-  kj::TimePoint round_began_ = kj::origin<kj::TimePoint>();
+  std::optional<kj::TimePoint> share_bytes_used_;
   Deferred end_round_{[this] { round_bytes_ = 0; }};
   kj::Own<kj::PromiseFulfiller<void>> hang_up_;  // Set while a caller waits for the hang-up.
   kj::Maybe<kj::ForkedPromise<void>> hang_up_promise_;

@@ -63,7 +63,6 @@ TEST(UvTimer, EarlierTimerReplacesALaterOne) {
 
 TEST(UvEventPort, RunsOutOfEventsAlthoughAStreamNeverRunsDry) {
   UvLoop loop;
-  loop.scope.setBusyPollInterval(kBusyPollInterval);
   int ends[2];
   ASSERT_EQ(::socketpair(AF_UNIX, SOCK_STREAM, 0, ends), 0);
   const OwnFd peer(ends[1]);
@@ -78,6 +77,38 @@ TEST(UvEventPort, RunsOutOfEventsAlthoughAStreamNeverRunsDry) {
   auto rest = kj::evalLast([&] { left_at_rest = reads_left; }).eagerlyEvaluate(nullptr);
   flood().wait(loop.scope);
   EXPECT_GT(left_at_rest, 0);
+}
+
+kj::Promise<void> RunEvents(int64_t count) {
+  if (count == 0) return kj::READY_NOW;
+  return kj::evalLater([count] { return RunEvents(count - 1); });
+}
+
+// As with a crowd of sockets, the next request is there before the last one is done.
+TEST(UvEventPort, RunsOutOfEventsAlthoughSmallRequestsKeepComing) {
+  UvLoop loop;
+  int ends[2];
+  ASSERT_EQ(::socketpair(AF_UNIX, SOCK_STREAM, 0, ends), 0);
+  const OwnFd peer(ends[1]);
+  UvStream stream(loop.port, OwnFd(ends[0]));
+  char bytes[2] = {};
+  int requests_left = 5'000;
+  kj::Promise<void> work = nullptr;
+  std::function<kj::Promise<void>()> serve = [&]() -> kj::Promise<void> {
+    if (--requests_left == 0) return kj::READY_NOW;
+    work = RunEvents(1'000).eagerlyEvaluate(nullptr);
+    ::send(peer.get(), bytes, 1, 0);
+    return stream.tryRead(bytes, 1, sizeof bytes).then([&](size_t) { return serve(); });
+  };
+  auto serving = serve().eagerlyEvaluate(nullptr);
+  kj::evalLast([] {}).wait(loop.scope);
+  EXPECT_GT(requests_left, 0);
+}
+
+TEST(UvTimer, FiresAlthoughTheLoopNeverRunsOutOfEvents) {
+  UvLoop loop;
+  auto endless = RunEvents(INT64_MAX).eagerlyEvaluate(nullptr);
+  loop.timer().afterDelay(10 * kj::MILLISECONDS).wait(loop.scope);
 }
 
 TEST(UvEventPort, FulfillerOfAnotherThreadWakesIt) {

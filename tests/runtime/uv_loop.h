@@ -9,7 +9,7 @@
 namespace troupe {
 
 struct UvLoop {
-  UvLoop() { scope.setBusyPollInterval(kBusyPollInterval); }
+  UvLoop() { port.PollWhileBusy(loop, scope); }
   // noexcept, so that a test fixture can have a UvLoop as its member.
   ~UvLoop() noexcept {}
   kj::Timer& timer() { return port.timer(); }
