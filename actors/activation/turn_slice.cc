@@ -1,8 +1,19 @@
 #include "troupe/actors/activation/turn_slice.h"
 
+#include <algorithm>
+
 #include "troupe/runtime/kj_time.h"
 
 namespace troupe {
+namespace {
+
+// Waiting actors get a third of the worker's time, even if thousands of sockets make its rounds
+// long. The limit keeps a slice well below the time between two renewals of a lease.
+absl::Duration SliceAfter(absl::Duration other_work) {
+  return std::clamp(other_work / 2, kTurnSlice, 10 * kTurnSlice);
+}
+
+}  // namespace
 
 kj::Promise<void> TurnSlice::NextLook(Actor actor) {
   auto wake = kj::newPromiseAndFulfiller<void>();
@@ -17,12 +28,13 @@ kj::Promise<void> TurnSlice::NextLook(Actor actor) {
 void TurnSlice::WakeInNextSlice() {
   const bool clock_stands = turns_in_no_time_ > kTurnsInNoTimeMax;
   const kj::Duration pause = clock_stands ? ToKj(kTurnSlice) : 0 * kj::SECONDS;
-  tasks_.add(host_.timer().afterDelay(pause).then([this] {
+  tasks_.add(host_.timer().afterDelay(pause).then([this, since = host_.clock().Now()] {
     for (auto* waiters : {&arrived_, &have_run_}) {
       for (Waiter& waiter : std::exchange(*waiters, {})) due_.push_back(kj::mv(waiter));
     }
     look_ = host_.timer().now();
-    ends_ = host_.clock().Now() + kTurnSlice;
+    const absl::Time now = host_.clock().Now();
+    ends_ = now + SliceAfter(now - since);
     WakeNext();
   }));
 }

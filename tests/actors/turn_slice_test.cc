@@ -87,6 +87,21 @@ TEST_F(TurnSliceTest, ActorsThatGetACallLaterDoNotOvertakeThoseThatWait) {
   EXPECT_TRUE(std::ranges::is_sorted(ran_));
 }
 
+TEST_F(TurnSliceTest, WaitingActorsGetTheirShareBesideMuchOtherWork) {
+  auto sockets = [this]() -> Task<void> {
+    for (int round = 0; round < 10; ++round) {
+      Spend(host_.clock(), Work::kTurn, 300);
+      auto next = host_.timer().afterDelay(0 * kj::SECONDS);
+      co_await next;
+    }
+    EXPECT_GT(ran_.size(), 1000u);
+  };
+  world_.RunFor(absl::Milliseconds(1));
+  Start(std::vector<int>(2000, 1));
+  ASSERT_TRUE(host_.PostControl([&] { actors_.push_back(sockets()); }));
+  world_.RunFor(absl::Seconds(1));
+}
+
 TEST_F(TurnSliceTest, AWokenActorGetsItsTurnThoughTheSliceEndsAtThatMoment) {
   auto slow_to_begin = [this]() -> Task<void> {
     co_await slice_.NextLook(TurnSlice::Actor::kHasWaited);
