@@ -2,8 +2,8 @@
 //
 // Not thread-safe; one per worker. A node that comes back has a learner of every shard. If the
 // worker sent data to all these learners at once, calls, leases and heartbeats would be delayed the
-// whole time. With only a few learners at a time, the work takes no longer in total, and the first
-// learners are in sync early. Shards that cannot answer calls without another copy come first.
+// whole time. But a small shard costs mostly round trips, so more of these go at once, and then
+// share a new map. Shards that cannot answer calls without another copy come first.
 #pragma once
 
 #include <functional>
@@ -18,7 +18,9 @@ namespace troupe {
 
 class LearnerSlots {
  public:
-  static constexpr int kPerNode = 4;
+  static constexpr int kPerNode = 4;  // Of large shards.
+  // The value says how much of a node's room a slot takes.
+  enum class Size : uint8_t { kSmall = 1, kLarge = 8 };
 
   // Why a shard needs the learner. kToAnswer: the shard cannot answer calls without another copy.
   // kToBeWhole: the shard only lacks a spare copy.
@@ -42,21 +44,21 @@ class LearnerSlots {
   // taken. When a slot is free again, `on_free`, the callback of the constructor, is called for one
   // of the waiting shards. If that waiting shard has lost interest, no other one is told. So the
   // waiting shards should also call Take() again from time to time.
-  Slot Take(CopyId node, ShardId shard, Need need) {
+  Slot Take(CopyId node, ShardId shard, Need need, Size size = Size::kLarge) {
     Node& at = state_->nodes[node];
-    if (at.taken >= kPerNode) {
+    if (at.taken >= kPerNode * static_cast<int>(Size::kLarge)) {
       at.waiting.emplace(need, shard);
       return nullptr;
     }
-    ++at.taken;
+    at.taken += static_cast<int>(size);
     at.waiting.erase({Need::kToAnswer, shard});
     at.waiting.erase({Need::kToBeWhole, shard});
-    return Slot(state_.get(), [state = state_, node](void*) { Free(*state, node); });
+    return Slot(state_.get(), [state = state_, node, size](void*) { Free(*state, node, size); });
   }
 
  private:
   struct Node {
-    int taken = 0;
+    int taken = 0;  // The sum of the sizes.
     // Shards that were refused a slot. Some may no longer have a learner on this node.
     std::set<std::pair<Need, ShardId>> waiting;
   };
@@ -66,9 +68,9 @@ class LearnerSlots {
     OnFree on_free;
   };
 
-  static void Free(State& state, CopyId node) {
+  static void Free(State& state, CopyId node, Size size) {
     auto at = state.nodes.find(node);
-    --at->second.taken;
+    at->second.taken -= static_cast<int>(size);
     if (!at->second.waiting.empty()) {
       state.on_free(at->second.waiting.extract(at->second.waiting.begin()).value().second);
     }

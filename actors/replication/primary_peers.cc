@@ -11,6 +11,12 @@ using Scope = ReportRequest::Scope;
 constexpr size_t kCollectBytesMax = 4 << 20;
 // How many bytes of batches a primary whose memory is full keeps for a learner.
 constexpr size_t kLogOfFullNodeBytesMax = 1 << 20;
+
+// A worker compares and sends a small shard in a fraction of a millisecond.
+LearnerSlots::Size SizeForLearner(const ActorStore& store) {
+  const bool small = !store.partial() && store.size() <= 256 && store.bytes() <= 64 << 10;
+  return small ? LearnerSlots::Size::kSmall : LearnerSlots::Size::kLarge;
+}
 }  // namespace
 
 // Updates the list of the other copies, and the role of each of them. Uses the newest map and, if
@@ -55,7 +61,9 @@ void Primary::BeginLearners() {
     if (auto* slots = copy_.options.learner_slots; slots != nullptr) {
       using Need = LearnerSlots::Need;
       const Need need = in_sync_.Enough() ? Need::kToBeWhole : Need::kToAnswer;
-      peer.slot = copy_.view.IsUp(copy) ? slots->Take(copy, copy_.shard, need) : nullptr;
+      peer.slot = copy_.view.IsUp(copy)
+                      ? slots->Take(copy, copy_.shard, need, SizeForLearner(copy_.store))
+                      : nullptr;
       if (peer.slot == nullptr) continue;
     }
     peer.BeginReport(++last_request_,

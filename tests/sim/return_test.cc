@@ -5,6 +5,9 @@
 // its copies up to date, its calls, leases and heartbeats are delayed, as on a real processor.
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <set>
+
 #include "seeds.h"
 #include "troupe/storm/crowd.h"
 #include "troupe/storm/sim_testbed.h"
@@ -67,6 +70,31 @@ TEST_P(ReturnTest, ANodeThatDiesAndReturnsStopsNobody) {
   EXPECT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
   crowd_->Stop();
   crowd_->Check();
+}
+
+// Each map is work for every node. Its version says little, because that rises with each command.
+TEST_P(ReturnTest, ADeathAndAReturnTakeFewMaps) {
+  Crowd::Register(registry_, {});
+  ClusterOptions options{.seed = GetParam()};
+  options.config.shards = 512;
+  Cluster cluster(options, registry_);
+  ASSERT_TRUE(cluster.AwaitStable()) << cluster.Describe();
+  // Busy nodes answer as late as this.
+  cluster.world().SetDefaultLink({absl::Milliseconds(5), absl::Milliseconds(10)});
+  const auto maps_until_copies = [&](size_t copies) {
+    std::set<uint64_t> versions;
+    EXPECT_TRUE(cluster.RunUntil([&] {
+      const SharedMap map = cluster.NewestMap();
+      return versions.insert(map->version).second &&
+             std::ranges::all_of(map->shards, [&](auto& one) { return one.isr.size() == copies; });
+    }));
+    RecordProperty("maps_until_" + std::to_string(copies), static_cast<int>(versions.size() - 1));
+    return versions.size() - 1;
+  };
+  cluster.Kill("c");
+  EXPECT_LE(maps_until_copies(2), 3u);
+  cluster.Restart("c");
+  EXPECT_LE(maps_until_copies(3), 40u);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, ReturnTest, ::testing::ValuesIn(SeedsOr(1, 1)));
