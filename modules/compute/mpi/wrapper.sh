@@ -10,8 +10,8 @@ case ${0##*/} in
   *mpicc) read -ra compiler <<<"${TROUPE_CC:-cc}" ;;
   *) read -ra compiler <<<"${TROUPE_CXX:-c++}" ;;
 esac
-# The linker drops unused functions, so that they may call what troupe lacks.
-compile=("-I$home/include" -ffunction-sections)
+# The linker drops unused functions and their jump tables, so that they may call what troupe lacks.
+compile=("-I$home/include" -ffunction-sections -fdata-sections)
 link=("-L$home/lib" "-Wl,-rpath,$home/lib" "-Wl,--gc-sections" -ltroupe_mpi -pthread)
 
 arguments=() show=() has_input=''

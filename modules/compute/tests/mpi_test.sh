@@ -25,7 +25,9 @@ build() {
     #define W MPI_COMM_WORLD
     int x[2];
     void Unused(MPI_File* file) { MPI_File_close(file); }
-    int main(void) { MPI_Init(0, 0); MPI_Comm_rank(W, x); $1; return MPI_Finalize(); }"
+    void (*unused_table)(MPI_File*) = Unused;
+    int* used_table = x;
+    int main(void) { MPI_Init(0, 0); MPI_Comm_rank(W, used_table); $1; return MPI_Finalize(); }"
 }
 # fails ERROR COMMAND...
 fails() { ! "${@:2}" >log 2>&1 && grep -qF -- "$1" log || ! cat log; }
