@@ -184,13 +184,15 @@ void ProcessHost::Report(RankReport report, const std::string& text) {
 
 void ProcessHost::StorePart(uint64_t step, uint64_t balance, std::span<const ConstBytes> pieces) {
   if (!HasNode()) return void(saved_step_ = step);
+  loaded_ = nullptr;
   const MemoryFile part = MemoryFile::Of(pieces);
   const bool sent = SendNote(kNodeChannel, {NoteHead::kStore, step, balance}, "", part.fd.get());
   CheckSystem(sent ? 0 : -1, "reach its node");
 }
 
 void ProcessHost::LoadPart(const std::function<void(ConstBytes)>& use) {
-  use(*Ask({NoteHead::kLoad}).Map());
+  if (loaded_ == nullptr) loaded_ = Ask({NoteHead::kLoad}).Map();
+  use(*loaded_);
 }
 
 std::optional<uint64_t> ProcessHost::SavedStep() {

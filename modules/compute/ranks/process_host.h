@@ -48,6 +48,7 @@ class ProcessHost final : public RankHost {
   std::vector<int> piped_;  // The keys of `pipes_`.
   std::vector<pollfd> files_;
   OwnFd answer_;
+  std::shared_ptr<const MutableBytes> loaded_;  // A program may ask for sizes before it restores.
   std::optional<uint64_t> saved_step_;
   uint64_t looks_ = 0;
   absl::Time idle_since_;
