@@ -121,7 +121,8 @@ int MPI_Free_mem(void* memory) {
   int prefix##_c2f(Handle handle) { return prefix##_toint(handle); }               \
   Handle prefix##_fromint(int number) { return reinterpret_cast<Handle>(number); } \
   Handle prefix##_f2c(int number) { return prefix##_fromint(number); }
-TROUPE_MPI_HANDLES(CONVERSIONS)
+TROUPE_MPI_HANDLES(CONVERSIONS, MPI)
+TROUPE_MPI_HANDLES(CONVERSIONS, PMPI)
 
 int MPIX_Protect(int id, void* memory, size_t bytes) {
   return Call([&] {

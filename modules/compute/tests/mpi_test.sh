@@ -24,7 +24,7 @@ build() {
   "${@:2}" -Wall -Wextra -pedantic -Werror - <<<"#include <mpi.h>
     #define W MPI_COMM_WORLD
     int x[2];
-    void Unused(MPI_File* file) { MPI_File_close(file); }
+    void Unused(MPI_File* file) { MPI_File_read_all_end(*file, x, 0); }
     void (*unused_table)(MPI_File*) = Unused;
     int* used_table = x;
     int main(void) { MPI_Init(0, 0); MPI_Comm_rank(W, used_table); $1; return MPI_Finalize(); }"

@@ -276,14 +276,15 @@ int MPI_Info_get_nthkey(MPI_Info, int, char*);
 
 /* ---- Handles as numbers, such as MPI_Comm_c2f() */
 
-#define TROUPE_MPI_HANDLES(X) \
-  X(MPI_Comm, MPI_Comm) X(MPI_Group, MPI_Group) X(MPI_Type, MPI_Datatype) X(MPI_Op, MPI_Op) \
-  X(MPI_Request, MPI_Request) X(MPI_Message, MPI_Message) X(MPI_Info, MPI_Info) \
-  X(MPI_Errhandler, MPI_Errhandler)
+#define TROUPE_MPI_HANDLES(X, P) \
+  X(P##_Comm, MPI_Comm) X(P##_Group, MPI_Group) X(P##_Type, MPI_Datatype) \
+  X(P##_Request, MPI_Request) X(P##_Message, MPI_Message) X(P##_Info, MPI_Info) \
+  X(P##_Errhandler, MPI_Errhandler) X(P##_Op, MPI_Op)
 #define TROUPE_MPI_CONVERSIONS(prefix, Handle) \
   int prefix##_toint(Handle), prefix##_c2f(Handle); \
   Handle prefix##_fromint(int), prefix##_f2c(int);
-TROUPE_MPI_HANDLES(TROUPE_MPI_CONVERSIONS)
+TROUPE_MPI_HANDLES(TROUPE_MPI_CONVERSIONS, MPI)
+TROUPE_MPI_HANDLES(TROUPE_MPI_CONVERSIONS, PMPI)
 
 /* ---- The names of MPI 1 */
 

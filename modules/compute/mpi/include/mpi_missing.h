@@ -40,11 +40,14 @@ NO(File_get_group) NO(File_get_info) NO(File_get_position) NO(File_get_position_
 NO(File_get_size) NO(File_get_type_extent) NO(File_get_view) NO(File_iread) NO(File_iread_all)
 NO(File_iread_at) NO(File_iread_at_all) NO(File_iread_shared) NO(File_iwrite) NO(File_iwrite_all)
 NO(File_iwrite_at) NO(File_iwrite_at_all) NO(File_iwrite_shared) NO(File_open) NO(File_preallocate)
-NO(File_read) NO(File_read_all) NO(File_read_at) NO(File_read_at_all) NO(File_read_ordered)
-NO(File_read_shared) NO(File_seek) NO(File_seek_shared) NO(File_set_atomicity)
-NO(File_set_errhandler) NO(File_set_info) NO(File_set_size) NO(File_set_view) NO(File_sync)
-NO(File_write) NO(File_write_all) NO(File_write_at) NO(File_write_at_all) NO(File_write_ordered)
-NO(File_write_shared)
+NO(File_read) NO(File_read_all) NO(File_read_all_begin) NO(File_read_all_end) NO(File_read_at)
+NO(File_read_at_all) NO(File_read_at_all_begin) NO(File_read_at_all_end) NO(File_read_ordered)
+NO(File_read_ordered_begin) NO(File_read_ordered_end) NO(File_read_shared) NO(File_seek)
+NO(File_seek_shared) NO(File_set_atomicity) NO(File_set_errhandler) NO(File_set_info)
+NO(File_set_size) NO(File_set_view) NO(File_sync) NO(File_write) NO(File_write_all)
+NO(File_write_all_begin) NO(File_write_all_end) NO(File_write_at) NO(File_write_at_all)
+NO(File_write_at_all_begin) NO(File_write_at_all_end) NO(File_write_ordered)
+NO(File_write_ordered_begin) NO(File_write_ordered_end) NO(File_write_shared)
 #undef TROUPE_MPI_AREA
 
 #define TROUPE_MPI_AREA "spawning_or_intercommunicators"

@@ -148,7 +148,7 @@ static void DuplicatesInheritAttributesAndHandlers(void) {
   MPI_Comm_set_attr(comm, key, in);
   MPI_Comm_set_errhandler(comm, MPI_ERRORS_RETURN);
   PMPI_Comm_dup(comm, &copy);
-  MPI_Comm_get_attr(MPI_Comm_f2c(MPI_Comm_c2f(copy)), key, &value, &flag);
+  MPI_Comm_get_attr(MPI_Comm_f2c(PMPI_Comm_c2f(copy)), key, &value, &flag);
   MPI_Error_class(MPI_Send(in, 1, MPI_INT, size, 0, copy), &n);
   CHECK(flag && value == in && n == MPI_ERR_RANK);
 }
