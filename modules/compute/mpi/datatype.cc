@@ -44,8 +44,9 @@ void ForEachBlock(const Datatype& type, const void* memory, auto packed, auto co
     const auto all = Repeated(type.runs[0], (end - next - 1) / type.size + 1, type.extent());
     if (all) return copy_run(*all);
   }
-  for (; next != end; memory = Shifted(memory, type.extent())) {
+  while (next != end) {
     for (const Datatype::Run& run : type.runs) copy_run(run);
+    memory = Shifted(memory, type.extent());
   }
 }
 

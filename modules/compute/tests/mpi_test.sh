@@ -3,6 +3,7 @@
 set -Eeuo pipefail
 
 prefix=$1 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+# shellcheck source=tests/work_directory.sh
 source "$here/../../../tests/work_directory.sh"
 pids=() # `troupe run` ends its nodes by itself.
 trap 'echo "failed: $BASH_COMMAND" >&2' ERR
