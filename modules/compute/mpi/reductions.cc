@@ -7,12 +7,24 @@ namespace troupe::mpi {
 namespace {
 
 template <typename T, typename Op>
+void Apply(const std::byte* first, const std::byte* second, MutableBytes out) {
+  const auto* a = reinterpret_cast<const T*>(first);
+  std::transform(a, a + out.size() / sizeof(T), reinterpret_cast<const T*>(second),
+                 reinterpret_cast<T*>(out.data()), Op());
+}
+
+template <typename T, typename Op>
 Kernel KernelFor(Op) {
-  return [](const std::byte* first, const std::byte* second, MutableBytes out) {
-    const auto* a = reinterpret_cast<const T*>(first);
-    std::transform(a, a + out.size() / sizeof(T), reinterpret_cast<const T*>(second),
-                   reinterpret_cast<T*>(out.data()), Op());
+#ifdef __x86_64__
+  struct Wide {  // The same bits, with wider vectors.
+    [[gnu::target("avx2"), gnu::flatten]] static void Run(const std::byte* a, const std::byte* b,
+                                                          MutableBytes out) {
+      Apply<T, Op>(a, b, out);
+    }
   };
+  if (std::is_floating_point_v<T> && __builtin_cpu_supports("avx2")) return Wide::Run;
+#endif
+  return Apply<T, Op>;
 }
 
 template <typename T>
