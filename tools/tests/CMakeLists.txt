@@ -28,7 +28,9 @@ troupe_schema(tools_process_tests ${PROJECT_SOURCE_DIR}/samples/hello/hello.capn
 troupe_test(tools_run_plan_test SOURCES run_plan_test.cc DEPENDS troupe_commands)
 troupe_test_node(troupe-test-run SOURCES run/run_program.cc DEPENDS troupe::compute troupe::all)
 troupe_script_test(tools_run_test run/run_test.sh troupe troupe-test-run troupe-hello TIMEOUT 240)
-troupe_test_node(troupe-test-run-mpi SOURCES run/mpi_program.cc DEPENDS troupe::mpi)
+add_executable(troupe-test-run-mpi run/mpi_program.cc)
+target_link_libraries(troupe-test-run-mpi PRIVATE troupe::mpi)
+set_target_properties(troupe-test-run-mpi PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 troupe_script_test(tools_run_mpi_test run/mpi_test.sh troupe troupe-test-run-mpi TIMEOUT 240)
 
 troupe_add_test(docs_blocks_test COMMAND ${here}/docs/check_blocks.sh ${PROJECT_SOURCE_DIR})
