@@ -20,7 +20,6 @@ struct RankSocket::Tls {
     SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION);
     SSL_CTX_set_ciphersuites(context, "TLS_AES_128_GCM_SHA256");
     SSL_CTX_set_num_tickets(context, 0);
-    SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);  // No certificate is trusted.
     SSL_CTX_set_read_ahead(context, 1);
     SSL_CTX_set_default_read_buffer_len(context, kBatchBytes / 2);
     SSL_CTX_set_psk_server_callback(context, Key);
@@ -57,6 +56,7 @@ RankSocket::RankSocket(OwnFd fd, const Welcome& welcome, int dialer, int accepto
   BIO* const bio = BIO_new(kTls.method);
   BIO_set_data(bio, this);
   SSL_set_bio(tls_, bio, bio);
+  if (dialed_) SSL_set_verify(tls_, SSL_VERIFY_PEER, nullptr);  // It trusts no certificate.
   dialed_ ? SSL_set_connect_state(tls_) : SSL_set_accept_state(tls_);
   OnReady(POLLIN);
 }
@@ -95,6 +95,8 @@ pollfd RankSocket::Wish() const {
 }
 
 void RankSocket::OnReady(short events) {
+  // An old error of the program would look like one of this connection.
+  if (tls_ != nullptr && ERR_peek_error() != 0) ERR_clear_error();
   if (events & ~POLLOUT) readable_ = true;
   if (events & ~POLLIN) writable_ = true;
   if (!open_) open_ = CheckTls(SSL_do_handshake(tls_)) == 1;
@@ -148,7 +150,7 @@ bool RankSocket::Flush() {
 
 size_t RankSocket::CheckTls(int result) {
   if (result > 0) return result;
-  if (!SSL_want_read(tls_) && trouble_.empty()) {
+  if (SSL_get_error(tls_, result) != SSL_ERROR_WANT_READ && trouble_.empty()) {
     const char* const reason = ERR_reason_error_string(ERR_peek_last_error());
     trouble_ = absl::StrCat("TLS: ", reason ? reason : "it was closed");
     ERR_clear_error();
