@@ -18,6 +18,13 @@ constexpr size_t kBytesPerSortedPair = 34;  // Its two sizes, and what SortedPai
 constexpr size_t kPairsPrefetched = 16;
 constexpr size_t kPairsForBucketsMin = 2048;  // Fewer pairs sort faster by comparisons alone.
 
+// Fetches memory that a scan will soon reach. The processor's own guesses end at each page.
+void PrefetchBeyond(const char* at) {
+  for (const uintptr_t ahead : {768, 832}) {
+    __builtin_prefetch(reinterpret_cast<const char*>(reinterpret_cast<uintptr_t>(at) + ahead));
+  }
+}
+
 char* WriteVarint(uint64_t number, char* out) {
   for (; number >= 128; number >>= 7) *out++ = char(number | 128);
   *out++ = char(number);
@@ -128,6 +135,8 @@ void PartWriter::Add(size_t part, std::string_view key, std::string_view value) 
   ++pairs_;
   bytes_ += bytes;
   if (parts_[part].empty()) parts_[part].reserve(memory_.Eighths(1) / parts());
+  PrefetchBeyond(key.data());  // Keys often point into the input.
+  PrefetchBeyond(parts_[part].data() + parts_[part].size());
   AppendPair(parts_[part], key, value);
 }
 
@@ -138,6 +147,7 @@ void PartWriter::Flush() {
 
 SortedPairs::SortedPairs(std::string pairs) : pairs_(std::move(pairs)) {
   for (std::string_view rest = pairs_; !rest.empty();) {
+    PrefetchBeyond(rest.data());
     const size_t before = rest.size();
     const uint64_t prefix = PrefixOf(TakePair(rest).key);
     entries_.push_back({prefix, uint32_t(pairs_.size() - before), uint32_t(before - rest.size())});

@@ -15,9 +15,9 @@ namespace {
 // the child's connection to the parent.
 constexpr char kTwinVariable[] = "TROUPE_TWIN_CHANNEL";
 constexpr timeval kTwinWaitLimit{0, 100'000};
-// The buffer for a received message grows by at most this much at a time. So a corrupt length field
-// cannot make this process allocate all its memory at once.
-constexpr size_t kTwinChunkBytes = 64 << 20;
+// A corrupt length field must not make this process allocate all its memory at once.
+constexpr size_t kTwinReservedBytesMax = 64 << 20;
+constexpr size_t kTwinChunkBytes = 128 << 10;  // Is still in the cache when the kernel fills it.
 
 // Returns true if a system call that has failed should be repeated.
 bool KeepWaitingForTwin(const TwinChannel::GiveUp& give_up) {
@@ -72,6 +72,7 @@ std::optional<std::string> TwinChannel::Receive(const GiveUp& give_up) {
   uint64_t size = 0;
   if (!Read(reinterpret_cast<char*>(&size), sizeof size, give_up)) return std::nullopt;
   std::string message;
+  message.reserve(std::min<uint64_t>(size, kTwinReservedBytesMax));
   while (message.size() < size) {
     const size_t have = message.size();
     message.resize(have + std::min<uint64_t>(size - have, kTwinChunkBytes));

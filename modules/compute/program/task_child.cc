@@ -1,5 +1,7 @@
 #include "troupe/compute/program/task_child.h"
 
+#include <malloc.h>
+
 #include <cstdio>
 #include <future>
 #include <iostream>
@@ -240,6 +242,9 @@ class TaskInChild final : public TaskContext {
 std::unique_ptr<TaskProcess> StartTaskChild() { return std::make_unique<TaskChildProcess>(); }
 
 int ServeAsTaskChild(TwinChannel& parent, const TaskFunctions& functions) {
+  // Each task reuses the buffers of the last one. Fresh pages cost a sort a sixth of its time.
+  ::mallopt(M_MMAP_THRESHOLD, 32 << 20);
+  ::mallopt(M_TRIM_THRESHOLD, 64 << 20);
   auto machine = UvMachine::Create({.node = "task"});
   if (!machine.ok()) return 1;
   std::promise<void> ended;

@@ -4,6 +4,7 @@
 //   troupe run -n 1 ./troupe-sort input output
 #include <filesystem>
 #include <fstream>
+#include <future>
 #include <stdexcept>
 
 #include "troupe/compute/map_reduce.h"
@@ -33,12 +34,16 @@ void Sort(troupe::Rank& me) {
     std::filesystem::remove(output + ".run" + std::to_string(run));
   }
   std::ofstream file(draft, std::ios::binary);
-  std::string records;  // Few large writes are much faster than many small ones.
+  std::string records, full;  // One thread collects records while another writes.
+  std::future<void> writing;  // Its end waits for the write.
   me.Wait(job.ForEach(sorted, [&](std::string_view key, std::string_view rest) {
-    if (records.append(key).append(rest).size() < 500'000) return;
-    file << records;
+    if (records.append(key).append(rest).size() < 4'000'000) return;
+    writing = {};
+    full.swap(records);
     records.clear();
+    writing = std::async(std::launch::async, [&] { file << full; });
   }));
+  writing = {};
   if (!(file << records).flush()) throw std::runtime_error("cannot write " + draft);
   std::filesystem::rename(draft, output);
 
