@@ -1,9 +1,9 @@
 // A volunteer and a client of blobs send valid requests with false fields, while a node is killed.
 #include "bag_grid.h"
+#include "bags/bag.capnp.h"
 #include "blob_cluster.h"
 #include "seeds.h"
 #include "troupe/actors/calls/capnp_version.h"
-#include "troupe/compute/bags/bag.capnp.h"
 #include "troupe/compute/blobs/blob_wire.h"
 
 namespace troupe {
