@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
+#include <map>
 #include <set>
 
 #include "absl/strings/str_cat.h"
@@ -13,6 +14,9 @@ namespace troupe::map_reduce {
 namespace {
 
 namespace fs = std::filesystem;
+
+// Each batch of a sample is thinned out to this many keys for each part, so that all fit in memory.
+constexpr uint32_t kSampleKeysPerPart = 16;
 
 // The first two cases are those of Hadoop and Spark, for files like _SUCCESS and .part-0.crc.
 bool IsNoData(const std::string& name) {
@@ -73,18 +77,22 @@ std::string SampleBounds(const JobTask& task, const std::vector<Piece>& inputs, 
   // Run Map() on a sample of the input to get sample keys. Keys that the job's own PartOf() assigns
   // must not affect the bounds. PartOf() needs the real number of parts, so pass that, but no
   // bounds. All other keys then land in part 0, and only that part is used below.
-  std::multiset<std::string> keys;  // The bounds of each batch of the sample.
+  std::map<std::string, uint64_t> weights;
+  uint64_t total = 0;
   const auto add = [&](std::vector<std::string> batch) {
+    const uint64_t bytes = batch[0].size();
     const internal::SortedPairs sample(std::move(batch[0]));
-    for (const std::string& key : BoundsOfParts(sample, parts)) keys.insert(key);
+    for (const std::string& key : BoundsOfParts(sample, parts * kSampleKeysPerPart)) {
+      weights[key] += bytes;
+      total += bytes;
+    }
   };
   internal::PartWriter out(parts, std::vector<std::string>(), task.settings.memory, add);
   MapPieces(task, SamplePieces(inputs, parts, task.settings.record_bytes), PiecesAre::kSamples,
             out);
-  const size_t batches = (keys.size() + parts - 2) / (parts - 1);
   std::string bounds;
-  for (size_t i = 0; const std::string& key : keys) {
-    if (i++ % batches == batches / 2) internal::AppendPair(bounds, key, "");
+  for (uint64_t sum = 0, part = 1; const auto& [key, weight] : weights) {
+    for (sum += weight; sum * parts > total * part; ++part) internal::AppendPair(bounds, key, "");
   }
   return bounds;
 }
