@@ -16,7 +16,7 @@ namespace {
 
 // A waiting rank spins, then yields its core between looks, and then sleeps. Waking takes up to
 // 0.1 ms, which is little after kYieldFor. Without a core of its own, a rank makes way much sooner.
-constexpr uint64_t kSpinRounds = 1000;
+constexpr uint64_t kSpinRounds = 256;
 constexpr absl::Duration kYieldFor = absl::Milliseconds(20);
 constexpr absl::Duration kYieldForIfCrowded = absl::Microseconds(500);
 constexpr int kSleepMsMax = 50;

@@ -68,7 +68,7 @@ kj::Promise<kj::Own<kj::AsyncIoStream>> RankKeeper::Dial(int other) {
       .AsPromise()
       .catch_([this, other](kj::Exception&& error) {
         TellNode(RankReport::kBroken, welcome_.place.Broken(other, Words(error)));
-        return kj::Own<kj::AsyncIoStream>();
+        return kj::Promise<kj::Own<kj::AsyncIoStream>>(kj::NEVER_DONE);
       });
 }
 

@@ -38,7 +38,7 @@ class RankKeeper {
  protected:
   void Post(std::function<void(RankEvents&, uint32_t rank)> event);
   std::string WithRank(const std::string& error) const;
-  // Returns a connection that is not encrypted yet. If that fails, tells the node and returns null.
+  // Returns a connection that is not encrypted yet. If that fails, tells the node and never ends.
   kj::Promise<kj::Own<kj::AsyncIoStream>> Dial(int other);
   Blobs blobs() { return setup_.node.BlobsFor(thread_.inbox()); }
   SharedBytes Load();

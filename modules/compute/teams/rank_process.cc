@@ -101,7 +101,7 @@ class RankProcess final : public RankKeeper, private FdWatcher::Observer {
       Send({{NoteHead::kAnswer}, "", std::move(part.fd)});
     } else if (head.kind == NoteHead::kDial && head.number < welcome_.place.nodes.size()) {
       tasks_.add(Dial(head.number).then([this, head](kj::Own<kj::AsyncIoStream> stream) {
-        if (stream.get() != nullptr) PassOn(NoteHead::kDialed, head.number, kj::mv(stream));
+        PassOn(NoteHead::kDialed, head.number, kj::mv(stream));
       }));
     } else if (head.kind == NoteHead::kStore) {
       Post([head, part = MemoryFile(std::move(note.file)).Map()](RankEvents& to, uint32_t rank) {

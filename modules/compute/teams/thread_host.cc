@@ -33,9 +33,7 @@ class ThreadHost final : public RankKeeper, public RankHost {
   // Waits for the dial, because the other node does not wait long for the first bytes.
   Pipe& PipeTo(int other) override {
     if (pipes_.contains(other)) return pipes_[other];
-    if (auto stream = thread_.Wait(Dial(other)); stream.get() != nullptr) {
-      Watch(other, Adopt(other, EncryptBulk(host_, kj::mv(stream), Side::kDialed)));
-    }
+    Watch(other, Adopt(other, EncryptBulk(host_, thread_.Wait(Dial(other)), Side::kDialed)));
     return pipes_[other];
   }
   const std::vector<int>& Look() override {
