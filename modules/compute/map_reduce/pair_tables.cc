@@ -92,6 +92,9 @@ void KeyTable::Grow() {
   slots_ = std::vector<Slot>();
   slots_.resize(mask_ + 1);
   for (uint32_t number = 0; number < size(); ++number) {
+    if (number + kPairsPrefetched < size()) {
+      __builtin_prefetch(&slots_[KeyDigest(key(number + kPairsPrefetched)).Hash() & mask_]);
+    }
     const KeyDigest digest(key(number));
     size_t at = digest.Hash() & mask_;
     while (slots_[at].number != kFree) at = (at + 1) & mask_;

@@ -261,7 +261,8 @@ std::string OutputOf(const std::string& function, std::string text) {
                     .blobs = {world.Put(text)},
                     .sorted = true,
                     .parts = 3,
-                    .split_bytes = 7});
+                    .split_bytes = text.size() / 4 + 1,
+                    .task_bytes_max = 64 << 10});
   std::ostringstream output;
   const MapReduce<Job> job(world.client(), "job");
   world.cluster.Await(job.ForEach(
@@ -272,6 +273,16 @@ std::string OutputOf(const std::string& function, std::string text) {
 TEST(MapReduceJob, FoldsInTheOrderOfTheInput) {
   EXPECT_EQ(OutputOf<JoinLines>("join", "b1\na1\nb2\nb3\na2\nb4\nc1\nb5\n"),
             "a=a1a2 b=b1b2b3b4b5 c=c1 ");
+}
+
+TEST(MapReduceMemory, MergesValuesThatAreLargerThanItsReads) {
+  std::string text, expected;
+  for (char letter = 'a'; letter <= 'z'; ++letter) {
+    const std::string line(7000, letter);
+    text.insert(0, line + "\n");
+    expected += letter + ("=" + line) + " ";
+  }
+  EXPECT_TRUE(OutputOf<JoinLines>("join", text) == expected);
 }
 
 TEST(MapReduceJob, TheOutputMayHaveOtherTypes) {

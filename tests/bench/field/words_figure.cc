@@ -68,8 +68,8 @@ double ClusterSeconds(const std::string& path, size_t cores, const WordCounts& e
   const troupe::MapReduce<WordCount> job(cluster.client(), "words");
   const Stopwatch watch;
   std::vector<WordCount::Output> parts;
-  for (const troupe::Blob& part : cluster.Wait(job.Run({.files = {path}})).parts) {
-    parts.push_back(cluster.Wait(job.Read(part)));
+  for (const auto& part : cluster.Wait(job.Run({.files = {path}})).parts) {
+    for (const troupe::Blob& blob : part) parts.push_back(cluster.Wait(job.Read(blob)));
   }
   const double seconds = watch.seconds();
   WordCounts counts;
