@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <poll.h>
+#include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -47,7 +48,10 @@ struct Pipe {
 
 // Runs in the new process, so it must not allocate memory. Returns only after an error.
 void BecomeProgram(char* const* arguments, const std::array<int, 3>& streams, pid_t dies_with) {
-  ::setsid();
+  // Not setsid(): Linux shares the cores among sessions first (sched(7), autogroups), so ranks of
+  // different nodes could not yield to each other, and `nice` would have no effect.
+  ::setpgid(0, 0);
+  ::ioctl(::open("/dev/tty", O_RDONLY | O_CLOEXEC), TIOCNOTTY);
   if (dies_with != 0 && (::prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || ::getppid() != dies_with))
     return;
   for (int signal : {SIGPIPE, SIGINT, SIGTERM, SIGHUP}) std::signal(signal, SIG_DFL);

@@ -42,7 +42,7 @@ class LineReader {
   std::string unfinished_;
 };
 
-// A process in a session of its own. So it gets no signals from the terminal, and kill(-pid) also
+// A process in a group of its own, and without a terminal. So Ctrl-C spares it, and kill(-pid) also
 // ends the processes that it has started.
 struct ChildProcess {
   pid_t pid = 0;
