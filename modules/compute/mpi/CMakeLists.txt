@@ -10,7 +10,7 @@ troupe_join_sources(troupe_mpi)
 # As one file, the compiler can inline the messenger into the calls.
 set_target_properties(troupe_mpi PROPERTIES EXPORT_NAME mpi UNITY_BUILD_BATCH_SIZE 0
   LIBRARY_OUTPUT_DIRECTORY ${built}/lib INSTALL_RPATH_USE_LINK_PATH ON)
-set_source_files_properties(reductions.cc PROPERTIES COMPILE_OPTIONS $<$<CONFIG:Release>:-O3>)
+target_compile_options(troupe_mpi PRIVATE $<$<CONFIG:Release>:-O3>)
 target_include_directories(troupe_mpi
   PUBLIC $<BUILD_INTERFACE:${built}/include> $<INSTALL_INTERFACE:${home}/include>
   PRIVATE ${PROJECT_BINARY_DIR}/include/compute ${PROJECT_BINARY_DIR}/include/runtime)

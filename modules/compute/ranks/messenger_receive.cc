@@ -93,7 +93,7 @@ Transfer* Messenger::TakeReceive(Peer& peer) {
   }
   if (found == queue->end()) return nullptr;
   Transfer* const receive = *found;
-  queue->erase(found);
+  found == queue->begin() ? queue->pop_front() : void(queue->erase(found));
   return receive;
 }
 

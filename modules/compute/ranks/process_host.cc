@@ -18,7 +18,7 @@ namespace {
 // 0.1 ms, which is little after kYieldFor. Without a core of its own, a rank makes way much sooner.
 constexpr uint64_t kSpinRounds = 256;
 constexpr absl::Duration kYieldFor = absl::Milliseconds(20);
-constexpr absl::Duration kYieldForIfCrowded = absl::Microseconds(500);
+constexpr absl::Duration kYieldForIfCrowded = absl::Milliseconds(2);
 constexpr int kSleepMsMax = 50;
 
 int FindChannel() {

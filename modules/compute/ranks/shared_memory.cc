@@ -12,6 +12,18 @@
 #include "absl/strings/str_cat.h"
 
 namespace troupe {
+namespace {
+
+// Takes a line out of the reader's cache early, so that a stream of writes need not wait for that.
+void PrefetchToWrite(const void* line) {
+#ifdef __x86_64__
+  asm("prefetchw (%0)" : : "r"(line));  // Compilers use it only with -march.
+#else
+  __builtin_prefetch(line, 1);
+#endif
+}
+
+}  // namespace
 
 // What the others need to know about a rank. All shared memory begins as zeros.
 struct alignas(128) SharedMemory::Seat {
@@ -70,6 +82,7 @@ class SharedMemory::RingPipe final : public Pipe {
     slot.size = size;
     slot.number.store(written_.slots, std::memory_order_release);
     Wake();
+    PrefetchToWrite(&out_.slots[(written_.slots + 4) % Ring::kSlots]);
     return size;
   }
 
@@ -78,6 +91,7 @@ class SharedMemory::RingPipe final : public Pipe {
       const Ring::Slot& slot = in_.slots[read_.slots % Ring::kSlots];
       if (slot.number.load(std::memory_order_acquire) != read_.slots + 1) return 0;
       unread_ = {read_.Advance(in_, slot.size), slot.size};
+      __builtin_prefetch(&in_.slots[read_.slots % Ring::kSlots]);
     }
     const size_t count = TakeBytes(unread_, into);
     if (!unread_.empty()) return count;
