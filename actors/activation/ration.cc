@@ -31,7 +31,7 @@ std::optional<kj::Exception> WhyOverRation(const ActorSelf& actor, const CallMet
   if (budget.limit_bytes() == 0 || 2 * budget.used_bytes() < budget.limit_bytes()) return {};
   const auto payer = PayerIn(caller);
   const auto most = static_cast<int64_t>(budget.limit_bytes() / kRationsInMemory);
-  if (!payer || budget.rations().BytesOf(*payer) <= most) return {};
+  if (!payer || actor.type.options.durable || budget.rations().BytesOf(*payer) <= most) return {};
   return Overloaded(
       absl::StrCat(std::string(caller.Find(kUser)), std::string(caller.Find(kRationed)),
                    " has stored more than its ration of ", most, " bytes on node ",

@@ -9,8 +9,8 @@
 
 namespace troupe {
 
-inline constexpr int64_t kNewActorBytes = 2
-                                          << 10;  // Its key, books and entries, without its state.
+// Its key, books and entries, without its state.
+inline constexpr int64_t kNewActorBytes = 2 << 10;
 
 void ChargeRation(const ActorSelf& actor, const CallMetadata& caller, int64_t growth_bytes);
 // Returns the refusal if the caller may not begin a change now.
