@@ -62,7 +62,8 @@ class PieceSource {
 class KeySource {
  public:
   virtual std::optional<std::string_view> NextKey() = 0;
-  virtual std::optional<std::string_view> TakeValue() = 0;  // Valid until the next call.
+  virtual std::optional<std::string_view>
+  TakeValue() = 0;                  // Valid until the next use of this object.
   virtual size_t LoadValues() = 0;  // Brings the remaining values into memory, and counts them.
   virtual std::string_view LoadedValue(size_t index) = 0;  // Valid until NextKey().
 

@@ -22,7 +22,7 @@ constexpr uint32_t kSampleKeysPerPart = 16;
 bool IsNoData(const std::string& name) {
   constexpr const char* kChecksums[] = {".crc",    ".md5",     ".sha1",      ".sha256",   ".sha512",
                                         "MD5SUMS", "SHA1SUMS", "SHA256SUMS", "SHA512SUMS"};
-  return name.starts_with('.') || name.starts_with('_') ||
+  return name.starts_with('.') || (name.starts_with('_') && name.find('=') == name.npos) ||
          std::ranges::any_of(kChecksums, [&](const char* end) { return name.ends_with(end); });
 }
 
