@@ -35,7 +35,7 @@ void SharedOutput::WriteLine(const std::string& text) {
   Write(absl::StrCat(within_line_ ? "\n" : "", text, text.ends_with('\n') ? "" : "\n"));
 }
 
-KeeperLink::KeeperLink(ChildProcess process, SharedOutput& output, SharedOutput& errors,
+KeeperLink::KeeperLink(StartedProcess process, SharedOutput& output, SharedOutput& errors,
                        Events events)
     : process_(std::move(process)),
       output_(output),

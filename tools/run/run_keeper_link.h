@@ -42,7 +42,7 @@ class KeeperLink {
   };
 
   // `process` is the keeper, or the ssh or srun that starts it. The outputs must outlive the link.
-  KeeperLink(ChildProcess process, SharedOutput& output, SharedOutput& errors, Events events);
+  KeeperLink(StartedProcess process, SharedOutput& output, SharedOutput& errors, Events events);
   ~KeeperLink() noexcept;  // Calls Close(), and waits until the process has ended.
 
   void Send(const KeeperMessage& message);
@@ -55,7 +55,7 @@ class KeeperLink {
   void OnNoise(std::string_view line);
   void Print();
 
-  ChildProcess process_;
+  StartedProcess process_;
   SharedOutput& output_;
   SharedOutput& errors_;
   const Events events_;

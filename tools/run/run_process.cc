@@ -28,7 +28,7 @@ constexpr size_t kPipeReadBytes = 65536;
 // Any further bytes come from a process that the child has left behind.
 constexpr int kLastReadsMax = 16;
 
-struct Pipe {
+struct PipeEnds {
   bool Open() {
     int ends[2];
     return ::pipe2(ends, O_CLOEXEC) == 0 && Own(ends);
@@ -105,11 +105,12 @@ void LineReader::TakeUnfinished(Take take) {
   if (has_unfinished()) take(std::exchange(unfinished_, ""));
 }
 
-absl::StatusOr<ChildProcess> StartProcess(const std::vector<std::string>& command, ChildRole role) {
+absl::StatusOr<StartedProcess> StartProcess(const std::vector<std::string>& command,
+                                            ChildRole role) {
   std::vector<char*> arguments;
   for (const std::string& word : command) arguments.push_back(const_cast<char*>(word.c_str()));
   arguments.push_back(nullptr);
-  Pipe input, output, errors, failure;
+  PipeEnds input, output, errors, failure;
   const bool opened = (role == ChildRole::kNode ? input.OpenAsSocket() : input.Open()) &&
                       output.Open() && errors.Open() && failure.Open();
   const pid_t dies_with = role == ChildRole::kNode ? ::getpid() : 0;
@@ -131,7 +132,7 @@ absl::StatusOr<ChildProcess> StartProcess(const std::vector<std::string>& comman
     EndProcess(pid);
     return CannotStart(command.front(), error);
   }
-  return ChildProcess{pid, kj::mv(input.write), kj::mv(output.read), kj::mv(errors.read)};
+  return StartedProcess{pid, kj::mv(input.write), kj::mv(output.read), kj::mv(errors.read)};
 }
 
 bool HasEnded(pid_t child) {

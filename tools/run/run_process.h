@@ -44,7 +44,7 @@ class LineReader {
 
 // A process in a group of its own, and without a terminal. So Ctrl-C spares it, and kill(-pid) also
 // ends the processes that it has started.
-struct ChildProcess {
+struct StartedProcess {
   pid_t pid = 0;
   kj::AutoCloseFd input;  // The pipes to its standard input, output and error.
   kj::AutoCloseFd output;
@@ -56,7 +56,8 @@ enum class ChildRole : uint8_t { kKeeper, kNode };
 
 // Starts a program. A name without '/' is searched in PATH. Errors: Unavailable, naming the
 // program.
-absl::StatusOr<ChildProcess> StartProcess(const std::vector<std::string>& command, ChildRole role);
+absl::StatusOr<StartedProcess> StartProcess(const std::vector<std::string>& command,
+                                            ChildRole role);
 // Returns true if the child has ended. It keeps its pid until EndProcess() is called.
 bool HasEnded(pid_t child);
 // Kills the child's process group, and waits for the child. Returns its status from waitpid().
