@@ -102,24 +102,24 @@ REQUESTS(MPI_Irecv, MPI_Recv_init, Action::kReceive, )
 
 int MPI_Recv(MESSAGE, MPI_Status* status) {
   return Call(comm, [&] {
-    const Communicator& it = *comms[comm];
-    Receive(it, {data, count, type}, it.From(rank, tag), status);
+    const auto it = comms[comm];  // Another thread may free it meanwhile.
+    Receive(*it, {data, count, type}, it->From(rank, tag), status);
   });
 }
 int MPI_Sendrecv(const void* in, int in_count, MPI_Datatype in_type, int to, int to_tag, MESSAGE,
                  MPI_Status* status) {
   return Call(comm, [&] {
-    const Communicator& it = *comms[comm];
-    Exchange(it, {in, in_count, in_type}, it.To(to, to_tag), {data, count, type},
-             it.From(rank, tag), status);
+    const auto it = comms[comm];
+    Exchange(*it, {in, in_count, in_type}, it->To(to, to_tag), {data, count, type},
+             it->From(rank, tag), status);
   });
 }
 int MPI_Sendrecv_replace(void* data, int count, MPI_Datatype type, int to, int to_tag, int from,
                          int from_tag, MPI_Comm comm, MPI_Status* status) {
   return Call(comm, [&] {
-    const Communicator& it = *comms[comm];
+    const auto it = comms[comm];
     const Buffer buffer(data, count, type);
-    Exchange(it, buffer.Snapshot(), it.To(to, to_tag), buffer, it.From(from, from_tag), status);
+    Exchange(*it, buffer.Snapshot(), it->To(to, to_tag), buffer, it->From(from, from_tag), status);
   });
 }
 int MPI_Start(MPI_Request* request) {

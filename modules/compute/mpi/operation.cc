@@ -41,7 +41,7 @@ void Operation::AllToAll(const Parts& in, const Parts& out) {
 
 void Operation::NeighborGather(const Topology& topology, const Parts& in, const Parts& out) {
   inputs_.assign(topology.to.size(), In(in[0]));
-  plan_.Neighbors(topology.to, inputs_, topology.from, Out(out, topology.from.size()));
+  plan_.Neighbors(topology.to, inputs_, topology.from, Out(out, topology));
 }
 
 void Operation::NeighborToAll(const Topology& topology, const Parts& in, const Parts& out) {
@@ -51,7 +51,7 @@ void Operation::NeighborToAll(const Topology& topology, const Parts& in, const P
   for (size_t i = 0; topology.kind == MPI_CART && i < to.size(); i += 2) {
     if (to[i] == to[i + 1]) std::swap(inputs_[i], inputs_[i + 1]);
   }
-  plan_.Neighbors(to, inputs_, topology.from, Out(out, topology.from.size()));
+  plan_.Neighbors(to, inputs_, topology.from, Out(out, topology));
 }
 
 void Operation::Reduce(const void* in, const Parts& out, MPI_Op op, int root) {
@@ -112,6 +112,14 @@ Collective::Inputs Operation::In(const Parts& parts, size_t count) {
 
 Collective::Outputs Operation::Out(const Parts& parts, size_t count) {
   for (size_t i = 0; i < count; ++i) outputs_.push_back(Out(parts[i]));
+  return outputs_;
+}
+
+// The part of a neighbour beyond the edge must stay as it is.
+Collective::Outputs Operation::Out(const Parts& parts, const Topology& topology) {
+  for (size_t i = 0; i < topology.from.size(); ++i) {
+    outputs_.push_back(topology.from[i] < 0 ? MutableBytes() : Out(parts[i]));
+  }
   return outputs_;
 }
 

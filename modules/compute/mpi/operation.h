@@ -54,6 +54,7 @@ class Operation {
   MutableBytes Out(Buffer buffer);
   Collective::Inputs In(const Parts& parts, size_t count);
   Collective::Outputs Out(const Parts& parts, size_t count);
+  Collective::Outputs Out(const Parts& parts, const Topology& topology);
   // Sets `reduction_`, and returns its input.
   ConstBytes Operand(const void* in, const Parts& out, MPI_Op op);
 

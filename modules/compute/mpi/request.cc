@@ -11,7 +11,7 @@ size_t buffered_bytes = 0;
 
 void StartBuffered(Envelope to, const Buffer& buffer) {
   const size_t size = buffer.bytes().size();
-  if (buffered_bytes > 0) messenger->Poll();
+  while (buffered_bytes + size > attached.size() && messenger->Poll()) continue;
   if (buffered_bytes + size > attached.size()) {
     Refuse(MPI_ERR_BUFFER, "needs ", buffered_bytes + size,
            " bytes from MPI_Buffer_attach(), but has ", attached.size());

@@ -11,6 +11,7 @@ namespace {
 
 // A rank that has waited this long buffers the offers of others, who may be waiting for that.
 constexpr absl::Duration kBufferOffersAfter = absl::Milliseconds(20);
+constexpr size_t kEarlyBytesLimit = size_t{4} << 30;
 constexpr int64_t kWarnOfWaitSeconds = 15 * 60;
 
 class PipeToItself final : public Pipe {
@@ -123,8 +124,10 @@ bool Messenger::Round() {
   return moved_;
 }
 
-void Messenger::Poll() {
-  if (!Round()) host_.Yield();
+bool Messenger::Poll() {
+  if (Round()) return true;
+  host_.Yield();
+  return false;
 }
 
 void Messenger::Step(Waiting& waiting) {
@@ -145,6 +148,8 @@ void Messenger::OnLongWait(Waiting& waiting) {
   if (waited >= kBufferOffersAfter || (transfer && transfer->sends_)) BufferOffers();
   const int64_t seconds = absl::ToInt64Seconds(waited);
   if (moved_ || std::exchange(waiting.seconds, seconds) == seconds) return;
+  // What the rank waits for may be stuck behind the message that has no room.
+  if (is_full_) early_bytes_max_ = std::min(2 * early_bytes_max_, kEarlyBytesLimit);
   if (waited >= host_.wait_limit) {
     Fail(absl::StrCat("it has waited ", absl::FormatDuration(host_.wait_limit),
                       " (wait_limit) for ", Describe(waiting)));

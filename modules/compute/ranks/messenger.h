@@ -89,7 +89,8 @@ class Messenger {
   // context gets it.
   void SetAside(Envelope from, uint32_t context);
 
-  void Poll();  // Moves the messages that can move now. In a loop, it lets other processes run.
+  // Moves messages, and returns false if none could move. In a loop, it lets other processes run.
+  bool Poll();
   void Wait(const Transfer& transfer) {
     WaitUntil([&] { return transfer.done(); }, &transfer);
   }
@@ -209,6 +210,7 @@ class Messenger {
   uint64_t numbers_ = 0;  // Orders transfers and early messages.
   size_t open_transfers_ = 0;
   size_t early_bytes_ = 0;
+  size_t early_bytes_max_ = 256 << 20;  // Beyond it, senders wait.
   uint64_t balance_ = 0;
   bool moved_ = false;    // In this round.
   bool is_full_ = false;  // In this round, a message has found no room.

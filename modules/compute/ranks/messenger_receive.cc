@@ -7,8 +7,6 @@
 namespace troupe {
 namespace {
 
-// A rank buffers about this many bytes of early messages. Beyond that, senders wait.
-constexpr size_t kEarlyBytesMax = 256 << 20;
 constexpr int kFramesPerRound = 64;  // Of one pipe, so that no sender keeps the others out.
 
 bool Wants(const Envelope& receive, const auto& frame) {
@@ -175,7 +173,7 @@ bool Messenger::OnMessage(Peer& peer) {
     return true;
   }
   // A sender that has filled the memory cannot hide the next message of another one from a probe.
-  if (early_bytes_ > kEarlyBytesMax && !peer.early.empty()) {
+  if (early_bytes_ > early_bytes_max_ && !peer.early.empty()) {
     is_full_ = true;
     return false;
   }
@@ -214,7 +212,7 @@ void Messenger::Buffer(Peer& peer, Early& early) {
 void Messenger::BufferOffers() {
   for (Peer* peer : connected_) {
     for (Early& early : peer->early | std::views::reverse) {
-      const size_t room = kEarlyBytesMax / 2 - std::min(early_bytes_, kEarlyBytesMax / 2);
+      const size_t room = early_bytes_max_ / 2 - std::min(early_bytes_, early_bytes_max_ / 2);
       if (early.bytes || early.frame.kind != Frame::Kind::kOffer || early.frame.size > room) break;
       Buffer(*peer, early);
     }

@@ -19,6 +19,8 @@ namespace {
 constexpr uint64_t kSpinRounds = 256;
 constexpr absl::Duration kYieldFor = absl::Milliseconds(20);
 constexpr absl::Duration kYieldForIfCrowded = absl::Milliseconds(2);
+// A system call in each round would triple the time of a message in shared memory.
+constexpr uint64_t kLooksPerPoll = 8;
 constexpr int kSleepMsMax = 50;
 
 int FindChannel() {
@@ -108,10 +110,10 @@ Pipe& ProcessHost::AddPipe(int other) {
 
 const std::vector<int>& ProcessHost::Look() {
   while (const auto other = memory_->NextOpener()) AddPipe(*other);
-  // A system call in each round would triple the time of a message in shared memory.
   const size_t near = memory_->ranks().size();
   ++looks_;
-  if (near < nodes.size() && (near == 1 || welcome_.crowded || looks_ % 8 == 0)) PollFiles(0);
+  if (near < nodes.size() && (near == 1 || welcome_.crowded || looks_ % kLooksPerPoll == 0))
+    PollFiles(0);
   return piped_;
 }
 
@@ -162,7 +164,8 @@ bool ProcessHost::Idle(uint64_t rounds) {
 }
 
 void ProcessHost::Yield() {
-  if (!welcome_.crowded && looks_ % kSpinRounds != 0) return;
+  looks_ |= kLooksPerPoll - 1;  // The next test may come much later, and must see the sockets.
+  if (!welcome_.crowded && looks_ % kSpinRounds >= kLooksPerPoll) return;
   ::sched_yield();
   CheckSockets();
 }

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <bit>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
@@ -44,12 +45,6 @@ struct SharedMemory::Ring {
     std::byte bytes[120];
   };
   struct alignas(8) Position {
-    // Returns the place for a write of this size, and moves behind it.
-    std::byte* Advance(Ring& ring, size_t size) {
-      Slot& slot = ring.slots[slots++ % kSlots];
-      if (size <= sizeof slot.bytes) return slot.bytes;
-      return ring.bulk + std::exchange(bytes, bytes + (size + 127) / 128 * 128) % kBulkBytes;
-    }
     uint32_t slots, bytes;
   };
 
@@ -71,34 +66,33 @@ class SharedMemory::RingPipe final : public Pipe {
 
   size_t Write(ConstBytes head, ConstBytes body) override {
     // A quarter at a time, so that the reader copies while the writer does.
-    const size_t size = std::min({head.size() + body.size(), Ring::kBulkBytes / 4,
-                                  Ring::kBulkBytes - written_.bytes % Ring::kBulkBytes});
+    const size_t size =
+        std::min({head.size() + body.size(), bytes_ / 4, bytes_ - (written_.bytes & (bytes_ - 1))});
     if (!HasRoom(size)) freed_ = out_.read.load(std::memory_order_acquire);
     if (!HasRoom(size)) return 0;
-    Ring::Slot& slot = out_.slots[written_.slots % Ring::kSlots];
-    std::byte* const to = written_.Advance(out_, size);
+    Ring::Slot& slot = SlotOf(out_, written_.slots);
+    std::byte* const to = Advance(out_, written_, size);
     std::copy_n(body.data(), size - head.size(), to + head.size());
     std::ranges::copy(head, to);
     slot.size = size;
     slot.number.store(written_.slots, std::memory_order_release);
     Wake();
-    PrefetchToWrite(&out_.slots[(written_.slots + 4) % Ring::kSlots]);
+    PrefetchToWrite(&SlotOf(out_, written_.slots + 4));
     return size;
   }
 
   size_t Read(MutableBytes into) override {
     if (unread_.empty()) {
-      const Ring::Slot& slot = in_.slots[read_.slots % Ring::kSlots];
+      const Ring::Slot& slot = SlotOf(in_, read_.slots);
       if (slot.number.load(std::memory_order_acquire) != read_.slots + 1) return 0;
-      unread_ = {read_.Advance(in_, slot.size), slot.size};
-      __builtin_prefetch(&in_.slots[read_.slots % Ring::kSlots]);
+      unread_ = {Advance(in_, read_, slot.size), slot.size};
+      __builtin_prefetch(&SlotOf(in_, read_.slots));
     }
     const size_t count = TakeBytes(unread_, into);
     if (!unread_.empty()) return count;
     in_.read.store(read_, std::memory_order_release);
     // A writer waits only for a ring that is more than half full.
-    if (read_.slots - rung_.slots >= Ring::kSlots / 4 ||
-        read_.bytes - rung_.bytes >= Ring::kBulkBytes / 4) {
+    if (read_.slots - rung_.slots >= slots_ / 4 || read_.bytes - rung_.bytes >= bytes_ / 4) {
       rung_ = read_;
       Wake();
     }
@@ -115,9 +109,18 @@ class SharedMemory::RingPipe final : public Pipe {
   }
 
  private:
+  Ring::Slot& SlotOf(Ring& ring, uint32_t number) const {
+    return ring.slots[number & (slots_ - 1)];
+  }
+  // Returns the place for a write of this size, and moves `at` behind it.
+  std::byte* Advance(Ring& ring, Ring::Position& at, size_t size) const {
+    Ring::Slot& slot = SlotOf(ring, at.slots++);
+    if (size <= sizeof slot.bytes) return slot.bytes;
+    return ring.bulk +
+           (std::exchange(at.bytes, at.bytes + (size + 127) / 128 * 128) & (bytes_ - 1));
+  }
   bool HasRoom(size_t size) const {
-    return written_.slots - freed_.slots < Ring::kSlots &&
-           written_.bytes - freed_.bytes + size <= Ring::kBulkBytes;
+    return written_.slots - freed_.slots < slots_ && written_.bytes - freed_.bytes + size <= bytes_;
   }
   void Wake() {
     if (seat_.sleeping.load(std::memory_order_relaxed) && seat_.sleeping.exchange(false)) {
@@ -133,6 +136,9 @@ class SharedMemory::RingPipe final : public Pipe {
   }
 
   const SharedMemory& memory_;
+  // Many ranks touch only a part of each ring, because there is one for each pair.
+  const size_t part_ = std::min<size_t>(std::bit_ceil(memory_.ranks_.size() / 16), 8);
+  const size_t slots_ = Ring::kSlots / part_, bytes_ = Ring::kBulkBytes / part_;
   Seat& seat_;
   const sockaddr_un bell_;
   Ring &out_, &in_;

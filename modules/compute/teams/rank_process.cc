@@ -4,6 +4,7 @@
 #include <sys/socket.h>
 #include <sys/wait.h>
 
+#include <cstdio>
 #include <deque>
 
 #include "troupe/compute/os/child_process.h"
@@ -153,7 +154,11 @@ class RankProcess final : public RankKeeper, private FdWatcher::Observer {
     if (!abort_ && is(SIGKILL, SIGTERM, SIGINT, SIGHUP)) return OnKilled(why);
     if (!abort_ && (WIFSIGNALED(status) || (code > 128 && !stack_.empty()))) {
       why += stack_;
-      return Post([why, code](RankEvents& to, uint32_t rank) { to.OnCrashed(rank, why, code); });
+      if (!has_left_) {
+        return Post([why, code](RankEvents& to, uint32_t rank) { to.OnCrashed(rank, why, code); });
+      }
+      // The work is done, and other ranks may still be writing its results.
+      std::fprintf(stderr, "troupe: after MPI_Finalize(), %s\n", why.c_str());
     }
     const bool is_needed = has_joined_ || setup_.code.function;
     if (!abort_ && (has_left_ || (code == 0 && !is_needed))) {
