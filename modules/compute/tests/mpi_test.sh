@@ -48,3 +48,9 @@ MPI_Finalize()|must be called between MPI_Init() and MPI_Finalize()
 END
 build 'if (*x) MPI_Barrier(W)' troupe-mpicc -xc
 fails 'in Barrier(), but that rank has finished' troupe run -n 2 ./a.out
+# A barrier behind 320 MiB of messages that nobody receives yet.
+build 'while (*x && x[1]++ < 40000) { static char b[8192]; MPI_Send(b, 8192, MPI_CHAR, 0, 0, W); }
+  MPI_Barrier(W)' troupe-mpicc -xc
+troupe run -n 2 --wait-limit 60s ./a.out
+build 'MPI_Finalize(); __builtin_abort()' troupe-mpicc -xc
+fails 'after MPI_Finalize(), rank 0' troupe run -n 1 ./a.out

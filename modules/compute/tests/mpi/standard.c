@@ -133,6 +133,12 @@ static void GridsAndGroupsKnowTheirRanks(void) {
   out[2] = -1;
   MPI_Neighbor_allgather(&me, 1, MPI_INT, out, 1, MPI_INT, grid);
   CHECK(out[0] == left && out[1] == right && out[2] == -1);
+  MPI_Datatype spread;
+  MPI_Type_vector(2, 1, 2, MPI_INT, &spread);
+  MPI_Type_commit(&spread);
+  out[6] = -7;
+  MPI_Neighbor_allgather((int[]){me, me}, 2, MPI_INT, out, 1, spread, grid);
+  CHECK(out[2] == left && out[6] == -7);
   MPI_Group group;
   MPI_Comm_group(grid, &group);
   MPI_Group_excl(group, 1, (int[]){0}, &group);
