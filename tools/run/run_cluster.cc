@@ -1,6 +1,7 @@
 #include "run_cluster.h"
 
 #include <algorithm>
+#include <csignal>
 #include <cstdlib>
 #include <utility>
 
@@ -62,6 +63,7 @@ void RunCluster::StartNode(size_t index) {
   // number of nodes in --join.
   order.fields.push_back(absl::StrCat("--expect=", Founders().size() + (formed_ ? 1 : 0)));
   node.link->Send(order);
+  roster_.OnStarted(index);  // A map may list the process before its keeper reports it.
   node.started = true;
   node.listens = false;
 }
@@ -80,7 +82,6 @@ void RunCluster::OnMessage(size_t index, const KeeperMessage& message) {
     if (node.wanted) StartNode(index);
   } else if (message.kind == KeeperMessage::kStarted) {
     node.pid = message.field(0);
-    roster_.OnStarted(index);
     if (formed_) console_.Say(absl::StrCat(Named(index), " starts again: pid ", node.pid));
   } else if (message.kind == KeeperMessage::kDied) {
     OnNodeEnded(index, std::atoi(message.field(0).c_str()));
@@ -188,6 +189,31 @@ bool RunCluster::Kill(const std::string& name) {
   if (std::ranges::any_of(nodes_, &Node::killed)) return false;
   KillNode(index, "as planned");
   return true;
+}
+
+void RunCluster::SignalRanks(int signal) {
+  if (!formed_ || options_.role != ProgramRole::kRank) {
+    return console_.Say(absl::StrCat("signal ", signal, " is ignored: ",
+                                     formed_ ? "a troupe::Program gets none" : "no rank runs yet"));
+  }
+  for (const Node& node : nodes_) {
+    if (node.started) node.link->Send({KeeperMessage::kSignal, {absl::StrCat(signal)}});
+  }
+}
+
+kj::Promise<void> RunCluster::Terminate() {
+  constexpr auto kGrace = 2 * kj::SECONDS;
+  if (!formed_ || options_.role != ProgramRole::kRank) return kj::READY_NOW;
+  SignalRanks(SIGTERM);
+  StopRestarts();
+  return host_.timer().afterDelay(kGrace);
+}
+
+void RunCluster::StopRestarts() {
+  formed_ = false;
+  client_.reset();
+  restarts_.emplace(host_.log(), "a node was not started again");
+  for (Node& node : nodes_) node.wanted = node.resting = false;
 }
 
 std::string RunCluster::LastDeath() const {

@@ -40,6 +40,12 @@ class RunCluster {
   // ones, on the computers that answer.
   Task<TeamOptions> Start();
 
+  // Passes the signal to the ranks that run now. Only a command gets signals, because the nodes of
+  // a troupe::Program have other children, too.
+  void SignalRanks(int signal);
+  // Passes SIGTERM on, and resolves after a short grace. Then this object can only be destroyed.
+  kj::Promise<void> Terminate();
+
   // Call the remaining functions only after Start() has resolved.
   Client& client() { return *client_; }
   const Roster& roster() const { return roster_; }
@@ -89,6 +95,7 @@ class RunCluster {
   std::function<void(std::function<void()>)> Poster() const;
   void StartKeeper(size_t node);
   void StartNode(size_t node);
+  void StopRestarts();
   void KillNode(size_t node, const char* why);
   void OnMessage(size_t node, const KeeperMessage& message);
   void OnInput(size_t node, const std::string& offset, const absl::StatusOr<std::string>& piece);

@@ -98,7 +98,9 @@ Task<void> RunCluster::FormCluster() {
   const std::string complaint =
       "listens, but has not joined the cluster (can the computers reach each other by TCP and "
       "UDP?)";
-  const auto has_joined = [this](size_t i) { return !nodes_[i].started || roster_.IsMember(i); };
+  const auto has_joined = [this](size_t i) {
+    return !nodes_[i].started || (roster_.IsMember(i) && !nodes_[i].pid.empty());
+  };
   auto founded = AwaitAll(has_joined, complaint);
   co_await founded;
   for (size_t i = founders.back() + 1; i < nodes_.size(); ++i) {
@@ -113,11 +115,8 @@ Task<void> RunCluster::FormCluster() {
 
 // Kills the nodes, and forgets their cluster. The keepers go on, and keep the ports reserved.
 Task<void> RunCluster::EndNodes() {
-  formed_ = false;
-  client_.reset();
-  restarts_.emplace(host_.log(), "a node was not started again");
-  for (Node& node : nodes_) {
-    node.wanted = node.resting = false;
+  StopRestarts();
+  for (const Node& node : nodes_) {
     if (node.started) node.link->Send({KeeperMessage::kKill});
   }
   auto ended = AwaitAtMost(clusters_ == 0 ? options_.start_limit : kStragglerLimit,

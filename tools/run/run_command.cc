@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <array>
+#include <atomic>
 #include <csignal>
 #include <filesystem>
 #include <iostream>
@@ -75,6 +76,21 @@ std::optional<Certificates> AddCertificates(const RunOptions& options, RunPlan& 
   return all.client;
 }
 
+constexpr std::array kUserSignals = {SIGUSR1, SIGUSR2};
+std::atomic<bool> signal_has_arrived[NSIG];
+void NoteUserSignal(int signal) { signal_has_arrived[signal] = true; }
+
+// Never resolves. UvMachine::OnSignal() does not fit: a second signal could end this process.
+Task<TeamStatus> ForwardUserSignals(Host& host, RunCluster& cluster) {
+  for (const int signal : kUserSignals) std::signal(signal, NoteUserSignal);
+  while (true) {
+    co_await host.timer().afterDelay(250 * kj::MILLISECONDS);
+    for (const int signal : kUserSignals) {
+      if (signal_has_arrived[signal].exchange(false)) cluster.SignalRanks(signal);
+    }
+  }
+}
+
 // Runs the program on a new cluster, waits until all nodes have ended, and returns the team's last
 // status. If SIGINT or SIGTERM interrupts the run, sets `signal` and returns an empty status.
 TeamStatus Launch(const RunOptions& options, RunPlan plan, Console& console, int& signal) {
@@ -88,8 +104,11 @@ TeamStatus Launch(const RunOptions& options, RunPlan plan, Console& console, int
     return TeamStatus();
   });
   RunCluster cluster(machine->control(), options, std::move(plan), console);
-  return interrupted.exclusiveJoin(RunTeam(machine->control(), options, cluster, console))
-      .wait(machine->wait_scope());
+  TeamStatus end = interrupted.exclusiveJoin(ForwardUserSignals(machine->control(), cluster))
+                       .exclusiveJoin(RunTeam(machine->control(), options, cluster, console))
+                       .wait(machine->wait_scope());
+  if (signal == SIGTERM) cluster.Terminate().wait(machine->wait_scope());
+  return end;
 }
 
 // Enters the ranks' working directory in `here`, and creates the directory for saved steps.

@@ -123,7 +123,7 @@ class Keeper {
     } else if (node_ != 0 && HasEnded(node_)) {
       Send({KeeperMessage::kDied, {std::to_string(EndNode())}});
     } else {
-      for (const pid_t orphan : OwnChildren()) {
+      for (const pid_t orphan : ChildrenOf(::getpid())) {
         if (orphan != node_) ::waitpid(orphan, nullptr, WNOHANG);
       }
     }
@@ -149,8 +149,16 @@ class Keeper {
       directory_.Remove();
     } else if (order.kind == KeeperMessage::kKill && node_ != 0) {
       ::kill(-node_, SIGKILL);
+    } else if (order.kind == KeeperMessage::kSignal && node_ != 0) {
+      SignalRanks(std::atoi(order.field(0).c_str()));
     }
     return absl::OkStatus();
+  }
+
+  void SignalRanks(int signal) {
+    // The run ends. The node must not start a rank again, nor kill one because another has ended.
+    if (signal == SIGTERM) ::kill(node_, SIGSTOP);
+    for (const pid_t rank : ChildrenOf(node_)) ::kill(-rank, signal);
   }
 
   absl::Status Prepare(const KeeperMessage& order) {

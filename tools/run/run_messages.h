@@ -29,6 +29,7 @@ struct KeeperMessage {
   static constexpr char kStart[] = "start";              // PROGRAM, ARGUMENT...: start the node.
   static constexpr char kJoined[] = "joined";            // The node has read its certificates.
   static constexpr char kKill[] = "kill";                // Send SIGKILL to the node.
+  static constexpr char kSignal[] = "signal";            // NUMBER: for the node's children.
   static constexpr char kInput[] = "in";  // OFFSET, TEXT: answers kWantsInput. Empty at the end.
 
   // From the keeper to the launcher:

@@ -15,7 +15,6 @@
 #include <cstring>
 #include <filesystem>
 #include <fstream>
-#include <iterator>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -149,14 +148,20 @@ int EndProcess(pid_t child) {
   return status;
 }
 
-std::vector<pid_t> OwnChildren() {
-  std::ifstream list("/proc/thread-self/children");
-  return {std::istream_iterator<pid_t>(list), std::istream_iterator<pid_t>()};
+std::vector<pid_t> ChildrenOf(pid_t parent) {
+  std::vector<pid_t> children;
+  std::error_code gone;
+  std::filesystem::directory_iterator thread(absl::StrCat("/proc/", parent, "/task"), gone), end;
+  for (; thread != end; thread.increment(gone)) {
+    std::ifstream list(thread->path() / "children");
+    for (pid_t child; list >> child;) children.push_back(child);
+  }
+  return children;
 }
 
 void EndOwnChildren() {
   while (true) {
-    std::vector<pid_t> killed = OwnChildren();
+    std::vector<pid_t> killed = ChildrenOf(::getpid());
     std::erase_if(killed, [](pid_t child) { return ::kill(child, SIGKILL) != 0; });
     if (killed.empty()) return;
     for (const pid_t child : killed) EndProcess(child);
@@ -170,7 +175,7 @@ std::string DescribeEnd(int status) {
 
 bool WasKilled(int status) {
   return std::ranges::any_of(std::array{SIGKILL, SIGTERM, SIGINT, SIGHUP}, [status](int signal) {
-    return WIFSIGNALED(status) && WTERMSIG(status) == signal;
+    return signal == (WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status) - 128);
   });
 }
 

@@ -62,12 +62,11 @@ absl::StatusOr<StartedProcess> StartProcess(const std::vector<std::string>& comm
 bool HasEnded(pid_t child);
 // Kills the child's process group, and waits for the child. Returns its status from waitpid().
 int EndProcess(pid_t child);
-// These two are for a process with one thread.
-std::vector<pid_t> OwnChildren();
+std::vector<pid_t> ChildrenOf(pid_t parent);
 void EndOwnChildren();                // Also those that this process inherits meanwhile.
 std::string DescribeEnd(int status);  // Such as "signal 11 (Segmentation fault)" or "exit code 1".
 // Returns true for a signal with which somebody else ends a process, such as SIGKILL. A crash has
-// other signals.
+// other signals. A shell or srun in between reports a signal as the exit code 128 + signal.
 bool WasKilled(int status);
 
 std::string OwnPath();  // Of the program that this process runs.

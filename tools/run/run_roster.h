@@ -22,7 +22,7 @@ class Roster {
   explicit Roster(const std::vector<std::string>& names);
 
   void OnMap(SharedMap map);
-  void OnStarted(size_t node);
+  void OnStarted(size_t node);  // Call this before the process can join.
   // Call this when the node's process has ended or could not be started. Returns the pause after
   // which the node starts again. It never gives up, since a computer may return after days.
   absl::Duration OnDeath(size_t node);

@@ -26,6 +26,28 @@ passes_exit_codes_on() {
   prints "$expected"
 }
 
+passes_signals_to_the_ranks() {
+  cat >listener <<'END'
+halt() { echo "rank x holds" >&2; }
+trap halt USR1 USR2
+trap 'echo saved; kill -9 $$' TERM
+halt
+while :; do sleep 0.1 & wait; done
+END
+  start --hosts a:2,b:2 sh listener
+  local signal halts=1 code=0
+  for signal in USR1 USR2 USR1; do
+    kill -$signal "$launcher"
+    await holds $((++halts))
+  done
+  kill -TERM "$launcher"
+  wait "$launcher" || code=$?
+  ((code == 143)) || fail "exit code $code"
+  prints $'saved\nsaved\nsaved\nsaved'
+  ! holds 5 || fail "the ranks have started again"
+  rm hold
+}
+
 gives_the_input_to_rank_0() {
   head -c 1000000 /dev/urandom >bytes
   run 0 -n 3 cat <bytes

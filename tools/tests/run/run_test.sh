@@ -121,6 +121,26 @@ END
   ! grep -q "start again" "$err" || fail "a crash was repeated"
 }
 
+starts_again_after_a_kill_behind_a_shell() {
+  printf '#!/bin/sh\nmkdir killed 2>/dev/null && exit 137\nexec ssh "$@"\n' >killed_ssh
+  chmod +x killed_ssh
+  run 0 --hosts a,b,c --ssh ./killed_ssh --team echo "$program"
+  says "exit code 137; all nodes start again"
+}
+
+waits_for_a_keeper_that_is_slower_than_its_node() {
+  cat >slow_ssh <<'END'
+#!/usr/bin/env bash
+ssh "$@" | while IFS= read -r line; do
+  [[ $line != started* ]] || sleep 1
+  printf '%s\n' "$line"
+done
+END
+  chmod +x slow_ssh
+  run 0 --hosts a,b,c --ssh ./slow_ssh --team echo "$program"
+  says "node n3 on c: pid [0-9]+"
+}
+
 removes_the_keys_after_a_failed_restart() {
   printf '#!/bin/sh\ntest -e broken || exec "./my program" "$@"\nexit 3\n' >fragile
   chmod +x fragile
