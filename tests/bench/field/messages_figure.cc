@@ -25,7 +25,7 @@ using PerLoop = std::array<T, std::size(kLoops)>;
 // Runs a shell command in which $0 is the folder of this program.
 void AddRound(const std::string& command, PerLoop<Rounds>& loops) {
   const auto bin = std::filesystem::canonical("/proc/self/exe").parent_path();
-  ChildProcess run({"sh", "-c", "exec </dev/null " + command, bin}, -1);
+  ChildProcess run({"sh", "-c", "exec </dev/null; " + command, bin}, -1);
   for (Rounds& rounds : loops) rounds.push_back(run.ReadNumber());
   run.AwaitEnd();
 }
@@ -35,7 +35,9 @@ void Compare(const std::string& way, const std::string& our_flags, const std::st
   PerLoop<Rounds> ours, theirs;
   for (int round = 0; round < rounds; ++round) {
     AddRound(
-        "\"$0\"/troupe run --quiet --restarts-max 0 -n 2 " + our_flags + " \"$0\"/troupe-bench-mpi",
+        R"(certs=$(mktemp -d); trap 'rm -r "$certs"' EXIT; "$0"/troupe certs "$certs/c" >/dev/null; )"
+        "\"$0\"/troupe run --quiet --restarts-max 0 -n 2 " +
+            our_flags + " \"$0\"/troupe-bench-mpi",
         ours);
     AddRound("mpirun.openmpi --allow-run-as-root --use-hwthread-cpus -n 2 " + their_flags +
                  " \"$0\"/troupe-bench-openmpi",
@@ -56,10 +58,11 @@ void MeasureMessages(const FieldSettings& settings, Report& report) {
   report.Begin("Two ranks on one computer, beside Open MPI with its default transport");
   Compare("here", "", "", {2, 0.8, 0.8}, settings.rounds, report);
 
-  // In place of ssh, a shell function gives processor N to the "computer" 127.35.N.1.
+  // In place of ssh, a shell function gives processor N to the "computer" 127.35.N.1. On the
+  // loopback address, only --certs brings TLS.
   report.Begin("Two ranks as on two computers, with TLS, beside Open MPI over TCP without TLS");
   const std::string computers = absl::StrFormat(
-      "--hosts 127.35.%d.1,127.35.%d.1 "
+      "--certs \"$certs/c\" --hosts 127.35.%d.1,127.35.%d.1 "
       R"(--ssh 'on() { exec taskset -c $(echo $1 | cut -d. -f3) sh -c "$2"; }; on')",
       Processors().at(0), Processors().at(1));
   Compare("tls", computers, "--mca pml ob1 --mca btl self,tcp --mca btl_tcp_if_include lo", {1.5},
