@@ -22,10 +22,26 @@ constexpr std::string_view kJwtAlgorithms[] = {"RS256", "RS384", "RS512", "PS256
 constexpr size_t kClaimNameBytesMax = 256;  // Each item of a list repeats its name.
 
 // Returns the header or the claims, which begin at `from`.
-JoseJson PartOfJwt(const std::string& token, size_t from) {
+std::string PartOfJwt(const std::string& token, size_t from) {
   std::string text;
   const std::string part = token.substr(from, token.find('.', from) - from);
-  return absl::WebSafeBase64Unescape(part, &text) ? ParseJoseJson(text) : nullptr;
+  return absl::WebSafeBase64Unescape(part, &text) ? text : "";
+}
+
+// Jansson refuses integers from 2^63, so these get quotes: as claims they become texts anyway.
+// Each costs one more pass, so `text` must be signed.
+JoseJson ParseClaims(std::string text) {
+  while (true) {
+    json_error_t error;
+    const auto json =
+        OwnJoseJson(json_loadb(text.data(), text.size(), JSON_REJECT_DUPLICATES, &error));
+    if (json != nullptr) return json_is_object(json.get()) ? json : nullptr;
+    if (json_error_code(&error) != json_error_numeric_overflow) return nullptr;
+    const auto end = static_cast<size_t>(error.position);
+    const size_t begin = text.find_last_not_of("-0123456789", end - 1) + 1;
+    if (begin >= end) return nullptr;
+    text.insert(end, 1, '"').insert(begin, 1, '"');
+  }
 }
 
 bool IsSignedBy(const std::string& token, const JwtKey& key) {
@@ -38,7 +54,7 @@ bool IsSignedBy(const std::string& token, const JwtKey& key) {
 
 // Keys and addresses in the header (jwk, jku, x5c, x5u) are never looked at.
 absl::StatusOr<size_t> FindSigner(const std::string& token, const JwtKeys& keys) {
-  const JoseJson header = LooksLikeJwt(token) ? PartOfJwt(token, 0) : nullptr;
+  const JoseJson header = LooksLikeJwt(token) ? ParseJoseJson(PartOfJwt(token, 0)) : nullptr;
   if (header == nullptr) return absl::UnauthenticatedError("it is no signed JWT");
   const std::string algorithm = JoseText(header.get(), "alg"), id = JoseText(header.get(), "kid");
   if (std::ranges::count(kJwtAlgorithms, algorithm) == 0)
@@ -152,7 +168,7 @@ absl::StatusOr<KnownUser> VerifyJwt(const std::string& token, const JwtKeys& key
                                     const JwtOptions& options, absl::Time now) {
   const auto signer = FindSigner(token, keys);
   if (!signer.ok()) return signer.status();
-  const JoseJson claims = PartOfJwt(token, token.find('.') + 1);
+  const JoseJson claims = ParseClaims(PartOfJwt(token, token.find('.') + 1));
   KnownUser user;
   user.signer = *signer;
   const std::string wrong =

@@ -6,6 +6,26 @@
 #include "troupe/runtime/kj_time.h"
 
 namespace troupe {
+namespace {
+
+constexpr int kKeysRedirectsMax = 3;  // Ends a loop.
+
+// Returns where the answer from `url` redirects to, if that is as safe. Else an empty text.
+std::string SafeRedirect(const std::string& url, const WebAnswer& answer) {
+  if (answer.status / 100 != 3) return "";
+  const std::string to(FindHeader(answer.headers, "Location"));
+  if (to.starts_with("https://")) return to;
+  if (!to.starts_with('/') || to.starts_with("//")) return "";
+  return url.substr(0, url.find_first_of("/?", url.find("//") + 2)) + to;
+}
+
+bool IsEmptyKeySet(const std::string& text) {
+  const JoseJson json = ParseJoseJson(text);
+  const json_t* const list = json_object_get(json.get(), "keys");
+  return json_is_array(list) && json_array_size(list) == 0;
+}
+
+}  // namespace
 
 PublishedKeys::PublishedKeys(Host& host, std::string address, Newest<JwtKeys>& keys)
     : host_(host), address_(std::move(address)), keys_(keys), following_(Follow()) {}
@@ -32,11 +52,14 @@ Task<void> PublishedKeys::Follow() {
 
 Task<absl::Status> PublishedKeys::FetchOnce() {
   constexpr size_t kBytesMax = 256 << 10;  // The control loop parses them.
-  const WebRequest request{.url = address_, .timeout = absl::Seconds(5), .repeats = false};
+  WebRequest request{.url = address_, .timeout = absl::Seconds(5), .repeats = false};
   WebAnswer answer;
   try {
-    auto sent = WebClient::Of(host_).Send(request);
-    answer = co_await sent;
+    for (int redirects = 0; redirects <= kKeysRedirectsMax && !request.url.empty(); ++redirects) {
+      auto sent = WebClient::Of(host_).Send(request);
+      answer = co_await sent;
+      request.url = SafeRedirect(request.url, answer);
+    }
   } catch (...) {
     co_return absl::UnavailableError(Words(internal::CaughtException()));
   }
@@ -46,6 +69,10 @@ Task<absl::Status> PublishedKeys::FetchOnce() {
   }
   if (answer.body == text_) co_return absl::OkStatus();
   auto keys = ParseJwtKeys(answer.body, KeyForm::kPublished);
+  if (IsEmptyKeySet(answer.body)) {
+    host_.log().Warning("the provider has withdrawn all keys of users", {{"address", address_}});
+    keys = JwtKeys();
+  }
   if (!keys.ok()) co_return keys.status();
   keys_.Set(*std::move(keys));
   text_ = std::move(answer.body);

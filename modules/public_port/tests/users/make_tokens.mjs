@@ -56,6 +56,9 @@ print("key for encryption", sign({ alg }), "expected a JWKS", jwks(jwk(rsa, { us
 print("half a file", sign({ alg }), "expected a JWKS", pem(rsa) + pem(thief).slice(0, 200));
 print("broken keys", sign({ alg }), "expected a JWKS", jwks(7, {}, { kty: "RSA" }, { kty: "EC", crv: "P-256" }, { kty: "EC", crv: "P-256", x: "AA", y: "AA" }, { kty: "oct" }));
 print("two users", sign({ alg }, JSON.stringify(good).replace("{", '{"sub":"eve",')), "malformed");
+const having = (member) => sign({ alg }, JSON.stringify(good).replace("{", `{${member},`));
+print("big integers", having('"a":["ä",18446744073709551615,-9223372036854775809]'), "user ann a=ä a=18446744073709551615 a=-9223372036854775809");
+print("big real", having('"a":1e999'), "malformed");
 print("zero byte", claiming({ sub: "ann\0x" }), "malformed");
 print("deep", `${part(`{"a":${"[".repeat(5000)}`)}.e30.AA`, "no signed JWT");
 print("leeway", claiming({ exp: 996.5, nbf: 1004 }), "user ann");

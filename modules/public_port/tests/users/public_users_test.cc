@@ -5,6 +5,7 @@
 
 #include <filesystem>
 #include <fstream>
+#include <map>
 
 #include "club.h"
 #include "troupe/actors/node/status_of_node.h"
@@ -263,6 +264,41 @@ TEST_F(PublicUsersTest, KeysAtAnAddressRotateAndOutlastAnOutage) {
   EXPECT_EQ(Identify(second.token), kFine);
   answer = second.published;
   EXPECT_EQ(NoticeAfter(4), "");
+}
+
+TEST_F(PublicUsersTest, AProviderMayWithdrawAllKeys) {
+  const ProvidedKey first("1"), second("2");
+  WebAnswer answer = first.published;
+  WebClient::Of(harness.client().host()).SetFake([&](const WebRequest&) -> Task<WebAnswer> {
+    co_return answer;
+  });
+  options.jwt = {.keys = "https://login.example.com/keys", .issuer = "i", .audience = "a"};
+  Start();
+  EXPECT_EQ(Identify(first.token), kFine);
+  answer.body = R"({"keys":[]})";
+  for (const std::string& token : {second.token, first.token})  // A new `kid` causes a fetch.
+    EXPECT_THAT(Identify(token), HasSubstr("no key has its `kid`"));
+}
+
+TEST_F(PublicUsersTest, KeysAreFetchedThroughRedirectsButNotInTheClearOrInALoop) {
+  const ProvidedKey key("1");
+  std::map<std::string, WebAnswer> web;
+  web["http://b.example/keys"] = web["https://b.example/keys"] = key.published;
+  const auto redirect = [&web](const char* from, const char* to) {
+    web[from] = WebAnswer{302, {{"location", to}}, ""};
+  };
+  WebClient::Of(harness.client().host()).SetFake([&](const WebRequest& request) -> Task<WebAnswer> {
+    co_return web[request.url];
+  });
+  redirect("https://a.example/old", "/new");
+  redirect("https://a.example/new", "http://b.example/keys");
+  options.jwt = {.keys = "https://a.example/old", .issuer = "i", .audience = "a"};
+  Start();
+  EXPECT_THAT(NoticeAfter(1), HasSubstr("got status 302"));
+  redirect("https://a.example/new", "/old");
+  EXPECT_THAT(NoticeAfter(4), HasSubstr("got status 302"));
+  redirect("https://a.example/new", "https://b.example/keys");
+  EXPECT_EQ(Identify(key.token), kFine);
 }
 
 TEST(NodeUsers, RefusesAnUnsafeAddressOfKeys) {
