@@ -1,5 +1,6 @@
 #include "troupe/runtime/certificates.h"
 
+#include <algorithm>
 #include <filesystem>
 #include <utility>
 
@@ -20,6 +21,31 @@ absl::StatusOr<Certificates> ReadAndCheck(const std::string& directory, Certific
   if (!read.ok()) return read;
   if (auto checked = check(*read, directory); !checked.ok()) return checked;
   return read;
+}
+
+// Times have whole seconds, so among lists of one second the longer is the newer.
+bool Supersedes(X509_CRL* next, X509_CRL* list) {
+  const auto size = [](X509_CRL* one) { return sk_X509_REVOKED_num(X509_CRL_get_REVOKED(one)); };
+  const int order =
+      ASN1_TIME_compare(X509_CRL_get0_lastUpdate(next), X509_CRL_get0_lastUpdate(list));
+  return order > 0 || (order == 0 && size(next) >= size(list));
+}
+
+// A revocation may end only by a newer list of its authority, or with that authority.
+bool ForgetsRevocations(const Certificates& current, const Certificates& next) {
+  if (std::ranges::includes(SerialsRevokedBy(next.revoked), SerialsRevokedBy(current.revoked)))
+    return false;
+  return std::ranges::any_of(RevocationListsIn(current.revoked), [&next](const auto& list) {
+    auto successors = RevocationListsIn(next.revoked);
+    std::erase_if(successors,
+                  [&](const auto& one) { return X509_CRL_cmp(one.get(), list.get()) != 0; });
+    const auto is_issuer = [&](const auto& one) {
+      return X509_NAME_cmp(X509_get_subject_name(one.get()), X509_CRL_get_issuer(list.get())) == 0;
+    };
+    if (successors.empty()) return std::ranges::any_of(CertificatesIn(next.authority), is_issuer);
+    return std::ranges::none_of(successors,
+                                [&](const auto& one) { return Supersedes(one.get(), list.get()); });
+  });
 }
 
 }  // namespace
@@ -80,6 +106,10 @@ absl::Status CheckRenewal(const Certificates& current, const Certificates& next,
   if (!current.revoked.empty() && next.revoked.empty()) {
     return absl::InvalidArgumentError(
         directory + "/ca.crl is gone, which would let the revoked in: copy it back");
+  }
+  if (ForgetsRevocations(current, next)) {
+    return absl::InvalidArgumentError(directory +
+                                      "/ca.crl is older than the one in use: copy the newest");
   }
   const auto why_not = [](const Certificates& files) {
     return VerifyChain(CertificatesIn(files.certificate), CertificatesIn(files.authority),

@@ -101,6 +101,18 @@ TEST_F(CertificateLife, TheRevokedStayOutIfTheListVanishes) {
   EXPECT_THAT(ErrorWith("stolen", nodes), HasSubstr("it is revoked"));
 }
 
+TEST_F(CertificateLife, AnOlderRevocationListIsRefused) {
+  const auto revoke = [this](const std::string& name) {
+    Troupe("certs --client " + name + " " + certs());
+    Troupe("certs revoke " + name + " " + certs());
+    return ReadCertificates(certs() + "/node").value();
+  };
+  const Certificates older = revoke("ann"), newer = revoke("bob");
+  EXPECT_TRUE(CheckRenewal(older, newer, "").ok());
+  EXPECT_THAT(CheckRenewal(newer, older, "").ToString(),
+              HasSubstr("ca.crl is older than the one in use"));
+}
+
 TEST_F(CertificateLife, AClientTakesARenewalOfAForeignAuthorityOnlyIfItHadOne) {
   Troupe("certs " + directory_ + "/other");
   Sign("foreign", "client", "other/authority/ca");
