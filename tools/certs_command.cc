@@ -15,6 +15,7 @@ namespace troupe {
 namespace {
 
 bool IsHost(const std::string& host) {
+  if (host.starts_with("*.")) return IsName(host.substr(2));
   return IsName(host) || SocketAddress::Parse(absl::StrCat("[", host, "]:1")).ok();
 }
 

@@ -194,6 +194,13 @@ TEST_F(CertificateLife, HostNamesStayAndTheRevokedGetNoNewCertificate) {
   EXPECT_FALSE(std::filesystem::exists(certs() + "/ann"));
 }
 
+TEST_F(CertificateLife, AHostNameMayBeginWithAWildcard) {
+  EXPECT_THAT(Troupe("certs --host 'a.*.example' " + certs()), HasSubstr("code 2"));
+  Troupe("certs --host '*.shop.example' " + certs());
+  EXPECT_THAT(Shell("openssl x509 -noout -checkhost n1.shop.example -in certs/node/tls.crt"),
+              HasSubstr("does match"));
+}
+
 TEST_F(CertificateLife, RevokingEndsOpenConnectionsAndRefusesNewOnes) {
   Troupe("certs --client ann " + certs());
   Shell("cp -r certs/ann stolen");
