@@ -20,6 +20,7 @@
 #include <string>
 #include <string_view>
 #include <type_traits>
+#include <utility>
 #include <vector>
 
 #include "kj/debug.h"
@@ -62,8 +63,8 @@ class PieceSource {
 class KeySource {
  public:
   virtual std::optional<std::string_view> NextKey() = 0;
-  virtual std::optional<std::string_view>
-  TakeValue() = 0;                  // Valid until the next use of this object.
+  // Valid until the next use of this object.
+  virtual std::optional<std::string_view> TakeValue() = 0;
   virtual size_t LoadValues() = 0;  // Brings the remaining values into memory, and counts them.
   virtual std::string_view LoadedValue(size_t index) = 0;  // Valid until NextKey().
 
@@ -136,7 +137,34 @@ class FoldingJob : public PartitionedJob<Key> {
   class Out {
    public:
     void Add(const PassedAs<Key>& key, const PassedAs<Value>& value) {
-      const size_t number = keys_.NumberOf(internal::EncodedKey<Key>(key).bytes());
+      const internal::EncodedKey<Key> encoded(key);
+      const internal::KeyDigest digest(encoded.bytes());
+      if (!kValueCanWait || !digest.exact())
+        return FoldInto(keys_.NumberOf(digest, encoded.bytes()), value);
+      // The table is larger than the processor's cache. So the pair waits while its slot is
+      // fetched.
+      keys_.Prefetch(digest);
+      waiting_.emplace_back(digest, value);
+      if (waiting_.size() == kWaitingMax) FoldWaiting();
+    }
+    // The path of the file that Map() reads now, or a text like "blob 3".
+    std::string_view source() const { return in_.name(); }
+
+   private:
+    friend FoldingJob;
+    static constexpr bool kValueCanWait =
+        !std::is_same_v<Value, std::string> && sizeof(Value) <= 64;
+    static constexpr size_t kWaitingMax = 64;
+    struct Sum {  // Avoids std::vector<bool>.
+      Value value;
+    };
+    Out(const FoldingJob& job, internal::PieceSource& in, internal::PartWriter& out)
+        : job_(job), in_(in), out_(out) {}
+    void FoldWaiting() {
+      for (const auto& [digest, value] : waiting_) FoldInto(keys_.NumberOf(digest, {}), value);
+      waiting_.clear();
+    }
+    void FoldInto(size_t number, const PassedAs<Value>& value) {
       if (number < sums_.size()) [[likely]] {
         const size_t before = SumBytes(number).size();
         job_.Fold(sums_[number].value, value);
@@ -146,16 +174,6 @@ class FoldingJob : public PartitionedJob<Key> {
         Charge(sizeof(Sum) + SumBytes(number).size());
       }
     }
-    // The path of the file that Map() reads now, or a text like "blob 3".
-    std::string_view source() const { return in_.name(); }
-
-   private:
-    friend FoldingJob;
-    struct Sum {  // Avoids std::vector<bool>.
-      Value value;
-    };
-    Out(const FoldingJob& job, internal::PieceSource& in, internal::PartWriter& out)
-        : job_(job), in_(in), out_(out) {}
     void Charge(size_t bytes) {
       sum_bytes_ += bytes;
       if (keys_.bytes() + sum_bytes_ > out_.memory().Eighths(2)) Flush();
@@ -177,6 +195,7 @@ class FoldingJob : public PartitionedJob<Key> {
     internal::PartWriter& out_;
     internal::KeyTable keys_;
     std::vector<Sum> sums_;
+    std::vector<std::pair<internal::KeyDigest, PassedAs<Value>>> waiting_;
     uint64_t sum_bytes_ = 0;
   };
 
@@ -188,7 +207,10 @@ class FoldingJob : public PartitionedJob<Key> {
  private:
   void MapAll(internal::PieceSource& in, internal::PartWriter& out) const final {
     Out table(*this, in, out);
-    while (const auto piece = in.Next()) Map(piece->text(), table);
+    while (const auto piece = in.Next()) {
+      Map(piece->text(), table);
+      table.FoldWaiting();
+    }
     table.Flush();
   }
   void ReduceAll(internal::KeySource& in, internal::PartWriter& out) const final {
@@ -231,8 +253,9 @@ class GroupingJob : public PartitionedJob<Key> {
   // The values of one key, in the order of the input. There is at least one.
   class Values {
    public:
-    // Removes and returns the next value. A std::string_view is valid until the next call. Works
-    // for any number of values. All other functions need them in half of task_bytes_max.
+    // Removes and returns the next value. A std::string_view is valid until the next use of this
+    // object. Works for any number of values. All other functions need them in half of
+    // task_bytes_max.
     std::optional<PassedAs<Value>> Take() {
       const auto bytes = in_.TakeValue();
       if (!bytes) return std::nullopt;

@@ -54,6 +54,8 @@ struct KeyDigest {
       first = uint8_t(at[0]) << 16 | uint8_t(at[size / 2]) << 8 | uint8_t(at[size - 1]);
     }
   }
+  bool exact() const { return size <= kExactBytes; }
+  void AppendKeyTo(std::string& bytes) const;  // Only if exact().
   // The hash must be equal in all processes, because it decides which part gets the key.
   uint64_t Hash() const {
     return Mix(first ^ 0x9e3779b97f4a7c15, (last + size) ^ 0xc2b2ae3d27d4eb4f);
@@ -80,17 +82,21 @@ class KeyTable {
   KeyTable();
 
   // Returns the number of the key. Adds the key if it is new.
-  size_t NumberOf(std::string_view key) {
-    const KeyDigest digest(key);
+  size_t NumberOf(std::string_view key) { return NumberOf(KeyDigest(key), key); }
+  // The same. `key` is not needed if the digest is exact.
+  size_t NumberOf(const KeyDigest& digest, std::string_view key) {
     for (size_t at = digest.Hash() & mask_;; at = (at + 1) & mask_) {
       const Slot& slot = slots_[at];
       if (((slot.first ^ digest.first) | (slot.last ^ digest.last) | (slot.size ^ digest.size)) ==
               0 &&
-          (key.size() <= KeyDigest::kExactBytes || key == this->key(slot.number))) [[likely]] {
+          (digest.exact() || key == this->key(slot.number))) [[likely]] {
         return slot.number;
       }
-      if (slot.number == kFree) return Insert(at, key);
+      if (slot.number == kFree) return Insert(at, digest, key);
     }
+  }
+  void Prefetch(const KeyDigest& digest) const {
+    __builtin_prefetch(&slots_[digest.Hash() & mask_]);
   }
   size_t size() const { return starts_.size() - 1; }
   uint64_t bytes() const;  // Its memory.
@@ -106,14 +112,14 @@ class KeyTable {
     uint32_t size = kFree;
     uint32_t number = kFree;
   };
-  size_t Insert(size_t at, std::string_view key);
+  size_t Insert(size_t at, const KeyDigest& digest, std::string_view key);
   void Grow();
 
   std::vector<Slot> slots_;
   size_t mask_;
   std::string keys_;
-  std::vector<uint32_t> starts_ = {
-      0};  // Where each key begins in `keys_`, and where the last ends.
+  // Where each key begins in `keys_`, and where the last ends.
+  std::vector<uint32_t> starts_ = {0};
 };
 
 // Collects the pairs that a task makes, in one or more parts, and hands them on in batches.

@@ -71,15 +71,31 @@ uint64_t KeyDigest::HashOfLong(std::string_view key) {
   return hash;
 }
 
+void KeyDigest::AppendKeyTo(std::string& bytes) const {
+  char key[kExactBytes] = {char(first >> 16), char(first >> 8), char(first)};
+  if (size >= 4) {
+    const auto write = [&key](size_t at, uint32_t word) { std::memcpy(key + at, &word, 4); };
+    const size_t step = size / 8 * 4;
+    write(0, first >> 32);
+    write(step, first);
+    write(size - 4, last >> 32);
+    write(size - 4 - step, last);
+  }
+  bytes.append(key, size);
+}
+
 KeyTable::KeyTable() : slots_(kKeySlotsAtFirst), mask_(kKeySlotsAtFirst - 1) {}
 
 uint64_t KeyTable::bytes() const { return keys_.size() + size() * kSlotsPerKeyMax * sizeof(Slot); }
 
-size_t KeyTable::Insert(size_t at, std::string_view key) {
+size_t KeyTable::Insert(size_t at, const KeyDigest& digest, std::string_view key) {
   const size_t number = size();
-  const KeyDigest digest(key);
-  slots_[at] = {digest.first, digest.last, uint32_t(key.size()), uint32_t(number)};
-  keys_.append(key);
+  slots_[at] = {digest.first, digest.last, uint32_t(digest.size), uint32_t(number)};
+  if (digest.exact()) {
+    digest.AppendKeyTo(keys_);
+  } else {
+    keys_.append(key);
+  }
   starts_.push_back(keys_.size());
   if (size() * kSlotsPerKeyMax > 2 * slots_.size()) Grow();
   return number;
@@ -92,9 +108,7 @@ void KeyTable::Grow() {
   slots_ = std::vector<Slot>();
   slots_.resize(mask_ + 1);
   for (uint32_t number = 0; number < size(); ++number) {
-    if (number + kPairsPrefetched < size()) {
-      __builtin_prefetch(&slots_[KeyDigest(key(number + kPairsPrefetched)).Hash() & mask_]);
-    }
+    if (number + kPairsPrefetched < size()) Prefetch(KeyDigest(key(number + kPairsPrefetched)));
     const KeyDigest digest(key(number));
     size_t at = digest.Hash() & mask_;
     while (slots_[at].number != kFree) at = (at + 1) & mask_;
