@@ -16,7 +16,6 @@
 #include <type_traits>
 #include <utility>
 
-#include "absl/time/time.h"
 #include "kj/async.h"
 #include "kj/exception.h"
 #include "kj/function.h"
@@ -53,10 +52,10 @@ class BlockingThread {
   virtual Host& host() = 0;
   virtual std::shared_ptr<ThreadInbox> inbox() = 0;
 
-  // Blocks the thread and runs its event loop, until an event calls Unpark(). Busy-polls for the
-  // time `poll` before it sleeps, to avoid the latency of a wake-up. Throws ThreadStopped if the
-  // thread is told to stop. Do not call it in a catch block, a destructor, or an event of the loop.
-  virtual void Park(absl::Duration poll = absl::ZeroDuration()) = 0;
+  // Blocks the thread and runs its event loop, until an event calls Unpark(). Throws ThreadStopped
+  // if the thread is told to stop. Do not call it in a catch block, a destructor, or an event of
+  // the loop.
+  virtual void Park() = 0;
   virtual void Unpark() = 0;  // Does nothing if the thread is not parked.
   // Returns true once the ThreadHandle was destroyed. A long computation can then end early.
   virtual bool stopped() const = 0;

@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <pthread.h>
-#include <sched.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <uv.h>
@@ -195,16 +194,8 @@ kj::Promise<void> UvEventPort::Offload(kj::Function<void()> work) {
   return kj::newAdaptedPromise<void, OffloadWaiter>(loop(), kj::mv(work));
 }
 
-void UvEventPort::PollFor(kj::Duration duration) {
-  poll_until_ = duration > 0 * kj::SECONDS ? Now() + duration : kj::origin<kj::TimePoint>();
-}
-
 bool UvEventPort::wait() {
   pauses_.store(pauses() + 1, std::memory_order_relaxed);
-  if (timer_.now() < poll_until_) {
-    ::sched_yield();  // The thread that this one waits for may need the same core.
-    return BeginRound(Sleep::kForbidden);
-  }
   return BeginRound(inbox_.RunSome() ? Sleep::kForbidden : Sleep::kAllowed);
 }
 

@@ -49,8 +49,6 @@ class UvEventPort final : public kj::EventPort {
   // this call, it counts from the current time. Use this on a thread that computes for a long time
   // between polls.
   void UseExactTimer() { uses_exact_timer_ = true; }
-  // For the next `duration`, wait() polls the sockets instead of sleeping.
-  void PollFor(kj::Duration duration);
 
   // How often the loop has run out of events. Thread-safe.
   uint64_t pauses() const { return pauses_.load(std::memory_order_relaxed); }
@@ -82,7 +80,6 @@ class UvEventPort final : public kj::EventPort {
   ExactTimer exact_timer_{timer_};
   bool uses_exact_timer_ = false;
   std::atomic<uint64_t> pauses_ = 0;
-  kj::TimePoint poll_until_ = kj::origin<kj::TimePoint>();
   kj::EventLoop* events_ = nullptr;
   kj::TimePoint round_began_ = timer_.now();
   int late_polls_ = 0;  // Of this round.

@@ -11,7 +11,6 @@
 #include <thread>
 
 #include "kj/debug.h"
-#include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/os/uv_host.h"
 #include "troupe/runtime/thread_name.h"
 
@@ -79,11 +78,10 @@ class UvThreads::Thread final : public BlockingThread,
   std::shared_ptr<ThreadInbox> inbox() override { return shared_from_this(); }
   bool Post(kj::Function<void()> work) override { return host_.PostControl(kj::mv(work)); }
   bool stopped() const override { return stopped_; }
-  void Park(absl::Duration poll) override {
+  void Park() override {
     if (stopped_) throw ThreadStopped();
     auto parked = kj::newPromiseAndFulfiller<void>();
     unpark_ = parked.fulfiller.get();
-    host_.port().PollFor(ToKj(poll));
     parked.promise.wait(host_.wait_scope());
     if (stopped_) throw ThreadStopped();
   }

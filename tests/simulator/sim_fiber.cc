@@ -29,7 +29,7 @@ class SimFiber final : public BlockingThread, public ThreadHandle {
   Host& host() override { return host_; }
   std::shared_ptr<ThreadInbox> inbox() override { return inbox_; }
   bool stopped() const override { return stopped_; }
-  void Park(absl::Duration) override {
+  void Park() override {
     if (stopped_) throw ThreadStopped();
     auto parked = kj::newPromiseAndFulfiller<void>();
     unpark_ = parked.fulfiller.get();
