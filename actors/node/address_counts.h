@@ -13,8 +13,12 @@ namespace troupe {
 class AddressCounts {
  public:
   // `address` must be a result of CountedPart().
-  void Add(const std::string& address) { ++counts_[address]; }
+  void Add(const std::string& address) {
+    ++total_;
+    ++counts_[address];
+  }
   void Remove(const std::string& address) {
+    --total_;
     auto it = counts_.find(address);
     if (--it->second == 0) counts_.erase(it);
   }
@@ -22,9 +26,11 @@ class AddressCounts {
     auto it = counts_.find(address);
     return it == counts_.end() ? 0 : it->second;
   }
+  size_t total() const { return total_; }
 
  private:
   std::map<std::string, size_t> counts_;
+  size_t total_ = 0;
 };
 
 // Returns how many of `most` connections may come from one address.

@@ -60,12 +60,12 @@ std::optional<RefusalReason> InboundLinks::Judge(const Introduction& theirs,
                                                  const std::string& address) const {
   const size_t most =
       std::min(self_.options.limits.client_sessions, self_.options.memory->ConnectionsMax());
-  const bool full = clients_ >= most || clients_of_.Of(address) >= MostOfOneAddress(most);
+  const bool full = clients_.total() >= most || clients_.Of(address) >= MostOfOneAddress(most);
   if (theirs.role == Role::kClient && full) {
-    return RefusalReason{
-        wire::Refusal::Reason::BUSY,
-        absl::StrCat("worker ", self_.options.index, " of node ", self_.introduction.node,
-                     " serves ", clients_, " clients; at most ", most, " can be connected")};
+    return RefusalReason{wire::Refusal::Reason::BUSY,
+                         absl::StrCat("worker ", self_.options.index, " of node ",
+                                      self_.introduction.node, " serves ", clients_.total(),
+                                      " clients; at most ", most, " can be connected")};
   }
   if (!self_.map || theirs.role == Role::kClient) return std::nullopt;
   const auto* node = self_.map->FindNode(theirs.node);
@@ -80,7 +80,7 @@ void InboundLinks::Accept(kj::Own<DetachedStream> stream, std::string peer_addre
   const std::string address = CountedPart(peer_address);
   auto judge = [this, address, file = FileBudget::DescriptorOf(*attached)](
                    const Introduction& theirs) -> std::optional<RefusalReason> {
-    const auto why = self_.options.limits.files.WhyNoClient(file, clients_of_.Of(address));
+    const auto why = self_.options.limits.files.WhyNoClient(file, clients_.Of(address));
     if (theirs.role != Role::kClient || why.empty()) return Judge(theirs, address);
     return RefusalReason{wire::Refusal::Reason::BUSY,
                          absl::StrCat("node ", self_.introduction.node, " ", why)};
@@ -104,8 +104,7 @@ void InboundLinks::Open(kj::Own<Link> link, const std::string& address) {
   session_of_[link.get()] = id;
   auto& session = sessions_[id];
   if (link->peer().role == Role::kClient) {
-    ++clients_;
-    clients_of_.Add(address);
+    clients_.Add(address);
     session.address = address;
     link->stream().CountIn(self_.buffers);
     session.identity = ClientIdentity(link->peer().certificate, self_.registry);
@@ -117,10 +116,7 @@ void InboundLinks::Open(kj::Own<Link> link, const std::string& address) {
 
 void InboundLinks::Close(std::map<uint64_t, Session>::iterator session) {
   auto& link = session->second.link;
-  if (link->peer().role == Role::kClient) {
-    --clients_;
-    clients_of_.Remove(session->second.address);
-  }
+  if (link->peer().role == Role::kClient) clients_.Remove(session->second.address);
   session_of_.erase(link.get());
   owner_.OnClosed(*link);
   observers_.Close(session->first);

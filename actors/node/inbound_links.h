@@ -105,8 +105,7 @@ class InboundLinks final : private Link::Receiver {
   std::map<uint64_t, Session> sessions_;
   absl::flat_hash_map<const Link*, uint64_t> session_of_;
   uint64_t next_session_ = 1;
-  size_t clients_ = 0;
-  AddressCounts clients_of_;
+  AddressCounts clients_;
   NewConnections newcomers_;
   OtherClients others_;
   size_t held_command_bytes_ = 0;  // The commands of operators have room of their own.

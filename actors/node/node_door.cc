@@ -79,12 +79,8 @@ Task<std::optional<Greeting>> NodeDoor::Answer(Accepted& client, const Membershi
   co_await talk.Begin(host_, Side::kAccepted);
   const std::string wanted = co_await talk.Hear();
   const std::string address = CountedPart(client.peer_address);
-  ++open_;
-  open_of_.Add(address);
-  auto counted = kj::defer([this, address] {
-    --open_;
-    open_of_.Remove(address);
-  });
+  open_.Add(address);
+  auto counted = kj::defer([this, address] { open_.Remove(address); });
   auto dialing = DialMember(client, wanted, membership);
   auto member = co_await dialing;
   const bool connected = member.outcome == DialOutcome::kConnected;
@@ -141,7 +137,7 @@ kj::Promise<Dialed> NodeDoor::DialMember(const Accepted& client, const std::stri
   }
   const size_t most = std::min(kPassedMax, workers_.memory().ConnectionsMax());
   const std::string address = CountedPart(client.peer_address);
-  if (!MayDialFor(address) || open_ > most || open_of_.Of(address) > MostOfOneAddress(most)) {
+  if (!MayDialFor(address) || open_.total() > most || open_.Of(address) > MostOfOneAddress(most)) {
     return refuse("passes on too many connections; let clients reach the nodes directly");
   }
   const auto why = host_.services().Get<PublicFiles>(host_).WhyShort(

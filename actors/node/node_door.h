@@ -7,7 +7,6 @@
 // Used on the control loop only. Must outlive its tasks.
 #pragma once
 
-#include <cstddef>
 #include <optional>
 #include <string>
 
@@ -37,8 +36,7 @@ class NodeDoor {
 
   Host& host_;
   NodeWorkers& workers_;
-  size_t open_ = 0;  // Connections that are passed on, or wait for that.
-  AddressCounts open_of_;
+  AddressCounts open_;  // Connections that are passed on, or wait for that.
   absl::Time dials_paid_ = absl::InfinitePast();  // Each dial moves this time on.
   AddressCounts dials_of_;                        // Since `dials_counted_`.
   absl::Time dials_counted_ = absl::InfinitePast();

@@ -76,25 +76,22 @@ void OtherClients::Serve(Encrypted connection, uint64_t file, char first,
   served = served.catch_([this](kj::Exception&& e) {
     StrangerLog(self_.host).Info("connection closed", {{"reason", Words(e)}});
   });
-  ++open_;
-  open_of_.Add(address);
-  self_.tasks.add(served.attach(kj::defer([this, address] {
-    --open_;
-    open_of_.Remove(address);
-  })));
+  open_.Add(address);
+  self_.tasks.add(served.attach(kj::defer([this, address] { open_.Remove(address); })));
 }
 
 // Returns why this worker takes no further connection from `address`. Empty if it does.
 std::string OtherClients::WhyFull(uint64_t file, const std::string& address) const {
   const auto& limits = self_.options.limits;
-  const size_t of_address = open_of_.Of(address);
+  const size_t of_address = open_.Of(address);
   if (const auto why = limits.files.WhyNoClient(file, of_address); !why.empty()) {
     return absl::StrCat("node ", self_.introduction.node, " ", why);
   }
   const size_t most = std::min(limits.gateway_connections, self_.options.memory->ConnectionsMax());
-  if (open_ < most && of_address < MostOfOneAddress(most)) return "";
+  if (open_.total() < most && of_address < MostOfOneAddress(most)) return "";
   return absl::StrCat("worker ", self_.options.index, " of node ", self_.introduction.node, " has ",
-                      open_, " Cap'n Proto and HTTP connections; at most ", most, " can be open");
+                      open_.total(), " Cap'n Proto and HTTP connections; at most ", most,
+                      " can be open");
 }
 
 // If too many refusals are already in progress, just closes the connection.

@@ -47,8 +47,7 @@ class OtherClients {
   const NewOrigin origin_;
   const TextProtocol& text_ = TextProtocolOf(self_.registry);
   size_t refusing_ = 0;  // Connections that are being told why they are refused.
-  size_t open_ = 0;
-  AddressCounts open_of_;
+  AddressCounts open_;
   std::unique_ptr<TextProtocol::Server> server_;  // Null before its first use.
 };
 

@@ -5,9 +5,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "troupe/actors/channels/principal.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/names/shard_of.h"
+#include "troupe/actors/node/own_origin.h"
 #include "troupe/actors/replication.capnp.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/schemas/encode_schema.h"
@@ -30,50 +30,6 @@ Membership::Evidence EvidenceOf(const LinkLoss& loss) {
 
 }  // namespace
 
-// Sends calls from this node for clients: calls by HTTP or standard Cap'n Proto RPC.
-class Worker::OwnOrigin final : public CallOrigin {
- public:
-  explicit OwnOrigin(Worker& worker) : worker_(worker) {}
-  kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
-                            Payload params, const CallOptions& options) override {
-    uint64_t principal = 0;
-    if (const WorkerSelf& self = worker_.self_; self.rights.authorizer() != nullptr && self.map) {
-      // The actor's node judges the call. But what is clearly forbidden takes no room here.
-      CallHeader copy{.actor = target,
-                      .interface_id = interface_id,
-                      .method_id = method_id,
-                      .metadata = options.metadata};
-      if (auto why = self.rights.Admit(copy, *self.map)) return *std::move(why);
-      principal = AccountOf(copy);
-    }
-    const Router& router = worker_.router_;
-    // A principal's own calls count three times, so it leaves room for others and for the public.
-    const auto own = held_of_->find(principal);
-    const size_t surcharge = own == held_of_->end() ? 0 : 2 * own->second;
-    worker_.self_.memory.OnTaken(params.size_bytes() + kWaitingCallBytes);
-    if (auto why = worker_.self_.WhyNoMemoryFor(
-            params.size_bytes(),
-            router.outstanding_bytes() + router.outstanding() * kWaitingCallBytes + surcharge)) {
-      return Overloaded(*why);
-    }
-    const size_t bytes = std::max(params.size_bytes(), kCountedBytesMin);
-    auto answer =
-        worker_.own_caller_.Call({target, interface_id, method_id}, std::move(params), options);
-    if (principal == 0) return answer;
-    (*held_of_)[principal] += bytes;
-    return answer.attach(kj::defer([held_of = held_of_, principal, bytes] {
-      if (((*held_of)[principal] -= bytes) == 0) held_of->erase(principal);
-    }));
-  }
-
- private:
-  static constexpr size_t kCountedBytesMin = 4
-                                             << 10;  // The router also limits the number of calls.
-
-  Worker& worker_;
-  const std::shared_ptr<HeldBytes> held_of_ = worker_.held_of_;  // A promise may outlive both.
-};
-
 Worker::Worker(Host& host, const Registry& registry, WorkerControl& control, WorkerOptions options,
                Introduction introduction)
     : self_{host, registry, control, options, std::move(introduction), tasks_},
@@ -84,6 +40,7 @@ Worker::Worker(Host& host, const Registry& registry, WorkerControl& control, Wor
           [this] { return self_.introduction; }, *this, options.replica.times.connect),
       router_(host, links_, *this, self_.introduction.boot),
       own_caller_(router_),
+      own_origin_(kj::refcounted<OwnOrigin>(self_, router_, own_caller_)),
       copies_(self_, *this),
       traffic_(self_, links_, copies_),
       channels_(self_, links_, copies_),
@@ -112,8 +69,6 @@ Worker::~Worker() noexcept(false) {
 void Worker::taskFailed(kj::Exception&& exception) {
   self_.host.log().Debug("worker task ended", {{"error", Words(exception)}});
 }
-
-kj::Own<CallOrigin> Worker::origin() { return kj::refcounted<OwnOrigin>(*this); }
 
 void Worker::OnMap(SharedMap map, Introduction introduction) {
   if (self_.map && map->version <= self_.map->version) return;

@@ -120,13 +120,9 @@ class Worker final : public WorkerBody,
   void SetAdmission(Admission admission) { admission_ = admission; }
   // Used by tests and checks: passes every copy on this worker to `look`.
   void ForEachReplica(const std::function<void(const ShardReplica&)>& look) const;
-  // Returns an object that sends calls from this node for clients: calls by HTTP or standard Cap'n
-  // Proto RPC.
-  kj::Own<CallOrigin> origin() override;
+  kj::Own<CallOrigin> origin() override { return Share(own_origin_); }  // See own_origin.h.
 
  private:
-  class OwnOrigin;
-
   // Implements LinkPool::Watcher, for links that this node has opened.
   void OnLinkUp(const std::string& node, Link& link) override;
   void OnLinkFrame(const std::string& node, Link& link, kj::Own<Frame> frame) override;
@@ -197,10 +193,9 @@ class Worker final : public WorkerBody,
   mutable SteadyWall wall_;
   LinkPool links_;
   Router router_;
-  using HeldBytes = std::map<uint64_t, size_t>;  // Of each principal's calls through OwnOrigin.
-  const std::shared_ptr<HeldBytes> held_of_ = std::make_shared<HeldBytes>();
   Quotas quotas_{*self_.options.memory};
   Router::Caller own_caller_;
+  kj::Own<CallOrigin> own_origin_;
   ShardCopies copies_;
   ReplicaTraffic traffic_;
   ChannelTraffic channels_;
