@@ -22,10 +22,11 @@ namespace troupe {
 namespace {
 
 // Returns true for the small calls by which an operator finds and ends trouble.
-bool IsCommand(const CallHeader& call, size_t bytes) {
+bool IsCommand(wire::CallFrame::Reader in, size_t bytes) {
   constexpr size_t kCommandBytesMax = 4 << 10;
-  return call.interface_id == kActivationInterface && bytes <= kCommandBytesMax &&
-         (IsErase(call) || (TableOf(call) == 0 && !IsWait(call)));
+  if (in.getInterface() != kActivationInterface || bytes > kCommandBytesMax) return false;
+  const CallHeader call{{}, kActivationInterface, in.getMethod()};
+  return IsErase(call) || (TableOf(call) == 0 && !IsWait(call));
 }
 
 }  // namespace
@@ -245,15 +246,15 @@ void InboundLinks::OnCallFrame(uint64_t id, Session& session, kj::Own<Frame> fra
   const size_t bytes = frame->payload().size() * sizeof(capnp::word) + kWaitingCallBytes;
   ++session.calls;
   const auto refuse = [&](auto why) { Answer(id, number, RefusalOf(in.getPatience(), why)); };
-  auto header = DecodeCall(in);
   const bool of_client = session.link->peer().role == Role::kClient;
   const bool command =
-      of_client && IsCommand(header, bytes) && session.identity.WhyNoOperator().empty();
+      of_client && IsCommand(in, bytes) && session.identity.WhyNoOperator().empty();
   size_t* const held = command ? nullptr : session.held_bytes;
   size_t& room = command ? held_command_bytes_ : held_call_bytes_;
   // One certificate gets three quarters of the room that the others leave.
   if (auto full = NoRoomFor(session, bytes, room + (held == nullptr ? 0 : *held / 3)))
     return refuse(Overloaded(*full));
+  auto header = DecodeCall(in);  // Only now, so that a refusal is cheap.
   // Throws if the payload is not a valid message. So actors never get a message that cannot be
   // read.
   CheckMessage(frame->payload());
