@@ -20,6 +20,14 @@ constexpr size_t kKeysExpiredAtOnce = 1 << 16;
 // What the primary and the logs of three copies need.
 size_t CostOf(size_t answers, size_t result_bytes) { return 1024 * answers + 4 * result_bytes; }
 
+// Like slots.find(), but quick for the newest slot and beyond, which most calls ask for.
+auto FindSlot(auto& slots, uint64_t sequence) {
+  if (slots.empty()) return slots.end();
+  const auto newest = std::prev(slots.end());
+  if (sequence < newest->first) return slots.find(sequence);
+  return sequence == newest->first ? newest : slots.end();
+}
+
 bool Overtakes(const CallSlot& slot) {
   return slot.stored != nullptr || (slot.changes && (slot.admitted || slot.open != nullptr));
 }
@@ -78,7 +86,7 @@ ClientCalls::Sender* ClientCalls::SenderFor(const CallHeader& call) {
 }
 
 ClientCalls::Slot& ClientCalls::SlotOf(Sender& sender, const Sending& sending) {
-  Slot& slot = sender.slots[sending.sequence];
+  Slot& slot = sender.slots.try_emplace(sender.slots.end(), sending.sequence)->second;
   if (sender.by_lane != nullptr) {
     sender.by_lane->erase(std::pair(slot.lane, sending.sequence));
     sender.by_lane->emplace(sending.lane, sending.sequence);
@@ -197,14 +205,15 @@ bool ClientCalls::IsRepeat(const CallHeader& call) const {
 
 bool ClientCalls::IsNext(const Sender& sender, const Sending& sending) const {
   if (sending.previous == 0 || sending.previous < sender.first_open) return true;
-  const auto previous = sender.slots.find(sending.previous);
+  const auto previous = FindSlot(sender.slots, sending.previous);
   return mutations_.overtaking || (previous != sender.slots.end() && previous->second.admitted);
 }
 
 bool ClientCalls::HasRoom(Sender& sender, const Sending& sending) {
   const size_t slots = sender.slots.size();
   const size_t cost = CostOf(slots + 1, sender.result_bytes);
-  if (cost <= sender.charged || sender.slots.contains(sending.sequence)) return true;
+  if (cost <= sender.charged || FindSlot(sender.slots, sending.sequence) != sender.slots.end())
+    return true;
   const Quotas::Account account{Quotas::Use::kAnswers, sender.principal};
   if (slots < kFewSlots ? sender.principal != kWorkerSender && quotas_.IsOverdrawn(account)
                         : slots >= kSlotsMax || quotas_.IsUsedUp(account))
@@ -350,7 +359,7 @@ void ClientCalls::Charge(Sender& sender) {
 
 void ClientCalls::OnClosed(InboundCall& call) {
   Sender& sender = SenderOf(call.header().sending.sender);
-  const auto at = sender.slots.find(call.header().sending.sequence);
+  const auto at = FindSlot(sender.slots, call.header().sending.sequence);
   Slot& slot = at->second;
   Key* const key = slot.changes ? KeyOf(call.header()) : nullptr;
   Known& known = key != nullptr ? static_cast<Known&>(*key) : slot;

@@ -148,7 +148,8 @@ Letter::Content Letter::content() const {
           in.interface_id,
           in.method_id,
           words(),
-          DecodeEntries({caller + in.caller_bytes, in.metadata_bytes}),
+          in.metadata_bytes == 0 ? CallMetadata()
+                                 : DecodeEntries({caller + in.caller_bytes, in.metadata_bytes}),
           in.kind,
           in.descent,
           {&note<char>(), in.note_words * kWord}};

@@ -46,6 +46,7 @@ std::optional<kj::Exception> ClientIdentity::Adopt(CallHeader& header, const Pay
   auto& id = std::get<ClientCall>(header.id);
   // A shard binds keys to their principal.
   if (id.sequence != kChosenId || IsPoolKey(header.actor.key)) id.client = Bind(id.client);
+  if (header.metadata.empty() && unknown_.empty()) return std::nullopt;
   KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { header.metadata = Complete(header.metadata); }))
     return *e;
   return std::nullopt;

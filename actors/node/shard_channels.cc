@@ -194,7 +194,8 @@ void ShardChannels::Take(absl::Time now, const Parcel& parcel, Letter letter) {
 bool ShardChannels::RunDirectly(const HeldLetter& letter,
                                 absl::FunctionRef<kj::Own<InboundCall>()> make_call) {
   Letter::Content told = letter.content();
-  Activation* const callee = letter.interrupted() || !letter.told() || ReplyNoteOf(letter).wanted()
+  const bool replies = letter.has_note() && ReplyNoteOf(letter).wanted();
+  Activation* const callee = letter.interrupted() || !letter.told() || replies
                                  ? nullptr
                                  : shard_.FindForDirectCall(told.target);
   const MethodInfo* const method =

@@ -40,8 +40,15 @@ size_t ClusterState::FindRole(const RoleEntry& set) const {
 
 size_t ClusterState::RoleOfType(uint64_t type) const {
   const HostedType* known = FindType(type);
-  const size_t role = known == nullptr ? 0 : FindRole(ShardSetOf(*known));
-  return role < roles.size() ? role : 0;
+  if (known == nullptr) return 0;
+  // The key() of its ShardSetOf(), without copies of names: every call comes here.
+  const auto key = [](const std::string& name, const auto& of) {
+    return std::tie(name, of.durable, of.memory_only, of.starts_empty);
+  };
+  for (size_t role = 0; role < roles.size(); ++role) {
+    if (key(roles[role].name, roles[role]) == key(known->role, *known)) return role;
+  }
+  return 0;
 }
 
 ShardId ClusterState::FirstShardOf(size_t role) const {
