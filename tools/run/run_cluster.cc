@@ -105,7 +105,7 @@ void RunCluster::OnInput(size_t node, const std::string& offset,
 
 void RunCluster::OnNodeEnded(size_t index, int status) {
   const Node& node = nodes_[index];
-  std::string what = absl::StrCat("(pid ", node.pid, ") died with ", DescribeEnd(status));
+  std::string what = absl::StrCat("(pid ", node.pid, ") died: it ", HowItEnded(status));
   // Once a node listens, it handles SIGTERM and SIGINT by exiting with code 0. So this exit code
   // also counts as a kill.
   const bool killed = WasKilled(status) || (node.listens && status == 0);
@@ -125,13 +125,13 @@ void RunCluster::OnClosed(size_t index, int status, const std::string& why) {
   const bool was_ready = std::exchange(node.ready, false);
   if (!node.failure.empty()) return OnDeath(index, "failed: " + std::exchange(node.failure, ""));
   if (!was_ready) {
-    return OnDeath(index, "cannot be reached: the command ended with " + why,
+    return OnDeath(index, "cannot be reached: the command " + why,
                    WasKilled(status) ? Cause::kKilled : Cause::kOwnFault);
   }
   // The node's parent process (its keeper) has ended. If `resting` is set, the node had died before
   // and its restart is already scheduled, so there is no new death to report.
   if (node.resting) return;
-  OnDeath(index, "is lost: the connection to it ended with " + why, Cause::kKilled);
+  OnDeath(index, "is lost: the command that reaches it " + why, Cause::kKilled);
 }
 
 void RunCluster::OnDeath(size_t index, const std::string& what, Cause cause) {

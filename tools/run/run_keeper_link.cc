@@ -80,7 +80,7 @@ void KeeperLink::ReadUntilEnd() {
   }
   const int status = EndProcess(process_.pid);
   noise.Finish(on_noise);
-  events_.closed(status, absl::StrCat(DescribeEnd(status), noise_.empty() ? "" : ": ", noise_));
+  events_.closed(status, absl::StrCat(HowItEnded(status), noise_.empty() ? "" : ": ", noise_));
 }
 
 void KeeperLink::OnLine(std::string_view line) {

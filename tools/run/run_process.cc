@@ -5,7 +5,6 @@
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -125,27 +124,12 @@ absl::StatusOr<StartedProcess> StartProcess(const std::vector<std::string>& comm
   // Waits until the child has called exec. If exec fails, the child writes its errno to this pipe.
   // If exec succeeds, the pipe closes, and the read returns no bytes.
   failure.write = nullptr;
-  while (::read(failure.read, &error, sizeof error) < 0 && errno == EINTR) {
-  }
+  Retrying([&] { return ::read(failure.read, &error, sizeof error); });
   if (error != 0) {
     EndProcess(pid);
     return CannotStart(command.front(), error);
   }
   return StartedProcess{pid, kj::mv(input.write), kj::mv(output.read), kj::mv(errors.read)};
-}
-
-bool HasEnded(pid_t child) {
-  siginfo_t info = {};
-  return ::waitid(P_PID, static_cast<id_t>(child), &info, WEXITED | WNOHANG | WNOWAIT) != 0 ||
-         info.si_pid != 0;
-}
-
-int EndProcess(pid_t child) {
-  ::kill(-child, SIGKILL);
-  int status = 0;
-  while (::waitpid(child, &status, 0) < 0 && errno == EINTR) {
-  }
-  return status;
 }
 
 std::vector<pid_t> ChildrenOf(pid_t parent) {
@@ -166,17 +150,6 @@ void EndOwnChildren() {
     if (killed.empty()) return;
     for (const pid_t child : killed) EndProcess(child);
   }
-}
-
-std::string DescribeEnd(int status) {
-  if (!WIFSIGNALED(status)) return absl::StrCat("exit code ", WEXITSTATUS(status));
-  return absl::StrCat("signal ", WTERMSIG(status), " (", ::strsignal(WTERMSIG(status)), ")");
-}
-
-bool WasKilled(int status) {
-  return std::ranges::any_of(std::array{SIGKILL, SIGTERM, SIGINT, SIGHUP}, [status](int signal) {
-    return signal == (WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status) - 128);
-  });
 }
 
 std::string OwnPath() {

@@ -13,6 +13,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "kj/io.h"
+#include "troupe/compute/os/child_process.h"
 
 namespace troupe {
 
@@ -58,16 +59,8 @@ enum class ChildRole : uint8_t { kKeeper, kNode };
 // program.
 absl::StatusOr<StartedProcess> StartProcess(const std::vector<std::string>& command,
                                             ChildRole role);
-// Returns true if the child has ended. It keeps its pid until EndProcess() is called.
-bool HasEnded(pid_t child);
-// Kills the child's process group, and waits for the child. Returns its status from waitpid().
-int EndProcess(pid_t child);
 std::vector<pid_t> ChildrenOf(pid_t parent);
-void EndOwnChildren();                // Also those that this process inherits meanwhile.
-std::string DescribeEnd(int status);  // Such as "signal 11 (Segmentation fault)" or "exit code 1".
-// Returns true for a signal with which somebody else ends a process, such as SIGKILL. A crash has
-// other signals. A shell or srun in between reports a signal as the exit code 128 + signal.
-bool WasKilled(int status);
+void EndOwnChildren();  // Also those that this process inherits meanwhile.
 
 std::string OwnPath();  // Of the program that this process runs.
 

@@ -42,6 +42,12 @@ int SpawnChild(ChildOptions& options, std::initializer_list<int> kept, pid_t& pi
   return error;
 }
 
+bool ChildIsIn(pid_t child, int state) {
+  siginfo_t info{};
+  return child == 0 || ::waitid(P_PID, child, &info, state | WNOHANG | WNOWAIT) != 0 ||
+         info.si_pid != 0;
+}
+
 }  // namespace
 
 std::vector<std::string> OwnArguments() {
@@ -74,23 +80,27 @@ absl::StatusOr<std::unique_ptr<ChildProcess>> ChildProcess::Start(ChildOptions o
   return child;
 }
 
-bool ChildProcess::IsIn(int state) const {
-  siginfo_t info{};
-  return pid_ == 0 ||
-         ::waitid(P_PID, static_cast<id_t>(pid_), &info, state | WNOHANG | WNOWAIT) != 0 ||
-         info.si_pid != 0;
-}
-bool ChildProcess::ended() const { return IsIn(WEXITED); }
-bool ChildProcess::stopped() const { return IsIn(WSTOPPED); }
+bool ChildProcess::ended() const { return HasEnded(pid_); }
+bool ChildProcess::stopped() const { return ChildIsIn(pid_, WSTOPPED); }
+int ChildProcess::End() { return pid_ == 0 ? 0 : EndProcess(std::exchange(pid_, 0)); }
 
-int ChildProcess::End() {
+bool HasEnded(pid_t child) { return ChildIsIn(child, WEXITED); }
+
+int EndProcess(pid_t child) {
+  // Does not change the status of a process that is ending already. It may have left its group.
+  for (const pid_t whom : {-child, child}) ::kill(whom, SIGKILL);
   int status = 0;
-  if (const int pid = std::exchange(pid_, 0)) {
-    // Does not change the status of a process that is ending already. It may have left its group.
-    for (const int whom : {-pid, pid}) ::kill(whom, SIGKILL);
-    Retrying([&] { return ::waitpid(pid, &status, 0); });
-  }
+  Retrying([&] { return ::waitpid(child, &status, 0); });
   return status;
+}
+
+int ShellCodeOf(int status) {
+  return WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
+}
+
+bool WasKilled(int status) {
+  const int signal = ShellCodeOf(status) - 128;
+  return signal == SIGKILL || signal == SIGTERM || signal == SIGINT || signal == SIGHUP;
 }
 
 std::string HowItEnded(int status) {

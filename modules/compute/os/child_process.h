@@ -38,12 +38,16 @@ class ChildProcess {
   int End();             // Kills the group. Returns the child's status, as waitpid() does.
 
  private:
-  bool IsIn(int state) const;
-
   int pid_ = 0;  // 0 after End().
   OwnFd channel_, lifeline_;
 };
 
+bool HasEnded(pid_t child);   // It keeps its pid until EndProcess() is called.
+int EndProcess(pid_t child);  // As ChildProcess::End().
+
 std::string HowItEnded(int status);  // Such as "got SIGSEGV".
+int ShellCodeOf(int status);         // The exit code, or 128 plus the signal.
+// True for a signal from outside, such as SIGKILL, also behind a shell or srun. False for a crash.
+bool WasKilled(int status);
 
 }  // namespace troupe

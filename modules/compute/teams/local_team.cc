@@ -202,9 +202,9 @@ void LocalTeam::StartRanks() {
   epoch_ = std::make_shared<Epoch>(*this);
   for (uint32_t rank = 0; rank < team_->node_of_rank.size(); ++rank) {
     if (team_->NodeOf(rank).boot != loop_.boot) continue;
-    epoch_->ranks.try_emplace(
-        rank, loop_.machine,
-        RankSetup{name_, team_, rank, loop_.map->cluster, function->second, loop_.access, epoch_});
+    epoch_->ranks.try_emplace(rank, loop_.machine,
+                              RankSetup{name_, team_, rank, loop_.map->cluster, function->first,
+                                        function->second, loop_.access, epoch_});
   }
   if (team_->epoch == 0 && epoch_->ranks.size() > kRanksPerCoreAdvised * UsableCores()) {
     loop_.host.log().Warning(

@@ -28,7 +28,7 @@ Welcome WelcomeOf(const RankSetup& setup) {
   welcome.crowded =
       std::cmp_greater(std::ranges::count(computers, computers[setup.rank]), UsableCores());
   welcome.team = setup.name;
-  welcome.function = team.options.function;
+  welcome.function = setup.function;
   welcome.arguments = team.options.arguments;
   welcome.node_address = setup.node.client.nodes.at(0);
   welcome.node_boot = team.NodeOf(setup.rank).boot;

@@ -19,6 +19,7 @@ struct RankSetup {
   std::shared_ptr<const TeamState> team;  // As it was when the epoch began.
   uint32_t rank;
   Id128 cluster;
+  std::string function;  // The name of `code`.
   RankCode code;
   NodeAccess node;
   std::weak_ptr<RankEvents> events;

@@ -148,10 +148,9 @@ class RankProcess final : public RankKeeper, private FdWatcher::Observer {
 
   // A script around the program tells of a signal by an exit code, as shells do.
   void OnEnd(int status) {
-    const int code = WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
+    const int code = ShellCodeOf(status);
     std::string why = WithRank(abort_.value_or("it " + HowItEnded(status)));
-    const auto is = [code](auto... signal) { return ((code == 128 + signal) || ...); };
-    if (!abort_ && is(SIGKILL, SIGTERM, SIGINT, SIGHUP)) return OnKilled(why);
+    if (!abort_ && WasKilled(status)) return OnKilled(why);
     if (!abort_ && (WIFSIGNALED(status) || (code > 128 && !stack_.empty()))) {
       why += stack_;
       if (!has_left_) {

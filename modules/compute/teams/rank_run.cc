@@ -59,9 +59,8 @@ void RunAsRank(const Functions& functions) {
     }
     auto machine = UvMachine::Create(std::move(options));
     if (!machine.ok()) throw RankError(std::string(machine.status().message()));
-    const auto team = std::ranges::find_if(functions.teams, [&](const auto& entry) {
-      return welcome.function.empty() || entry.first == welcome.function;
-    });
+    const auto team = std::ranges::find(functions.teams, welcome.function,
+                                        &std::pair<std::string, RankCode>::first);
     if (team == functions.teams.end())
       throw RankError("main() has not registered the function again");
     const auto thread = (*machine)->StartThread({"rank"}, [&](BlockingThread& self) {

@@ -23,11 +23,11 @@ has '1397 right'
 has 'task 50 failed after 2 tries on .*: its process (got SIGSEGV|exited with code 1)'
 has 'task 1200 failed after 2 tries on .*: its process got SIGABRT'
 has 'task 1300 failed after 2 tries on .*: its process exited with code 3'
-(($(grep -c ' died with ' "$work/log") == 1))
+(($(grep -c ') died: it ' "$work/log") == 1))
 
 run --team abort "$odd"
 has '20 failed'
-(($(grep -c ' died with ' "$work/log" || true) == 0))
+(($(grep -c ') died: it ' "$work/log" || true) == 0))
 
 run --team blobs "$odd"
 has appended

@@ -34,7 +34,7 @@ forwards_output_and_arguments() {
 survives_planned_kills() {
   run 0 -n 5 --kill-after-step 10 --kill-after 0s "$program" never 2
   prints "the sum is right"
-  says "died with signal 9"
+  says "died: it got SIGKILL"
   says "the team starts again from step [1-9][0-9]+ \(restart 1\)"
   says "node n1 starts again: pid [0-9]+"
   says "the run has recovered: all actors and step [0-9]+ have their copies"
@@ -112,12 +112,12 @@ END
   printf '#!/bin/sh\nkill -$SIGNAL $$\n' >doomed
   chmod +x victim doomed
   run 0 --team echo --as node ./victim
-  says "node n1 .* died with signal 15 .* while it started; all nodes start again"
+  says "node n1 .* died: it got SIGTERM while it started; all nodes start again"
   says "node n1 is lost: .*; all nodes start again"
   SIGNAL=9 run 1 --as node ./doomed
   says "nodes were killed in each of 10 starts"
   SIGNAL=11 run 1 --as node ./doomed
-  says "signal 11 .* while it started: ./doomed has crashed"
+  says "got SIGSEGV while it started: ./doomed has crashed"
   ! grep -q "start again" "$err" || fail "a crash was repeated"
 }
 
@@ -125,7 +125,7 @@ starts_again_after_a_kill_behind_a_shell() {
   printf '#!/bin/sh\nmkdir killed 2>/dev/null && exit 137\nexec ssh "$@"\n' >killed_ssh
   chmod +x killed_ssh
   run 0 --hosts a,b,c --ssh ./killed_ssh --team echo "$program"
-  says "exit code 137; all nodes start again"
+  says "exited with code 137; all nodes start again"
 }
 
 waits_for_a_keeper_that_is_slower_than_its_node() {
@@ -148,7 +148,7 @@ removes_the_keys_after_a_failed_restart() {
   await no_files
   touch broken
   kill -9 "$(pid_of n3)"
-  await grep -q "died with exit code 3" "$err"
+  await grep -q "died: it exited with code 3" "$err"
   await no_files
   finish
 }
@@ -202,13 +202,13 @@ refuses_other_programs() {
   run 1 --as node ./missing
   says "cannot start ./missing: No such file"
   run 1 --as node false
-  says "died with exit code 1 while it started"
+  says "died: it exited with code 1 while it started"
   printf '#!/bin/sh\nsleep 60\n' >sleeper
   chmod +x sleeper
   run 1 --start-limit 1s --as node ./sleeper
   says "does not listen at .* a troupe::Program"
   run 1 --as node "$plain_node"
-  says "exit code 2 while it started: is .* a troupe::Program"
+  says "exited with code 2 while it started: is .* a troupe::Program"
   run 2 -n 0 "$program"
   run 2 --hostfile missing "$program"
 }
