@@ -35,9 +35,9 @@ class RunCluster {
   ~RunCluster() noexcept(false);
 
   // Starts the nodes, and resolves with the team to run when all have joined the cluster. If
-  // somebody kills a node meanwhile, all nodes start again. Rejects with FAILED if a computer or
-  // node fails by itself or is too slow. A further call replaces the cluster and client() by new
-  // ones, on the computers that answer.
+  // somebody kills a node meanwhile, all nodes start again. Rejects with FAILED if a needed
+  // computer or a node fails by itself or is too slow. A further call replaces the cluster and
+  // client() by new ones, on the computers that answer.
   Task<TeamOptions> Start();
 
   // Passes the signal to the ranks that run now. Only a command gets signals, because the nodes of
@@ -63,6 +63,7 @@ class RunCluster {
  private:
   struct Node {
     bool idle() const { return ready && !started; }
+    bool awaited() const { return link != nullptr && !ready; }
 
     std::unique_ptr<KeeperLink> link;  // Null while the node has no keeper.
     bool ready = false;                // True if the present keeper has reserved `address`.
@@ -84,7 +85,8 @@ class RunCluster {
   Task<void> AwaitListening(size_t node, absl::Time limit);
   Task<void> FormCluster();
   Task<void> EndNodes();
-  Task<void> GatherAllKeepers();
+  Task<void> GatherFirstKeepers();
+  void DoWithoutMissingNodes();
   Task<void> GatherSomeKeepers();
   Task<void> AwaitAtMost(absl::Duration time, std::function<bool()> done);
   void ReportNodes() const;

@@ -1,5 +1,6 @@
 // How a RunCluster is formed: at first, and again after it was lost.
 #include <algorithm>
+#include <numeric>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -25,11 +26,15 @@ std::vector<std::string> NamesIn(const RunPlan& plan) {
   return names;
 }
 
+std::string WithinStartLimit(const RunOptions& options) {
+  return " within " + absl::FormatDuration(options.start_limit) + " (--start-limit)";
+}
+
 // Returns a text such as "ranks 4-7". The ranks of one node have consecutive numbers.
 std::string RanksOn(const std::string& node, const std::vector<std::string>& nodes_of_ranks) {
   const auto first = std::ranges::find(nodes_of_ranks, node) - nodes_of_ranks.begin();
   const auto count = std::ranges::count(nodes_of_ranks, node);
-  if (count == 0) return "no ranks";
+  if (count == 0) return nodes_of_ranks.empty() ? "ranks by its slots" : "no ranks";
   return count == 1 ? absl::StrCat("rank ", first)
                     : absl::StrCat("ranks ", first, "-", first + count - 1);
 }
@@ -84,7 +89,7 @@ void RunCluster::ReportNodes() const {
 Task<void> RunCluster::FormCluster() {
   auto ending = EndNodes();
   co_await ending;
-  auto gathering = clusters_ == 0 ? GatherAllKeepers() : GatherSomeKeepers();
+  auto gathering = clusters_ == 0 ? GatherFirstKeepers() : GatherSomeKeepers();
   co_await gathering;
   const std::vector<size_t> founders = Founders();
   for (const size_t founder : founders) StartNode(founder);
@@ -129,24 +134,42 @@ Task<void> RunCluster::EndNodes() {
   }
 }
 
-Task<void> RunCluster::GatherAllKeepers() {
-  auto ready =
-      AwaitAll([this](size_t i) { return nodes_[i].idle(); }, "got no answer from its computer");
+Task<void> RunCluster::GatherFirstKeepers() {
+  auto ready = AwaitAtMost(options_.start_limit,
+                           [this] { return std::ranges::none_of(nodes_, &Node::awaited); });
   co_await ready;
   std::vector<int> cores;
   for (const Node& node : nodes_) cores.push_back(node.cores);
   auto team = PlanTeam(options_, plan_, cores);
   if (!team.ok()) co_await Fail(std::string(team.status().message()));
   team_ = *std::move(team);
+  if (last_death_.empty() || last_cause_ == Cause::kOwnFault) DoWithoutMissingNodes();
+  if (!last_death_.empty()) co_await Fail(last_death_);
+}
+
+// Clears `last_death_` if the computers that answer have slots for all ranks. The number of ranks
+// never shrinks, because results depend on it.
+void RunCluster::DoWithoutMissingNodes() {
+  std::vector<int> slots(plan_.computers.size());
+  for (size_t i = 0; i < nodes_.size(); ++i) {
+    if (const size_t computer = plan_.computer_of_node[i]; nodes_[i].idle()) {
+      slots[computer] = team_.slots[computer].count;
+    } else {
+      OnDeath(i, "got no answer from its computer" + WithinStartLimit(options_));
+      roster_.SetAway(i);
+    }
+  }
+  if (last_death_.empty() || std::reduce(slots.begin(), slots.end()) < team_.ranks) return;
+  console_.Say(std::exchange(last_death_, "") + "; the other nodes have slots for all ranks");
+  team_.nodes.clear();  // The team places its ranks by the slots.
 }
 
 Task<void> RunCluster::GatherSomeKeepers() {
   auto first = AwaitAtMost(options_.start_limit,
                            [this] { return std::ranges::any_of(nodes_, &Node::idle); });
   co_await first;
-  auto others = AwaitAtMost(kStragglerLimit, [this] {
-    return std::ranges::all_of(nodes_, [](const Node& node) { return !node.link || node.ready; });
-  });
+  auto others =
+      AwaitAtMost(kStragglerLimit, [this] { return std::ranges::none_of(nodes_, &Node::awaited); });
   co_await others;
   const std::string failure = "no computer answers any more" + LastDeath();
   last_death_.clear();
@@ -170,8 +193,7 @@ Task<void> RunCluster::AwaitAll(std::function<bool(size_t)> done, std::string co
   for (size_t i = 0; i < nodes_.size(); ++i) {
     while (last_death_.empty() && !roster_.IsAway(i) && !done(i)) {
       if (host_.clock().Now() > limit) {
-        co_await Fail(absl::StrCat(Named(i), " ", complaint, " within ",
-                                   absl::FormatDuration(options_.start_limit), " (--start-limit)"));
+        co_await Fail(absl::StrCat(Named(i), " ", complaint, WithinStartLimit(options_)));
       }
       co_await host_.timer().afterDelay(kStartLookPause);
     }
@@ -188,9 +210,8 @@ Task<void> RunCluster::AwaitListening(size_t node, absl::Time limit) {
     nodes_[node].listens = dialed.outcome == DialOutcome::kConnected;
     if (nodes_[node].listens) co_return;
     if (host_.clock().Now() > limit) {
-      std::string text =
-          absl::StrCat(Named(node), " does not listen at ", nodes_[node].address, " after ",
-                       absl::FormatDuration(options_.start_limit), " (--start-limit)");
+      std::string text = absl::StrCat(Named(node), " does not listen at ", nodes_[node].address,
+                                      WithinStartLimit(options_));
       if (!plan_.on_loopback) text += "; a firewall may block the port";
       if (options_.role == ProgramRole::kNode)
         absl::StrAppend(&text, "; is ", options_.program, " a troupe::Program?");

@@ -129,6 +129,14 @@ starts_a_lost_cluster_on_the_computers_that_answer() {
   finish
 }
 
+starts_without_a_dead_computer_if_the_others_have_room() {
+  touch "$work/down.gone"
+  run 0 -n 4 --hosts gone:2,b:2,c:2 "$program" <input
+  prints "$expected"
+  says "node n1 on gone cannot be reached: .*No route to host"
+  run 1 -n 5 --hosts gone:2,b:2,c:2 "$program"
+}
+
 ends_nodes_that_stand_still() {
   start --silence-limit 5s
   kill -STOP "$(pid_of n2)" "$(pid_of n3)"
