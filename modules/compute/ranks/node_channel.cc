@@ -6,6 +6,7 @@
 
 #include <deque>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "troupe/compute/ranks/pieces.h"
 
@@ -129,6 +130,24 @@ std::array<unsigned char, 32> DeriveKey(const Welcome::Secret& secret, std::stri
     throw RankError("OpenSSL has no SHA-256");
   }
   return key;
+}
+
+std::string DeriveName(const Welcome::Secret& secret, std::string_view purpose) {
+  const auto key = DeriveKey(secret, purpose);
+  return "troupe-rank-" + absl::BytesToHexString(std::string(key.begin(), key.end()));
+}
+
+sockaddr_un AbstractAddress(std::string_view name) {
+  sockaddr_un address{AF_UNIX, {}};
+  name.copy(address.sun_path + 1, sizeof address.sun_path - 1);
+  return address;
+}
+
+bool PeerIsOwnUser(int socket) {
+  ucred peer;
+  socklen_t size = sizeof peer;
+  return ::getsockopt(socket, SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0 &&
+         peer.uid == ::geteuid();
 }
 
 }  // namespace troupe

@@ -17,6 +17,8 @@ namespace troupe {
 
 // Is set only in the process of a rank, to the descriptor of the channel.
 inline constexpr char kRankChannelVariable[] = "TROUPE_RANK_CHANNEL";
+// Names the socket at which a rank gets a new channel, if a wrapper has closed that descriptor.
+inline constexpr char kRankListenerVariable[] = "TROUPE_RANK_LISTENER";
 inline constexpr uint64_t kRankChannelVersion = 1;
 inline constexpr size_t kNoteTextBytesMax = 4096;  // The rest is cut off.
 
@@ -87,5 +89,9 @@ struct Welcome {
 
 // Returns a key that follows from the secret, and tells nothing about it or about other keys.
 std::array<unsigned char, 32> DeriveKey(const Welcome::Secret& secret, std::string_view purpose);
+// Returns a name for a socket that nobody else can guess, and so cannot take first.
+std::string DeriveName(const Welcome::Secret& secret, std::string_view purpose);
+sockaddr_un AbstractAddress(std::string_view name);  // See unix(7).
+bool PeerIsOwnUser(int socket);
 
 }  // namespace troupe

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <sched.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 
 #include <cstdio>
 #include <cstdlib>
@@ -22,27 +23,40 @@ constexpr absl::Duration kYieldForIfCrowded = absl::Milliseconds(2);
 // A system call in each round would triple the time of a message in shared memory.
 constexpr uint64_t kLooksPerPoll = 8;
 constexpr int kSleepMsMax = 50;
+constexpr int kNoNode = -1, kClosedByWrapper = -2;  // In place of a channel.
 
 int FindChannel() {
   const char* const variable = std::getenv(kRankChannelVariable);
-  if (variable == nullptr) return -1;
+  if (variable == nullptr) return kNoNode;
   std::setvbuf(stdout, nullptr, _IOLBF, 0);  // It is a pipe, and a kill would lose the buffer.
-  ReportCrashesTo(std::atoi(variable));
-  return std::atoi(variable);
+  const int channel = std::atoi(variable);
+  if (::isfdtype(channel, S_IFSOCK) != 1) return kClosedByWrapper;
+  ReportCrashesTo(channel);
+  return channel;
 }
 // Before main(), because a program may print and crash before it joins.
-const int kNodeChannel = FindChannel();
+int node_channel = FindChannel();
+
+void DialNode() {
+  const char* const name = std::getenv(kRankListenerVariable);
+  const sockaddr_un node = AbstractAddress(name == nullptr ? "" : name);
+  OwnFd channel(::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0));
+  CheckSystem(::connect(channel.get(), reinterpret_cast<const sockaddr*>(&node), sizeof node),
+              "reach its node");
+  if (!PeerIsOwnUser(channel.get())) throw RankError("its node belongs to another user");
+  node_channel = channel.release();
+  ReportCrashesTo(node_channel);
+}
 
 }  // namespace
 
-bool ProcessHost::HasNode() { return kNodeChannel >= 0; }
+bool ProcessHost::HasNode() { return node_channel != kNoNode; }
 
 std::unique_ptr<ProcessHost> ProcessHost::Join() {
   auto host = std::make_unique<ProcessHost>();
   if (HasNode()) {
     ::unsetenv(kRankChannelVariable);  // Programs that the rank starts are no ranks.
-    CheckSystem(::fcntl(kNodeChannel, F_SETFD, FD_CLOEXEC),
-                "reach its node: a wrapper has closed the descriptor that it inherits");
+    if (::fcntl(node_channel, F_SETFD, FD_CLOEXEC) != 0) DialNode();
     host->welcome_ = Welcome::Read(host->Ask({NoteHead::kJoin, kRankChannelVersion}));
   }
   static_cast<RankPlace&>(*host) = host->welcome_.place;
@@ -80,12 +94,12 @@ void ProcessHost::MoveToOwnCore() const {
 void ProcessHost::Leave() {
   const auto delivered = [](const auto& entry) { return entry.second->HasDelivered(); };
   while (std::ranges::count_if(sockets_, delivered) < std::ssize(sockets_)) PollFiles(1);
-  SendNote(kNodeChannel, {NoteHead::kLeave});
+  SendNote(node_channel, {NoteHead::kLeave});
 }
 
 void ProcessHost::Abort(const std::string& why, int exit_code) {
   std::fflush(nullptr);
-  if (!SendNote(kNodeChannel, {NoteHead::kAbort}, why)) {
+  if (!SendNote(node_channel, {NoteHead::kAbort}, why)) {
     std::fprintf(stderr, "troupe: %s\n", why.c_str());
   }
   std::_Exit(exit_code);
@@ -95,7 +109,7 @@ void ProcessHost::Abort(const std::string& why, int exit_code) {
 
 Pipe& ProcessHost::PipeTo(int other) {
   if (!pipes_.contains(other) && computers[other] != computers[rank]) {
-    SendNote(kNodeChannel, {NoteHead::kDial, static_cast<uint64_t>(other)});
+    SendNote(node_channel, {NoteHead::kDial, static_cast<uint64_t>(other)});
   }
   return AddPipe(other);
 }
@@ -119,7 +133,7 @@ const std::vector<int>& ProcessHost::Look() {
 
 // Returns true if any file has had news.
 bool ProcessHost::PollFiles(int milliseconds) {
-  files_ = {{kNodeChannel, POLLIN, 0}, {milliseconds > 0 ? memory_->bell() : -1, POLLIN, 0}};
+  files_ = {{node_channel, POLLIN, 0}, {milliseconds > 0 ? memory_->bell() : -1, POLLIN, 0}};
   for (const auto& [other, socket] : sockets_) files_.push_back(socket->Wish());
   if (::poll(files_.data(), files_.size(), milliseconds) <= 0) return false;
   for (size_t i = 2; i < files_.size(); ++i) {
@@ -182,14 +196,14 @@ void ProcessHost::Report(RankReport report, const std::string& text) {
     return;
   }
   std::fflush(nullptr);  // The node may now kill the process.
-  SendNote(kNodeChannel, {NoteHead::kReport, static_cast<uint64_t>(report)}, text);
+  SendNote(node_channel, {NoteHead::kReport, static_cast<uint64_t>(report)}, text);
 }
 
 void ProcessHost::StorePart(uint64_t step, uint64_t balance, std::span<const ConstBytes> pieces) {
   if (!HasNode()) return void(saved_step_ = step);
   loaded_ = nullptr;
   const MemoryFile part = MemoryFile::Of(pieces);
-  const bool sent = SendNote(kNodeChannel, {NoteHead::kStore, step, balance}, "", part.fd.get());
+  const bool sent = SendNote(node_channel, {NoteHead::kStore, step, balance}, "", part.fd.get());
   CheckSystem(sent ? 0 : -1, "reach its node");
 }
 
@@ -205,13 +219,13 @@ std::optional<uint64_t> ProcessHost::SavedStep() {
 
 // The node answers, or else ends this process.
 MemoryFile ProcessHost::Ask(NoteHead question) {
-  CheckSystem(SendNote(kNodeChannel, question) ? 0 : -1, "reach its node");
-  for (pollfd channel{kNodeChannel, POLLIN, 0}; !answer_; ReadNotes()) ::poll(&channel, 1, -1);
+  CheckSystem(SendNote(node_channel, question) ? 0 : -1, "reach its node");
+  for (pollfd channel{node_channel, POLLIN, 0}; !answer_; ReadNotes()) ::poll(&channel, 1, -1);
   return MemoryFile(std::move(answer_));
 }
 
 void ProcessHost::ReadNotes() {
-  while (auto note = ReceiveNote(kNodeChannel)) {
+  while (auto note = ReceiveNote(node_channel)) {
     if (note->head.kind == NoteHead::kAnswer) return void(answer_ = std::move(note->file));
     if (note->head.kind == NoteHead::kSaved) {
       saved_step_ = note->head.number;

@@ -9,7 +9,6 @@
 #include <atomic>
 #include <bit>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 
 namespace troupe {
@@ -171,8 +170,7 @@ SharedMemory::SharedMemory(const Welcome& welcome, const std::function<void(int)
 // The first rank makes the memory, and sends it to the others. Anybody can write to a bell, so it
 // comes with a key.
 MemoryFile SharedMemory::Share(const std::function<void(int)>& pause) {
-  const auto key = DeriveKey(secret_, "memory");
-  const std::string proof(key.begin(), key.end());
+  const std::string proof = DeriveName(secret_, "memory");
   while (own_ != 0) {
     auto note = ReceiveNote(bell());
     if (note && note->text == proof) return MemoryFile(std::move(note->file));
@@ -188,13 +186,8 @@ MemoryFile SharedMemory::Share(const std::function<void(int)>& pause) {
   return file;
 }
 
-// An abstract name (unix(7)) that nobody else can guess, and so cannot take first.
 sockaddr_un SharedMemory::BellOf(int rank) const {
-  const auto key = DeriveKey(secret_, absl::StrCat("bell ", rank));
-  sockaddr_un name{AF_UNIX, {}};
-  ("troupe-rank-" + absl::BytesToHexString(std::string(key.begin(), key.end())))
-      .copy(name.sun_path + 1, sizeof name.sun_path - 1);
-  return name;
+  return AbstractAddress(DeriveName(secret_, absl::StrCat("bell ", rank)));
 }
 
 size_t SharedMemory::IndexOf(int rank) const {

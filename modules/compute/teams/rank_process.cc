@@ -31,6 +31,7 @@ class RankProcess final : public RankKeeper, private FdWatcher::Observer {
   void Run() override {
     Start();
     for (kj::Duration soon = 100 * kj::MICROSECONDS; !child_->ended();) {
+      Accept();
       Serve();
       if (!watcher_) soon = std::min(soon + soon / 2, kLookAtProcessEvery);
       auto alarm = host_.timer().afterDelay(watcher_ ? kLookAtProcessEvery : soon);
@@ -56,13 +57,39 @@ class RankProcess final : public RankKeeper, private FdWatcher::Observer {
                                       kRankChannelVariable,
                                       SOCK_SEQPACKET,
                                       input.get(),
-                                      {absl::StrCat("TROUPE_RANK=", setup_.rank),
+                                      {absl::StrCat(kRankListenerVariable, "=", Listen()),
+                                       absl::StrCat("TROUPE_RANK=", setup_.rank),
                                        absl::StrCat("TROUPE_RANKS=", welcome_.place.nodes.size()),
                                        absl::StrCat("TROUPE_RESTARTS=", welcome_.place.restarts)}});
     if (!child.ok()) throw RankError(std::string(child.status().message()));
     child_ = *std::move(child);
-    Observer& observer = *this;
-    watcher_.emplace(dynamic_cast<UvHost&>(host_).port(), child_->channel(), observer);
+    UseChannel(child_->channel());
+  }
+  void UseChannel(int channel) {
+    channel_ = channel;
+    watcher_.emplace(dynamic_cast<UvHost&>(host_).port(), channel, static_cast<Observer&>(*this));
+  }
+
+  // Returns the name of the listener.
+  std::string Listen() {
+    const std::string name = DeriveName(welcome_.secret, absl::StrCat("node ", setup_.rank));
+    const sockaddr_un at = AbstractAddress(name);
+    listener_.reset(
+        CheckSystem(::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), "listen"));
+    CheckSystem(::bind(listener_.get(), reinterpret_cast<const sockaddr*>(&at), sizeof at),
+                "listen");
+    CheckSystem(::listen(listener_.get(), 1), "listen");
+    listening_.emplace(dynamic_cast<UvHost&>(host_).port(), listener_.get(),
+                       static_cast<Observer&>(*this));
+    return name;
+  }
+  void Accept() {
+    OwnFd caller(::accept4(listener_.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
+    if (errno != EAGAIN) CheckSystem(caller.get(), "reach its node");
+    listening_->Watch(FdWatcher::kReadable);
+    if (!caller || !PeerIsOwnUser(caller.get())) return;
+    UseChannel(caller.get());
+    accepted_ = std::move(caller);
   }
 
   // A rank that somebody has stopped would stall the team in silence.
@@ -72,7 +99,8 @@ class RankProcess final : public RankKeeper, private FdWatcher::Observer {
     thread_.Unpark();
   }
   void OnFdReady(unsigned) override {
-    watcher_->Watch(FdWatcher::kNone);
+    if (watcher_) watcher_->Watch(FdWatcher::kNone);
+    listening_->Watch(FdWatcher::kNone);
     thread_.Unpark();
   }
   void Send(Note note) {
@@ -82,10 +110,10 @@ class RankProcess final : public RankKeeper, private FdWatcher::Observer {
 
   void Serve() {
     if (!watcher_) return;
-    while (auto note = ReceiveNote(child_->channel())) OnNote(*note);
+    while (auto note = ReceiveNote(channel_)) OnNote(*note);
     if (errno != EAGAIN) return watcher_.reset();
     while (has_joined_ && !unsent_.empty() &&
-           SendNote(child_->channel(), unsent_[0].head, "", unsent_[0].file.get())) {
+           SendNote(channel_, unsent_[0].head, "", unsent_[0].file.get())) {
       unsent_.pop_front();
     }
     const bool is_full = has_joined_ && !unsent_.empty() && errno == EAGAIN;
@@ -170,6 +198,9 @@ class RankProcess final : public RankKeeper, private FdWatcher::Observer {
 
   Host& host_ = thread_.host();
   std::unique_ptr<ChildProcess> child_;
+  OwnFd listener_, accepted_;  // See kRankListenerVariable.
+  std::optional<FdWatcher> listening_;
+  int channel_ = -1;
   std::optional<FdWatcher> watcher_;  // Of the channel, while it is open.
   std::deque<Note> unsent_;           // Has at most two connections for each rank.
   bool has_joined_ = false, has_left_ = false;

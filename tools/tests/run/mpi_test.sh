@@ -26,6 +26,11 @@ passes_exit_codes_on() {
   prints "$expected"
 }
 
+a_wrapper_may_close_inherited_descriptors() {
+  run 0 -n 4 bash -c 'fd=$TROUPE_RANK_CHANNEL; (exec {fd}>&-; "$0" crash-once); exit' "$program" <input
+  prints "$expected"
+}
+
 passes_signals_to_the_ranks() {
   cat >listener <<'END'
 halt() { echo "rank x holds" >&2; }
