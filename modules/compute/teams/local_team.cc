@@ -44,6 +44,8 @@ class LocalTeam::Epoch final : public RankEvents {
  public:
   explicit Epoch(LocalTeam& team) : team_(team) {}
 
+  void OnJoined() override { has_joined = true; }
+  void OnAbsent(std::string why) override { team_.news_.absence = std::move(why); }
   void OnSave(uint32_t rank, uint64_t step, uint64_t balance, SharedBytes bytes) override {
     const uint64_t origin = team_.team_->id.lo + team_.team_->epoch;
     team_.tasks_.add(team_.Store(rank, {step, {}, balance, origin}, std::move(bytes)));
@@ -75,6 +77,7 @@ class LocalTeam::Epoch final : public RankEvents {
   void OnFailed(std::string why, int exit_code) override { team_.Fail(std::move(why), exit_code); }
 
   std::map<uint32_t, RankThread> ranks;
+  bool has_joined = false;  // True if any of them has.
 
  private:
   absl::Duration age() const { return team_.loop_.host.clock().Now() - began_; }
@@ -180,6 +183,7 @@ void LocalTeam::OnTeam(TeamState team) {
       for (auto& [rank, thread] : epoch_->ranks) thread.OnStepSaved(*team_->saved_step());
     }
   }
+  if (epoch_ != nullptr && epoch_->has_joined && !team_->absence.empty()) Fail(team_->absence);
   EraseOldParts();
   if (disk_is_busy_ || news_.done || !news_.failure.empty()) return;
   if (auto chore = team_->ChoreOf(loop_.boot)) tasks_.add(DoChore(*std::move(chore)));

@@ -153,6 +153,7 @@ class RankProcess final : public RankKeeper, private FdWatcher::Observer {
     if (version != kRankChannelVersion)
       throw RankError("it was built for another version of troupe");
     if (std::exchange(has_joined_, true)) throw RankError("it has started a second MPI program");
+    Post([](RankEvents& to, uint32_t) { to.OnJoined(); });
     const auto tls = SecurityOf(host_)->certificates.Get();
     welcome_.encrypts = tls != nullptr;
     if (setup_.code.function && tls) {  // For Rank::client().
@@ -178,7 +179,10 @@ class RankProcess final : public RankKeeper, private FdWatcher::Observer {
   void OnEnd(int status) {
     const int code = ShellCodeOf(status);
     std::string why = WithRank(abort_.value_or("it " + HowItEnded(status)));
-    if (!abort_ && WasKilled(status)) return OnKilled(why);
+    if (!abort_ && WasKilled(status)) {
+      return OnKilled(has_left_ ? why + " after MPI_Finalize(), but may have had results to write"
+                                : why);
+    }
     if (!abort_ && (WIFSIGNALED(status) || (code > 128 && !stack_.empty()))) {
       why += stack_;
       if (!has_left_) {
@@ -189,6 +193,8 @@ class RankProcess final : public RankKeeper, private FdWatcher::Observer {
     }
     const bool is_needed = has_joined_ || setup_.code.function;
     if (!abort_ && (has_left_ || (code == 0 && !is_needed))) {
+      why += " before MPI_Init(), which other ranks have called";
+      if (!has_joined_) Post([why](RankEvents& to, uint32_t) { to.OnAbsent(why); });
       return Post([code](RankEvents& to, uint32_t rank) { to.OnFinished(rank, "", code); });
     }
     if (!abort_ && has_joined_ && !setup_.code.function) why += " before MPI_Finalize()";

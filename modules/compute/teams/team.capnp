@@ -99,6 +99,7 @@ struct TeamRecord {
   warning @31 :Text;
   unwritten @32 :List(RankPart);
   savedAwaitsDisk @33 :Bool;
+  absence @34 :Text;
 }
 
 struct NodeNews {
@@ -116,4 +117,5 @@ struct NodeNews {
   stepIsLost @10 :Bool;
   warning @11 :Text;
   done @12 :DiskChore;
+  absence @13 :Text;
 }

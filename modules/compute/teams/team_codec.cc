@@ -110,6 +110,7 @@ void WriteTeam(const TeamState& team, RecordFor reader, compute::TeamRecord::Bui
   out.setCrashed(kj::arrayPtr(team.crashed.data(), team.crashed.size()));
   out.setExitCode(team.exit_code);
   out.setWarning(team.warning.c_str());
+  out.setAbsence(team.absence.c_str());
   out.setSavedAwaitsDisk(team.saved_awaits_disk);
   out.setHasRestoredStep(team.restored_step.has_value());
   out.setRestoredStep(team.restored_step.value_or(0));
@@ -160,6 +161,7 @@ TeamState ReadTeam(compute::TeamRecord::Reader in) {
   for (uint16_t rank : in.getCrashed()) team.crashed.push_back(rank);
   team.exit_code = in.getExitCode();
   team.warning = in.getWarning();
+  team.absence = in.getAbsence();
   team.saved_awaits_disk = in.getSavedAwaitsDisk();
   team.unwritten = ReadParts(in.getUnwritten());
   if (in.getHasRestoredStep()) team.restored_step = in.getRestoredStep();
@@ -186,6 +188,7 @@ void WriteNews(const NodeNews& news, compute::NodeNews::Builder out) {
   if (news.crashed_rank) out.setCrashedRank(*news.crashed_rank);
   out.setStepIsLost(news.step_is_lost);
   out.setWarning(news.warning.c_str());
+  out.setAbsence(news.absence.c_str());
   if (!news.done) return;
   auto done = out.initDone();
   done.setPhase(static_cast<uint8_t>(news.done->phase));
@@ -201,6 +204,7 @@ NodeNews ReadNews(compute::NodeNews::Reader in) {
   if (in.getCrashedRank() >= 0) news.crashed_rank = in.getCrashedRank();
   news.step_is_lost = in.getStepIsLost();
   news.warning = ReadReason(in.getWarning());
+  news.absence = ReadReason(in.getAbsence());
   if (const auto done = in.getDone(); in.hasDone()) {
     news.done = DiskChore{static_cast<TeamPhase>(done.getPhase()), ReadParts(done.getParts()),
                           ReadReason(done.getNote())};

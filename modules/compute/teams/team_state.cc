@@ -92,6 +92,7 @@ bool TeamState::Apply(const NodeNews& news, absl::Time now) {
     candidates = news.candidates;
   }
   if (!news.warning.empty()) warning = news.warning;
+  if (absence.empty()) absence = news.absence;
   if (!news.failure.empty()) {
     Fail(news.failure, news.exit_code);
     return true;
@@ -218,6 +219,7 @@ void TeamState::Restart(std::string reason, absl::Time now) {
   restored_step = saved_step();
   why = std::move(reason);
   exit_code = 0;
+  absence.clear();
   saving.clear();
   results.clear();
   Place(ShouldMove() ? std::vector<std::optional<size_t>>(options.ranks) : PresentNodes());

@@ -73,6 +73,7 @@ struct NodeNews {
   bool step_is_lost = false;                  // Another cause.
   std::string warning = "";
   std::optional<DiskChore> done = {};  // Also if it has failed.
+  std::string absence = "";
 };
 
 struct TeamState {
@@ -103,6 +104,8 @@ struct TeamState {
   std::vector<uint16_t> crashed;  // The ranks that have crashed since the last saved step.
   int exit_code = 0;
   std::string warning;
+  // Tells of a rank that has ended without joining this epoch. An error only if another one joins.
+  std::string absence;
   std::optional<uint64_t> restored_step;  // The saved step at the start of this epoch.
   std::string why;                        // The reason of the failure, or else of the last restart.
   TeamCandidates candidates;

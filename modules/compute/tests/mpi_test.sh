@@ -36,16 +36,15 @@ fails() { ! "${@:2}" >log 2>&1 && grep -qF -- "$1" log || ! cat log; }
 fails MPI_Win_fence__troupe_has_no_one_sided_calls build 'MPI_Win_fence(0, 0)' troupe-mpicc -xc
 build 'MPI_Win_fence(0, 0)' troupe-mpicxx -xc++ -std=c++98 -DTROUPE_MPI_FAIL_LATE
 fails MPI_Win_fence__troupe_has_no_ ./a.out
-while IFS='|' read -r statement error; do
-  build "$statement" troupe-mpicc -xc -std=c89
-  fails "$error" ./a.out
-done <<'END'
-MPI_Send(x, 1, MPI_INT, 2, 0, W)|MPI_Send() got the rank 2, but it must be from 0 to 0
-MPI_Barrier((MPI_Comm)x)|MPI_Barrier() got a freed or unknown communicator
-MPI_Scan(x, x + 1, 1, MPI_FLOAT, MPI_BOR, W)|got an operation that is not defined for MPI_FLOAT
-MPI_Sendrecv(x, 2, MPI_INT, 0, 0, x, 1, MPI_INT, 0, 0, W, 0)|has room for 4 bytes, but rank 0
-MPI_Finalize()|must be called between MPI_Init() and MPI_Finalize()
-END
+# refuses STATEMENT ERROR
+refuses() { build "$1" troupe-mpicc -xc -std=c89 && fails "$2" ./a.out; }
+refuses 'MPI_Send(x, 1, MPI_INT, 2, 0, W)' "MPI_Send() got the rank 2, but it must be from 0 to 0"
+refuses 'MPI_Barrier((MPI_Comm)x)' "MPI_Barrier() got a freed or unknown communicator"
+refuses 'MPI_Scan(x, x + 1, 1, MPI_FLOAT, MPI_BOR, W)' "got an operation that is not defined for MPI_FLOAT"
+refuses 'MPI_Sendrecv(x, 2, MPI_INT, 0, 0, x, 1, MPI_INT, 0, 0, W, 0)' "has room for 4 bytes, but rank 0"
+refuses 'MPI_Finalize()' "must be called between MPI_Init() and MPI_Finalize()"
+build 'return 0' troupe-mpicc -xc
+fails "exited with code 0 before MPI_Finalize()" troupe run -n 1 ./a.out
 build 'if (*x) MPI_Barrier(W)' troupe-mpicc -xc
 fails 'in Barrier(), but that rank has finished' troupe run -n 2 ./a.out
 # A barrier behind 320 MiB of messages that nobody receives yet.

@@ -31,6 +31,19 @@ a_wrapper_may_close_inherited_descriptors() {
   prints "$expected"
 }
 
+ends_if_a_rank_never_joins_the_others() {
+  run 1 -n 4 sh -c '[ "$TROUPE_RANK" = 3 ] || exec "$0"' "$program"
+  says "rank 3 .* before MPI_Init.*, which other ranks have called"
+}
+
+repeats_a_run_whose_results_a_kill_may_have_cut_off() {
+  run 0 -n 4 sh -c '"$0" >"result$TROUPE_RANK" || exit
+    [ "$TROUPE_RANK$TROUPE_RESTARTS" != 00 ] || kill -9 $$
+    cat "result$TROUPE_RANK"' "$program" <input
+  prints "$expected"
+  says "may have had results to write"
+}
+
 passes_signals_to_the_ranks() {
   cat >listener <<'END'
 halt() { echo "rank x holds" >&2; }
