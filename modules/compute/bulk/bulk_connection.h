@@ -31,8 +31,9 @@ struct BulkAddress {
   Id128 team = {};
   uint32_t from = 0;
   uint32_t to = 0;
+  uint64_t proof = 0;  // Follows from the team's secret, the epoch and the two ranks.
 };
-static_assert(sizeof(BulkAddress) == 48);
+static_assert(sizeof(BulkAddress) == 56);
 
 struct BulkConnection {
   kj::Own<kj::AsyncIoStream> stream;

@@ -36,6 +36,11 @@ Welcome WelcomeOf(const RankSetup& setup) {
   return welcome;
 }
 
+uint64_t ProofOfDial(const Welcome::Secret& secret, uint32_t from, uint32_t to) {
+  const auto key = DeriveKey(secret, absl::StrCat("dial ", from, " ", to));
+  return std::bit_cast<std::array<uint64_t, 4>>(key)[0];
+}
+
 }  // namespace
 
 void RankKeeper::Post(std::function<void(RankEvents&, uint32_t)> event) {
@@ -62,8 +67,13 @@ std::string RankKeeper::WithRank(const std::string& error) const {
 
 kj::Promise<kj::Own<kj::AsyncIoStream>> RankKeeper::Dial(int other) {
   const TeamState& team = *setup_.team;
-  const BulkAddress to{setup_.cluster, BulkAddress::Service::kRank, team.epoch, team.id,
-                       setup_.rank,    static_cast<uint32_t>(other)};
+  const BulkAddress to{setup_.cluster,
+                       BulkAddress::Service::kRank,
+                       team.epoch,
+                       team.id,
+                       setup_.rank,
+                       static_cast<uint32_t>(other),
+                       ProofOfDial(welcome_.secret, setup_.rank, other)};
   return DialPlainBulk(thread_.host(), team.NodeOf(other).address, to)
       .AsPromise()
       .catch_([this, other](kj::Exception&& error) {
@@ -82,6 +92,7 @@ RankThread::RankThread(Machine& machine, RankSetup setup)
     : arrived_(setup.team->node_of_rank.size()) {
   arrived_[setup.rank] = true;
   Welcome welcome = WelcomeOf(setup);
+  secret_ = welcome.secret;
   ThreadOptions options{absl::StrCat("rank-", setup.rank)};
   // Many ranks would starve the node's heartbeats. A process inherits the priority.
   if (welcome.crowded) options.priority = ThreadOptions::Priority::kLow;
@@ -102,6 +113,7 @@ RankThread::RankThread(Machine& machine, RankSetup setup)
 // long time, and meanwhile these connections would stay open.
 void RankThread::OnArrival(BulkArrival arrival) {
   if (arrival.to.from >= arrived_.size() || arrived_[arrival.to.from]) return;
+  if (arrival.to.proof != ProofOfDial(secret_, arrival.to.from, arrival.to.to)) return;
   arrived_[arrival.to.from] = true;
   thread_->inbox()->Post([keeper = keeper_, arrival = kj::mv(arrival)]() mutable {
     (*keeper)->OnArrival(kj::mv(arrival));

@@ -61,6 +61,7 @@ class RankThread {
  private:
   // Only the keeper's thread uses the pointer. The thread sets it before it first waits.
   std::shared_ptr<RankKeeper*> keeper_ = std::make_shared<RankKeeper*>();
+  Welcome::Secret secret_;
   std::vector<bool> arrived_;  // For each rank: true if a connection from it has arrived.
   kj::Own<ThreadHandle> thread_;
 };

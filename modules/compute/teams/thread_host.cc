@@ -24,7 +24,7 @@ class ThreadHost final : public RankKeeper, public RankHost {
     saved_step_ = step;
     thread_.Unpark();
   }
-  // Anybody can name a rank. So only a node's connection counts, and its dialer reports a failure.
+  // Only a node's connection counts, and its dialer reports a failure.
   void OnArrival(BulkArrival arrival) override {
     const auto from = static_cast<int>(arrival.to.from);
     tasks_.add(Adopt(from, AcceptBulk(host_, kj::mv(arrival))).catch_([](kj::Exception&&) {}));

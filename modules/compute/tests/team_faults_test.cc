@@ -9,7 +9,7 @@
 #include "team_world.h"
 #include "troupe/actors/interceptor.h"
 #include "troupe/compute/bulk/bulk_connection.h"
-#include "troupe/compute/teams/team_state.h"
+#include "troupe/compute/teams/team_codec.h"
 #include "troupe/membership/service/operator_call.h"
 
 namespace troupe::team_faults_test {
@@ -220,6 +220,24 @@ TEST(TeamFaults, ANodeKeepsFewConnectionsForTeamsThatItDoesNotKnow) {
   EXPECT_EQ(world.Run({.ranks = 6}).restarts, 0);
   cluster.Run(absl::Seconds(10));
   EXPECT_EQ(closed, 1500);
+}
+
+TEST(TeamFaults, AStrangerWhoKnowsTheTeamCannotDialAsARank) {
+  TeamWorld world([](Rank& me) {
+    if (me.index() < 2) me.Probe(1 - me.index(), 0);  // Waits for ever. Rank 2 never dials.
+  });
+  sim::Cluster& cluster = world.cluster;
+  world.Start({.ranks = 3});
+  cluster.Run(absl::Seconds(1));
+  Client& stranger = cluster.AddClient("stranger");
+  auto status = cluster.Await(stranger.Get<compute::RankTeam>("crew").Status());
+  const TeamState team = ReadTeam(status.getTeam());
+  const BulkAddress to{cluster.NewestMap()->cluster, BulkAddress::Service::kRank, 0, team.id, 2, 0};
+  auto stream = cluster.Await(DialPlainBulk(stranger.host(), team.NodeOf(0).address, to));
+  char byte;
+  auto read = stream->tryRead(&byte, 1, 1).catch_([](kj::Exception&&) { return size_t{0}; });
+  EXPECT_EQ(cluster.Await(kj::mv(read), absl::Seconds(1)), 0u);
+  EXPECT_EQ(world.Status().state, TeamStatus::State::kRunning);
 }
 
 TEST(TeamCost, SavingAStepDoesNotMakeTheNodesReadTheListOfAllJobs) {
