@@ -27,7 +27,7 @@ passes_exit_codes_on() {
 }
 
 a_wrapper_may_close_inherited_descriptors() {
-  run 0 -n 4 bash -c 'fd=$TROUPE_RANK_CHANNEL; (exec {fd}>&-; "$0" crash-once); exit' "$program" <input
+  run 0 -n 4 bash -c 'fd=$TROUPE_RANK_CHANNEL; (exec {fd}>&-; "$0"); exit' "$program" <input
   prints "$expected"
 }
 
