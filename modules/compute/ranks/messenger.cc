@@ -12,6 +12,7 @@ namespace {
 // A rank that has waited this long buffers the offers of others, who may be waiting for that.
 constexpr absl::Duration kBufferOffersAfter = absl::Milliseconds(20);
 constexpr size_t kEarlyBytesLimit = size_t{4} << 30;
+constexpr uint64_t kPollsPerLookAtClock = 16;
 constexpr int64_t kWarnOfWaitSeconds = 15 * 60;
 
 class PipeToItself final : public Pipe {
@@ -121,13 +122,15 @@ bool Messenger::Round() {
   }
   if (!claimed_.empty()) DeliverClaimed();
   if (on_progress) on_progress();
+  if (moved_) polling_.since.reset();
   return moved_;
 }
 
 bool Messenger::Poll() {
   if (Round()) return true;
   host_.Yield();
-  return false;
+  if (++polling_.idle_rounds % kPollsPerLookAtClock == 0) MakeRoom(polling_);
+  return moved_;
 }
 
 void Messenger::Step(Waiting& waiting) {
@@ -139,7 +142,9 @@ void Messenger::Step(Waiting& waiting) {
   }
 }
 
-void Messenger::OnLongWait(Waiting& waiting) {
+// Takes in more unreceived messages, the longer the wait is. Returns true once in each second of
+// the wait, if that has moved nothing.
+bool Messenger::MakeRoom(Waiting& waiting) {
   const absl::Time now = host_.Now();
   if (!waiting.since) waiting.since = now;
   const absl::Duration waited = now - *waiting.since;
@@ -147,14 +152,20 @@ void Messenger::OnLongWait(Waiting& waiting) {
   // Otherwise ranks that all send before they receive would wait for each other.
   if (waited >= kBufferOffersAfter || (transfer && transfer->sends_)) BufferOffers();
   const int64_t seconds = absl::ToInt64Seconds(waited);
-  if (moved_ || std::exchange(waiting.seconds, seconds) == seconds) return;
+  if (moved_ || std::exchange(waiting.seconds, seconds) >= seconds) return false;
   // What the rank waits for may be stuck behind the message that has no room.
   if (is_full_) early_bytes_max_ = std::min(2 * early_bytes_max_, kEarlyBytesLimit);
-  if (waited >= host_.wait_limit) {
+  return true;
+}
+
+void Messenger::OnLongWait(Waiting& waiting) {
+  if (!MakeRoom(waiting)) return;
+  const Transfer* const transfer = waiting.transfer;
+  if (host_.Now() - *waiting.since >= host_.wait_limit) {
     Fail(absl::StrCat("it has waited ", absl::FormatDuration(host_.wait_limit),
                       " (wait_limit) for ", Describe(waiting)));
   }
-  if (!finished_ && seconds == (is_full_ ? 10 : kWarnOfWaitSeconds)) {
+  if (!finished_ && waiting.seconds == (is_full_ ? 10 : kWarnOfWaitSeconds)) {
     host_.Report(RankReport::kWarning, "it still waits for " + Describe(waiting));
   }
   if (transfer == nullptr || transfer->message_.envelope.peer == kAnyRank) return;

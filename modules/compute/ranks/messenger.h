@@ -184,6 +184,7 @@ class Messenger {
   void OnAnswer(Peer& peer);
   bool Round();
   void Step(Waiting& waiting);
+  bool MakeRoom(Waiting& waiting);
   void OnLongWait(Waiting& waiting);
   std::string Describe(const Waiting& waiting) const;
 
@@ -207,6 +208,7 @@ class Messenger {
   size_t pipes_seen_ = 0;  // Of RankHost::Look().
   std::deque<Transfer*> receives_from_any_;
   std::list<Early> claimed_;
+  Waiting polling_{""};   // A loop around Poll() is a wait, too.
   uint64_t numbers_ = 0;  // Orders transfers and early messages.
   size_t open_transfers_ = 0;
   size_t early_bytes_ = 0;

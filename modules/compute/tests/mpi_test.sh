@@ -51,5 +51,9 @@ fails 'in Barrier(), but that rank has finished' troupe run -n 2 ./a.out
 build 'while (*x && x[1]++ < 40000) { static char b[8192]; MPI_Send(b, 8192, MPI_CHAR, 0, 0, W); }
   MPI_Barrier(W)' troupe-mpicc -xc
 troupe run -n 2 --wait-limit 60s ./a.out
+# A rank that only polls must take in the large message before the one that it wants.
+build 'if (*x) { static char b[99999]; MPI_Send(b, 99999, MPI_CHAR, 0, 0, W); MPI_Send(b, 0, MPI_CHAR, 0, 1, W); }
+  while (!*x) MPI_Iprobe(1, 1, W, x, 0)' troupe-mpicc -xc
+timeout 60 troupe run -n 2 ./a.out
 build 'MPI_Finalize(); __builtin_abort()' troupe-mpicc -xc
 fails 'after MPI_Finalize(), rank 0' troupe run -n 1 ./a.out
