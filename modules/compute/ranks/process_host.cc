@@ -1,6 +1,7 @@
 #include "troupe/compute/ranks/process_host.h"
 
 #include <fcntl.h>
+#include <openssl/crypto.h>
 #include <sched.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -53,6 +54,7 @@ void DialNode() {
 bool ProcessHost::HasNode() { return node_channel != kNoNode; }
 
 std::unique_ptr<ProcessHost> ProcessHost::Join() {
+  OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);  // A static destructor may still send.
   auto host = std::make_unique<ProcessHost>();
   if (HasNode()) {
     ::unsetenv(kRankChannelVariable);  // Programs that the rank starts are no ranks.

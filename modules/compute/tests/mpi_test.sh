@@ -55,5 +55,9 @@ troupe run -n 2 --wait-limit 60s ./a.out
 build 'if (*x) { static char b[99999]; MPI_Send(b, 99999, MPI_CHAR, 0, 0, W); MPI_Send(b, 0, MPI_CHAR, 0, 1, W); }
   while (!*x) MPI_Iprobe(1, 1, W, x, 0)' troupe-mpicc -xc
 timeout 60 troupe run -n 2 ./a.out
+troupe-mpicxx -xc++ - <<<'#include <mpi.h>
+  struct Last { ~Last() { MPI_Finalize(); } } last;
+  int main() { MPI_Init(0, 0); }'
+troupe run -n 4 ./a.out
 build 'MPI_Finalize(); __builtin_abort()' troupe-mpicc -xc
 fails 'after MPI_Finalize(), rank 0' troupe run -n 1 ./a.out
