@@ -107,13 +107,14 @@ std::shared_ptr<Request> Request::New(MPI_Comm comm, Action action) {
   spare_requests.pop_back();
   request->comm = comms[comm];
   request->action = action;
-  request->is_cancelled = false;
+  request->is_cancelled = request->is_unpacked = false;
   return request;
 }
 
-void Request::Deliver(MPI_Status* status) const {
+void Request::Deliver(MPI_Status* status) {
   if (action == Action::kReceive && !is_cancelled) {
-    return DeliverMessage(*comm, envelope, transfer, buffer, status);
+    return DeliverMessage(*comm, envelope, transfer, buffer, status,
+                          std::exchange(is_unpacked, true));
   }
   SetStatus(status, MPI_ANY_SOURCE);
   if (status) status->MPI_internal[kCancelledField] = is_cancelled;

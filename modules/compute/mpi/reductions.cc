@@ -166,7 +166,11 @@ Reduction ReductionOf(MPI_Op op, MPI_Datatype handle) {
   const size_t bytes = std::max<size_t>(type->size, 1);
   if (op == MPI_OP_NULL || !user_ops.IsPredefined(op)) {
     return {bytes, [function = user_ops[op]->function, handle, type](auto... data) {
-              CombineBy(function, handle, *type, data...);
+              // The program may have freed the handle since it started the collective.
+              const bool is_freed = !types.Has(handle) || types[handle] != type;
+              MPI_Datatype valid = is_freed ? types.Add(type) : handle;
+              CombineBy(function, valid, *type, data...);
+              if (is_freed) types.Remove(valid);
             }};
   }
   if (const Kernel kernel = type->kernel_of ? type->kernel_of(op) : nullptr) return {bytes, kernel};

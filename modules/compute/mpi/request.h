@@ -17,11 +17,11 @@ struct Request {
     if (operation) return operation->Advance();
     return transfer.done() ? nullptr : &transfer;
   }
-  // Fills in the status of a request that is done, and unpacks what it has received.
-  void Deliver(MPI_Status* status) const;
+  // Fills in the status of a request that is done, and unpacks what it has received, once.
+  void Deliver(MPI_Status* status);
 
   Action action = Action::kSend;
-  bool is_persistent = false, is_active = false, is_cancelled = false;
+  bool is_persistent = false, is_active = false, is_cancelled = false, is_unpacked = false;
   std::shared_ptr<Communicator> comm;
   Envelope envelope;
   Buffer buffer;
@@ -35,7 +35,7 @@ inline auto& requests =
 // Does nothing for MPI_PROC_NULL.
 void StartTransfer(Transfer& transfer, Action action, Envelope envelope, const Buffer& buffer);
 void DeliverMessage(const Communicator& comm, Envelope from, const Transfer& receive,
-                    const Buffer& buffer, MPI_Status* status);
+                    const Buffer& buffer, MPI_Status* status, bool is_unpacked = false);
 void SetStatus(MPI_Status* status, int source, int tag = MPI_ANY_TAG, MPI_Count bytes = 0);
 
 // Collectives, buffered sends and freed requests go on in the background.

@@ -171,6 +171,33 @@ static void AThreadThatWaitsLetsOthersIn(void) {
   CHECK(n == size);
 }
 
+static void AReceiveFillsItsBufferOnlyOnce(void) {
+  MPI_Datatype gaps;
+  MPI_Type_vector(2, 1, 2, MPI_INT, &gaps);
+  MPI_Type_commit(&gaps);
+  MPI_Irecv(out, 1, gaps, left, 0, comm, requests);
+  MPI_Send(in, 2, MPI_INT, right, 0, comm);
+  for (flag = 0; !flag;) MPI_Request_get_status(*requests, &flag, &status);
+  n = ++out[0];
+  MPI_Wait(requests, &status);
+  CHECK(out[0] == n);
+}
+
+static void CheckSize(void* first, void* second, int* count, MPI_Datatype* type) {
+  MPI_Type_size(*type, &n);
+  CHECK(first && second && count && n == 3 * sizeof(int));
+}
+static void ACollectiveOutlivesItsDatatype(void) {
+  MPI_Datatype triple;
+  MPI_Op op;
+  MPI_Type_contiguous(3, MPI_INT, &triple);
+  MPI_Type_commit(&triple);
+  MPI_Op_create(CheckSize, 1, &op);
+  MPI_Iallreduce(in, out, 1, triple, op, comm, requests);
+  MPI_Type_free(&triple);
+  MPI_Wait(requests, &status);
+}
+
 // With an argument, it also uses threads.
 int main(int argc, char** argv) {
   MPI_Init_thread(&argc, &argv, argc > 1 ? MPI_THREAD_MULTIPLE : MPI_THREAD_SINGLE, &n);
@@ -187,6 +214,8 @@ int main(int argc, char** argv) {
   ReductionsKeepTheOrderOfRanks(kMany / 3);
   CollectivesWorkInPlace();
   CollectivesGoOnWhileARankWaitsForOtherThings();
+  AReceiveFillsItsBufferOnlyOnce();
+  ACollectiveOutlivesItsDatatype();
   GridsAndGroupsKnowTheirRanks();
   if (argc > 1) AThreadThatWaitsLetsOthersIn();
   DuplicatesInheritAttributesAndHandlers();
