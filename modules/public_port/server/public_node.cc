@@ -18,10 +18,12 @@ constexpr size_t kAcceptsPerMillisecond = 32;
 constexpr auto kPublicDrainLimit = 5 * kj::SECONDS;  // A client repeats a longer call elsewhere.
 constexpr size_t kPublicConnectionBytes = 24 << 10;  // Twice as many with TLS.
 
+// A node that drains keeps its sockets: if they all moved while its shards do, both would crawl.
 bool IsInCluster(NodeSelf& node) {
   const SharedMap map = node.membership().map();
   const NodeEntry* entry = map == nullptr ? nullptr : map->FindBoot(node.boot());
-  return entry != nullptr && entry->state == NodeState::kUp && !node.membership().IsStranded();
+  if (entry == nullptr || node.membership().IsStranded()) return false;
+  return entry->state == NodeState::kUp || entry->state == NodeState::kDraining;
 }
 
 kj::Promise<void> WhenZero(kj::Timer& timer, const std::atomic<size_t>& count) {

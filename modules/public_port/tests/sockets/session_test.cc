@@ -118,6 +118,17 @@ TEST_P(SessionTest, ANodeThatIsCutOffOrDrainsSendsItsSocketsAway) {
   EXPECT_THAT(bob.Hear(absl::Milliseconds(300)), HasSubstr("'status':503"));
 }
 
+TEST_P(SessionTest, SocketsStayUntilTheShardsOfTheirNodeHaveMoved) {
+  Start();
+  const std::string primary = cluster_->PrimaryOf({capnp::typeId<Stall>(), "ann"});
+  auto ann = Login("ann", primary);
+  ann.Say("{'type':'call','id':1,'path':'/actors/Stall/ann/slow','params':{'ms':1500}}");
+  cluster_->Run(absl::Milliseconds(100));
+  cluster_->Leave(primary);
+  EXPECT_THAT(ann.Hear(), HasSubstr("'type':'result'"));
+  EXPECT_THAT(ann.Hear(), HasSubstr("'status':503"));
+}
+
 TEST_P(SessionTest, SocketsStayWhileTheWholeClusterLacksCopies) {
   HostPlaza(registry_);
   registry_.With<PublicPort>(options_);
