@@ -67,6 +67,7 @@ kj::Promise<bool> HttpConnection::Receive(size_t bytes_max, kj::TimePoint deadli
       .exclusiveJoin(timer_.atTime(deadline).then([] { return size_t{0}; }))
       .then([this, before](size_t n) {
         input_.resize(before + n);
+        received_bytes_ += n;
         return n > 0;
       });
 }

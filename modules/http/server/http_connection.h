@@ -8,6 +8,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "kj/async-io.h"
 #include "kj/timer.h"
@@ -38,6 +39,8 @@ class HttpConnection {
 
   // ---- For `answer`
   HttpRequest& request() { return request_; }
+  // Returns how many bytes have come since the last call.
+  size_t TakeReceivedBytes() { return std::exchange(received_bytes_, 0); }
   // Resolves to what `use` makes of the body, or to the reason why that cannot be read. A client
   // that waits for "100 Continue" gets it only now.
   kj::Promise<HttpReply> WithBody(kj::Function<kj::Promise<HttpReply>(std::string)> use);
@@ -65,6 +68,7 @@ class HttpConnection {
   kj::Own<kj::AsyncIoStream> stream_;
   std::string input_;
   size_t used_ = 0;  // Of `input_`.
+  size_t received_bytes_ = 0;
   HttpRequest request_;
   bool body_waits_ = false;  // The request has a body that nobody has begun to read.
 };

@@ -7,14 +7,16 @@
 #include "troupe/public_port/socket/upgrade.h"
 #include "troupe/public_port/worker/public_description.h"
 #include "troupe/public_port/worker/public_errors.h"
+#include "troupe/runtime/kj_time.h"
 
 namespace troupe {
 namespace {
 
 // The longest head, and the largest transfer that only the number of connections limits.
 constexpr size_t kPublicHeadBytes = 16 << 10;
-// Slows down a client that does not mind being refused.
-constexpr auto kRefusalDelay = 5 * kj::MILLISECONDS;
+// Reading so much can cost as much as a request, for example in chunks of one byte.
+constexpr size_t kBytesPerUncounted = 2 << 10;
+constexpr absl::Duration kPaceMax = absl::Seconds(10);
 
 }  // namespace
 
@@ -33,6 +35,7 @@ struct PublicServer::Connection {
   std::string address;                        // Of the client that has sent the last request.
   kj::Own<PublicLimits::Seat> seat;           // Of that address, if `peer` is a proxy.
   kj::Own<PublicLimits::Seat> of_caller;      // Without it, a user's calls do not make it known.
+  bool is_counted = false;                    // The limits judge the present request.
   kj::Promise<void> socket = kj::READY_NOW;   // Serves the connection after an upgrade.
 };
 
@@ -74,17 +77,28 @@ kj::Promise<HttpReply> PublicServer::Answer(Connection& connection) {
       .attach(kj::defer([this] { --unanswered_; }))
       .catch_(
           [](kj::Exception&& e) { return ProblemOf(TroupeError(e.getType(), Words(e)), false); })
-      .then([this,
-             &request = connection.http.request()](HttpReply&& inside) -> kj::Promise<HttpReply> {
+      .then([this, &connection](HttpReply&& inside) {
+        const HttpRequest& request = connection.http.request();
         HttpReply reply = ForPublic(worker_.host, std::move(inside));
         reply.closes |= !drain_.fulfiller->isWaiting();
         reply.headers += "Vary: Origin\r\n";
         if (reply.policy.empty() && reply.events == nullptr)
           reply.headers += "Cache-Control: no-store\r\n";
         if (!request.origin.empty() && AllowsScript(request)) LetScriptRead(request, reply);
-        if (reply.status != 429) return reply;
-        return worker_.host.timer().afterDelay(kRefusalDelay).then([reply] { return reply; });
+        return Pace(connection, std::move(reply));
       });
+}
+
+// The limits count neither refusals nor requests such as /health, which must never be refused. An
+// address that makes too many of these waits for its answers.
+kj::Promise<HttpReply> PublicServer::Pace(Connection& connection, HttpReply reply) {
+  const size_t bytes = connection.http.TakeReceivedBytes();
+  if (std::exchange(connection.is_counted, false) && reply.status != 429) return reply;
+  const absl::Time now = worker_.self.Now();
+  const absl::Duration wait = uncounted_.Wait(now, connection.address);
+  if (wait < kPaceMax) uncounted_.Charge(now, connection.address, 1 + bytes / kBytesPerUncounted);
+  if (wait == absl::ZeroDuration()) return reply;
+  return worker_.host.timer().afterDelay(ToKj(wait)).then([reply] { return reply; });
 }
 
 kj::Promise<HttpReply> PublicServer::Route(Connection& connection) {
@@ -92,7 +106,8 @@ kj::Promise<HttpReply> PublicServer::Route(Connection& connection) {
   const HttpRequest& request = connection.http.request();
   const auto& route = *FindRoute(kPublicRoutes, request);
   const PublicPath path = route.id;
-  // The answers up to the limits cost no more than a refusal would.
+  connection.address =
+      worker_.shared.proxies.ClientOf(connection.peer, request.Header("x-forwarded-for"));
   if (auto why = WhyNotMethod(route.methods, request)) return path == kPage ? NotPublic() : *why;
   if (path == kHealth) return Healthy();
   if (path == kReady)
@@ -104,6 +119,8 @@ kj::Promise<HttpReply> PublicServer::Route(Connection& connection) {
   const bool of_user = path == kCall || path == kEvents || path == kPublish;  // Counted later.
   if (auto why = WhyOverLimit(connection, of_user ? 0 : path == kOpenApi ? kCostOfDescription : 1))
     return *why;
+  if (of_user && !request.mistake.empty()) return Problem(400, request.mistake);
+  connection.is_counted = true;
   if (of_user) return AnswerUser(connection, path);
   if (path == kSocket) return Upgrade(connection);
   if (path == kOpenApi) return sockets_.Describe();
@@ -112,12 +129,8 @@ kj::Promise<HttpReply> PublicServer::Route(Connection& connection) {
   return page;
 }
 
-// Also sets the address of the connection.
 std::optional<HttpReply> PublicServer::WhyOverLimit(Connection& connection, size_t cost) {
-  const Proxies& proxies = worker_.shared.proxies;
-  connection.address =
-      proxies.ClientOf(connection.peer, connection.http.request().Header("x-forwarded-for"));
-  if (proxies.Has(connection.peer)) {
+  if (worker_.shared.proxies.Has(connection.peer)) {
     connection.seat = nullptr;
     auto seated = worker_.limits.SeatOfAddress(connection.address);
     if (seated.refusal) return ProblemOf(*seated.refusal);
@@ -129,8 +142,6 @@ std::optional<HttpReply> PublicServer::WhyOverLimit(Connection& connection, size
 }
 
 kj::Promise<HttpReply> PublicServer::AnswerUser(Connection& connection, PublicPath path) {
-  if (const auto& mistake = connection.http.request().mistake; !mistake.empty())
-    return Problem(400, mistake);
   auto request = kj::heap<UserRequest>(worker_, connection.http, connection.address, draining_);
   const Verb verb = path == PublicPath::kCall     ? Verb::kCall
                     : path == PublicPath::kEvents ? Verb::kRead

@@ -29,10 +29,13 @@ class PublicServer {
   void Drain(kj::Function<void()> done);
 
  private:
+  static constexpr size_t kUncountedRate = 1000;  // Takes a few percent of a core.
+
   struct Connection;
   kj::Promise<void> Serve(kj::Own<kj::AsyncIoStream> stream, const std::string& peer,
                           kj::Own<kj::PromiseFulfiller<void>> known);
   kj::Promise<HttpReply> Answer(Connection& connection);
+  kj::Promise<HttpReply> Pace(Connection& connection, HttpReply reply);
   kj::Promise<HttpReply> Route(Connection& connection);
   std::optional<HttpReply> WhyOverLimit(Connection& connection, size_t cost);
   kj::Promise<HttpReply> AnswerUser(Connection& connection, PublicPath path);
@@ -44,6 +47,7 @@ class PublicServer {
   SocketServer sockets_{worker_};
 
   NewConnections strangers_;
+  RateTable uncounted_{kUncountedRate};  // By address. See Pace().
   size_t unanswered_ = 0;
   kj::PromiseFulfillerPair<void> drain_ = kj::newPromiseAndFulfiller<void>();
   kj::ForkedPromise<void> draining_ = drain_.promise.fork();

@@ -71,6 +71,27 @@ TEST_P(PublicPortTest, AFloodOfBadTokensIsSlowedDownAndOthersAreNot) {
   EXPECT_GT(cluster_->world().Now() - began, absl::Milliseconds(290));
 }
 
+TEST_P(PublicPortTest, AFloodThatNoLimitCountsIsSlowedDownAndOthersAreNot) {
+  options_.limits.user_rate = 1;
+  Start({"a"}, 1);
+  const std::string padding = "Padding: " + std::string(15'000, 'x') + "\r\n";
+  for (const std::string& request : {Get("/health", padding), Call("eve", "add", "", padding)}) {
+    cluster_->Run(absl::Seconds(3));
+    std::list<PublicPeer> flood;
+    while (flood.size() < 100) flood.push_back(Connect());
+    const absl::Time began = cluster_->world().Now();
+    for (PublicPeer& peer : flood) peer.Send(request + request + request + request);
+    cluster_->Run(absl::Milliseconds(50));
+    EXPECT_THAT(Connect("a", "monitor").Ask(Get("/health")), Is(200));
+    EXPECT_THAT(Ask(Call("ann", "value")), Is(200));
+    EXPECT_LT(cluster_->world().Now() - began, absl::Milliseconds(400));
+    for (PublicPeer& peer : flood) {
+      for (int i = 0; i < 4; ++i) EXPECT_THAT(peer.ReadAnswer(), StartsWith("HTTP"));
+    }
+    EXPECT_GT(cluster_->world().Now() - began, absl::Seconds(1));
+  }
+}
+
 TEST_P(PublicPortTest, WhatIsNotPublicLooksLikeWhatDoesNotExist) {
   Start();
   const std::string ann = As(Token("ann")), nothing = Ask(Get("/nothing"));
