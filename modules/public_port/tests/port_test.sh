@@ -8,7 +8,7 @@ work=$(mktemp -d) pid=
 cd "$work"
 trap 'kill -9 $pid 2>/dev/null; rm -rf "$work"' EXIT
 echo 'anonymous = ["Stall.add/*", "read Crier", "publish Crier"]' >rules.toml
-mkdir -p site/js && echo hello >site/js/app.js && echo hidden >site/.env
+mkdir -p site/js && echo hello >site/js/app.js && echo hidden >site/.env && ln -s js site/scripts
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=plaza \
   -addext subjectAltName=IP:127.0.0.1 -keyout tls.key -out tls.crt 2>/dev/null
 
@@ -33,6 +33,8 @@ local=("${node[@]}" --public-listen 127.0.0.1:0)
 says "the public port needs both public-cert and public-key" "${local[@]}" --public-cert tls.crt
 says none.crt "${local[@]}" --public-cert none.crt --public-key tls.key
 says "keep keys apart from pages" "${local[@]}" --public-pages .
+mkdir linked && ln -s ../rules.toml linked
+says "is a link out of the pages" "${local[@]}" --public-pages linked
 
 start --public-pages site/
 says "(setting public-listen)" "${node[@]}" --public-listen "${public#*//}"

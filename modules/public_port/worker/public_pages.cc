@@ -53,6 +53,9 @@ absl::Status PublicPages::Read(const std::string& directory, Files& files) try {
     if (name.ends_with(".key") || name.ends_with(".pem"))
       return absl::InvalidArgumentError(
           absl::StrCat("everybody could read ", path, ": keep keys apart from pages"));
+    if (*fs::relative(path, directory).begin() == "..")
+      return absl::InvalidArgumentError(
+          absl::StrCat(path, " is a link out of the pages: copy the file"));
     std::ifstream file(path, std::ios::binary);
     if (!file) return absl::InvalidArgumentError(absl::StrCat("cannot read ", path));
     files[at->path().lexically_relative(directory)].assign(std::istreambuf_iterator<char>(file),
