@@ -78,14 +78,22 @@ const X509* IssuerAmong(const X509List& shown) {
   return found == shown.end() ? nullptr : found->get();
 }
 
+bool BrowsersKnow(const EVP_PKEY* key) {
+  char name[80] = "";
+  if (EVP_PKEY_is_a(key, "EC")) EVP_PKEY_get_group_name(key, name, sizeof name, nullptr);
+  const std::string_view curve = name;
+  return EVP_PKEY_is_a(key, "RSA") || curve == "prime256v1" || curve == "secp384r1";
+}
+
 // Their roots are unknown here, and above the issuer they may find a way of their own.
 std::string WhyBrowsersRefuse(const X509List& shown, const X509* issuer) {
   if (auto why = WhyNotValidNow(*shown[0]); !why.empty()) return why;
   if (X509_check_purpose(shown[0].get(), X509_PURPOSE_SSL_SERVER, 0) != 1)
     return "lacks the usage serverAuth";
-  if (issuer == nullptr) return shown.size() > 1 ? kLacksIssuer : "";
-  const std::string why = WhyNotValidNow(*issuer);
-  return why.empty() ? "" : "has an issuer that " + why;
+  if (issuer == nullptr && shown.size() > 1) return kLacksIssuer;
+  if (auto why = issuer ? WhyNotValidNow(*issuer) : ""; !why.empty())
+    return "has an issuer that " + why;
+  return BrowsersKnow(X509_get0_pubkey(shown[0].get())) ? "" : "needs a key of RSA, P-256 or P-384";
 }
 
 // OpenSSL has checked the lengths in `offers`.

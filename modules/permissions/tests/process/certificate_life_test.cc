@@ -157,12 +157,14 @@ TEST_F(CertificateLife, ThePublicPortStartsWithAFlawedCertificateAndSaysSo) {
   Sign("mid", "mid", ours_, past, "basicConstraints=CA:TRUE");
   Sign("below", "site", "mid/tls");
   Sign("wrong", "site", ours_);
+  Sign("edwards", "site", ours_);
   Shell("cat mid/tls.crt | tee -a below/tls.crt wrong/tls.crt");
   auto machine = UvMachine::Create({.node = "n"}).value();
   for (const auto& [folder, why] :
        {std::pair{"/late", "has expired"}, std::pair{"/usage", "lacks the usage serverAuth"},
         std::pair{"/below", "has an issuer that has expired"},
-        std::pair{"/wrong", "lacks the certificate of its issuer"}}) {
+        std::pair{"/wrong", "lacks the certificate of its issuer"},
+        std::pair{"/edwards", "needs a key of RSA"}}) {
     const std::string files = directory_ + folder + "/tls";
     const auto tls = ServerTls::Open(files + ".crt", files + ".key").value();
     auto following = tls->Follow(machine->control());
