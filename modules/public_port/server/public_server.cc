@@ -14,7 +14,7 @@ namespace {
 
 // The longest head, and the largest transfer that only the number of connections limits.
 constexpr size_t kPublicHeadBytes = 16 << 10;
-// Reading so much can cost as much as a request, for example in chunks of one byte.
+// Reading so much can cost as much as a request.
 constexpr size_t kBytesPerUncounted = 2 << 10;
 constexpr absl::Duration kPaceMax = absl::Seconds(10);
 
@@ -94,6 +94,7 @@ kj::Promise<HttpReply> PublicServer::Answer(Connection& connection) {
 kj::Promise<HttpReply> PublicServer::Pace(Connection& connection, HttpReply reply) {
   const size_t bytes = connection.http.TakeReceivedBytes();
   if (std::exchange(connection.is_counted, false) && reply.status != 429) return reply;
+  reply.closes |= connection.http.request().chunked;  // Skipping tiny chunks is expensive.
   const absl::Time now = worker_.self.Now();
   const absl::Duration wait = uncounted_.Wait(now, connection.address);
   if (wait < kPaceMax) uncounted_.Charge(now, connection.address, 1 + bytes / kBytesPerUncounted);

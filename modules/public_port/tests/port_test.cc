@@ -90,6 +90,7 @@ TEST_P(PublicPortTest, AFloodThatNoLimitCountsIsSlowedDownAndOthersAreNot) {
     }
     EXPECT_GT(cluster_->world().Now() - began, absl::Seconds(1));
   }
+  EXPECT_THAT(Ask(Get("/health", "Transfer-Encoding: chunked\r\n")), Is(200, "Connection: close"));
 }
 
 TEST_P(PublicPortTest, WhatIsNotPublicLooksLikeWhatDoesNotExist) {
