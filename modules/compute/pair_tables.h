@@ -95,7 +95,8 @@ class KeyTable {
       if (slot.number == kFree) return Insert(at, digest, key);
     }
   }
-  void Prefetch(const KeyDigest& digest) const {
+  // Unless it is inlined, GCC takes this for a function without effect, and drops the call.
+  [[gnu::always_inline]] void Prefetch(const KeyDigest& digest) const {
     __builtin_prefetch(&slots_[digest.Hash() & mask_]);
   }
   size_t size() const { return starts_.size() - 1; }
