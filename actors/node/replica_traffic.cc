@@ -222,6 +222,7 @@ void ReplicaTraffic::SendLoggedReplies() {
 
 void ReplicaTraffic::OnClosed(Link& link) {
   std::erase_if(held_, [&link](const HeldReplies& replies) { return replies.link == &link; });
+  std::erase_if(early_, [&link](const auto& entry) { return entry.second.link == &link; });
 }
 
 // Called at the end of a turn of the event loop. Makes batches for the nodes that are ready for
@@ -359,11 +360,32 @@ void ReplicaTraffic::HandleMessages(Frame& frame, CopyId from) {
     Spend(self_.host.clock(), Work::kState, bytes);
     self_.memory.OnTaken(bytes);
     auto* shard_copy = copies_.Find(message.shard);
-    if (shard_copy == nullptr) continue;
+    if (shard_copy == nullptr) {
+      const bool may_wait = replying_on_ != nullptr && message.primary == from &&
+                            message.shard < copies_.all().size();
+      if (may_wait && std::holds_alternative<ReportRequest>(message.body))
+        early_.insert_or_assign(message.shard, EarlyRequest{replying_on_, message});
+      continue;
+    }
+    if (!early_.empty()) early_.erase(message.shard);  // It must not follow a newer message.
     if (message.primary == from) copies_.HearFromPrimary(message.shard);
     // A lease may be granted from any time after it was asked for, but it is relied on only by the
     // present time (P4.1).
     shard_copy->OnMessage(message.primary == from ? arrived : self_.Now(), from, message);
+  }
+}
+
+void ReplicaTraffic::AnswerEarlyRequests() {
+  for (auto& [shard, request] : std::exchange(early_, {})) {
+    auto* shard_copy = copies_.Find(shard);
+    if (shard_copy == nullptr) {
+      early_.emplace(shard, std::move(request));
+      continue;
+    }
+    replying_on_ = request.link;
+    KJ_DEFER(replies_.clear(); replying_on_ = nullptr);
+    shard_copy->OnMessage(self_.Now(), request.message.primary, request.message);
+    if (!replies_.empty()) Reply(replies_.size(), 0);
   }
 }
 

@@ -36,6 +36,9 @@ class ReplicaTraffic {
 
   // Keeps a link to each node in the newest cluster map.
   void OnMap();
+  // A primary may know of a new copy before this node does. Its request then waits for the map that
+  // makes the copy, because it would be repeated only after `resend_after`.
+  void AnswerEarlyRequests();
   // Notes that the copy of `shard` may have messages to send. They are sent at the end of this turn
   // of the event loop.
   void Touch(ShardId shard);
@@ -88,6 +91,11 @@ class ReplicaTraffic {
     uint64_t acknowledges;
   };
 
+  struct EarlyRequest {
+    Link* link;
+    ReplicaMessage message;
+  };
+
   void EndTurn();
   void AskAgain(CopyId copy);
   void LookForSilence(absl::Time now, const std::string& node, CopyId copy);
@@ -109,7 +117,8 @@ class ReplicaTraffic {
   Link* replying_on_ = nullptr;
   std::string replies_;
   std::vector<HeldReplies> held_;  // The oldest first. The log does not let them wait for long.
-  SmallMessage header_;            // Of all frames.
+  std::map<ShardId, EarlyRequest> early_;
+  SmallMessage header_;  // Of all frames.
   wire::ReplicaFrame::Builder frame_ = header_.initRoot<wire::ReplicaFrame>();
   bool collecting_ = false;  // True while EndTurn() runs, which sends new messages itself.
   ShardList touched_;
