@@ -1,6 +1,7 @@
 #include "troupe/compute/teams/rank_process.h"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 
@@ -84,9 +85,11 @@ class RankProcess final : public RankKeeper, private FdWatcher::Observer {
     return name;
   }
   void Accept() {
+    listening_->Watch(FdWatcher::kReadable);
+    // While descriptors are short, accept4() fails even if nobody dials.
+    if (pollfd dial{listener_.get(), POLLIN, 0}; ::poll(&dial, 1, 0) <= 0) return;
     OwnFd caller(::accept4(listener_.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
     if (errno != EAGAIN) CheckSystem(caller.get(), "reach its node");
-    listening_->Watch(FdWatcher::kReadable);
     if (!caller || !PeerIsOwnUser(caller.get())) return;
     UseChannel(caller.get());
     accepted_ = std::move(caller);
