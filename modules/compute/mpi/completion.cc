@@ -107,14 +107,15 @@ std::shared_ptr<Request> Request::New(MPI_Comm comm, Action action) {
   spare_requests.pop_back();
   request->comm = comms[comm];
   request->action = action;
-  request->is_cancelled = request->is_unpacked = false;
+  request->is_cancelled = false;
+  request->unpacking = Unpacking::kDue;
   return request;
 }
 
 void Request::Deliver(MPI_Status* status) {
   if (action == Action::kReceive && !is_cancelled) {
     return DeliverMessage(*comm, envelope, transfer, buffer, status,
-                          std::exchange(is_unpacked, true));
+                          std::exchange(unpacking, Unpacking::kDone));
   }
   SetStatus(status, MPI_ANY_SOURCE);
   if (status) status->MPI_internal[kCancelledField] = is_cancelled;

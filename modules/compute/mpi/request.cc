@@ -35,11 +35,11 @@ void StartTransfer(Transfer& transfer, Action action, Envelope envelope, const B
 }
 
 void DeliverMessage(const Communicator& comm, Envelope from, const Transfer& receive,
-                    const Buffer& buffer, MPI_Status* status, bool is_unpacked) {
+                    const Buffer& buffer, MPI_Status* status, Unpacking unpacking) {
   if (from.peer == MPI_PROC_NULL) return SetStatus(status, MPI_PROC_NULL);
   const auto& [envelope, sent] = receive.arrival();
   const size_t size = std::min<size_t>(sent, buffer.bytes().size());
-  if (!is_unpacked) buffer.Unpack(size);
+  if (unpacking == Unpacking::kDue) buffer.Unpack(size);
   SetStatus(status, comm.index_of[envelope.peer], envelope.tag, size);
   if (size == sent) return;
   throw Refusal{
@@ -53,7 +53,8 @@ void Request::Start() {
   if (is_active) Refuse(MPI_ERR_REQUEST, "got a request that is still active: wait for it first");
   StartTransfer(transfer, action, envelope, buffer);
   is_active = true;
-  is_cancelled = is_unpacked = false;
+  is_cancelled = false;
+  unpacking = Unpacking::kDue;
 }
 
 int StartCollective(MPI_Comm comm, MPI_Request* handle, const std::function<void(Operation&)>& plan,

@@ -6,6 +6,7 @@
 namespace troupe::mpi {
 
 enum class Action : uint8_t { kSend, kSynchronousSend, kBufferedSend, kReceive, kCollective };
+enum class Unpacking : uint8_t { kDue, kDone };
 
 struct Request {
   // Returns a request that is not active. It reuses those that have completed.
@@ -21,7 +22,8 @@ struct Request {
   void Deliver(MPI_Status* status);
 
   Action action = Action::kSend;
-  bool is_persistent = false, is_active = false, is_cancelled = false, is_unpacked = false;
+  bool is_persistent = false, is_active = false, is_cancelled = false;
+  Unpacking unpacking = Unpacking::kDue;
   std::shared_ptr<Communicator> comm;
   Envelope envelope;
   Buffer buffer;
@@ -35,7 +37,8 @@ inline auto& requests =
 // Does nothing for MPI_PROC_NULL.
 void StartTransfer(Transfer& transfer, Action action, Envelope envelope, const Buffer& buffer);
 void DeliverMessage(const Communicator& comm, Envelope from, const Transfer& receive,
-                    const Buffer& buffer, MPI_Status* status, bool is_unpacked = false);
+                    const Buffer& buffer, MPI_Status* status,
+                    Unpacking unpacking = Unpacking::kDue);
 void SetStatus(MPI_Status* status, int source, int tag = MPI_ANY_TAG, MPI_Count bytes = 0);
 
 // Collectives, buffered sends and freed requests go on in the background.

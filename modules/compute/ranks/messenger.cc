@@ -122,14 +122,16 @@ bool Messenger::Round() {
   }
   if (!claimed_.empty()) DeliverClaimed();
   if (on_progress) on_progress();
-  if (moved_) polling_.since.reset();
   return moved_;
 }
 
 bool Messenger::Poll() {
   if (Round()) return true;
   host_.Yield();
-  if (++polling_.idle_rounds % kPollsPerLookAtClock == 0) MakeRoom(polling_);
+  if (++polling_.idle_rounds % kPollsPerLookAtClock != 0 || host_.Now() < make_room_at_)
+    return false;
+  make_room_at_ = host_.Now() + kBufferOffersAfter;
+  MakeRoom(polling_);
   return moved_;
 }
 
@@ -152,7 +154,7 @@ bool Messenger::MakeRoom(Waiting& waiting) {
   // Otherwise ranks that all send before they receive would wait for each other.
   if (waited >= kBufferOffersAfter || (transfer && transfer->sends_)) BufferOffers();
   const int64_t seconds = absl::ToInt64Seconds(waited);
-  if (moved_ || std::exchange(waiting.seconds, seconds) >= seconds) return false;
+  if (moved_ || std::exchange(waiting.seconds, seconds) == seconds) return false;
   // What the rank waits for may be stuck behind the message that has no room.
   if (is_full_) early_bytes_max_ = std::min(2 * early_bytes_max_, kEarlyBytesLimit);
   return true;

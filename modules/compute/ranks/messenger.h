@@ -208,7 +208,8 @@ class Messenger {
   size_t pipes_seen_ = 0;  // Of RankHost::Look().
   std::deque<Transfer*> receives_from_any_;
   std::list<Early> claimed_;
-  Waiting polling_{""};   // A loop around Poll() is a wait, too.
+  Waiting polling_{""};  // All calls of Poll() count as one endless wait.
+  absl::Time make_room_at_ = absl::InfinitePast();
   uint64_t numbers_ = 0;  // Orders transfers and early messages.
   size_t open_transfers_ = 0;
   size_t early_bytes_ = 0;
