@@ -82,8 +82,7 @@ class KeyTable {
   KeyTable();
 
   // Returns the number of the key. Adds the key if it is new.
-  size_t NumberOf(std::string_view key) { return NumberOf(KeyDigest(key), key); }
-  // The same. `key` is not needed if the digest is exact.
+  // `key` is not needed if the digest is exact.
   size_t NumberOf(const KeyDigest& digest, std::string_view key) {
     for (size_t at = digest.Hash() & mask_;; at = (at + 1) & mask_) {
       const Slot& slot = slots_[at];

@@ -73,7 +73,7 @@ TEST(MapReduceTables, EachKeyKeepsItsNumber) {
   for (int i = 0; i < 50000; ++i) {
     const std::string key = AwkwardKey(random);
     const size_t number = numbers.emplace(key, numbers.size()).first->second;
-    ASSERT_EQ(table.NumberOf(key), number);
+    ASSERT_EQ(table.NumberOf(internal::KeyDigest(key), key), number);
     ASSERT_EQ(table.key(number), key);
   }
 }
