@@ -31,6 +31,7 @@ class ChildProcess {
   static absl::StatusOr<std::unique_ptr<ChildProcess>> Start(ChildOptions options);
   ~ChildProcess() { End(); }
 
+  int pid() const { return pid_; }
   int channel() const { return channel_.get(); }
   // The channel may still be open then, because the child's children can inherit it.
   bool ended() const;

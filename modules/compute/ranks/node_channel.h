@@ -19,7 +19,7 @@ namespace troupe {
 inline constexpr char kRankChannelVariable[] = "TROUPE_RANK_CHANNEL";
 // Names the socket at which a rank gets a new channel, if a wrapper has closed that descriptor.
 inline constexpr char kRankListenerVariable[] = "TROUPE_RANK_LISTENER";
-inline constexpr uint64_t kRankChannelVersion = 1;
+inline constexpr uint64_t kRankChannelVersion = 2;
 inline constexpr size_t kNoteTextBytesMax = 4096;  // The rest is cut off.
 
 struct NoteHead {
@@ -30,7 +30,9 @@ struct NoteHead {
     kDial,    // `number` is a rank.
     kStore,   // `number` is the step, and the file has the part.
     kReport,  // `number` is a RankReport.
-    kStack,   // The process crashes.
+    kBegin,   // `number` is the pid of the process.
+    kExit,    // The same. The process ends by its own will.
+    kStack,   // The process crashes. `number` is the signal.
     kAbort,   // The process exits, for the reason in the text.
     kLeave,   // The other ranks need this process no more.
     // From the node.

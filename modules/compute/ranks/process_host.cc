@@ -60,6 +60,8 @@ std::unique_ptr<ProcessHost> ProcessHost::Join() {
     ::unsetenv(kRankChannelVariable);  // Programs that the rank starts are no ranks.
     if (::fcntl(node_channel, F_SETFD, FD_CLOEXEC) != 0) DialNode();
     host->welcome_ = Welcome::Read(host->Ask({NoteHead::kJoin, kRankChannelVersion}));
+    SendNote(node_channel, {NoteHead::kBegin, uint64_t(::getpid())});
+    std::atexit([] { SendNote(node_channel, {NoteHead::kExit, uint64_t(::getpid())}); });
   }
   static_cast<RankPlace&>(*host) = host->welcome_.place;
   host->saved_step_ = host->restored_step;

@@ -41,7 +41,7 @@ class RankProcess final : public RankKeeper, private FdWatcher::Observer {
     }
     Serve();
     watcher_.reset();
-    OnEnd(child_->End());
+    OnEnd(StatusOfRank(child_->End()));
   }
   void OnArrival(BulkArrival arrival) override {
     PassOn(NoteHead::kAccepted, arrival.to.from, host_.network().Attach(kj::mv(arrival.stream)));
@@ -141,7 +141,12 @@ class RankProcess final : public RankKeeper, private FdWatcher::Observer {
       });
     } else if (head.kind == NoteHead::kReport) {
       TellNode(static_cast<RankReport>(head.number), note.text);
+    } else if (head.kind == NoteHead::kBegin) {
+      if (std::cmp_not_equal(head.number, child_->pid())) wrapped_pid_ = head.number;
+    } else if (head.kind == NoteHead::kExit) {
+      if (head.number == wrapped_pid_) wrapped_pid_.reset();
     } else if (head.kind == NoteHead::kStack) {
+      signal_ = head.number;
       stack_ = note.text;
     } else if (head.kind == NoteHead::kAbort) {
       abort_ = note.text;
@@ -176,6 +181,12 @@ class RankProcess final : public RankKeeper, private FdWatcher::Observer {
 
   void OnKilled(const std::string& why) {
     Post([why](RankEvents& to, uint32_t) { to.OnKilled(why); });
+  }
+
+  // A wrapper may exit with any code. If its rank has vanished without a word, that was killed.
+  int StatusOfRank(int status) const {
+    return wrapped_pid_ && !has_left_ && !abort_ && WIFEXITED(status) ? W_EXITCODE(0, signal_)
+                                                                      : status;
   }
 
   // A script around the program tells of a signal by an exit code, as shells do.
@@ -214,6 +225,8 @@ class RankProcess final : public RankKeeper, private FdWatcher::Observer {
   std::deque<Note> unsent_;           // Has at most two connections for each rank.
   bool has_joined_ = false, has_left_ = false;
   int looks_at_stopped_ = 0;
+  std::optional<uint64_t> wrapped_pid_;  // Of a rank behind a wrapper, until it exits.
+  int signal_ = SIGKILL;
   std::string stack_;
   std::optional<std::string> abort_;
   Tasks tasks_{host_.log(), "rank task failed"};

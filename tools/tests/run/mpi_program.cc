@@ -2,8 +2,8 @@
 //
 // It does 200 steps, saves every tenth, and prints a number that depends on each of them and on its
 // standard input. After step 50 it prints "holds at PID", and waits while the file "hold" exists.
-// Then rank 1 does what the argument says: crash, crash-once, exit or abort. With "return", rank 1
-// ends with 5.
+// Then rank 1 does what the argument says: crash, crash-once, vanish-once, exit or abort. With
+// "return", rank 1 ends with 5.
 #include <mpi.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -17,6 +17,7 @@
 
 [[gnu::noinline]] void Misbehave(std::string_view how) {
   if (how == "crash" || (how == "crash-once" && ::mkdir("crashed", 0700) == 0)) std::raise(SIGSEGV);
+  if (how == "vanish-once" && ::mkdir("vanished", 0700) == 0) std::raise(SIGKILL);
   if (how == "exit") std::exit(3);
   if (how == "abort") MPI_Abort(MPI_COMM_WORLD, 4);
 }

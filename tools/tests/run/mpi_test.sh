@@ -31,6 +31,14 @@ a_wrapper_may_close_inherited_descriptors() {
   prints "$expected"
 }
 
+a_wrapper_may_hide_how_its_rank_has_ended() {
+  run 0 -n 4 sh -c '"$0" vanish-once | cat' "$program" <input
+  prints "$expected"
+  run 139 -n 4 sh -c '"$0" crash | cat' "$program"
+  run 1 -n 4 sh -c '"$0" exit | cat' "$program"
+  ! grep -q "starts again" "$err" || fail "an exit was taken for a kill"
+}
+
 ends_if_a_rank_never_joins_the_others() {
   run 1 -n 4 sh -c '[ "$TROUPE_RANK" = 3 ] || exec "$0"' "$program"
   says "rank 3 .* before MPI_Init.*, which other ranks have called"
