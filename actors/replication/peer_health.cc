@@ -126,7 +126,19 @@ bool PeerHealth::Weigh(CopyId copy, Gauge Peer::*gauge, const Gauge& own, Verdic
   const auto is_much_above = [&](std::optional<absl::Duration> other) {
     return other && *wait > kMuchLonger * *other;
   };
-  if (wait > times_.prompt && is_much_above(Recent(own)) && is_much_above(Usual(gauge, copy))) {
+  // Where all links lose packets, each has runs of bad luck. So the network of one node is not to
+  // blame for a wait like those that most others have had lately.
+  const auto is_common = [&] {
+    if (gauge != &Peer::answers || now < peers_.at(copy).said_late + times_.probation) return false;
+    int votes = 0;
+    for (const auto& [other, peer] : peers_) {
+      if (other != copy && Recent(peer.answers))
+        votes += Slowest(other) > std::max(times_.prompt, *wait / 2) ? 1 : -1;
+    }
+    return votes > 0;
+  };
+  if (wait > times_.prompt && is_much_above(Recent(own)) && is_much_above(Usual(gauge, copy)) &&
+      !is_common()) {
     verdict.score = std::min(verdict.score + (*wait >= 4 * times_.heartbeat ? 2 : 1), kSlowScore);
     verdict.wait = *wait;
     if (verdict.score == kSlowScore) {
