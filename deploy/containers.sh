@@ -159,9 +159,7 @@ for sample; do
     start "$i"
   done
   await_whole
-  # New durable shards wait for a moment, which `status` reports only once it has lasted.
-  podman exec "$run-n1" troupe status >/dev/null || { sleep 1 && podman exec "$run-n1" troupe status >/dev/null; } ||
-    fail "the command troupe does not work in the container"
+  podman exec "$run-n1" troupe status >/dev/null || fail "the command troupe does not work in the container"
   case $sample in
     hello) call_actor Greeter/world greet '{"name": "reader"}' times ;;
     counter) call_actor Counter/visits add '{"by": 1}' value ;;
