@@ -3,14 +3,6 @@
 #include <algorithm>
 
 namespace troupe {
-namespace {
-
-bool Runs(const ClusterState& state, CopyId copy) {
-  const NodeEntry* node = state.FindBoot(copy);
-  return node != nullptr && (node->state == NodeState::kUp || node->state == NodeState::kDraining);
-}
-
-}  // namespace
 
 CopySet Without(const CopySet& set, CopyId copy) {
   CopySet out = set;
@@ -32,11 +24,11 @@ ShardView ViewOf(const ClusterState& state, ShardId shard, CopyId self) {
   const ShardEntry& entry = view.entry;
   for (CopyId copy : Union(Union(entry.isr, entry.elr), entry.learners)) {
     if (state.IsUp(copy)) view.up.push_back(copy);
-    if (Runs(state, copy)) view.alive.push_back(copy);
+    if (state.IsAlive(copy)) view.alive.push_back(copy);
   }
   view.lacks_copy = (Contains(entry.isr, self) || Contains(entry.elr, self)) &&
                     entry.isr.size() < std::min<size_t>(state.config.replicas, state.nodes.size());
-  view.self_up = Runs(state, self);
+  view.self_up = state.IsAlive(self);
   return view;
 }
 

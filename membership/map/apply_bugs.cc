@@ -78,8 +78,7 @@ Result Change::ExcludeForBug(const Exclude& c) {
   if (bug.node != c.node || bug.boot != c.boot) return Invalid("the bug is of another process");
   NodeEntry* node = Find(c.node);
   const bool current = node != nullptr && node->boot == c.boot;
-  const bool lives =
-      current && (node->state == NodeState::kUp || node->state == NodeState::kDraining);
+  const bool lives = current && node->alive();
   // The report of a crash is true however late it comes. That of a blocked worker may be outdated.
   if (!bug.is_crash()) {
     if (!current || node->generation != c.generation) {

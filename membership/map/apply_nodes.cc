@@ -39,7 +39,7 @@ absl::Status CheckSizes(const Register& c) {
 // UP or DRAINING, and if it is excluded and the new one claims its storage.
 absl::Status CheckReplaces(const Register& c, const NodeEntry& node, bool keeps_storage) {
   if (c.holds_data_lock) return absl::OkStatus();
-  if (node.state == NodeState::kUp || node.state == NodeState::kDraining) {
+  if (node.alive()) {
     return absl::PermissionDeniedError(absl::StrCat("node ", c.node, " boot ", node.boot, " is ",
                                                     Name(node.state),
                                                     "; without its data lock it is not replaced"));
@@ -93,7 +93,7 @@ Result Change::operator()(const Register& c) {
   }
   for (const NodeEntry& other : after_.nodes) {
     bool shares = !c.storage.IsZero() && other.storage == c.storage && other.name != c.node;
-    if (shares && (other.state == NodeState::kUp || other.state == NodeState::kDraining)) {
+    if (shares && other.alive()) {
       return Refused("storage ", c.storage.ToString(), " is in use by node ", other.name);
     }
   }

@@ -34,21 +34,14 @@ size_t ClusterState::RoleOf(ShardId shard) const {
   return role;
 }
 
-size_t ClusterState::FindRole(const RoleEntry& set) const {
-  return static_cast<size_t>(std::ranges::find(roles, set.key(), &RoleEntry::key) - roles.begin());
+size_t ClusterState::FindRole(const ShardSetKey& key) const {
+  return static_cast<size_t>(std::ranges::find(roles, key, &RoleEntry::key) - roles.begin());
 }
 
 size_t ClusterState::RoleOfType(uint64_t type) const {
   const HostedType* known = FindType(type);
-  if (known == nullptr) return 0;
-  // The key() of its ShardSetOf(), without copies of names: every call comes here.
-  const auto key = [](const std::string& name, const auto& of) {
-    return std::tie(name, of.durable, of.memory_only, of.starts_empty);
-  };
-  for (size_t role = 0; role < roles.size(); ++role) {
-    if (key(roles[role].name, roles[role]) == key(known->role, *known)) return role;
-  }
-  return 0;
+  const size_t role = known == nullptr ? 0 : FindRole(known->set_key());
+  return role < roles.size() ? role : 0;
 }
 
 ShardId ClusterState::FirstShardOf(size_t role) const {
@@ -67,6 +60,11 @@ const NodeEntry* ClusterState::FindBoot(Boot boot) const {
 bool ClusterState::IsUp(Boot boot) const {
   const NodeEntry* node = FindBoot(boot);
   return node != nullptr && node->state == NodeState::kUp;
+}
+
+bool ClusterState::IsAlive(Boot boot) const {
+  const NodeEntry* node = FindBoot(boot);
+  return node != nullptr && node->alive();
 }
 
 ClusterState Found(Id128 cluster, ClusterConfig config, std::vector<Founder> founders) {

@@ -49,6 +49,9 @@ class SharedOutline {
   std::shared_ptr<const std::string> text_;
 };
 
+// Tells a shard set from all others: its role, which it borrows, and how its types are kept.
+using ShardSetKey = std::tuple<std::string_view, bool, bool, bool>;
+
 // An actor type that nodes can host. The cluster map contains nothing else about an actor type.
 struct HostedType {
   uint64_t id = 0;
@@ -61,6 +64,8 @@ struct HostedType {
   // The annotations of these names. A durable type has neither.
   bool memory_only = false;
   bool starts_empty = false;
+
+  ShardSetKey set_key() const { return {role, durable, memory_only, starts_empty}; }
   friend bool operator==(const HostedType&, const HostedType&) = default;
 };
 
@@ -80,6 +85,7 @@ struct NodeEntry {
   // True if the node is excluded, and a node with a new name has joined in its place (P2.14).
   bool replaced = false;
 
+  bool alive() const { return state == NodeState::kUp || state == NodeState::kDraining; }
   // A node that hosts no actor types gets no copies of shards.
   bool hosts() const { return !types.empty(); }
 
@@ -136,8 +142,7 @@ struct RoleEntry {
   bool memory_only = false;
   bool starts_empty = false;
 
-  // Tells this set from all others.
-  auto key() const { return std::tuple(name, durable, memory_only, starts_empty); }
+  ShardSetKey key() const { return {name, durable, memory_only, starts_empty}; }
   bool logged() const { return !durable && !memory_only; }  // Its copies are in redo logs.
   friend bool operator==(const RoleEntry&, const RoleEntry&) = default;
 };
@@ -163,11 +168,9 @@ struct ClusterState {
 
   const HostedType* FindType(uint64_t id) const;
   // Return the index of a shard set in `roles`. RoleOf() finds the set of an existing shard.
-  // FindRole() finds the set with the same key(), and returns roles.size() if
-  // there is none. RoleOfType() finds the set of an actor type, and returns 0 if the type is
-  // unknown.
+  // FindRole() returns roles.size() if no set has the key, and RoleOfType() 0 for an unknown type.
   size_t RoleOf(ShardId shard) const;
-  size_t FindRole(const RoleEntry& set) const;
+  size_t FindRole(const ShardSetKey& key) const;
   size_t RoleOfType(uint64_t type) const;
   ShardId FirstShardOf(size_t role) const;
   bool IsDurable(ShardId shard) const { return roles[RoleOf(shard)].durable; }
@@ -180,6 +183,7 @@ struct ClusterState {
   const NodeEntry* FindNode(std::string_view name) const;
   const NodeEntry* FindBoot(Boot boot) const;  // Null if no node has `boot` now.
   bool IsUp(Boot boot) const;                  // Returns true if an UP node has `boot` now.
+  bool IsAlive(Boot boot) const;               // Likewise, but the node may be DRAINING.
 
   friend bool operator==(const ClusterState&, const ClusterState&) = default;
 };

@@ -18,8 +18,6 @@ namespace {
 constexpr size_t kListed = 6;      // How many names an error message lists.
 constexpr size_t kNameShown = 48;  // How many bytes of a name an error message shows.
 
-using ShardSet = decltype(RoleEntry().key());
-
 bool IsPlainlyKept(const HostedType& type) {
   return ShardSetOf(type).logged() && !type.starts_empty;
 }
@@ -28,10 +26,6 @@ bool IsPlainlyKept(const HostedType& type) {
 std::string HowKept(const HostedType& type) {
   const std::string set = Describe(ShardSetOf(type));
   return type.role != kDefaultRole ? set : set.substr(std::min(set.size(), type.role.size() + 2));
-}
-
-bool IsThere(const NodeEntry& node) {
-  return node.state == NodeState::kUp || node.state == NodeState::kDraining;
 }
 
 std::string Shown(std::string_view name) {
@@ -96,10 +90,9 @@ bool Names(const NodeEntry& node, uint64_t type) {
 
 absl::Status CheckRoomForRoles(const ClusterState& state, std::string_view name,
                                const std::vector<HostedType>& types) {
-  std::set<ShardSet> fresh;
+  std::set<ShardSetKey> fresh;
   for (const HostedType& type : types) {
-    if (state.FindRole(ShardSetOf(type)) == state.roles.size())
-      fresh.insert(ShardSetOf(type).key());
+    if (state.FindRole(type.set_key()) == state.roles.size()) fresh.insert(type.set_key());
   }
   const size_t roles = state.roles.size() + fresh.size();
   const size_t shards = state.shards.size() + fresh.size() * state.config.shards;
@@ -128,10 +121,10 @@ std::vector<HostedType> TypesOf(const ClusterState& state, const NodeEntry& node
 }
 
 bool Fit(const std::vector<HostedType>& a, const std::vector<HostedType>& b) {
-  using ByShardSet = std::map<ShardSet, std::vector<uint64_t>>;
+  using ByShardSet = std::map<ShardSetKey, std::vector<uint64_t>>;
   auto by_shard_set = [](const std::vector<HostedType>& types) {
     ByShardSet out;
-    for (const HostedType& type : types) out[ShardSetOf(type).key()].push_back(type.id);
+    for (const HostedType& type : types) out[type.set_key()].push_back(type.id);
     return out;
   };
   const ByShardSet ours = by_shard_set(a), theirs = by_shard_set(b);
@@ -190,7 +183,7 @@ absl::Status CheckFits(const ClusterState& state, std::string_view name,
   }
   std::vector<const NodeEntry*> unfit;
   for (const NodeEntry& other : state.nodes) {
-    if (other.name == name || !IsThere(other)) continue;
+    if (other.name == name || !other.alive()) continue;
     if (!Fit(types, TypesOf(state, other))) unfit.push_back(&other);
   }
   if (!unfit.empty()) return DoesNotFit(state, name, types, unfit);
@@ -254,7 +247,7 @@ std::string ListTypes(const std::vector<HostedType>& types) {
 std::string ListHostingNodes(const ClusterState& state, uint64_t type) {
   std::vector<std::string> names;
   for (const NodeEntry& node : state.nodes) {
-    if (IsThere(node) && Names(node, type)) names.push_back(node.name);
+    if (node.alive() && Names(node, type)) names.push_back(node.name);
   }
   return List(names);
 }
@@ -262,7 +255,7 @@ std::string ListHostingNodes(const ClusterState& state, uint64_t type) {
 absl::Status ValidateTypes(const ClusterState& state) {
   if (absl::Status s = CheckTypes("the table", state.types); !s.ok()) return s;
   for (const HostedType& type : state.types) {
-    if (state.FindRole(ShardSetOf(type)) == state.roles.size()) {
+    if (state.FindRole(type.set_key()) == state.roles.size()) {
       return absl::InvalidArgumentError(absl::StrCat(
           "type ", type.name, " is of role ", Describe(ShardSetOf(type)), ", which has no shards"));
     }

@@ -47,7 +47,7 @@ Copies::Copies(const ClusterState& state) : state_(state) {
   std::vector<size_t> role_of;
   std::bitset<kRolesMax + 1> retired, in_use;
   for (const HostedType& type : state.types) {
-    role_of.push_back(state.FindRole(ShardSetOf(type)));
+    role_of.push_back(state.FindRole(type.set_key()));
     (type.retired ? retired : in_use).set(std::min(role_of.back(), kRolesMax));
   }
   retired &= ~in_use;
@@ -86,7 +86,7 @@ bool Copies::IsUp(CopyId copy) const {
 
 bool Copies::IsAlive(CopyId copy) const {
   const NodeEntry* node = Node(copy);
-  return node != nullptr && (node->state == NodeState::kUp || node->state == NodeState::kDraining);
+  return node != nullptr && node->alive();
 }
 
 size_t Copies::TypesAt(CopyId copy, ShardId shard) const {
@@ -182,7 +182,7 @@ std::vector<size_t> CopiesWanted(const ClusterState& state, const Copies& copies
 // about the same number of primaries, so that a new cluster starts balanced. A shard's primary is
 // on one of those nodes that host the most actor types of the set.
 void AddRole(ClusterState& state, RoleEntry set) {
-  if (state.FindRole(set) < state.roles.size()) return;
+  if (state.FindRole(set.key()) < state.roles.size()) return;
   set.shards = state.config.shards;
   state.roles.push_back(std::move(set));
   const Copies copies(state);
@@ -230,8 +230,7 @@ std::vector<VoterId> OnTheWayTo(const VoterId& last, const ClusterState& state) 
   std::vector<VoterId> way = now;
   auto rank = [&](const VoterId& voter) {
     const NodeEntry* node = state.FindNode(voter.node);
-    const bool lives = node != nullptr && VoterOf(*node) == voter &&
-                       (node->state == NodeState::kUp || node->state == NodeState::kDraining);
+    const bool lives = node != nullptr && VoterOf(*node) == voter && node->alive();
     return std::pair(voter != last, !lives);
   };
   std::ranges::stable_sort(way, {}, rank);

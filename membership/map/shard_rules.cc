@@ -238,7 +238,7 @@ absl::Status ValidateRoles(const ClusterState& state) {
   uint64_t shards = 0;
   for (size_t i = 0; i < state.roles.size(); ++i) {
     const RoleEntry& role = state.roles[i];
-    if (role.name.empty() || state.FindRole(role) != i) {
+    if (role.name.empty() || state.FindRole(role.key()) != i) {
       return absl::InvalidArgumentError("a role has no name, or is listed twice");
     }
     if (role.shards == 0 || role.min_isr == 0) {

@@ -259,8 +259,7 @@ std::vector<VoterId> CoordinatorOrder(const ClusterState& map, std::span<const V
     const auto view = std::ranges::find(views, id, &VoterView::id);
     const NodeEntry* node = map.FindNode(id.node);
     bool gone = view == views.end() || view->health == VoterView::Health::kGone;
-    bool excluded =
-        node == nullptr || (node->state != NodeState::kUp && node->state != NodeState::kDraining);
+    bool excluded = node == nullptr || !node->alive();
     bool draining = node != nullptr && node->state == NodeState::kDraining;
     return std::tuple(gone, !gone && !view->registered, excluded, draining, id);
   };

@@ -8,13 +8,9 @@
 namespace troupe {
 namespace {
 
-bool Lives(const NodeEntry& node) {
-  return node.state == NodeState::kUp || node.state == NodeState::kDraining;
-}
-
 const NodeEntry* FindLiving(const ClusterState& map, const std::string& name, Boot boot) {
   const NodeEntry* node = map.FindNode(name);
-  return node != nullptr && node->boot == boot && Lives(*node) ? node : nullptr;
+  return node != nullptr && node->boot == boot && node->alive() ? node : nullptr;
 }
 
 // Returns the computer that a node runs on, judging by its address.
@@ -28,7 +24,7 @@ std::string ComputerOf(const NodeEntry& node) {
 // in-sync copy, and could get enough of them again.
 bool CanDoWithout(const ClusterState& map, const NodeEntry& node) {
   const auto is_member = [](const NodeEntry& one) { return one.state != NodeState::kLeft; };
-  const ptrdiff_t left = std::ranges::count_if(map.nodes, Lives) - 1;
+  const ptrdiff_t left = std::ranges::count_if(map.nodes, &NodeEntry::alive) - 1;
   if (2 * left <= std::ranges::count_if(map.nodes, is_member)) return false;
   ClusterState without = map;
   std::ranges::find(without.nodes, node.name, &NodeEntry::name)->state = NodeState::kExcluded;
@@ -50,9 +46,9 @@ void EvidenceBoard::Add(absl::Time now, const ClusterState& map, const EvidenceR
   // An excluded observer may itself be cut off. So only its proof of death counts, the subject's
   // own words, and its report about the last two nodes: nobody else can say which is at fault.
   const bool sure = report.kind == Sighting::kExited || report.kind == Sighting::kStranded;
-  const bool breaks_tie =
-      report.kind == Sighting::kUnlinked && std::ranges::count_if(map.nodes, Lives) == 2;
-  if (!Lives(*observer) && !sure && !breaks_tie) return;
+  const bool breaks_tie = report.kind == Sighting::kUnlinked &&
+                          std::ranges::count_if(map.nodes, &NodeEntry::alive) == 2;
+  if (!observer->alive() && !sure && !breaks_tie) return;
   Subject& subject = subjects_[report.subject];
   if (subject.boot != report.boot) {
     subject = Subject{};
@@ -134,7 +130,8 @@ bool EvidenceBoard::ManySay(absl::Time now, const ClusterState& map,
   const auto observers = std::ranges::count_if(reports, [&](const auto& seen) {
     return seen.second >= since && now - seen.second <= options_.window;
   });
-  return observers >= std::min<ptrdiff_t>(3, std::ranges::count_if(map.nodes, Lives) / 2 + 1);
+  return observers >=
+         std::min<ptrdiff_t>(3, std::ranges::count_if(map.nodes, &NodeEntry::alive) / 2 + 1);
 }
 
 // Returns true if gossip suspects the node, and its kernel has answered nobody since `sign`, its
@@ -150,7 +147,7 @@ bool EvidenceBoard::HasVanished(absl::Time now, const ClusterState& map, const S
 bool EvidenceBoard::MostAreLost(absl::Time now, const ClusterState& map) const {
   size_t living = 0, lost = 0;
   for (const NodeEntry& node : map.nodes) {
-    if (!Lives(node)) continue;
+    if (!node.alive()) continue;
     ++living;
     auto at = subjects_.find(node.name);
     if (at == subjects_.end() || at->second.boot != node.boot || at->second.exited) continue;
@@ -167,7 +164,7 @@ bool EvidenceBoard::MostAreStranded(const ClusterState& map) const {
   if (stranded_) return true;
   size_t living = 0, stranded = 0;
   for (const NodeEntry& node : map.nodes) {
-    if (!Lives(node)) continue;
+    if (!node.alive()) continue;
     ++living;
     auto at = subjects_.find(node.name);
     stranded += at != subjects_.end() && at->second.boot == node.boot &&
@@ -281,7 +278,7 @@ std::optional<Exclude> EvidenceBoard::OneOfUnlinkedPair(absl::Time now, const Cl
   for (const auto& [name, subject] : subjects_) {
     for (const auto& [observer, at] : subject.cut_off) {
       const NodeEntry* entry = map.FindNode(observer);
-      if (now - at > options_.window || entry == nullptr || !Lives(*entry)) continue;
+      if (now - at > options_.window || entry == nullptr || !entry->alive()) continue;
       reports.insert({observer, name});
       ++broken[observer];
       ++broken[name];

@@ -123,9 +123,7 @@ EvidenceShell::EvidenceShell(Self& self, ControlLinks& links, GossipShell& gossi
 Boot EvidenceShell::Current(const std::string& node, Boot boot) const {
   if (maps_.map() == nullptr || node == self_.name()) return 0;
   const NodeEntry* entry = maps_.map()->FindNode(node);
-  if (entry == nullptr || entry->boot != boot) return 0;
-  const bool lives = entry->state == NodeState::kUp || entry->state == NodeState::kDraining;
-  return lives ? boot : 0;
+  return entry != nullptr && entry->boot == boot && entry->alive() ? boot : 0;
 }
 
 absl::Time EvidenceShell::LastSign(const std::string& node) const {

@@ -55,8 +55,8 @@ kj::Promise<bool> RegisterGuard::Answers(const NodeEntry& node) {
   if (node.nonce == self_.nonce) return true;
   // Probe `node` even if it is an older process with this node's own name. The older process may
   // still run, if this process was started on a copy of the older process's data directory.
-  const bool lives = node.state == NodeState::kUp || node.state == NodeState::kDraining;
-  if (!lives || node.addresses.empty() || node.addresses.front() == self_.address) return false;
+  if (!node.alive() || node.addresses.empty() || node.addresses.front() == self_.address)
+    return false;
   return links_.ProbeAddress(node.addresses.front(), self_.options.times.probe)
       .then([this, node](Visit&& visit) {
         // A node refuses peers that have its own name, so this refusal is a sign of life.

@@ -275,8 +275,8 @@ TEST(Balance, IsOfEachShardSetByItself) {
   Do(state, Joining("g", {a}));
   Do(state, Joining("h", {t}));
   Mover(state).Run();
-  const auto of_a = SharesOf(state, state.FindRole({"default"}));
-  const auto of_t = SharesOf(state, state.FindRole({"gpu"}));
+  const auto of_a = SharesOf(state, state.FindRole(RoleEntry{"default"}.key()));
+  const auto of_t = SharesOf(state, state.FindRole(RoleEntry{"gpu"}.key()));
   for (const char* name : {"a", "b", "c", "g"}) {
     EXPECT_NEAR(of_a.at(name).copies, 45, 5) << name;
     EXPECT_EQ(of_t.at(name).copies, 0u) << name;

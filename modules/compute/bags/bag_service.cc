@@ -18,9 +18,7 @@ class BagService final : public NodeService {
   // So the node stops these tasks, and asks for new ones only when it is a member again.
   void OnMap() override {
     worker_.SetNodes(ComputeNodes(*loop_.map).size());
-    const NodeEntry* self = loop_.map->FindBoot(loop_.boot);
-    member_ =
-        self != nullptr && (self->state == NodeState::kUp || self->state == NodeState::kDraining);
+    member_ = loop_.map->IsAlive(loop_.boot);
     if (!member_) worker_.OnJobs({});
   }
   void OnJobs(const std::vector<Job>& jobs) override {

@@ -112,7 +112,7 @@ Task<std::vector<BlobInfo>> BlobBackup::List() {
 Task<uint64_t> BlobBackup::ListNode(const NodeEntry& node, std::map<Id128, BlobInfo>& found) {
   BlobPatience patience(access_.host, kAnyDurableBlob);
   BlobRequest request{.kind = BlobRequest::Kind::kList, .hold = hold_};
-  while (ServesBlobs(*access_.map, node.boot)) {
+  while (access_.map->IsAlive(node.boot)) {
     std::vector<BlobInfo> page;
     auto asking = access_.links.Ask(
         node, [&request, &page](BlobWire& wire) { return AskForBlobPage(wire, request, page); });

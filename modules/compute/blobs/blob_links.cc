@@ -48,7 +48,7 @@ Task<BlobVerdict> BlobLinks::Run(const NodeEntry& node, Talk talk) {
   // Gives up if another request has found the node silent meanwhile. Otherwise each request in the
   // queue would wait for that node in turn.
   if (peer->silences != silences) co_return BlobVerdict{BlobAnswer::kLater, "the node is silent"};
-  while (ServesBlobs(*map_, node.boot)) {
+  while (map_->IsAlive(node.boot)) {
     auto wire = TakeWire(node.boot);
     const bool was_idle = wire->is_open();
     auto talking =
@@ -95,7 +95,7 @@ Task<BlobVerdict> BlobLinks::Watch(Boot boot, BlobWire& wire) {
   while (true) {
     auto sleep = host_.timer().afterDelay(ToKj(kBlobWatchEvery));
     co_await sleep;
-    if (!ServesBlobs(*map_, boot)) co_await Fail(Disconnected(kBlobNodeGone));
+    if (!map_->IsAlive(boot)) co_await Fail(Disconnected(kBlobNodeGone));
     // The connection was reused, no answer has come, and TCP is retransmitting. A firewall may have
     // dropped the connection while it was idle. Dialing again is faster than waiting.
     if (read_before > 0 && wire.read_bytes() == read_before && wire.Repeats()) {
@@ -113,7 +113,7 @@ Task<BlobVerdict> BlobLinks::Watch(Boot boot, BlobWire& wire) {
 std::shared_ptr<BlobLinks::Peer> BlobLinks::PeerOf(Boot boot) {
   if (const auto known = peers_.find(boot); known != peers_.end()) return known->second;
   if (peers_.size() > 2 * map_->nodes.size()) {
-    std::erase_if(peers_, [&](const auto& peer) { return !ServesBlobs(*map_, peer.first); });
+    std::erase_if(peers_, [&](const auto& peer) { return !map_->IsAlive(peer.first); });
   }
   return peers_[boot] = std::make_shared<Peer>();
 }

@@ -35,11 +35,6 @@ std::vector<const NodeEntry*> BlobSources(const ClusterState& map, const Blob& b
   return sources;
 }
 
-bool ServesBlobs(const ClusterState& map, Boot boot) {
-  const NodeEntry* node = map.FindBoot(boot);
-  return node != nullptr && (node->state == NodeState::kUp || node->state == NodeState::kDraining);
-}
-
 uint64_t BlobLayoutOf(const ClusterState& map) {
   uint64_t layout = 0;
   for (const NodeEntry* node : ComputeNodes(map)) {

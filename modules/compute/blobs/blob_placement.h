@@ -26,8 +26,6 @@ inline bool CanStoreBlob(const NodeEntry& node, const Blob& blob) {
 std::vector<const NodeEntry*> BlobPlaces(const ClusterState& map, const Blob& blob);
 // Returns all nodes that may have the blob: BlobPlaces(), and then the nodes that drain.
 std::vector<const NodeEntry*> BlobSources(const ClusterState& map, const Blob& blob);
-// Returns true if the node with this boot number is UP or drains.
-bool ServesBlobs(const ClusterState& map, Boot boot);
 // Returns a hash of what decides the placement of blobs in `map`. Two maps with the same hash place
 // all blobs on the same nodes.
 uint64_t BlobLayoutOf(const ClusterState& map);

@@ -98,7 +98,7 @@ Task<void> BlobRepair::RunForEver() {
 Task<bool> BlobRepair::Round() {
   const SharedMap map = access_.map;
   const bool was_closed = access_.store->closed();
-  const bool excluded = !ServesBlobs(*map, access_.boot);
+  const bool excluded = !map->IsAlive(access_.boot);
   // This node is excluded from the cluster, so no other node would fetch its blobs. If it
   // is also draining (its store is closed), keep them queued until it is a member again.
   if (excluded && was_closed) co_return false;

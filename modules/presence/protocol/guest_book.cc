@@ -31,11 +31,6 @@ std::string EncodeRow(const T& value) {
 Head DecodeHead(std::string_view row) { return DecodeRow<wire::GuestHead, Head>(row); }
 std::string EncodeHead(const Head& head) { return EncodeRow<wire::GuestHead>(head); }
 
-bool IsAlive(Boot node, const ClusterState& map) {
-  const NodeEntry* entry = map.FindBoot(node);
-  return entry && (entry->state == NodeState::kUp || entry->state == NodeState::kDraining);
-}
-
 GuestBook::GuestBook(Rows rows, absl::Duration grace, uint64_t nonce)
     : rows_(rows),
       grace_ms_(absl::ToInt64Milliseconds(grace)),
@@ -88,7 +83,7 @@ void GuestBook::Advance(absl::Time wall_now, const ClusterState& map) {
   const bool restored = std::exchange(head_.cluster, map.cluster) != map.cluster;
   bool ended = false;
   for (SeatNode& node : head_.nodes) {
-    if (node.ended_ms != kNeverMs || (!restored && IsAlive(node.boot, map))) continue;
+    if (node.ended_ms != kNeverMs || (!restored && map.IsAlive(node.boot))) continue;
     node.ended_ms = now_ms_;
     ended = true;
   }

@@ -20,7 +20,6 @@ namespace troupe::presence {
 
 Head DecodeHead(std::string_view row);
 std::string EncodeHead(const Head& head);
-bool IsAlive(Boot node, const ClusterState& map);
 
 class GuestBook {
  public:

@@ -113,7 +113,7 @@ std::optional<kj::Exception> PresencePart::WhyNoRoomFor(const std::string& user)
 }
 
 Payload PresencePart::Enter(const Report& report) {
-  if (map().version < report.map_version || !IsAlive(report.boot, map()))
+  if (map().version < report.map_version || !map().IsAlive(report.boot))
     return AnswerOf(wire::SeatAnswer::AGAIN);
   // OnJoin() has no caller who could pay for the actor or topic that it may create.
   if (Book().head().guests == 0 && actor_.kept.state->empty())

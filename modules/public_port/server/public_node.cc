@@ -21,9 +21,7 @@ constexpr size_t kPublicConnectionBytes = 24 << 10;  // Twice as many with TLS.
 // A node that drains keeps its sockets: if they all moved while its shards do, both would crawl.
 bool IsInCluster(NodeSelf& node) {
   const SharedMap map = node.membership().map();
-  const NodeEntry* entry = map == nullptr ? nullptr : map->FindBoot(node.boot());
-  if (entry == nullptr || node.membership().IsStranded()) return false;
-  return entry->state == NodeState::kUp || entry->state == NodeState::kDraining;
+  return map != nullptr && map->IsAlive(node.boot()) && !node.membership().IsStranded();
 }
 
 kj::Promise<void> WhenZero(kj::Timer& timer, const std::atomic<size_t>& count) {

@@ -255,10 +255,7 @@ std::vector<Watched> WatchTable::TakeWatched() {
 
 std::optional<Notice::Why> EndShown(const Watched& watch, const ClusterState& map) {
   if (watch.is_node()) {
-    const auto* node = watch.since == 0 ? nullptr : map.FindBoot(watch.since);
-    const bool there =
-        node != nullptr && (node->state == NodeState::kUp || node->state == NodeState::kDraining);
-    return there ? std::nullopt : std::optional(Notice::Why::kNodeGone);
+    return map.IsAlive(watch.since) ? std::nullopt : std::optional(Notice::Why::kNodeGone);
   }
   if (watch.since == 0 || watch.shard >= map.shards.size()) return std::nullopt;
   const auto& entry = map.shards[watch.shard];

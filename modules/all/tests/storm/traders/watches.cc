@@ -95,8 +95,7 @@ class Watches final : public Trade {
     const auto map = floor_.bed().NewestMap();
     const NodeEntry* entry = map ? map->FindNode(node) : nullptr;
     if (entry == nullptr) return {};
-    return {entry->boot, entry->generation,
-            entry->state == NodeState::kUp || entry->state == NodeState::kDraining};
+    return {entry->boot, entry->generation, entry->alive()};
   }
 
   bool Judge(const TraderBooks& books, Look look) override {
