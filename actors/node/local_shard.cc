@@ -68,7 +68,6 @@ void LocalShard::OnMap(const ClusterState& map, const ClusterState* before) {
 }
 
 void LocalShard::OnMessage(absl::Time now, CopyId from, const ReplicaMessage& message) {
-  if (restoring()) return;  // The message will be sent again.
   Do([&](auto& out) { replica_.OnMessage(now, from, message, out); });
   if (replica_.epoch() != 0 && !replica_.steady()) worker_.Touch(shard_);
 }

@@ -68,7 +68,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
 
   // `before` is the previous map if it has the same nodes and shard sets, or else null.
   void OnMap(const ClusterState& map, const ClusterState* before = nullptr);
-  void OnMessage(absl::Time now, CopyId from, const ReplicaMessage& message);
+  void OnMessage(absl::Time now, CopyId from, const ReplicaMessage& message);  // Not restoring().
   void OnConfirmed(uint64_t id, const ClusterState& map);
   // Called while this copy serves, when the bugs of one of its actors have changed (P8.4).
   void OnQuarantine(const ActorId& actor);

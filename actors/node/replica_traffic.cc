@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/state/replica_mutations.h"
+#include "troupe/membership/map/limits.h"
 #include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/work.h"
 
@@ -32,6 +33,8 @@ size_t Enqueue(const ReplicaMessage& message, std::string& queue) {
   message.AppendTo(queue);
   return queue.size() > kReplicaFrameBytes ? before : 0;
 }
+
+bool TakesMessages(const LocalShard* copy) { return copy != nullptr && !copy->restoring(); }
 
 void Write(const HealthReport& report, wire::ReplicaFrame::Builder out) {
   out.setWriteMicros(static_cast<uint32_t>(
@@ -235,6 +238,7 @@ void ReplicaTraffic::EndTurn() {
   ending_.EraseIf([&](ShardId shard) {
     Spend(self_.host.clock(), Work::kShard);
     if (auto* shard_copy = copies_.Find(shard)) shard_copy->EndLoopTurn(now);
+    if (!early_.empty()) AnswerEarlyRequest(shard);  // Its first map touches a copy.
     unsent_.Insert(shard);
     return true;
   });
@@ -360,33 +364,31 @@ void ReplicaTraffic::HandleMessages(Frame& frame, CopyId from) {
     Spend(self_.host.clock(), Work::kState, bytes);
     self_.memory.OnTaken(bytes);
     auto* shard_copy = copies_.Find(message.shard);
-    if (shard_copy == nullptr) {
-      const bool may_wait = replying_on_ != nullptr && message.primary == from &&
-                            message.shard < copies_.all().size();
+    if (message.primary == from) copies_.HearFromPrimary(message.shard);
+    if (!TakesMessages(shard_copy)) {  // The sender repeats what is dropped here.
+      const bool may_wait =
+          replying_on_ != nullptr && message.primary == from && message.shard < kShardsMax;
       if (may_wait && std::holds_alternative<ReportRequest>(message.body))
         early_.insert_or_assign(message.shard, EarlyRequest{replying_on_, message});
       continue;
     }
     if (!early_.empty()) early_.erase(message.shard);  // It must not follow a newer message.
-    if (message.primary == from) copies_.HearFromPrimary(message.shard);
     // A lease may be granted from any time after it was asked for, but it is relied on only by the
     // present time (P4.1).
     shard_copy->OnMessage(message.primary == from ? arrived : self_.Now(), from, message);
   }
 }
 
-void ReplicaTraffic::AnswerEarlyRequests() {
-  for (auto& [shard, request] : std::exchange(early_, {})) {
-    auto* shard_copy = copies_.Find(shard);
-    if (shard_copy == nullptr) {
-      early_.emplace(shard, std::move(request));
-      continue;
-    }
-    replying_on_ = request.link;
-    KJ_DEFER(replies_.clear(); replying_on_ = nullptr);
-    shard_copy->OnMessage(self_.Now(), request.message.primary, request.message);
-    if (!replies_.empty()) Reply(replies_.size(), 0);
-  }
+void ReplicaTraffic::AnswerEarlyRequest(ShardId shard) {
+  LocalShard* const shard_copy = copies_.Find(shard);
+  if (!TakesMessages(shard_copy)) return;
+  const auto early = early_.extract(shard);
+  if (early.empty()) return;
+  const auto& [link, message] = early.mapped();
+  replying_on_ = link;
+  KJ_DEFER(replies_.clear(); replying_on_ = nullptr);
+  shard_copy->OnMessage(self_.Now(), message.primary, message);
+  if (!replies_.empty()) Reply(replies_.size(), 0);
 }
 
 // Called when a node has acknowledged a frame with snapshots for learners. The next such frame is

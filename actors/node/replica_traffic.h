@@ -36,9 +36,6 @@ class ReplicaTraffic {
 
   // Keeps a link to each node in the newest cluster map.
   void OnMap();
-  // A primary may know of a new copy before this node does. Its request then waits for the map that
-  // makes the copy, because it would be repeated only after `resend_after`.
-  void AnswerEarlyRequests();
   // Notes that the copy of `shard` may have messages to send. They are sent at the end of this turn
   // of the event loop.
   void Touch(ShardId shard);
@@ -91,6 +88,8 @@ class ReplicaTraffic {
     uint64_t acknowledges;
   };
 
+  // A primary may ask a new copy before this node has made it, or has read it from the disk. The
+  // request then waits, because it would be repeated only after `resend_after`.
   struct EarlyRequest {
     Link* link;
     ReplicaMessage message;
@@ -107,6 +106,7 @@ class ReplicaTraffic {
   void SendFrame(Link& link, std::string& queue, size_t bytes, uint64_t number,
                  uint64_t acknowledges = 0);
   void HandleMessages(Frame& frame, CopyId from);
+  void AnswerEarlyRequest(ShardId shard);
   void OnSnapshotsTaken(Peer& peer);
 
   WorkerSelf& self_;

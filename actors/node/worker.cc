@@ -79,7 +79,6 @@ void Worker::OnMap(SharedMap map, Introduction introduction) {
   traffic_.OnMap();
   inbound_.OnMap(before.get());
   copies_.OnMap(before.get());
-  traffic_.AnswerEarlyRequests();
   router_.OnMap(std::move(map));
   for (const ActorId& actor : blamed) {
     if (LocalShard* shard = ServingCopyOf(actor)) shard->OnQuarantine(actor);

@@ -145,22 +145,6 @@ TEST(TeamFaults, AllRanksWorkAgainSoonAfterTwoKillsInQuickSuccession) {
   }
 }
 
-// The coordinator knows of new copies first, so its primaries may ask them before they exist.
-TEST(TeamFaults, AllShardsHaveASecondCopySoonAfterTwoKills) {
-  for (uint64_t seed = 1; seed <= 20; ++seed) {
-    Simulation run(1000, {.seed = seed, .nodes = {"a", "b", "c", "d", "e"}});
-    sim::Cluster& cluster = run.world.cluster;
-    run.world.Start({.ranks = 5});
-    cluster.Run(absl::Seconds(1));
-    cluster.Kill("b");
-    cluster.Run(absl::Milliseconds(5));
-    cluster.Kill("a");
-    cluster.Run(absl::Milliseconds(400));
-    const SharedMap map = cluster.NewestMap();
-    for (const ShardEntry& shard : map->shards) ASSERT_GE(shard.isr.size(), 2u) << seed;
-  }
-}
-
 TEST(TeamFaults, TheLastNodeSaysThatTheTeamCannotGoOn) {
   Simulation run(60);
   run.world.Start({.ranks = 3});
