@@ -183,10 +183,18 @@ class RankProcess final : public RankKeeper, private FdWatcher::Observer {
     Post([why](RankEvents& to, uint32_t) { to.OnKilled(why); });
   }
 
-  // A wrapper may exit with any code. If its rank has vanished without a word, that was killed.
-  int StatusOfRank(int status) const {
-    return wrapped_pid_ && !has_left_ && !abort_ && WIFEXITED(status) ? W_EXITCODE(0, signal_)
-                                                                      : status;
+  // A wrapper may exit with any code. If its rank has vanished without a word, that was killed. But
+  // after MPI_Finalize() it may also have called _exit(), and would do so after each restart.
+  int StatusOfRank(int status) {
+    if (!wrapped_pid_ || abort_ || !WIFEXITED(status)) return status;
+    if (!has_left_ || !stack_.empty()) return W_EXITCODE(0, signal_);
+    if (!WasKilled(status)) {
+      const std::string why = WithRank(
+          "its wrapper hides whether it was killed after MPI_Finalize(), or called _exit(); check "
+          "its results");
+      std::fprintf(stderr, "troupe: %s\n", why.c_str());
+    }
+    return status;
   }
 
   // A script around the program tells of a signal by an exit code, as shells do.

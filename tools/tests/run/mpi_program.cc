@@ -3,7 +3,7 @@
 // It does 200 steps, saves every tenth, and prints a number that depends on each of them and on its
 // standard input. After step 50 it prints "holds at PID", and waits while the file "hold" exists.
 // Then rank 1 does what the argument says: crash, crash-once, vanish-once, exit or abort. With
-// "return", rank 1 ends with 5.
+// "return", rank 1 ends with 5, and with "late-SIGNAL" by that signal, both after MPI_Finalize().
 #include <mpi.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -47,5 +47,6 @@ int main(int argc, char** argv) {
   }
   if (rank == 0) std::printf("%a\n", sum);
   MPI_Finalize();
+  if (rank == 1 && how.starts_with("late-")) std::raise(std::atoi(&how[5]));
   return rank == 1 && how == "return" ? 5 : 0;
 }

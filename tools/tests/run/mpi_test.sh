@@ -37,6 +37,9 @@ a_wrapper_may_hide_how_its_rank_has_ended() {
   run 139 -n 4 sh -c '"$0" crash | cat' "$program"
   run 1 -n 4 sh -c '"$0" exit | cat' "$program"
   ! grep -q "starts again" "$err" || fail "an exit was taken for a kill"
+  run 0 -n 4 sh -c '"$0" late-9 | cat' "$program"
+  says "rank 1 .* hides whether it was killed after MPI_Finalize"
+  run 139 -n 4 sh -c '"$0" late-11 | cat' "$program"
 }
 
 ends_if_a_rank_never_joins_the_others() {
