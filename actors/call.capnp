@@ -241,6 +241,7 @@ struct StatusFrame {
   longTurns @17 :List(LongTurn);  # Some methods that have been running for long.
   failedCalls @18 :List(FailedCall);
   top @19 :List(TopEntry);
+  serving @20 :UInt64;       # How many shards the node serves as their primary.
 
   struct TopEntry {
     # See actors/node/top_entry.h. Entries of unknown kinds are ignored.

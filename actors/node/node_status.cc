@@ -43,6 +43,7 @@ kj::Promise<Payload> Node::Impl::CollectStatus() {
     out.setNotice(absl::StrJoin(notices, ". ").c_str());
     out.setActors(sum.activations);
     out.setStoredActors(sum.stored_actors);
+    out.setServing(sum.serving);
     out.setCalls(sum.answered);
     out.setSuspended(sum.suspended);
     auto suspended = out.initSuspendedActors(static_cast<unsigned>(sum.suspended_actors.size()));

@@ -356,6 +356,7 @@ void WorkerStatus::Add(const WorkerStatus& more) {
   refused_lately += more.refused_lately;
   activations += more.activations;
   stored_actors += more.stored_actors;
+  serving += more.serving;
   restoring += more.restoring;
   closed += more.closed;
   unchecked += more.unchecked;
@@ -405,6 +406,7 @@ WorkerStatus Worker::status() const {
     shard_copy->activations().AddLongTurns(now, out.long_turns, kLongTurnsShown);
     out.activations += shard_copy->activations().size();
     out.stored_actors += shard_copy->stored_actors();
+    out.serving += serves;
     out.restoring += shard_copy->restoring();
     out.closed += shard_copy->closed();
     out.set_back += shard_copy->lost_calls();

@@ -41,6 +41,7 @@ namespace troupe {
 struct WorkerStatus {
   uint64_t activations = 0;
   uint64_t stored_actors = 0;
+  uint64_t serving = 0;    // Primaries that have begun to serve.
   uint64_t restoring = 0;  // Copies whose data on disk is still being read.
   uint64_t closed = 0;     // See LocalShard::closed().
   uint64_t unchecked = 0;  // Primaries that wait to be compared with another copy (P3.27).

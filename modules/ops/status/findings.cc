@@ -251,6 +251,14 @@ void FindMissingCopies(const StatusReport& report, std::vector<Finding>& out) {
   }
 }
 
+// Every new primary needs a moment. It reports a shard as stalled only if that lasts.
+void FindStartingShards(const StatusReport& report, std::vector<Finding>& out) {
+  if (report.starting == 0 || !report.stalled.empty()) return;
+  out.push_back(
+      {Grade::kWarning, absl::StrCat(Count(report.starting, "shard"),
+                                     report.starting == 1 ? " is" : " are", " starting")});
+}
+
 void FindUnequalTrust(const StatusReport& report, std::vector<Finding>& out) {
   std::map<uint64_t, std::vector<std::string>> nodes;  // By fingerprint.
   for (const NodeRow& node : report.nodes) {
@@ -296,6 +304,7 @@ std::vector<Finding> FindingsOf(const StatusReport& report) {
   FindMissingCopies(report, out);  // After the notices of the nodes, which may name the cause.
   FindAbandonedTypes(report, out);
   FindFailedCalls(report, out);
+  FindStartingShards(report, out);
   std::ranges::stable_sort(out, std::ranges::greater(), &Finding::grade);
   if (out.empty()) {
     out.push_back({Grade::kGood,

@@ -125,6 +125,7 @@ Json JsonOfShards(const StatusReport& report) {
                        {"waiting_shards", report.waiting_shards},
                        {"lost_shards", report.lost_shards},
                        {"stalled_shards", stalled},
+                       {"starting", report.starting},
                        {"under_replicated", report.under_replicated},
                        {"isr_sizes", sizes}});
 }

@@ -140,6 +140,7 @@ NodeAnswer ReadAnswer(const Payload& payload) {
   answer.map_version = frame.getMapVersion();
   answer.actors = frame.getActors();
   answer.stored_actors = frame.getStoredActors();
+  answer.serving = frame.getServing();
   answer.calls = frame.getCalls();
   answer.suspended = frame.getSuspended();
   for (auto actor : frame.getSuspendedActors()) answer.suspended_actors.push_back(ShownText(actor));
@@ -268,6 +269,8 @@ StatusReport MakeStatusReport(const ClusterState& map, const std::vector<NodeAns
       report.events = events;
     }
     if (node.state == "excluded") continue;  // It may not know yet that others have its shards.
+    if (node.answer.trouble.empty())
+      report.starting += node.primaries - std::min(node.primaries, node.answer.serving);
     const auto& stalled = node.answer.stalled;
     report.stalled.insert(report.stalled.end(), stalled.begin(), stalled.end());
   }

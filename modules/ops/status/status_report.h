@@ -42,6 +42,7 @@ struct NodeAnswer {
   uint64_t map_version = 0;
   uint64_t actors = 0;         // Actors that are active on this node.
   uint64_t stored_actors = 0;  // Actors of which this node has a copy.
+  uint64_t serving = 0;        // Shards that this node serves as their primary.
   uint64_t calls = 0;          // Calls answered since the node started.
   uint64_t suspended = 0;      // Actors that are suspended because they failed too often.
   std::vector<std::string> suspended_actors;  // Some suspended actors, as "TYPE/KEY: reason".
@@ -117,6 +118,8 @@ struct StatusReport {
   std::vector<ShardId> waiting_shards;
   std::vector<ShardId> lost_shards;
   std::vector<StalledShard> stalled;  // Sorted by shard number.
+  // Number of shards that their primary in the map does not serve yet. It may still lack that map.
+  uint64_t starting = 0;
   // Number of shards with fewer in-sync copies than `config.replicas`, although enough nodes for
   // more copies are up.
   uint64_t under_replicated = 0;
@@ -146,7 +149,8 @@ struct StatusReport {
   // Returns true if each shard has a primary that answers, each shard has as many copies as are
   // possible, and no node is in `gone`.
   bool healthy() const {
-    return no_primary == 0 && lost == 0 && under_replicated == 0 && gone.empty() && stalled.empty();
+    return no_primary == 0 && lost == 0 && under_replicated == 0 && starting == 0 && gone.empty() &&
+           stalled.empty();
   }
 };
 

@@ -105,6 +105,7 @@ std::string ShardLine(const StatusReport& report, Paint paint) {
   add(report.lost, "LOST");
   add(report.no_primary, "without a primary");
   add(report.stalled.size() + report.unled.size(), "that answer nobody");
+  if (report.stalled.empty()) add(report.starting, "that are starting");
   add(report.under_replicated, "with too few copies");
   if (!report.gone.empty()) {
     absl::StrAppend(&troubles, troubles.empty() ? "" : ", ",

@@ -122,6 +122,7 @@ NodeAnswer AnswerWith(const char* node, uint64_t boot, uint64_t quick, uint64_t 
   NodeAnswer answer;
   answer.node = node;
   answer.boot = boot;
+  answer.serving = 6;
   answer.members = {{"a", "alive"}, {"b", "alive"}, {"c", "alive"}};
   CallTotals& calls = answer.call_figures[7];
   calls.took[0] = quick;  // At most 0.1 ms.

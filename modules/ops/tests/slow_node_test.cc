@@ -105,6 +105,21 @@ class SlowNodeTest : public ClusterFixture {
   std::map<ActorId, Times> took_;
 };
 
+TEST_P(SlowNodeTest, ANewClusterIsNotHealthyUntilAllDisksAreRead) {
+  registry_.Host<VaultActor>();
+  cluster_ = std::make_unique<sim::Cluster>(Options(), registry_);
+  cluster_->world().disk("b").Set(SimDiskFault::kReadsStall);
+  client_ = &cluster_->AddClient("client");
+  ASSERT_TRUE(cluster_->RunUntil([&] { return cluster_->NewestMap() != nullptr; }));
+  Add("a counter is not durable");
+  cluster_->Run(Milliseconds(50));  // Now all nodes have the map, and only durable shards wait.
+  const auto report = [&] { return cluster_->Await(AskForStatus(*client_, Seconds(1))); };
+  EXPECT_EQ(report().starting, Options().config.shards);
+  cluster_->world().disk("b").Clear(SimDiskFault::kReadsStall);
+  cluster_->Run(Seconds(1));
+  EXPECT_TRUE(report().healthy());
+}
+
 TEST_P(SlowNodeTest, LossOnAllLinksDoesNotMakeTheBusyNodesSlow) {
   auto options = Options();
   options.world.link.loss = 0.04;

@@ -45,6 +45,7 @@ NodeAnswer AnswerOf(const char* node) {
   answer.coordinator = "b";
   answer.map_version = 7;
   answer.actors = 10;
+  answer.serving = 4;
   answer.members = {{"a", "alive"}, {"b", "alive"}, {"c", "alive"}};
   return answer;
 }
@@ -61,6 +62,15 @@ TEST(StatusReport, CountsWhatEachNodeHas) {
   EXPECT_EQ(report.coordinator, "b");
   EXPECT_THAT(report.isr_sizes, ElementsAre(Pair(3, 4)));
   EXPECT_TRUE(report.healthy());
+}
+
+TEST(StatusReport, IsNotHealthyUntilEachPrimaryServes) {
+  auto answers = Answers();
+  answers[0].serving = 1;  // Of its two shards.
+  const auto report = MakeStatusReport(Cluster(), answers);
+  EXPECT_FALSE(report.healthy());
+  EXPECT_EQ(Summary(report), "1 shard is starting.");
+  EXPECT_THAT(ToTable(report, Paint::kPlain), HasSubstr("health   1 that are starting"));
 }
 
 // ---- Summary(): what is wrong, since when, and what would help
