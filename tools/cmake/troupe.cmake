@@ -67,6 +67,15 @@ function(troupe_join_sources target)
   endif()
 endfunction()
 
+# The options for code that need not be fast. From g++ 13 on, the precompiled header fits only with
+# two flags that -O2 implies on x86.
+include(CheckCXXCompilerFlag)
+check_cxx_compiler_flag(-munroll-only-small-loops TROUPE_UNROLLS_SMALL_LOOPS)
+set(TROUPE_COLD_OPTIONS -O1)
+if(TROUPE_UNROLLS_SMALL_LOOPS)
+  list(APPEND TROUPE_COLD_OPTIONS -munroll-only-small-loops -mvzeroupper)
+endif()
+
 # Lets a large `target` join the sources of each folder, so that their templates are compiled once.
 # Further arguments name folders whose code no call passes. -O1 compiles them in 60 % of the time.
 function(troupe_join_by_folder target)
@@ -86,7 +95,7 @@ function(troupe_join_by_folder target)
   foreach(folder ${ARGN})
     set_source_files_properties(
       ${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${target}.dir/Unity/unity_in_${folder}_cxx.cxx
-      PROPERTIES COMPILE_OPTIONS $<$<CONFIG:Release>:-O1>)
+      PROPERTIES COMPILE_OPTIONS "$<$<CONFIG:Release>:${TROUPE_COLD_OPTIONS}>")
   endforeach()
 endfunction()
 
