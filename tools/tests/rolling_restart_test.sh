@@ -29,8 +29,8 @@ supervise() {
 }
 for i in 1 2 3; do supervise "$i" & done
 whole() { "$command" status --nodes "$seeds" --json 2>/dev/null | grep -q '"healthy":true,"nodes_up":3,'; }
-for _ in {1..300}; do ! whole || break; sleep 0.1; done
-whole
+await_whole() { for _ in {1..300}; do whole && return; sleep 0.1; done; return 1; }
+await_whole
 
 touch "$work/count"
 { while [[ -e $work/count ]]; do "$caller" ${seeds//,/ }; done; } >"$work/counted" 2>"$work/failed" &
