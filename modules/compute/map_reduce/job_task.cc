@@ -1,6 +1,7 @@
 #include "troupe/compute/map_reduce/job_task.h"
 
 #include "troupe/compute/bag.h"
+#include "troupe/compute/blob_files.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/host.h"
 
