@@ -229,9 +229,8 @@ void Router::OnMap(SharedMap map) {
         // has a new process. Do not wait for the end of the link, which may not be reported (P1.6).
         if (node == nullptr) return !here;
         if (!here && node->boot != call.lane->boot) return true;
-        const bool gone = node->state == NodeState::kExcluded || node->state == NodeState::kLeft;
-        return gone && (IsObserverKey(actor.key) || IsPoolKey(actor.key) ||
-                        newest.shards[ShardOf(actor, newest)].primary != node->boot);
+        return !node->alive() && (IsObserverKey(actor.key) || IsPoolKey(actor.key) ||
+                                  newest.shards[ShardOf(actor, newest)].primary != node->boot);
       },
       "the node was given up by the cluster");
   PumpStalled();

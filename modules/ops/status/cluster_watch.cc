@@ -86,8 +86,7 @@ bool ClusterWatch::HasNews(absl::Time now) {
   if (reports_ == 0) {  // Wait for the first answers of all nodes that should answer.
     const bool heard = std::ranges::all_of(map_->nodes, [this](const NodeEntry& node) {
       const auto peer = peers_.find(node.name);
-      return node.state == NodeState::kExcluded || node.state == NodeState::kLeft ||
-             (peer != peers_.end() && !peer->second.answer.node.empty());
+      return !node.alive() || (peer != peers_.end() && !peer->second.answer.node.empty());
     });
     return heard || !silent_.empty();
   }
