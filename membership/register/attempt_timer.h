@@ -60,6 +60,12 @@ class AttemptTimer {
   // proposer may try again.
   void OnLoss(absl::Time now);
 
+  // Call this when a request of this attempt will get no answer. However slow the voters have been,
+  // it is repeated soon, because its link or voter may work again at any moment.
+  void OnDropped(absl::Time now) { repeats_ = std::min(repeats_, now + timings_.attempt); }
+  void OnRepeated() { repeats_ = absl::InfiniteFuture(); }
+
+  absl::Time repeats() const { return repeats_; }  // When to repeat the dropped requests.
   absl::Time ends() const { return ends_; }
   // How often another proposer has won during this proposal.
   int losses() const { return losses_; }
@@ -78,6 +84,7 @@ class AttemptTimer {
   Random random_;
   absl::Time asked_;  // When the proposer sent its last request.
   absl::Time ends_;
+  absl::Time repeats_ = absl::InfiniteFuture();
   absl::Duration needed_;                       // How long the voters have needed lately to answer.
   absl::Time measured_ = absl::InfinitePast();  // When needed_ was last set.
   std::map<uint64_t, GivenUp> given_up_;  // The last ballots that were given up, by their rounds.

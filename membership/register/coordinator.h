@@ -68,6 +68,9 @@ class Coordinator {
 
   Effects OnCommands(absl::Time now, AskerId asker, std::vector<CommandItem> items);
   Effects OnReply(absl::Time now, const VoterId& from, const VoterReply& reply);
+  void OnDropped(absl::Time now, const RegisterProposer::Send& send) {
+    proposer_.OnDropped(now, send);
+  }
   // Call this with each request that another node's proposer sends to this node's voter.
   Effects Overhear(absl::Time now, const VoterRequest& request);
   // Call this when the link to `node` broke. This voter stops yielding to that node's proposer.

@@ -25,9 +25,13 @@ void AddVoters(const RegisterValue& value, VoterSet& voters) {
 }
 
 void VoterReplies::Ask(VoterSet voters) {
+  *this = {};
   asked_ = std::move(voters);
-  agreed_.clear();
-  refused_.clear();
+}
+
+std::map<VoterId, VoterRequest> VoterReplies::TakeDropped() {
+  for (const auto& [voter, request] : dropped_) repeated_.insert(voter);
+  return std::exchange(dropped_, {});
 }
 
 VoterSet VoterReplies::NotRefused() const {

@@ -5,6 +5,7 @@
 // voters (docs/protocol.md P2.4).
 #pragma once
 
+#include <map>
 #include <set>
 #include <vector>
 
@@ -30,9 +31,13 @@ class VoterReplies {
   void Ask(VoterSet voters);
   void Agree(const VoterId& voter) { agreed_.insert(voter); }
   void Refuse(const VoterId& voter) { refused_.insert(voter); }
+  void Drop(const VoterId& voter, const VoterRequest& request) { dropped_[voter] = request; }
+  // Returns the requests that were dropped. Their voters then count as repeated().
+  std::map<VoterId, VoterRequest> TakeDropped();
 
   const VoterSet& asked() const { return asked_; }
   const VoterSet& agreed() const { return agreed_; }
+  const VoterSet& repeated() const { return repeated_; }
   // Returns the voters that were asked and have not refused: they have agreed, or still may.
   VoterSet NotRefused() const;
 
@@ -40,6 +45,8 @@ class VoterReplies {
   VoterSet asked_;
   VoterSet agreed_;
   VoterSet refused_;
+  std::map<VoterId, VoterRequest> dropped_;
+  VoterSet repeated_;
 };
 
 }  // namespace troupe

@@ -135,7 +135,7 @@ void RegisterProposer::SendAccept(const VoterId& voter, Effects& out) const {
 }
 
 void RegisterProposer::On(absl::Time now, const VoterId& from, const AcceptedReply&, Effects& out) {
-  if (phase_ != Phase::kWritingBack && phase_ != Phase::kProposing) return;
+  if (!writes()) return;
   replies_.Agree(from);
   const VoterSet due = write_.TakeHeldBack(replies_.agreed());
   if (!due.empty()) timer_.Restart(now);
@@ -170,7 +170,11 @@ void RegisterProposer::TellChosen(Effects& out) const {
 }
 
 void RegisterProposer::On(absl::Time now, const VoterId& from, const RejectedReply& reply,
-                          Effects&) {
+                          Effects& out) {
+  // The voter's promise was lost, and it gives none twice (P2.1).
+  if (phase_ == Phase::kPreparing && reply.promised == ballot_ &&
+      replies_.repeated().contains(from))
+    return SendPrepares(now, out);
   // The voter has rejected a request, because it has promised a higher ballot. If that ballot is
   // this proposer's own, a later request of this proposer has only arrived before an earlier one.
   // Then no other proposer competes, and the rejection does not matter.
@@ -209,6 +213,16 @@ RegisterProposer::Effects RegisterProposer::OnReply(absl::Time now, const VoterI
   return out;
 }
 
+void RegisterProposer::OnDropped(absl::Time now, const Send& send) {
+  const auto* prepare = std::get_if<PrepareRequest>(&send.request);
+  const auto* accept = std::get_if<AcceptRequest>(&send.request);
+  const bool awaited = writes() ? accept != nullptr && accept->ballot == ballot_
+                                : prepare != nullptr && prepare->ballot == ballot_;
+  if (!awaited) return;
+  replies_.Drop(send.to, send.request);
+  timer_.OnDropped(now);
+}
+
 RegisterProposer::Effects RegisterProposer::Tick(absl::Time now) {
   Effects out;
   if (!busy()) return out;
@@ -220,7 +234,15 @@ RegisterProposer::Effects RegisterProposer::Tick(absl::Time now) {
     if (phase_ != Phase::kBackingOff) OnSilence(now);
     if (now >= timer_.ends()) SendPrepares(now, out);
   }
+  if (now >= timer_.repeats()) RepeatDropped(out);
   return out;
+}
+
+// The requests stay exactly as they were, so a repeat is as harmless as a late message.
+void RegisterProposer::RepeatDropped(Effects& out) {
+  timer_.OnRepeated();
+  if (phase_ != Phase::kPreparing && !writes()) return;
+  for (const auto& [voter, request] : replies_.TakeDropped()) out.send.push_back({voter, request});
 }
 
 // Called when the voters' time to answer is over.
@@ -231,11 +253,11 @@ void RegisterProposer::OnSilence(absl::Time now) {
 }
 
 bool RegisterProposer::WritesAbove(const Ballot& other) const {
-  return (phase_ == Phase::kWritingBack || phase_ == Phase::kProposing) && ballot_ > other;
+  return writes() && ballot_ > other;
 }
 
 absl::Time RegisterProposer::wake() const {
-  return busy() ? std::min(deadline_, timer_.ends()) : absl::InfiniteFuture();
+  return busy() ? std::min({deadline_, timer_.ends(), timer_.repeats()}) : absl::InfiniteFuture();
 }
 
 void RegisterProposer::Cancel() {

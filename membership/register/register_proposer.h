@@ -54,6 +54,8 @@ class RegisterProposer {
   Effects Start(absl::Time now, absl::Time deadline, Change change);
   // The caller must have checked that the reply comes from the voter `from`.
   Effects OnReply(absl::Time now, const VoterId& from, const VoterReply& reply);
+  // Call this when `send` will get no answer, because its link or its voter has failed.
+  void OnDropped(absl::Time now, const Send& send);
   Effects Tick(absl::Time now);  // Acts on time limits. Call at or after wake().
   absl::Time wake() const;       // When to call Tick(). InfiniteFuture when idle.
   void Cancel();                 // Forgets the proposal. The new value may still be chosen.
@@ -88,6 +90,7 @@ class RegisterProposer {
   void OnPrepared(absl::Time now, Effects& out);
   void OnWritten(absl::Time now, Effects& out);
   void TellChosen(Effects& out) const;
+  void RepeatDropped(Effects& out);
   void OnSilence(absl::Time now);
   void BackOff(absl::Time now);
   void Finish(absl::StatusOr<ValuePtr> outcome, Effects& out);
@@ -98,6 +101,7 @@ class RegisterProposer {
   void On(absl::Time now, const VoterId& from, const SupersededReply& reply, Effects& out);
 
   Ballot NextBallot();
+  bool writes() const { return phase_ == Phase::kWritingBack || phase_ == Phase::kProposing; }
   bool CanStillSucceed() const;
 
   const std::string node_;

@@ -70,16 +70,14 @@ kj::Promise<void> RegisterShell::OnVoterRequest(wire::VoterRequest::Reader in,
   if (message->to != ours) return kj::READY_NOW;  // Meant for an earlier process of this name.
   if (!VotesIn(message->generation)) return kj::READY_NOW;
   voter_.Enter(message->generation);
-  auto voted = kj::newPromiseAndFulfiller<VoterReply>();
+  auto voted = kj::newPromiseAndFulfiller<std::optional<VoterReply>>();
   auto fulfiller = std::make_shared<decltype(voted.fulfiller)>(kj::mv(voted.fulfiller));
   voter_.Vote(message->request,
-              [fulfiller](VoterReply reply) { (*fulfiller)->fulfill(std::move(reply)); });
+              [fulfiller](auto reply) { (*fulfiller)->fulfill(std::move(reply)); });
   if (coordinator_) Do(coordinator_->Overhear(self_.Now(), message->request));
-  return voted.promise.then(
-      [ours, out](VoterReply&& reply) mutable {
-        Write(AddressedReply{ours, std::move(reply)}, out.initReply());
-      },
-      [](kj::Exception&&) {});  // The voter gives no answer, and has dropped the fulfiller.
+  return voted.promise.then([ours, out](std::optional<VoterReply>&& reply) mutable {
+    if (reply) Write(AddressedReply{ours, *std::move(reply)}, out.initReply());
+  });
 }
 
 // ---- The proposer.
@@ -105,7 +103,7 @@ void RegisterShell::OnNewMap() {
   // Tell this node's own voter the chosen value, so that the voter can answer proposers that do not
   // know it yet (P2.3).
   if (VotesIn(maps_.map()->generation)) {
-    voter_.Vote(ChosenNotice{{}, maps_.value()}, [](VoterReply) {});
+    voter_.Vote(ChosenNotice{{}, maps_.value()}, [](auto&&) {});
   }
   ResolveWaiters();
 }
@@ -124,10 +122,8 @@ void RegisterShell::Send(const RegisterProposer::Send& send) {
   if (send.to == self_.voter()) {
     Later([this, send] {
       if (!VotesIn(maps_.map()->generation)) return;
-      voter_.Vote(send.request, [this, from = send.to](VoterReply reply) {
-        Later([this, from, reply = std::move(reply)] {
-          Do(coordinator_->OnReply(self_.Now(), from, reply));
-        });
+      voter_.Vote(send.request, [this, send](std::optional<VoterReply> reply) {
+        Later([this, send, reply = std::move(reply)] { OnVoted(send, reply); });
       });
     });
     return;
@@ -135,15 +131,20 @@ void RegisterShell::Send(const RegisterProposer::Send& send) {
   const std::string& node = send.to.node;
   auto request = links_.To(node).voteRequest();
   Write(AddressedRequest{send.to, send.request, maps_.map()->generation}, request);
-  auto take = [this, node](auto&& results) {
-    if (!results.hasReply()) return;
+  auto take = [this, send](auto&& results) {
+    if (!results.hasReply()) return OnVoted(send, std::nullopt);
     auto message = codec::Read<AddressedReply>(results.getReply());
-    if (!message.ok() || message->from.node != node) return;
-    Do(coordinator_->OnReply(self_.Now(), message->from, message->reply));
+    if (message.ok() && message->from == send.to) OnVoted(send, message->reply);
   };
-  // If the call fails, the proposer asks the voters again after a while.
-  tasks_.add(
-      links_.Call(node, request, kLateAnswerLimit).then(kj::mv(take), [](kj::Exception&&) {}));
+  auto fail = [this, send](kj::Exception&&) { OnVoted(send, std::nullopt); };
+  tasks_.add(links_.Call(node, request, kLateAnswerLimit).then(kj::mv(take), kj::mv(fail)));
+}
+
+void RegisterShell::OnVoted(const RegisterProposer::Send& send,
+                            const std::optional<VoterReply>& reply) {
+  if (reply) return Do(coordinator_->OnReply(self_.Now(), send.to, *reply));
+  coordinator_->OnDropped(self_.Now(), send);
+  SetAlarm();
 }
 
 // Runs `work` at once, or after the `work` that is running now. Used for messages of this node to

@@ -108,6 +108,7 @@ class RegisterShell {
   void ForgetIfRemoved();
   bool VotesIn(uint64_t generation) const;
   void Send(const RegisterProposer::Send& send);
+  void OnVoted(const RegisterProposer::Send& send, const std::optional<VoterReply>& reply);
   void AnswerAll(std::vector<Coordinator::Answer> answers);
   void Refuse(Coordinator::AskerId asker, uint64_t id, const std::string& why);
   void TakeCommands(Coordinator::AskerId asker, std::vector<CommandItem> items);

@@ -41,22 +41,22 @@ absl::Status StoredVoter::Load() {
 }
 
 void StoredVoter::Vote(const VoterRequest& request, Reply reply) {
-  if (!votes_) return;
+  if (!votes_) return reply(std::nullopt);
   auto effects = acceptor_.Step(request);
   if (effects.ignored) {
     self_.log().Warning("a request to this voter was ignored: its ballot is impossibly high");
-    return;
+    return reply(std::nullopt);
   }
   const bool durable = self_.machine.data_directory() != nullptr;
   const bool waits = durable && !self_.mutations.answer_before_durable;
   if (effects.persist != RegisterAcceptor::Persist::kNothing && durable) dirty_ = true;
-  if (effects.reply) {
-    auto send = [reply = std::move(reply), answer = *std::move(effects.reply)] { reply(answer); };
-    if (effects.persist == RegisterAcceptor::Persist::kBeforeReply && waits) {
-      if (after_write_.size() < kRepliesMax) after_write_.push_back(std::move(send));
-    } else {
-      send();
-    }
+  if (effects.persist != RegisterAcceptor::Persist::kBeforeReply || !waits) {
+    reply(std::move(effects.reply));
+  } else if (after_write_.size() >= kRepliesMax) {
+    reply(std::nullopt);
+  } else {
+    after_write_.push_back([reply = std::move(reply), answer = std::move(effects.reply)](
+                               bool written) { reply(written ? answer : std::nullopt); });
   }
   Persist();
 }
@@ -77,16 +77,17 @@ void StoredVoter::Persist() {
   auto written = self_.machine.data_directory()->Write(
       kAcceptorRecord, Encode(StoredAcceptor{self_.voter(), acceptor_.state()}));
   tasks_.add(written.then(
-      [this, replies = std::move(replies)]() -> kj::Promise<void> {
+      [this, replies]() -> kj::Promise<void> {
         writing_ = false;
         last_write_took_ = self_.Now() - write_began_;
-        for (const auto& reply : replies) reply();
+        for (const auto& reply : replies) reply(true);
         Persist();
         return kj::READY_NOW;
       },
-      [this](kj::Exception&& e) {
+      [this, replies](kj::Exception&& e) {
         votes_ = false;
-        after_write_.clear();
+        for (const auto& reply : replies) reply(false);
+        for (const auto& reply : std::exchange(after_write_, {})) reply(false);
         self_.log().Error("the disk failed: this node votes no more until it can be written",
                           {{"error", Words(e)}});
         return WriteUntilDone();
@@ -122,8 +123,8 @@ kj::Promise<bool> StoredVoter::AcceptFounding(const Ballot& ballot, ValuePtr val
     acceptor_.Enter(state->generation);
   }
   Vote(AcceptRequest{ballot, ballot, std::move(value), version},
-       [fulfiller](const VoterReply& reply) {
-         (*fulfiller)->fulfill(std::holds_alternative<AcceptedReply>(reply));
+       [fulfiller](const std::optional<VoterReply>& reply) {
+         if (reply) (*fulfiller)->fulfill(std::holds_alternative<AcceptedReply>(*reply));
        });
   return kj::mv(paf.promise);
 }
@@ -144,7 +145,9 @@ kj::Promise<bool> StoredVoter::ForgetFounding() {
   auto paf = kj::newPromiseAndFulfiller<bool>();
   auto fulfiller = std::make_shared<kj::Own<kj::PromiseFulfiller<bool>>>(kj::mv(paf.fulfiller));
   dirty_ = true;
-  after_write_.push_back([fulfiller] { (*fulfiller)->fulfill(true); });
+  after_write_.push_back([fulfiller](bool written) {
+    if (written) (*fulfiller)->fulfill(true);
+  });
   Persist();
   return kj::mv(paf.promise);
 }

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -30,9 +31,9 @@ class StoredVoter {
   void Forget();     // Forgets the state and the generation.
   const AcceptorState& state() const { return acceptor_.state(); }
 
-  // Handles one request. Calls `reply` once the state is on disk, or never if the voter gives no
-  // answer.
-  using Reply = std::function<void(VoterReply reply)>;
+  // Handles one request. Calls `reply` once: with the answer when the state is on disk, or with
+  // nothing if the voter gives no answer.
+  using Reply = std::function<void(std::optional<VoterReply> reply)>;
   void Vote(const VoterRequest& request, Reply reply);
   bool IsPrompt() const;  // False if the last write, or the present one, is slow or has failed.
   // See RegisterAcceptor.
@@ -60,7 +61,7 @@ class StoredVoter {
   bool writing_ = false;
   absl::Time write_began_;
   absl::Duration last_write_took_;
-  std::vector<std::function<void()>> after_write_;  // Replies that wait for the disk.
+  std::vector<std::function<void(bool written)>> after_write_;  // Replies that wait for the disk.
   Tasks tasks_;
 };
 

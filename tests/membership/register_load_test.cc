@@ -109,6 +109,19 @@ TEST_P(RegisterUnderLoad, ChangesGoOnIfAllDisksAreSlow) {
   EXPECT_LT(TimeOfChanges(), absl::Seconds(8));
 }
 
+// A voter with a full disk drops its requests. The slow change has stretched the attempt time.
+TEST_P(RegisterUnderLoad, DroppedRequestsAreRepeatedSoonThoughVotersWereSlow) {
+  SlowDisks(700, 700);
+  AskForChanges(1);
+  ASSERT_LT(TimeOfChanges(), absl::Seconds(10));
+  SlowDisks(1, 2);
+  for (const auto& name : names_) nodes_.world().disk(name).Set(SimDiskFault::kFull);
+  AskForChanges(1);
+  nodes_.world().RunFor(absl::Milliseconds(750));
+  for (const auto& name : names_) nodes_.world().disk(name).Clear(SimDiskFault::kFull);
+  EXPECT_LT(TimeOfChanges(), absl::Milliseconds(400));
+}
+
 TEST_P(RegisterUnderLoad, ChangesGoOnIfTheNetworkIsSlow) {
   SetLatency(60, 80);
   AskForChanges(64);

@@ -70,6 +70,7 @@ class VoterCluster {
   }
 
   int rounds = 0;
+  absl::Time now() const { return now_; }
   ValuePtr founding() const { return founding_; }
 
  private:
@@ -126,6 +127,50 @@ TEST(RegisterProposer, DoesNotWaitForTheSilentOnceItWasRefused) {
   const Effects again = proposer.Tick(proposer.wake());
   ASSERT_FALSE(again.send.empty());
   EXPECT_GT(std::get<PrepareRequest>(again.send.front().request).ballot, rival);
+}
+
+// A proposer that gives its voters two seconds, and whose first requests are all dropped.
+class DroppedRequests : public testing::Test {
+ protected:
+  DroppedRequests() { proposer_.OnMeasured(kNow, absl::Seconds(1)); }
+
+  Effects StartAndDrop() {
+    Effects asked = proposer_.Start(kNow, kLater, [](const ValuePtr& base) { return base; });
+    for (const auto& send : asked.send) proposer_.OnDropped(kNow, send);
+    return asked;
+  }
+  void ExpectEndAfterOnePause() {
+    EXPECT_TRUE(cluster_.Run(proposer_, {}).ok());
+    EXPECT_EQ(cluster_.now(), kNow + ProposerTimings().attempt);
+  }
+
+  VoterCluster cluster_{MakeCluster(3)};
+  RegisterProposer proposer_ = cluster_.Proposer(1);
+};
+
+TEST_F(DroppedRequests, APrepareIsRepeatedSoon) {
+  StartAndDrop();
+  ExpectEndAfterOnePause();
+}
+
+TEST_F(DroppedRequests, AnAcceptIsRepeatedUnderItsBallot) {
+  ASSERT_TRUE(cluster_.Read(proposer_).ok());
+  StartAndDrop();
+  ExpectEndAfterOnePause();
+  EXPECT_EQ(cluster_.rounds, 1);
+}
+
+TEST_F(DroppedRequests, ALostPromiseLeadsToANewBallotSoon) {
+  for (const auto& send : StartAndDrop().send) cluster_.voter(send.to).Step(send.request);
+  ExpectEndAfterOnePause();
+}
+
+TEST_F(DroppedRequests, ThoseOfAnEarlierBallotAreNotRepeated) {
+  const Effects earlier = StartAndDrop();
+  const absl::Time now = kNow + absl::Seconds(2);
+  ASSERT_EQ(proposer_.Tick(now).send.size(), 3u);
+  for (const auto& send : earlier.send) proposer_.OnDropped(now, send);
+  EXPECT_EQ(proposer_.wake(), now + absl::Seconds(2));
 }
 
 TEST(RegisterProposer, ConfirmsAReadOrARefusalByAQuorum) {
