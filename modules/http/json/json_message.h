@@ -24,7 +24,7 @@
 
 namespace troupe {
 
-inline constexpr size_t kJsonDepthMax = 64;  // How deep values may be nested.
+inline constexpr size_t kJsonDepthMax = 63;  // With the root, as deep as Cap'n Proto reads.
 
 // Returns the message as JSON, in one line. `map` has the names of the actor types.
 std::string ToJson(capnp::DynamicStruct::Reader message, const ClusterState& map);

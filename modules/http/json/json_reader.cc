@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "capnp/schema.h"
@@ -18,6 +19,7 @@
 #include "troupe/actors/ref.h"
 #include "troupe/actors/troupe.capnp.h"
 #include "troupe/http/json/json_message.h"
+#include "troupe/http/json/parse_json.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/json_text.h"
 
@@ -34,6 +36,9 @@ std::string_view TextOf(const Value& value) {
   if (!value.IsString()) return {};
   return {value.GetString(), value.GetStringLength()};
 }
+
+// `value` is a string. The parser has ended it with a zero byte, as KJ requires.
+kj::StringPtr StringOf(const Value& value) { return {value.GetString(), value.GetStringLength()}; }
 
 std::string NumberText(double value) {
   char digits[32];
@@ -64,6 +69,24 @@ bool HasHalfSurrogate(std::string_view text) {
   return false;
 }
 
+struct JsonDocument : rapidjson::Document {
+  rapidjson::ParseResult Read(std::string_view json) {
+    rapidjson::MemoryStream in(json.data(), json.size());
+    rapidjson::ParseResult parsed;
+    auto parse = [&](rapidjson::Document&) { return !(parsed = ParseJson(in, *this)).IsError(); };
+    Populate(parse);
+    return parsed;
+  }
+  // A number that is too large for a double becomes infinite, which no field takes.
+  bool RawNumber(const char* digits, size_t size, bool) {
+    const absl::string_view text(digits, size);
+    if (int64_t whole = 0; absl::SimpleAtoi(text, &whole)) return Int64(whole);
+    if (uint64_t whole = 0; absl::SimpleAtoi(text, &whole)) return Uint64(whole);
+    double real = 0;
+    return absl::SimpleAtod(text, &real) && Double(real);
+  }
+};
+
 class JsonReader {
  public:
   JsonReader(const kj::Own<CallOrigin>& refs, const ClusterState& map,
@@ -73,11 +96,15 @@ class JsonReader {
   void Read(const Value& in, capnp::DynamicStruct::Builder out) {
     if (!in.IsObject()) Refuse("an object", in);
     std::set<std::string_view> seen;
+    int members_of_union = 0;
     for (const auto& [key, value] : in.GetObject()) {
       const auto name = TextOf(key);
       const Within within(*this, std::string(name));
       if (!seen.insert(name).second) Refuse("each field only once", value);
-      KJ_IF_MAYBE (field, out.getSchema().findFieldByName(std::string(name))) {
+      KJ_IF_MAYBE (field, out.getSchema().findFieldByName(StringOf(key))) {
+        members_of_union +=
+            field->getProto().getDiscriminantValue() != capnp::schema::Field::NO_DISCRIMINANT;
+        if (members_of_union > 1) Refuse("only one member of the union", value);
         ReadField(value, *field, out);
       } else {
         RefuseName(out.getSchema());
@@ -128,13 +155,14 @@ class JsonReader {
     }
     if (in.IsNull()) return out.clear(field);
     if (field.getProto().isGroup() || (type.isStruct() && !IsRef(type))) {
+      if (!field.getProto().isGroup()) TakeRoom(type, 1);
       return Read(in, out.init(field).as<capnp::DynamicStruct>());
     }
     if (type.isStruct()) {
       return WriteActor(ActorIn(in), out.init(field).as<schema::ActorRef>());
     }
     if (type.isList()) {
-      const auto items = ListIn(in);
+      const auto items = ListIn(in, type);
       return ReadList(items, out.init(field, items.Size()).as<capnp::DynamicList>());
     }
     if (type.isData()) {
@@ -156,7 +184,7 @@ class JsonReader {
       } else if (type.isStruct()) {
         Read(in, out[i].as<capnp::DynamicStruct>());
       } else if (type.isList()) {
-        const auto inner = ListIn(in);
+        const auto inner = ListIn(in, type);
         ReadList(inner, out.init(i, inner.Size()).as<capnp::DynamicList>());
       } else if (type.isData()) {
         const std::string bytes = BytesIn(in);
@@ -170,9 +198,20 @@ class JsonReader {
     }
   }
 
-  Value::ConstArray ListIn(const Value& in) const {
+  Value::ConstArray ListIn(const Value& in, capnp::Type type) {
     if (!in.IsArray()) Refuse("a list", in);
+    TakeRoom(type.asList().getElementType(), in.Size());
     return in.GetArray();
+  }
+
+  // Only structs can be far larger than their text: {} takes the room of all its fields.
+  void TakeRoom(capnp::Type type, size_t count) {
+    if (!type.isStruct()) return;
+    const auto layout = type.asStruct().getProto().getStruct();
+    struct_bytes_ +=
+        count * sizeof(capnp::word) * (layout.getDataWordCount() + layout.getPointerCount());
+    if (struct_bytes_ > kCallBytesMax)
+      Throw(absl::StrCat("the structs take more than the ", kCallBytesMax, " bytes of a call"));
   }
 
   // Reads a null, a bool, a number, a text or an enum value.
@@ -201,13 +240,13 @@ class JsonReader {
       case Which::UINT64:
         return Integer<uint64_t>(in);
       case Which::FLOAT32:
+        return Number<float>(in);
       case Which::FLOAT64:
-        return Number(in);
+        return Number<double>(in);
       case Which::TEXT:
         if (!in.IsString()) Refuse("a string", in);
         if (HasHalfSurrogate(TextOf(in))) Refuse("a string without half surrogate pairs", in);
-        // The parser ends each string with a zero byte, as capnp::Text requires.
-        return capnp::Text::Reader(TextOf(in).data(), TextOf(in).size());
+        return capnp::Text::Reader(StringOf(in));
       case Which::ENUM:
         return Enumerant(in, type.asEnum());
       default:
@@ -232,6 +271,8 @@ class JsonReader {
       const double value = in.GetDouble();
       const bool fits =
           value >= static_cast<double>(Limits::min()) && value < std::ldexp(1.0, Limits::digits);
+      if (fits && std::abs(value) >= 0x1p53)  // It may have been rounded.
+        Refuse(absl::StrCat(expected, " without a point or an exponent"), in);
       if (fits && std::floor(value) == value) return static_cast<T>(value);
     }
     if (in.IsInt64() && std::in_range<T>(in.GetInt64())) return static_cast<T>(in.GetInt64());
@@ -239,8 +280,12 @@ class JsonReader {
     Refuse(expected, in);
   }
 
+  template <typename T>
   double Number(const Value& in) const {
-    if (in.IsNumber()) return in.GetDouble();
+    if (in.IsNumber()) {
+      if (std::isfinite(static_cast<T>(in.GetDouble()))) return in.GetDouble();
+      Refuse(absl::StrCat("a number that fits into ", 8 * sizeof(T), " bits"), in);
+    }
     const auto text = TextOf(in);
     if (text == "NaN") return std::numeric_limits<double>::quiet_NaN();
     if (text == "Infinity") return std::numeric_limits<double>::infinity();
@@ -250,7 +295,7 @@ class JsonReader {
 
   capnp::DynamicEnum Enumerant(const Value& in, capnp::EnumSchema schema) const {
     if (in.IsString()) {
-      KJ_IF_MAYBE (found, schema.findEnumerantByName(std::string(TextOf(in)))) return *found;
+      KJ_IF_MAYBE (found, schema.findEnumerantByName(StringOf(in))) return *found;
     }
     if (in.IsNumber()) return {schema, Integer<uint16_t>(in)};
     std::vector<std::string> names;
@@ -294,6 +339,7 @@ class JsonReader {
   const ClusterState& map_;
   const std::function<bool(uint64_t)>& hides_;
   std::vector<std::string> path_;
+  size_t struct_bytes_ = 0;
 };
 
 }  // namespace
@@ -301,20 +347,17 @@ class JsonReader {
 void FromJson(std::string_view json, capnp::DynamicStruct::Builder out,
               const kj::Own<CallOrigin>& refs, const ClusterState& map,
               const std::function<bool(uint64_t)>& hides) {
-  constexpr unsigned kFlags = rapidjson::kParseIterativeFlag | rapidjson::kParseFullPrecisionFlag |
-                              rapidjson::kParseValidateEncodingFlag;
   const bool readable =
       json.find('\0') == json.npos && !json.starts_with("\xef\xbb\xbf");  // A byte order mark.
   if (!readable) {
     kj::throwFatalException(
         Failed("this is not valid JSON: it has a zero byte, or begins with a byte order mark"));
   }
-  rapidjson::Document document;
-  document.Parse<kFlags>(json.data(), json.size());
-  if (document.HasParseError()) {
-    kj::throwFatalException(Failed(absl::StrCat(
-        "this is not valid JSON: ", rapidjson::GetParseError_En(document.GetParseError()),
-        " At byte ", document.GetErrorOffset(), ".")));
+  JsonDocument document;
+  if (const rapidjson::ParseResult parsed = document.Read(json); parsed.IsError()) {
+    kj::throwFatalException(
+        Failed(absl::StrCat("this is not valid JSON: ", rapidjson::GetParseError_En(parsed.Code()),
+                            " At byte ", parsed.Offset(), ".")));
   }
   JsonReader(refs, map, hides).Read(document, out);
 }

@@ -33,6 +33,10 @@ struct HttpCall {
                                 const std::string& body, const Identify& identify);
   // The arguments must outlive the promise, but this object need not.
   kj::Promise<HttpReply> Send(Host& host, JsonCalls& calls, NodePages& pages);
+  // Returns how much larger `params` are than the text from which they were read.
+  size_t BytesBeyond(const std::string& body) const {
+    return params.size_bytes() > body.size() ? params.size_bytes() - body.size() : 0;
+  }
 
   JsonCalls::SharedSchema schema;  // Of TYPE.
   const TypeSchema::Method* method = nullptr;

@@ -77,6 +77,7 @@ Task<HttpReply> UserRequest::Send(JsonCalls::SharedSchema schema, std::string bo
   worker_.limits.ChargeBytes(worker_.self.Now(), user_->name, address_, body.size());
   HttpCall call{schema};
   if (auto why = call.Read(worker_.calls, request_, body, identify_)) co_return *std::move(why);
+  worker_.limits.ChargeBytes(worker_.self.Now(), user_->name, address_, call.BytesBeyond(body));
   if (wish_.verb == Verb::kCall) wish_.key = call.actor.key;
   std::string().swap(body);  // Only the parameters count as memory of the call.
   const std::string payer = PayerOf(user_->name, address_);

@@ -54,6 +54,7 @@ Task<void> SocketCalls::Begin(SocketMessage& message) {
   if (const auto* method = call.schema->Find(message.path[3])) wish.method = method->schema;
   if (!wish.method || !worker_.users.Offers(wish)) co_return self_.Refuse(message, NotPublic());
   if (auto why = Read(message, call)) co_return self_.Refuse(message, *std::move(why));
+  self_.ChargeBytes(call.BytesBeyond(message.params));
   wish.key = call.actor.key;
   SendIfAllowed(message, call, wish);
 }

@@ -10,9 +10,8 @@
 #include "absl/strings/str_split.h"
 #include "kj/encoding.h"
 #include "rapidjson/error/en.h"
-#include "rapidjson/memorystream.h"
-#include "rapidjson/reader.h"
 #include "troupe/actors/calls/relayed_call.h"
+#include "troupe/http/json/parse_json.h"
 
 namespace troupe {
 namespace {
@@ -33,11 +32,10 @@ struct OuterMembers : rapidjson::BaseReaderHandler<rapidjson::UTF8<>, OuterMembe
   }
   bool Null() { return depth > 0; }  // Counts as missing.
   bool Bool(bool value) { return Set(value); }
-  bool Int(int value) { return Double(value); }
-  bool Uint(unsigned value) { return Double(value); }
-  bool Int64(int64_t value) { return Double(static_cast<double>(value)); }
-  bool Uint64(uint64_t value) { return Double(static_cast<double>(value)); }
-  bool Double(double value) { return Set(value); }
+  bool RawNumber(const char* digits, size_t size, bool) {
+    double value = 0;
+    return depth > 1 || (absl::SimpleAtod({digits, size}, &value) && Set(value));
+  }
   bool String(const char* text, size_t size, bool) {
     return depth > 1 || Set(std::string(text, size));
   }
@@ -80,8 +78,7 @@ class SocketMessageReader {
 
  private:
   void Parse() {
-    const auto parsed =
-        rapidjson::Reader().Parse<rapidjson::kParseIterativeFlag>(members_.stream, members_);
+    const auto parsed = ParseJson(members_.stream, members_);
     if (!parsed.IsError() && members_.stream.Tell() == members_.json.size()) return;
     const bool says_why = parsed.IsError() && parsed.Code() != rapidjson::kParseErrorTermination;
     out_.mistake =
