@@ -21,7 +21,7 @@ constexpr std::string_view kJwtAlgorithms[] = {"RS256", "RS384", "RS512", "PS256
                                                "ES512", "HS256", "HS384", "HS512"};
 constexpr size_t kClaimNameBytesMax = 256;  // Each item of a list repeats its name.
 
-// Returns the header or the claims, which begin at `from`.
+// Returns the header, the claims or the signature, whichever begins at `from`.
 std::string PartOfJwt(const std::string& token, size_t from) {
   std::string text;
   const std::string part = token.substr(from, token.find('.', from) - from);
@@ -52,6 +52,12 @@ bool IsSignedBy(const std::string& token, const JwtKey& key) {
   return good;
 }
 
+// cjose 0.6 reads as many bytes of an HMAC as its algorithm has, even if the token has fewer.
+bool HasShortHmac(const std::string& token, const std::string& algorithm) {
+  const size_t bits = 8 * PartOfJwt(token, token.rfind('.') + 1).size();
+  return algorithm.starts_with("HS") && bits < std::stoul(algorithm.substr(2));
+}
+
 // Keys and addresses in the header (jwk, jku, x5c, x5u) are never looked at.
 absl::StatusOr<size_t> FindSigner(const std::string& token, const JwtKeys& keys) {
   const JoseJson header = LooksLikeJwt(token) ? ParseJoseJson(PartOfJwt(token, 0)) : nullptr;
@@ -61,6 +67,8 @@ absl::StatusOr<size_t> FindSigner(const std::string& token, const JwtKeys& keys)
     return absl::UnauthenticatedError("its `alg` is none of RS, PS, ES and HS");
   if (json_object_get(header.get(), "crit") != nullptr)
     return absl::UnauthenticatedError("it demands extensions by `crit`");
+  if (HasShortHmac(token, algorithm))
+    return absl::UnauthenticatedError("its signature is wrong: it is too short");
   bool is_known = false;
   for (const JwtKey& key : keys) {
     if (!id.empty() && !key.id.empty() && key.id != id) continue;
