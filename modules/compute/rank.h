@@ -151,7 +151,8 @@ class Rank {
   // Saves a step: copies the data, and returns. Two nodes then store the copy in the background.
   // All ranks must save the same steps, with rising numbers, and every message that was sent before
   // Save() must have been received before Save(). Save() first waits until the previous step of all
-  // ranks is stored.
+  // ranks is stored. Saving the restored step again, with the same data, does nothing. Flushes
+  // the streams of <cstdio>, but no std::ofstream.
   template <typename... Data>
   void Save(uint64_t step, const Data&... data) {
     SaveBytes(step, {Input(data)...});

@@ -74,10 +74,10 @@ inline int CopyText(std::string_view text, char* to, size_t room) {
 class Turn {
  public:
   Turn() {
-    if (thread_level == MPI_THREAD_MULTIPLE) Take();
+    if (thread_level == MPI_THREAD_MULTIPLE && depth_++ == 0) Take();
   }
   ~Turn() {
-    if (thread_level == MPI_THREAD_MULTIPLE) mutex_.unlock();
+    if (thread_level == MPI_THREAD_MULTIPLE && --depth_ == 0) mutex_.unlock();
   }
   static void LetOthersIn() {
     if (waiting_ == 0) return;
@@ -92,7 +92,9 @@ class Turn {
     mutex_.lock();
     --waiting_;
   }
-  static inline std::recursive_mutex mutex_;
+  static inline std::mutex
+      mutex_;  // Not recursive, so that a callback that waits releases it whole.
+  static inline thread_local int depth_ = 0;
   static inline std::atomic<int> waiting_;
 };
 

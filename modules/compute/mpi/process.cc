@@ -5,6 +5,7 @@
 
 #include "troupe/compute/mpi/request.h"
 #include "troupe/compute/ranks/checkpoints.h"
+#include "troupe/compute/ranks/flush_output.h"
 #include "troupe/compute/ranks/pieces.h"
 #include "troupe/runtime/version.h"
 
@@ -14,6 +15,7 @@ namespace {
 std::thread::id main_thread;
 Checkpoints* checkpoints = nullptr;
 auto& protected_memory = *new std::map<int, MutableBytes>;
+size_t ids_at_restore = SIZE_MAX;
 
 // The first piece of a saved step has the ids of the others. Returns the size for each id.
 const std::map<int, size_t>& SavedSizes() {
@@ -77,7 +79,7 @@ int MPI_Finalize() {
     DeleteAttributes(*comms[MPI_COMM_SELF]);
     DeleteAttributes(*comms[MPI_COMM_WORLD]);
     FinishBackground();
-    std::fflush(nullptr);
+    FlushOutput();
     messenger->Finish();
     Collective(*messenger, *comms[MPI_COMM_WORLD], kSubgroups, INT32_MAX).Barrier().Run();
     host->Leave();
@@ -132,6 +134,11 @@ int MPIX_Protect(int id, void* memory, size_t bytes) {
 int MPIX_Save(int64_t step) {
   return Call([&] {
     if (step < 0) Refuse(MPI_ERR_ARG, "got the step ", step, ", but it must not be negative");
+    if (protected_memory.size() > ids_at_restore) {
+      ids_at_restore = SIZE_MAX;
+      host->Report(RankReport::kWarning,
+                   "a restart will fail, unless it protects each id before MPIX_Restore()");
+    }
     FinishBackground();
     std::vector<int> ids;
     checkpoints->Save(step, PiecesOfStep<Input>(ids));
@@ -139,6 +146,7 @@ int MPIX_Save(int64_t step) {
 }
 int MPIX_Restore(int64_t* step) {
   return Call([&] {
+    ids_at_restore = protected_memory.size();
     if (!host->restored_step) return void(checkpoints->Restore({}));
     for (const auto& [id, size] : SavedSizes()) {
       if (const size_t room = protected_memory[id].size(); room != size) {

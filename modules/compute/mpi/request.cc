@@ -1,18 +1,40 @@
 #include "troupe/compute/mpi/request.h"
 
+#include <deque>
+
 namespace troupe::mpi {
 namespace {
 
 auto& background = *new std::vector<std::shared_ptr<Request>>;
+// Sends need no help to go on, and may be too many to look at all of them in each round.
+auto& background_sends = *new std::deque<std::shared_ptr<Request>>;
 
 // Buffered sends copy their data to the heap. The attached buffer only sets their limit.
 MutableBytes attached;
 size_t buffered_bytes = 0;
 
+// Looks at the next `count` sends in turn, and frees those that are done.
+void ReapSends(size_t count = SIZE_MAX) {
+  for (count = std::min(count, background_sends.size()); count > 0; --count) {
+    auto send = std::move(background_sends.front());
+    background_sends.pop_front();
+    if (send->Awaited()) {
+      background_sends.push_back(std::move(send));
+    } else if (send->action == Action::kBufferedSend) {
+      buffered_bytes -= send->buffer.bytes().size();
+    }
+  }
+}
+
+bool HasBufferFor(size_t size) {
+  if (buffered_bytes + size > attached.size()) ReapSends();
+  return buffered_bytes + size <= attached.size();
+}
+
 void StartBuffered(Envelope to, const Buffer& buffer) {
   const size_t size = buffer.bytes().size();
-  while (buffered_bytes + size > attached.size() && messenger->Poll()) continue;
-  if (buffered_bytes + size > attached.size()) {
+  while (!HasBufferFor(size) && messenger->Poll()) continue;
+  if (!HasBufferFor(size)) {
     Refuse(MPI_ERR_BUFFER, "needs ", buffered_bytes + size,
            " bytes from MPI_Buffer_attach(), but has ", attached.size());
   }
@@ -75,13 +97,16 @@ int StartCollective(MPI_Comm comm, MPI_Request* handle, const std::function<void
 
 void MoveToBackground(std::shared_ptr<Request> request) {
   if (!request->Awaited()) return request->Deliver(MPI_STATUS_IGNORE);
-  background.push_back(std::move(request));
+  const bool sends = request->action != Action::kReceive && request->action != Action::kCollective;
+  if (!sends) return background.push_back(std::move(request));
+  ReapSends(2);  // More than it adds, so that those that are done cannot pile up.
+  background_sends.push_back(std::move(request));
 }
 
 void AdvanceBackground() {
+  if (!background_sends.empty()) ReapSends(1);
   std::erase_if(background, [](const std::shared_ptr<Request>& request) {
     if (request->Awaited()) return false;
-    if (request->action == Action::kBufferedSend) buffered_bytes -= request->buffer.bytes().size();
     try {
       request->Deliver(MPI_STATUS_IGNORE);
     } catch (const Refusal& refusal) {
@@ -94,7 +119,11 @@ void AdvanceBackground() {
 void FinishBackground() {
   // A freed receive may never get a message.
   const auto is_receive = [](const auto& request) { return request->action == Action::kReceive; };
-  Await([&] { return std::ranges::all_of(background, is_receive); }, "its last sends");
+  const auto finished = [&] {
+    ReapSends();
+    return background_sends.empty() && std::ranges::all_of(background, is_receive);
+  };
+  Await(finished, "its last sends");
 }
 
 extern "C" {
@@ -107,7 +136,7 @@ int MPI_Buffer_attach(void* memory, int size) {
 }
 int MPI_Buffer_detach(void* memory, int* size) {
   return Call([&] {
-    Await([] { return buffered_bytes == 0; }, "its buffered sends");
+    Await([] { return HasBufferFor(attached.size()); }, "its buffered sends");
     At(static_cast<void**>(memory)) = attached.data();
     At(size) = std::exchange(attached, {}).size();
   });

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "troupe/compute/program/task_child.h"
+#include "troupe/compute/ranks/flush_output.h"
 #include "troupe/compute/shared_dirs.h"
 #include "troupe/compute/volunteer.h"
 #include "troupe/runtime/exception_words.h"
@@ -126,7 +127,7 @@ absl::Status TakeTaskThreadsFlag(std::vector<char*>& arguments, size_t& threads)
 std::optional<int> RunOnlyTasks(std::vector<char*>& arguments, Functions& functions) {
   if (const auto parent = TwinChannel::ToParent()) {
     const int code = ServeAsTaskChild(*parent, functions.tasks);
-    std::fflush(nullptr);
+    FlushOutput();
     std::_Exit(code);  // The rest of main() is only for the node.
   }
   if (functions.worker.threads == 0) functions.worker.threads = UsableCores();

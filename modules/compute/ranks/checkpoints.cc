@@ -1,15 +1,21 @@
 #include "troupe/compute/ranks/checkpoints.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "troupe/compute/ranks/pieces.h"
 
 namespace troupe {
 
 void Checkpoints::Save(uint64_t step, std::span<const Input> data) {
+  std::vector<ConstBytes> pieces;
+  for (const Input& piece : data) pieces.push_back(piece.bytes);
+  if (RepeatsRestored(step, pieces)) return;
   if (step <= last_step_) {
-    throw RankError(absl::StrCat("the numbers of saved steps must rise, but Save() got step ", step,
-                                 " after step ", *last_step_,
-                                 ": begin with the step that Restore() returns"));
+    throw RankError(absl::StrCat(
+        "the numbers of saved steps must rise, but Save() got step ", step, " after step ",
+        *last_step_,
+        ": save the number of the next step, and begin with the one that Restore() returns"));
   }
   if (messenger_.open_transfers() > 0) {
     throw RankError(absl::StrCat("a Request is not complete at Save() of step ", step,
@@ -22,9 +28,18 @@ void Checkpoints::Save(uint64_t step, std::span<const Input> data) {
   if (!saved()) host_.Report(RankReport::kWarning, "it still waits for " + awaited);
   messenger_.WaitUntil(saved, awaited.c_str());
   last_step_ = step;
-  std::vector<ConstBytes> pieces;
-  for (const Input& piece : data) pieces.push_back(piece.bytes);
   host_.StorePart(step, messenger_.balance(), pieces);
+}
+
+// A loop that saves at its top does that after each restart. Other data would mean that the program
+// has computed a step twice.
+bool Checkpoints::RepeatsRestored(uint64_t step, std::span<const ConstBytes> pieces) {
+  if (step != last_step_ || step != host_.restored_step) return false;
+  bool same = false;
+  host_.LoadPart([&](ConstBytes part) {
+    same = std::ranges::equal(SplitPieces(part), pieces, std::ranges::equal);
+  });
+  return same;
 }
 
 std::optional<uint64_t> Checkpoints::Restore(std::span<const RestoreTarget> data) {

@@ -16,6 +16,8 @@ class Checkpoints {
   std::optional<uint64_t> Restore(std::span<const RestoreTarget> data);
 
  private:
+  bool RepeatsRestored(uint64_t step, std::span<const ConstBytes> pieces);
+
   RankHost& host_;
   Messenger& messenger_;
   std::optional<uint64_t> last_step_;  // The newest step that this rank has saved.

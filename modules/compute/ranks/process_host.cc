@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/compute/ranks/connections.h"
 #include "troupe/compute/ranks/crash_report.h"
+#include "troupe/compute/ranks/flush_output.h"
 
 namespace troupe {
 namespace {
@@ -102,7 +103,7 @@ void ProcessHost::Leave() {
 }
 
 void ProcessHost::Abort(const std::string& why, int exit_code) {
-  std::fflush(nullptr);
+  FlushOutput();
   if (!SendNote(node_channel, {NoteHead::kAbort}, why)) {
     std::fprintf(stderr, "troupe: %s\n", why.c_str());
   }
@@ -199,11 +200,12 @@ void ProcessHost::Report(RankReport report, const std::string& text) {
     std::fprintf(stderr, "troupe: %s: %s\n", NameOf(rank).c_str(), text.c_str());
     return;
   }
-  std::fflush(nullptr);  // The node may now kill the process.
+  FlushOutput();  // The node may now kill the process.
   SendNote(node_channel, {NoteHead::kReport, static_cast<uint64_t>(report)}, text);
 }
 
 void ProcessHost::StorePart(uint64_t step, uint64_t balance, std::span<const ConstBytes> pieces) {
+  FlushOutput();  // No restart writes the output before this step again.
   if (!HasNode()) return void(saved_step_ = step);
   loaded_ = nullptr;
   const MemoryFile part = MemoryFile::Of(pieces);

@@ -61,3 +61,28 @@ troupe-mpicxx -xc++ - <<<'#include <mpi.h>
 troupe run -n 4 ./a.out
 build 'MPI_Finalize(); __builtin_abort()' troupe-mpicc -xc
 fails 'after MPI_Finalize(), rank 0' troupe run -n 1 ./a.out
+troupe-mpicc "$here/mpi/diary.c" -o diary
+troupe run -n 1 ./diary
+[[ $(sort -nu steps) == "$(seq 10)" ]]
+fails 'the numbers of saved steps must rise' troupe run -n 1 ./diary late
+build 'int64_t step; MPIX_Restore(&step); MPIX_Protect(0, x, 4); MPIX_Save(1)' troupe-mpicc -xc
+[[ $(./a.out 2>&1) == *'unless it protects each id before MPIX_Restore()'* ]]
+# Buffered sends take time in proportion to their number.
+build 'static char b[1 << 26]; MPI_Buffer_attach(b, sizeof b);
+  for (int i = 0; i < 300000; ++i) MPI_Bsend(x, 1, MPI_INT, !*x, 0, W);
+  for (int i = 0; i < 300000; ++i) MPI_Recv(x + 1, 1, MPI_INT, !*x, 0, W, 0)' troupe-mpicc -xc
+timeout 60 troupe run -n 2 ./a.out
+# A thread that waits for input holds up neither a step nor the end.
+troupe-mpicxx -xc++ - <<<'#include <mpi.h>
+  #include <unistd.h>
+  #include <cstdio>
+  #include <thread>
+  int main() {
+    int ends[2];
+    FILE* in = pipe(ends) == 0 ? fdopen(*ends, "r") : nullptr;
+    std::thread reader(fgetc, in);
+    while (ftrylockfile(in) == 0) funlockfile(in);
+    MPI_Init(0, 0), MPIX_Save(1), MPI_Finalize();
+    close(ends[1]), reader.join();
+  }'
+timeout 60 ./a.out

@@ -171,6 +171,24 @@ static void AThreadThatWaitsLetsOthersIn(void) {
   CHECK(n == size);
 }
 
+static int WaitInCallback(MPI_Comm freed, int key, void* value, void* state) {
+  MPI_Ssend(&size, 1, MPI_INT, me, 5, comm);
+  return MPI_Ssend(&size, 1, MPI_INT, me, 5, comm);
+}
+static void* ReceiveTwice(void* result) {
+  ReceiveFromItself(result);
+  return ReceiveFromItself(result);
+}
+static void ACallbackThatWaitsLetsOthersIn(void) {
+  pthread_t thread;
+  int key;
+  MPI_Comm_create_keyval(MPI_COMM_NULL_COPY_FN, WaitInCallback, &key, NULL);
+  MPI_Comm_set_attr(comm, key, in);
+  pthread_create(&thread, NULL, ReceiveTwice, &n);
+  MPI_Comm_delete_attr(comm, key);
+  pthread_join(thread, NULL);
+}
+
 static void AReceiveFillsItsBufferOnlyOnce(void) {
   MPI_Datatype gaps;
   MPI_Type_vector(2, 1, 2, MPI_INT, &gaps);
@@ -218,6 +236,7 @@ int main(int argc, char** argv) {
   ACollectiveOutlivesItsDatatype();
   GridsAndGroupsKnowTheirRanks();
   if (argc > 1) AThreadThatWaitsLetsOthersIn();
+  if (argc > 1) ACallbackThatWaitsLetsOthersIn();
   DuplicatesInheritAttributesAndHandlers();
   return MPI_Finalize();
 }
