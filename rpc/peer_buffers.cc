@@ -20,7 +20,7 @@ kj::Promise<void> PeerBuffers::Transfer::Ended() {
 }
 
 void PeerBuffers::Change(Transfer& transfer, size_t bytes) {
-  if (bytes <= kUncountedBytes || transfer.ended_) bytes = 0;
+  if (!Counts(bytes) || transfer.ended_) bytes = 0;
   const size_t before = std::exchange(transfer.bytes_, bytes);
   room_.held_bytes += bytes - before;
   if (bytes == 0) counted_.erase(transfer.number_);

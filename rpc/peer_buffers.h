@@ -18,8 +18,7 @@ namespace troupe {
 
 class PeerBuffers {
  public:
-  // A transfer of at most this size is not counted. The number of connections limits these.
-  static constexpr size_t kUncountedBytes = 64 << 10;
+  static constexpr size_t kUncountedBytes = 64 << 10;  // The default.
 
   struct Room {
     std::atomic<size_t> most_bytes = 128 << 20;
@@ -36,7 +35,7 @@ class PeerBuffers {
 
     // Says how many bytes the transfer holds now. After Hold(0), it counts as a new transfer.
     void Hold(size_t bytes) {
-      if (bytes > kUncountedBytes || bytes_ > 0) buffers_.Change(*this, bytes);
+      if (buffers_.Counts(bytes) || bytes_ > 0) buffers_.Change(*this, bytes);
     }
     // Rejects with OVERLOADED when the transfer has to end. Its owner must then free the memory.
     // Call it once, before Hold().
@@ -52,9 +51,13 @@ class PeerBuffers {
     kj::Own<kj::PromiseFulfiller<void>> end_;
   };
 
-  // The arguments outlive this object.
-  PeerBuffers(kj::Timer& timer, Room& room) : timer_(timer), room_(room) {}
+  // The arguments outlive this object. A transfer of at most `uncounted_bytes` is not counted, so
+  // the limit on the number of connections must allow for so much.
+  PeerBuffers(kj::Timer& timer, Room& room, size_t uncounted_bytes = kUncountedBytes)
+      : timer_(timer), room_(room), uncounted_bytes_(uncounted_bytes) {}
   KJ_DISALLOW_COPY(PeerBuffers);
+
+  bool Counts(size_t bytes) const { return bytes > uncounted_bytes_; }
 
  private:
   void Change(Transfer& transfer, size_t bytes);
@@ -63,6 +66,7 @@ class PeerBuffers {
 
   kj::Timer& timer_;
   Room& room_;
+  const size_t uncounted_bytes_;
   uint64_t last_number_ = 0;
   std::map<uint64_t, Transfer*> counted_;  // In the order in which they began.
   bool watching_ = false;

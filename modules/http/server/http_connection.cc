@@ -133,7 +133,7 @@ Task<void> HttpConnection::ReceiveRest(HttpBody& body, PeerBuffers::Transfer& tr
   const kj::TimePoint began = timer_.now();
   for (size_t count = 1; !body.ended(); ++count) {
     const size_t have = body.text.size();
-    transfer.Hold(Counted(have));
+    transfer.Hold(have);
     auto more = Receive(std::clamp(have / 2, kFirstReadBytes, kReadBytesMax),
                         began + TimeForTransfer(have));
     const bool came = co_await more;
@@ -143,10 +143,6 @@ Task<void> HttpConnection::ReceiveRest(HttpBody& body, PeerBuffers::Transfer& tr
     auto pause = timer_.afterDelay(0 * kj::SECONDS);
     co_await pause;
   }
-}
-
-size_t HttpConnection::Counted(size_t bytes) const {
-  return bytes <= sizes_.uncounted_bytes ? 0 : std::max(bytes, PeerBuffers::kUncountedBytes + 1);
 }
 
 // ---- Writing
@@ -159,10 +155,10 @@ kj::Promise<void> HttpConnection::Write(std::string text) {
     auto late = timer_.afterDelay(TimeForTransfer(bytes)).then([]() -> kj::Promise<void> {
       return Overloaded("the transfer took too long");
     });
-    if (Counted(bytes) == 0) return late;
+    if (buffers_ == nullptr || !buffers_->Counts(bytes)) return late;
     auto transfer = kj::heap<PeerBuffers::Transfer>(*buffers_);
     auto ended = transfer->Ended();
-    transfer->Hold(Counted(bytes));
+    transfer->Hold(bytes);
     return late.exclusiveJoin(kj::mv(ended)).attach(kj::mv(transfer));
   });
   return written.exclusiveJoin(kj::mv(stuck)).attach(kj::mv(kept));

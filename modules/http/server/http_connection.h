@@ -22,7 +22,6 @@ namespace troupe {
 struct HttpSizes {
   size_t head_bytes = 64 << 10;
   size_t body_bytes = 0;
-  size_t uncounted_bytes = PeerBuffers::kUncountedBytes;  // A larger transfer counts.
 };
 
 class HttpConnection {
@@ -57,7 +56,6 @@ class HttpConnection {
   Task<std::optional<HttpReply>> ReceiveHead(kj::Duration idle_limit);
   kj::Promise<void> ReceiveBody(HttpBody& body);
   Task<void> ReceiveRest(HttpBody& body, PeerBuffers::Transfer& transfer);
-  size_t Counted(size_t bytes) const;
   kj::Promise<void> Write(std::string text);
   kj::Promise<void> Send(HttpReply reply);
   Task<void> SendEvents(HttpReply reply);

@@ -12,7 +12,6 @@
 namespace troupe {
 namespace {
 
-// The longest head, and the largest transfer that only the number of connections limits.
 constexpr size_t kPublicHeadBytes = 16 << 10;
 // Reading so much can cost as much as a request.
 constexpr size_t kBytesPerUncounted = 2 << 10;
@@ -24,7 +23,7 @@ struct PublicServer::Connection {
   Connection(PublicWorker& worker, kj::Own<kj::AsyncIoStream> stream, const std::string& from)
       : peer(from),
         http(worker.host.timer(), &worker.buffers, kj::mv(stream),
-             {kPublicHeadBytes, worker.options.limits.body_bytes, kPublicHeadBytes}) {}
+             {kPublicHeadBytes, worker.options.limits.body_bytes}) {}
   ~Connection() noexcept(false) {
     if (known.get() != nullptr) known->fulfill();  // A broken promise costs much more.
   }

@@ -9,7 +9,6 @@
 namespace troupe::websocket {
 namespace {
 
-constexpr size_t kIdleReadBytes = 1 << 10;
 constexpr unsigned kFramesInARowMax = 32;
 constexpr auto kPingEvery = 10 * kj::SECONDS;
 // Must be well below the minute for which a shard knows a sender after its last deadline (C7).
@@ -54,14 +53,14 @@ kj::Promise<Received> Endpoint::Receive(size_t message_bytes_max) {
   if (++frames_in_a_row_ % kFramesInARowMax == 0) return NextRound(host_).then(kj::mv(again));
   if (unsent_.size() > 2 * kBytesAtOnce) return SleepOn(wake_reader_).then(kj::mv(again));
   std::optional<Received> frame = reader_.Read(unread_, message_bytes_max);
-  inbound_.Hold(reader_.held_bytes() + (frame ? frame->data.size() : 0));
+  inbound_.Hold(reader_.held_bytes() + (frame ? frame->data.size() : next_read_bytes()));
   if (!frame) return ReadSome().then(kj::mv(again));
   Answer(*frame);
   return *std::move(frame);
 }
 
 kj::Promise<void> Endpoint::ReadSome() {
-  const size_t room = flowing_ ? kBytesAtOnce : kIdleReadBytes;
+  const size_t room = next_read_bytes();
   if (input_.size() != room) std::string(room, '\0').swap(input_);
   return stream_->tryRead(input_.data(), 1, room).then([this](size_t bytes) -> kj::Promise<void> {
     if (bytes == 0) return Disconnected("the client has closed its connection");

@@ -47,7 +47,9 @@ class Endpoint {
 
  private:
   static constexpr size_t kBytesAtOnce = 16 << 10;
+  static constexpr size_t kIdleReadBytes = 1 << 10;
 
+  size_t next_read_bytes() const { return flowing_ ? kBytesAtOnce : kIdleReadBytes; }
   kj::Promise<void> ReadSome();
   void Answer(const Received& frame);
   void Send(Opcode opcode, std::initializer_list<std::string_view> parts);

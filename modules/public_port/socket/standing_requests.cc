@@ -11,9 +11,11 @@
 namespace troupe {
 namespace {
 
-constexpr size_t kStandingRequestsMax = 256;  // They take about 2 kB each.
-// The second half of a worker's feeds is for those who read few topics.
-size_t TopicsOfPayerMax(size_t feeds) { return feeds < TopicFeeds::kFeedsMax / 2 ? 1024 : 16; }
+constexpr size_t kStandingRequestsMax = 256;
+constexpr size_t kStandingRequestBytes = 4 << 10;  // With the longest key. Most take half as much.
+// The second half of a worker's room, and of its feeds, is for the payers that have fewer requests.
+constexpr size_t kFewStandingRequests = 16;
+constexpr size_t kTopicsOfPayerMax = 1024;
 
 }  // namespace
 
@@ -72,14 +74,12 @@ std::optional<HttpReply> StandingRequests::WhyNotAdded(const Wish& wish) const {
   if (wish.key.size() > kKeyBytesMax)
     return Problem(400,
                    absl::StrCat("member path: expected a key of at most ", kKeyBytesMax, " bytes"));
-  if (wish.verb == Verb::kRead) {
-    // Many visitors may share an address, so each socket gets one.
-    const size_t feeds = worker_.topics.feeds().counts().feeds;
-    const size_t topics = std::min<size_t>(of_payers_.Of(self_.Payer()), feeds);
-    if (entries_.empty() || topics < TopicsOfPayerMax(feeds)) return std::nullopt;
-    return Problem(429, "this user or address reads too many topics; subscribe later",
+  // Many visitors may share an address, so each socket gets one.
+  if (!entries_.empty() && !HasShareOfWorker(wish.verb))
+    return Problem(429,
+                   "this user or address has too many subscriptions and stays; try again later",
                    "overloaded");
-  }
+  if (wish.verb == Verb::kRead) return std::nullopt;
   if (self_.user->is_visitor())
     return Problem(401, "expected a token, because only users can enter");
   for (const auto& [id, entry] : entries_) {
@@ -88,6 +88,15 @@ std::optional<HttpReply> StandingRequests::WhyNotAdded(const Wish& wish) const {
       return Problem(400, "member path: expected an actor that this socket has not entered");
   }
   return std::nullopt;
+}
+
+bool StandingRequests::HasShareOfWorker(Verb verb) const {
+  const size_t own = of_payers_.Of(self_.Payer());
+  const size_t room = worker_.self.memory.budget().QuotaBytes() / kStandingRequestBytes;
+  if (own < kFewStandingRequests) return of_payers_.total() < room;
+  const size_t feeds = verb == Verb::kRead ? worker_.topics.feeds().counts().feeds : 0;
+  return of_payers_.total() < room / 2 && feeds < TopicFeeds::kFeedsMax / 2 &&
+         std::min(own, feeds) < kTopicsOfPayerMax;
 }
 
 void StandingRequests::Subscribe(Entry& entry, JsonCalls::SharedSchema language, TopicPlace from) {
@@ -119,14 +128,22 @@ void StandingRequests::Guard(Entry& entry) {
 // Each is checked now, or frequent new tokens would put off the next check for ever.
 Task<void> StandingRequests::JudgeAgain() {
   kj::Vector<kj::Promise<void>> checks;
-  for (auto& [id, entry] : entries_) {
+  for (auto next = entries_.begin(); next != entries_.end();) {
+    auto& [id, entry] = *next++;  // Its check may end it at once.
     Guard(*entry);
-    checks.add(
-        worker_.users.Check(self_.user, entry->wish).catch_([this, id = id](kj::Exception&& e) {
-          if (entries_.contains(id)) Refuse(*entries_.at(id), RefusalByRules(e));
-        }));
+    checks.add(CheckOnce(id).AsPromise());
   }
   return kj::joinPromises(checks.releaseAsArray());
+}
+
+Task<void> StandingRequests::CheckOnce(uint64_t id) {
+  auto checking = worker_.users.Check(self_.user, entries_.at(id)->wish);
+  auto checked = co_await Settled(checking);
+  if (!entries_.contains(id)) co_return;
+  Entry& entry = *entries_.at(id);
+  entry.failed_checks = checked.ok() ? 0 : entry.failed_checks + 1;
+  if (!checked.ok() && PublicUsers::EndsRight(checked.exception(), entry.failed_checks))
+    Refuse(entry, RefusalByRules(checked.exception()));
 }
 
 // ---- Ending

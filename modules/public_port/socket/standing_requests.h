@@ -35,16 +35,19 @@ class StandingRequests {
     Wish wish;
     kj::Promise<void> judged = nullptr;
     bool ended = false;
+    int failed_checks = 0;  // In a row, for new tokens.
     std::unique_ptr<TopicCursor> cursor = nullptr;
     size_t pushed_bytes = 0;
     kj::Promise<void> entering = nullptr, allowed = nullptr;
   };
 
   std::optional<HttpReply> WhyNotAdded(const Wish& wish) const;
+  bool HasShareOfWorker(Verb verb) const;
   void Begin(Entry& entry, JsonCalls::SharedSchema schema, TopicPlace from);
   void Subscribe(Entry& entry, JsonCalls::SharedSchema language, TopicPlace from);
   void Enter(Entry& entry);
   void Guard(Entry& entry);
+  Task<void> CheckOnce(uint64_t id);
   void Refuse(const Entry& entry, HttpReply problem);
   void MarkDue(uint64_t id);
   void Refill();

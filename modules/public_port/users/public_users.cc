@@ -15,7 +15,6 @@ namespace troupe {
 namespace {
 
 constexpr size_t kAskedRefsMax = 16;  // Of one call, so that it cannot cause thousands.
-constexpr int kRecheckTries = 3;      // So a failover of the asked actor ends no subscription.
 
 // A wish as rules see it.
 struct WishInRules {
@@ -181,6 +180,11 @@ kj::Promise<void> PublicUsers::WhileAllowed(SharedUser user, Wish wish) {
       });
 }
 
+bool PublicUsers::EndsRight(const kj::Exception& refusal, int in_a_row) {
+  constexpr int kRecheckTries = 3;  // So a failover of the asked actor ends no subscription.
+  return in_a_row >= kRecheckTries || ErrorCodeOf(refusal) != ErrorCode::kBusy;
+}
+
 Task<void> PublicUsers::CheckAgain(SharedUser user, Wish wish) {
   for (int tries = 1;; ++tries) {
     // New rules wake all readers at once, and their questions should not come in one burst.
@@ -189,8 +193,7 @@ Task<void> PublicUsers::CheckAgain(SharedUser user, Wish wish) {
     auto checking = Check(user, wish);
     auto checked = co_await Settled(checking);
     if (checked.ok()) co_return;
-    if (tries == kRecheckTries || ErrorCodeOf(checked.exception()) != ErrorCode::kBusy)
-      co_await Fail(kj::mv(checked.exception()));
+    if (EndsRight(checked.exception(), tries)) co_await Fail(kj::mv(checked.exception()));
   }
 }
 

@@ -54,6 +54,8 @@ class PublicUsers {
   // For reading and attending, after Check(). Never resolves. Rejects when the token is void, or
   // when new rules or the asked actor forbid the wish.
   kj::Promise<void> WhileAllowed(SharedUser user, Wish wish);
+  // Returns true if so many failures of Check(), the last with `refusal`, end such a wish.
+  static bool EndsRight(const kj::Exception& refusal, int in_a_row);
 
  private:
   struct Doubt {

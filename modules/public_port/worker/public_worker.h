@@ -42,6 +42,9 @@ struct PublicShared {
 };
 
 struct PublicWorker {
+  // What a connection may hold of a message by itself. The port allows for only 24 kB in all.
+  static constexpr size_t kUncountedBytes = 4 << 10;
+
   PublicWorker(const WorkerParts& parts, PublicShared& shared);
 
   // Returns an error if a call of this size has to be refused. The public gets only half of the
@@ -54,7 +57,7 @@ struct PublicWorker {
   Host& host = self.host;
   const PublicPortOptions& options = shared.options;
   PublicLimits& limits = shared.limits;
-  PeerBuffers buffers{host.timer(), shared.room};
+  PeerBuffers buffers{host.timer(), shared.room, kUncountedBytes};
   CallLoads loads;
   JsonCalls calls;
   HttpTopics topics{host, calls};

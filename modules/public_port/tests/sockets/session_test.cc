@@ -91,8 +91,9 @@ TEST_P(SessionTest, OneUserCannotTakeAllWaitingCallsOfAWorker) {
         eve.back().Ask("{'type':'subscribe','id':", i + 1, ",'path':'/topics/Crier/t", i, "'}"),
         HasSubstr("subscribed"));
   }
-  EXPECT_THAT(eve.back().Ask(Subscribe(1)),
-              HasSubstr("this user or address reads too many topics; subscribe later"));
+  EXPECT_THAT(
+      eve.back().Ask(Subscribe(1)),
+      HasSubstr("this user or address has too many subscriptions and stays; try again later"));
   auto ann = Login("ann");
   for (int id : {1, 2}) EXPECT_THAT(ann.Ask(Subscribe(id)), HasSubstr("subscribed"));
   eve.front().tcp.Send(ClientFrame(0x88, ""));

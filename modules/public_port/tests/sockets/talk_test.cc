@@ -8,7 +8,14 @@ using ::testing::AllOf;
 using ::testing::HasSubstr;
 using ::testing::StartsWith;
 
-class SocketTalkTest : public SocketFixture {};
+class SocketTalkTest : public SocketFixture {
+ protected:
+  void StartWithMemory(uint64_t bytes) {
+    Start({"a"}, 1);
+    cluster_->world().SetMemory("a", bytes, [] { return 0; });
+    cluster_->Run(absl::Seconds(2));
+  }
+};
 
 TEST_P(SocketTalkTest, OnlyAProperUpgradeOpensASocket) {
   Start();
@@ -125,6 +132,47 @@ TEST_P(SocketTalkTest, SubscriptionsAreBounded) {
   ann.Say("{'type':'unsubscribe','id':1}");
   EXPECT_THAT(ann.Ask(Subscribe(257)), HasSubstr("subscribed"));
   EXPECT_THAT(ann.Ask(Subscribe(257)), HasSubstr("not in use"));
+}
+
+TEST_P(SocketTalkTest, GreedyUsersGetHalfOfTheMemoryForSubscriptionsAndStays) {
+  StartWithMemory(4 << 20);  // For 256.
+  auto ann = Login("ann"), bob = Login("bob");
+  for (int id = 1; id <= 128; ++id) ASSERT_THAT(ann.Ask(Subscribe(id)), HasSubstr("subscribed"));
+  EXPECT_THAT(ann.Ask(Subscribe(129)), HasSubstr("too many subscriptions and stays"));
+  EXPECT_THAT(ann.Ask("{'type':'enter','id':130,'path':'/actors/Stall/x'}"), HasSubstr("429"));
+  for (int id = 1; id <= 16; ++id) ASSERT_THAT(bob.Ask(Subscribe(id)), HasSubstr("subscribed"));
+  EXPECT_THAT(bob.Ask(Subscribe(17)), HasSubstr("429"));
+}
+
+TEST_P(SocketTalkTest, SmallUnfinishedMessagesCountToo) {
+  StartWithMemory(64 << 20);  // They get 20 MiB.
+  std::vector<std::unique_ptr<SocketPeer>> slow;
+  for (int i = 0; i < 360; ++i) {
+    slow.push_back(std::make_unique<SocketPeer>(Login(absl::StrCat("user", i))));
+    slow.back()->tcp.Send(ClientFrame(0x01, std::string(60'000, ' ')));
+  }
+  EXPECT_EQ(Login("ann").Ask(Add(1, "ann")), Value(1, 1));
+  slow.front()->Hear(absl::Seconds(1));
+  EXPECT_TRUE(slow.front()->tcp.ended);
+}
+
+TEST_P(SocketTalkTest, AStayOutlastsTwoNewTokensWhoseQuestionsGetNoAnswer) {
+  options_.users.allow = {"attend Stall/* if Stall.welcomes", "Stall.slow/*"};
+  options_.users.anonymous = {};
+  Start();
+  auto ann = Login("ann"), bob = Login("bob");
+  EXPECT_THAT(ann.Ask("{'type':'enter','id':1,'path':'/actors/Stall/hall'}"), HasSubstr("result"));
+  bob.Say("{'type':'call','id':1,'path':'/actors/Stall/hall/slow','params':{'ms':25000}}");
+  cluster_->Run(absl::Milliseconds(300));
+  for (int i = 0; i < 3; ++i)
+    EXPECT_THAT(ann.Ask("{'type':'token','token':'", Token("ann"), "'}"), HasSubstr("welcome"));
+  EXPECT_THAT(ann.Hear(), AllOf(HasSubstr("'id':1"), HasSubstr("'status':503")));
+}
+
+TEST_P(SocketTalkTest, NoNumberHarmsTheNode) {
+  Start();
+  EXPECT_THAT(Open().Ask("0.00000000000000000001e-2147483639"), HasSubstr("one JSON object"));
+  EXPECT_THAT(Login("ann").Ask(Add(1, "ann", ",'timeout':9e308")), HasSubstr("member timeout"));
 }
 
 TEST_P(SocketTalkTest, AReaderThatComesBackTooLateIsToldWhatItHasMissed) {
