@@ -66,7 +66,7 @@ troupe run -n 1 ./diary
 [[ $(sort -nu steps) == "$(seq 10)" ]]
 fails 'the numbers of saved steps must rise' troupe run -n 1 ./diary late
 build 'int64_t step; MPIX_Restore(&step); MPIX_Protect(0, x, 4); MPIX_Save(1)' troupe-mpicc -xc
-[[ $(./a.out 2>&1) == *'unless it protects each id before MPIX_Restore()'* ]]
+[[ $(./a.out 2>&1) == *"unless it protects each id before MPIX_Restore()"* ]]
 # Buffered sends take time in proportion to their number.
 build 'static char b[1 << 26]; MPI_Buffer_attach(b, sizeof b);
   for (int i = 0; i < 300000; ++i) MPI_Bsend(x, 1, MPI_INT, !*x, 0, W);
