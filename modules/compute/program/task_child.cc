@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "troupe/compute/ranks/flush_output.h"
 #include "troupe/compute/shared_dirs.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/uv_machine.h"
@@ -215,6 +216,7 @@ class TaskInChild final : public TaskContext {
       const RunOutcome outcome =
           RunTask(functions, texts_[ChildKind::kFunction], *this, message->bytes);
       std::cout.flush();  // The parent ends the child by SIGKILL.
+      FlushOutput();
       if (!pipe_.Send({ChildKind::kOutcome, static_cast<uint64_t>(outcome.kind)}, outcome.bytes)) {
         return;
       }

@@ -35,6 +35,8 @@ run --team empty "$odd" 20000
 has '^(.*: )?right, '
 run --team stop "$odd" "$work/pid"
 has stopped
+run --team jot "$odd" "$work/jots"
+has jotted
 
 "$command" certs "$work/certs" >/dev/null
 "$command" certs "$work/certs" --client ann >/dev/null

@@ -2,6 +2,7 @@
 #include <unistd.h>
 
 #include <csignal>
+#include <cstdio>
 #include <filesystem>
 #include <fstream>
 #include <numeric>
@@ -98,6 +99,20 @@ void StopBusyTask(Rank& me) {
   me.SetResult(within_seconds([pid] { return ::kill(pid, 0) != 0; }) ? "stopped" : "runs on");
 }
 
+// Writes into the file that `common` names, and keeps it open.
+uint64_t Jot(TaskContext& task, uint64_t number) {
+  static std::FILE* const file = std::fopen(task.common().c_str(), "a");
+  std::fputs("x", file);
+  return number;
+}
+
+void RunJottingTasks(Rank& me) {
+  const Bag bag(me.client(), "jot");
+  me.Wait(bag.Open({.common = me.arguments().at(0)}));
+  me.Wait(bag.Map<uint64_t>(NumbersBelow(10)));
+  me.SetResult(std::filesystem::file_size(me.arguments().at(0)) >= 10 ? "jotted" : "lost");
+}
+
 // Runs a bag of tasks on volunteer workers. Then waits until the file named by the first argument
 // exists. Meanwhile the test script can try calls that must be refused.
 void RunOnVolunteers(Rank& me) {
@@ -137,6 +152,7 @@ int main(int argc, char** argv) {
   });
   program.Team("empty", troupe::RunEmptyTasks).Tasks("empty", [](uint64_t n) { return n; });
   program.Team("stop", troupe::StopBusyTask).Tasks("read", troupe::ReadForEver);
+  program.Team("jot", troupe::RunJottingTasks).Tasks("jot", troupe::Jot);
   program.Team("volunteers", troupe::RunOnVolunteers);
   return program.Run(argc, argv);
 }
