@@ -19,6 +19,9 @@ constexpr absl::Duration kRepairAgain = absl::Milliseconds(500);
 constexpr size_t kRepairsAtOnce = 256;
 // How many copies a node may receive or send at once. Copying data slows down calls.
 constexpr size_t kCopiesMovedAtOnce = 4;
+// The pause before the first of them. Nodes often start together, which is work enough.
+constexpr absl::Duration kMoreNodesMayJoin = absl::Seconds(1);
+constexpr int kBalancePauses = 8;  // Later pauses, as a multiple of the time that a step has taken.
 // How long the voters do not become fewer while an excluded one lives, and may be back soon (P2.6).
 constexpr absl::Duration kVoterMayReturn = absl::Seconds(5);
 
@@ -88,8 +91,27 @@ void Coordination::Repair() {
   }
   Balance balance = PlanBalance(*maps_.map(), kCopiesMovedAtOnce);
   LogBalance(balance);
-  std::move(balance.commands.begin(), balance.commands.end(), std::back_inserter(plan));
+  if (!balancing_) balanced_ = next_balance_ = absl::InfiniteFuture();
+  if (!balance.commands.empty() && TakeTurnToBalance())
+    std::move(balance.commands.begin(), balance.commands.end(), std::back_inserter(plan));
   shell_.Propose(std::move(plan));
+}
+
+// No call waits for balancing, so it pauses after each step. A busy cluster takes longer for a
+// step, and so gets longer pauses, up to kRepairAgain.
+bool Coordination::TakeTurnToBalance() {
+  const absl::Time now = self_.Now();
+  const absl::Duration pause =
+      balanced_ > now ? kMoreNodesMayJoin
+                      : std::min(kBalancePauses * (now - balanced_ - kRepairDelay), kRepairAgain);
+  next_balance_ = std::min(next_balance_, now + pause);
+  if (now < next_balance_) {
+    alarm_.SetNoLaterThan(next_balance_);
+    return false;
+  }
+  balanced_ = now;
+  next_balance_ = absl::InfiniteFuture();
+  return true;
 }
 
 // The plan knows only the map, which does not say which of the excluded voters live.

@@ -54,6 +54,7 @@ class Coordination {
   void KeepLiveVoters(std::vector<Command>& plan);
   void AvoidOwnSlowDisk(SetPendingVoters& change) const;
   void AskForLearners();
+  bool TakeTurnToBalance();
   void LogBalance(const Balance& balance);
 
   Self& self_;
@@ -65,6 +66,8 @@ class Coordination {
   Absences absences_;
   absl::Time voters_kept_since_ = absl::InfiniteFuture();
   std::string logged_coordinator_;
+  absl::Time balanced_ = absl::InfiniteFuture();      // When the last step was proposed.
+  absl::Time next_balance_ = absl::InfiniteFuture();  // Until that step has made room for more.
   bool balancing_ = false;  // True if copies moved at the last look. Only changes are logged.
   Alarm alarm_;             // Rings when it is time to look for missing copies of shards.
   Tasks tasks_;

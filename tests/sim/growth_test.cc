@@ -55,6 +55,16 @@ class GrowthTest : public ClusterFixture {
   uint64_t seen_ = 0;
 };
 
+TEST_P(GrowthTest, CopiesMoveOnlyAfterAPause) {
+  StartThree();
+  cluster_->Add("d");
+  ASSERT_TRUE(cluster_->RunUntil([&] { return cluster_->NewestMap()->nodes.size() == 4; }));
+  const SharedMap before = cluster_->NewestMap();
+  cluster_->Run(absl::Milliseconds(900));
+  for (ShardId shard = 0; shard < kShards; ++shard)
+    EXPECT_EQ(cluster_->NewestMap()->shards[shard].isr, before->shards[shard].isr);
+}
+
 TEST_P(GrowthTest, NodesThatJoinGetTheirShareAndNoCallFails) {
   StartThree();
   Traffic traffic;
