@@ -103,12 +103,11 @@ class ActorContext {
   // are not repeated after an error. docs/semantics.md says when such a call may run twice.
   template <HasRef Interface>
   typename Interface::Tell Tell(std::string_view key) {
-    return typename Interface::Tell(
-        AnyRef(ToldOrigin(), {capnp::typeId<Interface>(), UserKey(key)}, {}));
+    return typename Interface::Tell(ToldOrigin(), capnp::typeId<Interface>(), CheckUserKey(key));
   }
   template <std::derived_from<AnyRef> Ref>
   typename Ref::Interface::Tell Tell(const Ref& ref) {
-    return typename Ref::Interface::Tell(AnyRef(ToldOrigin(), ref.id(), {}));
+    return typename Ref::Interface::Tell(ToldOrigin(), ref.id().type, ref.key());
   }
 
   // Starts a timer. When the timer fires, `work` runs as a separate turn, which waits in the

@@ -38,6 +38,8 @@ class AnyRef {
   AnyRef() = default;
   AnyRef(kj::Own<CallOrigin> origin, ActorId actor, CallOptions options)
       : origin_(kj::mv(origin)), actor_(std::move(actor)), options_(options) {}
+  AnyRef(kj::Own<CallOrigin> origin, uint64_t type, std::string_view key)
+      : origin_(kj::mv(origin)), actor_{type, std::string(key)} {}
   AnyRef(const AnyRef& other);
   AnyRef(AnyRef&& other) noexcept = default;
   AnyRef& operator=(AnyRef other) noexcept;
@@ -83,9 +85,8 @@ class RefTo : public AnyRef {
  public:
   using Interface = InterfaceType;
 
+  using AnyRef::AnyRef;
   RefTo() = default;
-  RefTo(kj::Own<CallOrigin> origin, ActorId actor, CallOptions options)
-      : AnyRef(kj::mv(origin), std::move(actor), options) {}
   // Convert from and to the client class that Cap'n Proto generates, so that you can assign a ref
   // to a field of a message.
   template <std::derived_from<capnp::Capability::Client> Capability>
@@ -125,9 +126,17 @@ class RefTo : public AnyRef {
 // The base class of the Tell classes that are generated for interfaces: see ActorContext::Tell().
 // Use a Tell object only in the turn that made it.
 template <typename InterfaceType>
-class TellTo : public AnyRef {
+class TellTo {
  public:
-  explicit TellTo(AnyRef to) : AnyRef(std::move(to)) {}
+  explicit TellTo(const AnyRef& to) : ref_(to) {}
+  TellTo(kj::Own<CallOrigin> origin, uint64_t type, std::string_view key)
+      : ref_(kj::mv(origin), type, key) {}
+
+  const ActorId& id() const { return ref_.id(); }
+  const std::string& key() const { return ref_.key(); }
+
+ protected:
+  typename InterfaceType::Ref ref_;
 };
 
 }  // namespace troupe

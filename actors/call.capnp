@@ -19,7 +19,7 @@ const kindMapPull :UInt16 = 50;   # Header: MapPull. Answered by kindMap, at onc
 const kindMap :UInt16 = 51;       # Header: MapFrame. Payload: ClusterState of
                                   # membership/cluster.capnp.
 # Kind 52 is kindReplica in replication.capnp.
-const kindParcels :UInt16 = 53;     # Header: ParcelsFrame.
+const kindParcels :UInt16 = 53;     # Header: ParcelsFrame. Payload: see channels/parcel.h.
 const kindObserve :UInt16 = 55;     # Header: ObserveFrame.
 const kindFailedCalls :UInt16 = 63;  # Header: FailedCallsFrame.
 
@@ -153,7 +153,6 @@ struct ParcelsFrame {
   # Letters between shards, and their confirmations. Only nodes send it, and nothing answers it.
 
   worker @0 :UInt16;  # The worker of the receiving node that has these shards.
-  parcels @1 :Data;   # In the format of channels/parcel.h.
 }
 
 struct ObserveFrame {

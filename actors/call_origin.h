@@ -83,8 +83,12 @@ class CallOrigin : public kj::Refcounted {
   bool any_thread() const { return any_thread_; }
   virtual kj::Own<CallOrigin> ShareAcrossThreads() { return {}; }
 
+  // True if the parameters need to live only until Call() or Start() returns.
+  bool copies_params() const { return copies_params_; }
+
  protected:
   bool any_thread_ = false;
+  bool copies_params_ = false;
 };
 
 // Returns another owning pointer to `origin`; null if `origin` is null.

@@ -18,7 +18,7 @@ template <typename T>
 concept Flat = std::has_unique_object_representations_v<T>;
 
 template <Flat T>
-void AppendFlat(const T& value, std::string& out) {
+void AppendFlat(const T& value, auto& out) {
   out.append(reinterpret_cast<const char*>(&value), sizeof value);
 }
 

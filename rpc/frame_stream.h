@@ -83,7 +83,7 @@ class Frame : public Recycled {
     }
   }
 
-  // The payload, a whole Cap'n Proto message in standard framing; empty if there is none.
+  // The payload, for most kinds a message in standard framing; empty if there is none.
   kj::ArrayPtr<const capnp::word> payload() const { return payload_; }
 
  private:
@@ -115,7 +115,7 @@ class FrameStream {
   ~FrameStream() noexcept(false);
   KJ_DISALLOW_COPY(FrameStream);
 
-  // Copies the frame into the send buffer. `payload` is a whole message in standard framing, or
+  // Copies the frame into the send buffer. `payload` is what the `kind` needs, and may be
   // empty. After the stream has broken, frames are dropped; Run() reports the error.
   void Send(uint16_t kind, capnp::MessageBuilder& header,
             kj::ArrayPtr<const capnp::word> payload = nullptr);

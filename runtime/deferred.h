@@ -14,8 +14,10 @@ class Deferred final : private internal::FrameEvent {
  public:
   explicit Deferred(kj::Function<void()> function) : function_(kj::mv(function)) {}
 
-  void Request() { armBreadthFirst(); }  // After the events that are ready now.
-  void RequestLast() { armLast(); }      // When no other event is ready.
+  void Request() { armBreadthFirst(); }    // After the events that are ready now.
+  void RequestLast() { armLast(); }        // When no other event is ready.
+  void RequestNext() { armDepthFirst(); }  // Right after what the running event has caused.
+  void Cancel() { disarm(); }
 
  private:
   kj::Maybe<kj::Own<kj::_::Event>> fire() override {

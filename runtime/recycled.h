@@ -11,6 +11,7 @@
 #include <list>
 #include <map>
 #include <memory>
+#include <string>
 #include <utility>
 
 namespace troupe {
@@ -38,7 +39,7 @@ class Recycled {
 
  private:
   static constexpr size_t kStepBytes = 32;
-  static constexpr size_t kSizes = 64;
+  static constexpr size_t kSizes = 128;  // A coroutine takes about 400 bytes for each co_await.
 
   struct Block {
     Block* next;
@@ -73,6 +74,8 @@ struct Recycler {
   void deallocate(T* memory, size_t count) { Recycled::operator delete(memory, count * sizeof(T)); }
   friend bool operator==(Recycler, Recycler) { return true; }
 };
+
+using RecycledString = std::basic_string<char, std::char_traits<char>, Recycler<char>>;
 
 // For containers that are mostly empty. A hash table or a deque in each of hundreds of shards would
 // have left the cache by the time of its next use.

@@ -332,6 +332,7 @@ bool Activation::RunTurns() {
       const InboundCall* call = mailbox_.at(*next).call.get();
       const bool read_only = call != nullptr && self_.IsRead(*call);
       if (read_only ? kept_.reads >= kReadersMax : kept_.reads > 0) return false;
+      self_.worker.slice().OnTurn();  // Loading the actor counts as a part of a turn.
       RunEntry(*next);
       if (anew) StopWaitingForCutTurn(self_, kept_);
     }
@@ -379,14 +380,16 @@ bool Activation::PauseAtEndOfSlice(int turns, absl::Time since) {
   TurnSlice& slice = self_.worker.slice();
   if (!slice.over() && !TooDeep()) return false;
   pace_ = Pace::kPausing;
-  auto woken = slice.NextLook(turns == 0 ? kHasWaited : kHasRun);
+  slice.Wait(*this, turns == 0 ? kHasWaited : kHasRun);
   if (const size_t calls = mailbox_.size() - mailbox_.calls_of_clients(); calls > 0 && turns > 0)
-    woken = woken.attach(slice.overload().CountBacklog(calls, (slice.asked() - since) / turns));
-  tasks_.add(woken.then([this] {
-    pace_ = Pace::kFree;
-    RunReady();
-  }));
+    backlog_ = kj::heap(slice.overload().CountBacklog(calls, (slice.asked() - since) / turns));
   return true;
+}
+
+void Activation::OnSlice() {
+  backlog_ = nullptr;
+  pace_ = Pace::kFree;
+  RunReady();
 }
 
 // ---- Names of turns, for logs and errors

@@ -63,6 +63,7 @@ inline constexpr absl::Duration kDeactivateLimit = absl::Seconds(4);
 class Activation final : private ActorTurns,
                          private ActorTimers::Owner,
                          private ActorParts::Owner,
+                         private TurnSlice::Waiter,
                          private kj::TaskSet::ErrorHandler {
  public:
   using Shard = ActivationShard;
@@ -182,6 +183,7 @@ class Activation final : private ActorTurns,
   bool unfit() const { return parts_ != nullptr && !parts_->unfit().empty(); }
   bool parts_wait() const { return parts_ != nullptr && parts_->waiting() > 0; }
   bool PauseAtEndOfSlice(int turns, absl::Time since);
+  void OnSlice() override;
   std::string Running() const;
   std::string WhoHolds() const;
 
@@ -296,6 +298,7 @@ class Activation final : private ActorTurns,
   // blame.
   bool refused_for_memory_ = false;
   bool loaded_in_pace_ = false;  // See PauseForMemory().
+  kj::Own<void> backlog_;        // Counts for Overload while the actor waits for a slice.
   Router::Caller caller_;
   kj::TaskSet tasks_;
 };

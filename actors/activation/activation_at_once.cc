@@ -26,6 +26,7 @@ bool Activation::MayRunAtOnce(absl::Time now, bool read_only) {
 // A call that neither waits for its turn nor in it needs no mailbox, and no look at its deadline.
 void Activation::RunAtOnce(absl::Time now, absl::FunctionRef<void()> start) {
   retirement_.active_at = now;
+  self_.worker.slice().OnTurn();
   self_.worker.OnTurn(self_.shard.shard_id(), self_.id);
   {
     pace_ = Pace::kBusy;

@@ -22,24 +22,37 @@ class Router;
 
 class ActivationWorker {
  public:
+  // What each turn needs.
+  struct Parts {
+    TurnSlice& slice;
+    const Quarantine& quarantine;
+    WorkerMemory& memory;
+    Congestion& congestion;
+    const SharedMap& map;
+  };
+  explicit ActivationWorker(Parts parts) : parts_(parts) {}
+  TurnSlice& slice() { return parts_.slice; }
+  const Quarantine& quarantine() const { return parts_.quarantine; }
+  WorkerMemory& memory() { return parts_.memory; }
+  Congestion& congestion() { return parts_.congestion; }
+  const ClusterState& map() const { return *parts_.map; }  // Only when there is a cluster map.
+
   virtual const Registry& registry() const = 0;
   virtual Router& router() = 0;
-  virtual TurnSlice& slice() = 0;
   virtual void OnTurn(ShardId shard, const ActorId& actor) = 0;  // A turn begins.
-  virtual const Quarantine& quarantine() const = 0;
-  virtual WorkerMemory& memory() = 0;
-  virtual Congestion& congestion() = 0;
   virtual LogThrottle& retry_warnings() = 0;      // For the warnings about repeated Tell() calls.
   virtual CallTimes& TimesOf(uint64_t type) = 0;  // `type` must be hosted by this node.
   // Returns the wall-clock time, which decides when actors wake.
   virtual absl::Time WallNow() const = 0;
-  virtual bool draining() const = 0;            // True once this node has been told to end.
-  virtual const ClusterState& map() const = 0;  // Call it only when there is a cluster map.
+  virtual bool draining() const = 0;  // True once this node has been told to end.
   virtual std::string NameOf(const ActorId& actor) const = 0;  // For error messages.
   virtual const std::string& node() const = 0;                 // The name of this node, for errors.
 
  protected:
   ~ActivationWorker() = default;
+
+ private:
+  const Parts parts_;
 };
 
 }  // namespace troupe

@@ -93,7 +93,7 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
 // calls Tell().
 class CallOrigins::ToldOrigin final : public CallOrigin {
  public:
-  explicit ToldOrigin(KeptState& kept) : kept_(kept) {}
+  explicit ToldOrigin(KeptState& kept) : kept_(kept) { copies_params_ = true; }
 
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                             Payload params, const CallOptions& options) override {

@@ -8,7 +8,7 @@ namespace troupe {
 void NoteBegunTurn(const ActorSelf& self, KeptState& kept, const InboundCall* call) {
   if (std::exchange(kept.turn->noted, true)) return;
   if (self.mutations.begun_outside_batch || kept.begun != nullptr) return;
-  auto begun = std::make_shared<BegunTurn>();
+  auto begun = std::allocate_shared<BegunTurn>(Recycler<char>());
   const TurnKind kind = kept.turn->kind;
   if (kind == TurnKind::kPart) {
     begun->kind = BegunTurn::Kind::kPart;

@@ -21,17 +21,24 @@ class Overload {
  public:
   // The worker is *saturated* while actors wait for its processor.
   void OnSaturated(absl::Time now) {
-    if (now > last_turn_ + kTarget) since_ = now;
+    if (now > last_turn_ + kTarget) {
+      since_ = now;
+      turns_since_ = 0;
+    }
     last_turn_ = now;
   }
   // A turn begins while it is. One slow method must not make all turns seem slow.
   void OnTurn(absl::Time now) {
     const int64_t took = absl::ToInt64Nanoseconds(std::min(now - last_turn_, kSampleMax));
     last_turn_ = now;
+    ++turns_since_;
     samples_ = std::min(samples_ + 1, kSamplesMax);
     turn_nanos_ += (took - turn_nanos_) / samples_;
   }
 
+  size_t TurnsIn(absl::Duration time) const {
+    return 1 + absl::ToInt64Nanoseconds(time) / (turn_nanos_ + 1);
+  }
   // Counts the *backlog* of a waiting actor, that is, its calls from actors, while the result
   // lives.
   auto CountBacklog(size_t calls, absl::Duration each) {
@@ -53,22 +60,30 @@ class Overload {
     if (awaits) cost = std::max(cost, awaited_turn_);
     if (awaits && !backlogs_.empty()) backlog = all_backlogs_ - *backlogs_.rbegin();
     if (turns < kTurnsMin && backlog <= kTarget) return std::nullopt;
-    // A burst passes, and so does a call that comes back, unless the answer would be late.
-    if ((now < since_ + kInterval || HasWaited(now, call.header())) &&
+    // A short burst passes, and so does a call that comes back, unless the answer would be late.
+    if ((IsBurst(now, turns) || HasWaited(now, call.header())) &&
         now + 2 * (cost * turns + backlog) < call.deadline())
       return std::nullopt;
     // A backlog is a rough guess, so it must not put callers off for long.
     const auto begin = std::max(promised_, now + cost * turns + std::min(backlog, 4 * kTarget));
     const absl::Duration away = begin - now - kTarget;
     if (away <= absl::ZeroDuration()) return std::nullopt;
+    refused_ = now;
     if (away < patience) {
       promised_ = begin + cost;
       KeepPlace(now, call.header(), {now + away, call.deadline()});
     }
     return away;
   }
+  bool IsRefusing(absl::Time now) const { return now < refused_ + kInterval; }
 
  private:
+  // The moving average may still be that of other methods, so this goes by the latest turns.
+  bool IsBurst(absl::Time now, size_t turns) const {
+    return now < since_ + kInterval &&
+           (turns_since_ < kTurnsMin || (now - since_) / turns_since_ * turns < kBurstMax);
+  }
+
   // The time in which the calls of one lane may come back.
   struct Place {
     absl::Time from, until;
@@ -103,6 +118,8 @@ class Overload {
   static constexpr size_t kPlacesMax = 1 << 15;  // 3 MB. A forgotten caller waits once more.
   static constexpr absl::Duration kTarget = absl::Milliseconds(50);
   static constexpr absl::Duration kInterval = absl::Milliseconds(100);
+  // A flood begins like a burst, and all later calls wait behind what has passed.
+  static constexpr absl::Duration kBurstMax = absl::Milliseconds(150);
   static constexpr absl::Duration kSampleMax = absl::Milliseconds(20);
   static constexpr int64_t kSamplesMax = 128;
   static constexpr size_t kTurnsMin = 8;  // With fewer, the worker could run out of work.
@@ -114,6 +131,8 @@ class Overload {
   std::set<const MethodInfo*> awaiting_;
   absl::Time backlogs_seen_ = absl::InfinitePast();
   absl::Time since_;
+  size_t turns_since_ = 0;
+  absl::Time refused_ = absl::InfinitePast();
   absl::Time last_turn_ = absl::InfinitePast();
   absl::Time promised_ = absl::InfinitePast();  // Until then, callers that come back fill the time.
   int64_t turn_nanos_ = 0;                      // A moving average.

@@ -9,21 +9,21 @@
 // a few callers that always call again at once would use up every slice, and starve all others.
 #pragma once
 
-#include <deque>
 #include <utility>
-#include <vector>
 
 #include "absl/time/time.h"
 #include "kj/async.h"
 #include "kj/timer.h"
 #include "troupe/actors/activation/overload.h"
+#include "troupe/runtime/deferred.h"
 #include "troupe/runtime/host.h"
+#include "troupe/runtime/recycled.h"
 #include "troupe/runtime/tasks.h"
 
 namespace troupe {
 
-// How long turns may run in a row. This is long compared with the time for reading the sockets, but
-// short enough to renew leases in time.
+// How long turns usually may run in a row. This is long compared with the time for reading the
+// sockets, but short enough to renew leases in time.
 inline constexpr absl::Duration kTurnSlice = absl::Milliseconds(2);
 
 // The most turns that may run in a row while the clock does not advance. After that, the event loop
@@ -32,12 +32,15 @@ inline constexpr absl::Duration kTurnSlice = absl::Milliseconds(2);
 inline constexpr size_t kTurnsInNoTimeMax = 4096;
 
 class TurnSlice {
+  struct Place;
+
  public:
   explicit TurnSlice(Host& host)
       : host_(host), look_(host.timer().now()), tasks_(host.log(), "actors could not be woken") {}
+  ~TurnSlice() noexcept;
 
-  // Returns true if turns have run for longer than kTurnSlice since the sockets were read. The next
-  // turn must then wait for NextLook().
+  // Returns true if turns have run for longer than a slice since the sockets were read. The next
+  // turn must then Wait().
   bool over() { return over(host_.clock().Now()); }
   bool over(absl::Time now) {
     const absl::Time before = std::exchange(asked_, now);
@@ -54,22 +57,48 @@ class TurnSlice {
   // Costs less than reading the clock.
   absl::Time asked() const { return asked_; }
 
-  // Returns a promise that resolves in a later slice, after the event loop has read its sockets.
+  // Like over(), but as of asked(), and only if somebody waits already.
+  bool used_up() const { return waking_ && asked_ > ends_; }
+
+  // Has at most one place in the queue, and leaves it when it is destroyed.
+  class Waiter {
+   public:
+    Waiter() = default;
+    KJ_DISALLOW_COPY(Waiter);
+
+   protected:
+    ~Waiter() {
+      if (place_ != nullptr) place_->waiter = nullptr;
+    }
+
+   private:
+    friend class TurnSlice;
+    virtual void OnSlice() = 0;
+    Place* place_ = nullptr;
+  };
+
+  // Calls OnSlice() in a later slice, after the event loop has read its sockets.
   // The actors continue in the order in which they began to wait. But those that have just run
   // turns continue after those that have not. Otherwise an actor with a full mailbox would use up
   // every slice.
   enum class Actor : uint8_t { kHasWaited, kHasRun };
-  kj::Promise<void> NextLook(Actor actor);
+  // A waiter that has a place keeps it. `turns` says how many it will begin, if the slice allows.
+  void Wait(Waiter& waiter, Actor actor, size_t turns = 1);
+  kj::Promise<void> NextLook(Actor actor);  // Likewise, with a promise.
 
   void OnTurn() {
     if (waking_) overload_.OnTurn(asked_);
   }
-  size_t waiting() const { return due_.size() + arrived_.size() + have_run_.size(); }  // Actors.
+  size_t waiting() const { return turns_; }  // Of all waiters.
   bool saturated() const { return waking_; }
   Overload& overload() { return overload_; }
 
  private:
-  using Waiter = kj::Own<kj::PromiseFulfiller<void>>;
+  struct Place {
+    Waiter* waiter;  // Null if it has left.
+    size_t turns = 0;
+  };
+  using Queue = RecycledList<Place>;
 
   void WakeInNextSlice();
   void WakeNext();
@@ -80,15 +109,17 @@ class TurnSlice {
   absl::Time ends_ = absl::InfiniteFuture();
   absl::Time asked_ = absl::InfinitePast();
   size_t turns_in_no_time_ = 0;
-  // The actors that wait for a slice. Each actor is in at most one of these lists.
-  std::deque<Waiter> due_;        // Have waited since before the present slice began.
-  std::vector<Waiter> arrived_;   // Began to wait in the present slice, without having run a turn.
-  std::vector<Waiter> have_run_;  // Began to wait in the present slice, after a turn.
-  bool waking_ = false;           // A task wakes the actors, now or in the next slice.
+  // The actors that wait for a slice, and the shards whose letters do.
+  Queue due_;       // Have waited since before the present slice began.
+  Queue arrived_;   // Began to wait in the present slice, without having run a turn.
+  Queue have_run_;  // Began to wait in the present slice, after a turn.
+  size_t turns_ = 0;
+  bool waking_ = false;  // A task wakes the actors, now or in the next slice.
   // The actor that was just woken gets a turn, even if the slice ends at this moment. Otherwise it
   // would lose its place in the queue.
   bool turn_promised_ = false;
   Overload overload_;
+  Deferred wake_next_{[this] { WakeNext(); }};
   Tasks tasks_;
 };
 

@@ -1,6 +1,7 @@
 #include "troupe/actors/calls/generated.h"
 
 #include <bit>
+
 #include "troupe/actors/calls/call_ref.h"
 #include "troupe/actors/calls/method_context.h"
 #include "troupe/rpc/status.h"
@@ -45,7 +46,7 @@ StartedCall OutCall::Begin() {
   }
   Payload params;
   try {
-    params = message_.Take();
+    params = origin->copies_params() ? message_.Borrow() : message_.Take();
   } catch (...) {
     return StartedCall::Refused(origin->Refuse(internal::CaughtException()));
   }

@@ -164,15 +164,18 @@ void ChannelLog::BeginSegment() {
 
 // Returns the number of the segment.
 uint64_t ChannelLog::Append(EntryKind kind, uint64_t key, std::string_view body) {
-  constexpr size_t kUsualBatchBytes = 1000;
+  constexpr size_t kUsualBatchBytes = 400;
   if (segments_.empty() || segments_.back().bytes >= kSegmentBytes) BeginSegment();
   Segment& segment = segments_.back();
-  if (segment.unwritten.empty()) segment.unwritten.reserve(kUsualBatchBytes);
+  if (segment.unwritten.empty())
+    segment.unwritten.reserve(kUsualBatchBytes + std::min(fresh_bytes_ * 5 / 4, kSegmentBytes));
   AppendFlat(LogEntryHead{static_cast<uint32_t>(kind), static_cast<uint32_t>(body.size()), key},
              segment.unwritten);
-  segment.unwritten += body;
-  for (size_t* sum : {&segment.bytes, &bytes_, &unwritten_})
-    *sum += sizeof(LogEntryHead) + body.size();
+  if (!body.empty()) segment.unwritten += body;
+  const size_t bytes = sizeof(LogEntryHead) + body.size();
+  segment.bytes += bytes;
+  bytes_ += bytes;
+  unwritten_ += bytes;
   return segment.number;
 }
 
@@ -223,12 +226,7 @@ void ChannelLog::DropOldest(ActorSource::Take take) {
 bool ChannelLog::Write(ActorSource::Take take, absl::Time now) {
   for (const uint64_t serial : removed_) Append(EntryKind::kRemoved, serial);
   removed_.clear();
-  while (!fresh_.empty()) {
-    // A letter that stays must not keep all others in memory that have arrived with it.
-    Letter& letter = fresh_.front();
-    if (letter.travels() && letter.postmark().from != shard_) letter = letter.Copy();
-    Append(fresh_.front());
-  }
+  while (!fresh_.empty()) Append(fresh_.front());
   fresh_bytes_ = 0;
   for (const SenderId sender : newly_taken_) {
     if (const auto at = taken_.find(sender); at != taken_.end()) Append(sender, at->second);
@@ -241,8 +239,8 @@ bool ChannelLog::Write(ActorSource::Take take, absl::Time now) {
     DropOldest(take);
   if (timed_ > 0) Append(EntryKind::kClock, absl::ToInt64Milliseconds(now - origin_));
   for (auto at = segments_.rbegin(); at != segments_.rend() && !at->unwritten.empty(); ++at) {
-    take(at->row, {.books = std::exchange(at->unwritten, {}),
-                   .books_form = ActorUpdate::BooksForm::kAppended});
+    const RecycledString appended = std::move(at->unwritten);
+    take(at->row, {.appended = appended});
   }
   unwritten_ = 0;
   return true;

@@ -75,7 +75,7 @@ class ChannelLog {
     uint64_t number = 0;
     ActorId row;
     size_t bytes = 0;
-    std::string unwritten = {};  // Its last bytes.
+    RecycledString unwritten = {};  // Its last bytes.
   };
   struct Taken {
     LetterNumber number;

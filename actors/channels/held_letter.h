@@ -38,25 +38,24 @@ class LetterQueue {
   size_t bytes() const { return bytes_; }
   HeldLetter& front() const { return *first_; }
   HeldLetter& back() const { return *last_; }
-  size_t Count() const {
-    size_t count = 0;
-    for (const HeldLetter* letter = first_; letter != nullptr; letter = letter->next_) ++count;
-    return count;
-  }
+  size_t size() const { return size_; }
 
   void Push(HeldLetter& letter) {
     letter.next_ = nullptr;
     (empty() ? first_ : last_->next_) = &letter;
     last_ = &letter;
+    ++size_;
     bytes_ += letter.bytes().size();
   }
   HeldLetter& Pop() {
+    --size_;
     bytes_ -= first_->bytes().size();
     return *std::exchange(first_, first_->next_);
   }
   void PushFront(HeldLetter& letter) {
     if (empty()) last_ = &letter;
     letter.next_ = std::exchange(first_, &letter);
+    ++size_;
     bytes_ += letter.bytes().size();
   }
   // Puts a letter back among those that the shard has got before and after it.
@@ -70,12 +69,14 @@ class LetterQueue {
     if (earlier.empty()) return;
     if (empty()) last_ = earlier.last_;
     earlier.last_->next_ = std::exchange(first_, earlier.first_);
+    size_ += earlier.size_;
     bytes_ += earlier.bytes_;
   }
 
  private:
   HeldLetter* first_ = nullptr;
   HeldLetter* last_ = nullptr;
+  size_t size_ = 0;
   size_t bytes_ = 0;
 };
 

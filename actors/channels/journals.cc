@@ -103,7 +103,7 @@ void Journals::Write() {
     step->unwritten.reset();
     if (step->entry != nullptr) log_.Remove(*step->entry);
     step->entry = &log_.Add(EntryOf(*step));
-    step->params = step->entry->params();  // Frees the parcel that has brought them.
+    step->params = step->entry->params();  // Frees their first copy.
   }
   unwritten_.clear();
   unwritten_bytes_ = 0;

@@ -25,7 +25,6 @@ void ExpectOfLetter(bool holds) {
 
 std::string EncodeEntries(const CallMetadata& metadata) {
   std::string out;
-  if (metadata.empty()) return out;
   for (const auto& [key, value] : metadata.entries()) {
     for (const std::string* text : {&key, &value}) {
       AppendFlat(static_cast<uint16_t>(text->size()), out);
@@ -59,7 +58,8 @@ char* Letter::Allocate(size_t bytes) {
 }
 
 Letter::Letter(const Content& content) {
-  const std::string metadata = EncodeEntries(content.metadata);
+  const std::string metadata =
+      content.metadata.empty() ? std::string() : EncodeEntries(content.metadata);
   const auto params = content.params.asChars();
   const Head head{.postmark = {},
                   .descent = content.descent,
@@ -76,22 +76,20 @@ Letter::Letter(const Content& content) {
                   .target_type = content.target.type,
                   .caller_type = content.caller.type};
   char* const begin = Allocate(head.letter_bytes());
+  char* const end_of_note = begin + bytes_.size() - params.size();
+  char* const note = end_of_note - head.note_words * kWord;
+  for (char* const padded : {note, end_of_note}) std::memset(padded - kWord, 0, kWord);
   new (begin) Head(head);
-  char* at = begin + sizeof head;
-  for (const std::string_view text : {content.target.key, content.caller.key, {metadata}})
-    at = std::copy(text.begin(), text.end(), at);
-  const auto fill_word = [&] {
-    for (; (at - begin) % kWord != 0; ++at) *at = 0;
+  const auto put = [](const auto& text, char* at) {
+    return std::copy(text.begin(), text.end(), at);
   };
-  fill_word();
-  at = std::copy(content.note.begin(), content.note.end(), at);
-  fill_word();
-  std::copy(params.begin(), params.end(), at);
+  put(metadata, put(content.caller.key, put(content.target.key, begin + sizeof head)));
+  put(content.note, note);
+  put(params, end_of_note);
 }
 
-Letter Letter::Take(std::string_view& in, std::shared_ptr<const void> owner) {
+Letter Letter::Take(std::string_view& in) {
   Letter out;
-  out.owner_ = std::move(owner);
   out.bytes_ = in;
   ExpectOfLetter(in.size() >= sizeof(Head));
   const Head& head = out.head();
@@ -111,11 +109,11 @@ void Letter::Check() const {
                                                     : sizeof(StoredNote);
   ExpectOfLetter(in.note.size() >= note_bytes && asks == ((head().lane & kAwaitedLane) != 0));
   if (kind() == Kind::kHasRun) return ExpectOfLetter(params_bytes() == sizeof(LetterNumber));
-  if (asks) HeaderOf(*this);
+  if (asks) CallsBack(in, note<AskNote>());
   if (travels() || params_bytes() > 0) CheckMessage(in.params);
 }
 
-void Letter::SetTimeInCopy(absl::Duration time, std::string& ends_with_copy) const {
+void Letter::SetTimeInCopy(absl::Duration time, std::span<char> ends_with_copy) const {
   const int64_t ms = absl::ToInt64Milliseconds(time);
   const size_t at = ends_with_copy.size() - params_bytes() - head().note_words * kWord;
   std::memcpy(&ends_with_copy[at], &ms, sizeof ms);
@@ -125,19 +123,6 @@ Letter Letter::Copy() const {
   Letter out;
   bytes_.copy(out.Allocate(bytes_.size()), bytes_.size());
   return out;
-}
-
-void Letter::Stamp(const Postmark& postmark) { const_cast<Head&>(head()).postmark = postmark; }
-
-Id128 Letter::id() const { return {postmark().sender + number().epoch, number().seq}; }
-
-ActorView Letter::target() const {
-  return {head().target_type, {bytes_.data() + sizeof(Head), head().target_bytes}};
-}
-
-kj::ArrayPtr<const capnp::word> Letter::words() const {
-  const auto* const end = reinterpret_cast<const capnp::word*>(bytes_.data() + bytes_.size());
-  return {end - head().params_bytes / kWord, end};
 }
 
 Letter::Content Letter::content() const {

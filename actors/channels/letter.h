@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -56,17 +57,18 @@ class Letter {
   };
 
   explicit Letter(const Content& content);  // The keys must be within their limit.
-  // Removes one letter from `in`, which is aligned to words and kept alive by `owner`. Throws
+  // Removes one letter from `in`, which is aligned to words. The letter borrows its bytes. Throws
   // FAILED if its sizes do not fit.
-  static Letter Take(std::string_view& in, std::shared_ptr<const void> owner = nullptr);
-  void Check() const;                    // Throws kj::Exception if any part is malformed.
-  Letter Copy() const;                   // Returns a letter with bytes of its own.
-  void Stamp(const Postmark& postmark);  // Only for a letter with bytes of its own.
+  static Letter Take(std::string_view& in);
+  void Check() const;   // Throws kj::Exception if any part is malformed.
+  Letter Copy() const;  // Returns a letter with bytes of its own.
+  // Only for a letter with bytes of its own.
+  void Stamp(const Postmark& postmark) { const_cast<Head&>(head()).postmark = postmark; }
 
   std::string_view bytes() const { return bytes_; }
   const Postmark& postmark() const { return head().postmark; }
   LetterNumber number() const { return postmark().number; }
-  Id128 id() const;  // No other letter has it.
+  Id128 id() const { return {postmark().sender + number().epoch, number().seq}; }  // Unique.
   Kind kind() const { return head().kind; }
   bool told() const { return kind() < Kind::kAsk; }
   bool travels() const { return kind() < Kind::kStep; }
@@ -82,9 +84,11 @@ class Letter {
   // sending, and in a ChannelLog by its clock.
   bool timed() const { return kind() == Kind::kAsk || kind() == Kind::kKey; }
   absl::Duration time() const { return absl::Milliseconds(note<int64_t>()); }
-  void SetTimeInCopy(absl::Duration time, std::string& ends_with_copy) const;
+  void SetTimeInCopy(absl::Duration time, std::span<char> ends_with_copy) const;
   size_t params_bytes() const { return head().params_bytes; }
-  ActorView target() const;
+  ActorView target() const {
+    return {head().target_type, {bytes_.data() + sizeof(Head), head().target_bytes}};
+  }
   Content content() const;  // Borrows from this letter.
   Payload params() const { return {owner_, words()}; }
   // Letters run in order if these bytes are equal: they have one caller, target and urgency, and
@@ -115,7 +119,10 @@ class Letter {
 
   Letter() = default;
   char* Allocate(size_t bytes);
-  kj::ArrayPtr<const capnp::word> words() const;  // Of the parameters.
+  kj::ArrayPtr<const capnp::word> words() const {  // Of the parameters.
+    const auto* const end = reinterpret_cast<const capnp::word*>(bytes_.data() + bytes_.size());
+    return {end - head().params_bytes / sizeof *end, end};
+  }
   const Head& head() const { return *reinterpret_cast<const Head*>(bytes_.data()); }
 
   std::shared_ptr<const void> owner_;

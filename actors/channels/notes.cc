@@ -14,17 +14,17 @@ struct ChainLinkHead {
   uint64_t key_bytes;
 };
 
-std::vector<ChainLink> DecodeChain(std::string_view in, size_t links) {
-  std::vector<ChainLink> chain;
-  while (chain.size() < links) {
+// Calls visit(ActorView, uint64_t turn).
+void ForEachLink(const Letter::Content& ask, const AskNote& note, auto visit) {
+  std::string_view in = ask.note.substr(sizeof note);
+  for (size_t links = note.chain_links; links > 0; --links) {
     ChainLinkHead head;
     std::string_view key;
     if (links > kChainMax || !TakeFlat(in, head) || head.key_bytes > kKeyBytesMax ||
         !TakeBytes(in, head.key_bytes, key))
       kj::throwFatalException(Failed("the chain of a call is malformed"));
-    chain.push_back({{head.type, std::string(key)}, head.turn});
+    visit(ActorView(head.type, key), head.turn);
   }
-  return chain;
 }
 
 }  // namespace
@@ -36,7 +36,7 @@ Letter MakeAsk(const CallHeader& header, const Payload& params, AskNote note) {
   note.relay = id.relay;
   note.repeats = id.repeats;
   note.chain_links = static_cast<uint32_t>(header.chain.size());
-  std::string bytes;
+  RecycledString bytes;
   bytes.reserve(sizeof note + kUsualLinkBytes * header.chain.size());
   bytes += BytesOfNote(note);
   for (const auto& [actor, turn] : header.chain) {
@@ -76,6 +76,13 @@ Letter MakeReply(const Letter::Content& told, const CallOutcome& outcome) {
                  .note = std::string(BytesOfNote(note)).append(rest)});
 }
 
+bool CallsBack(const Letter::Content& ask, const AskNote& note) {
+  bool found = false;
+  ForEachLink(ask, note,
+              [&](ActorView actor, uint64_t) { found |= ActorView::Equal()(actor, ask.target); });
+  return found;
+}
+
 CallHeader HeaderOf(const Letter& letter) {
   Letter::Content content = letter.content();
   CallHeader header{.actor = ActorId(content.target),
@@ -97,7 +104,9 @@ CallHeader HeaderOf(const Letter& letter) {
   id.repeats = note.repeats;
   id.relay = note.relay;
   header.interrupted = note.interrupted;
-  header.chain = DecodeChain(content.note.substr(sizeof note), note.chain_links);
+  ForEachLink(content, note, [&header](ActorView actor, uint64_t turn) {
+    header.chain.push_back({ActorId(actor), turn});
+  });
   return header;
 }
 

@@ -89,6 +89,9 @@ std::string_view BytesOfNote(const Note& note) {
 Letter MakeAsk(const CallHeader& header, const Payload& params, AskNote note);
 ReplyNote ReplyNoteOf(const Letter& letter);
 Letter MakeReply(const Letter::Content& told, const CallOutcome& outcome);
+// Returns true if the target of an awaited letter waits for it. Throws FAILED if its chain
+// is malformed.
+bool CallsBack(const Letter::Content& ask, const AskNote& note);
 // Returns the call that a letter makes. Throws FAILED if its note is malformed.
 CallHeader HeaderOf(const Letter& letter);
 

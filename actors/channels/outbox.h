@@ -22,6 +22,7 @@ inline constexpr size_t kChannelWindowBytes = 256 << 10;
 // Returns true if the sender holds its told calls until they have run, not only until they are
 // taken. It does so if its own state survives more than that of the receiver (C18).
 inline bool HoldsUntilRun(const ClusterState& map, ShardId from, ShardId to) {
+  if (std::max(from, to) < map.roles[0].shards) return false;
   const auto survives = [&map](ShardId shard) {
     const RoleEntry& set = map.roles[map.RoleOf(shard)];
     return 2 * set.durable + set.logged();

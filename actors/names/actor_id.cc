@@ -58,9 +58,9 @@ namespace {
 
 uint64_t ActorKeyHash(const ActorId& actor) { return KeyHash(actor.type, actor.key); }
 
-uint64_t PlacementHash(const ActorId& actor) {
-  const auto affinity = AffinityOf(actor.key);
-  if (affinity.empty()) return ActorKeyHash(actor);
+uint64_t PlacementHash(uint64_t type, std::string_view key) {
+  const auto affinity = AffinityOf(key);
+  if (affinity.empty()) return KeyHash(type, key);
   uint64_t hash = 0;
   const char* const end = affinity.data() + affinity.size();
   const bool literal = affinity.size() == 17 && affinity[0] == '@' &&

@@ -59,7 +59,8 @@ uint64_t ActorKeyHash(const ActorId& actor);
 
 // Returns ActorKeyHash. If the key has an affinity, the affinity and type 0 are hashed instead of
 // the key and its type.
-uint64_t PlacementHash(const ActorId& actor);
+uint64_t PlacementHash(uint64_t type, std::string_view key);
+inline uint64_t PlacementHash(const ActorId& actor) { return PlacementHash(actor.type, actor.key); }
 // Returns PlacementHash modulo `shards`, which must be > 0, and never changes after the cluster is
 // founded.
 ShardId ShardOf(const ActorId& actor, uint32_t shards);

@@ -58,7 +58,7 @@ std::string ObserverKey::ToString() const {
 
 bool IsObserverKey(std::string_view key) { return key.starts_with(kObserverPrefix); }
 
-std::string UserKey(std::string_view key) {
+std::string_view CheckUserKey(std::string_view key) {
   if (IsObserverKey(key)) {
     kj::throwFatalException(Failed(
         "a key cannot begin with the bytes \"\\x00troupe observer\\x00\", which are reserved for "
@@ -74,7 +74,7 @@ std::string UserKey(std::string_view key) {
         Failed("a key cannot begin with the bytes \"\\x00troupe child\\x00\", which are reserved "
                "for children; use Children::Ref<...>(name)"));
   }
-  return std::string(key);
+  return key;
 }
 
 Id128 ObserverClient(const Id128& secret) {

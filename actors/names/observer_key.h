@@ -35,7 +35,8 @@ bool IsObserverKey(std::string_view key);
 // Returns `key` unchanged. Throws FAILED if `key` begins with the reserved prefix of observers,
 // pools or children. Refs to observers, pools and children come from Client::Observe(), Pool() and
 // Children, not from Get().
-std::string UserKey(std::string_view key);
+std::string_view CheckUserKey(std::string_view key);
+inline std::string UserKey(std::string_view key) { return std::string(CheckUserKey(key)); }
 
 // Returns the client id that is part of the keys of a client's observers. Everybody who has a ref
 // to one of these observers knows this id. But only the client that has the secret can claim the

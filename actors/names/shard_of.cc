@@ -3,9 +3,12 @@
 namespace troupe {
 
 ShardId ShardOf(const ActorId& actor, const ClusterState& map) {
-  if (map.roles.size() == 1) return ShardOf(actor, map.roles[0].shards);
-  const size_t role = map.RoleOfType(actor.type);
-  return map.FirstShardOf(role) + ShardOf(actor, map.roles[role].shards);
+  return ShardOf(actor, map.roles.size() == 1 ? nullptr : map.FindType(actor.type), map);
+}
+
+ShardId ShardOf(ActorView actor, const HostedType* type, const ClusterState& map) {
+  const size_t role = type == nullptr || map.roles.size() == 1 ? 0 : map.RoleOfType(*type);
+  return map.FirstShardOf(role) + PlacementHash(actor.type, actor.key) % map.roles[role].shards;
 }
 
 }  // namespace troupe

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "troupe/actors/names/actor_id.h"
+#include "troupe/actors/names/actor_view.h"
 #include "troupe/membership/map/cluster_state.h"
 
 namespace troupe {
@@ -12,5 +13,7 @@ namespace troupe {
 // the node with this shard. This node may have a newer map that knows the type. Otherwise, it
 // answers that nobody hosts the type.
 ShardId ShardOf(const ActorId& actor, const ClusterState& map);
+// `type` is what map.FindType() returns for the actor.
+ShardId ShardOf(ActorView actor, const HostedType* type, const ClusterState& map);
 
 }  // namespace troupe

@@ -7,7 +7,6 @@ namespace troupe {
 namespace {
 
 constexpr size_t kParcelsFrameBytes = 256 << 10;  // The parcel that reaches this size is the last.
-constexpr size_t kUsualParcelsBytes = 512;
 // Batches and heartbeats share the link, and must not wait behind more than this.
 constexpr size_t kParcelsBacklogMax = 4 << 20;
 
@@ -15,17 +14,28 @@ constexpr size_t kParcelsBacklogMax = 4 << 20;
 
 std::string* ChannelTraffic::Send(const Parcel& parcel) {
   const Boot primary = self_.map->shards[parcel.to].primary;
-  return primary == 0 ? nullptr : &Append({primary, parcel.to % self_.options.count}, parcel);
+  return primary == 0
+             ? nullptr
+             : &Append({primary, parcel.to % static_cast<ShardId>(self_.options.count)}, parcel);
 }
 
 std::string& ChannelTraffic::Append(const Address& to, const Parcel& parcel) {
   Bundle& bundle = bundles_[to];
-  if (bundle.frames.empty() || bundle.frames.back().size() >= kParcelsFrameBytes)
-    bundle.frames.emplace_back().reserve(kUsualParcelsBytes + parcel.body_bytes);
-  bundle.due |= parcel.kind != Parcel::Kind::kConfirmation || parcel.hurry;
-  if (bundle.due) run_.Request();
-  AppendFlat(parcel, bundle.frames.back());
-  return bundle.frames.back();
+  bundle.to = to;
+  if (bundle.frame.size() >= kParcelsFrameBytes)
+    bundle.full_frames.push_back(std::exchange(bundle.frame, {}));
+  if (parcel.kind != Parcel::Kind::kConfirmation || parcel.hurry) SendSoon(bundle);
+  if (const size_t size = bundle.frame.size() + sizeof parcel + parcel.body_bytes;
+      size > bundle.frame.capacity())
+    bundle.frame.reserve(size);
+  AppendFlat(parcel, bundle.frame);
+  return bundle.frame;
+}
+
+void ChannelTraffic::SendSoon(Bundle& bundle) {
+  if (std::exchange(bundle.due, true)) return;
+  due_.push_back(&bundle);
+  run_.Request();
 }
 
 void ChannelTraffic::DeliverSoon(ShardId shard) {
@@ -34,11 +44,18 @@ void ChannelTraffic::DeliverSoon(ShardId shard) {
 }
 
 void ChannelTraffic::Run() {
-  for (auto at = bundles_.begin(); at != bundles_.end();) {
-    if (!(at++)->second.due) continue;
-    auto bundle = bundles_.extract(std::prev(at));
-    for (std::string& frame : bundle.mapped().frames) Transmit(bundle.key(), std::move(frame));
+  while (!due_.empty()) {
+    Bundle& bundle = *due_.back();
+    due_.pop_back();
+    bundle.due = false;
+    // The shards of this worker may reply at once, into the same bundle.
+    leaving_.clear();
+    leaving_.swap(bundle.frame);
+    for (const std::string& full : std::exchange(bundle.full_frames, {})) Transmit(bundle.to, full);
+    Transmit(bundle.to, leaving_);
   }
+  if (leaving_.capacity() > 2 * kParcelsFrameBytes) std::string().swap(leaving_);
+  run_.Cancel();
   std::swap(to_deliver_, delivering_);
   delivering_.EraseIf([this](ShardId shard) {
     if (LocalShard* copy = copies_.Find(shard)) copy->DeliverLetters();
@@ -46,42 +63,41 @@ void ChannelTraffic::Run() {
   });
 }
 
-void ChannelTraffic::Transmit(const Address& to, std::string parcels) {
-  if (to.first == self_.introduction.boot) return Take(to.second, std::move(parcels));
+void ChannelTraffic::Transmit(const Address& to, std::string_view parcels) {
+  if (to.first == self_.introduction.boot) return Take(to.second, parcels);
   const NodeEntry* node = self_.map->FindBoot(to.first);
   Link* const link = node == nullptr ? nullptr : links_.Find(node->name);
   if (link == nullptr || link->stream().backlog() > kParcelsBacklogMax) return;
-  SmallMessage message(static_cast<unsigned>(parcels.size() / sizeof(capnp::word) + 8));
-  auto frame = message.initRoot<wire::ParcelsFrame>();
-  frame.setWorker(static_cast<uint16_t>(to.second));
-  frame.setParcels(DataOf(parcels));
-  link->stream().Send(wire::KIND_PARCELS, message);
+  SmallMessage header;
+  header.initRoot<wire::ParcelsFrame>().setWorker(static_cast<uint16_t>(to.second));
+  link->stream().Send(wire::KIND_PARCELS, header,
+                      kj::arrayPtr(reinterpret_cast<const capnp::word*>(parcels.data()),
+                                   parcels.size() / sizeof(capnp::word)));
 }
 
-void ChannelTraffic::Take(size_t worker, std::string parcels) {
+void ChannelTraffic::Take(size_t worker, std::string_view parcels) {
   if (worker >= self_.options.count || !self_.map) return;
   if (worker != self_.options.index)
-    return self_.control.ForwardParcels(worker, std::move(parcels));
+    return self_.control.ForwardParcels(worker, std::string(parcels));
   self_.memory.OnTaken(parcels.size());
   const absl::Time now = self_.Now();
-  const auto bytes = std::allocate_shared<std::string>(Recycler<char>(), std::move(parcels));
-  const std::shared_ptr<const void> owner = bytes;
-  ForEachParcel(*bytes, [&](const Parcel& parcel, std::string_view body) {
-    if (parcel.kind == Parcel::Kind::kCongestion) return congestion_.Hear(now, body);
+  ForEachParcel(parcels, [&](const Parcel& parcel, std::string_view body) {
+    if (parcel.kind == Parcel::Kind::kCongestion) return self_.congestion.Hear(now, body);
     LocalShard* const copy = copies_.Find(parcel.to);
-    if (copy != nullptr && copy->runs_actors()) copy->channels().OnParcel(now, parcel, body, owner);
+    if (copy != nullptr && copy->runs_actors()) copy->channels().OnParcel(now, parcel, body);
   });
 }
 
 void ChannelTraffic::Tick(absl::Time now) {
-  if (!congestion_.empty() && now >= next_announcement_) AnnounceCongestion(now);
-  for (auto& [to, bundle] : bundles_) bundle.due = true;
-  if (!bundles_.empty()) run_.Request();
+  if (!self_.congestion.empty() && now >= next_announcement_) AnnounceCongestion(now);
+  std::erase_if(bundles_, [](const auto& entry) { return entry.second.frame.empty(); });
+  for (auto& [to, bundle] : bundles_) SendSoon(bundle);
+  if (!due_.empty()) run_.Request();  // Also if an error has ended the last run.
 }
 
 void ChannelTraffic::AnnounceCongestion(absl::Time now) {
   next_announcement_ = now + kCongestionEvery / 2;
-  const std::string body = congestion_.Announce(now);
+  const std::string body = self_.congestion.Announce(now);
   if (body.empty()) return;
   const Parcel parcel{.kind = Parcel::Kind::kCongestion,
                       .body_bytes = static_cast<uint32_t>(body.size())};

@@ -7,6 +7,7 @@
 
 #include <map>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -29,30 +30,33 @@ class ChannelTraffic final : public ParcelSink {
   void DeliverSoon(ShardId shard);
 
   // Takes parcels for any worker of this node. They must be well-formed.
-  void Take(size_t worker, std::string parcels);
+  void Take(size_t worker, std::string_view parcels);
   void Tick(absl::Time now);
-  Congestion& congestion() { return congestion_; }
 
  private:
   using Address = std::pair<Boot, size_t>;  // A process, and one of its workers.
   struct Bundle {
-    RecycledList<std::string> frames;
+    Address to;
+    std::vector<std::string> full_frames = {};
+    std::string frame = {};
     bool due = false;
   };
 
   std::string& Append(const Address& to, const Parcel& parcel);
+  void SendSoon(Bundle& bundle);
   void Run();
-  void Transmit(const Address& to, std::string parcels);
+  void Transmit(const Address& to, std::string_view parcels);
   void AnnounceCongestion(absl::Time now);
 
   WorkerSelf& self_;
   LinkPool& links_;
   ShardCopies& copies_;
-  RecycledMap<Address, Bundle> bundles_;
+  std::map<Address, Bundle> bundles_;  // They stay until a tick finds them empty.
+  std::vector<Bundle*> due_;
+  std::string leaving_;
   ShardList to_deliver_;
   ShardList delivering_;
   Deferred run_{[this] { Run(); }};
-  Congestion congestion_;
   absl::Time next_announcement_ = absl::InfinitePast();
 };
 

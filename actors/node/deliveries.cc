@@ -21,6 +21,10 @@ constexpr int kDeliveriesPerLookAtSlice = 16;
 constexpr absl::Duration kRefusedCallWaits = absl::Hours(7 * 24);
 constexpr size_t kLaneTroubleBytesMax = 300;
 
+LaneKind KindOf(const Letter& letter) {
+  return letter.told() ? LaneKind::kTold : LaneKind::kAwaited;
+}
+
 // Returns false for the outcomes that modules wait for, such as that of a transaction.
 bool MayBeDropped(const Letter& told) {
   const Letter::Content call = told.content();
@@ -49,23 +53,32 @@ Deliveries::Deliveries(Host& host, ActivationWorker& worker, Owner& owner,
 
 void Deliveries::Stop() { stopped_ = true; }
 
+void Deliveries::Add(HeldLetter& letter) {
+  (letter.told() ? bytes_ : awaited_bytes_) += letter.bytes().size();
+  LetterQueue& queue = letter.told() && !letter.urgent() ? arrived_ : pressing_;
+  if (queue.empty() && !running_) owner_.DeliverSoon();
+  queue.Push(letter);
+}
+
 // ---- Lanes
 
-void Deliveries::Add(HeldLetter& letter) {
-  const auto found = lanes_.empty() ? lanes_.end() : lanes_.find(letter.lane());
-  Lane& lane = found == lanes_.end() ? MakeLane(letter) : *found->second;
-  newest_ = &lane;
-  (letter.told() ? bytes_ : awaited_bytes_) += letter.bytes().size();
+void Deliveries::Enqueue(HeldLetter& letter) {
+  Lane& lane = LaneOf(letter);
   lane.waiting.Push(letter);
   GoOn(lane);
 }
 
-Deliveries::Lane::Lane(const Letter& letter)
-    : name(letter.lane()),
-      kind(letter.told() ? LaneKind::kTold : LaneKind::kAwaited),
-      room(letter.told() ? 1 : kAwaitedAtOnceMax) {}
+Deliveries::Lanes& Deliveries::AllLanes() {
+  while (!pressing_.empty()) Enqueue(pressing_.Pop());
+  while (!arrived_.empty()) Enqueue(arrived_.Pop());
+  return lanes_;
+}
 
-Deliveries::Lane& Deliveries::MakeLane(const Letter& letter) {
+Deliveries::Lane::Lane(const Letter& letter)
+    : name(letter.lane()), kind(KindOf(letter)), room(letter.told() ? 1 : kAwaitedAtOnceMax) {}
+
+Deliveries::Lane& Deliveries::LaneOf(const Letter& letter) {
+  if (const auto found = lanes_.find(letter.lane()); found != lanes_.end()) return *found->second;
   auto lane = std::make_unique<Lane>(letter);
   if (letter.told() && IsOutsideOfShards(letter.target())) {
     lane->caller = std::make_unique<Router::Caller>(worker_.router());
@@ -109,22 +122,64 @@ void Deliveries::GoOn(Lane& lane) {
 // ---- Handing over
 
 void Deliveries::Run() {
+  using enum TurnSlice::Actor;
   if (std::exchange(running_, true)) return;
   KJ_ON_SCOPE_FAILURE(running_ = false);
-  for (int count = 1; true; ++count) {
-    if (count % kDeliveriesPerLookAtSlice == 0 && worker_.slice().over()) {
-      return tasks_.add(worker_.slice().NextLook(TurnSlice::Actor::kHasRun).then([this] {
-        running_ = false;
-        Run();
-      }));
-    }
-    Lane* const awaited = TakeReady(LaneKind::kAwaited);
-    if (awaited != nullptr) HandOver(*awaited);
-    Lane* const told = TakeReady(LaneKind::kTold);
-    if (told != nullptr) HandOver(*told);
-    if (awaited == nullptr && told == nullptr) break;
+  TurnSlice& slice = worker_.slice();
+  // In a mailbox, a told letter would wait just as long as here, and then cost much more.
+  const bool told_wait = slice.used_up();
+  bool goes_on = true;
+  for (int count = 1; goes_on && !stopped_; ++count) {
+    if (count % kDeliveriesPerLookAtSlice == 0 && slice.over()) return slice.Wait(*this, kHasRun);
+    goes_on = HandOverNext(pressing_);
+    goes_on |= !told_wait && HandOverNext(arrived_);
+    if (!has_ready_lane()) continue;
+    goes_on |= HandOverNext(LaneKind::kAwaited);
+    goes_on |= HandOverNext(LaneKind::kTold);
   }
   running_ = false;
+  if (!arrived_.empty() && !stopped_) slice.Wait(*this, kHasWaited, arrived_.size());
+}
+
+void Deliveries::OnSlice() {
+  if (running_) AllLanes();  // One slice was too short, so the callers must take turns.
+  running_ = false;
+  Run();
+}
+
+// These two return false if no letter was ready.
+bool Deliveries::HandOverNext(LetterQueue& arrived) {
+  if (arrived.empty()) return false;
+  if (HeldLetter& letter = arrived.Pop(); !RunWithoutLane(letter)) Enqueue(letter);
+  return true;
+}
+
+bool Deliveries::HandOverNext(LaneKind kind) {
+  Lane* const lane = TakeReady(kind);
+  if (lane != nullptr) HandOver(*lane);
+  return lane != nullptr;
+}
+
+// Returns false if the letter has not begun to run.
+bool Deliveries::RunWithoutLane(HeldLetter& letter) {
+  if (!lanes_.empty() && lanes_.contains(letter.lane())) return false;
+  if (letter.told() ? !worker_.congestion().empty() : !HasRoomFor(letter)) return false;
+  if (!owner_.AdmitsLetters(KindOf(letter))) return false;
+  auto results = owner_.RunDirectly(letter, [&] {
+    Lane& lane = LaneOf(letter);
+    lane.waiting.PushFront(letter);
+    return CallOf(lane, Open(lane));
+  });
+  if (!results || results->empty()) return results.has_value();
+  (letter.told() ? bytes_ : awaited_bytes_) -= letter.bytes().size();
+  letter.has_run = true;
+  owner_.OnDone(letter, *std::move(results));
+  return true;
+}
+
+bool Deliveries::HasRoomFor(const Letter& awaited) const {
+  return awaited.urgent() ||
+         open_awaited_bytes_ < worker_.memory().budget().HeldCallBytesMax(awaited.bytes().size());
 }
 
 void Deliveries::HandOver(Lane& lane) {
@@ -135,11 +190,13 @@ void Deliveries::HandOver(Lane& lane) {
     lane.listed = !owner_.MayTell(lane.waiting.front().target());
     if (lane.listed) return cold_.push_back(&lane);
     HeldLetter& letter = Open(lane);
-    if (owner_.RunDirectly(letter, [&] { return CallOf(lane, letter); }))
-      End(lane, letter, Payload());
+    auto results = owner_.RunDirectly(letter, [&] { return CallOf(lane, letter); });
+    if (!results) return owner_.Deliver(letter, CallOf(lane, letter));
+    if (!results->empty()) End(lane, letter, *std::move(results));
     return;
   }
   const size_t held_bytes = open_awaited_bytes_;
+  const bool has_room = HasRoomFor(lane.waiting.front());
   HeldLetter& letter = Open(lane);
   auto call = CallOf(lane, letter);
   ++lane.open;  // Keeps the lane alive.
@@ -147,8 +204,7 @@ void Deliveries::HandOver(Lane& lane) {
     call->Finish(
         Overloaded(absl::StrCat("no answer to a call to ", worker_.NameOf(call->header().actor),
                                 " before its deadline: ", lane.trouble)));
-  } else if (held_bytes >= worker_.memory().budget().HeldCallBytesMax(letter.bytes().size()) &&
-             !letter.urgent()) {
+  } else if (!has_room) {
     call->Finish(Overloaded(absl::StrCat("too many calls are unanswered: they take ", held_bytes,
                                          " bytes of memory of node ", worker_.node(),
                                          "; call again later")));
@@ -188,14 +244,18 @@ kj::Own<InboundCall> Deliveries::CallOf(Lane& lane, HeldLetter& letter) {
   return call;
 }
 
-kj::Own<InboundCall> Deliveries::OpenNewest() { return CallOf(*newest_, Open(*newest_)); }
+kj::Own<InboundCall> Deliveries::OpenNewest() {
+  const Letter& newest = pressing_.back();
+  Lane& lane = *AllLanes().at(newest.lane());
+  return CallOf(lane, Open(lane));
+}
 
 kj::Own<InboundCall> Deliveries::Reopen(CallHeader cut) {
   const auto* id = std::get_if<ActorCall>(&cut.id);
   if (id == nullptr) return {};
   for (const auto kind : {Letter::Kind::kAsk, Letter::Kind::kCall}) {
     const auto found =
-        lanes_.find(Letter({.caller = id->caller, .target = cut.actor, .kind = kind}).lane());
+        AllLanes().find(Letter({.caller = id->caller, .target = cut.actor, .kind = kind}).lane());
     if (found == lanes_.end() || found->second->room <= 0) continue;
     Lane& lane = *found->second;
     LetterQueue earlier;
@@ -293,9 +353,9 @@ const Letter* Deliveries::FindRefused() const {
 }
 
 std::map<Congestion::Place, std::pair<const Letter*, size_t>> Deliveries::FindBacklogs(
-    size_t bytes, size_t lane_bytes) const {
+    size_t bytes, size_t lane_bytes) {
   std::map<Congestion::Place, std::pair<const Letter*, size_t>> out;
-  if (bytes_ + lanes_.size() * lane_bytes < bytes) return out;
+  if (bytes_ + AllLanes().size() * lane_bytes < bytes) return out;
   for (const auto& [name, lane] : lanes_) {
     const bool in_mailbox = lane->open == 1 && lane->caller == nullptr;
     if (lane->kind == LaneKind::kAwaited || (lane->waiting.empty() && !in_mailbox)) continue;
@@ -310,13 +370,13 @@ std::map<Congestion::Place, std::pair<const Letter*, size_t>> Deliveries::FindBa
 
 // ---- For operators
 
-std::vector<Deliveries::Waiting> Deliveries::ListTold() const {
+std::vector<Deliveries::Waiting> Deliveries::ListTold() {
   std::vector<Waiting> out;
-  for (const auto& [name, lane] : lanes_) {
+  for (const auto& [name, lane] : AllLanes()) {
     if (lane->kind != LaneKind::kTold || lane->waiting.empty()) continue;
     const Letter::Content first = lane->waiting.front().content();
     out.push_back({std::string(name), ActorId(first.caller), ActorId(first.target),
-                   lane->waiting.Count(), lane->trouble});
+                   lane->waiting.size(), lane->trouble});
   }
   return out;
 }
@@ -332,7 +392,7 @@ size_t Deliveries::Drop(const Waiting& waiting, const kj::Exception& why) {
     (MayBeDropped(letter) ? dropped : kept).Push(letter);
   }
   bytes_ -= dropped.bytes();
-  const size_t count = dropped.Count();
+  const size_t count = dropped.size();
   while (!dropped.empty()) owner_.OnDone(dropped.Pop(), kj::cp(why));
   return count;
 }

@@ -1,12 +1,14 @@
 // Deliveries: the letters that wait in a shard for their actors, or for pools and observers. Hands
 // them over in order, and again after a pause if they are refused (docs/channels.md C5, C9, C13).
 //
-// Used on one event loop only. The letters of one caller for one target form a *lane*. Only the
-// first told letter of a lane is in the actor's mailbox, so a flood keeps no other caller waiting.
+// Used on one event loop only. Most letters run at once, as direct calls (C12). Those of one caller
+// that must wait for one target form a *lane*. Only the first told letter of a lane is in the
+// actor's mailbox, so a flood keeps no other caller waiting.
 #pragma once
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,7 +25,7 @@ bool IsOutsideOfShards(ActorView target);
 
 enum class LaneKind : uint8_t { kTold, kAwaited };
 
-class Deliveries {
+class Deliveries final : private TurnSlice::Waiter {
  public:
   class Owner {
    public:
@@ -34,9 +36,10 @@ class Deliveries {
     virtual bool MayTell(ActorView target) const = 0;
     // Gives the call to its actor, which finishes it in the same change as its effect.
     virtual void Deliver(const Letter& letter, kj::Own<InboundCall> call) = 0;
-    // Likewise for a told letter. Returns true if it has run without a call being made.
-    virtual bool RunDirectly(const HeldLetter& letter,
-                             absl::FunctionRef<kj::Own<InboundCall>()> make_call) = 0;
+    // Does nothing, and returns nothing, unless the letter can run as a direct call. The results
+    // are empty if it has become an ordinary one.
+    virtual std::optional<Payload> RunDirectly(
+        const HeldLetter& letter, absl::FunctionRef<kj::Own<InboundCall>()> make_call) = 0;
     virtual void OnDone(HeldLetter& letter, const CallOutcome& outcome) = 0;
 
    protected:
@@ -47,9 +50,9 @@ class Deliveries {
   Deliveries(Host& host, ActivationWorker& worker, Owner& owner, const ReplicaMutations& mutations);
 
   void Add(HeldLetter& letter);
-  bool HasLaneOf(const Letter& letter) const { return lanes_.contains(letter.lane()); }
+  bool HasLaneOf(const Letter& letter) { return AllLanes().contains(letter.lane()); }
   bool has_ready() const {
-    return !(ready_told_.empty() && ready_awaited_.empty() && cold_.empty()) && !running_;
+    return !running_ && (!pressing_.empty() || !arrived_.empty() || has_ready_lane());
   }
   size_t bytes() const { return bytes_; }  // Of the told letters.
 
@@ -65,8 +68,8 @@ class Deliveries {
   const Letter* FindRefused() const;  // Returns one that has been refused for seconds, or null.
   // Returns one letter of each target for which at least `bytes` wait, and their sum, by its place.
   // Each lane counts as `lane_bytes` more.
-  std::map<Congestion::Place, std::pair<const Letter*, size_t>> FindBacklogs(
-      size_t bytes, size_t lane_bytes) const;
+  std::map<Congestion::Place, std::pair<const Letter*, size_t>> FindBacklogs(size_t bytes,
+                                                                             size_t lane_bytes);
 
   // ---- For operators: the told letters of one lane that are not handed over.
   struct Waiting {
@@ -75,14 +78,16 @@ class Deliveries {
     size_t letters = 0;
     std::string trouble;
   };
-  std::vector<Waiting> ListTold() const;
+  std::vector<Waiting> ListTold();
   size_t Drop(const Waiting& waiting, const kj::Exception& why);  // Returns how many have failed.
 
  private:
+  struct Lane;
+  using Lanes = RecycledMap<std::string_view, std::unique_ptr<Lane>>;
   struct Lane : Recycled {
     explicit Lane(const Letter& letter);
-    std::basic_string<char, std::char_traits<char>, Recycler<char>> name;
-    RecycledMap<std::string_view, std::unique_ptr<Lane>>::iterator place;
+    RecycledString name;
+    Lanes::iterator place;
     LetterQueue waiting;
     const Letter* opened = nullptr;  // The last one. It may be gone unless it is the only open one.
     LaneKind kind = LaneKind::kTold;
@@ -97,7 +102,17 @@ class Deliveries {
     std::unique_ptr<Router::Caller> caller;  // Only for a pool or an observer.
   };
 
-  Lane& MakeLane(const Letter& letter);
+  bool has_ready_lane() const {
+    return !(ready_told_.empty() && ready_awaited_.empty() && cold_.empty());
+  }
+  Lane& LaneOf(const Letter& letter);  // Makes it if necessary.
+  void Enqueue(HeldLetter& letter);
+  Lanes& AllLanes();  // Enqueues the letters that have arrived.
+  void OnSlice() override;
+  bool HandOverNext(LetterQueue& arrived);
+  bool HandOverNext(LaneKind kind);
+  bool RunWithoutLane(HeldLetter& letter);
+  bool HasRoomFor(const Letter& awaited) const;
   void MakeReady(Lane& lane);
   Lane* TakeReady(LaneKind kind);
   void HandOver(Lane& lane);
@@ -114,15 +129,16 @@ class Deliveries {
   ActivationWorker& worker_;
   Owner& owner_;
   const ReplicaMutations& mutations_;
-  RecycledMap<std::string_view, std::unique_ptr<Lane>> lanes_;
+  // These are younger than all letters in lanes. Awaited and urgent ones are pressing.
+  LetterQueue pressing_, arrived_;
+  Lanes lanes_;
   RecycledList<Lane*> ready_told_, ready_awaited_;
   RecycledList<Lane*> cold_;  // These wait for Owner::MayTell().
   std::multimap<absl::Time, Lane*> paused_;
-  Lane* newest_ = nullptr;  // To which a letter was added last.
   size_t bytes_ = 0;
   size_t awaited_bytes_ = 0;
   size_t open_awaited_bytes_ = 0;
-  bool running_ = false;  // Run() is under way, or waits for the next slice.
+  bool running_ = false;  // Run() is under way, or the end of a slice has interrupted it.
   bool stopped_ = false;
   Tasks tasks_;
 };

@@ -221,7 +221,7 @@ void InboundLinks::CollectStatus() {
 // Throws if a letter is malformed.
 void InboundLinks::OnParcels(Frame& frame) {
   const auto in = frame.header<wire::ParcelsFrame>();
-  const auto all = in.getParcels().asChars();
+  const auto all = frame.payload().asChars();
   std::string parcels;
   parcels.reserve(all.size());
   ForEachParcel({all.begin(), all.size()}, [&](const Parcel& parcel, std::string_view body) {

@@ -35,6 +35,8 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   // What a copy can ask of its worker. The worker outlives the copy.
   class Worker : public ActivationWorker, public ShardChannels::Worker {
    public:
+    using ActivationWorker::ActivationWorker;
+
     virtual void SendTo(CopyId copy, const ReplicaMessage& message) = 0;
     // Sends a command that changes the cluster map to the coordinator. The ShardReplica repeats the
     // command until the cluster map shows the result.
@@ -116,7 +118,8 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   ShardReplica& replica() { return replica_; }
   const ShardReplica& replica() const { return replica_; }
   // Lets the replica take a step, and does what it asks for.
-  void Do(absl::FunctionRef<void(ReplicaEffects&)> step);
+  void Do(absl::Time now, absl::FunctionRef<void(ReplicaEffects&)> step);
+  void Do(absl::FunctionRef<void(ReplicaEffects&)> step) { Do(host_.clock().Now(), step); }
   size_t stored_actors() const;
   const Activations& activations() const { return activations_; }
   // Returns for how long this primary has sent no answer although calls wait, or has not begun to

@@ -249,7 +249,7 @@ void ReplicaTraffic::EndTurn() {
         auto* shard_copy = copies_.Find(shard);
         if (shard_copy != nullptr && shard_copy->replica().HasUnsent(peer.copy)) {
           Spend(self_.host.clock(), Work::kShard);
-          shard_copy->Do([&, &peer = peer](auto& out) {
+          shard_copy->Do(now, [&, &peer = peer](auto& out) {
             shard_copy->replica().CollectFor(now, peer.copy, out);
           });
         }

@@ -60,7 +60,7 @@ void ShardChannels::Load(const ChannelLog::Segments& segments) {
   }
   clients_.LoadSenders();
   has_strays_ = true;
-  Release(safe);
+  Release(host_.clock().Now(), safe);
   TickAt(absl::InfinitePast());
 }
 
@@ -87,11 +87,12 @@ void ShardChannels::Restore(SenderId backup, uint64_t number, HeldLetter letter,
 // here, and so do later ones that would overtake them.
 void ShardChannels::Post(Letter letter) {
   const ActorView target = letter.target();
-  const bool known = map().FindType(target.type) || actors_.registry().Find(target.type);
+  const HostedType* const type = map().FindType(target.type);
+  const bool known = type != nullptr || actors_.registry().Find(target.type);
   has_strays_ |= !known;
   const bool stays =
       !known || IsOutsideOfShards(target) || (has_strays_ && deliveries_.HasLaneOf(letter));
-  const ShardId to = stays ? id_ : ShardOf(ActorId(target), map());
+  const ShardId to = stays ? id_ : ShardOf(target, type, map());
   PostTo(to, std::move(letter));
 }
 
@@ -104,7 +105,7 @@ Id128 ShardChannels::PostTo(ShardId to, Letter letter, absl::Time deadline) {
   to == id_ && !IsOutsideOfShards(held.target()) ? deliveries_.Add(held) : next_.letters.Push(held);
   if (held.told() ? mutations_.told_early : mutations_.outgoing_early) {
     Held early{.letters = std::exchange(next_.letters, {}), .confirmations = {}};
-    Release(early);
+    Release(host_.clock().Now(), early);
   }
   return held.id();
 }
@@ -125,17 +126,16 @@ void ShardChannels::Write(uint64_t batch, ActorSource::Take take) {
     held_.push_back(std::exchange(next_, {}));
 }
 
-void ShardChannels::OnSafe(uint64_t batch) {
+void ShardChannels::OnSafe(absl::Time now, uint64_t batch) {
   auto end = held_.begin();
-  for (; end != held_.end() && end->batch <= batch; ++end) Release(*end);
+  for (; end != held_.end() && end->batch <= batch; ++end) Release(now, *end);
   held_.erase(held_.begin(), end);
   if (deliveries_.has_ready()) DeliverSoon();
 }
 
-void ShardChannels::Release(Held& held) {
+void ShardChannels::Release(absl::Time now, Held& held) {
   for (const Parcel& confirmation : held.confirmations) worker_.parcels().Send(confirmation);
   if (held.letters.empty()) return;
-  const absl::Time now = host_.clock().Now();
   while (!held.letters.empty()) {
     HeldLetter& letter = held.letters.Pop();
     letter.postmark().to == id_ ? deliveries_.Add(letter) : outbox_.Add(now, map(), letter);
@@ -146,8 +146,7 @@ void ShardChannels::Release(Held& held) {
 
 // ---- Letters that arrive
 
-void ShardChannels::OnParcel(absl::Time now, const Parcel& parcel, std::string_view body,
-                             const std::shared_ptr<const void>& owner) {
+void ShardChannels::OnParcel(absl::Time now, const Parcel& parcel, std::string_view body) {
   if (parcel.to_lineage != lineage_ || parcel.from >= map().shards.size()) return;
   if (parcel.from_lineage != map().shards[parcel.from].lineage) return;
   if (parcel.kind != Parcel::Kind::kLetters) return outbox_.OnReply(now, parcel);
@@ -158,13 +157,13 @@ void ShardChannels::OnParcel(absl::Time now, const Parcel& parcel, std::string_v
   const bool disks_full = !shard_.WhyNoRoom().empty();
   LetterNumber taken = before;
   while (!body.empty()) {
-    Letter letter = Letter::Take(body, owner);
+    const Letter letter = Letter::Take(body);
     if (letter.number() <= taken) continue;
     if (disks_full && !letter.urgent() &&
         deliveries_.bytes() + letter.bytes().size() > kHeldBytesWithoutRoom)
       break;
     taken = letter.number();
-    Take(now, parcel, std::move(letter));
+    Take(now, parcel, letter.Copy());
   }
   if (taken > before) log_.SetTaken(parcel.sender, taken);
   MarkDirty();
@@ -191,34 +190,34 @@ void ShardChannels::Take(absl::Time now, const Parcel& parcel, Letter letter) {
   if (TakeFlat(in, number)) outbox_.OnHasRun(now, parcel, number);
 }
 
-bool ShardChannels::RunDirectly(const HeldLetter& letter,
-                                absl::FunctionRef<kj::Own<InboundCall>()> make_call) {
-  Letter::Content told = letter.content();
-  const bool replies = letter.has_note() && ReplyNoteOf(letter).wanted();
-  Activation* const callee = letter.interrupted() || !letter.told() || replies
-                                 ? nullptr
-                                 : shard_.FindForDirectCall(told.target);
+std::optional<Payload> ShardChannels::RunDirectly(
+    const HeldLetter& letter, absl::FunctionRef<kj::Own<InboundCall>()> make_call) {
+  Letter::Content in = letter.content();
+  const AskNote* const ask = letter.told() ? nullptr : &letter.note<AskNote>();
+  if (letter.interrupted() || (ask != nullptr && (ask->interrupted || CallsBack(in, *ask))))
+    return std::nullopt;
+  Activation* const callee = shard_.FindForDirectCall(in.target);
   const MethodInfo* const method =
-      callee == nullptr ? nullptr : callee->type().FindMethod(told.interface_id, told.method_id);
+      callee == nullptr ? nullptr : callee->type().FindMethod(in.interface_id, in.method_id);
+  if (method == nullptr || method->read_only) return std::nullopt;
   const absl::Time now = host_.clock().Now();
-  if (method == nullptr || method->read_only ||
-      !callee->MayRunDirectly(now, *method, told.metadata)) {
-    Deliver(letter, make_call());
-    return false;
-  }
+  if (letter.deadline <= now || !callee->MayRunDirectly(now, *method, in.metadata))
+    return std::nullopt;
   const Payload params = letter.params();
-  DirectCall call{now,
-                  told.interface_id,
-                  told.method_id,
-                  *method,
-                  params,
-                  {method->name.c_str(), told.descent},
-                  make_call};
-  call.metadata = std::move(told.metadata);
-  call.insists = true;
-  call.local = letter.postmark().from == id_;
+  DirectCall call{.began = now,
+                  .interface_id = in.interface_id,
+                  .method_id = in.method_id,
+                  .method = *method,
+                  .params = params,
+                  .occasion = {method->name.c_str(), ask ? HashOfCall(ask->id) : in.descent,
+                               ask ? Caller::kKnown : Caller::kNone},
+                  .make_ordinary = make_call,
+                  .deadline = letter.deadline,
+                  .metadata = std::move(in.metadata),
+                  .insists = ask == nullptr || ask->repeats,
+                  .local = letter.postmark().from == id_};
   callee->RunDirectly(call);
-  return call.ended();
+  return std::move(call.results);
 }
 
 void ShardChannels::Deliver(const Letter& letter, kj::Own<InboundCall> call) {

@@ -75,13 +75,13 @@ class ShardChannels final : private Deliveries::Owner,
 
   void Write(uint64_t batch, ActorSource::Take take);
   size_t fresh_bytes() const { return log_.fresh_bytes() + journals_.unwritten_bytes(); }
-  void OnSafe(uint64_t batch);  // Also called whenever the shard may admit letters again.
+  // Also called whenever the shard may admit letters again.
+  void OnSafe(absl::Time now, uint64_t batch);
 
   // ---- For the worker
 
-  // `owner` keeps `body` alive, whose letters are checked.
-  void OnParcel(absl::Time now, const Parcel& parcel, std::string_view body,
-                const std::shared_ptr<const void>& owner);
+  // The letters in `body` are checked.
+  void OnParcel(absl::Time now, const Parcel& parcel, std::string_view body);
   void Deliver() { deliveries_.Run(); }
   Deliveries& deliveries() { return deliveries_; }
   void OnMap();
@@ -105,8 +105,8 @@ class ShardChannels final : private Deliveries::Owner,
   bool AdmitsLetters(LaneKind kind) const override { return shard_.AdmitsLetters(kind); }
   bool MayTell(ActorView target) const override { return shard_.MayTell(target); }
   void Deliver(const Letter& letter, kj::Own<InboundCall> call) override;
-  bool RunDirectly(const HeldLetter& letter,
-                   absl::FunctionRef<kj::Own<InboundCall>()> make_call) override;
+  std::optional<Payload> RunDirectly(const HeldLetter& letter,
+                                     absl::FunctionRef<kj::Own<InboundCall>()> make_call) override;
   void OnDone(HeldLetter& letter, const CallOutcome& outcome) override;
   const ClusterState& map() const override { return actors_.map(); }
   void MarkDirty() override;
@@ -117,7 +117,7 @@ class ShardChannels final : private Deliveries::Owner,
   std::string Describe(const InboundCall& call) const override;
 
   void Answer(const HeldLetter& ask, const CallOutcome& outcome);
-  void Release(Held& held);
+  void Release(absl::Time now, Held& held);
   void Take(absl::Time now, const Parcel& parcel, Letter letter);
   void OnFailure(const HeldLetter& letter, const kj::Exception& failure);
   void LookForCongestion(absl::Time now);

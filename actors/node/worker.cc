@@ -32,7 +32,8 @@ Membership::Evidence EvidenceOf(const LinkLoss& loss) {
 
 Worker::Worker(Host& host, const Registry& registry, WorkerControl& control, WorkerOptions options,
                Introduction introduction)
-    : self_{host, registry, control, options, std::move(introduction), tasks_},
+    : LocalShard::Worker({slice_, self_.quarantine, self_.memory, self_.congestion, self_.map}),
+      self_{host, registry, control, options, std::move(introduction), tasks_},
       slice_(host),
       wall_(options.replica.wall_patience),
       links_(

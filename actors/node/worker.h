@@ -103,7 +103,7 @@ class Worker final : public WorkerBody,
   void Deliver(kj::Own<InboundCall> call);
   void OnParcels(size_t worker, std::string parcels) override {
     Wake();
-    channels_.Take(worker, std::move(parcels));
+    channels_.Take(worker, parcels);
   }
   // Begins to hand over primaries to in-sync copies on other nodes. Ignores moves of other workers'
   // shards.
@@ -148,27 +148,21 @@ class Worker final : public WorkerBody,
   ParcelSink& parcels() override { return channels_; }
   Quotas& quotas() override { return quotas_; }
   void DeliverSoon(ShardId shard) override { channels_.DeliverSoon(shard); }
-  Congestion& congestion() override { return channels_.congestion(); }
   void Wake() override { ticker_.Wake(); }
   void MarkDue(ShardId shard) override { copies_.MarkDue(shard); }
   const Registry& registry() const override { return self_.registry; }
   Router& router() override { return router_; }
-  TurnSlice& slice() override { return slice_; }
   CallTimes& TimesOf(uint64_t type) override { return times_.at(type); }
   const WorkerExtensions& extensions() const override { return extensions_; }
   WorkerExtension* FollowerOf(const ActorId& actor) const override {
     return self_.follower != nullptr && self_.follower->Follows(actor) ? self_.follower : nullptr;
   }
   void OnTurn(ShardId shard, const ActorId& actor) override {
-    slice_.OnTurn();
     for (const auto& extension : extensions_) extension->OnTurn(shard, actor, slice_.asked());
   }
-  const Quarantine& quarantine() const override { return self_.quarantine; }
-  WorkerMemory& memory() override { return self_.memory; }
   LogThrottle& retry_warnings() override { return self_.retry_warnings; }
   absl::Time WallNow() const override { return wall_.Read(self_.host.clock()); }
   bool draining() const override { return draining_; }
-  const ClusterState& map() const override { return *self_.map; }
   std::string NameOf(const ActorId& actor) const override { return self_.NameOf(actor); }
   const std::string& node() const override { return self_.introduction.node; }
   // Implements Router::Surroundings.

@@ -13,6 +13,7 @@
 #include "absl/time/time.h"
 #include "kj/async.h"
 #include "troupe/actors/activation/quarantine.h"
+#include "troupe/actors/channels/congestion.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/node/call_rights.h"
 #include "troupe/actors/node/failed_calls.h"
@@ -43,6 +44,7 @@ struct WorkerSelf {
   absl::Duration stalled = absl::ZeroDuration();
   LogThrottle retry_warnings{10, absl::Seconds(10)};
   WorkerMemory memory{*options.memory};
+  Congestion congestion = {};
   PeerBuffers buffers{host.timer(), options.memory->buffers()};  // Of the worker's clients.
   FailedCalls failed_calls = {};                                 // Of all nodes.
   WorkerExtension* follower = nullptr;  // Set by an extension while it follows the calls of actors.

@@ -15,7 +15,7 @@ struct ActorChange {
   bool removed = false;  // Nothing is left of the actor.
   Row state = nullptr;   // Null if unchanged.
   std::string books = {};
-  ActorUpdate::BooksForm books_form = ActorUpdate::BooksForm::kWhole;
+  std::string_view appended = {};  // If set, the books grow by this, and `books` does not count.
   RowChanges rows = {};
 };
 

@@ -43,6 +43,8 @@ void ChangeState(const ActorUpdate& update, StoredActor& held) {
 void ChangeBooks(const ActorUpdate& update, std::string& books) {
   if (update.books_form == BooksForm::kAppended) {
     books += update.books;
+  } else if (books.empty() && update.books.empty()) {
+    return;
   } else if (update.books.size() <= books.capacity() &&
              books.capacity() / 2 <= update.books.size()) {
     books = update.books;
@@ -65,11 +67,11 @@ ActorUpdate StoredActor::Whole(absl::Time now, ActorView actor) const {
           .age_ms = static_cast<uint32_t>(age_ms)};
 }
 
-ActorStore::Table::value_type* ActorStore::EntryOf(ActorView actor) const {
+ActorStore::Entry* ActorStore::EntryOf(ActorView actor) const {
   if (actor.type == kRowType && appended_ != nullptr && ActorView::Equal()(appended_->first, actor))
     return appended_;
   const auto found = actors_.find(actor);
-  return found == actors_.end() ? nullptr : const_cast<Table::value_type*>(&*found);
+  return found == actors_.end() ? nullptr : const_cast<Entry*>(&*found);
 }
 
 const StoredActor* ActorStore::FindWithTombstones(ActorView actor) const {
@@ -87,7 +89,7 @@ Version ActorStore::VersionOf(const ActorId& actor) const {
   return held == nullptr ? Version() : held->version;
 }
 
-ActorStore::Table::value_type& ActorStore::Insert(ActorView actor) {
+ActorStore::Entry& ActorStore::Insert(ActorView actor) {
   auto& entry = *actors_.try_emplace(static_cast<ActorId>(actor)).first;
   in_order_.insert(&entry);
   if (actor.type == kRowType) ++rows_;
@@ -95,7 +97,7 @@ ActorStore::Table::value_type& ActorStore::Insert(ActorView actor) {
   return entry;
 }
 
-void ActorStore::Erase(Table::value_type* entry) {
+void ActorStore::Erase(Entry* entry) {
   if (entry->first.type == kRowType) --rows_;
   key_bytes_ -= entry->first.key.size();
   bytes_ -= BytesOf(entry->second);
@@ -104,8 +106,7 @@ void ActorStore::Erase(Table::value_type* entry) {
   actors_.erase(actors_.find(entry->first));
 }
 
-StoredActor& ActorStore::Stamp(Table::value_type* found, ActorView actor, Version version,
-                               bool tombstone) {
+StoredActor& ActorStore::Stamp(Entry* found, ActorView actor, Version version, bool tombstone) {
   if (found == nullptr) {
     found = &Insert(actor);
   } else if (!views_.empty()) {
@@ -116,10 +117,6 @@ StoredActor& ActorStore::Stamp(Table::value_type* found, ActorView actor, Versio
   sorted_ &= recent_.empty() || recent_.back().version <= version;
   recent_.push_back({version, found, tombstone});
   return found->second;
-}
-
-ActorStore::Outcome ActorStore::Apply(absl::Time now, const ActorUpdate& update, Row state) {
-  return ApplyTo(EntryOf(update.actor), now, update, std::move(state));
 }
 
 ActorStore::Outcome ActorStore::ApplyAcknowledged(absl::Time now, const ActorUpdate& image) {
@@ -139,14 +136,14 @@ void ActorStore::Fill(absl::Time now, const ActorUpdate& image) {
 
 void ActorStore::Evict(const ActorId& actor) {
   PassMark();  // No change in recent_ may point to the entry.
-  Table::value_type* const entry = EntryOf(actor);
+  Entry* const entry = EntryOf(actor);
   if (entry == nullptr) return;
   partial_ = true;
   Erase(entry);
 }
 
 bool ActorStore::ApplyBatch(absl::Time now, Version version, const Updates& updates) {
-  absl::InlinedVector<std::pair<Table::value_type*, ActorUpdate>, 4> all;
+  absl::InlinedVector<std::pair<Entry*, ActorUpdate>, 4> all;
   for (const ActorUpdate& update : updates) all.emplace_back(EntryOf(update.actor), update);
   for (const auto& [found, update] : all) {
     if (update.version != version ||
@@ -158,8 +155,8 @@ bool ActorStore::ApplyBatch(absl::Time now, Version version, const Updates& upda
   return true;
 }
 
-ActorStore::Outcome ActorStore::ApplyTo(Table::value_type* found, absl::Time now,
-                                        const ActorUpdate& update, Row state) {
+ActorStore::Outcome ActorStore::ApplyTo(Entry* found, absl::Time now, const ActorUpdate& update,
+                                        Row state) {
   const Outcome outcome = Judge(found == nullptr ? nullptr : &found->second, update);
   if (outcome != Outcome::kApplied) return outcome;
   if (update.books_form == BooksForm::kAppended) appended_ = found;
@@ -214,7 +211,7 @@ std::shared_ptr<ActorStore::View> ActorStore::OpenView(Version last_batch) {
   return view;
 }
 
-void ActorStore::Preserve(const Table::value_type& entry) {
+void ActorStore::Preserve(const Entry& entry) {
   std::erase_if(views_, [](const auto& view) { return view.expired(); });
   const auto& [actor, stored] = entry;
   for (const auto& open : views_) {

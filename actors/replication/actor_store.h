@@ -68,8 +68,14 @@ class ActorStore {
     kOlder,      // The store already has this version or a newer one (P3.3).
     kWrongBase,  // The update is a delta that does not fit what is stored.
   };
-  // A caller that has the resulting state passes it as `state`, and the store shares it.
-  Outcome Apply(absl::Time now, const ActorUpdate& update, Row state = nullptr);
+  Outcome Apply(absl::Time now, const ActorUpdate& update) {
+    return ApplyTo(EntryOf(update.actor), now, update, nullptr);
+  }
+  // Apply() in two steps. The entry may be null or a tombstone. A caller that has the resulting
+  // state passes it as `state`, and the store shares it.
+  using Entry = std::pair<const ActorId, StoredActor>;
+  Entry* EntryOf(ActorView actor) const;
+  Outcome ApplyTo(Entry* found, absl::Time now, const ActorUpdate& update, Row state);
   // For an image that all in-sync copies have, and that no new primary needs to hear of.
   Outcome ApplyAcknowledged(absl::Time now, const ActorUpdate& image);
   // Applies all updates, or none if one does not fit or has another version (P3.3).
@@ -148,35 +154,33 @@ class ActorStore {
 
  private:
   using Table = absl::node_hash_map<ActorId, StoredActor, ActorView::Hash, ActorView::Equal>;
-  Table::value_type* EntryOf(ActorView actor) const;
-  Outcome ApplyTo(Table::value_type* found, absl::Time now, const ActorUpdate& update, Row state);
-  Table::value_type& Insert(ActorView actor);
-  void Erase(Table::value_type* entry);
+  Entry& Insert(ActorView actor);
+  void Erase(Entry* entry);
   void PassMark();
-  void Preserve(const Table::value_type& entry);
-  StoredActor& Stamp(Table::value_type* found, ActorView actor, Version version, bool tombstone);
+  void Preserve(const Entry& entry);
+  StoredActor& Stamp(Entry* found, ActorView actor, Version version, bool tombstone);
 
   struct ById {
     using is_transparent = void;
     static ActorView Of(ActorView actor) { return actor; }
-    static ActorView Of(const Table::value_type* entry) { return entry->first; }
+    static ActorView Of(const Entry* entry) { return entry->first; }
     bool operator()(const auto& left, const auto& right) const {
       return ActorView::Less()(Of(left), Of(right));
     }
   };
 
   Table actors_;
-  absl::btree_set<const Table::value_type*, ById> in_order_;  // All entries of actors_.
+  absl::btree_set<const Entry*, ById> in_order_;  // All entries of actors_.
   // The changes that the mark has not passed yet.
   struct Change {
     Version version;
-    Table::value_type* entry;
+    Entry* entry;
     bool leaves_tombstone = false;
   };
   std::vector<Change> recent_;
   size_t passed_ = 0;  // So many of the first are outdated.
   // The entry whose books were last appended to. Nearly every batch appends to it again.
-  Table::value_type* appended_ = nullptr;
+  Entry* appended_ = nullptr;
   bool sorted_ = true;  // By version. Snapshots and disks bring versions in any order.
   bool partial_ = false;
   Version mark_;

@@ -3,6 +3,7 @@
 #include "troupe/actors/calls/limits.h"
 #include "troupe/actors/names/row_id.h"
 #include "troupe/rpc/flat_bytes.h"
+#include "troupe/runtime/recycled.h"
 
 namespace troupe {
 namespace {
@@ -43,7 +44,8 @@ size_t ActorUpdate::encoded_bytes() const {
   return sizeof(UpdateHead) + actor.key.size() + state.size() + books.size();
 }
 
-void ActorUpdate::AppendTo(std::string& out) const {
+template <typename String>
+void ActorUpdate::AppendTo(String& out) const {
   const int forms = 2 * static_cast<int>(state_form) + static_cast<int>(books_form);
   // Otherwise the books would double the room that a large state has just taken.
   if (out.size() + encoded_bytes() > out.capacity())
@@ -52,8 +54,12 @@ void ActorUpdate::AppendTo(std::string& out) const {
                         static_cast<uint32_t>(books.size()),
                         static_cast<uint16_t>(actor.key.size()), kind, static_cast<uint8_t>(forms)},
              out);
-  out.append(actor.key).append(state).append(books);
+  out += actor.key;
+  if (!state.empty()) out += state;
+  if (!books.empty()) out += books;
 }
+template void ActorUpdate::AppendTo(std::string&) const;
+template void ActorUpdate::AppendTo(RecycledString&) const;
 
 bool Updates::Take(std::string_view& in, ActorUpdate& update) {
   UpdateHead head;

@@ -51,15 +51,16 @@ struct ActorUpdate {
   uint32_t age_ms = 0;  // Since the books were written. The clocks of two nodes cannot be compared.
 
   size_t encoded_bytes() const;
-  void AppendTo(std::string& out) const;
+  template <typename String>  // std::string or RecycledString
+  void AppendTo(String& out) const;
 };
 
 class Updates {
  public:
   Updates() = default;
   // These two take what ActorUpdate::AppendTo() has written. Copies of the object share the bytes.
-  explicit Updates(std::shared_ptr<const std::string> bytes)
-      : bytes_(*bytes), owner_(std::move(bytes)) {}
+  template <typename String>
+  explicit Updates(std::shared_ptr<String> bytes) : bytes_(*bytes), owner_(std::move(bytes)) {}
   explicit Updates(std::string bytes)
       : Updates(std::make_shared<const std::string>(std::move(bytes))) {}
   // Returns nothing if `bytes` are malformed or over a limit. The result only borrows them.
@@ -90,7 +91,7 @@ class Updates {
   static bool Take(std::string_view& in, ActorUpdate& update);
 
   std::string_view bytes_;
-  std::shared_ptr<const std::string> owner_;  // Null if the bytes are borrowed.
+  std::shared_ptr<const void> owner_;  // Null if the bytes are borrowed.
 };
 
 // Returns true if the key is short enough for an actor, or for a row if it is one.

@@ -17,7 +17,9 @@ class BatchLog {
  public:
   // Returns an empty buffer for the updates of the next batch. Append() then adds them as batch
   // newest() + 1.
-  std::string& Begin() { return *(next_ = std::allocate_shared<std::string>(Recycler<char>())); }
+  RecycledString& Begin() {
+    return *(next_ = std::allocate_shared<RecycledString>(Recycler<char>()));
+  }
   void Append() {
     bytes_ += next_->size();
     entries_.emplace_hint(entries_.end(), newest() + 1, std::move(next_));
@@ -36,8 +38,8 @@ class BatchLog {
   Updates At(uint64_t seq) const { return Updates(entries_.at(seq)); }
 
  private:
-  RecycledMap<uint64_t, std::shared_ptr<std::string>> entries_;
-  std::shared_ptr<std::string> next_;
+  RecycledMap<uint64_t, std::shared_ptr<RecycledString>> entries_;
+  std::shared_ptr<RecycledString> next_;
   uint64_t trimmed_ = 0;
   size_t bytes_ = 0;
 };

@@ -57,7 +57,7 @@ void Primary::TryReconcile(absl::Time now, ReplicaEffects& out) {
     reports.push_back(peer.report.report());
   }
   if (ReadReported(reports)) return;
-  std::string& batch = led_.log.Begin();
+  RecycledString& batch = led_.log.Begin();
   for (const ActorId& actor : DifferingActors(copy_.store, reports)) {
     copy_.store.Restamp(actor, NextVersion()).Whole(now, actor).AppendTo(batch);
   }
@@ -93,9 +93,10 @@ void Primary::Progress(absl::Time now, ReplicaEffects& out) {
   if (led_.collecting()) return;
   uint64_t acked = copy_.Kept(led_.epoch, led_.log.newest());
   if (copy_.options.redo != nullptr && !copy_.mutations.acknowledged_unwritten) acked = led_.logged;
-  if (steady()) {
+  const bool needs_all_peers = peers_.empty() || steady();
+  if (needs_all_peers) {
     for (const auto& [id, peer] : peers_) acked = std::min(acked, peer.held());
-    if (acked <= led_.complete) return;
+    if (acked <= led_.complete && !peers_.empty()) return;
   } else {
     for (CopyId copy : in_sync_.Needed()) acked = std::min(acked, peers_.at(copy).held());
   }
@@ -110,7 +111,7 @@ void Primary::Progress(absl::Time now, ReplicaEffects& out) {
     led_.complete = std::max<uint64_t>(led_.complete, 1);
   copy_.store.RaiseMark(
       {led_.epoch, copy_.mutations.mark_ahead ? led_.log.newest() : led_.complete});
-  steady() ? led_.log.TrimTo(acked) : TrimLog();
+  needs_all_peers ? led_.log.TrimTo(acked) : TrimLog();
 
   if (led_.phase == LedEpoch::Phase::kReconciling && led_.complete >= 1 && now >= led_.wait_until) {
     led_.phase = LedEpoch::Phase::kServing;
@@ -214,19 +215,23 @@ ReadTicket Primary::StartRead(absl::Time now, ReplicaEffects& out) {
 
 // Applies a change to the store, and appends it to `batch` if a copy or a disk will need that.
 void Primary::Write(absl::Time now, const ActorId& actor, ActorChange&& change,
-                    std::string& batch) {
+                    RecycledString& batch) {
   using StateForm = ActorUpdate::StateForm;
   const bool needed = !peers_.empty() || copy_.on_disk();
-  ActorUpdate update{.actor = actor, .version = NextVersion(), .books = change.books};
+  const bool appends = !change.appended.empty();
+  ActorStore::Entry* const found = copy_.store.EntryOf(actor);
+  const StoredActor* const held = found && !found->second.tombstone() ? &found->second : nullptr;
+  ActorUpdate update{
+      .actor = actor, .version = NextVersion(), .books = appends ? change.appended : change.books};
   if (change.state != nullptr) update.state = *change.state;
   std::optional<std::string> patch;
   if (change.removed) {
-    if (!copy_.store.Has(actor) && !(copy_.store.partial() && IsColdRow(actor))) return;
+    if (held == nullptr && !(copy_.store.partial() && IsColdRow(actor))) return;
     update = {.actor = actor, .kind = ActorUpdate::Kind::kTombstone, .version = update.version};
-  } else if (const StoredActor* held = copy_.store.Find(actor)) {
+  } else if (held != nullptr) {
     update.kind = ActorUpdate::Kind::kDelta;
     update.base = held->version;
-    update.books_form = change.books_form;
+    if (appends) update.books_form = ActorUpdate::BooksForm::kAppended;
     if (needed) patch = MakePatch(*held->state, update.state);
     if (patch) update.state = *patch;
     update.state_form = patch          ? StateForm::kPatch
@@ -234,14 +239,11 @@ void Primary::Write(absl::Time now, const ActorId& actor, ActorChange&& change,
                                        : StateForm::kSame;
   }
   const bool shares = actor.type == kRowType || SizeOfRow(change.state) > kCopiedStateBytesMax;
-  copy_.store.Apply(now, update, shares ? change.state : nullptr);
+  copy_.store.ApplyTo(found, now, update, shares ? change.state : nullptr);
   // A backup would have to read the base of a delta from its disk.
-  if (copy_.disk && update.kind == ActorUpdate::Kind::kDelta &&
-      update.books_form == ActorUpdate::BooksForm::kWhole) {
-    const StoredActor& stored = *copy_.store.Find(actor);
-    if (update.state_form == StateForm::kWhole || stored.state->size() < kResentStateBytesMax)
-      update = stored.Whole(now, actor);
-  }
+  if (copy_.disk && update.kind == ActorUpdate::Kind::kDelta && !appends &&
+      (update.state_form == StateForm::kWhole || held->state->size() < kResentStateBytesMax))
+    update = held->Whole(now, actor);
   if (copy_.mutations.record_outside_batch) update.books = {};
   if (needed) update.AppendTo(batch);
 }
@@ -251,7 +253,7 @@ void Primary::Write(absl::Time now, const ActorId& actor, ActorChange&& change,
 void Primary::Cut(absl::Time now, const std::vector<Report::Entry>& restamp) {
   if (led_.collecting() || (!std::exchange(dirty_, false) && restamp.empty())) return;
   const Version version = NextVersion();
-  std::string& batch = led_.log.Begin();
+  RecycledString& batch = led_.log.Begin();
   bool changed = !restamp.empty();
   source_.TakeChanges(version.seq, [&](const ActorId& actor, ActorChange&& change) {
     // Each changed row is an update of its own, in the same batch as its actor (P6.26).
@@ -270,12 +272,12 @@ void Primary::Cut(absl::Time now, const std::vector<Report::Entry>& restamp) {
 void Primary::EndBatch(absl::Time now) {
   copy_.MoveTo(NextVersion());
   led_.log.Append();
-  copy_.Keep(now, led_.log.At(led_.log.newest()));
+  if (copy_.on_disk()) copy_.Keep(now, led_.log.At(led_.log.newest()));
 }
 
 void Primary::EndLoopTurn(absl::Time now, ReplicaEffects& out) {
   // Usually the next batch is made when another copy, or else the disk, has taken the last one.
-  if (in_sync_.Needed().empty() && !copy_.DiskIsBusy()) Cut(now);
+  if ((peers_.empty() || in_sync_.Needed().empty()) && !copy_.DiskIsBusy()) Cut(now);
   Progress(now, out);
   PlanMove(now, out);
 }

@@ -107,7 +107,7 @@ class Primary {
   bool Leased(absl::Time now) const;
   void Cut(absl::Time now, const std::vector<Report::Entry>& restamp = {});
   Version NextVersion() const { return {led_.epoch, led_.log.newest() + 1}; }
-  void Write(absl::Time now, const ActorId& actor, ActorChange&& change, std::string& batch);
+  void Write(absl::Time now, const ActorId& actor, ActorChange&& change, RecycledString& batch);
   void EndBatch(absl::Time now);
   void PlanIsr(absl::Time now, ReplicaEffects& out);
   void PlanMove(absl::Time now, ReplicaEffects& out);

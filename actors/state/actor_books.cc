@@ -61,9 +61,9 @@ std::string ActorBooks::Encode(absl::Time now) const {
   const auto& [tables, wake] = summary.agenda;
   const bool has_agenda = summary.agenda != Agenda();
   const bool has_use = summary.used != absl::InfinitePast();
+  if (!has_agenda && !has_use && begun == nullptr) return {};
   std::string out(1, static_cast<char>(has_agenda * kHasAgenda | (begun != nullptr) * kHasBegun |
                                        has_use * kHasUse));
-  if (out[0] == 0) out.clear();
   if (has_use) {
     AppendFlat(absl::ToUnixNanos(summary.used), out);
     AppendFlat(absl::ToInt64Milliseconds(summary.life), out);

@@ -128,7 +128,7 @@ size_t MemoryBudget::HeldCallBytesMax(size_t call_bytes) const {
 }
 
 std::optional<absl::Time> WorkerMemory::WaitToCopy(absl::Time now, size_t bytes) {
-  if (budget_.limit_bytes() == 0) return std::nullopt;
+  if (budget_.limit_bytes() == 0 || copied_bytes_ + bytes == 0) return std::nullopt;
   if (now >= pace_ends_) {
     pace_ends_ = now + kPace;
     copied_bytes_ = 0;
@@ -144,16 +144,14 @@ void WorkerMemory::SetLevelOf(Boot node, MemoryLevel level) {
   } else {
     others_[node] = std::min(level, MemoryLevel::kExhausted);
   }
+  highest_other_ = MemoryLevel::kEnough;
+  for (const auto& [other, its_level] : others_)
+    highest_other_ = std::max(highest_other_, its_level);
 }
 
 MemoryLevel WorkerMemory::LevelOf(Boot node) const {
   const auto it = others_.find(node);
   return it == others_.end() ? MemoryLevel::kEnough : it->second;
-}
-
-bool WorkerMemory::AnyAt(MemoryLevel least) const {
-  return level() >= least ||
-         std::ranges::any_of(others_, [least](const auto& other) { return other.second >= least; });
 }
 
 }  // namespace troupe

@@ -5,6 +5,7 @@
 // of the program, of libraries and of connections counts, too.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -109,7 +110,7 @@ class WorkerMemory {
   void SetLevelOf(Boot node, MemoryLevel level);
   MemoryLevel LevelOf(Boot node) const;
   // Returns true if this node or any other one has reached `level`.
-  bool AnyAt(MemoryLevel level) const;
+  bool AnyAt(MemoryLevel level) const { return std::max(budget_.level(), highest_other_) >= level; }
 
   // The methods, reminders and the like that have grown an actor beyond kOverfull, in a turn that
   // could not be undone. Forgotten when there is room again.
@@ -129,6 +130,7 @@ class WorkerMemory {
   absl::Time pace_ends_ = absl::InfinitePast();
   std::set<Code> overgrown_;
   std::map<Boot, MemoryLevel> others_;  // Only nodes whose memory is at least full.
+  MemoryLevel highest_other_ = MemoryLevel::kEnough;
 };
 
 }  // namespace troupe

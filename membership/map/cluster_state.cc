@@ -40,7 +40,11 @@ size_t ClusterState::FindRole(const ShardSetKey& key) const {
 
 size_t ClusterState::RoleOfType(uint64_t type) const {
   const HostedType* known = FindType(type);
-  const size_t role = known == nullptr ? 0 : FindRole(known->set_key());
+  return known == nullptr ? 0 : RoleOfType(*known);
+}
+
+size_t ClusterState::RoleOfType(const HostedType& type) const {
+  const size_t role = FindRole(type.set_key());
   return role < roles.size() ? role : 0;
 }
 

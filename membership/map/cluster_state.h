@@ -172,6 +172,7 @@ struct ClusterState {
   size_t RoleOf(ShardId shard) const;
   size_t FindRole(const ShardSetKey& key) const;
   size_t RoleOfType(uint64_t type) const;
+  size_t RoleOfType(const HostedType& type) const;
   ShardId FirstShardOf(size_t role) const;
   bool IsDurable(ShardId shard) const { return roles[RoleOf(shard)].durable; }
   bool IsLogged(ShardId shard) const { return roles[RoleOf(shard)].logged(); }

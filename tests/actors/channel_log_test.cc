@@ -18,8 +18,8 @@ struct LogWithCopy {
   size_t Write() {
     size_t bytes = 0;
     log->Write([&](const ActorId& row, ActorChange&& change) {
-      change.removed ? (void)rows.erase(row) : (void)(rows[row] += change.books);
-      bytes += change.books.size();
+      change.removed ? (void)rows.erase(row) : (void)(rows[row] += change.appended);
+      bytes += change.appended.size();
     });
     return bytes;
   }

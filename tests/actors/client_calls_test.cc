@@ -23,7 +23,7 @@ class ClientCallsTest : public ::testing::Test, private ClientCalls::Owner, priv
     if (log_) {
       log_->Write(
           [this](const ActorId& row, ActorChange&& change) {
-            change.removed ? (void)rows_.erase(row) : (void)(rows_[row] += change.books);
+            change.removed ? (void)rows_.erase(row) : (void)(rows_[row] += change.appended);
           },
           now_);
     }

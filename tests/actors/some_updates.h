@@ -35,13 +35,12 @@ class SomeAnswers {
     books_ += answer;
   }
   ActorChange NextChange(const std::string& state, bool removed) {
-    using enum ActorUpdate::BooksForm;
-    const size_t from = std::has_single_bit(++changes_) ? 0 : written_;
+    const size_t from = std::has_single_bit(++changes_) || written_ == books_.size() ? 0 : written_;
     written_ = removed ? 0 : books_.size();
     return {.removed = removed,
             .state = std::make_shared<const std::string>(state),
-            .books = books_.substr(from),
-            .books_form = from == 0 ? kWhole : kAppended};
+            .books = from == 0 ? books_ : "",
+            .appended = from == 0 ? "" : std::string_view(books_).substr(from)};
   }
 
  private:

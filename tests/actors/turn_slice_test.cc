@@ -56,6 +56,23 @@ class TurnSliceTest : public ::testing::Test {
   std::vector<Task<void>> actors_;
 };
 
+TEST_F(TurnSliceTest, AWaiterHasOnePlaceUntilItIsDestroyed) {
+  struct Counting final : TurnSlice::Waiter {
+    explicit Counting(size_t& wakes) : wakes(wakes) {}
+    void OnSlice() override { ++wakes; }
+    size_t& wakes;
+  } stays(wakes_);
+  ASSERT_TRUE(host_.PostControl([&] {
+    const auto leaves = std::make_unique<Counting>(wakes_);
+    for (Counting* waiter : {leaves.get(), &stays, &stays})
+      slice_.Wait(*waiter, TurnSlice::Actor::kHasWaited, 3);
+    EXPECT_EQ(slice_.waiting(), 6u);
+  }));
+  world_.RunFor(absl::Milliseconds(10));
+  EXPECT_EQ(wakes_, 1u);
+  EXPECT_FALSE(slice_.saturated());
+}
+
 TEST_F(TurnSliceTest, WakesEachOfManyActorsAboutOnceAndInOrder) {
   world_.RunFor(absl::Milliseconds(1));
   Start(std::vector<int>(2000, 1));

@@ -15,7 +15,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   ChannelLog first(0, 1, kNoMutations), second(0, 2, kNoMutations);
   const auto found = first.Load({rows.begin(), rows.end()}).letters;
   first.Write([&rows](const ActorId& row, ActorChange&& change) {
-    change.removed ? (void)rows.erase(row) : (void)(rows[row] += change.books);
+    change.removed ? (void)rows.erase(row) : (void)(rows[row] += change.appended);
   });
   const auto again = second.Load({rows.begin(), rows.end()}).letters;
   const auto name = [](const Letter* one) { return one->timed() ? one->lane() : one->bytes(); };

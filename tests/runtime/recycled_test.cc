@@ -13,7 +13,7 @@ namespace {
 using RecycledText = std::basic_string<char, std::char_traits<char>, Recycler<char>>;
 
 TEST(Recycled, ABlockHasRoomForEverySizeThatSharesItsList) {
-  std::vector<RecycledText> texts(2200);
+  std::vector<RecycledText> texts(4300);
   for (size_t size = 0; size < texts.size(); ++size) {
     RecycledText(size, 'x').clear();  // Leaves a block for the next one.
     texts[size].assign(size + 1, static_cast<char>(size));

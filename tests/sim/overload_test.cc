@@ -10,11 +10,12 @@ class OverloadTest : public NeighborFixture {
  protected:
   static constexpr int kCapacity = 200;  // Calls per second.
 
-  OverloadTest() {
+  explicit OverloadTest(absl::Duration turn = absl::Seconds(1) / kCapacity, uint32_t shards = 0) {
     auto options = Options();
     options.workers = 1;
     options.world.work = SimWork::Typical();
-    options.world.work.turn = absl::Seconds(1) / kCapacity;
+    options.world.work.turn = turn;
+    if (shards > 0) options.config.shards = shards;
     Start({"a"}, options);
   }
   absl::Time Now() { return cluster_->world().machine("client").control().clock().Now(); }
@@ -58,6 +59,29 @@ TEST_P(OverloadTest, WhatFitsIsAnsweredSoonAndTheRestIsRefusedAtOnce) {
     Offer(kCapacity / 2, 1, actors);
     EXPECT_THAT(refused_, ::testing::IsEmpty());
   }
+}
+
+TEST_P(OverloadTest, TheBeginningOfAFloodDoesNotPassAsABurst) {
+  Offer(10 * kCapacity, 3, 1000);
+  EXPECT_LT(std::ranges::max(answered_), absl::Milliseconds(600));
+}
+
+class OverloadByLettersTest : public OverloadTest {
+ protected:
+  OverloadByLettersTest() : OverloadTest(absl::Microseconds(50), 85) {}
+};
+
+TEST_P(OverloadByLettersTest, CountsTheToldCallsThatWaitInTheirShards) {
+  for (int i = 0; i < 3000; ++i) {  // For 9 s. With its letters, each call takes 5 ms.
+    auto ref = client_->Get<Neighbor>(std::to_string(i % 500), {.fail_fast = true});
+    open_.push_back(ref.TellEach(absl::StrCat("told", i % 10, "/"), 100)
+                        .AsPromise()
+                        .then([this, began = Now()] { answered_.push_back(Now() - began); })
+                        .eagerlyEvaluate([](kj::Exception&&) {}));
+    cluster_->Run(absl::Milliseconds(i < 10 ? 100 : 3));
+  }
+  EXPECT_GE(Within(absl::Milliseconds(200), answered_), 9u * kCapacity * 8 / 10);
+  EXPECT_LE(answered_.size(), 9u * kCapacity * 11 / 10) << "the backlog has grown";
 }
 
 TEST_P(OverloadTest, CountsTheCallsForWhichMethodsWait) {
@@ -106,6 +130,7 @@ TEST(Overload, BelievesThatACallHasWaitedOnlyAtTheTimeThatItWasGiven) {
   }
 }
 
+INSTANTIATE_TEST_SUITE_P(Seeds, OverloadByLettersTest, ::testing::ValuesIn(SeedsOr(1, 1)));
 INSTANTIATE_TEST_SUITE_P(Seeds, OverloadTest, ::testing::ValuesIn(SeedsOr(1, 1)));
 
 }  // namespace

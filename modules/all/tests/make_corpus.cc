@@ -388,7 +388,8 @@ void WriteLetters(Corpus& corpus) {
   log.NoteInterrupted(log.Add(letter));
   log.SetTaken(8, {1, 2});
   log.Write([&](const ActorId&, ActorChange&& segment) {
-    corpus.Write("channel_log", "letters", Piece(segment.books) + Piece(segment.books));
+    corpus.Write("channel_log", "letters",
+                 Piece(Text(segment.appended)) + Piece(Text(segment.appended)));
   });
 
   const Parcel parcel{.body_bytes = static_cast<uint32_t>(letter.bytes().size()),
@@ -401,8 +402,8 @@ void WriteLetters(Corpus& corpus) {
   AppendFlat(parcel, parcels);
   parcels += letter.bytes();
   capnp::MallocMessageBuilder frame;
-  frame.initRoot<wire::ParcelsFrame>().setParcels(DataOf(parcels));
-  corpus.Write("node", "parcels", "\4" + Short(wire::KIND_PARCELS, Of(frame)));
+  frame.initRoot<wire::ParcelsFrame>();
+  corpus.Write("node", "parcels", "\4" + Short(wire::KIND_PARCELS, Of(frame), parcels));
 }
 
 void WriteNodes(Corpus& corpus) {
