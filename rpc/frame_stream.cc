@@ -52,7 +52,7 @@ void FrameStream::BeginFrame(uint16_t kind, size_t header_words, size_t payload_
   KJ_REQUIRE((header_words + payload_words) * kWord <= kFrameBytesMax,
              "the frame is larger than the size limit", kind, header_words, payload_words);
   Spend(clock_, Work::kMessage);
-  const absl::Time now = clock_.Now();
+  const absl::Time now = clock_.Recent();
   if (first_sent_ == absl::InfinitePast()) first_sent_ = now;
   const Prefix prefix{static_cast<uint32_t>(header_words), static_cast<uint32_t>(payload_words),
                       kind, 0, static_cast<uint32_t>(absl::ToInt64Milliseconds(now - first_sent_))};
@@ -159,12 +159,14 @@ void FrameStream::EnsureRoom(size_t frame_words) {
 // so differences are taken modulo 2^32. If the sender's clock runs slower than ours, frames seem to
 // take longer and longer. To compensate, least_lag_ms_ rises steadily, at the rate kClockDrift.
 absl::Duration FrameStream::TransitOf(uint32_t sent_ms) {
-  const absl::Time now = clock_.Now();
   if (first_received_ == absl::InfinitePast()) {
-    first_received_ = now;
+    first_received_ = clock_.Now();
     least_lag_ms_ = 0 - sent_ms;
   }
-  const int64_t received_ms = absl::ToInt64Milliseconds(now - first_received_);
+  const auto ms_at = [this](absl::Time now) {
+    return absl::ToInt64Milliseconds(now - first_received_);
+  };
+  const int64_t received_ms = ms_at(clock_.Recent());
   if (const int64_t drift_ms = (received_ms - judged_ms_) / kClockDrift; drift_ms > 0) {
     least_lag_ms_ += static_cast<uint32_t>(drift_ms);
     judged_ms_ = received_ms;
@@ -172,7 +174,9 @@ absl::Duration FrameStream::TransitOf(uint32_t sent_ms) {
   const uint32_t lag_ms = static_cast<uint32_t>(received_ms) - sent_ms;
   const auto late_ms = static_cast<int32_t>(lag_ms - least_lag_ms_);
   if (late_ms >= 0) return absl::Milliseconds(late_ms);
-  least_lag_ms_ = lag_ms;
+  // The recent time may be from before this frame came, and all later ones would seem late.
+  least_lag_ms_ +=
+      static_cast<uint32_t>(std::min<int64_t>(late_ms + ms_at(clock_.Now()) - received_ms, 0));
   return absl::ZeroDuration();
 }
 

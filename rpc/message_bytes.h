@@ -24,7 +24,8 @@ template <typename Struct>
 class MessageOut {
  public:
   typename Struct::Builder* operator->() { return &root_; }
-  std::string ToBytes() { return std::string(Payload::Of(message_).bytes()); }
+  Payload ToPayload() { return Payload::Of(message_); }
+  std::string ToBytes() { return std::string(ToPayload().bytes()); }
 
  private:
   SmallMessage message_;

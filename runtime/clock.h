@@ -19,6 +19,9 @@ class Clock {
 
   // Reads the clock itself, never a time cached by the event loop (docs/protocol.md P4.5).
   virtual absl::Time Now() const = 0;
+  // Returns this thread's last Now(), unless its loop has slept or the kernel has ticked since
+  // then, which it does every 1 to 10 ms. Cheaper, but too old to grant a lease or rely on one.
+  virtual absl::Time Recent() const { return Now(); }
   virtual absl::Time WallNow() const = 0;
 };
 

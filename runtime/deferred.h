@@ -6,6 +6,7 @@
 
 #include "kj/debug.h"
 #include "kj/function.h"
+#include "troupe/runtime/caught_exception.h"
 #include "troupe/runtime/kj_version.h"
 
 namespace troupe {
@@ -21,7 +22,11 @@ class Deferred final : private internal::FrameEvent {
 
  private:
   kj::Maybe<kj::Own<kj::_::Event>> fire() override {
-    KJ_IF_MAYBE (e, kj::runCatchingExceptions([this] { function_(); })) KJ_LOG(ERROR, *e);
+    try {
+      function_();
+    } catch (...) {
+      internal::LogCaughtException();
+    }
     return nullptr;
   }
   void traceEvent(kj::_::TraceBuilder&) override {}

@@ -50,8 +50,7 @@ class Handoff {
 
   // Call this once. The completion lives as long as the promise.
   kj::Promise<T> Receiver() const {
-    auto* node = new Node(shared_);
-    return kj::_::PromiseNode::to<kj::Promise<T>>(internal::OwnNode(*node, *node));
+    return kj::_::PromiseNode::to<kj::Promise<T>>(internal::OwnNode(*new Node(shared_)));
   }
   Completion* completion() const { return shared_.get(); }
 
@@ -69,13 +68,12 @@ class Handoff {
     Result result;
   };
 
-  class Node final : public internal::FrameNode, public kj::Disposer {
+  class Node final : public internal::FrameNode {
    public:
     explicit Node(std::shared_ptr<Shared> shared) : shared_(std::move(shared)) {}
 
    private:
     void destroy() override { delete this; }
-    void disposeImpl(void*) const override { delete this; }
     void onReady(kj::_::Event* event) noexcept override {
       if (awaited_.get() == nullptr) awaited_ = PromiseNode::from(shared_->WhenSet());
       awaited_->onReady(event);

@@ -20,10 +20,6 @@ class FrameEvent : public kj::_::Event {
   FrameEvent() : Event(kj::SourceLocation()) {}
 };
 
-inline OwnPromiseNode OwnNode(FrameNode& node, const kj::Disposer&) {
-  return OwnPromiseNode(&node);
-}
-
 #else
 
 using OwnPromiseNode = kj::Own<kj::_::PromiseNode>;
@@ -35,11 +31,20 @@ class FrameNode : public kj::_::PromiseNode {
 
 using FrameEvent = kj::_::Event;
 
-// Returns an owner of `node`. `disposer` must destroy the node by calling the node's destroy().
-inline OwnPromiseNode OwnNode(FrameNode& node, const kj::Disposer& disposer) {
-  return OwnPromiseNode(&node, disposer);
-}
-
 #endif
+
+// Destroys an object by its destroy(). KJ passes the address of the whole object, so FrameNode must
+// be its first base.
+inline constexpr struct NodeDisposer final : kj::Disposer {
+  void disposeImpl(void* node) const override { static_cast<FrameNode*>(node)->destroy(); }
+} kNodeDisposer;
+
+inline OwnPromiseNode OwnNode(FrameNode& node) {
+#if CAPNP_VERSION >= 1000000
+  return OwnPromiseNode(&node);
+#else
+  return OwnPromiseNode(&node, kNodeDisposer);
+#endif
+}
 
 }  // namespace troupe::internal

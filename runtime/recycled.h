@@ -13,6 +13,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace troupe {
 
@@ -76,6 +77,8 @@ struct Recycler {
 };
 
 using RecycledString = std::basic_string<char, std::char_traits<char>, Recycler<char>>;
+template <typename T>
+using RecycledVector = std::vector<T, Recycler<T>>;
 
 // For containers that are mostly empty. A hash table or a deque in each of hundreds of shards would
 // have left the cache by the time of its next use.

@@ -15,35 +15,18 @@ void AwaitedNode::Wait(TaskFrameBase& frame) noexcept {
   node_->onReady(&frame);
 }
 
-void AwaitedNode::TakeResult() noexcept {
-  node_->get(result_);
-  // Destroys the awaited promise before the coroutine continues, so that everything the promise
-  // held has been released by then.
-  KJ_IF_MAYBE (exception, kj::runCatchingExceptions([this]() { node_ = nullptr; })) {
-    result_.addException(kj::mv(*exception));
+void TakeResultOf(OwnPromiseNode& node, kj::_::ExceptionOrValue& result) noexcept {
+  node->get(result);
+  try {
+    node = nullptr;
+  } catch (...) {
+    result.addException(CaughtException());
   }
 }
 
 void AwaitedNode::Trace(kj::_::TraceBuilder& builder, bool stop_at_next_event) {
   if (node_.get() != nullptr) node_->tracePromise(builder, stop_at_next_event);
 }
-
-class TaskFrameBase::FrameDisposer final : public kj::Disposer {
- public:
-  static const FrameDisposer& Instance() {
-    static const FrameDisposer instance;
-    return instance;
-  }
-
- protected:
-  void disposeImpl(void* pointer) const override {
-    // KJ passes the address of the whole TaskFrame<T>. TaskFrame<T> uses only single inheritance,
-    // so its base class TaskFrameBase is at the same address.
-    static_cast<TaskFrameBase*>(pointer)->destroy();
-  }
-};
-
-OwnPromiseNode TaskFrameBase::Owned() { return OwnNode(*this, FrameDisposer::Instance()); }
 
 void TaskFrameBase::destroy() {
   if (running_) {
@@ -53,11 +36,6 @@ void TaskFrameBase::destroy() {
     const UserCode::Scope scope(code_);
     handle_.destroy();
   }
-}
-
-kj::Exception CaughtException() {
-  auto caught = kj::runCatchingExceptions([] { throw; });
-  return kj::mv(KJ_ASSERT_NONNULL(caught));
 }
 
 void TaskFrameBase::unhandled_exception() noexcept { result_.addException(CaughtException()); }
@@ -96,7 +74,7 @@ kj::Maybe<kj::Own<kj::_::Event>> TaskFrameBase::fire() {
   if (!dropped_while_running_) handle_.resume();
   running_ = false;
   if (!dropped_while_running_) return nullptr;
-  return kj::Own<kj::_::Event>(this, FrameDisposer::Instance());
+  return kj::Own<kj::_::Event>(this, kNodeDisposer);
 }
 
 void TaskFrameBase::tracePromise(kj::_::TraceBuilder& builder, bool stop_at_next_event) {
@@ -133,8 +111,7 @@ troupe::Task<void> troupe::internal::AsCurrentCode(kj::Promise<void>& promise) {
 }
 
 kj::Promise<void> troupe::ReadyNow() {
-  return kj::_::PromiseNode::to<kj::Promise<void>>(
-      internal::OwnNode(internal::ready_node, kj::NullDisposer::instance));
+  return kj::_::PromiseNode::to<kj::Promise<void>>(internal::OwnNode(internal::ready_node));
 }
 
 bool troupe::IsReadyNow(kj::Promise<void>& promise) {

@@ -43,6 +43,7 @@
 #include "kj/exception.h"
 #include "kj/function.h"
 #include "kj/memory.h"
+#include "troupe/runtime/caught_exception.h"
 #include "troupe/runtime/task_frame.h"
 
 namespace troupe {
@@ -128,7 +129,6 @@ class [[nodiscard]] Task {
 bool IsReadyNow(kj::Promise<void>& promise);
 
 namespace internal {
-[[gnu::cold]] kj::Exception CaughtException();  // Only within a catch block.
 
 // Takes `promise`, whose continuations then count as the UserCode that runs now.
 Task<void> AsCurrentCode(kj::Promise<void>& promise);

@@ -45,6 +45,9 @@ struct [[nodiscard]] TaskFailure {
 
 class TaskFrameBase;
 
+// Also destroys the ready `node`, so that all it holds is released before its waiter goes on.
+void TakeResultOf(OwnPromiseNode& node, kj::_::ExceptionOrValue& result) noexcept;
+
 // The awaited promise and a reference to the place for its result. Lives in the coroutine's frame
 // during the wait.
 class AwaitedNode {
@@ -55,7 +58,7 @@ class AwaitedNode {
   ~AwaitedNode() noexcept {}
 
   void Wait(TaskFrameBase& frame) noexcept;
-  void TakeResult() noexcept;
+  void TakeResult() noexcept { TakeResultOf(node_, result_); }
   void Trace(kj::_::TraceBuilder& builder, bool stop_at_next_event);
 
  private:
@@ -82,7 +85,7 @@ class TaskFrameBase : public FrameNode, public FrameEvent, public Recycled {
   void Await(AwaitedNode& awaited) noexcept { awaited_ = &awaited; }
   // Ends the task with an error. The coroutine stays suspended and never resumes.
   void EndWith(kj::Exception&& exception) noexcept;
-  OwnPromiseNode Owned();
+  OwnPromiseNode Owned() { return OwnNode(*this); }
   // KJ calls this when the owner has dropped the task.
   void destroy() final;
 
@@ -96,8 +99,6 @@ class TaskFrameBase : public FrameNode, public FrameEvent, public Recycled {
   [[gnu::cold]] void ExpectException() noexcept;
 
  private:
-  class FrameDisposer;
-
   std::coroutine_handle<> handle_;
   kj::_::ExceptionOrValue& result_;
   AwaitedNode* awaited_ = nullptr;

@@ -198,8 +198,8 @@ class Activation final : private ActorTurns,
 
   // ---- activation_turns.cc: turns that may change the actor
   void BeginTurn(TurnKind kind, UserCode code, absl::Time deadline);
-  void BeginOwnTurn(TurnKind kind, const char* place, Id128 id,
-                    const std::vector<ChainLink>& callers, absl::Time deadline);
+  void BeginOwnTurn(TurnKind kind, const char* place, Id128 id, const CallChain& callers,
+                    absl::Time deadline);
   void StartMutating(kj::Own<InboundCall> call);
   void AwaitMethod(kj::Promise<void> running);
   void EndMutating(kj::Maybe<kj::Exception> failure);

@@ -100,7 +100,7 @@ void Activation::EndWhatNeverEnds(absl::Time now) {
 void Activation::EndOpenTurn(const kj::Exception& why) {
   const uint64_t number = turn_->number;
   const bool of_a_call = turn_->call.get() != nullptr;
-  turn_->running = nullptr;  // Cancels the method while the actor's object still exists.
+  turn_->running = {};  // Cancels the method while the actor's object still exists.
   turn_->nested.CutShort(why);
   if (self_.stopped || turn_ == nullptr || turn_->number != number) return;
   if (of_a_call) return EndMutating(kj::cp(why));

@@ -29,8 +29,8 @@ void Activation::BeginTurn(TurnKind kind, UserCode code, absl::Time deadline) {
   turn_->frame.deadline = deadline;
 }
 
-void Activation::BeginOwnTurn(TurnKind kind, const char* place, Id128 id,
-                              const std::vector<ChainLink>& callers, absl::Time deadline) {
+void Activation::BeginOwnTurn(TurnKind kind, const char* place, Id128 id, const CallChain& callers,
+                              absl::Time deadline) {
   object_.Checkpoint();
   BeginTurn(kind, self_.CodeFor(place), deadline);
   turn_->frame.Identify(self_.id, id, callers);
@@ -175,7 +175,7 @@ void Activation::StartOwn(TurnKind kind, Id128 inbound, kj::Function<kj::Promise
                           TableId part, int64_t note) {
   // OnActivate() runs because of the first call in the mailbox. So the actors that wait for that
   // call also wait for OnActivate().
-  std::vector<ChainLink> chain;
+  CallChain chain;
   if (kind == TurnKind::kActivate && mailbox_.FirstCall() != nullptr) {
     chain = mailbox_.FirstCall()->header().chain;
   }
@@ -293,8 +293,9 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
   const bool local = closed->kind == TurnKind::kCall && kept_.has_local_calls;
   if (kept_.NoteMoved(*closed) || local || kept_.state_changed) kept_.MarkDirty();
   const bool all = undo && !closed->persisted;
-  // Destroy the turn later, because its own promise is running now.
-  if (closed->waits) DestroyLater(self_.tasks, std::move(closed));
+  // Its nested calls may be on the stack, and its work may own what the user has captured.
+  if (closed->waits && (closed->nested.used() || closed->kind != TurnKind::kCall))
+    DestroyLater(self_.tasks, std::move(closed));
   return all;
 }
 

@@ -88,9 +88,14 @@ struct ActorSelf {
   const ChainLink* OwnLink(const InboundCall& call) const;
 
   // Calls `end` with the error of `running`, or with null, unless the result is dropped first.
-  kj::Promise<void> WhenOver(kj::Promise<void> running, auto end) const {
-    return running.then([end] { end(nullptr); }, kj::cp(end))
-        .eagerlyEvaluate([this](kj::Exception&& e) { OnBug(kj::mv(e)); });
+  Continuation WhenOver(kj::Promise<void> running, auto end) const {
+    return {kj::mv(running), [this, end](kj::Maybe<kj::Exception>&& failure) {
+              try {
+                end(kj::mv(failure));
+              } catch (...) {
+                OnBug(internal::CaughtException());
+              }
+            }};
   }
   // Logs an unexpected error in the framework itself.
   void OnBug(kj::Exception&& exception) const;

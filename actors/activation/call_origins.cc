@@ -298,7 +298,7 @@ kj::Promise<Payload> CallOrigins::Post(Ask&& ask) {
   self_.worker.memory().OnTaken(sizeof ask + ask.params.size_bytes());
   const ShardId to = ShardOf(ask.header.actor, self_.worker.map());
   kept_.has_local_calls |= to == self_.shard.shard_id();
-  return self_.shard.journals().Call(self_.Now(), to, std::move(ask));
+  return self_.shard.journals().Call(self_.host.clock().Recent(), to, std::move(ask));
 }
 
 void CallOrigins::EndRead(const ActorId& callee) {

@@ -6,7 +6,6 @@
 // with DISCONNECTED.
 #pragma once
 
-#include <map>
 #include <memory>
 #include <vector>
 
@@ -100,7 +99,7 @@ class CallOrigins {
     size_t open = 0;
     std::vector<std::pair<Ask, kj::Own<kj::PromiseFulfiller<kj::Promise<Payload>>>>> behind;
   };
-  std::map<ActorId, Reads> reads_;
+  RecycledMap<ActorId, Reads> reads_;
 };
 
 }  // namespace troupe

@@ -55,13 +55,12 @@ void CallOrigins::ReadDirectly(const Nearby& call, StartedCall& out) {
           return kj::Promise<Payload>(
               NoAnswer(header, &worker.map(), time, "running at this node"));
         });
-    auto answer = kj::newPromiseAndFulfiller<Payload>();
-    out.later = answer.promise.exclusiveJoin(kj::mv(late));
-    return kj::heap<InboundCall>(
-        std::move(header), call.params, call.deadline,
-        [caller = kj::mv(answer.fulfiller)](CallOutcome&& outcome) mutable {
-          Settle(*caller, std::move(outcome));
-        });
+    Fulfiller<Payload> answer;
+    out.later = answer.MakePromise().exclusiveJoin(kj::mv(late));
+    return kj::heap<InboundCall>(std::move(header), call.params, call.deadline,
+                                 [caller = kj::mv(answer)](CallOutcome&& outcome) mutable {
+                                   Settle(caller, std::move(outcome));
+                                 });
   };
   DirectCall direct = call.As(Caller::kAnonymous, 0, make_ordinary);
   call.callee.RunDirectly(direct);

@@ -16,7 +16,7 @@ Id128 TurnFrame::TakeId(const ActorId& callee, uint64_t interface_id, uint16_t m
   return DerivedId(inbound, callee, interface_id, method_id, ordinal++);
 }
 
-void TurnFrame::Identify(const ActorId& self, Id128 id, const std::vector<ChainLink>& callers) {
+void TurnFrame::Identify(const ActorId& self, Id128 id, const CallChain& callers) {
   inbound = id;
   chain.reserve(callers.size() + 1);
   chain = callers;
@@ -190,12 +190,12 @@ SafePoint KeptState::Needed(ReadTicket ticket) const {
 }
 
 kj::Promise<void> KeptState::EarlierSafe() {
-  auto paf = kj::newPromiseAndFulfiller<void>();
-  self_.shard.Hold(Needed(), [fulfiller = kj::mv(paf.fulfiller)](bool ok) mutable {
-    if (ok) return fulfiller->fulfill();
-    fulfiller->reject(Disconnected("the shard has moved"));
+  Fulfiller<void> caller;
+  auto safe = caller.MakePromise();
+  self_.shard.Hold(Needed(), [caller = kj::mv(caller)](bool ok) mutable {
+    ok ? caller.Fulfill() : caller.Reject(Disconnected("the shard has moved"));
   });
-  return kj::mv(paf.promise);
+  return safe;
 }
 
 ActorChange KeptState::TakeChange() {
@@ -204,8 +204,9 @@ ActorChange KeptState::TakeChange() {
     books.summary.used = self_.turns.LastUse();
     books.summary.life = *self_.type.options.expire_after;
   }
-  ActorChange change{.state = state_changed ? state : nullptr,
-                     .books = books.Encode(begun == nullptr ? absl::Time() : self_.Now())};
+  ActorChange change{
+      .state = state_changed ? state : nullptr,
+      .books = books.Encode(begun == nullptr ? absl::Time() : self_.host.clock().Recent())};
   change.removed = state->empty() && change.books.empty();
   if (rows != nullptr) change.rows = rows->TakeChanges();
   Spend(self_.host.clock(), Work::kState, SizeOfRow(change.state));

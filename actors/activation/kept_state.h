@@ -39,7 +39,7 @@ struct TurnFrame {
   // Names the run, whose steps are named after it.
   Id128 inbound;
   // The actors that wait for this method, the first caller first. The running actor itself is last.
-  std::vector<ChainLink> chain;
+  CallChain chain;
   absl::Time deadline;
   CallMetadata metadata = {};
   uint64_t relay = 0;      // See ActorCall::relay.
@@ -65,7 +65,7 @@ struct TurnFrame {
   }
   // Sets `inbound` and `chain` for the call `id` to the actor `self`. `callers` are the actors that
   // are waiting for this call.
-  void Identify(const ActorId& self, Id128 id, const std::vector<ChainLink>& callers);
+  void Identify(const ActorId& self, Id128 id, const CallChain& callers);
 };
 
 class KeptState {

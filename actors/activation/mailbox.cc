@@ -97,7 +97,7 @@ std::vector<kj::Own<InboundCall>> Mailbox::TakeCalls(Matches matches) {
 }
 
 std::vector<kj::Own<InboundCall>> Mailbox::TakeReturned(
-    kj::Function<bool(const ChainLink&)> is_open) {
+    absl::FunctionRef<bool(const ChainLink&)> is_open) {
   if (!std::exchange(has_returned_, false)) return {};
   return TakeCalls([&](const InboundCall& call) {
     const ChainLink* link = self_.OwnLink(call);

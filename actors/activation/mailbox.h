@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/functional/function_ref.h"
 #include "absl/time/time.h"
 #include "kj/function.h"
 #include "troupe/actors/activation/actor_self.h"
@@ -64,7 +65,7 @@ class Mailbox {
   std::vector<kj::Own<InboundCall>> TakeCalls(Matches matches);
   // Removes and returns the calls for which a running turn of this actor waits: the turn has called
   // another actor, which now calls this actor back. `is_open` says whether a turn is still running.
-  std::vector<kj::Own<InboundCall>> TakeReturned(kj::Function<bool(const ChainLink&)> is_open);
+  std::vector<kj::Own<InboundCall>> TakeReturned(absl::FunctionRef<bool(const ChainLink&)> is_open);
 
   // No waiting call has a deadline before this time.
   absl::Time first_deadline() const { return first_deadline_; }

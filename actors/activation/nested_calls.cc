@@ -6,7 +6,6 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/late_calls.h"
 #include "troupe/rpc/status.h"
-#include "troupe/runtime/destroy_later.h"
 
 namespace troupe {
 
@@ -35,7 +34,10 @@ bool NestedCalls::Contains(const ChainLink& link) const {
       runs_, [&link](const auto& run) { return run->frame.chain.back().turn == link.turn; });
 }
 
-void NestedCalls::Add(kj::Own<InboundCall> call) { waiting_.push_back(kj::mv(call)); }
+void NestedCalls::Add(kj::Own<InboundCall> call) {
+  used_ = true;
+  waiting_.push_back(kj::mv(call));
+}
 
 // ---- How nested calls begin
 
@@ -102,7 +104,6 @@ void NestedCalls::EndThoseOver() {
     runs_.pop_back();
     parts_.kept.turn->callbacks.pop_back();
     End(*run);
-    DestroyLater(parts_.self.tasks, std::move(run));
     if (parts_.self.stopped) return;
   }
   Run();
@@ -170,7 +171,7 @@ void NestedCalls::RecordBegun() {
 void NestedCalls::CutShort(const kj::Exception& why) {
   cut_ = true;
   for (auto& run : runs_) {
-    run->running = nullptr;
+    run->running = {};
     if (std::exchange(run->over, true)) continue;
     run->failure = kj::cp(why);
   }

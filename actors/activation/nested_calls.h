@@ -47,6 +47,7 @@ class NestedCalls {
   void Run();
   size_t waiting() const { return waiting_.size(); }
   bool empty() const { return runs_.empty(); }
+  bool used() const { return used_; }
 
   // Called when the turn's own method has ended. Calls `end` when all nested calls have ended, too.
   void RunAtEnd(kj::Function<void()> end) { end_ = kj::mv(end); }
@@ -78,7 +79,7 @@ class NestedCalls {
     std::optional<std::string> state_before;
     bool over = false;
     kj::Maybe<kj::Exception> failure;  // The error with which the call has ended.
-    kj::Promise<void> running = nullptr;
+    Continuation running = {};
   };
   TurnFrame& Innermost() const;
   bool MayStart(const InboundCall& call) const;
@@ -92,6 +93,7 @@ class NestedCalls {
   const Parts parts_;
   std::vector<std::unique_ptr<NestedRun>> runs_;  // The calls that run now, the innermost last.
   std::vector<kj::Own<InboundCall>> waiting_;
+  bool used_ = false;
   bool cut_ = false;
   bool closed_ = false;
   kj::Maybe<kj::Function<void()>> end_;

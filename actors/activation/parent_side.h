@@ -27,7 +27,7 @@ class ParentSide {
   // Data of the parent's turn that calls a child now: the actors that wait for the turn, its
   // deadline and its metadata.
   struct Within {
-    std::vector<ChainLink> chain = {};
+    CallChain chain = {};
     absl::Time deadline = absl::InfiniteFuture();
     CallMetadata metadata = {};
   };

@@ -7,7 +7,6 @@
 #include "troupe/actors/activation/method_metadata.h"
 #include "troupe/actors/activation/quarantine.h"
 #include "troupe/rpc/status.h"
-#include "troupe/runtime/destroy_later.h"
 #include "troupe/runtime/work.h"
 
 namespace troupe {
@@ -83,7 +82,7 @@ void ReadTurns::WaitFor(Read begun, kj::Promise<void> running) {
   by_code_.emplace(read.code, number);
   auto ended = [this, number](kj::Maybe<kj::Exception> failure) {
     End(*reads_.at(number), kj::mv(failure));
-    DestroyLater(self_.tasks, Take(number));
+    Take(number);
     self_.turns.RunReady();
   };
   read.running = self_.WhenOver(kj::mv(running), ended);
@@ -113,7 +112,7 @@ void ReadTurns::EndOverdue(absl::Time now, absl::Duration limit,
   for (uint64_t number : overdue) {
     if (self_.stopped || !reads_.contains(number)) continue;
     const auto read = Take(number);
-    read->running = nullptr;
+    read->running = {};
     kj::Maybe<kj::Exception> failure;
     if (read->call.get() != nullptr) failure = error(self_.Describe(*read->call));
     End(*read, kj::mv(failure));

@@ -51,7 +51,7 @@ class ReadTurns {
     uint64_t code = 0;  // Its UserCode::Occasion::call.
     kj::Own<MethodContext> context = {};
     absl::Time seen = absl::InfiniteFuture();
-    kj::Promise<void> running = nullptr;
+    Continuation running = {};
   };
   uint64_t UnusedCode(uint64_t wanted);
   void WaitFor(Read begun, kj::Promise<void> running);

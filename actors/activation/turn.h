@@ -34,7 +34,7 @@ struct Activation::Turn : KeptState::OpenTurn, Recycled {
   absl::Time seen = absl::InfiniteFuture();  // When Look(), the regular check, first saw the turn.
   NestedCalls nested;
   bool waits = false;  // True if `running` is set. A method that never waits needs no promise.
-  kj::Promise<void> running = nullptr;
+  Continuation running = {};
 };
 
 // What the answer to a call depends on, once its turn is gone.

@@ -170,10 +170,10 @@ CallOutcome RefusalOf(wire::Patience call, kj::Exception why) {
   return Moved{0, Words(why), absl::Milliseconds(500)};
 }
 
-void Settle(kj::PromiseFulfiller<Payload>& caller, CallOutcome&& outcome) {
-  if (auto* results = std::get_if<Payload>(&outcome)) return caller.fulfill(std::move(*results));
-  if (auto* error = std::get_if<kj::Exception>(&outcome)) return caller.reject(kj::mv(*error));
-  caller.reject(Disconnected("the calling actor has been deactivated"));
+void Settle(Fulfiller<Payload>& caller, CallOutcome&& outcome) {
+  if (auto* results = std::get_if<Payload>(&outcome)) return caller.Fulfill(std::move(*results));
+  if (auto* error = std::get_if<kj::Exception>(&outcome)) return caller.Reject(kj::mv(*error));
+  caller.Reject(Disconnected("the calling actor has been deactivated"));
 }
 
 void SendAnswer(FrameStream& stream, uint64_t number, CallOutcome&& outcome, uint64_t map_version) {

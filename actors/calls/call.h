@@ -25,6 +25,7 @@
 #include "troupe/actors/names/actor_id.h"
 #include "troupe/rpc/payload.h"
 #include "troupe/runtime/recycled.h"
+#include "troupe/runtime/recycled_promise.h"
 
 namespace troupe {
 
@@ -38,6 +39,7 @@ struct ChainLink {
   ActorId actor;
   uint64_t turn = 0;
 };
+using CallChain = RecycledVector<ChainLink>;
 
 // Marks a call whose changes are tentative: a module can still undo them after the call has
 // succeeded. From the first such call until the module decides, the actor has a savepoint, and runs
@@ -53,7 +55,7 @@ struct CallHeader {
   uint16_t method_id = 0;
   CallId id = {};
   // The actors that wait for the answer to this call, the outermost caller first.
-  std::vector<ChainLink> chain = {};
+  CallChain chain = {};
   Sending sending = {};
   std::shared_ptr<const Claim> claim = nullptr;  // Set by Module::Unwrap(), and never sent.
   CallMetadata metadata = {};
@@ -85,7 +87,7 @@ using CallOutcome = std::variant<Payload, kj::Exception, Moved>;
 // Returns `why`, which says that a call has had no effect, or Moved if that may be untrue (C7).
 CallOutcome RefusalOf(wire::Patience call, kj::Exception why);
 // Ends the promise of a caller. Moved becomes DISCONNECTED.
-void Settle(kj::PromiseFulfiller<Payload>& caller, CallOutcome&& outcome);
+void Settle(Fulfiller<Payload>& caller, CallOutcome&& outcome);
 
 // Returns true if troupe makes the call again until it succeeds or fails for good.
 inline bool Insists(const CallId& id) {

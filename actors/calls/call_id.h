@@ -6,11 +6,11 @@
 
 #include <cstdint>
 #include <variant>
-#include <vector>
 
 #include "troupe/actors/call_origin.h"
 #include "troupe/actors/names/actor_id.h"
 #include "troupe/runtime/ids.h"
+#include "troupe/runtime/recycled.h"
 
 namespace troupe {
 
@@ -59,7 +59,7 @@ struct Sending {
   uint64_t lane = 0;
   uint64_t previous = 0;
   uint64_t first_open = 0;
-  std::vector<uint64_t> ended = {};
+  RecycledVector<uint64_t> ended = {};
   bool taken = false;  // The shard has admitted this sending. Never sent.
 };
 inline constexpr size_t kEndedCallsMax = 1024;  // In one Sending.

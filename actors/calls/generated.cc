@@ -21,7 +21,8 @@ OutCall::OutCall(const AnyRef& ref, uint64_t interface_id, uint16_t method_id,
 
 Task<void> OutCall::Send() {
   StartedCall call = Start();
-  KJ_IF_MAYBE (later, call.later) return {later->ignoreResult(), call.completion};
+  KJ_IF_MAYBE (later, call.later)
+    return {MapResult(kj::mv(*later), [](Payload&&) {}), call.completion};
   return ReadyNow();
 }
 

@@ -17,6 +17,7 @@
 #include "troupe/actors/any_ref.h"
 #include "troupe/actors/calls/ref_message.h"
 #include "troupe/actors/calls/values.h"
+#include "troupe/runtime/recycled_promise.h"
 #include "troupe/runtime/task.h"
 
 namespace troupe {
@@ -57,7 +58,7 @@ class OutCall {
       auto decode = [read, origin = Origin()](Payload&& results) mutable {
         return read(IncomingMessage(std::move(results), kj::mv(origin)).Struct());
       };
-      return {later->then(kj::mv(decode)), call.completion};
+      return {MapResult(kj::mv(*later), kj::mv(decode)), call.completion};
     }
     IncomingMessage results(std::move(call.results), Origin());
     return Decode(read, results);
@@ -70,7 +71,7 @@ class OutCall {
       return capnp::Response<Struct>(results, kj::mv(message));
     };
     StartedCall call = Start();
-    return {std::move(call).AsPromise().then(kj::mv(decode)), call.completion};
+    return {MapResult(std::move(call).AsPromise(), kj::mv(decode)), call.completion};
   }
 
  private:
@@ -108,10 +109,10 @@ Dispatched Answer(Task<T> task, AnyCall call, void (*write)(MessageRoot&, const 
     WriteResults(call, [&](MessageRoot& results) { write(results, *value); });
     return {ReadyNow(), false};
   }
-  return {kj::mv(task).AsPromise().then([call, write](T&& value) mutable {
-            WriteResults(call, [&](MessageRoot& results) { write(results, value); });
-          }),
-          false};
+  auto answer = [call, write](T&& value) mutable {
+    WriteResults(call, [&](MessageRoot& results) { write(results, value); });
+  };
+  return {MapResult(kj::mv(task).AsPromise(), answer), false};
 }
 
 }  // namespace troupe

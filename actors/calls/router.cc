@@ -67,22 +67,21 @@ kj::Promise<Payload> Router::Caller::Call(CallHeader header, Payload params, abs
   // The client of an observer must not learn the id, with which it could call in this one's name.
   if (auto* id = std::get_if<ClientCall>(&header.id); id && id->sequence == 0 && !to_observer)
     *id = {router_.id_, serial};
-  auto answer = kj::newPromiseAndFulfiller<Payload>();
   Outgoing& call =
       router_.open_.try_emplace(router_.open_.end(), serial, std::move(header), std::move(params))
           ->second;
   call.serial = serial;
   call.may_have_run = call.header.patience == wire::Patience::MAY_HAVE_RUN;
   call.lane = &lane;
-  call.started = router_.host_.clock().Now();
+  call.started = router_.host_.clock().Recent();
   call.deadline = deadline;
-  call.fulfiller = kj::mv(answer.fulfiller);
+  auto answer = call.fulfiller.MakePromise();
   router_.outstanding_bytes_ += call.params.size_bytes();
   router_.first_deadline_ = std::min(router_.first_deadline_, deadline);
   router_.WatchDeadlines();
   lane.waiting.emplace_hint(lane.waiting.end(), serial, &call);
   if (!lane.stalled) router_.Pump(lane);
-  return kj::mv(answer.promise);
+  return answer;
 }
 
 kj::Promise<Payload> Router::Caller::Call(CallHeader header, Payload params,
@@ -142,7 +141,7 @@ void Router::OnOutcome(uint64_t number, CallOutcome&& outcome) {
     lane.rests_until = host_.clock().Now() + (host_.clock().Now() - call.started) / 8;
   call.may_have_run |= moved->may_have_run;
   Stall(lane);
-  if (!call.fulfiller->isWaiting()) return End(call, Disconnected("cancelled"));
+  if (!call.fulfiller.waiting()) return End(call, Disconnected("cancelled"));
   in_flight_.erase(std::exchange(call.number, 0));
   call.trouble = std::move(moved->text);
   lane.waiting.insert(lane.sent.extract(call.serial));
@@ -161,7 +160,7 @@ void Router::Complete(Outgoing& call, CallOutcome&& outcome) {
   };
   if (call.header.sending.sender == id_ && has_earlier(open_) && !has_earlier(lane.waiting))
     unreported_[*call.shard].push_back(call.serial);
-  Settle(*call.fulfiller, std::move(outcome));
+  Settle(call.fulfiller, std::move(outcome));
 }
 
 void Router::End(Outgoing& call, CallOutcome&& outcome) {

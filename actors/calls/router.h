@@ -95,7 +95,7 @@ class Router {
     uint64_t number = 0;  // Changes each time the call is sent. 0 unless it is in flight.
     Lane* lane = nullptr;
     absl::Time started, deadline;
-    kj::Own<kj::PromiseFulfiller<Payload>> fulfiller;
+    Fulfiller<Payload> fulfiller;
     std::optional<ShardId> shard;  // To which it was sent.
     uint64_t lineage = 0;          // Of that shard.
     bool may_have_run = false;     // A sending has got no answer.

@@ -99,7 +99,7 @@ void Router::Transmit(Outgoing& call, Link* link) {
         kj::heap<InboundCall>(call.header, call.params, call.deadline, answer));
   }
   SmallMessage message;
-  EncodeCall(call.number, call.header, call.deadline - host_.clock().Now(),
+  EncodeCall(call.number, call.header, call.deadline - host_.clock().Recent(),
              message.initRoot<wire::CallFrame>());
   link->stream().Send(wire::KIND_CALL, message, call.params);
 }

@@ -212,7 +212,7 @@ void ChannelLog::DropOldest(ActorSource::Take take) {
   if (segments_.size() == 1) BeginSegment();
   const Segment& oldest = segments_.front();
   while (!logged_.empty() && logged_.front().segment_ == oldest.number) Append(logged_.front());
-  std::vector<std::pair<SenderId, Taken*>> senders;
+  RecycledVector<std::pair<SenderId, Taken*>> senders;
   for (auto& [sender, taken] : taken_) {
     if (taken.segment == oldest.number) senders.emplace_back(sender, &taken);
   }

@@ -10,7 +10,6 @@
 #pragma once
 
 #include <cstdint>
-#include <list>
 #include <map>
 #include <string>
 #include <vector>
@@ -106,7 +105,7 @@ class ChannelLog {
   absl::Time origin_;
   absl::flat_hash_map<SenderId, Taken> taken_;
   absl::InlinedVector<SenderId, 2> newly_taken_;
-  std::list<Segment> segments_;
+  RecycledList<Segment> segments_;
   bool has_gone_ = false;    // A logged letter has gone since Renew().
   uint64_t renewed_ = 0;     // The segments up to this number must be dropped.
   size_t bytes_ = 0;         // Of all segments.

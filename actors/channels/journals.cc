@@ -34,7 +34,9 @@ Journals::Journals(Host& host, ChannelLog& log, Owner& owner)
     : host_(host), log_(log), owner_(owner) {}
 
 Journals::~Journals() noexcept {
-  const auto end = [](Fulfiller& caller) { caller->reject(Disconnected("the shard has moved")); };
+  const auto end = [](Fulfiller<Payload>& caller) {
+    caller.Reject(Disconnected("the shard has moved"));
+  };
   for (auto& [letter, wait] : waits_) end(wait.fulfiller);
   for (auto& [heard, replay] : replays_) end(replay.first);
   for (auto& [caller, outcome] : heard_) end(caller);
@@ -161,9 +163,10 @@ void Journals::NoteUndone(const ActorId& actor, Id128 id, Id128 step) {
 // ---- Calls
 
 kj::Promise<Payload> Journals::Call(absl::Time now, ShardId to, Ask&& ask) {
-  auto answer = kj::newPromiseAndFulfiller<Payload>();
-  Begin({std::move(ask), kj::mv(answer.fulfiller), now, to});
-  return kj::mv(answer.promise);
+  Wait wait{std::move(ask), now, to};
+  auto answer = wait.fulfiller.MakePromise();
+  Begin(std::move(wait));
+  return answer;
 }
 
 // Ends `wait` as an earlier execution has seen it end, or lets it wait for the earlier letter.
@@ -179,7 +182,7 @@ bool Journals::Repeat(Step& step, Wait& wait) {
   if (note.checksum != ask.checksum) {
     if (note.query) return false;
     note.undone = true;  // Or every attempt would fail.
-    wait.fulfiller->reject(RetryMismatch(call()));
+    wait.fulfiller.Reject(RetryMismatch(call()));
   } else if (cut && note.timed_out != 0) {
     Replay(note.timed_out, kj::mv(wait.fulfiller),
            GivenUp(ask, map, ask.deadline - wait.since, wait.to, note.lost));
@@ -259,7 +262,8 @@ std::optional<kj::Exception> Journals::WhyNotSent(const Wait& wait, size_t steps
 }
 
 void Journals::Await(Id128 letter, Wait&& wait) {
-  ++pairs_[PairOf(wait.ask.caller(), wait.ask.header.actor)];
+  wait.pair = PairOf(wait.ask.caller(), wait.ask.header.actor);
+  ++pairs_[wait.pair];
   waiting_bytes_ += wait.ask.params.size_bytes();
   LookAt(wait.may_ask_again ? wait.since : wait.ask.deadline);
   waits_.emplace_hint(waits_.end(), letter, std::move(wait));
@@ -267,7 +271,7 @@ void Journals::Await(Id128 letter, Wait&& wait) {
 
 Journals::Wait Journals::Take(OpenCalls::iterator at) {
   Wait wait = std::move(waits_.extract(at).mapped());
-  const auto pair = pairs_.find(PairOf(wait.ask.caller(), wait.ask.header.actor));
+  const auto pair = pairs_.find(wait.pair);
   if (--pair->second == 0) pairs_.erase(pair);
   waiting_bytes_ -= wait.ask.params.size_bytes();
   return wait;
@@ -288,7 +292,7 @@ bool Journals::IsCatchingUp(const ActorId& actor, Id128 id, const ActorId& calle
 void Journals::AskAgain(Wait&& wait) {
   if (wait.ask.run && !runs_.contains({*wait.ask.run, wait.ask.caller()})) wait.ask.run.reset();
   wait.to = ShardOf(wait.ask.header.actor, owner_.map());
-  if (wait.fulfiller->isWaiting()) Begin(std::move(wait));
+  if (wait.fulfiller.waiting()) Begin(std::move(wait));
 }
 
 bool Journals::WouldSend(const ActorId& actor, std::optional<Id128> id, Id128 name,
@@ -314,7 +318,7 @@ void Journals::GiveUp(absl::Time now, Wait&& wait, bool lost) {
   const Ask& ask = wait.ask;
   if (ask.run && !log_.mutations().time_out_forgotten) {
     const auto [run, step] = Find(ask.caller(), *ask.run, ask.step, ask.header.actor);
-    if (step != nullptr && wait.fulfiller->isWaiting()) {
+    if (step != nullptr && wait.fulfiller.waiting()) {
       step->note.timed_out = ++run->heard;
       step->note.lost = lost;
       NoteChange(*step);

@@ -123,12 +123,12 @@ class Journals {
     bool HasRoomForQuery(const Payload& outcome) const;
   };
   using Runs = RecycledMap<Name, Run, ByName>;
-  using Fulfiller = kj::Own<kj::PromiseFulfiller<Payload>>;
   struct Wait {
     Ask ask;
-    Fulfiller fulfiller;
     absl::Time since;
     ShardId to = 0;
+    size_t pair = 0;  // Its key in pairs_.
+    Fulfiller<Payload> fulfiller = {};
     uint64_t lineage = 0;
     bool may_ask_again = false;  // The letter is of an earlier attempt, or for a lost shard.
   };
@@ -150,9 +150,9 @@ class Journals {
   void Await(Id128 letter, Wait&& wait);
   Wait Take(OpenCalls::iterator wait);
   void AskAgain(Wait&& wait);
-  void Replay(uint32_t heard, Fulfiller fulfiller, CallOutcome&& outcome);
+  void Replay(uint32_t heard, Fulfiller<Payload> fulfiller, CallOutcome&& outcome);
   void ReplayNext();
-  void HandOut(Fulfiller fulfiller, CallOutcome&& outcome);
+  void HandOut(Fulfiller<Payload> fulfiller, CallOutcome&& outcome);
   void SettleHeard();
   void LookAt(absl::Time time);
   void EndLateWaits(absl::Time now);
@@ -167,11 +167,11 @@ class Journals {
   OpenCalls waits_;                    // By the id of the letter.
   RecycledMap<size_t, size_t> pairs_;  // Counts them by a hash of caller and callee.
   size_t waiting_bytes_ = 0;
-  std::multimap<uint32_t, std::pair<Fulfiller, CallOutcome>> replays_;
+  std::multimap<uint32_t, std::pair<Fulfiller<Payload>, CallOutcome>> replays_;
   bool replaying_ = false;
   absl::Time next_look_ = absl::InfiniteFuture();
   absl::Time next_expiry_ = absl::InfinitePast();
-  RecycledList<std::pair<Fulfiller, CallOutcome>> heard_;
+  RecycledList<std::pair<Fulfiller<Payload>, CallOutcome>> heard_;
   Deferred settle_heard_{[this] { SettleHeard(); }};
   Deferred replay_next_{[this] { ReplayNext(); }};
 };

@@ -56,16 +56,17 @@ kj::Maybe<kj::Promise<Payload>> Journals::Recall(const ActorId& actor, const Ste
       step->note.checksum != key.checksum)
     return nullptr;
   if (step->note.heard == 0) return kj::Promise<Payload>(step->params);
-  auto answer = kj::newPromiseAndFulfiller<Payload>();
-  Replay(step->note.heard, kj::mv(answer.fulfiller),
-         DecodeOutcome(step->note.outcome, step->params));
-  return kj::mv(answer.promise);
+  Fulfiller<Payload> caller;
+  auto answer = caller.MakePromise();
+  Replay(step->note.heard, kj::mv(caller), DecodeOutcome(step->note.outcome, step->params));
+  return kj::mv(answer);
 }
 
 kj::Promise<Payload> Journals::InOrder(CallOutcome&& outcome) {
-  auto answer = kj::newPromiseAndFulfiller<Payload>();
-  HandOut(kj::mv(answer.fulfiller), std::move(outcome));
-  return kj::mv(answer.promise);
+  Fulfiller<Payload> caller;
+  auto answer = caller.MakePromise();
+  HandOut(kj::mv(caller), std::move(outcome));
+  return answer;
 }
 
 void Journals::Hear(ActorView caller, ActorView callee, const StepNote& answer, Payload params) {
@@ -106,7 +107,7 @@ void Journals::Hear(ActorView caller, ActorView callee, const StepNote& answer, 
 
 // A direct call ends before its caller waits for it. Promises that are ready by then would resolve
 // in the order of the waits, and not in that of the journal (C10).
-void Journals::HandOut(Fulfiller fulfiller, CallOutcome&& outcome) {
+void Journals::HandOut(Fulfiller<Payload> fulfiller, CallOutcome&& outcome) {
   if (replaying_) return Replay(UINT32_MAX, kj::mv(fulfiller), std::move(outcome));
   heard_.emplace_back(kj::mv(fulfiller), std::move(outcome));
   settle_heard_.Request();
@@ -114,11 +115,11 @@ void Journals::HandOut(Fulfiller fulfiller, CallOutcome&& outcome) {
 
 void Journals::SettleHeard() {
   for (; !heard_.empty(); heard_.pop_front())
-    Settle(*heard_.front().first, std::move(heard_.front().second));
+    Settle(heard_.front().first, std::move(heard_.front().second));
 }
 
 // Hands out one outcome at a time, when all that follows from the last one is done (C10).
-void Journals::Replay(uint32_t heard, Fulfiller fulfiller, CallOutcome&& outcome) {
+void Journals::Replay(uint32_t heard, Fulfiller<Payload> fulfiller, CallOutcome&& outcome) {
   replays_.emplace(log_.mutations().replay_unordered ? 0 : heard,
                    std::pair(kj::mv(fulfiller), std::move(outcome)));
   replaying_ = true;
@@ -129,7 +130,7 @@ void Journals::ReplayNext() {
   replaying_ = !replays_.empty();
   if (!replaying_) return;
   auto next = replays_.extract(replays_.begin());
-  Settle(*next.mapped().first, std::move(next.mapped().second));
+  Settle(next.mapped().first, std::move(next.mapped().second));
   replay_next_.RequestLast();
 }
 

@@ -9,7 +9,10 @@ namespace {
 constexpr uint64_t kWakeRowMark = 1;  // Stands where other rows have the type of their owner.
 
 std::string PrefixOfRows(ActorView owner) {
-  return (ToBigEndian(owner.type) + ToBigEndian(owner.key.size()).substr(6)).append(owner.key);
+  std::string out;
+  out.reserve(owner.key.size() + 18);  // With the id that follows.
+  out.append(ToBigEndian(owner.type)).append(ToBigEndian(owner.key.size()), 6).append(owner.key);
+  return out;
 }
 
 bool IsWakeRow(ActorView id) {

@@ -51,7 +51,7 @@ void ChannelTraffic::Run() {
     // The shards of this worker may reply at once, into the same bundle.
     leaving_.clear();
     leaving_.swap(bundle.frame);
-    for (const std::string& full : std::exchange(bundle.full_frames, {})) Transmit(bundle.to, full);
+    for (std::string& full : std::exchange(bundle.full_frames, {})) Transmit(bundle.to, full);
     Transmit(bundle.to, leaving_);
   }
   if (leaving_.capacity() > 2 * kParcelsFrameBytes) std::string().swap(leaving_);
@@ -63,8 +63,14 @@ void ChannelTraffic::Run() {
   });
 }
 
-void ChannelTraffic::Transmit(const Address& to, std::string_view parcels) {
-  if (to.first == self_.introduction.boot) return Take(to.second, parcels);
+// May take the memory of `parcels`.
+void ChannelTraffic::Transmit(const Address& to, std::string& parcels) {
+  if (to.first == self_.introduction.boot) {
+    if (to.second == self_.options.index) return Take(to.second, parcels);
+    const size_t bytes = parcels.size();
+    self_.control.ForwardParcels(to.second, std::exchange(parcels, {}));
+    return parcels.reserve(bytes);
+  }
   const NodeEntry* node = self_.map->FindBoot(to.first);
   Link* const link = node == nullptr ? nullptr : links_.Find(node->name);
   if (link == nullptr || link->stream().backlog() > kParcelsBacklogMax) return;
@@ -80,7 +86,7 @@ void ChannelTraffic::Take(size_t worker, std::string_view parcels) {
   if (worker != self_.options.index)
     return self_.control.ForwardParcels(worker, std::string(parcels));
   self_.memory.OnTaken(parcels.size());
-  const absl::Time now = self_.Now();
+  const absl::Time now = self_.Recent();
   ForEachParcel(parcels, [&](const Parcel& parcel, std::string_view body) {
     if (parcel.kind == Parcel::Kind::kCongestion) return self_.congestion.Hear(now, body);
     LocalShard* const copy = copies_.Find(parcel.to);

@@ -45,7 +45,7 @@ class ChannelTraffic final : public ParcelSink {
   std::string& Append(const Address& to, const Parcel& parcel);
   void SendSoon(Bundle& bundle);
   void Run();
-  void Transmit(const Address& to, std::string_view parcels);
+  void Transmit(const Address& to, std::string& parcels);
   void AnnounceCongestion(absl::Time now);
 
   WorkerSelf& self_;

@@ -124,20 +124,21 @@ void Deliveries::GoOn(Lane& lane) {
 void Deliveries::Run() {
   using enum TurnSlice::Actor;
   if (std::exchange(running_, true)) return;
-  KJ_ON_SCOPE_FAILURE(running_ = false);
+  bool interrupted = false;
+  KJ_DEFER(running_ = interrupted);
   TurnSlice& slice = worker_.slice();
   // In a mailbox, a told letter would wait just as long as here, and then cost much more.
   const bool told_wait = slice.used_up();
   bool goes_on = true;
   for (int count = 1; goes_on && !stopped_; ++count) {
-    if (count % kDeliveriesPerLookAtSlice == 0 && slice.over()) return slice.Wait(*this, kHasRun);
+    interrupted = count % kDeliveriesPerLookAtSlice == 0 && slice.over();
+    if (interrupted) return slice.Wait(*this, kHasRun);
     goes_on = HandOverNext(pressing_);
     goes_on |= !told_wait && HandOverNext(arrived_);
     if (!has_ready_lane()) continue;
     goes_on |= HandOverNext(LaneKind::kAwaited);
     goes_on |= HandOverNext(LaneKind::kTold);
   }
-  running_ = false;
   if (!arrived_.empty() && !stopped_) slice.Wait(*this, kHasWaited, arrived_.size());
 }
 

@@ -266,7 +266,7 @@ void InboundLinks::OnCallFrame(uint64_t id, Session& session, kj::Own<Frame> fra
   const auto& schema = schemas_.Judge(id, header.actor.type);
   if (schema.kind == Agreement::kConflict) return refuse(SchemaConflict(header, schema.conflict));
   absl::Time deadline =
-      DeadlineHere(self_.Now(), absl::Milliseconds(in.getTimeLeftMs()) - frame->transit());
+      DeadlineHere(self_.Recent(), absl::Milliseconds(in.getTimeLeftMs()) - frame->transit());
   // Waiting calls get half of the room, and those of clients a quarter.
   if (IsWait(header) && self_.WhyNoMemoryFor(bytes, (of_client ? 4 : 2) * held_call_bytes_))
     deadline = std::min(deadline, self_.Now() + kDeadlineWithoutWait);

@@ -68,7 +68,7 @@ void LocalShard::OnMap(const ClusterState& map, const ClusterState* before) {
 }
 
 void LocalShard::OnMessage(absl::Time now, CopyId from, const ReplicaMessage& message) {
-  Do(now, [&](auto& out) { replica_.OnMessage(now, from, message, out); });
+  Do([&](auto& out) { replica_.OnMessage(now, from, message, out); });
   if (replica_.epoch() != 0 && !replica_.steady()) worker_.Touch(shard_);
 }
 
@@ -120,7 +120,7 @@ void LocalShard::Tick(absl::Time now, absl::Duration stalled) {
   if (channels_ != nullptr) channels_->Tick(now);
   if (deadline_ == absl::InfinitePast()) deadline_ = replica_.NextDeadline();
   if (deadline_ > now) return;
-  Do(now, [&](auto& out) { replica_.Tick(now, stalled, out); });
+  Do([&](auto& out) { replica_.Tick(now, stalled, out); });
   worker_.Touch(shard_);
 }
 
@@ -160,7 +160,7 @@ std::string LocalShard::WhyParked(const InboundCall& call, absl::Time now) const
 
 void LocalShard::EndLoopTurn(absl::Time now) {
   if (replica_.steady()) return ForgetDeadline();
-  Do(now, [&](auto& out) { replica_.EndLoopTurn(now, out); });
+  Do([&](auto& out) { replica_.EndLoopTurn(now, out); });
 }
 
 bool LocalShard::BeginMove(CopyId to) {
@@ -170,7 +170,7 @@ bool LocalShard::BeginMove(CopyId to) {
   return begun;
 }
 
-void LocalShard::Do(absl::Time now, absl::FunctionRef<void(ReplicaEffects&)> step) {
+void LocalShard::Do(absl::FunctionRef<void(ReplicaEffects&)> step) {
   ReplicaEffects effects;
   step(effects);
   if (answers_.leads) ForgetDeadline();  // Other copies have none.
@@ -190,7 +190,7 @@ void LocalShard::Do(absl::Time now, absl::FunctionRef<void(ReplicaEffects&)> ste
   if (answers_.epoch == 0) return;
   const SafePoint safe = Safe();
   if (answers_.waiting.Release(safe)) answers_.went_on = absl::InfiniteFuture();
-  if (channels_ != nullptr) channels_->OnSafe(now, safe.batch);
+  if (channels_ != nullptr) channels_->OnSafe(safe.batch);
 }
 
 void LocalShard::OnServing(ServingChange change) {

@@ -118,8 +118,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   ShardReplica& replica() { return replica_; }
   const ShardReplica& replica() const { return replica_; }
   // Lets the replica take a step, and does what it asks for.
-  void Do(absl::Time now, absl::FunctionRef<void(ReplicaEffects&)> step);
-  void Do(absl::FunctionRef<void(ReplicaEffects&)> step) { Do(host_.clock().Now(), step); }
+  void Do(absl::FunctionRef<void(ReplicaEffects&)> step);
   size_t stored_actors() const;
   const Activations& activations() const { return activations_; }
   // Returns for how long this primary has sent no answer although calls wait, or has not begun to

@@ -234,7 +234,7 @@ void LocalShard::Take(kj::Own<InboundCall> call, const ActorType& type) {
   }
   if (IsOrdered(header)) {
     if (!channels().clients().Admit(call, EffectOf(*call))) return;
-    return Give(host_.clock().Now(), kj::mv(call), type);
+    return Give(host_.clock().Recent(), kj::mv(call), type);
   }
   if (header.method_id == kUnsuspendMethod) return Unsuspend(kj::mv(call));
   if (IsWait(header)) {

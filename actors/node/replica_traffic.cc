@@ -231,7 +231,7 @@ void ReplicaTraffic::OnClosed(Link& link) {
 // Called at the end of a turn of the event loop. Makes batches for the nodes that are ready for
 // one, and sends each node its messages in one frame.
 void ReplicaTraffic::EndTurn() {
-  const absl::Time now = self_.Now();
+  const absl::Time now = self_.Recent();
   collecting_ = true;
   KJ_DEFER(collecting_ = false);
   std::swap(touched_, ending_);
@@ -249,7 +249,7 @@ void ReplicaTraffic::EndTurn() {
         auto* shard_copy = copies_.Find(shard);
         if (shard_copy != nullptr && shard_copy->replica().HasUnsent(peer.copy)) {
           Spend(self_.host.clock(), Work::kShard);
-          shard_copy->Do(now, [&, &peer = peer](auto& out) {
+          shard_copy->Do([&, &peer = peer](auto& out) {
             shard_copy->replica().CollectFor(now, peer.copy, out);
           });
         }

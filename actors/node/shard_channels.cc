@@ -60,7 +60,7 @@ void ShardChannels::Load(const ChannelLog::Segments& segments) {
   }
   clients_.LoadSenders();
   has_strays_ = true;
-  Release(host_.clock().Now(), safe);
+  Release(safe);
   TickAt(absl::InfinitePast());
 }
 
@@ -105,7 +105,7 @@ Id128 ShardChannels::PostTo(ShardId to, Letter letter, absl::Time deadline) {
   to == id_ && !IsOutsideOfShards(held.target()) ? deliveries_.Add(held) : next_.letters.Push(held);
   if (held.told() ? mutations_.told_early : mutations_.outgoing_early) {
     Held early{.letters = std::exchange(next_.letters, {}), .confirmations = {}};
-    Release(host_.clock().Now(), early);
+    Release(early);
   }
   return held.id();
 }
@@ -120,22 +120,24 @@ void ShardChannels::Write(uint64_t batch, ActorSource::Take take) {
   dirty_ = false;
   tidy_at_ = absl::InfiniteFuture();
   journals_.Write();
-  next_.batch =
-      log_.Write(take, log_.has_timed() ? host_.clock().Now() : absl::Time()) ? batch : batch - 1;
+  next_.batch = log_.Write(take, log_.has_timed() ? host_.clock().Recent() : absl::Time())
+                    ? batch
+                    : batch - 1;
   if (!next_.letters.empty() || !next_.confirmations.empty())
     held_.push_back(std::exchange(next_, {}));
 }
 
-void ShardChannels::OnSafe(absl::Time now, uint64_t batch) {
+void ShardChannels::OnSafe(uint64_t batch) {
   auto end = held_.begin();
-  for (; end != held_.end() && end->batch <= batch; ++end) Release(now, *end);
+  for (; end != held_.end() && end->batch <= batch; ++end) Release(*end);
   held_.erase(held_.begin(), end);
   if (deliveries_.has_ready()) DeliverSoon();
 }
 
-void ShardChannels::Release(absl::Time now, Held& held) {
+void ShardChannels::Release(Held& held) {
   for (const Parcel& confirmation : held.confirmations) worker_.parcels().Send(confirmation);
   if (held.letters.empty()) return;
+  const absl::Time now = host_.clock().Recent();
   while (!held.letters.empty()) {
     HeldLetter& letter = held.letters.Pop();
     letter.postmark().to == id_ ? deliveries_.Add(letter) : outbox_.Add(now, map(), letter);
@@ -200,7 +202,7 @@ std::optional<Payload> ShardChannels::RunDirectly(
   const MethodInfo* const method =
       callee == nullptr ? nullptr : callee->type().FindMethod(in.interface_id, in.method_id);
   if (method == nullptr || method->read_only) return std::nullopt;
-  const absl::Time now = host_.clock().Now();
+  const absl::Time now = host_.clock().Recent();
   if (letter.deadline <= now || !callee->MayRunDirectly(now, *method, in.metadata))
     return std::nullopt;
   const Payload params = letter.params();

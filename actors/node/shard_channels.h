@@ -76,7 +76,7 @@ class ShardChannels final : private Deliveries::Owner,
   void Write(uint64_t batch, ActorSource::Take take);
   size_t fresh_bytes() const { return log_.fresh_bytes() + journals_.unwritten_bytes(); }
   // Also called whenever the shard may admit letters again.
-  void OnSafe(absl::Time now, uint64_t batch);
+  void OnSafe(uint64_t batch);
 
   // ---- For the worker
 
@@ -117,7 +117,7 @@ class ShardChannels final : private Deliveries::Owner,
   std::string Describe(const InboundCall& call) const override;
 
   void Answer(const HeldLetter& ask, const CallOutcome& outcome);
-  void Release(absl::Time now, Held& held);
+  void Release(Held& held);
   void Take(absl::Time now, const Parcel& parcel, Letter letter);
   void OnFailure(const HeldLetter& letter, const kj::Exception& failure);
   void LookForCongestion(absl::Time now);

@@ -50,6 +50,7 @@ struct WorkerSelf {
   WorkerExtension* follower = nullptr;  // Set by an extension while it follows the calls of actors.
 
   absl::Time Now() const { return host.clock().Now(); }
+  absl::Time Recent() const { return host.clock().Recent(); }
   uint64_t map_version() const { return map ? map->version : 0; }
   // Returns why a call of `call_bytes` is refused while unanswered calls take `held_bytes`.
   std::optional<std::string> WhyNoMemoryFor(size_t call_bytes, size_t held_bytes) const {

@@ -7,6 +7,7 @@
 #include "absl/time/time.h"
 #include "troupe/actors/replication/actor_update.h"
 #include "troupe/actors/state/row_changes.h"
+#include "troupe/runtime/recycled.h"
 
 namespace troupe {
 
@@ -14,7 +15,7 @@ namespace troupe {
 struct ActorChange {
   bool removed = false;  // Nothing is left of the actor.
   Row state = nullptr;   // Null if unchanged.
-  std::string books = {};
+  RecycledString books = {};
   std::string_view appended = {};  // If set, the books grow by this, and `books` does not count.
   RowChanges rows = {};
 };

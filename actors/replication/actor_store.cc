@@ -40,7 +40,7 @@ void ChangeState(const ActorUpdate& update, StoredActor& held) {
   }
 }
 
-void ChangeBooks(const ActorUpdate& update, std::string& books) {
+void ChangeBooks(const ActorUpdate& update, RecycledString& books) {
   if (update.books_form == BooksForm::kAppended) {
     books += update.books;
   } else if (books.empty() && update.books.empty()) {
@@ -49,7 +49,7 @@ void ChangeBooks(const ActorUpdate& update, std::string& books) {
              books.capacity() / 2 <= update.books.size()) {
     books = update.books;
   } else {
-    std::string(update.books).swap(books);  // Takes no more memory than it needs.
+    RecycledString(update.books).swap(books);  // Frees the room that is not needed.
   }
 }
 
@@ -67,16 +67,16 @@ ActorUpdate StoredActor::Whole(absl::Time now, ActorView actor) const {
           .age_ms = static_cast<uint32_t>(age_ms)};
 }
 
-ActorStore::Entry* ActorStore::EntryOf(ActorView actor) const {
+ActorStore::Entry* ActorStore::EntryOf(ActorView actor) {
   if (actor.type == kRowType && appended_ != nullptr && ActorView::Equal()(appended_->first, actor))
     return appended_;
   const auto found = actors_.find(actor);
-  return found == actors_.end() ? nullptr : const_cast<Entry*>(&*found);
+  return found == actors_.end() ? nullptr : &*found;
 }
 
 const StoredActor* ActorStore::FindWithTombstones(ActorView actor) const {
-  const auto* found = EntryOf(actor);
-  return found == nullptr ? nullptr : &found->second;
+  const auto found = actors_.find(actor);
+  return found == actors_.end() ? nullptr : &found->second;
 }
 
 const StoredActor* ActorStore::Find(const ActorId& actor) const {
@@ -129,7 +129,8 @@ ActorStore::Outcome ActorStore::ApplyAcknowledged(absl::Time now, const ActorUpd
 void ActorStore::Fill(absl::Time now, const ActorUpdate& image) {
   if (EntryOf(image.actor) != nullptr) return;
   StoredActor& held = Insert(image.actor).second;
-  held = {image.version, nullptr, std::string(image.books), now - absl::Milliseconds(image.age_ms)};
+  held = {image.version, nullptr, RecycledString(image.books),
+          now - absl::Milliseconds(image.age_ms)};
   ChangeState(image, held);
   bytes_ += BytesOf(held);
 }

@@ -30,6 +30,7 @@
 #include "troupe/actors/names/row_id.h"
 #include "troupe/actors/replication/replica_message.h"
 #include "troupe/actors/rows.h"
+#include "troupe/runtime/recycled.h"
 
 namespace troupe {
 
@@ -39,7 +40,7 @@ struct StoredActor {
   Version version = {};
   // Null in a tombstone. Its bytes do not change while anybody else holds them.
   Row state = nullptr;
-  std::string books = {};
+  RecycledString books = {};
   absl::Time written = {};  // When the books were written last, by the clock of this node.
 
   bool tombstone() const { return state == nullptr; }
@@ -74,7 +75,7 @@ class ActorStore {
   // Apply() in two steps. The entry may be null or a tombstone. A caller that has the resulting
   // state passes it as `state`, and the store shares it.
   using Entry = std::pair<const ActorId, StoredActor>;
-  Entry* EntryOf(ActorView actor) const;
+  Entry* EntryOf(ActorView actor);
   Outcome ApplyTo(Entry* found, absl::Time now, const ActorUpdate& update, Row state);
   // For an image that all in-sync copies have, and that no new primary needs to hear of.
   Outcome ApplyAcknowledged(absl::Time now, const ActorUpdate& image);

@@ -57,13 +57,13 @@ ActorBooks ActorBooks::Read(std::string_view in, absl::Time written) {
   return out;
 }
 
-std::string ActorBooks::Encode(absl::Time now) const {
+RecycledString ActorBooks::Encode(absl::Time now) const {
   const auto& [tables, wake] = summary.agenda;
   const bool has_agenda = summary.agenda != Agenda();
   const bool has_use = summary.used != absl::InfinitePast();
   if (!has_agenda && !has_use && begun == nullptr) return {};
-  std::string out(1, static_cast<char>(has_agenda * kHasAgenda | (begun != nullptr) * kHasBegun |
-                                       has_use * kHasUse));
+  RecycledString out(1, static_cast<char>(has_agenda * kHasAgenda | (begun != nullptr) * kHasBegun |
+                                          has_use * kHasUse));
   if (has_use) {
     AppendFlat(absl::ToUnixNanos(summary.used), out);
     AppendFlat(absl::ToInt64Milliseconds(summary.life), out);
@@ -72,9 +72,9 @@ std::string ActorBooks::Encode(absl::Time now) const {
     AppendFlat(FlatAgenda{tables, absl::ToUnixNanos(wake.at), absl::ToUnixNanos(wake.reckoned)},
                out);
   if (begun != nullptr) {
-    const std::string bytes = EncodeBegun(*begun, now);
-    AppendFlat(static_cast<uint32_t>(bytes.size()), out);
-    out += bytes;
+    const Payload message = EncodeBegun(*begun, now);
+    AppendFlat(static_cast<uint32_t>(message.size_bytes()), out);
+    out += message.bytes();
   }
   return out;
 }

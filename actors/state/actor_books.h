@@ -47,7 +47,7 @@ struct ActorBooks {
   // `written` is the time of Encode(), by this node's clock. Throws FAILED if the bytes are
   // malformed or over a limit.
   static ActorBooks Read(std::string_view bytes, absl::Time written);
-  std::string Encode(absl::Time now) const;
+  RecycledString Encode(absl::Time now) const;
 };
 
 }  // namespace troupe

@@ -15,15 +15,15 @@ size_t BegunTurn::bytes() const {
   return out;
 }
 
-std::string EncodeBegun(const BegunTurn& from, absl::Time now) {
+Payload EncodeBegun(const BegunTurn& from, absl::Time now) {
   MessageOut<wire::BegunTurn> out;
   out->setKind(static_cast<uint8_t>(from.kind));
   out->setTable(from.table);
   out->setNote(from.note);
-  if (from.kind == BegunTurn::Kind::kPart) return out.ToBytes();
+  if (from.kind == BegunTurn::Kind::kPart) return out.ToPayload();
   EncodeCall(0, from.header, from.deadline - now, out->initCall());
   out->setParams(from.params.words().asBytes());
-  return out.ToBytes();
+  return out.ToPayload();
 }
 
 SharedBegun DecodeBegun(std::string_view bytes, absl::Time now) {

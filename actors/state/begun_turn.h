@@ -33,7 +33,7 @@ struct BegunTurn {
 };
 using SharedBegun = std::shared_ptr<const BegunTurn>;
 
-std::string EncodeBegun(const BegunTurn& from, absl::Time now);
+Payload EncodeBegun(const BegunTurn& from, absl::Time now);
 // Throws kj::Exception if `bytes` are malformed, or have parameters that are too large.
 SharedBegun DecodeBegun(std::string_view bytes, absl::Time now);
 

@@ -14,6 +14,7 @@
 #include "kj/debug.h"
 #include "kj/exception.h"
 #include "kj/time.h"
+#include "troupe/runtime/os/boot_clock.h"
 
 namespace troupe {
 
@@ -225,6 +226,7 @@ bool UvEventPort::Turn(Sleep sleep) {
   ArmTimer();
   const bool may_sleep = sleep == Sleep::kAllowed && inbox_.TrySleep();
   uv_run(&handles_->loop, may_sleep ? UV_RUN_ONCE : UV_RUN_NOWAIT);
+  BootClock::ForgetRecent();
   inbox_.RunSome();
   // Advances the KJ clock in every turn of the loop, even if no timer is set. KJ counts each new
   // delay from this clock's time. If the clock lagged behind, new timers would fire too early.

@@ -1,6 +1,5 @@
 #include <fcntl.h>
 #include <sys/random.h>
-#include <time.h>
 #include <unistd.h>
 
 #include <array>
@@ -17,12 +16,6 @@ namespace troupe {
 
 namespace {
 
-int64_t NanosOf(clockid_t clock) {
-  timespec now;
-  ::clock_gettime(clock, &now);
-  return int64_t{now.tv_sec} * 1'000'000'000 + now.tv_nsec;
-}
-
 Id128 SystemRandomId() {
   Id128 id;
   ssize_t n = Retrying([&] { return ::getrandom(&id, sizeof id, 0); });
@@ -31,10 +24,6 @@ Id128 SystemRandomId() {
 }
 
 }  // namespace
-
-absl::Time BootClock::Now() const { return absl::FromUnixNanos(NanosOf(CLOCK_BOOTTIME)); }
-
-absl::Time BootClock::WallNow() const { return absl::FromUnixNanos(NanosOf(CLOCK_REALTIME)); }
 
 UvHost::UvHost(LogSink& sink, std::string node, WorkPool& pool, Security& security)
     : log_(sink, std::move(node)),

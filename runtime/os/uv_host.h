@@ -10,19 +10,13 @@
 #include "kj/async.h"
 #include "troupe/runtime/host.h"
 #include "troupe/runtime/inbox.h"
+#include "troupe/runtime/os/boot_clock.h"
 #include "troupe/runtime/os/posix.h"
 #include "troupe/runtime/os/uv_event_port.h"
 #include "troupe/runtime/os/uv_network.h"
 #include "troupe/runtime/work_pool.h"
 
 namespace troupe {
-
-// The clocks of the system: CLOCK_BOOTTIME and CLOCK_REALTIME.
-class BootClock final : public Clock {
- public:
-  absl::Time Now() const override;
-  absl::Time WallNow() const override;
-};
 
 class UvHost final : public Host {
  public:

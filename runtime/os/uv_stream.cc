@@ -23,61 +23,6 @@ constexpr kj::Duration kShareTime = 2 * kj::MILLISECONDS;
 constexpr kj::Duration kRoundTimeMax = 5 * kj::SECONDS;
 }  // namespace
 
-// A read that waits for data. The read's promise owns this object. If the caller drops the promise
-// before the read is complete, the destructor removes the read from the stream. When the stream
-// completes the read, it first calls Detach(), which does the same.
-class UvStream::ReadOp {
- public:
-  ReadOp(kj::PromiseFulfiller<size_t>& result, UvStream& stream, Reading reading)
-      : result(result), reading(reading), stream_(&stream) {
-    stream.reader_ = this;
-  }
-  ~ReadOp() {
-    if (stream_ != nullptr) stream_->reader_ = nullptr;
-  }
-  void Detach() {
-    stream_->reader_ = nullptr;
-    stream_ = nullptr;
-  }
-
-  kj::PromiseFulfiller<size_t>& result;
-  Reading reading;
-
- private:
-  UvStream* stream_;
-};
-
-class UvStream::WriteOp {
- public:
-  WriteOp(kj::PromiseFulfiller<void>& result, UvStream& stream, Writing writing)
-      : result(result),
-        rest_(kj::heapArray<kj::ArrayPtr<const kj::byte>>(writing.rest)),
-        writing{writing.first, rest_},
-        stream_(&stream) {
-    stream.writer_ = this;
-  }
-  ~WriteOp() {
-    if (stream_ != nullptr) stream_->writer_ = nullptr;
-  }
-  void Detach() {
-    stream_->writer_ = nullptr;
-    stream_ = nullptr;
-  }
-
-  kj::PromiseFulfiller<void>& result;
-
- private:
-  // A copy of the caller's list of pieces, because that list may be destroyed before the write
-  // ends.
-  kj::Array<kj::ArrayPtr<const kj::byte>> rest_;
-
- public:
-  Writing writing;
-
- private:
-  UvStream* stream_;
-};
-
 UvStream::UvStream(UvEventPort& port, OwnFd fd)
     : fd_(kj::mv(fd)), watcher_(kj::heap<FdWatcher>(port, fd_.get(), *this)) {
   const int on = 1;
@@ -87,25 +32,19 @@ UvStream::UvStream(UvEventPort& port, OwnFd fd)
 
 UvStream::~UvStream() noexcept(false) {
   watcher_ = nullptr;
-  if (ReadOp* op = reader_) {
-    op->Detach();
-    op->result.reject(Disconnected("stream dropped while reading", ECANCELED));
-  }
-  if (WriteOp* op = writer_) {
-    op->Detach();
-    op->result.reject(Disconnected("stream dropped while writing", ECANCELED));
-  }
+  if (reader_.waiting()) reader_.Reject(Disconnected("stream dropped while reading", ECANCELED));
+  if (writer_.waiting()) writer_.Reject(Disconnected("stream dropped while writing", ECANCELED));
 }
 
 OwnFd UvStream::Release() {
-  KJ_REQUIRE(reader_ == nullptr && writer_ == nullptr,
+  KJ_REQUIRE(!reader_.waiting() && !writer_.waiting(),
              "the stream cannot be released during a read or a write");
   watcher_ = nullptr;
   return kj::mv(fd_);
 }
 
 kj::Promise<size_t> UvStream::tryRead(void* buffer, size_t min_bytes, size_t max_bytes) {
-  KJ_REQUIRE(reader_ == nullptr, "a read was started before the previous read had ended");
+  KJ_REQUIRE(!reader_.waiting(), "a read was started before the previous read had ended");
   if (max_bytes == 0) return size_t{0};
   Reading reading{static_cast<kj::byte*>(buffer), 0, std::max<size_t>(min_bytes, 1), max_bytes};
   switch (drained_ ? Progress::kBlocked : ReadSome(reading)) {
@@ -117,7 +56,8 @@ kj::Promise<size_t> UvStream::tryRead(void* buffer, size_t min_bytes, size_t max
       break;
   }
   watcher_->Watch(watcher_->watched() | FdWatcher::kReadable);
-  return kj::newAdaptedPromise<size_t, ReadOp>(*this, reading);
+  reading_ = reading;
+  return reader_.MakePromise();
 }
 
 bool UvStream::HasHadItsShare() {
@@ -158,7 +98,7 @@ kj::Promise<void> UvStream::write(kj::ArrayPtr<const kj::ArrayPtr<const kj::byte
 }
 
 kj::Promise<void> UvStream::StartWrite(Writing writing) {
-  KJ_REQUIRE(writer_ == nullptr, "a write was started before the previous write had ended");
+  KJ_REQUIRE(!writer_.waiting(), "a write was started before the previous write had ended");
   switch (WriteSome(writing)) {
     case Progress::kDone:
       return ReadyNow();
@@ -168,7 +108,9 @@ kj::Promise<void> UvStream::StartWrite(Writing writing) {
       break;
   }
   watcher_->Watch(watcher_->watched() | FdWatcher::kWritable);
-  return kj::newAdaptedPromise<void, WriteOp>(*this, writing);
+  pieces_ = kj::heapArray<kj::ArrayPtr<const kj::byte>>(writing.rest);
+  writing_ = {writing.first, pieces_};
+  return writer_.MakePromise();
 }
 
 UvStream::Progress UvStream::WriteSome(Writing& writing) {
@@ -211,51 +153,38 @@ void UvStream::OnFdReady(unsigned events) {
   unsigned unwanted = FdWatcher::kNone;
   if (events & FdWatcher::kReadable) {
     drained_ = false;
-    if (reader_ != nullptr) {
+    if (reader_.waiting()) {
       ContinueRead();  // Keeps watching, because most callers read again at once.
     } else {
       unwanted |= FdWatcher::kReadable;
     }
   }
   if (events & FdWatcher::kWritable) {
-    if (writer_ != nullptr) ContinueWrite();
-    if (writer_ == nullptr) unwanted |= FdWatcher::kWritable;
+    if (writer_.waiting()) ContinueWrite();
+    if (!writer_.waiting()) unwanted |= FdWatcher::kWritable;
   }
   if (hang_up_.get() != nullptr) CheckHangUp();
   if (hang_up_.get() == nullptr) unwanted |= FdWatcher::kHangUp;
 
   // An error may have ended the watch, so start it again for reads and writes that still wait.
   unsigned wanted = watcher_->watched() & ~unwanted;
-  if (reader_ != nullptr) wanted |= FdWatcher::kReadable;
-  if (writer_ != nullptr) wanted |= FdWatcher::kWritable;
+  if (reader_.waiting()) wanted |= FdWatcher::kReadable;
+  if (writer_.waiting()) wanted |= FdWatcher::kWritable;
   if (hang_up_.get() != nullptr) wanted |= FdWatcher::kHangUp;
   watcher_->Watch(wanted);
 }
 
 void UvStream::ContinueRead() {
-  ReadOp* op = reader_;
-  Progress progress = ReadSome(op->reading);
-  if (progress == Progress::kBlocked) return;
-  const int error = errno;
-  op->Detach();
-  if (progress == Progress::kDone) {
-    op->result.fulfill(kj::cp(op->reading.have));
-  } else {
-    op->result.reject(Disconnected("read", error));
-  }
+  const Progress progress = ReadSome(reading_);
+  if (progress == Progress::kDone) reader_.Fulfill(kj::cp(reading_.have));
+  if (progress == Progress::kFailed) reader_.Reject(Disconnected("read", errno));
 }
 
 void UvStream::ContinueWrite() {
-  WriteOp* op = writer_;
-  Progress progress = WriteSome(op->writing);
-  if (progress == Progress::kBlocked) return;
-  const int error = errno;
-  op->Detach();
-  if (progress == Progress::kDone) {
-    op->result.fulfill();
-  } else {
-    op->result.reject(Disconnected("write", error));
-  }
+  const Progress progress = WriteSome(writing_);
+  if (progress == Progress::kDone) writer_.Fulfill();
+  if (progress == Progress::kFailed) writer_.Reject(Disconnected("write", errno));
+  if (progress != Progress::kBlocked) pieces_ = nullptr;
 }
 
 void UvStream::CheckHangUp() {

@@ -16,6 +16,7 @@
 #include "troupe/runtime/deferred.h"
 #include "troupe/runtime/os/fd_watcher.h"
 #include "troupe/runtime/os/posix.h"
+#include "troupe/runtime/recycled_promise.h"
 
 namespace troupe {
 
@@ -49,8 +50,6 @@ class UvStream final : public kj::AsyncIoStream, public FdWatcher::Observer {
     kj::ArrayPtr<const kj::byte> first;  // The rest of the piece that is being written.
     kj::ArrayPtr<const kj::ArrayPtr<const kj::byte>> rest;
   };
-  class ReadOp;
-  class WriteOp;
 
   bool HasHadItsShare();
   Progress ReadSome(Reading& reading);
@@ -63,8 +62,12 @@ class UvStream final : public kj::AsyncIoStream, public FdWatcher::Observer {
 
   OwnFd fd_;
   kj::Own<FdWatcher> watcher_;
-  ReadOp* reader_ = nullptr;
-  WriteOp* writer_ = nullptr;
+  // The buffers of a read or write are valid only while its caller waits.
+  Fulfiller<size_t> reader_;
+  Reading reading_ = {};
+  Fulfiller<void> writer_;
+  Writing writing_;
+  kj::Array<kj::ArrayPtr<const kj::byte>> pieces_;  // The caller may destroy its own list early.
   // True if the last read emptied the socket. Then the next read first waits until new data has
   // arrived.
   bool drained_ = false;

@@ -27,7 +27,7 @@ TEST(ActorBooks, OfAPlainActorNeedNoMemoryOfTheirOwn) {
 }
 
 TEST(ActorBooks, ThatAreCutShortAreRefused) {
-  const std::string bytes = FullBooks().Encode(kBooksWritten);
+  const std::string bytes(FullBooks().Encode(kBooksWritten));
   for (size_t size = 1; size < bytes.size(); ++size)
     EXPECT_THROW(ActorBooks::Read(bytes.substr(0, size), kBooksWritten), kj::Exception) << size;
 }

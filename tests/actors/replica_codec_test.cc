@@ -76,7 +76,7 @@ TEST(ReplicaCodec, FitsTheLargestActorIntoAFrame) {
   ASSERT_EQ(begun->bytes(), kBegunBytesMax);
   const ActorId actor{5, std::string(kKeyBytesMax, 'k')};
   const std::string state(kStateBytesMax, 's');
-  const std::string books = ActorBooks{{.agenda = {~TableSet{0}}}, begun}.Encode(kHere);
+  const auto books = ActorBooks{{.agenda = {~TableSet{0}}}, begun}.Encode(kHere);
   const ActorUpdate image{.actor = actor, .version = {7, 9}, .state = state, .books = books};
   std::string encoded;
   BatchOf(image).AppendTo(encoded);

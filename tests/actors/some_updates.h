@@ -19,7 +19,7 @@ inline Updates UpdatesOf(const ActorUpdate& update) {
 // then written whole.
 class SomeAnswers {
  public:
-  explicit SomeAnswers(std::string books = "") : books_(std::move(books)) {}
+  explicit SomeAnswers(std::string_view books = "") : books_(books) {}
 
   std::optional<std::string> Find(uint64_t call) const {
     std::string_view in = books_, answer;
@@ -39,7 +39,7 @@ class SomeAnswers {
     written_ = removed ? 0 : books_.size();
     return {.removed = removed,
             .state = std::make_shared<const std::string>(state),
-            .books = from == 0 ? books_ : "",
+            .books = RecycledString(from == 0 ? books_ : ""),
             .appended = from == 0 ? "" : std::string_view(books_).substr(from)};
   }
 

@@ -23,6 +23,8 @@ constexpr char kCountsHeading[] =
     "# Instructions per operation, on Debian 12 for x86-64. `./dev bench instructions` fails if a\n"
     "# count has grown by more than 5 %. `./dev bench instructions --rewrite` writes this file.\n";
 constexpr double kCountsTolerance = 1.05;
+// A path on which each operation allocates is over this bound. Logs do so now and then.
+constexpr double kAllocationsMax = 0.9;
 // Each measurement is repeated this often, and the lowest instruction count is used. Some rounds
 // count extra instructions because a timer fires, even with the slowed clock (slow_clock.cc).
 constexpr int kCountedRounds = 3;
@@ -56,9 +58,21 @@ void CopyProfile(const std::string& from, const std::string& to) {
   }
 }
 
+// In a profile, the line "calls=N" follows the name of the called function.
+double CountAllocations(const std::string& profile) {
+  std::ifstream in(profile);
+  double count = 0;
+  for (std::string line; std::getline(in, line);) {
+    if ((line == "cfn=malloc" || line == "cfn=calloc") && std::getline(in, line))
+      count += std::stod(line.substr(line.find('=') + 1));
+  }
+  return count;
+}
+
 struct Counted {
   std::vector<double> rounds;  // The instructions per operation in each round.
   std::string profile;         // The file of callgrind for the round with the fewest instructions.
+  double allocations = 0;      // Per operation, in that round.
 };
 
 // A cluster whose first node runs under callgrind.
@@ -89,6 +103,7 @@ class CountedCluster {
                                static_cast<double>(operations));
       if (counted.rounds.back() == Least(counted.rounds)) counted.profile = profile;
     }
+    counted.allocations = CountAllocations(counted.profile) / static_cast<double>(operations);
     return counted;
   }
 
@@ -101,7 +116,7 @@ class CountedCluster {
         "export GLIBC_TUNABLES=%3$s LD_PRELOAD='%4$s'\n"
         "[ \"$2\" = n1 ] || exec '%1$s' \"$@\"\n"
         "exec valgrind --tool=callgrind --vgdb=no --separate-threads=yes --dump-before=BenchMark "
-        "--callgrind-out-file='%2$s/out' '%1$s' \"$@\"\n",
+        "--compress-strings=no --callgrind-out-file='%2$s/out' '%1$s' \"$@\"\n",
         settings.programs + "/troupe-bench-node", counts_, kNoRepeatPrefix,
         settings.programs + "/libtroupe-bench-slow-clock.so");
     std::filesystem::permissions(path, std::filesystem::perms::owner_all);
@@ -176,6 +191,7 @@ void RunInstructionsBench(const BenchSettings& settings, Report& report) {
       result.target = kept.contains(name) ? kept.at(name) * kCountsTolerance : 0;
     }
     report.Add(std::move(result));
+    report.Add({"allocations/" + name, counted.allocations, "", kAllocationsMax, ""});
   };
   {
     CountedCluster one(settings, 1);

@@ -1,4 +1,4 @@
-// Tests of how much memory a peer can make a FrameStream take.
+// Tests of how much memory a peer can make a FrameStream take, and of its transit times.
 #include "troupe/rpc/frame_stream.h"
 
 #include <gtest/gtest.h>
@@ -36,6 +36,26 @@ class Trickle final : public kj::AsyncIoStream {
   kj::ArrayPtr<const kj::byte> bytes_;
   size_t done_ = 0;
 };
+
+TEST(FrameStream, AStaleTimeMakesNoLaterFrameSeemLate) {
+  struct StaleClock final : Clock {
+    absl::Time Now() const override { return now; }
+    absl::Time Recent() const override { return now - age; }
+    absl::Time WallNow() const override { return now; }
+    absl::Time now;
+    absl::Duration age;
+  } clock;
+  std::vector<uint32_t> sent;
+  for (const uint32_t ms : {0, 100, 200}) sent.insert(sent.end(), {1, 0, kFirstNews, ms, 0, 0});
+  kj::EventLoop loop;
+  kj::WaitScope scope(loop);
+  FrameStream stream(kj::heap<Trickle>(sent), clock, ReadWhen::kAlways);
+  for (const int age_ms : {3, 9, 0}) {
+    clock.age = absl::Milliseconds(age_ms);
+    EXPECT_EQ(stream.ReadOne(kFrameBytesMax).wait(scope)->transit(), absl::ZeroDuration());
+    clock.now += absl::Milliseconds(100);
+  }
+}
 
 TEST(FrameStream, TakesMemoryOnlyForWhatAClientHasSent) {
   constexpr uint32_t kWords = 100'000;

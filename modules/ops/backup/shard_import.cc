@@ -84,7 +84,7 @@ bool ImportActors(const WorkerSelf& self, LocalShard& shard, InboundCall& call,
   }
   for (const ActorUpdate& image : accepted) {
     const StoredActor stored{.state = std::make_shared<const std::string>(image.state),
-                             .books = std::string(image.books)};
+                             .books = RecycledString(image.books)};
     shard.Store(ActorId(image.actor), &stored);
   }
   auto list = out.initRefused(static_cast<unsigned>(refused.size()));

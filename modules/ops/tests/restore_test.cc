@@ -67,7 +67,7 @@ TEST_P(RestoreTest, RefusesAnActorWhoseModuleTheNodesLack) {
   Begin();
   Connect(*client_);
   std::string bytes;
-  const std::string books = ActorBooks{{.agenda = {SetOf(40)}}}.Encode({});
+  const auto books = ActorBooks{{.agenda = {SetOf(40)}}}.Encode({});
   ActorUpdate{.actor = CounterId("x"), .books = books}.AppendTo(bytes);
   const StoredBackup backup{{.lineages = {{0, 1}}}, [&](ShardId) -> StoredBackup::Pages {
                               return [page = std::optional(Updates(bytes))]() mutable {

@@ -101,7 +101,7 @@ class DocketFixture : public PurseFixture {
       if (!cluster_->has(name)) continue;
       cluster_->node(name).ForEachReplica([&](const ShardReplica& replica) {
         replica.store().ForEach([&](const ActorId& id, const StoredActor& stored) {
-          count += (id.key + *stored.state + stored.books).find(bytes) != std::string::npos;
+          count += (id.key + *stored.state).append(stored.books).find(bytes) != std::string::npos;
         });
       });
     }
