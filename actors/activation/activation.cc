@@ -179,7 +179,7 @@ bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
       return true;
     }
   }
-  if (waiting >= (nested ? kMailboxMax : MailboxLimitFor(*call)) && !kept_.IsOfSavepoint(*call)) {
+  if (waiting >= MailboxLimitFor(*call) && !kept_.IsOfSavepoint(*call)) {
     call->Finish(Overloaded(absl::StrCat("the mailbox of ", self_.Name(), " is full (", waiting,
                                          " calls wait; running: ", Running(), WhoHolds(),
                                          "); call again later")));

@@ -250,6 +250,7 @@ class Activation final : private ActorTurns,
   // ---- activation_end.cc: deadlines, and the end of the activation
   absl::Time NextLook(absl::Time now) const;
   void CheckDeadlines(absl::Time now);
+  void RefuseStrandedCallbacks();
   void EndWhatNeverEnds(absl::Time now);
   void EndOpenTurn(const kj::Exception& why);
   bool HasUnfinishedWork() const;

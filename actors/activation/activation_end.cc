@@ -15,6 +15,8 @@ namespace {
 
 // The longest time between two deadline checks (Look()) of an actor that only waits for answers.
 constexpr absl::Duration kLookPauseMax = absl::Seconds(1);
+// A turn that ends within this time was in no cycle.
+constexpr absl::Duration kStrandedAfter = absl::Milliseconds(500);
 
 }  // namespace
 
@@ -75,6 +77,25 @@ void Activation::CheckDeadlines(absl::Time now) {
     SayStillRunning(self_, *turn_->call);
   }
   if (turn_) turn_->nested.CheckDeadlines(now, [this] { return Running(); });
+  if (turn_ && now - turn_->seen >= kStrandedAfter) RefuseStrandedCallbacks();
+}
+
+// Their turn has ended, so they wait for the running one, which waits for their callers (P6.17).
+void Activation::RefuseStrandedCallbacks() {
+  const auto is_awaited = [this](const ChainLink& link) {
+    const auto& called = kept_.turn->running().ordinals;  // The ended turn has open calls, too.
+    const auto at = called.lower_bound({link.actor, 0, 0});
+    return at != called.end() && std::get<ActorId>(at->first) == link.actor &&
+           origins_.Awaits(link.actor);
+  };
+  const auto is_stranded = [&](auto chain) {
+    return std::ranges::any_of(chain.subspan(1), is_awaited);
+  };
+  for (auto& call : mailbox_.TakeReturned(is_stranded)) {
+    call->Finish(Overloaded(absl::StrCat(
+        self_.Describe(*call), " did not run: the turn that it calls back has ended, and ",
+        Running(), " waits for its caller")));
+  }
 }
 
 // ---- Turns that last too long

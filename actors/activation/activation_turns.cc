@@ -164,7 +164,7 @@ void Activation::Answer(kj::Own<InboundCall> call, CallOutcome&& outcome,
 // first run called another actor, and that actor has called back since. If the callback stayed in
 // the mailbox, it and the turn would wait for each other.
 void Activation::TakeReturned() {
-  auto returned = mailbox_.TakeReturned([this](const ChainLink& link) { return Waits(link); });
+  auto returned = mailbox_.TakeReturned([this](auto chain) { return Waits(chain.front()); });
   for (auto& call : returned) turn_->nested.Add(kj::mv(call));
   turn_->nested.Run();
 }

@@ -42,6 +42,11 @@ class CallOrigins {
   // gets an id like that of a client's call, so the callee does not learn which actor made it.
   kj::Promise<Payload> CallWithoutTurn(CallHeader header, Payload params, absl::Time deadline);
 
+  // Returns true if a turn has an open call to `callee`. May rarely err towards true.
+  bool Awaits(const ActorId& callee) const {
+    return self_.shard.journals().Waits(self_.id, callee) || reads_.contains(callee);
+  }
+
   void Detach();
 
  private:

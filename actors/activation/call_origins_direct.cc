@@ -19,9 +19,7 @@ bool CallOrigins::CallDirectly(Nearby call, StartedCall& out) {
   if (kept_.open() ? kept_.turn->tentative || !kept_.turn->callbacks.empty()
                    : kept_.reads == 0 || !method->read_only)
     return false;
-  if (self_.shard.journals().Waits(self_.id, target) || reads_.contains(target) ||
-      !self_.caller.IsIdle(target))
-    return false;
+  if (Awaits(target) || !self_.caller.IsIdle(target)) return false;
   if (!method->read_only) {
     const auto& chain = kept_.Frame().chain;
     if (call.options.id || call.options.checksum || chain.size() > kChainMax ||

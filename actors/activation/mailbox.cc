@@ -97,11 +97,11 @@ std::vector<kj::Own<InboundCall>> Mailbox::TakeCalls(Matches matches) {
 }
 
 std::vector<kj::Own<InboundCall>> Mailbox::TakeReturned(
-    absl::FunctionRef<bool(const ChainLink&)> is_open) {
+    absl::FunctionRef<bool(std::span<const ChainLink>)> wanted) {
   if (!std::exchange(has_returned_, false)) return {};
   return TakeCalls([&](const InboundCall& call) {
     const ChainLink* link = self_.OwnLink(call);
-    const bool take = link != nullptr && is_open(*link);
+    const bool take = link != nullptr && wanted({link, &call.header().chain.back() + 1});
     has_returned_ |= link != nullptr && !take;
     return take;
   });

@@ -11,6 +11,7 @@
 #include <variant>
 #include <vector>
 
+#include <span>
 #include "absl/container/flat_hash_map.h"
 #include "absl/functional/function_ref.h"
 #include "absl/time/time.h"
@@ -63,9 +64,10 @@ class Mailbox {
   bool HasClaim(const Id128& id) const { return by_claim_ != nullptr && by_claim_->contains(id); }
   // Removes and returns all calls that match, in order.
   std::vector<kj::Own<InboundCall>> TakeCalls(Matches matches);
-  // Removes and returns the calls for which a running turn of this actor waits: the turn has called
-  // another actor, which now calls this actor back. `is_open` says whether a turn is still running.
-  std::vector<kj::Own<InboundCall>> TakeReturned(absl::FunctionRef<bool(const ChainLink&)> is_open);
+  // Removes and returns the callbacks that `wanted` chooses: calls that a turn of this actor has
+  // caused. It gets the chain of each, from the link of that turn on.
+  std::vector<kj::Own<InboundCall>> TakeReturned(
+      absl::FunctionRef<bool(std::span<const ChainLink>)> wanted);
 
   // No waiting call has a deadline before this time.
   absl::Time first_deadline() const { return first_deadline_; }

@@ -35,7 +35,7 @@ bool NestedCalls::Contains(const ChainLink& link) const {
 }
 
 void NestedCalls::Add(kj::Own<InboundCall> call) {
-  used_ = true;
+  named_.insert(parts_.self.OwnLink(*call)->turn);
   waiting_.push_back(kj::mv(call));
 }
 
@@ -56,7 +56,8 @@ bool NestedCalls::MayStart(const InboundCall& call) const {
 }
 
 void NestedCalls::Run() {
-  while (!parts_.self.stopped && !closed_ && !cut_) {
+  while (!parts_.self.stopped && !closed_ && !cut_ && !waiting_.empty()) {
+    if (!named_.contains(Innermost().chain.back().turn)) return;  // Or the search is quadratic.
     const auto next =
         std::ranges::find_if(waiting_, [this](const auto& call) { return MayStart(*call); });
     if (next == waiting_.end()) return;
@@ -193,9 +194,9 @@ void NestedCalls::CheckDeadlines(absl::Time now, const std::function<std::string
   Run();
 }
 
-std::vector<kj::Own<InboundCall>> NestedCalls::Close() {
+NestedCalls::Queue NestedCalls::Close() {
   closed_ = true;
-  return std::exchange(waiting_, {});
+  return std::move(waiting_);
 }
 
 void NestedCalls::Abandon() {

@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include <set>
 #include "absl/time/time.h"
 #include "kj/async.h"
 #include "troupe/actors/activation/actor_object.h"
@@ -47,7 +48,7 @@ class NestedCalls {
   void Run();
   size_t waiting() const { return waiting_.size(); }
   bool empty() const { return runs_.empty(); }
-  bool used() const { return used_; }
+  bool used() const { return !named_.empty(); }
 
   // Called when the turn's own method has ended. Calls `end` when all nested calls have ended, too.
   void RunAtEnd(kj::Function<void()> end) { end_ = kj::mv(end); }
@@ -65,7 +66,8 @@ class NestedCalls {
   // fail with `why`.
   void CutShort(const kj::Exception& why);
   // Called when the turn has ended. Returns the calls that still wait.
-  std::vector<kj::Own<InboundCall>> Close();
+  using Queue = RecycledList<kj::Own<InboundCall>>;
+  Queue Close();
   // Drops all calls. Their callers send the calls again, to another copy of the shard.
   void Abandon();
 
@@ -92,8 +94,9 @@ class NestedCalls {
 
   const Parts parts_;
   std::vector<std::unique_ptr<NestedRun>> runs_;  // The calls that run now, the innermost last.
-  std::vector<kj::Own<InboundCall>> waiting_;
-  bool used_ = false;
+  Queue waiting_;
+  std::set<uint64_t> named_;  // The turns and runs for which a call has ever come.
+
   bool cut_ = false;
   bool closed_ = false;
   kj::Maybe<kj::Function<void()>> end_;

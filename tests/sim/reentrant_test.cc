@@ -317,7 +317,29 @@ TEST_P(ReentrantTest, AsManyWaitForOneWithinATurnAsForATurn) {
   cluster_->Run(absl::Seconds(3));
   open = true;
   cluster_->Await(tour.then([] { return 0; }));
-  EXPECT_THAT(error, HasSubstr("the mailbox of Desk/x is full (1024 calls wait"));
+  EXPECT_EQ(error, "");  // Although they were more than clients may leave waiting.
+}
+
+TEST_P(ReentrantTest, OneWhoseTurnHasEndedDoesNotHoldUpTheNextTurn) {
+  Start({"a", "b", "c"});
+  office_.leaves_early = true;
+  cluster_->Await(Quietly("x", {"y"}, "slow"));
+  office_.leaves_early = false;
+  EXPECT_EQ(cluster_->Await(Tour("x", {"y"}), absl::Seconds(4)).marks, 1u);
+}
+
+TEST_P(ReentrantTest, OneWhoseTurnHasEndedWaitsForATurnThatDoesNotNeedItsCaller) {
+  Start({"a", "b", "c"});
+  office_.leaves_early = true;
+  cluster_->Await(Quietly("x", {"y"}, "slow"));
+  office_.leaves_early = false;
+  bool open = false;
+  office_.gate = Gate(open);
+  auto tour = Quietly("x", {"z"}, "late").eagerlyEvaluate(nullptr);
+  cluster_->Run(absl::Seconds(5));
+  open = true;
+  cluster_->Await(kj::mv(tour));
+  EXPECT_EQ(Look("x").marks, 2u);
 }
 
 TEST_P(ReentrantTest, AMoveDoesNotHoldItUp) {
