@@ -1,6 +1,7 @@
 #include "troupe/runtime/user_code.h"
 
 #include <mutex>
+
 #include "troupe/runtime/exception_words.h"
 #include "troupe/runtime/host.h"
 

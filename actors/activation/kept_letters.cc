@@ -1,5 +1,7 @@
 // KeptState: turns the calls that an actor tells into letters.
+
 #include <bit>
+
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/find_congestion.h"
 #include "troupe/actors/activation/kept_state.h"

@@ -9,10 +9,10 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
-#include <set>
 #include "absl/time/time.h"
 #include "kj/async.h"
 #include "troupe/actors/activation/actor_object.h"

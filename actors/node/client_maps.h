@@ -8,6 +8,7 @@
 #pragma once
 
 #include <optional>
+
 #include "absl/time/time.h"
 #include "troupe/membership/map/cluster_state.h"
 

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <map>
+
 #include "kj/function.h"
 #include "troupe/actors/node/node_workers.h"
 #include "troupe/membership/service/alarm.h"

@@ -4,9 +4,9 @@
 #pragma once
 
 #include <memory>
+#include <string>
 #include <vector>
 
-#include <string>
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/call.h"

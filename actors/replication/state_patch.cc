@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <vector>
+
 #include "troupe/actors/calls/limits.h"
 #include "troupe/rpc/flat_bytes.h"
 

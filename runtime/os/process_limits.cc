@@ -11,6 +11,7 @@
 #include <cstdio>
 #include <fstream>
 #include <vector>
+
 #include "troupe/runtime/usable_cores.h"
 
 namespace troupe {

@@ -15,6 +15,7 @@
 
 #include <atomic>
 #include <cstdint>
+
 #include "kj/async.h"
 #include "kj/function.h"
 #include "kj/memory.h"

@@ -12,6 +12,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
+
 #include "mutating.h"
 
 namespace troupe::sim {

@@ -2,9 +2,11 @@
 #include "troupe/ops/tracing.h"
 #include <gmock/gmock.h>
 #include <unistd.h>
+
 #include <cstdio>
 #include <fstream>
 #include <sstream>
+
 #include "absl/strings/str_cat.h"
 
 namespace troupe {
