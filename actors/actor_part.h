@@ -67,8 +67,8 @@ class ActorPart {
 
 // A turn that no call has started. It succeeds, fails and is supervised like the turn of a timer.
 struct PartTurn {
-  // The ids of the turn's calls are derived from this one. So use the same id whenever the turn is
-  // repeated for the same reason, and never for another reason.
+  // Names the turn's journal (C11). So use the same id whenever the turn is repeated for the same
+  // reason, and never for another reason.
   Id128 id;
   int64_t note = 0;  // See ActorPart::Wake().
   kj::Function<kj::Promise<void>(ActorBase& object)> work;

@@ -135,17 +135,17 @@ struct AnswerFrame {
   union {
     results @1 :Void;          # The call succeeded. Its results are the payload.
     failure @2 :Wire.Failure;
-    moved @3 :Moved;           # The call did not run, because the answering node is not the shard's
+    moved @3 :Moved;           # Send the call again: the answering node is not the shard's
                                # primary, or cannot run the call now.
   }
 
   struct Moved {
     mapVersion @0 :UInt64;  # Version of the answering node's map. If the caller's map is older, the
                             # caller asks for a newer one.
-    text @1 :Text;          # Why the call did not run. If the call's deadline passes, the error
+    text @1 :Text;          # Why the call was sent back. If its deadline passes, the error
                             # message contains this text.
     comeBackInMs @2 :UInt32;  # Not 0 if the worker is overloaded.
-    mayHaveRun @3 :Bool;
+    mayHaveRun @3 :Bool;      # If false, this sending has had no effect.
   }
 }
 

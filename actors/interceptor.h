@@ -62,7 +62,7 @@ class Interceptor {
  public:
   virtual ~Interceptor() = default;
   // Called when a call has arrived, before the call waits in the mailbox. Throw an exception to
-  // refuse the call: the caller gets the exception, nothing runs, and nothing is recorded.
+  // refuse the call: the caller gets the exception, nothing runs, and nothing is stored.
   virtual void Before(CallInfo&) {}
   // Called when the call is answered, once for each Before() that did not throw.
   virtual void After(const CallInfo&, const CallResult&) {}

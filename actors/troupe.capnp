@@ -47,7 +47,7 @@ annotation throws @0xa6e83c51f09d27b4 (method) :List(Text);
 # declared_error.h.
 
 annotation idempotent @0xb83e5d17c2a9f640 (method) :Void;
-# An idempotent method does no harm if it runs twice. So troupe does not record its answers to
+# An idempotent method does no harm if it runs twice. So troupe does not store its answers to
 # clients, which saves memory and traffic, and lets a retry get results of any size. After a failure,
 # a retry may run the method again, even after later calls. See docs/guide/speed.md.
 

@@ -318,7 +318,7 @@ kj::Maybe<kj::Exception> Activation::Persist() {
   turn_->state_before = std::nullopt;
   const InboundCall* call = CallOfTurn();
   if (call != nullptr) calls_.Store(*call, nullptr);
-  turn_->nested.RecordBegun();
+  turn_->nested.StoreInterrupted();
   kept_.NoteMoved(*kept_.turn);
   turn_->before = kept_.TakeSnapshot();
   if (!std::exchange(turn_->persisted, true) && turn_->part != 0) {

@@ -1,5 +1,5 @@
 // CallAnswers: answers the calls of one actor, each when a failover can no longer undo what it
-// says.
+// says. Letters and local calls are answered at once, because only what leaves the shard must wait.
 //
 // Used on one event loop only. The shard sees to it that no call comes here twice.
 #pragma once

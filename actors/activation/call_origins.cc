@@ -198,6 +198,7 @@ void CallOrigins::TryLocal(CallHeader& header) {
 Id128 CallOrigins::TakeStep(const ActorId& callee, uint64_t interface_id, uint16_t method_id,
                             const CallOptions& options) {
   NoteBegun();
+  // A call with its own id is counted, too: the counts tell whether the run has steps.
   Id128 step = options.id.value_or(kept_.Frame().TakeId(callee, interface_id, method_id));
   if (self_.mutations.ordinal_forgotten) step.lo += self_.shard.epoch();
   return step;

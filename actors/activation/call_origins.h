@@ -1,5 +1,8 @@
-// CallOrigins: sends the calls that an actor makes. Treats calls of a turn, of a
-// $readOnly method and of Tell() differently.
+// CallOrigins: sends the calls that an actor makes, each in the first way that fits.
+//   a told call                    as a letter, if the turn stays (docs/channels.md C2)
+//   to a free actor of this shard  directly, as a C++ call (C12)
+//   a change, made by a turn       as a letter, by Journals (C9)
+//   most reads, and all others     as a client's call, by the Router (C7)
 //
 // Used on one event loop only. An actor calls other actors by refs. Each ref holds the CallOrigin
 // that sends its calls. A ref may outlive the activation: after Detach(), calls by the ref fail

@@ -91,14 +91,16 @@ void CallOrigins::ChangeDirectly(const Nearby& call, StartedCall& out) {
   const ActorId& target = call.callee.id();
   const Id128 step = TakeStep(target, call.interface_id, call.method_id, call.options);
   const std::optional<Id128> run = RunOfTurn();
-  const uint64_t checksum = ArgumentHash(call.interface_id, call.method_id, call.params);
+  const auto checksum = [&] {
+    return ArgumentHash(call.interface_id, call.method_id, call.params);
+  };
   Journals& journals = self_.shard.journals();
   self_.worker.memory().OnTaken(sizeof(Ask));
   const bool is_new = journals.WouldSend(self_.id, run, step, target);
   const auto post = [&] {
     Ask ask = AskOf({target, call.interface_id, call.method_id, {}, kept_.Frame().chain},
                     call.params, call.deadline, step, call.options);
-    ask.checksum = checksum;
+    ask.checksum = checksum();
     ask.has_begun = is_new;
     out.later = journals.Call(call.now, self_.shard.shard_id(), std::move(ask));
   };
@@ -112,7 +114,7 @@ void CallOrigins::ChangeDirectly(const Nearby& call, StartedCall& out) {
   direct.insists = kept_.turn->insists;
   call.callee.RunDirectly(direct);
   if (!direct.ended()) return;
-  if (run) journals.NoteDirect(self_.id, {*run, step, target, checksum}, direct.results);
+  if (run) journals.NoteDirect(self_.id, {*run, step, target, checksum()}, direct.results);
   out.later = journals.InOrder(std::move(direct.results));
 }
 

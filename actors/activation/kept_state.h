@@ -106,7 +106,7 @@ class KeptState {
     // computed.
     TurnFrame frame;
     const CallHeader* unread_call = nullptr;
-    // In its place, until the method of such a call returns or waits.
+    // Set instead of `unread_call` for a direct call, until its method returns or waits.
     DirectCall* direct = nullptr;
     absl::InlinedVector<Letter, 1> letters;  // Told since the turn began or was saved.
     size_t letter_bytes = 0;
@@ -176,7 +176,7 @@ class KeptState {
   // changes of other actors (P6.24).
   bool has_local_calls = false;
 
-  // These end journals.
+  // Ends an attempt of a run. The last one ends its journal.
   enum class Attempt : uint8_t { kLast, kNotLast };
   void EndRun(Id128 run, Attempt attempt);
 

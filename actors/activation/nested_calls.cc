@@ -163,7 +163,7 @@ bool NestedCalls::HasChanged(const NestedRun& run) const {
          parts_.object.Encode() != *run.state_before;
 }
 
-void NestedCalls::RecordBegun() {
+void NestedCalls::StoreInterrupted() {
   for (const auto& run : runs_) {
     if (!run->frame.read_only) parts_.calls.Store(*run->call, nullptr);
   }

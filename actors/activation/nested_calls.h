@@ -58,7 +58,7 @@ class NestedCalls {
 
   // Called by Persist(). Records that the running nested calls have begun, because some of their
   // changes are now saved.
-  void RecordBegun();
+  void StoreInterrupted();
   // Answers nested calls whose deadline has passed. `running` returns the name of the turn, for
   // errors.
   void CheckDeadlines(absl::Time now, const std::function<std::string()>& running);

@@ -39,7 +39,7 @@ inline constexpr size_t kJournalBytesMax = 64 << 20;
 inline constexpr size_t kStateBytesMax = 8 << 20;
 // Size limit for the running call (header and parameters) that is replicated so that the next
 // primary can repeat it first after a failover. A larger call is not replicated in this way, so
-// after a failover other calls may run before it is repeated.
+// after a failover other calls may run before it is repeated. A letter's parameters do not count.
 inline constexpr size_t kBegunBytesMax = 768 << 10;
 
 // ---- The checks

@@ -1,5 +1,5 @@
-// Router: sends each call to the node that has the actor. If the actor moves or the node fails,
-// sends the call again, until it is answered or its deadline passes.
+// Router: sends a client's calls (C7) to the node that has the actor. If the actor moves or the
+// node fails, sends the call again, until it is answered or its deadline passes.
 //
 // Each worker and each client has one Router, for its event loop only. The calls of one caller to
 // one actor form a Lane, and run in order (docs/protocol.md P6.9). At any time, all calls of a lane

@@ -92,7 +92,6 @@ struct SwimActions {
 
 struct SwimCounters {
   uint64_t malformed = 0;      // Dropped messages that were malformed or beyond a limit.
-  uint64_t wrong_version = 0;  // Dropped messages of an unreadable protocol version.
   uint64_t wrong_cluster = 0;  // Dropped messages from nodes of another cluster.
   uint64_t not_for_us = 0;     // Pings meant for another process at this address.
   uint64_t stray_acks = 0;     // Acks that came late, or from a process that was not asked.

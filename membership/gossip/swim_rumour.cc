@@ -142,7 +142,6 @@ bool Swim::Admits(SwimTurn& turn, const GossipHeader& header, std::string_view f
   Member stranger;
   stranger.id = header.sender;
   if (!header.Readable()) {
-    ++counters_.wrong_version;
     SwimNotice& notice = turn.Notify(SwimNotice::Kind::kWrongVersion, stranger);
     notice.address = std::string(from);
     notice.detail = absl::StrCat("it sends gossip version ", header.version,

@@ -97,7 +97,7 @@ void ReminderPart::Wake(absl::Time now, std::optional<int64_t> cut) {
     actor_.Commit();
   }
   // Derive the turn's id from the due time that OnReminder() gets. After a failover, the repeated
-  // turn has the same due time and thus the same id, so callees recognize its calls as repeats. A
+  // turn has the same due time and thus the same id, by which it finds its journal (C11). A
   // retry after a failure may have a later due time, and may make calls with other arguments. Such
   // a retry gets a new id, so its calls count as new.
   const std::string& name = served_->told.name;
