@@ -2,17 +2,16 @@
 // program, has received (docs/protocol.md P6.14). After a failover, the new primary of the calling
 // actor may repeat such a call, but the observer must not run the call again.
 //
-// Does no I/O and reads no clock. Not thread-safe. For each calling actor, remembers only the calls
-// of its last turn (the run of one method). The calls of one actor arrive in order, also when it
-// repeats them, because it then begins with the oldest unanswered one. So a call of an earlier turn
-// is always a repeat.
+// Does no I/O and reads no clock. Not thread-safe. The letters of one actor arrive in order, also
+// when it repeats them, because it then begins with the oldest unanswered one. So the number of its
+// last letter is enough. Numbers count only under one sender id (docs/channels.md C2): in a new
+// cluster, the same actor has lower ones.
 #pragma once
 
-#include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <set>
+#include <utility>
 
 #include "troupe/actors/calls/call_id.h"
 
@@ -31,19 +30,14 @@ class ToldSeen {
   size_t size() const { return last_.size(); }
 
  private:
-  struct TurnNumber {
-    uint64_t lineage = 0;
-    uint64_t turn = 0;
-    auto operator<=>(const TurnNumber&) const = default;
-  };
+  using Caller = std::pair<uint64_t, ActorId>;  // With the sender id of its shard.
   struct Last {
-    TurnNumber turn;
-    std::set<Id128> ids;  // Ids of the Tell() calls that came from this turn.
-    uint64_t taken = 0;   // Key in by_age_. Highest for the actor that has called last.
+    std::pair<uint64_t, uint64_t> number;  // The epoch and the counter.
+    uint64_t taken = 0;  // Key in by_age_. Highest for the actor that has called last.
   };
 
-  std::map<ActorId, Last> last_;
-  std::map<uint64_t, ActorId> by_age_;
+  std::map<Caller, Last> last_;
+  std::map<uint64_t, Caller> by_age_;
   uint64_t next_ = 1;
 };
 

@@ -5,48 +5,44 @@
 
 #include <string>
 
+#include "troupe/actors/channels/notes.h"
+
 namespace troupe {
 namespace {
 
-ActorCall ToldBy(const std::string& caller, uint64_t turn, uint64_t id, uint64_t lineage = 1) {
-  return {.caller = {1, caller}, .id = {0, id}, .told = true, .era = lineage, .number = turn};
+ActorCall ToldBy(const std::string& caller, LetterNumber number = {1, 1}, SenderId sender = 1) {
+  Letter letter({.caller = ActorId{1, caller}});
+  letter.Stamp({sender, number, 0, 0});
+  return std::get<ActorCall>(HeaderOf(letter).id);
 }
 
-TEST(ToldSeen, TakesEachCallOfATurnOnce) {
+TEST(ToldSeen, TakesOnlyRisingNumbers) {
   ToldSeen seen;
-  EXPECT_TRUE(seen.Take(ToldBy("a", 1, 1)));
-  EXPECT_TRUE(seen.Take(ToldBy("a", 1, 2)));
-  EXPECT_FALSE(seen.Take(ToldBy("a", 1, 1)));
-  EXPECT_FALSE(seen.Take(ToldBy("a", 1, 2)));
+  EXPECT_TRUE(seen.Take(ToldBy("a", {1, 5})));
+  EXPECT_FALSE(seen.Take(ToldBy("a", {1, 5})));
+  EXPECT_FALSE(seen.Take(ToldBy("a", {1, 1})));
+  EXPECT_TRUE(seen.Take(ToldBy("a", {2, 1})));
+  EXPECT_FALSE(seen.Take(ToldBy("a", {1, 6})));
 }
 
-TEST(ToldSeen, TakesNothingOfAnEarlierTurn) {
+TEST(ToldSeen, CountsForEachActorAndSenderId) {
   ToldSeen seen;
-  EXPECT_TRUE(seen.Take(ToldBy("a", 1, 1)));
-  EXPECT_TRUE(seen.Take(ToldBy("a", 5, 2)));
-  EXPECT_FALSE(seen.Take(ToldBy("a", 1, 1)));
-  EXPECT_FALSE(seen.Take(ToldBy("a", 5, 2)));
-  EXPECT_TRUE(seen.Take(ToldBy("a", 6, 3)));
-}
-
-TEST(ToldSeen, CountsTurnsByActorAndLineage) {
-  ToldSeen seen;
-  EXPECT_TRUE(seen.Take(ToldBy("a", 5, 1)));
-  EXPECT_TRUE(seen.Take(ToldBy("b", 1, 1)));
-  EXPECT_TRUE(seen.Take(ToldBy("a", 1, 2, /*lineage=*/2)));
-  EXPECT_FALSE(seen.Take(ToldBy("a", 6, 3, /*lineage=*/1)));
+  EXPECT_TRUE(seen.Take(ToldBy("a", {5, 5})));
+  EXPECT_TRUE(seen.Take(ToldBy("b", {1, 1})));
+  EXPECT_TRUE(seen.Take(ToldBy("a", {1, 1}, /*sender=*/2)));
+  EXPECT_FALSE(seen.Take(ToldBy("a", {5, 5})));
 }
 
 TEST(ToldSeen, ForgetsTheActorThatHasBeenSilentLongest) {
   ToldSeen seen;
-  for (size_t i = 0; i < kToldSeenMax; ++i) seen.Take(ToldBy(std::to_string(i), 1, i));
+  for (size_t i = 0; i < kToldSeenMax; ++i) seen.Take(ToldBy(std::to_string(i)));
   // A call of actor "0" arrives again. So actor "1" has now been silent longest, and is forgotten
   // when a new actor makes a call.
-  EXPECT_FALSE(seen.Take(ToldBy("0", 1, 0)));
-  EXPECT_TRUE(seen.Take(ToldBy("one more", 1, 1)));
+  EXPECT_FALSE(seen.Take(ToldBy("0")));
+  EXPECT_TRUE(seen.Take(ToldBy("one more")));
   EXPECT_EQ(seen.size(), kToldSeenMax);
-  EXPECT_FALSE(seen.Take(ToldBy("0", 1, 0)));
-  EXPECT_TRUE(seen.Take(ToldBy("1", 1, 1)));
+  EXPECT_FALSE(seen.Take(ToldBy("0")));
+  EXPECT_TRUE(seen.Take(ToldBy("1")));
 }
 
 }  // namespace

@@ -142,6 +142,24 @@ TEST_P(ObserverTest, IsStillReachedWhenTheNodeOfTheRoomIsKilled) {
   EXPECT_THAT(lines_, SizeIs(10));
 }
 
+TEST_P(ObserverTest, GetsWhatTheSameActorTellsInANewCluster) {
+  auto options = Options();
+  options.diskless = {"a", "b", "c"};
+  Start({"a", "b", "c"}, options);
+  KillRoom();  // Its epoch rises.
+  auto screen = client_->Observe<Screen>(lines_);
+  for (const std::string text : {"old", "new"}) {
+    ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
+    cluster_->Run(absl::Seconds(5));
+    Join("ann", screen.ref());
+    Announce(text);
+    cluster_->Run(absl::Seconds(1));
+    for (const auto& node : options.diskless) cluster_->Kill(node);
+    for (const auto& node : options.diskless) cluster_->Restart(node);
+  }
+  EXPECT_THAT(lines_, ElementsAre("ann: old", "ann: new"));
+}
+
 TEST_P(ObserverTest, WhatIsToldArrivesAtMostOnceAndInOrderThroughKills) {
   StartRoom();
   auto screen = client_->Observe<Screen>(lines_);
