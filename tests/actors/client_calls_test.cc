@@ -49,6 +49,10 @@ class ClientCallsTest : public ::testing::Test, private ClientCalls::Owner, priv
           out = error ? Words(*error) : std::holds_alternative<Moved>(got) ? "sent back" : "stored";
         });
     if (!calls_->Admit(call, ClientCalls::Effect::kOnce)) return out;
+    if (std::exchange(sends_next_back_, false)) {
+      call->Finish(Moved());
+      return out;
+    }
     CallOutcome results = EmptyResults();
     calls_->Store(call->header(), &results, absl::Hours(1));
     call->Finish(std::move(results));
@@ -63,6 +67,7 @@ class ClientCallsTest : public ::testing::Test, private ClientCalls::Owner, priv
   }
 
   ReplicaMutations mutations_;
+  bool sends_next_back_ = false;     // After it was admitted.
   std::vector<HeldLetter*> stored_;  // At the last failover.
 
  private:
@@ -101,6 +106,13 @@ TEST_F(ClientCallsTest, ACallWaitsForTheOneBeforeItButNotForOtherLanes) {
   EXPECT_EQ(Send({.sequence = 2, .previous = 1}), "ran");
 }
 
+TEST_F(ClientCallsTest, NoCallPassesOneThatWasAdmittedAndThenSentBack) {
+  sends_next_back_ = true;
+  EXPECT_EQ(Send({.sequence = 1}), "sent back");
+  EXPECT_EQ(Send({.sequence = 2, .previous = 1}), "sent back");
+  EXPECT_EQ(Send({.sequence = 1}), "ran");
+}
+
 TEST_F(ClientCallsTest, OneSlowCallDoesNotPinTheAnswersOfLaterOnes) {
   for (uint64_t i = 2; i < 1000; ++i) Send({.sequence = i, .first_open = 1, .ended = {i - 1}});
   FailOver();
@@ -114,6 +126,13 @@ TEST_F(ClientCallsTest, AClientThatHasGoneIsForgottenAfterItsDeadlines) {
   Pass(absl::Minutes(1));
   FailOver();
   EXPECT_THAT(stored_, ::testing::IsEmpty());
+}
+
+TEST_F(ClientCallsTest, ANewPrimaryKeepsAnswersForTheLongestDeadline) {
+  Send({.sequence = 1});
+  FailOver();
+  Pass(kDeadlineMax);
+  EXPECT_EQ(Send({.sequence = 1}), "stored");
 }
 
 TEST_F(ClientCallsTest, AKeyLastsItsTimeThroughFailovers) {

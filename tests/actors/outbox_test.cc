@@ -53,6 +53,11 @@ TEST_F(OutboxTest, HoldsConfirmedLettersUntilAProbeShowsThatTheyHaveRun) {
   EXPECT_FALSE(log_.has_letters());
 }
 
+TEST_F(OutboxTest, HoldsALetterAlthoughALaterOneHasRun) {
+  outbox_.OnHasRun({}, sent_.Reply(Parcel::Kind::kLetters), {1, 2});
+  EXPECT_THAT(LoseReceiver(), ElementsAre(1, 3));
+}
+
 TEST_F(OutboxTest, IgnoresALateReplyOfALostReceiver) {
   const Parcel late = sent_.Reply(Parcel::Kind::kAllRun, {1, 3});
   LoseReceiver();

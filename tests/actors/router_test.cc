@@ -35,6 +35,7 @@ class RouterTest : public ::testing::Test, private LinkPool::Watcher, private Ro
     for (auto& shard : map.shards) {
       shard.primary = primary;
       shard.state = state;
+      shard.lineage = lineage_;
     }
     router_.OnMap(std::make_shared<const ClusterState>(map));
   }
@@ -74,6 +75,7 @@ class RouterTest : public ::testing::Test, private LinkPool::Watcher, private Ro
   SimWorld world_;
   Host& host_;
   uint64_t version_ = 10;
+  uint64_t lineage_ = 1;
   bool refuses_at_once_ = false;
   int map_pulls_ = 0;
   std::vector<kj::Own<InboundCall>> arrived_;
@@ -133,6 +135,19 @@ TEST_F(RouterTest, WaitsForALostShardThatBeginsAnew) {
   MoveTo(kThisNode);
   world_.RunFor(absl::Milliseconds(10));
   EXPECT_EQ(arrived_.size(), 1u);
+}
+
+TEST_F(RouterTest, ACallThatMayOnceHaveRunDoesNotGoToANewLineage) {
+  auto& call = Call(absl::Seconds(30));
+  for (const bool may_have_run : {true, false}) {
+    ASSERT_TRUE(world_.RunUntil([&] { return arrived_.size() == 1; }, absl::Seconds(1)));
+    arrived_.front()->Finish(Moved{0, "not now", {}, may_have_run});
+    arrived_.clear();
+  }
+  ++lineage_;
+  MoveTo(kThisNode);
+  world_.RunFor(absl::Milliseconds(10));
+  EXPECT_NE(call.text.find("StateLost"), std::string::npos) << call.text;
 }
 
 // A pool call goes to a stateless actor, so any node may run it. Here the local node runs it,

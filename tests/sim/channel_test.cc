@@ -175,8 +175,29 @@ TEST_P(ChannelTest, LettersForATypeThatNobodyHostsWaitForAnUpgrade) {
   EXPECT_TRUE(Gets(9));
 }
 
+TEST_P(ChannelTest, LettersThatWaitForTheirTypeAreNotOvertakenAfterAFailover) {
+  Registry only_sluices;
+  only_sluices.Host<SluiceActor>([this] { return kj::heap<SluiceActor>(works_); }, {.role = "new"});
+  KJ_DEFER(cluster_ = nullptr);
+  for (const char* node : {"a", "b", "c"}) options_.registries[node] = &only_springs_;
+  options_.registries["d"] = &only_sluices;
+  Start({"a", "b", "c"}, options_);
+  sink_ = "sink";
+  const auto spring = client_->Get<Spring>("spring");
+  cluster_->Await(spring.Pour(sink_));
+  cluster_->Kill(cluster_->PrimaryOf(spring.id()));
+  cluster_->Run(absl::Seconds(3));  // The first letter now pauses for 2 s.
+  cluster_->Add("d");
+  for (int i = 0; i < 3; ++i) {
+    cluster_->Run(absl::Milliseconds(800));
+    cluster_->Await(spring.Pour(sink_));
+  }
+  EXPECT_TRUE(Gets(4));
+}
+
 TEST_P(ChannelTest, LettersWaitWhileTheDisksOfTheirReceiverAreFull) {
   Begin();
+  cluster_->Run(absl::Seconds(2));  // A durable shard cannot begin to serve on full disks.
   works_.spring = "spring";
   for (const auto& node : cluster_->names()) cluster_->world().disk(node).Set(SimDiskFault::kFull);
   for (int i = 0; i < 10; ++i) {
@@ -187,6 +208,23 @@ TEST_P(ChannelTest, LettersWaitWhileTheDisksOfTheirReceiverAreFull) {
   for (const auto& node : cluster_->names())
     cluster_->world().disk(node).Clear(SimDiskFault::kFull);
   EXPECT_TRUE(Gets(1000));
+}
+
+TEST_P(ChannelTest, OnFullDisksNoSmallLetterPassesALargeOne) {
+  Begin();
+  cluster_->Run(absl::Seconds(2));  // A durable shard cannot begin to serve on full disks.
+  works_.spring = "spring";
+  sink_ = std::string(900, 's');  // 16 KiB of such letters leave room for a small one.
+  for (const auto& node : cluster_->names()) cluster_->world().disk(node).Set(SimDiskFault::kFull);
+  for (int i = 0; i < 5; ++i) {
+    if (i == 4) Pour(30);
+    EXPECT_EQ(TryPour("source", "small", 1, 0), "no error");
+    cluster_->Run(absl::Seconds(1));
+  }
+  for (const auto& node : cluster_->names())
+    cluster_->world().disk(node).Clear(SimDiskFault::kFull);
+  cluster_->Run(absl::Seconds(10));
+  EXPECT_EQ(Look().taken, 30u);
 }
 
 // ---- Limits
