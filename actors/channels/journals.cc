@@ -14,8 +14,10 @@ namespace {
 constexpr size_t kOpenAsksMax = 1 << 16;
 constexpr size_t kOpenAskBytesMax = 256 << 20;
 constexpr size_t kBytesForLostShardMax = 64 << 10;  // It may stay lost for days.
-// How long a run may rest, because some never go on.
-constexpr absl::Duration kRestingRunKept = absl::Hours(1);
+// Some runs never go on. So those that have rested for so long share this part of the memory.
+constexpr absl::Duration kRunIsOldAfter = absl::Hours(1);
+constexpr uint64_t kMemoryPerByteOfOldRuns = 32;
+constexpr size_t kStepBytes = 512;  // With its entry in the log, and without its outcome.
 constexpr absl::Duration kExpireRunsEvery = absl::Minutes(10);
 constexpr absl::Duration kLookAfterMap = absl::Milliseconds(100);
 
@@ -70,7 +72,7 @@ Journals::Step& Journals::Insert(const Letter& entry) {
   run.bytes += step.params.size_bytes();
   run.heard = std::max({run.heard, note.heard, note.timed_out});
   step.cut = true;
-  run.expires = host_.clock().Now() + kRestingRunKept;
+  run.rests_since = host_.clock().Now();
   cut_.insert(named.first.second);
   return step;
 }
@@ -136,7 +138,7 @@ void Journals::ForgetIfUndone(const ActorId& actor, Id128 id) {
 
 void Journals::Suspend(const ActorId& actor, Id128 id) {
   const auto run = runs_.find({id, actor});
-  if (run != runs_.end()) run->second.expires = host_.clock().Now() + kRestingRunKept;
+  if (run != runs_.end()) run->second.rests_since = host_.clock().Now();
   ForgetUndone(actor, id);
 }
 
@@ -210,7 +212,7 @@ void Journals::Begin(Wait&& wait) {
   Name name{ask.step, ask.header.actor};
   auto* const run = ask.run ? &*runs_.try_emplace({*ask.run, ask.caller()}).first : nullptr;
   if (run != nullptr) {
-    run->second.expires = absl::InfiniteFuture();
+    run->second.rests_since = absl::InfiniteFuture();
     if (const auto known = run->second.steps.find(name); known != run->second.steps.end()) {
       if (Repeat(known->second, wait)) return;
       note.interrupted = known->second.note.interrupted;
@@ -346,15 +348,37 @@ void Journals::EndLateWaits(absl::Time now) {
   }
 }
 
+void Journals::ExpireRuns(absl::Time now) {
+  next_expiry_ = now + kExpireRunsEvery;
+  std::multimap<absl::Duration, const Runs::value_type*> by_rest;
+  for (auto& named : runs_) {
+    absl::Time& since = named.second.rests_since;
+    if (since < now && owner_.CannotRun(named.first.second)) since = now;
+    if (now - since >= kRunIsOldAfter) by_rest.emplace(now - since, &named);
+  }
+  const uint64_t memory = owner_.MemoryLimitBytes();
+  uint64_t room =
+      memory == 0 ? UINT64_MAX : memory / kMemoryPerByteOfOldRuns / owner_.map().shards.size();
+  size_t early = 0;
+  for (const auto& [rest, named] : by_rest) {
+    const auto& [name, run] = *named;
+    const size_t bytes = run.bytes + run.steps.size() * kStepBytes;
+    if (rest < kRefusedCallWaits && bytes <= room) {
+      room -= bytes;
+    } else {
+      early += rest < kRefusedCallWaits;
+      Forget(name.second, name.first);
+    }
+  }
+  if (early == 0) return;
+  host_.log().Warning("no room for old journals: if their methods run again, so do their calls",
+                      {{"forgotten", early}});
+}
+
 absl::Time Journals::Tick(absl::Time now) {
   if (runs_.empty()) cut_.clear();
   if (now >= next_look_) EndLateWaits(now);
-  if (now < next_expiry_) return next_look_;
-  next_expiry_ = now + kExpireRunsEvery;
-  for (auto at = runs_.begin(); at != runs_.end();) {
-    if (const auto& [name, run] = *at++; run.expires <= now && !owner_.CannotRun(name.second))
-      Forget(name.second, name.first);
-  }
+  if (now >= next_expiry_) ExpireRuns(now);
   return next_look_;
 }
 

@@ -47,6 +47,7 @@ class Journals {
     virtual const ClusterState& map() const = 0;
     virtual void MarkDirty() = 0;                            // Asks for a batch.
     virtual bool CannotRun(const ActorId& actor) const = 0;  // Until an operator helps.
+    virtual uint64_t MemoryLimitBytes() const = 0;           // Of the node. 0 if it has none.
     virtual void TickAt(absl::Time time) = 0;
     virtual size_t BytesWaitingFor(ShardId to) const = 0;
     // Returns the id of the letter, which does not run before the event loop goes on.
@@ -117,7 +118,7 @@ class Journals {
     RecycledMap<Name, Step, ByName> steps;
     size_t bytes = 0;  // Of the outcomes.
     uint32_t heard = 0;
-    absl::Time expires = absl::InfiniteFuture();  // Unless the run goes on.
+    absl::Time rests_since = absl::InfiniteFuture();  // While it waits for another attempt.
 
     bool HasRoomFor(const Payload& results) const;
     bool HasRoomForQuery(const Payload& outcome) const;
@@ -156,6 +157,7 @@ class Journals {
   void SettleHeard();
   void LookAt(absl::Time time);
   void EndLateWaits(absl::Time now);
+  void ExpireRuns(absl::Time now);
 
   Host& host_;
   ChannelLog& log_;

@@ -24,7 +24,7 @@ Journals::Step& Journals::Record(Runs::value_type& named, const StepKey& key, En
                .heard = ++run.heard,
                .checksum = key.checksum};
   run.bytes += (step.params = std::move(params)).size_bytes();
-  run.expires = absl::InfiniteFuture();
+  run.rests_since = absl::InfiniteFuture();
   return step;
 }
 

@@ -9,6 +9,9 @@
 
 namespace troupe {
 
+// An operator has so long to mend what keeps a told call from its next attempt (C13, C22).
+inline constexpr absl::Duration kRefusedCallWaits = absl::Hours(7 * 24);
+
 // Says what the parameters of an answer are.
 enum class Ending : uint8_t {
   kOpen,     // Nothing: the call has not ended.

@@ -17,8 +17,6 @@ constexpr uint8_t kToldToObserverMax = 16;
 constexpr uint16_t kAwaitedAtOnceMax = 256;
 constexpr Backoff kHandOverAgain{absl::Milliseconds(5), absl::Milliseconds(40)};
 constexpr int kDeliveriesPerLookAtSlice = 16;
-// An operator has so long to mend what makes an actor refuse its told calls (C22).
-constexpr absl::Duration kRefusedCallWaits = absl::Hours(7 * 24);
 constexpr size_t kLaneTroubleBytesMax = 300;
 
 LaneKind KindOf(const Letter& letter) {
@@ -277,7 +275,8 @@ void Deliveries::CallOutside(Lane& lane) {
   if (worker_.router().nearly_full()) return Pause(lane, nullptr);
   HeldLetter& letter = Open(lane);
   const auto end = [this, &lane, &letter](auto&& outcome) { End(lane, letter, kj::mv(outcome)); };
-  const absl::Time deadline = host_.clock().Now() + kDeadlineDefault;
+  const absl::Time deadline =
+      host_.clock().Now() + (IsPoolKey(letter.target().key) ? kDeadlineMax : kDeadlineDefault);
   tasks_.add(lane.caller->Call(HeaderOf(letter), letter.params(), deadline)
                  .then([end](Payload&& results) { end(results); },
                        [end](kj::Exception&& error) { end(error); }));

@@ -102,7 +102,7 @@ bool LocalShard::FindMethod(InboundCall& call, const ActorType* type) const {
 }
 
 bool LocalShard::CannotRun(const ActorId& actor) const {
-  return !takes_calls() || registry_.Find(actor.type) == nullptr ||
+  return !MayChange() || registry_.Find(actor.type) == nullptr ||
          activations_.suspended().contains(actor) || worker_.quarantine().Concerns(actor);
 }
 

@@ -36,7 +36,9 @@ ShardChannels::ShardChannels(Host& host, Worker& worker, Shard& shard)
       outbox_(id_, lineage_, log_, worker.parcels()),
       journals_(host, log_, *this),
       clients_(host.clock(), log_, worker.quotas(), *this),
-      deliveries_(host, actors_, *this, mutations_) {}
+      deliveries_(host, actors_, *this, mutations_) {
+  last_.seq = log_.sender() / 2;  // Random, because nothing is loaded yet (C2).
+}
 
 // All is safe, because the primary has reconciled its copies (P3.9).
 void ShardChannels::Load(const ChannelLog::Segments& segments) {
@@ -384,7 +386,7 @@ void ShardChannels::LookForCongestion(absl::Time now) {
     congestion.Note(now, Congestion::OfShard(id_));
     trouble_ = absl::StrCat("memory is full, so told calls to shard ", id_, " are held back");
   }
-  const uint64_t memory = actors_.memory().budget().limit_bytes();
+  const uint64_t memory = MemoryLimitBytes();
   const size_t lane_bytes = memory == 0 ? 0 : kCongestedBytes * kMemoryPerCaller / memory;
   for (const auto& [place, backlog] : deliveries_.FindBacklogs(kCongestedBytes, lane_bytes)) {
     note(place, backlog.second);

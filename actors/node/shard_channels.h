@@ -111,6 +111,7 @@ class ShardChannels final : private Deliveries::Owner,
   const ClusterState& map() const override { return actors_.map(); }
   void MarkDirty() override;
   bool CannotRun(const ActorId& actor) const override { return shard_.CannotRun(actor); }
+  uint64_t MemoryLimitBytes() const override { return actors_.memory().budget().limit_bytes(); }
   size_t BytesWaitingFor(ShardId to) const override { return outbox_.BytesFor(to); }
   Id128 PostTo(ShardId to, Letter letter, absl::Time deadline = absl::InfiniteFuture()) override;
   bool serves() const override { return shard_.epoch() == epoch(); }

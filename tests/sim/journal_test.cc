@@ -1,8 +1,12 @@
 // Tests of the calls for which methods wait, and of their journals (docs/channels.md C9 to C14).
+#include <climits>
+#include <set>
+
 #include "mutating.h"
 #include "neighbor_fixture.h"
 #include "puppet.troupe.h"
 #include "seeds.h"
+#include "troupe/membership/service/operator_call.h"
 
 namespace troupe {
 namespace {
@@ -15,6 +19,32 @@ class JournalTest : public NeighborFixture {
     StartWith({"a", "b", "c", "d", "e"}, mutations);
   }
   std::string NodeOf(const std::string& key) { return cluster_->PrimaryOf(IdOf(key)); }
+
+  // Each of `takers` told calls adds 1 and fails. Their next attempts come after `outage`. Returns
+  // how many of them have added twice.
+  enum class Disk { kUnused, kFull };
+  uint64_t DoubledBy(absl::Duration outage, uint64_t takers, Disk disk = Disk::kUnused) {
+    if (disk == Disk::kFull) registry_ = registry_.OnDisk();
+    Start({"a"});
+    cluster_->world().SetMemory("a", 16 << 20, [] { return 0; });
+    log_.take_adds_to = "account";
+    log_.refusals[1] = INT_MAX;
+    cluster_->Await(At("teller").TellEach("taker", takers));
+    cluster_->Run(absl::Seconds(4));
+    if (disk == Disk::kFull) {
+      cluster_->world().disk("a").Set(SimDiskFault::kFull);
+      ErrorOf(At("taker0").SlowAdd());
+    }
+    cluster_->RemoveClient("client");
+    cluster_->Pause("a");
+    cluster_->Run(outage);
+    log_.refusals[1] = 0;
+    cluster_->Resume("a");
+    cluster_->Run(absl::Seconds(1));
+    cluster_->world().disk("a").Clear(SimDiskFault::kFull);
+    EXPECT_TRUE(cluster_->RunUntil([&] { return log_.taken == takers; }));
+    return log_.added["account"] - takers;
+  }
 };
 
 TEST_P(JournalTest, ARepeatedMethodSendsNothingTwiceAndLeavesNothingBehind) {
@@ -43,6 +73,20 @@ TEST_P(JournalTest, ARepeatedMethodHearsItsAnswersInTheSameOrder) {
                 ::testing::HasSubstr(without ? "RetryMismatch" : "no error"));
     EXPECT_EQ(ValueOf("report"), 2u);
   }
+}
+
+TEST_P(JournalTest, AnswersThatTwoPrimariesHaveHeardKeepTheirOrder) {
+  StartAnew();
+  const std::string slow = FarFrom("racer");
+  log_.take_lasts = absl::Seconds(1);
+  auto busy = Begin(At(slow).Take(1));
+  auto racing = Begin(At("racer").Race(slow, "fast", "report"));
+  for (int i = 0; i < 2; ++i) {
+    cluster_->Run(absl::Milliseconds(650));
+    cluster_->Kill(NodeOf("racer"));
+  }
+  EXPECT_EQ(ErrorOf(kj::mv(racing)), "no error");
+  EXPECT_EQ(ValueOf("report"), 2u);
 }
 
 TEST_P(JournalTest, ARepeatedMethodReadsWhatItReadBefore) {
@@ -170,6 +214,54 @@ TEST_P(JournalTest, AToldCallThatIsRepeatedMakesItsCallsOnce) {
   }
 }
 
+TEST_P(JournalTest, OutlastsAnOutageOfSixDays) {
+  EXPECT_EQ(DoubledBy(absl::Hours(6 * 24), 10), 0u);
+}
+
+TEST_P(JournalTest, EndsAfterAWeekOfRest) { EXPECT_EQ(DoubledBy(absl::Hours(8 * 24), 10), 10u); }
+
+TEST_P(JournalTest, DoesNotAgeOnFullDisks) {
+  EXPECT_EQ(DoubledBy(absl::Hours(2), 1500, Disk::kFull), 0u);
+}
+
+TEST_P(JournalTest, OldOnesKeepToTheirPartOfTheMemory) {
+  EXPECT_NEAR(DoubledBy(absl::Hours(2), 1500), 500, 100);
+  EXPECT_TRUE(cluster_->world().log().Contains("no room for old journals"));
+}
+
+// Tells another one to act, which notes the key that a Fetch() would have.
+class FetcherActor final : public Puppet::Actor {
+ public:
+  explicit FetcherActor(std::set<Id128>& keys) : keys_(keys) {}
+
+ private:
+  Task<void> Act() override {
+    if (context().key() == "teller") context().Tell<Puppet>("told").Act();
+    if (context().key() == "told") keys_.insert(*context().TakeEffectId("url"));
+    co_return;
+  }
+  Task<uint64_t> Count() override { co_return 0; }
+  void Save(PuppetState::Builder) const override {}
+  void Load(PuppetState::Reader) override {}
+  std::set<Id128>& keys_;
+};
+
+TEST_P(JournalTest, NewRunsHaveNewNamesAfterEachStartFromTheSameDisk) {
+  std::set<Id128> keys;
+  registry_.Host<FetcherActor>([&] { return kj::heap<FetcherActor>(keys); }, {.durable = true});
+  Start({"a"});
+  SimDisk copy("copy", Random(1));
+  for (const std::string client : {"first", "second", "third"}) {
+    cluster_->Await(cluster_->AddClient(client).Get<Puppet>("teller").Act());
+    cluster_->Run(absl::Seconds(1));
+    cluster_->Kill("a", SimDiskAfter::kKeep);
+    if (client == "first") copy.CopyFrom(cluster_->world().disk("a"));
+    cluster_->world().disk("a").SetBack(copy, SimDiskPart::kAll);
+    cluster_->Restart("a");
+  }
+  EXPECT_EQ(keys.size(), 3u);
+}
+
 TEST_P(JournalTest, BothCallerAndCalleeFailOverWhileTheyWait) {
   StartAnew();
   const std::string callee = FarFrom("caller");
@@ -215,6 +307,23 @@ TEST_P(JournalTest, ACallThatIsLateOnItsWayDoesNotRun) {
   cluster_->Run(absl::Seconds(5));
   EXPECT_EQ(ValueOf(callee), 0u);
   EXPECT_EQ(Logged(Letter::Kind::kAsk), 0u);
+}
+
+TEST_P(JournalTest, ACallToALostShardDoesNotRunInItsNextLineage) {
+  auto options = Options();
+  options.config.replicas = 1;
+  Start({"a", "b", "c"}, options);
+  const std::string callee = FarFrom("caller"), node = NodeOf(callee);
+  cluster_->Kill(node);
+  cluster_->Restart(node);
+  ASSERT_TRUE(cluster_->RunUntil([&] { return ShardFor(callee).state == ShardState::kLost; }));
+  cluster_->Run(absl::Seconds(2));
+  EXPECT_THAT(ErrorOf(At("caller").Pass(callee, "report")), ::testing::HasSubstr("StateLost"));
+  cluster_->Await(AskNode(cluster_->world().machine("client").control(), cluster_->AddressOf(node),
+                          "troupe", {OperatorRequest::Kind::kRecoverShards, {}},
+                          absl::Seconds(20)));
+  cluster_->Run(absl::Seconds(2));
+  EXPECT_EQ(ValueOf(callee), 0u);
 }
 
 TEST_P(JournalTest, AFailoverDoesNotGiveAWaitingCallMoreTime) {

@@ -24,6 +24,9 @@ interface Miller $Troupe.actor(state = "MillerState") {
   ask @1 () -> (ground :UInt64);
   # ask() calls a mill that calls ask() of this miller again. That is an error, because the first
   # ask() still waits for the mill.
+
+  order @2 (milliseconds :UInt32) -> ();
+  # order() tells the pool to grind for so long.
 }
 
 struct MillerState {

@@ -72,6 +72,10 @@ class MillerActor final : public Miller::Actor {
     auto asked = context().Pool<Mill>().CallBack(std::string(context().key()));
     co_return co_await asked;
   }
+  Task<void> Order(uint32_t milliseconds) override {
+    context().Tell(context().Pool<Mill>()).Grind(1, milliseconds);
+    co_return;
+  }
   void Save(MillerState::Builder out) const override { out.setGround(ground_); }
   void Load(MillerState::Reader in) override { ground_ = in.getGround(); }
   uint64_t ground_ = 0;

@@ -57,10 +57,19 @@ class ActorPool::Object final : private StatelessContext, private ObjectMailbox:
     return now >= mailbox_.begun() + type_.options.turn_limit;
   }
 
+  // A told call that needs more time than any attempt has must fail before its sender gives up, or
+  // it would run again and again.
+  bool IsToldAndTooLong(const InboundCall& call, absl::Time now) const {
+    constexpr absl::Duration kAnswerTakes = absl::Seconds(5);
+    return ToldCall(call.header().id) != nullptr && now + kAnswerTakes >= call.deadline() &&
+           now >= mailbox_.begun();
+  }
+
   void AnswerIfLate(absl::Time now) {
     InboundCall* call = mailbox_.oldest();
-    const bool over_limit = IsOverLimit(now);
-    if (call == nullptr || call->answered() || (call->deadline() > now && !over_limit)) return;
+    if (call == nullptr || call->answered()) return;
+    const bool over_limit = IsOverLimit(now), too_long = IsToldAndTooLong(*call, now);
+    if (call->deadline() > now && !over_limit && !too_long) return;
     const CallHeader& header = call->header();
     const std::string what =
         absl::StrCat(type_.methods.at({header.interface_id, header.method_id}).name,
@@ -71,6 +80,8 @@ class ActorPool::Object final : private StatelessContext, private ObjectMailbox:
               what, " has not ended within ", absl::FormatDuration(type_.options.turn_limit),
               ", the turn_limit of its type: check what it waits for, or set a larger turn_limit"),
           ErrorCode::kTurnLimit));
+    } else if (too_long) {
+      call->Finish(Failed(what + " is still running at its deadline: divide the work"));
     } else if (mailbox_.begun() == absl::InfiniteFuture()) {
       call->Finish(
           Overloaded(what + " did not begin before its deadline, because its worker was too busy"));
@@ -237,7 +248,13 @@ void ActorPool::Run(OfType& of_type) {
     }
     auto call = kj::mv(of_type.waiting.front());
     of_type.waiting.pop_front();
-    (*free)->Begin(kj::mv(call));
+    if (ToldCall(call->header().id) != nullptr &&
+        call->deadline() - host_.clock().Now() < kDeadlineMax / 2) {
+      // It comes again with all of its time.
+      call->Finish(Overloaded(absl::StrCat("the pool of ", type.name, " is too busy")));
+    } else {
+      (*free)->Begin(kj::mv(call));
+    }
   }
 }
 

@@ -241,6 +241,30 @@ TEST_P(PoolTest, OfATypeThatNobodyHostsSaysSo) {
   EXPECT_THAT(ErrorOf(Grind(1)), HasSubstr("are hosted by any node; hosted are: "));
 }
 
+TEST_P(PoolTest, ALongToldCallRunsOnce) {
+  Host();
+  Start({"a"});
+  for (const uint32_t seconds : {35, 310}) {
+    yard_.begun = 0;
+    cluster_->Await(client_->Get<Miller>("m").Order(seconds * 1000));
+    cluster_->Run(absl::Seconds(seconds + 5));
+    EXPECT_EQ(yard_.begun, 1u);
+    EXPECT_EQ(cluster_->world().log().Contains("a told call has failed"), seconds > 300);
+  }
+}
+
+TEST_P(PoolTest, AToldCallThatHasWaitedLongRunsOnce) {
+  Host(1);
+  auto options = Options();
+  options.workers = 1;
+  Start({"a"}, options);
+  cluster_->Await(client_->Get<Miller>("first").Order(280'000));
+  cluster_->Await(client_->Get<Miller>("second").Order(25'000));
+  cluster_->Run(absl::Seconds(320));
+  EXPECT_EQ(yard_.begun, 2u);
+  EXPECT_FALSE(cluster_->world().log().Contains("a told call has failed"));
+}
+
 TEST_P(PoolTest, IsFullAtItsBound) {
   Host(1);
   Start({"a"});
