@@ -22,8 +22,8 @@ export class Client {
 
 export interface ClientOptions {
   /**
-   * How long a call may take, in milliseconds. The default is the deadline in the schema, but at
-   * most 30 seconds.
+   * How long a call may take, in milliseconds, up to five minutes. The default is the deadline in
+   * the schema, but at most 30 seconds.
    */
   timeout?: number;
   /** Makes a call fail at once if a node is overloaded, instead of waiting for its turn. */

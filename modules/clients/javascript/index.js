@@ -2,7 +2,7 @@
 //
 // Needs only fetch, so it runs in Node.js and in browsers. index.d.ts describes all public names.
 import { TroupeError, isFinal, objectOf, problems, streamOf } from "./answers.js";
-import { Refs, defaultTimeout, longestNodeTimeout, pathOf, randomKey } from "./refs.js";
+import { Refs, countdown, defaultTimeout, longestNodeTimeout, pathOf, randomKey } from "./refs.js";
 import { toJson } from "./schema.js";
 import { Copier } from "./silence.js";
 
@@ -57,6 +57,9 @@ export class Client {
 
   async #call(path, params = {}, options = {}) {
     const limits = limitsOf({ ...this.#options, ...options });
+    // A later repeat might find that the cluster has forgotten its key.
+    const left = countdown(limits.end - performance.now());
+    limits.mayRepeat = () => left() > 0;
     const headers = {
       "Content-Type": "application/json",
       "Idempotency-Key": options.idempotencyKey ?? randomKey(),
@@ -96,11 +99,13 @@ export class Client {
 
   // Sends a request to one node after the other, until a node has answered it. Returns what `read`
   // returns for the answer.
-  async #send(path, request, { end, timeout, token, signal, failFast }, read) {
+  async #send(path, request, limits, read) {
+    const { end, timeout, token, signal, failFast, mayRepeat = () => true } = limits;
     const headers = { ...request.headers, ...(token && { Authorization: `Bearer ${token}` }) };
     const start = performance.now();
     let refused = false;
     let sent = 0;
+    let lastError;
     for (let delay = 25, tries = 1; ; delay = Math.min(2 * delay, 1_000), ++tries) {
       if (this.#cluster === undefined || this.#doubted !== undefined) {
         const left = Math.max(end - performance.now(), 1);
@@ -115,6 +120,7 @@ export class Client {
           continue;
         }
       }
+      if (lastError && !mayRepeat()) throw lastError;
       const index = this.#current;
       const node = this.#nodes[index];
       const now = performance.now();
@@ -130,7 +136,7 @@ export class Client {
       };
       const connection = new AbortController();
       const ask = async () => {
-        const answer = await this.#copier.fetch(node, path, init, connection.signal);
+        const answer = await this.#copier.fetch(node, path, init, connection.signal, mayRepeat);
         const result = await within(wait, connection.signal, node, read(node, answer));
         this.#members.add(node);
         return result;
@@ -153,6 +159,7 @@ export class Client {
         const hidden = cause.cause?.code === "UND_ERR_REQ_CONTENT_LENGTH_MISMATCH";
         if (error.status === 421 || hidden) this.#doubted ??= performance.now();
         if (isFinal(error) || late || performance.now() + delay > end) throw error;
+        lastError = error;
       } finally {
         answered.abort();
       }
@@ -247,7 +254,8 @@ export class Client {
 }
 
 function limitsOf({ timeout, token, signal, failFast }) {
-  return { end: performance.now() + (timeout ?? defaultTimeout), timeout, token, signal, failFast };
+  const end = performance.now() + Math.min(timeout ?? defaultTimeout, longestNodeTimeout);
+  return { end, timeout, token, signal, failFast };
 }
 
 function lostConnection(node, cause) {

@@ -1,6 +1,6 @@
 // SocketCalls: the unanswered calls of a SocketClient, which each new connection sends again.
 import { TroupeError } from "./answers.js";
-import { defaultTimeout, longestNodeTimeout } from "./refs.js";
+import { countdown, defaultTimeout, longestNodeTimeout } from "./refs.js";
 import { toJson } from "./schema.js";
 
 const most = { calls: 65_536, bytes: 64 << 20 }; // Further calls fail at once.
@@ -120,11 +120,4 @@ export class SocketCalls {
     call.release();
     return call;
   }
-}
-
-// Returns a function that says how much of `limit` is left. A call must not be repeated after its
-// time, but one clock stops while the computer sleeps, and the other can be set back.
-function countdown(limit) {
-  const [steady, wall] = [performance.now(), Date.now()];
-  return () => limit - Math.max(performance.now() - steady, Date.now() - wall);
 }

@@ -114,3 +114,19 @@ test("calls with the same idempotency key take effect once", needsNodes, async (
   await assert.rejects(visits.add({ by: 6 }, order), TroupeError);
   assert.deepEqual(await visits.value(), { value: 5 });
 });
+
+test("a call is not sent again after its computer has slept", needsNodes, async (t) => {
+  const cluster = await Cluster.start(t, "troupe-counter", { nodes: 1 });
+  const { now } = Date;
+  t.after(() => (Date.now = now));
+  let sent = 0;
+  const sleepingFetch = async (url, init) => {
+    if (init.method !== "POST" || ++sent > 1) return fetch(url, init);
+    Date.now = () => now() + 3_600_000;
+    await setTimeout(1_500); // Long enough for a copy.
+    throw new TypeError("the connection broke");
+  };
+  const visits = new Client(cluster.urls, { fetch: sleepingFetch }).actor("Counter", "visits");
+  await assert.rejects(visits.add(), { kind: "disconnected" });
+  assert.equal(sent, 1);
+});

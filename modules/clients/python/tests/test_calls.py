@@ -86,6 +86,21 @@ class DeadNodes(unittest.TestCase):
                 visits.add(timeout=0.5)
             self.assertLess(time.monotonic() - started, 1)
 
+    def test_a_call_is_not_sent_again_after_its_computer_has_slept(self):
+        async def sleep(original, patience, send_copy, check):
+            clock.return_value += 3600
+            with self.assertRaises(OSError):
+                await send_copy()
+            raise ConnectionResetError()
+
+        with Cluster("troupe-counter") as cluster, Client(*cluster.urls) as client:
+            visits = client.actor("Counter", "visits")
+            visits.add()
+            with mock.patch("time.time", return_value=0) as clock:
+                with mock.patch("troupe_client._nodes.first_answer", sleep):
+                    self.assertRaises(NoAnswer, visits.add, timeout=5)
+            self.assertEqual(clock.return_value, 3600)
+
 
 def in_child(work):
     """Runs `work` in a forked child. Returns a function that says whether it has succeeded."""

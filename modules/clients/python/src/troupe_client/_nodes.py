@@ -260,6 +260,7 @@ class Nodes:
     ) -> T:
         pause, pause_max = _PAUSE_SECONDS
         tried = 0
+        is_over = _by_wall_clock(deadline)
         self._notice_fork()
         while True:
             if self._closed:
@@ -295,6 +296,8 @@ class Nodes:
             if time.monotonic() + seconds >= deadline:
                 raise error
             await self.io.sleep(seconds)
+            if is_over():
+                raise error
             pause = min(2 * pause, pause_max)
 
     async def _send(
@@ -308,9 +311,12 @@ class Nodes:
     ) -> Connection:
         """Sends a request. Returns a connection on which the head of the answer has arrived."""
         used: List[Connection] = []
+        is_over = _by_wall_clock(deadline)
 
         async def send(idle: Optional[Connection] = None) -> Connection:
             used.append(idle or await self._connect(node, deadline))
+            if is_over():
+                raise TimeoutError("timed out")
             await used[-1].send(self._text(node, method, path, headers, body, deadline), deadline)
             return used[-1]
 
@@ -428,3 +434,12 @@ def _tls_context(certs: Optional[str]) -> ssl.SSLContext:
     context = ssl.create_default_context(cafile=str(authority))
     context.load_cert_chain(certificate, key)
     return context
+
+
+def _by_wall_clock(deadline: float) -> Callable[[], bool]:
+    """Returns a function that says whether the deadline (time.monotonic()) has passed.
+
+    That clock stops while the computer sleeps, but the cluster forgets a call's key meanwhile.
+    """
+    wall = time.time() + deadline - time.monotonic()
+    return lambda: time.time() >= wall
