@@ -4,6 +4,8 @@
 // Used on the event loop of that actor or client.
 #pragma once
 
+#include <optional>
+
 #include "absl/time/time.h"
 #include "troupe/actors/call_origin.h"
 #include "troupe/runtime/ids.h"
@@ -23,6 +25,9 @@ class CallScope : public CallOrigin {
   virtual absl::Time latest() const = 0;  // The time by which the scope must end.
   // Says that none of its calls has an effect any more, so a further attempt makes them anew.
   virtual void NoteUndone() {}
+  // For a choice that depends on the time or on chance, after one of its calls. If the turn runs
+  // again, returns what it has chosen under this `name` before. Otherwise notes `choice`.
+  virtual std::optional<bool> RecallOrNote(Id128 /*name*/, bool /*choice*/) { return std::nullopt; }
 };
 
 }  // namespace troupe

@@ -140,6 +140,11 @@ class CallOrigins::TurnScope final : public CallScope {
     for (const Id128& step : steps_)
       turns_->calls()->self_.shard.journals().NoteUndone(self_, run_, step);
   }
+  std::optional<bool> RecallOrNote(Id128 name, bool choice) override {
+    if (turns_->calls() == nullptr) return std::nullopt;
+    steps_.push_back(name);
+    return turns_->calls()->self_.shard.journals().RecallOrNote(self_, run_, name, choice);
+  }
   Host* host() override {
     return turns_->calls() == nullptr ? nullptr : &turns_->calls()->self_.host;
   }

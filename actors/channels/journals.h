@@ -75,6 +75,8 @@ class Journals {
   void NoteQuery(const ActorId& actor, const StepKey& key, const CallOutcome& outcome,
                  Came came = Came::kInOrder);
   kj::Maybe<kj::Promise<Payload>> Recall(const ActorId& actor, const StepKey& key);
+  // See CallScope::RecallOrNote(). Does nothing unless the run goes on, and has a journal.
+  std::optional<bool> RecallOrNote(const ActorId& actor, Id128 run, Id128 step, bool choice);
   // Returns an outcome that was just noted, after those that were heard before it.
   kj::Promise<Payload> InOrder(CallOutcome&& outcome);
   // Forgets the steps of the run. Their open calls are still answered.

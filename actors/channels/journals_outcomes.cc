@@ -62,6 +62,16 @@ kj::Maybe<kj::Promise<Payload>> Journals::Recall(const ActorId& actor, const Ste
   return kj::mv(answer);
 }
 
+// A choice is a step without results, which has its value in place of a checksum.
+std::optional<bool> Journals::RecallOrNote(const ActorId& actor, Id128 id, Id128 name,
+                                           bool choice) {
+  const auto [run, step] = Find(actor, id, name, actor);
+  if (step != nullptr) return step->note.checksum != 0;
+  if (run != nullptr && run->rests_since == absl::InfiniteFuture())
+    NoteDirect(actor, {id, name, actor, choice}, EmptyResults());
+  return std::nullopt;
+}
+
 kj::Promise<Payload> Journals::InOrder(CallOutcome&& outcome) {
   Fulfiller<Payload> caller;
   auto answer = caller.MakePromise();

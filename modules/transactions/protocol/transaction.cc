@@ -41,6 +41,9 @@ class TransactionRun {
  private:
   enum class Stage : uint8_t { kRunning, kDeciding, kOver };
 
+  Id128 IdOf(uint64_t run) const {
+    return DerivedId(scope_->id(), scope_->self(), kActivationInterface, kTransactedMethod, run);
+  }
   void Begin(uint64_t run);
   Host& host() {
     if (scope_->host() == nullptr) {
@@ -68,10 +71,8 @@ class TransactionRun {
 // not used, because a program whose clock is ahead would then lose every conflict.
 void TransactionRun::Begin(uint64_t run) {
   age_ = -absl::ToInt64Nanoseconds(host().clock().Now() - began_);
-  const Id128 id =
-      DerivedId(scope_->id(), scope_->self(), kActivationInterface, kTransactedMethod, run);
-  origin_ =
-      kj::refcounted<TransactionOrigin>(kj::addRef(*scope_), id, age_, options_.limit, deadline_);
+  origin_ = kj::refcounted<TransactionOrigin>(kj::addRef(*scope_), IdOf(run), age_, options_.limit,
+                                              deadline_);
   transaction_ = std::make_unique<Transaction>(kj::addRef(*origin_));
   stage_ = Stage::kRunning;
 }
@@ -141,10 +142,13 @@ Task<void> TransactionRun::Run() {
       }
     }
     const auto pause = Pause(run);
-    if (host().clock().Now() + pause >= deadline_) {
+    const bool is_late = host().clock().Now() + pause >= deadline_;
+    const auto was_late = scope_->RecallOrNote(IdOf(run), is_late);
+    if (was_late.value_or(is_late)) {
       scope_->NoteUndone();
       co_await Fail(TooLate(run + 1, ""));
     }
+    if (was_late.has_value()) continue;  // The pause is over.
     auto later = host().timer().afterDelay(ToKj(pause));
     co_await later;
   }

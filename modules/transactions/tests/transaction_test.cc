@@ -2,6 +2,7 @@
 // two of them need the same actor.
 #include "troupe/transactions/transaction.h"
 #include "puppet.h"
+#include "puppet.troupe.h"
 #include "purse_fixture.h"
 #include "seeds.h"
 #include "troupe/actors/names/child_key.h"
@@ -324,6 +325,60 @@ TEST_P(TransactionTest, ThatTakesLongerThanItsLimitIsUndoneAndRunsAgain) {
 }
 
 // The transaction's own calls are accepted, however many other calls wait for the actor.
+// Tries to add 1 to p0, and notes whether it has. It has another deadline when it runs again.
+struct Errand {
+  std::vector<absl::Duration> deadlines;
+  std::vector<bool> committed = {};
+};
+class RunnerActor final : public Puppet::Actor {
+ public:
+  explicit RunnerActor(Errand& errand) : errand_(errand) {}
+
+ private:
+  static Task<void> Body(Transaction& tx) { co_await tx.Get<Purse>("p0").Deposit(1); }
+  Task<void> Act() override {
+    auto added = Transact(context(), [](Transaction& tx) { return Body(tx); },
+                          {.deadline = errand_.deadlines.at(errand_.committed.size())});
+    const auto outcome = co_await Settled(added);
+    co_await context().Get<Purse>("witness").Deposit(1);
+    errand_.committed.push_back(outcome.ok());
+    co_await context().Sleep(absl::Seconds(1));
+  }
+  Task<uint64_t> Count() override { co_return 0; }
+  void Save(PuppetState::Builder) const override {}
+  void Load(PuppetState::Reader) override {}
+  Errand& errand_;
+};
+
+TEST_P(TransactionTest, OfARepeatedMethodEndsAsBeforeWhateverTimeIsLeft) {
+  Errand errand;
+  registry_.Host<RunnerActor>([&] { return kj::heap<RunnerActor>(errand); });
+  for (const bool commits : {true, false}) {
+    errand = {{absl::Seconds(20), absl::Milliseconds(300)}};
+    if (!commits) std::ranges::reverse(errand.deadlines);
+    Start({"a", "b", "c"});
+    KJ_DEFER(cluster_ = nullptr);
+    // The holder grows older by losing its lock once.
+    int runs = 0;
+    auto holder = Transact(*client_,
+                           [&](Transaction& tx) -> Task<void> {
+                             co_await tx.Get<Purse>("p0").Deposit(0);
+                             auto pause = After(absl::Seconds(++runs == 1 ? 4 : 2));
+                             co_await pause;
+                           },
+                           {.limit = absl::Seconds(3)});
+    cluster_->Run(absl::Milliseconds(4500));
+    auto runner = client_->Get<Puppet>("runner");
+    auto acting = runner.Act();
+    ASSERT_TRUE(cluster_->RunUntil([&] { return !errand.committed.empty(); }));
+    cluster_->Run(absl::Milliseconds(100));
+    cluster_->Kill(cluster_->PrimaryOf(runner.id()));
+    Wait(kj::mv(acting));
+    EXPECT_THAT(errand.committed, ::testing::ElementsAre(commits, commits));
+    EXPECT_EQ(Balance("p0"), commits);
+  }
+}
+
 TEST_P(TransactionTest, ItsOwnCallsFindRoomInAFullMailbox) {
   Start({"a", "b", "c"});
   Fund();
