@@ -71,7 +71,7 @@ class GroupOf : public AnyGroup {
   GroupOf(kj::Own<CallOrigin> origin, std::string_view name)
       : AnyGroup(kj::mv(origin), capnp::typeId<Language>(), name) {}
 
-  // Adds a member. Returns false if it was a member already. Rejects with OVERLOADED if the group
+  // Adds a member. Returns false if it was a member already. Rejects with FAILED if the group
   // has kGroupMembersMax members.
   Task<bool> Join(const Ref& member) const { return AnyGroup::Join(member.id()); }
   // Removes a member. Returns false if it was not a member.

@@ -96,7 +96,7 @@ class TopicOf : public AnyTopic {
 
   // Subscribes an actor. The subscriber gets each message from now on, or from
   // `options.from` on, even if nodes die, until Unsubscribe(). Resolves to the number of the first
-  // message that the subscriber gets. Rejects with OVERLOADED if the topic has too many
+  // message that the subscriber gets. Rejects with FAILED if the topic has too many
   // subscribers. A client can change only the subscriptions that were made with its credentials.
   Task<uint64_t> Subscribe(const typename Language::Ref& subscriber,
                            const SubscribeOptions& options = {}) const {

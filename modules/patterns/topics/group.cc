@@ -88,7 +88,7 @@ Task<bool> AnyGroup::Join(const ActorId& member) const {
   WriteActor(member, request.initMember());
   return request.send().then([](auto&& results) -> kj::Promise<bool> {
     const auto refused = results.getRefused();
-    if (refused.size() > 0) return Overloaded({refused.begin(), refused.size()});
+    if (refused.size() > 0) return Failed({refused.begin(), refused.size()});
     return results.getJoined();
   });
 }

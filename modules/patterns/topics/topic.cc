@@ -65,7 +65,7 @@ Task<uint64_t> AnyTopic::Subscribe(const ActorId& subscriber, std::optional<uint
   if (from) request.setFrom(std::max<uint64_t>(1, *from));
   return request.send().then([](auto&& results) -> kj::Promise<uint64_t> {
     const auto refused = results.getRefused();
-    if (refused.size() > 0) return Overloaded({refused.begin(), refused.size()});
+    if (refused.size() > 0) return Failed({refused.begin(), refused.size()});
     return results.getNext();
   });
 }
