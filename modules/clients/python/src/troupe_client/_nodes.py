@@ -272,6 +272,8 @@ class Nodes:
                 if not self._cluster or self._doubted is not None:
                     await self._find_cluster(tried * _IDENTITY_SECONDS, deadline)
                     node = self._nodes[self._at]
+                    if is_over():
+                        raise TimeoutError("timed out")
                 result = await attempt(node)
                 self._members.add(node)
                 return result
