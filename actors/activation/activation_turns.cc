@@ -133,9 +133,11 @@ void Activation::Answer(kj::Own<InboundCall> call, CallOutcome&& outcome,
                         kj::Maybe<kj::Exception>& failure, const ClosedTurn& turn) {
   const auto& [undone, may_run_twice, run, traceless] = turn;
   const bool refused = undone && refused_for_memory_;
-  const bool made_again = IsMadeAgain(call->header().id, failure);
+  // With a claim, an error goes back as results, which a repeated caller must hear again.
+  const bool made_again =
+      call->header().claim == nullptr && IsMadeAgain(call->header().id, failure);
   const bool again = made_again && undone;
-  if (made_again && !again && call->header().claim == nullptr) {
+  if (made_again && !again) {
     // The turn has failed, but some of its changes stay, so the error is final and the call
     // never runs again. The caller retries after any error except FAILED, and would get the
     // same error for ever. So turn the error into FAILED.

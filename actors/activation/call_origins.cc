@@ -133,6 +133,7 @@ class CallOrigins::TurnScope final : public CallScope {
                                  " has ended: wait for it in the method"));
     }
     if (options.id) steps_.push_back(*options.id);
+    const UserCode::Scope scope(code_);  // Or the step might go into the journal of a callback.
     return turns_->Call(target, interface_id, method_id, std::move(params), options);
   }
   void NoteUndone() override {
@@ -158,6 +159,7 @@ class CallOrigins::TurnScope final : public CallScope {
   const ActorId self_;
   const uint64_t turn_;
   const absl::Time latest_;
+  const UserCode code_ = UserCode::Current();
   const Id128 run_;
   const Id128 id_;
   std::vector<Id128> steps_;

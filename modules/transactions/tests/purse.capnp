@@ -25,6 +25,8 @@ interface Purse $Troupe.actor(state = "PurseState") {
 
   fill @6 (bytes :UInt32) -> ();
   # fill() makes the state `bytes` larger.
+
+  linger @7 () -> () $Troupe.reentrant;
 }
 
 struct PurseState {

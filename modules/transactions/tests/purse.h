@@ -21,12 +21,15 @@ class PurseActor final : public Purse::Actor, public Reminded {
   Task<Purse::LookReply> Look() override { co_return {balance_, deposits_, rings_}; }
 
   Task<uint64_t> Move(std::string from, std::string to, int64_t amount) override {
+    co_await Transfer(from, to, amount);
+    co_return ++moves_;
+  }
+  Task<void> Transfer(std::string from, std::string to, int64_t amount) {
     auto moved = Transact(context(), [&](Transaction& tx) -> Task<void> {
       co_await tx.Get<Purse>(from).Withdraw(amount);
       co_await tx.Get<Purse>(to).Deposit(amount);
     });
     co_await moved;
-    co_return ++moves_;
   }
   Task<void> Pass(std::string to, int64_t amount) override {
     balance_ -= amount;
@@ -34,6 +37,7 @@ class PurseActor final : public Purse::Actor, public Reminded {
     co_return;
   }
   Task<void> Try(std::string what) override {
+    if (what == "move beside a callback") co_await MoveBesideCallback();  // Before any change.
     ++moves_;
     if (what == "erase") context().Erase();
     if (what == "deactivate") context().Deactivate();
@@ -45,6 +49,26 @@ class PurseActor final : public Purse::Actor, public Reminded {
     if (what == "fail") co_await Fail("told to fail");
     if (what == "ring") SetReminder(context(), "bell", {.after = absl::Milliseconds(100)});
     if (what == "silence") CancelReminder(context(), "bell");
+    if (what == "wait for money" && balance_ == 0)
+      co_await Fail(kj::Exception::Type::OVERLOADED, "not yet");
+    if (what == "pay p1 or else p0") co_await PayEither();
+  }
+  Task<void> Linger() override { co_await context().Sleep(absl::Seconds(1)); }
+  Task<void> PayEither() {
+    auto paid = Transact(context(), [](Transaction& tx) -> Task<void> {
+      co_await tx.Get<Purse>("p0").Try("wait for money");
+      co_await tx.Get<Purse>("p1").Deposit(1);
+    });
+    const auto outcome = co_await Settled(paid);
+    if (!outcome.ok()) co_await context().Get<Purse>("p0").Deposit(1);
+    co_await Linger();
+  }
+  Task<void> MoveBesideCallback() {
+    auto callback = Self().Linger();
+    co_await context().Sleep(absl::Milliseconds(10));
+    co_await Transfer("p0", "p1", 1);
+    co_await callback;
+    co_await Linger();
   }
   Task<void> Fill(uint32_t bytes) override {
     filling_.assign(bytes, 'x');

@@ -379,6 +379,26 @@ TEST_P(TransactionTest, OfARepeatedMethodEndsAsBeforeWhateverTimeIsLeft) {
   }
 }
 
+TEST_P(TransactionTest, OfARepeatedMethodMeetsThePassingErrorThatItMetBefore) {
+  Start({"a", "b", "c"});
+  auto paying = At("clerk").Try("pay p1 or else p0");
+  cluster_->Run(absl::Milliseconds(700));
+  cluster_->Kill(PrimaryOf("clerk"));
+  Wait(kj::mv(paying));
+  EXPECT_EQ(Balance("p0"), 1);
+  EXPECT_EQ(Balance("p1"), 0);
+}
+
+TEST_P(TransactionTest, BesideACallbackKeepsItsStepsInTheJournalOfItsMethod) {
+  Start({"a", "b", "c"});
+  Fund();
+  auto moving = At("p2").Try("move beside a callback");
+  cluster_->Run(absl::Milliseconds(1500));
+  cluster_->Kill(PrimaryOf("p2"));
+  EXPECT_EQ(ErrorOf(kj::mv(moving)), "no error");
+  EXPECT_EQ(Balance("p1"), kMoney + 1);
+}
+
 TEST_P(TransactionTest, ItsOwnCallsFindRoomInAFullMailbox) {
   Start({"a", "b", "c"});
   Fund();
