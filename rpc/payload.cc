@@ -19,7 +19,10 @@ std::shared_ptr<void> SharedWords(size_t count) {
   if (count <= 9) return SharedWords<9>();
   if (count <= 21) return SharedWords<21>();
   if (count <= 37) return SharedWords<37>();
-  return std::make_shared_for_overwrite<uint64_t[]>(count);
+  const auto give_back = [count](uint64_t* words) {
+    Recycler<uint64_t>().deallocate(words, count);
+  };
+  return {Recycler<uint64_t>().allocate(count), give_back, Recycler<char>()};
 }
 
 Payload Payload::Copy(kj::ArrayPtr<const capnp::word> from) {

@@ -1,24 +1,32 @@
 #include "troupe/runtime/recycled.h"
 
+#include <cstdint>
 #include <vector>
 
 // Exists in programs with AddressSanitizer, which must see the end of each object.
 extern "C" [[gnu::weak]] void __asan_init();
 
 namespace troupe {
+namespace {
+
+constexpr size_t kListBytes = 256 << 10;
+// Full lists share this, because thousands of open calls need blocks of the same few sizes.
+constexpr size_t kReserveBytes = 4 << 20;
+constinit thread_local size_t reserve_bytes = 0;
+
+}  // namespace
 
 struct Recycled::FreeLists {
   FreeLists() {
-    constexpr size_t kListBytesMax = 256 << 10;
-    for (size_t i = 0; i < kSizes; ++i) all.push_back({nullptr, kListBytesMax / BytesOfBlock(i)});
     lists_ = all.data();
+    ReleaseFreeBlocks();
   }
   ~FreeLists() {
     ReleaseFreeBlocks();
     lists_ = nullptr;
   }
 
-  std::vector<FreeList> all;
+  std::vector<FreeList> all = std::vector<FreeList>(kSizes);
 };
 
 void* Recycled::AllocateAnew(size_t bytes) {
@@ -27,12 +35,19 @@ void* Recycled::AllocateAnew(size_t bytes) {
   return ::operator new(BytesOfBlock(IndexOf(bytes)));
 }
 
-void Recycled::Free(void* memory) { ::operator delete(memory); }
+void Recycled::Free(void* memory, FreeList* full) {
+  const size_t bytes = full == nullptr ? SIZE_MAX : BytesOfBlock(full - lists_);
+  if (bytes > reserve_bytes) return ::operator delete(memory);
+  reserve_bytes -= bytes;
+  full->first = ::new (memory) Block{full->first};
+}
 
 void Recycled::ReleaseFreeBlocks() {
+  reserve_bytes = kReserveBytes;
   for (size_t i = 0; lists_ != nullptr && i < kSizes; ++i) {
-    for (FreeList& list = lists_[i]; list.first != nullptr; ++list.room)
-      Free(std::exchange(list.first, list.first->next));
+    FreeList& list = lists_[i];
+    while (list.first != nullptr) ::operator delete(std::exchange(list.first, list.first->next));
+    list.room = kListBytes / BytesOfBlock(i);
   }
 }
 

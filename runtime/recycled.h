@@ -30,7 +30,7 @@ class Recycled {
   [[gnu::always_inline]] static void operator delete(void* memory, size_t bytes) {
     FreeList* const list = ListFor(bytes);
     if (list == nullptr || list->room == 0) [[unlikely]]
-      return Free(memory);
+      return Free(memory, list);
     --list->room;
     list->first = ::new (memory) Block{list->first};
   }
@@ -58,7 +58,7 @@ class Recycled {
     return IndexOf(bytes) < kSizes && lists_ != nullptr ? lists_ + IndexOf(bytes) : nullptr;
   }
   static void* AllocateAnew(size_t bytes);
-  static void Free(void* memory);
+  static void Free(void* memory, FreeList* full);
 
   static inline constinit thread_local FreeList* lists_ = nullptr;
 };

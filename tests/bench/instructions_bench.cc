@@ -155,6 +155,13 @@ troupe::Task<void> TellAroundRing(ActorPair& pair) {
   return RunJobs(pair.client(), "ring", {JobKind::RING, kRingClerks, kCallsPerTurn});
 }
 
+// Thousands of calls are under way at once.
+constexpr Jobs kCrowdOfJobs = {
+    .kind = JobKind::FORK, .clerks = kRingClerks, .calls = 50, .width = 40, .count = 400};
+troupe::Task<void> TellInCrowds(ActorPair& pair) {
+  return RunJobs(pair.client(), "fork", kCrowdOfJobs);
+}
+
 // Each transfer is two told calls and an awaited one.
 troupe::Task<void> TransferOneByOne(ActorPair& pair) {
   return RunJobs(
@@ -203,6 +210,7 @@ void RunInstructionsBench(const BenchSettings& settings, Report& report) {
         one.Count(kCallsPerTurn, [](auto& pair) { return pair.Tells(kCallsPerTurn); }));
     add("remote_read", one.Count(kBursts * kBurstCalls, ReadBursts));
     add("told_hashed", one.Count(kCallsPerTurn, TellAroundRing));
+    add("told_in_crowds", one.Count(kCrowdOfJobs.all_calls(), TellInCrowds));
     add("transfer_hashed", one.Count(kCallsPerTurn, TransferOneByOne));
   }
   // Use only one backup, so that the count is stable. With two backups, the primary would run a

@@ -47,7 +47,7 @@ constexpr char kUsage[] =
     "Without a name all of these are run. The following run only if you name them:\n"
     "  peers         calls beside CAF, Erlang and Redis; `./dev bench --setup` installs them\n"
     "  state         more durable actors than fit into memory; takes 12 GB of disk\n"
-    "  instructions  instructions of six hot paths under valgrind, beside "
+    "  instructions  instructions of the hot paths under valgrind, beside "
     "tests/bench/instructions.txt\n"
     "`./dev bench field` measures teams, blobs, bags and MapReduce, and has a --help of its own.\n"
     "\n";
