@@ -38,20 +38,6 @@ ErrorCode ErrorCodeOf(const kj::Exception& error) {
   return IsFromCallee(error) ? ErrorCode::kNone : static_cast<ErrorCode>(error.getLine());
 }
 
-absl::Status ToStatus(const kj::Exception& exception) {
-  switch (exception.getType()) {
-    case Type::DISCONNECTED:
-      return absl::UnavailableError(Words(exception));
-    case Type::OVERLOADED:
-      return absl::ResourceExhaustedError(Words(exception));
-    case Type::UNIMPLEMENTED:
-      return absl::UnimplementedError(Words(exception));
-    case Type::FAILED:
-      break;
-  }
-  return absl::UnknownError(Words(exception));
-}
-
 kj::Exception ToException(const absl::Status& status) {
   const std::string_view text(status.message().data(), status.message().size());
   switch (status.code()) {

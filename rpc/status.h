@@ -43,7 +43,6 @@ ErrorCode ErrorCodeOf(const kj::Exception& error);
 // After false, the code or the message tells whether the method ran (docs/errors.md).
 bool IsFromCallee(const kj::Exception& error);
 
-absl::Status ToStatus(const kj::Exception& exception);
 kj::Exception ToException(const absl::Status& status);
 
 // EncodeFailure() cuts an error message that is longer than kFailureTextBytesMax, and ends it with

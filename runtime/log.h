@@ -67,7 +67,6 @@ class Log {
                            std::initializer_list<LogField> fields = {}) const {
     Write(LogLevel::kError, event, fields);
   }
-  bool debug_enabled() const { return sink_->Wants(LogLevel::kDebug); }
 
   // Returns a Log that adds these fields to each line.
   Log With(std::vector<LogField> fields) const {

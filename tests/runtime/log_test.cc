@@ -88,9 +88,7 @@ TEST(StandardErrorLog, WritesJsonOfWhichEachLineIsAnObject) {
 TEST(StandardErrorLog, LeavesOutWhatIsBelowItsLevel) {
   Log log(StandardErrorLog(), "a");
   EXPECT_EQ(Captured([&] { log.Debug("detail"); }), "");
-  EXPECT_FALSE(log.debug_enabled());
   SetStandardErrorLogLevel(LogLevel::kDebug);
-  EXPECT_TRUE(log.debug_enabled());
   EXPECT_NE(Captured([&] { log.Debug("detail"); }), "");
   SetStandardErrorLogLevel(LogLevel::kError);
   EXPECT_EQ(Captured([&] { log.Warning("hm"); }), "");
