@@ -242,19 +242,18 @@ void ActorPool::Run(OfType& of_type) {
     const ActorType& type = *registry_.Find(of_type.waiting.front()->header().actor.type);
     auto free = std::find_if(objects.begin(), objects.end(),
                              [](const kj::Own<Object>& object) { return object->free(); });
-    if (free == objects.end()) {
-      if (objects.size() >= type.options.pool_size) return;
-      free = objects.insert(objects.end(), kj::heap<Object>(*this, type, of_type.code));
-    }
+    if (free == objects.end() && objects.size() >= type.options.pool_size) return;
     auto call = kj::mv(of_type.waiting.front());
     of_type.waiting.pop_front();
     if (ToldCall(call->header().id) != nullptr &&
         call->deadline() - host_.clock().Now() < kDeadlineMax / 2) {
       // It comes again with all of its time.
       call->Finish(Overloaded(absl::StrCat("the pool of ", type.name, " is too busy")));
-    } else {
-      (*free)->Begin(kj::mv(call));
+      continue;
     }
+    if (free == objects.end())
+      free = objects.insert(objects.end(), kj::heap<Object>(*this, type, of_type.code));
+    (*free)->Begin(kj::mv(call));
   }
 }
 
