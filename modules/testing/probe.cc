@@ -101,6 +101,9 @@ class Probe::TappedScope final : public Tapped<CallScope> {
   const ActorId& self() const override { return real_->self(); }
   absl::Time latest() const override { return real_->latest(); }
   void NoteUndone() override { real_->NoteUndone(); }
+  std::optional<bool> RecallOrNote(Id128 name, bool choice) override {
+    return real_->RecallOrNote(name, choice);
+  }
 };
 
 kj::Own<CallOrigin> Probe::Tap(kj::Own<CallOrigin> real, std::shared_ptr<Doer> by, Deed::Kind kind,
