@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "mutating.h"
+#include "troupe/actors/calls/relayed_call.h"
 #include "troupe/actors/calls/worker_sender.h"
 #include "troupe/actors/channels/visitor_group.h"
 #include "troupe/actors/credentials.h"
@@ -54,7 +55,7 @@ class ClientCallsTest : public ::testing::Test, private ClientCalls::Owner, priv
       return out;
     }
     CallOutcome results = EmptyResults();
-    calls_->Store(call->header(), &results, absl::Hours(1));
+    calls_->Store(call->header(), &results, keys_kept_);
     call->Finish(std::move(results));
     return "ran";
   }
@@ -67,6 +68,7 @@ class ClientCallsTest : public ::testing::Test, private ClientCalls::Owner, priv
   }
 
   ReplicaMutations mutations_;
+  absl::Duration keys_kept_ = absl::Hours(1);
   bool sends_next_back_ = false;     // After it was admitted.
   std::vector<HeldLetter*> stored_;  // At the last failover.
 
@@ -147,6 +149,14 @@ TEST_F(ClientCallsTest, AKeyLastsItsTimeThroughFailovers) {
   EXPECT_EQ(SendKey(1, "bob"), "ran");
   Pass(absl::Minutes(3));
   EXPECT_EQ(SendKey(1), "ran");
+}
+
+TEST_F(ClientCallsTest, AShortLivedKeyStaysWhileAnotherRelayMayRepeatItsCall) {
+  keys_kept_ = absl::Seconds(5);
+  const CallHeader keyed{.actor = {}, .id = ClientCall{{1, 1}, kChosenId}};
+  EXPECT_EQ(Send({.number = uint64_t{1} << kRelayShift, .sequence = 1}, keyed), "ran");
+  Pass(kDeadlineDefault + absl::Seconds(25));
+  EXPECT_EQ(Send({.number = uint64_t{2} << kRelayShift, .sequence = 1}, keyed), "stored");
 }
 
 TEST_F(ClientCallsTest, APrincipalBeyondItsQuotaKeepsItsKeysAndGetsNoNewOnes) {

@@ -36,6 +36,8 @@ void WrapForTopic(CallHeader& header, Payload& params) {
   header.actor = {header.interface_id, NamedKey("topic", header.actor.key, header.actor.type)};
 }
 
+kj::Exception HeldTooLong() { return Overloaded("the service cannot answer now: try again"); }
+
 }  // namespace
 
 bool SocketCalls::has_room() const {
@@ -83,7 +85,9 @@ kj::Promise<void> SocketCalls::AskUntilKnown(const Held& held, kj::Promise<void>
 
 kj::Promise<void> SocketCalls::SendHeld(HeldByActor::iterator lane, kj::Promise<void> verdict) {
   Held& held = lane->second.front();
-  auto send = [this, &held] { Send(held.message, held.sequence, held.call); };
+  auto send = [this, &held] {
+    Send(held.message, held.sequence, held.call, worker_.self.Now() - held.since);
+  };
   auto refuse = [this, &held](kj::Exception&& e) { self_.Refuse(held.message, RefusalByRules(e)); };
   auto fail = [this, &held](kj::Exception&& e) { self_.Refuse(held.message, ProblemOf(e, false)); };
   auto go_on = [this, lane]() -> kj::Promise<void> {
@@ -100,7 +104,7 @@ kj::Promise<void> SocketCalls::SendHeld(HeldByActor::iterator lane, kj::Promise<
   const auto limit = std::min(held.message.timeout.value_or(kHeldCallWaits), kHeldCallWaits);
   const auto left = std::max(held.since + limit - worker_.self.Now(), absl::ZeroDuration());
   auto late = worker_.host.timer().afterDelay(ToKj(left)).then([]() -> kj::Promise<void> {
-    return Overloaded("the service cannot answer now: try again");
+    return HeldTooLong();
   });
   return AskUntilKnown(held, kj::mv(verdict))
       .exclusiveJoin(kj::mv(late))
@@ -132,7 +136,8 @@ std::optional<HttpReply> SocketCalls::Read(SocketMessage& message, HttpCall& cal
                    [this](const CallMetadata&) { return self_.user->metadata; });
 }
 
-void SocketCalls::Send(const SocketMessage& message, uint64_t sequence, HttpCall& call) {
+void SocketCalls::Send(const SocketMessage& message, uint64_t sequence, HttpCall& call,
+                       absl::Duration waited) {
   const TypeSchema::Method& method = *call.method;
   CallHeader header{std::move(call.actor), method.interface_id, method.id};
   if (message.type == SocketRequest::kPublish) {
@@ -150,7 +155,9 @@ void SocketCalls::Send(const SocketMessage& message, uint64_t sequence, HttpCall
   const absl::Time now = worker_.self.Now();
   if (self_.endpoint.CloseIfLagging(now)) return;
   const absl::Duration limit =
-      std::min(message.timeout.value_or(method.deadline.value_or(kDeadlineDefault)), kDeadlineMax);
+      std::min(message.timeout.value_or(method.deadline.value_or(kDeadlineDefault)), kDeadlineMax) -
+      waited;
+  if (limit <= absl::ZeroDuration()) return self_.Refuse(message, RefusalByRules(HeldTooLong()));
   auto answer = [this, &line = *line_, &method, id = message.id,
                  type = message.type](Payload&& results) {
     if (!line.closed) self_.Answer(id, ResultsOf(type, method, std::move(results)));

@@ -55,7 +55,8 @@ class SocketCalls {
   kj::Promise<void> SendHeld(HeldByActor::iterator lane, kj::Promise<void> verdict);
   std::optional<HttpReply> WhyOutOfOrder(const SocketMessage& message);
   std::optional<HttpReply> Read(SocketMessage& message, HttpCall& call);
-  void Send(const SocketMessage& message, uint64_t sequence, HttpCall& call);
+  void Send(const SocketMessage& message, uint64_t sequence, HttpCall& call,
+            absl::Duration waited = {});
   void Number(const SocketMessage& message, uint64_t sequence, CallHeader& header) const;
   std::string ResultsOf(SocketRequest type, const TypeSchema::Method& method, Payload payload);
   std::shared_ptr<void> Count(size_t bytes);  // As an open call, while the result lives.

@@ -89,6 +89,19 @@ TEST_P(SocketTalkTest, ACallOutlastsAQuestionThatGetsNoAnswerInTime) {
   EXPECT_EQ(Login("ann").Ask(Add(1, "hall")), Value(1, 2));
 }
 
+TEST_P(SocketTalkTest, ACallThatIsHeldBeyondItsTimeoutDoesNotRun) {
+  options_.users.allow = {"Stall.add/* if Stall.welcomes", "Stall.slow/*"};
+  Start();
+  auto bob = Login("bob"), ann = Login("ann");
+  bob.Say("{'type':'call','id':1,'path':'/actors/Stall/hall/slow','params':{'ms':3000}}");
+  cluster_->Run(absl::Milliseconds(300));
+  ann.Say(Add(1, "hall"));
+  ann.Say("{'type':'call','id':2,'path':'/actors/Stall/hall/slow','params':{'ms':1},'timeout':1}");
+  EXPECT_THAT(ann.Hear(), HasSubstr("'status':503"));
+  EXPECT_EQ(ann.Hear(), Value(1, 2));
+  EXPECT_EQ(ann.Ask(Add(3, "hall")), Value(3, 3));
+}
+
 TEST_P(SocketTalkTest, TheSchemaHasTheMessagesThatUsersMayOnlyRead) {
   options_.users.allow = {"read Crier/*"};
   Start();
