@@ -10,9 +10,9 @@
 // next call, so the stream is as fast as the actor or observer that runs the calls.
 //
 // After the first error, the stream sends no more calls. The Write() that waits, all later ones,
-// and Done() throw this error. But calls that were sent right after the failed call may still have
-// run. If that must not happen, number the calls, and let the actor refuse a call whose number does
-// not follow the last one.
+// and Done() throw this error, once all calls are answered. But calls that were sent right after
+// the failed call may still have run. If that must not happen, number the calls, and let the actor
+// refuse a call whose number does not follow the last one.
 //
 // For one event loop only. Await each Write() and Done() before you call the next one. If a Write()
 // is dropped while it waits, its call is not sent. If the Stream is dropped, calls that were sent
@@ -94,6 +94,7 @@ class Stream {
   // Write().
   kj::Own<kj::PromiseFulfiller<void>> waiter_;
   kj::Own<OutCall> next_;
+  UserCode writer_;  // Has made `next_`, which gets its journal, deadline and credentials.
   Errors errors_;
   kj::TaskSet tasks_;
 };

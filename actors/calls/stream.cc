@@ -35,7 +35,7 @@ bool Stream::HasRoom(size_t bytes) const {
 
 Task<void> Stream::SendStreamCall(kj::Own<OutCall> call) {
   if (waiting()) return kj::Promise<void>(Misused());
-  KJ_IF_MAYBE (e, error_) return kj::Promise<void>(kj::cp(*e));
+  if (error_ != nullptr) return Done();
   next_ = nullptr;  // If an earlier Write() was dropped while it waited, drops its call.
   if (HasRoom(call->size_bytes())) {
     Launch(kj::mv(call));
@@ -44,6 +44,7 @@ Task<void> Stream::SendStreamCall(kj::Own<OutCall> call) {
   auto paf = kj::newPromiseAndFulfiller<void>();
   waiter_ = kj::mv(paf.fulfiller);
   next_ = kj::mv(call);
+  writer_ = UserCode::Current();
   return kj::mv(paf.promise);
 }
 
@@ -74,12 +75,12 @@ void Stream::Ended(size_t bytes, kj::Maybe<kj::Exception> failure) {
 
 // Resolves or rejects the waiting Write() or Done(), if it need not wait any longer.
 void Stream::Proceed() {
-  const bool writes = next_.get() != nullptr;
-  if (writes && error_ == nullptr) {
+  if (next_.get() != nullptr && error_ == nullptr) {
     if (!HasRoom(next_->size_bytes())) return;
+    const UserCode::Scope scope(std::move(writer_));
     Launch(kj::mv(next_));
-  } else if (!writes && calls_ > 0) {
-    return;
+  } else if (calls_ > 0) {
+    return;  // After an error, too: a further attempt of the method would hear their errors (C13).
   }
   auto waiter = kj::mv(waiter_);
   next_ = nullptr;

@@ -133,6 +133,7 @@ TEST_P(StreamTest, TheFirstErrorEndsIt) {
   Upload::Writer out(File(), {.calls = 4});
   EXPECT_THAT(ErrorOf(Fill(out, 100, 10)), HasSubstr("the disk is full"));
   EXPECT_LE(written_, 7u + 4);
+  EXPECT_EQ(out.open_calls(), 0u);
   EXPECT_THAT(ErrorOf(out.Done()), HasSubstr("the disk is full"));
   const auto seen = Look();
   EXPECT_EQ(seen.chunks, 7u);
@@ -158,6 +159,14 @@ TEST_P(StreamTest, DoneThrowsTheErrorOnceAllAreAnswered) {
   EXPECT_FALSE(done.poll(cluster_->world().scope()));
   ReleaseUntil([&] { return out.open_calls() == 0; });
   EXPECT_THAT(ErrorOf(kj::mv(done)), HasSubstr("the disk is full"));
+}
+
+TEST_P(StreamTest, AWriteThatHasWaitedIsStillACallOfItsMethod) {
+  Begin();
+  office_.window = {.calls = 1};
+  auto source = client_->Get<Upload>("source", {.metadata = {{"tenant", "acme"}}});
+  cluster_->Await(source.CopyAsRead(File(), 3));
+  EXPECT_EQ(office_.last_metadata.Find("tenant"), "acme");
 }
 
 TEST_P(StreamTest, GoesOnAfterDone) {

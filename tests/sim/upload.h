@@ -21,7 +21,8 @@ struct UploadOffice {
   // How many chunks were refused: the chunk in `refuses`, and all that came out of order.
   uint64_t refused = 0;
   uint64_t taken = 0;
-  StreamOptions window;  // The window of the streams that the actors write.
+  CallMetadata last_metadata;  // Of the last chunk that was taken.
+  StreamOptions window;        // The window of the streams that the actors write.
 
   void Release() {
     for (auto& one : std::exchange(held, {})) one->fulfill();
@@ -44,6 +45,7 @@ class UploadActor final : public Upload::Actor {
       co_await Fail(number == chunks_ ? "the disk is full" : "there is a gap");
     }
     ++office_.taken;
+    office_.last_metadata = context().Metadata();
     ++chunks_;
     bytes_ += chunk.size();
   }
@@ -68,6 +70,7 @@ class UploadActor final : public Upload::Actor {
     for (uint64_t i = 0; i < chunks; ++i) co_await out.Write(i, std::string(bytes, 'x'));
     co_await out.Done();
   }
+  Task<void> CopyAsRead(Upload::Ref to, uint64_t chunks) override { return Copy(to, chunks, 1); }
 
   Task<void> TellEach(Upload::Ref to, uint64_t chunks) override {
     for (uint64_t i = 0; i < chunks; ++i) context().Tell(to).Write(i, "told");
