@@ -4,8 +4,11 @@
 // may request itself again, but must not destroy this object. What it throws is logged.
 #pragma once
 
+#include <utility>
+
 #include "kj/debug.h"
 #include "kj/function.h"
+#include "kj/list.h"
 #include "troupe/runtime/caught_exception.h"
 #include "troupe/runtime/kj_version.h"
 
@@ -14,14 +17,38 @@ namespace troupe {
 class Deferred final : private internal::FrameEvent {
  public:
   explicit Deferred(kj::Function<void()> function) : function_(kj::mv(function)) {}
+  ~Deferred() noexcept(false) { Unlist(); }
 
   void Request() { armBreadthFirst(); }    // After the events that are ready now.
-  void RequestLast() { armLast(); }        // When no other event is ready.
   void RequestNext() { armDepthFirst(); }  // Right after what the running event has caused.
-  void Cancel() { disarm(); }
+  // When no other event is ready. For those who gather the work of others, as into one write.
+  void RequestLast() {
+    gathers_ = true;
+    armLast();
+  }
+  // Likewise, but before all of those.
+  void RequestBeforeLast() {
+    if (!link_.isLinked()) before_last_.add(*this);
+    armLast();
+  }
+  void Cancel() {
+    Unlist();
+    gathers_ = false;
+    disarm();
+  }
 
  private:
+  void Unlist() {
+    if (link_.isLinked()) before_last_.remove(*this);
+  }
   kj::Maybe<kj::Own<kj::_::Event>> fire() override {
+    Unlist();
+    if (std::exchange(gathers_, false) && !before_last_.empty()) {
+      RequestLast();  // Of such events, KJ fires the newest first.
+      before_last_.front().disarm();
+      before_last_.front().armLast();
+      return nullptr;
+    }
     try {
       function_();
     } catch (...) {
@@ -32,6 +59,9 @@ class Deferred final : private internal::FrameEvent {
   void traceEvent(kj::_::TraceBuilder&) override {}
 
   kj::Function<void()> function_;
+  bool gathers_ = false;
+  kj::ListLink<Deferred> link_;
+  static inline thread_local kj::List<Deferred, &Deferred::link_> before_last_;
 };
 
 }  // namespace troupe

@@ -83,6 +83,22 @@ TEST_F(DeferredTest, RunsAgainAfterARequestOfItsOwn) {
   EXPECT_EQ(sweeps, 2);
 }
 
+TEST_F(DeferredTest, BeforeLastRunsAfterOrdinaryEventsAndBeforeThoseThatGather) {
+  std::string order;
+  Deferred ordinary([&] { order += 'o'; }), last([&] { order += 'l'; });
+  const auto cause_both = [&] {
+    order += 'b';
+    last.RequestLast();
+    ordinary.Request();
+  };
+  Deferred first(kj::cp(cause_both)), second(kj::cp(cause_both));
+  first.RequestBeforeLast();
+  Deferred(kj::cp(cause_both)).RequestBeforeLast();  // Ends before it runs.
+  second.RequestBeforeLast();
+  scope_.poll();
+  EXPECT_EQ(order, "bobol");
+}
+
 TEST_F(DeferredTest, DoesNotRunAfterItIsDestroyed) {
   int sweeps = 0;
   {
