@@ -37,8 +37,9 @@ class ActorPart {
   virtual WakeTime NextWake() const { return {}; }
   // Called between turns, at or after that time. May start one turn, or change rows and Commit().
   // Is called again as long as the time has passed. `cut` is set if a failover has interrupted a
-  // turn of this part, and is the PartTurn::note of that turn. Start the same turn again then.
-  virtual void Wake(absl::Time /*now*/, std::optional<int64_t> /*cut*/) {}
+  // turn of this part, and is the PartTurn::note of that turn. Start the same turn again then,
+  // from the note alone: OnActivate() or a $reentrant call may have changed the rows since.
+  virtual void Wake(absl::Time /*now*/, std::optional<std::string_view> /*cut*/) {}
   // Called at the end of a turn that this part has started. If its changes stay, rows that are
   // written now are among them.
   enum class Changes : uint8_t { kStay, kAreUndone };
@@ -70,7 +71,7 @@ struct PartTurn {
   // Names the turn's journal (C11). So use the same id whenever the turn is repeated for the same
   // reason, and never for another reason.
   Id128 id;
-  int64_t note = 0;  // See ActorPart::Wake().
+  std::string note;  // At most 768 KiB. See ActorPart::Wake().
   kj::Function<kj::Promise<void>(ActorBase& object)> work;
 };
 

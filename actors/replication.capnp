@@ -56,6 +56,6 @@ struct BegunTurn {
                             # 2: a letter, which `call` names and which has the parameters.
   call @1 :Call.CallFrame;
   params @2 :Data;          # The parameters, as a whole Cap'n Proto message.
-  note @3 :Int64;           # See PartTurn in actor_part.h.
+  note @3 :Data;            # See PartTurn in actor_part.h.
   table @4 :UInt8;
 }

@@ -188,7 +188,7 @@ bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
   if (nested) {
     KeepLooking();
     turn_->nested.Add(kj::mv(call));
-    turn_->nested.Run();
+    RunCallbacksAfterAnswers();
     return true;
   }
   if (!self_.shard.moving() && MayRunAtOnce(now, read_only)) {

@@ -209,9 +209,10 @@ class Activation final : private ActorTurns,
   void Answer(kj::Own<InboundCall> call, CallOutcome&& outcome, kj::Maybe<kj::Exception>& failure,
               const ClosedTurn& turn);
   void StartOwn(TurnKind kind, Id128 inbound, kj::Function<kj::Promise<void>()> work,
-                TableId part = 0, int64_t note = 0);
+                TableId part = 0, std::string note = {});
   void EndOwn(kj::Maybe<kj::Exception> failure);
   void TakeReturned();
+  void RunCallbacksAfterAnswers();
   bool CloseTurn(kj::Maybe<kj::Exception>& failure);
   kj::Maybe<kj::Exception> Persist() override;
   void NoteBegun() override;

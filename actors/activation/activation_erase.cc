@@ -41,7 +41,7 @@ bool Activation::Erase() {
   self_.supervisor = nullptr;
   self_.shard.OnErased(self_.id);
   if (kept_.begins_anew) {
-    if (kept_.begun->kind != BegunTurn::Kind::kPart && CutTurnIsNext(kept_, mailbox_))
+    if (CutTurnIsNext(kept_, mailbox_))
       kept_.EndRun(InboundId(kept_.begun->header.id), KeptState::Attempt::kLast);
     StopWaitingForCutTurn(self_, kept_);
   }

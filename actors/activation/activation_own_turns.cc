@@ -49,7 +49,7 @@ void Activation::WakePart(TableId table) {
     return work(*object_.get());
   };
   StartOwn(TurnKind::kPart, DerivedId(turn->id, self_.id, 0, table, 0), kj::mv(work), table,
-           turn->note);
+           std::move(turn->note));
 }
 
 // Tells the shard when it must call Wake() next, which is not before the end of the pause that

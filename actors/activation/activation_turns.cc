@@ -25,6 +25,7 @@ void Activation::BeginTurn(TurnKind kind, UserCode code, absl::Time deadline) {
   refused_for_memory_ = false;
   kept_.turn = turn_.get();
   turn_->number = self_.shard.next_turn++;
+  turn_->repeated = kept_.begins_anew;
   turn_->before = kept_.TakeSnapshot();
   turn_->frame.deadline = deadline;
 }
@@ -171,10 +172,20 @@ void Activation::TakeReturned() {
   turn_->nested.Run();
 }
 
+// A callback must not overtake an answer that has arrived before it.
+void Activation::RunCallbacksAfterAnswers() {
+  Journals& journals = self_.shard.journals();
+  if (!journals.hands_out()) return turn_->nested.Run();
+  auto run = [this](Payload&&) {
+    if (turn_ != nullptr) turn_->nested.Run();
+  };
+  tasks_.add(journals.InOrder(Payload()).then(kj::mv(run), [](kj::Exception&&) {}));
+}
+
 // ---- Turns that are not started by a call
 
 void Activation::StartOwn(TurnKind kind, Id128 inbound, kj::Function<kj::Promise<void>()> work,
-                          TableId part, int64_t note) {
+                          TableId part, std::string note) {
   // OnActivate() runs because of the first call in the mailbox. So the actors that wait for that
   // call also wait for OnActivate().
   CallChain chain;
@@ -183,9 +194,10 @@ void Activation::StartOwn(TurnKind kind, Id128 inbound, kj::Function<kj::Promise
   }
   const char* const place = part != 0 ? NamesOf(part).code : PlaceOf(kind);
   BeginOwnTurn(kind, place, inbound, chain, absl::InfiniteFuture());
+  KeepLooking();  // Or the shard would not know that a turn runs.
   turn_->part = part;
   turn_->insists = part != 0;
-  turn_->note = note;
+  turn_->note = std::move(note);
   turn_->run_of_part = inbound;
   turn_->work = kj::mv(work);
   turn_->waits = true;
@@ -285,7 +297,9 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
   }
   // Delete the replicated note that tells the next primary which turn to repeat after a failover.
   // Keep the note if `begins_anew` is set: then only OnActivate() has just ended, and the turn that
-  // the note names has yet to be repeated.
+  // the note names has yet to be repeated. But an erased actor has no work left for its parts.
+  if (kept_.begins_anew && !undo && closed->erases && kept_.begun->kind == BegunTurn::Kind::kPart)
+    kept_.begins_anew = false;
   if (!kept_.begins_anew) ForgetBegunTurn(kept_);
   if (!undo && (closed->deactivates || closed->erases) &&
       retirement_.why != Retirement::Why::kForMove) {

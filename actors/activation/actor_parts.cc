@@ -290,7 +290,7 @@ std::optional<PartTurn> ActorParts::Wake(TableId table) {
   if (failed_wake_ == nullptr) return turn;
   // An empty turn carries the failure to the supervisor: see OnTurnEnd().
   kept.Rows().Undo();
-  return PartTurn{{}, 0, [](ActorBase&) -> kj::Promise<void> { return kj::READY_NOW; }};
+  return PartTurn{{}, "", [](ActorBase&) -> kj::Promise<void> { return kj::READY_NOW; }};
 }
 
 void ActorParts::StartTurn(PartTurn turn) {

@@ -322,6 +322,20 @@ void CallOrigins::EndRead(const ActorId& callee) {
   }
 }
 
+Id128 CallOrigins::RandomId(const std::string& purpose) {
+  Id128 id = self_.host.RandomId();
+  if (self_.stopped || !KeepsQueries()) return id;
+  Journals& journals = self_.shard.journals();
+  TurnFrame& frame = kept_.Frame();
+  for (uint64_t* half : {&id.hi, &id.lo}) {
+    const Id128 step = frame.TakeId({0, purpose}, kActivationInterface, 0);
+    *half = journals.Choose(self_.id, frame.inbound, step, *half);
+    // A further attempt may have another state, and give the same secret to somebody else.
+    journals.NoteUndone(self_.id, frame.inbound, step);
+  }
+  return id;
+}
+
 kj::Own<CallScope> CallOrigins::BeginScope(std::string_view called) {
   kept_.RequireTurn(called);
   kept_.RequireFinal(called);

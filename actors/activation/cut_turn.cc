@@ -22,10 +22,10 @@ void NoteBegunTurn(const ActorSelf& self, KeptState& kept, const InboundCall* ca
     if (letter) begun->header.chain.clear();
     if (!letter) begun->params = call->params();
     begun->deadline = call->deadline();
-    if (begun->bytes() > kBegunBytesMax) return;
   } else {
     return;
   }
+  if (begun->bytes() > kBegunBytesMax) return;
   kept.begun = std::move(begun);
   kept.MarkDirty();
 }

@@ -110,8 +110,9 @@ class KeptState {
     DirectCall* direct = nullptr;
     absl::InlinedVector<Letter, 1> letters;  // Told since the turn began or was saved.
     size_t letter_bytes = 0;
-    uint32_t told = 0;     // How many calls the turn has told in all.
-    bool insists = false;  // troupe attempts the run again, unless it fails for good.
+    uint32_t told = 0;      // How many calls the turn has told in all.
+    bool insists = false;   // troupe attempts the run again, unless it fails for good.
+    bool repeated = false;  // A failover has cut it short, so its calls may have had effects.
     bool met_congestion = false;
     bool met_flood = false;
     bool tentative = false;    // The call has a claim, so it may be undone after its end.
@@ -119,7 +120,7 @@ class KeptState {
     bool erases = false;       // Erase() was called.
     bool deactivates = false;  // Deactivate() was called.
     TableId part = 0;          // The table of the part that has started the turn, or 0.
-    int64_t note = 0;          // See PartTurn.
+    std::string note;          // See PartTurn.
     Id128 run_of_part;
     bool persisted = false;  // Persist() has saved changes, which stay if the turn fails.
     // The $reentrant calls that run within the turn, the innermost last.

@@ -49,6 +49,8 @@ class Overload {
     return kj::defer([this, at] { all_backlogs_ -= backlogs_.extract(at).value(); });
   }
   void OnAwaits(const MethodInfo* method) { awaiting_.insert(method); }
+  // The worker takes over a shard, whose callers may have their places at its former worker.
+  void OnTakeover(absl::Time now) { takeover_ = now; }
 
   // Returns how long a call should stay away from the saturated worker, if at all. `turns` run
   // before it. If the caller will come back, which it does within `patience`, keeps its place.
@@ -61,18 +63,24 @@ class Overload {
     if (awaits && !backlogs_.empty()) backlog = all_backlogs_ - *backlogs_.rbegin();
     if (turns < kTurnsMin && backlog <= kTarget) return std::nullopt;
     // A short burst passes, and so does a call that comes back, unless the answer would be late.
-    if ((IsBurst(now, turns) || HasWaited(now, call.header())) &&
-        now + 2 * (cost * turns + backlog) < call.deadline())
-      return std::nullopt;
+    const bool in_time = now + 2 * (cost * turns + backlog) < call.deadline();
+    if ((IsBurst(now, turns) || HasWaited(now, call.header())) && in_time) return std::nullopt;
     // A backlog is a rough guess, so it must not put callers off for long.
-    const auto begin = std::max(promised_, now + cost * turns + std::min(backlog, 4 * kTarget));
+    const auto end = std::max(promised_, now + cost * turns + std::min(backlog, 4 * kTarget));
+    // Nobody can check that a call has waited elsewhere. So these calls form a second queue, which
+    // is no faster than the first.
+    const bool moved = in_time && SaysItHasWaited(call.header()) &&
+                       now < takeover_ + kDeadlineDefault && promised_to_moved_ < end;
+    const auto begin = moved ? std::max(promised_to_moved_, now) : end;
     const absl::Duration away = begin - now - kTarget;
-    if (away <= absl::ZeroDuration()) return std::nullopt;
-    refused_ = now;
-    if (away < patience) {
-      promised_ = begin + cost;
-      KeepPlace(now, call.header(), {now + away, call.deadline()});
+    const bool passes = away <= absl::ZeroDuration();
+    if (passes ? moved : away < patience) {
+      promised_ = end + cost;
+      if (moved) promised_to_moved_ = begin + cost;
+      if (!passes) KeepPlace(now, call.header(), {now + away, call.deadline()});
     }
+    if (passes) return std::nullopt;
+    refused_ = now;
     return away;
   }
   bool IsRefusing(absl::Time now) const { return now < refused_ + kInterval; }
@@ -104,11 +112,13 @@ class Overload {
     if (places_.size() >= kPlacesMax) older_places_ = std::exchange(places_, {});
     places_[name] = place;
   }
+  static bool SaysItHasWaited(const CallHeader& call) {
+    return call.patience == wire::Patience::HAS_WAITED ||
+           call.patience == wire::Patience::MAY_HAVE_RUN;
+  }
   // The other calls of the lane follow at once. The caller's clock may be a little fast.
   bool HasWaited(absl::Time now, const CallHeader& call) {
-    if (call.patience != wire::Patience::HAS_WAITED &&
-        call.patience != wire::Patience::MAY_HAVE_RUN)
-      return false;
+    if (!SaysItHasWaited(call)) return false;
     Place* const place = FindPlace(NameOfPlace(call));
     if (place == nullptr || now + kTarget < place->from || now > place->until) return false;
     place->until = std::min(place->until, now + kInterval);
@@ -135,7 +145,9 @@ class Overload {
   absl::Time refused_ = absl::InfinitePast();
   absl::Time last_turn_ = absl::InfinitePast();
   absl::Time promised_ = absl::InfinitePast();  // Until then, callers that come back fill the time.
-  int64_t turn_nanos_ = 0;                      // A moving average.
+  absl::Time promised_to_moved_ = absl::InfinitePast();
+  absl::Time takeover_ = absl::InfinitePast();
+  int64_t turn_nanos_ = 0;  // A moving average.
   int64_t samples_ = kSamplesMax / 8;
 };
 

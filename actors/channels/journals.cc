@@ -18,6 +18,7 @@ constexpr size_t kBytesForLostShardMax = 64 << 10;  // It may stay lost for days
 constexpr absl::Duration kRunIsOldAfter = absl::Hours(1);
 constexpr uint64_t kMemoryPerByteOfOldRuns = 32;
 constexpr size_t kStepBytes = 512;  // With its entry in the log, and without its outcome.
+constexpr absl::Duration kRenewStepsEvery = absl::Hours(1);  // While their run is attempted.
 constexpr absl::Duration kExpireRunsEvery = absl::Minutes(10);
 constexpr absl::Duration kLookAfterMap = absl::Milliseconds(100);
 
@@ -40,8 +41,7 @@ Journals::~Journals() noexcept {
     caller.Reject(Disconnected("the shard has moved"));
   };
   for (auto& [letter, wait] : waits_) end(wait.fulfiller);
-  for (auto& [heard, replay] : replays_) end(replay.first);
-  for (auto& [caller, outcome] : heard_) end(caller);
+  for (auto& [place, outcome] : heard_) end(outcome.first);
 }
 
 // ---- Steps and the log
@@ -107,6 +107,7 @@ void Journals::Write() {
     step->unwritten.reset();
     if (step->entry != nullptr) log_.Remove(*step->entry);
     step->entry = &log_.Add(EntryOf(*step));
+    step->entry->deadline = host_.clock().Recent() + kRefusedCallWaits + kRenewStepsEvery;
     step->params = step->entry->params();  // Frees their first copy.
   }
   unwritten_.clear();
@@ -138,7 +139,11 @@ void Journals::ForgetIfUndone(const ActorId& actor, Id128 id) {
 
 void Journals::Suspend(const ActorId& actor, Id128 id) {
   const auto run = runs_.find({id, actor});
-  if (run != runs_.end()) run->second.rests_since = host_.clock().Now();
+  if (run == runs_.end()) return;
+  const absl::Time now = run->second.rests_since = host_.clock().Now();
+  for (auto& [name, step] : run->second.steps) {
+    if (step.IsDue(now + kRefusedCallWaits)) NoteChange(step);
+  }
   ForgetUndone(actor, id);
 }
 
@@ -363,10 +368,12 @@ void Journals::ExpireRuns(absl::Time now) {
   for (const auto& [rest, named] : by_rest) {
     const auto& [name, run] = *named;
     const size_t bytes = run.bytes + run.steps.size() * kStepBytes;
-    if (rest < kRefusedCallWaits && bytes <= room) {
+    const bool due =
+        std::ranges::all_of(run.steps, [now](auto& step) { return step.second.IsDue(now); });
+    if (!due && bytes <= room) {
       room -= bytes;
     } else {
-      early += rest < kRefusedCallWaits;
+      early += !due;
       Forget(name.second, name.first);
     }
   }

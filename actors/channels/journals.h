@@ -75,10 +75,13 @@ class Journals {
   void NoteQuery(const ActorId& actor, const StepKey& key, const CallOutcome& outcome,
                  Came came = Came::kInOrder);
   kj::Maybe<kj::Promise<Payload>> Recall(const ActorId& actor, const StepKey& key);
+  // Returns the value that an earlier execution has chosen, or else notes and returns `fresh`.
+  uint64_t Choose(const ActorId& actor, Id128 run, Id128 step, uint64_t fresh);
   // See CallScope::RecallOrNote(). Does nothing unless the run goes on, and has a journal.
   std::optional<bool> RecallOrNote(const ActorId& actor, Id128 run, Id128 step, bool choice);
   // Returns an outcome that was just noted, after those that were heard before it.
   kj::Promise<Payload> InOrder(CallOutcome&& outcome);
+  bool hands_out() const { return !heard_.empty(); }  // Such outcomes wait.
   // Forgets the steps of the run. Their open calls are still answered.
   void Forget(const ActorId& actor, Id128 run);
   // The run has failed, and will be attempted again. Its calls without effect are then made anew.
@@ -115,6 +118,10 @@ class Journals {
     HeldLetter* entry = nullptr;
     bool cut = false;                 // By a failover, and the repeated run has not come to it yet.
     std::optional<size_t> unwritten;  // Its index in unwritten_.
+
+    bool IsDue(absl::Time time) const {
+      return !unwritten && entry != nullptr && entry->deadline <= time;
+    }
   };
   struct Run {
     RecycledMap<Name, Step, ByName> steps;
@@ -154,9 +161,8 @@ class Journals {
   Wait Take(OpenCalls::iterator wait);
   void AskAgain(Wait&& wait);
   void Replay(uint32_t heard, Fulfiller<Payload> fulfiller, CallOutcome&& outcome);
-  void ReplayNext();
-  void HandOut(Fulfiller<Payload> fulfiller, CallOutcome&& outcome);
-  void SettleHeard();
+  void HandOut(Fulfiller<Payload> fulfiller, CallOutcome&& outcome, uint32_t place = UINT32_MAX);
+  void SettleNext();
   void LookAt(absl::Time time);
   void EndLateWaits(absl::Time now);
   void ExpireRuns(absl::Time now);
@@ -171,13 +177,12 @@ class Journals {
   OpenCalls waits_;                    // By the id of the letter.
   RecycledMap<size_t, size_t> pairs_;  // Counts them by a hash of caller and callee.
   size_t waiting_bytes_ = 0;
-  std::multimap<uint32_t, std::pair<Fulfiller<Payload>, CallOutcome>> replays_;
+  // Replayed outcomes by their place in the journal, and then new ones.
+  RecycledMultimap<uint32_t, std::pair<Fulfiller<Payload>, CallOutcome>> heard_;
   bool replaying_ = false;
   absl::Time next_look_ = absl::InfiniteFuture();
   absl::Time next_expiry_ = absl::InfinitePast();
-  RecycledList<std::pair<Fulfiller<Payload>, CallOutcome>> heard_;
-  Deferred settle_heard_{[this] { SettleHeard(); }};
-  Deferred replay_next_{[this] { ReplayNext(); }};
+  Deferred settle_next_{[this] { SettleNext(); }};
 };
 
 }  // namespace troupe

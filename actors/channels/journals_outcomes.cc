@@ -63,12 +63,17 @@ kj::Maybe<kj::Promise<Payload>> Journals::Recall(const ActorId& actor, const Ste
 }
 
 // A choice is a step without results, which has its value in place of a checksum.
+uint64_t Journals::Choose(const ActorId& actor, Id128 run, Id128 name, uint64_t fresh) {
+  if (const Step* step = Find(actor, run, name, actor).second) return step->note.checksum;
+  NoteDirect(actor, {run, name, actor, fresh}, EmptyResults());
+  return fresh;
+}
+
 std::optional<bool> Journals::RecallOrNote(const ActorId& actor, Id128 id, Id128 name,
                                            bool choice) {
   const auto [run, step] = Find(actor, id, name, actor);
   if (step != nullptr) return step->note.checksum != 0;
-  if (run != nullptr && run->rests_since == absl::InfiniteFuture())
-    NoteDirect(actor, {id, name, actor, choice}, EmptyResults());
+  if (run != nullptr && run->rests_since == absl::InfiniteFuture()) Choose(actor, id, name, choice);
   return std::nullopt;
 }
 
@@ -115,33 +120,25 @@ void Journals::Hear(ActorView caller, ActorView callee, const StepNote& answer, 
   }
 }
 
-// A direct call ends before its caller waits for it. Promises that are ready by then would resolve
-// in the order of the waits, and not in that of the journal (C10).
-void Journals::HandOut(Fulfiller<Payload> fulfiller, CallOutcome&& outcome) {
-  if (replaying_) return Replay(UINT32_MAX, kj::mv(fulfiller), std::move(outcome));
-  heard_.emplace_back(kj::mv(fulfiller), std::move(outcome));
-  settle_heard_.Request();
+void Journals::HandOut(Fulfiller<Payload> fulfiller, CallOutcome&& outcome, uint32_t place) {
+  heard_.emplace_hint(heard_.end(), std::piecewise_construct, std::tuple(place),
+                      std::forward_as_tuple(kj::mv(fulfiller), std::move(outcome)));
+  settle_next_.RequestBeforeLast();
 }
 
-void Journals::SettleHeard() {
-  for (; !heard_.empty(); heard_.pop_front())
-    Settle(heard_.front().first, std::move(heard_.front().second));
-}
-
-// Hands out one outcome at a time, when all that follows from the last one is done (C10).
 void Journals::Replay(uint32_t heard, Fulfiller<Payload> fulfiller, CallOutcome&& outcome) {
-  replays_.emplace(log_.mutations().replay_unordered ? 0 : heard,
-                   std::pair(kj::mv(fulfiller), std::move(outcome)));
   replaying_ = true;
-  replay_next_.RequestLast();
+  HandOut(kj::mv(fulfiller), std::move(outcome), log_.mutations().replay_unordered ? 0 : heard);
 }
 
-void Journals::ReplayNext() {
-  replaying_ = !replays_.empty();
-  if (!replaying_) return;
-  auto next = replays_.extract(replays_.begin());
+// Hands out one outcome at a time, when all that follows from the last one is done. The first
+// execution needs that, too, or its tasks would interleave otherwise than in a repeat (C10).
+void Journals::SettleNext() {
+  replaying_ &= !heard_.empty();
+  if (heard_.empty()) return;
+  auto next = heard_.extract(heard_.begin());
   Settle(next.mapped().first, std::move(next.mapped().second));
-  replay_next_.RequestLast();
+  if (replaying_ || !heard_.empty()) settle_next_.RequestBeforeLast();
 }
 
 }  // namespace troupe

@@ -82,7 +82,9 @@ class Letter {
   }
   // True if the note begins with a deadline in milliseconds. In a parcel they count from the
   // sending, and in a ChannelLog by its clock.
-  bool timed() const { return kind() == Kind::kAsk || kind() == Kind::kKey; }
+  bool timed() const {
+    return kind() == Kind::kAsk || kind() == Kind::kStep || kind() == Kind::kKey;
+  }
   absl::Duration time() const { return absl::Milliseconds(note<int64_t>()); }
   void SetTimeInCopy(absl::Duration time, std::span<char> ends_with_copy) const;
   size_t params_bytes() const { return head().params_bytes; }

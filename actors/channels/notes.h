@@ -53,6 +53,7 @@ struct AskNote {
 
 // Of Kind::kAnswer and Kind::kStep. The `target` of both is the actor that has asked.
 struct StepNote {
+  int64_t time_ms = 0;  // Until when a step is kept. See Letter::timed().
   Id128 run = {};
   Id128 step = {};
   Id128 ask = {};  // Letter::id() of the call.

@@ -241,6 +241,7 @@ void LocalShard::StartServing() {
   answers_.epoch = epoch();
   next_turn = host_.RandomId().lo / 2 + 1;
   runs_actors_ = true;
+  if (epoch() > 1) worker_.slice().overload().OnTakeover(host_.clock().Now());
   LoadRestoreNote();
   if (const auto log = ChannelLog::Find(store()); !log.empty()) channels().Load(log);
   if (!closed()) StartActors();
@@ -345,7 +346,9 @@ void LocalShard::Retire(Activation& activation) {
   // activation. Touch() lets it continue the move.
   worker_.Touch(shard_);
   for (auto call = waiting->rbegin(); call != waiting->rend(); ++call) {
-    if (IsLetter((*call)->header().id)) (*call)->Finish(Moved());
+    // During a move, later calls of actors may pass those that are parked.
+    if (IsLetter((*call)->header().id) || (!admitting_ && IsFromActor(**call)))
+      (*call)->Finish(Moved());
   }
   std::erase_if(*waiting, [](const auto& call) { return call->answered(); });
   if (!waiting->empty() && parked_.calls.empty()) parked_.since = host_.clock().Now();
@@ -359,8 +362,8 @@ void LocalShard::Retire(Activation& activation) {
     Release(actor);
   }
   Unpark();
-  // Activate the actor again if it wants to wake at once.
-  if (admitting_ && wake.at_once()) Activate(actor, type);
+  // Activate the actor again if it wants to wake at once, or as soon as the move is given up.
+  if (wake.at_once()) admitting_ ? (void)Activate(actor, type) : WakeAt(actor, worker_.WallNow());
 }
 
 absl::Duration LocalShard::StalledFor(absl::Time now) const {

@@ -265,7 +265,8 @@ void ShardChannels::StoreOutcome(const CallHeader& call, const CallOutcome* outc
 void ShardChannels::Answer(const HeldLetter& ask, const CallOutcome& outcome) {
   const auto& asked = ask.note<AskNote>();
   const auto* error = std::get_if<kj::Exception>(&outcome);
-  const StepNote note{asked.run,
+  const StepNote note{0,
+                      asked.run,
                       asked.step,
                       ask.id(),
                       error == nullptr ? Ending::kResults

@@ -7,7 +7,7 @@
 namespace troupe {
 
 size_t BegunTurn::bytes() const {
-  if (kind == Kind::kPart) return 64;
+  if (kind == Kind::kPart) return 128 + note.size();
   size_t out = 512 + header.actor.key.size() + params.size_bytes() + header.metadata.bytes() +
                48 * header.metadata.entries().size();
   if (const auto* call = std::get_if<ActorCall>(&header.id)) out += call->caller.key.size();
@@ -19,7 +19,7 @@ Payload EncodeBegun(const BegunTurn& from, absl::Time now) {
   MessageOut<wire::BegunTurn> out;
   out->setKind(static_cast<uint8_t>(from.kind));
   out->setTable(from.table);
-  out->setNote(from.note);
+  if (!from.note.empty()) out->setNote(DataOf(from.note));
   if (from.kind == BegunTurn::Kind::kPart) return out.ToPayload();
   EncodeCall(0, from.header, from.deadline - now, out->initCall());
   out->setParams(from.params.words().asBytes());
@@ -35,7 +35,7 @@ SharedBegun DecodeBegun(std::string_view bytes, absl::Time now) {
   out->table = in->getTable();
   KJ_REQUIRE(out->kind != BegunTurn::Kind::kPart || (out->table > 0 && out->table < kTablesMax),
              "a begun turn has an unknown table");
-  out->note = in->getNote();
+  out->note = TextOf(in->getNote());
   if (out->kind == BegunTurn::Kind::kPart) return out;
   const auto params = in->getParams();
   KJ_REQUIRE(params.size() <= kBegunBytesMax && params.size() % sizeof(capnp::word) == 0,

@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <string>
 
 #include "absl/time/time.h"
 #include "troupe/actors/calls/call.h"
@@ -26,8 +27,8 @@ struct BegunTurn {
   CallHeader header = {};
   Payload params = {};
   absl::Time deadline = absl::InfinitePast();
-  uint8_t table = 0;  // Of the part.
-  int64_t note = 0;   // See PartTurn.
+  uint8_t table = 0;      // Of the part.
+  std::string note = {};  // See PartTurn.
 
   size_t bytes() const;  // An estimate, never less than the encoded size.
 };

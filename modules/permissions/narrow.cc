@@ -5,12 +5,14 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "troupe/actors/activation/actor_parts.h"
+#include "troupe/actors/activation/call_origins.h"
 #include "troupe/actors/names/ticket_key.h"
 #include "troupe/actors/registry.h"
 #include "troupe/permissions/narrow.capnp.h"
 #include "troupe/rpc/message_bytes.h"
 #include "troupe/rpc/status.h"
-#include "troupe/runtime/host.h"
 
 namespace troupe {
 namespace {
@@ -76,8 +78,8 @@ struct FacetPart final : ActorPart {
 
 AnyRef NarrowRef(ActorContext& context, const std::vector<std::string>& methods) {
   FacetPart& part = FacetPart::Of(context, "Narrow()");
-  const std::string secret =
-      TicketKey::NewSecret(NarrowRefs::kTable, context.node().host.RandomId());
+  const Id128 random = ActorParts::Of(part.actor).origins.RandomId(absl::StrJoin(methods, " "));
+  const std::string secret = TicketKey::NewSecret(NarrowRefs::kTable, random);
   FacetList list = part.row.Get();
   std::vector<MethodId>& allowed = list.by_secret[secret];
   const auto& known = part.actor.type().methods;

@@ -53,7 +53,7 @@ class Recent final : public troupe::ActorPart {
     if (oldest == nullptr) return {};
     return {.at = absl::FromUnixMillis(std::stoll(*oldest))};
   }
-  void Wake(absl::Time now, std::optional<int64_t>) override {
+  void Wake(absl::Time now, std::optional<std::string_view>) override {
     while (NextWake().at <= now) DeleteOldest();
     actor_.Commit();
   }

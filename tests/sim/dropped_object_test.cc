@@ -18,6 +18,11 @@ class DroppedObjectTest : public ClusterFixture {
     (void)ErrorOf(At().Act().AsPromise());
     cluster_->Run(absl::Seconds(2));
   }
+  std::string KeyAwayFrom(const std::string& node) {
+    std::string key = "y";
+    while (cluster_->PrimaryOf(At(key.c_str()).id()) == node) key += "y";
+    return key;
+  }
   static void Throw(ActorContext&) { KJ_FAIL_REQUIRE("told to fail"); }
 
   PuppetStrings strings_;
@@ -27,6 +32,42 @@ TEST_P(DroppedObjectTest, AnActorMayEraseItselfInOnActivate) {
   Act(&ActorContext::Deactivate);
   strings_.on_activate = &ActorContext::Erase;
   EXPECT_EQ(cluster_->Await(At().Count()), 1u);
+}
+
+TEST_P(DroppedObjectTest, TheLastTurnOfAnIdleActorGetsItsAnswersDuringAMove) {
+  cluster_->Await(At().Count());
+  cluster_->Run(absl::Seconds(2));
+  const std::string node = cluster_->PrimaryOf(At().id());
+  const std::string other = KeyAwayFrom(node);
+  uint64_t count = 0;
+  strings_.on_deactivate = [&](ActorContext& actor) -> Task<void> {
+    if (actor.key() == "x") count = co_await actor.Get<Puppet>(other).Count();
+  };
+  cluster_->Leave(node);
+  ASSERT_TRUE(cluster_->RunUntil([&] { return count > 0; }));
+  EXPECT_FALSE(cluster_->world().log().Contains("the move of a shard is given up"));
+}
+
+TEST_P(DroppedObjectTest, CallsAroundItsEndKeepTheirOrderIfTheMoveIsGivenUp) {
+  cluster_->Await(At("{s}x").Count());
+  bool ends = false;
+  strings_.task = [](ActorContext& actor) { return actor.Sleep(absl::Seconds(10)); };
+  strings_.on_deactivate = [&ends](ActorContext& actor) {
+    ends = true;
+    return actor.Sleep(absl::Milliseconds(100));
+  };
+  strings_.read = [](ActorContext& actor) -> Task<void> {
+    auto first = actor.Get<Puppet>("{s}x").Count();
+    co_await actor.Sleep(absl::Milliseconds(200));
+    const uint64_t second = co_await actor.Get<Puppet>("{s}x").Count();
+    EXPECT_EQ(second, 3u);
+  };
+  auto busy = At("{s}busy").Act();
+  cluster_->Run(absl::Milliseconds(10));
+  const std::string node = cluster_->PrimaryOf(At("{s}x").id());
+  cluster_->Leave(node);
+  ASSERT_TRUE(cluster_->RunUntil([&] { return ends; }));
+  cluster_->Await(At(KeyAwayFrom(node).c_str()).Read());
 }
 
 TEST_P(DroppedObjectTest, ARestartThatFailsIsTriedAgainWithoutACall) {

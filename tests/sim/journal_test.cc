@@ -4,7 +4,7 @@
 
 #include "mutating.h"
 #include "neighbor_fixture.h"
-#include "puppet.troupe.h"
+#include "puppet.h"
 #include "seeds.h"
 #include "troupe/membership/service/operator_call.h"
 
@@ -19,6 +19,17 @@ class JournalTest : public NeighborFixture {
     StartWith({"a", "b", "c", "d", "e"}, mutations);
   }
   std::string NodeOf(const std::string& key) { return cluster_->PrimaryOf(IdOf(key)); }
+  void HostPuppets(const ActorTypeOptions& options = {}) {
+    registry_.Host<PuppetActor>([this] { return kj::heap<PuppetActor>(strings_); }, options);
+  }
+  // Returns the error of an act() whose node dies after half a second.
+  std::string ActThroughAKill(const std::string& key) {
+    auto puppet = client_->Get<Puppet>(key);
+    auto acting = Begin(puppet.Act());
+    cluster_->Run(absl::Milliseconds(500));
+    cluster_->Kill(cluster_->PrimaryOf(puppet.id()));
+    return ErrorOf(kj::mv(acting));
+  }
 
   // Each of `takers` told calls adds 1 and fails. Their next attempts come after `outage`. Returns
   // how many of them have added twice.
@@ -45,6 +56,8 @@ class JournalTest : public NeighborFixture {
     EXPECT_TRUE(cluster_->RunUntil([&] { return log_.taken == takers; }));
     return log_.added["account"] - takers;
   }
+
+  PuppetStrings strings_;
 };
 
 TEST_P(JournalTest, ARepeatedMethodSendsNothingTwiceAndLeavesNothingBehind) {
@@ -73,6 +86,67 @@ TEST_P(JournalTest, ARepeatedMethodHearsItsAnswersInTheSameOrder) {
                 ::testing::HasSubstr(without ? "RetryMismatch" : "no error"));
     EXPECT_EQ(ValueOf("report"), 2u);
   }
+}
+
+// Each wait for something that is ready lets the other tasks go on.
+Task<void> AddTwice(ActorContext& context, std::string first, uint64_t ready_waits) {
+  co_await context.Get<Neighbor>(first).Add(1);
+  for (uint64_t i = 0; i < ready_waits; ++i) co_await Task<void>(kj::READY_NOW);
+  co_await context.Get<Neighbor>("sum").Add(ready_waits);
+}
+
+TEST_P(JournalTest, TheTasksOfARepeatedMethodInterleaveAsBefore) {
+  HostPuppets();
+  for (const std::string shard : {"{s}", "{other}"}) {
+    strings_.task = [&shard](ActorContext& context) -> Task<void> {
+      auto slow = AddTwice(context, shard + "a", 5), quick = AddTwice(context, shard + "b", 1);
+      co_await slow;
+      co_await quick;
+      co_await context.Sleep(absl::Seconds(1));
+    };
+    StartAnew();
+    for (const char* key : {"a", "b"}) ValueOf(shard + key);  // Their answers then come together.
+    EXPECT_EQ(ActThroughAKill("{s}"), "no error") << shard;
+    EXPECT_EQ(ValueOf("sum"), 6u);
+  }
+}
+
+TEST_P(JournalTest, ACallbackDoesNotOvertakeAnEarlierAnswer) {
+  std::string order;
+  strings_.callback = [&](ActorContext&) { order += "callback "; };
+  strings_.task = [&](ActorContext& context) -> Task<void> {
+    auto other = context.Get<Puppet>(context.key() == "caller" ? "callee" : "caller");
+    if (context.key() == "callee") co_return co_await other.CallBack();
+    auto counted = other.Count();
+    auto acted = other.Act();
+    co_await counted;
+    order += "answer ";
+    co_await acted;
+  };
+  HostPuppets();
+  StartAnew();
+  for (int i = 0; i < 2; ++i) cluster_->Await(client_->Get<Puppet>("caller").Act());
+  EXPECT_EQ(order, "answer callback answer callback ");
+}
+
+TEST_P(JournalTest, ANewCongestionDoesNotRefuseWhatARepeatedMethodHasToldBefore) {
+  strings_.task = [](ActorContext& context) -> Task<void> {
+    context.Tell<Neighbor>("sink").Add(1);
+    co_await context.Get<Neighbor>("account").Add(1);
+    co_await context.Sleep(absl::Seconds(5));
+  };
+  HostPuppets();
+  StartAnew();
+  auto payer = client_->Get<Puppet>("payer");
+  while (cluster_->PrimaryOf(payer.id()) == NodeOf("sink"))
+    payer = client_->Get<Puppet>(payer.id().key + "+");
+  auto paying = Begin(payer.Act());
+  log_.take_lasts = absl::Seconds(1);
+  cluster_->Await(At("flooder").TellMany("sink", 50'000));
+  cluster_->Run(absl::Seconds(2));
+  EXPECT_THAT(ErrorOf(client_->Get<Puppet>("new").Act()), ::testing::HasSubstr("too many wait"));
+  cluster_->Kill(cluster_->PrimaryOf(payer.id()));
+  EXPECT_EQ(ErrorOf(kj::mv(paying)), "no error");
 }
 
 TEST_P(JournalTest, AnswersThatTwoPrimariesHaveHeardKeepTheirOrder) {
@@ -106,31 +180,23 @@ TEST_P(JournalTest, ARepeatedMethodReadsWhatItReadBefore) {
 }
 
 // Takes the seat if it is free, and fails otherwise.
-class GuestActor final : public Puppet::Actor {
-  Task<void> Act() override {
-    auto seat = context().Get<Neighbor>("seat");
-    auto with_other_arguments = seat.Look(absl::FormatTime(context().WallNow()));
-    co_await with_other_arguments;
-    const uint64_t taken = co_await seat.Look("");
-    if (taken > 0) co_await Fail("the seat is taken");
-    co_await seat.Add(1);
-    co_await context().Sleep(absl::Seconds(1));
-  }
-  Task<uint64_t> Count() override { co_return 0; }
-  void Save(PuppetState::Builder) const override {}
-  void Load(PuppetState::Reader) override {}
-};
+Task<void> TakeSeat(ActorContext& context) {
+  auto seat = context.Get<Neighbor>("seat");
+  auto with_other_arguments = seat.Look(absl::FormatTime(context.WallNow()));
+  co_await with_other_arguments;
+  const uint64_t taken = co_await seat.Look("");
+  if (taken > 0) co_await Fail("the seat is taken");
+  co_await seat.Add(1);
+  co_await context.Sleep(absl::Seconds(1));
+}
 
 TEST_P(JournalTest, ARepeatedMethodReadsTheSameFromATypeThatItsNodeDoesNotHost) {
-  registry_.Host<GuestActor>({.role = "guests"});
+  strings_.task = TakeSeat;
+  HostPuppets({.role = "guests"});
   auto options = Options();
   options.roles = {{"a", {"default"}}, {"b", {"guests"}}, {"c", {"guests"}}};
   Start({"a", "b", "c"}, options);
-  auto guest = client_->Get<Puppet>("guest");
-  auto taking = Begin(guest.Act());
-  cluster_->Run(absl::Milliseconds(500));
-  cluster_->Kill(cluster_->PrimaryOf(guest.id()));
-  EXPECT_EQ(ErrorOf(kj::mv(taking)), "no error");
+  EXPECT_EQ(ActThroughAKill("guest"), "no error");
   EXPECT_EQ(ValueOf("seat"), 1u);
 }
 
@@ -229,26 +295,35 @@ TEST_P(JournalTest, OldOnesKeepToTheirPartOfTheMemory) {
   EXPECT_TRUE(cluster_->world().log().Contains("no room for old journals"));
 }
 
-// Tells another one to act, which notes the key that a Fetch() would have.
-class FetcherActor final : public Puppet::Actor {
- public:
-  explicit FetcherActor(std::set<Id128>& keys) : keys_(keys) {}
-
- private:
-  Task<void> Act() override {
-    if (context().key() == "teller") context().Tell<Puppet>("told").Act();
-    if (context().key() == "told") keys_.insert(*context().TakeEffectId("url"));
-    co_return;
-  }
-  Task<uint64_t> Count() override { co_return 0; }
-  void Save(PuppetState::Builder) const override {}
-  void Load(PuppetState::Reader) override {}
-  std::set<Id128>& keys_;
-};
+TEST_P(JournalTest, EndsAfterAWeekAlthoughItsShardHasMoved) {
+  Start({"a", "b", "c"});
+  log_.take_adds_to = "account";
+  log_.refusals[1] = INT_MAX;
+  cluster_->Await(At("teller").TellMany("taker", 1));
+  cluster_->Run(absl::Seconds(4));
+  log_ = {};  // The last attempt makes no call, and so leaves the journal behind.
+  ASSERT_TRUE(cluster_->RunUntil([&] { return log_.taken == 1; }));
+  cluster_->RemoveClient("client");
+  const auto steps_after_four_days = [&] {
+    for (const auto& node : cluster_->names()) cluster_->Pause(node);
+    cluster_->Run(absl::Hours(4 * 24));
+    for (const auto& node : cluster_->names()) cluster_->Resume(node);
+    cluster_->Run(absl::Seconds(10));
+    return Logged(Letter::Kind::kStep);
+  };
+  EXPECT_GT(steps_after_four_days(), 0u);
+  cluster_->Kill(NodeOf("taker"));
+  cluster_->Run(absl::Seconds(10));
+  EXPECT_EQ(steps_after_four_days(), 0u);
+}
 
 TEST_P(JournalTest, NewRunsHaveNewNamesAfterEachStartFromTheSameDisk) {
   std::set<Id128> keys;
-  registry_.Host<FetcherActor>([&] { return kj::heap<FetcherActor>(keys); }, {.durable = true});
+  strings_.method = [&keys](ActorContext& context) {
+    if (context.key() == "teller") context.Tell<Puppet>("told").Act();
+    if (context.key() == "told") keys.insert(*context.TakeEffectId("url"));  // As Fetch() does.
+  };
+  HostPuppets({.durable = true});
   Start({"a"});
   SimDisk copy("copy", Random(1));
   for (const std::string client : {"first", "second", "third"}) {

@@ -30,9 +30,9 @@ struct AlarmPart final : ActorPart {
     const int64_t at = std::atoll(Read(kHeadRow).c_str());
     return at == 0 ? WakeTime() : WakeTime{absl::FromUnixMillis(at)};
   }
-  void Wake(absl::Time, std::optional<int64_t>) override {
+  void Wake(absl::Time, std::optional<std::string_view>) override {
     hook("Wake", actor);
-    actor.StartTurn({{1, actor.turn_number()}, 0, [this](ActorBase&) -> kj::Promise<void> {
+    actor.StartTurn({{1, actor.turn_number()}, "", [this](ActorBase&) -> kj::Promise<void> {
                        rows.Write(1, Read(1) + "x");
                        return kj::READY_NOW;
                      }});

@@ -130,6 +130,27 @@ TEST(Overload, BelievesThatACallHasWaitedOnlyAtTheTimeThatItWasGiven) {
   }
 }
 
+TEST(Overload, AfterATakeoverCallsThatHaveWaitedElsewhereFormAQueueOfTheirOwn) {
+  Overload overload;
+  absl::Time now = absl::UnixEpoch();
+  overload.OnSaturated(now);
+  for (int i = 0; i < 2000; ++i) overload.OnTurn(now += absl::Milliseconds(5));
+  auto away_ms = [&, actor = uint64_t{0}](wire::Patience claim) mutable {
+    const InboundCall call(CallHeader{.actor = {++actor, "x"}, .patience = claim}, Payload(),
+                           now + absl::Minutes(1), [](CallOutcome&&) {});
+    return absl::ToDoubleMilliseconds(
+        overload.Judge(now, call, 200, absl::Seconds(30)).value_or(absl::Duration()));
+  };
+  using enum wire::Patience;
+  overload.OnTakeover(now);
+  EXPECT_EQ(away_ms(HAS_WAITED), 0);
+  for (int i = 1; i < 100; ++i) away_ms(HAS_WAITED);
+  EXPECT_NEAR(away_ms(HAS_WAITED), 450, 10);
+  EXPECT_NEAR(away_ms(WILL_WAIT), 1450, 10);
+  now += absl::Minutes(1);
+  EXPECT_NEAR(away_ms(HAS_WAITED), 950, 10);
+}
+
 INSTANTIATE_TEST_SUITE_P(Seeds, OverloadByLettersTest, ::testing::ValuesIn(SeedsOr(1, 1)));
 INSTANTIATE_TEST_SUITE_P(Seeds, OverloadTest, ::testing::ValuesIn(SeedsOr(1, 1)));
 

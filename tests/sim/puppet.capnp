@@ -9,5 +9,8 @@ interface Puppet $Troupe.actor(state = "PuppetState") {
   act @0 () -> ();
   count @1 () -> (calls :UInt64);
   # count() returns how often both methods have run.
+  callBack @2 () -> () $Troupe.reentrant;
+  take @3 (ref :Puppet) -> ();
+  read @4 () -> () $Troupe.readOnly;
 }
 struct PuppetState { calls @0 :UInt64; }

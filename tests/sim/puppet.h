@@ -10,12 +10,17 @@ namespace troupe {
 // Must outlive the cluster.
 struct PuppetStrings {
   using Code = std::function<void(ActorContext&)>;
+  using Work = std::function<Task<void>(ActorContext&)>;
   Code on_activate = [](ActorContext&) {};
   Code method = [](ActorContext&) {};  // Of act().
-  int activations = 0;                 // Those that have succeeded.
+  Work task = nullptr;                 // If set, act() awaits it after `method`.
+  Work read = [](ActorContext&) -> Task<void> { co_return; };
+  Work on_deactivate = [](ActorContext&) -> Task<void> { co_return; };
+  Code callback = [](ActorContext&) {};
+  int activations = 0;  // Those that have succeeded.
 };
 
-class PuppetActor final : public Puppet::Actor {
+class PuppetActor : public Puppet::Actor {
  public:
   explicit PuppetActor(PuppetStrings& strings) : strings_(strings) {}
 
@@ -25,13 +30,16 @@ class PuppetActor final : public Puppet::Actor {
     ++strings_.activations;
     co_return;
   }
-  Task<void> OnDeactivate() override { co_return; }
+  Task<void> OnDeactivate() override { return strings_.on_deactivate(context()); }
   Task<void> Act() override {
     ++calls_;
     strings_.method(context());
-    co_return;
+    if (strings_.task) co_await strings_.task(context());
   }
   Task<uint64_t> Count() override { co_return ++calls_; }
+  Task<void> CallBack() override { co_return strings_.callback(context()); }
+  Task<void> Take(Puppet::Ref) override { co_return; }
+  Task<void> Read() override { return strings_.read(context()); }
   void Save(PuppetState::Builder out) const override { out.setCalls(calls_); }
   void Load(PuppetState::Reader in) override { calls_ = in.getCalls(); }
 

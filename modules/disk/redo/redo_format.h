@@ -19,7 +19,7 @@
 
 namespace troupe {
 
-inline constexpr uint64_t kRedoFormat = 2;
+inline constexpr uint64_t kRedoFormat = 3;
 
 struct RedoBlockHead {
   enum class Kind : uint64_t {

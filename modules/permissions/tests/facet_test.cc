@@ -2,6 +2,7 @@
 #include "cluster_fixture.h"
 #include "exported_actors.h"
 #include "kiosk.h"
+#include "puppet.h"
 #include "troupe/actors/names/ticket_key.h"
 #include "troupe/fetch/web_client.h"
 #include "troupe/permissions/authorization.h"
@@ -73,6 +74,42 @@ TEST_P(FacetTest, WorksInARestoredCluster) {
   Start({"p", "q"}, {.seed = GetParam() + 1000});
   actors.PutInto(*cluster_, *client_);
   EXPECT_EQ(Error(Kiosk::Ref(AnyRef(client_->Origin(), view, {})).Look()), "no error");
+}
+
+TEST_P(FacetTest, ARepeatedMethodHandsOutTheSameRef) {
+  std::vector<ActorId> refs;
+  PuppetStrings strings{.task = [&refs](ActorContext& context) -> Task<void> {
+    const auto ref = Narrow<Puppet>(context, {"count"});
+    refs.push_back(ref.id());
+    co_await context.Get<Puppet>("holder").Take(ref);
+    co_await context.Sleep(absl::Seconds(1));
+  }};
+  registry_.Host<PuppetActor>([&] { return kj::heap<PuppetActor>(strings); });
+  Start({"a", "b", "c"});
+  KJ_DEFER(cluster_ = nullptr);
+  auto giver = client_->Get<Puppet>("giver");
+  auto giving = giver.Act();
+  cluster_->Run(absl::Milliseconds(500));
+  cluster_->Kill(cluster_->PrimaryOf(giver.id()));
+  EXPECT_EQ(ErrorOf(kj::mv(giving)), "no error");
+  EXPECT_EQ(Error(Puppet::Ref(AnyRef(client_->Origin(), refs.at(0), {})).Count()), "no error");
+  cluster_->Await(giver.Act());
+  EXPECT_NE(refs.at(2), refs[0]);
+}
+
+TEST_P(FacetTest, EachAttemptOfAToldCallMakesAnotherRef) {
+  std::set<ActorId> refs;
+  PuppetStrings strings{.method = [&refs](ActorContext& context) {
+    if (context.key() == "teller") return context.Tell<Puppet>("giver").Act();
+    refs.insert(Narrow<Puppet>(context, {"count"}).id());
+    kj::throwFatalException(Overloaded("not now"));
+  }};
+  registry_.Host<PuppetActor>([&] { return kj::heap<PuppetActor>(strings); });
+  Start({"a"});
+  KJ_DEFER(cluster_ = nullptr);
+  cluster_->Await(client_->Get<Puppet>("teller").Act());
+  cluster_->Run(absl::Seconds(1));
+  EXPECT_GT(refs.size(), 1u);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, FacetTest, ::testing::Range<uint64_t>(1, 6));

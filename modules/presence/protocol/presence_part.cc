@@ -65,7 +65,7 @@ class PresencePart final : public DeepPart {
   const char* NameOfCalls() const override { return "a user's presence"; }
   void BetweenTurns() override;
   WakeTime NextWake() const override { return Book().NextWake(); }
-  void Wake(absl::Time, std::optional<int64_t>) override;
+  void Wake(absl::Time, std::optional<std::string_view>) override;
   void OnTurnEnd(Changes changes) override;
   bool TakesFailure(const kj::Exception& failure) override;
   Names names() const override { return {"a join or leave", "OnJoin or OnLeave"}; }
@@ -147,7 +147,7 @@ void PresencePart::BetweenTurns() {
 }
 
 // A turn that a failover has cut short is still that of the first event.
-void PresencePart::Wake(absl::Time, std::optional<int64_t>) {
+void PresencePart::Wake(absl::Time, std::optional<std::string_view>) {
   event_ = {};
   BookNow().AgeSome();
   const std::string* user = Book().NextEvent();
@@ -155,7 +155,7 @@ void PresencePart::Wake(absl::Time, std::optional<int64_t>) {
   const Guest guest = Book().Find(*user);
   actor_.Commit();
   event_ = {guest.user, !guest.present};
-  actor_.StartTurn({{Book().head().nonce, guest.event}, 0, [this](ActorBase& object) {
+  actor_.StartTurn({{Book().head().nonce, guest.event}, "", [this](ActorBase& object) {
                       return RunEvent(object);
                     }});
 }

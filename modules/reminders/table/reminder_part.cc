@@ -7,10 +7,35 @@
 #include "troupe/actors/activation/actor_parts.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/reminders/table/reminder_table.h"
+#include "troupe/rpc/flat_bytes.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
 namespace {
+
+// Begins the note of a turn. The name of its reminder follows.
+struct FiringNote {
+  int64_t due_ns;
+  uint64_t missed;
+  int64_t since_ns;
+  uint64_t set_by;
+};
+
+std::string NoteOf(const ReminderTable::Firing& firing) {
+  const auto& [told, since, set_by] = firing;
+  std::string note;
+  AppendFlat(FiringNote{absl::ToUnixNanos(told.due), told.missed, absl::ToUnixNanos(since), set_by},
+             note);
+  return note + told.name;
+}
+
+std::optional<ReminderTable::Firing> FiringOf(std::string_view note) {
+  FiringNote head;
+  if (!TakeFlat(note, head)) return std::nullopt;
+  return {{{std::string(note), absl::FromUnixNanos(head.due_ns), head.missed},
+           absl::FromUnixNanos(head.since_ns),
+           head.set_by}};
+}
 
 class ReminderPart final : public ActorPart {
  public:
@@ -28,7 +53,7 @@ class ReminderPart final : public ActorPart {
 
  private:
   WakeTime NextWake() const override { return row_.Get().NextWake(); }
-  void Wake(absl::Time now, std::optional<int64_t> cut) override;
+  void Wake(absl::Time now, std::optional<std::string_view> cut) override;
   void OnTurnEnd(Changes changes) override;
   Names names() const override { return {"a reminder", "OnReminder"}; }
 
@@ -61,9 +86,7 @@ void ReminderPart::Set(std::string_view name, const ReminderOptions& options) {
   const Reminder* present = row_.Get().Find(name);
   if (present != nullptr && present->every == options.every &&
       present->catch_up == options.catch_up) {
-    // Setting the same reminder again, for example in OnActivate(), must change nothing. Otherwise,
-    // if the reminder's turn ran again after a failover, the turn would get another id, and its
-    // calls would not be recognized as repeats.
+    // Setting the same reminder again, for example in OnActivate(), must change nothing.
     if (!options.at && !options.after) return;
     if (options.at == present->due && !(served_ && served_->told.name == name)) return;
   }
@@ -77,20 +100,15 @@ void ReminderPart::Set(std::string_view name, const ReminderOptions& options) {
   });
 }
 
-void ReminderPart::Wake(absl::Time now, std::optional<int64_t> cut) {
-  if (cut && !NextWake().never()) {
-    // OnReminder() must get the same argument as before the failover, because the calls of the turn
-    // may depend on it.
-    now = std::max(absl::FromUnixNanos(*cut), NextWake().at);
-  } else if (Change(
-                 [&](ReminderTable& table) { return table.TurnBack(now, actor_.turn_number()); })) {
+void ReminderPart::Wake(absl::Time now, std::optional<std::string_view> cut) {
+  if (!cut) {
     // The copies must have the corrected times before OnReminder() runs, because the due time is
     // part of the id of its turn.
-    return actor_.Commit();
-  } else if (Change([now](ReminderTable& table) { return table.SkipMissed(now); })) {
-    actor_.Commit();
+    if (Change([&](ReminderTable& table) { return table.TurnBack(now, actor_.turn_number()); }))
+      return actor_.Commit();
+    if (Change([now](ReminderTable& table) { return table.SkipMissed(now); })) actor_.Commit();
   }
-  served_ = row_.Get().Due(now);
+  served_ = cut ? FiringOf(*cut) : row_.Get().Due(now);
   if (!served_) return;
   if (AdvancesEarly()) {
     Advance();
@@ -105,7 +123,7 @@ void ReminderPart::Wake(absl::Time now, std::optional<int64_t> cut) {
   const Id128 id{SipHash24(served_->set_by, told,
                            {reinterpret_cast<const unsigned char*>(name.data()), name.size()}),
                  static_cast<uint64_t>(absl::ToUnixNanos(served_->since))};
-  actor_.StartTurn({id, absl::ToUnixNanos(now), [due = served_->told](ActorBase& object) {
+  actor_.StartTurn({id, NoteOf(*served_), [due = served_->told](ActorBase& object) {
                       return Reminded::Remind(object, due);
                     }});
 }

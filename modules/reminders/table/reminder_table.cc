@@ -177,8 +177,7 @@ std::optional<ReminderTable::Firing> ReminderTable::Due(absl::Time now) const {
   if (first.catch_up == CatchUp::kAll && late >= kCatchUpMax) passed_over = late + 1 - kCatchUpMax;
   return Firing{{first.name, After(first, passed_over), first.skipped + passed_over},
                 first.due,
-                first.set_by,
-                now};
+                first.set_by};
 }
 
 bool ReminderTable::SkipMissed(absl::Time now) {

@@ -69,7 +69,6 @@ class ReminderTable {
     // to OnReminder(), if missed due times are skipped.
     absl::Time since;
     uint64_t set_by = 0;
-    absl::Time at;  // The argument `now` of Due().
   };
   std::optional<Firing> Due(absl::Time now) const;
   // For reminders with CatchUp::kSkip: skips due times that were missed. Returns true if something

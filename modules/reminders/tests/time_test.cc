@@ -4,6 +4,7 @@
 #include "clerk_fixture.h"
 #include "exported_actors.h"
 #include "mutating.h"
+#include "puppet.h"
 #include "reminded_clerk.h"
 #include "seeds.h"
 #include "troupe/actors/replication/actor_store.h"
@@ -437,6 +438,46 @@ TEST_P(TimeTest, AnErasedActorThatCallsOthersIsNotTakenForItsPast) {
     cluster_->Run(round == 0 ? absl::Seconds(1) : absl::Minutes(13));
   }
   EXPECT_EQ(Get("x"), 9u);
+}
+
+// Its reminder lets another puppet count, and lasts a second.
+class BillerActor final : public PuppetActor, public Reminded {
+ public:
+  BillerActor(PuppetStrings& strings, std::vector<std::string>& ended)
+      : PuppetActor(strings), ended_(ended) {}
+
+ private:
+  Task<void> OnReminder(const DueReminder& reminder) override {
+    const uint64_t count = co_await context().Get<Puppet>("bank").Count();
+    co_await context().Sleep(absl::Seconds(1));
+    ended_.push_back(absl::StrCat(reminder.name, " ", count));
+  }
+  std::vector<std::string>& ended_;
+};
+
+TEST_P(TimeTest, AnInterruptedReminderGoesOnWhateverBecomesOfTheTableUnlessItsActorIsErased) {
+  PuppetStrings strings{.method = [](ActorContext& context) {
+    SetReminder(context, "bill", {.after = absl::Milliseconds(10)});
+    SetReminder(context, "expire", {.after = absl::Hours(24)});
+  }};
+  std::vector<std::string> ended;
+  registry_.Host<BillerActor>([&] { return kj::heap<BillerActor>(strings, ended); });
+  for (const std::string how : {"set", "cancel", "erase"}) {
+    Start({"a", "b", "c"});
+    KJ_DEFER(cluster_ = nullptr);
+    auto biller = client_->Get<Puppet>("biller");
+    cluster_->Await(biller.Act());
+    cluster_->Run(absl::Milliseconds(500));
+    strings.on_activate = [how, done = false](ActorContext& context) mutable {
+      if (context.key() != "biller" || std::exchange(done, true)) return;
+      if (how == "set") SetReminder(context, "bill", {.after = absl::Hours(1)});
+      if (how == "cancel") CancelReminder(context, "bill");
+      if (how == "erase") context.Erase();
+    };
+    cluster_->Kill(cluster_->PrimaryOf(biller.id()));
+    cluster_->Run(absl::Seconds(5));
+    EXPECT_EQ(std::exchange(ended, {}), std::vector<std::string>(how != "erase", "bill 1")) << how;
+  }
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, TimeTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 3))));

@@ -2,7 +2,6 @@
 // two of them need the same actor.
 #include "troupe/transactions/transaction.h"
 #include "puppet.h"
-#include "puppet.troupe.h"
 #include "purse_fixture.h"
 #include "seeds.h"
 #include "troupe/actors/names/child_key.h"
@@ -324,35 +323,26 @@ TEST_P(TransactionTest, ThatTakesLongerThanItsLimitIsUndoneAndRunsAgain) {
   EXPECT_EQ(Balance("p1"), kMoney + 10);
 }
 
-// The transaction's own calls are accepted, however many other calls wait for the actor.
 // Tries to add 1 to p0, and notes whether it has. It has another deadline when it runs again.
 struct Errand {
   std::vector<absl::Duration> deadlines;
   std::vector<bool> committed = {};
-};
-class RunnerActor final : public Puppet::Actor {
- public:
-  explicit RunnerActor(Errand& errand) : errand_(errand) {}
 
- private:
   static Task<void> Body(Transaction& tx) { co_await tx.Get<Purse>("p0").Deposit(1); }
-  Task<void> Act() override {
-    auto added = Transact(context(), [](Transaction& tx) { return Body(tx); },
-                          {.deadline = errand_.deadlines.at(errand_.committed.size())});
+  Task<void> operator()(ActorContext& context) {
+    auto added = Transact(context, [](Transaction& tx) { return Body(tx); },
+                          {.deadline = deadlines.at(committed.size())});
     const auto outcome = co_await Settled(added);
-    co_await context().Get<Purse>("witness").Deposit(1);
-    errand_.committed.push_back(outcome.ok());
-    co_await context().Sleep(absl::Seconds(1));
+    co_await context.Get<Purse>("witness").Deposit(1);
+    committed.push_back(outcome.ok());
+    co_await context.Sleep(absl::Seconds(1));
   }
-  Task<uint64_t> Count() override { co_return 0; }
-  void Save(PuppetState::Builder) const override {}
-  void Load(PuppetState::Reader) override {}
-  Errand& errand_;
 };
 
 TEST_P(TransactionTest, OfARepeatedMethodEndsAsBeforeWhateverTimeIsLeft) {
   Errand errand;
-  registry_.Host<RunnerActor>([&] { return kj::heap<RunnerActor>(errand); });
+  PuppetStrings strings{.task = std::ref(errand)};
+  registry_.Host<PuppetActor>([&] { return kj::heap<PuppetActor>(strings); });
   for (const bool commits : {true, false}) {
     errand = {{absl::Seconds(20), absl::Milliseconds(300)}};
     if (!commits) std::ranges::reverse(errand.deadlines);
@@ -399,6 +389,7 @@ TEST_P(TransactionTest, BesideACallbackKeepsItsStepsInTheJournalOfItsMethod) {
   EXPECT_EQ(Balance("p1"), kMoney + 1);
 }
 
+// The transaction's own calls are accepted, however many other calls wait for the actor.
 TEST_P(TransactionTest, ItsOwnCallsFindRoomInAFullMailbox) {
   Start({"a", "b", "c"});
   Fund();

@@ -56,7 +56,7 @@ class WatchPart final : public DeepPart {
   WakeTime NextWake() const override {
     return row_.Get().HasDue() ? WakeTime::AtOnce() : WakeTime();
   }
-  void Wake(absl::Time, std::optional<int64_t>) override;
+  void Wake(absl::Time, std::optional<std::string_view> cut) override;
   void OnTurnEnd(Changes changes) override;
   Names names() const override { return {"a notice", "OnNotice"}; }
   void OnErase() override;
@@ -240,8 +240,9 @@ void WatchPart::BetweenTurns() {
   }
 }
 
-void WatchPart::Wake(absl::Time, std::optional<int64_t>) {
-  const Watched* due = row_.Get().FindDue();
+void WatchPart::Wake(absl::Time, std::optional<std::string_view> cut) {
+  const WatchTable watches = cut ? WatchTable::Decode(std::string(*cut)) : row_.Get();
+  const Watched* due = watches.FindDue();
   if (due == nullptr) return;
   Notice notice{.who = {}, .node = "", .why = *due->ended, .text = due->text};
   if (due->is_node()) {
@@ -254,7 +255,8 @@ void WatchPart::Wake(absl::Time, std::optional<int64_t>) {
     Change([this](WatchTable& table) { table.Remove(*served_); });
     actor_.Commit();
   }
-  actor_.StartTurn({*served_, 0, [notice = std::move(notice)](ActorBase& object) {
+  const WatchTable alone(std::make_shared<WatchLists>(WatchLists{{*due}, {}}));
+  actor_.StartTurn({*served_, alone.Encode(), [notice = std::move(notice)](ActorBase& object) {
                       return Watching::Notify(object, notice);
                     }});
 }

@@ -23,6 +23,7 @@ struct GuardOffice {
   std::set<std::string> watches_again;
   std::set<std::string> erased_as_they_go;  // Guards that erase themselves in OnDeactivate().
   bool holds = false;
+  absl::Duration notice_lasts;
   bool counts_elsewhere = false;  // For each notice, a guard adds one to the Counter with its key.
 };
 
@@ -49,6 +50,7 @@ class GuardActor final : public Guard::Actor, public Watching {
       auto added = request.send();
       auto answer = co_await added;
     }
+    if (office_.notice_lasts > absl::ZeroDuration()) co_await context().Sleep(office_.notice_lasts);
     if (office_.watches_again.contains(Key())) {
       if (notice.who) WatchActor(context(), notice.who);
       if (!notice.who) troupe::WatchNode(context(), notice.node);

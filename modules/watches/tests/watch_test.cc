@@ -6,6 +6,7 @@
 #include "exported_actors.h"
 #include "guard.h"
 #include "mutating.h"
+#include "puppet.h"
 #include "seeds.h"
 #include "troupe/actors/calls/part_method.h"
 #include "troupe/actors/names/shard_of.h"
@@ -544,6 +545,56 @@ TEST_P(WatchTest, AClientCannotChooseTheFlagsOfAMethod) {
                                           EmptyResults(), {});
     EXPECT_THAT(ErrorOf(called.ignoreResult()), ::testing::HasSubstr("there is no method"));
   }
+}
+
+TEST_P(WatchTest, AnInterruptedNoticeRunsBeforeNewOnes) {
+  Host();
+  office_.counts_elsewhere = true;
+  office_.notice_lasts = absl::Seconds(1);
+  Start({"a", "b", "c"});
+  const std::string node = cluster_->PrimaryOf(IdOf("w"));
+  Watch("w", {"x"});
+  cluster_->Await(At("w").WatchNode(node));
+  cluster_->Await(At("x").Erase());
+  cluster_->Run(absl::Milliseconds(500));
+  cluster_->Kill(node);
+  ASSERT_TRUE(Hears("w", 2));
+  EXPECT_THAT(Notices("w"), ElementsAre(HasSubstr(" x: "), HasSubstr("node " + node)));
+}
+
+class WatchingPuppet final : public PuppetActor, public Watching {
+ public:
+  WatchingPuppet(PuppetStrings& strings, bool& noticed) : PuppetActor(strings), noticed_(noticed) {}
+
+ private:
+  Task<void> OnNotice(const Notice&) override {
+    noticed_ = true;
+    co_return;
+  }
+  bool& noticed_;
+};
+
+TEST_P(WatchTest, ANoticeThatIsDueWhenAnObjectEndsInAMoveRunsIfThatIsGivenUp) {
+  bool noticed = false;
+  PuppetStrings strings;
+  strings.task = [](ActorContext& actor) -> Task<void> {
+    if (actor.key() == "x") co_return actor.Erase();
+    if (actor.key() == "{s}busy") co_return co_await actor.Sleep(absl::Seconds(15));
+    WatchActor(actor, actor.Get<Puppet>("x"));
+    actor.Deactivate();
+  };
+  // It ends within the 300 ms for which the shard stays closed.
+  strings.on_deactivate = [](ActorContext& actor) { return actor.Sleep(absl::Milliseconds(250)); };
+  registry_.Host<WatchingPuppet>([&] { return kj::heap<WatchingPuppet>(strings, noticed); });
+  Start({"a", "b", "c"});
+  KJ_DEFER(cluster_ = nullptr);
+  auto busy = client_->Get<Puppet>("{s}busy").Act();
+  for (const char* key : {"{s}w", "x"}) {
+    cluster_->Await(client_->Get<Puppet>(key).Act());
+    cluster_->Run(absl::Milliseconds(20));
+  }
+  cluster_->Leave(cluster_->PrimaryOf({capnp::typeId<Puppet>(), "{s}w"}));
+  EXPECT_TRUE(cluster_->RunUntil([&] { return noticed; }, absl::Seconds(5)));
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, WatchTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 3))));

@@ -22,7 +22,7 @@ WakeTime WorkflowPart::NextWake() const {
   return at == kNever ? WakeTime() : WakeTime{absl::FromUnixNanos(at)};
 }
 
-void WorkflowPart::Wake(absl::Time now, std::optional<int64_t>) {
+void WorkflowPart::Wake(absl::Time now, std::optional<std::string_view>) {
   turn_.reset();
   const auto [at, id] = histories.FirstDue();
   if (at > absl::ToUnixNanos(now)) return;
@@ -36,7 +36,7 @@ void WorkflowPart::Wake(absl::Time now, std::optional<int64_t>) {
   turn_ = id;
   Review(id);
   actor.StartTurn(
-      {{record.run.hi + record.heard, record.run.lo}, 0, [this, &execution](ActorBase& object) {
+      {{record.run.hi + record.heard, record.run.lo}, "", [this, &execution](ActorBase& object) {
          return execution.Advance(object.Unwrapped(), kept).AsPromise();
        }});
 }

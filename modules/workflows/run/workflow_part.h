@@ -24,7 +24,7 @@ class WorkflowPart final : public DeepPart, private Execution::Owner {
 
  private:
   WakeTime NextWake() const override;
-  void Wake(absl::Time now, std::optional<int64_t> cut) override;
+  void Wake(absl::Time now, std::optional<std::string_view> cut) override;
   void OnTurnEnd(Changes changes) override;
   bool TakesFailure(const kj::Exception& failure) override;
   void BetweenTurns() override;
