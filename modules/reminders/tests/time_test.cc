@@ -45,11 +45,12 @@ class TimeTest : public ClerkFixture {
   // reminders the actors are deactivated. Returns the number of errors: due times for which the
   // reminder did not run exactly once, actors whose calls to another actor did not take effect
   // exactly once, and copies that differ.
-  uint64_t WrongThroughKills(const ReplicaMutations& mutations, uint64_t asks = 60) {
+  uint64_t WrongThroughKills(const ReplicaMutations& mutations) {
     constexpr int kClerks = 24;
-    // Each OnReminder() makes `asks` calls to a counter. This takes long enough that each kill
-    // interrupts some OnReminder().
-    office_.reminder_asks = asks;
+    // Each OnReminder() sleeps, and then calls a counter. Kills must interrupt both, because the
+    // copies know of a turn only from its first call on.
+    office_.reminders_take = absl::Milliseconds(100);
+    office_.reminder_asks = 60;
     HostClerks({.idle_timeout = absl::Milliseconds(200)});
     auto options = Options();
     options.node.replica.mutations = &mutations;
@@ -242,7 +243,7 @@ TEST_P(TimeTest, AReminderThatGoesOnOutsideTheBatchOfItsTurnIsFoundOut) {
   REQUIRE_MUTATIONS();
   ReplicaMutations outside;
   outside.reminder_outside_batch = true;
-  EXPECT_GT(WrongThroughKills(outside, 200), 0u);
+  EXPECT_GT(WrongThroughKills(outside), 0u);
 }
 
 TEST_P(TimeTest, WhatWasMissedIsMadeUpForAsTheReminderSays) {
