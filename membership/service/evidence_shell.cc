@@ -262,14 +262,15 @@ void EvidenceShell::LookAround(const std::string& suspect) {
   if (now - looked_around_ < 2 * interval || gossip_.swim().health() > kHealthMax) return;
   if (!owner_.Coordinates()) return;
   looked_around_ = now;
-  std::vector<NodeEntry> unheard;
-  for (const NodeEntry& node : maps_.map()->nodes) {
+  const SharedMap map = maps_.map();
+  std::vector<const NodeEntry*> unheard;
+  for (const NodeEntry& node : map->nodes) {
     if (node.name == suspect || Current(node.name, node.boot) == 0) continue;
-    if (now - LastSign(node.name) > interval) unheard.push_back(node);
+    if (now - LastSign(node.name) > interval) unheard.push_back(&node);
   }
-  std::ranges::stable_sort(unheard, {}, [this](const auto& one) { return LastSign(one.name); });
+  std::ranges::stable_sort(unheard, {}, [this](const auto* one) { return LastSign(one->name); });
   if (unheard.size() > kLookAroundMax) unheard.resize(kLookAroundMax);
-  for (const NodeEntry& node : unheard) Probe(node.name, node.nonce);
+  for (const NodeEntry* node : unheard) Probe(node->name, node->nonce);
 }
 
 void EvidenceShell::OnAlive(const std::string& node, const Id128& nonce) {
