@@ -13,7 +13,8 @@ troupe_precompiled_headers(troupe_precompiled_test ${PROJECT_SOURCE_DIR}/tools/c
 target_link_libraries(troupe_precompiled_test PRIVATE GTest::gmock)
 # Compiling the tests takes most of a build's time. Tests compile a third faster with -Og than with
 # -O2. They run just as fast, because the libraries that they call are compiled with -O2.
-set(TROUPE_TEST_OPTIONS $<$<CONFIG:Release>:-Og>)
+set(TROUPE_TEST_OPTIONS -Og ${TROUPE_IMPLIED_OPTIONS})
+list(TRANSFORM TROUPE_TEST_OPTIONS REPLACE ".+" "$<$<CONFIG:Release>:\\0>")
 target_compile_options(troupe_precompiled_test PRIVATE ${TROUPE_TEST_OPTIONS})
 
 # Simulations allocate and free many small objects, which jemalloc does faster than the C library.

@@ -71,10 +71,10 @@ endfunction()
 # two flags that -O2 implies on x86.
 include(CheckCXXCompilerFlag)
 check_cxx_compiler_flag(-munroll-only-small-loops TROUPE_UNROLLS_SMALL_LOOPS)
-set(TROUPE_COLD_OPTIONS -O1)
 if(TROUPE_UNROLLS_SMALL_LOOPS)
-  list(APPEND TROUPE_COLD_OPTIONS -munroll-only-small-loops -mvzeroupper)
+  set(TROUPE_IMPLIED_OPTIONS -munroll-only-small-loops -mvzeroupper)
 endif()
+set(TROUPE_COLD_OPTIONS -O1 ${TROUPE_IMPLIED_OPTIONS})
 
 # Lets a large `target` join the sources of each folder, so that their templates are compiled once.
 # Further arguments name folders whose code no call passes. -O1 compiles them in 60 % of the time.
