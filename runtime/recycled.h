@@ -40,7 +40,7 @@ class Recycled {
 
  private:
   static constexpr size_t kStepBytes = 32;
-  static constexpr size_t kSizes = 128;  // A coroutine takes about 400 bytes for each co_await.
+  static constexpr size_t kSizes = 128;  // Coroutines with many variables take kilobytes.
 
   struct Block {
     Block* next;

@@ -5,14 +5,26 @@
 
 namespace troupe::internal {
 
-AwaitedNode::AwaitedNode(OwnPromiseNode node, kj::_::ExceptionOrValue& result)
-    : node_(kj::mv(node)), result_(result) {
+AwaitedNode::AwaitedNode(TaskFrameBase& frame, OwnPromiseNode node)
+    : frame_(frame), node_(kj::mv(node)) {
   node_->setSelfPointer(&node_);
 }
 
-void AwaitedNode::Wait(TaskFrameBase& frame) noexcept {
-  frame.Await(*this);
-  node_->onReady(&frame);
+AwaitedNode::~AwaitedNode() noexcept {}
+
+void AwaitedNode::await_suspend(std::coroutine_handle<>) noexcept {
+  frame_.Await(*this);
+  node_->onReady(&frame_);
+}
+
+void AwaitedNode::TakeResultInto(kj::_::ExceptionOrValue& result) noexcept {
+  TakeResultOf(node_, result);
+  KJ_IF_MAYBE (e, result.exception) error_ = std::make_unique<kj::Exception>(kj::mv(*e));
+}
+
+void AwaitedNode::ThrowError() {
+  ThrowIfDeclared(*error_);
+  kj::throwFatalException(kj::mv(*error_));
 }
 
 void TakeResultOf(OwnPromiseNode& node, kj::_::ExceptionOrValue& result) noexcept {

@@ -248,7 +248,7 @@ inline Task<void> internal::TaskFrame<void>::get_return_object() {
 
 // `co_await Fail("sold out")` ends the task with this error. The code after it does not run.
 inline internal::TaskFailure Fail(kj::Exception&& exception) {
-  return internal::TaskFailure{kj::mv(exception)};
+  return internal::TaskFailure{std::make_unique<kj::Exception>(kj::mv(exception))};
 }
 // The type of the error tells the caller what to do. FAILED: report the error. OVERLOADED: retry
 // later. DISCONNECTED: retry elsewhere. UNIMPLEMENTED: give up.

@@ -10,6 +10,7 @@
 #pragma once
 
 #include <coroutine>
+#include <memory>
 #include <type_traits>
 #include <utility>
 
@@ -39,7 +40,7 @@ struct SettledPromise {
 };
 
 struct [[nodiscard]] TaskFailure {
-  kj::Exception exception;
+  std::unique_ptr<kj::Exception> exception;
   ~TaskFailure() noexcept {}
 };
 
@@ -48,22 +49,28 @@ class TaskFrameBase;
 // Also destroys the ready `node`, so that all it holds is released before its waiter goes on.
 void TakeResultOf(OwnPromiseNode& node, kj::_::ExceptionOrValue& result) noexcept;
 
-// The awaited promise and a reference to the place for its result. Lives in the coroutine's frame
-// during the wait.
+// The awaited promise, and then its error. A coroutine's frame has one for each co_await, so the
+// error, which takes 400 bytes, is on the heap.
 class AwaitedNode {
  public:
-  AwaitedNode(OwnPromiseNode node, kj::_::ExceptionOrValue& result);
-  AwaitedNode(const AwaitedNode&) = delete;
-  AwaitedNode& operator=(const AwaitedNode&) = delete;
-  ~AwaitedNode() noexcept {}
+  AwaitedNode(TaskFrameBase& frame, OwnPromiseNode node);
+  KJ_DISALLOW_COPY(AwaitedNode);
 
-  void Wait(TaskFrameBase& frame) noexcept;
-  void TakeResult() noexcept { TakeResultOf(node_, result_); }
+  bool await_ready() const noexcept { return false; }
+  void await_suspend(std::coroutine_handle<>) noexcept;
+  virtual void TakeResult() noexcept = 0;
   void Trace(kj::_::TraceBuilder& builder, bool stop_at_next_event);
 
+ protected:
+  ~AwaitedNode() noexcept;
+  void TakeResultInto(kj::_::ExceptionOrValue& result) noexcept;  // Moves its error to error_.
+  [[noreturn]] void ThrowError();
+
+  std::unique_ptr<kj::Exception> error_;
+
  private:
+  TaskFrameBase& frame_;
   OwnPromiseNode node_;
-  kj::_::ExceptionOrValue& result_;
 };
 
 class TaskFrameBase : public FrameNode, public FrameEvent, public Recycled {
@@ -108,54 +115,61 @@ class TaskFrameBase : public FrameNode, public FrameEvent, public Recycled {
   bool dropped_while_running_ = false;
 };
 
-// Base of Awaiter and SettledAwaiter: waits for `node` and stores its outcome in result_.
+// Adds the value. It must be in the frame: if one expression has two co_await, g++ calls
+// await_resume() of the first only after the second wait.
 template <typename T>
-class AwaiterBase {
+class AwaiterBase : public AwaitedNode {
  public:
-  AwaiterBase(TaskFrameBase& frame, OwnPromiseNode node)
-      : frame_(frame), awaited_(kj::mv(node), result_) {}
-  ~AwaiterBase() noexcept {}
-
-  bool await_ready() const noexcept { return false; }
-  void await_suspend(std::coroutine_handle<>) noexcept { awaited_.Wait(frame_); }
+  using AwaitedNode::AwaitedNode;
 
  protected:
-  kj::_::ExceptionOr<kj::_::FixVoid<T>> result_;
+  using Result = kj::_::ExceptionOr<kj::_::FixVoid<T>>;
+  ~AwaiterBase() noexcept {}
+
+  decltype(Result::value) value_;
 
  private:
-  TaskFrameBase& frame_;
-  AwaitedNode awaited_;
-};
-
-template <typename T>
-class Awaiter : public AwaiterBase<T> {
- public:
-  using AwaiterBase<T>::AwaiterBase;
-  T await_resume() {
-    KJ_IF_MAYBE (e, this->result_.exception) ThrowIfDeclared(*e);
-    return kj::_::convertToReturn(kj::mv(this->result_));
+  void TakeResult() noexcept final {
+    Result result;
+    TakeResultInto(result);
+    value_ = kj::mv(result.value);
   }
 };
 
 template <typename T>
-class SettledAwaiter : public AwaiterBase<T> {
+class Awaiter final : public AwaiterBase<T> {
  public:
   using AwaiterBase<T>::AwaiterBase;
-  Outcome<T> await_resume() { return Outcome<T>(kj::mv(this->result_)); }
+  T await_resume() {
+    if (this->error_ != nullptr) this->ThrowError();
+    return kj::_::returnMaybeVoid(kj::mv(*kj::_::readMaybe(this->value_)));
+  }
+};
+
+template <typename T>
+class SettledAwaiter final : public AwaiterBase<T> {
+ public:
+  using AwaiterBase<T>::AwaiterBase;
+  Outcome<T> await_resume() {
+    typename AwaiterBase<T>::Result result;
+    if (this->error_ != nullptr) result.exception = kj::mv(*this->error_);
+    result.value = kj::mv(this->value_);
+    return Outcome<T>(kj::mv(result));
+  }
 };
 
 class FailureAwaiter {
  public:
-  FailureAwaiter(TaskFrameBase& frame, kj::Exception&& exception)
+  FailureAwaiter(TaskFrameBase& frame, std::unique_ptr<kj::Exception> exception)
       : frame_(frame), exception_(kj::mv(exception)) {}
   ~FailureAwaiter() noexcept {}
   bool await_ready() const noexcept { return false; }
-  void await_suspend(std::coroutine_handle<>) noexcept { frame_.EndWith(kj::mv(exception_)); }
+  void await_suspend(std::coroutine_handle<>) noexcept { frame_.EndWith(kj::mv(*exception_)); }
   [[noreturn]] void await_resume() const noexcept { __builtin_unreachable(); }
 
  private:
   TaskFrameBase& frame_;
-  kj::Exception exception_;
+  std::unique_ptr<kj::Exception> exception_;
 };
 
 template <typename>
