@@ -316,10 +316,7 @@ void ClientCalls::Store(const CallHeader& call, const CallOutcome* outcome,
     note.outcome = Ending::kGone;
     params = {};
   }
-  // For a restore into other shards. The actor's own key must not outlast its erasure.
-  const ActorId place = key != nullptr || outcome == nullptr
-                            ? ActorId{call.actor.type, KeyWithHash(PlacementHash(call.actor))}
-                            : ActorId();
+  const ActorId place = key != nullptr || outcome == nullptr ? Pseudonym(call.actor) : ActorId();
   HeldLetter& stored = log_.Add(Letter({.target = place,
                                         .params = params.words(),
                                         .kind = key ? Letter::Kind::kKey : Letter::Kind::kStored,

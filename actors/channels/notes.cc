@@ -29,6 +29,12 @@ void ForEachLink(const Letter::Content& ask, const AskNote& note, auto visit) {
 
 }  // namespace
 
+ActorId Pseudonym(const ActorId& actor) {
+  ActorId out{actor.type, KeyWithHash(PlacementHash(actor))};
+  if (!AffinityOf(actor.key).empty()) out.key += KeyWithHash(ActorKeyHash(actor));
+  return out;
+}
+
 Letter MakeAsk(const CallHeader& header, const Payload& params, AskNote note) {
   constexpr size_t kUsualLinkBytes = 48;
   const auto& id = std::get<ActorCall>(header.id);

@@ -83,6 +83,10 @@ struct StoredNote {
   uint8_t unused[7] = {};
 };
 
+// Returns the target of such a letter, by which a restore finds its actor and shard. The actor's
+// own key must not outlast its erasure.
+ActorId Pseudonym(const ActorId& actor);
+
 template <typename Note>
 std::string_view BytesOfNote(const Note& note) {
   static_assert(std::has_unique_object_representations_v<Note> && sizeof note % 8 == 0);

@@ -74,8 +74,11 @@ Task<void> ClusterRestore::Close() {
   if (outcome_.was_complete) co_return;
   auto adding = AddOutlines();
   co_await adding;
-  closed_ = shards_;
-  auto closing = WriteNotes(calls_, closed_, Note(Stage::kBegun));
+  std::vector<ShardId> unfilled = shards_;
+  std::erase_if(unfilled, [this](ShardId shard) { return filled_.contains(shard); });
+  std::erase_if(closed_, [this](ShardId shard) { return !filled_.contains(shard); });
+  closed_.insert(closed_.end(), unfilled.begin(), unfilled.end());
+  auto closing = WriteNotes(calls_, unfilled, Note(Stage::kBegun));
   co_await closing;
 }
 
@@ -128,8 +131,8 @@ kj::Promise<void> ClusterRestore::GiveUp(Client& client) {
   return WriteNotes(*calls, calls->shards(), "").attach(kj::mv(calls));
 }
 
-// No shard is opened before all have the complete note. So if one has it, all actors are in, and
-// some of them may have run since.
+// No shard is opened before all have the complete note. From then on, actors may have run. A shard
+// that has never had it may have been lost, so its actors must come again.
 Task<void> ClusterRestore::ReadNotes() {
   std::map<ShardId, std::string> notes;
   auto reading = ForEachShard(shards_, kNotesAtOnce, [this, &notes](ShardId shard) {
@@ -149,6 +152,8 @@ Task<void> ClusterRestore::ReadNotes() {
         absl::StrCat("the restore of another backup (", note,
                      ") is not finished: run it again, or end it with `troupe restore --give-up`"));
   }
+  if (outcome_.was_complete) filled_ = restored_before_;
+  outcome_.was_complete &= options_.only || filled_.size() == shards_.size();
 }
 
 // ---- What is restored
@@ -203,7 +208,7 @@ std::vector<OpenLetter> ClusterRestore::ChooseLetters() {
   std::set<ActorId> refused;
   for (const auto& [actor, why] : outcome_.refused) {
     refused.insert(actor);
-    refused.insert({actor.type, KeyWithHash(PlacementHash(actor))});  // As its keys name it.
+    refused.insert(Pseudonym(actor));
   }
   std::vector<OpenLetter> out;
   for (OpenLetter& open : contents_.letters) {
@@ -212,7 +217,7 @@ std::vector<OpenLetter> ClusterRestore::ChooseLetters() {
     const ShardId shard = ShardOf(OwnerOf(letter), *map_);
     if (!IsChosen(target) || refused.contains(target) || !calls_.Has(shard)) continue;
     const bool of_state = letter.told() && letter.urgent();  // The end of its transaction.
-    if (!of_state && HasGoneOn(shard)) continue;
+    if (filled_.contains(shard) || (!of_state && HasGoneOn(shard))) continue;
     outcome_.calls += open.is_call();
     out.push_back(std::move(open));
   }
@@ -272,6 +277,7 @@ void ClusterRestore::Add(ActorUpdate image) {
   const ActorId owner(OwnerOf(image.actor));
   if (!IsChosen(owner) || !contents_.types.contains(owner.type)) return;
   const ShardId shard = ShardOf(owner, *map_);
+  if (filled_.contains(shard)) return;
   std::string books;
   if (HasGoneOn(shard)) {
     if (ActorView::Equal()(image.actor, Savepoint::RowOfLetters(owner))) return;

@@ -71,6 +71,7 @@ class ClusterRestore {
   BackupContents contents_;
   std::vector<ShardId> shards_;  // That this restore concerns.
   std::vector<ShardId> closed_;
+  std::set<ShardId> filled_;  // By an interrupted run. Their actors may have run since.
   bool has_closed_ = false;
   std::set<ShardId> restored_before_;
   std::vector<HostedType> types_;

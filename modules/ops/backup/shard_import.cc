@@ -28,11 +28,15 @@ const RestoredRows* RestorerOf(const ActorUpdate& image, const Registry& registr
   return dynamic_cast<const RestoredRows*>(registry.ModuleOf(TableOfRow(row->id)));
 }
 
-bool IsStoredAlready(const ActorStore& store, const ActorUpdate& image) {
+// In a new home, the work that an actor has yet to do counts as a part of its state.
+bool IsStoredAlready(const ActorStore& store, const ActorUpdate& image,
+                     wire::ImportRequest::Reader request) {
   const StoredActor* stored = store.Find(ActorId(image.actor));
-  return stored != nullptr && *stored->state == image.state &&
-         BooksSummary::Of(stored->books).agenda.tables ==
-             BooksSummary::Of(image.books).agenda.tables;
+  if (stored == nullptr || *stored->state != image.state) return false;
+  const BooksSummary has = BooksSummary::Of(stored->books), needs = BooksSummary::Of(image.books);
+  if (!request.getIsNewHome()) return has.agenda.tables == needs.agenda.tables;
+  return needs.has_begun ? std::string_view(stored->books) == image.books
+                         : has.agenda == needs.agenda;
 }
 
 // Returns why `owner` cannot get this state or row, which it does not have yet. Empty if it can.
@@ -67,9 +71,9 @@ bool ImportActors(const WorkerSelf& self, LocalShard& shard, InboundCall& call,
     KJ_REQUIRE(owner.type != 0 && ShardOf(owner, *self.map) == shard.replica().shard(),
                "an actor of the backup is for another shard");
     const RestoredRows* module = RestorerOf(image, self.registry);
-    if (module != nullptr && !IsStoredAlready(store, image))
+    if (module != nullptr && !IsStoredAlready(store, image, request))
       image.state = heads.emplace_back(module->RestoredHead(image.state));
-    if (IsStoredAlready(store, image)) continue;
+    if (IsStoredAlready(store, image, request)) continue;
     if (std::string why = WhyRefused(self, store, owner, image, request); !why.empty()) {
       refused.emplace(owner, std::move(why));
       continue;

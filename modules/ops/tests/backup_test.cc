@@ -6,6 +6,7 @@
 #include "mutating.h"
 #include "seeds.h"
 #include "sluice.h"
+#include "troupe/membership/service/operator_call.h"
 #include "troupe/transactions/transaction.h"
 
 namespace troupe {
@@ -91,6 +92,18 @@ class BackupTest : public ClusterFixture {
   }
   void BackUp() { backup_.TakeFrom(*cluster_, *client_); }
   void Restore(RestoreOptions options = {}) { backup_.PutInto(*cluster_, *client_, options); }
+  size_t RestoreAndCountRefused() {
+    const StoredBackup stored = backup_.backup();
+    ClusterRestore restore(*client_, stored);
+    return cluster_->Await(restore.Run()).refused.size();
+  }
+  void RestoreUntil(std::function<bool()> done) {
+    cluster_->Await(client_->Connected(absl::Seconds(5)));
+    const StoredBackup stored = backup_.backup();
+    ClusterRestore restore(*client_, stored);
+    auto running = restore.Run();
+    ASSERT_TRUE(cluster_->RunUntil(std::move(done)));
+  }
   uint64_t Taken() { return cluster_->Await(client_->Get<Sluice>("sink").Look()).taken; }
 
   // Lets some callers move coins without a pause. Lower coffers wait only for higher ones.
@@ -276,6 +289,54 @@ TEST_P(BackupTest, KeepsTheKeysOfCalls) {
   for (int i = 0; i < kCoffers; ++i) EXPECT_EQ(add(i), 5);
 }
 
+TEST_P(BackupTest, LeavesOutTheKeysOfARefusedActorButNotThoseOfItsNeighbors) {
+  const auto add = [this](const char* key) {
+    return cluster_->Await(client_->Get<Coffer>(key, {.id = Id128{7, 7}}).Add(5, 0));
+  };
+  add("{u}refused");
+  add("{u}restored");
+  BackUp();
+  StartAnother();
+  cluster_->Await(At("{u}refused").Add(1, 0));
+  EXPECT_EQ(RestoreAndCountRefused(), 1u);
+  EXPECT_EQ(add("{u}refused"), 6);
+  EXPECT_EQ(add("{u}restored"), 5);
+}
+
+TEST_P(BackupTest, ReportsAnActorThatHasItsStateButNotItsBegunMethod) {
+  cluster_->Await(At("giver").Add(5, 0));
+  tasks_.add(At("giver").Give("slow", 1000));
+  cluster_->Run(absl::Milliseconds(100));
+  BackUp();
+  StartAnother();
+  cluster_->Await(At("giver").Add(5, 0));
+  EXPECT_EQ(RestoreAndCountRefused(), 1u);
+}
+
+TEST_P(BackupTest, FillsAShardAgainThatWasLostAtTheEndOfItsRestore) {
+  for (int i = 0; i < kCoffers; ++i) cluster_->Await(At(absl::StrCat(i)).Add(1, 0));
+  BackUp();
+  StartWith({.seed = GetParam() + 100, .config = {.replicas = 1, .shards = 5}});
+  const std::string node = cluster_->PrimaryOf(At("0").id());
+  RestoreUntil([&] {
+    bool complete = false;
+    cluster_->node(node).ForEachReplica([&](const ShardReplica& replica) {
+      const StoredActor* note = replica.store().Find(RowId{{0, ""}, 1}.Encode());
+      complete |= note != nullptr && note->state->ends_with("complete");
+    });
+    return complete;
+  });
+  cluster_->Kill(node);
+  cluster_->Restart(node);
+  cluster_->Run(absl::Seconds(20));
+  cluster_->Await(AskNode(client_->host(), cluster_->AddressOf(node), "troupe",
+                          {OperatorRequest::Kind::kRecoverShards, {}}, absl::Seconds(20)));
+  cluster_->Run(absl::Seconds(2));
+  EXPECT_LT(backup_.PutInto(*cluster_, *client_).actors, uint64_t{kCoffers})
+      << "others may have run";
+  EXPECT_EQ(AllCoins(), kCoffers);
+}
+
 TEST_P(BackupTest, LetsNoDeadlinePassWhileItsRestoreIsInterrupted) {
   tasks_.add(At("slow").Add(0, 3000).AsPromise().ignoreResult());
   tasks_.add(At("giver").Give("slow", 0));
@@ -283,13 +344,7 @@ TEST_P(BackupTest, LetsNoDeadlinePassWhileItsRestoreIsInterrupted) {
   cluster_->Run(absl::Milliseconds(100));
   BackUp();
   StartAnother();
-  cluster_->Await(client_->Connected(absl::Seconds(5)));
-  {
-    const StoredBackup stored = backup_.backup();
-    ClusterRestore restore(*client_, stored);
-    auto running = restore.Run();
-    ASSERT_TRUE(cluster_->RunUntil([this] { return Logged(Letter::Kind::kAsk) == 2; }));
-  }
+  RestoreUntil([this] { return Logged(Letter::Kind::kAsk) == 2; });
   cluster_->Run(absl::Minutes(7));
   Restore();
   cluster_->Run(absl::Seconds(5));
