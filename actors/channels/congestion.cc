@@ -32,8 +32,9 @@ void Congestion::Note(absl::Time now, Place congested) {
 }
 
 void Congestion::NoteFeeder(Place method, Place congested) {
-  if (places_.size() < kFeedersMax)
-    places_.try_emplace(method, Known{congested, absl::InfiniteFuture(), true});
+  // A method has one cause. A flood comes first, because only that stops it.
+  if (Has(method) ? Has(OfFlood(congested)) : places_.size() < kFeedersMax)
+    places_[method] = {congested, absl::InfiniteFuture(), true};
 }
 
 std::string Congestion::Announce(absl::Time now) {

@@ -306,6 +306,23 @@ TEST_P(ChannelTest, AnActorThatTellsItselfToGoOnIsSlowedDown) {
   EXPECT_TRUE(cluster_->RunUntil([&] { return Look().taken > slowed + 500; }));
 }
 
+TEST_P(ChannelTest, AFloodStopsAMethodThatAnotherBacklogHasOnlySlowedDown) {
+  Begin();
+  works_.closed = {"congested", "flooded"};
+  ASSERT_EQ(TryPour("p", "congested", 5, 1 << 20), "no error");
+  ASSERT_EQ(TryPour("q", "flooded", 63, 1 << 20), "no error");
+  cluster_->Run(absl::Seconds(10));
+  works_.next = {{sink_, "congested"}};
+  works_.echoes = {{sink_, 1}};
+  Pour(1, 128 << 10);
+  cluster_->Run(absl::Seconds(1));
+  works_.next = {{sink_, "flooded"}};
+  cluster_->Run(absl::Seconds(5));
+  const uint64_t made = Look().taken;
+  cluster_->Run(absl::Seconds(2));
+  EXPECT_EQ(Look().taken, made);
+}
+
 TEST_P(ChannelTest, ABacklogStopsGrowingWhenMemoryIsLowAndDrainsWhenItIsFull) {
   Begin();
   const auto use = [&](uint64_t percent) {
