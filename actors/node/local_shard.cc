@@ -212,6 +212,7 @@ void LocalShard::OnServing(ServingChange change) {
       answers_.went_on = host_.clock().Now();
       LogMoveGivenUp();
       for (auto* activation : activations_.List()) activation->StayAfterAll();
+      for (const ActorId& actor : std::exchange(parked_.due, {})) Activate(actor, [](auto&) {});
       return Unpark();
     }
   }
@@ -276,6 +277,7 @@ void LocalShard::StopServing() {
   runs_actors_ = false;
   if (channels_ != nullptr) channels_->Stop();
   parked_.calls.clear();  // Dropped calls go back to their callers, which send them again.
+  parked_.due.clear();
   restore_note_.clear();
   wakes_.Clear();
   cold_.Clear();
@@ -363,7 +365,7 @@ void LocalShard::Retire(Activation& activation) {
   }
   Unpark();
   // Activate the actor again if it wants to wake at once, or as soon as the move is given up.
-  if (wake.at_once()) admitting_ ? (void)Activate(actor, type) : WakeAt(actor, worker_.WallNow());
+  if (wake.at_once()) admitting_ ? (void)Activate(actor, type) : (void)parked_.due.insert(actor);
 }
 
 absl::Duration LocalShard::StalledFor(absl::Time now) const {

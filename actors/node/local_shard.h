@@ -302,6 +302,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
     std::deque<kj::Own<InboundCall>> calls;
     absl::Time since = absl::InfiniteFuture();
     bool emptying = false;
+    std::set<ActorId> due;  // Actors that have ended during the move, but want to wake at once.
     // The end of a grace period at the start of a move to another node. Until then, calls from
     // actors still run, while new calls from clients already wait.
     absl::Time yields_until = absl::InfinitePast();

@@ -586,7 +586,9 @@ TEST_P(WatchTest, ANoticeThatIsDueWhenAnObjectEndsInAMoveRunsIfThatIsGivenUp) {
   // It ends within the 300 ms for which the shard stays closed.
   strings.on_deactivate = [](ActorContext& actor) { return actor.Sleep(absl::Milliseconds(250)); };
   registry_.Host<WatchingPuppet>([&] { return kj::heap<WatchingPuppet>(strings, noticed); });
-  Start({"a", "b", "c"});
+  auto options = Options();
+  options.node.replica.wall_patience = absl::ZeroDuration();
+  Start({"a", "b", "c"}, options);
   KJ_DEFER(cluster_ = nullptr);
   auto busy = client_->Get<Puppet>("{s}busy").Act();
   for (const char* key : {"{s}w", "x"}) {
@@ -594,6 +596,11 @@ TEST_P(WatchTest, ANoticeThatIsDueWhenAnObjectEndsInAMoveRunsIfThatIsGivenUp) {
     cluster_->Run(absl::Milliseconds(20));
   }
   cluster_->Leave(cluster_->PrimaryOf({capnp::typeId<Puppet>(), "{s}w"}));
+  for (int i = 0; i < 40; ++i) {  // A notice does not depend on the time of day.
+    for (const auto& node : cluster_->names())
+      cluster_->world().SetWallClock(node, -absl::Minutes(i));
+    cluster_->Run(absl::Milliseconds(10));
+  }
   EXPECT_TRUE(cluster_->RunUntil([&] { return noticed; }, absl::Seconds(5)));
 }
 
