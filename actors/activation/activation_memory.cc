@@ -91,7 +91,7 @@ kj::Maybe<kj::Exception> Activation::SaveTurn() {
     const std::string why = self_.shard.WhyNoMemory(level);
     if (why.empty()) return;
     // If this turn were undone, each repetition would make its calls once more.
-    if (turn_->insists && !turn.frame.ordinals.empty() && turn.has_waited) {
+    if (turn_->insists && turn.frame.HasCalled() && turn.has_waited) {
       return self_.worker.memory().NoteOvergrowth({self_.id.type, turn.code.occasion().place});
     }
     kj::throwFatalException(

@@ -123,6 +123,7 @@ void Activation::AnswerTurn(kj::Maybe<kj::Exception> failure) {
   CallOutcome outcome = context->Outcome(failure, [&] { return self_.Describe(*call); });
   ClosedTurn closed{.may_run_twice = MayRunTwice(*call),
                     .run = turn_->frame.RunWithSteps(),
+                    .has_called = turn_->frame.HasCalled(),
                     .traceless = !turn_->waits && call->header().claim == nullptr};
   if (IsToldLetter(call->header().id))
     turn_->frees_bytes = static_cast<uint32_t>(sizeof(HeldLetter) + call->params().size_bytes());
@@ -132,7 +133,7 @@ void Activation::AnswerTurn(kj::Maybe<kj::Exception> failure) {
 
 void Activation::Answer(kj::Own<InboundCall> call, CallOutcome&& outcome,
                         kj::Maybe<kj::Exception>& failure, const ClosedTurn& turn) {
-  const auto& [undone, may_run_twice, run, traceless] = turn;
+  const auto& [undone, may_run_twice, run, has_called, traceless] = turn;
   const bool refused = undone && refused_for_memory_;
   // With a claim, an error goes back as results, which a repeated caller must hear again.
   const bool made_again =
@@ -150,14 +151,14 @@ void Activation::Answer(kj::Own<InboundCall> call, CallOutcome&& outcome,
   KJ_IF_MAYBE (e, failure) outcome.emplace<kj::Exception>(kj::cp(*e));
   if (call->header().claim != nullptr) outcome.emplace<Payload>(parts_->holder()->Wrap(outcome));
   if (run) kept_.EndRun(*run, again ? KeptState::Attempt::kNotLast : KeptState::Attempt::kLast);
-  if (run) self_.worker.slice().overload().OnAwaits(call->method);
+  if (has_called) self_.worker.slice().overload().OnAwaits(call->method);
   using enum CallAnswers::Repeat;
   // A retry with the same key would get this passing error until the key expires.
   const auto* of_client = std::get_if<ClientCall>(&call->header().id);
   const bool keyed =
       of_client != nullptr && of_client->sequence == kChosenId && call->header().claim == nullptr;
-  const bool runs_again = (keyed && undone && !run && IsPassing(failure)) || again ||
-                          (refused && traceless && !run) || (may_run_twice && failure == nullptr);
+  const bool passes = (keyed && undone && IsPassing(failure)) || (refused && traceless);
+  const bool runs_again = again || (passes && !has_called) || (may_run_twice && failure == nullptr);
   calls_.Answer(kj::mv(call), std::move(outcome), runs_again ? kRunsAgain : kGetsThisAnswer);
   KJ_IF_MAYBE (e, failure) OnFailedCall(*e);
 }
@@ -176,8 +177,9 @@ void Activation::TakeReturned() {
 void Activation::RunCallbacksAfterAnswers() {
   Journals& journals = self_.shard.journals();
   if (!journals.hands_out()) return turn_->nested.Run();
-  auto run = [this](Payload&&) {
-    if (turn_ != nullptr) turn_->nested.Run();
+  turn_->nested.HoldNewest();
+  auto run = [this, number = turn_->number](Payload&&) {
+    if (turn_ != nullptr && turn_->number == number) turn_->nested.ReleaseOldest();
   };
   tasks_.add(journals.InOrder(Payload()).then(kj::mv(run), [](kj::Exception&&) {}));
 }
@@ -282,7 +284,12 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
       failure = kj::mv(unsaved);
     }
   }
-  for (auto& waiting : turn_->nested.Close()) mailbox_.Put(kj::mv(waiting));
+  // Their callers' later calls may be in the mailbox. Only an interrupted turn runs before them.
+  if (auto callbacks = turn_->nested.Close(); !callbacks.empty()) {
+    const bool behind_cut_turn =
+        turn_->kind == TurnKind::kActivate && kept_.begins_anew && CutTurnIsNext(kept_, mailbox_);
+    mailbox_.Insert(behind_cut_turn ? 1 : 0, std::move(callbacks));
+  }
   auto closed = std::move(turn_);
   kept_.turn = nullptr;
   KJ_IF_MAYBE (e, failure) {

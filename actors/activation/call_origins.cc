@@ -328,7 +328,7 @@ Id128 CallOrigins::RandomId(const std::string& purpose) {
   Journals& journals = self_.shard.journals();
   TurnFrame& frame = kept_.Frame();
   for (uint64_t* half : {&id.hi, &id.lo}) {
-    const Id128 step = frame.TakeId({0, purpose}, kActivationInterface, 0);
+    const Id128 step = frame.TakeId({0, purpose}, TurnFrame::kDraws, 0);
     *half = journals.Choose(self_.id, frame.inbound, step, *half);
     // A further attempt may have another state, and give the same secret to somebody else.
     journals.NoteUndone(self_.id, frame.inbound, step);

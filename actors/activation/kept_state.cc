@@ -16,6 +16,11 @@ Id128 TurnFrame::TakeId(const ActorId& callee, uint64_t interface_id, uint16_t m
   return DerivedId(inbound, callee, interface_id, method_id, ordinal++);
 }
 
+bool TurnFrame::HasCalled() const {
+  return std::ranges::any_of(ordinals,
+                             [](const auto& made) { return std::get<1>(made.first) != kDraws; });
+}
+
 void TurnFrame::Identify(const ActorId& self, Id128 id, const CallChain& callers) {
   inbound = id;
   chain.reserve(callers.size() + 1);

@@ -63,6 +63,8 @@ struct TurnFrame {
   std::optional<Id128> RunWithSteps() const {
     return ordinals.empty() ? std::nullopt : std::optional(inbound);
   }
+  static constexpr uint64_t kDraws = 1;  // The interface of steps that only draw a random id.
+  bool HasCalled() const;                // Returns true if there are other steps.
   // Sets `inbound` and `chain` for the call `id` to the actor `self`. `callers` are the actors that
   // are waiting for this call.
   void Identify(const ActorId& self, Id128 id, const CallChain& callers);

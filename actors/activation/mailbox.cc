@@ -45,6 +45,12 @@ void Mailbox::Put(kj::Own<InboundCall> call) {
   entries_.insert(entries_.begin() + static_cast<ptrdiff_t>(taken_ + index), {kj::mv(call), {}});
 }
 
+void Mailbox::Insert(size_t index, RecycledList<kj::Own<InboundCall>> calls) {
+  for (auto& call : calls) Put(kj::mv(call));
+  std::rotate(entries_.begin() + static_cast<ptrdiff_t>(taken_ + index),
+              entries_.end() - std::ssize(calls), entries_.end());
+}
+
 bool Mailbox::PutWake(TableId part) {
   if ((waking_ & SetOf(part)) != 0) return false;
   waking_ |= SetOf(part);

@@ -49,6 +49,7 @@ class Mailbox {
 
   void Put(kj::Own<InboundCall> call);
   void Put(kj::Own<ActorTimer::Entry> timer) { entries_.push_back({{}, kj::mv(timer)}); }
+  void Insert(size_t index, RecycledList<kj::Own<InboundCall>> calls);  // Only calls of actors.
   bool PutWake(TableId part);  // Returns false if the mailbox already has this entry.
 
   Entry Take(size_t index);

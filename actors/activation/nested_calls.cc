@@ -56,15 +56,21 @@ bool NestedCalls::MayStart(const InboundCall& call) const {
 }
 
 void NestedCalls::Run() {
-  while (!parts_.self.stopped && !closed_ && !cut_ && !waiting_.empty()) {
+  while (!parts_.self.stopped && !closed_ && !cut_ && waiting_.size() > held_) {
     if (!named_.contains(Innermost().chain.back().turn)) return;  // Or the search is quadratic.
-    const auto next =
-        std::ranges::find_if(waiting_, [this](const auto& call) { return MayStart(*call); });
-    if (next == waiting_.end()) return;
+    auto next = waiting_.begin();
+    for (size_t left = waiting_.size() - held_; !MayStart(**next); ++next) {
+      if (--left == 0) return;
+    }
     auto call = kj::mv(*next);
     waiting_.erase(next);
     if (!parts_.calls.WaitedInVain(*call, parts_.self.Now())) Start(kj::mv(call));
   }
+}
+
+void NestedCalls::ReleaseOldest() {
+  --held_;
+  Run();
 }
 
 void NestedCalls::Start(kj::Own<InboundCall> call) {

@@ -46,6 +46,9 @@ class NestedCalls {
   // nested call runs within that method.
   void Add(kj::Own<InboundCall> call);
   void Run();
+  // Run() starts no call that is held. ReleaseOldest() calls Run().
+  void HoldNewest() { ++held_; }
+  void ReleaseOldest();
   size_t waiting() const { return waiting_.size(); }
   bool empty() const { return runs_.empty(); }
   bool used() const { return !named_.empty(); }
@@ -95,6 +98,7 @@ class NestedCalls {
   const Parts parts_;
   std::vector<std::unique_ptr<NestedRun>> runs_;  // The calls that run now, the innermost last.
   Queue waiting_;
+  size_t held_ = 0;           // So many of the last ones.
   std::set<uint64_t> named_;  // The turns and runs for which a call has ever come.
 
   bool cut_ = false;

@@ -42,6 +42,7 @@ struct Activation::ClosedTurn {
   bool undone = false;
   bool may_run_twice = false;
   std::optional<Id128> run = std::nullopt;  // If it has a journal.
+  bool has_called = false;
   bool traceless = true;
 };
 

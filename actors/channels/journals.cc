@@ -102,12 +102,14 @@ void Journals::NoteChange(Step& step) {
 }
 
 void Journals::Write() {
+  if (unwritten_.empty()) return;
+  const absl::Time kept_until = host_.clock().Recent() + kRefusedCallWaits + kRenewStepsEvery;
   for (Step* step : unwritten_) {
     if (step == nullptr) continue;
     step->unwritten.reset();
     if (step->entry != nullptr) log_.Remove(*step->entry);
     step->entry = &log_.Add(EntryOf(*step));
-    step->entry->deadline = host_.clock().Recent() + kRefusedCallWaits + kRenewStepsEvery;
+    step->entry->deadline = kept_until;
     step->params = step->entry->params();  // Frees their first copy.
   }
   unwritten_.clear();

@@ -113,7 +113,10 @@ TEST_P(JournalTest, TheTasksOfARepeatedMethodInterleaveAsBefore) {
 
 TEST_P(JournalTest, ACallbackDoesNotOvertakeAnEarlierAnswer) {
   std::string order;
-  strings_.callback = [&](ActorContext&) { order += "callback "; };
+  strings_.callback = [&](ActorContext&) -> Task<void> {
+    order += "callback ";
+    co_return;
+  };
   strings_.task = [&](ActorContext& context) -> Task<void> {
     auto other = context.Get<Puppet>(context.key() == "caller" ? "callee" : "caller");
     if (context.key() == "callee") co_return co_await other.CallBack();
@@ -127,6 +130,64 @@ TEST_P(JournalTest, ACallbackDoesNotOvertakeAnEarlierAnswer) {
   StartAnew();
   for (int i = 0; i < 2; ++i) cluster_->Await(client_->Get<Puppet>("caller").Act());
   EXPECT_EQ(order, "answer callback answer callback ");
+}
+
+TEST_P(JournalTest, TheEndOfACallbackLetsNoOtherOneOvertakeAnAnswer) {
+  std::string order;
+  std::map<std::string, kj::Own<kj::PromiseFulfiller<void>>> waiting;
+  strings_.callback = [&](ActorContext& context) -> Task<void> {
+    order += "callback ";
+    if (order == "callback ") co_await context.Get<Puppet>("{s}1").Act();
+  };
+  strings_.task = [&](ActorContext& context) -> Task<void> {
+    const std::string key(context.key());
+    if (key == "caller") {
+      auto first = context.Get<Puppet>("first").Act(), last = context.Get<Puppet>("{s}3").Act();
+      co_await context.Get<Puppet>("{s}2").Act();
+      order += "answer ";
+      co_await first;
+      co_return co_await last;
+    }
+    if (key != "first") {
+      auto go = kj::newPromiseAndFulfiller<void>();
+      waiting[key] = kj::mv(go.fulfiller);
+      co_await go.promise;
+    }
+    if (key == "first" || key == "{s}3") co_await context.Get<Puppet>("caller").CallBack();
+  };
+  HostPuppets();
+  StartAnew();
+  auto acting = Begin(client_->Get<Puppet>("caller").Act());
+  cluster_->Run(absl::Milliseconds(100));
+  for (auto& [key, go] : waiting) go->fulfill();
+  EXPECT_EQ(ErrorOf(kj::mv(acting)), "no error");
+  EXPECT_EQ(order, "callback answer callback ");
+}
+
+TEST_P(JournalTest, ACallbackThatMissesItsTurnStaysAheadOfItsCallersLaterCalls) {
+  std::string order;
+  int acts = 0;
+  strings_.callback = [&](ActorContext&) -> Task<void> {
+    order += "callback ";
+    co_return;
+  };
+  strings_.task = [&](ActorContext& context) -> Task<void> {
+    auto other = context.Get<Puppet>(context.key() == "caller" ? "callee" : "caller");
+    if (++acts == 2) {
+      co_await context.Sleep(absl::Milliseconds(100));
+      auto not_awaited = other.CallBack();
+    } else if (acts == 4) {
+      order += "call ";
+    } else {
+      co_await other.Act();
+    }
+  };
+  HostPuppets();
+  StartAnew();
+  auto acting = Begin(client_->Get<Puppet>("caller").Act());
+  ASSERT_TRUE(cluster_->RunUntil([&] { return acts == 2; }));
+  cluster_->Await(client_->Get<Puppet>("callee").Act());
+  EXPECT_EQ(order, "callback call ");
 }
 
 TEST_P(JournalTest, ANewCongestionDoesNotRefuseWhatARepeatedMethodHasToldBefore) {

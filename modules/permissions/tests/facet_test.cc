@@ -112,6 +112,23 @@ TEST_P(FacetTest, EachAttemptOfAToldCallMakesAnotherRef) {
   EXPECT_GT(refs.size(), 1u);
 }
 
+TEST_P(FacetTest, MakingARefDoesNotLetAKeyKeepAPassingError) {
+  std::set<std::string> failed;
+  PuppetStrings strings{.method = [&failed](ActorContext& context) {
+    (void)Narrow<Puppet>(context, {"count"});
+    if (context.key() == "payer") context.TakeEffectId("bank");
+    if (failed.emplace(context.key()).second) kj::throwFatalException(Overloaded("not now"));
+  }};
+  registry_.Host<PuppetActor>([&] { return kj::heap<PuppetActor>(strings); });
+  Start({"a"});
+  KJ_DEFER(cluster_ = nullptr);
+  auto giver = client_->Get<Puppet>("giver", {.id = Id128{7, 7}});
+  EXPECT_NE(ErrorOf(giver.Act()), "no error");
+  EXPECT_EQ(ErrorOf(giver.Act()), "no error");
+  auto payer = client_->Get<Puppet>("payer", {.id = Id128{7, 7}});
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(ErrorOf(payer.Act()), "not now") << "it may have paid";
+}
+
 INSTANTIATE_TEST_SUITE_P(Seeds, FacetTest, ::testing::Range<uint64_t>(1, 6));
 
 }  // namespace
