@@ -8,7 +8,7 @@ target_include_directories(troupe_commands PUBLIC .)
 target_precompile_headers(troupe_commands REUSE_FROM troupe_precompiled)
 troupe_join_sources(troupe_commands)
 # The commands mostly wait for nodes, and -O1 takes a quarter less time to compile than -O2.
-target_compile_options(troupe_commands PRIVATE "$<$<CONFIG:Release>:${TROUPE_COLD_OPTIONS}>")
+target_compile_options(troupe_commands PRIVATE "$<$<CONFIG:Release>:-O1;${TROUPE_IMPLIED_OPTIONS}>")
 troupe_program(troupe SOURCES troupe.cc DEPENDS troupe_commands)
 troupe_static_program(troupe)
 if(NOT TROUPE_INSTALL)

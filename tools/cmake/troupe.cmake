@@ -67,17 +67,16 @@ function(troupe_join_sources target)
   endif()
 endfunction()
 
-# The options for code that need not be fast. From g++ 13 on, the precompiled header fits only with
-# two flags that -O2 implies on x86.
+# From g++ 13 on, the precompiled header fits -O1 and -Og only with two flags that -O2 implies on x86.
 include(CheckCXXCompilerFlag)
 check_cxx_compiler_flag(-munroll-only-small-loops TROUPE_UNROLLS_SMALL_LOOPS)
 if(TROUPE_UNROLLS_SMALL_LOOPS)
   set(TROUPE_IMPLIED_OPTIONS -munroll-only-small-loops -mvzeroupper)
 endif()
-set(TROUPE_COLD_OPTIONS -O1 ${TROUPE_IMPLIED_OPTIONS})
 
 # Lets a large `target` join the sources of each folder, so that their templates are compiled once.
-# Further arguments name folders whose code no call passes. -O1 compiles them in 60 % of the time.
+# Further arguments name folders whose code no call passes. -Os makes it a third smaller than -O1,
+# but does not fit the precompiled header.
 function(troupe_join_by_folder target)
   get_target_property(sources ${target} SOURCES)
   list(FILTER sources INCLUDE REGEX "\\.(cc|c\\+\\+)$")
@@ -95,7 +94,7 @@ function(troupe_join_by_folder target)
   foreach(folder ${ARGN})
     set_source_files_properties(
       ${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${target}.dir/Unity/unity_in_${folder}_cxx.cxx
-      PROPERTIES COMPILE_OPTIONS "$<$<CONFIG:Release>:${TROUPE_COLD_OPTIONS}>")
+      PROPERTIES COMPILE_OPTIONS $<$<CONFIG:Release>:-Os> SKIP_PRECOMPILE_HEADERS ON)
   endforeach()
 endfunction()
 
