@@ -78,14 +78,13 @@ int Restore(const ClusterAccess& cluster, const std::string& path, RestoreOption
     std::cout << "the shards are closed: calls wait until the restore is done" << std::endl;
     RestoreBlobs(connection, stored.directory, stored.blobs);
   }
-  const auto [actors, calls, refused, left_out, was_complete] =
+  const auto [actors, calls, refused, left_out, skipped_shards] =
       restore.Run().Wait(connection.wait_scope());
-  if (was_complete) {
-    std::cout
-        << "opened the shards: the interrupted run had put the backup in, and may have refused "
-           "actors that had another state"
-        << std::endl;
-    return 0;
+  if (skipped_shards > 0) {
+    std::cout << "the interrupted run had filled " << skipped_shards
+              << " of the shards, and may have refused actors that had another state; those "
+                 "shards are open now, and not counted below"
+              << std::endl;
   }
   std::cout << "restored " << actors - std::min<uint64_t>(actors, refused.size()) << " actors and "
             << calls << " calls under way from " << stored.file << std::endl;

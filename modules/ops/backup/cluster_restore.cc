@@ -71,13 +71,13 @@ Task<void> ClusterRestore::Close() {
   if (std::exchange(has_closed_, true)) co_return;
   auto reading = ReadNotes();
   co_await reading;
-  if (outcome_.was_complete) co_return;
+  std::vector<ShardId> unfilled = shards_;
+  outcome_.skipped_shards =
+      std::erase_if(unfilled, [this](ShardId shard) { return IsFilled(shard); });
+  if (unfilled.empty()) co_return;
   auto adding = AddOutlines();
   co_await adding;
-  std::vector<ShardId> unfilled = shards_;
-  std::erase_if(unfilled, [this](ShardId shard) { return filled_.contains(shard); });
-  std::erase_if(closed_, [this](ShardId shard) { return !filled_.contains(shard); });
-  closed_.insert(closed_.end(), unfilled.begin(), unfilled.end());
+  closed_.insert(unfilled.begin(), unfilled.end());
   auto closing = WriteNotes(calls_, unfilled, Note(Stage::kBegun));
   co_await closing;
 }
@@ -85,7 +85,7 @@ Task<void> ClusterRestore::Close() {
 Task<ClusterRestore::Outcome> ClusterRestore::Run() {
   auto closing = Close();
   co_await closing;
-  if (!outcome_.was_complete) {
+  if (outcome_.skipped_shards < shards_.size()) {
     auto importing = ImportActors();
     co_await importing;
     const auto letters = AddressLetters(ChooseLetters(), *map_);
@@ -95,13 +95,14 @@ Task<ClusterRestore::Outcome> ClusterRestore::Run() {
     });
     co_await sending;
   }
-  auto completing = ForEachShard(closed_, kNotesAtOnce, [this](ShardId shard) {
+  const std::vector<ShardId> closed(closed_.begin(), closed_.end());
+  auto completing = ForEachShard(closed, kNotesAtOnce, [this](ShardId shard) {
     return Import(shard,
                   [this](auto request) { request.setComplete(Note(Stage::kComplete).c_str()); })
         .ignoreResult();
   });
   co_await completing;
-  auto opening = WriteNotes(calls_, closed_, "");
+  auto opening = WriteNotes(calls_, closed, "");
   co_await opening;
   co_return std::move(outcome_);
 }
@@ -131,8 +132,6 @@ kj::Promise<void> ClusterRestore::GiveUp(Client& client) {
   return WriteNotes(*calls, calls->shards(), "").attach(kj::mv(calls));
 }
 
-// No shard is opened before all have the complete note. From then on, actors may have run. A shard
-// that has never had it may have been lost, so its actors must come again.
 Task<void> ClusterRestore::ReadNotes() {
   std::map<ShardId, std::string> notes;
   auto reading = ForEachShard(shards_, kNotesAtOnce, [this, &notes](ShardId shard) {
@@ -145,15 +144,13 @@ Task<void> ClusterRestore::ReadNotes() {
   });
   co_await reading;
   for (const auto& [shard, note] : notes) {
-    closed_.push_back(shard);
-    outcome_.was_complete |= note == Note(Stage::kComplete);
+    closed_.insert(shard);
+    was_complete_ |= note == Note(Stage::kComplete);
     if (note == Note(Stage::kBegun) || note == Note(Stage::kComplete)) continue;
     co_await Fail(
         absl::StrCat("the restore of another backup (", note,
                      ") is not finished: run it again, or end it with `troupe restore --give-up`"));
   }
-  if (outcome_.was_complete) filled_ = restored_before_;
-  outcome_.was_complete &= options_.only || filled_.size() == shards_.size();
 }
 
 // ---- What is restored
@@ -195,6 +192,12 @@ bool ClusterRestore::IsChosen(const ActorId& actor) const {
                        : actor.type != 0 && !outcome_.left_out.contains(actor.type);
 }
 
+// No shard is opened before all have the complete note. From then on, actors may have run. A shard
+// that has never had it may have been lost, so its actors must come again.
+bool ClusterRestore::IsFilled(ShardId shard) const {
+  return was_complete_ && (options_.only || restored_before_.contains(shard));
+}
+
 // Returns true if the calls that were under way have gone on in this shard, or may have. Its actors
 // then come alone.
 bool ClusterRestore::HasGoneOn(ShardId shard) const {
@@ -217,7 +220,7 @@ std::vector<OpenLetter> ClusterRestore::ChooseLetters() {
     const ShardId shard = ShardOf(OwnerOf(letter), *map_);
     if (!IsChosen(target) || refused.contains(target) || !calls_.Has(shard)) continue;
     const bool of_state = letter.told() && letter.urgent();  // The end of its transaction.
-    if (filled_.contains(shard) || (!of_state && HasGoneOn(shard))) continue;
+    if (IsFilled(shard) || (!of_state && HasGoneOn(shard))) continue;
     outcome_.calls += open.is_call();
     out.push_back(std::move(open));
   }
@@ -277,7 +280,7 @@ void ClusterRestore::Add(ActorUpdate image) {
   const ActorId owner(OwnerOf(image.actor));
   if (!IsChosen(owner) || !contents_.types.contains(owner.type)) return;
   const ShardId shard = ShardOf(owner, *map_);
-  if (filled_.contains(shard)) return;
+  if (IsFilled(shard)) return;
   std::string books;
   if (HasGoneOn(shard)) {
     if (ActorView::Equal()(image.actor, Savepoint::RowOfLetters(owner))) return;

@@ -32,7 +32,8 @@ class ClusterRestore {
     uint64_t calls = 0;                        // That were under way, and go on.
     std::map<ActorId, std::string> refused;    // With the reasons.
     std::map<uint64_t, std::string> left_out;  // The names of such types, by their ids.
-    bool was_complete = false;  // An interrupted run had put all in, and this one has only opened.
+    // Shards that an interrupted run had filled. What they took or refused is not counted above.
+    size_t skipped_shards = 0;
   };
 
   // `client` must have received a cluster map. It and `backup` outlive this object. Throws FAILED
@@ -52,6 +53,7 @@ class ClusterRestore {
   kj::Promise<Payload> Import(ShardId shard, const ShardCalls::WriteImport& write);
   void ChooseTypes();
   bool IsChosen(const ActorId& actor) const;
+  bool IsFilled(ShardId shard) const;
   bool HasGoneOn(ShardId shard) const;
   std::vector<OpenLetter> ChooseLetters();
   Task<void> ReadNotes();
@@ -70,9 +72,9 @@ class ClusterRestore {
   const RestoreOptions options_;
   BackupContents contents_;
   std::vector<ShardId> shards_;  // That this restore concerns.
-  std::vector<ShardId> closed_;
-  std::set<ShardId> filled_;  // By an interrupted run. Their actors may have run since.
+  std::set<ShardId> closed_;
   bool has_closed_ = false;
+  bool was_complete_ = false;  // An interrupted run has left the complete note on some shard.
   std::set<ShardId> restored_before_;
   std::vector<HostedType> types_;
   std::map<ShardId, std::string> unsent_;  // Images of actors and rows.

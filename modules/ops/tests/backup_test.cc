@@ -92,11 +92,7 @@ class BackupTest : public ClusterFixture {
   }
   void BackUp() { backup_.TakeFrom(*cluster_, *client_); }
   void Restore(RestoreOptions options = {}) { backup_.PutInto(*cluster_, *client_, options); }
-  size_t RestoreAndCountRefused() {
-    const StoredBackup stored = backup_.backup();
-    ClusterRestore restore(*client_, stored);
-    return cluster_->Await(restore.Run()).refused.size();
-  }
+  size_t RestoreAndCountRefused() { return backup_.OfferTo(*cluster_, *client_).refused.size(); }
   void RestoreUntil(std::function<bool()> done) {
     cluster_->Await(client_->Connected(absl::Seconds(5)));
     const StoredBackup stored = backup_.backup();
@@ -332,8 +328,9 @@ TEST_P(BackupTest, FillsAShardAgainThatWasLostAtTheEndOfItsRestore) {
   cluster_->Await(AskNode(client_->host(), cluster_->AddressOf(node), "troupe",
                           {OperatorRequest::Kind::kRecoverShards, {}}, absl::Seconds(20)));
   cluster_->Run(absl::Seconds(2));
-  EXPECT_LT(backup_.PutInto(*cluster_, *client_).actors, uint64_t{kCoffers})
-      << "others may have run";
+  const auto outcome = backup_.PutInto(*cluster_, *client_);
+  EXPECT_LT(outcome.actors, uint64_t{kCoffers}) << "others may have run";
+  EXPECT_GT(outcome.skipped_shards, 0u) << "the operator must hear of them";
   EXPECT_EQ(AllCoins(), kCoffers);
 }
 

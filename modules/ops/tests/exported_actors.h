@@ -27,13 +27,17 @@ class ExportedActors final : private BackupSink {
               };
             }};
   }
-  // Throws if an actor is refused.
-  ClusterRestore::Outcome PutInto(sim::Cluster& cluster, Client& client,
+  ClusterRestore::Outcome OfferTo(sim::Cluster& cluster, Client& client,
                                   RestoreOptions options = {}) const {
     cluster.Await(client.Connected(absl::Seconds(5)));
     const StoredBackup stored = backup();
     ClusterRestore restore(client, stored, std::move(options));
-    const auto outcome = cluster.Await(restore.Run());
+    return cluster.Await(restore.Run());
+  }
+  // Throws if an actor is refused.
+  ClusterRestore::Outcome PutInto(sim::Cluster& cluster, Client& client,
+                                  RestoreOptions options = {}) const {
+    const auto outcome = OfferTo(cluster, client, std::move(options));
     KJ_REQUIRE(outcome.refused.empty(), outcome.refused.begin()->second.c_str());
     return outcome;
   }
