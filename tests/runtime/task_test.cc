@@ -72,7 +72,6 @@ TEST_F(TaskTest, AwaitsPromisesTasksAndForks) {
   EXPECT_EQ(body().Wait(scope_), 1 + 20 + 7 + 200);
 }
 
-#if defined(__clang__) || __GNUC__ < 13  // New versions of g++, such as 14, cannot compile this.
 TEST_F(TaskTest, AwaitsTwiceInOneExpression) {
   auto body = []() -> Task<int> { co_return co_await AddLater(5, 5) - co_await AddLater(1, 2); };
   EXPECT_EQ(body().Wait(scope_), 7);
@@ -82,6 +81,7 @@ TEST_F(TaskTest, AnAwaitTakesLittleRoomInItsFrame) {
   EXPECT_LE(sizeof(internal::Awaiter<int>), 64u);
 }
 
+#if defined(__clang__) || __GNUC__ < 13  // New versions of g++, such as 14, cannot compile this.
 TEST_F(TaskTest, AwaitsPromisesWithoutAName) {
   auto body = [&]() -> Task<int> {
     auto fork = kj::evalLater([]() { return 100; }).fork();
