@@ -178,8 +178,10 @@ void Activation::StayAfterAll() {
   RunReadySoon();
 }
 
+// An interrupted call must not pass to the next activation, which would also queue it by itself.
 bool Activation::HasUnfinishedWork() const {
-  return kept_.wakes_at_once() || unfit() || (parts_ != nullptr && parts_->busy());
+  return CutTurnIsNext(kept_, mailbox_) || kept_.wakes_at_once() || unfit() ||
+         (parts_ != nullptr && parts_->busy());
 }
 
 // Returns true if this activation runs no more calls from its mailbox. These calls then wait for

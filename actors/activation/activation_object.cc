@@ -126,7 +126,7 @@ void Activation::OnFailedOwnTurn(const kj::Exception& failure, TurnKind kind, Ta
 
 void Activation::RefuseWaiting(const kj::Exception& why) {
   // A turn that has begun goes on (P6.7), unless nothing will start the actor again.
-  const bool goes_on = kept_.begins_anew && CutTurnIsNext(kept_, mailbox_) && !self_.suspended() &&
+  const bool goes_on = CutTurnIsNext(kept_, mailbox_) && !self_.suspended() &&
                        !self_.worker.quarantine().Concerns(self_.id) &&
                        self_.type.options.supervision.directive != Supervision::Directive::kStop;
   if (kept_.begins_anew && !goes_on && kept_.begun->kind != BegunTurn::Kind::kPart)

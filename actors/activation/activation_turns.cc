@@ -240,6 +240,10 @@ void Activation::EndOwn(kj::Maybe<kj::Exception> failure) {
   } else if (kind == TurnKind::kActivate) {
     object_.ready = object_.get() != nullptr;  // It may have erased the actor.
     if (self_.supervisor) self_.supervisor->OnActivated();
+    // An interrupted call may have expired meanwhile. A later activation must not find its note.
+    if (kept_.begins_anew && kept_.begun->kind != BegunTurn::Kind::kPart &&
+        !CutTurnIsNext(kept_, mailbox_))
+      StopWaitingForCutTurn(self_, kept_);
   }
   if (part != 0) AnnounceWake();
   RunReady();
@@ -287,7 +291,7 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
   // Their callers' later calls may be in the mailbox. Only an interrupted turn runs before them.
   if (auto callbacks = turn_->nested.Close(); !callbacks.empty()) {
     const bool behind_cut_turn =
-        turn_->kind == TurnKind::kActivate && kept_.begins_anew && CutTurnIsNext(kept_, mailbox_);
+        turn_->kind == TurnKind::kActivate && CutTurnIsNext(kept_, mailbox_);
     mailbox_.Insert(behind_cut_turn ? 1 : 0, std::move(callbacks));
   }
   auto closed = std::move(turn_);
@@ -308,6 +312,8 @@ bool Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
   if (kept_.begins_anew && !undo && closed->erases && kept_.begun->kind == BegunTurn::Kind::kPart)
     kept_.begins_anew = false;
   if (!kept_.begins_anew) ForgetBegunTurn(kept_);
+  // The next object's OnActivate() may do the same, and the waiting calls would never run.
+  if (closed->kind == TurnKind::kActivate && !mailbox_.empty()) closed->deactivates = false;
   if (!undo && (closed->deactivates || closed->erases) &&
       retirement_.why != Retirement::Why::kForMove) {
     retirement_.why = Retirement::Why::kAsked;

@@ -51,7 +51,7 @@ void QueueCutTurn(const ActorSelf& self, KeptState& kept, Mailbox& mailbox) {
 
 bool CutTurnIsNext(const KeptState& kept, const Mailbox& mailbox) {
   using Kind = BegunTurn::Kind;
-  if (mailbox.empty()) return false;
+  if (!kept.begins_anew || mailbox.empty()) return false;
   const auto& first = mailbox.at(0);
   if (kept.begun->kind == Kind::kPart) return first.part == kept.begun->table;
   return first.call.get() != nullptr &&

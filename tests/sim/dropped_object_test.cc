@@ -34,6 +34,14 @@ TEST_P(DroppedObjectTest, AnActorMayEraseItselfInOnActivate) {
   EXPECT_EQ(cluster_->Await(At().Count()), 1u);
 }
 
+TEST_P(DroppedObjectTest, ACallRunsThoughOnActivateDeactivatesItsActor) {
+  strings_.on_activate = [this](ActorContext& actor) {
+    if (strings_.activations < 100) actor.Deactivate();
+  };
+  EXPECT_EQ(cluster_->Await(At().Count()), 1u);
+  EXPECT_EQ(strings_.activations, 1);
+}
+
 TEST_P(DroppedObjectTest, TheLastTurnOfAnIdleActorGetsItsAnswersDuringAMove) {
   cluster_->Await(At().Count());
   cluster_->Run(absl::Seconds(2));

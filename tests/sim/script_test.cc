@@ -24,6 +24,8 @@ struct Playbook {
   std::map<std::string, std::string> keys;  // By the names in scripts.
   std::set<std::string> refused;
   int failing_activations = 0;
+  int slow_activations = 0;
+  std::string expired;  // The key of an actor that erases itself when it is next activated.
 };
 
 class MimeActor : public Mime::Actor {
@@ -90,13 +92,17 @@ class MimeActor : public Mime::Actor {
 
 class FrailMime final : public MimeActor {
  public:
-  explicit FrailMime(Playbook& book) : MimeActor(book), failures_(book.failing_activations) {}
+  explicit FrailMime(Playbook& book) : MimeActor(book), faults_(book) {}
   Task<void> OnActivate() override {
-    if (failures_-- > 0) co_await Fail("the database is down");
+    if (faults_.failing_activations-- > 0) co_await Fail("the database is down");
+    if (faults_.slow_activations-- > 0) co_await context().Sleep(absl::Seconds(45));
+    if (context().key() != faults_.expired) co_return;
+    faults_.expired.clear();
+    context().Erase();
   }
 
  private:
-  int& failures_;
+  Playbook& faults_;
 };
 
 // The actors A to E are on different nodes, and Z shares no node with A.
@@ -374,6 +380,15 @@ TEST_P(FrailScriptTest, AMethodThatHasBegunEndsThoughItsActorFailsToActivateAtFi
   EXPECT_EQ(StateOf("A") + StateOf("B"), "ab");
 }
 
+TEST_P(FrailScriptTest, AMethodThatHasBegunRunsOnceThoughOnActivateErasesItsActor) {
+  cluster_->Await(At("A").Play("+old"));
+  RunFor(500, At("A").Play("play B ( +b ) sleep 2000 +a"));
+  book_.expired = book_.keys["A"];
+  cluster_->Kill(NodeOf("A"));
+  cluster_->Run(absl::Seconds(10));
+  EXPECT_EQ(StateOf("A") + StateOf("B"), "ab");
+}
+
 TEST_P(FrailScriptTest, AMethodThatWasGivenUpDoesNotRunLater) {
   RunFor(500, At("A", 10'000).Play("play B ( +b ) sleep 2000 +a"));
   book_.failing_activations = 1000;
@@ -382,6 +397,19 @@ TEST_P(FrailScriptTest, AMethodThatWasGivenUpDoesNotRunLater) {
   book_.failing_activations = 0;
   cluster_->Kill(NodeOf("A"));
   EXPECT_EQ(StateOf("A"), "");
+}
+
+TEST_P(FrailScriptTest, AMethodThatExpiresDuringOnActivateRunsOnceWhenItIsRetried) {
+  const auto play = [this] {
+    return client_->Get<Mime>(book_.keys["A"], {.id = Id128{7, 7}})
+        .Play("play B ( +b ) sleep 2000 +a");
+  };
+  RunFor(500, play());
+  book_.slow_activations = 1;
+  cluster_->Kill(NodeOf("A"));
+  cluster_->Run(absl::Minutes(7));  // The idle actor is deactivated.
+  cluster_->Await(play());
+  EXPECT_EQ(StateOf("A") + StateOf("B"), "ab");
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, UpgradeScriptTest, ::testing::ValuesIn(SeedsOr(1, 1)));
