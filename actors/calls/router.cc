@@ -158,7 +158,10 @@ void Router::Complete(Outgoing& call, CallOutcome&& outcome) {
   const auto has_earlier = [&call](const auto& calls) {
     return !calls.empty() && calls.begin()->first < call.serial;
   };
-  if (call.header.sending.sender == id_ && has_earlier(open_) && !has_earlier(lane.waiting))
+  // If this call has got no answer, the refusal of an earlier one may be lost, too.
+  const bool may_have_overtaken =
+      has_earlier(lane.waiting) || (has_earlier(lane.sent) && call.deadline <= host_.clock().Now());
+  if (call.header.sending.sender == id_ && has_earlier(open_) && !may_have_overtaken)
     unreported_[*call.shard].push_back(call.serial);
   Settle(call.fulfiller, std::move(outcome));
 }

@@ -2,7 +2,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/argument_hash.h"
-#include "troupe/actors/calls/relayed_call.h"
 #include "troupe/actors/calls/worker_sender.h"
 #include "troupe/actors/channels/principal.h"
 #include "troupe/rpc/status.h"
@@ -327,12 +326,9 @@ void ClientCalls::Store(const CallHeader& call, const CallOutcome* outcome,
     return;
   }
   stored.deadline = clock_.Now() + keys_kept;
-  // The key also stands in for the answer, as long as this sender may repeat the call. Each relay
-  // gives it a new deadline.
-  const auto beyond =
-      call.sending.number >> kRelayShift != 0 ? kSenderKeptBeyondDeadline : absl::Duration();
+  // The key also stands in for the answer, as long as this sender may repeat the call.
   if (key->open != nullptr)
-    stored.deadline = std::max(stored.deadline, key->open->deadline() + beyond);
+    stored.deadline = std::max(stored.deadline, key->open->deadline() + kSenderKeptBeyondDeadline);
   Keep(note.call.client, *key, &stored);
 }
 

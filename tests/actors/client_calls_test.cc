@@ -4,7 +4,6 @@
 #include <gtest/gtest.h>
 
 #include "mutating.h"
-#include "troupe/actors/calls/relayed_call.h"
 #include "troupe/actors/calls/worker_sender.h"
 #include "troupe/actors/channels/visitor_group.h"
 #include "troupe/actors/credentials.h"
@@ -151,12 +150,12 @@ TEST_F(ClientCallsTest, AKeyLastsItsTimeThroughFailovers) {
   EXPECT_EQ(SendKey(1), "ran");
 }
 
-TEST_F(ClientCallsTest, AShortLivedKeyStaysWhileAnotherRelayMayRepeatItsCall) {
+TEST_F(ClientCallsTest, AShortLivedKeyStaysWhileItsCallMayArriveAgain) {
   keys_kept_ = absl::Seconds(5);
   const CallHeader keyed{.actor = {}, .id = ClientCall{{1, 1}, kChosenId}};
-  EXPECT_EQ(Send({.number = uint64_t{1} << kRelayShift, .sequence = 1}, keyed), "ran");
+  EXPECT_EQ(Send({.sequence = 1}, keyed), "ran");
   Pass(kDeadlineDefault + absl::Seconds(25));
-  EXPECT_EQ(Send({.number = uint64_t{2} << kRelayShift, .sequence = 1}, keyed), "stored");
+  EXPECT_EQ(Send({.sequence = 1}, keyed), "stored");
 }
 
 TEST_F(ClientCallsTest, APrincipalBeyondItsQuotaKeepsItsKeysAndGetsNoNewOnes) {

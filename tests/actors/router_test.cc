@@ -109,6 +109,16 @@ TEST_F(RouterTest, GoesOnAfterAMoveThoughTheCallBeforeItExpired) {
   EXPECT_EQ(arrived_.size(), 2u);
 }
 
+TEST_F(RouterTest, LetsAShardForgetNoExpiredCallThatMayHaveOvertakenAnOpenOne) {
+  Call(absl::Seconds(30));
+  auto& brief = Call(absl::Milliseconds(100));
+  world_.RunFor(absl::Seconds(1));
+  ASSERT_NE(brief.text, "");
+  Call(absl::Seconds(30));
+  ASSERT_EQ(arrived_.size(), 3u);
+  EXPECT_TRUE(arrived_.back()->header().sending.ended.empty());
+}
+
 TEST_F(RouterTest, IsAtRestWhenAllThatWaitedHasEnded) {
   MoveTo(kElsewhere);
   Call(absl::Seconds(30));
