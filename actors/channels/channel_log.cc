@@ -193,7 +193,8 @@ void ChannelLog::Append(HeldLetter& letter) {
 }
 
 void ChannelLog::Append(SenderId sender, Taken& taken) {
-  const LetterNumber number = mutations_.taken_outside_batch ? LetterNumber() : taken.number;
+  LetterNumber number = taken.number;  // A client's epoch is a part of its id.
+  if (mutations_.taken_outside_batch) number = {sender >= kClientBit ? number.epoch : 0, 0};
   taken.segment =
       Append(EntryKind::kTaken, sender, {reinterpret_cast<const char*>(&number), sizeof number});
 }
