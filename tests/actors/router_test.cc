@@ -119,6 +119,17 @@ TEST_F(RouterTest, LetsAShardForgetNoExpiredCallThatMayHaveOvertakenAnOpenOne) {
   EXPECT_TRUE(arrived_.back()->header().sending.ended.empty());
 }
 
+TEST_F(RouterTest, LetsAShardForgetARefusedCallButNotOneThatRunsAtItsDeadline) {
+  Call(absl::Seconds(30));
+  for (const bool late : {false, true}) {
+    auto& failed = Call(absl::Milliseconds(late ? 1 : 100));
+    arrived_.back()->Finish(Overloaded("from the shard"));
+    Call(absl::Seconds(30));
+    ASSERT_EQ(failed.text, "from the shard");
+    EXPECT_EQ(arrived_.back()->header().sending.ended.empty(), late);
+  }
+}
+
 TEST_F(RouterTest, IsAtRestWhenAllThatWaitedHasEnded) {
   MoveTo(kElsewhere);
   Call(absl::Seconds(30));
