@@ -56,7 +56,7 @@ class ActivationShard {
   virtual Journals& journals() = 0;  // Not for an activation that has stopped.
   virtual void StoreOutcome(const CallHeader& call, const CallOutcome* outcome,
                             absl::Duration keys_kept) = 0;  // See CallAnswers::Store().
-  // Returns the call whose turn a failover has cut short, or null if that is gone.
+  // Returns the call whose turn a failover has cut short, or null if that is gone or open already.
   virtual kj::Own<InboundCall> Reopen(const BegunTurn& cut) = 0;
   // Returns true if `actor` belongs to this shard.
   virtual bool Has(const ActorId& actor) const = 0;

@@ -125,14 +125,17 @@ void ClientCalls::LoadSenders() {
   for (auto& [id, sender] : senders_) sender.deadline = clock_.Now() + kDeadlineMax;
 }
 
-void ClientCalls::Reopen(InboundCall& cut) {
+bool ClientCalls::Reopen(InboundCall& cut) {
+  if (const Key* key = KeyOf(cut.header()); key != nullptr && key->open != nullptr) return false;
   Sending& sending = cut.ChangeHeader().sending;
   sending.taken = true;
   sending.previous = 0;
   Sender& sender = *SenderFor(cut.header());
   Slot& slot = SlotOf(sender, sending);
+  if (slot.open != nullptr) return false;
   slot.changes = true;
-  if (slot.open == nullptr) Open(cut, sender, slot);
+  Open(cut, sender, slot);
+  return true;
 }
 
 // ---- Calls that arrive

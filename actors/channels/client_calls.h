@@ -60,7 +60,9 @@ class ClientCalls final : private InboundCall::Watcher {
   // Ends a call that may not run. That takes no room unless its sender has made an allowed call.
   void Refuse(kj::Own<InboundCall> call, kj::Exception why);
   bool IsRepeat(const CallHeader& call) const;  // Ask before Admit().
-  void Reopen(InboundCall& cut);  // Admits a call whose turn a failover has cut short.
+  // Admits a call whose turn a failover has cut short. Returns false if a repeat of it is open,
+  // which then runs in its place.
+  [[nodiscard]] bool Reopen(InboundCall& cut);
   // Adds the outcome of an admitted call to the next batch, or with null, that it has saved
   // changes.
   void Store(const CallHeader& call, const CallOutcome* outcome, absl::Duration keys_kept);

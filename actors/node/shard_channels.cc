@@ -244,7 +244,7 @@ kj::Own<InboundCall> ShardChannels::Reopen(const BegunTurn& cut) {
   if (cut.kind == BegunTurn::Kind::kLetter) return deliveries_.Reopen(cut.header);
   // The answer goes to nobody. The client sends the call again, and gets the stored one.
   auto call = kj::heap<InboundCall>(cut.header, cut.params, cut.deadline, [](CallOutcome&&) {});
-  clients_.Reopen(*call);
+  if (!clients_.Reopen(*call)) return {};
   return call;
 }
 

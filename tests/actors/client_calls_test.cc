@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "mutating.h"
+#include "troupe/actors/calls/relayed_call.h"
 #include "troupe/actors/calls/worker_sender.h"
 #include "troupe/actors/channels/visitor_group.h"
 #include "troupe/actors/credentials.h"
@@ -58,6 +59,12 @@ class ClientCallsTest : public ::testing::Test, private ClientCalls::Owner, priv
     call->Finish(std::move(results));
     return "ran";
   }
+  // The call stays open until the test ends.
+  bool Reopen(Sending sending, CallHeader header = {}) {
+    header.sending = std::move(sending);
+    return calls_->Reopen(*reopened_.emplace_back(kj::heap<InboundCall>(
+        header, EmptyResults(), now_ + kDeadlineDefault, [](CallOutcome&&) {})));
+  }
   std::string SendKey(uint64_t key, const char* token = "ann", uint16_t method = 0) {
     return Send({.sequence = sendings_ + 1, .first_open = sendings_ + 1},
                 {.actor = {},
@@ -85,6 +92,7 @@ class ClientCallsTest : public ::testing::Test, private ClientCalls::Owner, priv
   std::map<ActorId, std::string> rows_;
   std::optional<ChannelLog> log_;
   std::optional<ClientCalls> calls_;
+  std::vector<kj::Own<InboundCall>> reopened_;
 };
 
 TEST_F(ClientCallsTest, ALateSendingOfAnAnsweredCallDoesNotRun) {
@@ -152,10 +160,22 @@ TEST_F(ClientCallsTest, AKeyLastsItsTimeThroughFailovers) {
 
 TEST_F(ClientCallsTest, AShortLivedKeyStaysWhileItsCallMayArriveAgain) {
   keys_kept_ = absl::Seconds(5);
+  for (const bool relayed : {false, true}) {
+    const Id128 client{1, relayed};
+    const uint64_t step = relayed ? uint64_t{1} << kRelayShift : 1;
+    const CallHeader keyed{.actor = {}, .id = ClientCall{client, kChosenId}};
+    EXPECT_EQ(Send({.sender = client, .number = step, .sequence = 1}, keyed), "ran");
+    Pass(kDeadlineDefault + absl::Seconds(25));
+    EXPECT_EQ(Send({.sender = client, .number = 2 * step, .sequence = 1}, keyed), "stored");
+  }
+}
+
+TEST_F(ClientCallsTest, AnInterruptedCallIsNotOpenedTwice) {
   const CallHeader keyed{.actor = {}, .id = ClientCall{{1, 1}, kChosenId}};
-  EXPECT_EQ(Send({.sequence = 1}, keyed), "ran");
-  Pass(kDeadlineDefault + absl::Seconds(25));
-  EXPECT_EQ(Send({.sequence = 1}, keyed), "stored");
+  EXPECT_TRUE(Reopen({.sequence = 1}));
+  EXPECT_FALSE(Reopen({.sequence = 1}));
+  EXPECT_TRUE(Reopen({.sequence = 2}, keyed));
+  EXPECT_FALSE(Reopen({.sender = {9, 9}, .sequence = 1}, keyed));
 }
 
 TEST_F(ClientCallsTest, APrincipalBeyondItsQuotaKeepsItsKeysAndGetsNoNewOnes) {
