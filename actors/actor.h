@@ -151,7 +151,7 @@ class ActorContext {
 
   // Destroys the actor object once the changes of the current turn are replicated. The actor keeps
   // its state. Waiting and later calls run in a new object. May only be called within a turn.
-  // Does nothing in OnActivate() while calls wait, because they might never run.
+  // Does nothing in OnActivate() while other turns wait, because they might never run.
   virtual void Deactivate() = 0;
   // Like Deactivate(), but also deletes the actor's state and all that modules keep for it, such as
   // its reminders. The next call starts with empty state. The answers for clients are kept as

@@ -69,8 +69,7 @@ void Activation::CheckDeadlines(absl::Time now) {
     calls_.EndLateCalls(mailbox_, now, [this] {
       return absl::StrCat(turn_ ? absl::StrCat(", running: ", Running()) : "", WhoHolds());
     });
-    if (!turn_ && kept_.begins_anew && !CutTurnIsNext(kept_, mailbox_))
-      StopWaitingForCutTurn(self_, kept_);
+    if (!turn_) ForgetCutCallIfGone(self_, kept_, mailbox_);
   }
   if (turn_ && turn_->call.get() && turn_->call->deadline() <= now) {
     if (self_.mutations.cancel_ends_turn) return EndOpenTurn(Failed("cancelled"));

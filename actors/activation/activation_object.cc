@@ -129,11 +129,11 @@ void Activation::RefuseWaiting(const kj::Exception& why) {
   const bool goes_on = CutTurnIsNext(kept_, mailbox_) && !self_.suspended() &&
                        !self_.worker.quarantine().Concerns(self_.id) &&
                        self_.type.options.supervision.directive != Supervision::Directive::kStop;
-  if (kept_.begins_anew && !goes_on && kept_.begun->kind != BegunTurn::Kind::kPart)
-    StopWaitingForCutTurn(self_, kept_);
   // Take all entries out of the mailbox before answering any call. A caller on this worker may send
   // its next call as soon as it gets its answer, and this loop must not refuse that call, too.
-  for (auto& entry : mailbox_.TakeAll(goes_on ? 1 : 0)) {
+  auto refused = mailbox_.TakeAll(goes_on ? 1 : 0);
+  ForgetCutCallIfGone(self_, kept_, mailbox_);
+  for (auto& entry : refused) {
     if (entry.call.get() != nullptr) entry.call->Finish(kj::cp(why));
   }
 }

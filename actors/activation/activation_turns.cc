@@ -240,10 +240,7 @@ void Activation::EndOwn(kj::Maybe<kj::Exception> failure) {
   } else if (kind == TurnKind::kActivate) {
     object_.ready = object_.get() != nullptr;  // It may have erased the actor.
     if (self_.supervisor) self_.supervisor->OnActivated();
-    // An interrupted call may have expired meanwhile. A later activation must not find its note.
-    if (kept_.begins_anew && kept_.begun->kind != BegunTurn::Kind::kPart &&
-        !CutTurnIsNext(kept_, mailbox_))
-      StopWaitingForCutTurn(self_, kept_);
+    ForgetCutCallIfGone(self_, kept_, mailbox_);  // It may have expired meanwhile.
   }
   if (part != 0) AnnounceWake();
   RunReady();

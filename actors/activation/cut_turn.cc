@@ -66,4 +66,9 @@ void StopWaitingForCutTurn(const ActorSelf& self, KeptState& kept) {
   ForgetBegunTurn(kept);
 }
 
+void ForgetCutCallIfGone(const ActorSelf& self, KeptState& kept, const Mailbox& mailbox) {
+  if (!kept.begins_anew || kept.begun->kind == BegunTurn::Kind::kPart) return;
+  if (!CutTurnIsNext(kept, mailbox)) StopWaitingForCutTurn(self, kept);
+}
+
 }  // namespace troupe

@@ -30,5 +30,8 @@ void QueueCutTurn(const ActorSelf& self, KeptState& kept, Mailbox& mailbox);
 bool CutTurnIsNext(const KeptState& kept, const Mailbox& mailbox);
 // Called when the turn that was cut short has begun again, or will never run again.
 void StopWaitingForCutTurn(const ActorSelf& self, KeptState& kept);
+// Stops waiting if that turn runs a call which has left the mailbox, so that no later activation
+// finds its note. The turn of a part is still awaited, because the part is woken again.
+void ForgetCutCallIfGone(const ActorSelf& self, KeptState& kept, const Mailbox& mailbox);
 
 }  // namespace troupe
