@@ -159,10 +159,11 @@ void Router::Complete(Outgoing& call, CallOutcome&& outcome) {
     return !calls.empty() && calls.begin()->first < call.serial;
   };
   // A time-out, which the shard may report too, can come ahead of an earlier call's lost refusal.
-  const bool timed_out =
-      !std::holds_alternative<Payload>(outcome) && call.deadline <= host_.clock().Now();
+  const auto timed_out = [&] {
+    return !std::holds_alternative<Payload>(outcome) && call.deadline <= host_.clock().Now();
+  };
   const bool may_have_overtaken =
-      has_earlier(lane.waiting) || (timed_out && has_earlier(lane.sent));
+      has_earlier(lane.waiting) || (has_earlier(lane.sent) && timed_out());
   if (call.header.sending.sender == id_ && has_earlier(open_) && !may_have_overtaken)
     unreported_[*call.shard].push_back(call.serial);
   Settle(call.fulfiller, std::move(outcome));
