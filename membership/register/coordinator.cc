@@ -124,6 +124,13 @@ std::shared_ptr<const ClusterState> Coordinator::StateOfBase(const ValuePtr& bas
   return DecodeMap(base);
 }
 
+// Changes are planned from the map, which may still list dead processes.
+bool Coordinator::NeedsAbsentVoters(const Command& command) const {
+  const auto* change = std::get_if<SetPendingVoters>(&command);
+  if (change == nullptr) return false;
+  return 2 * std::ranges::count_if(change->to, options_.reaches) <= std::ssize(change->to);
+}
+
 // Applies the batch to `base`, one command after the other. Stops after a change of the voters,
 // because one new map must not contain two such changes (P2.4).
 ValuePtr Coordinator::Judge(const ValuePtr& base) {
@@ -138,6 +145,10 @@ ValuePtr Coordinator::Judge(const ValuePtr& base) {
   for (const Waiting& waiting : batch_) {
     if (!waiting.item.command) {
       verdicts_.push_back(absl::OkStatus());
+      continue;
+    }
+    if (NeedsAbsentVoters(*waiting.item.command)) {
+      verdicts_.push_back(absl::UnavailableError("too few of the new voters can be reached"));
       continue;
     }
     verdicts_.push_back(ApplyInPlace(*start, state, *waiting.item.command, *options_.mutations));

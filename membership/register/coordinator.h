@@ -11,6 +11,7 @@
 // as soon as a command arrives that some call may be waiting for.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -35,6 +36,8 @@ struct CoordinatorOptions {
   const MembershipMutations* mutations = &kNoMembershipMutations;
   // How many urgent commands may wait, and how many others. Further ones get ResourceExhausted.
   size_t queue_max = 4096;
+  // A change of the voters begins only if this returns true for most of the new ones (P2.4).
+  std::function<bool(const VoterId&)> reaches = [](const VoterId&) { return true; };
 };
 
 // The answer to one CommandItem. `version` is the version of the chosen map that shows the result,
@@ -117,6 +120,7 @@ class Coordinator {
   void RefuseQueue(const absl::Status& why, Effects& out);
   absl::Time NextBatch() const;
   void StartBatch(absl::Time now, Effects& out);
+  bool NeedsAbsentVoters(const Command& command) const;
   ValuePtr Judge(const ValuePtr& base);
   void Perform(absl::Time now, RegisterProposer::Effects effects, Effects& out);
   void EndBatch(const absl::StatusOr<ValuePtr>& outcome, Effects& out);

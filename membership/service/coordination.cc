@@ -74,6 +74,13 @@ bool Coordination::Coordinates() {
   return shell_.IsFirst() && !self_.leaving && voters_.IsMajority();
 }
 
+// Links are the first to show a killed process, and gossip a computer without power.
+bool Coordination::Reaches(const VoterId& voter) const {
+  const NodeEntry* node = maps_.map()->FindNode(voter.node);
+  if (node == nullptr || !voters_.SeesAlive(voter)) return false;
+  return voter == self_.voter() || links_.HasLinkOf(voter.node, node->nonce);
+}
+
 // ---- What the coordinator does
 
 void Coordination::RepairSoon() { alarm_.SetNoLaterThan(self_.Now() + kRepairDelay); }

@@ -43,6 +43,8 @@ class Coordination {
 
   // Returns true if this node is the coordinator and sees a majority of the voters.
   bool Coordinates();
+  // Returns true if the voter seems alive, and is this node or a member that has a link to it.
+  bool Reaches(const VoterId& voter) const;
   std::string CoordinatorName() const;  // Empty if the coordinator is not known.
   // Returns a text for the operator if this node has seen no majority of the voters for long, or if
   // most voters have lost their state. Else returns an empty text.

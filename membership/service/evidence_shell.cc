@@ -345,6 +345,9 @@ bool EvidenceShell::IsGone(const std::string& node) const {
 
 void EvidenceShell::OnNewMap() {
   board_.OnMap(*maps_.map());
+  // Until it is registered, the voters have not answered this process either.
+  const bool registered = maps_.FindProcess(self_.name(), self_.nonce) != nullptr;
+  if (self_.boot == 0) board_.SetStranded(self_.Now(), !registered);
   std::erase_if(
       said_, [this](const auto& entry) { return maps_.map()->FindNode(entry.first) == nullptr; });
   std::erase_if(shown_since_, [this](const auto& entry) {

@@ -111,6 +111,7 @@ struct Membership::Impl final : private ControlLinks::Watcher,
   void NeedMap(const std::string& node, uint64_t version) override {
     spread.Heard(node, version, MapSpread::Patience::kAMoment);
   }
+  bool Reaches(const VoterId& voter) const override { return coordination.Reaches(voter); }
   // Overrides of EvidenceShell::Owner.
   bool Coordinates() override { return coordination.Coordinates(); }
   void OnVerdict() override { coordination.UpdateOrder(); }

@@ -91,6 +91,7 @@ void RegisterShell::OnNewMap() {
     timings.attempt = std::max(timings.attempt, self_.options.swim.probe_timeout);
     CoordinatorOptions options;
     options.mutations = &self_.mutations;
+    options.reaches = [this](const VoterId& voter) { return owner_.Reaches(voter); };
     coordinator_ = std::make_unique<Coordinator>(
         RegisterProposer(self_.name(), self_.nonce, maps_.value(),
                          self_.host.random().Fork("proposer"), timings, self_.mutations),

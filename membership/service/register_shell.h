@@ -54,6 +54,7 @@ class RegisterShell {
     virtual kj::Promise<Judgement> JudgeRegister(const Register& command) = 0;
     // Called when this node needs a map of at least this version. `node` has such a map.
     virtual void NeedMap(const std::string& node, uint64_t version) = 0;
+    virtual bool Reaches(const VoterId& voter) const = 0;
 
    protected:
     ~Owner() = default;

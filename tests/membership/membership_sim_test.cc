@@ -6,6 +6,7 @@
 #include "membership_world.h"
 #include "mutating.h"
 #include "troupe/membership/control.capnp.h"
+#include "troupe/membership/map/placement.h"
 #include "troupe/rpc/link_rpc.h"
 
 namespace troupe {
@@ -32,6 +33,16 @@ void FoundThree(MembershipWorld& world) {
   for (const auto& name : names) world.Start(name, world.OptionsOf(name, names, 3));
   ASSERT_TRUE(world.Until([&] { return world.Formed(names); }, absl::Seconds(5))) << world.Log();
   ASSERT_TRUE(world.Until([&] { return world.Voters("a") == 3; }, absl::Seconds(2))) << world.Log();
+  world.world().RunFor(absl::Seconds(1));
+}
+
+// The same with any nodes, of which the first three or five vote.
+void Found(MembershipWorld& world, const Names& names) {
+  world.AddMachines(names);
+  const auto expect = static_cast<uint32_t>(names.size());
+  for (const auto& name : names) world.Start(name, world.OptionsOf(name, names, expect));
+  const auto whole = [&] { return world.Formed(names) && VotersAreWhole(*world["a"].map()); };
+  ASSERT_TRUE(world.Until(whole, absl::Seconds(9))) << world.Log();
   world.world().RunFor(absl::Seconds(1));
 }
 
@@ -1035,15 +1046,65 @@ TEST_P(MembershipSim, ARestartedVoterDoesNotCoordinateBeforeItIsRegistered) {
   EXPECT_TRUE(world.Until([&] { return world["b"]->coordinator() == "a"; }, absl::Seconds(1)));
 }
 
+// All nodes were draining when they ended. So when the first is back, the map asks for fewer
+// voters.
+TEST_P(MembershipSim, AStoppedClusterComesBackWithAnyMajorityOfItsVoters) {
+  const std::pair<Names, Names> cases[] = {{{"a", "b", "c", "d"}, {"d", "b", "c"}},
+                                           {{"a", "b", "c", "d", "e"}, {"a", "d", "e"}},
+                                           {{"a", "b", "c", "d", "e"}, {"c", "d", "e"}},
+                                           {{"a", "b", "c", "d", "e", "f"}, {"f", "a", "d", "e"}}};
+  for (const auto& one : cases) {
+    const Names &all = one.first, &back = one.second;
+    for (int pause_ms : {0, 30, 160, 700}) {
+      SCOPED_TRACE(absl::StrCat(all.size(), " nodes, ", back.front(), " first, pause ", pause_ms));
+      MembershipWorld world(seed(), {}, Disks::kKept);
+      Found(world, all);
+      kj::Vector<kj::Promise<void>> drains;
+      for (const auto& name : all)
+        drains.add(world["a"]->Submit(Drain{name, world[name].boot()}, absl::Seconds(1)));
+      world.world().RunFor(absl::Seconds(2));
+      drains.clear();
+      for (const auto& name : all) world.Kill(name);
+      for (const auto& name : back) {
+        world.world().RunFor(absl::Milliseconds(pause_ms));
+        world.Restart(name);
+      }
+      const auto whole = [&] { return world.Formed(back) && VotersAreWhole(*world["d"].map()); };
+      EXPECT_TRUE(world.Until(whole, absl::Seconds(30)));
+    }
+  }
+}
+
+TEST_P(MembershipSim, NoChangeBeginsToVotersOfWhichMostAreDead) {
+  MembershipWorld world(seed(), {}, Disks::kKept);
+  Found(world, {"a", "b", "c", "d", "e"});
+  const std::vector<VoterId> five = world["a"].map()->voters;
+  for (const char* name : {"b", "c"}) world.Kill(name);
+  ASSERT_TRUE(world.Until([&] { return CountExcluded(*world["a"].map()) == 2; }, absl::Seconds(3)));
+  const SetPendingVoters to_abc{five, {five.begin(), five.begin() + 3}};
+  auto asked = world["a"]->Submit(to_abc, absl::Seconds(1));
+  EXPECT_TRUE(world.Until([&] { return world.Voters("a") == 3; }, absl::Seconds(2))) << world.Log();
+}
+
+TEST_P(MembershipSim, AReturningVoterExcludesNobodyForHavingMissedTheVoters) {
+  MembershipWorld world(seed(), {}, Disks::kKept);
+  const Names names = {"a", "b", "c", "d", "e", "f", "g"};
+  Found(world, names);
+  for (const char* name : {"a", "b", "c", "d", "e"}) world.Kill(name);
+  auto asked = world["f"]->Submit(SetConfig{}, absl::Seconds(1));
+  world.Restart("a");
+  world.world().RunFor(absl::Seconds(3));
+  ASSERT_TRUE(world["f"]->IsStranded());
+  for (const char* name : {"b", "c", "d", "e"}) world.Restart(name);
+  world.world().RunFor(absl::Seconds(5));
+  EXPECT_TRUE(world.Formed(names));
+  EXPECT_FALSE(world.Logged("Exclude f")) << world.Log();
+}
+
 // Gossip passes through f. Only a has a command by which it notices the cut.
 TEST_P(MembershipSim, VotersThatAreCutOffTogetherDoNotCoordinateOneAfterTheOther) {
   MembershipWorld world(seed());
-  const Names names = {"a", "b", "c", "d", "e", "f"};
-  world.AddMachines(names);
-  for (const auto& name : names) world.Start(name, world.OptionsOf(name, names, 6));
-  ASSERT_TRUE(
-      world.Until([&] { return world.Formed(names) && world.Voters("a") == 5; }, absl::Seconds(9)));
-  world.world().RunFor(absl::Seconds(1));
+  Found(world, {"a", "b", "c", "d", "e", "f"});
   for (const char* other : {"c", "d", "e"}) {
     for (const char* name : {"a", "b"}) world.world().Cut(name, other);
   }
