@@ -71,7 +71,10 @@ kj::Promise<void> Node::Impl::WaitUntilMoved(absl::Time deadline) {
 }
 
 kj::Promise<void> Node::Impl::Drain(absl::Duration limit) {
-  if (boot_ == 0 || !membership_->map()) return kj::READY_NOW;
+  if (boot_ == 0 || !membership_->map()) {
+    if (redo_log_ != nullptr) redo_log_->Close();  // A killed process has not flushed it.
+    return kj::READY_NOW;
+  }
   auto& host = machine_.control();
   host.log().Info("draining", {{"shards", primaries()}});
   draining_ = true;

@@ -125,6 +125,21 @@ TEST_P(RedoTest, ACleanStopSurvivesALossOfPowerButTheNextRunDoesNot) {
   EXPECT_THAT(ErrorOfGet("k"), HasSubstr("StateLost"));
 }
 
+TEST_P(RedoTest, AStopIsCleanAlsoBeforeTheNodeHasJoined) {
+  StartThree();
+  Add("k", 7);
+  KillAll();
+  ForAll([this](auto& name) {
+    cluster_->Restart(name);
+    cluster_->Run(absl::Seconds(1));
+    cluster_->Leave(name);
+    ASSERT_TRUE(cluster_->RunUntil([&] { return !cluster_->has(name); }));
+  });
+  PowerOffAll();
+  RestartAll();
+  EXPECT_EQ(Get("k"), 7u);
+}
+
 TEST_P(RedoTest, AStopThatEndsByAKillSurvivesALossOfPower) {
   StartThree();
   Add("k", 7);
