@@ -27,6 +27,12 @@ Nemesis::End Restarted(Arena& arena, const std::string& name) {
   return [&arena, name] { arena.Start(name); };
 }
 
+Nemesis::End AllRestarted(Arena& arena, const Names& names) {
+  return [&arena, names] {
+    for (const auto& name : names) arena.Start(name);
+  };
+}
+
 Nemesis::End KillKeep(Arena& arena) {
   const auto name = arena.Victim(SimDiskAfter::kKeep);
   if (name.empty()) return {};
@@ -115,9 +121,7 @@ Nemesis::End KillMany(Arena& arena) {
     arena.Kill(name, disk);
     killed.push_back(name);
   }
-  return [&arena, killed] {
-    for (const auto& name : killed) arena.Start(name);
-  };
+  return AllRestarted(arena, killed);
 }
 
 // ---- Pauses
@@ -564,7 +568,7 @@ Nemesis::End RollingRestart(Arena& arena) {
 }
 
 // Ends all nodes, by an orderly shutdown, a crash or a power loss. Then starts them one after the
-// other. The last node may start much later than the others.
+// other. The last one or two may start much later than the others.
 Nemesis::End RestartAll(Arena& arena) {
   if (!arena.MayLoseAll(Arena::All::kProcesses)) return {};
   const bool power = arena.MayLoseAll();
@@ -593,12 +597,12 @@ Nemesis::End RestartAll(Arena& arena) {
     if (cluster.has(name)) arena.Kill(name, SimDiskAfter::kKeep);
   }
   for (const auto& name : stopped) cluster.PowerOff(name, SimDiskAfter::kKeep);
-  const bool one_is_late = arena.random.Chance(0.4);
-  for (size_t i = 0; i + (one_is_late ? 1 : 0) < names.size(); ++i) {
+  const size_t late = arena.random.Below(names.size() >= 5 ? 3 : 2);
+  for (size_t i = 0; i + late < names.size(); ++i) {
     cluster.Run(arena.Within(absl::Seconds(1)));
     arena.Start(names[i]);
   }
-  return Restarted(arena, names.back());
+  return AllRestarted(arena, Names(names.end() - late, names.end()));
 }
 
 }  // namespace
