@@ -143,10 +143,20 @@ void Coordination::KeepLiveVoters(std::vector<Command>& plan) {
     if (const auto worse = std::ranges::find_if(to, unlinked); worse != to.end()) *worse = voter;
   }
   std::ranges::sort(to);
-  const bool shrinks_early = to.size() < from.size() && std::ranges::any_of(from, may_return);
+  const bool shrinks = to.size() < from.size();
+  const bool shrinks_early = shrinks && std::ranges::any_of(from, may_return);
   if (shrinks_early) voters_kept_since_ = since;
-  if (to == from || (shrinks_early && self_.Now() < since + kVoterMayReturn))
+  if (to == from || (shrinks_early && self_.Now() < since + kVoterMayReturn) ||
+      (shrinks && MissesDrainingNode()))
     plan.erase(plan.begin());
+}
+
+// After a stop of all nodes, the map shows them as draining. But they will not leave: each either
+// registers again or is excluded.
+bool Coordination::MissesDrainingNode() const {
+  return std::ranges::any_of(maps_.map()->nodes, [this](const NodeEntry& node) {
+    return node.state == NodeState::kDraining && !Reaches(VoterOf(node));
+  });
 }
 
 // If one voter remains, the plan chooses the first, which is the coordinator. Every later map would

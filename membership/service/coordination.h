@@ -54,6 +54,7 @@ class Coordination {
   void RepairSoon();
   void Repair();
   void KeepLiveVoters(std::vector<Command>& plan);
+  bool MissesDrainingNode() const;
   void AvoidOwnSlowDisk(SetPendingVoters& change) const;
   void AskForLearners();
   bool TakeTurnToBalance();

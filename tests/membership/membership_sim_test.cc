@@ -1049,7 +1049,8 @@ TEST_P(MembershipSim, ARestartedVoterDoesNotCoordinateBeforeItIsRegistered) {
 // All nodes were draining when they ended. So when the first is back, the map asks for fewer
 // voters.
 TEST_P(MembershipSim, AStoppedClusterComesBackWithAnyMajorityOfItsVoters) {
-  const std::pair<Names, Names> cases[] = {{{"a", "b", "c", "d"}, {"d", "b", "c"}},
+  const std::pair<Names, Names> cases[] = {{{"a", "b", "d"}, {"a", "d"}},
+                                           {{"a", "b", "c", "d"}, {"d", "b", "c"}},
                                            {{"a", "b", "c", "d", "e"}, {"a", "d", "e"}},
                                            {{"a", "b", "c", "d", "e"}, {"c", "d", "e"}},
                                            {{"a", "b", "c", "d", "e", "f"}, {"f", "a", "d", "e"}}};
@@ -1071,6 +1072,7 @@ TEST_P(MembershipSim, AStoppedClusterComesBackWithAnyMajorityOfItsVoters) {
       }
       const auto whole = [&] { return world.Formed(back) && VotersAreWhole(*world["d"].map()); };
       EXPECT_TRUE(world.Until(whole, absl::Seconds(30)));
+      EXPECT_GE(world.Voters("d"), 3u) << "one node must not become indispensable";
     }
   }
 }
