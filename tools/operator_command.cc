@@ -139,8 +139,9 @@ std::string Consequence(const OperatorRequest& request) {
     case OperatorRequest::Kind::kDeclareLost:
       return absl::StrCat("all copies of shards ", Shown(request.shards), " are given up");
     case OperatorRequest::Kind::kNewGeneration:
-      return "every node that does not answer is removed from the cluster, with all its copies; "
-             "make sure that these nodes are down";
+      return "every node that does not answer is removed from the cluster, with all its copies. "
+             "What only these have, perhaps all state, is lost even if they return; make sure that "
+             "these nodes are down";
     case OperatorRequest::Kind::kEnd:
       return "the node ends";
     case OperatorRequest::Kind::kRemoveNode:
@@ -154,8 +155,8 @@ std::string ToText(const OperatorRequest& request, const OperatorReply& reply) {
   std::string out;
   if (request.kind == OperatorRequest::Kind::kNewGeneration) {
     absl::StrAppend(&out, "the register continues in generation ", reply.generation);
-    absl::StrAppend(&out, reply.shards.empty() ? "; no shard is lost" : "; LOST: shards ",
-                    Shown(reply.shards));
+    absl::StrAppend(&out, "; any changes that only the removed nodes had are lost");
+    if (!reply.shards.empty()) absl::StrAppend(&out, "; LOST: shards ", Shown(reply.shards));
   } else if (request.kind == OperatorRequest::Kind::kRemoveNode) {
     out = Consequence(request);
   } else {
