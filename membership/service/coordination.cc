@@ -24,6 +24,9 @@ constexpr absl::Duration kMoreNodesMayJoin = absl::Seconds(1);
 constexpr int kBalancePauses = 8;  // Later pauses, as a multiple of the time that a step has taken.
 // How long the voters do not become fewer while an excluded one lives, and may be back soon (P2.6).
 constexpr absl::Duration kVoterMayReturn = absl::Seconds(5);
+// The same while a node drains. If all are told to end, their signals do not come at quite the same
+// time, and the cluster must not come to depend on the last of them (P2.13).
+constexpr absl::Duration kOthersMayDrain = absl::Milliseconds(500);
 
 }  // namespace
 
@@ -143,20 +146,27 @@ void Coordination::KeepLiveVoters(std::vector<Command>& plan) {
     if (const auto worse = std::ranges::find_if(to, unlinked); worse != to.end()) *worse = voter;
   }
   std::ranges::sort(to);
-  const bool shrinks = to.size() < from.size();
-  const bool shrinks_early = shrinks && std::ranges::any_of(from, may_return);
-  if (shrinks_early) voters_kept_since_ = since;
-  if (to == from || (shrinks_early && self_.Now() < since + kVoterMayReturn) ||
-      (shrinks && MissesDrainingNode()))
-    plan.erase(plan.begin());
+  absl::Duration wait;
+  if (to.size() < from.size()) {
+    wait = WaitForDrainingNodes();
+    if (std::ranges::any_of(from, may_return)) wait = std::max(wait, kVoterMayReturn);
+  }
+  if (wait > absl::ZeroDuration()) voters_kept_since_ = since;
+  const bool waits = self_.Now() < since + wait;
+  if (waits) alarm_.SetNoLaterThan(since + wait);
+  if (waits || to == from) plan.erase(plan.begin());
 }
 
-// After a stop of all nodes, the map shows them as draining. But they will not leave: each either
-// registers again or is excluded.
-bool Coordination::MissesDrainingNode() const {
-  return std::ranges::any_of(maps_.map()->nodes, [this](const NodeEntry& node) {
-    return node.state == NodeState::kDraining && !Reaches(VoterOf(node));
-  });
+// Returns how long the voters must not become fewer. A draining process that has ended, as after a
+// stop of all nodes, will not leave: its node either registers again or is excluded.
+absl::Duration Coordination::WaitForDrainingNodes() const {
+  absl::Duration wait;
+  for (const NodeEntry& node : maps_.map()->nodes) {
+    if (node.state != NodeState::kDraining) continue;
+    if (!Reaches(VoterOf(node))) return absl::InfiniteDuration();
+    wait = kOthersMayDrain;
+  }
+  return wait;
 }
 
 // If one voter remains, the plan chooses the first, which is the coordinator. Every later map would

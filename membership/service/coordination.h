@@ -49,12 +49,13 @@ class Coordination {
   // Returns a text for the operator if this node has seen no majority of the voters for long, or if
   // most voters have lost their state. Else returns an empty text.
   std::string Trouble() const { return voters_.Trouble(); }
+  const SeenVoters& voters() const { return voters_; }
 
  private:
   void RepairSoon();
   void Repair();
   void KeepLiveVoters(std::vector<Command>& plan);
-  bool MissesDrainingNode() const;
+  absl::Duration WaitForDrainingNodes() const;
   void AvoidOwnSlowDisk(SetPendingVoters& change) const;
   void AskForLearners();
   bool TakeTurnToBalance();

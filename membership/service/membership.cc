@@ -78,7 +78,10 @@ std::string Membership::notice() const {
   if (!impl_->notice.empty()) return impl_->notice;
   if (impl_->self.boot != 0) return impl_->coordination.Trouble();
   const std::string& copies = impl_->desk.copies_wait_for();
-  return copies.empty() ? impl_->joiner.Trouble() : copies;
+  if (!copies.empty()) return copies;
+  const SeenVoters& voters = impl_->coordination.voters();
+  if (map() == nullptr || voters.IsMajority()) return impl_->joiner.Trouble();
+  return impl_->joiner.Trouble() + "; " + voters.AdviseStart();
 }
 std::string Membership::LinkTroubles() const {
   std::vector<std::string> troubles{impl_->link_keeper.Trouble(), impl_->gossip.Trouble()};

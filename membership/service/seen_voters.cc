@@ -1,8 +1,10 @@
 #include "troupe/membership/service/seen_voters.h"
 
 #include <algorithm>
+#include <set>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "troupe/membership/register/quorum.h"
 
 namespace troupe {
@@ -51,6 +53,17 @@ bool SeenVoters::IsMajority() const {
   AddVoters(*maps_.value(), voters);
   std::erase_if(voters, [this](const VoterId& voter) { return !SeesAlive(voter); });
   return HasQuorum(*maps_.value(), voters, kNoMembershipMutations);
+}
+
+std::string SeenVoters::AdviseStart() const {
+  VoterSet voters;
+  AddVoters(*maps_.value(), voters);
+  std::set<std::string> names;
+  for (const VoterId& voter : voters) {
+    if (!SeesAlive(voter)) names.insert(voter.node);
+  }
+  return absl::StrCat(names.size() == 1 ? "start the voter " : "start the voters ",
+                      absl::StrJoin(names, ", "), ", which this node does not see");
 }
 
 void SeenVoters::Look() {

@@ -28,6 +28,7 @@ class SeenVoters {
   bool SeesAlive(const VoterId& voter) const;
   // Returns true if this node sees a majority of the voters alive. Suspected voters do not count.
   bool IsMajority() const;
+  std::string AdviseStart() const;  // Tells the operator which voters to start.
 
   void Look();  // Remembers since when no majority is seen. Call about once a second.
   // Returns a warning for the operator in two cases: this node has not seen a majority of the

@@ -1061,10 +1061,13 @@ TEST_P(MembershipSim, AStoppedClusterComesBackWithAnyMajorityOfItsVoters) {
       MembershipWorld world(seed(), {}, Disks::kKept);
       Found(world, all);
       kj::Vector<kj::Promise<void>> drains;
-      for (const auto& name : all)
+      for (const auto& name : all) {
         drains.add(world["a"]->Submit(Drain{name, world[name].boot()}, absl::Seconds(1)));
+        world.world().RunFor(absl::Milliseconds(pause_ms / 10));
+      }
       world.world().RunFor(absl::Seconds(2));
       drains.clear();
+      EXPECT_EQ(world.Voters("a"), all.size() < 5 ? 3u : 5u);
       for (const auto& name : all) world.Kill(name);
       for (const auto& name : back) {
         world.world().RunFor(absl::Milliseconds(pause_ms));
@@ -1097,6 +1100,7 @@ TEST_P(MembershipSim, AReturningVoterExcludesNobodyForHavingMissedTheVoters) {
   world.Restart("a");
   world.world().RunFor(absl::Seconds(3));
   ASSERT_TRUE(world["f"]->IsStranded());
+  EXPECT_THAT(world["a"]->notice(), HasSubstr("start the voters b, c, d, e"));
   for (const char* name : {"b", "c", "d", "e"}) world.Restart(name);
   world.world().RunFor(absl::Seconds(5));
   EXPECT_TRUE(world.Formed(names));
