@@ -41,7 +41,8 @@ void Found(MembershipWorld& world, const Names& names) {
   world.AddMachines(names);
   const auto expect = static_cast<uint32_t>(names.size());
   for (const auto& name : names) world.Start(name, world.OptionsOf(name, names, expect));
-  const auto whole = [&] { return world.Formed(names) && VotersAreWhole(*world["a"].map()); };
+  const size_t voters = names.size() < 5 ? 3 : 5;
+  const auto whole = [&] { return world.Formed(names) && world.Voters("a") == voters; };
   ASSERT_TRUE(world.Until(whole, absl::Seconds(9))) << world.Log();
   world.world().RunFor(absl::Seconds(1));
 }
