@@ -13,6 +13,11 @@
 #include "troupe/rpc/status.h"
 
 namespace troupe {
+namespace {
+
+kj::Exception Deactivated() { return Disconnected("the calling actor has been deactivated"); }
+
+}  // namespace
 
 class CallOrigins::TurnOrigin final : public CallOrigin {
  public:
@@ -23,7 +28,7 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
 
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                             Payload params, const CallOptions& options) override {
-    if (calls_ == nullptr) return Disconnected("the calling actor has been deactivated");
+    if (calls_ == nullptr) return Deactivated();
     auto& self = calls_->self_;
     auto& kept = calls_->kept_;
     CallHeader header{.actor = target, .interface_id = interface_id, .method_id = method_id};
@@ -71,15 +76,46 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
   }
 
   // Sends the call when all that it may depend on is safe.
-  kj::Promise<Payload> Send(CallHeader header, Payload params, absl::Time deadline) {
-    ++held_;
-    auto counted = kj::defer([origin = kj::addRef(*this)]() mutable { --origin->held_; });
-    return calls_->kept_.EarlierSafe().then([origin = this, counted = kj::mv(counted),
-                                             header = std::move(header), params = std::move(params),
-                                             deadline]() mutable -> kj::Promise<Payload> {
-      if (origin->calls_ == nullptr) return Disconnected("the calling actor was deactivated");
-      return origin->calls_->self_.caller.Call(std::move(header), std::move(params), deadline);
+  Task<Payload> Send(CallHeader header, Payload params, absl::Time deadline) {
+    const auto alive = kj::addRef(*this);
+    kj::Promise<Payload> answer = nullptr;
+    {
+      ++held_;
+      KJ_DEFER(--held_);
+      auto safe = co_await Settled(calls_->kept_.EarlierSafe());
+      if (!safe.ok()) {
+        answer = kj::mv(safe.exception());
+      } else if (calls_ == nullptr) {
+        answer = Deactivated();
+      } else {
+        answer = calls_->self_.caller.Call(std::move(header), std::move(params), deadline);
+      }
+    }
+    auto outcome = co_await Settled(answer);
+    if (!outcome.ok()) co_await Fail(kj::mv(outcome.exception()));
+    co_return std::move(outcome.value());
+  }
+
+  // Sends a read. Letters to the same actor wait until it has ended or was cancelled.
+  Task<Payload> Read(Ask&& ask) {
+    ++calls_->reads_[ask.header.actor].open;
+    std::optional end = kj::defer([origin = kj::addRef(*this), callee = ask.header.actor] {
+      if (origin->calls_ != nullptr) origin->calls_->EndRead(callee);
     });
+    auto outcome = co_await Settled(calls_->Route(std::move(ask)));
+    end.reset();
+    if (!outcome.ok()) co_await Fail(kj::mv(outcome.exception()));
+    co_return std::move(outcome.value());
+  }
+
+  // Writes the outcome of a query into the journal, which passes it on (C10, C14).
+  Task<Payload> Note(StepKey key, uint64_t turn, kj::Promise<Payload>&& query) {
+    const auto alive = kj::addRef(*this);
+    auto got = co_await Settled(query);
+    if (calls_ == nullptr) co_await Fail(Deactivated());
+    got = co_await Settled(calls_->Hear(key, turn, got));
+    if (!got.ok()) co_await Fail(kj::mv(got.exception()));
+    co_return std::move(got.value());
   }
 
   bool holds_calls() const { return held_ > 0; }
@@ -127,7 +163,7 @@ class CallOrigins::TurnScope final : public CallScope {
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                             Payload params, const CallOptions& options) override {
     const auto* calls = turns_->calls();
-    if (calls == nullptr) return Disconnected("the calling actor has been deactivated");
+    if (calls == nullptr) return Deactivated();
     if (!calls->kept_.open() || calls->kept_.turn->number != turn_) {
       return Failed(absl::StrCat("the method of ", calls->self_.Name(), " that called ", called_,
                                  " has ended: wait for it in the method"));
@@ -238,21 +274,17 @@ bool CallOrigins::KeepsQueries() const {
 kj::Promise<Payload> CallOrigins::Query(StepKey key,
                                         kj::FunctionParam<kj::Promise<Payload>()> call) {
   KJ_IF_MAYBE (known, self_.shard.journals().Recall(self_.id, key)) return kj::mv(*known);
-  auto note = [origin = kj::addRef(*of_turns_), turn = kept_.turn->number,
-               key = std::move(key)](CallOutcome&& outcome) -> kj::Promise<Payload> {
-    const CallOrigins* calls = origin->calls();
-    if (calls == nullptr) return Disconnected("the calling actor was deactivated");
-    Journals& journals = calls->self_.shard.journals();
-    KeptState& kept = calls->kept_;
-    if (kept.Runs(key.run) && kept.turn->number == turn &&
-        !(kept.turn->part != 0 && kept.turn->persisted))
-      journals.NoteQuery(calls->self_.id, key, outcome);
-    return journals.InOrder(std::move(outcome));
-  };
-  return call()
-      .then([](Payload&& results) { return CallOutcome(std::move(results)); },
-            [](kj::Exception&& error) { return CallOutcome(kj::mv(error)); })
-      .then(kj::mv(note));
+  const uint64_t turn = kept_.turn->number;
+  return of_turns_->Note(std::move(key), turn, call());
+}
+
+kj::Promise<Payload> CallOrigins::Hear(const StepKey& key, uint64_t turn, Outcome<Payload>& got) {
+  auto outcome = got.ok() ? CallOutcome(std::move(got.value())) : kj::mv(got.exception());
+  Journals& journals = self_.shard.journals();
+  if (kept_.Runs(key.run) && kept_.turn->number == turn &&
+      !(kept_.turn->part != 0 && kept_.turn->persisted))
+    journals.NoteQuery(self_.id, key, outcome);
+  return journals.InOrder(std::move(outcome));
 }
 
 Ask CallOrigins::AskOf(CallHeader&& header, Payload params, absl::Time deadline, Id128 step,
@@ -276,13 +308,8 @@ kj::Promise<Payload> CallOrigins::Send(Ask&& ask, const CallOptions& options) {
   if (self_.shard.IsReadOnly(header)) {
     ask.run.reset();
     if ((ahead == reads_.end() || ahead->second.behind.empty()) &&
-        !self_.shard.journals().Waits(self_.id, header.actor)) {
-      ++reads_[header.actor].open;
-      auto end = kj::defer([origin = kj::addRef(*of_turns_), callee = header.actor] {
-        if (origin->calls() != nullptr) origin->calls()->EndRead(callee);
-      });
-      return Route(std::move(ask)).attach(kj::mv(end)).eagerlyEvaluate(nullptr);
-    }
+        !self_.shard.journals().Waits(self_.id, header.actor))
+      return of_turns_->Read(std::move(ask));
   }
   if (ask.run) {
     ask.checksum = options.checksum

@@ -74,6 +74,7 @@ class CallOrigins {
   bool KeepsQueries() const;
   void NoteBegun();
   kj::Promise<Payload> Query(StepKey key, kj::FunctionParam<kj::Promise<Payload>()> call);
+  kj::Promise<Payload> Hear(const StepKey& key, uint64_t turn, Outcome<Payload>& got);
   Ask AskOf(CallHeader&& header, Payload params, absl::Time deadline, Id128 step,
             const CallOptions& options);
 

@@ -87,13 +87,14 @@ class CountedCluster {
                  WriteScript(settings)) {}
 
   // Runs `round`, which makes `operations` operations, several times.
-  Counted Count(uint64_t operations, troupe::Task<void> (*round)(ActorPair&)) {
+  Counted Count(uint64_t operations, troupe::Task<void> (*round)(ActorPair&),
+                Distance distance = Distance::kSameShard) {
     Counted counted;
     for (int i = 0; i < kCountedRounds; ++i) {
       // Connect anew for each round. The node's clock is slowed down (slow_clock.cc), so it falls
       // behind the client's. On an old connection, calls would then seem too late and be dropped.
       cluster_.Connect();
-      ActorPair pair(cluster_, Distance::kSameShard);
+      ActorPair pair(cluster_, distance);
       round(pair).Wait(cluster_.scope());  // Warms up.
       Mark(pair);
       round(pair).Wait(cluster_.scope());
@@ -202,8 +203,8 @@ void RunInstructionsBench(const BenchSettings& settings, Report& report) {
   };
   {
     CountedCluster one(settings, 1);
-    add("read_in_shard",
-        one.Count(kCallsPerTurn, [](auto& pair) { return pair.Looks(kCallsPerTurn); }));
+    const auto look = [](auto& pair) { return pair.Looks(kCallsPerTurn); };
+    add("read_in_shard", one.Count(kCallsPerTurn, look));
     add("change_in_shard",
         one.Count(kCallsPerTurn, [](auto& pair) { return pair.Adds(kCallsPerTurn); }));
     add("told_in_shard",
@@ -212,6 +213,7 @@ void RunInstructionsBench(const BenchSettings& settings, Report& report) {
     add("told_hashed", one.Count(kCallsPerTurn, TellAroundRing));
     add("told_in_crowds", one.Count(kCrowdOfJobs.all_calls(), TellInCrowds));
     add("transfer_hashed", one.Count(kCallsPerTurn, TransferOneByOne));
+    add("read_hashed", one.Count(kCallsPerTurn, look, Distance::kOtherShard));
   }
   // Use only one backup, so that the count is stable. With two backups, the primary would run a
   // tenth fewer instructions whenever their answers happen to arrive together.

@@ -1,4 +1,4 @@
-// InstructionsBench: counts the instructions that a worker runs for each operation of the six
+// InstructionsBench: counts the instructions that a worker runs for each operation of the
 // hottest paths, and compares them with the counts in instructions.txt.
 //
 // The node runs under `valgrind --tool=callgrind`. Unlike times, the counts hardly depend on how
