@@ -42,7 +42,7 @@ class Node::Impl final : private Membership::Watcher, private NodeSelf {
   absl::Status Start();
   kj::Promise<void> Ready() { return outcome_.Ready(); }
   kj::Promise<void> Failed() { return outcome_.Failed(); }
-  kj::Promise<void> Drain(absl::Duration limit);
+  kj::Promise<void> Drain(absl::Duration limit, absl::Duration waited = {});
   const std::string& address() const { return listener_.address(); }
   Membership& membership() override { return *membership_; }
   bool ready() const;

@@ -13,7 +13,7 @@ constexpr absl::Duration kDrainAskLimit = absl::Seconds(2);
 // A drain that takes longer may end by SIGKILL, and the computer may then be switched off. Docker
 // waits 10 s by default.
 constexpr auto kFlushAfter = 5 * kj::SECONDS;
-constexpr auto kMovePoll = 20 * kj::MILLISECONDS;
+constexpr absl::Duration kMovePoll = absl::Milliseconds(20);
 
 // How many shards a draining node still has to hand over. `movable` counts the shards whose primary
 // is on this node and could move to another one. `last` counts the shards of which this node has
@@ -45,8 +45,9 @@ kj::Promise<void> Node::Impl::WaitForCheckpoints() {
   if (!workers_.running()) return kj::READY_NOW;
   return workers_.SecureCheckpoints().then([this](size_t open) -> kj::Promise<void> {
     if (open == 0) return kj::READY_NOW;
-    return machine_.control().timer().afterDelay(kMovePoll).then(
-        [this] { return WaitForCheckpoints(); });
+    return machine_.control().timer().afterDelay(ToKj(kMovePoll)).then([this] {
+      return WaitForCheckpoints();
+    });
   });
 }
 
@@ -66,18 +67,26 @@ kj::Promise<void> Node::Impl::WaitUntilMoved(absl::Time deadline) {
     return kj::READY_NOW;
   }
   mover_.MoveNow();
-  return host.timer().afterDelay(kMovePoll).then(
-      [this, deadline] { return WaitUntilMoved(deadline); });
+  return host.timer().afterDelay(ToKj(kMovePoll)).then([this, deadline] {
+    return WaitUntilMoved(deadline);
+  });
 }
 
-kj::Promise<void> Node::Impl::Drain(absl::Duration limit) {
+// A request to register cannot be taken back, and others may need this node's vote in order to end.
+// So a process that is joining tries to finish that first.
+kj::Promise<void> Node::Impl::Drain(absl::Duration limit, absl::Duration waited) {
+  draining_ = true;
+  auto& host = machine_.control();
+  if (boot_ == 0 && membership_->map() && waited < kDrainAskLimit) {
+    return host.timer().afterDelay(ToKj(kMovePoll)).then([this, limit, waited] {
+      return Drain(limit, waited + kMovePoll);
+    });
+  }
   if (boot_ == 0 || !membership_->map()) {
     if (redo_log_ != nullptr) redo_log_->Close();  // A killed process has not flushed it.
     return kj::READY_NOW;
   }
-  auto& host = machine_.control();
   host.log().Info("draining", {{"shards", primaries()}});
-  draining_ = true;
   if (redo_log_ != nullptr)
     tasks_->add(host.timer().afterDelay(kFlushAfter).then([this] { redo_log_->KeepFlushed(); }));
   const absl::Time deadline = host.clock().Now() + limit;

@@ -265,6 +265,9 @@ std::vector<VoterId> WantedVoters(const ClusterState& state) {
   // survive no further failure, whereas three live voters survive one.
   const size_t up = kept.size() + fresh.size();
   size_t size = members >= 5 && up >= 4 ? 5 : members >= 3 ? 3 : 1;
+  // Draining nodes must not hand the majority to excluded ones.
+  if (up == 1 && std::ranges::count(state.nodes, NodeState::kDraining, &NodeEntry::state) > 0)
+    size = 1;
   std::vector<VoterId> wanted;
   for (const auto* candidates : {&kept, &fresh, &excluded}) {
     for (const VoterId& voter : *candidates) {

@@ -96,6 +96,84 @@ TEST_P(LeaveTest, OfAllAtOnceEndsAllAtOnce) {
       << cluster_->Describe();
 }
 
+// The first voters that end may take the majority from the others.
+TEST_P(LeaveTest, OfAllEndsAllWhileTheyAreStillJoining) {
+  const std::vector<std::string> names = {"a", "b", "c", "d", "e"};
+  Start(names);
+  cluster_->Run(absl::Seconds(1));  // All disks get a map.
+  Random random(GetParam());
+  const auto stop_all = [&] {
+    for (const auto& name : names) cluster_->Leave(name);
+    return cluster_->RunUntil([&] { return cluster_->names().empty(); }, absl::Seconds(8));
+  };
+  const auto is_registered = [this](auto& name) {
+    return cluster_->node(name).membership().boot();
+  };
+  for (int registered = 1; registered < std::ssize(names); ++registered) {
+    if (GetParam() % 2 == 0) {
+      ASSERT_TRUE(stop_all()) << cluster_->Describe();
+    } else {
+      for (const auto& name : names) cluster_->Kill(name, SimDiskAfter::kKeep);
+    }
+    for (const auto& name : names) {
+      cluster_->Run(absl::Milliseconds(random.Below(GetParam() % 3 == 0 ? 1 : 200)));
+      cluster_->Restart(name);
+    }
+    ASSERT_TRUE(cluster_->RunUntil(
+        [&] { return std::ranges::count_if(names, is_registered) >= registered; }));
+    ASSERT_TRUE(stop_all()) << registered << cluster_->Describe();
+    for (const auto& name : names) cluster_->Restart(name);
+    ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
+  }
+}
+
+TEST_P(LeaveTest, OfANodeThatIsStillJoiningLeavesNoMemberBehind) {
+  Start({"a", "b", "c"});
+  Fill();
+  Random random(GetParam());
+  const auto entry = [this] { return *cluster_->NewestMap()->FindNode("c"); };
+  for (const bool in_the_map : {false, true}) {
+    const Boot old = entry().boot;
+    cluster_->Kill("c", SimDiskAfter::kKeep);
+    cluster_->Restart("c");
+    cluster_->RunUntil([&] { return entry().boot != old; },
+                       absl::Milliseconds(in_the_map ? 5000 : random.Below(30)));
+    cluster_->Leave("c");
+    ASSERT_TRUE(Ends("c", absl::Seconds(3))) << cluster_->Describe();
+    cluster_->Run(absl::Seconds(2));
+    EXPECT_FALSE(entry().alive()) << cluster_->Describe();
+    ExpectAllThere();
+    cluster_->Restart("c");
+    ASSERT_TRUE(cluster_->AwaitStable(absl::Seconds(5))) << cluster_->Describe();
+  }
+}
+
+TEST_P(LeaveTest, OfNodesThatAreStillJoiningDoesNotTakeTheMajorityAlong) {
+  Start({"a", "b", "c"});
+  Fill();
+  for (const char* name : {"b", "c"}) {
+    cluster_->Leave(name);
+    ASSERT_TRUE(Ends(name, absl::Seconds(5)));
+  }
+  for (const char* name : {"b", "c"}) cluster_->Restart(name);
+  cluster_->Run(absl::Milliseconds(GetParam()));
+  for (const char* name : {"b", "c"}) cluster_->Leave(name);
+  cluster_->Run(absl::Seconds(5));
+  cluster_->Await(cluster_->node("a").membership().Confirm());
+  EXPECT_EQ(Add("new"), 1u);
+}
+
+TEST_P(LeaveTest, OfTwoVotersEndsAlthoughTwoOthersHaveJustDied) {
+  auto options = Options();
+  options.config.replicas = 5;
+  Start({"a", "b", "c", "d", "e"}, options);
+  Fill();
+  for (const char* name : {"d", "e"}) cluster_->PowerOff(name);
+  for (const char* name : {"b", "c"}) cluster_->Leave(name);
+  for (const char* name : {"b", "c"})
+    EXPECT_TRUE(Ends(name, absl::Seconds(30))) << cluster_->Describe();
+}
+
 TEST_P(LeaveTest, IsNotFeltByCallersWhoeverLeads) {
   Start({"a", "b", "c", "d"});
   Traffic traffic;
