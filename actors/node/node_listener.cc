@@ -171,10 +171,12 @@ kj::Promise<void> NodeListener::TurnAway(kj::Own<kj::AsyncIoStream> stream, Gree
                                          const Membership& membership, const std::string& blocked) {
   if (greeting.kind == Greeting::Kind::kTroupe) {
     const Introduction ours = membership.Introduce();
+    std::string notice = membership.notice();
+    if (notice.empty()) notice = "it is starting";
     const std::string why =
-        blocked.empty() ? absl::StrCat("node ", ours.node,
-                                       " is no member of a cluster yet: ", membership.notice())
-                        : absl::StrCat("on node ", ours.node, ", ", blocked);
+        blocked.empty()
+            ? absl::StrCat("node ", ours.node, " is no member of a cluster yet: ", notice)
+            : absl::StrCat("on node ", ours.node, ", ", blocked);
     const std::string in_short =  // `blocked` names an actor.
         blocked.empty() ? why : absl::StrCat("a worker of node ", ours.node, " is blocked");
     return TellNotReady(

@@ -46,9 +46,6 @@ class Coordination {
   // Returns true if the voter seems alive, and is this node or a member that has a link to it.
   bool Reaches(const VoterId& voter) const;
   std::string CoordinatorName() const;  // Empty if the coordinator is not known.
-  // Returns a text for the operator if this node has seen no majority of the voters for long, or if
-  // most voters have lost their state. Else returns an empty text.
-  std::string Trouble() const { return voters_.Trouble(); }
   const SeenVoters& voters() const { return voters_; }
 
  private:

@@ -51,7 +51,7 @@ bool Leaving::MayEnd() const {
     return true;
   }
   if (!IsAlone()) return false;
-  self_.log().Info("the last node leaves: the register ends, or waits on its disk");
+  self_.log().Info("no other node stays: the register ends, or waits on the disks");
   return true;
 }
 

@@ -76,11 +76,11 @@ void Membership::SayStays(const std::string& why) { impl_->leaving.SayStays(why)
 
 std::string Membership::notice() const {
   if (!impl_->notice.empty()) return impl_->notice;
-  if (impl_->self.boot != 0) return impl_->coordination.Trouble();
+  const SeenVoters& voters = impl_->coordination.voters();
+  if (impl_->self.boot != 0) return voters.Trouble();
   const std::string& copies = impl_->desk.copies_wait_for();
   if (!copies.empty()) return copies;
-  const SeenVoters& voters = impl_->coordination.voters();
-  if (map() == nullptr || voters.IsMajority()) return impl_->joiner.Trouble();
+  if (!voters.MissesMajority()) return impl_->joiner.Trouble();
   return impl_->joiner.Trouble() + "; " + voters.AdviseStart();
 }
 std::string Membership::LinkTroubles() const {

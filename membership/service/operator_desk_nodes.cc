@@ -78,7 +78,10 @@ kj::Promise<OperatorReply> OperatorDesk::Remove(OperatorRequest request, int ste
   if (steps == 0) self_.log().Warning("an operator removes a node", {{"name", node->name}});
   return shell_.Execute(*std::move(step), kRemovalStepLimit)
       .then([this, request, steps](absl::Status&& status) -> kj::Promise<OperatorReply> {
-        if (!status.ok() && !absl::IsFailedPrecondition(status)) return Refusal(status);
+        // A new voter may be suspected for a moment.
+        const bool passes = absl::IsFailedPrecondition(status) ||
+                            (absl::IsUnavailable(status) && steps + 1 < kRemovalStepsMax);
+        if (!status.ok() && !passes) return Refusal(status);
         return self_.host.timer()
             .afterDelay(KjWait(status.ok() ? absl::ZeroDuration() : kRemovalAgain))
             .then([this, request, steps] { return Remove(request, steps + 1); });

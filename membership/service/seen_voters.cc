@@ -55,6 +55,10 @@ bool SeenVoters::IsMajority() const {
   return HasQuorum(*maps_.value(), voters, kNoMembershipMutations);
 }
 
+bool SeenVoters::MissesMajority() const {
+  return no_majority_since_ != absl::InfiniteFuture() && !IsMajority();
+}
+
 std::string SeenVoters::AdviseStart() const {
   VoterSet voters;
   AddVoters(*maps_.value(), voters);
@@ -90,10 +94,11 @@ std::string SeenVoters::Trouble() const {
         self_.address);
   }
   const absl::Duration since = self_.Now() - no_majority_since_;
-  if (since < kPasses) return "";
+  if (since < kPasses || !MissesMajority()) return "";
   return absl::StrCat("no majority of the voters is seen for ",
-                      absl::FormatDuration(absl::Trunc(since, absl::Seconds(1))),
-                      ": start them with their data directories; if they are lost for good, let "
+                      absl::FormatDuration(absl::Trunc(since, absl::Seconds(1))), ": ",
+                      AdviseStart(),
+                      ", with their data directories; if they are lost for good, let "
                       "one node continue with what is left: troupe recover --node ",
                       self_.address);
 }

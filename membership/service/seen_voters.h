@@ -2,7 +2,7 @@
 // voters.
 //
 // No I/O. Threads: use it only on the control loop. Call the methods only when there is a map,
-// except for Look() and Trouble().
+// except for Look(), MissesMajority() and Trouble().
 #pragma once
 
 #include <string>
@@ -28,6 +28,7 @@ class SeenVoters {
   bool SeesAlive(const VoterId& voter) const;
   // Returns true if this node sees a majority of the voters alive. Suspected voters do not count.
   bool IsMajority() const;
+  bool MissesMajority() const;      // True if it sees none, and saw none at the last Look().
   std::string AdviseStart() const;  // Tells the operator which voters to start.
 
   void Look();  // Remembers since when no majority is seen. Call about once a second.

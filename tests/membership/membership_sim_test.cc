@@ -1099,6 +1099,7 @@ TEST_P(MembershipSim, AReturningVoterExcludesNobodyForHavingMissedTheVoters) {
   for (const char* name : {"a", "b", "c", "d", "e"}) world.Kill(name);
   auto asked = world["f"]->Submit(SetConfig{}, absl::Seconds(1));
   world.Restart("a");
+  EXPECT_EQ(world["a"]->notice(), "registering") << "it has not looked for the voters yet";
   world.world().RunFor(absl::Seconds(3));
   ASSERT_TRUE(world["f"]->IsStranded());
   EXPECT_THAT(world["a"]->notice(), HasSubstr("start the voters b, c, d, e"));
