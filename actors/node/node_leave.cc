@@ -61,7 +61,8 @@ kj::Promise<void> Node::Impl::WaitUntilMoved(absl::Time deadline) {
     membership_->SayStays(
         absl::StrCat("no other node has a copy yet of ", held.last, " of its shards"));
   } else if (late && held.movable > 0) {
-    host.log().Warning("leaving before all shards are handed over", {{"left", held.movable}});
+    host.log().Warning("asking to leave before all shards are handed over",
+                       {{"left", held.movable}});
     return kj::READY_NOW;
   } else if (held.last + held.movable == 0) {
     return kj::READY_NOW;

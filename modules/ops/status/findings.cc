@@ -157,8 +157,9 @@ void FindNodes(const StatusReport& report, std::vector<Finding>& out) {
           ? absl::StrCat("each shard has ", report.copies_possible, " of ", report.config.replicas,
                          " copies")
           : "";
-  const bool served =
-      report.no_primary + report.lost + report.unled.size() + report.stalled.size() == 0;
+  const bool served = report.no_primary + report.lost + report.unwritable + report.unled.size() +
+                          report.stalled.size() ==
+                      0;
   if (!down.empty()) {
     const std::string but = copies.empty() ? "" : absl::StrCat(served ? ", but " : "; ", copies);
     out.push_back(
@@ -196,6 +197,13 @@ void FindShards(const StatusReport& report, std::vector<Finding>& out) {
                                    "excluded: start ",
                                    down.empty() ? "them" : JoinNames(down), " again")});
   }
+  if (report.unwritable > 0) {
+    out.push_back(
+        {Grade::kBad,
+         absl::StrCat("The actors of ", Count(report.unwritable, "shard"),
+                      " cannot be changed, because too few nodes are up for their copies"),
+         "Start more nodes, or give up the excluded ones: `troupe remove-node NAME --yes`"});
+  }
   if (!report.stalled.empty()) {
     std::string reported;
     for (const NodeRow& node : report.nodes) {
@@ -207,7 +215,9 @@ void FindShards(const StatusReport& report, std::vector<Finding>& out) {
     out.push_back(
         {Grade::kBad,
          absl::StrCat("Calls to ", Count(report.stalled.size(), "shard"), " wait", reported),
-         reported.empty() ? "The cause is unknown here: see the logs of the nodes" : ""});
+         reported.empty() && report.unwritable == 0
+             ? "The cause is unknown here: see the logs of the nodes"
+             : ""});
   }
 }
 

@@ -120,6 +120,7 @@ Json JsonOfShards(const StatusReport& report) {
   Json sizes = Json::Object({});
   for (const auto& [size, count] : report.isr_sizes) sizes.Add({{absl::StrCat(size), count}});
   return Json::Object({{"total", report.shards},
+                       {"unwritable", report.unwritable},
                        {"no_primary", report.no_primary},
                        {"lost", report.lost},
                        {"waiting_shards", report.waiting_shards},

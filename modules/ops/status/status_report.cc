@@ -94,6 +94,8 @@ void CountShards(const ClusterState& map, StatusReport& report) {
     report.no_primary += shard.state == ShardState::kNoPrimary;
     report.lost += shard.state == ShardState::kLost;
     report.under_replicated += shard.isr.size() < wanted[map.RoleOf(id)];
+    report.unwritable +=
+        shard.primary != 0 && std::max(shard.isr.size(), wanted[map.RoleOf(id)]) < map.min_isr(id);
     ++report.isr_sizes[shard.isr.size()];
   }
 }

@@ -114,6 +114,8 @@ struct StatusReport {
   uint64_t shards = 0;
   uint64_t no_primary = 0;
   uint64_t lost = 0;
+  // Shards that have a primary, but fewer copies than a change needs, and no nodes for enough.
+  uint64_t unwritable = 0;
   // Numbers of the shards without a primary, as `troupe declare-lost` expects them.
   std::vector<ShardId> waiting_shards;
   std::vector<ShardId> lost_shards;
@@ -149,8 +151,8 @@ struct StatusReport {
   // Returns true if each shard has a primary that answers, each shard has as many copies as are
   // possible, and no node is in `gone`.
   bool healthy() const {
-    return no_primary == 0 && lost == 0 && under_replicated == 0 && starting == 0 && gone.empty() &&
-           stalled.empty();
+    return no_primary == 0 && lost == 0 && unwritable == 0 && under_replicated == 0 &&
+           starting == 0 && gone.empty() && stalled.empty();
   }
 };
 

@@ -104,6 +104,7 @@ std::string ShardLine(const StatusReport& report, Paint paint) {
   };
   add(report.lost, "LOST");
   add(report.no_primary, "without a primary");
+  add(report.unwritable, "with too few copies for changes");
   add(report.stalled.size() + report.unled.size(), "that answer nobody");
   if (report.stalled.empty()) add(report.starting, "that are starting");
   add(report.under_replicated, "with too few copies");
@@ -120,9 +121,10 @@ std::string ShardLine(const StatusReport& report, Paint paint) {
     absl::StrAppend(&troubles, "; without a majority of the voters nothing is decided",
                     passes ? " until they are back" : "");
   }
-  const bool down =
-      report.lost + report.no_primary + report.stalled.size() + report.unled.size() > 0 ||
-      report.stands_still;
+  const bool down = report.lost + report.unwritable + report.no_primary + report.stalled.size() +
+                            report.unled.size() >
+                        0 ||
+                    report.stands_still;
   auto list = [&](const std::vector<ShardId>& shards, const char* what, const std::string& why) {
     constexpr size_t kShownMax = 16;
     if (shards.empty()) return;

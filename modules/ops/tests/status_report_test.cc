@@ -88,6 +88,20 @@ StatusReport WithoutNodeB() {
   return MakeStatusReport(map, answers);
 }
 
+TEST(Summary, SaysThatTooFewNodesAreLeftForChangesEvenIfNoCallWaits) {
+  auto map = Cluster();
+  map.nodes[1].state = NodeState::kExcluded;
+  map.nodes[2].state = NodeState::kLeft;
+  map.voters.resize(1);
+  for (auto& shard : map.shards) shard.isr = {shard.primary = 1};
+  const auto report = MakeStatusReport(map, {AnswerOf("a")});
+  EXPECT_FALSE(report.healthy());
+  EXPECT_THAT(Summary(report), HasSubstr("The actors of 4 shards cannot be changed"));
+  EXPECT_EQ(FindingsOf(report).front().grade, Grade::kBad);
+  for (const Finding& finding : FindingsOf(report))
+    EXPECT_THAT(finding.text, Not(HasSubstr("all actors are served")));
+}
+
 TEST(Summary, SaysSinceWhenANodeIsDownAndWhatToDo) {
   EXPECT_EQ(
       Summary(WithoutNodeB()),
