@@ -242,7 +242,7 @@ Id128 CallOrigins::TakeStep(const ActorId& callee, uint64_t interface_id, uint16
                             const CallOptions& options) {
   NoteBegun();
   // A call with its own id is counted, too: the counts tell whether the run has steps.
-  Id128 step = options.id.value_or(kept_.Frame().TakeId(callee, interface_id, method_id));
+  Id128 step = options.id.value_or(kept_.Frame().TakeStep(callee, interface_id, method_id));
   if (self_.mutations.ordinal_forgotten) step.lo += self_.shard.epoch();
   return step;
 }
@@ -253,7 +253,7 @@ void CallOrigins::NoteBegun() {
   TurnFrame& frame = kept_.Frame();
   for (; !frame.early_reads.empty() && KeepsQueries(); frame.early_reads.pop_front()) {
     const auto& read = frame.early_reads.front();
-    const Id128 step = frame.TakeId(read.callee, read.interface_id, read.method_id);
+    const Id128 step = frame.TakeStep(read.callee, read.interface_id, read.method_id);
     self_.shard.journals().NoteQuery(self_.id, {frame.inbound, step, read.callee, read.checksum},
                                      read.results, Journals::Came::kAtOnce);
   }

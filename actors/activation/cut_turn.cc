@@ -55,14 +55,14 @@ bool CutTurnIsNext(const KeptState& kept, const Mailbox& mailbox) {
   const auto& first = mailbox.at(0);
   if (kept.begun->kind == Kind::kPart) return first.part == kept.begun->table;
   return first.call.get() != nullptr &&
-         InboundId(first.call->header().id) == InboundId(kept.begun->header.id);
+         InboundId(first.call->header()) == InboundId(kept.begun->header);
 }
 
 void StopWaitingForCutTurn(const ActorSelf& self, KeptState& kept) {
   kept.begins_anew = false;
   if (kept.open() || kept.begun == nullptr || self.stopped) return;
   // If the call comes again much later, it must not act on old reads.
-  self.shard.journals().ForgetIfUndone(self.id, InboundId(kept.begun->header.id));
+  self.shard.journals().ForgetIfUndone(self.id, InboundId(kept.begun->header));
   ForgetBegunTurn(kept);
 }
 

@@ -89,7 +89,7 @@ void KeptState::Tell(const ActorId& target, uint64_t interface_id, uint16_t meth
   limit("its parameters", params.size_bytes(), kToldCallBytesMax);
   if (!self_.worker.congestion().empty() && !turn->repeated) CheckCongestion(target, method_id);
   const uint64_t call = turn->code.occasion().call;
-  const uint64_t parent = call != 0 ? call : Frame().inbound.lo;
+  const uint64_t parent = call != 0 ? call + self_.key_hash : Frame().inbound.lo;
   const uint64_t descent = (std::rotl(parent, 29) + turn->told + 1) * 0xBF58476D1CE4E5B9;
   Letter letter =
       MakeToldLetter(self_.worker, {self_.id, target, interface_id, method_id, params.words(),

@@ -11,6 +11,12 @@
 
 namespace troupe {
 
+// `inbound` looks random, so the sums of two runs do not meet.
+Id128 TurnFrame::TakeStep(const ActorId& callee, uint64_t interface_id, uint16_t method_id) {
+  uint64_t& ordinal = ordinals[{callee, interface_id, method_id}];
+  return {inbound.hi + interface_id, inbound.lo + (uint64_t{method_id} << 48) + ordinal++};
+}
+
 Id128 TurnFrame::TakeId(const ActorId& callee, uint64_t interface_id, uint16_t method_id) {
   uint64_t& ordinal = ordinals[{callee, interface_id, method_id}];
   return DerivedId(inbound, callee, interface_id, method_id, ordinal++);
@@ -57,7 +63,7 @@ TurnFrame& KeptState::Frame() {
   if (turn->direct != nullptr && turn->frame.chain.empty())
     turn->unread_call = &self_.OrdinaryOf(*turn->direct)->header();
   if (const CallHeader* call = std::exchange(turn->unread_call, nullptr)) {
-    turn->frame.Identify(self_.id, InboundId(call->id), call->chain);
+    turn->frame.Identify(self_.id, InboundId(*call), call->chain);
     if (const auto* by = std::get_if<ActorCall>(&call->id))
       turn->frame.relay =
           IsToldLetter(call->id) ? Congestion::OfMethod(self_.id, call->method_id) : by->relay;

@@ -57,8 +57,10 @@ struct TurnFrame {
   };
   RecycledList<EarlyRead> early_reads = {};
 
-  // Returns the id for the running method's next call to the given method of `callee`. If the
-  // running method is repeated after a failover, this call gets the same id.
+  // Numbers the run's next call to this method of `callee` (docs/channels.md C11). A repeated run
+  // gets the same numbers. So do its calls to other callees.
+  Id128 TakeStep(const ActorId& callee, uint64_t interface_id, uint16_t method_id);
+  // Like TakeStep(), but the id is unique by itself, as a key for Fetch() must be.
   Id128 TakeId(const ActorId& callee, uint64_t interface_id, uint16_t method_id);
   std::optional<Id128> RunWithSteps() const {
     return ordinals.empty() ? std::nullopt : std::optional(inbound);

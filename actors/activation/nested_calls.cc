@@ -79,7 +79,7 @@ void NestedCalls::Start(kj::Own<InboundCall> call) {
   const uint64_t relay = Innermost().relay;
   NestedRun& run = *runs_.emplace_back(std::make_unique<NestedRun>());
   TurnFrame& frame = *kept.turn->callbacks.emplace_back(self.CodeFor(*call), &run.frame).second;
-  frame.Identify(self.id, InboundId(header.id), header.chain);
+  frame.Identify(self.id, InboundId(header), header.chain);
   frame.deadline = call->deadline();
   frame.metadata = header.metadata;
   frame.read_only = self.InfoOf(*call).read_only;

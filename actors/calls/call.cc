@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/names/hash_input.h"
+#include "troupe/actors/names/pool_key.h"
 #include "troupe/rpc/frame_stream.h"
 #include "troupe/rpc/small_message.h"
 #include "troupe/rpc/status.h"
@@ -219,12 +220,14 @@ CallOutcome ReadAnswer(kj::Own<Frame> frame) {
   return HashOfId(inbound).Add(interface_id).Add(ordinal).Add(method_id).Hash128(callee);
 }
 
-Id128 InboundId(const CallId& id) {
-  // Two actors may choose the same id for their calls, so the hash includes the caller.
-  if (const auto* call = std::get_if<ActorCall>(&id)) {
-    return HashOfId(call->id).Add(call->caller.key.size()).Hash128(call->caller);
+Id128 InboundId(const CallHeader& call) {
+  // An actor's id for a call is unique only with its caller and its callee.
+  if (const auto* by = std::get_if<ActorCall>(&call.id)) {
+    ActorView callee = call.actor;
+    if (IsPoolKey(callee.key)) callee.key = {};  // A repeat may go to another of its objects.
+    return HashOfId(by->id).Add(by->caller).Hash128(callee);
   }
-  const auto& client = std::get<ClientCall>(id);
+  const auto& client = std::get<ClientCall>(call.id);
   return HashOfId(client.client).Hash128({client.sequence, ""});
 }
 

@@ -241,12 +241,11 @@ void SendAnswer(FrameStream& stream, uint64_t number, CallOutcome&& outcome, uin
 // Decodes an answer frame.
 CallOutcome ReadAnswer(kj::Own<Frame> frame);
 
-// Returns the name of a step of the run `inbound` (docs/channels.md C11), or of anything else that
-// must be the same when the run is repeated.
+// Returns an id that is the same when the run `inbound` is repeated, such as that of a transaction.
 Id128 DerivedId(const Id128& inbound, const ActorId& callee, uint64_t interface_id,
                 uint16_t method_id, uint64_t ordinal);
-// Returns the id of an inbound call as one value, whether a client or an actor made the call.
-Id128 InboundId(const CallId& id);
+// Returns the name of the run that a call begins, whether a client or an actor has made it.
+Id128 InboundId(const CallHeader& call);
 // Returns the number that identifies a turn in CallHeader::chain. `inbound` is the id of the call
 // that the turn runs. Never 0.
 inline uint64_t LinkOf(const Id128& inbound) { return (inbound.hi ^ inbound.lo) | 1; }

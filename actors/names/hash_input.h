@@ -26,14 +26,14 @@ class HashInput {
     bytes_ += sizeof number;
     return *this;
   }
+  HashInput& Add(ActorView actor) {
+    Add(actor.type).Add(actor.key.size()).AddPadded(actor.key);
+    return *this;
+  }
 
   // These two take the last bytes.
   uint64_t Hash(std::string_view text) {
-    for (uint64_t word; TakeFlat(text, word);) Add(word);
-    uint64_t tail = (bytes_ + text.size()) << 56;
-    for (size_t i = 0; i < text.size(); ++i)
-      tail |= uint64_t{static_cast<uint8_t>(text[i])} << (8 * i);
-    Compress(tail);
+    AddPadded(text);
     v2_ ^= 0xff;
     return Squeeze();
   }
@@ -44,6 +44,13 @@ class HashInput {
   }
 
  private:
+  void AddPadded(std::string_view text) {
+    for (uint64_t word; TakeFlat(text, word);) Add(word);
+    uint64_t tail = (bytes_ + text.size()) << 56;
+    for (size_t i = 0; i < text.size(); ++i)
+      tail |= uint64_t{static_cast<uint8_t>(text[i])} << (8 * i);
+    Compress(tail);
+  }
   [[gnu::always_inline]] void Round() {
     v0_ += v1_, v2_ += v3_;
     v1_ = std::rotl(v1_, 13) ^ v0_, v3_ = std::rotl(v3_, 16) ^ v2_;

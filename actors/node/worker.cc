@@ -129,7 +129,7 @@ void Worker::OnToldCallFailed(const CallHeader& header, const kj::Exception& err
     if (auto* known = type->FindMethod(header.interface_id, header.method_id)) method = known->name;
   }
   FailedCalls one;
-  one.Add({InboundId(header.id), WallNow(),
+  one.Add({InboundId(header), WallNow(),
            absl::StrCat(method, " from ", NameOf(ToldCall(header.id)->caller), " to ",
                         NameOf(header.actor), ": ", Words(error))});
   ++told_failures_;

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "gtest/gtest.h"
+#include "troupe/actors/names/pool_key.h"
 
 namespace troupe {
 namespace {
@@ -12,21 +13,29 @@ namespace {
 const ActorId kAlice{1, "alice"};
 const ActorId kBob{1, "bob"};
 
-CallId Numbered(const ActorId& caller, uint64_t number) {
-  return ActorCall{caller, Id128{0, number}};
+CallHeader Numbered(const ActorId& caller, uint64_t number, const ActorId& callee = {}) {
+  return {.actor = callee, .id = ActorCall{caller, Id128{0, number}}};
+}
+
+CallHeader OfClient(Id128 client, uint64_t sequence) {
+  return {.actor = {}, .id = ClientCall{client, sequence}};
 }
 
 TEST(InboundId, OfTwoCallersWhoUseOneNumberDiffers) {
   EXPECT_NE(InboundId(Numbered(kAlice, 7)), InboundId(Numbered(kBob, 7)));
   EXPECT_NE(InboundId(Numbered({2, "alice"}, 7)), InboundId(Numbered(kAlice, 7)));
   EXPECT_NE(InboundId(Numbered(kAlice, 8)), InboundId(Numbered(kAlice, 7)));
-  EXPECT_NE(InboundId(ClientCall{{1, 1}, 7}), InboundId(ClientCall{{1, 2}, 7}));
-  EXPECT_NE(InboundId(ClientCall{{1, 1}, 7}), InboundId(ClientCall{{1, 1}, 8}));
+  EXPECT_NE(InboundId(OfClient({1, 1}, 7)), InboundId(OfClient({1, 2}, 7)));
+  EXPECT_NE(InboundId(OfClient({1, 1}, 7)), InboundId(OfClient({1, 1}, 8)));
 }
 
-// When an actor makes a call, the id is derived from four things: the incoming call that the actor
-// is handling, the callee, the method, and the ordinal (how often the actor has called this method
-// of this callee before).
+TEST(InboundId, DiffersByCalleeButNotByTheObjectOfAPool) {
+  const auto to = [](const ActorId& callee) { return InboundId(Numbered(kAlice, 7, callee)); };
+  EXPECT_NE(to({1, "a"}), to({1, "b"}));
+  EXPECT_NE(to({1, PoolKey(1)}), to({2, PoolKey(1)}));
+  EXPECT_EQ(to({1, PoolKey(1)}), to({1, PoolKey(2)}));
+}
+
 TEST(DerivedId, DiffersByInboundCallCalleeMethodAndOrdinal) {
   const Id128 by_alice = InboundId(Numbered(kAlice, 7));
   const Id128 by_bob = InboundId(Numbered(kBob, 7));

@@ -398,6 +398,27 @@ TEST_P(JournalTest, NewRunsHaveNewNamesAfterEachStartFromTheSameDisk) {
   EXPECT_EQ(keys.size(), 3u);
 }
 
+TEST_P(JournalTest, CalleesWhoseStepsHaveOneNumberNameTheirEffectsApart) {
+  std::set<Id128> keys;
+  std::set<uint64_t> blamed;
+  strings_.task = [&](ActorContext& context) -> Task<void> {
+    if (context.key() == "caller") {
+      for (const char* key : {"a", "b", "a"}) co_await context.Get<Puppet>(key).Act();
+    } else if (context.key() == "told") {
+      blamed.insert(UserCode::Current().occasion().call);  // If it crashed.
+    } else {
+      keys.insert(*context.TakeEffectId("url"));
+      context.Tell<Puppet>("told").Act();
+    }
+  };
+  HostPuppets();
+  Start({"a"});
+  cluster_->Await(client_->Get<Puppet>("caller").Act());
+  cluster_->Run(absl::Seconds(1));
+  EXPECT_EQ(keys.size(), 3u);
+  EXPECT_EQ(blamed.size(), 3u);
+}
+
 TEST_P(JournalTest, BothCallerAndCalleeFailOverWhileTheyWait) {
   StartAnew();
   const std::string callee = FarFrom("caller");

@@ -161,7 +161,7 @@ class ActorPool::Object final : private StatelessContext, private ObjectMailbox:
   void Deactivate() override { spent_ = true; }
   std::optional<Id128> TakeEffectId(const std::string& url) override {
     if (mailbox_.running() == nullptr) return std::nullopt;
-    return DerivedId(InboundId(mailbox_.running()->header().id), {0, url}, kActivationInterface, 0,
+    return DerivedId(InboundId(mailbox_.running()->header()), {0, url}, kActivationInterface, 0,
                      fetched_[url]++);
   }
   kj::Own<CallOrigin> Origin() override { return kj::addRef(*origin_); }
