@@ -111,6 +111,37 @@ TEST_P(JournalTest, TheTasksOfARepeatedMethodInterleaveAsBefore) {
   }
 }
 
+// The new primary has no active callees, so it repeats none of these as a direct call.
+TEST_P(JournalTest, WhatCameAtOnceComesAtOnceAgain) {
+  std::vector<std::string> orders;
+  const auto add = [&](ActorContext& context) -> Task<void> {
+    for (int i = 0; i < 3; ++i) {
+      co_await context.Get<Neighbor>("{s}sum").Add(1);
+      orders.back() += "add ";
+    }
+  };
+  strings_.task = [&](ActorContext& context) -> Task<void> {
+    orders.emplace_back();
+    auto adding = add(context);
+    for (int i = 0; i < 3; ++i) {
+      co_await Task<void>(kj::READY_NOW);
+      orders.back() += "other ";
+    }
+    co_await adding;
+    co_await context.Sleep(absl::Seconds(1));
+  };
+  HostPuppets();
+  for (const bool without : MutationOffAndOn()) {
+    StartAnew({.replay_unordered = without});
+    orders.clear();
+    ValueOf("{s}sum");
+    EXPECT_EQ(ActThroughAKill("{s}"), "no error");
+    EXPECT_EQ(orders.at(0), "add other add other add other ");
+    EXPECT_EQ(orders.at(1) != orders.at(0), without);
+    EXPECT_EQ(ValueOf("{s}sum"), 3u);
+  }
+}
+
 TEST_P(JournalTest, ACallbackDoesNotOvertakeAnEarlierAnswer) {
   std::string order;
   strings_.callback = [&](ActorContext&) -> Task<void> {
