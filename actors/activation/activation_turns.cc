@@ -348,7 +348,7 @@ kj::Maybe<kj::Exception> Activation::Persist() {
   kept_.NoteMoved(*kept_.turn);
   turn_->before = kept_.TakeSnapshot();
   if (!std::exchange(turn_->persisted, true) && turn_->part != 0) {
-    self_.shard.journals().ForgetUndone(self_.id, turn_->run_of_part);  // See KeepsQueries().
+    self_.shard.journals().ForgetUndone(self_.id, turn_->run_of_part);  // See may_skip_reads().
   }
   // Some changes are now saved, so the method must not run again. If a failover cuts it short, its
   // caller gets the error Interrupted.

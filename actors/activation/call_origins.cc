@@ -61,7 +61,7 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
     auto send = [&] { return calls_->Send(std::move(ask), options); };
     if (!query) return send();
     return calls_->Query(
-        {*ask.run, step, target, ArgumentHash(interface_id, method_id, ask.params)}, send);
+        {*ask.run, step, target, LazyChecksum(interface_id, method_id, ask.params)}, send);
   }
 
   StartedCall Start(const ActorId& target, uint64_t interface_id, uint16_t method_id,
@@ -254,7 +254,8 @@ void CallOrigins::NoteBegun() {
   for (; !frame.early_reads.empty() && KeepsQueries(); frame.early_reads.pop_front()) {
     const auto& read = frame.early_reads.front();
     const Id128 step = frame.TakeStep(read.callee, read.interface_id, read.method_id);
-    self_.shard.journals().NoteQuery(self_.id, {frame.inbound, step, read.callee, read.checksum},
+    const LazyChecksum checksum(read.interface_id, read.method_id, read.params);
+    self_.shard.journals().NoteQuery(self_.id, {frame.inbound, step, read.callee, checksum},
                                      read.results, Journals::Came::kAtOnce);
   }
 }
@@ -265,9 +266,8 @@ bool CallOrigins::MayRunAgain() const {
          &kept_.turn->running() != &kept_.turn->frame;
 }
 
-// After Persist(), a second run may skip reads, and would take their answers for later ones.
 bool CallOrigins::KeepsQueries() const {
-  return kept_.open() && MayRunAgain() && !(kept_.turn->part != 0 && kept_.turn->persisted);
+  return kept_.open() && MayRunAgain() && !kept_.turn->may_skip_reads();
 }
 
 // Makes the call unless the journal has its outcome (C14).
@@ -281,8 +281,7 @@ kj::Promise<Payload> CallOrigins::Query(StepKey key,
 kj::Promise<Payload> CallOrigins::Hear(const StepKey& key, uint64_t turn, Outcome<Payload>& got) {
   auto outcome = got.ok() ? CallOutcome(std::move(got.value())) : kj::mv(got.exception());
   Journals& journals = self_.shard.journals();
-  if (kept_.Runs(key.run) && kept_.turn->number == turn &&
-      !(kept_.turn->part != 0 && kept_.turn->persisted))
+  if (kept_.Runs(key.run) && kept_.turn->number == turn && !kept_.turn->may_skip_reads())
     journals.NoteQuery(self_.id, key, outcome);
   return journals.InOrder(std::move(outcome));
 }

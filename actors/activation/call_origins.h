@@ -90,6 +90,7 @@ class CallOrigins {
     const MethodInfo* method = nullptr;
     const CallMetadata* metadata = nullptr;
 
+    LazyChecksum checksum() const { return {interface_id, method_id, params}; }
     DirectCall As(Caller caller, uint64_t hash,
                   absl::FunctionRef<kj::Own<InboundCall>()> make) const {
       const UserCode::Occasion occasion{method->name.c_str(), hash, caller};

@@ -1,7 +1,6 @@
 // CallOrigins: runs a call to a free actor of the same shard as a C++ call (docs/channels.md C12).
 #include "troupe/actors/activation/activation.h"
 #include "troupe/actors/activation/call_origins.h"
-#include "troupe/actors/calls/argument_hash.h"
 #include "troupe/actors/calls/call_routes.h"
 #include "troupe/actors/calls/limits.h"
 #include "troupe/runtime/kj_time.h"
@@ -66,22 +65,21 @@ void CallOrigins::ReadDirectly(const Nearby& call, StartedCall& out) {
 }
 
 void CallOrigins::QueryDirectly(const Nearby& call, StartedCall& out) {
-  constexpr size_t kEarlyResultBytesMax = 4 << 10;
+  constexpr size_t kEarlyReadBytesMax = 4 << 10;
   if (!KeepsQueries() || call.options.id) return ReadDirectly(call, out);
   const ActorId& target = call.callee.id();
-  const uint64_t checksum = ArgumentHash(call.interface_id, call.method_id, call.params);
   auto& early_reads = kept_.turn->frame.early_reads;
   const bool early = kept_.begun == nullptr && !kept_.turn->noted &&
                      !self_.shard.journals().MayHaveCutRun(self_.id);
   if (early) {
     ReadDirectly(call, out);
     if (out.later == nullptr && early_reads.size() < kQueriesMax &&
-        out.results.size_bytes() <= kEarlyResultBytesMax)
+        call.params.size_bytes() + out.results.size_bytes() <= kEarlyReadBytesMax)
       return early_reads.push_back(
-          {target, call.interface_id, call.method_id, checksum, out.results});
+          {target, call.interface_id, call.method_id, call.params, out.results});
   }
   const Id128 step = TakeStep(target, call.interface_id, call.method_id, call.options);
-  out.later = Query({kept_.Frame().inbound, step, target, checksum}, [&] {
+  out.later = Query({kept_.Frame().inbound, step, target, call.checksum()}, [&] {
     if (!early) ReadDirectly(call, out);
     return std::move(out).AsPromise();
   });
@@ -91,16 +89,13 @@ void CallOrigins::ChangeDirectly(const Nearby& call, StartedCall& out) {
   const ActorId& target = call.callee.id();
   const Id128 step = TakeStep(target, call.interface_id, call.method_id, call.options);
   const std::optional<Id128> run = RunOfTurn();
-  const auto checksum = [&] {
-    return ArgumentHash(call.interface_id, call.method_id, call.params);
-  };
   Journals& journals = self_.shard.journals();
   self_.worker.memory().OnTaken(sizeof(Ask));
   const bool is_new = journals.WouldSend(self_.id, run, step, target);
   const auto post = [&] {
     Ask ask = AskOf({target, call.interface_id, call.method_id, {}, kept_.Frame().chain},
                     call.params, call.deadline, step, call.options);
-    ask.checksum = checksum();
+    ask.checksum = call.checksum().value();
     ask.has_begun = is_new;
     out.later = journals.Call(call.now, self_.shard.shard_id(), std::move(ask));
   };
@@ -114,7 +109,7 @@ void CallOrigins::ChangeDirectly(const Nearby& call, StartedCall& out) {
   direct.insists = kept_.turn->insists;
   call.callee.RunDirectly(direct);
   if (!direct.ended()) return;
-  if (run) journals.NoteDirect(self_.id, {*run, step, target, checksum()}, direct.results);
+  if (run) journals.NoteDirect(self_.id, {*run, step, target, call.checksum()}, direct.results);
   out.results = std::move(direct.results);
 }
 

@@ -52,7 +52,7 @@ struct TurnFrame {
     ActorId callee;
     uint64_t interface_id;
     uint16_t method_id;
-    uint64_t checksum;
+    Payload params;
     Payload results;
   };
   RecycledList<EarlyRead> early_reads = {};
@@ -127,6 +127,8 @@ class KeptState {
     std::string note;          // See PartTurn.
     Id128 run_of_part;
     bool persisted = false;  // Persist() has saved changes, which stay if the turn fails.
+    // A second run that skips reads would take their answers for later ones.
+    bool may_skip_reads() const { return part != 0 && persisted; }
     // The $reentrant calls that run within the turn, the innermost last.
     std::vector<std::pair<UserCode, TurnFrame*>> callbacks;
     // Returns the frame of the code that runs now. An outer method may go on while these wait.

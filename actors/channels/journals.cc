@@ -68,6 +68,7 @@ Journals::Step& Journals::Insert(const Letter& entry) {
   Step& step = StepOf(named, {note.step, ActorId(entry.content().caller)});
   Drop(run, step);
   step.note = note;
+  step.checksum = note.checksum;
   step.params = entry.params();
   run.bytes += step.params.size_bytes();
   run.heard = std::max({run.heard, note.heard, note.timed_out});
@@ -89,7 +90,7 @@ std::pair<Journals::Run*, Journals::Step*> Journals::Find(ActorView actor, Id128
 
 // Puts the step into the next batch, without asking for one.
 void Journals::Enlist(Step& step) {
-  unwritten_bytes_ += step.params.size_bytes();
+  unwritten_bytes_ += step.params.size_bytes() + step.checksum.held_bytes();
   if (step.unwritten) return;
   unwritten_bytes_ += sizeof step;
   step.unwritten = unwritten_.size();
@@ -107,6 +108,7 @@ void Journals::Write() {
   for (Step* step : unwritten_) {
     if (step == nullptr) continue;
     step->unwritten.reset();
+    step->checksum = step->note.checksum = step->checksum.value();  // Frees the arguments.
     if (step->entry != nullptr) log_.Remove(*step->entry);
     step->entry = &log_.Add(EntryOf(*step));
     step->entry->deadline = kept_until;
@@ -188,7 +190,7 @@ bool Journals::Repeat(Step& step, Wait& wait) {
   const auto call = [&] {
     return absl::StrCat("method ", ask.header.method_id, " on ", NameOf(ask.header.actor, &map));
   };
-  if (note.checksum != ask.checksum) {
+  if (step.checksum.value() != ask.checksum) {
     if (note.query) return false;
     note.undone = true;  // Or every attempt would fail.
     wait.fulfiller.Reject(RetryMismatch(call()));
@@ -239,11 +241,8 @@ void Journals::Begin(Wait&& wait) {
   if (run != nullptr) {
     Step& step = StepOf(*run, std::move(name));
     Drop(run->second, step);
-    step.note = {.run = note.run,
-                 .step = note.step,
-                 .ask = letter,
-                 .checksum = ask.checksum,
-                 .lineage = wait.lineage};
+    step.note = {.run = note.run, .step = note.step, .ask = letter, .lineage = wait.lineage};
+    step.checksum = ask.checksum;
     NoteChange(step);
   }
   wait.may_ask_again = map.shards[wait.to].state == ShardState::kLost;

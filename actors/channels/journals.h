@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "troupe/actors/calls/argument_hash.h"
 #include "troupe/actors/channels/channel_log.h"
 #include "troupe/actors/channels/notes.h"
 #include "troupe/runtime/deferred.h"
@@ -37,7 +38,7 @@ struct StepKey {
   Id128 run;
   Id128 step;
   ActorId callee;
-  uint64_t checksum = 0;
+  LazyChecksum checksum;
 };
 
 class Journals {
@@ -113,6 +114,7 @@ class Journals {
   };
   struct Step {
     StepNote note;
+    LazyChecksum checksum;  // Write() puts it into `note`.
     Payload params;
     ActorView caller, callee;
     HeldLetter* entry = nullptr;

@@ -18,11 +18,8 @@ Journals::Step& Journals::Record(Runs::value_type& named, const StepKey& key, En
   Run& run = named.second;
   Step& step = StepOf(named, {key.step, key.callee});
   Drop(run, step);
-  step.note = {.run = key.run,
-               .step = key.step,
-               .outcome = outcome,
-               .heard = ++run.heard,
-               .checksum = key.checksum};
+  step.note = {.run = key.run, .step = key.step, .outcome = outcome, .heard = ++run.heard};
+  step.checksum = key.checksum;
   run.bytes += (step.params = std::move(params)).size_bytes();
   run.rests_since = absl::InfiniteFuture();
   return step;
@@ -50,13 +47,14 @@ void Journals::NoteQuery(const ActorId& actor, const StepKey& key, const CallOut
       Record(run, key, failed ? Ending::kError : Ending::kResults, Payload::Copy(params.words()));
   step.note.undone = true;
   if (came == Came::kAtOnce) step.note.heard = 0;
-  unwritten_bytes_ + params.size_bytes() < kQueryBytesMax ? Enlist(step) : NoteChange(step);
+  Enlist(step);
+  if (unwritten_bytes_ >= kQueryBytesMax) owner_.MarkDirty();
 }
 
 kj::Maybe<kj::Promise<Payload>> Journals::Recall(const ActorId& actor, const StepKey& key) {
   const auto [run, step] = Find(actor, key.run, key.step, key.callee);
   if (step == nullptr || !step->note.undone || !IsFinal(step->note) ||
-      step->note.checksum != key.checksum)
+      step->checksum.value() != key.checksum.value())
     return nullptr;
   Fulfiller<Payload> caller;
   auto answer = caller.MakePromise();
@@ -66,7 +64,7 @@ kj::Maybe<kj::Promise<Payload>> Journals::Recall(const ActorId& actor, const Ste
 
 // A choice is a step without results, which has its value in place of a checksum.
 uint64_t Journals::Choose(const ActorId& actor, Id128 run, Id128 name, uint64_t fresh) {
-  if (const Step* step = Find(actor, run, name, actor).second) return step->note.checksum;
+  if (const Step* step = Find(actor, run, name, actor).second) return step->checksum.value();
   NoteDirect(actor, {run, name, actor, fresh}, EmptyResults());
   return fresh;
 }
@@ -74,7 +72,7 @@ uint64_t Journals::Choose(const ActorId& actor, Id128 run, Id128 name, uint64_t 
 std::optional<bool> Journals::RecallOrNote(const ActorId& actor, Id128 id, Id128 name,
                                            bool choice) {
   const auto [run, step] = Find(actor, id, name, actor);
-  if (step != nullptr) return step->note.checksum != 0;
+  if (step != nullptr) return step->checksum.value() != 0;
   if (run != nullptr && run->rests_since == absl::InfiniteFuture()) Choose(actor, id, name, choice);
   return std::nullopt;
 }

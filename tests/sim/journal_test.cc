@@ -328,6 +328,19 @@ TEST_P(JournalTest, ADirectCallIsAStep) {
   }
 }
 
+TEST_P(JournalTest, ADirectCallWithOtherArgumentsIsNoticed) {
+  uint64_t runs = 0;
+  strings_.task = [&](ActorContext& context) -> Task<void> {
+    co_await context.Get<Neighbor>("{s}sum").Add(++runs);
+    co_await context.Sleep(absl::Seconds(1));
+  };
+  HostPuppets();
+  StartAnew();
+  ValueOf("{s}sum");
+  EXPECT_THAT(ActThroughAKill("{s}"), ::testing::HasSubstr("RetryMismatch"));
+  EXPECT_EQ(ValueOf("{s}sum"), 1u);
+}
+
 TEST_P(JournalTest, DirectCallsRaceOnlyOnce) {
   StartAnew();
   for (const char* key : {"{s}b", "{s}c"}) ValueOf(key);  // Activates them.
