@@ -62,7 +62,8 @@ class Node final {
   // Resolves when the node has left. After `limit`, the node leaves even if actors are still
   // running methods. But the node stays a member and serves calls as long as it has the last copy
   // of a shard, or no majority of the voters answers. The log and `troupe status` then say why the
-  // node stays (P2.13). May be called once.
+  // node stays (P2.13). A node that is still joining first tries to finish that, for up to 2 s. May
+  // be called once.
   kj::Promise<void> Drain(absl::Duration limit);
 
   const std::string& address() const;  // The bound address. Valid after Start().

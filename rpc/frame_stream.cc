@@ -223,7 +223,8 @@ kj::Promise<size_t> FrameStream::ReadMore() {
 
 // Returns false at the end of the stream.
 bool FrameStream::OnRead(size_t bytes) {
-  KJ_REQUIRE(bytes > 0 || filled_bytes_ == parsed_bytes_, "the stream ended within a frame");
+  if (bytes == 0 && filled_bytes_ != parsed_bytes_)
+    kj::throwFatalException(Failed("the stream ended within a frame"));
   filled_bytes_ += bytes;
   bytes_read_ += bytes;
   return bytes > 0;

@@ -157,9 +157,7 @@ void FindNodes(const StatusReport& report, std::vector<Finding>& out) {
           ? absl::StrCat("each shard has ", report.copies_possible, " of ", report.config.replicas,
                          " copies")
           : "";
-  const bool served = report.no_primary + report.lost + report.unwritable + report.unled.size() +
-                          report.stalled.size() ==
-                      0;
+  const bool served = report.serves_all();
   if (!down.empty()) {
     const std::string but = copies.empty() ? "" : absl::StrCat(served ? ", but " : "; ", copies);
     out.push_back(

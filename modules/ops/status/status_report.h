@@ -148,6 +148,9 @@ struct StatusReport {
   // Returns true if no node has answered. Then the report says nothing about the cluster's health.
   bool blind() const;
 
+  bool serves_all() const {
+    return no_primary + lost + unwritable == 0 && unled.empty() && stalled.empty();
+  }
   // Returns true if each shard has a primary that answers, each shard has as many copies as are
   // possible, and no node is in `gone`.
   bool healthy() const {

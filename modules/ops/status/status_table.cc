@@ -121,10 +121,7 @@ std::string ShardLine(const StatusReport& report, Paint paint) {
     absl::StrAppend(&troubles, "; without a majority of the voters nothing is decided",
                     passes ? " until they are back" : "");
   }
-  const bool down = report.lost + report.unwritable + report.no_primary + report.stalled.size() +
-                            report.unled.size() >
-                        0 ||
-                    report.stands_still;
+  const bool down = !report.serves_all() || report.stands_still;
   auto list = [&](const std::vector<ShardId>& shards, const char* what, const std::string& why) {
     constexpr size_t kShownMax = 16;
     if (shards.empty()) return;
