@@ -47,7 +47,7 @@ Journals::~Journals() noexcept {
 // ---- Steps and the log
 
 Journals::Step& Journals::StepOf(Runs::value_type& run, Name name) {
-  auto& [kept_name, step] = *run.second.steps.try_emplace(std::move(name)).first;
+  auto& [kept_name, step] = *run.second.steps.try_emplace(run.second.steps.end(), std::move(name));
   step.caller = run.first.second;
   step.callee = kept_name.second;
   return step;

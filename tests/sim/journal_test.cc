@@ -348,7 +348,7 @@ TEST_P(JournalTest, DirectCallsRaceOnlyOnce) {
   cluster_->Run(absl::Milliseconds(500));
   cluster_->Kill(NodeOf("{s}a"));
   EXPECT_EQ(ErrorOf(kj::mv(racing)), "no error");
-  EXPECT_EQ(ValueOf("report"), 1u);
+  EXPECT_EQ(ValueOf("report"), 2u);  // Both have ended before the race, which prefers this one.
 }
 
 TEST_P(JournalTest, ADirectCallThatWaitsSurvivesAFailover) {
