@@ -56,7 +56,7 @@ class Membership::Impl::PeerServer final : public control::Peer::Server {
     return node().shell.OnVoterRequest(call.getParams(), call.getResults());
   }
   kj::Promise<void> submit(SubmitContext call) override {
-    return node().shell.OnCommands(link_, call.getParams(), call.getResults());
+    return node().shell.OnCommands(link_, peer_.nonce, call.getParams(), call.getResults());
   }
   kj::Promise<void> pullMap(PullMapContext call) override {
     node().spread.WriteNews(call.getParams().getHave(), call.getResults());

@@ -34,8 +34,10 @@ constexpr absl::Duration kLateAnswerLimit = absl::Seconds(30);
 // A call is answered as a whole, so its commands should fit into one proposal beside others.
 constexpr size_t kCommandsPerCall = 16;
 
-bool IsRegister(const CommandItem& item) {
-  return item.command && std::holds_alternative<Register>(*item.command);
+// Returns true for the sender's own Register. A voter passes on only those that it has judged.
+bool IsUnjudged(const CommandItem& item, Id128 sender) {
+  const auto* command = item.command ? std::get_if<Register>(&*item.command) : nullptr;
+  return command != nullptr && command->nonce == sender;
 }
 
 }  // namespace
@@ -191,7 +193,8 @@ void RegisterShell::Refuse(Coordinator::AskerId asker, uint64_t id, const std::s
   AnswerAll({{asker, {id, 0, absl::UnavailableError(why)}}});
 }
 
-kj::Promise<void> RegisterShell::OnCommands(LinkNumber from, control::Peer::SubmitParams::Reader in,
+kj::Promise<void> RegisterShell::OnCommands(LinkNumber from, Id128 sender,
+                                            control::Peer::SubmitParams::Reader in,
                                             wire::CommandReplies::Builder out) {
   const size_t count = in.getBatch().getCommands().size();
   auto batch = count > kCommandsPerCall ? codec::TooMany("commands", count, kCommandsPerCall)
@@ -200,15 +203,15 @@ kj::Promise<void> RegisterShell::OnCommands(LinkNumber from, control::Peer::Subm
     self_.log().Warning("commands not understood", {{"reason", batch.status().ToString()}});
     return ToException(batch.status());
   }
-  auto decided =
-      in.getPassOn() ? Relay(from, std::move(batch->items)) : Decide(from, std::move(batch->items));
+  auto decided = in.getPassOn() ? Relay(from, sender, std::move(batch->items))
+                                : Decide(from, sender, std::move(batch->items));
   return decided.then([out, refusals = std::move(batch->refusals)](Answers&& answers) {
     answers.insert(answers.end(), refusals.begin(), refusals.end());
     Write(CommandReplies{std::move(answers)}, out);
   });
 }
 
-kj::Promise<RegisterShell::Answers> RegisterShell::Decide(LinkNumber from,
+kj::Promise<RegisterShell::Answers> RegisterShell::Decide(LinkNumber from, Id128 sender,
                                                           std::vector<CommandItem> items) {
   kj::Vector<kj::Promise<Answers>> each;  // Of one answer, or none.
   std::vector<CommandItem> fresh;
@@ -219,7 +222,7 @@ kj::Promise<RegisterShell::Answers> RegisterShell::Decide(LinkNumber from,
     each.add(kj::mv(answer.promise));
     fresh.push_back(std::move(item));
   }
-  TakeCommands(from, std::move(fresh));
+  TakeCommands(from, sender, std::move(fresh));
   return kj::joinPromises(each.releaseAsArray()).then([](kj::Array<Answers>&& parts) {
     Answers all;
     for (const Answers& part : parts) all.insert(all.end(), part.begin(), part.end());
@@ -228,17 +231,17 @@ kj::Promise<RegisterShell::Answers> RegisterShell::Decide(LinkNumber from,
 }
 
 // Sends the commands of a node that does not reach the coordinator to the proposer to which this
-// voter yields, if there is one (P2.7). Commands are relayed only once. A Register is not, because
-// the proposer could not dial its node.
-kj::Promise<RegisterShell::Answers> RegisterShell::Relay(LinkNumber from,
+// voter yields, if there is one (P2.7). Commands are relayed only once. A Register is judged here
+// first, because the proposer could not dial its node.
+kj::Promise<RegisterShell::Answers> RegisterShell::Relay(LinkNumber from, Id128 sender,
                                                          std::vector<CommandItem> items) {
   const std::string proposer = coordinator_ ? coordinator_->YieldsTo(self_.Now()) : "";
-  const auto fits = [](const CommandItem& item) {
-    return item.id <= kRelayedIdMax && !IsRegister(item);
+  const auto fits = [sender](const CommandItem& item) {
+    return item.id <= kRelayedIdMax && !IsUnjudged(item, sender);
   };
   if (links_.PeerOf(proposer) == nullptr || from >= kRelayed >> kRelayedIdBits ||
       !std::ranges::all_of(items, fits)) {
-    return Decide(from, std::move(items));
+    return Decide(from, sender, std::move(items));
   }
   for (CommandItem& item : items) item.id |= kRelayed | from << kRelayedIdBits;
   return RunIn(tasks_, Submit(proposer, items, Route::kDirect)).then([](Answers&& answers) {
@@ -247,14 +250,15 @@ kj::Promise<RegisterShell::Answers> RegisterShell::Relay(LinkNumber from,
   });
 }
 
-void RegisterShell::TakeCommands(Coordinator::AskerId asker, std::vector<CommandItem> items) {
+void RegisterShell::TakeCommands(Coordinator::AskerId asker, Id128 sender,
+                                 std::vector<CommandItem> items) {
   if (!coordinator_) {
     for (const auto& item : items) Refuse(asker, item.id, "this node has no map yet");
     return;
   }
   std::vector<CommandItem> ready;
   for (CommandItem& item : items) {
-    if (IsRegister(item)) {
+    if (IsUnjudged(item, sender)) {
       TakeRegister(asker, std::move(item));
     } else {
       ready.push_back(std::move(item));
@@ -281,6 +285,10 @@ void RegisterShell::TakeRegister(Coordinator::AskerId asker, CommandItem item) {
   });
   auto judged = judging.then([this, asker, id = item.id](auto&& judgement) {
     if (judgement.refusal) return Refuse(asker, id, *judgement.refusal);
+    if (!coordinator_->YieldsTo(self_.Now()).empty()) {  // That proposer may never pause.
+      for (const Command& first : judgement.first) PassOn(first);
+      PassOn(judgement.command);
+    }
     Propose(std::move(judgement.first));
     std::vector<CommandItem> items;
     items.push_back({id, std::move(judgement.command)});
@@ -390,7 +398,7 @@ void RegisterShell::Do(CommandDispatcher::Effects effects) {
   for (auto& send : effects.send) {
     if (send.to.node == self_.name()) {
       Later([this, items = std::move(send.items)]() mutable {
-        TakeCommands(kOurselves, std::move(items));
+        TakeCommands(kOurselves, self_.nonce, std::move(items));
       });
       continue;
     }

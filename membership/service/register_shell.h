@@ -90,10 +90,11 @@ class RegisterShell {
   void OnLinkGone(LinkNumber link);
   void SetRoundTrip(const std::string& node, absl::Duration round_trip);
 
-  // The methods `vote` and `submit` of control.capnp.
+  // The methods `vote` and `submit` of control.capnp. `sender` is the nonce of the caller.
   kj::Promise<void> OnVoterRequest(wire::VoterRequest::Reader in,
                                    wire::control::Peer::VoteResults::Builder out);
-  kj::Promise<void> OnCommands(LinkNumber from, wire::control::Peer::SubmitParams::Reader in,
+  kj::Promise<void> OnCommands(LinkNumber from, Id128 sender,
+                               wire::control::Peer::SubmitParams::Reader in,
                                wire::CommandReplies::Builder out);
 
  private:
@@ -112,11 +113,11 @@ class RegisterShell {
   void OnVoted(const RegisterProposer::Send& send, const std::optional<VoterReply>& reply);
   void AnswerAll(std::vector<Coordinator::Answer> answers);
   void Refuse(Coordinator::AskerId asker, uint64_t id, const std::string& why);
-  void TakeCommands(Coordinator::AskerId asker, std::vector<CommandItem> items);
+  void TakeCommands(Coordinator::AskerId asker, Id128 sender, std::vector<CommandItem> items);
   void TakeRegister(Coordinator::AskerId asker, CommandItem item);
   void PassOn(Command command);
-  kj::Promise<Answers> Decide(LinkNumber from, std::vector<CommandItem> items);
-  kj::Promise<Answers> Relay(LinkNumber from, std::vector<CommandItem> items);
+  kj::Promise<Answers> Decide(LinkNumber from, Id128 sender, std::vector<CommandItem> items);
+  kj::Promise<Answers> Relay(LinkNumber from, Id128 sender, std::vector<CommandItem> items);
   kj::Promise<Answers> Submit(const std::string& node, std::span<const CommandItem> items,
                               Route route);
   void Later(kj::Function<void()> work);

@@ -474,6 +474,22 @@ TEST_P(MembershipSim, ANodeThatIsCutOffFromABusyCoordinatorRegistersAtAnotherVot
   }
 }
 
+// As when shards with one copy confirm each read.
+TEST_P(MembershipSim, ANodeRegistersAlthoughACoordinatorThatItCannotReachNeverPauses) {
+  MembershipWorld world(seed());
+  FoundThree(world);
+  world.Kill("c");
+  world.world().RunFor(absl::Seconds(1));
+  world.world().Cut("a", "c");
+  auto& c = world.Restart("c");
+  std::vector<kj::Promise<void>> proposals;
+  for (int step = 0; step < 1000; ++step) {
+    proposals.push_back(world["a"]->Submit(SetConfig{.min_isr_setting = 1}));
+    world.world().RunFor(absl::Milliseconds(1));
+  }
+  EXPECT_NE(c.boot(), 0u);
+}
+
 TEST_P(MembershipSim, WhereAnotherProcessAnswersNobodyRegisters) {
   MembershipWorld world(seed());
   world.AddMachines({"a", "b", "c"});
