@@ -110,7 +110,7 @@ void CallOrigins::ChangeDirectly(const Nearby& call, StartedCall& out) {
   call.callee.RunDirectly(direct);
   if (!direct.ended()) return;
   if (run) journals.NoteDirect(self_.id, {*run, step, target, call.checksum()}, direct.results);
-  out.results = std::move(direct.results);
+  out.later = journals.InOrder(std::move(direct.results));
 }
 
 }  // namespace troupe

@@ -29,10 +29,7 @@ void Journals::NoteDirect(const ActorId& actor, const StepKey& key, const Payloa
   if (log_.mutations().direct_step_forgotten) return;
   auto& run = *runs_.try_emplace({key.run, actor}).first;
   const bool fits = run.second.HasRoomFor(results);
-  Step& step =
-      Record(run, key, fits ? Ending::kResults : Ending::kGone, fits ? results : Payload());
-  step.note.heard = 0;
-  NoteChange(step);
+  NoteChange(Record(run, key, fits ? Ending::kResults : Ending::kGone, fits ? results : Payload()));
 }
 
 // Whatever follows from the outcome asks for a batch. Most runs end before there is one.
@@ -56,6 +53,7 @@ kj::Maybe<kj::Promise<Payload>> Journals::Recall(const ActorId& actor, const Ste
   if (step == nullptr || !step->note.undone || !IsFinal(step->note) ||
       step->checksum.value() != key.checksum.value())
     return nullptr;
+  if (step->note.heard == 0) return kj::Promise<Payload>(step->params);
   Fulfiller<Payload> caller;
   auto answer = caller.MakePromise();
   Replay(step->note.heard, kj::mv(caller), DecodeOutcome(step->note.outcome, step->params));
@@ -128,10 +126,7 @@ void Journals::HandOut(Fulfiller<Payload> fulfiller, CallOutcome&& outcome, uint
 
 void Journals::Replay(uint32_t heard, Fulfiller<Payload> fulfiller, CallOutcome&& outcome) {
   replaying_ = true;
-  if (log_.mutations().replay_unordered) return HandOut(kj::mv(fulfiller), std::move(outcome), 0);
-  if (heard != 0) return HandOut(kj::mv(fulfiller), std::move(outcome), heard);
-  Settle(fulfiller, std::move(outcome));
-  settle_next_.RequestBeforeLast();  // Ends `replaying_`.
+  HandOut(kj::mv(fulfiller), std::move(outcome), log_.mutations().replay_unordered ? 0 : heard);
 }
 
 // Hands out one outcome at a time, when all that follows from the last one is done. The first

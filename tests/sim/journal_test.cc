@@ -111,46 +111,34 @@ TEST_P(JournalTest, TheTasksOfARepeatedMethodInterleaveAsBefore) {
   }
 }
 
-// The new primary has no active callees, so it repeats none of these as a direct call.
-TEST_P(JournalTest, WhatCameAtOnceComesAtOnceAgain) {
-  std::vector<std::string> orders;
-  const auto add = [&](ActorContext& context) -> Task<void> {
-    for (int i = 0; i < 3; ++i) {
-      co_await context.Get<Neighbor>("{s}sum").Add(1);
-      orders.back() += "add ";
-    }
-  };
+// Or the second task's call would get the number that the first one's had.
+TEST_P(JournalTest, ANewDirectCallDoesNotOvertakeWhatAnEarlierAttemptHasHeard) {
+  int attempts = 0;
   strings_.task = [&](ActorContext& context) -> Task<void> {
-    orders.emplace_back();
-    auto adding = add(context);
-    for (int i = 0; i < 3; ++i) {
-      co_await Task<void>(kj::READY_NOW);
-      orders.back() += "other ";
-    }
-    co_await adding;
-    co_await context.Sleep(absl::Seconds(1));
+    if (context.key() == "teller") co_return (void) context.Tell<Puppet>("{s}").Act();
+    auto first = AddTwice(context, "far", 2);
+    if (++attempts > 1) co_await AddTwice(context, "{s}near", 1);
+    co_await first;
+    if (attempts == 1) co_await Fail(Overloaded("not yet"));
   };
   HostPuppets();
-  for (const bool without : MutationOffAndOn()) {
-    StartAnew({.replay_unordered = without});
-    orders.clear();
-    ValueOf("{s}sum");
-    EXPECT_EQ(ActThroughAKill("{s}"), "no error");
-    EXPECT_EQ(orders.at(0), "add other add other add other ");
-    EXPECT_EQ(orders.at(1) != orders.at(0), without);
-    EXPECT_EQ(ValueOf("{s}sum"), 3u);
-  }
+  Start({"a"});
+  ValueOf("{s}near");
+  cluster_->Await(client_->Get<Puppet>("teller").Act());
+  cluster_->Run(absl::Seconds(5));
+  EXPECT_EQ(ValueOf("sum"), 3u);
 }
 
 TEST_P(JournalTest, ACallbackDoesNotOvertakeAnEarlierAnswer) {
-  std::string order;
+  std::string order, shard;
   strings_.callback = [&](ActorContext&) -> Task<void> {
     order += "callback ";
     co_return;
   };
   strings_.task = [&](ActorContext& context) -> Task<void> {
-    auto other = context.Get<Puppet>(context.key() == "caller" ? "callee" : "caller");
-    if (context.key() == "callee") co_return co_await other.CallBack();
+    const bool called = context.key() == shard + "callee";
+    auto other = context.Get<Puppet>(shard + (called ? "caller" : "callee"));
+    if (called) co_return co_await other.CallBack();
     auto counted = other.Count();
     auto acted = other.Act();
     co_await counted;
@@ -159,8 +147,11 @@ TEST_P(JournalTest, ACallbackDoesNotOvertakeAnEarlierAnswer) {
   };
   HostPuppets();
   StartAnew();
-  for (int i = 0; i < 2; ++i) cluster_->Await(client_->Get<Puppet>("caller").Act());
-  EXPECT_EQ(order, "answer callback answer callback ");
+  for (const char* affinity : {"", "{s}"}) {
+    shard = affinity;
+    for (int i = 0; i < 2; ++i) cluster_->Await(client_->Get<Puppet>(shard + "caller").Act());
+    EXPECT_EQ(std::exchange(order, ""), "answer callback answer callback ") << shard;
+  }
 }
 
 TEST_P(JournalTest, TheEndOfACallbackLetsNoOtherOneOvertakeAnAnswer) {
@@ -348,7 +339,7 @@ TEST_P(JournalTest, DirectCallsRaceOnlyOnce) {
   cluster_->Run(absl::Milliseconds(500));
   cluster_->Kill(NodeOf("{s}a"));
   EXPECT_EQ(ErrorOf(kj::mv(racing)), "no error");
-  EXPECT_EQ(ValueOf("report"), 2u);  // Both have ended before the race, which prefers this one.
+  EXPECT_EQ(ValueOf("report"), 1u);
 }
 
 TEST_P(JournalTest, ADirectCallThatWaitsSurvivesAFailover) {
