@@ -39,6 +39,7 @@ interface Peer {
   # Returns when all commands are decided or refused. A command that only repeats one of an open
   # call is answered there, and left out here. `passOn` says that the caller hears nothing from the
   # coordinator. A voter that yields to another proposer then passes the commands on to it (P2.7).
+  # A voter checks the caller's own Register. The caller has checked any other.
 
   pullMap @4 (have :UInt64) -> MapNews;
   # `have` is the version of the caller's map, or 0. The answer has no bytes if no map is newer.

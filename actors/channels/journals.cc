@@ -90,9 +90,9 @@ std::pair<Journals::Run*, Journals::Step*> Journals::Find(ActorView actor, Id128
 
 // Puts the step into the next batch, without asking for one.
 void Journals::Enlist(Step& step) {
-  unwritten_bytes_ += step.params.size_bytes() + step.checksum.held_bytes();
+  unwritten_bytes_ += step.params.size_bytes();
   if (step.unwritten) return;
-  unwritten_bytes_ += sizeof step;
+  unwritten_bytes_ += sizeof step + step.checksum.held_bytes();
   step.unwritten = unwritten_.size();
   unwritten_.push_back(&step);
 }
@@ -120,7 +120,10 @@ void Journals::Write() {
 
 void Journals::Drop(Run& run, Step& step) {
   run.bytes -= std::exchange(step.params, {}).size_bytes();
-  if (step.unwritten) unwritten_[*std::exchange(step.unwritten, std::nullopt)] = nullptr;
+  if (step.unwritten) {
+    unwritten_[*std::exchange(step.unwritten, std::nullopt)] = nullptr;
+    unwritten_bytes_ -= step.checksum.held_bytes();
+  }
   if (step.entry == nullptr) return;
   log_.Remove(*std::exchange(step.entry, nullptr));
   owner_.MarkDirty();

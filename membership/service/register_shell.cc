@@ -310,8 +310,8 @@ void RegisterShell::Propose(std::vector<Command> commands) {
   Do(coordinator_->OnCommands(self_.Now(), Coordinator::kNobody, std::move(items)));
 }
 
-// Sends `command` to the voters, unless an equal command still waits for their answer. The
-// coordinator repeats its commands until the cluster map shows their effect.
+// Sends `command` to the voters, unless an equal command still waits for their answer. Its
+// author repeats it until the cluster map shows its effect.
 void RegisterShell::PassOn(Command command) {
   if (std::ranges::find(passed_on_, command) != passed_on_.end()) return;
   const auto entry = passed_on_.insert(passed_on_.end(), command);

@@ -141,7 +141,7 @@ class RegisterShell {
   std::map<uint64_t, Waiter> waiters_;
   // The commands of other nodes that are being judged or are with the Coordinator, by link and id.
   std::map<std::pair<LinkNumber, uint64_t>, kj::Own<kj::PromiseFulfiller<Answers>>> undecided_;
-  std::list<Command> passed_on_;  // Commands of Propose() that wait for other voters' answers.
+  std::list<Command> passed_on_;  // Commands of PassOn() that wait for other voters' answers.
   std::set<Id128> judging_;       // Nonces of processes whose Register command is being checked.
   // Messages from this node to itself that wait until the handling of the previous one is over.
   std::deque<kj::Function<void()>> later_;
