@@ -39,6 +39,7 @@
 #include "troupe/actors/names/actor_id.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/node_extension.h"
+#include "troupe/actors/outside_request.h"
 #include "troupe/actors/ref.h"
 #include "troupe/runtime/task.h"
 
@@ -183,6 +184,9 @@ class ActorContext {
     absl::Duration time_left = absl::InfiniteDuration();
   };
   virtual Effect BeginEffect(std::string_view called) = 0;
+  // Ends as this request has in an earlier execution of the method, or else as `send()` does.
+  virtual kj::Promise<Payload> Request(const OutsideRequest& request,
+                                       kj::FunctionParam<kj::Promise<Payload>()> send) = 0;
 
   struct NodeParts {
     Host& host;                        // The actor's event loop.

@@ -150,7 +150,7 @@ void Activation::Answer(kj::Own<InboundCall> call, CallOutcome&& outcome,
   }
   KJ_IF_MAYBE (e, failure) outcome.emplace<kj::Exception>(kj::cp(*e));
   if (call->header().claim != nullptr) outcome.emplace<Payload>(parts_->holder()->Wrap(outcome));
-  if (run) kept_.EndRun(*run, again ? KeptState::Attempt::kNotLast : KeptState::Attempt::kLast);
+  if (run) kept_.EndRun(*run, again ? FailedAttempt() : KeptState::Attempt::kLast);
   if (has_called) self_.worker.slice().overload().OnAwaits(call->method);
   using enum CallAnswers::Repeat;
   // A retry with the same key would get this passing error until the key expires.
@@ -181,7 +181,7 @@ void Activation::RunCallbacksAfterAnswers() {
   auto run = [this, number = turn_->number](Payload&&) {
     if (turn_ != nullptr && turn_->number == number) turn_->nested.ReleaseOldest();
   };
-  tasks_.add(journals.InOrder(Payload()).then(kj::mv(run), [](kj::Exception&&) {}));
+  tasks_.add(journals.InOrder(Id128(), Payload()).then(kj::mv(run), [](kj::Exception&&) {}));
 }
 
 // ---- Turns that are not started by a call
@@ -231,9 +231,7 @@ void Activation::EndOwn(kj::Maybe<kj::Exception> failure) {
   const auto run = turn_->frame.RunWithSteps();
   const bool keeps = kept_.KeepsFailures();
   const bool again = CloseTurn(failure) || (failure != nullptr && !keeps);
-  if (run)
-    kept_.EndRun(*run,
-                 again && part != 0 ? KeptState::Attempt::kNotLast : KeptState::Attempt::kLast);
+  if (run) kept_.EndRun(*run, again && part != 0 ? FailedAttempt() : KeptState::Attempt::kLast);
   if (timer.get() != nullptr) timers_.Ended(*timer);
   KJ_IF_MAYBE (e, failure) {
     OnFailedOwnTurn(*e, kind, part);
@@ -247,6 +245,10 @@ void Activation::EndOwn(kj::Maybe<kj::Exception> failure) {
 }
 
 // ---- The end of a turn
+
+KeptState::Attempt Activation::FailedAttempt() const {
+  return refused_for_memory_ ? KeptState::Attempt::kLackedRoom : KeptState::Attempt::kFailed;
+}
 
 // Saves what the turn changed. If the turn failed, undoes the changes instead, unless the options
 // of the actor's type say that a failed turn keeps its changes. Returns true if all changes of the

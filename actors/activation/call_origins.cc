@@ -13,11 +13,10 @@
 #include "troupe/rpc/status.h"
 
 namespace troupe {
-namespace {
 
-kj::Exception Deactivated() { return Disconnected("the calling actor has been deactivated"); }
-
-}  // namespace
+kj::Exception CallOrigins::Deactivated() {
+  return Disconnected("the calling actor has been deactivated");
+}
 
 class CallOrigins::TurnOrigin final : public CallOrigin {
  public:
@@ -108,16 +107,6 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
     co_return std::move(outcome.value());
   }
 
-  // Writes the outcome of a query into the journal, which passes it on (C10, C14).
-  Task<Payload> Note(StepKey key, uint64_t turn, kj::Promise<Payload>&& query) {
-    const auto alive = kj::addRef(*this);
-    auto got = co_await Settled(query);
-    if (calls_ == nullptr) co_await Fail(Deactivated());
-    got = co_await Settled(calls_->Hear(key, turn, got));
-    if (!got.ok()) co_await Fail(kj::mv(got.exception()));
-    co_return std::move(got.value());
-  }
-
   bool holds_calls() const { return held_ > 0; }
 
  private:
@@ -175,7 +164,8 @@ class CallOrigins::TurnScope final : public CallScope {
   void NoteUndone() override {
     if (turns_->calls() == nullptr) return;
     for (const Id128& step : steps_)
-      turns_->calls()->self_.shard.journals().NoteUndone(self_, run_, step);
+      turns_->calls()->self_.shard.journals().NoteUndone(self_, run_, step,
+                                                         Journals::Cause::kHindered);
   }
   std::optional<bool> RecallOrNote(Id128 name, bool choice) override {
     if (turns_->calls() == nullptr) return std::nullopt;
@@ -210,6 +200,9 @@ CallOrigins::CallOrigins(ActorSelf& self, KeptState& kept)
 CallOrigins::~CallOrigins() noexcept(false) { Detach(); }
 void CallOrigins::Detach() { of_turns_->Detach(); }
 kj::Own<CallOrigin> CallOrigins::OfTurns() { return kj::addRef(*of_turns_); }
+bool CallOrigins::IsDetached(CallOrigin& of_turns) {
+  return static_cast<TurnOrigin&>(of_turns).calls() == nullptr;
+}
 
 kj::Promise<void> CallOrigins::SafeToCall() {
   NoteBegun();
@@ -247,43 +240,10 @@ Id128 CallOrigins::TakeStep(const ActorId& callee, uint64_t interface_id, uint16
   return step;
 }
 
-void CallOrigins::NoteBegun() {
-  if (self_.stopped) return;
-  self_.turns.NoteBegun();
-  TurnFrame& frame = kept_.Frame();
-  for (; !frame.early_reads.empty() && KeepsQueries(); frame.early_reads.pop_front()) {
-    const auto& read = frame.early_reads.front();
-    const Id128 step = frame.TakeStep(read.callee, read.interface_id, read.method_id);
-    const LazyChecksum checksum(read.interface_id, read.method_id, read.params);
-    self_.shard.journals().NoteQuery(self_.id, {frame.inbound, step, read.callee, checksum},
-                                     read.results, Journals::Came::kAtOnce);
-  }
-}
-
 bool CallOrigins::MayRunAgain() const {
   const TurnKind kind = kept_.turn->kind;
   return kind == TurnKind::kCall || kind == TurnKind::kPart ||
          &kept_.turn->running() != &kept_.turn->frame;
-}
-
-bool CallOrigins::KeepsQueries() const {
-  return kept_.open() && MayRunAgain() && !kept_.turn->may_skip_reads();
-}
-
-// Makes the call unless the journal has its outcome (C14).
-kj::Promise<Payload> CallOrigins::Query(StepKey key,
-                                        kj::FunctionParam<kj::Promise<Payload>()> call) {
-  KJ_IF_MAYBE (known, self_.shard.journals().Recall(self_.id, key)) return kj::mv(*known);
-  const uint64_t turn = kept_.turn->number;
-  return of_turns_->Note(std::move(key), turn, call());
-}
-
-kj::Promise<Payload> CallOrigins::Hear(const StepKey& key, uint64_t turn, Outcome<Payload>& got) {
-  auto outcome = got.ok() ? CallOutcome(std::move(got.value())) : kj::mv(got.exception());
-  Journals& journals = self_.shard.journals();
-  if (kept_.Runs(key.run) && kept_.turn->number == turn && !kept_.turn->may_skip_reads())
-    journals.NoteQuery(self_.id, key, outcome);
-  return journals.InOrder(std::move(outcome));
 }
 
 Ask CallOrigins::AskOf(CallHeader&& header, Payload params, absl::Time deadline, Id128 step,
@@ -346,20 +306,6 @@ void CallOrigins::EndRead(const ActorId& callee) {
       caller->fulfill(Post(std::move(ask)));
     }
   }
-}
-
-Id128 CallOrigins::RandomId(const std::string& purpose) {
-  Id128 id = self_.host.RandomId();
-  if (self_.stopped || !KeepsQueries()) return id;
-  Journals& journals = self_.shard.journals();
-  TurnFrame& frame = kept_.Frame();
-  for (uint64_t* half : {&id.hi, &id.lo}) {
-    const Id128 step = frame.TakeId({0, purpose}, TurnFrame::kDraws, 0);
-    *half = journals.Choose(self_.id, frame.inbound, step, *half);
-    // A further attempt may have another state, and give the same secret to somebody else.
-    journals.NoteUndone(self_.id, frame.inbound, step);
-  }
-  return id;
 }
 
 kj::Own<CallScope> CallOrigins::BeginScope(std::string_view called) {

@@ -19,6 +19,7 @@
 #include "troupe/actors/call_origin.h"
 #include "troupe/actors/call_scope.h"
 #include "troupe/actors/channels/journals.h"
+#include "troupe/actors/outside_request.h"
 
 namespace troupe {
 
@@ -39,6 +40,12 @@ class CallOrigins {
   kj::Promise<void> SafeToCall();
   // Returns a random id, which is the same when a failover repeats the running turn (C14).
   Id128 RandomId(const std::string& purpose);
+  // Ends as `wait` does. A repeated run waits again, and hears the end in the same order (C15).
+  // Waits are counted for each `kind`, because a run may skip some.
+  kj::Promise<void> InOrder(kj::Promise<void> wait, uint64_t kind);
+  // See ActorContext::Request().
+  kj::Promise<Payload> Request(const OutsideRequest& request,
+                               kj::FunctionParam<kj::Promise<Payload>()> send);
   // See ActorContext::BeginScope().
   kj::Own<CallScope> BeginScope(std::string_view called);
 
@@ -59,6 +66,8 @@ class CallOrigins {
   class ToldOrigin;
   class TurnScope;
 
+  static bool IsDetached(CallOrigin& of_turns);  // If true, the CallOrigins may be gone.
+  static kj::Exception Deactivated();
   absl::Time DeadlineOf(const CallOptions& options, absl::Time now, const InboundCall* read) const;
   void TryLocal(CallHeader& header);
   kj::Promise<Payload> Send(Ask&& ask, const CallOptions& options);
@@ -71,12 +80,19 @@ class CallOrigins {
   std::optional<Id128> RunOfTurn() {
     return MayRunAgain() ? std::optional(kept_.Frame().inbound) : std::nullopt;
   }
-  bool KeepsQueries() const;
-  void NoteBegun();
-  kj::Promise<Payload> Query(StepKey key, kj::FunctionParam<kj::Promise<Payload>()> call);
-  kj::Promise<Payload> Hear(const StepKey& key, uint64_t turn, Outcome<Payload>& got);
   Ask AskOf(CallHeader&& header, Payload params, absl::Time deadline, Id128 step,
             const CallOptions& options);
+
+  // ---- call_origins_queries.cc
+  bool KeepsQueries() const;
+  bool KeepsQueriesOf(Id128 run, uint64_t turn) const;
+  bool KeepsOtherWaits() const;
+  void NoteBegun();
+  kj::Promise<Payload> Query(StepKey key, kj::FunctionParam<kj::Promise<Payload>()> call,
+                             QueryKind kind = {});
+  Task<Payload> Hear(StepKey key, QueryKind kind, uint64_t turn, kj::Promise<Payload>&& query);
+  Task<Payload> HearAgain(StepKey key, QueryKind kind, uint64_t turn, Journals::Recalled known,
+                          kj::Promise<Payload> query);
 
   // ---- call_origins_direct.cc
   struct Nearby {

@@ -69,8 +69,9 @@ void CallOrigins::QueryDirectly(const Nearby& call, StartedCall& out) {
   if (!KeepsQueries() || call.options.id) return ReadDirectly(call, out);
   const ActorId& target = call.callee.id();
   auto& early_reads = kept_.turn->frame.early_reads;
-  const bool early = kept_.begun == nullptr && !kept_.turn->noted &&
-                     !self_.shard.journals().MayHaveCutRun(self_.id);
+  Journals& journals = self_.shard.journals();
+  const bool replays = journals.MayReplay(self_.id);
+  const bool early = kept_.begun == nullptr && !kept_.turn->noted && !replays;
   if (early) {
     ReadDirectly(call, out);
     if (out.later == nullptr && early_reads.size() < kQueriesMax &&
@@ -79,8 +80,15 @@ void CallOrigins::QueryDirectly(const Nearby& call, StartedCall& out) {
           {target, call.interface_id, call.method_id, call.params, out.results});
   }
   const Id128 step = TakeStep(target, call.interface_id, call.method_id, call.options);
-  out.later = Query({kept_.Frame().inbound, step, target, call.checksum()}, [&] {
-    if (!early) ReadDirectly(call, out);
+  const StepKey key{kept_.Frame().inbound, step, target, call.checksum()};
+  const bool renews = replays && journals.MayRenewAtOnce(self_.id, key);
+  if (renews) {
+    ReadDirectly(call, out);
+    if (out.later == nullptr)
+      return journals.NoteQuery(self_.id, key, out.results, {}, Journals::kAtOnce);
+  }
+  out.later = Query(key, [&] {
+    if (!early && !renews) ReadDirectly(call, out);
     return std::move(out).AsPromise();
   });
 }
@@ -110,7 +118,7 @@ void CallOrigins::ChangeDirectly(const Nearby& call, StartedCall& out) {
   call.callee.RunDirectly(direct);
   if (!direct.ended()) return;
   if (run) journals.NoteDirect(self_.id, {*run, step, target, call.checksum()}, direct.results);
-  out.later = journals.InOrder(std::move(direct.results));
+  out.later = journals.InOrder(run.value_or(Id128()), std::move(direct.results));
 }
 
 }  // namespace troupe

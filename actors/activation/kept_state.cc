@@ -24,7 +24,7 @@ Id128 TurnFrame::TakeId(const ActorId& callee, uint64_t interface_id, uint16_t m
 
 bool TurnFrame::HasCalled() const {
   return std::ranges::any_of(ordinals,
-                             [](const auto& made) { return std::get<1>(made.first) != kDraws; });
+                             [](const auto& made) { return std::get<1>(made.first) != kNoCall; });
 }
 
 void TurnFrame::Identify(const ActorId& self, Id128 id, const CallChain& callers) {
@@ -168,8 +168,10 @@ Id128 KeptState::OwnTurnId() const {
 void KeptState::EndRun(Id128 run, Attempt attempt) {
   if (self_.stopped) return;
   Journals& journals = self_.shard.journals();
-  attempt == Attempt::kLast || self_.mutations.attempt_forgotten ? journals.Forget(self_.id, run)
-                                                                 : journals.Suspend(self_.id, run);
+  if (attempt == Attempt::kLast || self_.mutations.attempt_forgotten)
+    return journals.Forget(self_.id, run);
+  using enum Journals::Cause;
+  journals.Suspend(self_.id, run, attempt == Attempt::kLackedRoom ? kHindered : kAny);
 }
 
 // ---- Changes that go to the copies

@@ -46,6 +46,7 @@ struct TurnFrame {
   bool read_only = false;  // True for a $readOnly method that runs within the turn.
   // How many calls the running method has made so far to each method of each callee.
   RecycledMap<std::tuple<ActorId, uint64_t, uint16_t>, uint64_t> ordinals = {};
+  bool has_waits = false;  // Some of its steps are sleeps or offloaded work.
 
   // The direct reads before the first step. They become steps only if one follows.
   struct EarlyRead {
@@ -65,8 +66,8 @@ struct TurnFrame {
   std::optional<Id128> RunWithSteps() const {
     return ordinals.empty() ? std::nullopt : std::optional(inbound);
   }
-  static constexpr uint64_t kDraws = 1;  // The interface of steps that only draw a random id.
-  bool HasCalled() const;                // Returns true if there are other steps.
+  static constexpr uint64_t kNoCall = 1;  // The interface of steps that call no actor.
+  bool HasCalled() const;                 // Returns true if there are other steps.
   // Sets `inbound` and `chain` for the call `id` to the actor `self`. `callers` are the actors that
   // are waiting for this call.
   void Identify(const ActorId& self, Id128 id, const CallChain& callers);
@@ -184,7 +185,7 @@ class KeptState {
   bool has_local_calls = false;
 
   // Ends an attempt of a run. The last one ends its journal.
-  enum class Attempt : uint8_t { kLast, kNotLast };
+  enum class Attempt : uint8_t { kLast, kFailed, kLackedRoom };
   void EndRun(Id128 run, Attempt attempt);
 
   // Returns true if the call has the claim for which the savepoint was taken.

@@ -132,7 +132,7 @@ void NestedCalls::End(NestedRun& run) {
   if (!run.frame.read_only) Keep(run, failure, outcome, *call);
   using enum KeptState::Attempt;
   if (const auto id = run.frame.RunWithSteps())
-    parts_.kept.EndRun(*id, IsMadeAgain(call->header().id, failure) ? kNotLast : kLast);
+    parts_.kept.EndRun(*id, IsMadeAgain(call->header().id, failure) ? kFailed : kLast);
   if (!run.frame.read_only && IsLetter(call->header().id)) return call->Finish(std::move(outcome));
   parts_.calls.FinishWhenSafe(kj::mv(call), std::move(outcome));
 }

@@ -42,6 +42,10 @@ class TurnContext final : public ActorContext, private ParentSide {
   kj::Promise<void> RunElsewhere(kj::Function<void()> work) override;
   std::optional<Id128> TakeEffectId(const std::string& target) override;
   Effect BeginEffect(std::string_view called) override;
+  kj::Promise<Payload> Request(const OutsideRequest& request,
+                               kj::FunctionParam<kj::Promise<Payload>()> send) override {
+    return origins_.Request(request, send);
+  }
   NodeParts node() override;
   ActorTimer AddTimer(TimerOptions options, ActorTimer::Entry::Work work) override;
   void Deactivate() override;

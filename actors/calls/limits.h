@@ -60,8 +60,9 @@ static_assert(kStateBytesMax + kBegunBytesMax < kStoredBytesMax,
               "The state and the books of one actor do not fit into a frame: lower one of "
               "their limits, or raise kFrameBytesMax in rpc/limits.h");
 
-// A journal with so many steps, or with so many bytes of outcomes, takes no further reads.
-inline constexpr size_t kQueriesMax = 4096;
-inline constexpr size_t kQueryBytesMax = 1 << 20;
+// A journal with so many steps, or with so many bytes of outcomes, takes no further queries. Their
+// second half is only for those to other actors.
+inline constexpr size_t kQueriesMax = 8192;
+inline constexpr size_t kQueryBytesMax = 2 << 20;
 
 }  // namespace troupe

@@ -13,13 +13,8 @@ namespace {
 // Limits for the unanswered calls of a shard's actors, and for the bytes of their parameters.
 constexpr size_t kOpenAsksMax = 1 << 16;
 constexpr size_t kOpenAskBytesMax = 256 << 20;
-constexpr size_t kBytesForLostShardMax = 64 << 10;  // It may stay lost for days.
-// Some runs never go on. So those that have rested for so long share this part of the memory.
-constexpr absl::Duration kRunIsOldAfter = absl::Hours(1);
-constexpr uint64_t kMemoryPerByteOfOldRuns = 32;
-constexpr size_t kStepBytes = 512;  // With its entry in the log, and without its outcome.
+constexpr size_t kBytesForLostShardMax = 64 << 10;           // It may stay lost for days.
 constexpr absl::Duration kRenewStepsEvery = absl::Hours(1);  // While their run is attempted.
-constexpr absl::Duration kExpireRunsEvery = absl::Minutes(10);
 constexpr absl::Duration kLookAfterMap = absl::Milliseconds(100);
 
 size_t PairOf(const ActorId& caller, const ActorId& callee) { return absl::HashOf(caller, callee); }
@@ -41,7 +36,8 @@ Journals::~Journals() noexcept {
     caller.Reject(Disconnected("the shard has moved"));
   };
   for (auto& [letter, wait] : waits_) end(wait.fulfiller);
-  for (auto& [place, outcome] : heard_) end(outcome.first);
+  while (!pauses_.empty()) pauses_.begin()->second->End();
+  for (auto& [place, heard] : heard_) end(heard.fulfiller);
 }
 
 // ---- Steps and the log
@@ -74,7 +70,8 @@ Journals::Step& Journals::Insert(const Letter& entry) {
   run.heard = std::max({run.heard, note.heard, note.timed_out});
   step.cut = true;
   run.rests_since = host_.clock().Now();
-  cut_.insert(named.first.second);
+  run.shares_waits = true;
+  SetReplays(named, true);
   return step;
 }
 
@@ -129,51 +126,6 @@ void Journals::Drop(Run& run, Step& step) {
   owner_.MarkDirty();
 }
 
-void Journals::Forget(const ActorId& actor, Id128 run) {
-  const auto found = runs_.find(NameView{run, actor});
-  if (found == runs_.end()) return;
-  for (auto& [name, step] : found->second.steps) Drop(found->second, step);
-  runs_.erase(found);
-}
-
-void Journals::ForgetIfUndone(const ActorId& actor, Id128 id) {
-  const auto run = runs_.find({id, actor});
-  const auto undone = [](const auto& named) {
-    return named.second.note.undone && IsFinal(named.second.note);
-  };
-  if (run != runs_.end() && std::ranges::all_of(run->second.steps, undone)) Forget(actor, id);
-}
-
-void Journals::Suspend(const ActorId& actor, Id128 id) {
-  const auto run = runs_.find({id, actor});
-  if (run == runs_.end()) return;
-  const absl::Time now = run->second.rests_since = host_.clock().Now();
-  for (auto& [name, step] : run->second.steps) {
-    if (step.IsDue(now + kRefusedCallWaits)) NoteChange(step);
-  }
-  ForgetUndone(actor, id);
-}
-
-void Journals::ForgetUndone(const ActorId& actor, Id128 id) {
-  const auto found = runs_.find({id, actor});
-  if (found == runs_.end()) return;
-  Run& run = found->second;
-  for (auto& [name, step] : run.steps) {
-    step.cut = false;
-    if (std::exchange(step.note.timed_out, 0) != 0) NoteChange(step);
-    if (step.note.undone) Drop(run, step);
-  }
-  std::erase_if(run.steps, [](const auto& named) { return named.second.note.undone; });
-  if (run.steps.empty()) runs_.erase(found);
-}
-
-void Journals::NoteUndone(const ActorId& actor, Id128 id, Id128 step) {
-  const auto run = runs_.find({id, actor});
-  if (run == runs_.end()) return;
-  const auto at = run->second.steps.lower_bound({step, {}});
-  if (at != run->second.steps.end() && at->first.first == step) at->second.note.undone = true;
-}
-
 // ---- Calls
 
 kj::Promise<Payload> Journals::Call(absl::Time now, ShardId to, Ask&& ask) {
@@ -193,17 +145,18 @@ bool Journals::Repeat(Step& step, Wait& wait) {
   const auto call = [&] {
     return absl::StrCat("method ", ask.header.method_id, " on ", NameOf(ask.header.actor, &map));
   };
+  if (note.stale) return false;
   if (step.checksum.value() != ask.checksum) {
     if (note.query) return false;
     note.undone = true;  // Or every attempt would fail.
     wait.fulfiller.Reject(RetryMismatch(call()));
   } else if (cut && note.timed_out != 0) {
-    Replay(note.timed_out, kj::mv(wait.fulfiller),
-           GivenUp(ask, map, ask.deadline - wait.since, wait.to, note.lost));
+    Replay(note.timed_out,
+           EndOf(wait, GivenUp(ask, map, ask.deadline - wait.since, wait.to, note.lost)));
   } else if (IsFinal(note)) {
-    Replay(note.heard, kj::mv(wait.fulfiller),
-           note.outcome == Ending::kGone ? ResultGone(call())
-                                         : DecodeOutcome(note.outcome, step.params));
+    Replay(note.heard,
+           EndOf(wait, note.outcome == Ending::kGone ? ResultGone(call())
+                                                     : DecodeOutcome(note.outcome, step.params)));
   } else if (note.outcome == Ending::kOpen && (cut || note.lineage == wait.lineage)) {
     wait.may_ask_again = !cut;
     wait.lineage = note.lineage;
@@ -238,7 +191,7 @@ void Journals::Begin(Wait&& wait) {
       step.note.undone = true;
       NoteChange(step);
     }
-    return HandOut(kj::mv(wait.fulfiller), *std::move(why));
+    return HandOut(EndOf(wait, *std::move(why)));
   }
   const Id128 letter = owner_.PostTo(wait.to, MakeAsk(ask.header, ask.params, note), ask.deadline);
   if (run != nullptr) {
@@ -293,9 +246,10 @@ bool Journals::Waits(const ActorId& caller, const ActorId& callee) const {
 }
 
 bool Journals::IsCatchingUp(const ActorId& actor, Id128 id, const ActorId& callee) const {
-  const auto run = cut_.contains(actor) ? runs_.find(NameView{id, actor}) : runs_.end();
+  const auto run = MayReplay(actor) ? runs_.find(NameView{id, actor}) : runs_.end();
   const auto is_ahead = [&](const auto& named) {
-    return named.second.cut && !IsFinal(named.second.note) && named.first.second == callee;
+    const auto& [name, step] = named;
+    return step.cut && !IsFinal(step.note) && !step.note.query && name.second == callee;
   };
   return run != runs_.end() && (replaying_ || std::ranges::any_of(run->second.steps, is_ahead));
 }
@@ -335,7 +289,7 @@ void Journals::GiveUp(absl::Time now, Wait&& wait, bool lost) {
       NoteChange(*step);
     }
   }
-  HandOut(kj::mv(wait.fulfiller), GivenUp(ask, owner_.map(), now - wait.since, wait.to, lost));
+  HandOut(EndOf(wait, GivenUp(ask, owner_.map(), now - wait.since, wait.to, lost)));
 }
 
 void Journals::EndLateWaits(absl::Time now) {
@@ -357,37 +311,7 @@ void Journals::EndLateWaits(absl::Time now) {
   }
 }
 
-void Journals::ExpireRuns(absl::Time now) {
-  next_expiry_ = now + kExpireRunsEvery;
-  std::multimap<absl::Duration, const Runs::value_type*> by_rest;
-  for (auto& named : runs_) {
-    absl::Time& since = named.second.rests_since;
-    if (since < now && owner_.CannotRun(named.first.second)) since = now;
-    if (now - since >= kRunIsOldAfter) by_rest.emplace(now - since, &named);
-  }
-  const uint64_t memory = owner_.MemoryLimitBytes();
-  uint64_t room =
-      memory == 0 ? UINT64_MAX : memory / kMemoryPerByteOfOldRuns / owner_.map().shards.size();
-  size_t early = 0;
-  for (const auto& [rest, named] : by_rest) {
-    const auto& [name, run] = *named;
-    const size_t bytes = run.bytes + run.steps.size() * kStepBytes;
-    const bool due =
-        std::ranges::all_of(run.steps, [now](auto& step) { return step.second.IsDue(now); });
-    if (!due && bytes <= room) {
-      room -= bytes;
-    } else {
-      early += !due;
-      Forget(name.second, name.first);
-    }
-  }
-  if (early == 0) return;
-  host_.log().Warning("no room for old journals: if their methods run again, so do their calls",
-                      {{"forgotten", early}});
-}
-
 absl::Time Journals::Tick(absl::Time now) {
-  if (runs_.empty()) cut_.clear();
   if (now >= next_look_) EndLateWaits(now);
   if (now >= next_expiry_) ExpireRuns(now);
   return next_look_;

@@ -1,5 +1,5 @@
 // Journals: the calls for which the actors of one shard wait, and what they have heard. A method
-// that runs again gets its answers from here, and sends nothing twice (docs/channels.md C9 to C14).
+// that runs again gets its answers from here, and sends nothing twice (docs/channels.md C9 to C15).
 //
 // Used on one event loop only. A *run* is one execution of a method, through all failovers and
 // attempts, and each of its calls is a *step*. The copies get a step only if its run still waits
@@ -41,6 +41,15 @@ struct StepKey {
   LazyChecksum checksum;
 };
 
+// A *query* is a step that may be made again, such as a read (C14, C15).
+struct QueryKind {
+  bool only_order = false;  // Every execution makes it again, and it says nothing but "done".
+  bool has_effect = false;
+  bool (*says_try_later)(const Payload& results) = nullptr;
+
+  bool IsTurnedAway(const CallOutcome& outcome) const;  // By a temporary error, or by its results.
+};
+
 class Journals {
  public:
   class Owner {
@@ -70,27 +79,43 @@ class Journals {
   // Returns true if Call() would make a letter for this step to the own shard.
   bool WouldSend(const ActorId& actor, std::optional<Id128> run, Id128 step, const ActorId& callee);
   void NoteDirect(const ActorId& actor, const StepKey& key, const Payload& results);  // C12
-  // A *query* is a call that may be made again, such as a read (C14). Recall() returns null if it
-  // must.
-  enum class Came : uint8_t { kInOrder, kAtOnce };
+  void NoteOpenEffect(const ActorId& actor, const StepKey& key);                      // Of a query.
+  // `place` is that of its outcome among those of the run. By default it is the next one.
   void NoteQuery(const ActorId& actor, const StepKey& key, const CallOutcome& outcome,
-                 Came came = Came::kInOrder);
-  kj::Maybe<kj::Promise<Payload>> Recall(const ActorId& actor, const StepKey& key);
+                 const QueryKind& kind, std::optional<uint32_t> place = std::nullopt);
+  static constexpr uint32_t kAtOnce = 0;  // The place of an outcome for which nobody has waited.
+  struct Recalled {
+    kj::Promise<Payload> outcome;  // Comes in its place.
+    uint32_t place;
+    bool fits;   // The query had the same arguments.
+    bool stale;  // See StepNote.
+  };
+  std::optional<Recalled> Recall(const ActorId& actor, const StepKey& key);
+  bool MayRenewAtOnce(const ActorId& actor,
+                      const StepKey& key);  // A stale query, in place of that.
+  // Call before a call or request of a run that has waits. Until then, the copies need not know
+  // them.
+  void ShareWaits(const ActorId& actor, Id128 run);
   // Returns the value that an earlier execution has chosen, or else notes and returns `fresh`.
   uint64_t Choose(const ActorId& actor, Id128 run, Id128 step, uint64_t fresh);
   // See CallScope::RecallOrNote(). Does nothing unless the run goes on, and has a journal.
   std::optional<bool> RecallOrNote(const ActorId& actor, Id128 run, Id128 step, bool choice);
   // Returns an outcome that was just noted, after those that were heard before it.
-  kj::Promise<Payload> InOrder(CallOutcome&& outcome);
+  kj::Promise<Payload> InOrder(Id128 run, CallOutcome&& outcome);
   bool hands_out() const { return !heard_.empty(); }  // Such outcomes wait.
+  class Pause;
   // Forgets the steps of the run. Their open calls are still answered.
   void Forget(const ActorId& actor, Id128 run);
-  // The run has failed, and will be attempted again. Its calls without effect are then made anew.
-  void Suspend(const ActorId& actor, Id128 run);
-  void ForgetUndone(const ActorId& actor, Id128 run);    // Likewise, but the run goes on.
+  // The run has failed, and will be attempted again. Forgets the steps that it must make anew
+  // (C13).
+  enum class Cause : uint8_t { kAny, kHindered };
+  void Suspend(const ActorId& actor, Id128 run, Cause cause);
+  void ForgetUndone(const ActorId& actor, Id128 run);    // And all queries. The run goes on.
   void ForgetIfUndone(const ActorId& actor, Id128 run);  // If none of its steps has an effect.
-  void NoteUndone(const ActorId& actor, Id128 run, Id128 step);  // The call has no effect any more.
-  bool MayHaveCutRun(const ActorId& actor) const { return cut_.contains(actor); }  // By a failover.
+  // The step has no effect any more.
+  void NoteUndone(const ActorId& actor, Id128 run, Id128 step, Cause cause);
+  // Returns true if a run of the actor may have queries from an earlier execution.
+  bool MayReplay(const ActorId& actor) const { return replayers_.contains(actor); }
   // Returns true if a repeated run has yet to come to an open call to `callee`.
   bool IsCatchingUp(const ActorId& actor, Id128 run, const ActorId& callee) const;
   bool Waits(const ActorId& caller, const ActorId& callee) const;  // May rarely err towards true.
@@ -121,6 +146,8 @@ class Journals {
     bool cut = false;                 // By a failover, and the repeated run has not come to it yet.
     std::optional<size_t> unwritten;  // Its index in unwritten_.
 
+    bool MayBeMadeAnew() const { return note.undone || note.query; }
+    bool HasPassingError() const;
     bool IsDue(absl::Time time) const {
       return !unwritten && entry != nullptr && entry->deadline <= time;
     }
@@ -130,9 +157,11 @@ class Journals {
     size_t bytes = 0;  // Of the outcomes.
     uint32_t heard = 0;
     absl::Time rests_since = absl::InfiniteFuture();  // While it waits for another attempt.
+    bool shares_waits = false;
+    bool replays = false;  // It is in replayers_.
 
     bool HasRoomFor(const Payload& results) const;
-    bool HasRoomForQuery(const Payload& outcome) const;
+    bool HasRoomForQuery(const Payload& outcome, bool to_other_actor = true) const;
   };
   using Runs = RecycledMap<Name, Run, ByName>;
   struct Wait {
@@ -145,6 +174,13 @@ class Journals {
     bool may_ask_again = false;  // The letter is of an earlier attempt, or for a lost shard.
   };
   using OpenCalls = RecycledMultimap<Id128, Wait>;
+  struct Heard {
+    Id128 run;
+    Fulfiller<Payload> fulfiller;
+    CallOutcome outcome;
+  };
+  // Replayed outcomes by their place in the journal, and then new ones.
+  using HeardQueue = RecycledMultimap<uint32_t, Heard>;
 
   static Step& StepOf(Runs::value_type& run, Name name);
   static Letter EntryOf(const Step& step);
@@ -157,13 +193,19 @@ class Journals {
   bool Repeat(Step& step, Wait& wait);
   void GiveUp(absl::Time now, Wait&& wait, bool lost);
   void Drop(Run& run, Step& step);
+  void SetReplays(Runs::value_type& run, bool replays);
+  void Prune(Runs::iterator run, Cause cause);
   void Begin(Wait&& wait);
   std::optional<kj::Exception> WhyNotSent(const Wait& wait, size_t steps) const;
   void Await(Id128 letter, Wait&& wait);
   Wait Take(OpenCalls::iterator wait);
   void AskAgain(Wait&& wait);
-  void Replay(uint32_t heard, Fulfiller<Payload> fulfiller, CallOutcome&& outcome);
-  void HandOut(Fulfiller<Payload> fulfiller, CallOutcome&& outcome, uint32_t place = UINT32_MAX);
+  void Replay(uint32_t place, Heard&& heard);
+  void HandOut(Heard&& heard, uint32_t place = UINT32_MAX);
+  static Heard EndOf(Wait& wait, CallOutcome&& outcome) {
+    return {wait.ask.run.value_or(Id128()), kj::mv(wait.fulfiller), std::move(outcome)};
+  }
+  bool ComesAtOnce(const StepNote& query) const;
   void SettleNext();
   void LookAt(absl::Time time);
   void EndLateWaits(absl::Time now);
@@ -173,18 +215,35 @@ class Journals {
   ChannelLog& log_;
   Owner& owner_;
   Runs runs_;
-  std::set<ActorId> cut_;
+  std::multiset<ActorId> replayers_;
   std::vector<Step*> unwritten_;  // Null for those that are gone.
   size_t unwritten_bytes_ = 0;
   OpenCalls waits_;                    // By the id of the letter.
   RecycledMap<size_t, size_t> pairs_;  // Counts them by a hash of caller and callee.
   size_t waiting_bytes_ = 0;
-  // Replayed outcomes by their place in the journal, and then new ones.
-  RecycledMultimap<uint32_t, std::pair<Fulfiller<Payload>, CallOutcome>> heard_;
+  HeardQueue heard_;
+  std::multimap<Id128, Pause*> pauses_;  // By run.
   bool replaying_ = false;
   absl::Time next_look_ = absl::InfiniteFuture();
   absl::Time next_expiry_ = absl::InfinitePast();
   Deferred settle_next_{[this] { SettleNext(); }};
+};
+
+// While this object lives, the run hears no outcome (C15). It may outlive the journals.
+class Journals::Pause {
+ public:
+  Pause(Journals& journals, Id128 run)
+      : journals_(&journals), entry_(journals.pauses_.emplace(run, this)) {}
+  ~Pause() { End(); }
+  KJ_DISALLOW_COPY(Pause);
+
+ private:
+  friend Journals;
+  void End();
+
+  Journals* journals_;  // Null after End().
+  const decltype(pauses_)::iterator entry_;
+  HeardQueue held_;
 };
 
 }  // namespace troupe

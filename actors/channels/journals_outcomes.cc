@@ -9,8 +9,15 @@ bool Journals::Run::HasRoomFor(const Payload& results) const {
          bytes + results.size_bytes() <= kJournalBytesMax;
 }
 
-bool Journals::Run::HasRoomForQuery(const Payload& outcome) const {
-  return steps.size() < kQueriesMax && bytes + outcome.size_bytes() <= kQueryBytesMax;
+bool Journals::Run::HasRoomForQuery(const Payload& outcome, bool to_other_actor) const {
+  const size_t parts = to_other_actor ? 1 : 2;
+  return steps.size() < kQueriesMax / parts &&
+         bytes + outcome.size_bytes() <= kQueryBytesMax / parts;
+}
+
+bool QueryKind::IsTurnedAway(const CallOutcome& outcome) const {
+  if (const auto* error = std::get_if<kj::Exception>(&outcome)) return IsPassing(*error);
+  return says_try_later != nullptr && says_try_later(std::get<Payload>(outcome));
 }
 
 Journals::Step& Journals::Record(Runs::value_type& named, const StepKey& key, Ending outcome,
@@ -32,32 +39,66 @@ void Journals::NoteDirect(const ActorId& actor, const StepKey& key, const Payloa
   NoteChange(Record(run, key, fits ? Ending::kResults : Ending::kGone, fits ? results : Payload()));
 }
 
+void Journals::NoteOpenEffect(const ActorId& actor, const StepKey& key) {
+  auto& run = *runs_.try_emplace({key.run, actor}).first;
+  if (!run.second.HasRoomForQuery({}, key.callee != actor)) return;
+  Step& step = Record(run, key, Ending::kOpen, {});
+  step.note.query = true;
+  NoteChange(step);
+}
+
 // Whatever follows from the outcome asks for a batch. Most runs end before there is one.
 void Journals::NoteQuery(const ActorId& actor, const StepKey& key, const CallOutcome& outcome,
-                         Came came) {
+                         const QueryKind& kind, std::optional<uint32_t> place) {
   auto& run = *runs_.try_emplace({key.run, actor}).first;
   Payload params = EncodeOutcome(outcome);
-  if (!run.second.HasRoomForQuery(params) || log_.mutations().query_forgotten) return;
+  if (!run.second.HasRoomForQuery(params, key.callee != actor) || log_.mutations().query_forgotten)
+    return;
   const bool failed = !std::holds_alternative<Payload>(outcome);
   // A received payload would keep the whole buffer of its connection.
   Step& step =
       Record(run, key, failed ? Ending::kError : Ending::kResults, Payload::Copy(params.words()));
-  step.note.undone = true;
-  if (came == Came::kAtOnce) step.note.heard = 0;
-  Enlist(step);
-  if (unwritten_bytes_ >= kQueryBytesMax) owner_.MarkDirty();
+  step.note.query = true;
+  step.note.undone = !kind.has_effect;
+  step.note.turned_away = kind.IsTurnedAway(outcome);
+  if (place) step.note.heard = *place;
+  if (!kind.only_order || run.second.shares_waits) Enlist(step);
+  if (kind.has_effect || unwritten_bytes_ >= kQueryBytesMax / 2) owner_.MarkDirty();
 }
 
-kj::Maybe<kj::Promise<Payload>> Journals::Recall(const ActorId& actor, const StepKey& key) {
+void Journals::ShareWaits(const ActorId& actor, Id128 id) {
+  Run& run = runs_[{id, actor}];
+  if (std::exchange(run.shares_waits, true)) return;
+  for (auto& [name, step] : run.steps) {
+    if (step.entry == nullptr) Enlist(step);
+  }
+}
+
+// If one such read has to wait this time, the later ones must not overtake it.
+bool Journals::ComesAtOnce(const StepNote& query) const {
+  const auto of_run = [&query](const auto& placed) { return placed.second.run == query.run; };
+  return query.heard == kAtOnce && query.outcome == Ending::kResults &&
+         !pauses_.contains(query.run) &&
+         std::none_of(heard_.begin(), heard_.upper_bound(kAtOnce), of_run);
+}
+
+bool Journals::MayRenewAtOnce(const ActorId& actor, const StepKey& key) {
+  const Step* step = Find(actor, key.run, key.step, key.callee).second;
+  return step != nullptr && step->note.stale && ComesAtOnce(step->note);
+}
+
+std::optional<Journals::Recalled> Journals::Recall(const ActorId& actor, const StepKey& key) {
   const auto [run, step] = Find(actor, key.run, key.step, key.callee);
-  if (step == nullptr || !step->note.undone || !IsFinal(step->note) ||
-      step->checksum.value() != key.checksum.value())
-    return nullptr;
-  if (step->note.heard == 0) return kj::Promise<Payload>(step->params);
+  if (step == nullptr || !step->MayBeMadeAnew() || !IsFinal(step->note)) return std::nullopt;
+  run->rests_since = absl::InfiniteFuture();
+  const StepNote& note = step->note;
+  Recalled known{step->params, note.heard, step->checksum.value() == key.checksum.value(),
+                 note.stale != 0};
+  if (!note.stale && ComesAtOnce(note)) return known;
   Fulfiller<Payload> caller;
-  auto answer = caller.MakePromise();
-  Replay(step->note.heard, kj::mv(caller), DecodeOutcome(step->note.outcome, step->params));
-  return kj::mv(answer);
+  known.outcome = caller.MakePromise();
+  Replay(note.heard, {key.run, kj::mv(caller), DecodeOutcome(note.outcome, step->params)});
+  return known;
 }
 
 // A choice is a step without results, which has its value in place of a checksum.
@@ -75,10 +116,10 @@ std::optional<bool> Journals::RecallOrNote(const ActorId& actor, Id128 id, Id128
   return std::nullopt;
 }
 
-kj::Promise<Payload> Journals::InOrder(CallOutcome&& outcome) {
+kj::Promise<Payload> Journals::InOrder(Id128 run, CallOutcome&& outcome) {
   Fulfiller<Payload> caller;
   auto answer = caller.MakePromise();
-  HandOut(kj::mv(caller), std::move(outcome));
+  HandOut({run, kj::mv(caller), std::move(outcome)});
   return answer;
 }
 
@@ -113,20 +154,32 @@ void Journals::Hear(ActorView caller, ActorView callee, const StepNote& answer, 
     if (!IsFinal(answer) && wait.may_ask_again) {
       AskAgain(std::move(wait));
     } else {
-      HandOut(kj::mv(wait.fulfiller), DecodeOutcome(answer.outcome, params));
+      HandOut(EndOf(wait, DecodeOutcome(answer.outcome, params)));
     }
   }
 }
 
-void Journals::HandOut(Fulfiller<Payload> fulfiller, CallOutcome&& outcome, uint32_t place) {
-  heard_.emplace_hint(heard_.end(), std::piecewise_construct, std::tuple(place),
-                      std::forward_as_tuple(kj::mv(fulfiller), std::move(outcome)));
+void Journals::HandOut(Heard&& heard, uint32_t place) {
+  heard_.emplace_hint(heard_.end(), place, std::move(heard));
   settle_next_.RequestBeforeLast();
 }
 
-void Journals::Replay(uint32_t heard, Fulfiller<Payload> fulfiller, CallOutcome&& outcome) {
+void Journals::Replay(uint32_t place, Heard&& heard) {
   replaying_ = true;
-  HandOut(kj::mv(fulfiller), std::move(outcome), log_.mutations().replay_unordered ? 0 : heard);
+  HandOut(std::move(heard), log_.mutations().replay_unordered ? 0 : place);
+}
+
+void Journals::Pause::End() {
+  if (journals_ == nullptr) return;
+  Journals& journals = *std::exchange(journals_, nullptr);
+  journals.pauses_.erase(entry_);
+  while (!held_.empty()) {  // They go before those that have come since.
+    auto last = held_.extract(std::prev(held_.end()));
+    const auto later = journals.heard_.lower_bound(last.key());
+    journals.heard_.insert(later, std::move(last));
+  }
+  journals.replaying_ = true;
+  journals.settle_next_.RequestBeforeLast();
 }
 
 // Hands out one outcome at a time, when all that follows from the last one is done. The first
@@ -135,7 +188,11 @@ void Journals::SettleNext() {
   replaying_ &= !heard_.empty();
   if (heard_.empty()) return;
   auto next = heard_.extract(heard_.begin());
-  Settle(next.mapped().first, std::move(next.mapped().second));
+  if (const auto pause = pauses_.find(next.mapped().run); pause != pauses_.end()) {
+    pause->second->held_.insert(std::move(next));
+  } else {
+    Settle(next.mapped().fulfiller, std::move(next.mapped().outcome));
+  }
   if (replaying_ || !heard_.empty()) settle_next_.RequestBeforeLast();
 }
 

@@ -61,12 +61,14 @@ struct StepNote {
   uint8_t interrupted = false;  // The called method has saved changes before its end (P6.8).
   uint8_t undone = false;       // It has no effect, so a further attempt of the run makes it anew.
   // Only a step has the rest.
-  uint8_t query = false;  // Its answer has shown that it may be made again, as a read may (C14).
+  uint8_t query = false;  // It may be made again, as a read may (C14, C15).
   uint32_t heard = 0;     // Rises with each outcome that the run gets. 0 for one that came at once.
   uint64_t checksum = 0;
   uint64_t lineage = 0;
   uint32_t timed_out = 0;  // Like `heard`, if the run has stopped waiting before the outcome came.
-  uint32_t lost = false;   // It has stopped because the called shard was lost.
+  uint16_t lost = false;   // It has stopped because the called shard was lost.
+  uint8_t turned_away = false;  // Its results mean as much as a temporary error.
+  uint8_t stale = false;  // A query of an earlier attempt, of which only `heard` still holds (C13).
 };
 
 inline bool IsFinal(const StepNote& note) {

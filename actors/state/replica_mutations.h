@@ -145,6 +145,11 @@ struct ReplicaMutations {
   Mutation direct_step_forgotten = false;
   // If true, a method that runs again reads again. This breaks rule C14.
   Mutation query_forgotten = false;
+  // If true, a further attempt forgets all queries of the last one. This breaks rule C13.
+  Mutation attempt_reads_anew = false;
+  // If true, a method that runs again hears the ends of its sleeps as they come. This breaks rule
+  // C15.
+  Mutation wait_forgotten = false;
   // If true, a method that runs again gets an answer that came too late before. This breaks rule
   // C14.
   Mutation time_out_forgotten = false;

@@ -6,7 +6,8 @@
 //
 // The request carries a header Idempotency-Key. If the method runs again after a failover, or if
 // the request is repeated, the key is the same, so the service can do its work once
-// (docs/protocol.md P6.6).
+// (docs/protocol.md P6.6). After a failover, the very same request may get its answer from the
+// journal (docs/channels.md C15).
 #pragma once
 
 #include "troupe/actors/actor.h"

@@ -191,9 +191,7 @@ Task<WebAnswer> WebClient::Try(const Place& place, const WebRequest& request, bo
     auto connected = co_await connecting;
     connection = kj::mv(connected);
   }
-  const std::string name = !request.method.empty() ? request.method
-                           : request.body.empty()  ? "GET"
-                                                   : "POST";
+  const std::string name = MethodOf(request);
   kj::HttpMethod method = kj::HttpMethod::GET;
   KJ_IF_MAYBE (known, kj::tryParseHttpMethod(name.c_str())) {
     method = *known;

@@ -30,6 +30,11 @@ struct WebRequest {
   bool repeats = true;
 };
 
+// Returns the method with which the request is sent.
+inline std::string MethodOf(const WebRequest& request) {
+  return !request.method.empty() ? request.method : request.body.empty() ? "GET" : "POST";
+}
+
 struct WebAnswer {
   unsigned status = 0;
   WebHeaders headers;

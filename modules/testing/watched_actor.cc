@@ -77,6 +77,10 @@ class WatchedActor::Context final : public ActorContext {
     }
     return real_.BeginEffect(called);
   }
+  kj::Promise<Payload> Request(const OutsideRequest& request,
+                               kj::FunctionParam<kj::Promise<Payload>()> send) override {
+    return real_.Request(request, send);
+  }
 
  private:
   kj::Promise<void> RunElsewhere(kj::Function<void()> work) override {

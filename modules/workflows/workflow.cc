@@ -1,27 +1,11 @@
 #include "troupe/workflows/workflow.h"
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
+#include "troupe/fetch/recorded_answer.h"
 #include "troupe/fetch/web_client.h"
 
 namespace troupe {
 namespace {
-
-// As HTTP itself writes it: the status, a line for each header, an empty line, and the body.
-std::string EncodeAnswer(const WebAnswer& answer) {
-  std::string out = absl::StrCat(answer.status);
-  for (const auto& [name, value] : answer.headers) absl::StrAppend(&out, "\n", name, ":", value);
-  return absl::StrCat(out, "\n\n", answer.body);
-}
-
-WebAnswer DecodeAnswer(const std::string& bytes) {
-  const size_t end = bytes.find("\n\n");
-  const std::vector<std::string> lines = absl::StrSplit(bytes.substr(0, end), '\n');
-  WebAnswer answer{static_cast<unsigned>(std::stoul(lines[0])), {}, bytes.substr(end + 2)};
-  for (size_t i = 1; i < lines.size(); ++i)
-    answer.headers.push_back(absl::StrSplit(lines[i], absl::MaxSplits(':', 1)));
-  return answer;
-}
 
 std::string WithoutQuery(const std::string& url) { return url.substr(0, url.find('?')); }
 
@@ -35,8 +19,7 @@ kj::Promise<std::string> SendOnce(Host& host, WebRequest request, std::string ke
   if (FindHeader(request.headers, kHeader).empty()) request.headers.emplace_back(kHeader, key);
   request.repeats = false;
   auto judge = [url = request.url](WebAnswer&& answer) -> kj::Promise<std::string> {
-    const bool passing = answer.status == 408 || answer.status == 429 || answer.status >= 500;
-    if (passing) return Overloaded(SayAnswer(url, answer));
+    if (SaysTryLater(answer)) return Overloaded(SayAnswer(url, answer));
     return EncodeAnswer(answer);
   };
   return WebClient::Of(host).Send(std::move(request)).then(std::move(judge));

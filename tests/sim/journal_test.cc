@@ -2,35 +2,16 @@
 #include <climits>
 #include <set>
 
+#include "journal_fixture.h"
 #include "mutating.h"
-#include "neighbor_fixture.h"
-#include "puppet.h"
 #include "seeds.h"
 #include "troupe/membership/service/operator_call.h"
 
 namespace troupe {
 namespace {
 
-class JournalTest : public NeighborFixture {
+class JournalTest : public JournalFixture {
  protected:
-  void StartAnew(const ReplicaMutations& mutations = kNoMutations) {
-    cluster_ = nullptr;
-    log_ = {};
-    StartWith({"a", "b", "c", "d", "e"}, mutations);
-  }
-  std::string NodeOf(const std::string& key) { return cluster_->PrimaryOf(IdOf(key)); }
-  void HostPuppets(const ActorTypeOptions& options = {}) {
-    registry_.Host<PuppetActor>([this] { return kj::heap<PuppetActor>(strings_); }, options);
-  }
-  // Returns the error of an act() whose node dies after half a second.
-  std::string ActThroughAKill(const std::string& key) {
-    auto puppet = client_->Get<Puppet>(key);
-    auto acting = Begin(puppet.Act());
-    cluster_->Run(absl::Milliseconds(500));
-    cluster_->Kill(cluster_->PrimaryOf(puppet.id()));
-    return ErrorOf(kj::mv(acting));
-  }
-
   // Each of `takers` told calls adds 1 and fails. Their next attempts come after `outage`. Returns
   // how many of them have added twice.
   enum class Disk { kUnused, kFull };
@@ -56,8 +37,6 @@ class JournalTest : public NeighborFixture {
     EXPECT_TRUE(cluster_->RunUntil([&] { return log_.taken == takers; }));
     return log_.added["account"] - takers;
   }
-
-  PuppetStrings strings_;
 };
 
 TEST_P(JournalTest, ARepeatedMethodSendsNothingTwiceAndLeavesNothingBehind) {

@@ -5,6 +5,7 @@
 #include "cluster_fixture.h"
 #include "kiosk.h"
 #include "kj/compat/http.h"
+#include "puppet.h"
 #include "relay.h"
 #include "troupe/fetch/fetch.h"
 #include "troupe/fetch/web_client.h"
@@ -92,6 +93,24 @@ class FetchTest : public ClusterFixture {
     BeginWithHostedTypes();
     till_.request = {.url = url_, .body = "order"};
   }
+  // Lets the puppet "payer" do `work` as a told call.
+  void BeginAndTell(PuppetStrings::Work work) {
+    strings_.task = [work](ActorContext& context) -> Task<void> {
+      if (context.key() == "payer") return work(context);
+      context.Tell<Puppet>("payer").Act();
+      return kj::READY_NOW;
+    };
+    registry_.Host<PuppetActor>([this] { return kj::heap<PuppetActor>(strings_); });
+    BeginWithHostedTypes();
+    cluster_->Await(client_->Get<Puppet>("teller").Act());
+  }
+  // Sends a GET if `order` is empty. Fails with OVERLOADED if the cashier is busy.
+  Task<void> Pay(ActorContext& context, std::string order) {
+    auto sent = Fetch(context, {.url = url_, .body = order, .repeats = false});
+    const WebAnswer answer = co_await sent;
+    if (answer.status != 200) co_await Fail(Overloaded(answer.body));
+    EXPECT_EQ(answer.body, "receipt for " + order);
+  }
   // Lets a ChargingKiosk send the till's request. Returns how many requests the cashier gets.
   int ChargeIn(const std::string& place) {
     const int before = cashier_->requests;
@@ -119,6 +138,7 @@ class FetchTest : public ClusterFixture {
   }
 
   Till till_;
+  PuppetStrings strings_;
   std::unique_ptr<Cashier> cashier_;
   std::string url_;
 };
@@ -148,6 +168,49 @@ TEST_P(FetchTest, AnOrderIsChargedOnceThoughNodesDieAndTheServiceFails) {
     paid += cluster_->Await(client_->Get<Kiosk>(absl::StrCat("shop", i)).Look()).paid;
   }
   EXPECT_EQ(paid, static_cast<uint64_t>(orders));
+}
+
+TEST_P(FetchTest, AMethodThatAFailoverRepeatsGetsItsEarlierAnswers) {
+  int paid = 0;
+  BeginAndTell([&](ActorContext& context) -> Task<void> {
+    co_await Pay(context, "");
+    co_await Pay(context, "order");
+    ++paid;
+    co_await context.Sleep(absl::Seconds(1));
+  });
+  cluster_->Run(absl::Milliseconds(500));
+  cluster_->Kill(cluster_->PrimaryOf(client_->Get<Puppet>("payer").id()));
+  ASSERT_TRUE(cluster_->RunUntil([&] { return paid == 2; }));
+  EXPECT_EQ(cashier_->requests, 2);
+}
+
+TEST_P(FetchTest, AFurtherAttemptSendsAgainButKeepsAnAnswerIfItIsTurnedAway) {
+  bool paid = false;
+  BeginAndTell([&](ActorContext& context) -> Task<void> {
+    for (int i = 0; i < 3; ++i) co_await Pay(context, std::to_string(i));
+    paid = true;
+  });
+  ASSERT_TRUE(cluster_->RunUntil([&] { return cashier_->requests == 3; }));
+  ++cashier_->requests;  // Next time, it turns away the second order instead of the third.
+  ASSERT_TRUE(cluster_->RunUntil([&] { return paid; }));
+  EXPECT_EQ(cashier_->requests, 7);
+}
+
+// The cashier checks that no key comes with two orders.
+TEST_P(FetchTest, RacingTasksKeepTheirKeys) {
+  bool paid = false;
+  const auto sign_and_pay = [this](ActorContext& context, int order) -> Task<void> {
+    co_await context.Offload([] {}).AsPromise();
+    co_await Pay(context, std::to_string(order));
+  };
+  BeginAndTell([&](ActorContext& context) -> Task<void> {
+    std::vector<Task<void>> tasks;
+    for (int i = 0; i < 10; ++i) tasks.push_back(sign_and_pay(context, i));
+    for (auto& task : tasks) co_await task;
+    paid = true;
+  });
+  ASSERT_TRUE(cluster_->RunUntil([&] { return paid; }));
+  EXPECT_EQ(cashier_->charged.size(), 10u);
 }
 
 TEST_P(FetchTest, APostIsRefusedWhereItsKeyWouldChange) {

@@ -35,6 +35,10 @@ class StatelessContext : public ActorContext {
   }
   std::optional<Id128> TakeEffectId(const std::string&) override { return std::nullopt; }
   Effect BeginEffect(std::string_view) override { return {}; }
+  kj::Promise<Payload> Request(const OutsideRequest&,
+                               kj::FunctionParam<kj::Promise<Payload>()> send) override {
+    return send();
+  }
   void Erase() override { Refuse("Erase()"); }
   absl::Time WallNow() const override { return host_.clock().WallNow(); }
   const Log& log() const override { return host_.log(); }

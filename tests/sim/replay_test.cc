@@ -1,0 +1,224 @@
+// Tests that a method goes the same way in a further attempt, and after it has slept
+// (docs/channels.md C13, C15).
+#include "journal_fixture.h"
+#include "mutating.h"
+#include "seeds.h"
+
+namespace troupe {
+namespace {
+
+class ReplayTest : public JournalFixture {
+ protected:
+  ReplayTest() { HostPuppets(); }
+
+  // Tells the puppet "{s}" to do `work`.
+  void Tell(PuppetStrings::Work work) {
+    successes_ = 0;
+    strings_.task = [this, work](ActorContext& context) -> Task<void> {
+      if (context.key() == "teller") co_return (void) context.Tell<Puppet>("{s}").Act();
+      co_await work(context);
+      ++successes_;
+    };
+    cluster_->Await(client_->Get<Puppet>("teller").Act());
+  }
+  bool Succeeds() {
+    return cluster_->RunUntil([this] { return successes_ > 0; });
+  }
+  void KillPuppet() { cluster_->Kill(cluster_->PrimaryOf(client_->Get<Puppet>("{s}").id())); }
+
+  int successes_ = 0;
+};
+
+Task<void> BookIfFree(ActorContext& context, std::string key) {
+  const auto seat = context.Get<Neighbor>(key);
+  const uint64_t taken = co_await seat.Look("");
+  if (taken > 0) co_return;
+  co_await seat.Add(1);
+  co_await context.Get<Neighbor>("ticket").Take(1);
+}
+
+TEST_P(ReplayTest, AFurtherAttemptDoesNotReadItsOwnEffect) {
+  for (const bool without : MutationOffAndOn()) {
+    for (const std::string seat : {"{s}active", "{s}idle", "elsewhere"}) {
+      StartAnew({.attempt_reads_anew = without});
+      ValueOf("{s}active");
+      log_.refusals[1] = 8;
+      Tell([&seat](ActorContext& context) { return BookIfFree(context, seat); });
+      cluster_->Run(absl::Milliseconds(500));
+      KillPuppet();
+      ASSERT_TRUE(Succeeds());
+      EXPECT_EQ(ValueOf(seat), 1u);
+      EXPECT_EQ(ValueOf("ticket"), without ? 0u : 1u) << seat;
+    }
+  }
+}
+
+TEST_P(ReplayTest, AMethodThatFailsByItselfReadsAnew) {
+  StartAnew();
+  log_.refusals[1] = 2;
+  Tell([](ActorContext& context) -> Task<void> {
+    const uint64_t done = co_await context.Get<Neighbor>("job").Look("");
+    if (done > 0) co_return;
+    co_await context.Get<Neighbor>("job").Add(1);
+    co_await context.Get<Neighbor>("ticket").Take(1);
+    co_await Fail(Overloaded("the job has only begun"));
+  });
+  ASSERT_TRUE(Succeeds());
+  EXPECT_EQ(ValueOf("ticket"), 1u);
+}
+
+TEST_P(ReplayTest, AllOtherReadsAreMadeAnew) {
+  for (const std::string first : {"{s}active", "elsewhere"}) {
+    StartAnew();
+    ValueOf(first);
+    for (const uint64_t refused : {1, 2}) log_.refusals[refused] = 1000;
+    Tell([&first](ActorContext& context) -> Task<void> {
+      const uint64_t before = co_await context.Get<Neighbor>(first).Look("");
+      co_await context.Get<Neighbor>("account").Add(1);
+      const uint64_t after = co_await context.Get<Neighbor>("account").Look("");
+      co_await context.Get<Neighbor>("ticket").Take(before + after);
+    });
+    cluster_->Run(absl::Seconds(1));
+    cluster_->Await(At(first).Add(1));
+    cluster_->Await(At("account").Add(1));
+    EXPECT_TRUE(Succeeds()) << first;
+  }
+}
+
+TEST_P(ReplayTest, TheCopiesGetNoJournalOfAMethodThatOnlySleeps) {
+  StartAnew();
+  Tell([](ActorContext& context) -> Task<void> {
+    for (int i = 0; i < 10; ++i) co_await context.Sleep(absl::Milliseconds(100));
+  });
+  cluster_->Run(absl::Milliseconds(500));
+  cluster_->Await(At("{s}other").Add(1));  // Makes a batch.
+  EXPECT_EQ(Logged(Letter::Kind::kStep), 0u);
+}
+
+// Returns 1 if the sleep ends before a call that takes `take_lasts`, and else 2.
+Task<int> RaceWithSleep(ActorContext& context) {
+  auto slept = context.Sleep(absl::Milliseconds(100)).AsPromise().then([] { return 1; });
+  return slept.exclusiveJoin(
+      context.Get<Neighbor>("slow").Take(1).AsPromise().then([] { return 2; }));
+}
+
+TEST_P(ReplayTest, ASleepWinsItsRaceAgain) {
+  strings_.task = [](ActorContext& context) -> Task<void> {
+    const int winner = co_await RaceWithSleep(context);
+    co_await context.Get<Neighbor>("report").Add(winner);
+    co_await context.Sleep(absl::Seconds(1));
+  };
+  for (const bool without : MutationOffAndOn()) {
+    StartAnew({.wait_forgotten = without});
+    log_.take_lasts = absl::Milliseconds(200);
+    EXPECT_THAT(ActThroughAKill("racer"),
+                ::testing::HasSubstr(without ? "RetryMismatch" : "no error"));
+    EXPECT_EQ(ValueOf("report"), 1u);
+  }
+}
+
+TEST_P(ReplayTest, AMethodThatHasLostPatienceGetsItsAnswerInAFurtherAttempt) {
+  StartAnew();
+  log_.take_lasts = absl::Seconds(1);
+  Tell([](ActorContext& context) -> Task<void> {
+    const int winner = co_await RaceWithSleep(context);
+    if (winner == 1) co_await Fail(Overloaded("too slow"));
+  });
+  ASSERT_TRUE(Succeeds());
+  EXPECT_EQ(log_.taken, 1u);
+}
+
+// Before the first other step, reads of the own shard end at once. 'r' reads, and '.' yields.
+Task<void> WaitAndAdd(ActorContext& context, std::string waits, uint64_t amount) {
+  for (const char wait : waits) {
+    if (wait == 'r') co_await context.Get<Neighbor>("{s}active").Look("");
+    if (wait == '.') co_await Task<void>(kj::READY_NOW);
+  }
+  co_await context.Get<Neighbor>("sum").Add(amount);
+}
+
+TEST_P(ReplayTest, ReadsThatHaveEndedAtOnceKeepTheOrderOfTasks) {
+  for (const bool killed : {false, true}) {
+    for (const std::string second : {"", ".", "..", "r", "r.", "rr"}) {
+      StartAnew();
+      ValueOf("{s}active");
+      log_.refusals[1] = killed ? 0 : 2;
+      log_.take_lasts = absl::Seconds(1);
+      Tell([&second](ActorContext& context) -> Task<void> {
+        auto one = WaitAndAdd(context, "r", 1), other = WaitAndAdd(context, second, 10);
+        co_await one;
+        co_await other;
+        co_await context.Get<Neighbor>("ticket").Take(1);
+      });
+      cluster_->Run(absl::Milliseconds(500));
+      if (killed) KillPuppet();
+      EXPECT_TRUE(Succeeds()) << killed << second;
+      EXPECT_EQ(ValueOf("sum"), 11u) << killed << second;
+    }
+  }
+}
+
+Task<void> ReadAndAdd(ActorContext& context, std::string read, uint64_t amount) {
+  co_await context.Get<Neighbor>(read).Look("");
+  co_await context.Get<Neighbor>("sum").Add(amount);
+}
+
+TEST_P(ReplayTest, AReadWhoseActorIsBusyThisTimeKeepsItsPlace) {
+  StartAnew();
+  for (const char* key : {"{s}busy", "{s}free"}) ValueOf(key);
+  log_.refusals[1] = 6;
+  Tell([](ActorContext& context) -> Task<void> {
+    auto one = ReadAndAdd(context, "{s}busy", 1), other = ReadAndAdd(context, "{s}free", 10);
+    co_await one;
+    co_await other;
+    co_await context.Get<Neighbor>("ticket").Take(1);
+  });
+  ASSERT_TRUE(cluster_->RunUntil([this] { return log_.refusals[1] < 6; }));
+  cluster_->Await(At("{s}busy").ReportSlowly("report"));
+  EXPECT_TRUE(Succeeds());
+  EXPECT_EQ(ValueOf("sum"), 11u);
+}
+
+// Waits in random ways, and adds `amount` to the sum three times.
+Task<void> Wander(ActorContext& context, Random random, uint64_t amount) {
+  for (int added = 0; added < 3;) {
+    const auto other =
+        context.Get<Neighbor>(absl::StrCat(random.Below(2) ? "{s}" : "", random.Below(3)));
+    const uint64_t way = random.Below(7);
+    if (way == 0) co_await context.Sleep(absl::Milliseconds(random.Below(30)));
+    if (way == 1) co_await context.Offload([] {}).AsPromise();
+    if (way == 2) co_await other.Look("");
+    if (way == 3) co_await other.Add(1);
+    if (way == 4) co_await other.Take(amount);
+    if (way < 5) continue;
+    co_await context.Get<Neighbor>("sum").Add(amount);
+    ++added;
+  }
+}
+
+TEST_P(ReplayTest, RacingTasksTakeEffectOnceThroughRefusalsAndKills) {
+  Random random(GetParam());
+  for (int program = 0; program < 20; ++program) {
+    StartAnew();
+    for (const char* key : {"{s}0", "{s}1"}) ValueOf(key);  // Calls of active actors are direct.
+    const std::vector<uint64_t> amounts = {1, 10, 100, 1000};
+    for (const uint64_t amount : amounts) log_.refusals[amount] = static_cast<int>(random.Below(3));
+    Tell([&amounts, seed = random.Below(1 << 30)](ActorContext& context) -> Task<void> {
+      std::vector<Task<void>> tasks;
+      for (const uint64_t amount : amounts)
+        tasks.push_back(Wander(context, Random(seed + amount), amount));
+      for (auto& task : tasks) co_await task;
+    });
+    cluster_->Run(absl::Milliseconds(random.Below(200)));
+    KillPuppet();
+    ASSERT_TRUE(Succeeds()) << program;
+    cluster_->Run(absl::Seconds(5));
+    EXPECT_EQ(ValueOf("sum"), 3333u) << program;
+    EXPECT_EQ(Logged(Letter::Kind::kStep), 0u) << program;
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, ReplayTest, ::testing::ValuesIn(SeedsOr(1, 3)));
+
+}  // namespace
+}  // namespace troupe
