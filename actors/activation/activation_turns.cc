@@ -109,8 +109,8 @@ void Activation::EndMutating(kj::Maybe<kj::Exception> failure) {
 // Returns true if the call of the running turn may simply run again when it is repeated (P6.27).
 bool Activation::MayRunTwice(const InboundCall& call) const {
   return self_.InfoOf(call).idempotent && !IsLetter(call.header().id) &&
-         call.header().claim == nullptr && !turn_->persisted && turn_->frame.ordinals.empty() &&
-         turn_->told == 0;
+         call.header().claim == nullptr && !turn_->persisted &&
+         !turn_->frame.HasStepsBut({TurnFrame::kWaits}) && turn_->told == 0;
 }
 
 // Closes the turn of a call, and answers the call.

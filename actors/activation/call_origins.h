@@ -41,8 +41,8 @@ class CallOrigins {
   // Returns a random id, which is the same when a failover repeats the running turn (C14).
   Id128 RandomId(const std::string& purpose);
   // Ends as `wait` does. A repeated run waits again, and hears the end in the same order (C15).
-  // Waits are counted for each `kind`, because a run may skip some.
-  kj::Promise<void> InOrder(kj::Promise<void> wait, uint64_t kind);
+  // `sleep` is set if it waits only for that time.
+  kj::Promise<void> InOrder(kj::Promise<void> wait, std::optional<absl::Duration> sleep);
   // See ActorContext::Request().
   kj::Promise<Payload> Request(const OutsideRequest& request,
                                kj::FunctionParam<kj::Promise<Payload>()> send);

@@ -34,7 +34,9 @@ kj::Promise<Payload> CallOrigins::Query(StepKey key, kj::FunctionParam<kj::Promi
   Journals& journals = self_.shard.journals();
   const uint64_t turn = kept_.turn->number;
   if (auto known = journals.Recall(self_.id, key)) {
-    if (known->fits && !known->stale && !kind.only_order) return kj::mv(known->outcome);
+    const bool holds = known->fits && !known->stale && !kind.only_order;
+    const bool polls_the_past = kind.only_time && known->precedes_kept_read;
+    if (holds || polls_the_past) return kj::mv(known->outcome);
     return HearAgain(std::move(key), kind, turn, *std::move(known), call());
   }
   if (kind.has_effect) journals.NoteOpenEffect(self_.id, key);
@@ -68,13 +70,12 @@ Task<Payload> CallOrigins::HearAgain(StepKey key, QueryKind kind, uint64_t turn,
   auto origin = OfTurns();
   auto earlier = co_await Settled(known.outcome);
   if (IsDetached(*origin)) co_await Fail(Deactivated());
-  std::optional<Journals::Pause> pause(std::in_place, self_.shard.journals(), key.run);
+  std::optional<Journals::Pause> pause(std::in_place, self_.shard.journals(), key.run, kind);
   auto got = co_await Settled(query);
   pause.reset();
   if (IsDetached(*origin)) co_await Fail(Deactivated());
   // If one task ended here, the others would take the numbers of its steps.
-  if (kind.only_order ? !earlier.ok() : known.fits && kind.IsTurnedAway(OutcomeOf(got)))
-    got = std::move(earlier);
+  if (!kind.only_order && known.fits && kind.IsTurnedAway(OutcomeOf(got))) got = std::move(earlier);
   if (KeepsQueriesOf(key.run, turn))
     self_.shard.journals().NoteQuery(self_.id, key, OutcomeOf(got), kind, known.place);
   if (!got.ok()) co_await Fail(kj::mv(got.exception()));
@@ -91,19 +92,24 @@ kj::Promise<Payload> CallOrigins::Request(const OutsideRequest& request,
   if (!KeepsOtherWaits()) return send();
   NoteBegun();
   TurnFrame& frame = kept_.Frame();
-  const Id128 step = frame.TakeId({0, request.target}, TurnFrame::kNoCall, 1);
+  const Id128 step = frame.TakeId({0, request.target}, TurnFrame::kWaits, 0);
   return Query({frame.inbound, step, self_.id, ArgumentHash(0, 0, request.content)}, send,
                {.has_effect = request.has_effect, .says_try_later = request.says_try_later});
 }
 
-kj::Promise<void> CallOrigins::InOrder(kj::Promise<void> wait, uint64_t kind) {
+kj::Promise<void> CallOrigins::InOrder(kj::Promise<void> wait,
+                                       std::optional<absl::Duration> sleep) {
   if (!KeepsOtherWaits() || self_.mutations.wait_forgotten) return wait;
   TurnFrame& frame = kept_.Frame();
   frame.has_waits = true;
   if (kept_.turn->noted) self_.shard.journals().ShareWaits(self_.id, frame.inbound);
-  const Id128 step = frame.TakeId({kind, ""}, TurnFrame::kNoCall, 2);
+  // Sleeps are counted for each duration, because a run may skip some.
+  const uint64_t kind = sleep ? absl::ToInt64Nanoseconds(*sleep) : UINT64_MAX;
+  const Id128 step = frame.TakeId({kind, ""}, TurnFrame::kWaits, 0);
   auto call = [&] { return wait.then([] { return EmptyResults(); }); };
-  return Query({frame.inbound, step, self_.id, {}}, call, {.only_order = true}).ignoreResult();
+  return Query({frame.inbound, step, self_.id, {}}, call,
+               {.only_order = true, .only_time = sleep.has_value()})
+      .ignoreResult();
 }
 
 Id128 CallOrigins::RandomId(const std::string& purpose) {
@@ -112,7 +118,7 @@ Id128 CallOrigins::RandomId(const std::string& purpose) {
   Journals& journals = self_.shard.journals();
   TurnFrame& frame = kept_.Frame();
   for (uint64_t* half : {&id.hi, &id.lo}) {
-    const Id128 step = frame.TakeId({0, purpose}, TurnFrame::kNoCall, 0);
+    const Id128 step = frame.TakeId({0, purpose}, TurnFrame::kDraws, 0);
     *half = journals.Choose(self_.id, frame.inbound, step, *half);
     // A further attempt may have another state, and give the same secret to somebody else.
     journals.NoteUndone(self_.id, frame.inbound, step, Journals::Cause::kAny);

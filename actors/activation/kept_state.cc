@@ -22,9 +22,10 @@ Id128 TurnFrame::TakeId(const ActorId& callee, uint64_t interface_id, uint16_t m
   return DerivedId(inbound, callee, interface_id, method_id, ordinal++);
 }
 
-bool TurnFrame::HasCalled() const {
-  return std::ranges::any_of(ordinals,
-                             [](const auto& made) { return std::get<1>(made.first) != kNoCall; });
+bool TurnFrame::HasStepsBut(std::initializer_list<uint64_t> interfaces) const {
+  return std::ranges::any_of(ordinals, [interfaces](const auto& made) {
+    return std::ranges::count(interfaces, std::get<1>(made.first)) == 0;
+  });
 }
 
 void TurnFrame::Identify(const ActorId& self, Id128 id, const CallChain& callers) {

@@ -66,8 +66,10 @@ struct TurnFrame {
   std::optional<Id128> RunWithSteps() const {
     return ordinals.empty() ? std::nullopt : std::optional(inbound);
   }
-  static constexpr uint64_t kNoCall = 1;  // The interface of steps that call no actor.
-  bool HasCalled() const;                 // Returns true if there are other steps.
+  // The interfaces of steps that only draw a random id, and of the queries of C15.
+  static constexpr uint64_t kDraws = 1, kWaits = 2;
+  bool HasStepsBut(std::initializer_list<uint64_t> interfaces) const;
+  bool HasCalled() const { return !ordinals.empty() && HasStepsBut({kDraws, kWaits}); }
   // Sets `inbound` and `chain` for the call `id` to the actor `self`. `callers` are the actors that
   // are waiting for this call.
   void Identify(const ActorId& self, Id128 id, const CallChain& callers);

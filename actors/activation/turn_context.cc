@@ -39,15 +39,15 @@ std::string TurnContext::KeyBeside(std::string_view name) const {
 }
 
 Task<void> TurnContext::Sleep(absl::Duration duration) {
-  return origins_.InOrder(self_.host.timer().afterDelay(ToKj(duration)),
-                          absl::ToInt64Nanoseconds(duration));
+  return origins_.InOrder(self_.host.timer().afterDelay(ToKj(duration)), duration);
 }
 
 ActorContext::NodeParts TurnContext::node() { return {self_.host, self_.type.extensions}; }
 
 kj::Promise<void> TurnContext::RunElsewhere(kj::Function<void()> work) {
   if (self_.stopped) return Disconnected("the actor has been deactivated");
-  return origins_.InOrder(self_.host.Offload(UserCode::Current().Carry(kj::mv(work))), UINT64_MAX);
+  return origins_.InOrder(self_.host.Offload(UserCode::Current().Carry(kj::mv(work))),
+                          std::nullopt);
 }
 
 std::optional<Id128> TurnContext::TakeEffectId(const std::string& target) {

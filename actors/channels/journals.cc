@@ -36,7 +36,8 @@ Journals::~Journals() noexcept {
     caller.Reject(Disconnected("the shard has moved"));
   };
   for (auto& [letter, wait] : waits_) end(wait.fulfiller);
-  while (!pauses_.empty()) pauses_.begin()->second->End();
+  for (auto& [run, pause] : pauses_) pause->journals_ = nullptr;
+  for (auto& [run, held] : held_) heard_.merge(held);
   for (auto& [place, heard] : heard_) end(heard.fulfiller);
 }
 
@@ -246,6 +247,9 @@ bool Journals::Waits(const ActorId& caller, const ActorId& callee) const {
 }
 
 bool Journals::IsCatchingUp(const ActorId& actor, Id128 id, const ActorId& callee) const {
+  if (const auto pause = pauses_.find(id);
+      pause != pauses_.end() && pause->second->holds_callbacks_)
+    return true;
   const auto run = MayReplay(actor) ? runs_.find(NameView{id, actor}) : runs_.end();
   const auto is_ahead = [&](const auto& named) {
     const auto& [name, step] = named;

@@ -44,6 +44,7 @@ struct StepKey {
 // A *query* is a step that may be made again, such as a read (C14, C15).
 struct QueryKind {
   bool only_order = false;  // Every execution makes it again, and it says nothing but "done".
+  bool only_time = false;   // It is a sleep.
   bool has_effect = false;
   bool (*says_try_later)(const Payload& results) = nullptr;
 
@@ -79,7 +80,8 @@ class Journals {
   // Returns true if Call() would make a letter for this step to the own shard.
   bool WouldSend(const ActorId& actor, std::optional<Id128> run, Id128 step, const ActorId& callee);
   void NoteDirect(const ActorId& actor, const StepKey& key, const Payload& results);  // C12
-  void NoteOpenEffect(const ActorId& actor, const StepKey& key);                      // Of a query.
+  // Call when a query with an effect begins, because its attempt may end before it.
+  void NoteOpenEffect(const ActorId& actor, const StepKey& key);
   // `place` is that of its outcome among those of the run. By default it is the next one.
   void NoteQuery(const ActorId& actor, const StepKey& key, const CallOutcome& outcome,
                  const QueryKind& kind, std::optional<uint32_t> place = std::nullopt);
@@ -87,14 +89,14 @@ class Journals {
   struct Recalled {
     kj::Promise<Payload> outcome;  // Comes in its place.
     uint32_t place;
-    bool fits;   // The query had the same arguments.
-    bool stale;  // See StepNote.
+    bool fits;                // The query had the same arguments.
+    bool stale;               // See StepNote.
+    bool precedes_kept_read;  // One that this attempt does not make anew (C13).
   };
   std::optional<Recalled> Recall(const ActorId& actor, const StepKey& key);
-  bool MayRenewAtOnce(const ActorId& actor,
-                      const StepKey& key);  // A stale query, in place of that.
-  // Call before a call or request of a run that has waits. Until then, the copies need not know
-  // them.
+  // Returns true for a stale query whose new outcome need not wait for a place.
+  bool MayRenewAtOnce(const ActorId& actor, const StepKey& key);
+  // Gives the run's `only_order` queries to the copies, who need them from its first call on.
   void ShareWaits(const ActorId& actor, Id128 run);
   // Returns the value that an earlier execution has chosen, or else notes and returns `fresh`.
   uint64_t Choose(const ActorId& actor, Id128 run, Id128 step, uint64_t fresh);
@@ -106,17 +108,16 @@ class Journals {
   class Pause;
   // Forgets the steps of the run. Their open calls are still answered.
   void Forget(const ActorId& actor, Id128 run);
-  // The run has failed, and will be attempted again. Forgets the steps that it must make anew
-  // (C13).
-  enum class Cause : uint8_t { kAny, kHindered };
+  enum class Cause : uint8_t { kAny, kHindered };  // Of a failure (C13).
+  // The run has failed, and will be attempted again. Forgets the steps that it must make anew.
   void Suspend(const ActorId& actor, Id128 run, Cause cause);
   void ForgetUndone(const ActorId& actor, Id128 run);    // And all queries. The run goes on.
-  void ForgetIfUndone(const ActorId& actor, Id128 run);  // If none of its steps has an effect.
+  void ForgetIfUndone(const ActorId& actor, Id128 run);  // If it has changed no other actor.
   // The step has no effect any more.
   void NoteUndone(const ActorId& actor, Id128 run, Id128 step, Cause cause);
   // Returns true if a run of the actor may have queries from an earlier execution.
   bool MayReplay(const ActorId& actor) const { return replayers_.contains(actor); }
-  // Returns true if a repeated run has yet to come to an open call to `callee`.
+  // Returns true if a repeated run has yet to come to an open call to `callee`, or waits again.
   bool IsCatchingUp(const ActorId& actor, Id128 run, const ActorId& callee) const;
   bool Waits(const ActorId& caller, const ActorId& callee) const;  // May rarely err towards true.
 
@@ -157,6 +158,7 @@ class Journals {
     size_t bytes = 0;  // Of the outcomes.
     uint32_t heard = 0;
     absl::Time rests_since = absl::InfiniteFuture();  // While it waits for another attempt.
+    uint32_t last_kept_read = 0;                      // Its place. Is set by Prune().
     bool shares_waits = false;
     bool replays = false;  // It is in replayers_.
 
@@ -178,6 +180,7 @@ class Journals {
     Id128 run;
     Fulfiller<Payload> fulfiller;
     CallOutcome outcome;
+    bool only_wakes = false;  // It is no outcome, but gives the turn to one in held_.
   };
   // Replayed outcomes by their place in the journal, and then new ones.
   using HeardQueue = RecycledMultimap<uint32_t, Heard>;
@@ -206,6 +209,8 @@ class Journals {
     return {wait.ask.run.value_or(Id128()), kj::mv(wait.fulfiller), std::move(outcome)};
   }
   bool ComesAtOnce(const StepNote& query) const;
+  void Wake(Id128 run);
+  HeardQueue::node_type PassThroughHeld(HeardQueue::node_type next);
   void SettleNext();
   void LookAt(absl::Time time);
   void EndLateWaits(absl::Time now);
@@ -223,6 +228,7 @@ class Journals {
   size_t waiting_bytes_ = 0;
   HeardQueue heard_;
   std::multimap<Id128, Pause*> pauses_;  // By run.
+  std::map<Id128, HeardQueue> held_;     // By run, since one of its pauses. None is empty.
   bool replaying_ = false;
   absl::Time next_look_ = absl::InfiniteFuture();
   absl::Time next_expiry_ = absl::InfinitePast();
@@ -232,18 +238,18 @@ class Journals {
 // While this object lives, the run hears no outcome (C15). It may outlive the journals.
 class Journals::Pause {
  public:
-  Pause(Journals& journals, Id128 run)
-      : journals_(&journals), entry_(journals.pauses_.emplace(run, this)) {}
-  ~Pause() { End(); }
+  Pause(Journals& journals, Id128 run, const QueryKind& awaited)
+      : journals_(&journals),
+        entry_(journals.pauses_.emplace(run, this)),
+        holds_callbacks_(awaited.only_order) {}
+  ~Pause();
   KJ_DISALLOW_COPY(Pause);
 
  private:
   friend Journals;
-  void End();
-
-  Journals* journals_;  // Null after End().
+  Journals* journals_;  // Null once they are gone.
   const decltype(pauses_)::iterator entry_;
-  HeardQueue held_;
+  const bool holds_callbacks_;  // A read or a request may be waiting for one.
 };
 
 }  // namespace troupe

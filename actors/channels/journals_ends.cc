@@ -72,6 +72,7 @@ void Journals::Prune(Runs::iterator named, Cause cause) {
       end_of_changes[name.second] = std::max(end_of_changes[name.second], end);
   }
   bool has_queries = false;
+  run.last_kept_read = 0;
   for (auto at = run.steps.begin(); at != run.steps.end();) {
     Step& step = at->second;
     StepNote& note = step.note;
@@ -79,6 +80,7 @@ void Journals::Prune(Runs::iterator named, Cause cause) {
       has_queries = true;
       const bool would_see_own_change = note.heard < end_of_changes[at->first.second];
       if (!would_see_own_change && !std::exchange(note.stale, true)) NoteChange(step);
+      if (!note.stale) run.last_kept_read = std::max(run.last_kept_read, note.heard);
     } else if (step.MayBeMadeAnew()) {
       Drop(run, step);
       at = run.steps.erase(at);

@@ -78,7 +78,7 @@ void Journals::ShareWaits(const ActorId& actor, Id128 id) {
 bool Journals::ComesAtOnce(const StepNote& query) const {
   const auto of_run = [&query](const auto& placed) { return placed.second.run == query.run; };
   return query.heard == kAtOnce && query.outcome == Ending::kResults &&
-         !pauses_.contains(query.run) &&
+         !pauses_.contains(query.run) && !held_.contains(query.run) &&
          std::none_of(heard_.begin(), heard_.upper_bound(kAtOnce), of_run);
 }
 
@@ -93,7 +93,7 @@ std::optional<Journals::Recalled> Journals::Recall(const ActorId& actor, const S
   run->rests_since = absl::InfiniteFuture();
   const StepNote& note = step->note;
   Recalled known{step->params, note.heard, step->checksum.value() == key.checksum.value(),
-                 note.stale != 0};
+                 note.stale != 0, note.heard < run->last_kept_read};
   if (!note.stale && ComesAtOnce(note)) return known;
   Fulfiller<Payload> caller;
   known.outcome = caller.MakePromise();
@@ -169,17 +169,27 @@ void Journals::Replay(uint32_t place, Heard&& heard) {
   HandOut(std::move(heard), log_.mutations().replay_unordered ? 0 : place);
 }
 
-void Journals::Pause::End() {
+void Journals::Wake(Id128 run) {
+  if (held_.contains(run)) Replay(UINT32_MAX, {run, {}, Payload(), true});
+}
+
+Journals::Pause::~Pause() {
   if (journals_ == nullptr) return;
-  Journals& journals = *std::exchange(journals_, nullptr);
-  journals.pauses_.erase(entry_);
-  while (!held_.empty()) {  // They go before those that have come since.
-    auto last = held_.extract(std::prev(held_.end()));
-    const auto later = journals.heard_.lower_bound(last.key());
-    journals.heard_.insert(later, std::move(last));
-  }
-  journals.replaying_ = true;
-  journals.settle_next_.RequestBeforeLast();
+  journals_->Wake(entry_->first);
+  journals_->pauses_.erase(entry_);
+}
+
+// Returns the outcome that the run of `next` hears now, or nothing while it pauses.
+Journals::HeardQueue::node_type Journals::PassThroughHeld(HeardQueue::node_type next) {
+  const Id128 run = next.mapped().run;
+  const bool only_wakes = next.mapped().only_wakes;
+  if (!only_wakes) held_[run].insert(std::move(next));
+  if (pauses_.contains(run)) return {};
+  HeardQueue& held = held_[run];
+  auto first = held.extract(held.begin());
+  if (held.empty()) held_.erase(run);
+  if (only_wakes) Wake(run);
+  return first;
 }
 
 // Hands out one outcome at a time, when all that follows from the last one is done. The first
@@ -188,11 +198,10 @@ void Journals::SettleNext() {
   replaying_ &= !heard_.empty();
   if (heard_.empty()) return;
   auto next = heard_.extract(heard_.begin());
-  if (const auto pause = pauses_.find(next.mapped().run); pause != pauses_.end()) {
-    pause->second->held_.insert(std::move(next));
-  } else {
+  const Id128 run = next.mapped().run;
+  if (pauses_.contains(run) || held_.contains(run)) next = PassThroughHeld(std::move(next));
+  if (next && !next.mapped().only_wakes)
     Settle(next.mapped().fulfiller, std::move(next.mapped().outcome));
-  }
   if (replaying_ || !heard_.empty()) settle_next_.RequestBeforeLast();
 }
 

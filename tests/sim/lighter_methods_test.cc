@@ -13,8 +13,11 @@ class IdempotentTest : public NeighborFixture {};
 
 TEST_P(IdempotentTest, LeavesNoRecordButItsChangeSurvivesAKill) {
   StartWith({"a", "b", "c"}, kNoMutations);
-  cluster_->Await(At("x").Set(5, 1000));
-  EXPECT_EQ(Logged(Letter::Kind::kStored), 0u);
+  for (const bool sleeps : {false, true}) {
+    log_.set_sleeps = sleeps;
+    cluster_->Await(At("x").Set(5, 1000));
+    EXPECT_EQ(Logged(Letter::Kind::kStored), 0u);
+  }
   cluster_->Kill(cluster_->PrimaryOf(IdOf("x")));
   EXPECT_EQ(ValueOf("x"), 5u);
 }

@@ -23,6 +23,7 @@ struct NeighborLog {
   absl::Duration add_many_waits;     // How long addMany() waits after its calls.
   bool tells_steps = false;          // tellMany() tells step() instead of take().
   bool save_fails = false;           // Save() throws.
+  bool set_sleeps = false;
   std::vector<uint64_t> sent;
   std::string take_adds_to;  // take() begins with a call of add() of this actor.
   uint64_t filled = 0;
@@ -114,6 +115,7 @@ class NeighborActor final : public Neighbor::Actor {
     co_return;
   }
   Task<std::string> Set(uint64_t value, uint64_t bytes) override {
+    if (log_.set_sleeps) co_await context().Sleep(absl::Milliseconds(1));
     value_ = value;
     co_return std::string(bytes, 'x');
   }

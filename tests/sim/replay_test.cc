@@ -85,6 +85,45 @@ TEST_P(ReplayTest, AllOtherReadsAreMadeAnew) {
   }
 }
 
+TEST_P(ReplayTest, AFurtherAttemptDoesNotSleepBetweenTheReadsThatItKeeps) {
+  StartAnew();
+  log_.refusals[1] = 3;
+  Tell([](ActorContext& context) -> Task<void> {
+    const auto job = context.Get<Neighbor>("job");
+    for (uint64_t done = 0; done == 0; done = co_await job.Look(""))
+      co_await context.Sleep(absl::Seconds(1));
+    co_await job.Add(1);
+    co_await context.Get<Neighbor>("ticket").Take(1);
+  });
+  cluster_->Run(absl::Seconds(10));
+  cluster_->Await(At("job").Add(1));
+  cluster_->Run(absl::Seconds(3));
+  EXPECT_EQ(successes_, 1);
+}
+
+TEST_P(ReplayTest, ACallbackDoesNotOvertakeAnAnswerThatWaitsForASleep) {
+  std::string order;
+  strings_.callback = [&](ActorContext&) -> Task<void> {
+    order += "callback ";
+    co_return;
+  };
+  strings_.task = [&](ActorContext& context) -> Task<void> {
+    if (context.key() == "callee") {
+      co_await context.Sleep(absl::Milliseconds(510));
+      co_return co_await context.Get<Puppet>("caller").CallBack();
+    }
+    auto slept = context.Sleep(absl::Milliseconds(300)),
+         acted = context.Get<Puppet>("callee").Act();
+    co_await context.Get<Neighbor>("slow").Take(1);
+    order += "answer ";
+    co_await acted;
+  };
+  StartAnew();
+  log_.take_lasts = absl::Milliseconds(400);
+  EXPECT_EQ(ActThroughAKill("caller"), "no error");
+  EXPECT_EQ(order, "answer answer callback ");
+}
+
 TEST_P(ReplayTest, TheCopiesGetNoJournalOfAMethodThatOnlySleeps) {
   StartAnew();
   Tell([](ActorContext& context) -> Task<void> {
@@ -209,8 +248,13 @@ TEST_P(ReplayTest, RacingTasksTakeEffectOnceThroughRefusalsAndKills) {
         tasks.push_back(Wander(context, Random(seed + amount), amount));
       for (auto& task : tasks) co_await task;
     });
-    cluster_->Run(absl::Milliseconds(random.Below(200)));
-    KillPuppet();
+    for (uint64_t kills = 1 + random.Below(2); kills > 0; --kills) {
+      cluster_->Run(absl::Milliseconds(random.Below(200)));
+      const int activations = strings_.activations;
+      KillPuppet();
+      cluster_->RunUntil([&] { return successes_ > 0 || strings_.activations > activations; });
+      if (successes_ > 0) break;
+    }
     ASSERT_TRUE(Succeeds()) << program;
     cluster_->Run(absl::Seconds(5));
     EXPECT_EQ(ValueOf("sum"), 3333u) << program;
