@@ -275,8 +275,10 @@ kj::Promise<Payload> CallOrigins::Send(Ask&& ask, const CallOptions& options) {
                        ? *options.checksum
                        : ArgumentHash(header.interface_id, header.method_id, ask.params);
   }
-  // A callee that waits for this call runs no read before it.
-  if (ahead == reads_.end() || header.calls_back()) return Post(std::move(ask));
+  // A callee that waits for this call runs no read before it. A known step must keep its place
+  // (C10).
+  if (ahead == reads_.end() || header.calls_back() || self_.shard.journals().WasSent(ask))
+    return Post(std::move(ask));
   auto later = kj::newPromiseAndFulfiller<kj::Promise<Payload>>();
   ahead->second.behind.emplace_back(std::move(ask), kj::mv(later.fulfiller));
   return kj::mv(later.promise);

@@ -1,11 +1,21 @@
 // CallOrigins: journals what a run learns without a letter (docs/channels.md C14, C15).
 #include "troupe/actors/activation/call_origins.h"
+#include "troupe/actors/calls/part_method.h"
+#include "troupe/actors/names/pool_key.h"
+#include "troupe/rpc/status.h"
 
 namespace troupe {
 namespace {
 
 CallOutcome OutcomeOf(Outcome<Payload>& got) {
   return got.ok() ? CallOutcome(got.value()) : kj::cp(got.exception());
+}
+
+// The read may wait for a lock of its own run, whose transaction cannot go on during the pause.
+kj::Promise<Payload> RefusedIfSlow(kj::Timer& timer, kj::Promise<Payload> read) {
+  constexpr kj::Duration kLimit = 100 * kj::MILLISECONDS;
+  return read.exclusiveJoin(
+      timer.afterDelay(kLimit).then([]() -> kj::Promise<Payload> { return Overloaded("locked"); }));
 }
 
 }  // namespace
@@ -70,6 +80,10 @@ Task<Payload> CallOrigins::HearAgain(StepKey key, QueryKind kind, uint64_t turn,
   auto origin = OfTurns();
   auto earlier = co_await Settled(known.outcome);
   if (IsDetached(*origin)) co_await Fail(Deactivated());
+  const bool has_scope =
+      kept_.open() && kept_.Frame().ordinals.contains({self_.id, kActivationInterface, 0});
+  if (has_scope && known.fits && key.callee != self_.id && !IsPoolKey(key.callee.key))
+    query = RefusedIfSlow(self_.host.timer(), kj::mv(query));
   std::optional<Journals::Pause> pause(std::in_place, self_.shard.journals(), key.run, kind);
   auto got = co_await Settled(query);
   pause.reset();

@@ -272,6 +272,12 @@ bool Journals::WouldSend(const ActorId& actor, std::optional<Id128> id, Id128 na
   return step == nullptr && (run == nullptr || run->steps.size() < kStepsMax);
 }
 
+bool Journals::WasSent(const Ask& ask) {
+  const Step* step =
+      ask.run ? Find(ask.caller(), *ask.run, ask.step, ask.header.actor).second : nullptr;
+  return step != nullptr && !step->note.query && step->note.outcome != Ending::kRefusal;
+}
+
 // ---- Time
 
 void Journals::LookAt(absl::Time time) {

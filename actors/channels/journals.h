@@ -79,6 +79,7 @@ class Journals {
   kj::Promise<Payload> Call(absl::Time now, ShardId to, Ask&& ask);
   // Returns true if Call() would make a letter for this step to the own shard.
   bool WouldSend(const ActorId& actor, std::optional<Id128> run, Id128 step, const ActorId& callee);
+  bool WasSent(const Ask& ask);  // By an earlier execution, whose outcome Call() will pass on.
   void NoteDirect(const ActorId& actor, const StepKey& key, const Payload& results);  // C12
   // Call when a query with an effect begins, because its attempt may end before it.
   void NoteOpenEffect(const ActorId& actor, const StepKey& key);

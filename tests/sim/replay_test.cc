@@ -218,6 +218,40 @@ TEST_P(ReplayTest, AReadWhoseActorIsBusyThisTimeKeepsItsPlace) {
   EXPECT_EQ(ValueOf("sum"), 11u);
 }
 
+Task<void> AwaitAndAdd(ActorContext& context, Task<uint64_t> first, uint64_t amount) {
+  co_await first;
+  co_await context.Get<Neighbor>("sum").Add(amount);
+}
+
+TEST_P(ReplayTest, AKnownStepDoesNotWaitBehindAnOpenRead) {
+  StartAnew();
+  log_.refusals[1] = 1;
+  Tell([this](ActorContext& context) -> Task<void> {
+    const auto shared = context.Get<Neighbor>("shared");
+    std::optional<Task<uint64_t>> read;
+    if (log_.refusals[1] == 0) read.emplace(shared.Look("slowly"));
+    auto one = AwaitAndAdd(context, shared.Add(1), 1);
+    co_await context.Sleep(absl::Milliseconds(300));
+    co_await context.Get<Neighbor>("sum").Add(10);
+    co_await one;
+    co_await context.Get<Neighbor>("ticket").Take(1);
+  });
+  EXPECT_TRUE(Succeeds());
+  EXPECT_EQ(ValueOf("sum"), 11u);
+}
+
+TEST_P(ReplayTest, AMethodThatMayHoldLocksDoesNotPauseLongForARead) {
+  StartAnew();
+  log_.refusals[1] = 3;
+  Tell([](ActorContext& context) -> Task<void> {
+    auto scope = context.BeginScope("Transact()");
+    co_await AwaitAndAdd(context, context.Get<Neighbor>("locked").Look("slowly"), 1);
+    co_await context.Get<Neighbor>("ticket").Take(1);
+  });
+  cluster_->Run(absl::Seconds(3));
+  EXPECT_EQ(successes_, 1);
+}
+
 // Waits in random ways, and adds `amount` to the sum three times.
 Task<void> Wander(ActorContext& context, Random random, uint64_t amount) {
   for (int added = 0; added < 3;) {
