@@ -80,14 +80,14 @@ void CallOrigins::QueryDirectly(const Nearby& call, StartedCall& out) {
           {target, call.interface_id, call.method_id, call.params, out.results});
   }
   const Id128 step = TakeStep(target, call.interface_id, call.method_id, call.options);
-  const StepKey key{kept_.Frame().inbound, step, target, call.checksum()};
+  StepKey key{kept_.Frame().inbound, step, target, call.checksum()};
   const bool renews = replays && journals.MayRenewAtOnce(self_.id, key);
   if (renews) {
     ReadDirectly(call, out);
     if (out.later == nullptr)
       return journals.NoteQuery(self_.id, key, out.results, {}, Journals::kAtOnce);
   }
-  out.later = Query(key, [&] {
+  out.later = Query(std::move(key), [&] {
     if (!early && !renews) ReadDirectly(call, out);
     return std::move(out).AsPromise();
   });

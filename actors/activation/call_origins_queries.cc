@@ -2,7 +2,6 @@
 #include "troupe/actors/activation/call_origins.h"
 #include "troupe/actors/calls/part_method.h"
 #include "troupe/actors/names/pool_key.h"
-#include "troupe/rpc/status.h"
 
 namespace troupe {
 namespace {
@@ -11,12 +10,8 @@ CallOutcome OutcomeOf(Outcome<Payload>& got) {
   return got.ok() ? CallOutcome(got.value()) : kj::cp(got.exception());
 }
 
-// The read may wait for a lock of its own run, whose transaction cannot go on during the pause.
-kj::Promise<Payload> RefusedIfSlow(kj::Timer& timer, kj::Promise<Payload> read) {
-  constexpr kj::Duration kLimit = 100 * kj::MILLISECONDS;
-  return read.exclusiveJoin(
-      timer.afterDelay(kLimit).then([]() -> kj::Promise<Payload> { return Overloaded("locked"); }));
-}
+// A read may wait for a lock of its own run, whose transaction cannot go on during a pause.
+constexpr kj::Duration kReadBesideLocksLimit = 100 * kj::MILLISECONDS;
 
 }  // namespace
 
@@ -83,7 +78,7 @@ Task<Payload> CallOrigins::HearAgain(StepKey key, QueryKind kind, uint64_t turn,
   const bool has_scope =
       kept_.open() && kept_.Frame().ordinals.contains({self_.id, kActivationInterface, 0});
   if (has_scope && known.fits && key.callee != self_.id && !IsPoolKey(key.callee.key))
-    query = RefusedIfSlow(self_.host.timer(), kj::mv(query));
+    query = self_.host.timer().timeoutAfter(kReadBesideLocksLimit, kj::mv(query));
   std::optional<Journals::Pause> pause(std::in_place, self_.shard.journals(), key.run, kind);
   auto got = co_await Settled(query);
   pause.reset();
