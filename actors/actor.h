@@ -184,7 +184,8 @@ class ActorContext {
     absl::Duration time_left = absl::InfiniteDuration();
   };
   virtual Effect BeginEffect(std::string_view called) = 0;
-  // Ends as this request has in an earlier execution of the method, or else as `send()` does.
+  // Ends as `send()` does, unless a failover repeats the method and the request had ended before.
+  // A further attempt sends again (docs/channels.md C13).
   virtual kj::Promise<Payload> Request(const OutsideRequest& request,
                                        kj::FunctionParam<kj::Promise<Payload>()> send) = 0;
 

@@ -213,7 +213,7 @@ class Activation final : private ActorTurns,
   void EndOwn(kj::Maybe<kj::Exception> failure);
   void TakeReturned();
   void RunCallbacksAfterAnswers();
-  KeptState::Attempt FailedAttempt() const;
+  Journals::Attempt FailedAttempt() const;
   bool CloseTurn(kj::Maybe<kj::Exception>& failure);
   kj::Maybe<kj::Exception> Persist() override;
   void NoteBegun() override;

@@ -150,7 +150,7 @@ void Activation::Answer(kj::Own<InboundCall> call, CallOutcome&& outcome,
   }
   KJ_IF_MAYBE (e, failure) outcome.emplace<kj::Exception>(kj::cp(*e));
   if (call->header().claim != nullptr) outcome.emplace<Payload>(parts_->holder()->Wrap(outcome));
-  if (run) kept_.EndRun(*run, again ? FailedAttempt() : KeptState::Attempt::kLast);
+  if (run) kept_.EndRun(*run, again ? FailedAttempt() : Journals::Attempt::kLast);
   if (has_called) self_.worker.slice().overload().OnAwaits(call->method);
   using enum CallAnswers::Repeat;
   // A retry with the same key would get this passing error until the key expires.
@@ -231,7 +231,7 @@ void Activation::EndOwn(kj::Maybe<kj::Exception> failure) {
   const auto run = turn_->frame.RunWithSteps();
   const bool keeps = kept_.KeepsFailures();
   const bool again = CloseTurn(failure) || (failure != nullptr && !keeps);
-  if (run) kept_.EndRun(*run, again && part != 0 ? FailedAttempt() : KeptState::Attempt::kLast);
+  if (run) kept_.EndRun(*run, again && part != 0 ? FailedAttempt() : Journals::Attempt::kLast);
   if (timer.get() != nullptr) timers_.Ended(*timer);
   KJ_IF_MAYBE (e, failure) {
     OnFailedOwnTurn(*e, kind, part);
@@ -246,8 +246,8 @@ void Activation::EndOwn(kj::Maybe<kj::Exception> failure) {
 
 // ---- The end of a turn
 
-KeptState::Attempt Activation::FailedAttempt() const {
-  return refused_for_memory_ ? KeptState::Attempt::kLackedRoom : KeptState::Attempt::kFailed;
+Journals::Attempt Activation::FailedAttempt() const {
+  return refused_for_memory_ ? Journals::Attempt::kHindered : Journals::Attempt::kFailed;
 }
 
 // Saves what the turn changed. If the turn failed, undoes the changes instead, unless the options

@@ -161,16 +161,16 @@ class CallOrigins::TurnScope final : public CallScope {
     const UserCode::Scope scope(code_);  // Or the step might go into the journal of a callback.
     return turns_->Call(target, interface_id, method_id, std::move(params), options);
   }
-  void NoteUndone() override {
+  void NoteUndone(const kj::Exception& why) override {
     if (turns_->calls() == nullptr) return;
-    for (const Id128& step : steps_)
-      turns_->calls()->self_.shard.journals().NoteUndone(self_, run_, step,
-                                                         Journals::Cause::kHindered);
+    for (const Id128& step : steps_) journals().NoteUndone(self_, run_, step, &why);
   }
   std::optional<bool> RecallOrNote(Id128 name, bool choice) override {
     if (turns_->calls() == nullptr) return std::nullopt;
+    const auto earlier = journals().RecallOrNote(self_, run_, name, choice);
     steps_.push_back(name);
-    return turns_->calls()->self_.shard.journals().RecallOrNote(self_, run_, name, choice);
+    while (moved_on_ < steps_.size()) journals().NoteMovedOn(self_, run_, steps_[moved_on_++]);
+    return earlier;
   }
   Host* host() override {
     return turns_->calls() == nullptr ? nullptr : &turns_->calls()->self_.host;
@@ -180,6 +180,8 @@ class CallOrigins::TurnScope final : public CallScope {
   absl::Time latest() const override { return latest_; }
 
  private:
+  Journals& journals() { return turns_->calls()->self_.shard.journals(); }
+
   kj::Own<TurnOrigin> turns_;
   const std::string called_;
   const ActorId self_;
@@ -189,6 +191,7 @@ class CallOrigins::TurnScope final : public CallScope {
   const Id128 run_;
   const Id128 id_;
   std::vector<Id128> steps_;
+  size_t moved_on_ = 0;  // From so many of them.
 };
 
 CallOrigins::CallOrigins(ActorSelf& self, KeptState& kept)

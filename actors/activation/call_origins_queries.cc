@@ -130,7 +130,7 @@ Id128 CallOrigins::RandomId(const std::string& purpose) {
     const Id128 step = frame.TakeId({0, purpose}, TurnFrame::kDraws, 0);
     *half = journals.Choose(self_.id, frame.inbound, step, *half);
     // A further attempt may have another state, and give the same secret to somebody else.
-    journals.NoteUndone(self_.id, frame.inbound, step, Journals::Cause::kAny);
+    journals.NoteUndone(self_.id, frame.inbound, step);
   }
   return id;
 }

@@ -5,7 +5,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/actor_parts.h"
-#include "troupe/actors/channels/journals.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/work.h"
 
@@ -166,13 +165,8 @@ Id128 KeptState::OwnTurnId() const {
                    self_.shard.next_turn);
 }
 
-void KeptState::EndRun(Id128 run, Attempt attempt) {
-  if (self_.stopped) return;
-  Journals& journals = self_.shard.journals();
-  if (attempt == Attempt::kLast || self_.mutations.attempt_forgotten)
-    return journals.Forget(self_.id, run);
-  using enum Journals::Cause;
-  journals.Suspend(self_.id, run, attempt == Attempt::kLackedRoom ? kHindered : kAny);
+void KeptState::EndRun(Id128 run, Journals::Attempt attempt) {
+  if (!self_.stopped) self_.shard.journals().End(self_.id, run, attempt);
 }
 
 // ---- Changes that go to the copies

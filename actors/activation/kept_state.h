@@ -19,6 +19,7 @@
 #include "kj/async.h"
 #include "troupe/actors/activation/actor_self.h"
 #include "troupe/actors/activation/savepoint.h"
+#include "troupe/actors/channels/journals.h"
 #include "troupe/actors/channels/letter.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/state/actor_books.h"
@@ -186,9 +187,7 @@ class KeptState {
   // changes of other actors (P6.24).
   bool has_local_calls = false;
 
-  // Ends an attempt of a run. The last one ends its journal.
-  enum class Attempt : uint8_t { kLast, kFailed, kLackedRoom };
-  void EndRun(Id128 run, Attempt attempt);
+  void EndRun(Id128 run, Journals::Attempt attempt);
 
   // Returns true if the call has the claim for which the savepoint was taken.
   bool IsOfSavepoint(const InboundCall& call) const {

@@ -130,7 +130,7 @@ void NestedCalls::End(NestedRun& run) {
   auto failure = kj::mv(run.failure);
   CallOutcome outcome = run.context->Outcome(failure, [&] { return parts_.self.Describe(*call); });
   if (!run.frame.read_only) Keep(run, failure, outcome, *call);
-  using enum KeptState::Attempt;
+  using enum Journals::Attempt;
   if (const auto id = run.frame.RunWithSteps())
     parts_.kept.EndRun(*id, IsMadeAgain(call->header().id, failure) ? kFailed : kLast);
   if (!run.frame.read_only && IsLetter(call->header().id)) return call->Finish(std::move(outcome));

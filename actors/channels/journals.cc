@@ -151,7 +151,7 @@ bool Journals::Repeat(Step& step, Wait& wait) {
     if (note.query) return false;
     note.undone = true;  // Or every attempt would fail.
     wait.fulfiller.Reject(RetryMismatch(call()));
-  } else if (cut && note.timed_out != 0) {
+  } else if (note.timed_out != 0 && (cut || note.scope != ScopeState::kOpen)) {
     Replay(note.timed_out,
            EndOf(wait, GivenUp(ask, map, ask.deadline - wait.since, wait.to, note.lost)));
   } else if (IsFinal(note)) {

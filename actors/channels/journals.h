@@ -107,15 +107,15 @@ class Journals {
   kj::Promise<Payload> InOrder(Id128 run, CallOutcome&& outcome);
   bool hands_out() const { return !heard_.empty(); }  // Such outcomes wait.
   class Pause;
-  // Forgets the steps of the run. Their open calls are still answered.
-  void Forget(const ActorId& actor, Id128 run);
-  enum class Cause : uint8_t { kAny, kHindered };  // Of a failure (C13).
-  // The run has failed, and will be attempted again. Forgets the steps that it must make anew.
-  void Suspend(const ActorId& actor, Id128 run, Cause cause);
+  enum class Attempt : uint8_t { kLast, kFailed, kHindered };
+  // Forgets the steps that a further attempt must make anew (C13), or all if there is none. Their
+  // open calls are still answered.
+  void End(const ActorId& actor, Id128 run, Attempt attempt);
   void ForgetUndone(const ActorId& actor, Id128 run);    // And all queries. The run goes on.
   void ForgetIfUndone(const ActorId& actor, Id128 run);  // If it has changed no other actor.
-  // The step has no effect any more.
-  void NoteUndone(const ActorId& actor, Id128 run, Id128 step, Cause cause);
+  // The step has no effect any more. `why` is the error of its scope, if it has one.
+  void NoteUndone(const ActorId& actor, Id128 run, Id128 step, const kj::Exception* why = nullptr);
+  void NoteMovedOn(const ActorId& actor, Id128 run, Id128 step);  // See ScopeState.
   // Returns true if a run of the actor may have queries from an earlier execution.
   bool MayReplay(const ActorId& actor) const { return replayers_.contains(actor); }
   // Returns true if a repeated run has yet to come to an open call to `callee`, or waits again.
@@ -150,6 +150,7 @@ class Journals {
 
     bool MayBeMadeAnew() const { return note.undone || note.query; }
     bool HasPassingError() const;
+    bool HasFailedForGood() const;
     bool IsDue(absl::Time time) const {
       return !unwritten && entry != nullptr && entry->deadline <= time;
     }
@@ -160,6 +161,7 @@ class Journals {
     uint32_t heard = 0;
     absl::Time rests_since = absl::InfiniteFuture();  // While it waits for another attempt.
     uint32_t last_kept_read = 0;                      // Its place. Is set by Prune().
+    bool has_slept = false;
     bool shares_waits = false;
     bool replays = false;  // It is in replayers_.
 
@@ -190,7 +192,8 @@ class Journals {
   static Letter EntryOf(const Step& step);
   Step& Insert(const Letter& entry);
   std::pair<Run*, Step*> Find(ActorView actor, Id128 run, Id128 step,
-                              ActorView callee);  // Or nulls.
+                              ActorView callee);              // Or nulls.
+  Step* FindByOwnId(ActorView actor, Id128 run, Id128 step);  // Or null.
   Step& Record(Runs::value_type& run, const StepKey& key, Ending outcome, Payload params);
   void Enlist(Step& step);
   void NoteChange(Step& step);
@@ -198,7 +201,9 @@ class Journals {
   void GiveUp(absl::Time now, Wait&& wait, bool lost);
   void Drop(Run& run, Step& step);
   void SetReplays(Runs::value_type& run, bool replays);
-  void Prune(Runs::iterator run, Cause cause);
+  void Forget(Runs::iterator run);
+  enum class Keep : uint8_t { kEffects, kOrder, kWay };  // Each includes those before it.
+  void Prune(Runs::iterator run, Keep keep);
   void Begin(Wait&& wait);
   std::optional<kj::Exception> WhyNotSent(const Wait& wait, size_t steps) const;
   void Await(Id128 letter, Wait&& wait);

@@ -14,9 +14,15 @@ constexpr absl::Duration kExpireRunsEvery = absl::Minutes(10);
 }  // namespace
 
 bool Journals::Step::HasPassingError() const {
+  if (note.scope != ScopeState::kOpen) return false;
   if (note.timed_out != 0 || note.turned_away) return true;
   return note.outcome == Ending::kError && MayBeMadeAnew() &&
          IsPassing(std::get<kj::Exception>(DecodeOutcome(note.outcome, params)));
+}
+
+bool Journals::Step::HasFailedForGood() const {
+  return note.scope == ScopeState::kFailed ||
+         (note.outcome == Ending::kError && !HasPassingError());
 }
 
 void Journals::SetReplays(Runs::value_type& run, bool replays) {
@@ -25,12 +31,10 @@ void Journals::SetReplays(Runs::value_type& run, bool replays) {
   replays ? replayers_.insert(actor) : replayers_.erase(replayers_.find(actor));
 }
 
-void Journals::Forget(const ActorId& actor, Id128 run) {
-  const auto found = runs_.find(NameView{run, actor});
-  if (found == runs_.end()) return;
-  for (auto& [name, step] : found->second.steps) Drop(found->second, step);
-  SetReplays(*found, false);
-  runs_.erase(found);
+void Journals::Forget(Runs::iterator run) {
+  for (auto& [name, step] : run->second.steps) Drop(run->second, step);
+  SetReplays(*run, false);
+  runs_.erase(run);
 }
 
 void Journals::ForgetIfUndone(const ActorId& actor, Id128 id) {
@@ -38,37 +42,41 @@ void Journals::ForgetIfUndone(const ActorId& actor, Id128 id) {
   const auto undone = [](const auto& named) {
     return named.second.note.query || (named.second.note.undone && IsFinal(named.second.note));
   };
-  if (run != runs_.end() && std::ranges::all_of(run->second.steps, undone)) Forget(actor, id);
+  if (run != runs_.end() && std::ranges::all_of(run->second.steps, undone)) Forget(run);
 }
 
-void Journals::Suspend(const ActorId& actor, Id128 id, Cause cause) {
-  const auto found = runs_.find({id, actor});
+// A method that has failed by itself would fail again if it went the same way. Even the order can
+// make it fail, if a sleep is its time-out.
+void Journals::End(const ActorId& actor, Id128 id, Attempt attempt) {
+  const auto found = runs_.find(NameView{id, actor});
   if (found == runs_.end()) return;
+  if (attempt == Attempt::kLast || log_.mutations().attempt_forgotten) return Forget(found);
   Run& run = found->second;
   run.rests_since = host_.clock().Now();
   for (auto& [name, step] : run.steps) {
     if (step.IsDue(run.rests_since + kRefusedCallWaits)) NoteChange(step);
-    if (step.HasPassingError()) cause = Cause::kHindered;
+    if (step.HasPassingError()) attempt = Attempt::kHindered;
   }
-  Prune(found, log_.mutations().attempt_reads_anew ? Cause::kAny : cause);
+  Keep keep = run.has_slept ? Keep::kEffects : Keep::kOrder;
+  if (attempt == Attempt::kHindered) keep = Keep::kWay;
+  Prune(found, log_.mutations().attempt_reads_anew ? Keep::kEffects : keep);
 }
 
 void Journals::ForgetUndone(const ActorId& actor, Id128 id) {
-  if (const auto run = runs_.find({id, actor}); run != runs_.end()) Prune(run, Cause::kAny);
+  if (const auto run = runs_.find({id, actor}); run != runs_.end()) Prune(run, Keep::kEffects);
 }
 
-// Forgets the steps that may be made anew. Only a hindered run keeps the queries that came before
-// its effects: any other would fail again if it went the same way.
-void Journals::Prune(Runs::iterator named, Cause cause) {
+// Forgets the steps that may be made anew, except for some on which the run's effects may depend.
+void Journals::Prune(Runs::iterator named, Keep keep) {
   Run& run = named->second;
   uint32_t end_of_effects = 0;                 // The first place on which none of them can depend.
   std::map<ActorId, uint32_t> end_of_changes;  // The same for each called actor.
   for (const auto& [name, step] : run.steps) {
     const StepNote& note = step.note;
-    if (cause != Cause::kHindered || note.undone || note.outcome == Ending::kRefusal) continue;
+    if (keep == Keep::kEffects || note.undone || note.outcome == Ending::kRefusal) continue;
     const uint32_t end = 1 + (IsFinal(note) ? note.heard : run.heard);
     end_of_effects = std::max(end_of_effects, end);
-    if (name.second != named->first.second)
+    if (keep == Keep::kWay && name.second != named->first.second)
       end_of_changes[name.second] = std::max(end_of_changes[name.second], end);
   }
   bool has_queries = false;
@@ -76,31 +84,49 @@ void Journals::Prune(Runs::iterator named, Cause cause) {
   for (auto at = run.steps.begin(); at != run.steps.end();) {
     Step& step = at->second;
     StepNote& note = step.note;
-    if (note.query && IsFinal(note) && note.heard < end_of_effects && !step.HasPassingError()) {
+    const bool is_cause = (note.timed_out != 0 ? note.timed_out : note.heard) < end_of_effects;
+    const bool is_dealt_with = note.scope == ScopeState::kMovedOn ||
+                               (keep == Keep::kWay && is_cause && step.HasFailedForGood());
+    if (note.query && IsFinal(note) && is_cause && !step.HasPassingError()) {
       has_queries = true;
       const bool would_see_own_change = note.heard < end_of_changes[at->first.second];
       if (!would_see_own_change && !std::exchange(note.stale, true)) NoteChange(step);
       if (!note.stale) run.last_kept_read = std::max(run.last_kept_read, note.heard);
-    } else if (step.MayBeMadeAnew()) {
+    } else if (step.MayBeMadeAnew() && !is_dealt_with) {
       Drop(run, step);
       at = run.steps.erase(at);
       continue;
     }
     step.cut = false;
-    if (std::exchange(note.timed_out, 0) != 0) NoteChange(step);
+    if (!is_dealt_with && std::exchange(note.timed_out, 0) != 0) NoteChange(step);
     ++at;
   }
   SetReplays(*named, has_queries);
   if (run.steps.empty()) runs_.erase(named);
 }
 
-void Journals::NoteUndone(const ActorId& actor, Id128 id, Id128 step, Cause cause) {
-  const auto run = runs_.find({id, actor});
-  if (run == runs_.end()) return;
+Journals::Step* Journals::FindByOwnId(ActorView actor, Id128 id, Id128 step) {
+  const auto run = runs_.find(NameView{id, actor});
+  if (run == runs_.end()) return nullptr;
   const auto at = run->second.steps.lower_bound({step, {}});
-  if (at == run->second.steps.end() || at->first.first != step) return;
-  at->second.note.undone = true;
-  at->second.note.turned_away = cause == Cause::kHindered;
+  return at == run->second.steps.end() || at->first.first != step ? nullptr : &at->second;
+}
+
+void Journals::NoteUndone(const ActorId& actor, Id128 run, Id128 name, const kj::Exception* why) {
+  Step* const step = FindByOwnId(actor, run, name);
+  if (step == nullptr) return;
+  step->note.undone = true;
+  if (why == nullptr) return;
+  step->note.turned_away = IsPassing(*why);
+  step->note.scope = step->note.turned_away ? ScopeState::kOpen : ScopeState::kFailed;
+  Enlist(*step);
+}
+
+void Journals::NoteMovedOn(const ActorId& actor, Id128 run, Id128 name) {
+  Step* const step = FindByOwnId(actor, run, name);
+  if (step == nullptr || step->note.scope == ScopeState::kMovedOn) return;
+  step->note.scope = ScopeState::kMovedOn;
+  Enlist(*step);
 }
 
 void Journals::ExpireRuns(absl::Time now) {
@@ -124,7 +150,7 @@ void Journals::ExpireRuns(absl::Time now) {
       room -= bytes;
     } else {
       early += !due;
-      Forget(name.second, name.first);
+      Forget(runs_.find(name));
     }
   }
   if (early == 0) return;

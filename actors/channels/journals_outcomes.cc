@@ -51,6 +51,7 @@ void Journals::NoteOpenEffect(const ActorId& actor, const StepKey& key) {
 void Journals::NoteQuery(const ActorId& actor, const StepKey& key, const CallOutcome& outcome,
                          const QueryKind& kind, std::optional<uint32_t> place) {
   auto& run = *runs_.try_emplace({key.run, actor}).first;
+  run.second.has_slept |= kind.only_time;
   Payload params = EncodeOutcome(outcome);
   if (!run.second.HasRoomForQuery(params, key.callee != actor) || log_.mutations().query_forgotten)
     return;

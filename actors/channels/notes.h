@@ -51,6 +51,13 @@ struct AskNote {
   uint32_t chain_links = 0;
 };
 
+// What has become of the CallScope of a step, such as a transaction (C13).
+enum class ScopeState : uint8_t {
+  kOpen,     // Or the step has none.
+  kMovedOn,  // It has dealt with the step's outcome, even if that is an error.
+  kFailed,   // For good, and without effect.
+};
+
 // Of Kind::kAnswer and Kind::kStep. The `target` of both is the actor that has asked.
 struct StepNote {
   int64_t time_ms = 0;  // Until when a step is kept. See Letter::timed().
@@ -66,7 +73,8 @@ struct StepNote {
   uint64_t checksum = 0;
   uint64_t lineage = 0;
   uint32_t timed_out = 0;  // Like `heard`, if the run has stopped waiting before the outcome came.
-  uint16_t lost = false;   // It has stopped because the called shard was lost.
+  uint8_t lost = false;    // It has stopped because the called shard was lost.
+  ScopeState scope = ScopeState::kOpen;
   uint8_t turned_away = false;  // Its results mean as much as a temporary error.
   uint8_t stale = false;  // A query of an earlier attempt, of which only `heard` still holds (C13).
 };

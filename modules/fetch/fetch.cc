@@ -37,10 +37,10 @@ Payload Pack(const std::string& bytes) {
   return Payload::Of(message);
 }
 
-WebAnswer AnswerIn(const Payload& packed) {
+std::string_view Unpack(const Payload& packed) {
   capnp::FlatArrayMessageReader message(packed.words());
   const auto bytes = message.getRoot<capnp::AnyPointer>().getAs<capnp::Data>().asChars();
-  return DecodeAnswer({bytes.begin(), bytes.size()});
+  return {bytes.begin(), bytes.size()};
 }
 
 OutsideRequest ForJournal(const WebRequest& request) {
@@ -50,7 +50,9 @@ OutsideRequest ForJournal(const WebRequest& request) {
   return {.target = request.url,
           .content = Pack(absl::StrCat(content, "\n\n", request.body)),
           .has_effect = !IsSafe(MethodOf(request)),
-          .says_try_later = [](const Payload& packed) { return SaysTryLater(AnswerIn(packed)); }};
+          .says_try_later = [](const Payload& packed) {
+            return SaysTryLater(DecodeHead(Unpack(packed)));
+          }};
 }
 
 kj::Promise<Payload> Send(ActorContext& context, WebRequest request) {
@@ -69,7 +71,7 @@ kj::Promise<Payload> Send(ActorContext& context, WebRequest request) {
 NamedTask<WebAnswer> Fetch(ActorContext& context, WebRequest request) {
   AddKey(context, request);
   return context.Request(ForJournal(request), [&] { return Send(context, std::move(request)); })
-      .then([](Payload&& packed) { return AnswerIn(packed); });
+      .then([](Payload&& packed) { return DecodeAnswer(Unpack(packed)); });
 }
 
 }  // namespace troupe

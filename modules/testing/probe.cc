@@ -100,7 +100,7 @@ class Probe::TappedScope final : public Tapped<CallScope> {
   Id128 id() const override { return real_->id(); }
   const ActorId& self() const override { return real_->self(); }
   absl::Time latest() const override { return real_->latest(); }
-  void NoteUndone() override { real_->NoteUndone(); }
+  void NoteUndone(const kj::Exception& why) override { real_->NoteUndone(why); }
   std::optional<bool> RecallOrNote(Id128 name, bool choice) override {
     return real_->RecallOrNote(name, choice);
   }

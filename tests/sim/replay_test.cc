@@ -67,6 +67,27 @@ TEST_P(ReplayTest, AMethodThatFailsByItselfReadsAnew) {
   EXPECT_EQ(ValueOf("ticket"), 1u);
 }
 
+TEST_P(ReplayTest, ACallThatHasFailedForGoodDoesNotRunBesideItsReplacement) {
+  for (const bool hindered : {true, false}) {
+    StartAnew();
+    int withdrawals = 0;
+    strings_.callback = [&withdrawals](ActorContext&) -> Task<void> {
+      if (++withdrawals == 1) co_await Fail("no cash");
+    };
+    log_.refusals[1] = 3;
+    Tell([hindered](ActorContext& context) -> Task<void> {
+      auto withdrawn = context.Get<Puppet>("cash").CallBack();
+      const auto outcome = co_await Settled(withdrawn);
+      if (outcome.ok()) co_return;
+      co_await context.Get<Neighbor>("credit").Add(1);
+      if (!hindered) co_await Fail(Overloaded("waits for cash"));
+      co_await context.Get<Neighbor>("ticket").Take(1);
+    });
+    ASSERT_TRUE(Succeeds());
+    EXPECT_EQ(withdrawals, hindered ? 1 : 2);
+  }
+}
+
 TEST_P(ReplayTest, AllOtherReadsAreMadeAnew) {
   for (const std::string first : {"{s}active", "elsewhere"}) {
     StartAnew();
@@ -197,8 +218,8 @@ TEST_P(ReplayTest, ReadsThatHaveEndedAtOnceKeepTheOrderOfTasks) {
   }
 }
 
-Task<void> ReadAndAdd(ActorContext& context, std::string read, uint64_t amount) {
-  co_await context.Get<Neighbor>(read).Look("");
+Task<void> AwaitAndAdd(ActorContext& context, Task<uint64_t> first, uint64_t amount) {
+  co_await first;
   co_await context.Get<Neighbor>("sum").Add(amount);
 }
 
@@ -207,7 +228,8 @@ TEST_P(ReplayTest, AReadWhoseActorIsBusyThisTimeKeepsItsPlace) {
   for (const char* key : {"{s}busy", "{s}free"}) ValueOf(key);
   log_.refusals[1] = 6;
   Tell([](ActorContext& context) -> Task<void> {
-    auto one = ReadAndAdd(context, "{s}busy", 1), other = ReadAndAdd(context, "{s}free", 10);
+    auto one = AwaitAndAdd(context, context.Get<Neighbor>("{s}busy").Look(""), 1),
+         other = AwaitAndAdd(context, context.Get<Neighbor>("{s}free").Look(""), 10);
     co_await one;
     co_await other;
     co_await context.Get<Neighbor>("ticket").Take(1);
@@ -216,11 +238,6 @@ TEST_P(ReplayTest, AReadWhoseActorIsBusyThisTimeKeepsItsPlace) {
   cluster_->Await(At("{s}busy").ReportSlowly("report"));
   EXPECT_TRUE(Succeeds());
   EXPECT_EQ(ValueOf("sum"), 11u);
-}
-
-Task<void> AwaitAndAdd(ActorContext& context, Task<uint64_t> first, uint64_t amount) {
-  co_await first;
-  co_await context.Get<Neighbor>("sum").Add(amount);
 }
 
 TEST_P(ReplayTest, AKnownStepDoesNotWaitBehindAnOpenRead) {
@@ -252,13 +269,14 @@ TEST_P(ReplayTest, AMethodThatMayHoldLocksDoesNotPauseLongForARead) {
   EXPECT_EQ(successes_, 1);
 }
 
-// Waits in random ways, and adds `amount` to the sum three times.
-Task<void> Wander(ActorContext& context, Random random, uint64_t amount) {
+// Waits in random ways, and adds `amount` to the sum three times. Sleeps, or else fails by itself
+// `own_errors` times.
+Task<void> Wander(ActorContext& context, Random random, uint64_t amount, int* own_errors) {
   for (int added = 0; added < 3;) {
     const auto other =
         context.Get<Neighbor>(absl::StrCat(random.Below(2) ? "{s}" : "", random.Below(3)));
     const uint64_t way = random.Below(7);
-    if (way == 0) co_await context.Sleep(absl::Milliseconds(random.Below(30)));
+    if (way == 0 && !own_errors) co_await context.Sleep(absl::Milliseconds(random.Below(30)));
     if (way == 1) co_await context.Offload([] {}).AsPromise();
     if (way == 2) co_await other.Look("");
     if (way == 3) co_await other.Add(1);
@@ -267,6 +285,7 @@ Task<void> Wander(ActorContext& context, Random random, uint64_t amount) {
     co_await context.Get<Neighbor>("sum").Add(amount);
     ++added;
   }
+  if (own_errors && --*own_errors >= 0) co_await Fail(Overloaded("not yet"));
 }
 
 TEST_P(ReplayTest, RacingTasksTakeEffectOnceThroughRefusalsAndKills) {
@@ -276,10 +295,12 @@ TEST_P(ReplayTest, RacingTasksTakeEffectOnceThroughRefusalsAndKills) {
     for (const char* key : {"{s}0", "{s}1"}) ValueOf(key);  // Calls of active actors are direct.
     const std::vector<uint64_t> amounts = {1, 10, 100, 1000};
     for (const uint64_t amount : amounts) log_.refusals[amount] = static_cast<int>(random.Below(3));
-    Tell([&amounts, seed = random.Below(1 << 30)](ActorContext& context) -> Task<void> {
+    int own_errors = 8;
+    Tell([&, seed = random.Below(1 << 30)](ActorContext& context) -> Task<void> {
       std::vector<Task<void>> tasks;
       for (const uint64_t amount : amounts)
-        tasks.push_back(Wander(context, Random(seed + amount), amount));
+        tasks.push_back(
+            Wander(context, Random(seed + amount), amount, program % 2 ? &own_errors : nullptr));
       for (auto& task : tasks) co_await task;
     });
     for (uint64_t kills = 1 + random.Below(2); kills > 0; --kills) {

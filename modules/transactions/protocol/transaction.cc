@@ -53,6 +53,10 @@ class TransactionRun {
   }
   absl::Duration Pause(uint64_t run);
   kj::Exception TooLate(uint64_t runs, const std::string& then);
+  kj::Exception GiveUp(kj::Exception&& why) {
+    scope_->NoteUndone(why);
+    return kj::mv(why);
+  }
 
   kj::Own<CallScope> scope_;
   TransactionBody body_;
@@ -134,20 +138,15 @@ Task<void> TransactionRun::Run() {
     co_await released;
     stage_ = Stage::kOver;
     if (!again) {
-      scope_->NoteUndone();
-      KJ_IF_MAYBE (e, failure) {
-        const bool late = run > 0 && e->getType() == kj::Exception::Type::OVERLOADED;
-        if (late) co_await Fail(TooLate(run + 1, absl::StrCat("; then ", Words(*e))));
-        co_await Fail(kj::mv(*e));
-      }
+      kj::Exception& e = KJ_ASSERT_NONNULL(failure);
+      const bool late = run > 0 && e.getType() == kj::Exception::Type::OVERLOADED;
+      if (late) co_await Fail(GiveUp(TooLate(run + 1, absl::StrCat("; then ", Words(e)))));
+      co_await Fail(GiveUp(kj::mv(e)));
     }
     const auto pause = Pause(run);
     const bool is_late = host().clock().Now() + pause >= deadline_;
     const auto was_late = scope_->RecallOrNote(IdOf(run), is_late);
-    if (was_late.value_or(is_late)) {
-      scope_->NoteUndone();
-      co_await Fail(TooLate(run + 1, ""));
-    }
+    if (was_late.value_or(is_late)) co_await Fail(GiveUp(TooLate(run + 1, "")));
     if (was_late.has_value()) continue;  // The pause is over.
     auto later = host().timer().afterDelay(ToKj(pause));
     co_await later;

@@ -1,0 +1,115 @@
+// Tests of transactions in a told method that troupe attempts again (docs/channels.md C13).
+#include "puppet.h"
+#include "purse_fixture.h"
+#include "seeds.h"
+
+namespace troupe {
+namespace {
+
+class FurtherAttemptTest : public PurseFixture {
+ protected:
+  FurtherAttemptTest() {
+    registry_.Host<PuppetActor>([this] { return kj::heap<PuppetActor>(strings_); });
+  }
+  // Tells the puppet "clerk" to do `work`, in a new cluster.
+  void StartAndTell(PuppetStrings::Work work) {
+    cluster_ = nullptr;
+    Start({"a", "b", "c", "d", "e"});
+    done_ = false;
+    strings_.task = [this, work](ActorContext& context) -> Task<void> {
+      if (context.key() == "teller") co_return (void) context.Tell<Puppet>("clerk").Act();
+      co_await work(context);
+      done_ = true;
+    };
+    cluster_->Await(client_->Get<Puppet>("teller").Act());
+  }
+  void KillClerk() { cluster_->Kill(cluster_->PrimaryOf(client_->Get<Puppet>("clerk").id())); }
+  bool Succeeds() {
+    return cluster_->RunUntil([this] { return done_; }, absl::Minutes(5));
+  }
+  // Is refused until the purse "gate" has money.
+  static Task<void> PassGate(ActorContext& context) {
+    return context.Get<Purse>("gate").Try("wait for money");
+  }
+
+  // Deposits `amount` in the purse "sum" twice, each time after a transaction.
+  static Task<void> Wander(ActorContext& context, Random random, int64_t amount) {
+    for (int round = 0; round < 2; ++round) {
+      const std::string one = Name(random.Below(3)), other = Name(random.Below(3));
+      const bool lingers = random.Below(3) == 0, fails = random.Below(4) == 0;
+      if (random.Below(3) == 0) co_await context.Get<Purse>(one).Look();
+      auto paid = Transact(context, [&](Transaction& tx) -> Task<void> {
+        co_await tx.Get<Purse>(one).Deposit(fails ? 1'000'000 : 0);
+        std::vector<Task<void>> slow;  // They hold up the release after a conflict.
+        while (lingers && slow.size() < 2) slow.push_back(tx.Get<Purse>(one).Linger());
+        co_await tx.Get<Purse>(other).Try(fails ? "fail" : "");
+        co_await tx.Get<Purse>("booked").Deposit(amount);
+      });
+      auto outcome = co_await Settled(paid);
+      if (!outcome.ok()) {
+        if (!fails || IsPassing(outcome.exception())) co_await Fail(kj::mv(outcome.exception()));
+        co_await context.Get<Purse>("booked").Deposit(amount);
+      }
+      co_await context.Get<Purse>("sum").Deposit(amount);
+      if (random.Below(3) == 0) co_await PassGate(context);
+    }
+  }
+
+  PuppetStrings strings_;
+  bool done_ = false;
+};
+
+TEST_P(FurtherAttemptTest, AFailedTransactionDoesNotRunBesideItsReplacement) {
+  StartAndTell([](ActorContext& context) -> Task<void> {
+    auto paid = Transact(context, Moving("cash", "shop", 1));
+    const auto outcome = co_await Settled(paid);
+    if (!outcome.ok()) co_await context.Get<Purse>("shop").Deposit(1);
+    co_await PassGate(context);
+  });
+  cluster_->Run(absl::Seconds(1));
+  cluster_->Await(At("cash").Deposit(1));
+  KillClerk();
+  cluster_->Run(absl::Seconds(5));
+  cluster_->Await(At("gate").Deposit(1));
+  ASSERT_TRUE(Succeeds());
+  EXPECT_EQ(Balance("shop"), 1);
+}
+
+TEST_P(FurtherAttemptTest, AMethodThatFailsByItselfMakesAFailedTransactionAnew) {
+  StartAndTell([](ActorContext& context) -> Task<void> {
+    auto paid = Transact(context, Moving("cash", "shop", 1));
+    const auto outcome = co_await Settled(paid);
+    if (outcome.ok()) co_return;
+    co_await context.Get<Purse>("warnings").Deposit(1);
+    co_await Fail(Overloaded("no cash yet"));
+  });
+  cluster_->Run(absl::Seconds(1));
+  cluster_->Await(At("cash").Deposit(1));
+  ASSERT_TRUE(Succeeds());
+  EXPECT_EQ(Balance("shop"), 1);
+}
+
+TEST_P(FurtherAttemptTest, RacingTransactionsTakeEffectOnceThroughRefusalsAndKills) {
+  Random random(GetParam());
+  for (int program = 0; program < 10; ++program) {
+    StartAndTell([seed = random.Below(1 << 30)](ActorContext& context) -> Task<void> {
+      std::vector<Task<void>> tasks;
+      for (const int64_t amount : {1, 10, 100})
+        tasks.push_back(Wander(context, Random(seed + static_cast<uint64_t>(amount)), amount));
+      for (auto& task : tasks) co_await task;
+      co_await PassGate(context);
+    });
+    cluster_->Run(absl::Milliseconds(random.Below(8000)));
+    if (random.Below(2) == 0) KillClerk();
+    cluster_->Run(absl::Milliseconds(random.Below(8000)));
+    cluster_->Await(At("gate").Deposit(1));
+    EXPECT_TRUE(Succeeds()) << program;
+    for (const char* key : {"booked", "sum"}) EXPECT_EQ(Balance(key), 222) << key << program;
+    EXPECT_EQ(PlainSum(), 0) << program;
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, FurtherAttemptTest, ::testing::ValuesIn(SeedsOr(1, 3)));
+
+}  // namespace
+}  // namespace troupe
