@@ -18,7 +18,7 @@ class CallScope : public CallOrigin {
  public:
   virtual Host* host() = 0;  // Null once the client or actor has ended.
   // Returns an id that no other scope has. If the turn that began the scope runs
-  // again on another node, the id is the same.
+  // again, the id is the same, unless a further attempt makes its calls anew.
   virtual Id128 id() const = 0;
   // Returns the actor that began the scope. If a client began it, the type is 0.
   virtual const ActorId& self() const = 0;

@@ -140,14 +140,18 @@ class CallOrigins::ToldOrigin final : public CallOrigin {
 
 class CallOrigins::TurnScope final : public CallScope {
  public:
-  TurnScope(CallOrigins& calls, kj::Own<TurnOrigin> turns, Id128 id, std::string_view called)
+  TurnScope(CallOrigins& calls, kj::Own<TurnOrigin> turns, Id128 name, std::string_view called)
       : turns_(kj::mv(turns)),
         called_(called),
         self_(calls.self_.id),
         turn_(calls.kept_.turn->number),
         latest_(calls.kept_.turn->running().deadline),
         run_(calls.kept_.Frame().inbound),
-        id_(id) {}
+        id_(name),
+        steps_{name} {
+    if (calls.self_.stopped || !calls.MayRunAgain()) return;
+    id_.lo = journals().Choose(self_, run_, name, calls.self_.host.RandomId().lo);
+  }
 
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                             Payload params, const CallOptions& options) override {
@@ -162,7 +166,8 @@ class CallOrigins::TurnScope final : public CallScope {
     return turns_->Call(target, interface_id, method_id, std::move(params), options);
   }
   void NoteUndone(const kj::Exception& why) override {
-    if (turns_->calls() == nullptr) return;
+    // Without a call, this execution knows nothing of what an earlier one has done.
+    if (turns_->calls() == nullptr || steps_.size() == 1) return;
     for (const Id128& step : steps_) journals().NoteUndone(self_, run_, step, &why);
   }
   std::optional<bool> RecallOrNote(Id128 name, bool choice) override {
@@ -189,9 +194,9 @@ class CallOrigins::TurnScope final : public CallScope {
   const absl::Time latest_;
   const UserCode code_ = UserCode::Current();
   const Id128 run_;
-  const Id128 id_;
-  std::vector<Id128> steps_;
-  size_t moved_on_ = 0;  // From so many of them.
+  Id128 id_;
+  std::vector<Id128> steps_;  // The first has chosen id_.
+  size_t moved_on_ = 0;       // From so many of them.
 };
 
 CallOrigins::CallOrigins(ActorSelf& self, KeptState& kept)
@@ -274,6 +279,7 @@ kj::Promise<Payload> CallOrigins::Send(Ask&& ask, const CallOptions& options) {
       return of_turns_->Read(std::move(ask));
   }
   if (ask.run) {
+    ask.in_scope = options.checksum.has_value();
     ask.checksum = options.checksum
                        ? *options.checksum
                        : ArgumentHash(header.interface_id, header.method_id, ask.params);
@@ -316,8 +322,8 @@ void CallOrigins::EndRead(const ActorId& callee) {
 kj::Own<CallScope> CallOrigins::BeginScope(std::string_view called) {
   kept_.RequireTurn(called);
   kept_.RequireFinal(called);
-  const Id128 id = kept_.Frame().TakeId(self_.id, kActivationInterface, 0);
-  return kj::refcounted<TurnScope>(*this, kj::addRef(*of_turns_), id, called);
+  const Id128 name = kept_.Frame().TakeId(self_.id, kActivationInterface, 0);
+  return kj::refcounted<TurnScope>(*this, kj::addRef(*of_turns_), name, called);
 }
 
 kj::Promise<Payload> CallOrigins::CallWithoutTurn(CallHeader header, Payload params,

@@ -147,9 +147,10 @@ bool Journals::Repeat(Step& step, Wait& wait) {
     return absl::StrCat("method ", ask.header.method_id, " on ", NameOf(ask.header.actor, &map));
   };
   if (note.stale) return false;
-  if (step.checksum.value() != ask.checksum) {
+  const bool is_kept_failure = !note.query && note.undone && note.outcome == Ending::kError;
+  if (step.checksum.value() != ask.checksum && !is_kept_failure) {
     if (note.query) return false;
-    note.undone = true;  // Or every attempt would fail.
+    note.undone |= !ask.in_scope;  // Or every attempt would fail.
     wait.fulfiller.Reject(RetryMismatch(call()));
   } else if (note.timed_out != 0 && (cut || note.scope != ScopeState::kOpen)) {
     Replay(note.timed_out,

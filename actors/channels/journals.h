@@ -29,6 +29,7 @@ struct Ask {
   uint64_t checksum = 0;                    // Of the method and the arguments.
   bool has_begun = false;                   // As a direct call, so nothing may refuse it.
   bool may_be_query = false;                // Only nodes that host a type know its reads.
+  bool in_scope = false;  // After a mismatch, it is made anew only with its whole CallScope.
 
   const ActorId& caller() const { return std::get<ActorCall>(header.id).caller; }
 };
@@ -161,6 +162,7 @@ class Journals {
     uint32_t heard = 0;
     absl::Time rests_since = absl::InfiniteFuture();  // While it waits for another attempt.
     uint32_t last_kept_read = 0;                      // Its place. Is set by Prune().
+    uint32_t own_failures = 0;                        // Attempts that nothing has hindered.
     bool has_slept = false;
     bool shares_waits = false;
     bool replays = false;  // It is in replayers_.
@@ -192,8 +194,8 @@ class Journals {
   static Letter EntryOf(const Step& step);
   Step& Insert(const Letter& entry);
   std::pair<Run*, Step*> Find(ActorView actor, Id128 run, Id128 step,
-                              ActorView callee);              // Or nulls.
-  Step* FindByOwnId(ActorView actor, Id128 run, Id128 step);  // Or null.
+                              ActorView callee);  // Or nulls.
+  std::pair<Run*, Step*> FindByOwnId(ActorView actor, Id128 run, Id128 step);
   Step& Record(Runs::value_type& run, const StepKey& key, Ending outcome, Payload params);
   void Enlist(Step& step);
   void NoteChange(Step& step);
@@ -202,7 +204,12 @@ class Journals {
   void Drop(Run& run, Step& step);
   void SetReplays(Runs::value_type& run, bool replays);
   void Forget(Runs::iterator run);
-  enum class Keep : uint8_t { kEffects, kOrder, kWay };  // Each includes those before it.
+  enum class Keep : uint8_t {
+    kEffects,
+    kOrder,
+    kReads,
+    kFailures
+  };  // Each includes those before it.
   void Prune(Runs::iterator run, Keep keep);
   void Begin(Wait&& wait);
   std::optional<kj::Exception> WhyNotSent(const Wait& wait, size_t steps) const;

@@ -10,6 +10,7 @@ constexpr absl::Duration kRunIsOldAfter = absl::Hours(1);
 constexpr uint64_t kMemoryPerByteOfOldRuns = 32;
 constexpr size_t kStepBytes = 512;  // With its entry in the log, and without its outcome.
 constexpr absl::Duration kExpireRunsEvery = absl::Minutes(10);
+constexpr uint32_t kOwnFailuresInOrderMax = 10;
 
 }  // namespace
 
@@ -46,19 +47,21 @@ void Journals::ForgetIfUndone(const ActorId& actor, Id128 id) {
 }
 
 // A method that has failed by itself would fail again if it went the same way. Even the order can
-// make it fail, if a sleep is its time-out.
+// make it fail, above all if a sleep is its time-out.
 void Journals::End(const ActorId& actor, Id128 id, Attempt attempt) {
   const auto found = runs_.find(NameView{id, actor});
   if (found == runs_.end()) return;
   if (attempt == Attempt::kLast || log_.mutations().attempt_forgotten) return Forget(found);
   Run& run = found->second;
   run.rests_since = host_.clock().Now();
+  Keep keep = attempt == Attempt::kHindered ? Keep::kFailures : Keep::kOrder;
   for (auto& [name, step] : run.steps) {
     if (step.IsDue(run.rests_since + kRefusedCallWaits)) NoteChange(step);
-    if (step.HasPassingError()) attempt = Attempt::kHindered;
+    if (step.note.scope == ScopeState::kFailed) keep = std::max(keep, Keep::kReads);
+    if (step.HasPassingError()) keep = Keep::kFailures;
   }
-  Keep keep = run.has_slept ? Keep::kEffects : Keep::kOrder;
-  if (attempt == Attempt::kHindered) keep = Keep::kWay;
+  if (keep == Keep::kOrder && (run.has_slept || ++run.own_failures > kOwnFailuresInOrderMax))
+    keep = Keep::kEffects;
   Prune(found, log_.mutations().attempt_reads_anew ? Keep::kEffects : keep);
 }
 
@@ -76,7 +79,7 @@ void Journals::Prune(Runs::iterator named, Keep keep) {
     if (keep == Keep::kEffects || note.undone || note.outcome == Ending::kRefusal) continue;
     const uint32_t end = 1 + (IsFinal(note) ? note.heard : run.heard);
     end_of_effects = std::max(end_of_effects, end);
-    if (keep == Keep::kWay && name.second != named->first.second)
+    if (keep >= Keep::kReads && name.second != named->first.second)
       end_of_changes[name.second] = std::max(end_of_changes[name.second], end);
   }
   bool has_queries = false;
@@ -86,7 +89,7 @@ void Journals::Prune(Runs::iterator named, Keep keep) {
     StepNote& note = step.note;
     const bool is_cause = (note.timed_out != 0 ? note.timed_out : note.heard) < end_of_effects;
     const bool is_dealt_with = note.scope == ScopeState::kMovedOn ||
-                               (keep == Keep::kWay && is_cause && step.HasFailedForGood());
+                               (keep == Keep::kFailures && is_cause && step.HasFailedForGood());
     if (note.query && IsFinal(note) && is_cause && !step.HasPassingError()) {
       has_queries = true;
       const bool would_see_own_change = note.heard < end_of_changes[at->first.second];
@@ -105,25 +108,29 @@ void Journals::Prune(Runs::iterator named, Keep keep) {
   if (run.steps.empty()) runs_.erase(named);
 }
 
-Journals::Step* Journals::FindByOwnId(ActorView actor, Id128 id, Id128 step) {
+std::pair<Journals::Run*, Journals::Step*> Journals::FindByOwnId(ActorView actor, Id128 id,
+                                                                 Id128 step) {
   const auto run = runs_.find(NameView{id, actor});
-  if (run == runs_.end()) return nullptr;
+  if (run == runs_.end()) return {};
   const auto at = run->second.steps.lower_bound({step, {}});
-  return at == run->second.steps.end() || at->first.first != step ? nullptr : &at->second;
+  if (at == run->second.steps.end() || at->first.first != step) return {};
+  return {&run->second, &at->second};
 }
 
-void Journals::NoteUndone(const ActorId& actor, Id128 run, Id128 name, const kj::Exception* why) {
-  Step* const step = FindByOwnId(actor, run, name);
+void Journals::NoteUndone(const ActorId& actor, Id128 id, Id128 name, const kj::Exception* why) {
+  const auto [run, step] = FindByOwnId(actor, id, name);
   if (step == nullptr) return;
-  step->note.undone = true;
+  const bool was_undone = std::exchange(step->note.undone, true);
   if (why == nullptr) return;
+  // The scope's id is a choice. Prune() must keep it only with all that the scope has heard.
+  if (!was_undone && ActorId(step->callee) == actor) step->note.heard = run->heard;
   step->note.turned_away = IsPassing(*why);
   step->note.scope = step->note.turned_away ? ScopeState::kOpen : ScopeState::kFailed;
   Enlist(*step);
 }
 
 void Journals::NoteMovedOn(const ActorId& actor, Id128 run, Id128 name) {
-  Step* const step = FindByOwnId(actor, run, name);
+  Step* const step = FindByOwnId(actor, run, name).second;
   if (step == nullptr || step->note.scope == ScopeState::kMovedOn) return;
   step->note.scope = ScopeState::kMovedOn;
   Enlist(*step);

@@ -269,6 +269,21 @@ TEST_P(ReplayTest, AMethodThatMayHoldLocksDoesNotPauseLongForARead) {
   EXPECT_EQ(successes_, 1);
 }
 
+TEST_P(ReplayTest, AMethodThatKeepsFailingByItselfRacesAnew) {
+  StartAnew();
+  cluster_->Await(At("right").Add(1));
+  int attempts = 0;
+  Tell([&attempts](ActorContext& context) -> Task<void> {
+    const bool first = ++attempts == 1;
+    auto wrong = context.Get<Neighbor>("wrong").Look(first ? "" : "slowly").AsPromise();
+    auto race = wrong.exclusiveJoin(context.Get<Neighbor>("right").Look(first ? "slowly" : ""));
+    const uint64_t value = co_await race;
+    co_await context.Get<Neighbor>("sum").Add(1);
+    if (value == 0) co_await Fail(Overloaded("outdated"));
+  });
+  EXPECT_TRUE(Succeeds());
+}
+
 // Waits in random ways, and adds `amount` to the sum three times. Sleeps, or else fails by itself
 // `own_errors` times.
 Task<void> Wander(ActorContext& context, Random random, uint64_t amount, int* own_errors) {

@@ -75,8 +75,11 @@ TEST_P(FurtherAttemptTest, AFailedTransactionDoesNotRunBesideItsReplacement) {
   EXPECT_EQ(Balance("shop"), 1);
 }
 
-TEST_P(FurtherAttemptTest, AMethodThatFailsByItselfMakesAFailedTransactionAnew) {
+TEST_P(FurtherAttemptTest, AMethodThatFailsByItselfMakesOnlyItsFailedTransactionAnew) {
   StartAndTell([](ActorContext& context) -> Task<void> {
+    const auto tickets = context.Get<Purse>("tickets");
+    const auto seen = co_await tickets.Look();
+    co_await tickets.Deposit(seen.balance + 1);
     auto paid = Transact(context, Moving("cash", "shop", 1));
     const auto outcome = co_await Settled(paid);
     if (outcome.ok()) co_return;
@@ -87,6 +90,49 @@ TEST_P(FurtherAttemptTest, AMethodThatFailsByItselfMakesAFailedTransactionAnew) 
   cluster_->Await(At("cash").Deposit(1));
   ASSERT_TRUE(Succeeds());
   EXPECT_EQ(Balance("shop"), 1);
+}
+
+// The first attempt drops the transaction with both votes. The second gives it up after one call.
+TEST_P(FurtherAttemptTest, ATransactionThatIsMadeAnewCountsNoOldVote) {
+  int attempt = 0;
+  StartAndTell([&attempt](ActorContext& context) -> Task<void> {
+    if (++attempt == 3) co_await context.Sleep(absl::Seconds(15));  // All locks end.
+    auto paid = Transact(context, [&](Transaction& tx) -> Task<void> {
+      co_await tx.Get<Purse>("p0").Deposit(attempt == 1 ? 2 : 1);
+      co_await tx.Get<Purse>("p1").Deposit(1);
+      co_await tx.Get<Purse>("p2").Linger();
+    });
+    co_await context.Sleep(absl::Milliseconds(500));
+    if (attempt < 3) co_await Fail(Overloaded("not yet"));
+    co_await paid;
+  });
+  ASSERT_TRUE(Succeeds());
+  for (const char* key : {"p0", "p1"}) EXPECT_EQ(Balance(key), 1) << key;
+}
+
+// Its release comes too late for the slow participant, which keeps the lock with the first deposit.
+TEST_P(FurtherAttemptTest, ATransactionThatIsMadeAnewJoinsNoOldLock) {
+  for (const std::string trouble : {"wait for money", "fail"}) {
+    int attempt = 0;
+    StartAndTell([&](ActorContext& context) -> Task<void> {
+      co_await context.Get<Purse>("begun").Deposit(1);
+      const bool fails = ++attempt == 1;
+      const std::string task = fails ? trouble : "";
+      auto paid = Transact(context, [&](Transaction& tx) -> Task<void> {
+        co_await tx.Get<Purse>("p0").Deposit(1);
+        const auto slow = tx.Get<Purse>("p1");
+        auto before = slow.Deposit(1);
+        auto one = slow.Linger(), other = slow.Linger();
+        auto after = slow.Deposit(1);
+        co_await tx.Get<Purse>("p2").Try(task);
+      });
+      co_await Settled(paid);
+      if (fails) co_await PassGate(context);
+    });
+    ASSERT_TRUE(Succeeds());
+    EXPECT_EQ(Balance("p0"), 1) << trouble;
+    EXPECT_EQ(Balance("p1"), 2) << trouble;
+  }
 }
 
 TEST_P(FurtherAttemptTest, RacingTransactionsTakeEffectOnceThroughRefusalsAndKills) {
