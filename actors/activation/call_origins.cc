@@ -174,7 +174,8 @@ class CallOrigins::TurnScope final : public CallScope {
     if (turns_->calls() == nullptr) return std::nullopt;
     const auto earlier = journals().RecallOrNote(self_, run_, name, choice);
     steps_.push_back(name);
-    while (moved_on_ < steps_.size()) journals().NoteMovedOn(self_, run_, steps_[moved_on_++]);
+    while (!earlier && moved_on_ < steps_.size())
+      journals().NoteMovedOn(self_, run_, steps_[moved_on_++]);
     return earlier;
   }
   Host* host() override {

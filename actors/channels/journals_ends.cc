@@ -131,7 +131,7 @@ void Journals::NoteUndone(const ActorId& actor, Id128 id, Id128 name, const kj::
 
 void Journals::NoteMovedOn(const ActorId& actor, Id128 run, Id128 name) {
   Step* const step = FindByOwnId(actor, run, name).second;
-  if (step == nullptr || step->note.scope == ScopeState::kMovedOn) return;
+  if (step == nullptr) return;
   step->note.scope = ScopeState::kMovedOn;
   Enlist(*step);
 }

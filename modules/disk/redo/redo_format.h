@@ -19,7 +19,7 @@
 
 namespace troupe {
 
-inline constexpr uint64_t kRedoFormat = 4;
+inline constexpr uint64_t kRedoFormat = 5;
 
 struct RedoBlockHead {
   enum class Kind : uint64_t {

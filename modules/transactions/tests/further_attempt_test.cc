@@ -40,8 +40,8 @@ class FurtherAttemptTest : public PurseFixture {
       if (random.Below(3) == 0) co_await context.Get<Purse>(one).Look();
       auto paid = Transact(context, [&](Transaction& tx) -> Task<void> {
         co_await tx.Get<Purse>(one).Deposit(fails ? 1'000'000 : 0);
-        std::vector<Task<void>> slow;  // They hold up the release after a conflict.
-        while (lingers && slow.size() < 2) slow.push_back(tx.Get<Purse>(one).Linger());
+        std::optional<Task<void>> slow;
+        if (lingers) slow.emplace(tx.Get<Purse>(one).Try("outlast a release"));
         co_await tx.Get<Purse>(other).Try(fails ? "fail" : "");
         co_await tx.Get<Purse>("booked").Deposit(amount);
       });
@@ -122,7 +122,7 @@ TEST_P(FurtherAttemptTest, ATransactionThatIsMadeAnewJoinsNoOldLock) {
         co_await tx.Get<Purse>("p0").Deposit(1);
         const auto slow = tx.Get<Purse>("p1");
         auto before = slow.Deposit(1);
-        auto one = slow.Linger(), other = slow.Linger();
+        auto busy = slow.Try("outlast a release");
         auto after = slow.Deposit(1);
         co_await tx.Get<Purse>("p2").Try(task);
       });

@@ -47,6 +47,7 @@ class PurseActor final : public Purse::Actor, public Reminded {
       co_await nested;
     }
     if (what == "fail") co_await Fail("told to fail");
+    if (what == "outlast a release") co_await context().Sleep(absl::Seconds(4));
     if (what == "ring") SetReminder(context(), "bell", {.after = absl::Milliseconds(100)});
     if (what == "silence") CancelReminder(context(), "bell");
     if (what == "wait for money" && balance_ == 0)
