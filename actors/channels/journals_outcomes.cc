@@ -103,11 +103,9 @@ std::optional<Journals::Recalled> Journals::Recall(const ActorId& actor, const S
 }
 
 // A choice is a step without results, which has its value in place of a checksum.
-uint64_t Journals::Choose(const ActorId& actor, Id128 id, Id128 name, uint64_t fresh) {
-  const auto [run, step] = Find(actor, id, name, actor);
-  if (step != nullptr) return step->checksum.value();
-  if (run != nullptr && run->steps.size() >= kStepsMax) return fresh;  // No call can follow.
-  NoteDirect(actor, {id, name, actor, fresh}, EmptyResults());
+uint64_t Journals::Choose(const ActorId& actor, Id128 run, Id128 name, uint64_t fresh) {
+  if (const Step* step = Find(actor, run, name, actor).second) return step->checksum.value();
+  NoteDirect(actor, {run, name, actor, fresh}, EmptyResults());
   return fresh;
 }
 

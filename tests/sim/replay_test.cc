@@ -269,6 +269,28 @@ TEST_P(ReplayTest, AMethodThatMayHoldLocksDoesNotPauseLongForARead) {
   EXPECT_EQ(successes_, 1);
 }
 
+TEST_P(ReplayTest, AScopeThatHasMadeAChoiceHearsItsEarlierErrorsAgain) {
+  for (const bool chooses : {true, false}) {
+    for (const int deadline_ms : {100, 5000}) {  // It times out, or is refused.
+      StartAnew();
+      log_.refusals[1] = 1;
+      log_.take_lasts = absl::Milliseconds(500);
+      std::vector<bool> taken;
+      Tell([&](ActorContext& context) -> Task<void> {
+        auto scope = context.BeginScope("Transact()");
+        const auto deadline = absl::Milliseconds(taken.empty() ? deadline_ms : 5000);
+        auto call = Refer<Neighbor>(kj::addRef(*scope), "slow", {deadline, Id128{1, 1}}).Take(1);
+        const auto outcome = co_await Settled(call);
+        taken.push_back(outcome.ok());
+        if (chooses) scope->RecallOrNote({1, 2}, false);
+        if (taken.size() == 1) co_await Fail(Overloaded("not yet"));
+      });
+      ASSERT_TRUE(Succeeds());
+      EXPECT_THAT(taken, ::testing::ElementsAre(false, !chooses)) << deadline_ms;
+    }
+  }
+}
+
 TEST_P(ReplayTest, AMethodThatKeepsFailingByItselfRacesAnew) {
   StartAnew();
   cluster_->Await(At("right").Add(1));

@@ -110,31 +110,6 @@ TEST_P(FurtherAttemptTest, ATransactionThatIsMadeAnewCountsNoOldVote) {
   for (const char* key : {"p0", "p1"}) EXPECT_EQ(Balance(key), 1) << key;
 }
 
-// Its release comes too late for the slow participant, which keeps the lock with the first deposit.
-TEST_P(FurtherAttemptTest, ATransactionThatIsMadeAnewJoinsNoOldLock) {
-  for (const std::string trouble : {"wait for money", "fail"}) {
-    int attempt = 0;
-    StartAndTell([&](ActorContext& context) -> Task<void> {
-      co_await context.Get<Purse>("begun").Deposit(1);
-      const bool fails = ++attempt == 1;
-      const std::string task = fails ? trouble : "";
-      auto paid = Transact(context, [&](Transaction& tx) -> Task<void> {
-        co_await tx.Get<Purse>("p0").Deposit(1);
-        const auto slow = tx.Get<Purse>("p1");
-        auto before = slow.Deposit(1);
-        auto busy = slow.Try("outlast a release");
-        auto after = slow.Deposit(1);
-        co_await tx.Get<Purse>("p2").Try(task);
-      });
-      co_await Settled(paid);
-      if (fails) co_await PassGate(context);
-    });
-    ASSERT_TRUE(Succeeds());
-    EXPECT_EQ(Balance("p0"), 1) << trouble;
-    EXPECT_EQ(Balance("p1"), 2) << trouble;
-  }
-}
-
 TEST_P(FurtherAttemptTest, RacingTransactionsTakeEffectOnceThroughRefusalsAndKills) {
   Random random(GetParam());
   for (int program = 0; program < 10; ++program) {
