@@ -23,13 +23,15 @@ class CallScope : public CallOrigin {
   // Returns the actor that began the scope. If a client began it, the type is 0.
   virtual const ActorId& self() const = 0;
   virtual absl::Time latest() const = 0;  // The time by which the scope must end.
-  // Says that none of its calls has an effect any more. To a further attempt, they count as one
-  // call that has failed with `why` (docs/channels.md C13).
+  // Says that none of its calls has an effect any more, nor any of an earlier execution. To a
+  // further attempt, they count as one call that has failed with `why` (docs/channels.md C13).
   virtual void NoteUndone(const kj::Exception& /*why*/) {}
   // For a choice that depends on the time or on chance, after one of its calls. If the turn runs
   // again, returns what it has chosen under this `name` before. Otherwise notes `choice`. The calls
   // before a choice end the same way in each attempt, even if they have failed.
-  virtual std::optional<bool> RecallOrNote(Id128 /*name*/, bool /*choice*/) { return std::nullopt; }
+  virtual std::optional<uint64_t> RecallOrNote(Id128 /*name*/, uint64_t /*choice*/) {
+    return std::nullopt;
+  }
 };
 
 }  // namespace troupe

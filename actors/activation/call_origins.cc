@@ -166,11 +166,10 @@ class CallOrigins::TurnScope final : public CallScope {
     return turns_->Call(target, interface_id, method_id, std::move(params), options);
   }
   void NoteUndone(const kj::Exception& why) override {
-    // Without a call, this execution knows nothing of what an earlier one has done.
-    if (turns_->calls() == nullptr || steps_.size() == 1) return;
+    if (turns_->calls() == nullptr) return;
     for (const Id128& step : steps_) journals().NoteUndone(self_, run_, step, &why);
   }
-  std::optional<bool> RecallOrNote(Id128 name, bool choice) override {
+  std::optional<uint64_t> RecallOrNote(Id128 name, uint64_t choice) override {
     if (turns_->calls() == nullptr) return std::nullopt;
     const auto earlier = journals().RecallOrNote(self_, run_, name, choice);
     steps_.push_back(name);

@@ -103,7 +103,8 @@ class Journals {
   // Returns the value that an earlier execution has chosen, or else notes and returns `fresh`.
   uint64_t Choose(const ActorId& actor, Id128 run, Id128 step, uint64_t fresh);
   // See CallScope::RecallOrNote(). Does nothing unless the run goes on, and has a journal.
-  std::optional<bool> RecallOrNote(const ActorId& actor, Id128 run, Id128 step, bool choice);
+  std::optional<uint64_t> RecallOrNote(const ActorId& actor, Id128 run, Id128 step,
+                                       uint64_t choice);
   // Returns an outcome that was just noted, after those that were heard before it.
   kj::Promise<Payload> InOrder(Id128 run, CallOutcome&& outcome);
   bool hands_out() const { return !heard_.empty(); }  // Such outcomes wait.

@@ -109,10 +109,10 @@ uint64_t Journals::Choose(const ActorId& actor, Id128 run, Id128 name, uint64_t 
   return fresh;
 }
 
-std::optional<bool> Journals::RecallOrNote(const ActorId& actor, Id128 id, Id128 name,
-                                           bool choice) {
+std::optional<uint64_t> Journals::RecallOrNote(const ActorId& actor, Id128 id, Id128 name,
+                                               uint64_t choice) {
   const auto [run, step] = Find(actor, id, name, actor);
-  if (step != nullptr) return step->checksum.value() != 0;
+  if (step != nullptr) return step->checksum.value();
   if (run != nullptr && run->rests_since == absl::InfiniteFuture()) Choose(actor, id, name, choice);
   return std::nullopt;
 }

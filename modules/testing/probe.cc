@@ -101,7 +101,7 @@ class Probe::TappedScope final : public Tapped<CallScope> {
   const ActorId& self() const override { return real_->self(); }
   absl::Time latest() const override { return real_->latest(); }
   void NoteUndone(const kj::Exception& why) override { real_->NoteUndone(why); }
-  std::optional<bool> RecallOrNote(Id128 name, bool choice) override {
+  std::optional<uint64_t> RecallOrNote(Id128 name, uint64_t choice) override {
     return real_->RecallOrNote(name, choice);
   }
 };

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/argument_hash.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/backoff.h"
@@ -41,8 +42,8 @@ class TransactionRun {
  private:
   enum class Stage : uint8_t { kRunning, kDeciding, kOver };
 
-  Id128 IdOf(uint64_t run) const {
-    return DerivedId(scope_->id(), scope_->self(), kActivationInterface, kTransactedMethod, run);
+  Id128 IdOf(uint64_t run, uint16_t method = kTransactedMethod) const {
+    return DerivedId(scope_->id(), scope_->self(), kActivationInterface, method, run);
   }
   void Begin(uint64_t run);
   Host& host() {
@@ -52,11 +53,7 @@ class TransactionRun {
     return *scope_->host();
   }
   absl::Duration Pause(uint64_t run);
-  kj::Exception TooLate(uint64_t runs, const std::string& then);
-  kj::Exception GiveUp(kj::Exception&& why) {
-    scope_->NoteUndone(why);
-    return kj::mv(why);
-  }
+  kj::Exception WhyGivenUp(uint64_t runs, kj::Maybe<kj::Exception> failure);
 
   kj::Own<CallScope> scope_;
   TransactionBody body_;
@@ -86,13 +83,21 @@ absl::Duration TransactionRun::Pause(uint64_t run) {
   return longest / 2 + longest / 2 * host().random().Unit();
 }
 
-kj::Exception TransactionRun::TooLate(uint64_t runs, const std::string& then) {
+// Returns the error for the caller. `failure` is that of the last run, unless it met a conflict.
+kj::Exception TransactionRun::WhyGivenUp(uint64_t runs, kj::Maybe<kj::Exception> failure) {
+  std::string then;
+  KJ_IF_MAYBE (e, failure) {
+    if (runs == 1 || e->getType() != kj::Exception::Type::OVERLOADED) return kj::mv(*e);
+    then = absl::StrCat("; then ", Words(*e));
+  }
   const auto took = absl::Trunc(host().clock().Now() - began_, absl::Milliseconds(1));
   return Overloaded(absl::StrCat("the transaction was not committed within ",
                                  absl::FormatDuration(took), ", in ", runs,
                                  runs == 1 ? " run: " : " runs: ", why_, then));
 }
 
+// Two choices end each run: the votes with which it asks to commit, if any, and whether it is the
+// last. Those of an earlier execution of the method hold, even if the body goes another way now.
 Task<void> TransactionRun::Run() {
   began_ = host().clock().Now();
   deadline_ = std::min(scope_->latest(), began_ + std::min(options_.deadline, kDeadlineMax));
@@ -112,13 +117,17 @@ Task<void> TransactionRun::Run() {
     } else {
       KJ_IF_MAYBE (e, origin_->unknown()) failure = kj::cp(*e);
     }
-    if (!origin_->lost() && failure == nullptr) {
-      if (!origin_->has_participants()) {
-        stage_ = Stage::kOver;
-        co_return;
-      }
+    const bool may_commit = !origin_->lost() && failure == nullptr;
+    if (may_commit && !origin_->has_participants()) {
+      stage_ = Stage::kOver;
+      co_return;
+    }
+    const Payload votes = may_commit ? origin_->Votes() : Payload();
+    const uint64_t mine = may_commit ? ArgumentHash(0, 0, votes) | 1 : 0;
+    const uint64_t chosen = scope_->RecallOrNote(IdOf(run, kCommitMethod), mine).value_or(mine);
+    if (may_commit && chosen == mine) {
       stage_ = Stage::kDeciding;
-      auto commit = origin_->Commit();
+      auto commit = origin_->Commit(votes);
       auto reply = co_await Settled(commit);
       if (!reply.ok()) {
         stage_ = Stage::kOver;
@@ -132,22 +141,26 @@ Task<void> TransactionRun::Run() {
       why_ = reply.value().trouble;
     } else if (origin_->lost()) {
       why_ = origin_->lost_why();
+      failure = nullptr;
+    } else if (may_commit) {
+      why_ = "it was given up before its method ran again";
     }
-    const bool again = origin_->lost() || failure == nullptr;
     auto released = origin_->Release();
     co_await released;
     stage_ = Stage::kOver;
-    if (!again) {
-      kj::Exception& e = KJ_ASSERT_NONNULL(failure);
-      const bool late = run > 0 && e.getType() == kj::Exception::Type::OVERLOADED;
-      if (late) co_await Fail(GiveUp(TooLate(run + 1, absl::StrCat("; then ", Words(e)))));
-      co_await Fail(GiveUp(kj::mv(e)));
+    if (chosen != 0 && chosen != mine) {  // It may be committed, so it must never be made anew.
+      KJ_IF_MAYBE (e, failure) co_await Fail(kj::mv(*e));
+      co_await Fail(RetryMismatch("a transaction"));
     }
     const auto pause = Pause(run);
-    const bool is_late = host().clock().Now() + pause >= deadline_;
-    const auto was_late = scope_->RecallOrNote(IdOf(run), is_late);
-    if (was_late.value_or(is_late)) co_await Fail(GiveUp(TooLate(run + 1, "")));
-    if (was_late.has_value()) continue;  // The pause is over.
+    const bool is_last = failure != nullptr || host().clock().Now() + pause >= deadline_;
+    const auto was_last = scope_->RecallOrNote(IdOf(run), is_last);
+    if (was_last.value_or(is_last)) {
+      kj::Exception why = WhyGivenUp(run + 1, kj::mv(failure));
+      scope_->NoteUndone(why);
+      co_await Fail(kj::mv(why));
+    }
+    if (was_last.has_value()) continue;  // The pause is over.
     auto later = host().timer().afterDelay(ToKj(pause));
     co_await later;
   }

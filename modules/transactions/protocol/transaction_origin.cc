@@ -124,7 +124,9 @@ kj::Promise<Payload> TransactionOrigin::Send(const ActorId& target, TransactedCa
   call.stamp.grant = members_[target].grant;
   auto options = Until(deadline, id);
   options.metadata = std::move(metadata);
-  options.checksum = ArgumentHash(call.interface_id, call.method_id, call.params);
+  // The journal must not replay a vote that was given under another lock of the first participant.
+  options.checksum =
+      ArgumentHash(call.interface_id, call.method_id, call.params) + members_[*first_].grant.turn;
   return scope_->Call(target, kActivationInterface, kTransactedMethod, Encode(call), options);
 }
 
@@ -155,14 +157,18 @@ void TransactionOrigin::Lose(std::string why) {
   lose_->fulfill();
 }
 
-kj::Promise<CommitReply> TransactionOrigin::Commit() {
+Payload TransactionOrigin::Votes() const {
   CommitRequest request{id_, members_.at(*first_).grant, {}};
   for (const auto& [actor, member] : members_) {
     if (actor != *first_) request.others.push_back({actor, member.grant});
   }
+  return Encode(request);
+}
+
+kj::Promise<CommitReply> TransactionOrigin::Commit(Payload votes) {
   const Id128 id = DerivedId(id_, *first_, kActivationInterface, kCommitMethod, 0);
   return scope_
-      ->Call(*first_, kActivationInterface, kCommitMethod, Encode(request), Until(deadline_, id))
+      ->Call(*first_, kActivationInterface, kCommitMethod, std::move(votes), Until(deadline_, id))
       .then([](Payload&& reply) { return DecodeCommitReply(reply); });
 }
 

@@ -40,9 +40,9 @@ class TransactionOrigin final : public CallOrigin, private kj::TaskSet::ErrorHan
   // wait.
   kj::Promise<void> Answered() { return tasks_.onEmpty(); }
   bool has_participants() const { return first_.has_value(); }
-  // Commits the run. Must be called when all calls are answered. Rejects if the outcome is not
-  // known.
-  kj::Promise<CommitReply> Commit();
+  // Returns the encoded CommitRequest. Must be called when all calls are answered.
+  Payload Votes() const;
+  kj::Promise<CommitReply> Commit(Payload votes);  // Rejects if the outcome is not known.
   // Asks all participants to undo what this run has changed. Resolves when they have answered, or
   // after one second.
   kj::Promise<void> Release();

@@ -55,6 +55,21 @@ class FurtherAttemptTest : public PurseFixture {
     }
   }
 
+  // Takes 1 from a purse "pN", and gives it to a purse "qN". Makes other calls for most seeds.
+  static Task<void> PayAtRandom(Transaction& tx, Random random) {
+    const auto from = tx.Get<Purse>(Name(random.Below(2)));
+    const auto to = tx.Get<Purse>(random.Below(2) == 0 ? "q0" : "q1");
+    const uint64_t way = random.Below(8);
+    if (way == 0) co_await from.Look();
+    if (way == 1) co_await to.Look();
+    co_await from.Deposit(-1);
+    if (way == 2) co_await Fail(Overloaded("not now"));
+    co_await to.Deposit(1);
+    if (way == 3) co_await Fail("never");
+    if (way == 4) co_await to.Look();
+    if (way == 5) co_await tx.Get<Purse>("slow").Linger();
+  }
+
   PuppetStrings strings_;
   bool done_ = false;
 };
@@ -108,6 +123,91 @@ TEST_P(FurtherAttemptTest, ATransactionThatIsMadeAnewCountsNoOldVote) {
   });
   ASSERT_TRUE(Succeeds());
   for (const char* key : {"p0", "p1"}) EXPECT_EQ(Balance(key), 1) << key;
+}
+
+// In the following tests, `attempt` stands for a read whose result changes.
+TEST_P(FurtherAttemptTest, AVoteCountsOnlyWithTheLockOfItsFirstParticipant) {
+  for (const bool same_first : {false, true}) {
+    int attempt = 0;
+    StartAndTell([&attempt, same_first](ActorContext& context) -> Task<void> {
+      if (++attempt == 2) co_await context.Sleep(absl::Seconds(15));  // All locks end.
+      auto paid = Transact(context, [&](Transaction& tx) -> Task<void> {
+        const auto first = tx.Get<Purse>(attempt == 1 || same_first ? "p0" : "p1");
+        if (attempt == 1) co_await first.Look();
+        if (attempt > 1) co_await first.Deposit(-1);
+        co_await tx.Get<Purse>("p2").Deposit(1);
+        co_await tx.Get<Purse>("p3").Linger();
+      });
+      co_await context.Sleep(absl::Milliseconds(500));
+      if (attempt == 1) co_await Fail(Overloaded("drops the transaction"));
+      co_await Settled(paid);
+    });
+    ASSERT_TRUE(Succeeds());
+    EXPECT_EQ(Balance("p0") + Balance("p1") + Balance("p2"), 0) << same_first;
+  }
+}
+
+TEST_P(FurtherAttemptTest, ATransactionThatIsKeptAsFailedDoesNotCommit) {
+  int attempt = 0;
+  StartAndTell([&attempt](ActorContext& context) -> Task<void> {
+    auto paid = Transact(context, Moving(++attempt == 1 ? "empty" : "cash", "shop", 1));
+    const auto outcome = co_await Settled(paid);
+    EXPECT_EQ(outcome.ok(), attempt == 3);
+    if (!outcome.ok()) co_await context.Get<Purse>("warnings").Deposit(1);
+    if (attempt == 1) {
+      co_await context.Get<Purse>("cash").Deposit(2);
+      co_await PassGate(context);
+    }
+    if (attempt == 2) co_await Fail(Overloaded("fails by itself"));
+  });
+  ASSERT_TRUE(Succeeds());
+  EXPECT_EQ(Balance("shop"), 1);
+}
+
+TEST_P(FurtherAttemptTest, ACommittedTransactionIsNeverMadeAnew) {
+  for (const bool throws : {true, false}) {
+    int attempt = 0;
+    StartAndTell([&attempt, throws](ActorContext& context) -> Task<void> {
+      ++attempt;
+      auto paid = Transact(context, [&](Transaction& tx) -> Task<void> {
+        const auto shop = tx.Get<Purse>("shop");
+        co_await shop.Deposit(1);
+        if (attempt != 2) co_return;
+        if (throws) co_await Fail(Overloaded("the price is too high"));
+        co_await shop.Look();  // Finds that the lock has ended.
+      });
+      co_await Settled(paid);
+      if (attempt < 3) co_await PassGate(context);
+    });
+    ASSERT_TRUE(Succeeds());
+    EXPECT_EQ(Balance("shop"), 1) << throws;
+  }
+}
+
+TEST_P(FurtherAttemptTest, ATransactionThatGoesAnotherWayEachTimeCommitsWholeAndAtMostOnce) {
+  Random random(GetParam());
+  for (uint64_t program = 0; program < ShortOrFull(20, 200); ++program) {
+    uint64_t attempts_left = 2 + random.Below(4);
+    StartAndTell([&](ActorContext& context) -> Task<void> {
+      const uint64_t seed = random.Below(1 << 30), end = random.Below(4);
+      if (random.Below(3) == 0) co_await context.Sleep(absl::Seconds(15));  // All locks end.
+      auto paid =
+          Transact(context, [seed](Transaction& tx) { return PayAtRandom(tx, Random(seed)); });
+      co_await context.Sleep(absl::Milliseconds(random.Below(500)));
+      if (end > 0 || attempts_left == 0) co_await Settled(paid);
+      if (attempts_left == 0) co_return;
+      --attempts_left;
+      if (end > 1) co_await context.Get<Purse>("sum").Deposit(1);
+      if (end == 3) co_await PassGate(context);
+      co_await Fail(Overloaded("not yet"));
+    });
+    cluster_->Run(absl::Milliseconds(random.Below(1500)));
+    if (random.Below(2) == 0) KillClerk();
+    ASSERT_TRUE(Succeeds()) << program;
+    const int64_t given = Balance("q0") + Balance("q1");
+    EXPECT_LE(given, 1) << program;
+    EXPECT_EQ(Balance("p0") + Balance("p1"), -given) << program;
+  }
 }
 
 TEST_P(FurtherAttemptTest, RacingTransactionsTakeEffectOnceThroughRefusalsAndKills) {
