@@ -69,7 +69,7 @@ Journals::Step& Journals::Insert(const Letter& entry) {
   step.params = entry.params();
   run.bytes += step.params.size_bytes();
   run.heard = std::max({run.heard, note.heard, note.timed_out});
-  step.cut = true;
+  step.cut = step.left_out = true;
   run.rests_since = host_.clock().Now();
   run.shares_waits = true;
   SetReplays(named, true);
@@ -143,6 +143,7 @@ bool Journals::Repeat(Step& step, Wait& wait) {
   const ClusterState& map = owner_.map();
   StepNote& note = step.note;
   const bool cut = std::exchange(step.cut, false);
+  step.left_out = false;
   const auto call = [&] {
     return absl::StrCat("method ", ask.header.method_id, " on ", NameOf(ask.header.actor, &map));
   };

@@ -148,6 +148,7 @@ class Journals {
     ActorView caller, callee;
     HeldLetter* entry = nullptr;
     bool cut = false;                 // By a failover, and the repeated run has not come to it yet.
+    bool left_out = false;            // So far, by the execution after the one that has made it.
     std::optional<size_t> unwritten;  // Its index in unwritten_.
 
     bool MayBeMadeAnew() const { return note.undone || note.query; }
@@ -205,6 +206,7 @@ class Journals {
   void Drop(Run& run, Step& step);
   void SetReplays(Runs::value_type& run, bool replays);
   void Forget(Runs::iterator run);
+  void ReportLeftOut(const Runs::value_type& run);
   enum class Keep : uint8_t {
     kEffects,
     kOrder,

@@ -1,6 +1,7 @@
 // Journals: decides what stays of a journal when its run ends, fails or rests (docs/channels.md
 // C13).
 #include "troupe/actors/channels/journals.h"
+#include "troupe/actors/names/actor_name.h"
 
 namespace troupe {
 namespace {
@@ -46,16 +47,31 @@ void Journals::ForgetIfUndone(const ActorId& actor, Id128 id) {
   if (run != runs_.end() && std::ranges::all_of(run->second.steps, undone)) Forget(run);
 }
 
+// Failing the method would undo its own changes, but not those of the call.
+void Journals::ReportLeftOut(const Runs::value_type& run) {
+  const ActorId& actor = run.first.second;
+  for (const auto& [name, step] : run.second.steps) {
+    if (!step.left_out || step.MayBeMadeAnew() || step.note.outcome == Ending::kRefusal ||
+        step.note.scope != ScopeState::kOpen || name.second == actor)
+      continue;
+    return host_.log().Warning(
+        "a method that ran again has left out a call, whose effect stays",
+        {{"actor", NameOf(actor, &owner_.map())}, {"to", NameOf(name.second, &owner_.map())}});
+  }
+}
+
 // A method that has failed by itself would fail again if it went the same way. Even the order can
 // make it fail, above all if a sleep is its time-out.
 void Journals::End(const ActorId& actor, Id128 id, Attempt attempt) {
   const auto found = runs_.find(NameView{id, actor});
   if (found == runs_.end()) return;
+  if (attempt == Attempt::kLast) ReportLeftOut(*found);
   if (attempt == Attempt::kLast || log_.mutations().attempt_forgotten) return Forget(found);
   Run& run = found->second;
   run.rests_since = host_.clock().Now();
   Keep keep = attempt == Attempt::kHindered ? Keep::kFailures : Keep::kOrder;
   for (auto& [name, step] : run.steps) {
+    step.left_out = true;
     if (step.IsDue(run.rests_since + kRefusedCallWaits)) NoteChange(step);
     if (step.note.scope == ScopeState::kFailed) keep = std::max(keep, Keep::kReads);
     if (step.HasPassingError()) keep = Keep::kFailures;

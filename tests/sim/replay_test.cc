@@ -53,6 +53,26 @@ TEST_P(ReplayTest, AFurtherAttemptDoesNotReadItsOwnEffect) {
   }
 }
 
+TEST_P(ReplayTest, ACallThatIsLeftOutIsReported) {
+  for (const bool killed : {false, true}) {
+    for (const std::string second_time : {"left", "right"}) {
+      StartAnew();
+      log_.refusals[1] = killed ? 0 : 1;
+      int executions = 0;
+      Tell([&](ActorContext& context) -> Task<void> {
+        const std::string key = ++executions == 1 ? "left" : second_time;
+        co_await context.Get<Neighbor>(key).Add(1);
+        co_await context.Sleep(absl::Seconds(1));
+        co_await context.Get<Neighbor>("ticket").Take(1);
+      });
+      cluster_->Run(absl::Milliseconds(500));
+      if (killed) KillPuppet();
+      ASSERT_TRUE(Succeeds());
+      EXPECT_EQ(cluster_->world().log().Contains("has left out a call"), second_time == "right");
+    }
+  }
+}
+
 TEST_P(ReplayTest, AMethodThatFailsByItselfReadsAnew) {
   StartAnew();
   log_.refusals[1] = 2;
