@@ -26,9 +26,9 @@ class CallScope : public CallOrigin {
   // Says that none of its calls has an effect any more, nor any of an earlier execution. To a
   // further attempt, they count as one call that has failed with `why` (docs/channels.md C13).
   virtual void NoteUndone(const kj::Exception& /*why*/) {}
-  // For a choice that depends on the time or on chance, after one of its calls. If the turn runs
-  // again, returns what it has chosen under this `name` before. Otherwise notes `choice`. The calls
-  // before a choice end the same way in each attempt, even if they have failed.
+  // For a choice that depends on the time, on chance or on the user's code. If the turn runs again,
+  // returns what it has chosen under this `name` before. Otherwise notes `choice`. Likewise, calls
+  // with a CallOptions::checksum end the same way in each attempt, even if they have failed.
   virtual std::optional<uint64_t> RecallOrNote(Id128 /*name*/, uint64_t /*choice*/) {
     return std::nullopt;
   }

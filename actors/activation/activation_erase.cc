@@ -42,7 +42,7 @@ bool Activation::Erase() {
   self_.shard.OnErased(self_.id);
   if (kept_.begins_anew) {
     if (CutTurnIsNext(kept_, mailbox_))
-      kept_.EndRun(InboundId(kept_.begun->header), Journals::Attempt::kLast);
+      kept_.EndRun(InboundId(kept_.begun->header), Journals::Attempt::kAbandoned);
     StopWaitingForCutTurn(self_, kept_);
   }
   // The errors are stored, so that no call runs on the empty actor when it is repeated.

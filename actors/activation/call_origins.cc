@@ -157,7 +157,7 @@ class CallOrigins::TurnScope final : public CallScope {
                             Payload params, const CallOptions& options) override {
     const auto* calls = turns_->calls();
     if (calls == nullptr) return Deactivated();
-    if (!calls->kept_.open() || calls->kept_.turn->number != turn_) {
+    if (!IsInItsTurn()) {
       return Failed(absl::StrCat("the method of ", calls->self_.Name(), " that called ", called_,
                                  " has ended: wait for it in the method"));
     }
@@ -170,12 +170,9 @@ class CallOrigins::TurnScope final : public CallScope {
     for (const Id128& step : steps_) journals().NoteUndone(self_, run_, step, &why);
   }
   std::optional<uint64_t> RecallOrNote(Id128 name, uint64_t choice) override {
-    if (turns_->calls() == nullptr) return std::nullopt;
-    const auto earlier = journals().RecallOrNote(self_, run_, name, choice);
+    if (!IsInItsTurn() || !turns_->calls()->kept_.Runs(run_)) return std::nullopt;
     steps_.push_back(name);
-    while (!earlier && moved_on_ < steps_.size())
-      journals().NoteMovedOn(self_, run_, steps_[moved_on_++]);
-    return earlier;
+    return journals().RecallOrNote(self_, run_, name, choice);
   }
   Host* host() override {
     return turns_->calls() == nullptr ? nullptr : &turns_->calls()->self_.host;
@@ -185,6 +182,10 @@ class CallOrigins::TurnScope final : public CallScope {
   absl::Time latest() const override { return latest_; }
 
  private:
+  bool IsInItsTurn() const {
+    const auto* calls = turns_->calls();
+    return calls != nullptr && calls->kept_.open() && calls->kept_.turn->number == turn_;
+  }
   Journals& journals() { return turns_->calls()->self_.shard.journals(); }
 
   kj::Own<TurnOrigin> turns_;
@@ -196,7 +197,6 @@ class CallOrigins::TurnScope final : public CallScope {
   const Id128 run_;
   Id128 id_;
   std::vector<Id128> steps_;  // The first has chosen id_.
-  size_t moved_on_ = 0;       // From so many of them.
 };
 
 CallOrigins::CallOrigins(ActorSelf& self, KeptState& kept)
@@ -279,7 +279,7 @@ kj::Promise<Payload> CallOrigins::Send(Ask&& ask, const CallOptions& options) {
       return of_turns_->Read(std::move(ask));
   }
   if (ask.run) {
-    ask.in_scope = options.checksum.has_value();
+    if (options.checksum) ask.scope = ScopeState::kReplays;
     ask.checksum = options.checksum
                        ? *options.checksum
                        : ArgumentHash(header.interface_id, header.method_id, ask.params);

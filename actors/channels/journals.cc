@@ -151,9 +151,9 @@ bool Journals::Repeat(Step& step, Wait& wait) {
   const bool is_kept_failure = !note.query && note.undone && note.outcome == Ending::kError;
   if (step.checksum.value() != ask.checksum && !is_kept_failure) {
     if (note.query) return false;
-    note.undone |= !ask.in_scope;  // Or every attempt would fail.
+    note.undone = true;  // Or every attempt would fail.
     wait.fulfiller.Reject(RetryMismatch(call()));
-  } else if (note.timed_out != 0 && (cut || note.scope != ScopeState::kOpen)) {
+  } else if (note.timed_out != 0 && (cut || note.scope != ScopeState::kNone)) {
     Replay(note.timed_out,
            EndOf(wait, GivenUp(ask, map, ask.deadline - wait.since, wait.to, note.lost)));
   } else if (IsFinal(note)) {
@@ -192,6 +192,7 @@ void Journals::Begin(Wait&& wait) {
       Step& step = Record(*run, {note.run, note.step, name.second, ask.checksum}, Ending::kError,
                           EncodeOutcome(kj::cp(*why)));
       step.note.undone = true;
+      step.note.scope = ask.scope;
       NoteChange(step);
     }
     return HandOut(EndOf(wait, *std::move(why)));
@@ -201,6 +202,7 @@ void Journals::Begin(Wait&& wait) {
     Step& step = StepOf(*run, std::move(name));
     Drop(run->second, step);
     step.note = {.run = note.run, .step = note.step, .ask = letter, .lineage = wait.lineage};
+    step.note.scope = ask.scope;
     step.checksum = ask.checksum;
     NoteChange(step);
   }

@@ -29,7 +29,7 @@ struct Ask {
   uint64_t checksum = 0;                    // Of the method and the arguments.
   bool has_begun = false;                   // As a direct call, so nothing may refuse it.
   bool may_be_query = false;                // Only nodes that host a type know its reads.
-  bool in_scope = false;  // After a mismatch, it is made anew only with its whole CallScope.
+  ScopeState scope = ScopeState::kNone;
 
   const ActorId& caller() const { return std::get<ActorCall>(header.id).caller; }
 };
@@ -102,14 +102,14 @@ class Journals {
   void ShareWaits(const ActorId& actor, Id128 run);
   // Returns the value that an earlier execution has chosen, or else notes and returns `fresh`.
   uint64_t Choose(const ActorId& actor, Id128 run, Id128 step, uint64_t fresh);
-  // See CallScope::RecallOrNote(). Does nothing unless the run goes on, and has a journal.
+  // See CallScope::RecallOrNote(). Does nothing unless the run has a journal.
   std::optional<uint64_t> RecallOrNote(const ActorId& actor, Id128 run, Id128 step,
                                        uint64_t choice);
   // Returns an outcome that was just noted, after those that were heard before it.
   kj::Promise<Payload> InOrder(Id128 run, CallOutcome&& outcome);
   bool hands_out() const { return !heard_.empty(); }  // Such outcomes wait.
   class Pause;
-  enum class Attempt : uint8_t { kLast, kFailed, kHindered };
+  enum class Attempt : uint8_t { kLast, kAbandoned, kFailed, kHindered };
   // Forgets the steps that a further attempt must make anew (C13), or all if there is none. Their
   // open calls are still answered.
   void End(const ActorId& actor, Id128 run, Attempt attempt);
@@ -117,7 +117,6 @@ class Journals {
   void ForgetIfUndone(const ActorId& actor, Id128 run);  // If it has changed no other actor.
   // The step has no effect any more. `why` is the error of its scope, if it has one.
   void NoteUndone(const ActorId& actor, Id128 run, Id128 step, const kj::Exception* why = nullptr);
-  void NoteMovedOn(const ActorId& actor, Id128 run, Id128 step);  // See ScopeState.
   // Returns true if a run of the actor may have queries from an earlier execution.
   bool MayReplay(const ActorId& actor) const { return replayers_.contains(actor); }
   // Returns true if a repeated run has yet to come to an open call to `callee`, or waits again.

@@ -16,7 +16,7 @@ constexpr uint32_t kOwnFailuresInOrderMax = 10;
 }  // namespace
 
 bool Journals::Step::HasPassingError() const {
-  if (note.scope != ScopeState::kOpen) return false;
+  if (note.scope != ScopeState::kNone) return false;
   if (note.timed_out != 0 || note.turned_away) return true;
   return note.outcome == Ending::kError && MayBeMadeAnew() &&
          IsPassing(std::get<kj::Exception>(DecodeOutcome(note.outcome, params)));
@@ -52,7 +52,7 @@ void Journals::ReportLeftOut(const Runs::value_type& run) {
   const ActorId& actor = run.first.second;
   for (const auto& [name, step] : run.second.steps) {
     if (!step.left_out || step.MayBeMadeAnew() || step.note.outcome == Ending::kRefusal ||
-        step.note.scope != ScopeState::kOpen || name.second == actor)
+        step.note.scope != ScopeState::kNone || name.second == actor)
       continue;
     return host_.log().Warning(
         "a method that ran again has left out a call, whose effect stays",
@@ -66,7 +66,7 @@ void Journals::End(const ActorId& actor, Id128 id, Attempt attempt) {
   const auto found = runs_.find(NameView{id, actor});
   if (found == runs_.end()) return;
   if (attempt == Attempt::kLast) ReportLeftOut(*found);
-  if (attempt == Attempt::kLast || log_.mutations().attempt_forgotten) return Forget(found);
+  if (attempt <= Attempt::kAbandoned || log_.mutations().attempt_forgotten) return Forget(found);
   Run& run = found->second;
   run.rests_since = host_.clock().Now();
   Keep keep = attempt == Attempt::kHindered ? Keep::kFailures : Keep::kOrder;
@@ -104,7 +104,7 @@ void Journals::Prune(Runs::iterator named, Keep keep) {
     Step& step = at->second;
     StepNote& note = step.note;
     const bool is_cause = (note.timed_out != 0 ? note.timed_out : note.heard) < end_of_effects;
-    const bool is_dealt_with = note.scope == ScopeState::kMovedOn ||
+    const bool is_dealt_with = note.scope == ScopeState::kReplays ||
                                (keep == Keep::kFailures && is_cause && step.HasFailedForGood());
     if (note.query && IsFinal(note) && is_cause && !step.HasPassingError()) {
       has_queries = true;
@@ -141,14 +141,7 @@ void Journals::NoteUndone(const ActorId& actor, Id128 id, Id128 name, const kj::
   // The scope's id is a choice. Prune() must keep it only with all that the scope has heard.
   if (!was_undone && ActorId(step->callee) == actor) step->note.heard = run->heard;
   step->note.turned_away = IsPassing(*why);
-  step->note.scope = step->note.turned_away ? ScopeState::kOpen : ScopeState::kFailed;
-  Enlist(*step);
-}
-
-void Journals::NoteMovedOn(const ActorId& actor, Id128 run, Id128 name) {
-  Step* const step = FindByOwnId(actor, run, name).second;
-  if (step == nullptr) return;
-  step->note.scope = ScopeState::kMovedOn;
+  step->note.scope = step->note.turned_away ? ScopeState::kNone : ScopeState::kFailed;
   Enlist(*step);
 }
 

@@ -113,7 +113,7 @@ std::optional<uint64_t> Journals::RecallOrNote(const ActorId& actor, Id128 id, I
                                                uint64_t choice) {
   const auto [run, step] = Find(actor, id, name, actor);
   if (step != nullptr) return step->checksum.value();
-  if (run != nullptr && run->rests_since == absl::InfiniteFuture()) Choose(actor, id, name, choice);
+  if (run != nullptr) Choose(actor, id, name, choice);
   return std::nullopt;
 }
 

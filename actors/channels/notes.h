@@ -53,8 +53,8 @@ struct AskNote {
 
 // What has become of the CallScope of a step, such as a transaction (C13).
 enum class ScopeState : uint8_t {
-  kOpen,     // Or the step has none.
-  kMovedOn,  // It has dealt with the step's outcome, even if that is an error.
+  kNone,     // Or it has given up after a temporary error.
+  kReplays,  // It deals with the step's outcome, even if that is an error.
   kFailed,   // For good, and without effect.
 };
 
@@ -74,7 +74,7 @@ struct StepNote {
   uint64_t lineage = 0;
   uint32_t timed_out = 0;  // Like `heard`, if the run has stopped waiting before the outcome came.
   uint8_t lost = false;    // It has stopped because the called shard was lost.
-  ScopeState scope = ScopeState::kOpen;
+  ScopeState scope = ScopeState::kNone;
   uint8_t turned_away = false;  // Its results mean as much as a temporary error.
   uint8_t stale = false;  // A query of an earlier attempt, of which only `heard` still holds (C13).
 };

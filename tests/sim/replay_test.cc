@@ -289,8 +289,8 @@ TEST_P(ReplayTest, AMethodThatMayHoldLocksDoesNotPauseLongForARead) {
   EXPECT_EQ(successes_, 1);
 }
 
-TEST_P(ReplayTest, AScopeThatHasMadeAChoiceHearsItsEarlierErrorsAgain) {
-  for (const bool chooses : {true, false}) {
+TEST_P(ReplayTest, AScopeHearsTheErrorOfACallWithAChecksumAgain) {
+  for (const bool has_checksum : {true, false}) {
     for (const int deadline_ms : {100, 5000}) {  // It times out, or is refused.
       StartAnew();
       log_.refusals[1] = 1;
@@ -299,14 +299,15 @@ TEST_P(ReplayTest, AScopeThatHasMadeAChoiceHearsItsEarlierErrorsAgain) {
       Tell([&](ActorContext& context) -> Task<void> {
         auto scope = context.BeginScope("Transact()");
         const auto deadline = absl::Milliseconds(taken.empty() ? deadline_ms : 5000);
-        auto call = Refer<Neighbor>(kj::addRef(*scope), "slow", {deadline, Id128{1, 1}}).Take(1);
+        CallOptions options{deadline, Id128{1, 1}};
+        if (has_checksum) options.checksum = 1;
+        auto call = Refer<Neighbor>(kj::addRef(*scope), "slow", options).Take(1);
         const auto outcome = co_await Settled(call);
         taken.push_back(outcome.ok());
-        if (chooses) scope->RecallOrNote({1, 2}, false);
         if (taken.size() == 1) co_await Fail(Overloaded("not yet"));
       });
       ASSERT_TRUE(Succeeds());
-      EXPECT_THAT(taken, ::testing::ElementsAre(false, !chooses)) << deadline_ms;
+      EXPECT_THAT(taken, ::testing::ElementsAre(false, !has_checksum)) << deadline_ms;
     }
   }
 }

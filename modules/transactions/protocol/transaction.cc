@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/calls/argument_hash.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/backoff.h"
@@ -20,6 +19,7 @@ namespace {
 // The pause between two runs of a transaction. Half of the pause is random, so that two
 // transactions in conflict do not start again at the same moment.
 constexpr Backoff kRunAgain{absl::Milliseconds(2), absl::Milliseconds(200)};
+constexpr char kNotKnown[] = "it is not known whether the transaction was committed: ";
 
 class TransactionRun {
  public:
@@ -96,7 +96,7 @@ kj::Exception TransactionRun::WhyGivenUp(uint64_t runs, kj::Maybe<kj::Exception>
                                  runs == 1 ? " run: " : " runs: ", why_, then));
 }
 
-// Two choices end each run: the votes with which it asks to commit, if any, and whether it is the
+// Two choices end each run: whether it asks for a commit, and whether it is the
 // last. Those of an earlier execution of the method hold, even if the body goes another way now.
 Task<void> TransactionRun::Run() {
   began_ = host().clock().Now();
@@ -117,22 +117,21 @@ Task<void> TransactionRun::Run() {
     } else {
       KJ_IF_MAYBE (e, origin_->unknown()) failure = kj::cp(*e);
     }
-    const bool may_commit = !origin_->lost() && failure == nullptr;
-    if (may_commit && !origin_->has_participants()) {
+    const bool succeeded = !origin_->lost() && failure == nullptr;
+    if (succeeded && !origin_->has_participants()) {
       stage_ = Stage::kOver;
       co_return;
     }
-    const Payload votes = may_commit ? origin_->Votes() : Payload();
-    const uint64_t mine = may_commit ? ArgumentHash(0, 0, votes) | 1 : 0;
-    const uint64_t chosen = scope_->RecallOrNote(IdOf(run, kCommitMethod), mine).value_or(mine);
-    if (may_commit && chosen == mine) {
+    const bool may_commit = succeeded && origin_->EndsAsBefore();
+    const bool commits =
+        scope_->RecallOrNote(IdOf(run, kCommitMethod), may_commit).value_or(may_commit);
+    if (commits && may_commit) {
       stage_ = Stage::kDeciding;
-      auto commit = origin_->Commit(votes);
+      auto commit = origin_->Commit();
       auto reply = co_await Settled(commit);
       if (!reply.ok()) {
         stage_ = Stage::kOver;
-        co_await Fail(WithPrefix("it is not known whether the transaction was committed: ",
-                                 reply.exception()));
+        co_await Fail(WithPrefix(kNotKnown, reply.exception()));
       }
       if (reply.value().committed) {
         stage_ = Stage::kOver;
@@ -148,9 +147,8 @@ Task<void> TransactionRun::Run() {
     auto released = origin_->Release();
     co_await released;
     stage_ = Stage::kOver;
-    if (chosen != 0 && chosen != mine) {  // It may be committed, so it must never be made anew.
-      KJ_IF_MAYBE (e, failure) co_await Fail(kj::mv(*e));
-      co_await Fail(RetryMismatch("a transaction"));
+    if (commits && !may_commit) {  // So it must never be made anew.
+      co_await Fail(WithPrefix(kNotKnown, RetryMismatch("its body")));
     }
     const auto pause = Pause(run);
     const bool is_last = failure != nullptr || host().clock().Now() + pause >= deadline_;

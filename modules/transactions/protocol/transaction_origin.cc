@@ -74,14 +74,15 @@ kj::Promise<Payload> TransactionOrigin::Call(const ActorId& target, uint64_t int
   if (scope_->self().type == 0 &&
       options.metadata.Find(kAuthorization) != metadata_.Find(kAuthorization))
     return Failed("all calls of a transaction must carry the same token");
-  ++calls_;
-  members_.try_emplace(target);
-  const bool first = !first_.has_value();
-  if (first) first_ = target;
   // Derive the call's id deterministically. If another node replays this attempt of the transaction
   // after a failover, the call gets the same id. In any other attempt, it gets a different one.
   const uint64_t ordinal = ordinals_[{target, interface_id, method_id}]++;
   const Id128 id = DerivedId(id_, target, interface_id, method_id, ordinal);
+  if (!GoesOnAsBefore(id.lo + ArgumentHash(interface_id, method_id, params))) return kj::NEVER_DONE;
+  ++calls_;
+  members_.try_emplace(target);
+  const bool first = !first_.has_value();
+  if (first) first_ = target;
   TransactedCall call{{id_, age_, limit_, *first_, {}}, interface_id, method_id, std::move(params)};
   const absl::Time now = scope_->host()->clock().Now();
   const absl::Time deadline =
@@ -111,6 +112,13 @@ kj::Promise<Payload> TransactionOrigin::Call(const ActorId& target, uint64_t int
   return answer.addBranch().attach(kj::mv(self));
 }
 
+bool TransactionOrigin::GoesOnAsBefore(uint64_t next) {
+  const Id128 place{id_.hi + 1, id_.lo + calls_};
+  if (scope_->RecallOrNote(place, next).value_or(next) == next) return true;
+  Lose("its body has gone another way than before its method ran again");
+  return false;
+}
+
 CallOptions TransactionOrigin::Until(absl::Time deadline, Id128 id) {
   const auto left = deadline - scope_->host()->clock().Now();
   return {std::max<absl::Duration>(left, absl::ZeroDuration()), id, metadata_};
@@ -124,9 +132,7 @@ kj::Promise<Payload> TransactionOrigin::Send(const ActorId& target, TransactedCa
   call.stamp.grant = members_[target].grant;
   auto options = Until(deadline, id);
   options.metadata = std::move(metadata);
-  // The journal must not replay a vote that was given under another lock of the first participant.
-  options.checksum =
-      ArgumentHash(call.interface_id, call.method_id, call.params) + members_[*first_].grant.turn;
+  options.checksum = ArgumentHash(call.interface_id, call.method_id, call.params);
   return scope_->Call(target, kActivationInterface, kTransactedMethod, Encode(call), options);
 }
 
@@ -157,18 +163,14 @@ void TransactionOrigin::Lose(std::string why) {
   lose_->fulfill();
 }
 
-Payload TransactionOrigin::Votes() const {
+kj::Promise<CommitReply> TransactionOrigin::Commit() {
   CommitRequest request{id_, members_.at(*first_).grant, {}};
   for (const auto& [actor, member] : members_) {
     if (actor != *first_) request.others.push_back({actor, member.grant});
   }
-  return Encode(request);
-}
-
-kj::Promise<CommitReply> TransactionOrigin::Commit(Payload votes) {
   const Id128 id = DerivedId(id_, *first_, kActivationInterface, kCommitMethod, 0);
   return scope_
-      ->Call(*first_, kActivationInterface, kCommitMethod, std::move(votes), Until(deadline_, id))
+      ->Call(*first_, kActivationInterface, kCommitMethod, Encode(request), Until(deadline_, id))
       .then([](Payload&& reply) { return DecodeCommitReply(reply); });
 }
 
@@ -192,9 +194,10 @@ kj::Promise<void> TransactionOrigin::ReleaseAt(const ActorId& actor) {
   if (scope_->host() == nullptr) return kj::READY_NOW;
   const absl::Time deadline = scope_->host()->clock().Now() + kReleaseLimit;
   const Id128 id = DerivedId(id_, actor, kActivationInterface, kReleaseMethod, 0);
+  auto options = Until(deadline, id);
+  options.checksum = 0;  // Nothing in it matters, and its errors are not worth another attempt.
   return scope_
-      ->Call(actor, kActivationInterface, kReleaseMethod, Encode(LockName{id_, {}}),
-             Until(deadline, id))
+      ->Call(actor, kActivationInterface, kReleaseMethod, Encode(LockName{id_, {}}), options)
       .ignoreResult()
       .catch_([](kj::Exception&&) {});
 }

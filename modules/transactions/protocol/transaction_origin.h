@@ -40,9 +40,12 @@ class TransactionOrigin final : public CallOrigin, private kj::TaskSet::ErrorHan
   // wait.
   kj::Promise<void> Answered() { return tasks_.onEmpty(); }
   bool has_participants() const { return first_.has_value(); }
-  // Returns the encoded CommitRequest. Must be called when all calls are answered.
-  Payload Votes() const;
-  kj::Promise<CommitReply> Commit(Payload votes);  // Rejects if the outcome is not known.
+  // Returns false, and loses the run, if an earlier execution of the method has made more calls.
+  // The participants would commit those, too.
+  bool EndsAsBefore() { return GoesOnAsBefore(0); }
+  // Commits the run. Must be called when all calls are answered. Rejects if the outcome is not
+  // known.
+  kj::Promise<CommitReply> Commit();
   // Asks all participants to undo what this run has changed. Resolves when they have answered, or
   // after one second.
   kj::Promise<void> Release();
@@ -59,6 +62,7 @@ class TransactionOrigin final : public CallOrigin, private kj::TaskSet::ErrorHan
   kj::Promise<Payload> Send(const ActorId& target, TransactedCall call, Id128 id,
                             absl::Time deadline, CallMetadata metadata);
   kj::Promise<Payload> OnAnswer(const ActorId& target, TransactedAnswer answer);
+  bool GoesOnAsBefore(uint64_t next);  // `next` is a hash of the next call.
   void Lose(std::string why);
   kj::Promise<void> ReleaseAt(const ActorId& actor);
   kj::Promise<void> ReleaseOthers();

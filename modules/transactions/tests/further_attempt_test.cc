@@ -55,19 +55,24 @@ class FurtherAttemptTest : public PurseFixture {
     }
   }
 
-  // Takes 1 from a purse "pN", and gives it to a purse "qN". Makes other calls for most seeds.
+  // Moves 0, 1 or 11 from a purse "pN" to a purse "qN". Makes other calls for most seeds.
   static Task<void> PayAtRandom(Transaction& tx, Random random) {
     const auto from = tx.Get<Purse>(Name(random.Below(2)));
     const auto to = tx.Get<Purse>(random.Below(2) == 0 ? "q0" : "q1");
-    const uint64_t way = random.Below(8);
-    if (way == 0) co_await from.Look();
+    const uint64_t way = random.Below(10);
+    if (way == 0 || way == 6) co_await from.Look();
+    if (way == 6) co_return;
     if (way == 1) co_await to.Look();
     co_await from.Deposit(-1);
     if (way == 2) co_await Fail(Overloaded("not now"));
     co_await to.Deposit(1);
     if (way == 3) co_await Fail("never");
     if (way == 4) co_await to.Look();
-    if (way == 5) co_await tx.Get<Purse>("slow").Linger();
+    if (way == 7 || way == 8) {
+      co_await to.Deposit(10);
+      co_await from.Deposit(-10);
+    }
+    if (way == 5 || way == 8) co_await tx.Get<Purse>("slow").Linger();
   }
 
   PuppetStrings strings_;
@@ -147,6 +152,28 @@ TEST_P(FurtherAttemptTest, AVoteCountsOnlyWithTheLockOfItsFirstParticipant) {
   }
 }
 
+TEST_P(FurtherAttemptTest, ACommitHasNoCallsOfAnEarlierAttempt) {
+  for (const bool prefix : {false, true}) {
+    int attempt = 0;
+    StartAndTell([&attempt, prefix](ActorContext& context) -> Task<void> {
+      ++attempt;
+      auto paid = Transact(context, [&](Transaction& tx) -> Task<void> {
+        if (attempt > 1 || prefix) co_await tx.Get<Purse>("p0").Look();
+        if (attempt > 1) co_return;
+        co_await tx.Get<Purse>("p0").Deposit(-5);
+        co_await tx.Get<Purse>("p1").Deposit(5);
+        co_await tx.Get<Purse>("p2").Linger();
+      });
+      co_await context.Sleep(absl::Milliseconds(500));
+      if (attempt == 1) co_await Fail(Overloaded("drops the transaction"));
+      co_await paid;
+    });
+    ASSERT_TRUE(Succeeds());
+    for (const char* key : {"p0", "p1"}) EXPECT_EQ(Balance(key), 0) << key << prefix;
+    EXPECT_FALSE(cluster_->world().log().Contains("has left out a call"));
+  }
+}
+
 TEST_P(FurtherAttemptTest, ATransactionThatIsKeptAsFailedDoesNotCommit) {
   int attempt = 0;
   StartAndTell([&attempt](ActorContext& context) -> Task<void> {
@@ -176,7 +203,9 @@ TEST_P(FurtherAttemptTest, ACommittedTransactionIsNeverMadeAnew) {
         if (throws) co_await Fail(Overloaded("the price is too high"));
         co_await shop.Look();  // Finds that the lock has ended.
       });
-      co_await Settled(paid);
+      auto outcome = co_await Settled(paid);
+      EXPECT_THAT(outcome.ok() ? "" : Words(outcome.exception()),
+                  ::testing::HasSubstr(attempt == 2 ? "is not known whether" : ""));
       if (attempt < 3) co_await PassGate(context);
     });
     ASSERT_TRUE(Succeeds());
@@ -202,10 +231,10 @@ TEST_P(FurtherAttemptTest, ATransactionThatGoesAnotherWayEachTimeCommitsWholeAnd
       co_await Fail(Overloaded("not yet"));
     });
     cluster_->Run(absl::Milliseconds(random.Below(1500)));
-    if (random.Below(2) == 0) KillClerk();
+    if (random.Below(2) == 0) random.Below(2) == 0 ? KillClerk() : cluster_->Kill(PrimaryOf("p0"));
     ASSERT_TRUE(Succeeds()) << program;
     const int64_t given = Balance("q0") + Balance("q1");
-    EXPECT_LE(given, 1) << program;
+    EXPECT_THAT(given, ::testing::AnyOf(0, 1, 11)) << program;
     EXPECT_EQ(Balance("p0") + Balance("p1"), -given) << program;
   }
 }
