@@ -27,6 +27,10 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
 
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                             Payload params, const CallOptions& options) override {
+    return Call(target, interface_id, method_id, std::move(params), options, ScopeState::kNone);
+  }
+  kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
+                            Payload params, const CallOptions& options, ScopeState scope) {
     if (calls_ == nullptr) return Deactivated();
     auto& self = calls_->self_;
     auto& kept = calls_->kept_;
@@ -56,6 +60,7 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
     const Id128 step = traceless ? Id128{self.shard.next_turn++, 0}
                                  : calls_->TakeStep(target, interface_id, method_id, options);
     Ask ask = calls_->AskOf(std::move(header), std::move(params), deadline, step, options);
+    ask.scope = scope;
     ask.may_be_query = keeps_queries && interface_id != kActivationInterface;
     auto send = [&] { return calls_->Send(std::move(ask), options); };
     if (!query) return send();
@@ -163,7 +168,8 @@ class CallOrigins::TurnScope final : public CallScope {
     }
     if (options.id) steps_.push_back(*options.id);
     const UserCode::Scope scope(code_);  // Or the step might go into the journal of a callback.
-    return turns_->Call(target, interface_id, method_id, std::move(params), options);
+    return turns_->Call(target, interface_id, method_id, std::move(params), options,
+                        options.checksum ? ScopeState::kReplays : ScopeState::kNone);
   }
   void NoteUndone(const kj::Exception& why) override {
     if (turns_->calls() == nullptr) return;
@@ -279,7 +285,6 @@ kj::Promise<Payload> CallOrigins::Send(Ask&& ask, const CallOptions& options) {
       return of_turns_->Read(std::move(ask));
   }
   if (ask.run) {
-    if (options.checksum) ask.scope = ScopeState::kReplays;
     ask.checksum = options.checksum
                        ? *options.checksum
                        : ArgumentHash(header.interface_id, header.method_id, ask.params);

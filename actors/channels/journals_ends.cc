@@ -71,11 +71,12 @@ void Journals::End(const ActorId& actor, Id128 id, Attempt attempt) {
   run.rests_since = host_.clock().Now();
   Keep keep = attempt == Attempt::kHindered ? Keep::kFailures : Keep::kOrder;
   for (auto& [name, step] : run.steps) {
-    step.left_out = true;
     if (step.IsDue(run.rests_since + kRefusedCallWaits)) NoteChange(step);
     if (step.note.scope == ScopeState::kFailed) keep = std::max(keep, Keep::kReads);
     if (step.HasPassingError()) keep = Keep::kFailures;
   }
+  // After its own error, a method may read that a call is made already, and rightly omit it.
+  for (auto& [name, step] : run.steps) step.left_out = keep == Keep::kFailures;
   if (keep == Keep::kOrder && (run.has_slept || ++run.own_failures > kOwnFailuresInOrderMax))
     keep = Keep::kEffects;
   Prune(found, log_.mutations().attempt_reads_anew ? Keep::kEffects : keep);

@@ -85,6 +85,7 @@ TEST_P(ReplayTest, AMethodThatFailsByItselfReadsAnew) {
   });
   ASSERT_TRUE(Succeeds());
   EXPECT_EQ(ValueOf("ticket"), 1u);
+  EXPECT_FALSE(cluster_->world().log().Contains("has left out a call"));
 }
 
 TEST_P(ReplayTest, ACallThatHasFailedForGoodDoesNotRunBesideItsReplacement) {

@@ -18,7 +18,7 @@ namespace {
 
 // The pause between two runs of a transaction. Half of the pause is random, so that two
 // transactions in conflict do not start again at the same moment.
-constexpr Backoff kRunAgain{absl::Milliseconds(2), absl::Milliseconds(200)};
+constexpr Backoff kPause{absl::Milliseconds(2), absl::Milliseconds(200)};
 constexpr char kNotKnown[] = "it is not known whether the transaction was committed: ";
 
 class TransactionRun {
@@ -41,6 +41,7 @@ class TransactionRun {
 
  private:
   enum class Stage : uint8_t { kRunning, kDeciding, kOver };
+  enum Next : uint64_t { kRunAgain, kGiveUp, kFail };  // Only kFail is for good.
 
   Id128 IdOf(uint64_t run, uint16_t method = kTransactedMethod) const {
     return DerivedId(scope_->id(), scope_->self(), kActivationInterface, method, run);
@@ -79,7 +80,7 @@ void TransactionRun::Begin(uint64_t run) {
 }
 
 absl::Duration TransactionRun::Pause(uint64_t run) {
-  const auto longest = kRunAgain.Doubled(run);
+  const auto longest = kPause.Doubled(run);
   return longest / 2 + longest / 2 * host().random().Unit();
 }
 
@@ -151,14 +152,17 @@ Task<void> TransactionRun::Run() {
       co_await Fail(WithPrefix(kNotKnown, RetryMismatch("its body")));
     }
     const auto pause = Pause(run);
-    const bool is_last = failure != nullptr || host().clock().Now() + pause >= deadline_;
-    const auto was_last = scope_->RecallOrNote(IdOf(run), is_last);
-    if (was_last.value_or(is_last)) {
+    const bool is_final = failure != nullptr && !IsPassing(failure);
+    const bool is_late = host().clock().Now() + pause >= deadline_;
+    const Next wanted = is_final ? kFail : failure != nullptr || is_late ? kGiveUp : kRunAgain;
+    const auto earlier = scope_->RecallOrNote(IdOf(run), wanted);
+    if (earlier == kFail && !is_final) failure = RetryMismatch("a transaction that had failed");
+    if (earlier.value_or(wanted) != kRunAgain) {
       kj::Exception why = WhyGivenUp(run + 1, kj::mv(failure));
       scope_->NoteUndone(why);
       co_await Fail(kj::mv(why));
     }
-    if (was_last.has_value()) continue;  // The pause is over.
+    if (earlier) continue;  // The pause is over.
     auto later = host().timer().afterDelay(ToKj(pause));
     co_await later;
   }

@@ -179,16 +179,11 @@ TEST_P(FurtherAttemptTest, ATransactionThatIsKeptAsFailedDoesNotCommit) {
   StartAndTell([&attempt](ActorContext& context) -> Task<void> {
     auto paid = Transact(context, Moving(++attempt == 1 ? "empty" : "cash", "shop", 1));
     const auto outcome = co_await Settled(paid);
-    EXPECT_EQ(outcome.ok(), attempt == 3);
-    if (!outcome.ok()) co_await context.Get<Purse>("warnings").Deposit(1);
-    if (attempt == 1) {
-      co_await context.Get<Purse>("cash").Deposit(2);
-      co_await PassGate(context);
-    }
-    if (attempt == 2) co_await Fail(Overloaded("fails by itself"));
+    if (!outcome.ok()) co_await context.Get<Purse>("cash").Deposit(2);
+    if (attempt < 4) co_await PassGate(context);
   });
   ASSERT_TRUE(Succeeds());
-  EXPECT_EQ(Balance("shop"), 1);
+  EXPECT_EQ(Balance("shop"), 0);
 }
 
 TEST_P(FurtherAttemptTest, ACommittedTransactionIsNeverMadeAnew) {
