@@ -97,8 +97,8 @@ kj::Exception TransactionRun::WhyGivenUp(uint64_t runs, kj::Maybe<kj::Exception>
                                  runs == 1 ? " run: " : " runs: ", why_, then));
 }
 
-// Two choices end each run: whether it asks for a commit, and whether it is the
-// last. Those of an earlier execution of the method hold, even if the body goes another way now.
+// Two choices end each run: whether it asks for a commit, and what comes next. Those of an earlier
+// execution of the method hold, even if the body goes another way now.
 Task<void> TransactionRun::Run() {
   began_ = host().clock().Now();
   deadline_ = std::min(scope_->latest(), began_ + std::min(options_.deadline, kDeadlineMax));
