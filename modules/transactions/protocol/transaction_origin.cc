@@ -78,7 +78,8 @@ kj::Promise<Payload> TransactionOrigin::Call(const ActorId& target, uint64_t int
   // after a failover, the call gets the same id. In any other attempt, it gets a different one.
   const uint64_t ordinal = ordinals_[{target, interface_id, method_id}]++;
   const Id128 id = DerivedId(id_, target, interface_id, method_id, ordinal);
-  if (!GoesOnAsBefore(id.lo + ArgumentHash(interface_id, method_id, params))) return kj::NEVER_DONE;
+  const uint64_t checksum = ArgumentHash(interface_id, method_id, params);
+  if (!GoesOnAsBefore(id.lo + checksum)) return kj::NEVER_DONE;
   ++calls_;
   members_.try_emplace(target);
   const bool first = !first_.has_value();
@@ -89,10 +90,10 @@ kj::Promise<Payload> TransactionOrigin::Call(const ActorId& target, uint64_t int
       options.deadline ? std::min(deadline_, now + *options.deadline) : deadline_;
   auto self = kj::addRef(*this);
   auto sent =
-      first ? Send(target, std::move(call), id, deadline, options.metadata)
-            : first_answered_.addBranch().then([this, target, call = std::move(call), id, deadline,
-                                                metadata = options.metadata]() mutable {
-                return Send(target, std::move(call), id, deadline, std::move(metadata));
+      first ? Send(target, std::move(call), id, checksum, deadline, options.metadata)
+            : first_answered_.addBranch().then([this, target, call = std::move(call), id, checksum,
+                                                deadline, metadata = options.metadata]() mutable {
+                return Send(target, std::move(call), id, checksum, deadline, std::move(metadata));
               });
   auto known = sent.then([](Payload&& payload) { return DecodeTransactedAnswer(payload); });
   auto answer =
@@ -125,14 +126,15 @@ CallOptions TransactionOrigin::Until(absl::Time deadline, Id128 id) {
 }
 
 kj::Promise<Payload> TransactionOrigin::Send(const ActorId& target, TransactedCall call, Id128 id,
-                                             absl::Time deadline, CallMetadata metadata) {
+                                             uint64_t checksum, absl::Time deadline,
+                                             CallMetadata metadata) {
   if (lost()) return kj::NEVER_DONE;
   if (scope_->host() == nullptr)
     return Disconnected("the caller that began the transaction has ended");
   call.stamp.grant = members_[target].grant;
   auto options = Until(deadline, id);
   options.metadata = std::move(metadata);
-  options.checksum = ArgumentHash(call.interface_id, call.method_id, call.params);
+  options.checksum = checksum;
   return scope_->Call(target, kActivationInterface, kTransactedMethod, Encode(call), options);
 }
 

@@ -59,7 +59,7 @@ class TransactionOrigin final : public CallOrigin, private kj::TaskSet::ErrorHan
 
   void taskFailed(kj::Exception&&) override {}
   kj::Maybe<kj::Exception> WhyNot(const ActorId& target);
-  kj::Promise<Payload> Send(const ActorId& target, TransactedCall call, Id128 id,
+  kj::Promise<Payload> Send(const ActorId& target, TransactedCall call, Id128 id, uint64_t checksum,
                             absl::Time deadline, CallMetadata metadata);
   kj::Promise<Payload> OnAnswer(const ActorId& target, TransactedAnswer answer);
   bool GoesOnAsBefore(uint64_t next);  // `next` is a hash of the next call.
