@@ -5,6 +5,7 @@
 
 #include "troupe/membership/map/apply_change.h"
 #include "troupe/membership/map/placement.h"
+#include "troupe/membership/service/stranded.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/backoff.h"
 
@@ -18,10 +19,11 @@ constexpr Backoff kHold{absl::Seconds(2), absl::Seconds(60)};
 
 }  // namespace
 
-Comeback::Comeback(Self& self, ControlLinks& links, MapStore& maps, RegisterShell& shell,
-                   Announcer& announcer)
+Comeback::Comeback(Self& self, ControlLinks& links, GossipShell& gossip, MapStore& maps,
+                   RegisterShell& shell, Announcer& announcer)
     : self_(self),
       links_(links),
+      gossip_(gossip),
       maps_(maps),
       shell_(shell),
       announcer_(announcer),
@@ -60,11 +62,20 @@ void Comeback::OnNewMap() {
 // Returns true if some shard has too few copies in sync to answer calls. The cluster then urgently
 // needs this excluded node. So the node asks to rejoin without the usual delay, and needs
 // links to only half of the UP nodes, and none to a single one, which may be the faulty node.
+// Copies on stranded nodes do not count: one of the last two nodes is not excluded for that (P5).
 bool Comeback::IsMissed() const {
   const ClusterState& map = *maps_.map();
+  CopySet stranded;
+  for (const NodeEntry& node : map.nodes) {
+    const auto member = gossip_.swim().Find(node.name);
+    if (member && Stranded::Says(*member)) stranded.push_back(node.boot);
+  }
+  std::ranges::sort(stranded);
+  const auto counts = [&stranded](CopyId copy) { return !Contains(stranded, copy); };
   for (ShardId shard = 0; shard < map.shards.size(); ++shard) {
     const ShardEntry& entry = map.shards[shard];
-    if (entry.primary == 0 || entry.isr.size() < map.min_isr(shard)) return true;
+    const auto copies = static_cast<size_t>(std::ranges::count_if(entry.isr, counts));
+    if (entry.primary == 0 || copies < map.min_isr(shard)) return true;
   }
   return false;
 }

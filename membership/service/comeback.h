@@ -18,6 +18,7 @@
 #include "troupe/membership/service/alarm.h"
 #include "troupe/membership/service/announcer.h"
 #include "troupe/membership/service/control_links.h"
+#include "troupe/membership/service/gossip_shell.h"
 #include "troupe/membership/service/register_shell.h"
 #include "troupe/membership/service/self.h"
 
@@ -27,8 +28,8 @@ class Comeback final : private kj::TaskSet::ErrorHandler {
  public:
   // If this node may not come back, because its actor types no longer fit those of the other nodes,
   // this class tells `announcer`.
-  Comeback(Self& self, ControlLinks& links, MapStore& maps, RegisterShell& shell,
-           Announcer& announcer);
+  Comeback(Self& self, ControlLinks& links, GossipShell& gossip, MapStore& maps,
+           RegisterShell& shell, Announcer& announcer);
   KJ_DISALLOW_COPY(Comeback);
 
   void OnNewMap();
@@ -52,6 +53,7 @@ class Comeback final : private kj::TaskSet::ErrorHandler {
 
   Self& self_;
   ControlLinks& links_;
+  GossipShell& gossip_;
   MapStore& maps_;
   RegisterShell& shell_;
   Announcer& announcer_;

@@ -13,7 +13,7 @@ Joiner::Joiner(Self& self, ControlLinks& links, GossipShell& gossip, MapStore& m
       owner_(owner),
       registrar_(self, maps, shell, announcer),
       founding_(self, links, maps, shell, static_cast<Founding::Owner&>(*this)),
-      comeback_(self, links, maps, shell, announcer),
+      comeback_(self, links, gossip, maps, shell, announcer),
       seeds_(self,
              [this](std::vector<std::string> addresses) {
                gossip_.Tell([&](Swim& swim, absl::Time now, SwimActions&) {

@@ -161,6 +161,29 @@ TEST_P(MembershipSim, AnExcludedNodeIsHeldTheLongerTheOftenerItWasExcluded) {
   }
 }
 
+// The map still shows two copies in sync, but one of them is of no use.
+TEST_P(MembershipSim, AnExcludedNodeIsNotHeldWhileOneOfTheLastTwoIsStranded) {
+  MembershipWorld world(seed());
+  FoundThree(world);
+  const auto c_is = [&](NodeState state, absl::Duration limit) {
+    return world.Until([&] { return world.StateIn("c", "c") == state; }, limit);
+  };
+  for (int i = 0; i < 3; ++i) {  // The third exclusion holds it for 4 s.
+    ASSERT_TRUE(c_is(NodeState::kUp, absl::Seconds(3)));
+    world.world().RunFor(absl::Milliseconds(100));
+    const NodeEntry c = *world["a"].map()->FindNode("c");
+    auto excluded = world["a"]->Submit(Exclude{"c", c.boot, c.generation}).eagerlyEvaluate(nullptr);
+    ASSERT_TRUE(c_is(NodeState::kExcluded, absl::Seconds(2)));
+  }
+  world.world().RunFor(absl::Seconds(1));
+  for (const char* other : {"b", "c"}) {
+    world.world().Refuse("a", other);
+    world.world().ResetConnections("a", other);
+  }
+  auto unanswered = world["a"]->Confirm().eagerlyEvaluate(nullptr);
+  EXPECT_TRUE(c_is(NodeState::kUp, absl::Seconds(2))) << world.Log();
+}
+
 TEST_P(MembershipSim, ExcludedNodesComeBackIfTheyCannotDialTheOnlyOtherNode) {
   MembershipWorld world(seed());
   FoundThree(world);
