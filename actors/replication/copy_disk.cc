@@ -147,6 +147,10 @@ void CopyDisk::OnRead(absl::Time now, uint64_t number, const ReadImages& read, A
   std::exchange(pending->then, nullptr)(now, read, out);
 }
 
+bool CopyDisk::IsReading() const {
+  return std::ranges::any_of(reads_, [](const auto& read) { return !read.second.expired(); });
+}
+
 std::vector<Report::Entry> CopyDisk::ListAll(const PendingRead& listing,
                                              const ActorStore& store) const {
   std::vector<Report::Entry> out = store.ListAll();

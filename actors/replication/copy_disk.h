@@ -74,6 +74,7 @@ class CopyDisk {
                                       PendingRead::Then then);
   void OnRead(absl::Time now, uint64_t number, const ReadImages& read, ActorStore& store,
               ReplicaEffects& out);
+  bool IsReading() const;  // Whether anybody waits for a read.
   // Returns the present versions of the store's entries, and of those in a finished read of
   // versions. After ReadChanges(), the result also names what was erased, with the version (0, 0).
   std::vector<Report::Entry> ListAll(const PendingRead& listing, const ActorStore& store) const;

@@ -122,13 +122,10 @@ bool InSyncCopies::IsSlowItself() const {
   const auto prompt = [this](CopyId copy) {
     return copy != copy_.self && copy_.view.IsUp(copy) && HasRoom(copy) && !copy_.IsSlow(copy);
   };
-  // A learner that waits for the reads of this disk gets its snapshot from the next primary.
-  const auto waits = [&](CopyId copy) {
-    return prompt(copy) && copy_.store.partial() && !Follows(copy);
-  };
   const auto backups = std::ranges::count_if(entry().isr, prompt);
-  return backups > 0 &&
-         backups + std::ranges::count_if(entry().learners, waits) >= copy_.view.min_isr;
+  // Even if this copy must stay in sync, the next primary would not wait for its reads.
+  const bool reads = copy_.disk.has_value() && copy_.disk->IsReading();
+  return backups > 0 && backups + (reads ? 1 : 0) >= copy_.view.min_isr;
 }
 
 bool InSyncCopies::HasSlowOne() const {

@@ -16,10 +16,11 @@ class ColdTest : public ClusterFixture {
   static constexpr size_t kOwnRowsMax = 4 * 3;  // Of four shards.
 
   ColdTest() { registry_.Host<VaultActor>({.idle_timeout = absl::Milliseconds(100)}); }
-  void Begin(const ReplicaMutations& mutations = kNoMutations) {
+  void Begin(const ReplicaMutations& mutations = kNoMutations, FailureTimes times = {}) {
     sim::ClusterOptions options{.seed = GetParam(), .config = {.shards = 4}};
     options.node.replica.resident_bytes = 0;
     options.node.replica.mutations = &mutations;
+    options.node.membership.times = times;
     Start({"a", "b", "c"}, options);
     DepositAll();
     Cool();
@@ -190,6 +191,20 @@ TEST_P(ColdTest, ANodeWhoseReadsHangDoesNotKeepALearnerOut) {
   Cool();
   cluster_->world().disk("a").Set(SimDiskFault::kReadsStall);
   cluster_->Restart("c");
+  const absl::Time began = cluster_->world().Now();
+  DepositAll();
+  EXPECT_LT(cluster_->world().Now() - began, absl::Seconds(6));
+}
+
+TEST_P(ColdTest, ANodeWhoseReadsHangLosesItsShardsWhileAnotherIsOnProbation) {
+  Begin(kNoMutations, {.probation = absl::Seconds(30)});
+  cluster_->world().disk("c").Set(SimDiskFault::kReadsStall);
+  DepositAll();
+  cluster_->world().disk("c").Clear(SimDiskFault::kReadsStall);
+  Cool();
+  DepositAll();  // The others see that the disk of c is fast again, but still keep it out.
+  Cool();
+  cluster_->world().disk("a").Set(SimDiskFault::kReadsStall);
   const absl::Time began = cluster_->world().Now();
   DepositAll();
   EXPECT_LT(cluster_->world().Now() - began, absl::Seconds(6));
