@@ -92,7 +92,8 @@ Coordinator::Effects Coordinator::OnCommands(absl::Time now, AskerId asker,
 }
 
 absl::Duration Coordinator::ProposalTime(absl::Time now) const {
-  return kExchangesMax * proposer_.timer().Allowance(now);
+  const absl::Duration measured = kExchangesMax * proposer_.timer().Allowance(now);
+  return IsOverdue(now) ? std::max(measured, options_.patience) : measured;
 }
 
 absl::Time Coordinator::NextBatch() const {

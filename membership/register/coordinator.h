@@ -92,7 +92,8 @@ class Coordinator {
   Effects StopProposing(absl::Time now);
 
   // Returns how long a proposal may take if the voters stay as slow as they have been lately.
-  // Returns zero if there is no recent measurement.
+  // Returns zero if there is no recent measurement. Voters that do not answer cannot be measured,
+  // so it returns at least `patience` while a proposal is overdue.
   absl::Duration ProposalTime(absl::Time now) const;
   // Returns the node to whose proposer this voter yields now, or an empty text.
   std::string YieldsTo(absl::Time now) const { return MustYield(now) ? rival_.ballot.node : ""; }

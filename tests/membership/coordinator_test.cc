@@ -93,6 +93,14 @@ TEST(Coordinator, GathersCommandsAboutSpareCopiesButNoneThatCallsWaitFor) {
   EXPECT_THAT(bench.answers, SizeIs(6));
 }
 
+// Otherwise it would exclude the first node that misses the voters, though they answer nobody (P5).
+TEST(Coordinator, TakesTheVotersForSlowWhileItsProposalIsOverdue) {
+  Bench bench;
+  bench.Take(bench->OnCommands(kNow, 5, {Item(1, Rejoin("d", 40, 0))}));  // No voter answers.
+  EXPECT_EQ(bench->ProposalTime(kNow + absl::Milliseconds(100)), absl::ZeroDuration());
+  EXPECT_EQ(bench->ProposalTime(kNow + absl::Milliseconds(800)), CoordinatorOptions().patience);
+}
+
 TEST(Coordinator, AnswersEachCommandOfABatchWithTheVersionThatShowsIt) {
   Bench bench;
   bench.Run(bench->OnCommands(kNow, 5,
