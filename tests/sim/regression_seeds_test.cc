@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_join.h"
 #include "cluster_fixture.h"
+#include "troupe/storm/nemesis.h"
 #include "troupe/storm/run.h"
 
 namespace troupe {
@@ -79,6 +80,21 @@ TEST_P(VoterChangeTest, EndsThoughAPendingVoterDiesForGood) {
   cluster_->Add("e");
   EXPECT_TRUE(cluster_->AwaitStable(absl::Seconds(20))) << cluster_->Describe();
   EXPECT_EQ(map()->voters.size(), 3u);
+}
+
+// Five voters of which two are excluded become three, and depend on these before a map shows it.
+TEST_P(VoterChangeTest, FaultsEraseOnlyOneOfTheThreeVotersToBe) {
+  Start({"a", "b", "c", "d", "e"});
+  cluster_->Kill("b");
+  cluster_->Kill("c");
+  ASSERT_TRUE(cluster_->RunUntil([&] {
+    const auto map = cluster_->NewestMap();
+    return !map->FindNode("b")->alive() && !map->FindNode("c")->alive();
+  }));
+  sim::Arena arena(*cluster_, Random(1), sim::FaultBudget::kBeyond);
+  ASSERT_TRUE(arena.MayLose("d", SimDiskAfter::kErase));
+  arena.Kill("d", SimDiskAfter::kErase);
+  EXPECT_FALSE(arena.MayLose("e", SimDiskAfter::kErase));
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, VoterChangeTest, ::testing::Range<uint64_t>(1, 6));

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/replication/shard_replica.h"
+#include "troupe/membership/map/placement.h"
 #include "troupe/sim/sim_redo_files.h"
 #include "troupe/storm/nemesis.h"
 
@@ -78,10 +79,11 @@ bool Arena::MayLose(const std::string& name, SimDiskAfter disk) {
   // Limits how many nodes may lose their stored votes. The limit is just under half the number of
   // voters, but at least one. All nodes that lost their disk (`erased`) count, not only the voters
   // in `map`. Any of them may belong to a new set of voters that no map shows yet, and a change of
-  // the map needs a majority of that set as well (P2.4).
+  // the map needs a majority of that set as well (P2.4). That set may be smaller (P2.6).
   auto without = erased;
   without.insert(name);
-  const size_t bears = std::max<size_t>(1, (map->voters.size() - 1) / 2);
+  const size_t fewest = std::min(map->voters.size(), WantedVoters(*map).size());
+  const size_t bears = std::max<size_t>(1, (fewest - 1) / 2);
   if (!KeepsDisk(name, disk) && without.size() > bears) return false;
   for (const auto* voters : {&map->voters, &map->pending}) {
     const auto left = std::count_if(voters->begin(), voters->end(), remembers);
