@@ -158,6 +158,10 @@ bool ControlLinks::HasLinkOf(const std::string& node, const Id128& nonce) {
   return false;
 }
 
+bool ControlLinks::IsDialed() const {
+  return std::ranges::any_of(accepted_, [](const auto& entry) { return IsNode(*entry.second); });
+}
+
 void ControlLinks::Send(const std::string& node, uint16_t kind, capnp::MessageBuilder& header) {
   if (Link* link = pool_->Find(node)) link->Send(kind, header);
 }

@@ -69,6 +69,8 @@ class ControlLinks final : private LinkPool::Watcher, private Link::Receiver {
   const Introduction* PeerOf(const std::string& node);
   // Returns true if there is a link in either direction to the process with this name and nonce.
   bool HasLinkOf(const std::string& node, const Id128& nonce);
+  // Returns true if some node has a link to this one. Otherwise no commands can arrive here.
+  bool IsDialed() const;
 
   bool IsOpen(LinkNumber link) const { return accepted_.contains(link); }
 

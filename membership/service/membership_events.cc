@@ -222,7 +222,8 @@ void Membership::Impl::OnNotice(const SwimNotice& notice) {
     evidence.OnAlive(name, notice.member.id.nonce);
   }
   if (auto member = gossip.swim().Find(name); member && name != self.name()) {
-    evidence.OnStranded(name, member->id.nonce, Stranded::Says(*member));
+    // If nobody can dial this node, it may itself be the reason why the other one gets no answers.
+    evidence.OnStranded(name, member->id.nonce, Stranded::Says(*member) && links.IsDialed());
   }
   link_keeper.Update();
   coordination.UpdateOrder();

@@ -50,7 +50,7 @@ Membership::Impl::Impl(Machine& machine, MembershipOptions options, Membership::
       evidence(self, links, gossip, maps, shell, static_cast<EvidenceShell::Owner&>(*this)),
       crashes(self, maps, shell, evidence, announcer),
       guard(self, links, maps, evidence),
-      stranded(self, gossip, maps, shell, evidence),
+      stranded(self, links, gossip, maps, shell, evidence),
       desk(self, links, gossip, maps, shell, static_cast<OperatorDesk::Owner&>(*this)),
       joiner(self, links, gossip, maps, shell, announcer, static_cast<Joiner::Owner&>(*this)),
       coordination(self, links, gossip, maps, shell, evidence),

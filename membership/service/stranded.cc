@@ -16,9 +16,10 @@ constexpr int kRescueRepeats = 2;
 
 }  // namespace
 
-Stranded::Stranded(Self& self, GossipShell& gossip, MapStore& maps, RegisterShell& shell,
-                   EvidenceShell& evidence)
+Stranded::Stranded(Self& self, ControlLinks& links, GossipShell& gossip, MapStore& maps,
+                   RegisterShell& shell, EvidenceShell& evidence)
     : self_(self),
+      links_(links),
       gossip_(gossip),
       maps_(maps),
       shell_(shell),
@@ -48,17 +49,18 @@ void Stranded::Tick() {
 
 // A node may have no command of its own by which it would notice a cut. So it asks if it misses a
 // map. A voter also asks while another one is in trouble: if both are on the smaller side of a cut,
-// it would otherwise find that out only after it has become the coordinator.
+// it would otherwise find that out only after it has become the coordinator. But not if nobody can
+// dial it: the others would yield to its proposals, and so stay in trouble (P2.7).
 bool Stranded::MayBeCutOff() const {
   const std::vector<VoterId>& voters = maps_.map()->voters;
-  const bool votes = std::ranges::binary_search(voters, self_.voter());
+  const bool watches = std::ranges::binary_search(voters, self_.voter()) && links_.IsDialed();
   return std::ranges::any_of(voters, [&](const VoterId& voter) {
     const auto other = gossip_.swim().Find(voter.node);
     if (!other || !other->IsHere()) return false;
     const NodeEntry* node = maps_.map()->FindNode(voter.node);
     const bool in_trouble = node != nullptr && node->state == NodeState::kUp &&
                             (other->state == MemberState::kSuspect || Says(*other));
-    return other->map_version > maps_.version() || (votes && in_trouble);
+    return other->map_version > maps_.version() || (watches && in_trouble);
   });
 }
 

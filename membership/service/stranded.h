@@ -18,6 +18,7 @@
 #include "kj/async.h"
 #include "troupe/membership/register/map_store.h"
 #include "troupe/membership/service/alarm.h"
+#include "troupe/membership/service/control_links.h"
 #include "troupe/membership/service/evidence_shell.h"
 #include "troupe/membership/service/gossip_shell.h"
 #include "troupe/membership/service/register_shell.h"
@@ -28,8 +29,8 @@ namespace troupe {
 
 class Stranded final {
  public:
-  Stranded(Self& self, GossipShell& gossip, MapStore& maps, RegisterShell& shell,
-           EvidenceShell& evidence);
+  Stranded(Self& self, ControlLinks& links, GossipShell& gossip, MapStore& maps,
+           RegisterShell& shell, EvidenceShell& evidence);
   KJ_DISALLOW_COPY(Stranded);
 
   void Start() { alarm_.Set(self_.Now()); }
@@ -45,6 +46,7 @@ class Stranded final {
   void Ask();
 
   Self& self_;
+  ControlLinks& links_;
   GossipShell& gossip_;
   MapStore& maps_;
   RegisterShell& shell_;
