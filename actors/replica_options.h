@@ -48,6 +48,8 @@ struct ReplicaOptions {
   // If the wall clock jumps, reminders follow the jump only after the clock has kept the new time
   // for this long.
   absl::Duration wall_patience = absl::Seconds(30);
+  // How often a shard forgets its idle channels, and lets other shards forget theirs (C6).
+  absl::Duration floors_every = absl::Seconds(2);
   // If more batches or bytes than this wait for an acknowledgement by the copies of a shard, calls
   // that would change the shard's actors have to wait.
   size_t unacknowledged_batches_max = 256;

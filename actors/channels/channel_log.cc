@@ -154,6 +154,13 @@ void ChannelLog::SetTaken(SenderId sender, LetterNumber number) {
   at->second = {number};
 }
 
+void ChannelLog::ForgetTaken(const Floors& floors) {
+  absl::erase_if(taken_, [&floors](const auto& taken) {
+    return taken.first < kClientBit && taken.second.number <= floors.Of(taken.first);
+  });
+  if (taken_.capacity() > 4 * taken_.size() + 16) taken_.rehash(0);
+}
+
 // ---- Writing
 
 void ChannelLog::BeginSegment() {

@@ -16,6 +16,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/inlined_vector.h"
+#include "troupe/actors/channels/floors.h"
 #include "troupe/actors/channels/held_letter.h"
 #include "troupe/actors/replication/actor_source.h"
 #include "troupe/actors/replication/actor_store.h"
@@ -53,6 +54,7 @@ class ChannelLog {
   LetterNumber TakenFrom(SenderId sender) const;
   void SetTaken(SenderId sender, LetterNumber number);
   void ForgetTaken(SenderId sender) { taken_.erase(sender); }  // Load() may find it again.
+  void ForgetTaken(const Floors& floors);  // Likewise for all that these cover (C6).
   template <typename Visit>
   void ForEachClient(Visit visit) const {
     for (const auto& [sender, taken] : taken_) {  // In no certain order.

@@ -29,6 +29,18 @@ void Outbox::Add(absl::Time now, const ClusterState& map, HeldLetter& letter) {
     to_flush_.push_back(&channel);
   }
   channel.unsent.Push(letter);
+  newest_ = letter.number();
+}
+
+LetterNumber Outbox::Floor() const {
+  LetterNumber floor = newest_;
+  for (const auto& [to, channel] : channels_) {
+    const LetterNumber oldest =
+        std::min(channel.not_run.empty() ? newest_ : channel.not_run.begin()->first,
+                 channel.sent.empty() ? newest_ : channel.sent.front().number());
+    floor = std::min(floor, {oldest.epoch, oldest.seq - 1});
+  }
+  return floor;
 }
 
 size_t Outbox::BytesFor(ShardId to) const {
@@ -48,7 +60,9 @@ Parcel Outbox::NextParcel(const Channel& channel) const {
           .from_lineage = lineage_,
           .to_lineage = channel.lineage,
           .sender = log_.sender(),
-          .number = channel.sent.empty() ? LetterNumber() : channel.sent.back().number()};
+          .number = channel.sent.empty() ? LetterNumber() : channel.sent.back().number(),
+          .from_epoch = epoch_,
+          .to_epoch = channel.epoch};
 }
 
 // Sends what fits into the window. Destroys the channel if it is empty.

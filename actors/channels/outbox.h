@@ -1,5 +1,5 @@
 // Outbox: sends the safe letters of one shard to other shards, until these have confirmed them
-// (docs/channels.md C3, C4, C18).
+// (docs/channels.md C3, C4, C6, C18).
 //
 // Does no I/O and reads no clock. An empty channel takes no memory. Source: the go-back-N protocol.
 #pragma once
@@ -33,14 +33,15 @@ inline bool HoldsUntilRun(const ClusterState& map, ShardId from, ShardId to) {
 class Outbox {
  public:
   // `log` and `sink` outlive the outbox.
-  Outbox(ShardId shard, uint64_t lineage, ChannelLog& log, ParcelSink& sink)
-      : shard_(shard), lineage_(lineage), log_(log), sink_(sink) {}
+  Outbox(ShardId shard, uint64_t lineage, Epoch epoch, ChannelLog& log, ParcelSink& sink)
+      : shard_(shard), lineage_(lineage), epoch_(epoch), log_(log), sink_(sink) {}
 
   bool empty() const { return channels_.empty(); }
   // Takes letters in the order of their numbers. They leave with the next Flush().
   void Add(absl::Time now, const ClusterState& map, HeldLetter& letter);
   void Flush(absl::Time now);
   size_t BytesFor(ShardId to) const;
+  LetterNumber Floor() const;  // Each letter that it holds or will get has a higher number.
 
   void OnReply(absl::Time now, const Parcel& reply);
   void OnHasRun(absl::Time now, const Parcel& parcel, LetterNumber number);
@@ -81,10 +82,12 @@ class Outbox {
 
   const ShardId shard_;
   const uint64_t lineage_;
+  const Epoch epoch_;
   ChannelLog& log_;
   ParcelSink& sink_;
   RecycledMap<ShardId, Channel> channels_;
   absl::InlinedVector<Channel*, 2> to_flush_;
+  LetterNumber newest_;
   uint16_t attempts_ = 0;
 };
 

@@ -1,6 +1,6 @@
 // Parcel: one message on a channel. This struct is its head as it is sent, and a body follows.
 //
-// Parcels may be lost or repeated. Rules: docs/channels.md C3 to C5.
+// Parcels may be lost or repeated. Rules: docs/channels.md C3 to C6.
 #pragma once
 
 #include <kj/debug.h>
@@ -21,6 +21,7 @@ struct Parcel {
     kAllRun,        // Likewise, and they have run.
     kGap,           // The receiver lacks a letter that was sent in `attempt`.
     kCongestion,    // For a worker, not a shard. The body is from Congestion::Announce().
+    kFloors,        // Likewise, from Floors::Announce().
   };
 
   Kind kind = Kind::kLetters;
@@ -33,6 +34,8 @@ struct Parcel {
   uint64_t to_lineage = 0;
   SenderId sender = 0;  // Of the letters, also in a reply.
   LetterNumber number = {};
+  Epoch from_epoch = 0;  // Both only for kLetters.
+  Epoch to_epoch = 0;
 
   Parcel Reply(Kind its_kind, LetterNumber taken = {}) const {
     return {its_kind, hurry, attempt, 0, to, from, to_lineage, from_lineage, sender, taken};

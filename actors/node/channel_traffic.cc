@@ -89,24 +89,31 @@ void ChannelTraffic::Take(size_t worker, std::string_view parcels) {
   const absl::Time now = self_.Recent();
   ForEachParcel(parcels, [&](const Parcel& parcel, std::string_view body) {
     if (parcel.kind == Parcel::Kind::kCongestion) return self_.congestion.Hear(now, body);
+    if (parcel.kind == Parcel::Kind::kFloors) return floors_.Hear(*self_.map, body);
     LocalShard* const copy = copies_.Find(parcel.to);
     if (copy != nullptr && copy->runs_actors()) copy->channels().OnParcel(now, parcel, body);
   });
 }
 
 void ChannelTraffic::Tick(absl::Time now) {
-  if (!self_.congestion.empty() && now >= next_announcement_) AnnounceCongestion(now);
+  if (!self_.congestion.empty() && now >= next_congestion_) {
+    next_congestion_ = now + kCongestionEvery / 2;
+    Announce(Parcel::Kind::kCongestion, self_.congestion.Announce(now));
+  }
+  if (self_.map && now >= next_floors_) {
+    next_floors_ = now + floors_.every();
+    const std::string raised = floors_.Announce(self_.map->version);
+    floors_.Hear(*self_.map, raised);
+    Announce(Parcel::Kind::kFloors, raised);
+  }
   std::erase_if(bundles_, [](const auto& entry) { return entry.second.frame.empty(); });
   for (auto& [to, bundle] : bundles_) SendSoon(bundle);
   if (!due_.empty()) run_.Request();  // Also if an error has ended the last run.
 }
 
-void ChannelTraffic::AnnounceCongestion(absl::Time now) {
-  next_announcement_ = now + kCongestionEvery / 2;
-  const std::string body = self_.congestion.Announce(now);
+void ChannelTraffic::Announce(Parcel::Kind kind, const std::string& body) {
   if (body.empty()) return;
-  const Parcel parcel{.kind = Parcel::Kind::kCongestion,
-                      .body_bytes = static_cast<uint32_t>(body.size())};
+  const Parcel parcel{.kind = kind, .body_bytes = static_cast<uint32_t>(body.size())};
   for (const NodeEntry& node : self_.map->nodes) {
     for (Address to{node.boot, 0}; to.second < self_.options.count; ++to.second) {
       if (to != Address{self_.introduction.boot, self_.options.index}) Append(to, parcel) += body;

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "troupe/actors/channels/congestion.h"
+#include "troupe/actors/channels/floors.h"
 #include "troupe/actors/channels/parcel.h"
 #include "troupe/actors/node/shard_copies.h"
 #include "troupe/actors/node/shard_list.h"
@@ -32,6 +33,7 @@ class ChannelTraffic final : public ParcelSink {
   // Takes parcels for any worker of this node. They must be well-formed.
   void Take(size_t worker, std::string_view parcels);
   void Tick(absl::Time now);
+  Floors& floors() { return floors_; }
 
  private:
   using Address = std::pair<Boot, size_t>;  // A process, and one of its workers.
@@ -46,7 +48,7 @@ class ChannelTraffic final : public ParcelSink {
   void SendSoon(Bundle& bundle);
   void Run();
   void Transmit(const Address& to, std::string& parcels);
-  void AnnounceCongestion(absl::Time now);
+  void Announce(Parcel::Kind kind, const std::string& body);  // To all other workers.
 
   WorkerSelf& self_;
   LinkPool& links_;
@@ -57,7 +59,9 @@ class ChannelTraffic final : public ParcelSink {
   ShardList to_deliver_;
   ShardList delivering_;
   Deferred run_{[this] { Run(); }};
-  absl::Time next_announcement_ = absl::InfinitePast();
+  Floors floors_{self_.options.replica.floors_every};
+  absl::Time next_congestion_ = absl::InfinitePast();  // When each is announced.
+  absl::Time next_floors_ = absl::InfinitePast();
 };
 
 }  // namespace troupe

@@ -33,7 +33,7 @@ ShardChannels::ShardChannels(Host& host, Worker& worker, Shard& shard)
       worker_(worker),
       shard_(shard),
       log_(id_, host.RandomId().lo, mutations_),
-      outbox_(id_, lineage_, log_, worker.parcels()),
+      outbox_(id_, lineage_, last_.epoch, log_, worker.parcels()),
       journals_(host, log_, *this),
       clients_(host.clock(), log_, worker.quotas(), *this),
       deliveries_(host, actors_, *this, mutations_) {
@@ -125,7 +125,7 @@ void ShardChannels::Write(uint64_t batch, ActorSource::Take take) {
   next_.batch = log_.Write(take, log_.has_timed() ? host_.clock().Recent() : absl::Time())
                     ? batch
                     : batch - 1;
-  if (!next_.letters.empty() || !next_.confirmations.empty())
+  if (!next_.letters.empty() || !next_.confirmations.empty() || next_.floor != LetterNumber())
     held_.push_back(std::exchange(next_, {}));
 }
 
@@ -138,6 +138,7 @@ void ShardChannels::OnSafe(uint64_t batch) {
 
 void ShardChannels::Release(Held& held) {
   for (const Parcel& confirmation : held.confirmations) worker_.parcels().Send(confirmation);
+  if (held.floor != LetterNumber()) worker_.floors().Raise(id_, log_.sender(), held.floor);
   if (held.letters.empty()) return;
   const absl::Time now = host_.clock().Recent();
   while (!held.letters.empty()) {
@@ -154,8 +155,13 @@ void ShardChannels::OnParcel(absl::Time now, const Parcel& parcel, std::string_v
   if (parcel.to_lineage != lineage_ || parcel.from >= map().shards.size()) return;
   if (parcel.from_lineage != map().shards[parcel.from].lineage) return;
   if (parcel.kind != Parcel::Kind::kLetters) return outbox_.OnReply(now, parcel);
+  const bool outdated =
+      parcel.from_epoch < map().shards[parcel.from].epoch || parcel.to_epoch != epoch();
+  if (outdated && !mutations_.forgotten_letter_taken) return;
   if (!AdmitsLetters(LaneKind::kAwaited)) return;  // The sender will probe.
-  const LetterNumber before = log_.TakenFrom(parcel.sender);
+  LetterNumber before = log_.TakenFrom(parcel.sender);
+  if (before == LetterNumber() && !mutations_.forgotten_letter_taken)
+    before = worker_.floors().Of(parcel.sender);
   if (parcel.number > before && (!mutations_.gap_ignored || body.empty()))
     return (void)worker_.parcels().Send(parcel.Reply(Parcel::Kind::kGap));
   const bool disks_full = !shard_.WhyNoRoom().empty();
@@ -345,6 +351,7 @@ void ShardChannels::Tick(absl::Time now) {
     log_.Renew();
     renew_at_ = absl::InfiniteFuture();
   }
+  if (now >= floors_at_) LookAtFloors(now);
   const absl::Time deadline = journals_.Tick(now);
   if (now < next_tick_ && !(log_.IsUntidy() && tidy_at_ == absl::InfiniteFuture())) return;
   if (now >= next_look_ || !has_letters()) LookForCongestion(now);
@@ -357,6 +364,16 @@ void ShardChannels::Tick(absl::Time now) {
                                                   : absl::InfiniteFuture();
   next_tick_ = std::min(next_tick_, deadline);
   deliveries_.Tick(now);
+}
+
+// The next batch tells the copies of all letters that the outbox has discarded.
+void ShardChannels::LookAtFloors(absl::Time now) {
+  floors_at_ = now + worker_.floors().every() * (64 + id_ % 17) / 64;  // Not all in one tick.
+  log_.ForgetTaken(worker_.floors());
+  const LetterNumber floor = mutations_.floor_too_high ? last_ : outbox_.Floor();
+  if (floor <= floor_ || !AdmitsLetters(LaneKind::kTold)) return;
+  next_.floor = floor_ = floor;
+  MarkDirty();
 }
 
 void ShardChannels::LookForCongestion(absl::Time now) {

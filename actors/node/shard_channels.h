@@ -1,6 +1,6 @@
 // ShardChannels: the channels of a primary, for one epoch. Numbers the letters that its actors
 // send, takes those of other shards, and lets letters and confirmations leave when they are safe
-// (docs/channels.md C2 to C4).
+// (docs/channels.md C2 to C4, C6).
 //
 // Used on one event loop only. A letter passes through these parts:
 //   ChannelLog      owns it in each of the two shards, and replicates it
@@ -31,6 +31,7 @@ class ShardChannels final : private Deliveries::Owner,
   class Worker {
    public:
     virtual ParcelSink& parcels() = 0;
+    virtual Floors& floors() = 0;
     virtual Quotas& quotas() = 0;
     virtual void DeliverSoon(ShardId shard) = 0;  // Asks for a call of Deliver().
     virtual void OnToldCallFailed(const CallHeader& header, const kj::Exception& error) = 0;
@@ -98,6 +99,7 @@ class ShardChannels final : private Deliveries::Owner,
     uint64_t batch = 0;
     LetterQueue letters;
     absl::InlinedVector<Parcel, 1> confirmations;
+    LetterNumber floor = {};
   };
 
   void DeliverSoon() override { worker_.DeliverSoon(id_); }
@@ -122,6 +124,7 @@ class ShardChannels final : private Deliveries::Owner,
   void Take(absl::Time now, const Parcel& parcel, Letter letter);
   void OnFailure(const HeldLetter& letter, const kj::Exception& failure);
   void LookForCongestion(absl::Time now);
+  void LookAtFloors(absl::Time now);
 
   Host& host_;
   Worker& worker_;
@@ -141,6 +144,8 @@ class ShardChannels final : private Deliveries::Owner,
   absl::Time next_look_ = absl::InfinitePast();  // For congestion.
   absl::Time tidy_at_ = absl::InfiniteFuture();
   absl::Time renew_at_ = absl::InfiniteFuture();
+  absl::Time floors_at_ = absl::InfinitePast();
+  LetterNumber floor_;  // It is safe, or waits in a Held.
   std::string trouble_;
   Journals journals_;
   ClientCalls clients_;

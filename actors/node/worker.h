@@ -146,6 +146,7 @@ class Worker final : public WorkerBody,
   void Measure(InboundCall& call, absl::Time now) override;
   void OnToldCallFailed(const CallHeader& header, const kj::Exception& error) override;
   ParcelSink& parcels() override { return channels_; }
+  Floors& floors() override { return channels_.floors(); }
   Quotas& quotas() override { return quotas_; }
   void DeliverSoon(ShardId shard) override { channels_.DeliverSoon(shard); }
   void Wake() override { ticker_.Wake(); }

@@ -173,6 +173,10 @@ struct ReplicaMutations {
   Mutation gap_ignored = false;
   // If true, a shard confirms letters before all in-sync copies have them. This breaks rule C4.
   Mutation confirmed_early = false;
+  // If true, a floor covers letters that their sender still holds, or a shard takes a letter again
+  // whose number it has forgotten. Each breaks rule C6.
+  Mutation floor_too_high = false;
+  Mutation forgotten_letter_taken = false;
   // If true, when a $reentrant call within a turn ends, its changes are not saved. This breaks rule
   // P6.17.
   Mutation nested_not_kept = false;

@@ -39,7 +39,7 @@ class OutboxTest : public ::testing::Test, private ParcelSink {
 
   ClusterState map_;
   ChannelLog log_{0, 1, kNoMutations};
-  Outbox outbox_{0, 0, log_, *this};
+  Outbox outbox_{0, 0, 1, log_, *this};
   Parcel sent_;
   std::string body_;
 };
@@ -56,6 +56,16 @@ TEST_F(OutboxTest, HoldsConfirmedLettersUntilAProbeShowsThatTheyHaveRun) {
 TEST_F(OutboxTest, HoldsALetterAlthoughALaterOneHasRun) {
   outbox_.OnHasRun({}, sent_.Reply(Parcel::Kind::kLetters), {1, 2});
   EXPECT_THAT(LoseReceiver(), ElementsAre(1, 3));
+}
+
+TEST_F(OutboxTest, ItsFloorIsBelowEachLetterThatItHolds) {
+  EXPECT_EQ(outbox_.Floor(), (LetterNumber{1, 0}));
+  outbox_.OnHasRun({}, sent_.Reply(Parcel::Kind::kLetters), {1, 1});
+  EXPECT_EQ(outbox_.Floor(), (LetterNumber{1, 1}));
+  outbox_.OnReply({}, sent_.Reply(Parcel::Kind::kConfirmation, {1, 3}));
+  EXPECT_EQ(outbox_.Floor(), (LetterNumber{1, 1}));
+  outbox_.OnReply({}, sent_.Reply(Parcel::Kind::kAllRun, {1, 3}));
+  EXPECT_EQ(outbox_.Floor(), (LetterNumber{1, 3}));
 }
 
 TEST_F(OutboxTest, IgnoresALateReplyOfALostReceiver) {

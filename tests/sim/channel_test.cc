@@ -129,6 +129,47 @@ TEST_P(ChannelTest, ASenderKeepsALetterUntilTheCopiesOfItsReceiverHaveIt) {
   }
 }
 
+TEST_P(ChannelTest, AShardForgetsItsIdleChannels) {
+  options_.config.shards = 1024;
+  Start({"a"}, options_);
+  sink_ = "sink";
+  const auto logged_bytes = [&] {
+    size_t bytes = 0;
+    cluster_->node("a").ForEachReplica([&](const ShardReplica& replica) {
+      if (replica.shard() != ShardOf(Id(sink_), 1024)) return;
+      for (const auto& [row, segment] : ChannelLog::Find(replica.store())) bytes += segment.size();
+    });
+    return bytes;
+  };
+  for (int i = 0; i < 800; ++i) ASSERT_EQ(TryPour(std::to_string(i), sink_, 1, 0), "no error");
+  EXPECT_GT(logged_bytes(), 16'000u);
+  cluster_->Run(absl::Seconds(12));
+  EXPECT_LT(logged_bytes(), 9'000u);
+  for (int i = 0; i < 50; ++i) ASSERT_EQ(TryPour(std::to_string(i), sink_, 1, 0), "no error");
+  cluster_->Run(absl::Seconds(1));
+  EXPECT_EQ(Look().taken, 850u);
+}
+
+// The letter is under way for so long that a new primary sends it again, and raises its floor.
+TEST_P(ChannelTest, ALateLetterDoesNotRunAgainWhenItsNumberIsForgotten) {
+  options_.node.replica.floors_every = absl::Milliseconds(50);
+  for (const bool broken : MutationOffAndOn()) {
+    mutations_.forgotten_letter_taken = broken;
+    BeginApart();
+    const std::string sender = NodeOf("source");
+    cluster_->world().SetLink(sender, NodeOf(sink_), {absl::Seconds(3), absl::Seconds(3)});
+    Pour();
+    cluster_->Run(absl::Milliseconds(10));
+    cluster_->Kill(sender);
+    for (int i = 0; i < 400; ++i) {  // Busy shards tick often.
+      TryPour("source", sink_, 0, 0);
+      TryPour(sink_, sink_, 0, 0);
+      cluster_->Run(absl::Milliseconds(10));
+    }
+    EXPECT_NE(Gets(2), broken);
+  }
+}
+
 TEST_P(ChannelTest, WaitingLettersMoveWithTheirShards) {
   Begin();
   works_.closed = {sink_};
@@ -196,18 +237,22 @@ TEST_P(ChannelTest, LettersThatWaitForTheirTypeAreNotOvertakenAfterAFailover) {
 }
 
 TEST_P(ChannelTest, LettersWaitWhileTheDisksOfTheirReceiverAreFull) {
-  Begin();
-  cluster_->Run(absl::Seconds(2));  // A durable shard cannot begin to serve on full disks.
-  works_.spring = "spring";
-  for (const auto& node : cluster_->names()) cluster_->world().disk(node).Set(SimDiskFault::kFull);
-  for (int i = 0; i < 10; ++i) {
-    Pour(100);
-    cluster_->Run(absl::Seconds(1));
+  for (const bool broken : MutationOffAndOn()) {
+    mutations_.floor_too_high = broken;
+    Begin();
+    cluster_->Run(absl::Seconds(2));  // A durable shard cannot begin to serve on full disks.
+    works_.spring = "spring";
+    for (const auto& node : cluster_->names())
+      cluster_->world().disk(node).Set(SimDiskFault::kFull);
+    for (int i = 0; i < 10; ++i) {
+      Pour(100);
+      cluster_->Run(absl::Seconds(1));
+    }
+    EXPECT_EQ(Look().taken, 0u);
+    for (const auto& node : cluster_->names())
+      cluster_->world().disk(node).Clear(SimDiskFault::kFull);
+    EXPECT_NE(Gets(1000), broken);
   }
-  EXPECT_EQ(Look().taken, 0u);
-  for (const auto& node : cluster_->names())
-    cluster_->world().disk(node).Clear(SimDiskFault::kFull);
-  EXPECT_TRUE(Gets(1000));
 }
 
 TEST_P(ChannelTest, OnFullDisksNoSmallLetterPassesALargeOne) {

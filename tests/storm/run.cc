@@ -68,6 +68,9 @@ ClusterOptions DrawCluster(const RunOptions& options, Random& random) {
                                        ReplicaOptions().leases_after_read,
                                        absl::InfiniteDuration()};
   cluster.node.replica.leases_after_read = after_read[Random(options.seed).Fork("leases").Below(4)];
+  // With a short time, late letters meet shards that have forgotten their numbers (C6).
+  if (Random(options.seed).Fork("floors").Chance(0.5))
+    cluster.node.replica.floors_every = absl::Milliseconds(50);
   return cluster;
 }
 

@@ -396,7 +396,9 @@ void WriteLetters(Corpus& corpus) {
                       .to = 1,
                       .from_lineage = 1,
                       .to_lineage = 1,
-                      .sender = 7};
+                      .sender = 7,
+                      .from_epoch = 1,
+                      .to_epoch = 1};
   Text parcels;
   AppendFlat(parcel.Reply(Parcel::Kind::kConfirmation), parcels);
   AppendFlat(parcel, parcels);
