@@ -1,7 +1,7 @@
 // Floors: what a worker knows of the letters that no sender holds any more, so that its shards
 // need no number for an idle channel (docs/channels.md C6).
 //
-// Does no I/O and reads no clock. An announcement may be lost: the next one of its shard covers it.
+// Does no I/O and reads no clock. If an announcement is lost, numbers stay until the next one.
 #pragma once
 
 #include <map>

@@ -87,7 +87,7 @@ class Outbox {
   ParcelSink& sink_;
   RecycledMap<ShardId, Channel> channels_;
   absl::InlinedVector<Channel*, 2> to_flush_;
-  LetterNumber newest_;
+  LetterNumber newest_{epoch_, 0};
   uint16_t attempts_ = 0;
 };
 

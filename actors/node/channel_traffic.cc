@@ -66,7 +66,7 @@ void ChannelTraffic::Run() {
 // May take the memory of `parcels`.
 void ChannelTraffic::Transmit(const Address& to, std::string& parcels) {
   if (to.first == self_.introduction.boot) {
-    if (to.second == self_.options.index) return Take(to.second, parcels);
+    if (to.second == self_.options.index) return (void)Take(to.second, parcels);
     const size_t bytes = parcels.size();
     self_.control.ForwardParcels(to.second, std::exchange(parcels, {}));
     return parcels.reserve(bytes);
@@ -81,18 +81,23 @@ void ChannelTraffic::Transmit(const Address& to, std::string& parcels) {
                                    parcels.size() / sizeof(capnp::word)));
 }
 
-void ChannelTraffic::Take(size_t worker, std::string_view parcels) {
-  if (worker >= self_.options.count || !self_.map) return;
-  if (worker != self_.options.index)
-    return self_.control.ForwardParcels(worker, std::string(parcels));
+bool ChannelTraffic::Take(size_t worker, std::string_view parcels) {
+  if (worker >= self_.options.count || !self_.map) return false;
+  if (worker != self_.options.index) {
+    self_.control.ForwardParcels(worker, std::string(parcels));
+    return false;
+  }
   self_.memory.OnTaken(parcels.size());
   const absl::Time now = self_.Recent();
+  bool leaves_work = false;
   ForEachParcel(parcels, [&](const Parcel& parcel, std::string_view body) {
-    if (parcel.kind == Parcel::Kind::kCongestion) return self_.congestion.Hear(now, body);
     if (parcel.kind == Parcel::Kind::kFloors) return floors_.Hear(*self_.map, body);
+    leaves_work = true;
+    if (parcel.kind == Parcel::Kind::kCongestion) return self_.congestion.Hear(now, body);
     LocalShard* const copy = copies_.Find(parcel.to);
     if (copy != nullptr && copy->runs_actors()) copy->channels().OnParcel(now, parcel, body);
   });
+  return leaves_work;
 }
 
 void ChannelTraffic::Tick(absl::Time now) {

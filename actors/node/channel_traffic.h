@@ -30,8 +30,9 @@ class ChannelTraffic final : public ParcelSink {
   std::string* Send(const Parcel& parcel) override;
   void DeliverSoon(ShardId shard);
 
-  // Takes parcels for any worker of this node. They must be well-formed.
-  void Take(size_t worker, std::string_view parcels);
+  // Takes parcels for any worker of this node. They must be well-formed. Returns true if they
+  // may have left work for the next tick.
+  bool Take(size_t worker, std::string_view parcels);
   void Tick(absl::Time now);
   Floors& floors() { return floors_; }
 

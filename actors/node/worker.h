@@ -102,8 +102,7 @@ class Worker final : public WorkerBody,
   // Takes a call for a shard of this worker. Another worker of this node may have received it.
   void Deliver(kj::Own<InboundCall> call);
   void OnParcels(size_t worker, std::string parcels) override {
-    Wake();
-    channels_.Take(worker, parcels);
+    if (channels_.Take(worker, parcels)) Wake();
   }
   // Begins to hand over primaries to in-sync copies on other nodes. Ignores moves of other workers'
   // shards.
