@@ -184,6 +184,21 @@ TEST_P(MembershipSim, AnExcludedNodeIsNotHeldWhileOneOfTheLastTwoIsStranded) {
   EXPECT_TRUE(c_is(NodeState::kUp, absl::Seconds(2))) << world.Log();
 }
 
+// The last link to the coordinator ends with a restart. The others must not keep yielding to it.
+TEST_P(MembershipSim, ANodeRegistersAgainThoughNobodyCanDialTheCoordinator) {
+  for (int round = 0; round < 10; ++round) {
+    MembershipWorld world(seed() * 10 + round, {}, Disks::kKept);
+    world.world().SetDefaultLink({absl::Milliseconds(2), absl::Milliseconds(5 + 3 * round)});
+    FoundThree(world);
+    for (const char* other : {"b", "c"}) world.world().Refuse(other, "a");
+    world.world().ResetConnections("c", "a");
+    world.world().RunFor(absl::Milliseconds(2500));
+    world.Kill("b");
+    world.Restart("b");
+    EXPECT_TRUE(world.Until([&] { return world["b"].boot() != 0; }, absl::Seconds(1))) << round;
+  }
+}
+
 TEST_P(MembershipSim, ExcludedNodesComeBackIfTheyCannotDialTheOnlyOtherNode) {
   MembershipWorld world(seed());
   FoundThree(world);

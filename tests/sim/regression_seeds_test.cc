@@ -38,9 +38,6 @@ constexpr Regression kRegressions[] = {
      "a verdict of death that was refuted while it was checked stood for ever: the coordinator saw "
      "no quorum, and a voter change with three pending never ended",
      "bank_test: Found/BankTest.MoneyIsConservedThroughAStorm; below, what was suspected first"},
-    {72001229, "", "0bef4c9f",
-     "a coordinator that nobody could dial kept asking the voters, who kept yielding to it",
-     "none yet: it depends on the latencies"},
 };
 
 class RegressionTest : public ::testing::TestWithParam<Regression> {};
