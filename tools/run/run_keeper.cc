@@ -27,6 +27,7 @@ namespace troupe {
 namespace {
 
 constexpr int kAlivePauseMs = 10'000;
+constexpr int kStopLimitMs = 500;
 constexpr int kPromptPauseMs = 100;  // After this much silence, half a line is forwarded, too.
 
 int CoresHere() {
@@ -157,8 +158,14 @@ class Keeper {
 
   void SignalRanks(int signal) {
     // The run ends. The node must not start a rank again, nor kill one because another has ended.
-    if (signal == SIGTERM) ::kill(node_, SIGSTOP);
+    if (signal == SIGTERM) StopNode();
     for (const pid_t rank : ChildrenOf(node_)) ::kill(-rank, signal);
+  }
+
+  // Its other threads go on until the one that gets the signal has had the processor.
+  void StopNode() {
+    ::kill(node_, SIGSTOP);
+    for (int ms = 0; ms < kStopLimitMs && !HasStopped(node_); ++ms) ::usleep(1000);
   }
 
   absl::Status Prepare(const KeeperMessage& order) {

@@ -85,6 +85,7 @@ bool ChildProcess::stopped() const { return ChildIsIn(pid_, WSTOPPED); }
 int ChildProcess::End() { return pid_ == 0 ? 0 : EndProcess(std::exchange(pid_, 0)); }
 
 bool HasEnded(pid_t child) { return ChildIsIn(child, WEXITED); }
+bool HasStopped(pid_t child) { return ChildIsIn(child, WSTOPPED | WEXITED); }
 
 int EndProcess(pid_t child) {
   // Does not change the status of a process that is ending already. It may have left its group.

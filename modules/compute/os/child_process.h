@@ -43,8 +43,9 @@ class ChildProcess {
   OwnFd channel_, lifeline_;
 };
 
-bool HasEnded(pid_t child);   // It keeps its pid until EndProcess() is called.
-int EndProcess(pid_t child);  // As ChildProcess::End().
+bool HasEnded(pid_t child);    // It keeps its pid until EndProcess() is called.
+bool HasStopped(pid_t child);  // With all its threads, by a signal or by its end.
+int EndProcess(pid_t child);   // As ChildProcess::End().
 
 std::string HowItEnded(int status);  // Such as "got SIGSEGV".
 int ShellCodeOf(int status);         // The exit code, or 128 plus the signal.
