@@ -19,6 +19,11 @@ constexpr absl::Duration kPauseMax = absl::Seconds(2);
 
 }  // namespace
 
+size_t LostVotesMax(const ClusterState& map) {
+  const size_t fewest = std::min(map.voters.size(), WantedVoters(map).size());
+  return std::max<size_t>(1, (fewest - 1) / 2);
+}
+
 std::vector<std::string> Arena::Living() const {
   std::vector<std::string> living;
   for (const auto& name : cluster.names()) {
@@ -76,15 +81,9 @@ bool Arena::MayLose(const std::string& name, SimDiskAfter disk) {
     return runs(voter.node) || std::find(cluster.names().begin(), cluster.names().end(),
                                          voter.node) != cluster.names().end();
   };
-  // Limits how many nodes may lose their stored votes. The limit is just under half the number of
-  // voters, but at least one. All nodes that lost their disk (`erased`) count, not only the voters
-  // in `map`. Any of them may belong to a new set of voters that no map shows yet, and a change of
-  // the map needs a majority of that set as well (P2.4). That set may be smaller (P2.6).
   auto without = erased;
   without.insert(name);
-  const size_t fewest = std::min(map->voters.size(), WantedVoters(*map).size());
-  const size_t bears = std::max<size_t>(1, (fewest - 1) / 2);
-  if (!KeepsDisk(name, disk) && without.size() > bears) return false;
+  if (!KeepsDisk(name, disk) && without.size() > LostVotesMax(*map)) return false;
   for (const auto* voters : {&map->voters, &map->pending}) {
     const auto left = std::count_if(voters->begin(), voters->end(), remembers);
     if (!voters->empty() && static_cast<size_t>(left) * 2 <= voters->size()) return false;

@@ -29,6 +29,12 @@ enum class FaultBudget : uint8_t { kWithin, kBeyond };
 
 using PlantedBug = std::function<kj::Promise<void>()>;
 
+// Returns how many nodes may have lost their votes at one time: just under half the number of
+// voters, but at least one. Nodes that are no voters in `map` count, too. They may belong to a new
+// set of voters that no map shows yet, and a change of the map needs a majority of that set as well
+// (P2.4). That set may be smaller (P2.6).
+size_t LostVotesMax(const ClusterState& map);
+
 // The cluster that the faults strike, and the damage that they have done so far.
 struct Arena {
   Arena(Cluster& c, Random r, FaultBudget b = FaultBudget::kWithin)

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "troupe/membership/map/placement.h"
+#include "troupe/storm/nemesis.h"
 #include "troupe/storm/prefixes.h"
 
 namespace troupe::sim {
@@ -154,17 +155,12 @@ void Stage::Kill(const std::string& name, SimDiskAfter disk) {
     });
     if (2 * static_cast<size_t>(left) <= voters->size()) return;
   }
-  // Kills the node only if the nodes that have lost their votes stay fewer than half the number of
-  // voters. (One such node is always allowed.) Non-voters count, too: they may belong to a new set
-  // of voters that no map shows yet, and a change of the cluster map also needs a majority of that
-  // set (P2.4). That set may be smaller (P2.6).
   const auto lost =
       std::count_if(cluster.names().begin(), cluster.names().end(), [&](const std::string& other) {
         const NodeEntry* node = map->FindNode(other);
         return other != name && (node == nullptr || !Remembers(*map, VoterOf(*node)));
       });
-  const size_t fewest = std::min(map->voters.size(), WantedVoters(*map).size());
-  if (forgets && static_cast<size_t>(lost) >= std::max<size_t>(1, (fewest - 1) / 2)) return;
+  if (forgets && static_cast<size_t>(lost) >= LostVotesMax(*map)) return;
   // `kept` lists the dead nodes whose votes are still on their disks. A node does not belong there
   // if it had already lost its votes earlier, even if it keeps its disk now.
   const NodeEntry* entry = map->FindNode(name);
