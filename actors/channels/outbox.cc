@@ -34,11 +34,11 @@ void Outbox::Add(absl::Time now, const ClusterState& map, HeldLetter& letter) {
 
 LetterNumber Outbox::Floor() const {
   LetterNumber floor = newest_;
+  const auto keep = [&](LetterNumber held) { floor = std::min(floor, {held.epoch, held.seq - 1}); };
   for (const auto& [to, channel] : channels_) {
-    const LetterNumber oldest =
-        std::min(channel.not_run.empty() ? newest_ : channel.not_run.begin()->first,
-                 channel.sent.empty() ? newest_ : channel.sent.front().number());
-    floor = std::min(floor, {oldest.epoch, oldest.seq - 1});
+    if (!channel.not_run.empty()) keep(channel.not_run.begin()->first);
+    if (!channel.sent.empty()) keep(channel.sent.front().number());
+    if (!channel.unsent.empty()) keep(channel.unsent.front().number());
   }
   return floor;
 }

@@ -148,7 +148,10 @@ void CopyDisk::OnRead(absl::Time now, uint64_t number, const ReadImages& read, A
 }
 
 bool CopyDisk::IsReading() const {
-  return std::ranges::any_of(reads_, [](const auto& read) { return !read.second.expired(); });
+  return std::ranges::any_of(reads_, [](const auto& entry) {
+    const OwnedRead read = entry.second.lock();
+    return read != nullptr && !read->done;
+  });
 }
 
 std::vector<Report::Entry> CopyDisk::ListAll(const PendingRead& listing,

@@ -104,12 +104,11 @@ bool InSyncCopies::EnoughWouldHaveRoom() const {
 
 // ---- Slow nodes (P3.25).
 
-// Returns true if min_isr in-sync copies, without `but`, are prompt and will stay.
-bool InSyncCopies::EnoughArePrompt(CopyId but) const {
-  const auto count = std::ranges::count_if(entry().isr, [&](CopyId copy) {
+// Counts the in-sync copies, without `but`, that are prompt and will stay.
+size_t InSyncCopies::CountPrompt(CopyId but) const {
+  return static_cast<size_t>(std::ranges::count_if(entry().isr, [&](CopyId copy) {
     return copy != but && copy_.view.IsUp(copy) && HasRoom(copy) && !copy_.IsSlow(copy);
-  });
-  return static_cast<size_t>(count) >= copy_.view.min_isr;
+  }));
 }
 
 // Returns true if all backups find this node slow, and the shard can do without it.
@@ -119,10 +118,7 @@ bool InSyncCopies::IsSlowItself() const {
     return copy == copy_.self || health->FindsUsSlow(copy, copy_.kept());
   };
   if (health == nullptr || !std::ranges::all_of(entry().isr, agrees)) return false;
-  const auto prompt = [this](CopyId copy) {
-    return copy != copy_.self && copy_.view.IsUp(copy) && HasRoom(copy) && !copy_.IsSlow(copy);
-  };
-  const auto backups = std::ranges::count_if(entry().isr, prompt);
+  const size_t backups = CountPrompt(copy_.self);
   // Even if this copy must stay in sync, the next primary would not wait for its reads.
   const bool reads = copy_.disk.has_value() && copy_.disk->IsReading();
   return backups > 0 && backups + (reads ? 1 : 0) >= copy_.view.min_isr;

@@ -46,7 +46,9 @@ class InSyncCopies {
   // continue without the copies whose disks are full.
   bool EnoughHaveRoom() const;
   // Returns true if `copy` is slow, and the shard can do without it (P3.25).
-  bool DoesWithout(CopyId copy) const { return copy_.IsSlow(copy) && EnoughArePrompt(copy); }
+  bool DoesWithout(CopyId copy) const {
+    return copy_.IsSlow(copy) && CountPrompt(copy) >= copy_.view.min_isr;
+  }
   // Returns true if Plan() or Successor() would take work away from a slow node.
   bool HasSlowOne() const;
   // Returns the copy that should become primary in place of this one, or 0 if the coordinator
@@ -82,7 +84,7 @@ class InSyncCopies {
   CopyId Ahead() const;
   bool HasRoom(CopyId copy) const;
   bool EnoughWouldHaveRoom() const;
-  bool EnoughArePrompt(CopyId but) const;
+  size_t CountPrompt(CopyId but) const;
   bool IsSlowItself() const;
   bool IsSilent(absl::Time now, CopyId copy) const;
   CopySet Silent(absl::Time now) const;
