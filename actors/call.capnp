@@ -112,6 +112,7 @@ struct CallFrame {
     previous @22 :UInt64;   # The sequence of the last unanswered one of these, or 0.
     firstOpen @23 :UInt64;  # The sender will not send calls with a lower sequence again,
     ended @24 :List(UInt64);  # nor these. At most 1024.
+    lineage @26 :UInt64;    # Of the shard, by the sender's map. Any other one sends the call back.
   }
 
   patience @25 :Patience;
@@ -150,9 +151,8 @@ struct AnswerFrame {
 }
 
 struct ParcelsFrame {
-  # Letters between shards, and their confirmations. Only nodes send it, and nothing answers it.
-
-  worker @0 :UInt16;  # The worker of the receiving node that has these shards.
+  # Letters between shards, and their confirmations. Only nodes send it, and nothing answers it. The
+  # worker that reads it passes each parcel on to the worker of its shard.
 }
 
 struct ObserveFrame {

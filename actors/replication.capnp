@@ -1,7 +1,7 @@
 # The messages between the copies of a shard. The rules are in docs/protocol.md, P3 and P4.
 #
-# A ReplicaFrame (frame kind 52 on data links) goes from one worker to the worker of the same
-# shards on another node. Between two workers, only one frame with batches is in flight at a time.
+# A ReplicaFrame (frame kind 52 on data links) goes from one worker to another node. Each worker
+# has only one frame with batches in flight to a node at a time.
 # Heartbeats and acknowledgements do not wait for this frame. A message that is malformed, over a
 # limit or of an unknown kind ends the link.
 
@@ -18,7 +18,8 @@ struct ReplicaFrame {
   # A ReplicaFrame has messages from the copies on one worker to the copies on another node. The
   # worker of a primary sends the frame on a link that this worker has opened. The other node sends
   # the replies on the same link, also as a ReplicaFrame. The messages are the payload, in the format
-  # of replication/replica_message.h.
+  # of replication/replica_message.h. If the nodes have unequal numbers of workers, the receiver passes
+  # some messages on to other workers, which reply on their own links.
   number @0 :UInt64;        # Number of a frame with batches, counted per link. A number with the
                             # highest bit set: the frame is a worker's heartbeat (P3.24), and may
                             # have no messages. The receiver answers each frame that has a number.
@@ -33,6 +34,7 @@ struct ReplicaFrame {
   yourDiskIsSlow @5 :Bool;
   yourNetworkIsSlow @6 :Bool;
   memory @7 :UInt8;         # How full the sender's memory is: a MemoryLevel (P3.26).
+  worker @8 :UInt8;         # The number of the sending worker.
 }
 
 struct Savepoint {

@@ -23,6 +23,7 @@ void EncodeSending(const Sending& from, wire::CallFrame::Sending::Builder out) {
   out.setLane(from.lane);
   out.setPrevious(from.previous);
   out.setFirstOpen(from.first_open);
+  out.setLineage(from.lineage);
   if (!from.ended.empty()) out.setEnded(kj::arrayPtr(from.ended.data(), from.ended.size()));
 }
 
@@ -33,6 +34,7 @@ Sending DecodeSending(uint64_t number, wire::CallFrame::Sending::Reader in) {
               in.getLane(),
               in.getPrevious(),
               in.getFirstOpen()};
+  out.lineage = in.getLineage();
   if (!in.hasEnded()) return out;
   KJ_REQUIRE(in.getEnded().size() <= kEndedCallsMax, "a call names too many calls that have ended");
   for (const uint64_t sequence : in.getEnded()) out.ended.push_back(sequence);

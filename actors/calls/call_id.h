@@ -60,6 +60,7 @@ struct Sending {
   uint64_t previous = 0;
   uint64_t first_open = 0;
   RecycledVector<uint64_t> ended = {};
+  uint64_t lineage = 0;
   bool taken = false;  // The shard has admitted this sending. Never sent.
 };
 inline constexpr size_t kEndedCallsMax = 1024;  // In one Sending.

@@ -90,6 +90,7 @@ void Router::Transmit(Outgoing& call, Link* link) {
       if (ended.back() >= sending.first_open) sending.ended.push_back(ended.back());
     }
   }
+  sending.lineage = call.lineage;
   lane.sent.insert(lane.sent.end(), lane.waiting.extract(lane.waiting.begin()));
   if (link == nullptr) {
     const auto answer = [this, number = call.number](CallOutcome&& outcome) {

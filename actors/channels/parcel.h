@@ -20,7 +20,7 @@ struct Parcel {
     kConfirmation,  // The letters up to `number` are safe at their receiver.
     kAllRun,        // Likewise, and they have run.
     kGap,           // The receiver lacks a letter that was sent in `attempt`.
-    kCongestion,    // For a worker, not a shard. The body is from Congestion::Announce().
+    kCongestion,    // For all workers, not a shard. The body is from Congestion::Announce().
     kFloors,        // Likewise, from Floors::Announce().
   };
 
@@ -37,6 +37,7 @@ struct Parcel {
   Epoch from_epoch = 0;  // Both only for kLetters.
   Epoch to_epoch = 0;
 
+  bool is_announcement() const { return kind == Kind::kCongestion || kind == Kind::kFloors; }
   Parcel Reply(Kind its_kind, LetterNumber taken = {}) const {
     return {its_kind, hurry, attempt, 0, to, from, to_lineage, from_lineage, sender, taken};
   }

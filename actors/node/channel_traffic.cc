@@ -14,9 +14,9 @@ constexpr size_t kParcelsBacklogMax = 4 << 20;
 
 std::string* ChannelTraffic::Send(const Parcel& parcel) {
   const Boot primary = self_.map->shards[parcel.to].primary;
-  return primary == 0
-             ? nullptr
-             : &Append({primary, parcel.to % static_cast<ShardId>(self_.options.count)}, parcel);
+  if (primary == 0) return nullptr;
+  const bool here = primary == self_.introduction.boot;
+  return &Append({primary, here ? self_.WorkerOf(parcel.to) : 0}, parcel);
 }
 
 std::string& ChannelTraffic::Append(const Address& to, const Parcel& parcel) {
@@ -36,6 +36,18 @@ void ChannelTraffic::SendSoon(Bundle& bundle) {
   if (std::exchange(bundle.due, true)) return;
   due_.push_back(&bundle);
   run_.Request();
+}
+
+void ChannelTraffic::PassOn(size_t worker, const Parcel& parcel, std::string_view body) {
+  const Address to{self_.introduction.boot, worker};
+  Append(to, parcel) += body;
+  SendSoon(bundles_.at(to));  // A confirmation has waited already.
+}
+
+void ChannelTraffic::PassOnToAll(const Parcel& parcel, std::string_view body) {
+  for (size_t worker = 0; worker < self_.options.count; ++worker) {
+    if (worker != self_.options.index) PassOn(worker, parcel, body);
+  }
 }
 
 void ChannelTraffic::DeliverSoon(ShardId shard) {
@@ -66,7 +78,7 @@ void ChannelTraffic::Run() {
 // May take the memory of `parcels`.
 void ChannelTraffic::Transmit(const Address& to, std::string& parcels) {
   if (to.first == self_.introduction.boot) {
-    if (to.second == self_.options.index) return (void)Take(to.second, parcels);
+    if (to.second == self_.options.index) return (void)Take(From::kThisNode, parcels);
     const size_t bytes = parcels.size();
     self_.control.ForwardParcels(to.second, std::exchange(parcels, {}));
     return parcels.reserve(bytes);
@@ -75,22 +87,26 @@ void ChannelTraffic::Transmit(const Address& to, std::string& parcels) {
   Link* const link = node == nullptr ? nullptr : links_.Find(node->name);
   if (link == nullptr || link->stream().backlog() > kParcelsBacklogMax) return;
   SmallMessage header;
-  header.initRoot<wire::ParcelsFrame>().setWorker(static_cast<uint16_t>(to.second));
+  header.initRoot<wire::ParcelsFrame>();
   link->stream().Send(wire::KIND_PARCELS, header,
                       kj::arrayPtr(reinterpret_cast<const capnp::word*>(parcels.data()),
                                    parcels.size() / sizeof(capnp::word)));
 }
 
-bool ChannelTraffic::Take(size_t worker, std::string_view parcels) {
-  if (worker >= self_.options.count || !self_.map) return false;
-  if (worker != self_.options.index) {
-    self_.control.ForwardParcels(worker, std::string(parcels));
-    return false;
-  }
+bool ChannelTraffic::Take(From from, std::string_view parcels) {
+  if (!self_.map) return false;
   self_.memory.OnTaken(parcels.size());
   const absl::Time now = self_.Recent();
   bool leaves_work = false;
   ForEachParcel(parcels, [&](const Parcel& parcel, std::string_view body) {
+    if (from == From::kAnotherNode) {
+      const size_t worker = self_.WorkerOf(parcel.to);
+      if (parcel.is_announcement()) {
+        PassOnToAll(parcel, body);
+      } else if (worker != self_.options.index) {
+        return PassOn(worker, parcel, body);
+      }
+    }
     if (parcel.kind == Parcel::Kind::kFloors) return floors_.Hear(*self_.map, body);
     leaves_work = true;
     if (parcel.kind == Parcel::Kind::kCongestion) return self_.congestion.Hear(now, body);
@@ -119,10 +135,9 @@ void ChannelTraffic::Tick(absl::Time now) {
 void ChannelTraffic::Announce(Parcel::Kind kind, const std::string& body) {
   if (body.empty()) return;
   const Parcel parcel{.kind = kind, .body_bytes = static_cast<uint32_t>(body.size())};
+  PassOnToAll(parcel, body);
   for (const NodeEntry& node : self_.map->nodes) {
-    for (Address to{node.boot, 0}; to.second < self_.options.count; ++to.second) {
-      if (to != Address{self_.introduction.boot, self_.options.index}) Append(to, parcel) += body;
-    }
+    if (node.boot != self_.introduction.boot) Append({node.boot, 0}, parcel) += body;
   }
 }
 

@@ -1,8 +1,8 @@
 // ChannelTraffic: carries parcels between the shards of this worker and all others.
 //
-// Used on one event loop only. All parcels for one worker from the same turn of the event loop go
-// into one frame. A confirmation waits for other parcels, or for the next tick. What cannot be sent
-// now is dropped, because its shard sends it again.
+// Used on one event loop only. All parcels from the same turn of the event loop for another node,
+// or for another worker of this one, travel together. A confirmation waits for other parcels, or
+// for the next tick. What cannot be sent now is dropped, because its shard sends it again.
 #pragma once
 
 #include <map>
@@ -30,14 +30,16 @@ class ChannelTraffic final : public ParcelSink {
   std::string* Send(const Parcel& parcel) override;
   void DeliverSoon(ShardId shard);
 
-  // Takes parcels for any worker of this node. They must be well-formed. Returns true if they
-  // may have left work for the next tick.
-  bool Take(size_t worker, std::string_view parcels);
+  // Takes well-formed parcels. Those of another node may be for any worker of this one. Returns
+  // true if they may have left work for the next tick.
+  enum class From : uint8_t { kThisNode, kAnotherNode };
+  bool Take(From from, std::string_view parcels);
   void Tick(absl::Time now);
   Floors& floors() { return floors_; }
 
  private:
-  using Address = std::pair<Boot, size_t>;  // A process, and one of its workers.
+  // A process and, if it is this one, a worker. Another node knows best which worker has a shard.
+  using Address = std::pair<Boot, size_t>;
   struct Bundle {
     Address to;
     std::vector<std::string> full_frames = {};
@@ -47,6 +49,8 @@ class ChannelTraffic final : public ParcelSink {
 
   std::string& Append(const Address& to, const Parcel& parcel);
   void SendSoon(Bundle& bundle);
+  void PassOn(size_t worker, const Parcel& parcel, std::string_view body);
+  void PassOnToAll(const Parcel& parcel, std::string_view body);
   void Run();
   void Transmit(const Address& to, std::string& parcels);
   void Announce(Parcel::Kind kind, const std::string& body);  // To all other workers.

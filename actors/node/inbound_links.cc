@@ -220,7 +220,6 @@ void InboundLinks::CollectStatus() {
 
 // Throws if a letter is malformed.
 void InboundLinks::OnParcels(Frame& frame) {
-  const auto in = frame.header<wire::ParcelsFrame>();
   const auto all = frame.payload().asChars();
   std::string parcels;
   parcels.reserve(all.size());
@@ -237,7 +236,7 @@ void InboundLinks::OnParcels(Frame& frame) {
     }
     parcels += body;
   });
-  owner_.OnParcels(in.getWorker(), std::move(parcels));
+  owner_.OnParcels(parcels);
 }
 
 void InboundLinks::OnCallFrame(uint64_t id, Session& session, kj::Own<Frame> frame) {

@@ -37,7 +37,7 @@ class InboundLinks final : private Link::Receiver {
     virtual void SendBack(InboundCall& call, std::string why) = 0;
     virtual void OnReplicaFrame(Link& link, Frame& frame) = 0;
     virtual void OnClosed(Link& link) = 0;
-    virtual void OnParcels(size_t worker, std::string parcels) = 0;
+    virtual void OnParcels(std::string_view parcels) = 0;
     virtual void OnOtherFrame(Link& link, kj::Own<Frame> frame) = 0;  // From a node.
     // Returns an object that sends calls from this node for its clients.
     virtual kj::Own<CallOrigin> origin() = 0;

@@ -98,10 +98,15 @@ void NodeWorkers::Forward(size_t from, size_t to, kj::Own<InboundCall> call) {
 }
 
 void NodeWorkers::ForwardParcels(size_t to, std::string parcels) {
-  (void)machine_.worker(to).Post(
-      [target = workers_[to], to, parcels = std::move(parcels)]() mutable {
-        target->OnParcels(to, std::move(parcels));
-      });
+  (void)machine_.worker(to).Post([target = workers_[to], parcels = std::move(parcels)] {
+    target->OnForwardedParcels(parcels);
+  });
+}
+
+void NodeWorkers::ForwardMessages(size_t to, CopyId from, std::string messages) {
+  (void)machine_.worker(to).Post([target = workers_[to], from, messages = std::move(messages)] {
+    target->OnForwardedMessages(from, messages);
+  });
 }
 
 // Calls `ask` on the event loop of each worker, and returns the sum of the results.

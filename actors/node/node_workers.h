@@ -52,6 +52,7 @@ class NodeWorkers {
   // See WorkerControl::Forward().
   void Forward(size_t from, size_t to, kj::Own<InboundCall> call);
   void ForwardParcels(size_t to, std::string parcels);
+  void ForwardMessages(size_t to, CopyId from, std::string messages);
 
   // Returns the sum of the status of all workers. If `admission` is given, each worker first starts
   // or stops taking calls, as `admission` says. Otherwise, blocked workers are left out.

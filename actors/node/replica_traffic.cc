@@ -191,7 +191,7 @@ void ReplicaTraffic::Touch(ShardId shard) {
 }
 
 void ReplicaTraffic::SendTo(CopyId copy, const ReplicaMessage& message) {
-  if (replying_on_ != nullptr && replying_on_->peer().boot == copy && message.primary == copy) {
+  if (asker_.copy != 0 && asker_.copy == copy && message.primary == copy) {
     if (const size_t full = Enqueue(message, replies_)) Reply(full, 0);
     return;
   }
@@ -211,21 +211,37 @@ void ReplicaTraffic::SendTo(CopyId copy, const ReplicaMessage& message) {
 void ReplicaTraffic::Reply(size_t bytes, uint64_t acknowledges) {
   const RedoWriter* redo = copies_.redo();
   if (bytes == 0 || redo == nullptr || redo->logged() == redo->appended())
-    return SendFrame(*replying_on_, replies_, bytes, 0, acknowledges);
-  held_.push_back({redo->appended(), replying_on_, replies_.substr(0, bytes), acknowledges});
+    return SendReplies(asker_, replies_, bytes, acknowledges);
+  held_.push_back({redo->appended(), asker_, replies_.substr(0, bytes), acknowledges});
   replies_.erase(0, bytes);
+}
+
+const std::string* ReplicaTraffic::NodeOf(CopyId copy) const {
+  for (const auto& [node, peer] : peers_) {
+    if (peer.copy == copy) return &node;
+  }
+  return nullptr;
+}
+
+// Without a link, the replies are dropped, and the primaries ask again.
+void ReplicaTraffic::SendReplies(Asker to, std::string& replies, size_t bytes,
+                                 uint64_t acknowledges) {
+  const std::string* node = to.link == nullptr ? NodeOf(to.copy) : nullptr;
+  if (Link* const link = node == nullptr ? to.link : links_.Find(*node))
+    return SendFrame(*link, replies, bytes, 0, acknowledges);
+  replies.erase(0, bytes);
 }
 
 void ReplicaTraffic::SendLoggedReplies() {
   auto next = held_.begin();
   for (; next != held_.end() && next->round <= copies_.redo()->logged(); ++next)
-    SendFrame(*next->link, next->bytes, next->bytes.size(), 0, next->acknowledges);
+    SendReplies(next->to, next->bytes, next->bytes.size(), next->acknowledges);
   held_.erase(held_.begin(), next);
 }
 
 void ReplicaTraffic::OnClosed(Link& link) {
-  std::erase_if(held_, [&link](const HeldReplies& replies) { return replies.link == &link; });
-  std::erase_if(early_, [&link](const auto& entry) { return entry.second.link == &link; });
+  std::erase_if(held_, [&link](const HeldReplies& replies) { return replies.to.link == &link; });
+  std::erase_if(early_, [&link](const auto& entry) { return entry.second.from.link == &link; });
 }
 
 // Called at the end of a turn of the event loop. Makes batches for the nodes that are ready for
@@ -304,6 +320,7 @@ void ReplicaTraffic::SendFrame(Link& link, std::string& queue, size_t bytes, uin
   frame_.setNoRoom(copies_.no_room());
   Write(copies_.health().ReportFor(link.peer().boot), frame_);
   frame_.setMemory(static_cast<uint8_t>(self_.memory.level()));
+  frame_.setWorker(static_cast<uint8_t>(self_.options.index));
   Spend(self_.host.clock(), Work::kState, bytes);
   link.stream().Send(wire::KIND_REPLICA, header_,
                      kj::arrayPtr(reinterpret_cast<const capnp::word*>(queue.data()),
@@ -316,18 +333,29 @@ void ReplicaTraffic::SendFrame(Link& link, std::string& queue, size_t bytes, uin
 
 void ReplicaTraffic::OnFrame(Link& link, CopyId from, Frame& frame, bool answer) {
   auto in = frame.header<wire::ReplicaFrame>();
-  replying_on_ = answer ? &link : nullptr;
-  KJ_DEFER(replies_.clear(); replying_on_ = nullptr);  // Runs even if a malformed message throws.
-  HandleMessages(frame, from);
+  if (answer) asker_ = {from, &link};
+  KJ_DEFER(replies_.clear(); asker_ = {});  // Runs even if a malformed message throws.
+  const auto payload = frame.payload().asChars();
+  HandleMessages({payload.begin(), payload.size()}, from);
+  // The reports of several workers would contradict each other.
+  const bool counterpart = !answer || in.getWorker() == self_.options.index;
   for (auto& [node, peer] : peers_) {
     if (peer.copy != from) continue;
     const absl::Time now = self_.Now();
-    if (copies_.health().OnReport(now, from, HealthReportOf(in))) AskAgain(from);
+    if (counterpart && copies_.health().OnReport(now, from, HealthReportOf(in))) AskAgain(from);
     self_.memory.SetLevelOf(from, static_cast<MemoryLevel>(in.getMemory()));
     if (!answer) OnAnswer(now, peer, frame);
   }
   const bool expected = !replies_.empty() || in.getNumber() != 0;
   if (answer && expected) Reply(replies_.size(), in.getNumber());
+}
+
+void ReplicaTraffic::OnForwarded(CopyId from, std::string_view messages) {
+  if (NodeOf(from) == nullptr) return;  // Its links are closed (P1.6), or will come with a map.
+  asker_ = {from};
+  KJ_DEFER(replies_.clear(); asker_ = {});
+  HandleMessages(messages, from);
+  if (!replies_.empty()) Reply(replies_.size(), 0);
 }
 
 // Handles the header of a frame that has come on a link which this worker has opened.
@@ -353,23 +381,27 @@ void ReplicaTraffic::OnAnswer(absl::Time now, Peer& peer, Frame& frame) {
   if (!unsent_.list().empty()) end_turn_.RequestLast();
 }
 
-// Passes each message of the frame to this worker's copy of the message's shard.
-void ReplicaTraffic::HandleMessages(Frame& frame, CopyId from) {
+// Passes each message to this node's copy of its shard.
+void ReplicaTraffic::HandleMessages(std::string_view messages, CopyId from) {
   const absl::Time arrived = self_.Now();
-  const auto payload = frame.payload().asChars();
-  for (std::string_view in(payload.begin(), payload.size()); !in.empty();) {
-    const size_t before = in.size();
-    const auto message = ReplicaMessage::Take(in);
-    const size_t bytes = before - in.size();
+  std::map<size_t, std::string> of_others;  // By worker.
+  while (!messages.empty()) {
+    const std::string_view before = messages;
+    const auto message = ReplicaMessage::Take(messages);
+    const size_t bytes = before.size() - messages.size();
     Spend(self_.host.clock(), Work::kState, bytes);
     self_.memory.OnTaken(bytes);
     auto* shard_copy = copies_.Find(message.shard);
+    if (shard_copy == nullptr && self_.WorkerOf(message.shard) != self_.options.index) {
+      of_others[self_.WorkerOf(message.shard)] += before.substr(0, bytes);
+      continue;
+    }
     if (message.primary == from) copies_.HearFromPrimary(message.shard);
     if (!TakesMessages(shard_copy)) {  // The sender repeats what is dropped here.
       const bool may_wait =
-          replying_on_ != nullptr && message.primary == from && message.shard < kShardsMax;
+          asker_.copy != 0 && message.primary == from && message.shard < kShardsMax;
       if (may_wait && std::holds_alternative<ReportRequest>(message.body))
-        early_.insert_or_assign(message.shard, EarlyRequest{replying_on_, message});
+        early_.insert_or_assign(message.shard, EarlyRequest{asker_, message});
       continue;
     }
     if (!early_.empty()) early_.erase(message.shard);  // It must not follow a newer message.
@@ -377,6 +409,8 @@ void ReplicaTraffic::HandleMessages(Frame& frame, CopyId from) {
     // present time (P4.1).
     shard_copy->OnMessage(message.primary == from ? arrived : self_.Now(), from, message);
   }
+  for (auto& [worker, theirs] : of_others)
+    self_.control.ForwardMessages(worker, from, std::move(theirs));
 }
 
 void ReplicaTraffic::AnswerEarlyRequest(ShardId shard) {
@@ -384,9 +418,10 @@ void ReplicaTraffic::AnswerEarlyRequest(ShardId shard) {
   if (!TakesMessages(shard_copy)) return;
   const auto early = early_.extract(shard);
   if (early.empty()) return;
-  const auto& [link, message] = early.mapped();
-  replying_on_ = link;
-  KJ_DEFER(replies_.clear(); replying_on_ = nullptr);
+  const auto& [from, message] = early.mapped();
+  if (from.link == nullptr && NodeOf(from.copy) == nullptr) return;
+  asker_ = from;
+  KJ_DEFER(replies_.clear(); asker_ = {});
   shard_copy->OnMessage(self_.Now(), message.primary, message);
   if (!replies_.empty()) Reply(replies_.size(), 0);
 }

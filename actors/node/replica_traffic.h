@@ -5,6 +5,9 @@
 // into one frame. A node gets new batches of changes only when it has acknowledged the previous
 // ones. So a slow node gets fewer and larger batches.
 //
+// If nodes have unequal numbers of workers, a frame also has messages for other workers. They are
+// passed on, and those workers reply on their own links.
+//
 // Primaries that have nothing to do send no heartbeats. Instead, the worker sends one heartbeat for
 // all of them to each node that has a copy, and tells them if this node does not answer
 // (docs/protocol.md P3.24).
@@ -48,6 +51,7 @@ class ReplicaTraffic {
   void OnOwnFrame(const std::string& node, Link& link, Frame& frame) {
     OnFrame(link, peers_[node].copy, frame, /*answer=*/false);
   }
+  void OnForwarded(CopyId from, std::string_view messages);  // By another worker.
   void OnClosed(Link& link);  // For a link that another node has opened.
   // Replies wait until the redo log has the batches that they acknowledge (P3.28).
   void SendLoggedReplies();
@@ -81,9 +85,14 @@ class ReplicaTraffic {
     void Disconnect();
   };
 
+  struct Asker {
+    CopyId copy = 0;       // 0 if nobody expects replies.
+    Link* link = nullptr;  // Which that node has opened. Null if its messages were forwarded.
+  };
+
   struct HeldReplies {
     uint64_t round;  // See RedoWriter::logged().
-    Link* link;
+    Asker to;
     std::string bytes;
     uint64_t acknowledges;
   };
@@ -91,7 +100,7 @@ class ReplicaTraffic {
   // A primary may ask a new copy before this node has made it, or has read it from the disk. The
   // request then waits, because it would be repeated only after `resend_after`.
   struct EarlyRequest {
-    Link* link;
+    Asker from;
     ReplicaMessage message;
   };
 
@@ -102,10 +111,12 @@ class ReplicaTraffic {
   bool disturbs_rest() const;
   void Flush(const std::string& node, Peer& peer);
   void SendSnapshots(absl::Time now, const std::string& node, Peer& peer);
+  const std::string* NodeOf(CopyId copy) const;  // Null unless it is a peer's present process.
   void Reply(size_t bytes, uint64_t acknowledges);
+  void SendReplies(Asker to, std::string& replies, size_t bytes, uint64_t acknowledges);
   void SendFrame(Link& link, std::string& queue, size_t bytes, uint64_t number,
                  uint64_t acknowledges = 0);
-  void HandleMessages(Frame& frame, CopyId from);
+  void HandleMessages(std::string_view messages, CopyId from);
   void AnswerEarlyRequest(ShardId shard);
   void OnSnapshotsTaken(Peer& peer);
 
@@ -113,8 +124,7 @@ class ReplicaTraffic {
   LinkPool& links_;
   ShardCopies& copies_;
   std::map<std::string, Peer> peers_;  // Indexed by node name.
-  // The link that another node has opened, while this worker handles its frame, and the replies.
-  Link* replying_on_ = nullptr;
+  Asker asker_;                        // While this worker handles its messages.
   std::string replies_;
   std::vector<HeldReplies> held_;  // The oldest first. The log does not let them wait for long.
   std::map<ShardId, EarlyRequest> early_;

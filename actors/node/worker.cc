@@ -200,7 +200,7 @@ size_t Worker::OwnerOf(const ActorId& actor) const {
 void Worker::DispatchHere(kj::Own<InboundCall> call) {
   if (!self_.map) return SendBack(*call, "the node has no map yet");
   const auto shard = ShardFor(call->header());
-  const size_t owner = shard ? *shard % self_.options.count : OwnerOf(call->header().actor);
+  const size_t owner = shard ? self_.WorkerOf(*shard) : OwnerOf(call->header().actor);
   if (owner == self_.options.index) return Deliver(kj::mv(call), shard);
   self_.control.Forward(self_.options.index, owner, kj::mv(call));
 }
@@ -236,6 +236,10 @@ void Worker::Deliver(kj::Own<InboundCall> call, std::optional<ShardId> shard) {
   if (shard_copy == nullptr || admission_ == Admission::kTakesNone) {
     return SendBack(*call, absl::StrCat("node ", node(), " holds no copy of shard ", *shard));
   }
+  // Only the sender knows whether the call may have run in a former lineage (C9).
+  if (const uint64_t lineage = call->header().sending.lineage;
+      lineage != 0 && lineage != map().shards[*shard].lineage)
+    return SendBack(*call, absl::StrCat("shard ", *shard, " has begun anew"));
   shard_copy->Deliver(kj::mv(call));
 }
 

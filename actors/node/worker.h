@@ -1,9 +1,10 @@
 // Worker: one of a node's event loops that run actors. Has copies of shards, links to clients and
 // other nodes, and the calls that arrive and leave on these links.
 //
-// Everything is used on the worker's own event loop. On every node, a shard belongs to the worker
-// with the number `shard % count`. So a worker exchanges messages only with the worker of the same
-// number on each other node. The worker reaches the rest of its own node through WorkerControl.
+// Everything is used on the worker's own event loop. A shard belongs to the worker with the
+// number `shard % count`. A worker has one link to each other node, to the worker `index % count`
+// there, which passes on what belongs to others. The worker reaches the rest of its own node
+// through WorkerControl.
 //
 // A call passes through these parts:
 //   InboundLinks   reads it from a link, and sends its answer back
@@ -101,8 +102,12 @@ class Worker final : public WorkerBody,
   }
   // Takes a call for a shard of this worker. Another worker of this node may have received it.
   void Deliver(kj::Own<InboundCall> call);
-  void OnParcels(size_t worker, std::string parcels) override {
-    if (channels_.Take(worker, parcels)) Wake();
+  // These two take what another worker of this node has forwarded (WorkerControl).
+  void OnForwardedParcels(std::string_view parcels) {
+    if (channels_.Take(ChannelTraffic::From::kThisNode, parcels)) Wake();
+  }
+  void OnForwardedMessages(CopyId from, std::string_view messages) {
+    traffic_.OnForwarded(from, messages);
   }
   // Begins to hand over primaries to in-sync copies on other nodes. Ignores moves of other workers'
   // shards.
@@ -131,6 +136,9 @@ class Worker final : public WorkerBody,
   void OnCall(kj::Own<InboundCall> call) override { DispatchHere(kj::mv(call)); }
   void SendBack(InboundCall& call, std::string why) override;
   void OnReplicaFrame(Link& link, Frame& frame) override;
+  void OnParcels(std::string_view parcels) override {
+    if (channels_.Take(ChannelTraffic::From::kAnotherNode, parcels)) Wake();
+  }
   void OnClosed(Link& link) override { traffic_.OnClosed(link); }
   void OnOtherFrame(Link& link, kj::Own<Frame> frame) override;
   // Implements LocalShard::Worker.

@@ -89,6 +89,10 @@ void WorkerRequests::ForwardParcels(size_t to, std::string parcels) {
   workers_.ForwardParcels(to, std::move(parcels));
 }
 
+void WorkerRequests::ForwardMessages(size_t to, CopyId from, std::string messages) {
+  workers_.ForwardMessages(to, from, std::move(messages));
+}
+
 void WorkerRequests::Status(size_t worker, kj::Function<void(Payload)> done) {
   auto status = std::make_shared<Payload>();
   const auto collect = [status](NodeSelf& node) {

@@ -51,6 +51,7 @@ struct WorkerSelf {
 
   absl::Time Now() const { return host.clock().Now(); }
   absl::Time Recent() const { return host.clock().Recent(); }
+  size_t WorkerOf(ShardId shard) const { return shard % static_cast<ShardId>(options.count); }
   uint64_t map_version() const { return map ? map->version : 0; }
   // Returns why a call of `call_bytes` is refused while unanswered calls take `held_bytes`.
   std::optional<std::string> WhyNoMemoryFor(size_t call_bytes, size_t held_bytes) const {

@@ -208,7 +208,7 @@ std::vector<SettingInfo> NodeSettingTable(const NodeDefaults& defaults) {
        IsName},
       {"workers", kNumber, "N", workers, "a number from 1 to 256",
        "The number of threads that run actors. The default is one less than the number of cores, "
-       "or than the CPU quota of the container. Use the same number on all nodes.",
+       "or than the CPU quota of the container. Nodes with equal numbers replicate fastest.",
        [](const std::string& v) { return CountWithin(v, 1, kWorkersMax); }},
       {"memory", kText, "SIZE", "", "a size of at least 32M, such as 512M or 4G",
        "The memory that this node may use. At three quarters of it, the node refuses calls that "

@@ -2,7 +2,7 @@
 // answer and to write to their disks, and whether they are silent or slow.
 //
 // Does no I/O and reads no clock. Not thread-safe. One per worker, shared by its shards, so that
-// all of them know what one shard learns. It describes the worker of the same number on each node.
+// all of them know what one shard learns. It describes the one linked worker of each node.
 //
 // A node is *silent* if it does not answer at all. The time limit follows its recent answers,
 // because a busy node that lost its copies would have to get them again, and be even busier. A node

@@ -1,6 +1,6 @@
 # The messages by which workers move busy shards to less busy nodes (docs/protocol.md P3.23).
 #
-# A worker sends these messages to the worker of the same number on another node. It always sends
+# A worker sends these messages to its linked worker on another node. It always sends
 # them on the data link that it has dialed, also if they are replies. A message may be lost, and no
 # safety rule depends on it. A node with --move-busy-shards=false ignores them.
 

@@ -84,6 +84,16 @@ class ChannelTest : public RecoveryFixture {
   std::string sink_;
 };
 
+TEST_P(ChannelTest, LettersReachTheNodesThatHaveOtherNumbersOfWorkers) {
+  options_.workers_of = [](const std::string& node) { return 1u + (node[0] - 'a'); };
+  Begin();
+  for (int i = 0; i < 20; ++i) {
+    sink_ = "sink" + std::to_string(i);
+    EXPECT_EQ(TryPour("source" + std::to_string(i), sink_, 3, 0), "no error");
+    EXPECT_TRUE(Gets(3)) << sink_;
+  }
+}
+
 // ---- Faults
 
 TEST_P(ChannelTest, LettersThatWaitForTheirActorSurviveItsNode) {

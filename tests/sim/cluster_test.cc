@@ -422,6 +422,22 @@ TEST_P(ClusterTest, SeveralWorkersShareTheShards) {
   StopAndCheck(traffic);
 }
 
+TEST_P(ClusterTest, NodesWithUnequalNumbersOfWorkersKeepCopiesOfEachOther) {
+  auto options = Options();
+  options.workers_of = [](const std::string& node) { return 1u + (node[0] - 'a'); };
+  Start({"a", "b", "c"}, options);
+  Traffic traffic;
+  DriveMany(traffic, 20);
+  for (const std::string node : {"a", "b", "c"}) {
+    cluster_->Run(absl::Seconds(1));
+    cluster_->Kill(node);
+    cluster_->Run(absl::Seconds(1));
+    cluster_->Restart(node);
+    ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
+  }
+  StopAndCheck(traffic);
+}
+
 TEST_P(ClusterTest, AResultThatIsTooLargeIsAnErrorThatSaysSo) {
   Start({"a"});
   auto request = client_->Get<Counter>("x").bigRequest();

@@ -166,6 +166,26 @@ TEST_P(DiskTest, TypesWithoutStateGoOnAfterALossOfPower) {
   cluster_ = nullptr;  // Ends the actors before `yard`, which they use.
 }
 
+// The client links to the new process before it has the map that tells of the loss.
+TEST_P(DiskTest, AnOpenCallDoesNotRunAgainInAShardThatHasBegunAnewUnnoticed) {
+  MillYard yard;
+  yard.pause = [](uint32_t) -> kj::Promise<void> { return kj::NEVER_DONE; };
+  registry_ = Registry();
+  registry_.Host<VaultActor>();
+  registry_.Host<MillActor>([&yard] { return kj::heap<MillActor>(yard); });
+  Start({"a"});
+  auto open = client_->Get<Mill>("m").Grind(21, 0).AsPromise();
+  ASSERT_TRUE(cluster_->RunUntil([&] { return yard.begun == 1; }));
+  cluster_->Isolate("client");
+  cluster_->PowerOff("a", SimDiskAfter::kKeep);
+  cluster_->Restart("a");
+  cluster_->Run(absl::Seconds(5));
+  cluster_->Heal();
+  EXPECT_THAT(ErrorOf(open.ignoreResult()), HasSubstr("has begun anew during the call"));
+  EXPECT_EQ(yard.begun, 1u);
+  cluster_ = nullptr;  // Ends the actors before `yard`, which they use.
+}
+
 TEST_P(DiskTest, ThatFailsEndsItsNodeAndTheOthersGoOn) {
   Start({"a", "b", "c"});
   EXPECT_EQ(Deposit("x", 1), 1u);

@@ -46,7 +46,7 @@ void Cluster::AddMachine(const std::string& name) {
 
 absl::Status Cluster::StartNode(const std::string& name) {
   NodeOptions options = options_.node;
-  options.workers = options_.workers;
+  options.workers = options_.workers_of ? options_.workers_of(name) : options_.workers;
   options.membership.node = name;
   options.membership.build = builds_[name];
   options.membership.listen = AddressOf(name);

@@ -47,6 +47,8 @@ struct ClusterOptions {
   uint64_t seed = 1;
   std::vector<std::string> nodes = {"a", "b", "c"};  // These nodes create the cluster together.
   size_t workers = 1;
+  // If set, it is asked instead whenever a node starts.
+  std::function<size_t(const std::string& node)> workers_of = nullptr;
   // The settings with which the cluster is created. There are fewer shards than in production,
   // because each shard makes every run slower.
   ClusterConfig config = {.shards = 16};

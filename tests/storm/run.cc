@@ -40,6 +40,8 @@ ClusterOptions DrawCluster(const RunOptions& options, Random& random) {
   for (size_t i = 0; i < nodes; ++i)
     cluster.nodes.push_back(std::string(1, static_cast<char>('a' + i)));
   cluster.workers = 1 + random.Below(2);
+  if (Random uneven = Random(options.seed).Fork("workers"); uneven.Chance(0.25))
+    cluster.workers_of = [uneven](const std::string&) mutable { return 1 + uneven.Below(3); };
   cluster.config.shards = 4 + static_cast<uint32_t>(random.Below(9));
   if (random.Chance(0.3)) {
     for (const auto& name : cluster.nodes) {

@@ -1,11 +1,11 @@
 // LoadBalance: decides which busy shards of one worker move to less busy nodes, and which shards
 // of other nodes this worker accepts (docs/protocol.md P3.23).
 //
-// A shard belongs to the worker of the same number on every node, so only these workers compare
-// their loads. A worker that has been busy for some time asks the other nodes for their loads, and
-// offers one shard to one of them. If that node accepts, the usual hand-over moves the primary.
-// LoadBalance also checks the moves that even out the numbers of primaries (P3.20), so that they do
-// not bring a busy shard back.
+// A worker compares its load only with the linked worker of each other node, which has the same
+// shards if the nodes have equally many workers. A worker that has been busy for some time asks the
+// other nodes for their loads, and offers one shard to one of them. If that node accepts, the usual
+// hand-over moves the primary. LoadBalance also checks the moves that even out the numbers of
+// primaries (P3.20), so that they do not bring a busy shard back.
 //
 // Does no I/O and reads no clock. Not thread-safe.
 #pragma once
@@ -96,7 +96,7 @@ class LoadBalance {
                              std::span<const WantedMove> planned);
 
  private:
-  // What this worker knows about the worker of the same number on another node.
+  // What this worker knows about its linked worker on another node.
   struct Peer {
     bool takes_part = false;  // The peer has sent a message.
     // When this worker first offered the peer a shard to even out the numbers of primaries.

@@ -215,7 +215,7 @@ std::vector<CheckResult> Diagnose(const StatusReport& report, absl::Time here) {
       [](const NodeRow& node) { return node.answer.version; }, out);
   CheckSame(
       report, "workers", "number of workers (--workers)",
-      "Use the same number on all nodes, because it decides how shards are spread",
+      "That works, but with equal numbers, replication is faster and load is balanced better",
       [](const NodeRow& node) { return absl::StrCat(node.answer.workers); }, out);
   NameUnchecked(report, out);
   out.push_back({FindingsOf(report).front().grade, "cluster", Summary(report)});
