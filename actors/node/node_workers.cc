@@ -104,9 +104,17 @@ void NodeWorkers::ForwardParcels(size_t to, std::string parcels) {
 }
 
 void NodeWorkers::ForwardMessages(size_t to, CopyId from, std::string messages) {
-  (void)machine_.worker(to).Post([target = workers_[to], from, messages = std::move(messages)] {
-    target->OnForwardedMessages(from, messages);
-  });
+  // Their frame is acknowledged already, so nothing else slows down the sender.
+  constexpr size_t kForwardedBytesMax = 16 << 20;
+  std::atomic<size_t>& waiting = (*forwarded_bytes_)[to];
+  if (waiting >= kForwardedBytesMax) return;
+  waiting += messages.size();
+  auto counted =
+      kj::defer([all = forwarded_bytes_, to, bytes = messages.size()] { (*all)[to] -= bytes; });
+  (void)machine_.worker(to).Post(
+      [target = workers_[to], from, messages = std::move(messages), counted = kj::mv(counted)] {
+        target->OnForwardedMessages(from, messages);
+      });
 }
 
 // Calls `ask` on the event loop of each worker, and returns the sum of the results.

@@ -4,6 +4,7 @@
 // Used on the control loop, except for forwarding, which the workers do on their own event loops.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <functional>
 #include <optional>
@@ -29,7 +30,8 @@ class NodeWorkers {
         files_(machine.figures().files_max, options.workers),
         memory_(std::make_shared<MemoryBudget>(machine, options.memory_bytes, options.workers)),
         workers_(options.workers),
-        blocked_(options.workers) {}
+        blocked_(options.workers),
+        forwarded_bytes_(std::make_shared<ByteCounts>(options.workers)) {}
   KJ_DISALLOW_COPY(NodeWorkers);
 
   const FileBudget& files() const { return files_; }
@@ -67,6 +69,7 @@ class NodeWorkers {
   void ForEachReplica(const std::function<void(const ShardReplica&)>& look) const;
 
  private:
+  using ByteCounts = std::vector<std::atomic<size_t>>;
   enum class Blocked : uint8_t { kAwait, kSkip };
   template <typename Sum>
   kj::Promise<Sum> AddUp(std::function<Sum(Worker&)> ask, Blocked blocked = Blocked::kAwait);
@@ -79,6 +82,8 @@ class NodeWorkers {
   // Each worker's event loop sets its own pointer. The pointers are valid while running_ is true.
   std::vector<Worker*> workers_;
   std::vector<std::string> blocked_;
+  // Of the messages in each worker's inbox, which may outlive this object.
+  const std::shared_ptr<ByteCounts> forwarded_bytes_;
   bool running_ = false;
 };
 

@@ -154,7 +154,7 @@ void Worker::OnLinkFrame(const std::string& node, Link& link, kj::Own<Frame> fra
     case wire::KIND_REPLICA:
       return traffic_.OnOwnFrame(node, link, *frame);
     default:
-      return;
+      return OnOtherFrame(link, kj::mv(frame));
   }
 }
 
@@ -175,7 +175,7 @@ void Worker::OnReplicaFrame(Link& link, Frame& frame) {
 
 void Worker::OnOtherFrame(Link& link, kj::Own<Frame> frame) {
   for (const auto& extension : extensions_) {
-    if (self_.map && frame.get() != nullptr) extension->OnFrame(link.peer().boot, frame);
+    if (self_.map && frame.get() != nullptr) extension->OnFrame(link, frame);
   }
 }
 

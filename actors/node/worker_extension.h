@@ -15,6 +15,7 @@
 
 namespace troupe {
 
+class Link;
 class LinkPool;
 class LocalShard;
 class Router;
@@ -42,7 +43,8 @@ class WorkerExtension {
   virtual void OnPoolCall(kj::Own<InboundCall>&) {}  // This node hosts its type.
   // A call for a whole shard, which serves here and has admitted the call.
   virtual void OnShardCall(LocalShard&, kj::Own<InboundCall>&) {}
-  virtual void OnFrame(CopyId /*node*/, kj::Own<Frame>&) {}  // It is of a kind unknown to the core.
+  // A frame of a kind unknown to the core, from another node. Either side has opened the link.
+  virtual void OnFrame(Link&, kj::Own<Frame>&) {}
   virtual void OnPlannedMoves(std::vector<WantedMove>&) {}
 
   // ---- Looking on

@@ -1,7 +1,7 @@
 # The messages by which workers move busy shards to less busy nodes (docs/protocol.md P3.23).
 #
-# A worker sends these messages to its linked worker on another node. It always sends
-# them on the data link that it has dialed, also if they are replies. A message may be lost, and no
+# A worker sends these messages to its linked worker on another node. It asks on the data link
+# that it has dialed, and gets the reply there. A message may be lost, and no
 # safety rule depends on it. A node with --move-busy-shards=false ignores them.
 
 @0xf422766b66e17920;

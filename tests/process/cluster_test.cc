@@ -40,10 +40,12 @@ class ProcessTest : public ::testing::Test {
     machine_ = std::move(UvMachine::Create({.node = "test"})).value();
     char directory[] = "/tmp/troupe-process-test-XXXXXX";
     directory_ = mkdtemp(directory);
+    auto places = ClusterProcesses::OnLoopback(3);
+    places[2].arguments = {"--workers", "3"};  // As on a computer of another size.
     cluster_ =
         std::make_unique<ClusterProcesses>(ClusterPlan{.binary = TROUPE_WORDCOUNT,
                                                        .directory = directory_,
-                                                       .places = ClusterProcesses::OnLoopback(3),
+                                                       .places = std::move(places),
                                                        .arguments = {"--drain-limit", "1s"}});
     cluster_->StartAll();
     client_ = std::make_unique<Client>(machine_->control(),

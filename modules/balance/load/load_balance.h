@@ -40,6 +40,8 @@ struct LoadMessage {
   ShardId shard = 0;
   Epoch epoch = 0;
   WorkerShare shard_load = 0;
+
+  bool is_reply() const { return kind == Kind::kReport || kind >= Kind::kAcceptForLoad; }
 };
 
 // A move of a busy shard away from this worker, with the loads that are the reason for the move.

@@ -17,6 +17,12 @@ std::string ShareInPercent(WorkerShare load) {
   return absl::StrCat((100 * load + kWholeWorker / 2) / kWholeWorker, "%");
 }
 
+void SendOn(Link& link, const LoadMessage& message) {
+  capnp::MallocMessageBuilder header(/*firstSegmentWords=*/8);
+  EncodeLoad(message, header.initRoot<wire::LoadFrame>());
+  link.stream().Send(wire::KIND_LOAD, header);
+}
+
 class LoadTraffic final : public WorkerExtension {
  public:
   explicit LoadTraffic(const WorkerParts& worker)
@@ -31,7 +37,7 @@ class LoadTraffic final : public WorkerExtension {
 
  private:
   void OnTurn(ShardId shard, const ActorId&, absl::Time now) override { meter_.OnTurn(shard, now); }
-  void OnFrame(CopyId from, kj::Own<Frame>& frame) override;
+  void OnFrame(Link& link, kj::Own<Frame>& frame) override;
   // Begins these moves, or moves of less busy shards in their place.
   void OnPlannedMoves(std::vector<WantedMove>& planned) override;
 
@@ -46,13 +52,16 @@ class LoadTraffic final : public WorkerExtension {
   LoadBalance balance_;
 };
 
-void LoadTraffic::OnFrame(CopyId from, kj::Own<Frame>& frame) {
+void LoadTraffic::OnFrame(Link& link, kj::Own<Frame>& frame) {
   if (frame->kind() != wire::KIND_LOAD) return;
   const auto message = DecodeLoad(std::exchange(frame, {})->header<wire::LoadFrame>());
   if (!message) return;
   const absl::Time now = self_.Now();
   meter_.ReportIfDue(now);  // The last measurement is old if no turn has run since then.
-  Perform(balance_.OnMessage(now, *self_.map, from, *message));
+  const LoadEffects effects = balance_.OnMessage(now, *self_.map, link.peer().boot, *message);
+  if (message->is_reply()) return Perform(effects);
+  // This worker's own link may lead to another worker than the one that asks.
+  for (const auto& [to, reply] : effects.send) SendOn(link, reply);
 }
 
 void LoadTraffic::OnPlannedMoves(std::vector<WantedMove>& planned) {
@@ -78,10 +87,7 @@ void LoadTraffic::Perform(const LoadEffects& effects) {
 void LoadTraffic::Send(CopyId to, const LoadMessage& message) {
   const NodeEntry* node = self_.map->FindBoot(to);
   Link* link = node == nullptr ? nullptr : links_.Find(node->name);
-  if (link == nullptr) return;
-  capnp::MallocMessageBuilder header(/*firstSegmentWords=*/8);
-  EncodeLoad(message, header.initRoot<wire::LoadFrame>());
-  link->stream().Send(wire::KIND_LOAD, header);
+  if (link != nullptr) SendOn(*link, message);
 }
 
 bool LoadTraffic::BeginMove(ShardId shard, CopyId to) {

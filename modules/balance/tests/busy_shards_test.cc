@@ -29,12 +29,12 @@ class BusyShardsTest : public ClusterFixture {
     options.world.log_lines_max = 100'000;
     return options;
   }
-  // Begins to call one actor in each of `count` shards that worker 0 of node a runs.
-  void LoadNodeA(size_t count) {
+  // Begins to call one actor in each of `count` shards that the worker of node a runs.
+  void LoadNodeA(size_t count, size_t worker = 0) {
     cluster_->Run(absl::Seconds(3));  // The numbers of primaries become even.
     const SharedMap map = cluster_->NewestMap();
     for (const auto& [shard, key] : sim::KeysOfAllShards(capnp::typeId<Counter>(), *map, "k")) {
-      if (busy_.size() == count || shard % cluster_->options().workers != 0) continue;
+      if (busy_.size() == count || shard % cluster_->options().workers != worker) continue;
       if (cluster_->PrimaryOf(CounterId(key)) != "a") continue;
       busy_.push_back(key);
       Drive(traffic_, key);
@@ -76,6 +76,19 @@ TEST_P(BusyShardsTest, SpreadOutAndThenStay) {
   EXPECT_EQ(LoggedMoves(), 2u);
   for (const char* name : {"a", "b", "c"}) EXPECT_EQ(cluster_->node(name).primaries(), 16u);
   ExpectNoMovesFor(absl::Seconds(140));  // Longer than the time for which a shard has to stay.
+  StopAndCheck(traffic_);
+}
+
+TEST_P(BusyShardsTest, SpreadOutToNodesWithFewerWorkers) {
+  auto options = SlowTurns();
+  options.workers = 2;
+  options.workers_of = [](const std::string& node) { return node == "a" ? 2u : 1u; };
+  options.config.shards = 48;
+  Start({"a", "b", "c"}, options);
+  LoadNodeA(3, /*worker=*/1);
+  cluster_->Run(absl::Seconds(27));
+  EXPECT_EQ(MostOnOneNode(), 1u) << cluster_->Describe();
+  ExpectNoMovesFor(absl::Seconds(140));
   StopAndCheck(traffic_);
 }
 
