@@ -8,10 +8,10 @@
 namespace troupe {
 
 bool CallAnswers::WaitedInVain(InboundCall& call, absl::Time now) {
-  if (call.deadline() > now) return false;
-  call.Finish(
-      Overloaded(absl::StrCat(self_.Describe(call), " waited for its turn past its deadline")));
-  return true;
+  // A turn that a failover has cut short goes on.
+  const char* why = kept_.begins_anew && call.deadline() > now ? nullptr : call.WhyTooLate(now);
+  if (why != nullptr) call.Finish(Overloaded(absl::StrCat(self_.Describe(call), why)));
+  return why != nullptr;
 }
 
 void CallAnswers::EndLateCalls(Mailbox& mailbox, absl::Time now,

@@ -18,7 +18,7 @@ class CallAnswers {
   CallAnswers(ActorSelf& self, KeptState& kept) : self_(self), kept_(kept) {}
   KJ_DISALLOW_COPY(CallAnswers);
 
-  // Answers a call whose turn has come, and returns true, if its deadline has passed.
+  // Answers a call whose turn has come, and returns true, if it is too late for it.
   bool WaitedInVain(InboundCall& call, absl::Time now);
   // Ends all calls in the mailbox whose deadline has passed. `blocker` returns the part of the
   // error text that says what the calls have waited for.

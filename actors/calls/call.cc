@@ -154,6 +154,17 @@ absl::Time DeadlineHere(absl::Time now, absl::Duration time_left) {
   return now + absl::Microseconds(micros - std::min<int64_t>(micros / 20, 100'000));
 }
 
+const char* InboundCall::WhyTooLate(absl::Time now) {
+  if (deadline_ <= now) return " waited for its turn past its deadline";
+  if (times_ == nullptr || now <= arrived_ || now - arrived_ <= deadline_ - now) return nullptr;
+  // A call that may have done half of its work gets every chance to end.
+  if (header_.patience != wire::Patience::MAY_HAVE_RUN &&
+      times_->IsTooLittle(now, {header_.interface_id, header_.method_id}, deadline_ - now))
+    return " waited for its turn until it had too little time to end";
+  begun_late_ = now;
+  return nullptr;
+}
+
 void InboundCall::NoteTime(const CallOutcome& outcome) {
   using Outcome = CallTimes::Outcome;
   times_->OnEnd();
@@ -161,11 +172,16 @@ void InboundCall::NoteTime(const CallOutcome& outcome) {
   const auto* error = std::get_if<kj::Exception>(&outcome);
   const bool failed = error != nullptr && error->getType() == kj::Exception::Type::FAILED &&
                       ErrorCodeOf(*error) != ErrorCode::kNoSuchModule;
-  times_->Note(arrived_,
-               error == nullptr ? Outcome::kResults
-               : failed         ? Outcome::kFailed
-                                : Outcome::kRefused,
-               method);
+  const absl::Time now = times_->Note(arrived_,
+                                      error == nullptr ? Outcome::kResults
+                                      : failed         ? Outcome::kFailed
+                                                       : Outcome::kRefused,
+                                      method);
+  if (begun_late_ > now) return;
+  // The calls that it makes fail somewhat before its own deadline.
+  const absl::Duration took = now - begun_late_;
+  if (now >= deadline_ || (error != nullptr && took > deadline_ - now))
+    times_->OnTimeRanOut(now, {header_.interface_id, header_.method_id}, took);
 }
 
 CallOutcome RefusalOf(wire::Patience call, kj::Exception why) {

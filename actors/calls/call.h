@@ -167,6 +167,10 @@ class InboundCall : public Recycled {
     times.OnArrival();
   }
 
+  // Call this when its turn has come. Returns null if it should run, else words that follow its
+  // name.
+  const char* WhyTooLate(absl::Time now);
+
   void SetMetadata(CallMetadata metadata) { header_.metadata = std::move(metadata); }
   void ExtendDeadline(absl::Time deadline) { deadline_ = std::max(deadline_, deadline); }
   CallHeader& ChangeHeader() { return header_; }
@@ -196,6 +200,7 @@ class InboundCall : public Recycled {
   std::unique_ptr<CallHook> hook_;  // Null if the call has no hook.
   CallTimes* times_ = nullptr;      // Null if the call is not measured.
   absl::Time arrived_;
+  absl::Time begun_late_ = absl::InfiniteFuture();  // If it has waited for half of its time.
   bool answered_ = false;
   bool sent_back_ = false;
 };

@@ -1,5 +1,6 @@
 // CallTimes: counts the calls that a worker has answered for one actor type, and how long they took
-// from their arrival to their answer.
+// from their arrival to their answer. Learns how much time a call that has waited long must have
+// left.
 //
 // For one event loop only. The totals are plain values, which may go to another thread.
 #pragma once
@@ -50,8 +51,10 @@ class CallTimes {
   // Called when a call arrives at the worker. When the call has ended, OnEnd() must be called.
   void OnArrival() { ++totals_.unanswered; }
   void OnEnd() { --totals_.unanswered; }
-  void Note(absl::Time arrived, Outcome outcome, const MethodInfo* method) {
-    const absl::Duration time = clock_.Now() - arrived;
+  // Returns the present time.
+  absl::Time Note(absl::Time arrived, Outcome outcome, const MethodInfo* method) {
+    const absl::Time now = clock_.Now();
+    const absl::Duration time = now - arrived;
     const double seconds = static_cast<double>(absl::ToInt64Nanoseconds(time)) / 1e9;
     size_t place = 0;
     while (place < CallTotals::kLimits.size() && seconds > CallTotals::kLimits[place]) ++place;
@@ -60,17 +63,41 @@ class CallTimes {
     if (seconds > kSlowSeconds && method != nullptr) slow_[method] = std::max(slow_[method], time);
     if (outcome == Outcome::kFailed) ++totals_.failed;
     if (outcome == Outcome::kRefused) ++totals_.refused;
+    return now;
   }
   const CallTotals& totals() const { return totals_; }
 
   // Returns the longest time of each method that has had a slow call since this was last called.
   std::map<const MethodInfo*, absl::Duration> TakeSlow() { return std::exchange(slow_, {}); }
 
+  // A standing queue gives each call its turn just before its deadline, so all would fail halfway.
+  // When one does, later calls of its method need twice the time that it had (docs/channels.md
+  // C20).
+  using Method = std::pair<uint64_t, uint16_t>;
+  void OnTimeRanOut(absl::Time now, Method method, absl::Duration took) {
+    Need& need = needs_[method];
+    need = {std::max(2 * took, now < need.until ? need.time : absl::ZeroDuration()),
+            now + kNeedLasts};
+  }
+  bool IsTooLittle(absl::Time now, Method method, absl::Duration left) {
+    const auto need = needs_.find(method);
+    if (need == needs_.end() || now >= need->second.until || left >= need->second.time)
+      return false;
+    need->second.until = now + kNeedLasts;
+    return true;
+  }
+
  private:
+  struct Need {
+    absl::Duration time;
+    absl::Time until = absl::InfinitePast();
+  };
   static constexpr double kSlowSeconds = 0.01;
+  static constexpr absl::Duration kNeedLasts = absl::Seconds(10);  // After it was last used.
 
   const Clock& clock_;
   std::map<const MethodInfo*, absl::Duration> slow_;
+  std::map<Method, Need> needs_;
   CallTotals totals_;
 };
 

@@ -90,9 +90,8 @@ Task<void> ObjectMailbox::RunAll() {
       continue;
     }
     waiting_bytes_ -= item.call->params().size_bytes();
-    if (item.call->deadline() <= begun_) {
-      item.call->Finish(
-          Overloaded(absl::StrCat("a call to ", name_, " waited for its turn past its deadline")));
+    if (const char* why = item.call->WhyTooLate(begun_)) {
+      item.call->Finish(Overloaded(absl::StrCat("a call to ", name_, why)));
       continue;
     }
     open_ = kj::mv(item.call);

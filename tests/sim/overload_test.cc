@@ -111,6 +111,20 @@ TEST_P(OverloadTest, WaitingForOneActorIsNone) {
   EXPECT_THAT(refused_, ::testing::IsEmpty());
 }
 
+TEST_P(OverloadTest, AStandingQueueDoesNotMakeItsMethodsFailHalfway) {
+  constexpr int kRate = 120, kSeconds = 20;  // A call takes at least 20 ms.
+  size_t succeeded = 0;
+  for (int i = 0; i < kRate * kSeconds; ++i) {
+    auto call = At("front").WithDeadline(absl::Seconds(1)).AddAndLook("back").AsPromise();
+    open_.push_back(
+        call.then([&](uint64_t) { ++succeeded; }).eagerlyEvaluate([](kj::Exception&&) {}));
+    cluster_->Run(absl::Seconds(1) / kRate);
+  }
+  cluster_->Run(absl::Seconds(2));
+  EXPECT_GE(succeeded, 25u * kSeconds);
+  EXPECT_LE(ValueOf("back"), succeeded + 5) << "calls have failed after they took effect";
+}
+
 TEST(Overload, BelievesThatACallHasWaitedOnlyAtTheTimeThatItWasGiven) {
   for (const auto claim : {wire::Patience::HAS_WAITED, wire::Patience::MAY_HAVE_RUN}) {
     Overload overload;
