@@ -20,6 +20,7 @@ class HeldLetter : public Letter {
 
   absl::Time deadline = absl::InfiniteFuture();  // If it is timed(), by the clock of this node.
   bool has_run = false;                          // For good: its error is no refusal.
+  uint32_t waits_since = 0;                      // For its actor. In milliseconds, which wrap.
 
  private:
   friend class ChannelLog;

@@ -51,7 +51,13 @@ Deliveries::Deliveries(Host& host, ActivationWorker& worker, Owner& owner,
 
 void Deliveries::Stop() { stopped_ = true; }
 
+uint32_t Deliveries::Milliseconds() const {
+  return static_cast<uint32_t>((host_.timer().now() - kj::origin<kj::TimePoint>()) /
+                               kj::MILLISECONDS);
+}
+
 void Deliveries::Add(HeldLetter& letter) {
+  letter.waits_since = Milliseconds();
   (letter.told() ? bytes_ : awaited_bytes_) += letter.bytes().size();
   LetterQueue& queue = letter.told() && !letter.urgent() ? arrived_ : pressing_;
   if (queue.empty() && !running_) owner_.DeliverSoon();
@@ -369,6 +375,21 @@ std::map<Congestion::Place, std::pair<const Letter*, size_t>> Deliveries::FindBa
 }
 
 // ---- For operators
+
+size_t Deliveries::NoteWaits(LongestWait& longest) const {
+  size_t count = arrived_.size();
+  for (const auto& [name, lane] : lanes_) {
+    if (lane->kind != LaneKind::kTold || lane->waiting.empty()) continue;
+    count += lane->waiting.size();
+    const HeldLetter& oldest = lane->waiting.front();
+    const absl::Duration time = absl::Milliseconds(Milliseconds() - oldest.waits_since);
+    if (time <= longest.time || !lane->trouble.empty()) continue;
+    longest = {time, absl::StrCat("with ", lane->waiting.size() - 1, " more told calls of ",
+                                  worker_.NameOf(ActorId(oldest.content().caller)), " to ",
+                                  worker_.NameOf(ActorId(oldest.target())))};
+  }
+  return count;
+}
 
 std::vector<Deliveries::Waiting> Deliveries::ListTold() {
   std::vector<Waiting> out;

@@ -14,6 +14,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "troupe/actors/activation/activation_worker.h"
+#include "troupe/actors/activation/long_turn.h"
 #include "troupe/actors/calls/router.h"
 #include "troupe/actors/channels/held_letter.h"
 #include "troupe/actors/state/replica_mutations.h"
@@ -71,6 +72,9 @@ class Deliveries final : private TurnSlice::Waiter {
   std::map<Congestion::Place, std::pair<const Letter*, size_t>> FindBacklogs(size_t bytes,
                                                                              size_t lane_bytes);
 
+  // Returns how many told letters wait. Those that are refused do not count for `longest`.
+  size_t NoteWaits(LongestWait& longest) const;
+
   // ---- For operators: the told letters of one lane that are not handed over.
   struct Waiting {
     std::string lane;
@@ -105,6 +109,7 @@ class Deliveries final : private TurnSlice::Waiter {
   bool has_ready_lane() const {
     return !(ready_told_.empty() && ready_awaited_.empty() && cold_.empty());
   }
+  uint32_t Milliseconds() const;       // Of the loop's timer, which costs no reading of the clock.
   Lane& LaneOf(const Letter& letter);  // Makes it if necessary.
   void Enqueue(HeldLetter& letter);
   Lanes& AllLanes();  // Enqueues the letters that have arrived.

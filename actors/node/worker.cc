@@ -376,6 +376,7 @@ void WorkerStatus::Add(const WorkerStatus& more) {
   blocked += more.blocked;
   slow.insert(more.slow.begin(), more.slow.end());
   failed_calls.Add(more.failed_calls);
+  told_waiting += more.told_waiting;
   told_failures += more.told_failures;
   AddToTop(more.top, top);
   for (const LongTurn& turn : more.long_turns) {
@@ -408,6 +409,8 @@ WorkerStatus Worker::status() const {
     }
     if (out.stuck_letters.empty()) out.stuck_letters = shard_copy->WhyLettersWait();
     shard_copy->NoteWaits(now, out.longest_wait);
+    if (shard_copy->runs_actors())
+      out.told_waiting += shard_copy->channels().deliveries().NoteWaits(out.longest_wait);
     shard_copy->activations().AddLongTurns(now, out.long_turns, kLongTurnsShown);
     out.activations += shard_copy->activations().size();
     out.stored_actors += shard_copy->stored_actors();

@@ -62,6 +62,7 @@ struct WorkerStatus {
   std::map<std::string, std::string> slow = {};  // Why other nodes are slow, by their names.
   FailedCalls failed_calls = {};
   std::set<std::string> awaited = {};  // The nodes for whose copies the `unchecked` wait.
+  uint64_t told_waiting = 0;           // Told calls that wait in the shards of their actors.
   uint64_t told_failures = 0;          // How many told calls of this worker have failed for good.
 
   void Add(const WorkerStatus& more);

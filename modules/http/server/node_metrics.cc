@@ -123,6 +123,8 @@ kj::Promise<std::string> CollectMetrics(NodeSelf& node) {
     out.Add("troupe_actors_suspended", "gauge",
             "Actors on this node that are suspended because they failed too often.",
             static_cast<double>(sum.suspended));
+    out.Add("troupe_told_calls_waiting", "gauge", "Told calls that wait for actors of this node.",
+            static_cast<double>(sum.told_waiting));
     out.Add("troupe_told_calls_failed_total", "counter",
             "Told calls and messages of topics that have failed for good.",
             static_cast<double>(sum.told_failures));

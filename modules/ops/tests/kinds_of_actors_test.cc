@@ -64,6 +64,19 @@ TEST_P(LettersTest, ThatPileUpAreInTheStatus) {
               HasSubstr("6 MiB of told calls wait for Sluice/sink"));
 }
 
+TEST_P(LettersTest, ThatWaitLongForABusyActorAreInTheStatus) {
+  works_.fickle = {"sink"};  // Each call takes 10 ms.
+  const auto status_after = [&](absl::Duration time) {
+    cluster_->Run(time);
+    return ToTable(cluster_->Await(AskForStatus(*client_, absl::Seconds(1))), Paint::kPlain);
+  };
+  cluster_->Await(client_->Get<Sluice>("x").Pour("sink", 300, 0));
+  EXPECT_THAT(status_after(absl::Seconds(2)),
+              ::testing::ContainsRegex("a call has waited [12][0-9][0-9][0-9] ms with [0-9]+ more "
+                                       "told calls of Sluice/x to Sluice/sink"));
+  EXPECT_THAT(status_after(absl::Seconds(5)), ::testing::Not(HasSubstr("has waited")));
+}
+
 INSTANTIATE_TEST_SUITE_P(Seeds, LettersTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 3))));
 INSTANTIATE_TEST_SUITE_P(Seeds, PoolTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 3))));
 INSTANTIATE_TEST_SUITE_P(Seeds, CheckpointedTest,
