@@ -37,9 +37,18 @@ NodeOptions Announcing(NodeOptions options, const Registry& registry) {
 }
 
 absl::Status CheckDisk(Machine& machine, const Registry& registry) {
-  if (machine.record_store() != nullptr) return CheckSeal(machine);
   const ActorType* durable = registry.FindDurable();
-  if (durable == nullptr) return absl::OkStatus();
+  if (machine.record_store() != nullptr) return CheckSeal(machine);
+  if (durable == nullptr && machine.data_directory() == nullptr) return absl::OkStatus();
+  if (durable == nullptr) {
+    const auto is_logged = [](const auto& type) { return !type.second.memory_only; };
+    if (std::ranges::any_of(registry.types(), is_logged)) {
+      machine.control().log().Warning(
+          "the data directory keeps no actors, because this program lacks the module for that",
+          {{"advice", "link troupe::all, or add With<troupe::Disk>()"}});
+    }
+    return CheckSeal(machine);
+  }
   return absl::FailedPreconditionError(absl::StrCat(
       "actor type ", durable->name, " is $Troupe.durable, so its state is kept on disk, but ",
       machine.data_directory() == nullptr ? "this node has no data directory: set --data-dir PATH"

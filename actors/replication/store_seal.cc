@@ -42,6 +42,11 @@ absl::Status CheckSeal(Machine& machine) {
   // acknowledges its first change. So if the file does not exist, the store cannot have lost
   // acknowledged data, and there is nothing to check.
   if (beside->empty()) return absl::OkStatus();
+  if (machine.record_store() == nullptr) {
+    return absl::FailedPreconditionError(
+        "the data directory has durable actors, but this program lacks the module for that: link "
+        "troupe::all, or add With<troupe::Disk>(). Or start the node on an empty data directory");
+  }
   const auto within = Within(machine);
   if (!within.ok()) return within.status();
   if (*within == *beside) return absl::OkStatus();

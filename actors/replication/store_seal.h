@@ -13,9 +13,9 @@
 namespace troupe {
 
 // Checks that the record store and the data directory contain the same token. Must be called before
-// the node registers. Returns FailedPrecondition if the tokens differ, that is, if the records do
-// not belong to this data directory. The message then says what to do. Returns DataLoss or
-// Unavailable if the records cannot be read. Blocks while the store is opened.
+// the node registers. Returns FailedPrecondition if the records do not belong to this data
+// directory, or if the program cannot read them. The message then says what to do. Returns DataLoss
+// or Unavailable if the records cannot be read. Blocks while the store is opened.
 absl::Status CheckSeal(Machine& machine);
 
 // Writes the same random token to the record store and to the data directory, if they do not have

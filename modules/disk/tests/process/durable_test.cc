@@ -140,6 +140,19 @@ TEST_F(DurableProcessTest, ANodeWhoseRecordsWereTakenAwayDoesNotStartAndSaysWhat
   EXPECT_EQ(Deposit("x"), 2u);
 }
 
+// It would count as in sync for all its durable shards, and have nothing of them.
+TEST_F(DurableProcessTest, AProgramWithoutTheModuleDoesNotStartOnDurableActors) {
+  Start(1);
+  EXPECT_EQ(Deposit("x"), 1u);
+  nodes_->Kill(0, SIGKILL);
+  EXPECT_THAT(
+      OutputOf("timeout 5 " TROUPE_HELLO_CORE " --name n1 --listen 127.0.0.1:0 --data-dir " +
+               DataOf(0)),
+      HasSubstr("has durable actors, but this program lacks the module"));
+  nodes_->Start(0);
+  EXPECT_EQ(Deposit("x"), 2u);
+}
+
 TEST(DurableNode, WithoutTheModuleDoesNotStartAndSaysWhichOneIsMissing) {
   const std::string path = ::testing::TempDir() + "no-module-" + std::to_string(getpid());
   const auto text =
