@@ -225,6 +225,7 @@ struct StatusFrame {
     certificatesEnd @8 :Int64;  # When the first certificate expires, in seconds since 1970.
     workers @9 :UInt32;
     trust @10 :UInt32;        # A fingerprint of the authorities and revocations in use.
+    checksRights @11 :Bool;   # The node has an Authorizer, as by --permissions.
   }
 
   struct Event {

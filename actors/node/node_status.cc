@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "absl/strings/str_join.h"
+#include "troupe/actors/authorizer.h"
 #include "troupe/actors/call.capnp.h"
 #include "troupe/actors/node/node_impl.h"
 #include "troupe/actors/node/status_of_node.h"
@@ -72,6 +73,7 @@ kj::Promise<Payload> Node::Impl::CollectStatus() {
       checkup.setCertificatesEnd(absl::ToUnixSeconds(figures.certificates_end));
     }
     checkup.setTrust(TrustFingerprint(machine_.control()));
+    checkup.setChecksRights(AuthorizerOf(registry_) != nullptr);
     checkup.setWorkers(static_cast<uint32_t>(options_.workers));
     auto by_type = out.initCallFigures(static_cast<unsigned>(sum.calls.size()));
     unsigned next_figures = 0;

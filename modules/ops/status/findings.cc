@@ -282,6 +282,21 @@ void FindUnequalTrust(const StatusReport& report, std::vector<Finding>& out) {
                  "Copy the newest ca.crt and ca.crl to all nodes"});
 }
 
+// Nodes trust each other, so one such node lets strangers reach the actors of all.
+void FindOpenNodes(const StatusReport& report, std::vector<Finding>& out) {
+  std::vector<std::string> open;
+  bool any_checks = false;
+  for (const NodeRow& node : report.nodes) {
+    any_checks |= node.answer.checks_rights;
+    if (!node.answer.checks_rights && !node.answer.version.empty()) open.push_back(node.name);
+  }
+  if (!any_checks || open.empty()) return;
+  out.push_back(
+      {Grade::kWarning,
+       "Other nodes check permissions, but any caller gets past them through " + JoinNames(open),
+       "Start all nodes with --permissions"});
+}
+
 // The list keeps older calls, too, but they no longer say how the cluster is.
 void FindFailedCalls(const StatusReport& report, std::vector<Finding>& out) {
   absl::Time now = absl::InfinitePast();
@@ -307,6 +322,7 @@ std::vector<Finding> FindingsOf(const StatusReport& report) {
   FindSlow(report, out);
   FindUnequalTrust(report, out);  // It may cause the next warnings, some of which last for weeks.
   FindNodes(report, out);
+  FindOpenNodes(report, out);
   FindShards(report, out);
   FindActors(report, out);
   FindMissingCopies(report, out);  // After the notices of the nodes, which may name the cause.

@@ -157,6 +157,7 @@ NodeAnswer ReadAnswer(const Payload& payload) {
   const auto checkup = frame.getCheckup();
   answer.version = ShownText(checkup.getVersion());
   answer.clock = absl::FromUnixMillis(checkup.getWallClock());
+  answer.checks_rights = checkup.getChecksRights();
   answer.trust = checkup.getTrust();
   answer.workers = checkup.getWorkers();
   answer.figures.open_files = checkup.getOpenFiles();

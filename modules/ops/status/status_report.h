@@ -63,6 +63,7 @@ struct NodeAnswer {
   FailedCalls failed_calls = {};
   std::vector<TopEntry> top = {};
   uint32_t trust = 0;  // See TrustFingerprint().
+  bool checks_rights = false;
 };
 
 struct NodeRow {

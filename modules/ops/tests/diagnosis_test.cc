@@ -52,6 +52,14 @@ TEST(Diagnose, FindsNothingWrongWithGoodNodes) {
   EXPECT_EQ(Wrong(HealthyReport(), Grade::kGood), "none");
 }
 
+TEST(Diagnose, NamesANodeThatChecksNoPermissionsBesideOnesThatDo) {
+  auto report = HealthyReport();
+  report.nodes[0].answer.checks_rights = report.nodes[2].answer.checks_rights = true;
+  EXPECT_THAT(Wrong(report, Grade::kWarning), HasSubstr("any caller gets past them through n2"));
+  report.nodes[1].answer.checks_rights = true;
+  EXPECT_EQ(Wrong(report, Grade::kGood), "none");
+}
+
 TEST(Diagnose, SaysNothingGoodOfANodeThatItDidNotReach) {
   auto report = HealthyReport();
   report.gone = {"n2"};
