@@ -19,7 +19,8 @@ class WorkerMemory;
 struct ReplicaMutations;
 
 struct ReplicaOptions {
-  absl::Duration lease = absl::Milliseconds(250);  // Length of a read lease (P4).
+  // The length of a read lease (P4). Reads may be stale unless all processes have the same.
+  absl::Duration lease = absl::Milliseconds(250);
   // A primary keeps renewing its read leases from the other copies for this long after the last
   // read (P4.6). The first read after a longer pause must wait one round trip for new leases. With
   // InfiniteDuration, the primary renews its leases all the time.
