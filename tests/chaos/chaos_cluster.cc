@@ -67,6 +67,8 @@ ChaosCluster::ChaosCluster(UvMachine& machine, Ground& ground, std::string binar
   plan.places = ground.places();
   for (auto& place : plan.places)
     place.environment.push_back(absl::StrCat(kSeedVariable, "=", seed));
+  for (size_t i = 0; seed % 2 == 1 && i < plan.places.size(); ++i)  // Computers of two sizes.
+    plan.places[i].arguments.push_back(absl::StrCat("--workers=", 1 + i % 2));
   plan.arguments = {"--drain-limit", "5s"};
   processes_ = std::make_unique<ClusterProcesses>(std::move(plan));
   log_begin_.resize(size());
