@@ -167,7 +167,7 @@ bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
     return true;
   }
   if (claim != nullptr && Parts().HolderOf(*claim).Refuses(call)) return true;
-  const std::string full = read_only ? "" : WhyNoRoom();
+  const std::string full = read_only ? std::string() : WhyNoRoom();
   if (!full.empty()) {
     call->Finish(Overloaded(absl::StrCat(self_.Describe(*call), ": ", full)));
     return true;
