@@ -159,7 +159,7 @@ const char* InboundCall::WhyTooLate(absl::Time now) {
   if (times_ == nullptr || now <= arrived_ || now - arrived_ <= deadline_ - now) return nullptr;
   // A call that may have done half of its work gets every chance to end.
   if (header_.patience != wire::Patience::MAY_HAVE_RUN &&
-      times_->IsTooLittle(now, {header_.interface_id, header_.method_id}, deadline_ - now))
+      times_->needed().IsTooLittle(now, {header_.interface_id, header_.method_id}, deadline_ - now))
     return " waited for its turn until it had too little time to end";
   begun_late_ = now;
   return nullptr;
@@ -181,7 +181,7 @@ void InboundCall::NoteTime(const CallOutcome& outcome) {
   // The calls that it makes fail somewhat before its own deadline.
   const absl::Duration took = now - begun_late_;
   if (now >= deadline_ || (error != nullptr && took > deadline_ - now))
-    times_->OnTimeRanOut(now, {header_.interface_id, header_.method_id}, took);
+    times_->needed().OnTimeRanOut(now, {header_.interface_id, header_.method_id}, took);
 }
 
 CallOutcome RefusalOf(wire::Patience call, kj::Exception why) {

@@ -1,6 +1,5 @@
 // CallTimes: counts the calls that a worker has answered for one actor type, and how long they took
-// from their arrival to their answer. Learns how much time a call that has waited long must have
-// left.
+// from their arrival to their answer.
 //
 // For one event loop only. The totals are plain values, which may go to another thread.
 #pragma once
@@ -13,6 +12,7 @@
 #include <utility>
 
 #include "absl/time/time.h"
+#include "troupe/actors/calls/needed_times.h"
 #include "troupe/runtime/clock.h"
 
 namespace troupe {
@@ -70,34 +70,14 @@ class CallTimes {
   // Returns the longest time of each method that has had a slow call since this was last called.
   std::map<const MethodInfo*, absl::Duration> TakeSlow() { return std::exchange(slow_, {}); }
 
-  // A standing queue gives each call its turn just before its deadline, so all would fail halfway.
-  // When one does, later calls of its method need twice the time that it had (docs/channels.md
-  // C20).
-  using Method = std::pair<uint64_t, uint16_t>;
-  void OnTimeRanOut(absl::Time now, Method method, absl::Duration took) {
-    Need& need = needs_[method];
-    need = {std::max(2 * took, now < need.until ? need.time : absl::ZeroDuration()),
-            now + kNeedLasts};
-  }
-  bool IsTooLittle(absl::Time now, Method method, absl::Duration left) {
-    const auto need = needs_.find(method);
-    if (need == needs_.end() || now >= need->second.until || left >= need->second.time)
-      return false;
-    need->second.until = now + kNeedLasts;
-    return true;
-  }
+  NeededTimes& needed() { return needed_; }
 
  private:
-  struct Need {
-    absl::Duration time;
-    absl::Time until = absl::InfinitePast();
-  };
   static constexpr double kSlowSeconds = 0.01;
-  static constexpr absl::Duration kNeedLasts = absl::Seconds(10);  // After it was last used.
 
   const Clock& clock_;
   std::map<const MethodInfo*, absl::Duration> slow_;
-  std::map<Method, Need> needs_;
+  NeededTimes needed_;
   CallTotals totals_;
 };
 

@@ -375,11 +375,13 @@ absl::Duration LocalShard::StalledFor(absl::Time now) const {
          std::min(waits ? answers_.went_on : now, parked_.calls.empty() ? now : parked_.since);
 }
 
-void LocalShard::NoteWaits(absl::Time now, LongestWait& longest) const {
+size_t LocalShard::NoteWaits(absl::Time now, LongestWait& longest) const {
   activations_.NoteWaits(now, longest);
-  if (answers_.waiting.empty() || now - answers_.went_on <= longest.time) return;
-  longest = {now - answers_.went_on,
-             absl::StrCat("for the copies of shard ", shard_, durable_ ? " or their disks" : "")};
+  if (!answers_.waiting.empty() && now - answers_.went_on > longest.time) {
+    longest = {now - answers_.went_on,
+               absl::StrCat("for the copies of shard ", shard_, durable_ ? " or their disks" : "")};
+  }
+  return runs_actors_ && channels_ != nullptr ? channels_->deliveries().NoteWaits(longest) : 0;
 }
 
 uint64_t LocalShard::AskForBatch() {

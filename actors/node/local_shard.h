@@ -124,8 +124,8 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   // Returns for how long this primary has sent no answer although calls wait, or has not begun to
   // serve. Returns zero if the primary answers calls normally.
   absl::Duration StalledFor(absl::Time now) const;
-  // Replaces `longest` if a call to this shard has waited longer.
-  void NoteWaits(absl::Time now, LongestWait& longest) const;
+  // Replaces `longest` if a call to this shard has waited longer. Returns how many told calls wait.
+  size_t NoteWaits(absl::Time now, LongestWait& longest) const;
 
   // ---- For WorkerExtension::OnShardCall()
 

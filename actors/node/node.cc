@@ -37,23 +37,24 @@ NodeOptions Announcing(NodeOptions options, const Registry& registry) {
 }
 
 absl::Status CheckDisk(Machine& machine, const Registry& registry) {
-  const ActorType* durable = registry.FindDurable();
-  if (machine.record_store() != nullptr) return CheckSeal(machine);
-  if (durable == nullptr && machine.data_directory() == nullptr) return absl::OkStatus();
-  if (durable == nullptr) {
+  constexpr char kAdvice[] = "link troupe::all, or add With<troupe::Disk>()";
+  const bool has_directory = machine.data_directory() != nullptr;
+  if (machine.record_store() == nullptr) {
+    if (const ActorType* durable = registry.FindDurable()) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          "actor type ", durable->name, " is $Troupe.durable, so its state is kept on disk, but ",
+          has_directory ? absl::StrCat("this program lacks the module for that: ", kAdvice)
+                        : "this node has no data directory: set --data-dir PATH"));
+    }
+    if (!has_directory) return absl::OkStatus();
     const auto is_logged = [](const auto& type) { return !type.second.memory_only; };
     if (std::ranges::any_of(registry.types(), is_logged)) {
       machine.control().log().Warning(
           "the data directory keeps no actors, because this program lacks the module for that",
-          {{"advice", "link troupe::all, or add With<troupe::Disk>()"}});
+          {{"advice", kAdvice}});
     }
-    return CheckSeal(machine);
   }
-  return absl::FailedPreconditionError(absl::StrCat(
-      "actor type ", durable->name, " is $Troupe.durable, so its state is kept on disk, but ",
-      machine.data_directory() == nullptr ? "this node has no data directory: set --data-dir PATH"
-                                          : "this program lacks the module for that: link "
-                                            "troupe::all, or add With<troupe::Disk>()"));
+  return CheckSeal(machine);
 }
 
 // A few shards do not count: if all nodes were then taken out of service, all calls would fail.

@@ -87,6 +87,13 @@ void ReplicaTraffic::OnMap() {
   }
 }
 
+ReplicaTraffic::Peers::value_type* ReplicaTraffic::PeerOf(CopyId copy) {
+  for (auto& entry : peers_) {
+    if (entry.second.copy == copy) return &entry;
+  }
+  return nullptr;
+}
+
 void ReplicaTraffic::Peer::Disconnect() {
   in_flight = snapshots_in_flight = 0;
   queue.clear();
@@ -195,16 +202,15 @@ void ReplicaTraffic::SendTo(CopyId copy, const ReplicaMessage& message) {
     if (const size_t full = Enqueue(message, replies_)) Reply(full, 0);
     return;
   }
-  for (auto& [node, peer] : peers_) {
-    if (peer.copy != copy) continue;
-    peer.queue_has_batch |= std::holds_alternative<Batch>(message.body);
-    if (const size_t full = Enqueue(message, peer.queue)) {
-      Link* const link = links_.Find(node);
-      link == nullptr ? peer.queue.clear() : SendFrame(*link, peer.queue, full, 0);
-    }
-    if (!collecting_) Touch(message.shard);
-    return;
+  auto* const found = PeerOf(copy);
+  if (found == nullptr) return;
+  auto& [node, peer] = *found;
+  peer.queue_has_batch |= std::holds_alternative<Batch>(message.body);
+  if (const size_t full = Enqueue(message, peer.queue)) {
+    Link* const link = links_.Find(node);
+    link == nullptr ? peer.queue.clear() : SendFrame(*link, peer.queue, full, 0);
   }
+  if (!collecting_) Touch(message.shard);
 }
 
 // Sends the first `bytes` of the replies, now or later, and removes them.
@@ -216,18 +222,11 @@ void ReplicaTraffic::Reply(size_t bytes, uint64_t acknowledges) {
   replies_.erase(0, bytes);
 }
 
-const std::string* ReplicaTraffic::NodeOf(CopyId copy) const {
-  for (const auto& [node, peer] : peers_) {
-    if (peer.copy == copy) return &node;
-  }
-  return nullptr;
-}
-
 // Without a link, the replies are dropped, and the primaries ask again.
 void ReplicaTraffic::SendReplies(Asker to, std::string& replies, size_t bytes,
                                  uint64_t acknowledges) {
-  const std::string* node = to.link == nullptr ? NodeOf(to.copy) : nullptr;
-  if (Link* const link = node == nullptr ? to.link : links_.Find(*node))
+  const auto* peer = to.link == nullptr ? PeerOf(to.copy) : nullptr;
+  if (Link* const link = peer == nullptr ? to.link : links_.Find(peer->first))
     return SendFrame(*link, replies, bytes, 0, acknowledges);
   replies.erase(0, bytes);
 }
@@ -339,19 +338,18 @@ void ReplicaTraffic::OnFrame(Link& link, CopyId from, Frame& frame, bool answer)
   HandleMessages({payload.begin(), payload.size()}, from);
   // The reports of several workers would contradict each other.
   const bool counterpart = !answer || in.getWorker() == self_.options.index;
-  for (auto& [node, peer] : peers_) {
-    if (peer.copy != from) continue;
+  if (auto* const peer = PeerOf(from)) {
     const absl::Time now = self_.Now();
     if (counterpart && copies_.health().OnReport(now, from, HealthReportOf(in))) AskAgain(from);
     self_.memory.SetLevelOf(from, static_cast<MemoryLevel>(in.getMemory()));
-    if (!answer) OnAnswer(now, peer, frame);
+    if (!answer) OnAnswer(now, peer->second, frame);
   }
   const bool expected = !replies_.empty() || in.getNumber() != 0;
   if (answer && expected) Reply(replies_.size(), in.getNumber());
 }
 
 void ReplicaTraffic::OnForwarded(CopyId from, std::string_view messages) {
-  if (NodeOf(from) == nullptr) return;  // Its links are closed (P1.6), or will come with a map.
+  if (PeerOf(from) == nullptr) return;  // Its links are closed (P1.6), or will come with a map.
   asker_ = {from};
   KJ_DEFER(replies_.clear(); asker_ = {});
   HandleMessages(messages, from);
@@ -419,7 +417,7 @@ void ReplicaTraffic::AnswerEarlyRequest(ShardId shard) {
   const auto early = early_.extract(shard);
   if (early.empty()) return;
   const auto& [from, message] = early.mapped();
-  if (from.link == nullptr && NodeOf(from.copy) == nullptr) return;
+  if (from.link == nullptr && PeerOf(from.copy) == nullptr) return;
   asker_ = from;
   KJ_DEFER(replies_.clear(); asker_ = {});
   shard_copy->OnMessage(self_.Now(), message.primary, message);
@@ -436,11 +434,10 @@ void ReplicaTraffic::OnSnapshotsTaken(Peer& peer) {
   const absl::Duration pause = std::min(kPauses * took, self_.options.replica.times.silence);
   auto paused = self_.host.timer().afterDelay(ToKj(pause));
   self_.tasks.add(paused.then([this, copy = peer.copy, number] {
-    for (auto& [node, other] : peers_) {
-      if (other.copy != copy || other.snapshots_in_flight != number) continue;
-      other.snapshots_in_flight = 0;
-      if (!unsent_.list().empty()) end_turn_.RequestLast();
-    }
+    auto* const same = PeerOf(copy);
+    if (same == nullptr || same->second.snapshots_in_flight != number) return;
+    same->second.snapshots_in_flight = 0;
+    if (!unsent_.list().empty()) end_turn_.RequestLast();
   }));
 }
 

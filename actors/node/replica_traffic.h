@@ -84,6 +84,7 @@ class ReplicaTraffic {
 
     void Disconnect();
   };
+  using Peers = std::map<std::string, Peer>;  // By node name.
 
   struct Asker {
     CopyId copy = 0;       // 0 if nobody expects replies.
@@ -111,7 +112,7 @@ class ReplicaTraffic {
   bool disturbs_rest() const;
   void Flush(const std::string& node, Peer& peer);
   void SendSnapshots(absl::Time now, const std::string& node, Peer& peer);
-  const std::string* NodeOf(CopyId copy) const;  // Null unless it is a peer's present process.
+  Peers::value_type* PeerOf(CopyId copy);  // Null unless it is a peer's present process.
   void Reply(size_t bytes, uint64_t acknowledges);
   void SendReplies(Asker to, std::string& replies, size_t bytes, uint64_t acknowledges);
   void SendFrame(Link& link, std::string& queue, size_t bytes, uint64_t number,
@@ -123,8 +124,8 @@ class ReplicaTraffic {
   WorkerSelf& self_;
   LinkPool& links_;
   ShardCopies& copies_;
-  std::map<std::string, Peer> peers_;  // Indexed by node name.
-  Asker asker_;                        // While this worker handles its messages.
+  Peers peers_;
+  Asker asker_;  // While this worker handles its messages.
   std::string replies_;
   std::vector<HeldReplies> held_;  // The oldest first. The log does not let them wait for long.
   std::map<ShardId, EarlyRequest> early_;

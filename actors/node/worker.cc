@@ -408,9 +408,7 @@ WorkerStatus Worker::status() const {
       out.stalled.push_back({shard_copy->replica().shard(), since});
     }
     if (out.stuck_letters.empty()) out.stuck_letters = shard_copy->WhyLettersWait();
-    shard_copy->NoteWaits(now, out.longest_wait);
-    if (shard_copy->runs_actors())
-      out.told_waiting += shard_copy->channels().deliveries().NoteWaits(out.longest_wait);
+    out.told_waiting += shard_copy->NoteWaits(now, out.longest_wait);
     shard_copy->activations().AddLongTurns(now, out.long_turns, kLongTurnsShown);
     out.activations += shard_copy->activations().size();
     out.stored_actors += shard_copy->stored_actors();

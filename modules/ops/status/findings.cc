@@ -288,7 +288,7 @@ void FindOpenNodes(const StatusReport& report, std::vector<Finding>& out) {
   bool any_checks = false;
   for (const NodeRow& node : report.nodes) {
     any_checks |= node.answer.checks_rights;
-    if (!node.answer.checks_rights && !node.answer.version.empty()) open.push_back(node.name);
+    if (!node.answer.checks_rights && node.answer.trouble.empty()) open.push_back(node.name);
   }
   if (!any_checks || open.empty()) return;
   out.push_back(
