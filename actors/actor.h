@@ -95,7 +95,8 @@ class ActorContext {
   // the turn fails. The call takes effect exactly once, even if nodes die meanwhile. Several
   // one-way calls to one callee run one after another, in the order in which they were made. Throws
   // FAILED above 4 MiB for a call or 64 MiB for a turn. Throws OVERLOADED if too many calls wait
-  // for the callee, unless a one-way call has caused this turn.
+  // for the callee. A turn that a one-way call has caused may go on for longer (docs/channels.md,
+  // C5).
   //
   //   context().Tell<Account>("bob").Deposit(5);
   //   context().Tell(ref).Deposit(5);

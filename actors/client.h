@@ -14,7 +14,7 @@
 // Threads: a client has its own thread, unless it is given the Host of an event loop. With its own,
 // any thread may use Get(), Pool(), Run() and the refs, and the calls of one thread to one actor
 // run in order. All else, and all of a client with a Host, is for the client's event loop only.
-// After fork(), the child can use only a client with a Host, and only if the parent does not.
+// After fork(), the child cannot use the parent's clients, and must make its own.
 #pragma once
 
 #include <memory>

@@ -37,8 +37,7 @@ class NodeSelf {
   virtual uint64_t boot() const = 0;     // 0 until the node is registered.
   // Returns why this node should get no requests now, or an empty text.
   virtual std::string WhyNotReady() const = 0;
-  // Resolves to the node's wire::StatusFrame, which repeats the `number` of the question.
-  virtual kj::Promise<Payload> CollectStatus() = 0;
+  virtual kj::Promise<Payload> CollectStatus() = 0;  // Resolves to the node's wire::StatusFrame.
   virtual void Fail(std::string_view why) = 0;  // Ends the node.
 
  protected:

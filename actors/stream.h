@@ -32,8 +32,8 @@ namespace troupe {
 
 class OutCall;
 
-// The largest value of StreamOptions::calls. A caller can have at most 256 calls in flight to one
-// actor, in streams or not.
+// The largest value of StreamOptions::calls. An actor gets at most 256 calls of one caller at a
+// time, in streams or not.
 inline constexpr size_t kStreamCallsMax = 256;
 // The largest value of StreamOptions::bytes: a quarter of the limit for the parameters of all open
 // calls on an event loop. So one stream always leaves room for other calls.

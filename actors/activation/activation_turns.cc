@@ -26,7 +26,6 @@ void Activation::BeginTurn(TurnKind kind, UserCode code, absl::Time deadline) {
   kept_.turn = turn_.get();
   turn_->number = self_.shard.next_turn++;
   turn_->repeated = kept_.begins_anew;
-  turn_->before = kept_.TakeSnapshot();
   turn_->frame.deadline = deadline;
 }
 
@@ -348,7 +347,6 @@ kj::Maybe<kj::Exception> Activation::Persist() {
   if (call != nullptr) calls_.Store(*call, nullptr);
   turn_->nested.StoreInterrupted();
   kept_.NoteMoved(*kept_.turn);
-  turn_->before = kept_.TakeSnapshot();
   if (!std::exchange(turn_->persisted, true) && turn_->part != 0) {
     self_.shard.journals().ForgetUndone(self_.id, turn_->run_of_part);  // See may_skip_reads().
   }

@@ -83,11 +83,10 @@ class KeptState {
 
   void Load(const StoredActor& stored);  // Throws FAILED if its books are malformed.
 
-  // The values that are restored if a turn fails. The encoded state is not needed here, because it
-  // does not change before the turn succeeds or Persist() saves it.
+  // Two snapshots differ if the turn has told a call or written a row between them.
   struct Snapshot {
     uint32_t told = 0;
-    uint64_t row_writes = 0;  // Only shows whether a row has changed since.
+    uint64_t row_writes = 0;
     friend bool operator==(const Snapshot&, const Snapshot&) = default;
   };
   Snapshot TakeSnapshot() const;
@@ -108,7 +107,6 @@ class KeptState {
     const TurnKind kind;
     uint64_t number = 0;
     UserCode code;  // Is also to blame for Save() at the end of the turn.
-    Snapshot before;
     // `frame.inbound` and `frame.chain` are computed on first use, so read them only through
     // KeptState::Frame(). Until then, `unread_call` points to the call from which they are
     // computed.

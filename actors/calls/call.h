@@ -67,7 +67,8 @@ struct CallHeader {
   bool interrupted = false;  // An earlier run of its method has saved changes (P6.8). Never sent.
   // Not 0 for a local call: a call between two actors of one shard that does not wait for
   // replication (P6.24). The value is the shard's epoch. The call may depend on changes that only
-  // this primary has, so it never leaves the process, and does not run in another epoch.
+  // this primary has, so it never leaves the process, and does not run in another epoch. (If it
+  // comes from a letter, the next primary makes a new call of that letter.)
   Epoch local_epoch = 0;
   ShardId local_shard = 0;  // The shard of a local call.
 
