@@ -38,7 +38,7 @@ class NodeSelf {
   // Returns why this node should get no requests now, or an empty text.
   virtual std::string WhyNotReady() const = 0;
   virtual kj::Promise<Payload> CollectStatus() = 0;  // Resolves to the node's wire::StatusFrame.
-  virtual void Fail(std::string_view why) = 0;  // Ends the node.
+  virtual void Fail(std::string_view why) = 0;       // Ends the node.
 
  protected:
   ~NodeSelf() = default;

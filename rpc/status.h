@@ -25,7 +25,7 @@ enum class ErrorCode : uint16_t {
   kNone = 0,           // Any other error, and every error of a called method.
   kStateLost = 1,      // No copy of the actor's shard is left.
   kResultGone = 2,     // The call has run, but its answer is no longer kept.
-  kInterrupted = 3,    // The call did not end, and some of its changes stay.
+  kInterrupted = 3,    // The call did not end, and some of its changes or calls stay.
   kTurnLimit = 4,      // The method has not ended in time. Calls that it has made are not undone.
   kRetryMismatch = 5,  // The call's id was used before, with other arguments.
   kArrivedLate = 6,    // The deadline had passed when the call reached the actor's node.

@@ -135,15 +135,19 @@ void Activation::Answer(kj::Own<InboundCall> call, CallOutcome&& outcome,
   const auto& [undone, may_run_twice, run, has_called, traceless] = turn;
   const bool refused = undone && refused_for_memory_;
   // With a claim, an error goes back as results, which a repeated caller must hear again.
-  const bool made_again =
-      call->header().claim == nullptr && IsMadeAgain(call->header().id, failure);
-  const bool again = made_again && undone;
-  if (made_again && !again) {
-    // The turn has failed, but some of its changes stay, so the error is final and the call
-    // never runs again. The caller retries after any error except FAILED, and would get the
-    // same error for ever. So turn the error into FAILED.
-    failure = Failed(absl::StrCat("Interrupted: ", self_.Describe(*call),
-                                  " has failed, and some of its changes stay: ",
+  const bool is_passing = call->header().claim == nullptr && IsPassing(failure);
+  const bool insists = is_passing && Insists(call->header().id);
+  const auto* of_client = std::get_if<ClientCall>(&call->header().id);
+  const bool keyed = is_passing && of_client != nullptr && of_client->sequence == kChosenId;
+  const bool again = insists && undone;
+  const bool passes = (keyed && undone) || (refused && traceless);
+  const bool runs_again = again || (passes && !has_called) || (may_run_twice && failure == nullptr);
+  if ((insists || keyed) && !runs_again) {
+    // The call has left traces, so it never runs again. The caller retries after any error except
+    // FAILED, and would get the same error for ever. So turn the error into FAILED.
+    failure = Failed(absl::StrCat("Interrupted: ", self_.Describe(*call), " has failed, and ",
+                                  undone ? "the calls that it has made are not undone: "
+                                         : "some of its changes stay: ",
                                   Words(KJ_ASSERT_NONNULL(failure))),
                      ErrorCode::kInterrupted);
   }
@@ -152,12 +156,6 @@ void Activation::Answer(kj::Own<InboundCall> call, CallOutcome&& outcome,
   if (run) kept_.EndRun(*run, again ? FailedAttempt() : Journals::Attempt::kLast);
   if (has_called) self_.worker.slice().overload().OnAwaits(call->method);
   using enum CallAnswers::Repeat;
-  // A retry with the same key would get this passing error until the key expires.
-  const auto* of_client = std::get_if<ClientCall>(&call->header().id);
-  const bool keyed =
-      of_client != nullptr && of_client->sequence == kChosenId && call->header().claim == nullptr;
-  const bool passes = (keyed && undone && IsPassing(failure)) || (refused && traceless);
-  const bool runs_again = again || (passes && !has_called) || (may_run_twice && failure == nullptr);
   calls_.Answer(kj::mv(call), std::move(outcome), runs_again ? kRunsAgain : kGetsThisAnswer);
   KJ_IF_MAYBE (e, failure) OnFailedCall(*e);
 }

@@ -21,6 +21,10 @@ class Overload {
  public:
   // The worker is *saturated* while actors wait for its processor.
   void OnSaturated(absl::Time now) {
+    if (now > last_turn_ + kRestMax + kInterval) {  // All that have not come back are gone.
+      promised_ = promised_to_moved_ = now;
+      places_ = older_places_ = {};
+    }
     if (now > last_turn_ + kTarget) {
       since_ = now;
       turns_since_ = 0;
@@ -65,6 +69,11 @@ class Overload {
     // A short burst passes, and so does a call that comes back, unless the answer would be late.
     const bool in_time = now + 2 * (cost * turns + backlog) < call.deadline();
     if ((IsBurst(now, turns) || HasWaited(now, call.header())) && in_time) return std::nullopt;
+    if (const Place* kept = PlaceOf(call.header());
+        kept != nullptr && now + kTarget < kept->from && kept->from < now + patience) {
+      refused_ = now;
+      return kept->from - now;
+    }
     // A backlog is a rough guess, so it must not put callers off for long.
     const auto end = std::max(promised_, now + cost * turns + std::min(backlog, 4 * kTarget));
     // Nobody can check that a call has waited elsewhere. So these calls form a second queue, which
@@ -105,7 +114,7 @@ class Overload {
     }
     return nullptr;
   }
-  // A lane rests until the first time that it was given.
+  // A lane keeps the first time that it was given.
   void KeepPlace(absl::Time now, const CallHeader& call, Place place) {
     const Id128 name = NameOfPlace(call);
     if (const Place* first = FindPlace(name); first != nullptr && first->from > now) return;
@@ -116,10 +125,12 @@ class Overload {
     return call.patience == wire::Patience::HAS_WAITED ||
            call.patience == wire::Patience::MAY_HAVE_RUN;
   }
+  Place* PlaceOf(const CallHeader& call) {
+    return SaysItHasWaited(call) ? FindPlace(NameOfPlace(call)) : nullptr;
+  }
   // The other calls of the lane follow at once. The caller's clock may be a little fast.
   bool HasWaited(absl::Time now, const CallHeader& call) {
-    if (!SaysItHasWaited(call)) return false;
-    Place* const place = FindPlace(NameOfPlace(call));
+    Place* const place = PlaceOf(call);
     if (place == nullptr || now + kTarget < place->from || now > place->until) return false;
     place->until = std::min(place->until, now + kInterval);
     return true;

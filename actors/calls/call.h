@@ -75,6 +75,9 @@ struct CallHeader {
   bool calls_back() const { return std::ranges::count(chain, actor, &ChainLink::actor) > 0; }
 };
 
+// A caller that an overloaded worker has put off asks again after at most this time (C20).
+inline constexpr absl::Duration kRestMax = absl::Seconds(2);
+
 // The answer that makes a caller send its call again, for example to another primary.
 struct Moved {
   uint64_t map_version = 0;

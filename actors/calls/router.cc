@@ -135,7 +135,7 @@ void Router::OnOutcome(uint64_t number, CallOutcome&& outcome) {
 
   if (map() && moved->map_version > map()->version) surroundings_.NeedNewerMap(map()->version);
   if (moved->come_back_in > absl::ZeroDuration() && !lane.rests_until)
-    lane.rests_until = host_.clock().Now() + moved->come_back_in;
+    lane.rests_until = host_.clock().Now() + std::min(moved->come_back_in, kRestMax);
   // Its sender can make the shard send it back for ever, which must not keep two nodes busy.
   if (call.attempts > kQuickRelayedAttempts && !lane.rests_until && IsRelayed(call.header, id_))
     lane.rests_until = host_.clock().Now() + (host_.clock().Now() - call.started) / 8;
@@ -197,7 +197,8 @@ void Router::WatchDeadlines() {
 
 void Router::Expire(absl::Time now) {
   const auto end = [&](Outgoing& call) {
-    const std::string where = call.number == 0          ? "not sent"
+    const std::string where = call.attempts == 0        ? "not sent"
+                              : call.number == 0        ? "waiting to be sent again"
                               : call.lane->node.empty() ? "waiting at this node"
                                                         : "sent to node " + call.lane->node;
     End(call, NoAnswer(call.header, map().get(), now - call.started,

@@ -36,6 +36,10 @@ void Router::Pump(Lane& lane) {
 bool Router::SendNext(Lane& lane) {
   using enum CallRoutes::Place;
   Outgoing& call = *lane.waiting.begin()->second;
+  if (call.attempts > 0 && !call.fulfiller.waiting()) {
+    Complete(call, Disconnected("cancelled"));
+    return true;
+  }
   const CallHeader& header = call.header;
   const auto [place, node, why, shard] =
       header.local_epoch != 0 ? CallRoutes::Route{.place = kHere, .shard = header.local_shard}

@@ -106,6 +106,18 @@ TEST_P(OverloadTest, PatientCallersWaitAboutEquallyLong) {
   EXPECT_LT(std::ranges::max(answered_), 2 * absl::Seconds(kCallers) / kCapacity);
 }
 
+TEST_P(OverloadTest, NobodyWaitsForCallersThatHaveLeft) {
+  for (int i = 0; i < 20 * kCapacity; ++i) {  // In one second.
+    open_.push_back(Call(i, /*fail_fast=*/false).eagerlyEvaluate(nullptr));
+    cluster_->Run(absl::Milliseconds(50) / kCapacity);
+  }
+  const auto last = Call(-1, /*fail_fast=*/false).eagerlyEvaluate(nullptr);
+  open_.clear();
+  answered_.clear();
+  cluster_->Run(absl::Milliseconds(2200));
+  EXPECT_THAT(answered_, ::testing::SizeIs(1));
+}
+
 TEST_P(OverloadTest, WaitingForOneActorIsNone) {
   Offer(3 * kCapacity, 1, 1);
   EXPECT_THAT(refused_, ::testing::IsEmpty());
@@ -142,6 +154,29 @@ TEST(Overload, BelievesThatACallHasWaitedOnlyAtTheTimeThatItWasGiven) {
     EXPECT_FALSE(judge(now + *away));
     EXPECT_TRUE(judge(now + *away + absl::Seconds(1)));
   }
+}
+
+TEST(Overload, ACallThatAsksEarlyKeepsItsTimeUntilTheWorkerHasBeenIdle) {
+  Overload overload;
+  absl::Time now = absl::UnixEpoch();
+  const auto saturate = [&] {
+    overload.OnSaturated(now);
+    for (int i = 0; i < 100; ++i) overload.OnTurn(now += absl::Milliseconds(5));
+  };
+  const auto away = [&](uint64_t actor) {
+    const InboundCall call(
+        CallHeader{.actor = {actor, "x"}, .patience = wire::Patience::HAS_WAITED}, Payload(),
+        now + absl::Minutes(1), [](CallOutcome&&) {});
+    return overload.Judge(now, call, 200, absl::Seconds(30)).value();
+  };
+  saturate();
+  for (int i = 1; i <= 4000; ++i) away(i);
+  const absl::Time given = now + away(0);
+  saturate();
+  EXPECT_EQ(now + away(0), given);
+  now += absl::Seconds(3);
+  saturate();
+  EXPECT_LT(away(0), absl::Seconds(1));
 }
 
 TEST(Overload, AfterATakeoverCallsThatHaveWaitedElsewhereFormAQueueOfTheirOwn) {

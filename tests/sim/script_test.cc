@@ -299,6 +299,22 @@ TEST_P(ScriptTest, AKeyKeepsNoPassingErrorOfAMethodThatHasLeftNoTrace) {
   for (int i = 0; i < 2; ++i) EXPECT_EQ(cluster_->Await(keyed.Play("+a refuse")), "a");
 }
 
+TEST_P(ScriptTest, AnErrorThatAKeyKeepsIsFinal) {
+  const Mime::Ref keyed = client_->Get<Mime>(book_.keys.at("A"), {.id = Id128{1, 2}});
+  for (int i = 0; i < 2; ++i) {
+    EXPECT_THAT(ErrorOf(keyed.Play("play B ( +b ) refuse").AsPromise().ignoreResult()),
+                ::testing::ContainsRegex("^Interrupted: .* are not undone: not now"));
+  }
+  EXPECT_EQ(StateOf("B"), "b");
+}
+
+TEST_P(ScriptTest, ACallThatMayHaveRunIsNotCalledUnsent) {
+  auto call = At("A", 1000).Play("sleep 2000").AsPromise().ignoreResult();
+  cluster_->Run(absl::Milliseconds(500));
+  for (const char* node : {"a", "b", "c", "d", "e", "f", "g"}) cluster_->Kill(node);
+  EXPECT_THAT(ErrorOf(kj::mv(call)), ::testing::Not(::testing::HasSubstr("not sent")));
+}
+
 TEST_P(ScriptTest, ARefusedCallDoesNotRunBehindALaterOneAfterAFailover) {
   RunFor(20, At("B").Play("sleep 3000"));
   RunFor(1000, At("A").Play("start within 2500 play B ( +1 ) start play B ( +2 ) join"));

@@ -126,7 +126,8 @@ TEST_P(FacetTest, MakingARefDoesNotLetAKeyKeepAPassingError) {
   EXPECT_NE(ErrorOf(giver.Act()), "no error");
   EXPECT_EQ(ErrorOf(giver.Act()), "no error");
   auto payer = client_->Get<Puppet>("payer", {.id = Id128{7, 7}});
-  for (int i = 0; i < 2; ++i) EXPECT_EQ(ErrorOf(payer.Act()), "not now") << "it may have paid";
+  for (int i = 0; i < 2; ++i)
+    EXPECT_THAT(ErrorOf(payer.Act()), ::testing::EndsWith(": not now")) << "it may have paid";
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, FacetTest, ::testing::Range<uint64_t>(1, 6));
