@@ -33,6 +33,9 @@ inline constexpr char kUserClaims[] = "troupe-claims";
 inline constexpr char kRationed[] = "troupe-rationed";
 // Only in what ActorContext::Metadata() returns: the user or certificate has made this very call.
 inline constexpr char kDirectCaller[] = "troupe-direct";
+// If a door of the node adds this entry, a repeat under the same key must have the same value
+// (C19), and may have other arguments.
+inline constexpr char kArgumentsHash[] = "troupe-arguments";
 inline constexpr const char* kCredentialKeys[] = {kCertificate, kAnonymous, kTokenHash,
                                                   kPublishedByClient, kUser};
 

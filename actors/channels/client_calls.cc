@@ -4,6 +4,7 @@
 #include "troupe/actors/calls/argument_hash.h"
 #include "troupe/actors/calls/worker_sender.h"
 #include "troupe/actors/channels/principal.h"
+#include "troupe/actors/credentials.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -15,6 +16,7 @@ constexpr absl::Duration kSweepSendersEvery = absl::Seconds(10);
 constexpr size_t kSlotsMax = 1 << 17;  // Twice as many calls as a Router leaves open.
 constexpr size_t kFewSlots = 64;       // A sender with more is sent back first when room is short.
 constexpr size_t kSpareSlots = 8;      // They stay charged, so that most calls change no account.
+constexpr size_t kSmallResultBytes = 256;  // Such a result is stored even beyond the quota.
 constexpr size_t kKeysExpiredAtOnce = 1 << 16;
 
 // What the primary and the logs of three copies need.
@@ -38,7 +40,10 @@ const Id128* KeyIn(const CallHeader& call) {
 }
 
 uint64_t ChecksumOf(const InboundCall& call) {
-  return ArgumentHash(call.header().interface_id, call.header().method_id, call.params());
+  const CallHeader& header = call.header();
+  const std::string_view given = header.metadata.Find(kArgumentsHash);
+  return ArgumentHash(header.interface_id, header.method_id,
+                      given.empty() ? call.params() : Payload::Own(CopyWords(given)));
 }
 
 bool TurnAway(InboundCall& call, CallOutcome&& why) {
@@ -293,7 +298,10 @@ void ClientCalls::Open(InboundCall& call, Sender& sender, Slot& slot) {
     Key& key = at->second;
     key.open = &call;
     key.checksum = ChecksumOf(call);
-    if (is_new) key.principal = AccountOf(call.header());
+    if (is_new) {
+      key.principal = AccountOf(call.header());
+      quotas_.Charge({Quotas::Use::kKeys, key.principal}, key.charged, CostOf(1, 0));
+    }
     stored = key.stored;
   }
   call.ChangeHeader().interrupted = stored && stored->note<StoredNote>().outcome == Ending::kOpen;
@@ -312,9 +320,14 @@ void ClientCalls::Store(const CallHeader& call, const CallOutcome* outcome,
           : StoredNote{0, {sender.id, call.sending.sequence}, call.sending.lane, sender.principal};
   if (outcome != nullptr)
     note.outcome = std::holds_alternative<Payload>(*outcome) ? Ending::kResults : Ending::kError;
-  const bool has_room = key != nullptr || sender.result_bytes < kStoredResultsBytesMax;
-  if (note.outcome == Ending::kResults &&
-      (params.size_bytes() > kStoredResultBytesMax || !has_room)) {
+  // The size of a result was not known when its call was admitted.
+  const auto fits = [&, bytes = params.size_bytes()] {
+    const Quotas::Use use = key != nullptr ? Quotas::Use::kKeys : Quotas::Use::kAnswers;
+    if (key == nullptr && sender.result_bytes >= kStoredResultsBytesMax) return false;
+    return bytes <= kSmallResultBytes ||
+           (bytes <= kStoredResultBytesMax && !quotas_.IsOverdrawn({use, note.principal}));
+  };
+  if (note.outcome == Ending::kResults && !fits()) {
     note.outcome = Ending::kGone;
     params = {};
   }
@@ -371,7 +384,7 @@ void ClientCalls::OnClosed(InboundCall& call) {
   auto repeats = std::move(known.repeats);
   std::optional<HeldLetter> answer;
   if (!repeats.empty() && known.stored != nullptr && owner_.serves()) answer.emplace(*known.stored);
-  if (key != nullptr && key->stored == nullptr) keys_.erase(*KeyIn(call.header()));
+  if (key != nullptr && key->stored == nullptr) Forget(keys_.find(*KeyIn(call.header())));
   if (slot.ended) End(sender, at);
   for (auto& repeat : repeats) Answer(*repeat, {nullptr, answer ? &*answer : nullptr, {}});
 }
@@ -403,6 +416,11 @@ ClientCalls::Slots::iterator ClientCalls::End(Sender& sender, Slots::iterator at
   return sender.slots.erase(at);
 }
 
+void ClientCalls::Forget(Keys::iterator key) {
+  Keep(key->first, key->second, nullptr);
+  keys_.erase(key);
+}
+
 void ClientCalls::Expire(absl::Time now) {
   for (size_t left = kKeysExpiredAtOnce;
        left > 0 && !expiries_.empty() && expiries_.begin()->first <= now; --left) {
@@ -410,8 +428,7 @@ void ClientCalls::Expire(absl::Time now) {
     if (Key& key = at->second; key.open != nullptr) {
       expiries_.emplace(key.stored->deadline = now + kSweepSendersEvery, at->first);
     } else {
-      Keep(at->first, key, nullptr);
-      keys_.erase(at);
+      Forget(at);
     }
   }
   if (now < next_sweep_) return;

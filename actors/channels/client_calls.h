@@ -76,6 +76,7 @@ class ClientCalls final : private InboundCall::Watcher {
     uint64_t principal = 0;
     size_t charged = 0;
   };
+  using Keys = std::map<Id128, Key>;
   using Slots = RecycledMap<uint64_t, Slot>;
   struct Sender {
     Id128 id;
@@ -109,6 +110,7 @@ class ClientCalls final : private InboundCall::Watcher {
   Slots::iterator End(Sender& sender, Slots::iterator slot);
   void Keep(Sender& sender, Slot& slot, HeldLetter* stored);
   void Keep(const Id128& id, Key& key, HeldLetter* stored);
+  void Forget(Keys::iterator key);
   void Charge(Sender& sender);
 
   Clock& clock_;
@@ -117,7 +119,7 @@ class ClientCalls final : private InboundCall::Watcher {
   Owner& owner_;
   const ReplicaMutations& mutations_ = log_.mutations();
   std::map<SenderId, Sender> senders_;
-  std::map<Id128, Key> keys_;
+  Keys keys_;
   absl::btree_set<std::pair<absl::Time, Id128>> expiries_;
   absl::Time next_sweep_ = absl::InfinitePast();
 };

@@ -36,20 +36,28 @@ class Quotas {
   // Changes what one thing takes from `charged` to `bytes`.
   void Charge(Account account, size_t& charged, size_t bytes) {
     if (charged == bytes) return;
-    const size_t more = bytes - std::exchange(charged, bytes);
-    totals_[static_cast<size_t>(account.first)] += more;
-    if ((bytes_[account] += more) == 0) bytes_.erase(account);
+    Taken& taken = taken_[account];
+    taken.bytes += bytes - std::exchange(charged, bytes);
+    // A failover can bring a principal far more than its quota. Others must not pay for that.
+    const size_t counted = std::min(taken.bytes, budget_.QuotaBytes() / 8 * 9);
+    totals_[static_cast<size_t>(account.first)] += counted - std::exchange(taken.counted, counted);
+    if (taken.bytes == 0) taken_.erase(account);
   }
 
  private:
+  struct Taken {
+    size_t bytes = 0;
+    size_t counted = 0;  // In `totals_`.
+  };
+
   bool Has(Account account, size_t quotas) const {
     if (totals_[static_cast<size_t>(account.first)] < budget_.QuotaBytes()) return false;
-    const auto found = bytes_.find(account);
-    return (found == bytes_.end() ? 0 : found->second) >= quotas * BytesMax(account.first);
+    const auto found = taken_.find(account);
+    return (found == taken_.end() ? 0 : found->second.bytes) >= quotas * BytesMax(account.first);
   }
 
   const MemoryBudget& budget_;
-  absl::flat_hash_map<Account, size_t> bytes_;
+  absl::flat_hash_map<Account, Taken> taken_;
   size_t totals_[2] = {};
 };
 

@@ -39,17 +39,21 @@ class ClientCallsTest : public ::testing::Test, private ClientCalls::Owner, priv
   void Pass(absl::Duration time) {
     for (const absl::Time end = now_ + time; now_ < end;) calls_->Expire(now_ += absl::Seconds(1));
   }
-  // Returns "ran", "stored", "sent back" or an error.
+  // Returns "ran", "open", "stored", "sent back" or an error.
   std::string Send(Sending sending, CallHeader header = {}) {
     if (sending.number == 0) sending.number = ++sendings_;
     header.sending = std::move(sending);
-    std::string out;
+    std::string& out = last_outcome_;
     auto call = kj::heap<InboundCall>(
         header, EmptyResults(), now_ + kDeadlineDefault, [&out](CallOutcome&& got) {
           const auto* error = std::get_if<kj::Exception>(&got);
           out = error ? Words(*error) : std::holds_alternative<Moved>(got) ? "sent back" : "stored";
         });
-    if (!calls_->Admit(call, ClientCalls::Effect::kOnce)) return out;
+    if (!calls_->Admit(call, ClientCalls::Effect::kOnce)) return std::exchange(out, "");
+    if (keeps_open_) {
+      open_.push_back(kj::mv(call));
+      return "open";
+    }
     if (std::exchange(sends_next_back_, false)) {
       call->Finish(Moved());
       return out;
@@ -62,7 +66,7 @@ class ClientCallsTest : public ::testing::Test, private ClientCalls::Owner, priv
   // The call stays open until the test ends.
   bool Reopen(Sending sending, CallHeader header = {}) {
     header.sending = std::move(sending);
-    return calls_->Reopen(*reopened_.emplace_back(kj::heap<InboundCall>(
+    return calls_->Reopen(*open_.emplace_back(kj::heap<InboundCall>(
         header, EmptyResults(), now_ + kDeadlineDefault, [](CallOutcome&&) {})));
   }
   std::string SendKey(uint64_t key, const char* token = "ann", uint16_t method = 0) {
@@ -77,13 +81,8 @@ class ClientCallsTest : public ::testing::Test, private ClientCalls::Owner, priv
   absl::Duration keys_kept_ = absl::Hours(1);
   bool sends_next_back_ = false;     // After it was admitted.
   std::vector<HeldLetter*> stored_;  // At the last failover.
-
- private:
-  bool serves() const override { return true; }
-  std::string Describe(const InboundCall&) const override { return "the call"; }
-  absl::Time Now() const override { return now_; }
-  absl::Time WallNow() const override { return now_; }
-
+  bool keeps_open_ = false;
+  std::string last_outcome_;
   absl::Time now_;
   uint64_t sendings_ = 100;
   SimWorld world_{1};
@@ -92,7 +91,13 @@ class ClientCallsTest : public ::testing::Test, private ClientCalls::Owner, priv
   std::map<ActorId, std::string> rows_;
   std::optional<ChannelLog> log_;
   std::optional<ClientCalls> calls_;
-  std::vector<kj::Own<InboundCall>> reopened_;
+  std::vector<kj::Own<InboundCall>> open_;
+
+ private:
+  bool serves() const override { return true; }
+  std::string Describe(const InboundCall&) const override { return "the call"; }
+  absl::Time Now() const override { return now_; }
+  absl::Time WallNow() const override { return now_; }
 };
 
 TEST_F(ClientCallsTest, ALateSendingOfAnAnsweredCallDoesNotRun) {
@@ -188,6 +193,39 @@ TEST_F(ClientCallsTest, APrincipalBeyondItsQuotaKeepsItsKeysAndGetsNoNewOnes) {
   EXPECT_EQ(SendKey(keys, "bob"), "ran");
   Pass(absl::Minutes(61));
   EXPECT_EQ(SendKey(keys), "ran");
+}
+
+TEST_F(ClientCallsTest, OpenCallsWithKeysCountForTheQuota) {
+  uint64_t keys = 0;
+  while (keys < 40'000) ASSERT_EQ(SendKey(keys++), "ran");
+  keeps_open_ = true;
+  while (SendKey(keys) == "open") ASSERT_LT(++keys, 70'000u);
+  open_.clear();
+  EXPECT_EQ(SendKey(keys), "open");
+}
+
+TEST_F(ClientCallsTest, LargeResultsOfManyOpenCallsLeaveRoomForOthers) {
+  keeps_open_ = true;
+  for (const char* token : {"eve", "mallory"}) {
+    for (uint64_t i = 1; i <= 2000; ++i) {
+      ASSERT_EQ(SendKey(i, token), "open");
+      ASSERT_EQ(Send({.sender = {1, i << 8 | token[0]}, .sequence = 1},
+                     {.actor = {}, .metadata = {{kAuthorization, token}}}),
+                "open");
+    }
+  }
+  const CallOutcome results = Payload::Own(CopyWords(std::string(60'000, '\0')));
+  for (const auto& call : open_) calls_->Store(call->header(), &results, keys_kept_);
+  EXPECT_EQ(Send({.sender = {9, 9}, .sequence = 1}), "open");
+  EXPECT_EQ(
+      Send({.sender = {9, 9}, .sequence = 2}, {.actor = {}, .id = ClientCall{{1, 1}, kChosenId}}),
+      "open");
+}
+
+TEST_F(ClientCallsTest, WhatOnePrincipalHasStoredElsewhereLeavesRoomForOthers) {
+  size_t inherited = 0;
+  quotas_.Charge({Quotas::Use::kKeys, 7}, inherited, 3 * budget_.QuotaBytes());
+  for (uint64_t key = 0; key < 5000; ++key) ASSERT_EQ(SendKey(key), "ran");
 }
 
 TEST_F(ClientCallsTest, AHundredGreedyPrincipalsLeaveRoomAndAllTogetherAreBounded) {
