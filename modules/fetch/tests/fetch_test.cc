@@ -288,14 +288,17 @@ TEST_P(FetchTest, AWebhookArrivesAsItWasSent) {
   Begin();
   const auto url = absl::StrCat("http://", cluster_->world().Ip("a"), ":7100/webhooks/Kiosk/x/");
   auto& web = WebClient::Of(cluster_->world().machine("client").control());
-  const auto send = [&](const std::string& method) {
-    return cluster_->Await(web.Send({.url = url + method,
-                                     .body = "{not JSON",
-                                     .content_type = "text/odd",
-                                     .headers = {{"X-Signature", "abc:"}, {"Webhook-Id", "7"}}}));
+  const auto send = [&](const std::string& method,
+                        const char* signature = "abc:", const char* body = "{not JSON") {
+    return cluster_->Await(
+        web.Send({.url = url + method,
+                  .body = body,
+                  .content_type = "text/odd",
+                  .headers = {{"X-Signature", signature}, {"Webhook-Id", "7"}}}));
   };
   EXPECT_EQ(send("notify").status, 200u);
-  EXPECT_EQ(send("notify").status, 200u);  // The same id, so the actor is not called again.
+  EXPECT_EQ(send("notify", "signed anew:").status, 200u);  // The actor is not called again.
+  EXPECT_EQ(send("notify", "abc:", "another event").status, 422u);
   EXPECT_EQ(cluster_->Await(client_->Get<Kiosk>("x").Look()).notes, "abc:{not JSON");
   EXPECT_THAT(send("buy").body, HasSubstr("cannot receive webhooks"));
 }

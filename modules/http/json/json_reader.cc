@@ -2,6 +2,7 @@
 #include <charconv>
 #include <cmath>
 #include <limits>
+#include <map>
 #include <set>
 #include <utility>
 #include <vector>
@@ -96,6 +97,7 @@ class JsonReader {
   void Read(const Value& in, capnp::DynamicStruct::Builder out) {
     if (!in.IsObject()) Refuse("an object", in);
     std::set<std::string_view> seen;
+    std::map<unsigned, const Value*> values;  // By field, so that their order changes no byte.
     int members_of_union = 0;
     for (const auto& [key, value] : in.GetObject()) {
       const auto name = TextOf(key);
@@ -105,10 +107,15 @@ class JsonReader {
         members_of_union +=
             field->getProto().getDiscriminantValue() != capnp::schema::Field::NO_DISCRIMINANT;
         if (members_of_union > 1) Refuse("only one member of the union", value);
-        ReadField(value, *field, out);
+        values[field->getIndex()] = &value;
       } else {
         RefuseName(out.getSchema());
       }
+    }
+    for (const auto& [index, value] : values) {
+      const auto field = out.getSchema().getFields()[index];
+      const Within within(*this, field.getProto().getName().cStr());
+      ReadField(*value, field, out);
     }
   }
 

@@ -158,6 +158,12 @@ std::optional<HttpReply> HttpCall::Read(JsonCalls& calls, const HttpRequest& req
                })) {
     return Problem(400, Words(*e));
   }
+  // A service signs each attempt anew, so only the body of a repeat stays the same.
+  if (request.is_webhook() && options.id) {
+    const Id128 hash = HashedId(body);
+    options.metadata =
+        options.metadata.With(kArgumentsHash, absl::StrCat(absl::Hex(hash.lo, absl::kZeroPad16)));
+  }
   return std::nullopt;
 }
 

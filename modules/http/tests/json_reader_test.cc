@@ -67,6 +67,18 @@ TEST(JsonStructs, NoMemberReplacesAnother) {
   ExpectRefusal<capnp::schema::Node>(R"({"id":1,"id\u0000x":2})", "no such field");
 }
 
+// Or a repeat under the same idempotency key would seem to have other arguments.
+TEST(JsonStructs, TheOrderOfMembersDoesNotChangeTheBytes) {
+  const auto bytes = [](const char* json) {
+    capnp::MallocMessageBuilder message;
+    FromJson(json, message.initRoot<capnp::schema::Node>(), {}, {});
+    const auto chars = message.getSegmentsForOutput()[0].asChars();
+    return std::string(chars.begin(), chars.size());
+  };
+  EXPECT_EQ(bytes(R"({"displayName":"a","nestedNodes":[{"name":"b"}]})"),
+            bytes(R"({"nestedNodes":[{"name":"b"}],"displayName":"a"})"));
+}
+
 TEST(JsonStructs, EmptyOnesTakeNoMoreMemoryThanACall) {
   std::string json = R"({"nodes":[{})";
   for (int i = 0; i < 200'000; ++i) json += ",{}";
