@@ -20,8 +20,8 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr int kPort = 7100;  // Each node has its own network namespace, so the port is free.
-constexpr char kDiskSize[] = "size=1m";  // A node needs only some tens of kB.
-constexpr char kFiller[] = "/filler";    // A file that fills the disk.
+constexpr char kDiskSize[] = "size=256m";  // With too little, a node gives up its redo log.
+constexpr char kFiller[] = "/filler";      // A file that fills the disk.
 
 void Put(const char* path, const std::string& text) {
   const int fd = open(path, O_WRONLY | O_CLOEXEC);
