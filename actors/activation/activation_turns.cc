@@ -145,9 +145,9 @@ void Activation::Answer(kj::Own<InboundCall> call, CallOutcome&& outcome,
   if ((insists || keyed) && !runs_again) {
     // The call has left traces, so it never runs again. The caller retries after any error except
     // FAILED, and would get the same error for ever. So turn the error into FAILED.
-    failure = Failed(absl::StrCat("Interrupted: ", self_.Describe(*call), " has failed, and ",
-                                  undone ? "the calls that it has made are not undone: "
-                                         : "some of its changes stay: ",
+    failure = Failed(absl::StrCat("Interrupted: ", self_.Describe(*call),
+                                  undone ? " has failed, and its calls are not undone: "
+                                         : " has failed, and some of its changes stay: ",
                                   Words(KJ_ASSERT_NONNULL(failure))),
                      ErrorCode::kInterrupted);
   }
