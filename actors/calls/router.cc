@@ -80,7 +80,7 @@ kj::Promise<Payload> Router::Caller::Call(CallHeader header, Payload params, abs
   router_.first_deadline_ = std::min(router_.first_deadline_, deadline);
   router_.WatchDeadlines();
   lane.waiting.emplace_hint(lane.waiting.end(), serial, &call);
-  if (!lane.stalled) router_.Pump(lane);
+  lane.stalled ? router_.RefuseIfImpatient(call) : router_.Pump(lane);
   return answer;
 }
 
@@ -135,7 +135,7 @@ void Router::OnOutcome(uint64_t number, CallOutcome&& outcome) {
 
   if (map() && moved->map_version > map()->version) surroundings_.NeedNewerMap(map()->version);
   if (moved->come_back_in > absl::ZeroDuration() && !lane.rests_until)
-    lane.rests_until = host_.clock().Now() + std::min(moved->come_back_in, kRestMax);
+    Rest(lane, std::min(moved->come_back_in, kRestMax));
   // Its sender can make the shard send it back for ever, which must not keep two nodes busy.
   if (call.attempts > kQuickRelayedAttempts && !lane.rests_until && IsRelayed(call.header, id_))
     lane.rests_until = host_.clock().Now() + (host_.clock().Now() - call.started) / 8;
@@ -145,6 +145,25 @@ void Router::OnOutcome(uint64_t number, CallOutcome&& outcome) {
   in_flight_.erase(std::exchange(call.number, 0));
   call.trouble = std::move(moved->text);
   lane.waiting.insert(lane.sent.extract(call.serial));
+  RefuseIfImpatient(call);
+}
+
+// The lane must have a call in flight, which keeps it alive.
+void Router::Rest(Lane& lane, absl::Duration time) {
+  lane.rests_until = lane.busy_until = host_.clock().Now() + time;
+  for (auto at = lane.waiting.begin(); at != lane.waiting.end();) RefuseIfImpatient(*at++->second);
+}
+
+// A call that fails fast does not wait behind a patient one, which may be another user's (C20).
+void Router::RefuseIfImpatient(Outgoing& call) {
+  if (call.header.patience != wire::Patience::FAIL_FAST || call.may_have_run) return;
+  const absl::Duration left = call.lane->busy_until - host_.clock().Now();
+  if (left <= absl::ZeroDuration()) return;
+  End(call, Overloaded(absl::StrCat("a call to ", NameOf(call.header.actor, map().get()),
+                                    " did not run: its node has more work than it can do; "
+                                    "call again in ",
+                                    absl::ToInt64Milliseconds(left) + 1, " ms"),
+                       ErrorCode::kBusy));
 }
 
 // Destroys the call.

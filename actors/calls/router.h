@@ -111,13 +111,16 @@ class Router {
     Boot boot = 0;          // Of its process.
     bool stalled = false;   // A call has come back, so the others must come back, too.
     bool pumping = false;
-    std::optional<absl::Time> rests_until = {};  // An overloaded worker has asked for this pause.
+    std::optional<absl::Time> rests_until = {};    // Nothing is sent before then.
+    absl::Time busy_until = absl::InfinitePast();  // An overloaded worker has asked for that rest.
   };
   using Matches = absl::FunctionRef<bool(const Outgoing&)>;
 
   // ---- router.cc: how calls begin and end
   kj::Maybe<kj::Exception> Refuse(const CallHeader& header, const Payload& params) const;
   void OnOutcome(uint64_t number, CallOutcome&& outcome);
+  void Rest(Lane& lane, absl::Duration time);
+  void RefuseIfImpatient(Outgoing& call);
   void Complete(Outgoing& call, CallOutcome&& outcome);
   void End(Outgoing& call, CallOutcome&& outcome);  // Also lets its lane go on.
   void ForEach(Matches matches, absl::FunctionRef<void(Outgoing&)> act);

@@ -124,8 +124,10 @@ size_t Router::PumpStalled() {
     if (!lane->sent.empty() || lane->rests_until > now) continue;
     size_t admitted = std::exchange(lane->rests_until, std::nullopt) ? kLaneWindow : 0;
     tried += admitted == 0;
-    for (auto call = lane->waiting.begin(); call != lane->waiting.end() && admitted-- > 0; ++call)
-      call->second->header.patience = wire::Patience::HAS_WAITED;
+    for (auto call = lane->waiting.begin(); call != lane->waiting.end() && admitted-- > 0; ++call) {
+      wire::Patience& patience = call->second->header.patience;
+      if (patience != wire::Patience::FAIL_FAST) patience = wire::Patience::HAS_WAITED;
+    }
     KJ_IF_MAYBE (e, kj::runCatchingExceptions([this, lane = lane] { Pump(*lane); }))
       host_.log().Error("calls could not be sent", {{"lane", number}, {"error", Words(*e)}});
     at = stalled_.upper_bound(number);

@@ -118,6 +118,28 @@ TEST_P(OverloadTest, NobodyWaitsForCallersThatHaveLeft) {
   EXPECT_THAT(answered_, ::testing::SizeIs(1));
 }
 
+// All users of a node's HTTP port share its lanes.
+TEST_P(OverloadTest, ACallThatFailsFastDoesNotWaitBehindAPatientOneOfItsLane) {
+  const auto call = [&](int actor, bool fail_fast) {
+    open_.push_back(Call(actor, fail_fast).eagerlyEvaluate(nullptr));
+  };
+  for (int i = 0; i < 10 * kCapacity; ++i) {  // In half a second.
+    call(i, /*fail_fast=*/false);
+    cluster_->Run(absl::Milliseconds(50) / kCapacity);
+  }
+  // More calls than a lane sends at once, so that some have not left when the first comes back.
+  constexpr size_t kImpatient = 300;
+  call(-1, /*fail_fast=*/false);
+  for (size_t i = 1; i < kImpatient; ++i) call(-1, /*fail_fast=*/true);
+  cluster_->Run(absl::Milliseconds(200));
+  call(-1, /*fail_fast=*/true);  // The lane rests by now.
+  call(-1, /*fail_fast=*/false);
+  cluster_->Run(absl::Seconds(15));
+  EXPECT_EQ(Within(absl::Milliseconds(100), refused_), kImpatient);
+  EXPECT_EQ(refused_.size(), kImpatient);
+  EXPECT_EQ(ValueOf("-1"), 2u);
+}
+
 TEST_P(OverloadTest, WaitingForOneActorIsNone) {
   Offer(3 * kCapacity, 1, 1);
   EXPECT_THAT(refused_, ::testing::IsEmpty());
