@@ -129,7 +129,9 @@ class SocketMessageReader {
 
   void ReadCall() {
     out_.params = Get<std::string_view>("params", "an object").value_or("");
-    out_.idempotency_key = Text("idempotencyKey");
+    const auto key = Get<std::string>("idempotencyKey", "a string");
+    if (key == "") Expected("idempotencyKey", "random characters");
+    out_.idempotency_key = key.value_or("");
     out_.fail_fast = Flag("failFast");
     out_.oldest = Count("oldest", out_.id);
     const auto seconds = Get<double>("timeout", "a number");

@@ -209,6 +209,7 @@ TEST_F(HttpTest, AnErrorNamesTheInputAndWhatWouldBeRight) {
       {Get("/actors/Account/ann/balanc"), "404", "expected one of balance, deposit, transfer"},
       {Get("/actors/Account/a%zz/balance"), "400", "invalid escape"},
       {Get("/nowhere"), "404", "expected /actors/TYPE/KEY/METHOD"},
+      {Get("/actors", "Idempotency-Key:\r\n"), "400", "Idempotency-Key: expected random"},
       {Get("/actors", "Request-Timeout: x\r\n"), "400", "Request-Timeout: expected a number"},
       {Get("/actors", "Origin: https://evil.example\r\n"), "403", "setting http-origins"},
       {Get("/actors", "Authorization: Basic eA==\r\n"), "400", "expected Bearer and a token"},

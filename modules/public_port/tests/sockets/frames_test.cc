@@ -101,6 +101,7 @@ TEST(SocketMessage, SaysWhatWasExpected) {
            {"{'type':'schema','id':1e300}", "member id: expected a whole number"},
            {call + "'parms':{}}", "member parms: expected only"},
            {call + "'params':[]}", "member params: expected an object"},
+           {call + "'idempotencyKey':''}", "member idempotencyKey: expected random"},
            {call + "'oldest':3}", "from 1 to 2"},
            {call + "'timeout':301}", "at most 300"},
            {"{'type':'enter','id':1,'path':'/actors/A'}", "expected /actors/TYPE/KEY"},
