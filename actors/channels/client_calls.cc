@@ -55,7 +55,7 @@ bool TurnAway(InboundCall& call, CallOutcome&& why) {
 
 kj::Exception ResultGone(const std::string& call) {
   return Failed(absl::StrCat("ResultGone: ", call,
-                             " was answered, but the answer is not kept: it was too large"),
+                             " was answered, but the answer is not kept: there was no room"),
                 ErrorCode::kResultGone);
 }
 
