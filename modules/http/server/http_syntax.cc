@@ -159,10 +159,11 @@ void ReadKnownHeaders(HttpRequest& request) {
     }
     if (request.idempotency_key.empty()) request.idempotency_key = request.Header("webhook-id");
   }
-  // The caller would rely on a key that protects nothing.
-  const auto is_key = [](const auto& header) { return header.first == "idempotency-key"; };
-  if (request.idempotency_key.empty() && std::ranges::any_of(request.headers, is_key))
-    request.mistake = Expected("header Idempotency-Key", "random characters", "");
+  for (const auto& [name, value] : request.headers) {
+    // The caller would rely on a key that protects nothing.
+    if (name == "idempotency-key" && request.idempotency_key.empty())
+      request.mistake = Expected("header Idempotency-Key", "random characters", value);
+  }
   const std::string credentials = request.Header("authorization");
   if (absl::StartsWithIgnoreCase(credentials, "Bearer ")) {
     request.token = WithoutBlanks(std::string_view(credentials).substr(7));
