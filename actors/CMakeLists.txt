@@ -4,7 +4,7 @@ troupe_layer(actors DEPENDS troupe::membership
   COLD schemas program
   HEADERS ${headers} gateway.capnp.h troupe.capnp.h
           calls/any_capability.h calls/generated.h  # For generated code.
-          names/ticket_key.h program/settings.h)    # For users' modules.
+          program/settings.h)                       # For users' modules.
 
 # For programs that call actors but are no nodes: leaves out the libraries that only nodes need.
 add_library(troupe_client INTERFACE)

@@ -17,7 +17,6 @@ namespace troupe {
 struct Supervision {
   enum class Directive : uint8_t {
     kRestart,  // Undo the turn. The actor continues from its last saved state, in a new object.
-    kResume,   // Keep the turn's changes, except in OnActivate, and replicate them with the error.
     // Undo the turn and end the actor: waiting calls fail. The next call or reminder starts the
     // actor again.
     kStop,

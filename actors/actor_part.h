@@ -38,7 +38,7 @@ class ActorPart {
   // Called between turns, at or after that time. May start one turn, or change rows and Commit().
   // Is called again as long as the time has passed. `cut` is set if a failover has interrupted a
   // turn of this part, and is the PartTurn::note of that turn. Start the same turn again then,
-  // from the note alone: OnActivate() or a $reentrant call may have changed the rows since.
+  // from the note alone: OnActivate() may have changed the rows since.
   virtual void Wake(absl::Time /*now*/, std::optional<std::string_view> /*cut*/) {}
   // Called at the end of a turn that this part has started. If its changes stay, rows that are
   // written now are among them.
@@ -55,13 +55,6 @@ class ActorPart {
   // Called at the end of a turn that has called Erase(). Delete all rows here. The head row is
   // deleted anyway.
   virtual void OnErase() {}
-
-  // Called for a call through a ref with a ticket of this module (names/ticket_key.h). Returns
-  // NotFound if the ticket is made up or revoked. The caller gets the message of any other error.
-  virtual absl::Status CheckTicket(std::string_view /*ticket*/, uint64_t /*interface_id*/,
-                                   uint16_t /*method_id*/) const {
-    return absl::NotFoundError("");
-  }
 
   virtual DeepPart* deep() { return nullptr; }  // For troupe's own modules.
 };

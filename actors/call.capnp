@@ -75,9 +75,8 @@ struct CallFrame {
                                # caller first. At most 64.
   chainTurns @15 :List(UInt64);
   # `chainTurns` has an entry for each actor in `chain`: the turn of this actor that waits (LinkOf
-  # in actors/calls/call.h), or 0 if it is not known. If one of these actors is called again, and
-  # the method is `$reentrant`, the call runs within the waiting turn (P6.17). If the turn is not
-  # known, the call fails as a call cycle.
+  # in actors/calls/call.h), or 0 if it is not known. A call to one of these actors fails as a call
+  # cycle. A shard that is moving still runs the calls for which one of its turns waits (P3.14).
 
   # Calls with interface 0 are for the framework: they run no method of the actor.
   #

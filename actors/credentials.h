@@ -12,9 +12,8 @@ namespace troupe {
 
 inline constexpr char kAuthorization[] = "authorization";  // The token's key in the metadata.
 // Metadata keys with this prefix are reserved for troupe. A node strips such entries from the calls
-// of clients, except kTicket (see names/ticket_key.h). The node then
-// adds kCertificate if the client has a certificate. If the client has neither certificate nor
-// token, the node adds kAnonymous, provided that it has an Authorizer.
+// of clients. It then adds kCertificate if the client has a certificate. If the client has neither
+// certificate nor token, the node adds kAnonymous, provided that it has an Authorizer.
 inline constexpr char kReservedMetadata[] = "troupe-";
 // The key of the entry with the common name in the client's certificate.
 inline constexpr char kCertificate[] = "troupe-certificate";

@@ -35,15 +35,12 @@ namespace troupe {
 
 struct CallInfo {
   ActorId actor;
-  std::string type;       // For example "Account".
-  std::string method;     // For example "Account.deposit".
-  std::string node;       // The node that is to run the call.
-  CallMetadata received;  // The metadata that the caller sent.
-  CallMetadata metadata;  // Sent with the calls that the method makes. Before() may change it.
-  bool by_actor = false;  // True if an actor makes the call, false if a client does.
-  // True if the caller has used a ref with a valid ticket, such as Narrow() makes. Such a ref
-  // allows the call, whoever the caller is.
-  bool by_ticket = false;
+  std::string type;          // For example "Account".
+  std::string method;        // For example "Account.deposit".
+  std::string node;          // The node that is to run the call.
+  CallMetadata received;     // The metadata that the caller sent.
+  CallMetadata metadata;     // Sent with the calls that the method makes. Before() may change it.
+  bool by_actor = false;     // True if an actor makes the call, false if a client does.
   ActorId caller;            // The calling actor. Its type is 0 if it is not known.
   absl::Duration time_left;  // Time left until the call's deadline.
   absl::Time arrived;        // Wall-clock time of the arrival.

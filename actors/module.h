@@ -71,7 +71,6 @@ class Module {
   // ---- For troupe's own modules, because the types are internal
   // True for a module with a table below kFirstOwnTable. Its code is not blamed on actors.
   virtual bool built_in() const { return false; }
-  virtual bool has_tickets() const { return !built_in(); }  // See names/ticket_key.h.
   // Reads the node's redo log before the node registers, and blocks meanwhile.
   virtual absl::Status OpenRedoLog(NodeSelf&, std::unique_ptr<RedoLog>&) const {
     return absl::OkStatus();

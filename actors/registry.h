@@ -31,9 +31,6 @@ namespace troupe {
 struct MethodInfo {
   std::string name;  // For example "Counter.add".
   bool read_only = false;
-  bool reentrant = false;
-  bool idempotent = false;
-  bool checkpointed = false;
   bool workflow = false;
 };
 

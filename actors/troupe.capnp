@@ -11,9 +11,8 @@
 #
 # The code generator capnpc-troupe, which the CMake function troupe_schema() runs, reads all
 # annotations, and refuses annotations that are used wrongly. When a node runs, it reads the
-# annotations readOnly, reentrant, idempotent, checkpointed, idleTimeout, durable, memoryOnly and
-# startsEmpty from the schema that is compiled into the program. So these annotations also work
-# without capnpc-troupe.
+# annotations readOnly, idleTimeout, durable, memoryOnly and startsEmpty from the schema that is
+# compiled into the program. So these annotations also work without capnpc-troupe.
 
 @0xd8a5f9c3b1e04672;
 
@@ -46,18 +45,6 @@ annotation throws @0xa6e83c51f09d27b4 (method) :List(Text);
 # `$Troupe.throws(["Overdrawn"])`, the method throws an Overdrawn::Error, and callers catch one. See
 # declared_error.h.
 
-annotation idempotent @0xb83e5d17c2a9f640 (method) :Void;
-# An idempotent method does no harm if it runs twice. So troupe does not store its answers to
-# clients, which saves memory and traffic, and lets a retry get results of any size. After a failure,
-# a retry may run the method again, even after later calls. See docs/guide/speed.md.
-
-annotation checkpointed @0xe9264fa0b7d1c853 (method) :Void;
-# After a checkpointed method, troupe does not call Save(). The changes of the state stay in the
-# actor's object until the next checkpoint: the start of any other turn that may change the actor,
-# or the removal of the object. If the node dies or a checkpointed method
-# fails, the actor goes back to its last checkpoint, although the calls since then were answered.
-# See docs/guide/speed.md.
-
 annotation deadline @0x97d3f1a86c2e4b05 (method) :Duration;
 # The annotation `deadline` says how long a call of the method may take, counted from when the call
 # is made. At most 5 minutes. The caller can set another deadline. Only generated refs use the
@@ -77,12 +64,6 @@ annotation value @0xb5c91e70d84f2a36 (struct) :Void;
 # Actors of other files can use Money::Value, too. Without the annotation, a struct gets a class
 # Value only if an actor of the same file uses it, and methods take that class only if it is small:
 # without lists, unions and groups.
-
-annotation reentrant @0xa41f86d3c7095be2 (method) :Void;
-# While an actor waits for a call that it has made, the callee may call the actor back, directly or
-# through other actors. If the callee calls a reentrant method, this method runs at once, within the
-# waiting turn. If the method is not reentrant, the call back is a call cycle, and fails. See
-# docs/guide/calls.md.
 
 annotation durable @0xf30a7bd1524e9c68 (interface) :Void;
 # A call to a durable actor is answered once all in-sync copies have flushed the change to their

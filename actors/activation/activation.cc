@@ -7,7 +7,6 @@
 #include "troupe/actors/activation/ration.h"
 #include "troupe/actors/activation/turn.h"
 #include "troupe/actors/calls/interception.h"
-#include "troupe/actors/names/ticket_key.h"
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/words.h"
 
@@ -26,17 +25,21 @@ size_t MailboxLimitFor(const InboundCall& call) {
 // Runs the interceptors for a call. Returns false if an interceptor has refused the call. Skips the
 // interceptors if the call comes from an earlier activation of the actor, where it has passed them
 // already.
-bool Intercepted(const ActorSelf& self, InboundCall& call, bool by_ticket) {
+bool Intercepted(const ActorSelf& self, InboundCall& call) {
   if (self.type.interceptors->empty() || call.hooked()) return true;
-  return Intercept(call, self.type, self.CodeFor(call), self.worker.node(), by_ticket);
+  return Intercept(call, self.type, self.CodeFor(call), self.worker.node());
 }
 
-kj::Exception WasInterrupted(const ActorSelf& self, const InboundCall& call) {
-  return Failed(
-      absl::StrCat("Interrupted: ", self.Describe(call),
-                   " had begun when its node was lost, and only its changes up to the "
-                   "last $Troupe.reentrant call within it are kept: check the state of the actor"),
-      ErrorCode::kInterrupted);
+// Returns the error for a call that would never be answered: the actor's running turn waits for
+// this call, and the call would have to wait for the end of this turn.
+kj::Exception CallCycle(const ActorSelf& self, const InboundCall& call) {
+  std::string path;
+  for (const auto& link : call.header().chain) {
+    absl::StrAppend(&path, self.worker.NameOf(link.actor), " -> ");
+  }
+  return Failed(absl::StrCat("call cycle: ", path, self.id.ToString(self.type.name),
+                             "; the first of them waits for the last. Use Tell(), which does not "
+                             "wait, or pass what the callee needs as a parameter"));
 }
 
 }  // namespace
@@ -49,7 +52,6 @@ Activation::Activation(Host& host, Shard& shard, ActorId id, const ActorType& ty
       timers_(host.timer(), *this),
       context_(self_, kept_, origins_, timers_),
       object_(self_, kept_),
-      mailbox_(self_),
       failures_(self_),
       reads_(self_, kept_, calls_, origins_, object_),
       caller_(self_.worker.router()),
@@ -85,26 +87,16 @@ void Activation::Stop() {
     for (auto& call : parts_->TakeOthers()) call = nullptr;
     for (auto& call : parts_->TakeUrgent()) call = nullptr;
   }
-  if (turn_) {
-    turn_->call = {};
-    turn_->nested.Abandon();
-  }
+  if (turn_) turn_->call = {};
   reads_.Abandon();
 }
 
 // ---- Calls that arrive
 
-std::optional<kj::Exception> Activation::WhyNotByTicket(const InboundCall& call) {
-  if (self_.stopped || unfit() || self_.worker.quarantine().Concerns(self_.id)) return std::nullopt;
-  return Parts().WhyNotByTicket(call);
-}
-
 bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
   if (self_.stopped) return false;
   if (self_.type.options.expire_after) {  // A call that is refused puts off the expiry, too.
-    if (call->method == nullptr || call->header().metadata.Find(kTicket).empty() ||
-        !WhyNotByTicket(*call))
-      self_.used = true;
+    self_.used = true;
     KeepLooking();
   }
   if (unfit() && !MayErase(*call)) {
@@ -116,7 +108,7 @@ bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
   if (call->header().interface_id == kActivationInterface) {
     if (IsErase(call->header())) {
       call->method = &self_.type.erase;
-      if (!Intercepted(self_, *call, /*by_ticket=*/false)) return true;
+      if (!Intercepted(self_, *call)) return true;
     }
     const size_t limit = MailboxLimitFor(*call);
     Parts().Deliver(kj::mv(call), limit, WhyNoRoom());
@@ -124,19 +116,11 @@ bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
     return true;
   }
   const Claim* const claim = call->header().claim.get();
-  const ChainLink* link = self_.OwnLink(*call);
-  const bool leaves = kept_.open() && turn_->kind == TurnKind::kDeactivate;
-  if (link != nullptr &&
-      (!self_.InfoOf(*call).reentrant || link->turn == 0 || leaves || claim != nullptr)) {
+  if (call->header().calls_back()) {
     call->Finish(CallCycle(self_, *call));
     return true;
   }
-  const bool nested = link != nullptr && Waits(*link);
   const bool read_only = self_.IsRead(*call);
-  if (call->header().interrupted) {
-    call->Finish(WasInterrupted(self_, *call));
-    return true;
-  }
   // This comes before the interceptors, because one of them may be what has crashed.
   if (self_.worker.quarantine().Concerns(self_.id)) {
     if (auto refusal = Refusal(*call)) {
@@ -148,21 +132,10 @@ bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
     }
   }
   if (self_.worker.slice().saturated() && RefusesAsOverload(*call)) return true;
-  const size_t waiting = nested               ? turn_->nested.waiting()
-                         : IsFromActor(*call) ? mailbox_.size()
-                                              : mailbox_.calls_of_clients();
-  const bool by_ticket = !call->header().metadata.Find(kTicket).empty();
-  if (by_ticket) {
-    if (auto why = Parts().WhyNotByTicket(*call)) {
-      call->Finish(*std::move(why));
-      return true;
-    }
-    call->SetMetadata(call->header().metadata.With(kTicket, ""));  // The actor's calls inherit it.
-  }
-  if (!Intercepted(self_, *call, by_ticket)) return true;
+  if (!Intercepted(self_, *call)) return true;
   // Refuse the call only after the interceptors have run, because the error text says how the actor
   // has failed. A caller that an interceptor refuses must not learn that.
-  if (!nested && self_.suspended()) {
+  if (self_.suspended()) {
     call->Finish(failures_.SuspendedError());
     return true;
   }
@@ -179,16 +152,11 @@ bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
       return true;
     }
   }
+  const size_t waiting = IsFromActor(*call) ? mailbox_.size() : mailbox_.calls_of_clients();
   if (waiting >= MailboxLimitFor(*call) && !kept_.IsOfSavepoint(*call)) {
     call->Finish(Overloaded(absl::StrCat("the mailbox of ", self_.Name(), " is full (", waiting,
                                          " calls wait; running: ", Running(), WhoHolds(),
                                          "); call again later")));
-    return true;
-  }
-  if (nested) {
-    KeepLooking();
-    turn_->nested.Add(kj::mv(call));
-    RunCallbacksAfterAnswers();
     return true;
   }
   if (!self_.shard.moving() && MayRunAtOnce(now, read_only)) {
@@ -202,7 +170,7 @@ bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
 
 bool Activation::RefusesAsOverload(InboundCall& call) {
   const CallHeader& header = call.header();
-  if (IsFromActor(call) || header.claim != nullptr || header.interrupted) return false;
+  if (IsFromActor(call) || header.claim != nullptr) return false;
   // The waiting actors take turns. To wait for one actor alone is no overload.
   TurnSlice& slice = self_.worker.slice();
   const bool waits = pace_ == Pace::kPausing && slice.waiting() > 0;
@@ -241,8 +209,8 @@ void Activation::DeliverAskState(kj::Own<InboundCall> call) {
   KeepLooking();
 }
 
-bool Activation::Waits(const ChainLink& link) const {
-  return turn_ != nullptr && turn_->nested.Contains(link);
+bool Activation::Waits(const ChainLink& link) {
+  return turn_ != nullptr && kept_.Frame().chain.back().turn == link.turn;
 }
 
 void Activation::KeepLooking() {

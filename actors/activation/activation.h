@@ -80,15 +80,13 @@ class Activation final : private ActorTurns,
   // if the activation has ended, or if the Quarantine holds
   // the method. The call must then be sent again later.
   bool Deliver(absl::Time now, kj::Own<InboundCall>& call);
-  // Returns the refusal if it is clear before Deliver() that the call's ticket does not allow it.
-  std::optional<kj::Exception> WhyNotByTicket(const InboundCall& call);
   // RunDirectly() needs that MayRunDirectly() has just returned true.
   bool MayRunDirectly(absl::Time now, const MethodInfo& method, const CallMetadata& metadata);
   void RunDirectly(DirectCall& call);
 
   // Each call carries a list of the turns that wait for its answer. `link` is an entry of such a
   // list, and names a turn of this actor. Returns true if that turn is still running.
-  bool Waits(const ChainLink& link) const;
+  bool Waits(const ChainLink& link);
   // Answers a call that asks for the actor's state. The answer is the state that was saved last,
   // without tentative changes.
   void DeliverAskState(kj::Own<InboundCall> call);
@@ -122,7 +120,6 @@ class Activation final : private ActorTurns,
   // once no other turn has to run, and then ends the activation. Otherwise does nothing.
   void RetireForMove();
   void StayAfterAll();  // Cancels RetireForMove(): the shard does not move.
-  bool SecureCheckpoint() { return object_.SecureCheckpoint(); }
   bool leaving() const { return retirement_.why != Retirement::Why::kNone; }
   // Removes and returns the calls that have not begun to run, in order. Called when the activation
   // has ended.
@@ -203,7 +200,6 @@ class Activation final : private ActorTurns,
   void StartMutating(kj::Own<InboundCall> call);
   void AwaitMethod(kj::Promise<void> running);
   void EndMutating(kj::Maybe<kj::Exception> failure);
-  bool MayRunTwice(const InboundCall& call) const;
   void AnswerTurn(kj::Maybe<kj::Exception> failure);
   struct ClosedTurn;
   void Answer(kj::Own<InboundCall> call, CallOutcome&& outcome, kj::Maybe<kj::Exception>& failure,
@@ -211,11 +207,8 @@ class Activation final : private ActorTurns,
   void StartOwn(TurnKind kind, Id128 inbound, kj::Function<kj::Promise<void>()> work,
                 TableId part = 0, std::string note = {});
   void EndOwn(kj::Maybe<kj::Exception> failure);
-  void TakeReturned();
-  void RunCallbacksAfterAnswers();
   Journals::Attempt FailedAttempt() const;
-  bool CloseTurn(kj::Maybe<kj::Exception>& failure);
-  kj::Maybe<kj::Exception> Persist() override;
+  void CloseTurn(kj::Maybe<kj::Exception>& failure);
   void NoteBegun() override;
 
   // ---- activation_memory.cc: refusals while memory is full
@@ -252,7 +245,6 @@ class Activation final : private ActorTurns,
   // ---- activation_end.cc: deadlines, and the end of the activation
   absl::Time NextLook(absl::Time now) const;
   void CheckDeadlines(absl::Time now);
-  void RefuseStrandedCallbacks();
   void EndWhatNeverEnds(absl::Time now);
   void EndOpenTurn(const kj::Exception& why);
   bool HasUnfinishedWork() const;

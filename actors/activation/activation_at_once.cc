@@ -3,7 +3,6 @@
 #include "troupe/actors/activation/method_metadata.h"
 #include "troupe/actors/activation/turn.h"
 #include "troupe/actors/credentials.h"
-#include "troupe/actors/names/ticket_key.h"
 
 namespace troupe {
 
@@ -40,11 +39,10 @@ void Activation::RunAtOnce(absl::Time now, absl::FunctionRef<void()> start) {
 bool Activation::MayRunDirectly(absl::Time now, const MethodInfo& method,
                                 const CallMetadata& metadata) {
   if (!self_.type.interceptors->empty()) return false;
-  if (!metadata.empty() && (!metadata.Find(kTicket).empty() || IsRelayed(metadata))) return false;
+  if (!metadata.empty() && IsRelayed(metadata)) return false;
   const bool may_fail_to_save =
       !method.read_only &&
-      (method.checkpointed || !object_.saved() || self_.worker.memory().AnyAt(MemoryLevel::kFull) ||
-       !self_.shard.WhyNoRoom().empty());
+      (self_.worker.memory().AnyAt(MemoryLevel::kFull) || !self_.shard.WhyNoRoom().empty());
   return !may_fail_to_save && MayRunAtOnce(now, method.read_only);
 }
 
@@ -70,16 +68,15 @@ void Activation::StartMutating(DirectCall& call) {
     return AwaitMethod(kj::mv(running));
   }
   kj::Maybe<kj::Exception> failure;
-  const bool undone = CloseTurn(failure);
+  CloseTurn(failure);
   if (failure != nullptr || call.ordinary.get() != nullptr)
-    return Answer(kj::mv(self_.OrdinaryOf(call)), std::move(outcome), failure, {.undone = undone});
+    return Answer(kj::mv(self_.OrdinaryOf(call)), std::move(outcome), failure, {});
   self_.End(call, std::move(outcome));
 }
 
 CallMetadata Activation::MetadataOfCall() {
   if (!kept_.open()) return reads_.Metadata();
-  const TurnFrame& frame = kept_.turn->running();
-  return MetadataForMethod(frame.metadata, &frame == &turn_->frame ? turn_->call.get() : nullptr);
+  return MetadataForMethod(turn_->frame.metadata, turn_->call.get());
 }
 
 // Returns null if no call has started the turn.

@@ -15,8 +15,15 @@ namespace {
 
 // The longest time between two deadline checks (Look()) of an actor that only waits for answers.
 constexpr absl::Duration kLookPauseMax = absl::Seconds(1);
-// A turn that ends within this time was in no cycle.
-constexpr absl::Duration kStrandedAfter = absl::Milliseconds(500);
+
+// Answers a call that still runs at its deadline. A letter keeps its real answer for the journal.
+void SayStillRunning(const ActorSelf& self, InboundCall& call) {
+  if (IsLetter(call.header().id) || call.answered()) return;
+  call.Finish(
+      Overloaded(absl::StrCat(self.Describe(call),
+                              " is still running at its deadline; it goes on, and a retry under "
+                              "the same id would get its answer")));
+}
 
 }  // namespace
 
@@ -54,8 +61,7 @@ absl::Time Activation::NextLook(absl::Time now) const {
   const absl::Time seen = TurnSeen();
   const bool only_waits =
       running() ? seen != absl::InfiniteFuture() : pace_ == Pace::kPausing || tentative();
-  const bool has_nested = turn_ != nullptr && (!turn_->nested.empty() || turn_->nested.waiting());
-  if (!only_waits || has_nested) return now;
+  if (!only_waits) return now;
   const InboundCall* call = turn_ != nullptr ? turn_->call.get() : nullptr;
   const absl::Time deadline = call != nullptr && call->deadline() > now ? call->deadline() : next;
   return std::min(
@@ -74,26 +80,6 @@ void Activation::CheckDeadlines(absl::Time now) {
   if (turn_ && turn_->call.get() && turn_->call->deadline() <= now) {
     if (self_.mutations.cancel_ends_turn) return EndOpenTurn(Failed("cancelled"));
     SayStillRunning(self_, *turn_->call);
-  }
-  if (turn_) turn_->nested.CheckDeadlines(now, [this] { return Running(); });
-  if (turn_ && now - turn_->seen >= kStrandedAfter) RefuseStrandedCallbacks();
-}
-
-// Their turn has ended, so they wait for the running one, which waits for their callers (P6.17).
-void Activation::RefuseStrandedCallbacks() {
-  const auto is_awaited = [this](const ChainLink& link) {
-    const auto& called = kept_.turn->running().ordinals;  // The ended turn has open calls, too.
-    const auto at = called.lower_bound({link.actor, 0, 0});
-    return at != called.end() && std::get<ActorId>(at->first) == link.actor &&
-           origins_.Awaits(link.actor);
-  };
-  const auto is_stranded = [&](auto chain) {
-    return std::ranges::any_of(chain.subspan(1), is_awaited);
-  };
-  for (auto& call : mailbox_.TakeReturned(is_stranded)) {
-    call->Finish(Overloaded(absl::StrCat(
-        self_.Describe(*call), " did not run: the turn that it calls back has ended, and ",
-        Running(), " waits for its caller")));
   }
 }
 
@@ -118,11 +104,8 @@ void Activation::EndWhatNeverEnds(absl::Time now) {
 }
 
 void Activation::EndOpenTurn(const kj::Exception& why) {
-  const uint64_t number = turn_->number;
   const bool of_a_call = turn_->call.get() != nullptr;
   turn_->running = {};  // Cancels the method while the actor's object still exists.
-  turn_->nested.CutShort(why);
-  if (self_.stopped || turn_ == nullptr || turn_->number != number) return;
   if (of_a_call) return EndMutating(kj::cp(why));
   EndOwn(kj::cp(why));
 }
@@ -152,15 +135,12 @@ void Activation::RetireIfIdle(absl::Time now, Timers timers) {
                      (self_.supervisor && !self_.supervisor->Forgettable(now));
   const bool held = HasUnfinishedWork() || tentative() || (wakes && timers == Timers::kMayKeepIt);
   if (held || !idle() || leaving()) return;
-  object_.Checkpoint();
-  if (object_.has_checkpoint_error()) return;  // The activation stays to tell the next caller.
   NoteUse();
   retirement_.why = Retirement::Why::kIdle;
   ProceedToRetire();
 }
 
 void Activation::RetireForMove() {
-  if (turn_ == nullptr) object_.Checkpoint();
   if (!self_.type.deactivates || !object_.ready || retirement_.deactivated || tentative()) return;
   retirement_.why = Retirement::Why::kForMove;
   ProceedToRetire();
@@ -177,7 +157,8 @@ void Activation::StayAfterAll() {
   RunReadySoon();
 }
 
-// An interrupted call must not pass to the next activation, which would also queue it by itself.
+// A call that a failover has cut short must not pass to the next activation, which would also queue
+// it by itself.
 bool Activation::HasUnfinishedWork() const {
   return CutTurnIsNext(kept_, mailbox_) || kept_.wakes_at_once() || unfit() ||
          (parts_ != nullptr && parts_->busy());
@@ -207,7 +188,6 @@ void Activation::ProceedToRetire() {
       self_.worker.quarantine().Holds(self_.Now(), self_.id, place::kEnd)) {
     return;
   }
-  object_.Checkpoint();
   if (self_.mutations.passivated_early) return self_.shard.Retire(*this);
   if (kept_.batch != retirement_.safe_batch) {
     retirement_.awaiting_safe = true;

@@ -77,7 +77,7 @@ void Activation::OnRollBack() {
 void Activation::OnFailedCall(const kj::Exception& failure) {
   using Directive = Supervision::Directive;
   const Directive directive = self_.type.options.supervision.directive;
-  if (directive == Directive::kRestart || directive == Directive::kResume) return;
+  if (directive == Directive::kRestart) return;
   if (refused_for_memory_ || erasing()) return;
   if (directive == Directive::kEscalate) {
     RefuseWaiting(failures_.Note(failure, "a call"));
@@ -113,7 +113,6 @@ void Activation::OnFailedOwnTurn(const kj::Exception& failure, TurnKind kind, Ta
                            {{"actor", self_.Name()}, {"turn", what}, {"error", Words(failure)}});
   if (kind == TurnKind::kDeactivate) return;
   const auto directive = self_.type.options.supervision.directive;
-  if (directive == Supervision::Directive::kResume && object_.ready) return;
   const bool stops = directive == Supervision::Directive::kStop;
   auto refusal = failures_.Note(failure, what);
   if (kind == TurnKind::kActivate || stops || self_.suspended()) {
@@ -181,10 +180,7 @@ bool Activation::Quarantined() {
   if (!quarantine.Concerns(self_.id)) return false;
   if (const auto suspension = quarantine.Suspension(self_.id)) {
     if (kept_.reads > 0) return true;
-    if (object_.ready) {
-      object_.Checkpoint();
-      DropObject();  // Ends its timers.
-    }
+    if (object_.ready) DropObject();  // Ends its timers.
     if (!tentative()) TellOfEnd(ActorEnd::kSuspended, *suspension);
     RefuseWaiting(*suspension);
     return true;

@@ -44,10 +44,7 @@ void Activation::Wake() {
 void Activation::WakePart(TableId table) {
   std::optional<PartTurn> turn = Parts().Wake(table);
   if (!turn) return AnnounceWake();
-  auto work = [this, work = kj::mv(turn->work)]() mutable {
-    turn_->has_run = true;
-    return work(*object_.get());
-  };
+  auto work = [this, work = kj::mv(turn->work)]() mutable { return work(*object_.get()); };
   StartOwn(TurnKind::kPart, DerivedId(turn->id, self_.id, 0, table, 0), kj::mv(work), table,
            std::move(turn->note));
 }

@@ -44,7 +44,6 @@ class ActivationShard {
   // Begins at random, so that no two turns of an actor have the same number.
   uint64_t next_turn = 0;
   NextBatch next_batch;
-  bool has_postponed_saves = false;    // A $checkpointed method has run here.
   virtual uint64_t AskForBatch() = 0;  // Returns its number.
   virtual bool IsSafe(SafePoint needed) const = 0;
   // Runs done(true) once `needed` is safe, possibly at once. Runs done(false) instead if this copy
@@ -54,8 +53,8 @@ class ActivationShard {
   // that causes this, before the event loop goes on. The same holds if it finishes a letter.
   virtual void Post(Letter letter) = 0;
   virtual Journals& journals() = 0;  // Not for an activation that has stopped.
-  virtual void StoreOutcome(const CallHeader& call, const CallOutcome* outcome,
-                            absl::Duration keys_kept) = 0;  // See CallAnswers::Store().
+  virtual void StoreOutcome(const CallHeader& call, const CallOutcome& outcome,
+                            absl::Duration keys_kept) = 0;  // For a repeat of the call.
   // Returns the call whose turn a failover has cut short, or null if that is gone or open already.
   virtual kj::Own<InboundCall> Reopen(const BegunTurn& cut) = 0;
   // Returns true if `actor` belongs to this shard.

@@ -44,7 +44,6 @@ class ActivationWorker {
   virtual CallTimes& TimesOf(uint64_t type) = 0;  // `type` must be hosted by this node.
   // Returns the wall-clock time, which decides when actors wake.
   virtual absl::Time WallNow() const = 0;
-  virtual bool draining() const = 0;  // True once this node has been told to end.
   virtual std::string NameOf(const ActorId& actor) const = 0;  // For error messages.
   virtual const std::string& node() const = 0;                 // The name of this node, for errors.
 

@@ -1,7 +1,6 @@
 #include "troupe/actors/activation/actor_object.h"
 
 #include <algorithm>
-#include <bit>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -47,9 +46,7 @@ bool ActorObject::IsNewer(uint32_t state_version) const {
 }
 
 void ActorObject::Drop() {
-  ready = unsaved_ = false;
-  steps_ = 0;
-  steps_lost_ = checkpoint_error_ != nullptr;
+  ready = false;
   DestroyLater(self_.tasks, kj::mv(actor_));
 }
 
@@ -72,43 +69,6 @@ std::string ActorObject::Encode() const {
   return std::string(Encode(message).bytes());
 }
 
-bool ActorObject::SaveLater() {
-  // Changed rows are always saved at once. The rest of the state is
-  // then saved, too, so that all show the same moment.
-  const bool partly_saved = kept_.has_unsaved_rows();
-  // If the actor is about to leave memory, a later checkpoint could come too late.
-  const bool last = self_.shard.moving() || self_.worker.draining() || kept_.turn->deactivates;
-  if (partly_saved || last) return false;
-  // After the 1st, 2nd, 4th, 8th (and so on) turn whose saving is postponed, test whether the state
-  // can be saved at all. If it cannot, return false, so that Save() runs now and fails this turn.
-  // The client then gets the error before the changes of many turns are lost.
-  if (std::has_single_bit(++steps_) && !CanBeSaved()) return false;
-  unsaved_ = self_.shard.has_postponed_saves = true;
-  return true;
-}
-
-bool ActorObject::CanBeSaved() const {
-  bool fits = false;
-  const auto failure =
-      kj::runCatchingExceptions([this, &fits] { fits = Encode().size() <= kStateBytesMax; });
-  return failure == nullptr && fits;
-}
-
-void ActorObject::Checkpoint() {
-  if (!unsaved_) return;
-  KJ_IF_MAYBE (e, Save(*kept_.state)) {
-    unsaved_ = false;
-    self_.host.log().Warning("a checkpoint could not be saved",
-                             {{"actor", self_.Name()}, {"error", Words(*e)}});
-    checkpoint_error_ = std::make_unique<kj::Exception>(kj::mv(*e));
-  }
-}
-
-bool ActorObject::SecureCheckpoint() {
-  if (!kept_.open()) Checkpoint();
-  return !unsaved_ && self_.shard.IsSafe({checkpoint_batch_});
-}
-
 void ActorObject::SaveOrThrow(const std::string& before, Admit admit) {
   OutgoingMessage message;
   const Payload encoded = Encode(message);
@@ -122,7 +82,7 @@ void ActorObject::SaveOrThrow(const std::string& before, Admit admit) {
   memory.OnTaken(bytes.size() + (with_rows ? kept_.rows->unsaved().bytes() : 0));
   const int64_t growth =
       std::ssize(bytes) - std::ssize(old) + (with_rows ? kept_.rows->UnsavedGrowth() : 0);
-  if (!unsaved_ && memory.AnyAt(MemoryLevel::kFull)) admit(growth);
+  if (memory.AnyAt(MemoryLevel::kFull)) admit(growth);
   // The other copies report their memory only when they have the change. Until then, further
   // turns must not grow without a limit. Growth is in the object, the store and two frames.
   if (growth > 0) memory.WaitToCopy(self_.Now(), 4 * static_cast<size_t>(growth));
@@ -139,24 +99,14 @@ void ActorObject::SaveOrThrow(const std::string& before, Admit admit) {
   if (bytes == old) return;
   Overwrite(kept_.state, bytes);
   kept_.state_changed = true;
-  // This save has succeeded, so forget the error of an earlier failed save (checkpoint). But keep
-  // the error if the object with the unsaved changes was destroyed in between (`steps_lost_`),
-  // because those changes are really lost.
-  if (!steps_lost_) checkpoint_error_ = nullptr;
 }
 
 kj::Maybe<kj::Exception> ActorObject::Save(const std::string& before, Admit admit) {
   try {
     SaveOrThrow(before, admit);
   } catch (...) {
-    if (!unsaved_) return internal::CaughtException();
-    return Failed(absl::StrCat("a checkpoint has failed, so ", self_.Name(),
-                               " loses its $Troupe.checkpointed calls since the last checkpoint: ",
-                               Words(internal::CaughtException())));
+    return internal::CaughtException();
   }
-  if (!std::exchange(unsaved_, false)) return nullptr;
-  kept_.MarkDirty();
-  checkpoint_batch_ = kept_.batch;
   return nullptr;
 }
 

@@ -50,45 +50,20 @@ class ActorObject {
   // Encodes the object's state, and puts it into KeptState if it differs from `before`. Also saves
   // the changes of the actor's rows. Returns an error, and saves nothing, if the state is too
   // large, or if the actor's Save() or `admit` throws. `admit` gets the number of bytes by which
-  // the actor would grow. It is asked only while the memory of some node is full, and not if
-  // postponed steps would be lost (SaveLater()).
+  // the actor would grow. It is asked only while the memory of some node is full.
   using Admit = absl::FunctionRef<void(int64_t growth_bytes)>;
   kj::Maybe<kj::Exception> Save(const std::string& before, Admit admit);
   kj::Maybe<kj::Exception> Save(const std::string& before) {
     return Save(before, [](int64_t) {});
   }
-  // Called at the end of a $Troupe.checkpointed method, whose changes need not be saved at once
-  // (P6.28). Returns true if the saving is postponed until the next Checkpoint(). Returns false if
-  // the caller must save the state now.
-  bool SaveLater();
-  // Saves the object's state if SaveLater() has postponed that. Must be called between turns.
-  // If the state cannot be saved, keeps the error for the next caller.
-  void Checkpoint();
-  bool saved() const { return !unsaved_ && !has_checkpoint_error(); }
-  bool has_checkpoint_error() const { return checkpoint_error_ != nullptr; }
-  std::unique_ptr<kj::Exception> TakeCheckpointError() {
-    steps_lost_ = false;
-    return std::move(checkpoint_error_);
-  }
-  // Takes a checkpoint, unless a turn is running. Returns true if all in-sync copies have the
-  // changes that SaveLater() has postponed. The caller repeats the call until it returns true.
-  bool SecureCheckpoint();
 
  private:
   void SaveOrThrow(const std::string& before, Admit admit);
   Payload Encode(OutgoingMessage& message) const;
-  bool CanBeSaved() const;
 
   ActorSelf& self_;
   KeptState& kept_;
   kj::Own<ActorBase> actor_;
-  std::unique_ptr<kj::Exception> checkpoint_error_;
-  uint64_t checkpoint_batch_ = 0;  // Has the last changes that SaveLater() has postponed.
-  uint32_t steps_ = 0;             // How many turns of the present object it has postponed.
-  bool unsaved_ = false;
-  // True if changes were lost and no caller has been told yet: saving the actor's object (a
-  // checkpoint) failed, and the object was then destroyed.
-  bool steps_lost_ = false;
 };
 
 }  // namespace troupe

@@ -4,8 +4,6 @@
 #include <bit>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/activation/unknown_ticket.h"
-#include "troupe/actors/names/ticket_key.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -222,24 +220,6 @@ void ActorParts::BetweenTurns() {
   ForEachDeep([this](DeepPart& part) {
     if (!self.stopped) part.BetweenTurns();
   });
-}
-
-std::optional<kj::Exception> ActorParts::WhyNotByTicket(const InboundCall& call) {
-  const CallHeader& header = call.header();
-  const std::string_view ticket = header.metadata.Find(kTicket);
-  absl::Status verdict = absl::NotFoundError("");
-  const auto ask = [&] {
-    const UserCode code = self.CodeFor(call);
-    const UserCode::Scope scope(code);
-    const ActorPart* part = Find(TicketKey::TableOf(ticket));
-    if (part != nullptr) verdict = part->CheckTicket(ticket, header.interface_id, header.method_id);
-  };
-  KJ_IF_MAYBE (e, kj::runCatchingExceptions(ask))
-    verdict = absl::InternalError("its ref cannot be checked: " + Words(*e));
-  if (verdict.ok()) return std::nullopt;
-  if (absl::IsNotFound(verdict)) return UnknownTicket(self.worker.NameOf(self.id));
-  return Failed(absl::StrCat("not allowed: ", self.Describe(call), ": ", verdict.message()),
-                ErrorCode::kNotAllowed);
 }
 
 // ---- Waking

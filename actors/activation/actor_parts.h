@@ -77,7 +77,6 @@ class ActorParts final : public ActorAccess {
   Queue TakeOthers() { return std::exchange(others_, {}); }
   // Runs the other calls unless the actor has a savepoint, and then lets each part do its work.
   void BetweenTurns();
-  std::optional<kj::Exception> WhyNotByTicket(const InboundCall& call);
 
   // ---- Waking
   // Puts an entry into the mailbox for each part that is due. Returns false if none is.

@@ -1,7 +1,5 @@
 #include "troupe/actors/activation/actor_self.h"
 
-#include <algorithm>
-
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/actor_parts.h"
 #include "troupe/runtime/exception_words.h"
@@ -38,13 +36,6 @@ bool ActorSelf::IsRead(const InboundCall& call) const {
 std::string ActorSelf::Describe(const InboundCall& call) const {
   const DeepPart* part = parts == nullptr ? nullptr : parts->FindDeep(TableOf(call.header()));
   return absl::StrCat(part != nullptr ? part->NameOfCalls() : InfoOf(call).name, " on ", Name());
-}
-
-const ChainLink* ActorSelf::OwnLink(const InboundCall& call) const {
-  const auto& chain = call.header().chain;
-  const auto found = std::find_if(chain.rbegin(), chain.rend(),
-                                  [this](const ChainLink& link) { return link.actor == id; });
-  return found == chain.rend() ? nullptr : &*found;
 }
 
 void ActorSelf::OnBug(kj::Exception&& exception) const {

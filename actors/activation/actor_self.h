@@ -32,9 +32,6 @@ class ActorTurns {
   // Tells the copies of the shard which turn is running (P6.21). Called before the turn makes its
   // first call.
   virtual void NoteBegun() = 0;
-  // Saves what the running turn has changed so far. These changes stay even if the turn fails later
-  // (P6.8).
-  virtual kj::Maybe<kj::Exception> Persist() = 0;
   virtual absl::Time LastUse() const = 0;       // By the wall clock.
   virtual const InboundCall* CallOfRead() = 0;  // See ReadTurns::Current().
   virtual CallMetadata MetadataOfCall() = 0;    // See ActorContext::Metadata().
@@ -83,10 +80,6 @@ struct ActorSelf {
   UserCode CodeFor(const char* place) const { return code.For({place}); }
   std::string Describe(const DirectCall& call) const { return call.method.name + " on " + Name(); }
   std::string Describe(const InboundCall& call) const;  // "Counter.add on Counter/alice"
-
-  // Returns the turn of this actor that waits for `call`, or null if none does. If several turns
-  // wait for it, returns the one that began last.
-  const ChainLink* OwnLink(const InboundCall& call) const;
 
   // Calls `end` with the error of `running`, or with null, unless the result is dropped first.
   Continuation WhenOver(kj::Promise<void> running, auto end) const {

@@ -28,9 +28,6 @@ class CallAnswers {
   // Answers a call that may have changed the actor.
   void Answer(kj::Own<InboundCall> call, CallOutcome&& outcome,
               Repeat repeat = Repeat::kGetsThisAnswer);
-  // Puts the outcome of a call into the batch of the actor's next change. Null says that the call
-  // has saved changes and has not ended (P6.8).
-  void Store(const InboundCall& call, const CallOutcome* outcome);
   // Sends the answer once all in-sync copies have the saved changes.
   void FinishWhenSafe(kj::Own<InboundCall> call, CallOutcome outcome, ReadTicket ticket = {});
 

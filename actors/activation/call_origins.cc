@@ -150,7 +150,7 @@ class CallOrigins::TurnScope final : public CallScope {
         called_(called),
         self_(calls.self_.id),
         turn_(calls.kept_.turn->number),
-        latest_(calls.kept_.turn->running().deadline),
+        latest_(calls.kept_.turn->frame.deadline),
         run_(calls.kept_.Frame().inbound),
         id_(name),
         steps_{name} {
@@ -167,13 +167,12 @@ class CallOrigins::TurnScope final : public CallScope {
                                  " has ended: wait for it in the method"));
     }
     if (options.id) steps_.push_back(*options.id);
-    const UserCode::Scope scope(code_);  // Or the step might go into the journal of a callback.
     return turns_->Call(target, interface_id, method_id, std::move(params), options,
                         options.checksum ? ScopeState::kReplays : ScopeState::kNone);
   }
   void NoteUndone(const kj::Exception& why) override {
     if (turns_->calls() == nullptr) return;
-    for (const Id128& step : steps_) journals().NoteUndone(self_, run_, step, &why);
+    for (const Id128& step : steps_) journals().NoteUndone(self_, run_, step, why);
   }
   std::optional<uint64_t> RecallOrNote(Id128 name, uint64_t choice) override {
     if (!IsInItsTurn() || !turns_->calls()->kept_.Runs(run_)) return std::nullopt;
@@ -199,7 +198,6 @@ class CallOrigins::TurnScope final : public CallScope {
   const ActorId self_;
   const uint64_t turn_;
   const absl::Time latest_;
-  const UserCode code_ = UserCode::Current();
   const Id128 run_;
   Id128 id_;
   std::vector<Id128> steps_;  // The first has chosen id_.
@@ -227,19 +225,13 @@ kj::Promise<void> CallOrigins::SafeToCall() {
 absl::Time CallOrigins::DeadlineOf(const CallOptions& options, absl::Time now,
                                    const InboundCall* read) const {
   const absl::Time own = now + std::min(options.TimeLimit(), kDeadlineMax);
-  return std::min(own, kept_.open() ? kept_.turn->running().deadline
-                       : read       ? read->deadline()
-                                    : own);
+  return std::min(own, kept_.open() ? kept_.turn->frame.deadline : read ? read->deadline() : own);
 }
 
 // Makes the call *local* if it may be: delivered within the shard, without waiting for
-// replication (P6.24). A local call can run at once, on the caller's stack. So if A has called B,
-// B's call back to A is never local. Otherwise a $reentrant method of A could start while A is
-// still in the middle of the statement that calls B.
+// replication (P6.24).
 void CallOrigins::TryLocal(CallHeader& header) {
-  if (header.interface_id == kActivationInterface || header.calls_back() ||
-      !self_.shard.Has(header.actor))
-    return;
+  if (header.interface_id == kActivationInterface || !self_.shard.Has(header.actor)) return;
   header.local_epoch = self_.shard.epoch();
   header.local_shard = self_.shard.shard_id();
   kept_.has_local_calls = true;
@@ -256,8 +248,7 @@ Id128 CallOrigins::TakeStep(const ActorId& callee, uint64_t interface_id, uint16
 
 bool CallOrigins::MayRunAgain() const {
   const TurnKind kind = kept_.turn->kind;
-  return kind == TurnKind::kCall || kind == TurnKind::kPart ||
-         &kept_.turn->running() != &kept_.turn->frame;
+  return kind == TurnKind::kCall || kind == TurnKind::kPart;
 }
 
 Ask CallOrigins::AskOf(CallHeader&& header, Payload params, absl::Time deadline, Id128 step,
@@ -334,8 +325,7 @@ kj::Own<CallScope> CallOrigins::BeginScope(std::string_view called) {
 kj::Promise<Payload> CallOrigins::CallWithoutTurn(CallHeader header, Payload params,
                                                   absl::Time deadline) {
   header.by_actor = true;
-  if (header.local_epoch == 0 &&
-      (of_turns_->holds_calls() || header.calls_back() || !self_.shard.IsSafe(kept_.Needed())))
+  if (header.local_epoch == 0 && (of_turns_->holds_calls() || !self_.shard.IsSafe(kept_.Needed())))
     return of_turns_->Send(std::move(header), std::move(params), deadline);
   return self_.caller.Call(std::move(header), std::move(params), deadline);
 }

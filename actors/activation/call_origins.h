@@ -38,8 +38,6 @@ class CallOrigins {
   // Before that, all in-sync copies must have the changes of the actor's earlier turns (P6.6), and
   // must know that this turn has begun (P6.21), and what it has heard (C14).
   kj::Promise<void> SafeToCall();
-  // Returns a random id, which is the same when a failover repeats the running turn (C14).
-  Id128 RandomId(const std::string& purpose);
   // Ends as `wait` does. A repeated run waits again, and hears the end in the same order (C15).
   // `sleep` is set if it waits only for that time.
   kj::Promise<void> InOrder(kj::Promise<void> wait, std::optional<absl::Duration> sleep);

@@ -15,9 +15,7 @@ bool CallOrigins::CallDirectly(Nearby call, StartedCall& out) {
   if (method == nullptr || call.params.size_bytes() > kCallBytesMax ||
       !call.options.metadata.empty())
     return false;
-  if (kept_.open() ? kept_.turn->tentative || !kept_.turn->callbacks.empty()
-                   : kept_.reads == 0 || !method->read_only)
-    return false;
+  if (kept_.open() ? kept_.turn->tentative : kept_.reads == 0 || !method->read_only) return false;
   if (Awaits(target) || !self_.caller.IsIdle(target)) return false;
   if (!method->read_only) {
     const auto& chain = kept_.Frame().chain;

@@ -15,9 +15,7 @@ constexpr kj::Duration kReadBesideLocksLimit = 100 * kj::MILLISECONDS;
 
 }  // namespace
 
-bool CallOrigins::KeepsQueries() const {
-  return kept_.open() && MayRunAgain() && !kept_.turn->may_skip_reads();
-}
+bool CallOrigins::KeepsQueries() const { return kept_.open() && MayRunAgain(); }
 
 void CallOrigins::NoteBegun() {
   if (self_.stopped) return;
@@ -49,7 +47,7 @@ kj::Promise<Payload> CallOrigins::Query(StepKey key, kj::FunctionParam<kj::Promi
 }
 
 bool CallOrigins::KeepsQueriesOf(Id128 run, uint64_t turn) const {
-  return kept_.Runs(run) && kept_.turn->number == turn && !kept_.turn->may_skip_reads();
+  return kept_.Runs(run) && kept_.turn->number == turn;
 }
 
 // Writes the outcome of a query into the journal, which passes it on (C10).
@@ -79,7 +77,7 @@ Task<Payload> CallOrigins::HearAgain(StepKey key, QueryKind kind, uint64_t turn,
       kept_.open() && kept_.Frame().ordinals.contains({self_.id, kActivationInterface, 0});
   if (has_scope && known.fits && key.callee != self_.id && !IsPoolKey(key.callee.key))
     query = self_.host.timer().timeoutAfter(kReadBesideLocksLimit, kj::mv(query));
-  std::optional<Journals::Pause> pause(std::in_place, self_.shard.journals(), key.run, kind);
+  std::optional<Journals::Pause> pause(std::in_place, self_.shard.journals(), key.run);
   auto got = co_await Settled(query);
   pause.reset();
   if (IsDetached(*origin)) co_await Fail(Deactivated());
@@ -119,20 +117,6 @@ kj::Promise<void> CallOrigins::InOrder(kj::Promise<void> wait,
   return Query({frame.inbound, step, self_.id, {}}, call,
                {.only_order = true, .only_time = sleep.has_value()})
       .ignoreResult();
-}
-
-Id128 CallOrigins::RandomId(const std::string& purpose) {
-  Id128 id = self_.host.RandomId();
-  if (self_.stopped || !KeepsQueries()) return id;
-  Journals& journals = self_.shard.journals();
-  TurnFrame& frame = kept_.Frame();
-  for (uint64_t* half : {&id.hi, &id.lo}) {
-    const Id128 step = frame.TakeId({0, purpose}, TurnFrame::kDraws, 0);
-    *half = journals.Choose(self_.id, frame.inbound, step, *half);
-    // A further attempt may have another state, and give the same secret to somebody else.
-    journals.NoteUndone(self_.id, frame.inbound, step);
-  }
-  return id;
 }
 
 }  // namespace troupe

@@ -13,11 +13,9 @@ namespace troupe {
 // ---- At the primary on which the turn begins
 
 // Tells the copies of the shard which turn is running. `call` is the call that the turn runs, or
-// null if it runs none or the call must not run again. Does nothing for turns that are not
-// repeated, such as the turns of timers.
+// null if it runs none. Does nothing for turns that are not repeated, such as the turns of timers.
 void NoteBegunTurn(const ActorSelf& self, KeptState& kept, const InboundCall* call);
-// Deletes the note that says which turn is running. Called when this turn has ended, or must not
-// run again after a failover.
+// Deletes the note that says which turn is running. Called when this turn has ended.
 void ForgetBegunTurn(KeptState& kept);
 
 // ---- At the next primary

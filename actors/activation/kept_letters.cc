@@ -90,11 +90,10 @@ void KeptState::Tell(const ActorId& target, uint64_t interface_id, uint16_t meth
   if (!self_.worker.congestion().empty() && !turn->repeated) CheckCongestion(target, method_id);
   const uint64_t call = turn->code.occasion().call;
   const uint64_t parent = call != 0 ? call + self_.key_hash : Frame().inbound.lo;
-  const uint64_t descent = (std::rotl(parent, 29) + turn->told + 1) * 0xBF58476D1CE4E5B9;
-  Letter letter =
-      MakeToldLetter(self_.worker, {self_.id, target, interface_id, method_id, params.words(),
-                                    turn->running().metadata.And(metadata), Letter::Kind::kCall,
-                                    descent, reply_note});
+  const uint64_t descent = (std::rotl(parent, 29) + turn->letters.size() + 1) * 0xBF58476D1CE4E5B9;
+  Letter letter = MakeToldLetter(
+      self_.worker, {self_.id, target, interface_id, method_id, params.words(),
+                     turn->frame.metadata.And(metadata), Letter::Kind::kCall, descent, reply_note});
   const size_t bytes = turn->letter_bytes + letter.bytes().size();
   limit("the told calls of this turn", bytes, kToldBytesMax);
   if (savepoint != nullptr)
@@ -127,7 +126,6 @@ void KeptState::TellPart(const ActorId& target, uint16_t method_id, const Payloa
 }
 
 void KeptState::AddToTurn(Letter letter) {
-  ++turn->told;
   turn->letter_bytes += letter.bytes().size();
   turn->letters.push_back(std::move(letter));
 }

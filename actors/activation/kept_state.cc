@@ -21,10 +21,9 @@ Id128 TurnFrame::TakeId(const ActorId& callee, uint64_t interface_id, uint16_t m
   return DerivedId(inbound, callee, interface_id, method_id, ordinal++);
 }
 
-bool TurnFrame::HasStepsBut(std::initializer_list<uint64_t> interfaces) const {
-  return std::ranges::any_of(ordinals, [interfaces](const auto& made) {
-    return std::ranges::count(interfaces, std::get<1>(made.first)) == 0;
-  });
+bool TurnFrame::HasCalled() const {
+  return std::ranges::any_of(ordinals,
+                             [](const auto& made) { return std::get<1>(made.first) != kWaits; });
 }
 
 void TurnFrame::Identify(const ActorId& self, Id128 id, const CallChain& callers) {
@@ -72,31 +71,15 @@ TurnFrame& KeptState::Frame() {
   // All letters of an actor wait for its activation.
   if (turn->kind == TurnKind::kActivate)
     turn->frame.relay = Congestion::OfMethod(self_.id, UINT16_MAX);
-  return turn->running();
+  return turn->frame;
 }
 
-// Only tasks carry their code through waits. Any other code counts as the innermost call.
-TurnFrame& KeptState::OpenTurn::FindRunning() {
-  const UserCode now = UserCode::Current();
-  for (const auto& [of_call, its_frame] : callbacks) {
-    if (now && now.IsSameRun(of_call)) return *its_frame;
-  }
-  return now && now.IsSameRun(code) ? frame : *callbacks.back().second;
-}
-
-bool KeptState::Runs(Id128 run) const {
-  const auto is_it = [run](const auto& call) { return call.second->inbound == run; };
-  return open() && (turn->frame.inbound == run || std::ranges::any_of(turn->callbacks, is_it));
-}
+bool KeptState::Runs(Id128 run) const { return open() && turn->frame.inbound == run; }
 
 bool KeptState::HasRepeatableIds() const {
-  if (!open() || turn->running().read_only) return false;
+  if (!open()) return false;
   const TurnKind kind = turn->kind;
   return kind == TurnKind::kCall || kind == TurnKind::kPart;
-}
-
-KeptState::Snapshot KeptState::TakeSnapshot() const {
-  return {open() ? turn->told : 0, rows == nullptr ? 0 : rows->writes()};
 }
 
 void KeptState::GoBack(OpenTurn& failed) {
@@ -131,15 +114,14 @@ bool KeptState::NoteMoved(OpenTurn& saved) {
     for (Letter& letter : saved.letters) Post(std::move(letter));
   }
   saved.letters.clear();
-  saved.letter_bytes = 0;
   return (self_.parts != nullptr && self_.parts->NoteSavedRows()) || told;
 }
 
 void KeptState::RequireTurn(std::string_view called) const {
-  if (open() && !turn->starts_read) return;
+  if (open()) return;
   kj::throwFatalException(Failed(absl::StrCat(
       "actor ", self_.Name(), " called ", std::string(called),
-      open() || reads > 0 ? " in a $Troupe.readOnly method" : " outside of its turns",
+      reads > 0 ? " in a $Troupe.readOnly method" : " outside of its turns",
       ": call it in a turn that may change the actor, such as a method without $Troupe.readOnly")));
 }
 
@@ -153,11 +135,6 @@ void KeptState::RequireTurnThatGoesOn(std::string_view called) const {
 
 void KeptState::RequireFinal(std::string_view called) const {
   if (open() && turn->tentative) kj::throwFatalException(self_.parts->holder()->Forbid(called));
-}
-
-bool KeptState::KeepsFailures() const {
-  return self_.type.options.supervision.directive == Supervision::Directive::kResume &&
-         turn->kind != TurnKind::kActivate;
 }
 
 Id128 KeptState::OwnTurnId() const {

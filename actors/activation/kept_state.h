@@ -43,8 +43,7 @@ struct TurnFrame {
   CallChain chain;
   absl::Time deadline;
   CallMetadata metadata = {};
-  uint64_t relay = 0;      // See ActorCall::relay.
-  bool read_only = false;  // True for a $readOnly method that runs within the turn.
+  uint64_t relay = 0;  // See ActorCall::relay.
   // How many calls the running method has made so far to each method of each callee.
   RecycledMap<std::tuple<ActorId, uint64_t, uint16_t>, uint64_t> ordinals = {};
   bool has_waits = false;  // Some of its steps are sleeps or offloaded work.
@@ -67,10 +66,8 @@ struct TurnFrame {
   std::optional<Id128> RunWithSteps() const {
     return ordinals.empty() ? std::nullopt : std::optional(inbound);
   }
-  // The interfaces of steps that only draw a random id, and of the queries of C15.
-  static constexpr uint64_t kDraws = 1, kWaits = 2;
-  bool HasStepsBut(std::initializer_list<uint64_t> interfaces) const;
-  bool HasCalled() const { return !ordinals.empty() && HasStepsBut({kDraws, kWaits}); }
+  static constexpr uint64_t kWaits = 2;  // The interface of the queries of C15.
+  bool HasCalled() const;
   // Sets `inbound` and `chain` for the call `id` to the actor `self`. `callers` are the actors that
   // are waiting for this call.
   void Identify(const ActorId& self, Id128 id, const CallChain& callers);
@@ -83,20 +80,13 @@ class KeptState {
 
   void Load(const StoredActor& stored);  // Throws FAILED if its books are malformed.
 
-  // Two snapshots differ if the turn has told a call or written a row between them.
-  struct Snapshot {
-    uint32_t told = 0;
-    uint64_t row_writes = 0;
-    friend bool operator==(const Snapshot&, const Snapshot&) = default;
-  };
-  Snapshot TakeSnapshot() const;
   struct OpenTurn;
   void GoBack(OpenTurn& failed);
   // Deletes the state and the rows.
   void Erase();
   // Saves the rows that the running turn has written. Throws FAILED if the savepoint has no room.
   void SaveRows();
-  // Called when the changes of `saved` so far stay. Posts its letters, or holds them back in the
+  // Called when the changes of `saved` stay. Posts its letters, or holds them back in the
   // savepoint. Returns true if it has told calls or changed rows.
   bool NoteMoved(OpenTurn& saved);
 
@@ -114,9 +104,8 @@ class KeptState {
     const CallHeader* unread_call = nullptr;
     // Set instead of `unread_call` for a direct call, until its method returns or waits.
     DirectCall* direct = nullptr;
-    absl::InlinedVector<Letter, 1> letters;  // Told since the turn began or was saved.
+    absl::InlinedVector<Letter, 1> letters;  // What the turn has told.
     size_t letter_bytes = 0;
-    uint32_t told = 0;      // How many calls the turn has told in all.
     bool insists = false;   // troupe attempts the run again, unless it fails for good.
     bool repeated = false;  // A failover has cut it short, so its calls may have had effects.
     bool met_congestion = false;
@@ -127,23 +116,11 @@ class KeptState {
     bool deactivates = false;  // Deactivate() was called.
     TableId part = 0;          // The table of the part that has started the turn, or 0.
     std::string note;          // See PartTurn.
-    Id128 run_of_part;
-    bool persisted = false;  // Persist() has saved changes, which stay if the turn fails.
-    // A second run that skips reads would take their answers for later ones.
-    bool may_skip_reads() const { return part != 0 && persisted; }
-    // The $reentrant calls that run within the turn, the innermost last.
-    std::vector<std::pair<UserCode, TurnFrame*>> callbacks;
-    // Returns the frame of the code that runs now. An outer method may go on while these wait.
-    TurnFrame& running() { return callbacks.empty() ? frame : FindRunning(); }
-    TurnFrame& FindRunning();
-    bool noted = false;  // ActorTurns::NoteBegun() was called.
-    // True while a nested $readOnly method (a callback that runs within this turn) is executing, up
-    // to its first wait. Changes of rows are refused meanwhile.
-    bool starts_read = false;
+    bool noted = false;        // ActorTurns::NoteBegun() was called.
   };
   OpenTurn* turn = nullptr;
   bool open() const { return turn != nullptr; }
-  // Returns the frame of the running code. Calculates the id and the chain of the turn when they
+  // Returns the frame of the running turn. Calculates the id and the chain of the turn when they
   // are first needed, because most turns make no calls.
   TurnFrame& Frame();
   bool Runs(Id128 run) const;  // True if this run, which has made a call, has not ended.
@@ -157,10 +134,6 @@ class KeptState {
   void RequireTurn(std::string_view called) const;
   void RequireTurnThatGoesOn(std::string_view called) const;
   void RequireFinal(std::string_view called) const;
-
-  // Returns true if the actor's type says that a failed turn keeps its changes (Supervision,
-  // kResume).
-  bool KeepsFailures() const;
 
   // Tells a call of the user's code, as a part of the running turn. Throws FAILED if it is wrong or
   // too large, and OVERLOADED if it is new work for a congested place (docs/channels.md C5).

@@ -39,16 +39,9 @@ size_t Mailbox::PlaceForClient() const {
 
 void Mailbox::Put(kj::Own<InboundCall> call) {
   first_deadline_ = std::min(first_deadline_, call->deadline());
-  has_returned_ |= self_.OwnLink(*call) != nullptr;
   const size_t index = IsFromActor(*call) ? size() : PlaceForClient();
   CountIn(*call);
   entries_.insert(entries_.begin() + static_cast<ptrdiff_t>(taken_ + index), {kj::mv(call), {}});
-}
-
-void Mailbox::Insert(size_t index, RecycledList<kj::Own<InboundCall>> calls) {
-  for (auto& call : calls) Put(kj::mv(call));
-  std::rotate(entries_.begin() + static_cast<ptrdiff_t>(taken_ + index),
-              entries_.end() - std::ssize(calls), entries_.end());
 }
 
 bool Mailbox::PutWake(TableId part) {
@@ -100,17 +93,6 @@ std::vector<kj::Own<InboundCall>> Mailbox::TakeCalls(Matches matches) {
   });
   Compact();
   return out;
-}
-
-std::vector<kj::Own<InboundCall>> Mailbox::TakeReturned(
-    absl::FunctionRef<bool(std::span<const ChainLink>)> wanted) {
-  if (!std::exchange(has_returned_, false)) return {};
-  return TakeCalls([&](const InboundCall& call) {
-    const ChainLink* link = self_.OwnLink(call);
-    const bool take = link != nullptr && wanted({link, &call.header().chain.back() + 1});
-    has_returned_ |= link != nullptr && !take;
-    return take;
-  });
 }
 
 std::vector<kj::Own<InboundCall>> Mailbox::TakeLate(absl::Time now) {

@@ -8,12 +8,10 @@
 #include <cstddef>
 #include <memory>
 #include <optional>
-#include <span>
 #include <variant>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "absl/functional/function_ref.h"
 #include "absl/time/time.h"
 #include "kj/function.h"
 #include "troupe/actors/activation/actor_self.h"
@@ -37,8 +35,6 @@ class Mailbox {
     TableId part = 0;                  // 0 if the entry wakes no part.
   };
 
-  explicit Mailbox(const ActorSelf& self) : self_(self) {}
-
   bool empty() const { return entries_.empty(); }
   size_t size() const { return entries_.size() - taken_; }
   size_t calls_of_clients() const { return calls_of_clients_; }
@@ -49,7 +45,6 @@ class Mailbox {
 
   void Put(kj::Own<InboundCall> call);
   void Put(kj::Own<ActorTimer::Entry> timer) { entries_.push_back({{}, kj::mv(timer)}); }
-  void Insert(size_t index, RecycledList<kj::Own<InboundCall>> calls);  // Only calls of actors.
   bool PutWake(TableId part);  // Returns false if the mailbox already has this entry.
 
   Entry Take(size_t index);
@@ -65,10 +60,6 @@ class Mailbox {
   bool HasClaim(const Id128& id) const { return by_claim_ != nullptr && by_claim_->contains(id); }
   // Removes and returns all calls that match, in order.
   std::vector<kj::Own<InboundCall>> TakeCalls(Matches matches);
-  // Removes and returns the callbacks that `wanted` chooses: calls that a turn of this actor has
-  // caused. It gets the chain of each, from the link of that turn on.
-  std::vector<kj::Own<InboundCall>> TakeReturned(
-      absl::FunctionRef<bool(std::span<const ChainLink>)> wanted);
 
   // No waiting call has a deadline before this time.
   absl::Time first_deadline() const { return first_deadline_; }
@@ -84,7 +75,6 @@ class Mailbox {
   void Compact();
   size_t PlaceForClient() const;
 
-  const ActorSelf& self_;
   std::vector<Entry, Recycler<Entry>> entries_;  // Takes no memory while the mailbox is empty.
   size_t taken_ = 0;                             // So many of the first entries are gone.
   // The number of waiting calls with each claim. Null if there are none.
@@ -92,8 +82,7 @@ class Mailbox {
   mutable size_t last_match_ = 0;  // The index at which Contains() has found a call last time.
   size_t calls_of_clients_ = 0;
   absl::Time first_deadline_ = absl::InfiniteFuture();
-  bool has_returned_ = false;  // True if a running turn perhaps waits for a call in this mailbox.
-  TableSet waking_ = 0;        // The parts that have an entry.
+  TableSet waking_ = 0;  // The parts that have an entry.
 };
 
 }  // namespace troupe

@@ -12,9 +12,6 @@ namespace {
 
 // Ids of the annotations, as in troupe.capnp.
 constexpr uint64_t kReadOnly = 0xc0f8a7b2d3e41596ull;
-constexpr uint64_t kReentrant = 0xa41f86d3c7095be2ull;
-constexpr uint64_t kIdempotent = 0xb83e5d17c2a9f640ull;
-constexpr uint64_t kCheckpointed = 0xe9264fa0b7d1c853ull;
 constexpr uint64_t kWorkflow = 0xdb47f2a0c8196e53ull;
 constexpr uint64_t kIdleTimeout = 0x8f61d2c95be7a340ull;
 constexpr uint64_t kDurable = 0xf30a7bd1524e9c68ull;
@@ -39,11 +36,7 @@ void AddMethods(capnp::InterfaceSchema schema, ActorType& type) {
     const auto annotations = method.getProto().getAnnotations();
     type.methods[{schema.getProto().getId(), method.getOrdinal()}] =
         MethodInfo{absl::StrCat(ShortName(schema), ".", std::string(name.begin(), name.size())),
-                   Has(annotations, kReadOnly),
-                   Has(annotations, kReentrant),
-                   Has(annotations, kIdempotent),
-                   Has(annotations, kCheckpointed),
-                   Has(annotations, kWorkflow)};
+                   Has(annotations, kReadOnly), Has(annotations, kWorkflow)};
   }
   for (auto parent : schema.getSuperclasses()) AddMethods(parent, type);
 }

@@ -6,13 +6,11 @@
 #include <string>
 
 #include "troupe/actors/activation/activation.h"
-#include "troupe/actors/activation/nested_calls.h"
 
 namespace troupe {
 
 struct Activation::Turn : KeptState::OpenTurn, Recycled {
-  Turn(TurnKind kind, UserCode code, const NestedCalls::Parts& parts)
-      : OpenTurn(kind, std::move(code)), nested(parts) {}
+  using OpenTurn::OpenTurn;
 
   // Used in turns that run a call. `call` is null in other turns, and when the method has ended.
   kj::Own<InboundCall> call;
@@ -21,26 +19,17 @@ struct Activation::Turn : KeptState::OpenTurn, Recycled {
   // Used in turns that no call has started, such as the turn of a timer.
   kj::Function<kj::Promise<void>()> work;
   kj::Own<ActorTimer::Entry> timer;
-  bool has_run = false;  // For the turn of a part: `work` was called, and not put off.
 
-  bool checkpointed = false;  // The method is marked $Troupe.checkpointed.
-  // True if this turn has been given the error of a failed attempt to save the actor (a
-  // checkpoint). If the turn then fails, the actor returns to its last saved state, even if its
-  // type normally keeps the changes of failed turns (kResume, P6.28).
-  bool checkpoint_failed = false;
   uint32_t frees_bytes = 0;  // By ending its letter, if its call is one.
   // The encoded state before the turn. If it is not set, KeptState::state is that state.
   std::optional<std::string> state_before;
   absl::Time seen = absl::InfiniteFuture();  // When Look(), the regular check, first saw the turn.
-  NestedCalls nested;
   bool waits = false;  // True if `running` is set. A method that never waits needs no promise.
   Continuation running = {};
 };
 
 // What the answer to a call depends on, once its turn is gone.
 struct Activation::ClosedTurn {
-  bool undone = false;
-  bool may_run_twice = false;
   std::optional<Id128> run = std::nullopt;  // If it has a journal.
   bool has_called = false;
   bool traceless = true;

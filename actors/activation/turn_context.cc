@@ -91,15 +91,6 @@ void TurnContext::Erase() {
   const bool has_rows = kept_.agenda != nullptr && *kept_.agenda != Agenda();
   const bool stored = !kept_.state->empty() || has_rows;
   if (kept_.turn->kind == TurnKind::kActivate && !stored) return;  // Else no call would ever run.
-  // A $reentrant call that runs within another turn must not erase the actor, because a failover
-  // could undo this. The outer turn would then run again, but the $reentrant call would not come
-  // again, because its caller already has the answer.
-  if (!kept_.turn->callbacks.empty()) {
-    kj::throwFatalException(
-        Failed(absl::StrCat("actor ", self_.Name(),
-                            " called Erase() in a method that runs within another turn: call "
-                            "Erase() in the method of that turn instead")));
-  }
   kept_.turn->erases = true;
 }
 

@@ -64,7 +64,6 @@ struct CallHeader {
   // helper objects (children.h).
   bool by_actor = false;
   wire::Patience patience = wire::Patience::WILL_WAIT;
-  bool interrupted = false;  // An earlier run of its method has saved changes (P6.8). Never sent.
   // Not 0 for a local call: a call between two actors of one shard that does not wait for
   // replication (P6.24). The value is the shard's epoch. The call may depend on changes that only
   // this primary has, so it never leaves the process, and does not run in another epoch. (If it
@@ -102,13 +101,6 @@ inline bool Insists(const CallId& id) {
 inline bool IsPassing(const kj::Maybe<kj::Exception>& failure) {
   KJ_IF_MAYBE (e, failure) return e->getType() != kj::Exception::Type::FAILED;
   return false;
-}
-
-// Returns true if the caller will repeat the failed call under the same id. The error of such a
-// call must not be final, because the repeated call would then get this error instead of
-// running (P6.6).
-inline bool IsMadeAgain(const CallId& id, const kj::Maybe<kj::Exception>& failure) {
-  return Insists(id) && IsPassing(failure);
 }
 
 // Base class for objects that are notified when a call begins, ends and is answered: see

@@ -10,7 +10,6 @@
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/names/shard_of.h"
-#include "troupe/actors/names/ticket_key.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -49,11 +48,6 @@ std::optional<kj::Exception> WhyNotCallable(const CallHeader& header, const Payl
   if (IsPoolKey(header.actor.key) && !NumberOfPoolKey(header.actor.key)) {
     return Failed(absl::StrCat("the key of ", NameOf(header.actor, map),
                                " begins with bytes that are reserved for pools: use another key"));
-  }
-  if (TicketKey::Decode(header.actor.key)) {
-    return Failed(absl::StrCat(NameOf(header.actor, map),
-                               " is a ref for some methods only: it can be called, but not be "
-                               "watched or subscribed, and not be part of a transaction"));
   }
   if (IsChildKey(header.actor.key)) {
     return Failed(

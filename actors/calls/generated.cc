@@ -2,7 +2,6 @@
 
 #include <bit>
 
-#include "troupe/actors/calls/call_ref.h"
 #include "troupe/actors/calls/method_context.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/handoff.h"
@@ -53,9 +52,6 @@ StartedCall OutCall::Begin() {
   }
   CallOptions options = ref_.options_;
   if (!options.deadline && deadline_ > absl::ZeroDuration()) options.deadline = deadline_;
-  if (TicketKey::Decode(ref_.key()) && !origin->any_thread())  // Else its own thread does this.
-    return {.later = CallRef(*origin, ref_.actor_, interface_id_, method_id_, std::move(params),
-                             options)};
   return origin->Start(ref_.actor_, interface_id_, method_id_, std::move(params), options);
 }
 

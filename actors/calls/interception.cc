@@ -64,7 +64,7 @@ class Interception final : public CallHook {
 }  // namespace
 
 bool Intercept(InboundCall& call, const ActorType& type, const UserCode& code,
-               const std::string& node, bool by_ticket) {
+               const std::string& node) {
   const auto& header = call.header();
   Host& host = *code.owner().host;
   CallInfo info;
@@ -76,7 +76,6 @@ bool Intercept(InboundCall& call, const ActorType& type, const UserCode& code,
   const auto* by = std::get_if<ActorCall>(&header.id);
   info.by_actor = by != nullptr || header.by_actor;
   if (by != nullptr) info.caller = by->caller;
-  info.by_ticket = by_ticket;
   info.time_left = call.deadline() - host.clock().Now();
   info.arrived = host.clock().WallNow();
   info.random = &host.random();

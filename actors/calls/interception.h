@@ -12,9 +12,8 @@
 namespace troupe {
 
 // Runs Before() of the interceptors. If one of them refuses the call, answers the call and returns
-// false. The interceptors run as `code`, that of the called method. `by_ticket` says whether
-// the caller has used a ref through which only some methods can be called (names/ticket_key.h).
+// false. The interceptors run as `code`, that of the called method.
 bool Intercept(InboundCall& call, const ActorType& type, const UserCode& code,
-               const std::string& node, bool by_ticket = false);
+               const std::string& node);
 
 }  // namespace troupe

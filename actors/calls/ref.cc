@@ -2,7 +2,6 @@
 
 #include "troupe/actors/any_ref.h"
 #include "troupe/actors/calls/call.h"
-#include "troupe/actors/calls/call_ref.h"
 #include "troupe/actors/calls/capnp_version.h"
 #include "troupe/actors/calls/ref_message.h"
 #include "troupe/rpc/status.h"
@@ -72,7 +71,7 @@ class ActorRequest final : public PlainRequestHook {
     return words;
   }
   kj::Promise<Payload> Send() {
-    return CallRef(*origin_, actor_, interface_id_, method_id_, message_.Take(), options_);
+    return origin_->Call(actor_, interface_id_, method_id_, message_.Take(), options_);
   }
 
   kj::Own<CallOrigin> origin_;
@@ -105,8 +104,7 @@ class ActorHook final : public PlainClientHook, public kj::Refcounted {
     }
     OutgoingMessage params;
     params.root().set(context->getParams());
-    auto results =
-        CallRef(*origin_, actor_, interface_id, method_id, params.Take(), options_).fork();
+    auto results = origin_->Call(actor_, interface_id, method_id, params.Take(), options_).fork();
     auto pipeline = PipelineOf(results.addBranch(), Share(origin_));
     auto done = results.addBranch().then(
         [&context = *context, origin = Share(origin_)](Payload&& payload) mutable {

@@ -11,12 +11,11 @@ namespace troupe {
 
 // An entry is a LogEntryHead and a body.
 enum class ChannelLog::EntryKind : uint32_t {
-  kSender,       // Begins each segment. The key is this shard's SenderId.
-  kLetter,       // The key is the serial, and the body the letter.
-  kInterrupted,  // Likewise.
-  kRemoved,      // The key is the serial.
-  kTaken,        // The key is a SenderId, and the body a LetterNumber.
-  kClock,        // Ends a batch while letters are timed. The key is the time in milliseconds.
+  kSender,   // Begins each segment. The key is this shard's SenderId.
+  kLetter,   // The key is the serial, and the body the letter.
+  kRemoved,  // The key is the serial.
+  kTaken,    // The key is a SenderId, and the body a LetterNumber.
+  kClock,    // Ends a batch while letters are timed. The key is the time in milliseconds.
 };
 
 namespace {
@@ -101,7 +100,6 @@ void ChannelLog::Replay(std::string_view bytes, std::map<uint64_t, HeldLetter*>&
       letter.place_ = std::prev(logged_.end());
       letter.serial_ = head.key;
       letter.segment_ = segment;
-      letter.interrupted_ = kind == kInterrupted;
       letter_bytes_ += EntryBytes(letter);
     }
   }
@@ -121,10 +119,6 @@ HeldLetter& ChannelLog::Add(Letter letter) {
   held.serial_ = ++serials_;
   fresh_bytes_ += held.bytes().size();
   return held;
-}
-
-void ChannelLog::NoteInterrupted(HeldLetter& letter) {
-  if (!std::exchange(letter.interrupted_, true) && letter.segment_ != 0) Append(letter);
 }
 
 void ChannelLog::Remove(HeldLetter& letter) {
@@ -194,8 +188,7 @@ void ChannelLog::Append(HeldLetter& letter) {
                         : !letter.travels()                  ? mutations_.answer_outside_batch
                         : letter.postmark().to == shard_     ? mutations_.mailbox_outside_batch
                                                              : mutations_.told_outside_batch;
-  const EntryKind kind = letter.interrupted_ ? kInterrupted : kLetter;
-  letter.segment_ = Append(left_out ? kRemoved : kind, letter.serial_, letter.bytes());
+  letter.segment_ = Append(left_out ? kRemoved : kLetter, letter.serial_, letter.bytes());
   if (letter.timed()) letter.SetTimeInCopy(letter.deadline - origin_, segments_.back().unwritten);
 }
 

@@ -48,7 +48,6 @@ class ChannelLog {
 
   size_t fresh_bytes() const { return fresh_bytes_; }  // Of the letters for the next batch.
   HeldLetter& Add(Letter letter);
-  void NoteInterrupted(HeldLetter& letter);
   void Remove(HeldLetter& letter);  // Destroys it.
 
   LetterNumber TakenFrom(SenderId sender) const;

@@ -187,7 +187,7 @@ bool ClientCalls::Admit(kj::Own<InboundCall>& call, Effect effect) {
       return false;
     }
     if (!mutations_.repeat_runs_again && Answer(*call, known)) return false;
-    if (known.stored == nullptr && !MayBegin(*call, sender, effect)) return false;
+    if (known.stored == nullptr && !MayBegin(*call, sender)) return false;
   }
   if (slot.open != nullptr) return true;  // A read may run beside its first arrival.
   slot.changes = effect != Effect::kNone;
@@ -201,14 +201,6 @@ void ClientCalls::Refuse(kj::Own<InboundCall> call, kj::Exception why) {
   if (!senders_.contains(call->header().sending.sender.lo | kClientBit) ||
       Admit(call, Effect::kNone))
     call->Finish(kj::mv(why));
-}
-
-bool ClientCalls::IsRepeat(const CallHeader& call) const {
-  if (const Id128* key = KeyIn(call)) return keys_.contains(NameOfKey(*key, call));
-  const auto sender = senders_.find(call.sending.sender.lo | kClientBit);
-  if (sender == senders_.end()) return false;
-  const auto slot = sender->second.slots.find(call.sending.sequence);
-  return slot != sender->second.slots.end() && (slot->second.stored || slot->second.open);
 }
 
 bool ClientCalls::IsNext(const Sender& sender, const Sending& sending) const {
@@ -250,9 +242,9 @@ bool ClientCalls::IsOvertaken(Sender& sender, const Sending& sending) const {
   return false;
 }
 
-bool ClientCalls::MayBegin(InboundCall& call, Sender& sender, Effect effect) {
+bool ClientCalls::MayBegin(InboundCall& call, Sender& sender) {
   const CallHeader& header = call.header();
-  if (effect == Effect::kOnce && IsOvertaken(sender, header.sending)) {
+  if (IsOvertaken(sender, header.sending)) {
     return TurnAway(call, Overloaded(absl::StrCat(
                               owner_.Describe(call),
                               " was refused before, or out of time, and a later call of its caller "
@@ -280,11 +272,11 @@ kj::Exception ClientCalls::OverQuota(const InboundCall& call, Quotas::Use use) c
 }
 
 bool ClientCalls::Answer(InboundCall& repeat, const Known& known) {
-  const Ending outcome = known.stored ? known.stored->note<StoredNote>().outcome : Ending::kOpen;
+  if (known.stored == nullptr) return false;
+  const Ending outcome = known.stored->note<StoredNote>().outcome;
   if (outcome == Ending::kGone) repeat.Finish(ResultGone(owner_.Describe(repeat)));
-  if (outcome != Ending::kOpen && !repeat.answered())
-    repeat.Finish(DecodeOutcome(outcome, known.stored->params()));
-  return outcome != Ending::kOpen;
+  if (!repeat.answered()) repeat.Finish(DecodeOutcome(outcome, known.stored->params()));
+  return true;
 }
 
 void ClientCalls::Open(InboundCall& call, Sender& sender, Slot& slot) {
@@ -292,7 +284,6 @@ void ClientCalls::Open(InboundCall& call, Sender& sender, Slot& slot) {
   call.watcher = this;
   if (!slot.changes) return;
   sender.deadline = std::max(sender.deadline, call.deadline());
-  const HeldLetter* stored = slot.stored;
   if (const Id128* id = KeyIn(call.header())) {
     const auto [at, is_new] = keys_.try_emplace(*id);
     Key& key = at->second;
@@ -302,24 +293,21 @@ void ClientCalls::Open(InboundCall& call, Sender& sender, Slot& slot) {
       key.principal = AccountOf(call.header());
       quotas_.Charge({Quotas::Use::kKeys, key.principal}, key.charged, CostOf(1, 0));
     }
-    stored = key.stored;
   }
-  call.ChangeHeader().interrupted = stored && stored->note<StoredNote>().outcome == Ending::kOpen;
 }
 
 // ---- Calls that end
 
-void ClientCalls::Store(const CallHeader& call, const CallOutcome* outcome,
+void ClientCalls::Store(const CallHeader& call, const CallOutcome& outcome,
                         absl::Duration keys_kept) {
   Sender& sender = SenderOf(call.sending.sender);
   Key* const key = KeyOf(call);
-  Payload params = outcome == nullptr ? Payload() : EncodeOutcome(*outcome);
+  Payload params = EncodeOutcome(outcome);
   StoredNote note =
       key != nullptr
           ? StoredNote{0, std::get<ClientCall>(call.id), key->checksum, key->principal}
           : StoredNote{0, {sender.id, call.sending.sequence}, call.sending.lane, sender.principal};
-  if (outcome != nullptr)
-    note.outcome = std::holds_alternative<Payload>(*outcome) ? Ending::kResults : Ending::kError;
+  note.outcome = std::holds_alternative<Payload>(outcome) ? Ending::kResults : Ending::kError;
   // The size of a result was not known when its call was admitted.
   const auto fits = [&, bytes = params.size_bytes()] {
     const Quotas::Use use = key != nullptr ? Quotas::Use::kKeys : Quotas::Use::kAnswers;
@@ -331,7 +319,7 @@ void ClientCalls::Store(const CallHeader& call, const CallOutcome* outcome,
     note.outcome = Ending::kGone;
     params = {};
   }
-  const ActorId place = key != nullptr || outcome == nullptr ? Pseudonym(call.actor) : ActorId();
+  const ActorId place = key != nullptr ? Pseudonym(call.actor) : ActorId();
   HeldLetter& stored = log_.Add(Letter({.target = place,
                                         .params = params.words(),
                                         .kind = key ? Letter::Kind::kKey : Letter::Kind::kStored,

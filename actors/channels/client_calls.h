@@ -53,19 +53,17 @@ class ClientCalls final : private InboundCall::Watcher {
   void Load(HeldLetter& stored);
   void LoadSenders();
 
-  enum class Effect : uint8_t { kNone, kIdempotent, kOnce };
+  enum class Effect : uint8_t { kNone, kOnce };
   // Returns true if the call must go to its actor, which must not destroy it before its answer is
   // safe. Otherwise answers the call or takes it.
   bool Admit(kj::Own<InboundCall>& call, Effect effect);
   // Ends a call that may not run. That takes no room unless its sender has made an allowed call.
   void Refuse(kj::Own<InboundCall> call, kj::Exception why);
-  bool IsRepeat(const CallHeader& call) const;  // Ask before Admit().
   // Admits a call whose turn a failover has cut short. Returns false if a repeat of it is open,
   // which then runs in its place.
   [[nodiscard]] bool Reopen(InboundCall& cut);
-  // Adds the outcome of an admitted call to the next batch, or with null, that it has saved
-  // changes.
-  void Store(const CallHeader& call, const CallOutcome* outcome, absl::Duration keys_kept);
+  // Adds the outcome of an admitted call to the next batch.
+  void Store(const CallHeader& call, const CallOutcome& outcome, absl::Duration keys_kept);
   void Expire(absl::Time now);  // Must be called about once a second.
 
  private:
@@ -103,7 +101,7 @@ class ClientCalls final : private InboundCall::Watcher {
   bool IsOvertaken(Sender& sender, const Sending& sending) const;
   bool HasRoom(Sender& sender, const Sending& sending);
   kj::Exception OverQuota(const InboundCall& call, Quotas::Use use) const;
-  bool MayBegin(InboundCall& call, Sender& sender, Effect effect);
+  bool MayBegin(InboundCall& call, Sender& sender);
   bool Answer(InboundCall& repeat, const Known& known);
   void Open(InboundCall& call, Sender& sender, Slot& slot);
   void Release(Sender& sender, const Sending& sending);

@@ -15,9 +15,6 @@ class HeldLetter : public Letter {
  public:
   explicit HeldLetter(Letter letter) : Letter(std::move(letter)) {}
 
-  // Its method has saved some changes by a $reentrant call, and has not ended (P6.8).
-  bool interrupted() const { return interrupted_; }
-
   absl::Time deadline = absl::InfiniteFuture();  // If it is timed(), by the clock of this node.
   bool has_run = false;                          // For good: its error is no refusal.
   uint32_t waits_since = 0;                      // For its actor. In milliseconds, which wrap.
@@ -30,7 +27,6 @@ class HeldLetter : public Letter {
   RecycledList<HeldLetter>::iterator place_;
   uint64_t serial_ = 0;   // Rises in the order in which the shard has got its letters.
   uint64_t segment_ = 0;  // Of the log. 0 if the letter is not in the log yet.
-  bool interrupted_ = false;
 };
 
 class LetterQueue {

@@ -183,12 +183,11 @@ void Journals::Begin(Wait&& wait) {
     run->second.rests_since = absl::InfiniteFuture();
     if (const auto known = run->second.steps.find(name); known != run->second.steps.end()) {
       if (Repeat(known->second, wait)) return;
-      note.interrupted = known->second.note.interrupted;
     }
   }
   const size_t steps = run == nullptr ? 0 : run->second.steps.size();
   if (auto why = WhyNotSent(wait, steps)) {
-    if (run != nullptr && steps < kStepsMax && !note.interrupted) {
+    if (run != nullptr && steps < kStepsMax) {
       Step& step = Record(*run, {note.run, note.step, name.second, ask.checksum}, Ending::kError,
                           EncodeOutcome(kj::cp(*why)));
       step.note.undone = true;
@@ -248,18 +247,6 @@ Journals::Wait Journals::Take(OpenCalls::iterator at) {
 
 bool Journals::Waits(const ActorId& caller, const ActorId& callee) const {
   return !pairs_.empty() && pairs_.contains(PairOf(caller, callee));
-}
-
-bool Journals::IsCatchingUp(const ActorId& actor, Id128 id, const ActorId& callee) const {
-  if (const auto pause = pauses_.find(id);
-      pause != pauses_.end() && pause->second->holds_callbacks_)
-    return true;
-  const auto run = MayReplay(actor) ? runs_.find(NameView{id, actor}) : runs_.end();
-  const auto is_ahead = [&](const auto& named) {
-    const auto& [name, step] = named;
-    return step.cut && !IsFinal(step.note) && !step.note.query && name.second == callee;
-  };
-  return run != runs_.end() && (replaying_ || std::ranges::any_of(run->second.steps, is_ahead));
 }
 
 void Journals::AskAgain(Wait&& wait) {

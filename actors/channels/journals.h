@@ -107,20 +107,16 @@ class Journals {
                                        uint64_t choice);
   // Returns an outcome that was just noted, after those that were heard before it.
   kj::Promise<Payload> InOrder(Id128 run, CallOutcome&& outcome);
-  bool hands_out() const { return !heard_.empty(); }  // Such outcomes wait.
   class Pause;
   enum class Attempt : uint8_t { kLast, kAbandoned, kFailed, kHindered };
   // Forgets the steps that a further attempt must make anew (C13), or all if there is none. Their
   // open calls are still answered.
   void End(const ActorId& actor, Id128 run, Attempt attempt);
-  void ForgetUndone(const ActorId& actor, Id128 run);    // And all queries. The run goes on.
   void ForgetIfUndone(const ActorId& actor, Id128 run);  // If it has changed no other actor.
-  // The step has no effect any more. `why` is the error of its scope, if it has one.
-  void NoteUndone(const ActorId& actor, Id128 run, Id128 step, const kj::Exception* why = nullptr);
+  // The step has no effect any more. `why` is the error of its scope.
+  void NoteUndone(const ActorId& actor, Id128 run, Id128 step, const kj::Exception& why);
   // Returns true if a run of the actor may have queries from an earlier execution.
   bool MayReplay(const ActorId& actor) const { return replayers_.contains(actor); }
-  // Returns true if a repeated run has yet to come to an open call to `callee`, or waits again.
-  bool IsCatchingUp(const ActorId& actor, Id128 run, const ActorId& callee) const;
   bool Waits(const ActorId& caller, const ActorId& callee) const;  // May rarely err towards true.
 
   // ---- For the shard
@@ -244,7 +240,6 @@ class Journals {
   HeardQueue heard_;
   std::multimap<Id128, Pause*> pauses_;  // By run.
   std::map<Id128, HeardQueue> held_;     // By run, since one of its pauses. None is empty.
-  bool replaying_ = false;
   absl::Time next_look_ = absl::InfiniteFuture();
   absl::Time next_expiry_ = absl::InfinitePast();
   Deferred settle_next_{[this] { SettleNext(); }};
@@ -253,10 +248,8 @@ class Journals {
 // While this object lives, the run hears no outcome (C15). It may outlive the journals.
 class Journals::Pause {
  public:
-  Pause(Journals& journals, Id128 run, const QueryKind& awaited)
-      : journals_(&journals),
-        entry_(journals.pauses_.emplace(run, this)),
-        holds_callbacks_(awaited.only_order) {}
+  Pause(Journals& journals, Id128 run)
+      : journals_(&journals), entry_(journals.pauses_.emplace(run, this)) {}
   ~Pause();
   KJ_DISALLOW_COPY(Pause);
 
@@ -264,7 +257,6 @@ class Journals::Pause {
   friend Journals;
   Journals* journals_;  // Null once they are gone.
   const decltype(pauses_)::iterator entry_;
-  const bool holds_callbacks_;  // A read or a request may be waiting for one.
 };
 
 }  // namespace troupe

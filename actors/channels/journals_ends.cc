@@ -82,10 +82,6 @@ void Journals::End(const ActorId& actor, Id128 id, Attempt attempt) {
   Prune(found, log_.mutations().attempt_reads_anew ? Keep::kEffects : keep);
 }
 
-void Journals::ForgetUndone(const ActorId& actor, Id128 id) {
-  if (const auto run = runs_.find({id, actor}); run != runs_.end()) Prune(run, Keep::kEffects);
-}
-
 // Forgets the steps that may be made anew, except for some on which the run's effects may depend.
 void Journals::Prune(Runs::iterator named, Keep keep) {
   Run& run = named->second;
@@ -134,14 +130,13 @@ std::pair<Journals::Run*, Journals::Step*> Journals::FindByOwnId(ActorView actor
   return {&run->second, &at->second};
 }
 
-void Journals::NoteUndone(const ActorId& actor, Id128 id, Id128 name, const kj::Exception* why) {
+void Journals::NoteUndone(const ActorId& actor, Id128 id, Id128 name, const kj::Exception& why) {
   const auto [run, step] = FindByOwnId(actor, id, name);
   if (step == nullptr) return;
   const bool was_undone = std::exchange(step->note.undone, true);
-  if (why == nullptr) return;
   // The scope's id is a choice. Prune() must keep it only with all that the scope has heard.
   if (!was_undone && ActorId(step->callee) == actor) step->note.heard = run->heard;
-  step->note.turned_away = IsPassing(*why);
+  step->note.turned_away = IsPassing(why);
   step->note.scope = step->note.turned_away ? ScopeState::kNone : ScopeState::kFailed;
   Enlist(*step);
 }

@@ -130,19 +130,17 @@ void Journals::Hear(ActorView caller, ActorView callee, const StepNote& answer, 
     const bool fits = answer.outcome != Ending::kResults || run->HasRoomFor(params);
     const auto wait = IsFinal(answer) && !answer.undone ? waits_.end() : waits_.find(answer.ask);
     // After a failover, a method must hear the same refusal.
-    const bool refused = !IsFinal(answer) &&
-                         (step->cut || (wait != waits_.end() && !wait->second.may_ask_again)) &&
-                         !answer.interrupted;
+    const bool refused =
+        !IsFinal(answer) && (step->cut || (wait != waits_.end() && !wait->second.may_ask_again));
     StepNote& note = step->note;
     note.query = IsFinal(answer) && wait != waits_.end() && wait->second.ask.may_be_query &&
                  run->HasRoomForQuery(params);
     note.outcome = refused ? Ending::kError : fits ? answer.outcome : Ending::kGone;
-    note.interrupted = answer.interrupted;
-    note.undone |= note.outcome == Ending::kError && !answer.interrupted;
+    note.undone |= note.outcome == Ending::kError;
     note.heard = ++run->heard;
     if (fits && IsFinal(note)) run->bytes += (step->params = params).size_bytes();
     NoteChange(*step);
-    if (answer.undone && !refused && !answer.interrupted) {
+    if (answer.undone && !refused) {
       note.undone = true;
       if (note.timed_out == 0 && !note.query) {
         Drop(*run, *step);
@@ -166,7 +164,6 @@ void Journals::HandOut(Heard&& heard, uint32_t place) {
 }
 
 void Journals::Replay(uint32_t place, Heard&& heard) {
-  replaying_ = true;
   HandOut(std::move(heard), log_.mutations().replay_unordered ? 0 : place);
 }
 
@@ -196,14 +193,13 @@ Journals::HeardQueue::node_type Journals::PassThroughHeld(HeardQueue::node_type 
 // Hands out one outcome at a time, when all that follows from the last one is done. The first
 // execution needs that, too, or its tasks would interleave otherwise than in a repeat (C10).
 void Journals::SettleNext() {
-  replaying_ &= !heard_.empty();
   if (heard_.empty()) return;
   auto next = heard_.extract(heard_.begin());
   const Id128 run = next.mapped().run;
   if (pauses_.contains(run) || held_.contains(run)) next = PassThroughHeld(std::move(next));
   if (next && !next.mapped().only_wakes)
     Settle(next.mapped().fulfiller, std::move(next.mapped().outcome));
-  if (replaying_ || !heard_.empty()) settle_next_.RequestBeforeLast();
+  if (!heard_.empty()) settle_next_.RequestBeforeLast();
 }
 
 }  // namespace troupe

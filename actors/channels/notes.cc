@@ -109,7 +109,6 @@ CallHeader HeaderOf(const Letter& letter) {
   id.told = false;
   id.repeats = note.repeats;
   id.relay = note.relay;
-  header.interrupted = note.interrupted;
   ForEachLink(content, note, [&header](ActorView actor, uint64_t turn) {
     header.chain.push_back({ActorId(actor), turn});
   });

@@ -46,8 +46,7 @@ struct AskNote {
   Id128 id;
   uint64_t lineage = 0;  // Of the called shard. No other lineage runs the call.
   uint64_t relay = 0;
-  uint16_t repeats = false;
-  uint16_t interrupted = false;
+  uint32_t repeats = false;
   uint32_t chain_links = 0;
 };
 
@@ -65,11 +64,11 @@ struct StepNote {
   Id128 step = {};
   Id128 ask = {};  // Letter::id() of the call.
   Ending outcome = Ending::kOpen;
-  uint8_t interrupted = false;  // The called method has saved changes before its end (P6.8).
-  uint8_t undone = false;       // It has no effect, so a further attempt of the run makes it anew.
+  uint8_t undone = false;  // It has no effect, so a further attempt of the run makes it anew.
   // Only a step has the rest.
   uint8_t query = false;  // It may be made again, as a read may (C14, C15).
-  uint32_t heard = 0;     // Rises with each outcome that the run gets. 0 for one that came at once.
+  uint8_t unused = 0;
+  uint32_t heard = 0;  // Rises with each outcome that the run gets. 0 for one that came at once.
   uint64_t checksum = 0;
   uint64_t lineage = 0;
   uint32_t timed_out = 0;  // Like `heard`, if the run has stopped waiting before the outcome came.

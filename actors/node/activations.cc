@@ -178,12 +178,6 @@ void Activations::SetSuspended(const ActorId& actor, bool suspended) {
   }
 }
 
-size_t Activations::SecureCheckpoints() {
-  size_t open = 0;
-  for (Activation* activation : List()) open += !activation->SecureCheckpoint();
-  return open;
-}
-
 void Activations::NoteWaits(absl::Time now, LongestWait& longest) const {
   for (const auto& [activation, due] : looked_after_) {
     if (activation != nullptr) activation->NoteWait(now, longest);

@@ -49,8 +49,6 @@ class Activations {
   // run, or nullopt if the activation was already removed.
   std::optional<std::vector<kj::Own<InboundCall>>> Remove(Activation& activation);
   void StopAll();
-  // Calls SecureCheckpoint() of each activation. Returns how many of these calls returned false.
-  size_t SecureCheckpoints();
 
   void SetSuspended(const ActorId& actor, bool suspended);
   const std::set<ActorId>& suspended() const { return suspended_; }

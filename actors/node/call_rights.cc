@@ -5,15 +5,9 @@
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
-#include "troupe/actors/names/ticket_key.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
-
-bool GoesByTicket(const CallHeader& call) {
-  return !call.metadata.Find(kTicket).empty() && call.interface_id != kActivationInterface &&
-         call.claim == nullptr && !IsPoolKey(call.actor.key) && !IsObserverKey(call.actor.key);
-}
 
 std::optional<kj::Exception> CallRights::Admit(CallHeader& call, const ClusterState& map) const {
   if (authorizer_ == nullptr) return std::nullopt;
@@ -32,12 +26,7 @@ std::optional<kj::Exception> CallRights::Admit(CallHeader& call, const ClusterSt
 std::optional<kj::Exception> CallRights::AdmitOfClient(CallHeader& call,
                                                        const ClusterState& map) const {
   CallMetadata& caller = call.metadata;
-  if (!GoesByTicket(call)) {
-    if (auto why = WhyNot(caller, call, map)) return why;
-  } else if (authorizer_->WhyNot(caller, {Right::Kind::kNone})) {
-    // A made-up token must not get a quota of its own.
-    caller = caller.With(kAuthorization, "").With(kAnonymous, "true");
-  }
+  if (auto why = WhyNot(caller, call, map)) return why;
   if (const auto name = authorizer_->RationOf(caller); !name.empty())
     caller = caller.With(kRationed, name);
   if (authorizer_->Relays(call.actor.type)) caller = caller.With(kPublishedByClient, "true");

@@ -20,8 +20,7 @@ class CallRights {
 
   const Authorizer* authorizer() const { return authorizer_; }  // Null if all is allowed.
 
-  // Returns the refusal, or prepares the call's metadata for the actor. A call with a ticket
-  // (names/ticket_key.h) passes, and its actor must check that.
+  // Returns the refusal, or prepares the call's metadata for the actor.
   std::optional<kj::Exception> Admit(CallHeader& call, const ClusterState& map) const;
   std::optional<kj::Exception> WhyNotKnow(const CallMetadata& caller, uint64_t type,
                                           const ClusterState& map) const;
@@ -37,8 +36,5 @@ class CallRights {
   const Registry& registry_;
   const Authorizer* const authorizer_;
 };
-
-// Returns true if the call's ticket decides about it.
-bool GoesByTicket(const CallHeader& call);
 
 }  // namespace troupe

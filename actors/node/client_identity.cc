@@ -9,7 +9,6 @@
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/names/pool_key.h"
-#include "troupe/actors/names/ticket_key.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -26,9 +25,7 @@ ClientIdentity::ClientIdentity(const std::string& certificate, const Registry& r
 CallMetadata ClientIdentity::Complete(const CallMetadata& sent) const {
   CallMetadata out = sent;
   for (const auto& [key, value] : sent.entries()) {
-    // Keep the entry kTicket. It has the secret of a ref (names/ticket_key.h), which a client can
-    // only know if it was given the ref.
-    if (key.starts_with(kReservedMetadata) && key != kTicket) out = out.With(key, "");
+    if (key.starts_with(kReservedMetadata)) out = out.With(key, "");
   }
   return out.And(out.Find(kAuthorization).empty() ? unknown_ : known_);
 }

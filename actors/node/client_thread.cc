@@ -1,6 +1,5 @@
 #include "troupe/actors/node/client_thread.h"
 
-#include "troupe/actors/calls/call_ref.h"
 #include "troupe/actors/node/certificate_renewal.h"
 #include "troupe/actors/node/client_impl.h"
 #include "troupe/rpc/status.h"
@@ -104,8 +103,8 @@ StartedCall Client::Thread::Start(const ActorId& target, uint64_t interface_id, 
   auto send = [this, target, interface_id, method_id, params = std::move(params), options,
                answer = std::move(answer)]() mutable {
     return Handoff<Payload>::Forward(std::move(answer), kj::evalNow([&] {
-                                       return CallRef(*loop_->origin, target, interface_id,
-                                                      method_id, std::move(params), options);
+                                       return loop_->origin->Call(target, interface_id, method_id,
+                                                                  std::move(params), options);
                                      }));
   };
   KJ_IF_MAYBE (why, Post(kj::mv(send))) return StartedCall::Refused(kj::mv(*why));

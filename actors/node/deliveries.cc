@@ -245,7 +245,6 @@ kj::Own<InboundCall> Deliveries::CallOf(Lane& lane, HeldLetter& letter) {
       HeaderOf(letter), letter.params(), letter.deadline,
       [this, &lane, &letter](CallOutcome&& outcome) { End(lane, letter, outcome); });
   std::get<ActorCall>(call->ChangeHeader().id).letter = &letter;
-  call->ChangeHeader().interrupted |= letter.interrupted();
   return call;
 }
 

@@ -105,9 +105,6 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   // Begins to hand the shard over to the in-sync copy `to`. Returns false if this is not possible
   // now.
   bool BeginMove(CopyId to);
-  // Takes a checkpoint of each actor with unsaved $checkpointed calls (P6.28). Returns how many of
-  // these checkpoints are not on all in-sync copies yet. The caller repeats the call until it is 0.
-  size_t SecureCheckpoints() { return has_postponed_saves ? activations_.SecureCheckpoints() : 0; }
 
   bool restoring() const { return restoring_; }
   // True during `troupe restore`. The shard then takes only the calls of that command.
@@ -179,7 +176,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
     if (runs_actors_) channels().Post(std::move(letter));
   }
   Journals& journals() override { return channels().journals(); }
-  void StoreOutcome(const CallHeader& call, const CallOutcome* outcome,
+  void StoreOutcome(const CallHeader& call, const CallOutcome& outcome,
                     absl::Duration keys_kept) override {
     channels().StoreOutcome(call, outcome, keys_kept);
   }
@@ -241,7 +238,6 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   std::string WhyParked(const InboundCall& call, absl::Time now) const;
   void Take(kj::Own<InboundCall> call, const ActorType& type);
   bool Forbids(kj::Own<InboundCall>& call);
-  std::optional<kj::Exception> WhyNotByTicket(const InboundCall& call);
   bool Awaited(const InboundCall& call) const;
   bool HoldsUpAMove(const InboundCall& call) const;
   const ActorType* FindHosted(const ActorId& actor) const;

@@ -3,14 +3,12 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/activation/unknown_ticket.h"
 #include "troupe/actors/activation/waiting_part.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/names/child_key.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/names/shard_of.h"
-#include "troupe/actors/names/ticket_key.h"
 #include "troupe/actors/node/local_shard.h"
 #include "troupe/actors/state/actor_books.h"
 #include "troupe/membership/map/stored_types.h"
@@ -52,7 +50,7 @@ ClientCalls::Effect EffectOf(const InboundCall& call) {
   using enum ClientCalls::Effect;
   if (call.method == nullptr) return HasFlag(call.header(), kRecorded) ? kOnce : kNone;
   if (call.header().claim != nullptr) return kOnce;
-  return call.method->read_only ? kNone : call.method->idempotent ? kIdempotent : kOnce;
+  return call.method->read_only ? kNone : kOnce;
 }
 
 }  // namespace
@@ -161,34 +159,14 @@ void LocalShard::Deliver(kj::Own<InboundCall> call) {
 // Returns true, and answers the call, if its caller lacks the right.
 bool LocalShard::Forbids(kj::Own<InboundCall>& call) {
   CallHeader& header = call->ChangeHeader();
-  const auto refusal = rights_.Admit(header, worker_.map());
-  if (!refusal && !GoesByTicket(header)) return false;
+  auto refusal = rights_.Admit(header, worker_.map());
+  if (!refusal) return false;
   // Whether the call would now go to ClientCalls, and not wait or be sent back.
   const bool counts = !IsLetter(header.id) && IsOrdered(header) && takes_calls() && admitting_ &&
                       parked_.calls.empty() && replica_.Admit(CallKind::kReadOnly).ok();
-  auto why = refusal || !counts ? refusal : WhyNotByTicket(*call);
-  if (!why) return false;
-  counts ? channels().clients().Refuse(kj::mv(call), *std::move(why))
-         : call->Finish(*std::move(why));
+  counts ? channels().clients().Refuse(kj::mv(call), *std::move(refusal))
+         : call->Finish(*std::move(refusal));
   return true;
-}
-
-// Refuses a made-up ticket early, unless that needs the disk. The actor checks the ticket again.
-std::optional<kj::Exception> LocalShard::WhyNotByTicket(const InboundCall& call) {
-  const CallHeader& header = call.header();
-  const ActorType* type = registry_.Find(header.actor.type);
-  if (type == nullptr || !type->FindMethod(header.interface_id, header.method_id) ||
-      !IsAtHand(header.actor) ||
-      channels().clients().IsRepeat(header))  // The call may have revoked its own ticket.
-    return std::nullopt;
-  const StoredActor* stored = store().Find(header.actor);
-  const TableId table = TicketKey::TableOf(header.metadata.Find(kTicket));
-  const Module* module = registry_.ModuleOf(table);
-  const bool has_tickets = stored != nullptr && module != nullptr && module->has_tickets() &&
-                           (BooksSummary::Of(stored->books).agenda.tables & SetOf(table)) != 0;
-  if (has_tickets || activations_.Find(header.actor) != nullptr)
-    return Activate(header.actor, *type).WhyNotByTicket(call);
-  return UnknownTicket(worker_.NameOf(header.actor));
 }
 
 // Returns the call that a module has wrapped in `call`. Returns null if the call is answered.
@@ -256,7 +234,7 @@ bool LocalShard::Awaited(const InboundCall& call) const {
   const bool yields = !admitting_ && host_.clock().Now() < parked_.yields_until;
   if (yields && (!header.chain.empty() || header.by_actor)) return true;
   return std::ranges::any_of(header.chain, [this](const ChainLink& link) {
-    const auto* activation = activations_.Find(link.actor);
+    auto* activation = activations_.Find(link.actor);
     return activation != nullptr && activation->Waits(link);
   });
 }

@@ -74,7 +74,6 @@ class Node::Impl final : private Membership::Watcher, private NodeSelf {
   kj::Own<Tasks> NewTasks() const {
     return kj::heap<Tasks>(machine_.control().log(), "node task failed");
   }
-  kj::Promise<void> WaitForCheckpoints();
   kj::Promise<void> WaitUntilMoved(absl::Time deadline);
   kj::Promise<void> JoinAnew(const Outcast& outcast);
 

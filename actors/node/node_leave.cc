@@ -39,18 +39,6 @@ StillHeld FindStillHeld(const Membership& membership, Boot boot) {
 
 }  // namespace
 
-// Takes a checkpoint of all actors with unsaved $checkpointed calls, and waits until all in-sync
-// copies have these checkpoints (P6.28).
-kj::Promise<void> Node::Impl::WaitForCheckpoints() {
-  if (!workers_.running()) return kj::READY_NOW;
-  return workers_.SecureCheckpoints().then([this](size_t open) -> kj::Promise<void> {
-    if (open == 0) return kj::READY_NOW;
-    return machine_.control().timer().afterDelay(ToKj(kMovePoll)).then([this] {
-      return WaitForCheckpoints();
-    });
-  });
-}
-
 // Waits until other nodes have taken over the shards of this node. After the deadline, continues to
 // wait only if shards would be lost without this node.
 kj::Promise<void> Node::Impl::WaitUntilMoved(absl::Time deadline) {
@@ -91,18 +79,8 @@ kj::Promise<void> Node::Impl::Drain(absl::Duration limit, absl::Duration waited)
   if (redo_log_ != nullptr)
     tasks_->add(host.timer().afterDelay(kFlushAfter).then([this] { redo_log_->KeepFlushed(); }));
   const absl::Time deadline = host.clock().Now() + limit;
-  // Replicate the actors' unsaved changes (checkpoints) first, and only then submit the command
-  // Drain, which marks this node as leaving. The order matters if the whole cluster is shutting
-  // down: the other nodes, which must receive the checkpoints, stay only while this node is UP.
-  auto late = host.timer().afterDelay(ToKj(limit / 2)).then([&host] {
-    host.log().Warning("draining before all checkpoints are saved");
-  });
-  return WaitForCheckpoints()
-      .exclusiveJoin(kj::mv(late))
-      .then([this, limit] {
-        return membership_->Submit(troupe::Drain{options_.membership.node, boot_},
-                                   std::min(limit, kDrainAskLimit));
-      })
+  return membership_
+      ->Submit(troupe::Drain{options_.membership.node, boot_}, std::min(limit, kDrainAskLimit))
       .catch_([&host](kj::Exception&& e) {
         host.log().Warning("drain is not recorded yet", {{"reason", Words(e)}});
       })

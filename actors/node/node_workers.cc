@@ -150,15 +150,6 @@ kj::Promise<WorkerStatus> NodeWorkers::SumOfStatus(std::optional<Worker::Admissi
       admission ? Blocked::kAwait : Blocked::kSkip);
 }
 
-kj::Promise<size_t> NodeWorkers::SecureCheckpoints() {
-  struct Open {
-    size_t count = 0;
-    void Add(const Open& more) { count += more.count; }
-  };
-  return AddUp<Open>([](Worker& worker) { return Open{worker.SecureCheckpoints()}; })
-      .then([](Open open) { return open.count; });
-}
-
 void NodeWorkers::ForEachReplica(const std::function<void(const ShardReplica&)>& look) const {
   if (!running_) return;
   for (const Worker* worker : workers_) worker->ForEachReplica(look);

@@ -59,8 +59,6 @@ class NodeWorkers {
   // Returns the sum of the status of all workers. If `admission` is given, each worker first starts
   // or stops taking calls, as `admission` says. Otherwise, blocked workers are left out.
   kj::Promise<WorkerStatus> SumOfStatus(std::optional<Worker::Admission> admission = std::nullopt);
-  // Returns the sum of Worker::SecureCheckpoints() for all workers.
-  kj::Promise<size_t> SecureCheckpoints();
   // What blocks each worker, according to the Watchdog. Empty for a worker that is not blocked.
   const std::vector<std::string>& blocked() const { return blocked_; }
   void SetBlocked(size_t index, std::string why) { blocked_[index] = std::move(why); }

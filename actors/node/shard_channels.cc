@@ -66,7 +66,7 @@ void ShardChannels::Load(const ChannelLog::Segments& segments) {
   TickAt(absl::InfinitePast());
 }
 
-void ShardChannels::Restore(SenderId backup, uint64_t number, HeldLetter letter, bool interrupted) {
+void ShardChannels::Restore(SenderId backup, uint64_t number, HeldLetter letter) {
   const Letter::Postmark& postmark = letter.postmark();
   KJ_REQUIRE(!letter.travels() || (postmark.to == id_ && postmark.from < map().shards.size()),
              "a letter of the backup is for another shard");
@@ -78,7 +78,6 @@ void ShardChannels::Restore(SenderId backup, uint64_t number, HeldLetter letter,
   if (letter.kind() == Letter::Kind::kAnswer) return Take(host_.clock().Now(), {}, letter);
   HeldLetter& held = log_.Add(letter);
   held.deadline = letter.deadline;
-  if (interrupted) log_.NoteInterrupted(held);
   if (held.travels()) return deliveries_.Add(held);
   held.kind() == Letter::Kind::kStep ? journals_.Load(held) : clients_.Load(held);
 }
@@ -204,8 +203,7 @@ std::optional<Payload> ShardChannels::RunDirectly(
     const HeldLetter& letter, absl::FunctionRef<kj::Own<InboundCall>()> make_call) {
   Letter::Content in = letter.content();
   const AskNote* const ask = letter.told() ? nullptr : &letter.note<AskNote>();
-  if (letter.interrupted() || (ask != nullptr && (ask->interrupted || CallsBack(in, *ask))))
-    return std::nullopt;
+  if (ask != nullptr && CallsBack(in, *ask)) return std::nullopt;
   Activation* const callee = shard_.FindForDirectCall(in.target);
   const MethodInfo* const method =
       callee == nullptr ? nullptr : callee->type().FindMethod(in.interface_id, in.method_id);
@@ -256,13 +254,11 @@ kj::Own<InboundCall> ShardChannels::Reopen(const BegunTurn& cut) {
 
 // ---- Calls that end
 
-void ShardChannels::StoreOutcome(const CallHeader& call, const CallOutcome* outcome,
+void ShardChannels::StoreOutcome(const CallHeader& call, const CallOutcome& outcome,
                                  absl::Duration keys_kept) {
   if (IsLetter(call.id)) {
-    HeldLetter& letter = *std::get<ActorCall>(call.id).letter;
-    letter.has_run = outcome != nullptr;
-    if (outcome == nullptr) log_.NoteInterrupted(letter);
-  } else if (call.local_epoch == 0 || outcome == nullptr) {  // Nobody repeats a local call.
+    std::get<ActorCall>(call.id).letter->has_run = true;
+  } else if (call.local_epoch == 0) {  // Nobody repeats a local call.
     clients_.Store(call, outcome, keys_kept);
   }
   MarkDirty();
@@ -278,7 +274,6 @@ void ShardChannels::Answer(const HeldLetter& ask, const CallOutcome& outcome) {
                       error == nullptr ? Ending::kResults
                       : ask.has_run    ? Ending::kError
                                        : Ending::kRefusal,
-                      asked.interrupted || ask.interrupted(),
                       /*undone=*/!ask.has_run};
   Payload params = EncodeOutcome(outcome);
   const ActorView caller = ask.content().caller;

@@ -59,7 +59,7 @@ class ShardChannels final : private Deliveries::Owner,
   void Load(const ChannelLog::Segments& segments);
   // Takes over a letter of a backup, like one that an earlier primary has left, unless it has taken
   // this `number` of the backup before. Throws FAILED if the letter is for another shard.
-  void Restore(SenderId backup, uint64_t number, HeldLetter letter, bool interrupted);
+  void Restore(SenderId backup, uint64_t number, HeldLetter letter);
   void Stop() { deliveries_.Stop(); }
 
   // ---- For the actors: see ActivationShard.
@@ -67,7 +67,7 @@ class ShardChannels final : private Deliveries::Owner,
   void Post(Letter letter);
   Journals& journals() { return journals_; }
   ClientCalls& clients() { return clients_; }
-  void StoreOutcome(const CallHeader& call, const CallOutcome* outcome, absl::Duration keys_kept);
+  void StoreOutcome(const CallHeader& call, const CallOutcome& outcome, absl::Duration keys_kept);
   kj::Own<InboundCall> Reopen(const BegunTurn& cut);
   bool has_waiting_asks() const { return deliveries_.has_waiting_asks(); }
   kj::Own<InboundCall> OpenNewestAsk() { return deliveries_.OpenNewest(); }

@@ -101,15 +101,6 @@ void Worker::MovePrimaries(std::vector<WantedMove> moves) {
   }
 }
 
-size_t Worker::SecureCheckpoints() {
-  draining_ = true;
-  size_t open = 0;
-  for (const auto& shard_copy : copies_.all()) {
-    if (shard_copy) open += shard_copy->SecureCheckpoints();
-  }
-  return open;
-}
-
 // ---- Links that this node has opened
 
 static void SendFailedCalls(Link& link, const FailedCalls& calls) {

@@ -114,11 +114,6 @@ class Worker final : public WorkerBody,
   // shards.
   void MovePrimaries(std::vector<WantedMove> moves);
 
-  // Called when this node has been told to shut down. From then on, the changes of $checkpointed
-  // methods are saved at once, instead of at the next checkpoint. Returns how many actors still
-  // have such changes that are not on all in-sync copies (LocalShard::SecureCheckpoints()).
-  size_t SecureCheckpoints();
-
   WorkerStatus status() const;
   // Says whether the worker takes calls. If it refuses a call, the caller sends the call to another
   // node.
@@ -171,7 +166,6 @@ class Worker final : public WorkerBody,
   }
   LogThrottle& retry_warnings() override { return self_.retry_warnings; }
   absl::Time WallNow() const override { return wall_.Read(self_.host.clock()); }
-  bool draining() const override { return draining_; }
   std::string NameOf(const ActorId& actor) const override { return self_.NameOf(actor); }
   const std::string& node() const override { return self_.introduction.node; }
   // Implements Router::Surroundings.
@@ -206,7 +200,6 @@ class Worker final : public WorkerBody,
   InboundLinks inbound_;
   WorkerExtensions extensions_;
   Admission admission_ = Admission::kTakesCalls;
-  bool draining_ = false;
   // CountRefused() at the beginnings of the last two seconds.
   struct {
     uint64_t older = 0, newer = 0;

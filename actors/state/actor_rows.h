@@ -3,7 +3,7 @@
 //
 // Does no I/O. Not thread-safe. A row that a turn writes passes through these steps:
 //   Set()          The running turn sees the row. Undo() takes the change back.
-//   Save()         The turn has succeeded, or a $reentrant call within it. The change stays.
+//   Save()         The turn has succeeded. The change stays.
 //   TakeChanges()  The row goes into a batch, as a part of the actor's change.
 // The shard's store has the row only once this batch is made. So ActorRows remembers the rows that
 // it has saved, and asks the store only for rows that it does not know yet.

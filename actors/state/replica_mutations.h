@@ -177,9 +177,6 @@ struct ReplicaMutations {
   // whose number it has forgotten. Each breaks rule C6.
   Mutation floor_too_high = false;
   Mutation forgotten_letter_taken = false;
-  // If true, when a $reentrant call within a turn ends, its changes are not saved. This breaks rule
-  // P6.17.
-  Mutation nested_not_kept = false;
   // If true, a turn is undone when the deadline of its call passes. This breaks rule P6.7.
   Mutation cancel_ends_turn = false;
   // If true, the changes of a failed turn are kept. This breaks rule P6.7.

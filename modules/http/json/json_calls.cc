@@ -7,7 +7,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/call.h"
-#include "troupe/actors/calls/call_ref.h"
 #include "troupe/actors/calls/ref_message.h"
 #include "troupe/actors/declared_error.h"
 #include "troupe/actors/names/actor_name.h"
@@ -89,7 +88,7 @@ kj::Promise<std::string> JsonCalls::Call(SharedSchema schema, const TypeSchema::
                                          CallOptions options) {
   const SharedMap map = map_();
   if (!options.deadline) options.deadline = method.deadline;
-  return CallRef(*origin_, actor, method.interface_id, method.id, std::move(params), options)
+  return origin_->Call(actor, method.interface_id, method.id, std::move(params), options)
       .then([this, schema = std::move(schema), map, &method](Payload&& payload) {
         IncomingMessage results(std::move(payload), Share(origin_));
         return ToJson(results.root().getAs<capnp::DynamicStruct>(method.schema.getResultType()),
