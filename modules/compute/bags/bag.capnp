@@ -10,16 +10,19 @@ $Cxx.namespace("troupe::compute");
 using Troupe = import "/troupe/actors/troupe.capnp";
 
 interface TaskBag $Troupe.actor(state = "TaskBagState") {
+  # A large answer is not kept, so a call that is repeated after a failover may fail with ResultGone.
+  # next(), results(), work() and volunteer() do no harm if they run twice: just call them again.
+
   # ---- For the program that drives the bag
 
   open @0 (id :UInt64, options :Data) -> (refusal :Text);
   # `options` is a packed BagSettings. `id` is random and not 0. It tells this bag from earlier bags
   # of the same name.
   add @1 (first :UInt64, inputs :List(Data)) -> (refusal :Text);
-  next @2 (cursor :UInt64, watcher :BagWatcher) -> BagEnds $Troupe.idempotent;
+  next @2 (cursor :UInt64, watcher :BagWatcher) -> BagEnds;
   # Returns ended tasks in the order of their ends. If the caller has to wait, the bag calls
   # `watcher` once, when the next task ends. A failover may lose this call.
-  results @3 (first :UInt64, count :UInt64, watcher :BagWatcher) -> BagEnds $Troupe.idempotent;
+  results @3 (first :UInt64, count :UInt64, watcher :BagWatcher) -> BagEnds;
   # Like next(), but returns the tasks from `first` on, up to the first task that has not ended.
   failures @4 (first :UInt64) -> BagEnds $Troupe.readOnly;
   status @5 () -> BagFigures $Troupe.readOnly;
@@ -29,8 +32,8 @@ interface TaskBag $Troupe.actor(state = "TaskBagState") {
 
   # ---- For workers. There are two methods, so that permissions can allow only the second one.
 
-  work @7 BagReport -> BagOrders $Troupe.idempotent;       # For nodes.
-  volunteer @8 BagReport -> BagOrders $Troupe.idempotent;  # For volunteers.
+  work @7 BagReport -> BagOrders;       # For nodes.
+  volunteer @8 BagReport -> BagOrders;  # For volunteers.
 }
 
 interface BagWatcher $Troupe.actor() {

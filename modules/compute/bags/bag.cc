@@ -82,8 +82,11 @@ Task<std::vector<TaskEnd>> AwaitEnds(Client& client, BagRef bag,
   const auto watcher = client.Observe<BagWatcherObject>(client.timer());
   while (true) {
     auto asking = ask(watcher.ref());
-    auto answer = co_await asking;
-    EndBatch batch = FromWire(answer);
+    auto answer = co_await Settled(asking);
+    // A failover may lose a large answer. To ask again does no harm.
+    if (!answer.ok() && ErrorCodeOf(answer.exception()) == ErrorCode::kResultGone) continue;
+    if (!answer.ok()) co_await Fail(kj::mv(answer.exception()));
+    EndBatch batch = FromWire(answer.value());
     ThrowIfBagRefused(bag, batch.refusal);
     if (!batch.wait) co_return std::move(batch.ends);
     auto sleep = watcher->wakeup.Sleep(kDriverAsksEvery);

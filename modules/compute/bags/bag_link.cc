@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "bags/bag.troupe.h"
 #include "troupe/compute/bags/bag_codec.h"
+#include "troupe/rpc/status.h"
 #include "troupe/runtime/exception_words.h"
 
 namespace troupe {
@@ -74,7 +75,9 @@ Task<bool> BagLink::Report(WorkerReport report) {
   auto answer = co_await Settled(calling);
   asked_ = 0;
   if (!answer.ok()) {
-    OnRefusal(Words(answer.exception()));
+    // A failover may lose a large answer. That is no refusal, and the next report makes up for it.
+    if (ErrorCodeOf(answer.exception()) != ErrorCode::kResultGone)
+      OnRefusal(Words(answer.exception()));
   } else if (!report.leaving) {
     Obey(report, FromWire(answer.value()));
   }

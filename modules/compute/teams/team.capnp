@@ -15,10 +15,10 @@ using Blob = import "/troupe/compute/blob.capnp".Blob;
 interface RankTeam $Troupe.actor(state = "TeamRecord") {
   start @0 (team :TeamRecord) -> ();
   # Only the id, the options and the candidates of `team` are set.
-  sync @1 (news :NodeNews) -> (team :TeamRecord) $Troupe.idempotent;
+  sync @1 (news :NodeNews) -> (team :TeamRecord);
   # For nodes. The answer has no candidates, no results and no parts of an unfinished step.
   cancel @2 () -> ();
-  status @3 () -> (team :TeamRecord) $Troupe.idempotent;
+  status @3 () -> (team :TeamRecord);
   # For clients. The answer has results if the team has finished. It names no blobs, because a client
   # could erase them. The method is not readOnly, so that the actor's shard needs no read leases,
   # which would delay its failover.

@@ -4,6 +4,7 @@
 #include "capnp/message.h"
 #include "troupe/actors/client.h"
 #include "troupe/compute/teams/team_codec.h"
+#include "troupe/rpc/status.h"
 #include "troupe/runtime/backoff.h"
 #include "troupe/runtime/kj_time.h"
 
@@ -34,9 +35,14 @@ Task<void> StartTeam(Client& client, std::string name, TeamOptions options) {
 }
 
 Task<TeamStatus> StatusOfTeam(Client& client, std::string name) {
-  auto asked = client.Get<compute::RankTeam>(name).Status();
-  auto answer = co_await asked;
-  co_return ReadTeam(answer.getTeam()).Status();
+  while (true) {
+    auto asked = client.Get<compute::RankTeam>(name).Status();
+    auto answer = co_await Settled(asked);
+    if (answer.ok()) co_return ReadTeam(answer.value().getTeam()).Status();
+    // A failover may lose a large answer. To ask again does no harm.
+    if (ErrorCodeOf(answer.exception()) != ErrorCode::kResultGone)
+      co_await Fail(kj::mv(answer.exception()));
+  }
 }
 
 Task<TeamStatus> WaitForTeam(Client& client, std::string name) {

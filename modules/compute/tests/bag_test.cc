@@ -23,6 +23,19 @@ TEST(BagSim, MayBeDrivenTwice) {
   EXPECT_EQ(grid.child_runs, 0);
 }
 
+TEST(BagSim, AsksAgainForResultsWhoseLargeAnswerAFailoverHasLost) {
+  for (const char* node : {"a", "b", "c"}) {  // One of them has the bag's actor.
+    Grid grid(1);
+    grid.Fill({}, std::vector<Work>(2048));
+    ASSERT_THAT(grid.Collect(2048), ElementsAre());
+    grid.world().CutOneWay(node, "driver");
+    auto ends = grid.bag->Next(0).AsPromise().eagerlyEvaluate(nullptr);
+    grid.cluster->Run(absl::Milliseconds(50));
+    grid.cluster->Kill(node);
+    EXPECT_EQ(grid.cluster->Await(kj::mv(ends)).size(), 2048u) << node;
+  }
+}
+
 TEST(BagSim, AnswersPromptlyAlsoAfterAPause) {
   Grid grid(1);
   grid.cluster->Await(grid.bag->Open());
