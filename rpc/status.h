@@ -25,11 +25,11 @@ enum class ErrorCode : uint16_t {
   kNone = 0,           // Any other error, and every error of a called method.
   kStateLost = 1,      // No copy of the actor's shard is left.
   kResultGone = 2,     // The call has run, but its answer is no longer kept.
-  kInterrupted = 3,    // The call did not end, and some of its changes or calls stay.
+  kInterrupted = 3,    // The call has failed after it had called others, and those calls stay.
   kTurnLimit = 4,      // The method has not ended in time. Calls that it has made are not undone.
   kRetryMismatch = 5,  // The call's id was used before, with other arguments.
   kArrivedLate = 6,    // The deadline had passed when the call reached the actor's node.
-  kNotAllowed = 7,     // The permissions, or a narrowed ref, forbid the call.
+  kNotAllowed = 7,     // The permissions forbid the call.
   kNeedsToken = 8,     // Like kNotAllowed, but the caller has not said who it is.
   kNoSuchModule = 9,   // The program of the called actor lacks a module that the call needs.
   kMemoryFull = 10,  // A turn was undone or put off, because a copy has no memory for its changes.

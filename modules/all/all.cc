@@ -8,7 +8,6 @@
 #include "troupe/patterns/pools.h"
 #include "troupe/patterns/topic_actor.h"
 #include "troupe/permissions/authorization.h"
-#include "troupe/permissions/narrow.h"
 #include "troupe/presence/presence.h"
 #include "troupe/queries/queries.h"
 #include "troupe/reminders/reminders.h"
@@ -29,7 +28,6 @@ void AddLinkedModules(Registry& registry) {
   registry.With<PermissionsFile>();
   registry.With<Ops>();
   registry.With<LoadBalancing>();
-  registry.With<NarrowRefs>();
   registry.With<Pools>();
   registry.With<Presence>();
   registry.With<Queries>();

@@ -24,7 +24,7 @@ struct ExportRequest {
   cut @0 :UInt64;  # Random, and new for each attempt.
   union {
     prepare @1 :Void;
-    # To each shard, which takes checkpoints of its actors. Answered with `node` and `worker`.
+    # To each shard. Answered with `node` and `worker`.
     hold @2 :UInt32;
     # To one shard of each worker. All its primaries make their cuts, and then let nothing new leave
     # for at most so many milliseconds. Answered with `shards`.
@@ -80,8 +80,7 @@ struct ImportRequest {
   struct NumberedLetter {
     number @0 :UInt64;  # A shard takes a letter only if its number is the highest of its sender.
     bytes @1 :Data;     # See actors/channels/letter.h.
-    interrupted @2 :Bool;
-    timeLeftMs @3 :Int64;
+    timeLeftMs @2 :Int64;
   }
 }
 

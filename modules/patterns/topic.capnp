@@ -56,8 +56,7 @@ interface Topic $Troupe.startsEmpty {
   # first message in the result. The log has those from `oldest` to before `next`. After a
   # restore, it shares those before `fork` with the log `parent`.
 
-  confirm @5 (serial :UInt64, bytes :UInt64, decidesTrial :Bool) -> (refused :Text)
-      $Troupe.checkpointed;
+  confirm @5 (serial :UInt64, bytes :UInt64, decidesTrial :Bool) -> (refused :Text);
   # `confirm` is the receipt for a call that the topic has told to the subscriber `serial`. `bytes`
   # was that subscriber's `toldBytes` after the call. Clients are refused.
 }

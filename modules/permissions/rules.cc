@@ -7,7 +7,6 @@
 #include "troupe/actors/names/child_key.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
-#include "troupe/actors/names/ticket_key.h"
 #include "troupe/actors/registry.h"
 #include "troupe/patterns/group.capnp.h"
 #include "troupe/patterns/topic.capnp.h"
@@ -53,7 +52,7 @@ std::string NameInRules(capnp::InterfaceSchema::Method method) {
 }
 
 bool IsPlainKey(std::string_view key) {
-  return !IsObserverKey(key) && !IsPoolKey(key) && !IsChildKey(key) && !TicketKey::Decode(key);
+  return !IsObserverKey(key) && !IsPoolKey(key) && !IsChildKey(key);
 }
 
 Rules::Verdict Rules::Judge(const Request& request, const Subject& who) const {

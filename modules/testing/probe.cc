@@ -32,8 +32,7 @@ class Probe::Tapped : public Base {
     probe_.Note(reads ? Deed::Kind::kOther : kind_, *by_, text);
     if (type == nullptr && target.type != 0 && !observer)
       watch.report(absl::StrCat(by_->place, " ", text, ", whose type the test does not host"));
-    if (by_->work == Doer::Work::kReads && !told && !reads && !observer && method != nullptr &&
-        !method->idempotent) {
+    if (by_->work == Doer::Work::kReads && !told && !reads && !observer && method != nullptr) {
       watch.report(absl::StrCat(by_->place, " is $readOnly, but changes another actor: it ", text,
                                 ". That call can take effect twice."));
     }
@@ -50,8 +49,7 @@ class Probe::Tapped : public Base {
         return std::move(answer);
       });
     }
-    const bool may_pass = IsPoolKey(target.key) || (method != nullptr && method->reentrant) ||
-                          (reads && by_->work == Doer::Work::kReads);
+    const bool may_pass = IsPoolKey(target.key) || (reads && by_->work == Doer::Work::kReads);
     return Await(may_pass ? kj::mv(call) : AsWait(kj::mv(call), callee));
   }
   kj::Promise<Payload> Refuse(kj::Exception&& why) override { return real_->Refuse(kj::mv(why)); }

@@ -49,8 +49,8 @@ TEST(Letter, HasItsContentAndIsRefusedIfCutShort) {
 
 TEST(ChannelLog, GivesTheNextPrimaryItsLettersInOrderAndItsNumbers) {
   const auto describe = [](const std::vector<HeldLetter*>& letters) {
-    std::vector<std::pair<std::string, bool>> out;
-    for (const auto* one : letters) out.emplace_back(one->bytes(), one->interrupted());
+    std::vector<std::string> out;
+    for (const auto* one : letters) out.emplace_back(one->bytes());
     return out;
   };
   Random random(1);
@@ -60,9 +60,8 @@ TEST(ChannelLog, GivesTheNextPrimaryItsLettersInOrderAndItsNumbers) {
   for (uint64_t i = 1; i < 20'000; ++i) {
     if (held.empty() || random.Chance(i / 2000 % 2 == 0 ? 0.6 : 0.35)) {
       held.push_back(&shard.log->Add(LetterFor(std::to_string(i).append(random.Below(900), 'k'))));
-    } else if (const auto one = held.begin() + random.Below(held.size()); random.Chance(0.1)) {
-      shard.log->NoteInterrupted(**one);
     } else {
+      const auto one = held.begin() + random.Below(held.size());
       shard.log->Remove(**one);
       held.erase(one);
     }

@@ -59,7 +59,7 @@ class ClientCallsTest : public ::testing::Test, private ClientCalls::Owner, priv
       return out;
     }
     CallOutcome results = EmptyResults();
-    calls_->Store(call->header(), &results, keys_kept_);
+    calls_->Store(call->header(), results, keys_kept_);
     call->Finish(std::move(results));
     return "ran";
   }
@@ -215,7 +215,7 @@ TEST_F(ClientCallsTest, LargeResultsOfManyOpenCallsLeaveRoomForOthers) {
     }
   }
   const CallOutcome results = Payload::Own(CopyWords(std::string(60'000, '\0')));
-  for (const auto& call : open_) calls_->Store(call->header(), &results, keys_kept_);
+  for (const auto& call : open_) calls_->Store(call->header(), results, keys_kept_);
   EXPECT_EQ(Send({.sender = {9, 9}, .sequence = 1}), "open");
   EXPECT_EQ(
       Send({.sender = {9, 9}, .sequence = 2}, {.actor = {}, .id = ClientCall{{1, 1}, kChosenId}}),

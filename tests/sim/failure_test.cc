@@ -125,18 +125,6 @@ TEST_P(FailureTest, ATimerThatFailsIsUndoneAndNeverAHotLoop) {
   EXPECT_GT(Look("x").ticked, ticked + 500);
 }
 
-TEST_P(FailureTest, ResumeKeepsWhatTheFailedTurnDidAlsoThroughAKill) {
-  HostClerks({.supervision = {.directive = Directive::kResume}});
-  Start({"a", "b", "c"});
-  EXPECT_EQ(Add("x"), 1u);
-  const uint64_t object = Look("x").object;
-  EXPECT_THAT(Fail("x", 10), HasSubstr("told to fail"));
-  EXPECT_EQ(Look("x").value, 11u);
-  EXPECT_EQ(Look("x").object, object);
-  cluster_->Kill(cluster_->PrimaryOf(ClerkId("x")));
-  EXPECT_EQ(Look("x").value, 11u);
-}
-
 TEST_P(FailureTest, StopRefusesThoseWhoWaitAndTheNextBeginsAnew) {
   HostClerks({.supervision = {.directive = Directive::kStop}});
   Start({"a", "b", "c"});

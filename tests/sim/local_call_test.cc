@@ -249,17 +249,6 @@ TEST_P(LocalCallTest, SlowToldCallsDoNotKeepAClientWaiting) {
   EXPECT_EQ(log_.out_of_order, 0u);
 }
 
-TEST_P(LocalCallTest, AToldCallThatIsRefusedAfterACallbackDoesNotBlockTheNextOnes) {
-  StartWith({"a", "b", "c"}, kNoMutations);
-  log_.take_keeps = true;
-  log_.refusals = {{2, 1}};
-  cluster_->Await(At("{s}a").TellMany("elsewhere", 300));
-  // The second of the 300 calls fails after keep(). The other 299 calls must succeed.
-  EXPECT_TRUE(cluster_->RunUntil([&] { return log_.taken == 299; }));
-  EXPECT_THAT(cluster_->world().log().lines(),
-              ::testing::Contains(HasSubstr("has failed, and some of its changes stay")));
-}
-
 using ManyToldCallsTest = NeighborFixture;
 
 // A worker can have at most 65,536 unanswered calls. The actors here make 68,000 one-way calls. All

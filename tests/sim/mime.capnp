@@ -5,7 +5,7 @@ using Troupe = import "/troupe/actors/troupe.capnp";
 interface Mime $Troupe.actor(state = "MimeState") {
   # Each method runs a script of the test (script_test.cc), and returns the state.
   play @0 (script :Text) -> (text :Text);
-  back @1 (script :Text) -> (text :Text) $Troupe.reentrant;
+  newer @1 (script :Text) -> (text :Text);  # Some tests leave it out of older programs.
   read @2 (script :Text) -> (text :Text) $Troupe.readOnly;
 }
 

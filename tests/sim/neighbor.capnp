@@ -22,38 +22,29 @@ interface Neighbor $Troupe.actor(state = "NeighborState") {
   take @9 (number :UInt64) -> ();
   bounce @10 (to :Text) -> ();
   # bounce() tells `to` to bounce back, without end.
-  set @11 (value :UInt64, bytes :UInt64) -> (filler :Data) $Troupe.idempotent;
-  step @12 (how :Text) -> (value :UInt64) $Troupe.checkpointed;
-  # step() adds 1. If `how` is "fail", step() then fails. If `how` is "grow", step() makes the
-  # state 1 MiB larger. If `how` is "keep", step() calls keep(). If `how` is "timer", step()
-  # starts a timer that changes nothing.
-  setAndAdd @13 (to :Text) -> ();
-  # setAndAdd() sets `to` to 0, adds 5 to it, and then waits for a second.
-  fillMany @14 (count :UInt64, bytes :UInt64) -> ();
+  fillMany @11 (count :UInt64, bytes :UInt64) -> ();
   # fillMany() calls fill() of `count` actors of its shard, one after the other.
-  fill @15 (bytes :UInt64) -> ();
-  tellEach @16 (prefix :Text, count :UInt64) -> ();
+  fill @12 (bytes :UInt64) -> ();
+  tellEach @13 (prefix :Text, count :UInt64) -> ();
   # tellEach() tells take(1) to `count` actors, whose keys begin with `prefix`.
-  reportSlowly @17 (to :Text) -> ();
+  reportSlowly @14 (to :Text) -> ();
   # reportSlowly() adds the actor's value to `to`. It waits for a second before and after this call.
-  addAndReport @18 (to :Text, report :Text) -> ();
+  addAndReport @15 (to :Text, report :Text) -> ();
   # addAndReport() adds 1 to `to`, waits for 3 s, and then calls reportSlowly(report) of `to`.
-  race @19 (slow :Text, fast :Text, report :Text) -> ();
+  race @16 (slow :Text, fast :Text, report :Text) -> ();
   # race() calls slowAdd() of `slow` and add() of `fast`. It adds 1 to `report` if `slow` answers
   # first, else 2. Then it waits for a second.
-  lookAndAdd @20 (to :Text) -> (value :UInt64);  # Makes both calls before it waits for look().
+  lookAndAdd @17 (to :Text) -> (value :UInt64);  # Makes both calls before it waits for look().
 
-  raceBackwards @21 (first :Text, second :Text, report :Text) -> ();
+  raceBackwards @18 (first :Text, second :Text, report :Text) -> ();
   # Like race(), but calls add() of both, and begins to wait for `second` before `first`.
 
-  addIfZero @22 (to :Text) -> (added :Bool);  # Checks by look(), and at the end waits for a second.
+  addIfZero @19 (to :Text) -> (added :Bool);  # Checks by look(), and at the end waits for a second.
 
-  addOrGiveUp @23 (to :Text, report :Text) -> ();
+  addOrGiveUp @20 (to :Text, report :Text) -> ();
   # Gives take() of `to` 300 ms. Adds 1 to `report` if it answers, else 2, and waits 3 s.
 
-  lookAndSend @24 (at :Text) -> ();  # Sends the value out of the cluster, and waits for a second.
-
-  keep @25 () -> () $Troupe.reentrant;  # Changes the state, and so saves the turn that waits.
+  lookAndSend @21 (at :Text) -> ();  # Sends the value out of the cluster, and waits for a second.
 }
 
 struct NeighborState {

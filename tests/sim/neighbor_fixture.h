@@ -19,16 +19,12 @@ struct NeighborLog {
   uint64_t out_of_order = 0;
   std::map<uint64_t, int> refusals;  // How often take() refuses each number with OVERLOADED.
   absl::Duration take_lasts;         // How long take() waits.
-  bool take_keeps = false;           // take() begins with a call of its own keep().
   absl::Duration add_many_waits;     // How long addMany() waits after its calls.
-  bool tells_steps = false;          // tellMany() tells step() instead of take().
   bool save_fails = false;           // Save() throws.
-  bool set_sleeps = false;
   std::vector<uint64_t> sent;
   std::string take_adds_to;  // take() begins with a call of add() of this actor.
   uint64_t filled = 0;
   uint64_t bounces = 0;
-  uint64_t saves = 0;
 };
 
 class NeighborActor final : public Neighbor::Actor {
@@ -82,13 +78,7 @@ class NeighborActor final : public Neighbor::Actor {
     co_return 1 + co_await next.Descend(depth - 1);
   }
   Task<void> TellMany(std::string to, uint64_t times) override {
-    for (uint64_t i = 0; i < times; ++i) {
-      if (log_.tells_steps) {
-        context().Tell<Neighbor>(to).Step("");
-      } else {
-        context().Tell<Neighbor>(to).Take(++value_);
-      }
-    }
+    for (uint64_t i = 0; i < times; ++i) context().Tell<Neighbor>(to).Take(++value_);
     co_return;
   }
   Task<void> TellEach(std::string prefix, uint64_t count) override {
@@ -99,41 +89,15 @@ class NeighborActor final : public Neighbor::Actor {
   }
   Task<void> Take(uint64_t number) override {
     if (!log_.take_adds_to.empty()) co_await At(log_.take_adds_to).Add(1);
-    if (log_.take_keeps) co_await Self().Keep();
     if (log_.take_lasts > absl::ZeroDuration()) co_await context().Sleep(log_.take_lasts);
     if (log_.refusals[number]-- > 0) co_await Fail(kj::Exception::Type::OVERLOADED, "not now");
     log_.out_of_order += number != ++value_;
     ++log_.taken;
   }
-  Task<void> Keep() override {
-    ++filler_bytes_;
-    co_return;
-  }
   Task<void> Bounce(std::string to) override {
     ++log_.bounces;
     context().Tell<Neighbor>(to).Bounce(Key());
     co_return;
-  }
-  Task<std::string> Set(uint64_t value, uint64_t bytes) override {
-    if (log_.set_sleeps) co_await context().Sleep(absl::Milliseconds(1));
-    value_ = value;
-    co_return std::string(bytes, 'x');
-  }
-  Task<uint64_t> Step(std::string how) override {
-    ++value_;
-    if (how == "grow") filler_bytes_ += 1 << 20;
-    if (how == "keep") co_await Self().Keep();
-    if (how == "timer") {
-      timer_ = context().StartTimer({.after = absl::Milliseconds(1)},
-                                    [] { return kj::Promise<void>(kj::READY_NOW); });
-    }
-    if (how == "fail") co_await Fail("told to fail");
-    co_return value_;
-  }
-  Task<void> SetAndAdd(std::string to) override {
-    const std::string filler = co_await At(to).Set(0, 0);
-    co_await At(to).Add(5);
-    co_await context().Sleep(absl::Seconds(1));
   }
   Task<void> FillMany(uint64_t count, uint64_t bytes) override {
     for (uint64_t i = 0; i < count; ++i) {
@@ -197,7 +161,6 @@ class NeighborActor final : public Neighbor::Actor {
   }
 
   void Save(NeighborState::Builder out) const override {
-    ++log_.saves;
     if (log_.save_fails) kj::throwFatalException(Failed("told not to save"));
     out.setValue(value_);
     out.initFiller(filler_bytes_);
@@ -207,14 +170,13 @@ class NeighborActor final : public Neighbor::Actor {
   NeighborLog& log_;
   uint64_t value_ = 0;
   unsigned filler_bytes_ = 0;
-  ActorTimer timer_;
 };
 
 class NeighborFixture : public ClusterFixture {
  protected:
-  explicit NeighborFixture(Supervision supervision = {}) {
+  NeighborFixture() {
     registry_.Host<NeighborActor>([this] { return kj::heap<NeighborActor>(log_); },
-                                  {.idle_timeout = absl::Seconds(10), .supervision = supervision});
+                                  {.idle_timeout = absl::Seconds(10)});
   }
 
   void StartWith(std::vector<std::string> nodes, const ReplicaMutations& mutations) {

@@ -9,7 +9,7 @@ interface Puppet $Troupe.actor(state = "PuppetState") {
   act @0 () -> ();
   count @1 () -> (calls :UInt64);
   # count() returns how often both methods have run.
-  callBack @2 () -> () $Troupe.reentrant;
+  other @2 () -> ();
   take @3 (ref :Puppet) -> ();
   read @4 () -> () $Troupe.readOnly;
 }

@@ -16,7 +16,7 @@ struct PuppetStrings {
   Work task = nullptr;                 // If set, act() awaits it after `method`.
   Work read = [](ActorContext&) -> Task<void> { co_return; };
   Work on_deactivate = [](ActorContext&) -> Task<void> { co_return; };
-  Work callback = [](ActorContext&) -> Task<void> { co_return; };
+  Work other = [](ActorContext&) -> Task<void> { co_return; };
   int activations = 0;  // Those that have succeeded.
 };
 
@@ -37,7 +37,7 @@ class PuppetActor : public Puppet::Actor {
     if (strings_.task) co_await strings_.task(context());
   }
   Task<uint64_t> Count() override { co_return ++calls_; }
-  Task<void> CallBack() override { return strings_.callback(context()); }
+  Task<void> Other() override { return strings_.other(context()); }
   Task<void> Take(Puppet::Ref) override { co_return; }
   Task<void> Read() override { return strings_.read(context()); }
   void Save(PuppetState::Builder out) const override { out.setCalls(calls_); }

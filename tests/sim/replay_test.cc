@@ -92,12 +92,12 @@ TEST_P(ReplayTest, ACallThatHasFailedForGoodDoesNotRunBesideItsReplacement) {
   for (const bool hindered : {true, false}) {
     StartAnew();
     int withdrawals = 0;
-    strings_.callback = [&withdrawals](ActorContext&) -> Task<void> {
+    strings_.other = [&withdrawals](ActorContext&) -> Task<void> {
       if (++withdrawals == 1) co_await Fail("no cash");
     };
     log_.refusals[1] = 3;
     Tell([hindered](ActorContext& context) -> Task<void> {
-      auto withdrawn = context.Get<Puppet>("cash").CallBack();
+      auto withdrawn = context.Get<Puppet>("cash").Other();
       const auto outcome = co_await Settled(withdrawn);
       if (outcome.ok()) co_return;
       co_await context.Get<Neighbor>("credit").Add(1);
@@ -141,29 +141,6 @@ TEST_P(ReplayTest, AFurtherAttemptDoesNotSleepBetweenTheReadsThatItKeeps) {
   cluster_->Await(At("job").Add(1));
   cluster_->Run(absl::Seconds(3));
   EXPECT_EQ(successes_, 1);
-}
-
-TEST_P(ReplayTest, ACallbackDoesNotOvertakeAnAnswerThatWaitsForASleep) {
-  std::string order;
-  strings_.callback = [&](ActorContext&) -> Task<void> {
-    order += "callback ";
-    co_return;
-  };
-  strings_.task = [&](ActorContext& context) -> Task<void> {
-    if (context.key() == "callee") {
-      co_await context.Sleep(absl::Milliseconds(510));
-      co_return co_await context.Get<Puppet>("caller").CallBack();
-    }
-    auto slept = context.Sleep(absl::Milliseconds(300)),
-         acted = context.Get<Puppet>("callee").Act();
-    co_await context.Get<Neighbor>("slow").Take(1);
-    order += "answer ";
-    co_await acted;
-  };
-  StartAnew();
-  log_.take_lasts = absl::Milliseconds(400);
-  EXPECT_EQ(ActThroughAKill("caller"), "no error");
-  EXPECT_EQ(order, "answer answer callback ");
 }
 
 TEST_P(ReplayTest, TheCopiesGetNoJournalOfAMethodThatOnlySleeps) {

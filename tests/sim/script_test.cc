@@ -3,7 +3,7 @@
 //
 //   +x                   appends x to the actor's state
 //   sleep 10             milliseconds
-//   play B ( ... )       calls that method of the actor B with a script; likewise `back`, `read`
+//   play B ( ... )       calls that method of the actor B with a script; likewise `read`
 //   tell B ( ... )
 //   start play B ( ... ) does not wait for the answer until `join`
 //   try play B ( ... )   goes on after an error, which it notes as "!"
@@ -33,7 +33,7 @@ class MimeActor : public Mime::Actor {
   explicit MimeActor(Playbook& book) : book_(book) {}
 
  private:
-  Task<std::string> Back(std::string script) override { return Play(script); }
+  Task<std::string> Newer(std::string script) override { return Play(script); }
   Task<std::string> Read(std::string script) override { return Play(script); }
   Task<std::string> Play(std::string script) override {
     std::istringstream in(script);
@@ -67,11 +67,7 @@ class MimeActor : public Mime::Actor {
     const std::string script = InBrackets(in);
     const auto to = context().Get<Mime>(book_.keys.at(argument)).WithDeadline(limit);
     if (word != "tell")
-      return (word == "play"   ? to.Play(script)
-              : word == "back" ? to.Back(script)
-                               : to.Read(script))
-          .AsPromise()
-          .ignoreResult();
+      return (word == "play" ? to.Play(script) : to.Read(script)).AsPromise().ignoreResult();
     context().Tell(to).Play(script);
     return kj::Promise<void>(kj::READY_NOW);
   }
@@ -159,8 +155,7 @@ class ScriptTest : public ClusterFixture {
   }
 
   // Adds what the script must append to `expected_`. Each callee is a new actor, so nothing races.
-  std::string RandomScript(Random& random, const std::string& self, const std::string& caller,
-                           int depth) {
+  std::string RandomScript(Random& random, const std::string& self, int depth) {
     std::string script;
     for (uint64_t left = 2 + random.Below(3); left > 0; --left) {
       const std::string word = std::to_string(++keys_);
@@ -169,11 +164,9 @@ class ScriptTest : public ClusterFixture {
       if (depth == 0) continue;
       book_.keys[word] = absl::StrCat("{", random.Below(4), "}", word);
       if (random.Chance(0.5)) StateOf(word);  // Only an active actor can be called directly.
-      const std::string how = std::array{"play", "start play", "tell", "back"}[random.Below(4)];
-      const std::string inner = RandomScript(random, word, how == "play" ? self : "", depth - 1);
-      std::string call = absl::StrCat("read ", word, " ( ) ", how, " ", word, " ( ", inner, ") ");
-      if (how == "back" && !caller.empty()) call = absl::StrCat("back ", caller, " ( ", call, ") ");
-      script += call;
+      const std::string how = std::array{"play", "start play", "tell"}[random.Below(3)];
+      const std::string inner = RandomScript(random, word, depth - 1);
+      absl::StrAppend(&script, "read ", word, " ( ) ", how, " ", word, " ( ", inner, ") ");
     }
     return script + "join ";
   }
@@ -187,7 +180,7 @@ class ScriptTest : public ClusterFixture {
 TEST_P(ScriptTest, RandomMethodsDoTheSameThroughFailovers) {
   Random random(GetParam());
   for (int round = 0; round < 12 && !HasFailure(); ++round) {
-    const std::string script = RandomScript(random, "A", "", 3);
+    const std::string script = RandomScript(random, "A", 3);
     SCOPED_TRACE(script);
     auto done = At("A").Play(script).AsPromise().ignoreResult().eagerlyEvaluate(nullptr);
     cluster_->Run(absl::Milliseconds(random.Below(400)));
@@ -205,59 +198,24 @@ TEST_P(ScriptTest, RandomMethodsDoTheSameThroughFailovers) {
   }
 }
 
-TEST_P(ScriptTest, ACallbackWaitsUntilTheRepeatedMethodHasMadeItsCall) {
-  RunFor(500, At("A").Play("sleep 300 +1 play B ( sleep 220 back A ( +2 ) ) +3"));
-  cluster_->PowerOff(NodeOf("A"));
-  EXPECT_EQ(StateOf("A"), "123");
-}
-
-TEST_P(ScriptTest, AMethodKeepsItsOwnStepsWhileACallbackWaits) {
-  RunFor(1000,
-         At("A").Play(
-             "start play B ( back A ( sleep 300 ) ) sleep 100 play C ( +c ) join sleep 2000 +a"));
+TEST_P(ScriptTest, ACallThatComesBackFailsAtOnceAlsoAfterAFailover) {
+  RunFor(500, At("A").Play("+1 play B ( sleep 1000 try play A ( +2 ) ) +3"));
   cluster_->Kill(NodeOf("A"));
-  EXPECT_EQ(StateOf("A"), "a");
-  EXPECT_EQ(StateOf("C"), "c");
+  const absl::Time killed = cluster_->world().Now();
+  EXPECT_EQ(StateOf("A") + StateOf("B"), "13!");
+  EXPECT_LT(cluster_->world().Now() - killed, absl::Seconds(3));
 }
 
-TEST_P(ScriptTest, ACallbackThatIsAttemptedAgainMakesItsCallsOnce) {
-  RunFor(2000, At("E").Play("tell A ( play B ( back A ( play C ( +c ) refuse ) ) +a )"));
-  EXPECT_EQ(StateOf("A") + StateOf("C"), "ac");
-}
-
-TEST_P(ScriptTest, WhatACallbackHasSavedStaysThoughTheMethodFails) {
-  RunFor(1000, At("A").Play("+1 tell B ( +b ) back A ( +2 ) +3 refuse"));
-  EXPECT_EQ(StateOf("A") + StateOf("B"), "12b");
-}
-
-TEST_P(ScriptTest, ACallThatIsCutShortAfterACallbackIsNotRunAgain) {
-  auto played = At("A")
-                    .Play("+1 back A ( +2 ) sleep 2000 +3")
-                    .AsPromise()
-                    .ignoreResult()
-                    .eagerlyEvaluate(nullptr);
-  cluster_->Run(absl::Milliseconds(500));
-  cluster_->Kill(NodeOf("A"));
-  EXPECT_THAT(
-      ErrorOf(kj::mv(played)),
-      ::testing::ContainsRegex("Interrupted: Mime.play on .* had begun when its node was lost"));
-  EXPECT_EQ(StateOf("A"), "12");
-}
-
-TEST_P(ScriptTest, ALetterThatIsCutShortAfterACallbackIsNotRunAgain) {
-  RunFor(500, At("E").Play("tell A ( +1 back A ( +2 ) sleep 2000 +3 ) tell A ( +4 )"));
-  cluster_->Kill(NodeOf("A"));
-  cluster_->Run(absl::Seconds(8));
-  EXPECT_EQ(StateOf("A"), "124");
-}
-
-TEST_P(ScriptTest, ACallbackCannotSaveOnADeposedPrimary) {
-  RunFor(200, At("A").Play("play B ( back A ( sleep 300 try back A ( +1 ) try back A ( +2 ) ) )"));
-  cluster_->Isolate(NodeOf("A"));
-  cluster_->Run(absl::Seconds(4));
-  cluster_->Heal();
-  ASSERT_TRUE(cluster_->AwaitStable());
-  EXPECT_EQ(StateOf("A"), "12");
+TEST_P(ScriptTest, AShardThatMovesRunsTheCallsThatItsTurnsWaitFor) {
+  int affinity = 0;
+  do book_.keys["F"] = absl::StrCat("{", ++affinity, "}f");
+  while (NodeOf("F") == NodeOf("B"));
+  book_.keys["G"] = absl::StrCat("{", affinity, "}g");
+  RunFor(20, At("F").Play("play B ( sleep 1000 play G ( +g ) ) +f"));
+  const std::string from = NodeOf("F");
+  cluster_->Leave(from);
+  EXPECT_TRUE(cluster_->RunUntil([&] { return NodeOf("F") != from; }, absl::Seconds(2)));
+  EXPECT_EQ(StateOf("F") + StateOf("G"), "fg");
 }
 
 TEST_P(ScriptTest, AMethodThatHasBegunEndsThoughItsDeadlinePassesBeforeTheFailover) {
@@ -285,7 +243,6 @@ TEST_P(ScriptTest, AReadPassesOnWhoWaitsForItAndForHowLong) {
                            .AsPromise()
                            .ignoreResult());
       };
-      EXPECT_EQ(through("back F ( )"), "no error");
       EXPECT_THAT(through("play F ( )"), ::testing::HasSubstr("call cycle"));
       through("sleep 600 play C ( +c )");
     }
@@ -359,7 +316,7 @@ TEST_P(ScriptTest, ARepeatForWhichTheNodeHasNoRoomIsNotRefused) {
   EXPECT_EQ(StateOf("A"), std::string(20, 'x'));
 }
 
-// Only node "a" has the method back().
+// Only node "a" has the method newer().
 class UpgradeScriptTest : public ScriptTest {
   void Host() override {
     ScriptTest::Host();
@@ -374,7 +331,7 @@ class UpgradeScriptTest : public ScriptTest {
 
 TEST_P(UpgradeScriptTest, AnOlderProgramThatTakesOverServesItsMethodsAndDeniesNoEffect) {
   Place("A", [&] { return NodeOf("A") == "a"; });
-  auto call = At("A", 5000).Back("play B ( +b ) sleep 2000").AsPromise().ignoreResult();
+  auto call = At("A", 5000).Newer("play B ( +b ) sleep 2000").AsPromise().ignoreResult();
   cluster_->Run(absl::Milliseconds(500));
   cluster_->Kill(NodeOf("A"));
   EXPECT_THAT(ErrorOf(kj::mv(call)), ::testing::ContainsRegex("no answer.*schema older"));

@@ -11,9 +11,7 @@ interface Vault $Troupe.actor(state = "VaultState") $Troupe.durable {
   balance @2 () -> (balance :UInt64) $Troupe.readOnly;
   fill @3 (bytes :UInt32) -> ();
   # fill() adds this number of bytes to the state.
-  accrue @4 (millis :UInt32) -> (balance :UInt64) $Troupe.checkpointed;
-  # accrue() waits for this many milliseconds, and then adds 1.
-  close @5 () -> ();
+  close @4 () -> ();
   # close() erases the account.
 }
 

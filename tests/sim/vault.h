@@ -19,10 +19,6 @@ class VaultActor final : public Vault::Actor {
     ballast_ = bytes;
     co_return;
   }
-  Task<uint64_t> Accrue(uint32_t millis) override {
-    if (millis > 0) co_await context().Sleep(absl::Milliseconds(millis));
-    co_return ++balance_;
-  }
   Task<void> Close() override {
     context().Erase();
     co_return;

@@ -15,19 +15,12 @@ struct TakenName {
   const char* name;
 };
 
-constexpr TakenName kOurs[] = {{annotation::kActor, "actor"},
-                               {annotation::kReadOnly, "readOnly"},
-                               {annotation::kDeadline, "deadline"},
-                               {annotation::kIdleTimeout, "idleTimeout"},
-                               {annotation::kValue, "value"},
-                               {annotation::kReentrant, "reentrant"},
-                               {annotation::kDurable, "durable"},
-                               {annotation::kIdempotent, "idempotent"},
-                               {annotation::kCheckpointed, "checkpointed"},
-                               {annotation::kMemoryOnly, "memoryOnly"},
-                               {annotation::kStartsEmpty, "startsEmpty"},
-                               {annotation::kThrows, "throws"},
-                               {annotation::kWorkflow, "workflow"}};
+constexpr TakenName kOurs[] = {
+    {annotation::kActor, "actor"},           {annotation::kReadOnly, "readOnly"},
+    {annotation::kDeadline, "deadline"},     {annotation::kIdleTimeout, "idleTimeout"},
+    {annotation::kValue, "value"},           {annotation::kDurable, "durable"},
+    {annotation::kMemoryOnly, "memoryOnly"}, {annotation::kStartsEmpty, "startsEmpty"},
+    {annotation::kThrows, "throws"},         {annotation::kWorkflow, "workflow"}};
 
 }  // namespace
 
@@ -114,12 +107,6 @@ void Analysis::CheckNode(Node node) {
     const auto of_method = method.getAnnotations();
     Once(node, member, of_method);
     CheckDuration(node, member, of_method, annotation::kDeadline, "deadline");
-    if (Find(of_method, annotation::kCheckpointed).times > 0 &&
-        Find(of_method, annotation::kReadOnly).times > 0) {
-      schema_.Complain(node, member,
-                       "$Troupe.checkpointed of `" + member +
-                           "`: a $Troupe.readOnly method changes nothing. Remove one");
-    }
     for (const auto& ours : kOurs) {
       if (Find(of_method, ours.id).times == 0 || OfAnActor(node)) continue;
       schema_.Complain(node, member,

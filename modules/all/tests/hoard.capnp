@@ -11,12 +11,11 @@ interface Hoard $Troupe.actor(state = "HoardState") {
   erase @3 () -> ();
   put @4 (key :Text, bytes :UInt32) -> ();               # In a StateMap. 0 bytes erase the entry.
   fillAfterWait @5 (bytes :UInt32) -> ();
-  fillStep @6 (bytes :UInt32) -> () $Troupe.checkpointed;
-  fillByReminder @7 (bytes :UInt32) -> ();               # A second later.
-  tellFill @8 (other :Text, bytes :UInt32) -> ();
-  countAtAndFill @9 (other :Text, bytes :UInt32) -> ();
-  tellCountAtAndFill @10 (other :Text, counter :Text, bytes :UInt32) -> ();
-  tellPut @11 (other :Text, key :Text) -> ();
+  fillByReminder @6 (bytes :UInt32) -> ();               # A second later.
+  tellFill @7 (other :Text, bytes :UInt32) -> ();
+  countAtAndFill @8 (other :Text, bytes :UInt32) -> ();
+  tellCountAtAndFill @9 (other :Text, counter :Text, bytes :UInt32) -> ();
+  tellPut @10 (other :Text, key :Text) -> ();
 }
 struct HoardState {
   count @0 :UInt64;

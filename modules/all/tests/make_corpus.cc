@@ -385,7 +385,7 @@ void WriteLetters(Corpus& corpus) {
 
   ChannelLog log(0, 7, kNoMutations);
   log.Add(letter);
-  log.NoteInterrupted(log.Add(letter));
+  log.Add(letter);
   log.SetTaken(8, {1, 2});
   log.Write([&](const ActorId&, ActorChange&& segment) {
     corpus.Write("channel_log", "letters",
@@ -418,7 +418,7 @@ void WriteNodes(Corpus& corpus) {
   auto get = [](const Text& path) { return "GET " + path + " HTTP/1.1\r\nHost: x\r\n\r\n"; };
   corpus.Write("node", "http_post",
                other + post("Counter/key/add", R"({"by":"5"})") +
-                   post("Kiosk/main/share", R"({"method":"look"})") +
+                   post("Kiosk/main/other", R"({"key":"side"})") +
                    post("Purse/a%2Fb/deposit", R"({"amount":-1e2})"));
   corpus.Write(
       "node", "http_get",

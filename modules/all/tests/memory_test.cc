@@ -49,7 +49,6 @@ class HoardActor final : public Hoard::Actor, public Reminded {
     co_await pause;
     filling_.assign(bytes, 'x');
   }
-  Task<void> FillStep(uint32_t bytes) override { return Fill(bytes); }
   Task<void> FillByReminder(uint32_t bytes) override {
     later_ = bytes;
     SetReminder(context(), "fill", {.after = absl::Seconds(1)});
@@ -220,10 +219,10 @@ TEST_P(MemoryTest, RefusesFirstWhatIsEasiestToUndo) {
   Start({"a", "b", "c"});
   EXPECT_EQ(Try(At("x").Fill(100)), kFine);
   for (const char* key : {"k1", "k2"}) EXPECT_EQ(Try(At("x").Put(key, 500)), kFine);
-  EXPECT_EQ(Try(At("x").FillStep(200)), kFine);
+  EXPECT_EQ(Try(At("x").Fill(200)), kFine);
   Use(76);
-  EXPECT_THAT(Try(At("x").FillStep(300)), HasSubstr(kFull));
-  EXPECT_EQ(SizeOf("x"), 200u) << "the step before the refused one must stay";
+  EXPECT_THAT(Try(At("x").Fill(300)), HasSubstr(kFull));
+  EXPECT_EQ(SizeOf("x"), 200u);
   EXPECT_THAT(Try(At("x").Put("k3", 500)), HasSubstr(kFull));
   EXPECT_EQ(Try(At("x").Put("k1", 500)), kFine);
   EXPECT_EQ(Try(At("x").FillAfterWait(300)), kFine);
@@ -255,9 +254,7 @@ TEST_P(MemoryTest, OnlyDelaysRemindersAndToldCallsThatGrow) {
   for (const char* key : {"x", "y"}) EXPECT_EQ(SizeOf(key), 1000u);
 }
 
-TEST_P(MemoryTest, AReminderThatIsPutOffRunsLaterEvenIfFailedTurnsCount) {
-  registry_ = Registry();
-  registry_.Host<HoardActor>({.supervision = {.directive = Supervision::Directive::kResume}});
+TEST_P(MemoryTest, AReminderThatIsPutOffRunsLater) {
   Start({"a"});
   EXPECT_EQ(cluster_->Await(At("counter").Count()), 1u);
   for (const char* key : {"calling1", "calling2"}) {

@@ -183,8 +183,6 @@ inline std::vector<BrokenRule> AllMutations() {
                 "ChannelTest.LettersWaitWhileTheDisksOfTheirReceiverAreFull"),
       COPY_RULE(forgotten_letter_taken, "C6", FoundBy::kModel,
                 "ChannelTest.ALateLetterDoesNotRunAgainWhenItsNumberIsForgotten"),
-      COPY_RULE(nested_not_kept, "P6.17", FoundBy::kTrial,
-                "ReentrantTest.OneThatIsNotKeptWithItsRecordIsFoundOut"),
       COPY_RULE(begun_outside_batch, "P6.21", FoundBy::kModel,
                 "LeagueTest.ATurnOfWhichTheCopiesDoNotKnowIsFoundOut"),
       COPY_RULE(cancel_ends_turn, "P6.7", FoundBy::kTrial, "", "isolate"),

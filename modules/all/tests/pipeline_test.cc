@@ -29,9 +29,9 @@ TEST_P(PipelineTest, AChainOfCallsCostsOneRoundTrip) {
   auto asked = rpc.bootstrap().castAs<gateway::Node>().actorRequest();
   asked.setType(capnp::typeId<Kiosk>());
   asked.setKey(kj::StringPtr("main").asBytes());
-  auto shared = asked.send().getActor().castAs<Kiosk>().shareRequest();
-  shared.setMethod("look");
-  auto looked = shared.send().getKiosk().lookRequest().send();
+  auto other = asked.send().getActor().castAs<Kiosk>().otherRequest();
+  other.setKey("main");
+  auto looked = other.send().getKiosk().lookRequest().send();
   EXPECT_EQ(cluster_->Await(looked.then([](auto&& results) { return results.getPaid(); })), 0u);
   EXPECT_LT(Now() - start, 2 * kOneWay + absl::Milliseconds(50));
 }
@@ -163,9 +163,8 @@ TEST_P(EarlyCallTest, TakesEffectOnceThroughKills) {
 
 TEST_P(EarlyCallTest, AFailedCallFailsTheCallsToItsResults) {
   Start({"a", "b", "c"});
-  auto request = At("x").shareRequest();
-  request.setMethod("nothing");
-  EXPECT_THAT(ErrorOf(Note(request.send().getKiosk(), "1")), ::testing::HasSubstr("nothing"));
+  EXPECT_THAT(ErrorOf(Note(Other(At("x"), "closed").getKiosk(), "1")),
+              ::testing::HasSubstr("that kiosk is closed"));
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, EarlyCallTest, ::testing::Range<uint64_t>(1, 31));

@@ -71,8 +71,6 @@ class ChargingKiosk final : public Kiosk::Actor, public Reminded {
   }
   Task<Kiosk::Ref> Other(std::string) override { co_return Self(); }
   Task<void> Notify(schema::HttpRequest::Reader) override { co_return; }
-  Task<Kiosk::Ref> Share(std::string) override { co_return Self(); }
-  Task<bool> Close(Kiosk::Ref) override { co_return false; }
   void Save(KioskState::Builder) const override {}
   void Load(KioskState::Reader) override {}
 

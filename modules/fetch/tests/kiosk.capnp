@@ -9,12 +9,8 @@ interface Kiosk $Troupe.actor(state = "KioskState") {
   notify @1 (request :Troupe.HttpRequest) -> ();
   # notify() is a webhook.
   look @2 () -> (paid :UInt64, notes :Text) $Troupe.readOnly;
-  share @3 (method :Text) -> (kiosk :Kiosk);
-  # share() returns a ref by which only the method `method` can be called.
-  close @4 (kiosk :Kiosk) -> (was :Bool);
-  # close() revokes a ref that share() has returned.
-  other @5 (key :Text) -> (kiosk :Kiosk);
-  # other() returns a ref to the kiosk with the key `key`.
+  other @3 (key :Text) -> (kiosk :Kiosk);
+  # other() returns a ref to the kiosk with the key `key`. It fails for the key "closed".
 }
 struct KioskState {
   paid @0 :UInt64;

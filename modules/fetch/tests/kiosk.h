@@ -6,7 +6,6 @@
 #include "absl/strings/str_cat.h"
 #include "kiosk.troupe.h"
 #include "troupe/fetch/fetch.h"
-#include "troupe/permissions/narrow.h"
 
 namespace troupe {
 
@@ -28,11 +27,10 @@ class KioskActor final : public Kiosk::Actor {
   }
   Task<Kiosk::LookReply> Look() override { co_return Kiosk::LookReply{paid_, notes_}; }
 
-  Task<Kiosk::Ref> Share(std::string method) override {
-    co_return Narrow<Kiosk>(context(), {method});
+  Task<Kiosk::Ref> Other(std::string key) override {
+    if (key == "closed") co_await Fail("that kiosk is closed");
+    co_return context().Get<Kiosk>(key);
   }
-  Task<Kiosk::Ref> Other(std::string key) override { co_return context().Get<Kiosk>(key); }
-  Task<bool> Close(Kiosk::Ref kiosk) override { co_return Revoke(context(), kiosk); }
 
   void Save(KioskState::Builder out) const override {
     out.setPaid(paid_);

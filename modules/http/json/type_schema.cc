@@ -21,9 +21,6 @@ constexpr uint64_t kDeadlineMark = 0x97d3f1a86c2e4b05ull;
 // The annotations that change what a caller of the method may rely on.
 constexpr std::pair<uint64_t, const char*> kMethodMarks[] = {
     {kReadOnlyMark, "readOnly"},
-    {0xb83e5d17c2a9f640ull, "idempotent"},
-    {0xe9264fa0b7d1c853ull, "checkpointed"},
-    {0xa41f86d3c7095be2ull, "reentrant"},
     {0xdb47f2a0c8196e53ull, "workflow"},
 };
 

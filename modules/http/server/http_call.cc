@@ -7,7 +7,6 @@
 #include "absl/strings/str_join.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/names/observer_key.h"
-#include "troupe/actors/names/ticket_key.h"
 #include "troupe/actors/who_calls.h"
 #include "troupe/http/server/http_topics.h"
 #include "troupe/http/server/node_pages.h"
@@ -78,8 +77,6 @@ std::optional<HttpReply> WhyNotCalled(const HttpRequest& request, const std::str
   if (method == nullptr) {
     std::vector<std::string> names;
     for (const auto& [name, one] : type.methods()) names.push_back(name);
-    // The ticket is not checked yet.
-    if (TicketKey::Decode(request.path[2])) names = {"those that the ref allows"};
     return Problem(404, absl::StrCat("type ", type.name(), " has no method ", request.path[3],
                                      "; expected one of ", absl::StrJoin(names, ", ")));
   }

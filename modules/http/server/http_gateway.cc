@@ -177,9 +177,6 @@ kj::Promise<HttpReply> HttpGateway::Call(const HttpRequest& request, std::string
     HttpCall call{std::move(schema)};
     auto why = call.Read(calls_, request, body, identify);
     if (!why) return call.Send(host_, calls_, pages_);
-    // A ticket has brought such a caller here, but is not checked yet.
-    if (why->status == 400 && !MayKnow(pages_, request, identify, call.schema->id()))
-      return Problem(400, "the request does not fit the method; details need a right on its type");
     return *std::move(why);
   });
 }

@@ -1,7 +1,6 @@
 #include "troupe/http/server/http_rights.h"
 
 #include "troupe/actors/credentials.h"
-#include "troupe/actors/names/ticket_key.h"
 #include "troupe/patterns/topic.capnp.h"
 
 namespace troupe {
@@ -25,7 +24,7 @@ std::optional<kj::Exception> WhyNoSchema(NodePages& node, const CallMetadata& ca
 
 bool ShowsSchema(const std::vector<std::string>& path) {
   if (path.size() == 2) return path[0] == "schemas";
-  return path.size() == 4 && (path[0] == "topics" || !TicketKey::Decode(path[2]));
+  return path.size() == 4;
 }
 
 }  // namespace

@@ -11,9 +11,7 @@ namespace {
 
 TEST(TypeSchemaText, ShowsTheWordsThatChangeTheGuaranteesOfAMethod) {
   const TypeSchema schema(EncodeTypeSchema(capnp::Schema::from<Neighbor>(), std::nullopt));
-  for (const char* word : {"readOnly", "idempotent", "checkpointed"}) {
-    EXPECT_THAT(schema.ToText(), ::testing::HasSubstr(std::string(" $Troupe.") + word + ";"));
-  }
+  EXPECT_THAT(schema.ToText(), ::testing::HasSubstr(" $Troupe.readOnly;"));
 }
 
 }  // namespace

@@ -89,7 +89,7 @@ class Survey {
       if (letter->kind() == Letter::Kind::kAsk && left > absl::ZeroDuration())
         left = kRestoredCallTime;
       if (!EndsWithItsCluster(*letter))
-        letters_[OrderOf(*letter, shard, log)].push_back({*letter, letter->interrupted(), left});
+        letters_[OrderOf(*letter, shard, log)].push_back({*letter, left});
       log.Remove(*letter);
     }
   }

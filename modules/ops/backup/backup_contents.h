@@ -17,7 +17,6 @@ namespace troupe {
 // A call, an answer, a step of a journal or a key. It belongs to the actor that OwnerOf() returns.
 struct OpenLetter {
   Letter letter;
-  bool interrupted = false;
   absl::Duration time_left = {};
   uint64_t number = 0;  // Its place among the letters of its backup, from 1 on.
 

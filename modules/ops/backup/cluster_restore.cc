@@ -325,7 +325,6 @@ Task<void> ClusterRestore::SendLetters(ShardId shard, const std::vector<OpenLett
         const OpenLetter& open = letters[next++];
         out.setNumber(open.number);
         out.setBytes(DataOf(open.letter.bytes()));
-        out.setInterrupted(open.interrupted);
         out.setTimeLeftMs(absl::ToInt64Milliseconds(open.time_left));
       }
     });

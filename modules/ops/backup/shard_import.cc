@@ -106,8 +106,7 @@ void ImportLetters(absl::Time now, LocalShard& shard, wire::ImportRequest::Lette
     HeldLetter letter(Letter::Take(bytes).Copy());
     letter.Check();
     if (letter.timed()) letter.deadline = now + absl::Milliseconds(numbered.getTimeLeftMs());
-    shard.channels().Restore(in.getSender() & ~kClientBit, numbered.getNumber(), std::move(letter),
-                             numbered.getInterrupted());
+    shard.channels().Restore(in.getSender() & ~kClientBit, numbered.getNumber(), std::move(letter));
   }
 }
 

@@ -61,7 +61,6 @@ void WorkerCuts::Answer(LocalShard& shard, kj::Own<InboundCall>& call) {
   switch (request.which()) {
     case wire::ExportRequest::PREPARE:
       if (shard.closed()) return call->Finish(Failed(shard.WhyClosed()));
-      shard.SecureCheckpoints();
       out.setNode(self_.introduction.boot);
       out.setWorker(static_cast<uint32_t>(self_.options.index));
       return shard.AnswerWhenSafe(kj::mv(call), Payload::Of(message));

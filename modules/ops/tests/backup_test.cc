@@ -33,19 +33,6 @@ class CofferActor final : public Coffer::Actor {
     co_await context().Get<Coffer>("slow").Add(0, wait_ms);
     coins_ += 10;
   }
-  Task<void> PostStash() override {
-    context().Tell(Self()).Stash();
-    co_return;
-  }
-  Task<void> Stash() override {
-    co_await Self().Keep();
-    co_await context().Sleep(absl::Seconds(5));
-    coins_ += 10;
-  }
-  Task<void> Keep() override {
-    ++coins_;
-    co_return;
-  }
   Task<int64_t> Count() override { co_return coins_; }
   Task<void> Erase() override {
     context().Erase();
@@ -172,16 +159,6 @@ TEST_P(BackupTest, WaitsForNoMethodAndHardlyDelaysCalls) {
   EXPECT_EQ(Coins("giver"), -1);
   EXPECT_EQ(Coins("slow"), 1);
   EXPECT_EQ(Coins("hoarder"), 11);
-}
-
-TEST_P(BackupTest, RepeatsNoToldCallWhoseCallbackHasSaved) {
-  cluster_->Await(At("hoarder").PostStash());
-  cluster_->Run(absl::Milliseconds(100));
-  BackUp();
-  StartAnother();
-  Restore();
-  cluster_->Run(absl::Seconds(10));
-  EXPECT_EQ(Coins("hoarder"), 1);
 }
 
 TEST_P(BackupTest, WhoseProgramDiesDelaysCallsByLessThan100Ms) {

@@ -13,9 +13,6 @@ interface Coffer $Troupe.actor(state = "CofferState") {
   hoard @3 (waitMs :UInt32) -> ();            # Adds a coin, awaits a call, and adds ten more.
   count @4 () -> (coins :Int64) $Troupe.readOnly;
   erase @5 () -> ();
-  postStash @6 () -> ();  # Tells itself stash().
-  stash @7 () -> ();      # Awaits keep(), sleeps, and adds ten coins.
-  keep @8 () -> () $Troupe.reentrant;  # Adds a coin.
 }
 
 struct CofferState { coins @0 :Int64; }

@@ -1,7 +1,6 @@
-// Tests of what the status and a backup know about pools, checkpoints and waiting letters.
-#include "exported_actors.h"
+// Tests of what the status knows about pools and waiting letters.
+#include "cluster_fixture.h"
 #include "mill.h"
-#include "neighbor_fixture.h"
 #include "seeds.h"
 #include "sluice.h"
 #include "troupe/ops/status/status_report.h"
@@ -27,19 +26,6 @@ TEST_P(PoolTest, TheStatusNamesAPoolForWhichCallsWait) {
   cluster_->Run(absl::Seconds(1));
   EXPECT_THAT(ToTable(cluster_->Await(AskForStatus(*client_, absl::Seconds(1))), Paint::kPlain),
               HasSubstr("others at the pool of Mill, whose actors are all busy"));
-}
-
-class CheckpointedTest : public NeighborFixture {};
-
-TEST_P(CheckpointedTest, IsInABackup) {
-  StartWith({"a", "b", "c"}, kNoMutations);
-  for (int i = 0; i < 3; ++i) cluster_->Await(At("x").Step(""));
-  ExportedActors actors;
-  actors.TakeFrom(*cluster_, *client_);
-  cluster_ = nullptr;
-  StartWith({"a"}, kNoMutations);
-  actors.PutInto(*cluster_, *client_);
-  EXPECT_EQ(ValueOf("x"), 3u);
 }
 
 class LettersTest : public ClusterFixture {
@@ -79,8 +65,6 @@ TEST_P(LettersTest, ThatWaitLongForABusyActorAreInTheStatus) {
 
 INSTANTIATE_TEST_SUITE_P(Seeds, LettersTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 3))));
 INSTANTIATE_TEST_SUITE_P(Seeds, PoolTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 3))));
-INSTANTIATE_TEST_SUITE_P(Seeds, CheckpointedTest,
-                         ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 3))));
 
 }  // namespace
 }  // namespace troupe

@@ -235,13 +235,11 @@ TEST_P(ChildrenTest, HaveNoTurnsAndNoState) {
   office_.kept = {};
 }
 
-TEST_P(ChildrenTest, OfAParentThatKeepsItsObjectStayEnded) {
+TEST_P(ChildrenTest, ThatHaveFailedTooOftenCannotBeReplacedByTheSameObject) {
   office_.options.restarts_max = 0;
-  Begin({.supervision = {.directive = Supervision::Directive::kResume}});
-  EXPECT_THAT(Fail("a"), HasSubstr("told to fail"));
-  EXPECT_EQ(office_.objects, 1u);
-  EXPECT_THAT(Error(nursery_.Add("b", 1)), HasSubstr("has ended: child a has failed"));
-  EXPECT_THAT(Error(nursery_.Start("d", 0)), HasSubstr("cannot be started any more: child a has"));
+  Begin();
+  EXPECT_THAT(Error(nursery_.Fail("a", "and is replaced")),
+              HasSubstr("cannot be started any more: child a has"));
 }
 
 TEST_P(ChildrenTest, CallActorsAndEachOther) {

@@ -132,7 +132,12 @@ class NurseryActor final : public Nursery::Actor {
   Task<void> AddOften(std::string child, uint32_t times) override {
     for (uint32_t i = 0; i < times; ++i) co_await At(child).Add(1);
   }
-  Task<void> Fail(std::string child, std::string text) override { return At(child).Fail(text); }
+  Task<void> Fail(std::string child, std::string text) override {
+    auto failed = At(child).Fail(text);
+    if (text != "and is replaced") co_return co_await failed;
+    co_await Settled(failed);
+    Start("substitute", ChildOptions());
+  }
   Task<void> FailAs(std::string child, uint16_t type) override { return At(child).FailAs(type); }
   Task<void> Hang(std::string child, uint64_t ms) override {
     return At(child).WithDeadline(absl::Milliseconds(static_cast<int64_t>(ms))).Hang();

@@ -4,7 +4,6 @@
 #include "seeds.h"
 #include "troupe/actors/calls/part_method.h"
 #include "troupe/actors/names/observer_key.h"
-#include "troupe/actors/names/ticket_key.h"
 #include "troupe/actors/node/client_identity.h"
 #include "troupe/actors/node/redaction.h"
 #include "troupe/fetch/web_client.h"
@@ -89,47 +88,22 @@ class RightsTest : public ClusterFixture {
 
 TEST_P(RightsTest, NoNumberOfAMethodGetsAClientWithoutRightsAnything) {
   Begin("");
-  const CallMetadata ticket = {{kTicket, "05" + std::string(30, '0')}};
-  for (const CallMetadata& by : {CallMetadata(), ann_, ticket, CallMetadata{{kUser, "user:x"}}}) {
+  for (const CallMetadata& by : {CallMetadata(), ann_, CallMetadata{{kUser, "user:x"}}}) {
     for (uint16_t method = 0; method < 10 << 8; ++method) {
       ASSERT_NE(Try({kRelayType, "x"}, kActivationInterface, method, by), "no error") << method;
     }
     EXPECT_THAT(Try({kRelayType, "x"}, kRelayType, 0, by), HasSubstr("not allowed"));
     EXPECT_THAT(Try(client_->Pool<Relay>().id(), kRelayType, 0, by), HasSubstr("not allowed"));
   }
-  EXPECT_THAT(Try({kRelayType, "x"}, kRelayType, 0, ticket),
-              HasSubstr("is not valid, or has been revoked"));
   EXPECT_EQ(Activations(), 0u);
   EXPECT_EQ(Logged(Letter::Kind::kStored), 0u);
-}
-
-TEST_P(RightsTest, AMadeUpTicketDoesNotTellWhetherAnActorExists) {
-  Begin("'Relay'");
-  for (const std::string table : {"00", "03", "05"}) {
-    const CallMetadata ticket = {{kTicket, table + std::string(30, '0')}};
-    const std::string before = Try({kRelayType, table}, kRelayType, 0, ticket);
-    cluster_->Await(Ann(table).Add(1));
-    EXPECT_EQ(Try({kRelayType, table}, kRelayType, 0, ticket), before);
-  }
-}
-
-TEST_P(RightsTest, AMadeUpTicketLoadsNoActorThatHasGivenOutNone) {
-  Begin("'Topic'");
-  PublishAdd();
-  cluster_->Run(absl::Minutes(15));
-  ASSERT_EQ(Activations(), 0u);
-  const ActorId news{capnp::typeId<schema::Topic>(), NamedKey("topic", "news", kRelayType)};
-  for (const std::string table : {"05", "08", "ff"})
-    EXPECT_THAT(Try(news, news.type, 0, {{kTicket, table + std::string(30, '0')}}),
-                HasSubstr("is not valid"));
-  EXPECT_EQ(Activations(), 0u);
 }
 
 TEST_P(RightsTest, RefusalsTellAStrangerNothingOfTheSchema) {
   Begin("'Relay'");
   EXPECT_EQ(Try({kRelayType, "x"}, kRelayType, 0), Try({kRelayType, "x"}, kRelayType, 1));
-  const std::string path = "/actors/Relay/troupe-facet:05" + std::string(30, '0') + ":x/value?zz=1";
-  EXPECT_THAT(Page(path).body, HasSubstr("details need a right on its type"));
+  const std::string path = "/actors/Relay/x/value?zz=1";
+  EXPECT_EQ(Page(path).body, Page("/actors/Relay/x/nothing").body);
   EXPECT_THAT(Page(path, kAnnsToken).body, HasSubstr("zz"));
 }
 

@@ -57,7 +57,6 @@ class PresencePart final : public DeepPart {
   struct Event {
     std::string user;
     bool joins = false;
-    bool succeeded = false;
   };
 
   Payload Handle(InboundCall& call) override;
@@ -162,16 +161,12 @@ void PresencePart::Wake(absl::Time, std::optional<std::string_view>) {
 
 kj::Promise<void> PresencePart::RunEvent(ActorBase& object) {
   Book().Show(event_.user, event_.joins);
-  return (event_.joins ? Visited::Join : Visited::Leave)(object, event_.user).then([this] {
-    event_.succeeded = true;
-  });
+  return (event_.joins ? Visited::Join : Visited::Leave)(object, event_.user);
 }
 
-// Some types keep the changes of a failed turn. Their OnJoin() refuses all the same.
 void PresencePart::OnTurnEnd(Changes changes) {
   Book().Show(event_.user, !event_.joins);
-  if (changes == Changes::kStay && (event_.succeeded || !event_.joins))
-    Book().EndEvent(event_.user);
+  if (changes == Changes::kStay) Book().EndEvent(event_.user);
 }
 
 bool PresencePart::TakesFailure(const kj::Exception& failure) {

@@ -392,16 +392,6 @@ TEST_P(TimeTest, AReminderThatAlwaysFailsSuspendsAndIsServedOnceItIsResumed) {
   EXPECT_EQ(Look("x").served.size(), 1u);
 }
 
-TEST_P(TimeTest, ResumeCountsAFailedReminderAsServed) {
-  HostClerks({.supervision = {.directive = Supervision::Directive::kResume}});
-  Start({"a", "b", "c"});
-  office_.fails_its_reminders.insert("x");
-  Remind("x", absl::Seconds(1), absl::ZeroDuration());
-  cluster_->Run(absl::Seconds(20));
-  EXPECT_EQ(office_.failures, 1u);
-  EXPECT_EQ(Look("x").served.size(), 1u);
-}
-
 TEST_P(TimeTest, AnErasedActorBeginsAnewAndLeavesNothing) {
   HostClerks();
   Start({"a", "b", "c"});

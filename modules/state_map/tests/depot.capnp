@@ -8,8 +8,6 @@ using Troupe = import "/troupe/actors/troupe.capnp";
 interface Depot $Troupe.actor(state = "DepotState") {
   change @0 (step :UInt32) -> (result :UInt64);
   look @1 (step :UInt32) -> (result :UInt64) $Troupe.readOnly;
-  changeWithin @2 (step :UInt32) -> (result :UInt64) $Troupe.reentrant;
-  lookWithin @3 (step :UInt32) -> (result :UInt64) $Troupe.reentrant $Troupe.readOnly;
 }
 interface Shed $Troupe.actor() { store @0 () -> (); }  # Lacks a state.
 struct DepotState { rounds @0 :UInt64; }

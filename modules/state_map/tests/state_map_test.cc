@@ -372,29 +372,11 @@ TEST_P(StateMapTest, ChangedByATimerIsReplicated) {
   EXPECT_EQ(Digest(), DigestOfDepot(model_));
 }
 
-TEST_P(StateMapTest, ChangedByAReentrantCallIsSaved) {
-  const uint32_t inner = Step([](DepotActor& depot) { depot.goods.Put(2, "within"); });
-  const uint32_t outer = AsyncStep([inner](DepotActor& depot) -> Task<uint64_t> {
-    depot.goods.Put(1, "before");
-    co_await depot.Self().ChangeWithin(inner);
-    depot.goods.Put(3, "after");
-    co_await Fail("the shelf broke");
-    co_return 0;
-  });
-  EXPECT_THAT(ErrorOf(Ref().Change(outer)), HasSubstr("the shelf broke"));
-  KillPrimary();
-  model_.goods.insert({{1, "before"}, {2, "within"}});
-  EXPECT_EQ(Digest(), DigestOfDepot(model_));
-}
-
 TEST_P(StateMapTest, CannotBeChangedByReadOnlyMethods) {
   Fill(0, 10, 10);
   const uint32_t put = Step([](DepotActor& depot) { depot.goods.Put(1, "one"); });
   const char* const kInARead = "changes a StateMap in a $Troupe.readOnly method";
   EXPECT_THAT(ErrorOf(Ref().Look(put)), HasSubstr(kInARead));
-  const uint32_t outer =
-      AsyncStep([put](DepotActor& depot) { return depot.Self().LookWithin(put); });
-  EXPECT_THAT(ErrorOf(Ref().Change(outer)), HasSubstr(kInARead));
 }
 
 TEST_P(StateMapTest, FollowsTheOutcomeOfATransactionThroughAFailover) {
@@ -453,16 +435,8 @@ TEST_P(StateMapTest, LimitsWhatOneTurnChanges) {
   };
   EXPECT_THAT(ErrorOfChange([=](DepotActor& depot) { put_megabytes(depot, 0, 20); }),
               HasSubstr("StateMap \"goods\" of actor Depot/north: this turn has changed 16 MiB"));
-  // A reentrant call that changes something saves the turn so far.
-  const uint32_t save =
-      AsyncStep([](DepotActor& depot) -> Task<uint64_t> { co_return ++depot.rounds; });
-  const uint32_t in_two_parts = AsyncStep([=](DepotActor& depot) -> Task<uint64_t> {
-    put_megabytes(depot, 0, 16);
-    co_await depot.Self().ChangeWithin(save);
-    put_megabytes(depot, 16, 20);
-    co_return depot.goods.size();
-  });
-  EXPECT_EQ(cluster_->Await(Ref().Change(in_two_parts)), 20u);
+  Change([=](DepotActor& depot) { put_megabytes(depot, 0, 16); });
+  Change([=](DepotActor& depot) { put_megabytes(depot, 16, 20); });
 
   // These calls wait behind a sleeper, and then run without a pause, so their changes pile up.
   std::vector<Task<uint64_t>> calls;

@@ -328,9 +328,8 @@ void Performance::ReadLog() {
   const auto& lines = cluster().world().log().lines();
   while (lines_read_ < lines.size()) {
     const std::string& line = lines[lines_read_++];
-    for (const char* event :
-         {"actor suspended", "a workflow is stuck", "an actor cannot run", "a subscriber failed",
-          "a turn has not ended", "a checkpoint could not"}) {
+    for (const char* event : {"actor suspended", "a workflow is stuck", "an actor cannot run",
+                              "a subscriber failed", "a turn has not ended"}) {
       if (const size_t at = line.find(event); at != line.npos)
         Find(Finding::kNoticed, line.substr(at));
     }

@@ -9,7 +9,6 @@
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/names/shard_of.h"
-#include "troupe/actors/names/ticket_key.h"
 #include "troupe/runtime/hashed_id.h"
 
 namespace troupe {
@@ -31,7 +30,7 @@ Id128 BoundRunId(const Id128& said, const CallHeader& call) {
 
 std::string WhyNoParticipant(const ActorId& actor, const ClusterState& map) {
   const std::string& key = actor.key;
-  if (IsObserverKey(key) || IsPoolKey(key) || IsChildKey(key) || TicketKey::Decode(key))
+  if (IsObserverKey(key) || IsPoolKey(key) || IsChildKey(key))
     return "one of its participants is no actor";
   const NodeEntry* node = map.FindBoot(map.shards[ShardOf(actor, map)].primary);
   if (node != nullptr && std::ranges::binary_search(node->types, actor.type)) return "";

@@ -26,7 +26,7 @@ interface Purse $Troupe.actor(state = "PurseState") {
   fill @6 (bytes :UInt32) -> ();
   # fill() makes the state `bytes` larger.
 
-  linger @7 () -> () $Troupe.reentrant;
+  linger @7 () -> ();
 }
 
 struct PurseState {

@@ -37,7 +37,6 @@ class PurseActor final : public Purse::Actor, public Reminded {
     co_return;
   }
   Task<void> Try(std::string what) override {
-    if (what == "move beside a callback") co_await MoveBesideCallback();  // Before any change.
     ++moves_;
     if (what == "erase") context().Erase();
     if (what == "deactivate") context().Deactivate();
@@ -62,13 +61,6 @@ class PurseActor final : public Purse::Actor, public Reminded {
     });
     const auto outcome = co_await Settled(paid);
     if (!outcome.ok()) co_await context().Get<Purse>("p0").Deposit(1);
-    co_await Linger();
-  }
-  Task<void> MoveBesideCallback() {
-    auto callback = Self().Linger();
-    co_await context().Sleep(absl::Milliseconds(10));
-    co_await Transfer("p0", "p1", 1);
-    co_await callback;
     co_await Linger();
   }
   Task<void> Fill(uint32_t bytes) override {

@@ -379,16 +379,6 @@ TEST_P(TransactionTest, OfARepeatedMethodMeetsThePassingErrorThatItMetBefore) {
   EXPECT_EQ(Balance("p1"), 0);
 }
 
-TEST_P(TransactionTest, BesideACallbackKeepsItsStepsInTheJournalOfItsMethod) {
-  Start({"a", "b", "c"});
-  Fund();
-  auto moving = At("p2").Try("move beside a callback");
-  cluster_->Run(absl::Milliseconds(1500));
-  cluster_->Kill(PrimaryOf("p2"));
-  EXPECT_EQ(ErrorOf(kj::mv(moving)), "no error");
-  EXPECT_EQ(Balance("p1"), kMoney + 1);
-}
-
 // The transaction's own calls are accepted, however many other calls wait for the actor.
 TEST_P(TransactionTest, ItsOwnCallsFindRoomInAFullMailbox) {
   Start({"a", "b", "c"});

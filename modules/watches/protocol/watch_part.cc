@@ -11,7 +11,6 @@
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/names/shard_of.h"
-#include "troupe/actors/names/ticket_key.h"
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/wire_id.h"
 #include "troupe/watches/protocol/shard_watches.h"
@@ -109,10 +108,9 @@ void WatchPart::Watch(const ActorId& target) {
                      ": only actors can be watched; a call to an observer that has ended fails "
                      "with DISCONNECTED")));
   }
-  if (target.key.size() > kKeyBytesMax || TicketKey::Decode(target.key)) {
+  if (target.key.size() > kKeyBytesMax) {
     kj::throwFatalException(Failed(absl::StrCat(
-        "actor ", self_.Name(), " cannot watch a ref for some methods only, or a key of more than ",
-        kKeyBytesMax, " bytes")));
+        "actor ", self_.Name(), " cannot watch a key of more than ", kKeyBytesMax, " bytes")));
   }
   if (IsWatched(target)) return;
   Watched watch;

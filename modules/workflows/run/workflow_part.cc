@@ -41,7 +41,6 @@ void WorkflowPart::Wake(absl::Time now, std::optional<std::string_view>) {
        }});
 }
 
-// An error from here undoes the turn even if the actor's type keeps the changes of failed ones.
 void WorkflowPart::OnTurnEnd(Changes) {
   if (const auto& why = executions_.at(*turn_).abort()) Throw(*why);
 }

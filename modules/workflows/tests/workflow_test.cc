@@ -145,8 +145,7 @@ TEST_P(WorkflowTest, AStepThatThrowsIsUndoneAlone) {
     co_await call;
     co_await flow.Sleep(absl::Milliseconds(10));
   };
-  Begin({.supervision = {GetParam() == 1 ? Supervision::Directive::kResume
-                                         : Supervision::Directive::kEscalate}});
+  Begin({.supervision = {Supervision::Directive::kEscalate}});
   Book();
   EXPECT_EQ(StatusOf(), "completed: ");
   EXPECT_THAT(Notes(), ElementsAre("before", "after"));

@@ -10,7 +10,6 @@ struct B {}
 
 interface Plain {
   get @0 () -> () $Troupe.readOnly;  # error: is no actor, nor does one extend it. Add $Troupe.actor
-  back @2 () -> () $Troupe.reentrant;  # error: $Troupe.reentrant of `back`: interface Plain is no actor
   slow @1 () -> () $Troupe.deadline(milliseconds = 5);  # error: $Troupe.deadline of `slow`: interface Plain
 }
 interface Idle $Troupe.idleTimeout(milliseconds = 5) {}  # error: , which is no actor: add $Troupe.actor
@@ -19,7 +18,6 @@ interface Times $Troupe.actor() $Troupe.idleTimeout(milliseconds = 0) {  # error
   none @0 () -> () $Troupe.deadline(milliseconds = 0);  # error: zero; write $Troupe.deadline(milliseconds = 5000)
   long @1 () -> () $Troupe.deadline(milliseconds = 300001);  # error: 300001 ms; at most 300000 ms, 5 minutes, are possible
   most @2 () -> () $Troupe.deadline(milliseconds = 300000);
-  neither @3 () -> () $Troupe.readOnly $Troupe.checkpointed;  # error: a $Troupe.readOnly method changes nothing. Remove one
 }
 
 interface OnDisk $Troupe.durable {}  # error: $Troupe.durable of OnDisk, which is no actor: add $Troupe.actor
@@ -30,7 +28,7 @@ struct Kept {}
 interface Both $Troupe.actor(state = "Kept") $Troupe.durable $Troupe.startsEmpty {}  # error: $Troupe.startsEmpty of Both, which is $Troupe.durable: remove one of the two
 
 interface Later $Troupe.actor() $Troupe.durable {  # error: , whose actors keep nothing: name their state with $Troupe.actor(state = ...), or remove it
-  again @0 () -> () $Troupe.reentrant;
+  again @0 () -> ();
 }
 
 struct Many $Troupe.value { all @0 :List(Many); }  # error: a value cannot contain itself, type parameters

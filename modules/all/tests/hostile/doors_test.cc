@@ -63,8 +63,7 @@ class HostileDoorsTest : public HostileFixture {
     line += OneOf({" /actors", " /actors", " /webhooks", " /topics", " /schemas"});
     const bool of_purse = random_.Chance(0.5);
     line += of_purse ? "/Purse" : "/Porter";
-    line += OneOf({"/p0", "/p1", "/new", "/%1B%5B2J%FF", "",
-                   "/troupe-facet:05000000000000000000000000000000:p0"});
+    line += OneOf({"/p0", "/p1", "/new", "/%1B%5B2J%FF", ""});
     line += of_purse ? OneOf({"", "/look", "/deposit"})
                      : OneOf({"", "/byTell", "/byWorkflow", "/keepWatch", "/knock", "/doze"});
     const char* header = OneOf({"Idempotency-Key: k", "Request-Timeout: 300", "Last-Event-ID: 9",

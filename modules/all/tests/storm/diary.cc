@@ -34,7 +34,6 @@ DiaryHabits::DiaryHabits(Random r) : random(r) {
   options.idle_timeout = idle[random.Below(4)];
   failures = random.Chance(0.5) ? 0.05 : 0;
   auto& supervision = options.supervision;
-  if (random.Chance(0.4)) supervision.directive = Supervision::Directive::kResume;
   supervision.window = absl::Seconds(10);
   supervision.pause_min = absl::Milliseconds(20);
   supervision.pause_max = absl::Milliseconds(200);
@@ -147,11 +146,7 @@ void Diaries::Ended(const Call& call, const kj::Exception& exception) {
   const absl::Time now = bed_.Now();
   const std::string words = Words(exception);
   const auto says = [&words](const char* text) { return words.find(text) != std::string::npos; };
-  using Directive = Supervision::Directive;
   if (call.fails && says("told to fail") && says("a call")) {
-    if (habits_->options.supervision.directive == Directive::kResume) {
-      return history_.Return(now, call.number, "");
-    }
     return history_.Refuse(now, call.number);
   }
   const bool nothing = says("could not go on") || says("is suspended") ||
@@ -207,7 +202,6 @@ bool Diaries::Judge(bool last) {
   const int64_t late = absl::ToUnixNanos(clock.WallNow() - kLate);
   const auto& tower = told_[kTower].rung;
   const std::set<std::pair<std::string, int64_t>> rung(tower.begin(), tower.end());
-  const bool resumes = habits_->options.supervision.directive == Supervision::Directive::kResume;
   bool on_time = true;
   for (const auto& [key, told] : told_) {
     if (key == kTower) continue;
@@ -219,7 +213,7 @@ bool Diaries::Judge(bool last) {
       if (last) Report(absl::StrCat(key, " has served no reminder, or has served reminders late"));
     }
     for (int64_t due : told.served) {
-      if (resumes || rung.contains({key, due})) continue;
+      if (rung.contains({key, due})) continue;
       Report(absl::StrCat(key, " has served ", due, ", but the tower got no call about it"));
     }
   }

@@ -9,10 +9,9 @@
 //   clients die. A deal must happen completely or not at all, only once, and nobody may see half of
 //   a deal (P6.15). Calls that a deal makes with Tell() may be sent only if the transaction
 //   commits;
-// - steps and tours: methods within which a $reentrant call saves changes. If such a method fails,
-//   the saved changes must stay, and the others must be undone. After an interruption, it must
-//   not run again (P6.8). $reentrant calls must take
-//   effect together with the method that waits for them (P6.17);
+// - steps and tours: methods that change their actor before and after they wait for another one.
+//   All their changes must stay, or none (P6.7, P6.8). A call that comes back to the waiting actor
+//   must not run (P6.17);
 // - bulletins: items of a topic. Each item must reach every subscriber once, and all subscribers
 //   must get the items in the same order (P6.19). Subscribers are actors and observers;
 // - watches of actors and nodes: when an actor or node ends, each of its watchers must get exactly

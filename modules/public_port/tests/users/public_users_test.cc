@@ -85,7 +85,6 @@ TEST_F(PublicUsersTest, UsersReachOnlyTheirOwnKeysAndNoInheritedMethod) {
   EXPECT_THAT(Call("", "note", ""), HasSubstr("a token is needed to call"));
   EXPECT_EQ(Call("", "noted", "ann"), kFine);
   EXPECT_EQ(Call("eve", "noted", "ann"), kFine);
-  EXPECT_NE(Call("eve", "noted", "troupe-facet:0123456789abcdef0123456789abcdef:ann"), kFine);
   for (const char* method : {"paid", "cancelWorkflow"})
     EXPECT_EQ(Call("ann", method, "ann"), "the public port offers no such method or topic");
 }

@@ -2,7 +2,6 @@
 #include "troupe/permissions/rules.h"
 
 #include "club.h"
-#include "troupe/actors/names/ticket_key.h"
 #include "troupe/patterns/topic.capnp.h"
 #include "troupe/patterns/topics/named_key.h"
 
@@ -35,8 +34,7 @@ TEST(Rules, ANameIsNeverAPattern) {
 }
 
 TEST(Rules, ANameReachesNoKeyThatTroupeMakes) {
-  for (const std::string& key :
-       {KeyBeside({1, "ann"}, "items"), PoolKey(), TicketKey{std::string(32, 'a'), "ann"}.Encode()})
+  for (const std::string& key : {KeyBeside({1, "ann"}, "items"), PoolKey()})
     EXPECT_FALSE(Reaches({"Club/{user}"}, key, key));
   EXPECT_TRUE(Reaches({"Club/{{user}}/*"}, "ann", KeyBeside({1, "{ann}"}, "items")));
 }

@@ -1,5 +1,5 @@
-// Steps: load for long methods of traders (test actors, see traders.h). step() saves its
-// changes in the middle, and tour() causes a call back to the same trader (trader.capnp).
+// Steps: load for long methods of traders (test actors, see traders.h). step() may fail in the
+// middle, and tour() causes a call back to the same trader (trader.capnp).
 #include <algorithm>
 #include <map>
 
@@ -10,7 +10,7 @@ namespace troupe::sim {
 namespace {
 
 struct Entry {
-  enum class Outcome : uint8_t { kUnknown, kAnswered, kUndone, kInterrupted };
+  enum class Outcome : uint8_t { kUnknown, kAnswered, kUndone };
   enum class Kind : uint8_t { kStep, kTour } kind = Kind::kStep;
   Outcome outcome = Outcome::kUnknown;
   std::string trader;
@@ -44,7 +44,6 @@ class Steps final : public Trade {
   }
   static void Failed(Entry& entry, Ended ended) {
     if (ended == Ended::kUndone) entry.outcome = Entry::Outcome::kUndone;
-    if (ended == Ended::kInterrupted) entry.outcome = Entry::Outcome::kInterrupted;
   }
 
   bool Judge(const TraderBooks& books, Look) override {
@@ -53,8 +52,7 @@ class Steps final : public Trade {
       const auto times = [number = number](const std::vector<uint64_t>& list) {
         return std::count(list.begin(), list.end(), number);
       };
-      const std::string wrong =
-          Wrong(entry, times(book.begun), times(book.marked), times(book.ended));
+      const std::string wrong = Wrong(entry, times(book.begun), times(book.ended));
       if (wrong.empty()) continue;
       floor_.Problem("steps", absl::StrCat(entry.trader, ", entry ", number, ", which ",
                                            Describe(entry), ": ", wrong));
@@ -63,31 +61,20 @@ class Steps final : public Trade {
   }
   static std::string Describe(const Entry& entry) {
     static const char* const kOutcomes[] = {"has an unknown outcome", "was answered",
-                                            "was answered that it failed",
-                                            "was answered that it was interrupted"};
+                                            "was answered that it failed"};
     return absl::StrCat(entry.kind == Entry::Kind::kTour ? "is a tour and "
                         : entry.how.empty()              ? ""
                                             : absl::StrCat("is told to ", entry.how, " and "),
                         kOutcomes[static_cast<size_t>(entry.outcome)]);
   }
-  static std::string Wrong(const Entry& entry, std::ptrdiff_t begun, std::ptrdiff_t marked,
-                           std::ptrdiff_t ended) {
+  static std::string Wrong(const Entry& entry, std::ptrdiff_t begun, std::ptrdiff_t ended) {
     using Outcome = Entry::Outcome;
-    if (begun > 1 || marked > 1 || ended > 1) return "a part of it was done twice";
-    if (ended > begun) return "it has ended, but has not begun";
-    if (!entry.how.empty() && ended > 0) return "the steps after the failure were done";
-    if (entry.how == "fail early" && begun > 0) return "the steps before the failure were kept";
+    if (begun > 1 || ended > 1) return "a part of it was done twice";
+    if (ended != begun) return "only a part of its changes was kept";
+    if (!entry.how.empty() && begun > 0) return "its changes were kept though it has failed";
     if (entry.outcome == Outcome::kAnswered && !entry.how.empty()) return "it must fail";
     if (entry.outcome == Outcome::kAnswered && ended == 0) return "its changes are missing";
     if (entry.outcome == Outcome::kUndone && entry.how.empty()) return "it must not fail";
-    if (entry.outcome == Outcome::kUndone && entry.how == "fail late" && begun == 0) {
-      return "its persisted changes are gone";
-    }
-    if (entry.outcome == Outcome::kInterrupted) {
-      if (begun == 0) return "its persisted changes are gone";
-      if (ended > 0) return "it continued after the interruption";
-    }
-    if (ended > marked) return "it has no mark";
     return "";
   }
 

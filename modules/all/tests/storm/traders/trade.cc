@@ -61,7 +61,6 @@ TransactOptions TradeFloor::ForDeals() const {
 
 Ended TradeFloor::Judge(const std::string& what, const kj::Exception& exception) {
   const std::string words = Words(exception);
-  if (absl::StrContains(words, "Interrupted")) return Ended::kInterrupted;
   if (absl::StrContains(words, "told to fail")) return Ended::kUndone;
   if (IsUnexplained(exception)) Problem("exactly once", absl::StrCat(what, " failed: ", words));
   return Ended::kUnknown;

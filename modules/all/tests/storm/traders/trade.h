@@ -19,9 +19,6 @@ namespace troupe::sim {
 enum class Ended : uint8_t {
   // The called method failed because its parameters told it to fail. It changed nothing.
   kUndone,
-  // The called method failed after a $reentrant call within it. The changes up to that call
-  // stay, and all later changes are undone.
-  kInterrupted,
   // It is unknown whether the call took effect. The call may also take effect later, but only once.
   kUnknown,
 };

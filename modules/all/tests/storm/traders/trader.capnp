@@ -1,4 +1,4 @@
-# Traders: test actors that use Tell(), transactions, topics, watches and reentrant calls.
+# Traders: test actors that use Tell(), transactions, topics, watches and call cycles.
 @0xa4f7c1902e6db835;
 
 using Cxx = import "/capnp/c++.capnp";
@@ -26,17 +26,17 @@ interface Trader extends(Bulletin) $Troupe.actor(state = "TraderState") {
   # broker() makes this actor begin a transaction. All other transactions are begun by clients.
 
   step @5 (entry :UInt64, to :Text, at :Text, how :Text) -> ();
-  # step() notes that the entry has begun, pays `to`, and calls its own mark(). Then step() reads the
-  # state of the trader `at`, and notes that the entry has ended. If `how` is "fail early" or "fail
-  # late", step() fails before or after mark().
+  # step() notes that the entry has begun, pays `to`, reads the state of the trader `at`, and notes
+  # that the entry has ended. If `how` is "fail early" or "fail late", step() fails before or after
+  # the read.
   tour @6 (entry :UInt64, to :Text) -> ();
   # tour() notes that the entry has begun, and calls visit() of `to`, which calls mark() of this
   # trader. Then tour() notes that the entry has ended.
   visit @7 (entry :UInt64, back :Text, place :UInt64) -> ();
-  # visit() calls mark() of `back`, and does not use `place`. The caller passes the number of
-  # entries that it has begun as `place`, so that the arguments of the call depend on the caller's
-  # state.
-  mark @8 (entry :UInt64) -> () $Troupe.reentrant;
+  # visit() calls mark() of `back`, which is a call cycle, and ignores the error. It does not use
+  # `place`. The caller passes the number of entries that it has begun as `place`, so that the
+  # arguments of the call depend on the caller's state.
+  mark @8 (entry :UInt64) -> ();  # Must never run.
 
   announce @9 (topic :Text, items :UInt32) -> (announced :UInt64);
   # announce() publishes `items` items to the topic, with Tell().
@@ -68,14 +68,13 @@ struct TraderState {
   sent @4 :List(Guest);      # Number of payments to each payee.
   received @5 :List(Guest);  # Number of payments from each payer.
   begun @6 :List(UInt64);
-  marked @7 :List(UInt64);
-  ended @8 :List(UInt64);
-  announced @9 :UInt64;
-  items @10 :List(Guest);    # Items read from the topic, in order.
-  watches @11 :List(Guest);  # Watched actors and nodes. A notice removes its entry.
-  dropped @12 :List(Guest);  # Watches that the trader has ended itself.
-  notices @13 :List(Guest);
-  serial @14 :UInt64;        # Number of the newest watch.
-  guests @15 :List(Guest);
-  wrong @16 :Text;           # An error that the trader has noticed in its own behavior, or empty.
+  ended @7 :List(UInt64);
+  announced @8 :UInt64;
+  items @9 :List(Guest);    # Items read from the topic, in order.
+  watches @10 :List(Guest);  # Watched actors and nodes. A notice removes its entry.
+  dropped @11 :List(Guest);  # Watches that the trader has ended itself.
+  notices @12 :List(Guest);
+  serial @13 :UInt64;        # Number of the newest watch.
+  guests @14 :List(Guest);
+  wrong @15 :Text;           # An error that the trader has noticed in its own behavior, or empty.
 }

@@ -72,12 +72,11 @@ Task<void> TraderActor::Broker(uint64_t deal, std::string from, std::string to, 
 
 Task<void> TraderActor::Step(uint64_t entry, std::string to, std::string at, std::string how) {
   if (IsAmong(book_.begun, entry)) {
-    book_.Wrong(absl::StrCat("entry ", entry, " runs again though its beginning was persisted"));
+    book_.Wrong(absl::StrCat("entry ", entry, " runs again though its beginning was saved"));
   }
   book_.begun.push_back(entry);
   PayOne(to);
   if (how == "fail early") co_await Fail("told to fail");
-  co_await Self().Mark(entry);
   auto shown = context().Get<Trader>(at).Show();
   auto reply = co_await shown;
   if (how == "fail late") co_await Fail("told to fail");
@@ -86,23 +85,20 @@ Task<void> TraderActor::Step(uint64_t entry, std::string to, std::string at, std
 
 Task<void> TraderActor::Tour(uint64_t entry, std::string to) {
   if (IsAmong(book_.begun, entry)) {
-    book_.Wrong(absl::StrCat("entry ", entry, " runs again though its beginning was persisted"));
+    book_.Wrong(absl::StrCat("entry ", entry, " runs again though its beginning was saved"));
   }
   book_.begun.push_back(entry);
   co_await context().Get<Trader>(to).Visit(entry, Key(), book_.begun.size());
-  if (!IsAmong(book_.marked, entry)) {
-    book_.Wrong(absl::StrCat("entry ", entry, ": the visit was answered and left no mark"));
-  }
   book_.ended.push_back(entry);
 }
 
 Task<void> TraderActor::Visit(uint64_t entry, std::string back, uint64_t) {
-  return context().Get<Trader>(back).Mark(entry);
+  auto marked = context().Get<Trader>(back).Mark(entry);
+  co_await Settled(marked);
 }
 
 Task<void> TraderActor::Mark(uint64_t entry) {
-  if (IsAmong(book_.marked, entry)) book_.Wrong(absl::StrCat("entry ", entry, " was marked twice"));
-  book_.marked.push_back(entry);
+  book_.Wrong(absl::StrCat("entry ", entry, ": a call has come back, and has run"));
   co_return;
 }
 

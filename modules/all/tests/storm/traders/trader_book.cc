@@ -45,7 +45,6 @@ void TraderBook::Write(TraderState::Builder out) const {
   Put(sent, out.initSent(Size(sent)));
   Put(received, out.initReceived(Size(received)));
   Put(begun, out.initBegun(Size(begun)));
-  Put(marked, out.initMarked(Size(marked)));
   Put(ended, out.initEnded(Size(ended)));
   out.setAnnounced(announced);
   Put(items, out.initItems(Size(items)));
@@ -66,7 +65,6 @@ TraderBook TraderBook::From(TraderState::Reader in) {
   out.sent = TakeCounts(in.getSent());
   out.received = TakeCounts(in.getReceived());
   out.begun = Take(in.getBegun());
-  out.marked = Take(in.getMarked());
   out.ended = Take(in.getEnded());
   out.announced = in.getAnnounced();
   out.items = Take(in.getItems());

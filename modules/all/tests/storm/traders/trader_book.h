@@ -35,7 +35,7 @@ struct TraderBook {
   int64_t cash = 0;
   std::vector<uint64_t> deals, brokered, notes;
   Counts sent, received;
-  std::vector<uint64_t> begun, marked, ended;
+  std::vector<uint64_t> begun, ended;
   uint64_t announced = 0;
   Named items;
   Counts watches;
