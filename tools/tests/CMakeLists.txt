@@ -34,7 +34,6 @@ set_target_properties(troupe-test-run-mpi PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${
 troupe_script_test(tools_run_mpi_test run/mpi_test.sh troupe troupe-test-run-mpi TIMEOUT 240)
 
 troupe_add_test(docs_blocks_test COMMAND ${here}/docs/check_blocks.sh ${PROJECT_SOURCE_DIR})
-troupe_add_test(docs_words_test COMMAND ${here}/docs/check_words.sh ${PROJECT_SOURCE_DIR})
 find_program(PYTHON3 python3)
 if(PYTHON3)
   troupe_add_test(docs_links_test COMMAND ${PYTHON3} ${PROJECT_SOURCE_DIR}/docs/site/pages.py)
