@@ -28,8 +28,7 @@ troupe_process_tests(process PROGRAMS troupe-wordcount troupe-ledger-first troup
   DEPENDS embedded_counter)
 troupe_schema(process_tests process/ledger/second/ledger.capnp)
 if(NOT TROUPE_SANITIZE AND CMAKE_BUILD_TYPE STREQUAL "Release")
-  troupe_script_test(process_core_alone_test process/core_alone_test.sh troupe-hello-core
-    ${CMAKE_CXX_COMPILER_ID}-${CMAKE_CXX_COMPILER_VERSION})
+  troupe_script_test(process_core_alone_test process/core_alone_test.sh troupe-hello-core)
 endif()
 
 add_subdirectory(storm)

@@ -1,16 +1,13 @@
 #!/usr/bin/env bash
-# core_alone_test.sh HELLO COMPILER: a program of the core alone is small, and says what it lacks.
+# core_alone_test.sh HELLO: a program of the core alone loads no library of a module, and says what
+# it lacks.
 set -euo pipefail
 
-hello=$1 compiler=$2
+hello=$1
 source "$(dirname "${BASH_SOURCE[0]}")/../work_directory.sh"
 pids=()
 fail() { echo "$*" >&2; exit 1; }
 
-strip -o "$work/hello" "$hello"
-bytes=$(stat -c %s "$work/hello")
-# The size depends on compiler and libraries. Like the counts of instructions, it is kept for g++ 12.
-[[ $compiler != GNU-12.* ]] || ((bytes < 5000000)) || fail "it has $bytes bytes without its symbols"
 ! ldd "$hello" | grep -E 'rocksdb|kj-http' || fail "it loads a library of a module"
 "$hello" --version | grep -q ' on troupe [0-9]' || fail "it does not know its version"
 

@@ -75,8 +75,8 @@ if(TROUPE_UNROLLS_SMALL_LOOPS)
 endif()
 
 # Lets a large `target` join the sources of each folder, so that their templates are compiled once.
-# Further arguments name folders whose code no call passes. -Os makes it a third smaller than -O1,
-# but does not fit the precompiled header.
+# Further arguments name folders whose code no call passes. They are compiled with -Os, which takes
+# a fifth less time than -O2, although it cannot use the precompiled header.
 function(troupe_join_by_folder target)
   get_target_property(sources ${target} SOURCES)
   list(FILTER sources INCLUDE REGEX "\\.(cc|c\\+\\+)$")
@@ -108,7 +108,7 @@ endfunction()
 # directory, and sees only the directories of the layers that it depends on. So a layer cannot
 # include headers of a higher layer. ROOMS lists the layer's sub-folders, and "." for the layer's
 # top folder. A folder may include headers only from folders that come before it in ROOMS. COLD
-# lists those of them that need not be fast.
+# lists those of them that need not be fast, and are optimised less to shorten the build.
 function(troupe_layer name)
   cmake_parse_arguments(ARG "" "" "SOURCES;ROOMS;COLD;ACTORS;CODECS;DEPENDS;HEADERS" ${ARGN})
   if(NOT ARG_SOURCES)
