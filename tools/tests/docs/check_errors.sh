@@ -14,17 +14,19 @@ mapfile -t sources < <(find runtime rpc membership actors modules tools -name '*
   grep -v /tests/)
 cat "${sources[@]}" | tr -s ' \n' ' ' | sed -e 's/" "//g' -e 's/\\"/"/g' >"$work/sources"
 
-number=0 checked=0 status=0
-while IFS= read -r line; do
-  number=$((number + 1))
-  [[ $line == '| `'* || $line == '- `'* ]] || continue
-  text=${line#*'`'}
-  text=${text%%'`'*}
-  while read -r piece; do
-    [[ -n $piece ]] || continue
-    checked=$((checked + 1))
-    grep -qF -- "$piece" "$work/sources" || { echo "$page:$number: not in the sources: $piece" >&2; status=1; }
-  done <<<"${text//…/$'\n'}"
-done <"$page"
-((checked > 0)) || { echo "$page has no errors" >&2; exit 1; }
-exit "$status"
+awk '
+  FILENAME == ARGV[1] { sources = sources $0; next }
+  /^[|-] `/ {
+    split($0, quoted, "`")
+    count = split(quoted[2], pieces, "…")
+    for (i = 1; i <= count; i++) {
+      gsub(/^ +| +$/, "", pieces[i])
+      if (pieces[i] == "") continue
+      checked++
+      if (!index(sources, pieces[i])) { print FILENAME ":" FNR ": not in the sources: " pieces[i]; bad = 1 }
+    }
+  }
+  END {
+    if (!checked) { print FILENAME " has no errors"; bad = 1 }
+    exit bad
+  }' "$work/sources" "$page" >&2
