@@ -1294,6 +1294,42 @@ TEST_P(MembershipSim, ARestoredDirectoryGetsAStorageIdOfItsOwn) {
       << "a voter that has lost its promises must not count any more";
 }
 
+// A node writes the map to its disk in the background. If that write stalls and the node dies, the
+// disk has a map that names an earlier process of the node. The directory is still the node's own,
+// so the node must keep its storage id, on which its copies and any vote depend. The test uses a
+// node that does not vote, so that it can put back old records without taking back a vote.
+TEST_P(MembershipSim, ADirectoryWhoseMapIsOlderThanTheLastStartIsNoCopy) {
+  MembershipWorld world(seed(), {}, Disks::kKept);
+  FoundThree(world);
+  const auto await_all = [&] {
+    const auto formed = [&] { return world.Formed({"a", "b", "c", "d"}); };
+    EXPECT_TRUE(world.Until(formed, absl::Seconds(10))) << world.Log();
+    world.world().RunFor(absl::Seconds(2));
+  };
+  world.Start("d", world.OptionsOf("d", {"a"}));
+  await_all();
+  const Id128 storage = world["a"].map()->FindNode("d")->storage;
+  SimDisk& disk = world.world().disk("d");
+  std::map<std::string, std::vector<std::byte>> old;  // Both of these records contain a map.
+  for (const char* record : {"map", "acceptor"}) old[record] = disk.Contents(record).value();
+  world.Kill("d");
+  world.Restart("d");
+  await_all();
+  for (const auto& [record, contents] : old) {
+    auto written = world.world().machine("d").data_directory()->Write(record, contents);
+    world.world().RunFor(absl::Milliseconds(100));
+    ASSERT_EQ(disk.Contents(record), contents);
+  }
+  world.Kill("d");
+  // The cut keeps the node from fetching a newer map before it judges its directory.
+  for (const char* other : {"a", "b", "c"}) world.world().Cut("d", other);
+  world.Restart("d");
+  world.world().RunFor(absl::Milliseconds(200));
+  world.world().HealAll();
+  await_all();
+  EXPECT_EQ(world["a"].map()->FindNode("d")->storage, storage) << world.Log();
+}
+
 // All nodes are stopped before their data directories are copied. So no vote is missing in the
 // copies, and the cluster may continue from them.
 TEST_P(MembershipSim, AStoppedClusterGoesOnFromCopiesOfItsDirectories) {
