@@ -26,6 +26,11 @@ constexpr absl::Duration kLookAround = absl::Seconds(1);
 // If there is still no cluster after this time, this node logs what is missing. Nodes that have the
 // same seeds need less time to create their cluster.
 constexpr absl::Duration kAgreeLimit = absl::Seconds(5);
+// Failed attempts to create a cluster become warnings when they have gone on for this long. Nodes
+// that merely have not heard of each other yet need a second or two, even on a busy machine.
+constexpr absl::Duration kFailuresTolerated = absl::Seconds(30);
+// A failure after such a pause begins a new series. This exceeds the founder's longest back-off.
+constexpr absl::Duration kFailuresForgotten = absl::Minutes(1);
 constexpr size_t kRefusedMax = 64;
 constexpr char kExpect[] = "expect=";
 
@@ -154,6 +159,17 @@ void Founding::SayWhatIsMissing() {
                    {{"why", Trouble()}});
 }
 
+// An attempt can fail although nothing is wrong: a node refuses an offer that names a founder of
+// which gossip has not told it yet. The next attempt then succeeds. So only a series of failures
+// needs an operator.
+void Founding::LogFailedAttempt(std::string_view event, std::initializer_list<LogField> fields) {
+  const absl::Time now = self_.Now();
+  if (now > last_failure_ + kFailuresForgotten) first_failure_ = now;
+  last_failure_ = now;
+  if (now < first_failure_ + kFailuresTolerated) return self_.log().Info(event, fields);
+  self_.log().Warning(event, fields);
+}
+
 std::string Founding::MetNames() const {
   return absl::StrJoin(Candidates(), ", ", [](std::string* out, const Member& member) {
     absl::StrAppend(out, member.id.name);
@@ -201,7 +217,7 @@ void Founding::OnAsked(const Id128& cluster, const std::string& node, const Said
 }
 
 void Founding::Release(const std::string& why) {
-  self_.log().Warning(
+  LogFailedAttempt(
       "the attempt to start a cluster has failed; this node can take part in another one",
       {{"founder", bound_->founder}, {"reason", why}});
   Refuse(bound_->cluster);

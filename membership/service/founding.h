@@ -109,6 +109,7 @@ class Founding {
   void Tick();
   void FoundAlone();
   void Accepted(ValuePtr value);
+  void LogFailedAttempt(std::string_view event, std::initializer_list<LogField> fields);
 
   // These functions are for the founder, the node that leads the creation of the cluster.
   std::vector<Member> Candidates() const;
@@ -150,6 +151,9 @@ class Founding {
   absl::Time not_before_ = absl::InfinitePast();
   absl::Time started_ = absl::InfiniteFuture();
   absl::Time said_at_ = absl::InfinitePast();
+  // The latest series of failed attempts in which this node has taken part.
+  absl::Time first_failure_ = absl::InfinitePast();
+  absl::Time last_failure_ = absl::InfinitePast();
   bool alone_under_way_ = false;
   Alarm alarm_;
   Tasks tasks_;

@@ -155,7 +155,7 @@ void Founding::OnOffered(uint64_t attempt, const std::string& node, const Said& 
 
 void Founding::GiveUp(const std::string& why) {
   if (attempt_->counts) return;
-  self_.LogAbsence("founding given up, to be tried again", {{"reason", why}});
+  LogFailedAttempt("founding given up, to be tried again", {{"reason", why}});
   auto given_up = *std::exchange(attempt_, std::nullopt);
   not_before_ = self_.Now() + kTick * (1 + self_.host.random().Below(5));
   // Wait longer after each failed attempt. If the nodes have different seeds, no attempt can

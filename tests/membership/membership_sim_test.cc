@@ -351,6 +351,40 @@ TEST_P(MembershipSim, AFounderThatDiesEarlyIsDoneWithout) {
   EXPECT_TRUE(world.Until([&] { return world.Formed(names); }, absl::Seconds(20))) << world.Log();
 }
 
+// Lets a and b wait two minutes for c. Then c starts with a --join list that demands another
+// founder. So c refuses each founding that a proposes, and a withdraws it from b.
+void StartThreeThatFailToFound(MembershipWorld& world) {
+  const Names names = {"a", "b", "c"};
+  world.AddMachines(names);
+  for (const char* name : {"a", "b"}) world.Start(name, world.OptionsOf(name, names, 3));
+  world.world().RunFor(absl::Minutes(2));
+  world.Start("c", world.OptionsOf("c", {"a", "absent"}, 3));
+  ASSERT_TRUE(
+      world.Until([&] { return world.Logged("withdrawn by its founder"); }, absl::Seconds(10)))
+      << world.Log();
+}
+
+constexpr char kFounderWarns[] = " W a founding given up";
+constexpr char kOtherWarns[] = " W b the attempt to start a cluster has failed";
+
+TEST_P(MembershipSim, AFoundingThatIsRepeatedAndSucceedsIsNoWarning) {
+  MembershipWorld world(seed());
+  StartThreeThatFailToFound(world);
+  world.world().RunFor(absl::Seconds(2));
+  const Names names = {"a", "b", "c"};
+  world.Kill("c");
+  world.Restart("c", world.OptionsOf("c", names, 3));
+  ASSERT_TRUE(world.Until([&] { return world.Formed(names); }, absl::Seconds(20))) << world.Log();
+  EXPECT_FALSE(world.Logged(kFounderWarns) || world.Logged(kOtherWarns)) << world.Log();
+}
+
+TEST_P(MembershipSim, AFoundingThatKeepsFailingIsAWarning) {
+  MembershipWorld world(seed());
+  StartThreeThatFailToFound(world);
+  world.world().RunFor(absl::Seconds(35));
+  EXPECT_TRUE(world.Logged(kFounderWarns) && world.Logged(kOtherWarns)) << world.Log();
+}
+
 TEST_P(MembershipSim, ANodeThatWaitsForItsDiskFoundsNothingWhenItIsDialed) {
   MembershipWorld world(seed(), {}, Disks::kKept);
   world.AddMachines({"a", "b", "c"});
