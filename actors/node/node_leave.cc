@@ -82,7 +82,7 @@ kj::Promise<void> Node::Impl::Drain(absl::Duration limit, absl::Duration waited)
   return membership_
       ->Submit(troupe::Drain{options_.membership.node, boot_}, std::min(limit, kDrainAskLimit))
       .catch_([&host](kj::Exception&& e) {
-        host.log().Warning("drain is not recorded yet", {{"reason", Words(e)}});
+        host.log().Info("drain is not recorded yet", {{"reason", Words(e)}});
       })
       .then([this, deadline] { return WaitUntilMoved(deadline); })
       .then([this, &host, deadline]() -> kj::Promise<void> {

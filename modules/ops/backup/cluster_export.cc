@@ -44,7 +44,7 @@ Task<BackupInfo> ClusterExport::Run() {
     if (attempt == kExportAttempts ||
         outcome.exception().getType() != kj::Exception::Type::DISCONNECTED)
       co_await Fail(kj::mv(outcome.exception()));
-    client_.host().log().Warning("the backup begins again", {{"why", Words(outcome.exception())}});
+    client_.host().log().Info("the backup begins again", {{"why", Words(outcome.exception())}});
     auto waiting = client_.timer().afterDelay(ToKj(pause = kExportAgain.Next(pause)));
     co_await waiting;
   }
