@@ -127,11 +127,17 @@ bool Liveness::Reach(const std::string& from, const std::string& to) {
   return way.carries = now >= way.clear;
 }
 
+// All that one look finds counts as one fault, such as the many cut links of a network partition.
+void Liveness::NoteFault(const std::string& node, absl::Time now) {
+  struck_[node] = now;
+  if (now > last_fault_) overlap_ = now <= std::exchange(last_fault_, now) + kOverlap;
+}
+
 void Liveness::LookAtPairs(absl::Time now) {
   const auto& names = cluster_.names();
   for (const auto& name : names) {
     const Names before = std::exchange(faults_[name], FaultsOf(name));
-    if (!std::ranges::includes(before, faults_[name])) struck_[name] = now;
+    if (!std::ranges::includes(before, faults_[name])) NoteFault(name, now);
   }
   for (const auto& a : names) {
     for (const auto& b : names) {
@@ -144,7 +150,10 @@ void Liveness::LookAtPairs(absl::Time now) {
       // A cut is a new fault even for a node with a bad disk, which may have served until now.
       const bool cut = (went_there && !there) || (went_back && !back);
       const bool parted = since != absl::InfiniteFuture() && !together;
-      if (cut || parted) struck_[a] = struck_[b] = now;
+      if (cut || parted) {
+        NoteFault(a, now);
+        NoteFault(b, now);
+      }
       since = together ? std::min(since, now) : absl::InfiniteFuture();
     }
   }
@@ -214,6 +223,7 @@ void Liveness::Step() {
   Note(story_, now, DescribeNodes());
   const auto present = Majorities(*map, now);
   const auto lasting = Majorities(*map, now - kSilence);
+  const absl::Duration allowed = overlap_ ? kSilenceInOverlap : kSilence;
   for (auto& [id, shard] : shards_) {
     const ShardEntry& entry = map->shards[id];
     Note(shard.story, now, DescribeShard(entry, *map));
@@ -221,7 +231,7 @@ void Liveness::Step() {
     if (std::none_of(present.begin(), present.end(), serves)) shard.hopeless = now;
     const absl::Time from = std::max(shard.answered, shard.hopeless);
     const absl::Time struck = std::max(from, LastStruck(entry, *map));
-    if (now - struck <= kSilence && now - from <= kSilenceInAll) continue;
+    if (now - struck <= allowed && now - from <= kSilenceInAll) continue;
     const auto majority = std::find_if(lasting.begin(), lasting.end(), serves);
     if (majority != lasting.end()) Tell(id, *majority);
   }

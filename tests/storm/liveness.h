@@ -5,9 +5,10 @@
 // problem when:
 // - a shard answers no call for the time kSilence, although a majority of the nodes could do so:
 //   these nodes had working disks and reached each other, and one of them had an in-sync copy
-//   (and another one an electable copy, if the first was just read from its disk). When a fault
-//   strikes a copy of the shard or a voter, the time kSilence begins anew. But after the time
-//   kSilenceInAll without an answer, Liveness always reports a problem;
+//   (and another one an electable copy, if the first was just read from its disk). Where faults
+//   overlap, the limit is kSilenceInOverlap instead. When a fault strikes a copy of the shard or a
+//   voter, the time begins anew. But after the time kSilenceInAll without an answer, Liveness
+//   always reports a problem;
 // - `troupe status` says that all is well during such an outage of a shard.
 //
 // The called actors have the type Cell, which Cells::Register() hosts. Liveness looks at links
@@ -36,7 +37,11 @@ kj::Promise<std::string> StatusIfAllIsWell(Client& client, absl::Duration limit)
 class Liveness final : public Workload {
  public:
   static constexpr absl::Duration kSilence = absl::Seconds(2);
+  static constexpr absl::Duration kSilenceInOverlap = absl::Seconds(5);
   static constexpr absl::Duration kSilenceInAll = absl::Seconds(6);
+  // A fault overlaps with one that has struck at most this long before. For so long, nodes remember
+  // a fault: they give a peer that was slow more time, and readmit one that was excluded later.
+  static constexpr absl::Duration kOverlap = absl::Minutes(1);
 
   // Adds a client on its own machine to the cluster. The nodes must already have a cluster map.
   explicit Liveness(SimTestbed& bed);
@@ -74,6 +79,7 @@ class Liveness final : public Workload {
   void Again(ShardId shard);
   Names FaultsOf(const std::string& node);
   bool Reach(const std::string& from, const std::string& to);
+  void NoteFault(const std::string& node, absl::Time now);
   void LookAtPairs(absl::Time now);
   bool TogetherSince(const std::string& a, const std::string& b, absl::Time since) const;
   std::vector<Names> Majorities(const ClusterState& map, absl::Time since) const;
@@ -95,6 +101,8 @@ class Liveness final : public Workload {
   std::vector<std::string> story_;            // The last changes of nodes and links.
   std::map<std::string, absl::Time> struck_;  // When a fault last struck each node.
   std::map<std::string, Names> faults_;       // Of each node, at the last look.
+  absl::Time last_fault_ = absl::InfinitePast();
+  bool overlap_ = false;  // Whether the last fault overlaps with the one before it.
   absl::Time next_look_;
   bool asking_ = false;
 };
