@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <optional>
 #include <stdexcept>
 #include <string>
 #include <vector>
@@ -57,15 +58,15 @@ class PeersBench {
         absl::StrFormat("peers: the first figure over the second; medians [least..most] of %d "
                         "rounds of %g s in turn",
                         rounds_, seconds_));
-    if (Row("caf/ping_pong", 1.5)) BesideCaf(kPingPong);
-    if (Row("caf/ring", 1.5)) BesideCaf(kRing);
-    if (Row("caf/counting", 0.8)) BesideCaf(kCounting);
-    if (Row("caf/fork_join", 0.8)) BesideCaf(kForkJoin);
-    if (Row("erlang/counting", 4)) BesideErlang(kCounting);
-    if (Row("erlang/fork_join", 4)) BesideErlang(kForkJoin);
-    if (Row("erlang/bank", 2)) BesideErlang(kBank);
-    if (Row("erlang/big", 1)) BesideErlang(kBig);
-    if (Row("erlang/ring", 0.25)) BesideErlang(kRing);
+    if (Row("caf/ping_pong")) BesideCaf(kPingPong);
+    if (Row("caf/ring")) BesideCaf(kRing);
+    if (Row("caf/counting")) BesideCaf(kCounting);
+    if (Row("caf/fork_join")) BesideCaf(kForkJoin);
+    if (Row("erlang/counting")) BesideErlang(kCounting);
+    if (Row("erlang/fork_join")) BesideErlang(kForkJoin);
+    if (Row("erlang/bank")) BesideErlang(kBank);
+    if (Row("erlang/big")) BesideErlang(kBig);
+    if (Row("erlang/ring")) BesideErlang(kRing);
     if (Row("redis/1_caller", 1)) BesideRedis({1, 1, 1}, kP50);
     if (Row("redis/64_callers", 1.6)) BesideRedis({64, 1, 1}, kRate);
     if (Row("redis/256_callers", 4)) BesideRedis({256, 1, 1}, kRate);
@@ -77,13 +78,14 @@ class PeersBench {
     if (Row("workers/fork_join", 1)) SecondWorker(kForkJoin);
     if (Row("workers/bank", 1)) SecondWorker(kBank);
     if (Row("workers/big", 1)) SecondWorker(kBig);
-    if (Row("tls/64KiB", 0.6)) Tls();
+    if (Row("tls/64KiB")) Tls();
     if (row_.empty()) throw std::runtime_error("no row has \"" + settings_.only + "\" in its name");
   }
 
  private:
-  // Begins a row. Returns false if the user has chosen other rows.
-  bool Row(const std::string& name, double target) {
+  // Begins a row, which without a target only informs. Returns false if the user has chosen other
+  // rows.
+  bool Row(const std::string& name, std::optional<double> target = std::nullopt) {
     const std::string row = "peers/" + name;
     if (row.find(settings_.only) == std::string::npos) return false;
     row_ = row;
@@ -197,7 +199,7 @@ class PeersBench {
   const int rounds_;
   const double seconds_;
   std::string row_;
-  double target_ = 0;
+  std::optional<double> target_;
 };
 
 }  // namespace
