@@ -63,8 +63,13 @@ class ActorContext {
   // started, such as timers. WhoCalls() in who_calls.h reads the caller from it.
   virtual CallMetadata Metadata() const = 0;
 
-  // Returns a ref to another actor. If this turn runs again after a failover, a journal answers
-  // the calls that it has made already, so none of them runs twice.
+  // Returns a ref to another actor. An awaited call that may change that actor is an *effect*. From
+  // its first effect on, a method runs to its end: its calls wait through overload and failovers,
+  // and a replay gets their recorded answers, so none of them runs twice. The method's turn ends
+  // when all its effects are answered, even those that it has not awaited.
+  //
+  // Timers, OnActivate(), OnDeactivate() and $readOnly methods are not replayed. An effect in them
+  // fails with FAILED, so they read, or use Tell(). See docs/guarantee.md.
   template <typename Interface>
   RefOf<Interface> Get(std::string_view key, CallOptions options = {}) {
     return Refer<Interface>(Origin(), key, options);
@@ -90,13 +95,14 @@ class ActorContext {
   // such as durable. See KeyBeside() in actor_id.h.
   virtual std::string KeyBeside(std::string_view name) const = 0;
 
-  // Returns an object for one-way calls: nobody waits for their answers, and errors of the callee
-  // are logged. A one-way call is sent once the changes of this turn are replicated, and never if
-  // the turn fails. The call takes effect exactly once, even if nodes die meanwhile. Several
-  // one-way calls to one callee run one after another, in the order in which they were made. Throws
-  // FAILED above 4 MiB for a call or 64 MiB for a turn. Throws OVERLOADED if too many calls wait
-  // for the callee. A turn that a one-way call has caused may go on for longer (docs/channels.md,
-  // C5).
+  // Returns an object for one-way calls: nobody waits for their answers. A one-way call is sent once
+  // the changes of this turn are replicated, and never if the turn fails. The call takes effect
+  // exactly once, even if nodes die meanwhile. If the callee throws an error that it does not
+  // declare, the call is kept as a *dead letter*, which an operator can retry. Several one-way calls
+  // to one callee run one after another, in the order in which they were made.
+  //
+  // Throws FAILED above 4 MiB for a call or 64 MiB for a turn. Throws OVERLOADED if too many calls
+  // wait for the callee, but never after an effect (docs/channels.md, C5).
   //
   //   context().Tell<Account>("bob").Deposit(5);
   //   context().Tell(ref).Deposit(5);
@@ -133,16 +139,34 @@ class ActorContext {
   // computations, which would otherwise hold up all actors of the event loop. The turn waits for
   // the result, as it waits for the answer to a call. `work` must take its data by value, and must
   // not use the actor object or refs, because `work` runs on another thread and may outlive the
-  // object. Rejects with what `work` throws, or with OVERLOADED if too much work waits on this node
-  // (runtime/work_pool.h). If the method runs again, `work` runs again, too.
+  // object. Rejects with what `work` throws.
+  //
+  // A replay of the method gets the recorded result if that is a number, an enum, or a std::string
+  // of up to 8 MiB. Otherwise `work` runs again, and must return the same if an effect depends on it.
   template <typename Work>
   NamedTask<std::invoke_result_t<Work&>> Offload(Work work) {
     using Result = std::invoke_result_t<Work&>;
     if constexpr (std::is_void_v<Result>) {
-      return RunElsewhere(kj::mv(work));
+      return RunElsewhere(kj::mv(work), nullptr);
+    } else if constexpr (std::is_same_v<Result, std::string>) {
+      auto text = std::make_shared<std::string>();
+      return RunElsewhere([text, work = kj::mv(work)]() mutable { *text = work(); }, text)
+          .then([text] { return std::move(*text); });
+    } else if constexpr (std::is_arithmetic_v<Result> || std::is_enum_v<Result>) {
+      auto bytes = std::make_shared<std::string>();
+      auto run = [bytes, work = kj::mv(work)]() mutable {
+        const Result result = work();
+        bytes->assign(reinterpret_cast<const char*>(&result), sizeof result);
+      };
+      return RunElsewhere(kj::mv(run), bytes).then([bytes] {
+        Result result = {};
+        bytes->copy(reinterpret_cast<char*>(&result), sizeof result);
+        return result;
+      });
     } else {
       auto result = std::make_shared<std::optional<Result>>();
-      return RunElsewhere([result, work = kj::mv(work)]() mutable { result->emplace(work()); })
+      return RunElsewhere([result, work = kj::mv(work)]() mutable { result->emplace(work()); },
+                          nullptr)
           .then([result]() -> Result { return kj::mv(**result); });
     }
   }
@@ -160,9 +184,14 @@ class ActorContext {
   // long as usual, so that retries still get their answers.
   virtual void Erase() = 0;
 
-  // Returns the wall-clock time, which decides when actors wake: this node's clock, or
-  // virtual time in a simulation.
-  virtual absl::Time WallNow() const = 0;
+  // Returns the wall-clock time: this node's, or virtual time in a simulation. Within a method,
+  // reminder or notice, it advances only when an awaited call, request, sleep or offload ends, and a
+  // replay gets the same values. So it may go into calls, unlike the time of absl::Now().
+  virtual absl::Time Now() const = 0;
+  // Returns 64 random bits that outsiders cannot predict. A replay gets the same ones.
+  virtual uint64_t Random() = 0;
+  // Returns 32 such hexadecimal digits, for example as the key of a new actor.
+  std::string RandomId() { return Id128{Random(), Random()}.ToString(); }
 
   virtual const Log& log() const = 0;  // Defined in runtime/log.h.
 
@@ -172,7 +201,7 @@ class ActorContext {
   virtual ActorAccess& Access(std::string_view called) = 0;
   virtual kj::Own<CallOrigin> Origin() = 0;      // Sends calls, as for Get().
   virtual kj::Own<CallOrigin> ToldOrigin() = 0;  // Sends calls, as for Tell().
-  // Begins a group of calls of this turn. May only be called in a mutating method.
+  // Begins a group of calls of this turn. Throws FAILED where no effect is allowed.
   virtual kj::Own<CallScope> BeginScope(std::string_view called) = 0;
   virtual ParentSide& AsParent() = 0;
 
@@ -181,14 +210,15 @@ class ActorContext {
   // none.
   virtual std::optional<Id128> TakeEffectId(const std::string& target) = 0;
   struct Effect {
-    kj::Promise<void> may_begin = kj::READY_NOW;  // The copies have all that it may depend on.
-    absl::Duration time_left = absl::InfiniteDuration();
+    kj::Promise<void> may_begin = kj::READY_NOW;  // The replicas have all that it may depend on.
+    // No client waits for the method, and it has an effect. So giving up would leave it half done.
+    bool should_persist = false;
   };
   virtual Effect BeginEffect(std::string_view called) = 0;
-  // Ends as `send()` does, unless a failover repeats the method and the request had ended before.
-  // A further attempt sends again (docs/channels.md C13).
+  // Ends as `send()` does. In a replay, it returns the recorded outcome if the request had ended.
+  // `send` may be called later, but not after the method has ended.
   virtual kj::Promise<Payload> Request(const OutsideRequest& request,
-                                       kj::FunctionParam<kj::Promise<Payload>()> send) = 0;
+                                       kj::Function<kj::Promise<Payload>()> send) = 0;
 
   struct NodeParts {
     Host& host;                        // The actor's event loop.
@@ -206,7 +236,9 @@ class ActorContext {
 
  protected:
   virtual ActorTimer AddTimer(TimerOptions options, ActorTimer::Entry::Work work) = 0;
-  virtual kj::Promise<void> RunElsewhere(kj::Function<void()> work) = 0;
+  // If `result` is not null, `work` writes all that it yields there, and a replay may do so instead.
+  virtual kj::Promise<void> RunElsewhere(kj::Function<void()> work,
+                                         std::shared_ptr<std::string> result) = 0;
 };
 
 // The untyped interface through which the framework runs an actor.
@@ -219,7 +251,7 @@ class ActorBase {
   virtual void LoadState(capnp::AnyPointer::Reader in) = 0;
 
   // Runs as the first turn of each new object, after Load(). An actor gets a new object at its
-  // first turn, and after a failed turn. OnActivate() may do what any turn may do. If
+  // first turn, and after a failed turn. OnActivate() may change the actor, read others and tell them, but not await a change. If
   // it throws, the waiting calls are refused with that error, and this counts as a failure of the
   // actor (see Supervision in actor_options.h).
   virtual Task<void> OnActivate() { return kj::READY_NOW; }

@@ -59,8 +59,8 @@ struct ActorTypeOptions {
   std::optional<absl::Duration> idle_timeout = std::nullopt;
   Supervision supervision = {};
   // A turn that takes longer than this (with a precision of a second) fails: its changes are
-  // undone, and the actor continues with the waiting calls. With InfiniteDuration(), there is no
-  // limit.
+  // undone, and the actor continues with the waiting calls. That does not apply to a turn that has
+  // had an effect, which only an operator can end. With InfiniteDuration(), there is no limit.
   absl::Duration turn_limit = kTurnLimitDefault;
   // If code of an actor runs this long without waiting, and so blocks its worker, the node hands
   // its shards to other nodes, and the call fails. After 30 times as long, the node ends. With

@@ -40,10 +40,12 @@ class ActorPart {
   // turn of this part, and is the PartTurn::note of that turn. Start the same turn again then,
   // from the note alone: OnActivate() may have changed the rows since.
   virtual void Wake(absl::Time /*now*/, std::optional<std::string_view> /*cut*/) {}
-  // Called at the end of a turn that this part has started. If its changes stay, rows that are
-  // written now are among them.
-  enum class Changes : uint8_t { kStay, kAreUndone };
-  virtual void OnTurnEnd(Changes) {}
+  // Called at the end of a turn that this part has started. After kGoOn, write the rows that keep
+  // Wake() from starting this turn again: it has succeeded, or has failed after an effect and is now
+  // a dead letter. After kRepeat, it has left no trace. If the rows of a successful turn cannot be
+  // saved, they are undone. So this function may be called more than once for one turn.
+  enum class Next : uint8_t { kGoOn, kRepeat };
+  virtual void OnTurnEnd(Next) {}
   // Names the turns of this part in errors and logs. Is asked once. Both texts must live as long
   // as the program.
   struct Names {
@@ -61,7 +63,7 @@ class ActorPart {
 
 // A turn that no call has started. It succeeds, fails and is supervised like the turn of a timer.
 struct PartTurn {
-  // Names the turn's journal (C11). So use the same id whenever the turn is repeated for the same
+  // Names the run, and so its steps. Use the same id whenever the turn is repeated for the same
   // reason, and never for another reason.
   Id128 id;
   std::string note;  // At most 768 KiB. See ActorPart::Wake().

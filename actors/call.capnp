@@ -44,6 +44,41 @@ struct RefTable {
   # (P6.8).
 }
 
+struct Chain {
+  # The turns that wait for the answer to a call, the outermost caller first. At most 64. A call to
+  # an actor in its own chain would never run, and fails as a call cycle.
+
+  links @0 :List(Link);
+
+  struct Link {
+    actor @0 :ActorName;
+    turn @1 :UInt64;      # LinkOf() in actors/calls/call.h, or 0 for a $readOnly method.
+    hasEffects @2 :Bool;  # The turn has other effects than this call, so it cannot begin anew.
+  }
+}
+
+struct WaitersRequest {
+  # The parameters of method 30, by which an actor looks for a cycle of waiting calls
+  # (docs/channels.md R8). Only nodes may call it. The called shard answers at once with Waiters,
+  # which is empty unless the actor still runs this turn.
+
+  turn @0 :UInt64;
+  victim @1 :UInt64;  # If not 0, the waiting call with this id is refused to break a cycle.
+  isFinal @2 :Bool;   # The refusal is an error for the calling method, which cannot begin anew.
+  cycle @3 :Text;     # The actors of the cycle, for that error.
+}
+
+struct Waiters {
+  # The calls of other actors that wait for the end of a turn.
+
+  calls @0 :List(Call);
+
+  struct Call {
+    id @0 :UInt64;
+    chain @1 :Chain;
+  }
+}
+
 struct CallFrame {
   # A CallFrame is one call. The receiver must answer by the deadline, with results, a failure or a
   # redirection (`moved`). Changing calls of actors to actors are letters instead (ParcelsFrame).
@@ -62,7 +97,7 @@ struct CallFrame {
     actor :group {         # A client that sends this gets the answer FAILED.
       caller @6 :ActorName;
       told @7 :Bool;
-      repeats @8 :Bool;
+      unattended @8 :Bool;
       era @9 :UInt64;
       number @10 :UInt64;
       relay @11 :UInt64;
@@ -71,12 +106,8 @@ struct CallFrame {
   idHi @12 :UInt64;
   idLo @13 :UInt64;
 
-  chain @14 :List(ActorName);  # The actors that wait for the answer to this call, the outermost
-                               # caller first. At most 64.
-  chainTurns @15 :List(UInt64);
-  # `chainTurns` has an entry for each actor in `chain`: the turn of this actor that waits (LinkOf
-  # in actors/calls/call.h), or 0 if it is not known. A call to one of these actors fails as a call
-  # cycle. A shard that is moving still runs the calls for which one of its turns waits (P3.14).
+  chain @14 :Chain;
+  onlyReads @15 :Bool;  # The caller may not await a change, so any other method is refused.
 
   # Calls with interface 0 are for the framework: they run no method of the actor.
   #
@@ -91,7 +122,7 @@ struct CallFrame {
   # if the actor has no state yet.
   #
   # Methods 26 and 27: see export.capnp. Method 28: see trace.capnp. Both are in modules/ops.
-  # Method 29: see modules/queries/queries.capnp.
+  # Method 29: see modules/queries/queries.capnp. Method 30: see WaitersRequest.
 
   metadata @16 :List(Metadatum);
   # `metadata` is sorted by key and has at most 16 entries, with 4 KiB in all. While the callee runs

@@ -21,10 +21,13 @@ inline constexpr absl::Duration kDeadlineDefault = absl::Seconds(30);
 inline constexpr absl::Duration kDeadlineMax = absl::Minutes(5);  // The limit for any call (P6.4).
 
 struct CallOptions {
-  // The time limit for the call, from making it until its answer or error. If not set: the deadline
-  // of the method ($Troupe.deadline, known to generated refs only), else kDeadlineDefault. At most
-  // kDeadlineMax. If an actor makes the call while it runs another call, the new call must also end
-  // by the deadline of that other call.
+  // The time limit for the call, at most kDeadlineMax. If not set: the deadline of the method
+  // ($Troupe.deadline, known to generated refs only), else kDeadlineDefault.
+  //
+  // A client waits so long for the answer. In an actor's method, set it only if you want to handle
+  // the error: the call then fails if it is refused or cannot begin in time, but a change that has
+  // begun is awaited to its end. Without it, the method sees no such error. troupe waits for the
+  // callee if the method has changed something else, and otherwise refuses the method's own call.
   std::optional<absl::Duration> deadline = std::nullopt;
 
   // Calls of clients with the same id and credentials take effect once, for `keys_kept`.
@@ -40,8 +43,9 @@ struct CallOptions {
 
   // For modules whose parameters change if a call is repeated: a hash of what must not change.
   std::optional<uint64_t> checksum = std::nullopt;
+  absl::Duration usual_deadline = kDeadlineDefault;  // For generated code: $Troupe.deadline.
 
-  absl::Duration TimeLimit() const { return deadline.value_or(kDeadlineDefault); }
+  absl::Duration TimeLimit() const { return deadline.value_or(usual_deadline); }
 };
 
 class Completion;

@@ -17,18 +17,23 @@ class Host;
 class CallScope : public CallOrigin {
  public:
   virtual Host* host() = 0;  // Null once the client or actor has ended.
-  // Returns an id that no other scope has. If the turn that began the scope runs
-  // again, the id is the same, unless a further attempt makes its calls anew.
+  // Returns an id that no other scope has. A replay of the method gets the same id.
   virtual Id128 id() const = 0;
   // Returns the actor that began the scope. If a client began it, the type is 0.
   virtual const ActorId& self() const = 0;
-  virtual absl::Time latest() const = 0;  // The time by which the scope must end.
-  // Says that none of its calls has an effect any more, nor any of an earlier execution. To a
-  // further attempt, they count as one call that has failed with `why` (docs/channels.md C13).
-  virtual void NoteUndone(const kj::Exception& /*why*/) {}
-  // For a choice that depends on the time, on chance or on the user's code. If the turn runs again,
-  // returns what it has chosen under this `name` before. Otherwise notes `choice`. Likewise, calls
-  // with a CallOptions::checksum end the same way in each attempt, even if they have failed.
+
+  // ---- For the scope of an actor. Its calls with a CallOptions::checksum are tentative, and keep
+  // their deadlines. Any other call is an effect of the method (docs/channels.md).
+
+  // Returns the deadline of the method's own call. Returns nothing if the method has had an effect,
+  // so that the scope must go on until it succeeds.
+  virtual std::optional<absl::Time> latest() const { return absl::InfiniteFuture(); }
+  // Gives up because of load. Undoes the method, and refuses its call. Only while latest() is set.
+  virtual void RefuseMethod(const kj::Exception& /*why*/) {}
+  // Says that the answered call with this CallOptions::id has changed nothing.
+  virtual void NoteNoEffect(const ActorId& /*callee*/, Id128 /*call*/) {}
+  // For a choice that depends on the time, on chance or on the user's code. In a replay, returns
+  // what the method has chosen under this `name` before. Otherwise records `choice`.
   virtual std::optional<uint64_t> RecallOrNote(Id128 /*name*/, uint64_t /*choice*/) {
     return std::nullopt;
   }

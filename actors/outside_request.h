@@ -1,5 +1,5 @@
 // OutsideRequest: what a method's journal must know about a request to a service outside the
-// cluster (docs/channels.md C15). For modules: see ActorContext::Request().
+// cluster (docs/channels.md R5). For modules: see ActorContext::Request().
 #pragma once
 
 #include <string>
@@ -9,11 +9,16 @@
 namespace troupe {
 
 struct OutsideRequest {
-  std::string target;  // Such as a URL. Requests are counted for each target.
-  Payload content;     // A repeated request is sent again if this differs. It is not stored.
+  // Such as "POST https://pay.example/charges". Requests are counted for each target, and operators
+  // see it, so it must have no secrets.
+  std::string target;
+  Payload content;  // What a replay must send again unchanged. Only its checksum is stored.
   bool has_effect = true;
-  // Returns true for an answer that counts as a temporary error. May be null.
-  bool (*says_try_later)(const Payload& answer) = nullptr;
 };
+
+// A payload that has nothing but bytes, for the content and the answer of a request. The result of
+// UnpackBytes() borrows from `packed`.
+Payload PackBytes(std::string_view bytes);
+std::string_view UnpackBytes(const Payload& packed);
 
 }  // namespace troupe

@@ -54,10 +54,10 @@ struct BegunTurn {
   # A BegunTurn describes the method that an actor is running. After a failover, the new primary
   # runs this method first, without waiting until the caller repeats the call.
 
-  kind @0 :UInt8;           # 0: a client's `call`. 1: a turn of the part with the table `table`.
+  kind @0 :UInt8;           # 0: a client's `call`, whose parameters are in the journal.
+                            # 1: a turn of the part with the table `table`.
                             # 2: a letter, which `call` names and which has the parameters.
   call @1 :Call.CallFrame;
-  params @2 :Data;          # The parameters, as a whole Cap'n Proto message.
-  note @3 :Data;            # See PartTurn in actor_part.h.
-  table @4 :UInt8;
+  note @2 :Data;            # See PartTurn in actor_part.h.
+  table @3 :UInt8;
 }

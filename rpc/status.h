@@ -25,8 +25,8 @@ enum class ErrorCode : uint16_t {
   kNone = 0,           // Any other error, and every error of a called method.
   kStateLost = 1,      // No copy of the actor's shard is left.
   kResultGone = 2,     // The call has run, but its answer is no longer kept.
-  kInterrupted = 3,    // The call has failed after it had called others, and those calls stay.
-  kTurnLimit = 4,      // The method has not ended in time. Calls that it has made are not undone.
+  kFailedAfterEffect = 3,  // The method met a temporary error after it had changed something else.
+  kTurnLimit = 4,  // The method has not ended in time, and has had no effect.
   kRetryMismatch = 5,  // The call's id was used before, with other arguments.
   kArrivedLate = 6,    // The deadline had passed when the call reached the actor's node.
   kNotAllowed = 7,     // The permissions forbid the call.
@@ -34,6 +34,9 @@ enum class ErrorCode : uint16_t {
   kNoSuchModule = 9,   // The program of the called actor lacks a module that the call needs.
   kMemoryFull = 10,  // A turn was undone or put off, because a copy has no memory for its changes.
   kBusy = 11,        // The call did not run, because its worker has more work than it can do.
+  kCallCycle = 12,   // The call would have waited for a method that waits for it.
+  kCongested = 13,   // A method was undone, because too many calls wait for an actor that it tells.
+  kEnded = 14,       // An operator or an erasure has ended the call. Its effects so far stay.
 };
 // An error keeps its code when a method passes it on to its own caller.
 ErrorCode ErrorCodeOf(const kj::Exception& error);

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/activation/cut_turn.h"
 #include "troupe/actors/activation/ration.h"
 #include "troupe/actors/activation/turn.h"
 #include "troupe/actors/calls/interception.h"
@@ -30,16 +29,15 @@ bool Intercepted(const ActorSelf& self, InboundCall& call) {
   return Intercept(call, self.type, self.CodeFor(call), self.worker.node());
 }
 
-// Returns the error for a call that would never be answered: the actor's running turn waits for
-// this call, and the call would have to wait for the end of this turn.
-kj::Exception CallCycle(const ActorSelf& self, const InboundCall& call) {
+// Returns the error if a turn of this actor waits for the call, which would have to wait for the end
+// of that turn. A read may run beside the read that waits for it.
+std::optional<kj::Exception> WhyCycle(const ActorSelf& self, const InboundCall& call) {
+  const CallChain& chain = call.header().chain;
+  const auto own = std::ranges::find(chain, self.id, &ChainLink::actor);
+  if (own == chain.end() || (own->turn == 0 && self.IsRead(call))) return std::nullopt;
   std::string path;
-  for (const auto& link : call.header().chain) {
-    absl::StrAppend(&path, self.worker.NameOf(link.actor), " -> ");
-  }
-  return Failed(absl::StrCat("call cycle: ", path, self.id.ToString(self.type.name),
-                             "; the first of them waits for the last. Use Tell(), which does not "
-                             "wait, or pass what the callee needs as a parameter"));
+  for (const auto& link : chain) absl::StrAppend(&path, self.worker.NameOf(link.actor), " -> ");
+  return CallCycle(path + self.Name());
 }
 
 }  // namespace
@@ -70,9 +68,9 @@ void Activation::Load(const StoredActor* stored) {
   if (stored == nullptr) return;
   KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { kept_.Load(*stored); })) Parts().SetUnfit(*e);
   if (kept_.agenda != nullptr) Parts().Load();
+  if (kept_.begun != nullptr) FindCutTurn();
   if (unfit()) return;  // It only refuses calls.
-  if (kept_.begun != nullptr) QueueCutTurn(self_, kept_, mailbox_);
-  if (kept_.begun != nullptr || kept_.wakes_at_once()) RunReadySoon();
+  if (cut_ != nullptr || kept_.wakes_at_once()) RunReadySoon();
 }
 
 void Activation::Stop() {
@@ -88,6 +86,8 @@ void Activation::Stop() {
     for (auto& call : parts_->TakeUrgent()) call = nullptr;
   }
   if (turn_) turn_->call = {};
+  if (turn_ && turn_->journal) turn_->journal->Detach();
+  if (cut_) cut_->call = {};
   reads_.Abandon();
 }
 
@@ -99,12 +99,19 @@ bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
     self_.used = true;
     KeepLooking();
   }
-  if (unfit() && !MayErase(*call)) {
-    call->Finish(
-        Overloaded(absl::StrCat("actor ", self_.Name(), " cannot run: ", parts_->unfit())));
+  if (call->header().local_epoch != 0) kept_.has_local_calls = true;
+  const auto refuse = [&call](kj::Exception why) {
+    call->Finish(kj::mv(why));
+    return true;
+  };
+
+  // ---- Calls that begin no new turn
+  if (cut_ != nullptr && IsOfCutTurn(*call)) {
+    cut_->call = kj::mv(call);
     return true;
   }
-  if (call->header().local_epoch != 0) kept_.has_local_calls = true;
+  if (unfit() && !MayErase(*call))
+    return refuse(Overloaded(absl::StrCat("actor ", self_.Name(), " cannot run: ", parts_->unfit())));
   if (call->header().interface_id == kActivationInterface) {
     if (IsErase(call->header())) {
       call->method = &self_.type.erase;
@@ -115,57 +122,49 @@ bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
     NoteArrival();
     return true;
   }
-  const Claim* const claim = call->header().claim.get();
-  if (call->header().calls_back()) {
-    call->Finish(CallCycle(self_, *call));
-    return true;
-  }
-  const bool read_only = self_.IsRead(*call);
-  // This comes before the interceptors, because one of them may be what has crashed.
+
+  // ---- Refusals that come before the interceptors, one of which may be what has crashed
+  if (auto why = WhyCycle(self_, *call)) return refuse(*std::move(why));
   if (self_.worker.quarantine().Concerns(self_.id)) {
-    if (auto refusal = Refusal(*call)) {
-      call->Finish(*std::move(refusal));
-      return true;
-    }
+    if (auto why = Refusal(*call)) return refuse(*std::move(why));
     if (self_.worker.quarantine().Holds(self_.Now(), self_.id, self_.InfoOf(*call).name)) {
       return false;
     }
   }
   if (self_.worker.slice().saturated() && RefusesAsOverload(*call)) return true;
   if (!Intercepted(self_, *call)) return true;
-  // Refuse the call only after the interceptors have run, because the error text says how the actor
-  // has failed. A caller that an interceptor refuses must not learn that.
-  if (self_.suspended()) {
-    call->Finish(failures_.SuspendedError());
-    return true;
-  }
+
+  // ---- Refusals that say something about the actor, which a forbidden caller must not learn
+  if (self_.suspended()) return refuse(failures_.SuspendedError());
+  const Claim* const claim = call->header().claim.get();
   if (claim != nullptr && Parts().HolderOf(*claim).Refuses(call)) return true;
-  const std::string full = read_only ? std::string() : WhyNoRoom();
-  if (!full.empty()) {
-    call->Finish(Overloaded(absl::StrCat(self_.Describe(*call), ": ", full)));
-    return true;
-  }
-  // What actors do for a call goes on, or a caller could make a method fail halfway.
-  if (!read_only && !call->header().metadata.empty() && !IsFromActor(*call)) {
-    if (auto why = WhyOverRation(self_, call->header().metadata)) {
-      call->Finish(*std::move(why));
-      return true;
-    }
-  }
-  const size_t waiting = IsFromActor(*call) ? mailbox_.size() : mailbox_.calls_of_clients();
-  if (waiting >= MailboxLimitFor(*call) && !kept_.IsOfSavepoint(*call)) {
-    call->Finish(Overloaded(absl::StrCat("the mailbox of ", self_.Name(), " is full (", waiting,
-                                         " calls wait; running: ", Running(), WhoHolds(),
-                                         "); call again later")));
-    return true;
-  }
-  if (!self_.shard.moving() && MayRunAtOnce(now, read_only)) {
+  if (auto why = WhyNotAdmitted(*call)) return refuse(*std::move(why));
+
+  if (!self_.shard.moving() && MayRunAtOnce(now, self_.IsRead(*call))) {
     RunAtOnce(now, [&] { RunCall(kj::mv(call)); });
   } else {
     mailbox_.Put(kj::mv(call));
     NoteArrival();
   }
   return true;
+}
+
+// Returns the refusal if there is no room for the call: on disk, in memory, or in the mailbox.
+std::optional<kj::Exception> Activation::WhyNotAdmitted(const InboundCall& call) const {
+  const bool from_actor = IsFromActor(call);
+  if (!self_.IsRead(call)) {
+    if (const std::string full = WhyNoRoom(); !full.empty())
+      return Overloaded(absl::StrCat(self_.Describe(call), ": ", full));
+    // What actors do for a call goes on, or a caller could make a method wait halfway.
+    if (!from_actor && !call.header().metadata.empty()) {
+      if (auto why = WhyOverRation(self_, call.header().metadata)) return why;
+    }
+  }
+  const size_t waiting = from_actor ? mailbox_.size() : mailbox_.calls_of_clients();
+  if (waiting < MailboxLimitFor(call) || kept_.IsOfSavepoint(call)) return std::nullopt;
+  return Overloaded(absl::StrCat("the mailbox of ", self_.Name(), " is full (", waiting,
+                                 " calls wait; running: ", Running(), WhoHolds(),
+                                 "); call again later"));
 }
 
 bool Activation::RefusesAsOverload(InboundCall& call) {
@@ -210,7 +209,7 @@ void Activation::DeliverAskState(kj::Own<InboundCall> call) {
 }
 
 bool Activation::Waits(const ChainLink& link) {
-  return turn_ != nullptr && kept_.Frame().chain.back().turn == link.turn;
+  return LinkOfTurn() == link.turn;
 }
 
 void Activation::KeepLooking() {
@@ -222,6 +221,7 @@ void Activation::KeepLooking() {
 
 bool Activation::HasWork() const {
   if (parts_ != nullptr && parts_->has_urgent()) return true;
+  if (cut_ != nullptr) return !unfit();
   if (tentative()) return NextEntry().has_value();
   return object_.restarts_due > 0 || (NextEntry().has_value() && !Leaving());
 }
@@ -234,17 +234,12 @@ std::optional<size_t> Activation::NextEntry() const {
     return mailbox_.Find([this](const InboundCall& call) { return kept_.IsOfSavepoint(call); });
   }
   if (mailbox_.empty()) return std::nullopt;
-  if (!HoldsBackForMove()) return 0;
+  if (!self_.shard.moving()) return 0;
   // The shard is moving to another node, so queued calls normally wait. But if a running method may
   // be waiting for one of them, run the first queued call that comes from an actor. It overtakes
   // only calls from clients, so each caller's calls stay in order (P6.9).
   return self_.shard.TurnsNeed(mailbox_) ? mailbox_.Find(IsFromActor) : std::nullopt;
 }
-
-// Returns true if the calls in the mailbox must not run on this node, because the shard is moving
-// to another primary (P3.14). A turn that a failover has interrupted still runs here, because it
-// must run before all other turns of the actor.
-bool Activation::HoldsBackForMove() const { return self_.shard.moving() && !kept_.begins_anew; }
 
 void Activation::BetweenTurns() {
   if (parts_ == nullptr || self_.stopped) return;
@@ -294,15 +289,14 @@ bool Activation::RunTurns() {
       continue;
     }
     object_.restarts_due = 0;
-    if (kept_.begins_anew && !CutTurnIsNext(kept_, mailbox_)) StopWaitingForCutTurn(self_, kept_);
-    const bool anew = kept_.begins_anew;
-    if (auto next = NextEntry()) {
+    if (cut_ != nullptr) {
+      if (!StartCutTurn()) return false;
+    } else if (auto next = NextEntry()) {
       const InboundCall* call = mailbox_.at(*next).call.get();
       const bool read_only = call != nullptr && self_.IsRead(*call);
       if (read_only ? kept_.reads >= kReadersMax : kept_.reads > 0) return false;
       self_.worker.slice().OnTurn();  // Loading the actor counts as a part of a turn.
       RunEntry(*next);
-      if (anew) StopWaitingForCutTurn(self_, kept_);
     }
   }
   return true;
@@ -316,8 +310,7 @@ void Activation::RunEntry(size_t index) {
 }
 
 void Activation::RunCall(kj::Own<InboundCall> call) {
-  // The call may have waited since before the bug was known, or be one that a failover has cut
-  // short.
+  // The call may have waited since before the bug was known.
   if (auto refusal = Refusal(*call)) return call->Finish(*std::move(refusal));
   if (calls_.WaitedInVain(*call, self_.worker.slice().asked())) return;
   if (self_.IsRead(*call)) {
@@ -363,7 +356,7 @@ void Activation::OnSlice() {
 // ---- Names of turns, for logs and errors
 
 std::string Activation::Running() const {
-  if (!kept_.open()) return "nothing";
+  if (!kept_.open()) return cut_ != nullptr ? "a paused run" : "nothing";
   switch (turn_->kind) {
     case TurnKind::kActivate:
       return "its OnActivate";
@@ -394,7 +387,8 @@ void Activation::NoteWait(absl::Time now, LongestWait& longest) const {
   if (first == nullptr || first->arrived() == absl::Time()) return;
   if (now - first->arrived() <= longest.time) return;
   const std::string open = OpenTurn();
-  const std::string why = !open.empty()             ? absl::StrCat(", which runs ", open)
+  const std::string why = paused() ? ", whose run is paused"
+ : !open.empty()             ? absl::StrCat(", which runs ", open)
                           : tentative()             ? WhoHolds()
                           : pace_ == Pace::kPausing ? ", whose worker has more work than it can do"
                           : self_.supervisor        ? ", which has failed and pauses"

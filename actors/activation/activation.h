@@ -16,6 +16,7 @@
 //   ReadTurns     runs a $readOnly method
 //   Turn          runs any other method on the ActorObject; CallOrigins sends the calls it makes
 //   CloseTurn()   saves the changes of the turn in KeptState, or undoes them
+//   CutTurn       is a turn that a failover has interrupted, until it is replayed
 //   CallAnswers   sends the answer when all in-sync copies have these changes
 // All that modules add to the actor is behind ActorParts.
 #pragma once
@@ -42,6 +43,7 @@
 #include "troupe/actors/activation/read_turns.h"
 #include "troupe/actors/activation/turn_context.h"
 #include "troupe/runtime/destroy_later.h"
+#include "troupe/actors/activation/cycle_finder.h"
 
 namespace troupe {
 
@@ -137,15 +139,28 @@ class Activation final : private ActorTurns,
   // suspended.
   absl::Status Unsuspend();
   std::string WhySuspended() const;
-  // For operators: the told calls in the mailbox, except one whose turn has begun before a
-  // failover.
+  // For operators: the told calls in the mailbox.
   size_t CountTold() const;
   size_t DropTold(const kj::Exception& why);  // Returns how many have failed.
+  // For operators: the run that has begun and not ended, if there is one.
+  std::optional<RunReport> ReportRun(absl::Time now) const;
+  bool paused() const { return pause_is_logged_; }  // As of the last Look().
+  // Replays a paused run, even if it has crashed a node. With kAreAccepted, each recorded effect
+  // stands for the replay's call of the same method (Journal::AcceptRecordedEffects()). Returns
+  // FailedPrecondition if no run is paused.
+  enum class Recorded : uint8_t { kMustRecur, kAreAccepted };
+  absl::Status RetryRun(Recorded effects);
+  // Ends the run, paused or not. Its own changes are undone, its effects stay, and its caller gets
+  // a final error. Returns FailedPrecondition if there is no run.
+  absl::Status EndRun();
+  Payload AnswerWaiters(const Payload& request);  // For the CycleFinder of any actor.
   // Called when the bugs of this actor in the cluster map have changed (P8.4).
   void OnQuarantine();
 
   bool idle() const;
   bool busy() const;  // True while a move of the shard must wait for this actor.
+  // Returns true if the actor's run has waited for so long that a move leaves it to the next primary.
+  bool MayBeLeftToReplay() const;
   bool running() const { return turn_ != nullptr || kept_.reads > 0; }
   std::string OpenTurn() const;  // Name of the running turn, for messages. Empty if none runs.
   // Returns the approximate start time of the oldest running turn: the time at which Look(), the
@@ -160,8 +175,18 @@ class Activation final : private ActorTurns,
 
  private:
   struct Turn;
+  struct CutTurn;
+  // How a turn has ended. In all cases but the first, its own changes are undone.
+  enum class TurnEnd : uint8_t {
+    kSucceeded,
+    kRefused,  // By troupe, and not for a fault of its code. It has left no trace.
+    kFailed,   // By an error of its own, without an effect.
+    kFailedAfterEffect,
+  };
+  enum class Dropped : uint8_t { kNo, kYes };  // By an operator or an erasure.
 
   // ---- activation.cc: decides what runs next
+  std::optional<kj::Exception> WhyNotAdmitted(const InboundCall& call) const;
   void RunReady() override;
   void RunReadySoon();
   void KeepLooking() override;
@@ -170,7 +195,6 @@ class Activation final : private ActorTurns,
   bool RunTurns();
   bool HasWork() const;
   std::optional<size_t> NextEntry() const;  // nullopt if no mailbox entry may run now.
-  bool HoldsBackForMove() const;
   void BetweenTurns();
   void RunEntry(size_t index);
   void RunCall(kj::Own<InboundCall> call);
@@ -199,17 +223,34 @@ class Activation final : private ActorTurns,
                     absl::Time deadline);
   void StartMutating(kj::Own<InboundCall> call);
   void AwaitMethod(kj::Promise<void> running);
-  void EndMutating(kj::Maybe<kj::Exception> failure);
+  void OnCodeEnded(kj::Maybe<kj::Exception> failure);
+  void OnRefused() override;
+  void EndTurn(kj::Maybe<kj::Exception> failure);
   void AnswerTurn(kj::Maybe<kj::Exception> failure);
-  struct ClosedTurn;
   void Answer(kj::Own<InboundCall> call, CallOutcome&& outcome, kj::Maybe<kj::Exception>& failure,
-              const ClosedTurn& turn);
+              TurnEnd end);
   void StartOwn(TurnKind kind, Id128 inbound, kj::Function<kj::Promise<void>()> work,
                 TableId part = 0, std::string note = {});
   void EndOwn(kj::Maybe<kj::Exception> failure);
-  Journals::Attempt FailedAttempt() const;
-  void CloseTurn(kj::Maybe<kj::Exception>& failure);
-  void NoteBegun() override;
+  TurnEnd CloseTurn(kj::Maybe<kj::Exception>& failure);
+  kj::Maybe<kj::Exception> KeepChanges();
+  TurnEnd EndOf(const kj::Maybe<kj::Exception>& failure) const;
+
+  // ---- activation_replay.cc: runs that a failover has cut short, and paused ones
+  void OnShared() override;
+  void ForgetBegunTurn();
+  void FindCutTurn();
+  bool IsOfCutTurn(const InboundCall& call) const;
+  std::optional<kj::Exception> WhyNotReplayed() const;
+  bool StartCutTurn();
+  bool RefuseCutTurn(const kj::Exception& why);
+  void EndCutTurn(const kj::Exception& why);
+  void DropCutTurn();
+  void RewindTurn();
+  const Journal* JournalOfRun() const;
+  std::string NameOfRun() const;
+  std::string WhyPaused(absl::Time now) const;
+  void LogIfPaused(absl::Time now);
 
   // ---- activation_memory.cc: refusals while memory is full
   std::string WhyNoRoom() const;
@@ -223,7 +264,7 @@ class Activation final : private ActorTurns,
   void Discard(kj::Promise<void> wait) override { DestroyLater(self_.tasks, kj::mv(wait)); }
   void StartTimerTurn(kj::Own<ActorTimer::Entry> entry);
   ActorParts& Parts() override;
-  void WakePart(TableId table);
+  void WakePart(TableId table, std::optional<std::string> cut = std::nullopt);
   void AnnounceWake() override;
   ActorPart::Names NamesOf(TableId part) const { return parts_->NamesOf(part); }
 
@@ -236,8 +277,8 @@ class Activation final : private ActorTurns,
   void OnNewerState(uint32_t version);
   void OnFailedCall(const kj::Exception& failure);
   void OnFailedOwnTurn(const kj::Exception& failure, TurnKind kind, TableId part = 0);
+  void OnRefusedOwnTurn(const kj::Exception& why, TurnKind kind);
   void TellOfEnd(ActorEnd end, const kj::Exception& why);
-  const InboundCall* CutCall() const { return kept_.begins_anew ? mailbox_.FirstCall() : nullptr; }
   void RefuseWaiting(const kj::Exception& why);
   std::optional<kj::Exception> Refusal(const InboundCall& call) const;
   void OnRollBack() override;
@@ -246,7 +287,9 @@ class Activation final : private ActorTurns,
   absl::Time NextLook(absl::Time now) const;
   void CheckDeadlines(absl::Time now);
   void EndWhatNeverEnds(absl::Time now);
-  void EndOpenTurn(const kj::Exception& why);
+  void EndOpenTurn(const kj::Exception& why, Dropped dropped = Dropped::kNo);
+  void LookAtRun(absl::Time now);
+  std::optional<uint64_t> LinkOfTurn();
   bool HasUnfinishedWork() const;
   bool Leaving() const;
   void ProceedToRetire();
@@ -283,15 +326,15 @@ class Activation final : private ActorTurns,
   Failures failures_;
   ReadTurns reads_;
   std::unique_ptr<Turn> turn_;  // The running turn that may change the actor, or null.
+  std::unique_ptr<CutTurn> cut_;  // Null unless a run waits for its replay.
+  std::unique_ptr<CycleFinder> cycles_;  // Null unless a turn keeps calls of actors waiting.
   Retirement retirement_;
   enum class Pace : uint8_t {
     kFree,
     kBusy,     // A function of this object will start the next turn before it returns.
     kPausing,  // No turn begins until the TurnSlice wakes this actor.
   } pace_ = Pace::kFree;
-  // True if the present or last turn was refused for lack of memory or room. The actor is not to
-  // blame.
-  bool refused_for_memory_ = false;
+  bool pause_is_logged_ = false;
   bool loaded_in_pace_ = false;  // See PauseForMemory().
   kj::Own<void> backlog_;        // Counts for Overload while the actor waits for a slice.
   Router::Caller caller_;

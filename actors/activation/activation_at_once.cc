@@ -10,7 +10,7 @@ namespace troupe {
 bool Activation::IsFree() const {
   return pace_ == Pace::kFree && turn_ == nullptr && mailbox_.empty() && !tentative() &&
          object_.ready && !self_.stopped && !leaving() && self_.supervisor == nullptr &&
-         !kept_.begins_anew && object_.restarts_due == 0 && !parts_wait() && !unfit() &&
+         cut_ == nullptr && object_.restarts_due == 0 && !parts_wait() && !unfit() &&
          !self_.worker.quarantine().Concerns(self_.id);
 }
 
@@ -53,7 +53,7 @@ void Activation::RunDirectly(DirectCall& call) {
 
 void Activation::StartMutating(DirectCall& call) {
   BeginTurn(TurnKind::kCall, self_.code.For(call.occasion), call.deadline);
-  turn_->insists = call.insists;
+  turn_->unattended = call.unattended;
   turn_->direct = &call;
   turn_->frame.metadata = std::move(call.metadata);
   turn_->context = kj::refcounted<MethodContext>(call.params, origins_.OfTurns());
@@ -68,9 +68,9 @@ void Activation::StartMutating(DirectCall& call) {
     return AwaitMethod(kj::mv(running));
   }
   kj::Maybe<kj::Exception> failure;
-  CloseTurn(failure);
+  const TurnEnd end = CloseTurn(failure);
   if (failure != nullptr || call.ordinary.get() != nullptr)
-    return Answer(kj::mv(self_.OrdinaryOf(call)), std::move(outcome), failure, {});
+    return Answer(kj::mv(self_.OrdinaryOf(call)), std::move(outcome), failure, end);
   self_.End(call, std::move(outcome));
 }
 

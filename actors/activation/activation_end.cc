@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/activation/cut_turn.h"
 #include "troupe/actors/activation/turn.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
@@ -36,8 +35,9 @@ absl::Time Activation::Look(absl::Time now) {
   if (holder() != nullptr) holder()->Look(now);
   // While the shard moves, queued calls run only if a running turn may be waiting for them. Such a
   // turn may have begun since the last check, so check the mailbox again.
-  if (!mailbox_.empty() && HoldsBackForMove()) RunReady();
+  if (!mailbox_.empty() && self_.shard.moving()) RunReady();
   if (self_.stopped) return absl::InfiniteFuture();
+  LookAtRun(now);
   failures_.Look(now);
   // The turns of a timer do not restart the idle timeout.
   const bool runs_timer = kept_.open() && turn_->kind == TurnKind::kTimer;
@@ -60,12 +60,43 @@ absl::Time Activation::NextLook(absl::Time now) const {
   if (idle()) return tentative() ? next : absl::InfiniteFuture();
   const absl::Time seen = TurnSeen();
   const bool only_waits =
-      running() ? seen != absl::InfiniteFuture() : pace_ == Pace::kPausing || tentative();
+      running() ? seen != absl::InfiniteFuture() : pace_ == Pace::kPausing || tentative() || cut_ != nullptr;
   if (!only_waits) return now;
   const InboundCall* call = turn_ != nullptr ? turn_->call.get() : nullptr;
   const absl::Time deadline = call != nullptr && call->deadline() > now ? call->deadline() : next;
-  return std::min(
-      {next, deadline, mailbox_.first_deadline(), seen + self_.type.options.turn_limit});
+  const absl::Time limit =
+      kept_.has_effects() ? absl::InfiniteFuture() : seen + self_.type.options.turn_limit;
+  return std::min({next, deadline, mailbox_.first_deadline(), limit,
+                   cycles_ != nullptr ? cycles_->next_look() : next});
+}
+
+// ---- Runs that wait
+
+void Activation::LookAtRun(absl::Time now) {
+  if (cut_ != nullptr) cut_->seen = std::min(cut_->seen, now);
+  if (pause_is_logged_ || kept_.begun != nullptr) LogIfPaused(now);
+  if (kept_.in_run() && kept_.begun != nullptr && turn_->counted.get() == nullptr) {
+    const size_t params = turn_->call.get() != nullptr ? turn_->call->params().size_bytes() : 0;
+    turn_->counted =
+        self_.worker.waiting_runs.Add({self_.id.type, turn_->code.occasion().place},
+                                      WaitingRuns::kRunBytes + 2 * (kept_.state->size() + params));
+  }
+  const size_t waiting = mailbox_.size() - mailbox_.calls_of_clients();
+  if (!running() || waiting == 0) return cycles_.reset();
+  if (cycles_ == nullptr) cycles_ = std::make_unique<CycleFinder>(self_);
+  const Journal* const journal = kept_.in_run() ? turn_->journal.get() : nullptr;
+  const bool waits_for_others = !kept_.in_run() || (journal && journal->waits_for_actors());
+  cycles_->Look(now, {*LinkOfTurn(), waiting, waits_for_others});
+}
+
+// Returns the number by which chains name what the actor runs, or nothing if it runs nothing.
+std::optional<uint64_t> Activation::LinkOfTurn() {
+  if (!running()) return std::nullopt;
+  return turn_ != nullptr ? kept_.Frame().chain.back().turn : 0;
+}
+
+Payload Activation::AnswerWaiters(const Payload& request) {
+  return CycleFinder::Answer(request, LinkOfTurn(), mailbox_);
 }
 
 // ---- Calls whose deadline has passed
@@ -73,9 +104,8 @@ absl::Time Activation::NextLook(absl::Time now) const {
 void Activation::CheckDeadlines(absl::Time now) {
   if (now >= mailbox_.first_deadline()) {
     calls_.EndLateCalls(mailbox_, now, [this] {
-      return absl::StrCat(turn_ ? absl::StrCat(", running: ", Running()) : "", WhoHolds());
+      return absl::StrCat(turn_ || cut_ ? absl::StrCat(", running: ", Running()) : "", WhoHolds());
     });
-    if (!turn_) ForgetCutCallIfGone(self_, kept_, mailbox_);
   }
   if (turn_ && turn_->call.get() && turn_->call->deadline() <= now) {
     if (self_.mutations.cancel_ends_turn) return EndOpenTurn(Failed("cancelled"));
@@ -86,7 +116,8 @@ void Activation::CheckDeadlines(absl::Time now) {
 // ---- Turns that last too long
 
 // Ends turns that have run for as long as the turn_limit of the actor's type allows. Otherwise a
-// turn that waits for something that never happens would block its actor for ever.
+// turn that waits for something that never happens would block its actor for ever. Undoing a turn
+// with an effect would leave it half done, so that is left to an operator.
 void Activation::EndWhatNeverEnds(absl::Time now) {
   auto why = [this](const std::string& what) {
     self_.host.log().Warning("a turn has not ended, and is undone",
@@ -100,14 +131,15 @@ void Activation::EndWhatNeverEnds(absl::Time now) {
   reads_.EndOverdue(now, self_.type.options.turn_limit, why);
   if (self_.stopped || turn_ == nullptr) return;
   turn_->seen = std::min(turn_->seen, now);
+  if (kept_.has_effects()) return;
   if (now >= turn_->seen + self_.type.options.turn_limit) EndOpenTurn(why(OpenTurn()));
 }
 
-void Activation::EndOpenTurn(const kj::Exception& why) {
-  const bool of_a_call = turn_->call.get() != nullptr;
+void Activation::EndOpenTurn(const kj::Exception& why, Dropped dropped) {
+  turn_->dropped = dropped == Dropped::kYes;
+  if (turn_->journal != nullptr) turn_->journal->Detach();  // No call that it holds back may leave.
   turn_->running = {};  // Cancels the method while the actor's object still exists.
-  if (of_a_call) return EndMutating(kj::cp(why));
-  EndOwn(kj::cp(why));
+  EndTurn(kj::cp(why));
 }
 
 absl::Time Activation::TurnSeen() const {
@@ -117,15 +149,16 @@ absl::Time Activation::TurnSeen() const {
 // ---- The end of the activation (P6.10)
 
 bool Activation::idle() const {
-  return mailbox_.empty() && !parts_wait() && !turn_ && kept_.reads == 0;
+  return mailbox_.empty() && !parts_wait() && !turn_ && !cut_ && kept_.reads == 0;
 }
 
 // Returns true while a move of the shard must wait for this actor. The move does not wait for the
 // end of a savepoint, because the next primary has it, too. Once the shard has
 // stopped admitting calls for the move, the move does not wait for queued calls either.
 bool Activation::busy() const {
+  if (MayBeLeftToReplay()) return false;
   const bool only_tentative = tentative() && turn_ == nullptr;
-  const bool only_queued = HoldsBackForMove() && !running() && !parts_wait();
+  const bool only_queued = self_.shard.moving() && !running() && !parts_wait();
   return (!idle() && !only_tentative && !only_queued) ||
          retirement_.why == Retirement::Why::kForMove;
 }
@@ -157,10 +190,8 @@ void Activation::StayAfterAll() {
   RunReadySoon();
 }
 
-// A call that a failover has cut short must not pass to the next activation, which would also queue
-// it by itself.
 bool Activation::HasUnfinishedWork() const {
-  return CutTurnIsNext(kept_, mailbox_) || kept_.wakes_at_once() || unfit() ||
+  return cut_ != nullptr || kept_.wakes_at_once() || unfit() ||
          (parts_ != nullptr && parts_->busy());
 }
 

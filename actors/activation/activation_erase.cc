@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/activation/cut_turn.h"
 #include "troupe/actors/activation/turn.h"
 #include "troupe/rpc/status.h"
 
@@ -11,7 +10,7 @@ namespace troupe {
 namespace {
 
 kj::Exception IsErased(const std::string& call) {
-  return Failed(absl::StrCat("Erased: ", call, " was ended by an erasure of its actor"));
+  return Failed(absl::StrCat("Erased: ", call, " was ended by an erasure of its actor"), ErrorCode::kEnded);
 }
 
 }  // namespace
@@ -24,7 +23,7 @@ bool Activation::MayErase(const InboundCall& call) const {
 // Only Look() calls this, so none of the actor's code is on the stack.
 void Activation::EndTurnsForErasure(absl::Time now) {
   reads_.EndOverdue(now, absl::ZeroDuration(), IsErased);
-  if (!self_.stopped && turn_ != nullptr && erasing()) EndOpenTurn(IsErased(OpenTurn()));
+  if (!self_.stopped && turn_ != nullptr && erasing()) EndOpenTurn(IsErased(OpenTurn()), Dropped::kYes);
 }
 
 bool Activation::Erase() {
@@ -40,15 +39,12 @@ bool Activation::Erase() {
   if (parts_ != nullptr) parts_->SetFit();
   self_.supervisor = nullptr;
   self_.shard.OnErased(self_.id);
-  if (kept_.begins_anew) {
-    if (CutTurnIsNext(kept_, mailbox_))
-      kept_.EndRun(InboundId(kept_.begun->header), Journals::Attempt::kAbandoned);
-    StopWaitingForCutTurn(self_, kept_);
-  }
+  if (cut_ != nullptr) EndCutTurn(IsErased(NameOfRun()));
   // The errors are stored, so that no call runs on the empty actor when it is repeated.
   for (auto& entry : mailbox_.TakeAll()) {
     if (entry.call.get() == nullptr) continue;
     kj::Exception why = IsErased(self_.Describe(*entry.call));
+    MarkAsDropped(*entry.call);
     if (entry.call->header().claim != nullptr || self_.IsRead(*entry.call)) {
       entry.call->Finish(kj::mv(why));
     } else {
@@ -78,6 +74,7 @@ void Activation::NoteUse() {
 
 void Activation::Expire() {
   if (unfit() || self_.worker.quarantine().Concerns(self_.id)) return;
+  if (self_.shard.HasDeadLetters(self_.id)) return;  // They wait for an operator.
   {
     const Pace before = std::exchange(pace_, Pace::kBusy);
     KJ_DEFER(pace_ = before);

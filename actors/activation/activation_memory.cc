@@ -58,16 +58,15 @@ bool Activation::PauseForMemory() {
 }
 
 kj::Exception Activation::RefuseForMemory(const std::string& what, const std::string& why) {
-  refused_for_memory_ = true;
   return Overloaded(absl::StrCat("the turn of ", self_.Name(), what, ": ", why),
                     ErrorCode::kMemoryFull);
 }
 
-// Refuses a turn before it runs, if it is likely to grow and SaveTurn() could not refuse it. A turn
-// that a failover has interrupted must run, because it may have made calls already.
+// Refuses a turn before it runs, if it is likely to grow after an effect, when SaveTurn() can no
+// longer refuse it. A replay must run, because it may have had that effect already.
 std::unique_ptr<kj::Exception> Activation::WhyPutOff() {
   const WorkerMemory::Code code{self_.id.type, turn_->code.occasion().place};
-  if (!self_.worker.memory().HasOvergrown(code) || !turn_->insists || kept_.begun != nullptr)
+  if (!self_.worker.memory().HasOvergrown(code) || kept_.begun != nullptr)
     return nullptr;
   const std::string why = self_.shard.WhyNoMemory(MemoryLevel::kOverfull);
   return why.empty() ? nullptr
@@ -76,7 +75,7 @@ std::unique_ptr<kj::Exception> Activation::WhyPutOff() {
 
 // Saves the actor's state for the running turn, unless that needs memory which a copy lacks
 // (P3.26). A call that has not waited is refused first, because undoing it leaves no trace. Other
-// turns may have had effects elsewhere, or have no caller who could give up.
+// turns have done more work, or have no caller who could give up.
 kj::Maybe<kj::Exception> Activation::SaveTurn() {
   const auto admit = [this](int64_t growth_bytes) {
     const KeptState::OpenTurn& turn = *kept_.turn;
@@ -84,14 +83,13 @@ kj::Maybe<kj::Exception> Activation::SaveTurn() {
     const bool of_a_call = turn.kind == TurnKind::kCall;
     if (IsCongested(self_)) growth_bytes -= turn_->frees_bytes;
     // A told call that does not grow frees its letter.
-    if (growth_bytes < 0 || (growth_bytes == 0 && (!of_a_call || turn_->insists))) return;
+    if (growth_bytes < 0 || (growth_bytes == 0 && (!of_a_call || turn_->unattended))) return;
     const MemoryLevel level = growth_bytes == 0            ? MemoryLevel::kExhausted
                               : of_a_call && !turn_->waits ? MemoryLevel::kFull
                                                            : MemoryLevel::kOverfull;
     const std::string why = self_.shard.WhyNoMemory(level);
     if (why.empty()) return;
-    // If this turn were undone, each repetition would make its calls once more.
-    if (turn_->insists && turn.frame.HasCalled() && turn.has_waited) {
+    if (kept_.has_effects()) {  // Undoing the turn would leave it half done.
       return self_.worker.memory().NoteOvergrowth({self_.id.type, turn.code.occasion().place});
     }
     kj::throwFatalException(

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/activation/cut_turn.h"
 #include "troupe/actors/activation/turn.h"
 #include "troupe/rpc/status.h"
 
@@ -78,7 +77,7 @@ void Activation::OnFailedCall(const kj::Exception& failure) {
   using Directive = Supervision::Directive;
   const Directive directive = self_.type.options.supervision.directive;
   if (directive == Directive::kRestart) return;
-  if (refused_for_memory_ || erasing()) return;
+  if (erasing()) return;
   if (directive == Directive::kEscalate) {
     RefuseWaiting(failures_.Note(failure, "a call"));
   } else {
@@ -94,19 +93,28 @@ void Activation::TellOfEnd(ActorEnd end, const kj::Exception& why) {
   if (parts_ != nullptr) parts_->OnEnd(end, Words(why));
 }
 
+// The actor is not to blame, so it only pauses before the turn is tried again.
+void Activation::OnRefusedOwnTurn(const kj::Exception& why, TurnKind kind) {
+  if (kind == TurnKind::kDeactivate) return OnFailedOwnTurn(why, kind);
+  failures_.Pause();
+  if (const ErrorCode code = ErrorCodeOf(why);
+      code == ErrorCode::kMemoryFull || code == ErrorCode::kCongested) {
+    if (kind == TurnKind::kPart) self_.shard.OnWakeRefused();  // `status` says why.
+  } else if (const auto held_back = self_.worker.retry_warnings().Admit(self_.Now())) {
+    self_.host.log().Warning(
+        "a turn without a caller was refused, and is tried again",
+        {{"actor", self_.Name()}, {"error", Words(why)}, {"not_logged", *held_back}});
+  }
+  if (kind == TurnKind::kActivate) RefuseWaiting(why);
+  AnnounceWake();
+}
+
 void Activation::OnFailedOwnTurn(const kj::Exception& failure, TurnKind kind, TableId part) {
   if (erasing() && !tentative()) return;
   const char* const what = kind == TurnKind::kActivate     ? "its activation"
                            : kind == TurnKind::kDeactivate ? "its OnDeactivate"
                            : kind == TurnKind::kTimer      ? "a timer"
                                                            : NamesOf(part).turn;
-  if (std::exchange(refused_for_memory_, false) && kind != TurnKind::kDeactivate) {
-    // The node's log says already that memory is full.
-    failures_.Pause();
-    if (kind == TurnKind::kPart) self_.shard.OnWakeRefused();
-    if (kind == TurnKind::kActivate) RefuseWaiting(failure);
-    return AnnounceWake();
-  }
   DeepPart* const deep = part == 0 ? nullptr : parts_->FindDeep(part);
   if (deep != nullptr && deep->TakesFailure(failure)) return;
   self_.host.log().Warning("a turn without a caller failed",
@@ -124,14 +132,10 @@ void Activation::OnFailedOwnTurn(const kj::Exception& failure, TurnKind kind, Ta
 }
 
 void Activation::RefuseWaiting(const kj::Exception& why) {
-  // A turn that has begun goes on (P6.7), unless nothing will start the actor again.
-  const bool goes_on = CutTurnIsNext(kept_, mailbox_) && !self_.suspended() &&
-                       !self_.worker.quarantine().Concerns(self_.id) &&
-                       self_.type.options.supervision.directive != Supervision::Directive::kStop;
+  if (cut_ != nullptr) RefuseCutTurn(why);
   // Take all entries out of the mailbox before answering any call. A caller on this worker may send
   // its next call as soon as it gets its answer, and this loop must not refuse that call, too.
-  auto refused = mailbox_.TakeAll(goes_on ? 1 : 0);
-  ForgetCutCallIfGone(self_, kept_, mailbox_);
+  auto refused = mailbox_.TakeAll();
   for (auto& entry : refused) {
     if (entry.call.get() != nullptr) entry.call->Finish(kj::cp(why));
   }
@@ -139,7 +143,7 @@ void Activation::RefuseWaiting(const kj::Exception& why) {
 
 size_t Activation::CountTold() const {
   size_t count = 0;
-  for (size_t i = CutCall() == nullptr ? 0 : 1; i < mailbox_.size(); ++i) {
+  for (size_t i = 0; i < mailbox_.size(); ++i) {
     const InboundCall* call = mailbox_.at(i).call.get();
     count += call != nullptr && IsToldLetter(call->header().id);
   }
@@ -147,10 +151,12 @@ size_t Activation::CountTold() const {
 }
 
 size_t Activation::DropTold(const kj::Exception& why) {
-  auto calls = mailbox_.TakeCalls([cut = CutCall()](const InboundCall& call) {
-    return &call != cut && IsToldLetter(call.header().id);
-  });
-  for (auto& call : calls) call->Finish(kj::cp(why));
+  auto calls =
+      mailbox_.TakeCalls([](const InboundCall& call) { return IsToldLetter(call.header().id); });
+  for (auto& call : calls) {
+    MarkAsDropped(*call);
+    call->Finish(kj::cp(why));
+  }
   return calls.size();
 }
 
@@ -177,7 +183,7 @@ std::optional<kj::Exception> Activation::Refusal(const InboundCall& call) const 
 // Called between turns. Returns true if the actor is suspended, or its next turn has to wait.
 bool Activation::Quarantined() {
   const Quarantine& quarantine = self_.worker.quarantine();
-  if (!quarantine.Concerns(self_.id)) return false;
+  if (!quarantine.Concerns(self_.id) || (cut_ != nullptr && cut_->is_retried)) return false;
   if (const auto suspension = quarantine.Suspension(self_.id)) {
     if (kept_.reads > 0) return true;
     if (object_.ready) DropObject();  // Ends its timers.
@@ -194,6 +200,7 @@ bool Activation::Quarantined() {
 // the mailbox, so that they keep nothing else waiting.
 const char* Activation::NextPlace() const {
   if (!object_.ready) return place::kLoad;
+  if (cut_ != nullptr) return kept_.begun->table != 0 && parts_ ? NamesOf(kept_.begun->table).code : "";
   if (mailbox_.empty()) return "";
   const Mailbox::Entry& first = mailbox_.at(0);
   if (first.part != 0 && parts_ != nullptr) return NamesOf(first.part).code;

@@ -41,8 +41,8 @@ void Activation::Wake() {
 }
 
 // If more work is due afterwards, the shard calls Wake() again at once.
-void Activation::WakePart(TableId table) {
-  std::optional<PartTurn> turn = Parts().Wake(table);
+void Activation::WakePart(TableId table, std::optional<std::string> cut) {
+  std::optional<PartTurn> turn = Parts().Wake(table, cut);
   if (!turn) return AnnounceWake();
   auto work = [this, work = kj::mv(turn->work)]() mutable { return work(*object_.get()); };
   StartOwn(TurnKind::kPart, DerivedId(turn->id, self_.id, 0, table, 0), kj::mv(work), table,

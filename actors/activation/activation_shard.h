@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "kj/function.h"
@@ -55,8 +56,13 @@ class ActivationShard {
   virtual Journals& journals() = 0;  // Not for an activation that has stopped.
   virtual void StoreOutcome(const CallHeader& call, const CallOutcome& outcome,
                             absl::Duration keys_kept) = 0;  // For a repeat of the call.
-  // Returns the call whose turn a failover has cut short, or null if that is gone or open already.
+  // Returns the call of a run that must be replayed, or null if that is gone or open already.
   virtual kj::Own<InboundCall> Reopen(const BegunTurn& cut) = 0;
+  // Keeps the record of a part's turn that has failed after these effects (dead_letters.h).
+  virtual void KeepDeadLetter(const ActorId& actor, std::string what, const kj::Exception& error,
+                              std::vector<std::string> effects) = 0;
+  virtual bool HasDeadLetters(const ActorId& actor) const = 0;
+  virtual void EraseDeadLetters(const ActorId& actor) = 0;
   // Returns true if `actor` belongs to this shard.
   virtual bool Has(const ActorId& actor) const = 0;
   // Returns true if the call is for a $readOnly method of a type that this node hosts.

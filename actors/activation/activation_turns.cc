@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/activation/cut_turn.h"
+#include "troupe/actors/activation/ration.h"
 #include "troupe/actors/activation/turn.h"
 #include "troupe/actors/channels/held_letter.h"
 #include "troupe/rpc/status.h"
@@ -21,11 +21,12 @@ const char* PlaceOf(TurnKind kind) {
 
 void Activation::BeginTurn(TurnKind kind, UserCode code, absl::Time deadline) {
   turn_ = std::make_unique<Turn>(kind, std::move(code));
-  refused_for_memory_ = false;
   kept_.turn = turn_.get();
   turn_->number = self_.shard.next_turn++;
-  turn_->repeated = kept_.begins_anew;
   turn_->frame.deadline = deadline;
+  if (cut_ == nullptr || !kept_.in_run()) return;
+  turn_->journal = std::move(std::exchange(cut_, nullptr)->journal);
+  if (turn_->journal != nullptr) turn_->journal->Attach(*this);
 }
 
 void Activation::BeginOwnTurn(TurnKind kind, const char* place, Id128 id, const CallChain& callers,
@@ -39,7 +40,7 @@ void Activation::BeginOwnTurn(TurnKind kind, const char* place, Id128 id, const 
 void Activation::StartMutating(kj::Own<InboundCall> call) {
   const auto& header = call->header();
   BeginTurn(TurnKind::kCall, self_.CodeFor(*call), call->deadline());
-  turn_->insists = Insists(header.id);
+  turn_->unattended = IsUnattended(header.id);
   turn_->unread_call = &header;
   if (header.claim != nullptr) {
     // If the actor was to be deactivated because its shard is moving, cancel that. OnDeactivate()
@@ -70,65 +71,74 @@ void Activation::StartMutating(kj::Own<InboundCall> call) {
 }
 
 void Activation::AwaitMethod(kj::Promise<void> running) {
-  if (IsReadyNow(running)) return AnswerTurn(nullptr);
+  const Journal* const journal = turn_->journal.get();
+  if (IsReadyNow(running) && (journal == nullptr || (journal->settled() && !journal->refusal())))
+    return AnswerTurn(nullptr);
   kept_.Frame();
   if (self_.mutations.open_turn_saved && object_.Save(*kept_.state) == nullptr) kept_.MarkDirty();
   turn_->waits = true;
-  turn_->has_waited = true;
   turn_->running = self_.WhenOver(kj::mv(running),
-                                  [this](kj::Maybe<kj::Exception> e) { EndMutating(kj::mv(e)); });
-}
-
-void Activation::EndMutating(kj::Maybe<kj::Exception> failure) {
-  {
-    const Pace before = std::exchange(pace_, Pace::kBusy);
-    KJ_DEFER(pace_ = before);
-    AnswerTurn(kj::mv(failure));
-  }
-  if (!self_.stopped) RunReady();
+                                  [this](kj::Maybe<kj::Exception> e) { OnCodeEnded(kj::mv(e)); });
 }
 
 // Closes the turn of a call, and answers the call.
 void Activation::AnswerTurn(kj::Maybe<kj::Exception> failure) {
   auto call = kj::mv(turn_->call);
   if (self_.stopped) return;
-  turn_->tentative = false;
   call->NoteEnd();
   auto context = kj::mv(turn_->context);
   CallOutcome outcome = context->Outcome(failure, [&] { return self_.Describe(*call); });
-  const ClosedTurn closed{.run = turn_->frame.RunWithSteps(),
-                          .has_called = turn_->frame.HasCalled(),
-                          .traceless = !turn_->waits && call->header().claim == nullptr};
   if (IsToldLetter(call->header().id))
     turn_->frees_bytes = static_cast<uint32_t>(sizeof(HeldLetter) + call->params().size_bytes());
-  CloseTurn(failure);
-  Answer(kj::mv(call), std::move(outcome), failure, closed);
+  if (turn_->dropped) MarkAsDropped(*call);
+  const std::shared_ptr<Journal> journal = turn_->journal;
+  if (journal != nullptr && journal->has_called())
+    self_.worker.slice().overload().OnAwaits(call->method);
+  const TurnEnd end = CloseTurn(failure);
+  Answer(kj::mv(call), std::move(outcome), failure, end);
+  if (journal != nullptr) journal->Forget();  // The answer to a letter still needs it.
 }
 
+// Answers a call whose turn has ended, and decides what happens if that call arrives again.
 void Activation::Answer(kj::Own<InboundCall> call, CallOutcome&& outcome,
-                        kj::Maybe<kj::Exception>& failure, const ClosedTurn& turn) {
-  const auto& [run, has_called, traceless] = turn;
-  const bool refused = failure != nullptr && refused_for_memory_;
-  // With a claim, an error goes back as results, which a repeated caller must hear again.
-  const bool is_passing = call->header().claim == nullptr && IsPassing(failure);
-  const bool insists = is_passing && Insists(call->header().id);
-  const auto* of_client = std::get_if<ClientCall>(&call->header().id);
-  const bool keyed = is_passing && of_client != nullptr && of_client->sequence == kChosenId;
-  const bool runs_again = insists || ((keyed || (refused && traceless)) && !has_called);
-  if (keyed && !runs_again) {
-    // The call has left traces, so it never runs again. The caller retries after any error except
-    // FAILED, and would get the same error for ever. So turn the error into FAILED.
-    failure = Failed(absl::StrCat("Interrupted: ", self_.Describe(*call),
-                                  " has failed, and its calls are not undone: ",
-                                  Words(KJ_ASSERT_NONNULL(failure))),
-                     ErrorCode::kInterrupted);
-  }
-  KJ_IF_MAYBE (e, failure) outcome.emplace<kj::Exception>(kj::cp(*e));
-  if (call->header().claim != nullptr) outcome.emplace<Payload>(parts_->holder()->Wrap(outcome));
-  if (run) kept_.EndRun(*run, insists ? FailedAttempt() : Journals::Attempt::kLast);
-  if (has_called) self_.worker.slice().overload().OnAwaits(call->method);
+                        kj::Maybe<kj::Exception>& failure, TurnEnd end) {
   using enum CallAnswers::Repeat;
-  calls_.Answer(kj::mv(call), std::move(outcome), runs_again ? kRunsAgain : kGetsThisAnswer);
+  const CallHeader& header = call->header();
+  auto repeat = kGetsThisAnswer;
+  switch (end) {
+    case TurnEnd::kSucceeded:
+      break;
+    case TurnEnd::kRefused:
+      // The run has given way in a cycle. Nothing else would begin a client's call anew.
+      if (ErrorCodeOf(KJ_ASSERT_NONNULL(failure)) == ErrorCode::kCallCycle && !IsFromActor(*call))
+        return mailbox_.PutBack(kj::mv(call));
+      repeat = kRunsAgain;
+      break;
+    case TurnEnd::kFailed:
+      // These callers retry a temporary error under the same id, and would get it for ever.
+      if (IsPassing(failure) && (ToldCall(header.id) != nullptr || HasKey(header.id)))
+        repeat = kRunsAgain;
+      break;
+    case TurnEnd::kFailedAfterEffect:
+      // A temporary error would invite a retry, which would have the effect a second time.
+      if (!IsPassing(failure)) break;
+      failure = Failed(absl::StrCat(self_.Describe(*call),
+                                    " has failed after it had changed something else, which stays: ",
+                                    Words(KJ_ASSERT_NONNULL(failure))),
+                       ErrorCode::kFailedAfterEffect);
+      break;
+  }
+  KJ_IF_MAYBE (e, failure) {
+    outcome.emplace<kj::Exception>(kj::cp(*e));
+    if (ToldCall(header.id) != nullptr && repeat == kGetsThisAnswer)  // It may be kept.
+      ChargeRation(self_, header.metadata, kNewActorBytes + std::ssize(call->params().bytes()));
+  }
+  if (header.claim != nullptr) {  // Even an error goes back as results, which name the lock.
+    outcome.emplace<Payload>(parts_->holder()->Wrap(outcome));
+    repeat = kGetsThisAnswer;
+  }
+  calls_.Answer(kj::mv(call), std::move(outcome), repeat);
+  if (end == TurnEnd::kRefused) return;
   KJ_IF_MAYBE (e, failure) OnFailedCall(*e);
 }
 
@@ -142,11 +152,12 @@ void Activation::StartOwn(TurnKind kind, Id128 inbound, kj::Function<kj::Promise
   if (kind == TurnKind::kActivate && mailbox_.FirstCall() != nullptr) {
     chain = mailbox_.FirstCall()->header().chain;
   }
+  if (cut_ != nullptr && cut_->call.get() != nullptr) chain = cut_->call->header().chain;
   const char* const place = part != 0 ? NamesOf(part).code : PlaceOf(kind);
   BeginOwnTurn(kind, place, inbound, chain, absl::InfiniteFuture());
   KeepLooking();  // Or the shard would not know that a turn runs.
   turn_->part = part;
-  turn_->insists = part != 0;
+  turn_->unattended = part != 0;
   turn_->note = std::move(note);
   turn_->work = kj::mv(work);
   turn_->waits = true;
@@ -160,94 +171,133 @@ void Activation::StartOwn(TurnKind kind, Id128 inbound, kj::Function<kj::Promise
     }
     return turn_->work();
   });
-  turn_->running =
-      self_.WhenOver(kj::mv(running), [this](kj::Maybe<kj::Exception> e) { EndOwn(kj::mv(e)); });
-  turn_->has_waited = true;
+  turn_->running = self_.WhenOver(kj::mv(running),
+                                  [this](kj::Maybe<kj::Exception> e) { OnCodeEnded(kj::mv(e)); });
 }
 
 void Activation::EndOwn(kj::Maybe<kj::Exception> failure) {
-  if (self_.stopped) return;
   const TurnKind kind = turn_->kind;
   const TableId part = turn_->part;
+  const bool dropped = turn_->dropped;
   auto timer = kj::mv(turn_->timer);
-  const auto run = turn_->frame.RunWithSteps();
-  CloseTurn(failure);
-  const bool again = failure != nullptr && part != 0;
-  if (run) kept_.EndRun(*run, again ? FailedAttempt() : Journals::Attempt::kLast);
+  const std::shared_ptr<Journal> journal = turn_->journal;
+  const TurnEnd end = CloseTurn(failure);
   if (timer.get() != nullptr) timers_.Ended(*timer);
-  KJ_IF_MAYBE (e, failure) {
-    OnFailedOwnTurn(*e, kind, part);
-  } else if (kind == TurnKind::kActivate) {
-    object_.ready = object_.get() != nullptr;  // It may have erased the actor.
-    if (self_.supervisor) self_.supervisor->OnActivated();
-    ForgetCutCallIfGone(self_, kept_, mailbox_);  // It may have expired meanwhile.
+  switch (end) {
+    case TurnEnd::kSucceeded:
+      if (kind != TurnKind::kActivate) break;
+      object_.ready = object_.get() != nullptr;  // It may have erased the actor.
+      if (self_.supervisor) self_.supervisor->OnActivated();
+      break;
+    case TurnEnd::kRefused:
+      OnRefusedOwnTurn(KJ_ASSERT_NONNULL(failure), kind);
+      break;
+    case TurnEnd::kFailedAfterEffect:
+      // The turn of a part, which must not start it again.
+      if (!dropped) {
+        self_.shard.KeepDeadLetter(self_.id, absl::StrCat(NamesOf(part).turn, " of ", self_.Name()),
+                                   KJ_ASSERT_NONNULL(failure), journal->DescribeEffects());
+      }
+      [[fallthrough]];
+    case TurnEnd::kFailed:
+      if (part != 0 && (dropped || end == TurnEnd::kFailedAfterEffect)) parts_->GiveUpTurn(part);
+      OnFailedOwnTurn(KJ_ASSERT_NONNULL(failure), kind, part);
+      break;
   }
+  if (journal != nullptr) journal->Forget();
   if (part != 0) AnnounceWake();
-  RunReady();
 }
 
 // ---- The end of a turn
 
-Journals::Attempt Activation::FailedAttempt() const {
-  return refused_for_memory_ ? Journals::Attempt::kHindered : Journals::Attempt::kFailed;
+// A run ends only when the outcomes of all its effects are known. A replay that has left out one of
+// them waits here for an operator.
+void Activation::OnCodeEnded(kj::Maybe<kj::Exception> failure) {
+  if (self_.stopped) return;
+  Journal* const journal = turn_->journal.get();
+  if (journal != nullptr && journal->refusal()) return EndTurn(kj::cp(*journal->refusal()));
+  if (journal == nullptr || journal->settled()) return EndTurn(kj::mv(failure));
+  turn_->failure = kj::mv(failure);
+  turn_->running = self_.WhenOver(journal->WhenSettled(), [this](kj::Maybe<kj::Exception>) {
+    if (!self_.stopped) OnCodeEnded(kj::mv(turn_->failure));
+  });
+}
+
+void Activation::OnRefused() {
+  turn_->may_be_refused = true;
+  tasks_.add(kj::evalLater([this, number = turn_->number] {
+    if (self_.stopped || turn_ == nullptr || turn_->number != number) return;
+    EndOpenTurn(kj::cp(*turn_->journal->refusal()));
+  }));
+}
+
+void Activation::EndTurn(kj::Maybe<kj::Exception> failure) {
+  {
+    const Pace before = std::exchange(pace_, Pace::kBusy);
+    KJ_DEFER(pace_ = before);
+    turn_->kind == TurnKind::kCall ? AnswerTurn(kj::mv(failure)) : EndOwn(kj::mv(failure));
+  }
+  if (!self_.stopped) RunReady();
+}
+
+Activation::TurnEnd Activation::EndOf(const kj::Maybe<kj::Exception>& failure) const {
+  if (failure == nullptr) return TurnEnd::kSucceeded;
+  if (kept_.has_effects() && !self_.mutations.retried_after_effect)
+    return TurnEnd::kFailedAfterEffect;
+  const bool lacks_memory = ErrorCodeOf(KJ_ASSERT_NONNULL(failure)) == ErrorCode::kMemoryFull;
+  return IsPassing(failure) && (turn_->may_be_refused || lacks_memory) ? TurnEnd::kRefused
+                                                                       : TurnEnd::kFailed;
+}
+
+// Saves what the turn has changed. Returns the error if that is not possible.
+kj::Maybe<kj::Exception> Activation::KeepChanges() {
+  if (turn_->part != 0) {
+    KJ_IF_MAYBE (e, parts_->OnTurnEnd(turn_->part, ActorPart::Next::kGoOn)) return kj::mv(*e);
+  }
+  if (!turn_->erases) return SaveTurn();
+  auto failure = kj::runCatchingExceptions([this] { kept_.Erase(); });
+  DropObject();
+  if (failure != nullptr) return failure;
+  object_.restarts_due = 0;
+  self_.shard.EraseDeadLetters(self_.id);
+  return nullptr;
 }
 
 // Saves what the turn has changed, or undoes it if the turn has failed. Changes that cannot be
 // saved fail the turn, and set `failure`.
-void Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
-  KJ_IF_MAYBE (e, failure) {
-    refused_for_memory_ |= turn_->met_congestion && e->getType() == kj::Exception::Type::OVERLOADED;
+Activation::TurnEnd Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
+  if (turn_->journal != nullptr) turn_->journal->Detach();
+  const bool was_run = turn_->kind == TurnKind::kCall || turn_->kind == TurnKind::kPart;
+  turn_->tentative = false;
+  if (failure == nullptr) {
+    failure = KeepChanges();
+  } else if (turn_->part != 0) {
+    KJ_IF_MAYBE (e, parts_->OnTurnEnd(turn_->part, ActorPart::Next::kRepeat)) failure = kj::mv(*e);
   }
-  if (const TableId part = turn_->part; part != 0) {
-    using enum ActorPart::Changes;
-    KJ_IF_MAYBE (e, parts_->OnTurnEnd(part, failure != nullptr ? kAreUndone : kStay)) {
-      refused_for_memory_ |= ErrorCodeOf(*e) == ErrorCode::kMemoryFull;
-      failure = kj::mv(*e);
-    }
-  }
-  if (failure == nullptr && turn_->erases) {
-    failure = kj::runCatchingExceptions([this] { kept_.Erase(); });
-    KJ_IF_MAYBE (e, failure) refused_for_memory_ |= ErrorCodeOf(*e) == ErrorCode::kMemoryFull;
-    DropObject();
-    if (failure == nullptr) object_.restarts_due = 0;
-  } else if (failure == nullptr) {
-    failure = SaveTurn();
-  }
-  const bool undo = failure != nullptr;
+  const TurnEnd end = EndOf(failure);
   auto closed = std::move(turn_);
   kept_.turn = nullptr;
   KJ_IF_MAYBE (e, failure) {
-    self_.host.log().Debug("turn failed",
-                           {{"actor", self_.id.ToString(self_.type.name)}, {"error", Words(*e)}});
+    self_.host.log().Debug("turn failed", {{"actor", self_.Name()}, {"error", Words(*e)}});
+    if (self_.mutations.failure_keeps_state) {
+      (void)object_.Save(*kept_.state);
+    } else {
+      DropObject();  // The next turn creates a new object.
+      kept_.GoBack(*closed);
+    }
+  } else if (closed->erases ||
+             // The next object's OnActivate() may do the same, and no waiting call would ever run.
+             (closed->deactivates && (closed->kind != TurnKind::kActivate || mailbox_.empty()))) {
+    if (retirement_.why != Retirement::Why::kForMove) retirement_.why = Retirement::Why::kAsked;
   }
-  if (undo && self_.mutations.failure_keeps_state) {
-    (void)object_.Save(*kept_.state);
-  } else if (undo) {
-    DropObject();  // The next turn creates a new object.
-    kept_.GoBack(*closed);
-  }
-  // Delete the replicated note that tells the next primary which turn to repeat after a failover.
-  // Keep the note if `begins_anew` is set: then only OnActivate() has just ended, and the turn that
-  // the note names has yet to be repeated. But an erased actor has no work left for its parts.
-  if (kept_.begins_anew && !undo && closed->erases && kept_.begun->kind == BegunTurn::Kind::kPart)
-    kept_.begins_anew = false;
-  if (!kept_.begins_anew) ForgetBegunTurn(kept_);
-  // The next object's OnActivate() may do the same, and the waiting calls would never run.
-  if (closed->kind == TurnKind::kActivate && !mailbox_.empty()) closed->deactivates = false;
-  if (!undo && (closed->deactivates || closed->erases) &&
-      retirement_.why != Retirement::Why::kForMove) {
-    retirement_.why = Retirement::Why::kAsked;
-  }
+  if (was_run) ForgetBegunTurn();
   // A caller in this shard may pass the answer on once the changes of all actors are safe (P6.24).
   const bool local = closed->kind == TurnKind::kCall && kept_.has_local_calls;
   if (kept_.NoteMoved(*closed) || local || kept_.state_changed) kept_.MarkDirty();
   // Its work may own what the user has captured.
   if (closed->waits && closed->kind != TurnKind::kCall)
     DestroyLater(self_.tasks, std::move(closed));
+  return end;
 }
-
-// Tells the shard's copies which turn is running, so that the next primary can repeat it after a
-// failover.
-void Activation::NoteBegun() { NoteBegunTurn(self_, kept_, CallOfTurn()); }
 
 }  // namespace troupe

@@ -14,6 +14,7 @@
 #include "troupe/actors/state/memory_budget.h"
 #include "troupe/membership/map/cluster_state.h"
 #include "troupe/runtime/log_throttle.h"
+#include "troupe/actors/activation/waiting_runs.h"
 
 namespace troupe {
 
@@ -36,6 +37,8 @@ class ActivationWorker {
   WorkerMemory& memory() { return parts_.memory; }
   Congestion& congestion() { return parts_.congestion; }
   const ClusterState& map() const { return *parts_.map; }  // Only when there is a cluster map.
+
+  WaitingRuns waiting_runs;
 
   virtual const Registry& registry() const = 0;
   virtual Router& router() = 0;

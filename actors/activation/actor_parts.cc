@@ -256,8 +256,7 @@ bool ActorParts::PutDueWakes(absl::Time wall_now) {
   return any;
 }
 
-std::optional<PartTurn> ActorParts::Wake(TableId table) {
-  const auto cut = kept.begins_anew ? std::optional(kept.begun->note) : std::nullopt;
+std::optional<PartTurn> ActorParts::Wake(TableId table, std::optional<std::string_view> cut) {
   std::optional<PartTurn> turn;
   asked_turn_ = &turn;
   failed_wake_ = RunHook([&, now = WallNow()] {
@@ -277,12 +276,25 @@ void ActorParts::StartTurn(PartTurn turn) {
   if (asked_turn_ == nullptr || asked_turn_->has_value()) {
     kj::throwFatalException(Failed("a module may call StartTurn() only once, in Wake()"));
   }
+  if (turn.note.size() > kBegunBytesMax) {
+    kj::throwFatalException(Failed(absl::StrCat("the note of a module's turn has ", turn.note.size(),
+                                                " bytes; at most ", kBegunBytesMax, " are allowed")));
+  }
   *asked_turn_ = std::move(turn);
 }
 
-kj::Maybe<kj::Exception> ActorParts::OnTurnEnd(TableId table, ActorPart::Changes changes) {
+kj::Maybe<kj::Exception> ActorParts::OnTurnEnd(TableId table, ActorPart::Next next) {
   if (failed_wake_ != nullptr) return std::exchange(failed_wake_, nullptr);
-  return RunHook([&] { Find(table)->OnTurnEnd(changes); });
+  return RunHook([&] { Find(table)->OnTurnEnd(next); });
+}
+
+void ActorParts::GiveUpTurn(TableId table) {
+  KJ_IF_MAYBE (e, OnTurnEnd(table, ActorPart::Next::kGoOn)) {
+    self.host.log().Error("a module could not give up a turn, which may run again",
+                          {{"actor", Name()}, {"error", Words(*e)}});
+    return kept.Rows().Undo();
+  }
+  Commit();
 }
 
 // ---- Told to all parts

@@ -81,9 +81,12 @@ class ActorParts final : public ActorAccess {
   // ---- Waking
   // Puts an entry into the mailbox for each part that is due. Returns false if none is.
   bool PutDueWakes(absl::Time wall_now);
-  std::optional<PartTurn> Wake(TableId table);  // Returns the turn that must start now.
+  // Returns the turn that must start now. `cut` is the note of a turn that must be replayed.
+  std::optional<PartTurn> Wake(TableId table, std::optional<std::string_view> cut);
   // Called at the end of that turn. If it returns a failure, the turn must be undone.
-  kj::Maybe<kj::Exception> OnTurnEnd(TableId table, ActorPart::Changes changes);
+  kj::Maybe<kj::Exception> OnTurnEnd(TableId table, ActorPart::Next next);
+  // Called between turns, after that turn was undone, if the part must not start it again.
+  void GiveUpTurn(TableId table);
 
   // ---- Told to all parts
   void OnErase();

@@ -17,21 +17,19 @@
 #include "troupe/actors/calls/router.h"
 #include "troupe/actors/registry.h"
 #include "troupe/runtime/host.h"
+#include "troupe/actors/channels/journal.h"
 
 namespace troupe {
 
 class ActorParts;
 
 // What the members of an activation can ask of the Activation itself, which runs the turns.
-class ActorTurns {
+class ActorTurns : public Journal::Execution {
  public:
   // Starts the turns that may start now.
   virtual void RunReady() = 0;
   // Makes the shard call Activation::Look(), which checks deadlines, within 30 ms.
   virtual void KeepLooking() = 0;
-  // Tells the copies of the shard which turn is running (P6.21). Called before the turn makes its
-  // first call.
-  virtual void NoteBegun() = 0;
   virtual absl::Time LastUse() const = 0;       // By the wall clock.
   virtual const InboundCall* CallOfRead() = 0;  // See ReadTurns::Current().
   virtual CallMetadata MetadataOfCall() = 0;    // See ActorContext::Metadata().

@@ -7,9 +7,12 @@
 
 namespace troupe {
 
+void MarkAsDropped(const InboundCall& call) {
+  if (HeldLetter* letter = LetterOf(call.header().id)) letter->dropped = true;
+}
+
 bool CallAnswers::WaitedInVain(InboundCall& call, absl::Time now) {
-  // A turn that a failover has cut short goes on.
-  const char* why = kept_.begins_anew && call.deadline() > now ? nullptr : call.WhyTooLate(now);
+  const char* why = call.WhyTooLate(now);
   if (why != nullptr) call.Finish(Overloaded(absl::StrCat(self_.Describe(call), why)));
   return why != nullptr;
 }

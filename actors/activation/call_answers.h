@@ -13,6 +13,9 @@
 
 namespace troupe {
 
+// Says that an operator or an erasure ends the call, so that it does not become a dead letter.
+void MarkAsDropped(const InboundCall& call);
+
 class CallAnswers {
  public:
   CallAnswers(ActorSelf& self, KeptState& kept) : self_(self), kept_(kept) {}

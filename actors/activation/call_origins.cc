@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <atomic>
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/actor_parts.h"
@@ -11,8 +12,26 @@
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/rpc/status.h"
+#include "troupe/actors/calls/call_routes.h"
+#include "troupe/actors/calls/limits.h"
+#include "troupe/runtime/kj_time.h"
+#include "troupe/rpc/words.h"
 
 namespace troupe {
+
+namespace {
+
+// Returns true if a pool or the threads for Offload() have not taken the work.
+bool HasFoundNoRoom(const kj::Exception& error) { return ErrorCodeOf(error) == ErrorCode::kBusy; }
+
+struct OffloadedJob {
+  explicit OffloadedJob(kj::Function<void()> work) : work(kj::mv(work)) {}
+
+  kj::Function<void()> work;
+  std::atomic<bool> has_begun = false;
+};
+
+}  // namespace
 
 kj::Exception CallOrigins::Deactivated() {
   return Disconnected("the calling actor has been deactivated");
@@ -27,45 +46,8 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
 
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                             Payload params, const CallOptions& options) override {
-    return Call(target, interface_id, method_id, std::move(params), options, ScopeState::kNone);
-  }
-  kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
-                            Payload params, const CallOptions& options, ScopeState scope) {
     if (calls_ == nullptr) return Deactivated();
-    auto& self = calls_->self_;
-    auto& kept = calls_->kept_;
-    CallHeader header{.actor = target, .interface_id = interface_id, .method_id = method_id};
-    const InboundCall* const within = kept.open() ? nullptr : self.turns.CallOfRead();
-    const absl::Time deadline = calls_->DeadlineOf(options, self.Now(), within);
-    if (!kept.open()) {
-      if (kept.reads == 0) {
-        return Failed(absl::StrCat("actor ", self.id.ToString(self.type.name),
-                                   " made a call outside of a turn: wait for it in the method"));
-      }
-      if (within != nullptr) {
-        header.chain = within->header().chain;
-        header.metadata = within->header().metadata;
-      }
-      header.metadata = header.metadata.And(options.metadata);
-      calls_->TryLocal(header);
-      return calls_->CallWithoutTurn(std::move(header), std::move(params), deadline);
-    }
-    if (kept.turn->tentative) return self.parts->holder()->ForbidCall(target);
-    header.chain = kept.Frame().chain;
-    const bool read = self.shard.IsReadOnly(header);
-    const bool keeps_queries = !options.id && calls_->KeepsQueries();
-    const bool query = (read || IsPoolKey(target.key)) && keeps_queries;
-    if (read) calls_->TryLocal(header);
-    const bool traceless = header.local_epoch != 0 && !query;
-    const Id128 step = traceless ? Id128{self.shard.next_turn++, 0}
-                                 : calls_->TakeStep(target, interface_id, method_id, options);
-    Ask ask = calls_->AskOf(std::move(header), std::move(params), deadline, step, options);
-    ask.scope = scope;
-    ask.may_be_query = keeps_queries && interface_id != kActivationInterface;
-    auto send = [&] { return calls_->Send(std::move(ask), options); };
-    if (!query) return send();
-    return calls_->Query(
-        {*ask.run, step, target, LazyChecksum(interface_id, method_id, ask.params)}, send);
+    return calls_->Call(target, interface_id, method_id, std::move(params), options);
   }
 
   StartedCall Start(const ActorId& target, uint64_t interface_id, uint16_t method_id,
@@ -96,18 +78,6 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
       }
     }
     auto outcome = co_await Settled(answer);
-    if (!outcome.ok()) co_await Fail(kj::mv(outcome.exception()));
-    co_return std::move(outcome.value());
-  }
-
-  // Sends a read. Letters to the same actor wait until it has ended or was cancelled.
-  Task<Payload> Read(Ask&& ask) {
-    ++calls_->reads_[ask.header.actor].open;
-    std::optional end = kj::defer([origin = kj::addRef(*this), callee = ask.header.actor] {
-      if (origin->calls_ != nullptr) origin->calls_->EndRead(callee);
-    });
-    auto outcome = co_await Settled(calls_->Route(std::move(ask)));
-    end.reset();
     if (!outcome.ok()) co_await Fail(kj::mv(outcome.exception()));
     co_return std::move(outcome.value());
   }
@@ -145,62 +115,62 @@ class CallOrigins::ToldOrigin final : public CallOrigin {
 
 class CallOrigins::TurnScope final : public CallScope {
  public:
-  TurnScope(CallOrigins& calls, kj::Own<TurnOrigin> turns, Id128 name, std::string_view called)
+  TurnScope(CallOrigins& calls, kj::Own<TurnOrigin> turns, Id128 id, std::string_view called)
       : turns_(kj::mv(turns)),
         called_(called),
         self_(calls.self_.id),
         turn_(calls.kept_.turn->number),
-        latest_(calls.kept_.turn->frame.deadline),
-        run_(calls.kept_.Frame().inbound),
-        id_(name),
-        steps_{name} {
-    if (calls.self_.stopped || !calls.MayRunAgain()) return;
-    id_.lo = journals().Choose(self_, run_, name, calls.self_.host.RandomId().lo);
-  }
+        id_(id) {}
 
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                             Payload params, const CallOptions& options) override {
-    const auto* calls = turns_->calls();
+    CallOrigins* const calls = turns_->calls();
     if (calls == nullptr) return Deactivated();
-    if (!IsInItsTurn()) {
+    if (journal() == nullptr) {
       return Failed(absl::StrCat("the method of ", calls->self_.Name(), " that called ", called_,
                                  " has ended: wait for it in the method"));
     }
-    if (options.id) steps_.push_back(*options.id);
-    return turns_->Call(target, interface_id, method_id, std::move(params), options,
-                        options.checksum ? ScopeState::kReplays : ScopeState::kNone);
-  }
-  void NoteUndone(const kj::Exception& why) override {
-    if (turns_->calls() == nullptr) return;
-    for (const Id128& step : steps_) journals().NoteUndone(self_, run_, step, why);
-  }
-  std::optional<uint64_t> RecallOrNote(Id128 name, uint64_t choice) override {
-    if (!IsInItsTurn() || !turns_->calls()->kept_.Runs(run_)) return std::nullopt;
-    steps_.push_back(name);
-    return journals().RecallOrNote(self_, run_, name, choice);
+    const bool is_effect = !options.checksum;
+    CallOptions limits = options;
+    if (is_effect) limits.deadline.reset();
+    StepKey key = calls->TakeStep(target, interface_id, method_id, params, options);
+    CallHeader header = calls->HeaderOfTurn(target, interface_id, method_id, key.id, options);
+    return calls->CallByLetter(std::move(key), std::move(header), std::move(params), limits,
+                               is_effect);
   }
   Host* host() override {
     return turns_->calls() == nullptr ? nullptr : &turns_->calls()->self_.host;
   }
   Id128 id() const override { return id_; }
   const ActorId& self() const override { return self_; }
-  absl::Time latest() const override { return latest_; }
+
+  std::optional<absl::Time> latest() const override {
+    if (journal() == nullptr) return absl::InfinitePast();
+    if (journal()->has_effects()) return std::nullopt;
+    return turns_->calls()->kept_.turn->frame.deadline;
+  }
+  void RefuseMethod(const kj::Exception& why) override {
+    if (journal() != nullptr) journal()->Refuse(kj::cp(why));
+  }
+  void NoteNoEffect(const ActorId& callee, Id128 call) override {
+    if (journal() != nullptr) journal()->NoteNoEffect(call, callee);
+  }
+  std::optional<uint64_t> RecallOrNote(Id128 name, uint64_t choice) override {
+    return journal() == nullptr ? std::nullopt : journal()->RecallOrNote(name, choice);
+  }
 
  private:
-  bool IsInItsTurn() const {
-    const auto* calls = turns_->calls();
-    return calls != nullptr && calls->kept_.open() && calls->kept_.turn->number == turn_;
+  Journal* journal() const {  // Null once the turn has ended.
+    const CallOrigins* calls = turns_->calls();
+    const bool runs = calls != nullptr && calls->kept_.open() && calls->kept_.turn->number == turn_;
+    return runs ? calls->kept_.turn->journal.get() : nullptr;
   }
-  Journals& journals() { return turns_->calls()->self_.shard.journals(); }
 
   kj::Own<TurnOrigin> turns_;
   const std::string called_;
   const ActorId self_;
   const uint64_t turn_;
-  const absl::Time latest_;
-  const Id128 run_;
-  Id128 id_;
-  std::vector<Id128> steps_;  // The first has chosen id_.
+  const Id128 id_;
 };
 
 CallOrigins::CallOrigins(ActorSelf& self, KeptState& kept)
@@ -210,124 +180,278 @@ CallOrigins::CallOrigins(ActorSelf& self, KeptState& kept)
       told_(kj::refcounted<ToldOrigin>(kept)) {}
 
 CallOrigins::~CallOrigins() noexcept(false) { Detach(); }
+
 void CallOrigins::Detach() { of_turns_->Detach(); }
+
 kj::Own<CallOrigin> CallOrigins::OfTurns() { return kj::addRef(*of_turns_); }
-bool CallOrigins::IsDetached(CallOrigin& of_turns) {
-  return static_cast<TurnOrigin&>(of_turns).calls() == nullptr;
+
+// ---- What all calls need
+
+Journal& CallOrigins::JournalOfRun() {
+  if (kept_.turn->journal != nullptr) return *kept_.turn->journal;
+  TurnFrame& frame = kept_.Frame();
+  Journal& journal = *(kept_.turn->journal = self_.shard.journals().Begin(self_.id, frame.inbound));
+  journal.Attach(self_.turns);
+  if (frame.early_now) journal.Now([&frame] { return *frame.early_now; });
+  for (; !frame.early_reads.empty(); frame.early_reads.pop_front()) {
+    const auto& read = frame.early_reads.front();
+    journal.NoteDirectRead(
+        TakeStep(read.callee, read.interface_id, read.method_id, read.params, {}), read.results);
+  }
+  return journal;
 }
 
-kj::Promise<void> CallOrigins::SafeToCall() {
-  NoteBegun();
-  if (MayRunAgain()) kept_.MarkDirty();  // Its batch has all that the run has heard.
-  return kept_.EarlierSafe();
+StepKey CallOrigins::TakeStep(const ActorId& callee, uint64_t interface_id, uint16_t method_id,
+                              const Payload& params, const CallOptions& options) {
+  if (records()) JournalOfRun();  // The early reads get their numbers first.
+  Id128 id = options.id ? *options.id : kept_.Frame().TakeStep(callee, interface_id, method_id);
+  if (self_.mutations.ordinal_forgotten) id.lo += self_.shard.epoch();
+  return {id, callee, interface_id, method_id,
+          options.checksum ? *options.checksum : LazyChecksum(interface_id, method_id, params)};
 }
 
+// Refuses the run, and returns true, if it would add to a load that is too high already. This is the
+// last moment for that, because its first letter or request is about to leave.
+bool CallOrigins::IsRefusedForLoad() {
+  Journal& journal = JournalOfRun();
+  if (journal.shared() && !self_.mutations.load_refuses_effects) return false;
+  const char* const method = kept_.turn->code.occasion().place;
+  // A run for which another actor waits goes on, because that may be one of the waiting runs.
+  const bool has_room =
+      kept_.Frame().chain.size() > 1 ||
+      self_.worker.waiting_runs.HasRoomFor({self_.id.type, method}, self_.worker.memory().budget());
+  if (has_room && !kept_.FeedsCongestion()) return false;
+  journal.Refuse(Overloaded(
+      absl::StrCat(method, " on ", self_.Name(), " did not run: ",
+                   has_room ? "too many told calls wait for an actor that it tells"
+                            : absl::StrCat("too many methods on node ", self_.worker.node(),
+                                           " wait for other actors or services"),
+                   "; call again later, and see `troupe status`"),
+      ErrorCode::kCongested));
+  return true;
+}
+
+// A call inherits the deadline of its caller only where missing it cannot leave a run half done.
 absl::Time CallOrigins::DeadlineOf(const CallOptions& options, absl::Time now,
                                    const InboundCall* read) const {
   const absl::Time own = now + std::min(options.TimeLimit(), kDeadlineMax);
-  return std::min(own, kept_.open() ? kept_.turn->frame.deadline : read ? read->deadline() : own);
+  if (!kept_.open()) return read == nullptr ? own : std::min(own, read->deadline());
+  return options.deadline || kept_.has_effects() ? own : std::min(own, kept_.turn->frame.deadline);
+}
+
+// Reads may nest deeper than a chain can be long. A cycle through those ends at their deadline.
+CallChain CallOrigins::ChainOfRead(const InboundCall* read) const {
+  CallChain chain = read == nullptr ? CallChain() : read->header().chain;
+  if (chain.size() < kChainMax) chain.push_back({self_.id});
+  return chain;
+}
+
+CallHeader CallOrigins::HeaderOfTurn(const ActorId& callee, uint64_t interface_id,
+                                     uint16_t method_id, Id128 step, const CallOptions& options) {
+  const TurnFrame& frame = kept_.Frame();
+  return {.actor = callee,
+          .interface_id = interface_id,
+          .method_id = method_id,
+          .id = ActorCall{.caller = self_.id,
+                          .id = step,
+                          .unattended = kept_.turn->unattended,
+                          .relay = frame.relay},
+          .chain = frame.chain,
+          .metadata = frame.metadata.And(options.metadata)};
 }
 
 // Makes the call *local* if it may be: delivered within the shard, without waiting for
-// replication (P6.24).
+// replication (P6.24). A local call can run at once, on the caller's stack. So a call back to an
+// actor that waits for it is never local.
 void CallOrigins::TryLocal(CallHeader& header) {
-  if (header.interface_id == kActivationInterface || !self_.shard.Has(header.actor)) return;
+  if (header.interface_id == kActivationInterface || header.calls_back() ||
+      !self_.shard.Has(header.actor))
+    return;
   header.local_epoch = self_.shard.epoch();
   header.local_shard = self_.shard.shard_id();
   kept_.has_local_calls = true;
 }
 
-Id128 CallOrigins::TakeStep(const ActorId& callee, uint64_t interface_id, uint16_t method_id,
-                            const CallOptions& options) {
-  NoteBegun();
-  // A call with its own id is counted, too: the counts tell whether the run has steps.
-  Id128 step = options.id.value_or(kept_.Frame().TakeStep(callee, interface_id, method_id));
-  if (self_.mutations.ordinal_forgotten) step.lo += self_.shard.epoch();
-  return step;
-}
+// ---- The ways of a call
 
-bool CallOrigins::MayRunAgain() const {
-  const TurnKind kind = kept_.turn->kind;
-  return kind == TurnKind::kCall || kind == TurnKind::kPart;
-}
-
-Ask CallOrigins::AskOf(CallHeader&& header, Payload params, absl::Time deadline, Id128 step,
-                       const CallOptions& options) {
-  const TurnFrame& frame = kept_.Frame();
-  header.metadata = frame.metadata.And(options.metadata);
-  header.id = ActorCall{.caller = self_.id,
-                        .id = step,
-                        .repeats = options.id.has_value() || kept_.turn->insists,
-                        .relay = frame.relay};
-  return {std::move(header), std::move(params), deadline, RunOfTurn(), step};
-}
-
-// Reads take the faster way of the Router, unless a letter to the same actor is ahead of them.
-kj::Promise<Payload> CallOrigins::Send(Ask&& ask, const CallOptions& options) {
-  const CallHeader& header = ask.header;
-  if (IsObserverKey(header.actor.key) || IsPoolKey(header.actor.key) || !IsOrdered(header))
-    return Route(std::move(ask));
-  if (auto why = WhyNotCallable(header, ask.params, &self_.worker.map())) return *std::move(why);
-  const auto ahead = reads_.find(header.actor);
-  if (self_.shard.IsReadOnly(header)) {
-    ask.run.reset();
-    if ((ahead == reads_.end() || ahead->second.behind.empty()) &&
-        !self_.shard.journals().Waits(self_.id, header.actor))
-      return of_turns_->Read(std::move(ask));
-  }
-  if (ask.run) {
-    ask.checksum = options.checksum
-                       ? *options.checksum
-                       : ArgumentHash(header.interface_id, header.method_id, ask.params);
-  }
-  // A callee that waits for this call runs no read before it. A known step must keep its place
-  // (C10).
-  if (ahead == reads_.end() || header.calls_back() || self_.shard.journals().WasSent(ask))
-    return Post(std::move(ask));
-  auto later = kj::newPromiseAndFulfiller<kj::Promise<Payload>>();
-  ahead->second.behind.emplace_back(std::move(ask), kj::mv(later.fulfiller));
-  return kj::mv(later.promise);
-}
-
-kj::Promise<Payload> CallOrigins::Route(Ask&& ask) {
-  if (ask.header.local_epoch != 0)
-    return self_.caller.Call(std::move(ask.header), std::move(ask.params), ask.deadline);
-  return of_turns_->Send(std::move(ask.header), std::move(ask.params), ask.deadline);
-}
-
-kj::Promise<Payload> CallOrigins::Post(Ask&& ask) {
-  self_.worker.memory().OnTaken(sizeof ask + ask.params.size_bytes());
-  const ShardId to = ShardOf(ask.header.actor, self_.worker.map());
-  kept_.has_local_calls |= to == self_.shard.shard_id();
-  return self_.shard.journals().Call(self_.host.clock().Recent(), to, std::move(ask));
-}
-
-void CallOrigins::EndRead(const ActorId& callee) {
-  const auto reads = reads_.find(callee);
-  if (--reads->second.open > 0) return;
-  auto ended = reads_.extract(reads);
-  for (auto& [ask, caller] : ended.mapped().behind) {
-    if (ask.run && !kept_.Runs(*ask.run)) {
-      caller->reject(Disconnected("the calling method has ended"));
-    } else if (caller->isWaiting()) {
-      caller->fulfill(Post(std::move(ask)));
+kj::Promise<Payload> CallOrigins::Call(const ActorId& target, uint64_t interface_id,
+                                       uint16_t method_id, Payload params,
+                                       const CallOptions& options) {
+  if (!kept_.open()) {
+    if (kept_.reads == 0) {
+      return Failed(absl::StrCat("actor ", self_.Name(),
+                                 " made a call outside of a turn: wait for it in the method"));
     }
+    const InboundCall* const read = self_.turns.CallOfRead();
+    CallHeader header{target, interface_id, method_id, {}, ChainOfRead(read)};
+    header.metadata = read ? read->header().metadata.And(options.metadata) : options.metadata;
+    header.only_reads = true;
+    TryLocal(header);
+    return CallWithoutTurn(std::move(header), std::move(params),
+                           DeadlineOf(options, self_.Now(), read));
   }
+  if (kept_.turn->tentative) return self_.parts->holder()->ForbidCall(target);
+
+  StepKey key = TakeStep(target, interface_id, method_id, params, options);
+  CallHeader header = HeaderOfTurn(target, interface_id, method_id, key.id, options);
+  if (!records() || !IsOrdered(header)) {
+    header.only_reads = true;
+    TryLocal(header);
+    return Route(std::move(header), std::move(params), DeadlineOf(options, self_.Now(), nullptr));
+  }
+  if (IsObserverKey(target.key) || IsPoolKey(target.key))
+    return CallOutsideOfShards(std::move(key), std::move(header), std::move(params), options);
+  // Only nodes that host a type know its reads. The answer tells the others.
+  const bool is_read = self_.shard.IsReadOnly(header);
+  if (is_read && !JournalOfRun().HasLettersFor(target))
+    return ReadInRun(std::move(key), std::move(header), std::move(params), options);
+  return CallByLetter(std::move(key), std::move(header), std::move(params), options, !is_read);
 }
 
-kj::Own<CallScope> CallOrigins::BeginScope(std::string_view called) {
-  kept_.RequireTurn(called);
-  kept_.RequireFinal(called);
-  const Id128 name = kept_.Frame().TakeId(self_.id, kActivationInterface, 0);
-  return kj::refcounted<TurnScope>(*this, kj::addRef(*of_turns_), name, called);
+kj::Promise<Payload> CallOrigins::CallByLetter(StepKey&& key, CallHeader&& header, Payload params,
+                                               const CallOptions& options, bool is_effect) {
+  if (auto why = WhyNotCallable(header, params, &self_.worker.map())) return *std::move(why);
+  if (IsRefusedForLoad()) return kj::NEVER_DONE;
+  self_.worker.memory().OnTaken(sizeof(Ask) + params.size_bytes());
+  kept_.has_local_calls |= ShardOf(header.actor, self_.worker.map()) == self_.shard.shard_id();
+  // Or a stranger could make the actor wait for ever, by passing it a ref to nothing.
+  const bool has_own_deadline = options.deadline || kept_.MayBeFalseRef(header);
+  return JournalOfRun().Call({.key = std::move(key),
+                              .header = std::move(header),
+                              .params = std::move(params),
+                              .deadline = DeadlineOf(options, self_.Now(), nullptr),
+                              .has_own_deadline = has_own_deadline,
+                              .is_effect = is_effect});
+}
+
+// `begun` is the first attempt, if that was a direct call.
+kj::Promise<Payload> CallOrigins::ReadInRun(StepKey&& key, CallHeader&& header, Payload params,
+                                            const CallOptions& options,
+                                            kj::Maybe<kj::Promise<Payload>> begun) {
+  TryLocal(header);
+  const CallOptions limits{.deadline = options.deadline, .usual_deadline = options.usual_deadline};
+  auto attempt = [this, header = std::move(header), params = std::move(params), limits,
+                  begun = kj::mv(begun)]() mutable -> kj::Promise<Payload> {
+    KJ_IF_MAYBE (first, std::exchange(begun, nullptr)) return kj::mv(*first);
+    header.chain.back().has_effects = kept_.has_effects();
+    return Route(header, params, DeadlineOf(limits, self_.Now(), nullptr));
+  };
+  const auto is_refusal = [](const kj::Exception& error) {
+    return error.getType() != kj::Exception::Type::FAILED && !IsFromCallee(error);
+  };
+  return JournalOfRun().Make(
+      std::move(key),
+      {kj::mv(attempt), options.deadline ? nullptr : +is_refusal, Query::Kind::kRead});
+}
+
+// Pools and observers have no stored answers, so a call that may have begun is not tried again.
+kj::Promise<Payload> CallOrigins::CallOutsideOfShards(StepKey&& key, CallHeader&& header,
+                                                      Payload params, const CallOptions& options) {
+  const absl::Duration limit = std::min(options.TimeLimit(), kDeadlineMax);
+  auto attempt = [this, header = std::move(header), params = std::move(params), limit]() mutable {
+    // A pool passes the id of its call on to services outside, so a replay must pass the same data.
+    if (IsPoolKey(header.actor.key)) {
+      JournalOfRun().Share();
+      kept_.MarkDirty();
+    }
+    header.chain.back().has_effects = kept_.has_effects();
+    return Route(header, params, self_.Now() + limit);
+  };
+  return JournalOfRun().Make(std::move(key),
+                             {kj::mv(attempt), options.deadline ? nullptr : &HasFoundNoRoom});
+}
+
+kj::Promise<Payload> CallOrigins::Route(CallHeader header, Payload params, absl::Time deadline) {
+  if (header.local_epoch != 0)
+    return self_.caller.Call(std::move(header), std::move(params), deadline);
+  return of_turns_->Send(std::move(header), std::move(params), deadline);
 }
 
 kj::Promise<Payload> CallOrigins::CallWithoutTurn(CallHeader header, Payload params,
                                                   absl::Time deadline) {
   header.by_actor = true;
-  if (header.local_epoch == 0 && (of_turns_->holds_calls() || !self_.shard.IsSafe(kept_.Needed())))
+  if (header.local_epoch == 0 &&
+      (of_turns_->holds_calls() || header.calls_back() || !self_.shard.IsSafe(kept_.Needed())))
     return of_turns_->Send(std::move(header), std::move(params), deadline);
   return self_.caller.Call(std::move(header), std::move(params), deadline);
+}
+
+// ---- Steps that are no calls
+
+kj::Own<CallScope> CallOrigins::BeginScope(std::string_view called) {
+  kept_.RequireRun(called);
+  if (self_.stopped) kj::throwFatalException(Deactivated());
+  // A told call that is retried has the same name, but its scopes must be new ones.
+  const Id128 name = kept_.Frame().TakeId(self_.id, kActivationInterface, 0);
+  const uint64_t fresh = self_.host.RandomId().lo;
+  const Id128 id{name.hi, JournalOfRun().RecallOrNote(name, fresh).value_or(fresh)};
+  return kj::refcounted<TurnScope>(*this, kj::addRef(*of_turns_), id, called);
+}
+
+kj::Promise<Payload> CallOrigins::Request(const OutsideRequest& request,
+                                          kj::Function<kj::Promise<Payload>()> send) {
+  if (self_.stopped) return Deactivated();
+  if (request.has_effect) kept_.RequireRun("Fetch() with a request that changes something");
+  if (!records()) return send();
+  if (request.has_effect && IsRefusedForLoad()) return kj::NEVER_DONE;
+  const ActorId service{0, request.target.substr(0, kKeyBytesMax)};
+  return JournalOfRun().Make(
+      TakeStep(service, 0, 0, request.content, {.checksum = ArgumentHash(0, 0, request.content)}),
+      {.attempt = kj::mv(send),
+       .kind = request.has_effect ? Query::Kind::kEffect : Query::Kind::kOther});
+}
+
+kj::Promise<void> CallOrigins::Sleep(absl::Duration duration) {
+  const auto sleep = [&timer = self_.host.timer(), duration] {
+    return timer.afterDelay(ToKj(duration));
+  };
+  if (!records()) return sleep();
+  auto attempt = [sleep] { return sleep().then([] { return EmptyResults(); }); };
+  return JournalOfRun()
+      .Make(TakeStep({0, "a Sleep()"}, 0, 0, {}, {.checksum = 0}),
+            {.attempt = kj::mv(attempt), .kind = Query::Kind::kSleep})
+      .ignoreResult();
+}
+
+kj::Promise<void> CallOrigins::Offload(kj::Function<void()> work,
+                                       std::shared_ptr<std::string> result) {
+  if (self_.stopped) return Deactivated();
+  work = UserCode::Current().Carry(kj::mv(work));
+  if (!records()) return self_.host.Offload(kj::mv(work));
+  const auto job = std::make_shared<OffloadedJob>(kj::mv(work));
+  auto attempt = [&host = self_.host, job, result] {
+    auto done = host.Offload([job] {
+      job->has_begun = true;
+      kj::Function<void()>(kj::mv(job->work))();
+    });
+    return done.then(
+        [result]() -> kj::Promise<Payload> {
+          return result != nullptr && result->size() <= kCallBytesMax ? PackBytes(*result)
+                                                                      : Payload();
+        },
+        [job](kj::Exception&& error) -> kj::Promise<Payload> {
+          return job->has_begun ? kj::mv(error) : Overloaded(Words(error), ErrorCode::kBusy);
+        });
+  };
+  return JournalOfRun()
+      .Make(TakeStep({0, "an Offload()"}, 0, result != nullptr, {}, {.checksum = 0}),
+            {kj::mv(attempt), &HasFoundNoRoom})
+      .then([job, result](Payload&& recorded) {
+        if (!job->has_begun && result != nullptr) *result = UnpackBytes(recorded);
+      });
+}
+
+absl::Time CallOrigins::Now() {
+  const auto clock = [this] { return self_.worker.WallNow(); };
+  if (!records()) return clock();
+  if (kept_.turn->journal != nullptr) return kept_.turn->journal->Now(clock);
+  std::optional<absl::Time>& early = kept_.turn->frame.early_now;
+  if (!early) early = absl::FromUnixNanos(absl::ToUnixNanos(clock()));  // As the journal keeps it.
+  return *early;
+}
+
+uint64_t CallOrigins::Random() {
+  return records() ? JournalOfRun().Random() : self_.host.RandomId().lo;
 }
 
 }  // namespace troupe

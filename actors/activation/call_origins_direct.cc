@@ -15,8 +15,11 @@ bool CallOrigins::CallDirectly(Nearby call, StartedCall& out) {
   if (method == nullptr || call.params.size_bytes() > kCallBytesMax ||
       !call.options.metadata.empty())
     return false;
-  if (kept_.open() ? kept_.turn->tentative : kept_.reads == 0 || !method->read_only) return false;
-  if (Awaits(target) || !self_.caller.IsIdle(target)) return false;
+  if (kept_.open() ? kept_.turn->tentative : kept_.reads == 0) return false;
+  if (!method->read_only && !records()) return false;
+  const Journal* const journal = kept_.open() ? kept_.turn->journal.get() : nullptr;
+  if ((journal != nullptr && !journal->MayCallDirectly(target)) || !self_.caller.IsIdle(target))
+    return false;
   if (!method->read_only) {
     const auto& chain = kept_.Frame().chain;
     if (call.options.id || call.options.checksum || chain.size() > kChainMax ||
@@ -33,15 +36,20 @@ bool CallOrigins::CallDirectly(Nearby call, StartedCall& out) {
       !call.callee.MayRunDirectly(now, *method, *call.metadata))
     return false;
   kept_.has_local_calls = true;
-  method->read_only ? QueryDirectly(call, out) : ChangeDirectly(call, out);
+  if (!method->read_only) {
+    ChangeDirectly(call, out);
+  } else {
+    ReadDirectly(call, out);
+    if (records()) RecordDirectRead(call, out);
+  }
   return true;
 }
 
 void CallOrigins::ReadDirectly(const Nearby& call, StartedCall& out) {
   const auto make_ordinary = [&] {
     CallHeader header{call.callee.id(), call.interface_id, call.method_id};
-    if (kept_.open()) header.chain = kept_.Frame().chain;
-    if (call.read != nullptr) header.chain = call.read->header().chain;
+    header.chain = kept_.open() ? kept_.Frame().chain : ChainOfRead(call.read);
+    header.chain.back().has_effects |= kept_.has_effects();
     header.metadata = *call.metadata;
     header.by_actor = true;
     const absl::Duration time = call.deadline - call.now;
@@ -62,61 +70,43 @@ void CallOrigins::ReadDirectly(const Nearby& call, StartedCall& out) {
   out.results = std::move(direct.results);
 }
 
-void CallOrigins::QueryDirectly(const Nearby& call, StartedCall& out) {
-  constexpr size_t kEarlyReadBytesMax = 4 << 10;
-  if (!KeepsQueries() || call.options.id) return ReadDirectly(call, out);
+void CallOrigins::RecordDirectRead(const Nearby& call, StartedCall& out) {
+  constexpr size_t kEarlyReadsMax = 1024, kEarlyReadBytesMax = 4 << 10;
   const ActorId& target = call.callee.id();
   auto& early_reads = kept_.turn->frame.early_reads;
-  Journals& journals = self_.shard.journals();
-  const bool replays = journals.MayReplay(self_.id);
-  const bool early = kept_.begun == nullptr && !kept_.turn->noted && !replays;
-  if (early) {
-    ReadDirectly(call, out);
-    if (out.later == nullptr && early_reads.size() < kQueriesMax &&
-        call.params.size_bytes() + out.results.size_bytes() <= kEarlyReadBytesMax)
-      return early_reads.push_back(
-          {target, call.interface_id, call.method_id, call.params, out.results});
-  }
-  const Id128 step = TakeStep(target, call.interface_id, call.method_id, call.options);
-  StepKey key{kept_.Frame().inbound, step, target, call.checksum()};
-  const bool renews = replays && journals.MayRenewAtOnce(self_.id, key);
-  if (renews) {
-    ReadDirectly(call, out);
-    if (out.later == nullptr)
-      return journals.NoteQuery(self_.id, key, out.results, {}, Journals::kAtOnce);
-  }
-  out.later = Query(std::move(key), [&] {
-    if (!early && !renews) ReadDirectly(call, out);
-    return std::move(out).AsPromise();
-  });
+  if (out.later == nullptr && kept_.turn->journal == nullptr &&
+      early_reads.size() < kEarlyReadsMax &&
+      call.params.size_bytes() + out.results.size_bytes() <= kEarlyReadBytesMax)
+    return early_reads.push_back(
+        {target, call.interface_id, call.method_id, call.params, out.results});
+  StepKey key = TakeStep(target, call.interface_id, call.method_id, call.params, call.options);
+  if (out.later == nullptr) return JournalOfRun().NoteDirectRead(std::move(key), out.results);
+  CallHeader header = HeaderOfTurn(target, call.interface_id, call.method_id, key.id, call.options);
+  out.later =
+      ReadInRun(std::move(key), std::move(header), call.params, call.options, kj::mv(out.later));
 }
 
 void CallOrigins::ChangeDirectly(const Nearby& call, StartedCall& out) {
+  if (IsRefusedForLoad()) return (void)out.later.emplace(kj::NEVER_DONE);
   const ActorId& target = call.callee.id();
-  const Id128 step = TakeStep(target, call.interface_id, call.method_id, call.options);
-  const std::optional<Id128> run = RunOfTurn();
-  Journals& journals = self_.shard.journals();
+  Journal& journal = JournalOfRun();
+  StepKey key = TakeStep(target, call.interface_id, call.method_id, call.params, call.options);
   self_.worker.memory().OnTaken(sizeof(Ask));
-  const bool is_new = journals.WouldSend(self_.id, run, step, target);
-  const auto post = [&] {
-    Ask ask = AskOf({target, call.interface_id, call.method_id, {}, kept_.Frame().chain},
-                    call.params, call.deadline, step, call.options);
-    ask.checksum = call.checksum().value();
-    ask.has_begun = is_new;
-    out.later = journals.Call(call.now, self_.shard.shard_id(), std::move(ask));
-  };
-  if (!is_new) return post();
-
   const auto make_ordinary = [&] {
-    post();
+    out.later = journal.Call(
+        {.key = key,
+         .header = HeaderOfTurn(target, call.interface_id, call.method_id, key.id, call.options),
+         .params = call.params,
+         .deadline = call.deadline,
+         .has_own_deadline = call.options.deadline.has_value(),
+         .has_begun = true});
     return self_.shard.OpenNewestAsk();
   };
-  DirectCall direct = call.As(Caller::kKnown, HashOfCall(step), make_ordinary);
-  direct.insists = kept_.turn->insists;
+  DirectCall direct = call.As(Caller::kKnown, HashOfCall(key.id), make_ordinary);
+  if (journal.has_effects() && !call.options.deadline) direct.deadline = absl::InfiniteFuture();
+  direct.unattended = kept_.turn->unattended;
   call.callee.RunDirectly(direct);
-  if (!direct.ended()) return;
-  if (run) journals.NoteDirect(self_.id, {*run, step, target, call.checksum()}, direct.results);
-  out.later = journals.InOrder(run.value_or(Id128()), std::move(direct.results));
+  if (direct.ended()) out.later = journal.NoteDirectChange(std::move(key), direct.results);
 }
 
 }  // namespace troupe

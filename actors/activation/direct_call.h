@@ -21,7 +21,7 @@ struct DirectCall {
   absl::FunctionRef<kj::Own<InboundCall>()> make_ordinary;
   absl::Time deadline = absl::InfiniteFuture();
   CallMetadata metadata = {};
-  bool insists = false;  // See OpenTurn.
+  bool unattended = false;  // See OpenTurn.
   bool local = true;     // An actor of the same shard has made it.
 
   // The activation sets the rest.

@@ -13,6 +13,7 @@
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/rpc/flat_bytes.h"
 #include "troupe/rpc/status.h"
+#include "troupe/actors/names/hash_input.h"
 
 namespace troupe {
 namespace {
@@ -49,13 +50,17 @@ bool MayBeChosenByClient(const Letter::Content& call, const ReplyNote& note) {
   return !call.metadata.Find(kPublishedByClient).empty() || !call.metadata.Find(subscribed).empty();
 }
 
+bool IsDoubtful(const ActivationWorker& worker, const Letter::Content& call, const ReplyNote& note) {
+  // An honest call looks the same if its type starts late, so it is at stake only for strangers.
+  return MayBeChosenByClient(call, note) && SeemsMadeUp(worker, call) &&
+         (!call.metadata.Find(kUser).empty() || worker.registry().judges_callers());
+}
+
 Letter MakeToldLetter(const ActivationWorker& worker, Letter::Content call) {
   ReplyNote note{.outcome = Ending::kGone};
   std::string_view rest = call.note;
   TakeFlat(rest, note);
-  if (!MayBeChosenByClient(call, note) || !SeemsMadeUp(worker, call)) return Letter(call);
-  // An honest call looks the same if its type starts late, so it is at stake only for strangers.
-  if (call.metadata.Find(kUser).empty() && !worker.registry().judges_callers()) return Letter(call);
+  if (!IsDoubtful(worker, call, note)) return Letter(call);
   note.lapses = static_cast<uint32_t>(absl::ToUnixSeconds(worker.WallNow() + kDoubtfulCallWaits));
   const std::string bytes = std::string(BytesOfNote(note)).append(rest);
   call.note = bytes;
@@ -87,7 +92,7 @@ void KeptState::Tell(const ActorId& target, uint64_t interface_id, uint16_t meth
   };
   limit("the key of the called actor", target.key.size(), kKeyBytesMax);
   limit("its parameters", params.size_bytes(), kToldCallBytesMax);
-  if (!self_.worker.congestion().empty() && !turn->repeated) CheckCongestion(target, method_id);
+  if (!self_.worker.congestion().empty()) CheckCongestion(target, method_id);
   const uint64_t call = turn->code.occasion().call;
   const uint64_t parent = call != 0 ? call + self_.key_hash : Frame().inbound.lo;
   const uint64_t descent = (std::rotl(parent, 29) + turn->letters.size() + 1) * 0xBF58476D1CE4E5B9;
@@ -102,7 +107,8 @@ void KeptState::Tell(const ActorId& target, uint64_t interface_id, uint16_t meth
   AddToTurn(std::move(letter));
 }
 
-// A turn on which letters wait must go on, or two congested actors could wait for each other.
+// A turn on which letters wait must go on, or two congested actors could wait for each other. So
+// must one with an effect. Later calls of its method are held back instead.
 void KeptState::CheckCongestion(const ActorId& target, uint16_t method_id) {
   Congestion& congestion = self_.worker.congestion();
   const auto place = FindCongestion(self_, target, method_id);
@@ -111,10 +117,36 @@ void KeptState::CheckCongestion(const ActorId& target, uint16_t method_id) {
   const Congestion::Place relay = Frame().relay;
   const bool floods = congestion.Has(Congestion::OfFlood(Congestion::OfActor(target))) &&
                       (std::exchange(turn->met_flood, true) || relay == Congestion::kUnknownMethod);
-  if (relay != 0 && !floods) return congestion.NoteFeeder(relay, *place);
-  kj::throwFatalException(Overloaded(absl::StrCat(
-      "actor ", self_.Name(), " cannot make another told call now: too many wait for ",
-      self_.worker.NameOf(target), ", or for an actor that it tells; call again later")));
+  if ((relay != 0 && !floods) || has_effects()) {
+    if (relay != 0) return congestion.NoteFeeder(relay, *place);
+    // Each run may be at another actor. But only a flood is worth refusing the method at all of them.
+    const Congestion::Place flood = Congestion::OfFlood(*place);
+    if (congestion.Has(flood)) congestion.NoteFeeder(PlaceOfMethod(self_.id.type), flood);
+    return congestion.NoteFeeder(PlaceOfMethod(self_.key_hash), *place);
+  }
+  RefuseTurn();
+  kj::throwFatalException(Overloaded(
+      absl::StrCat("actor ", self_.Name(), " cannot make another told call now: too many wait for ",
+                   self_.worker.NameOf(target), ", or for an actor that it tells; call again later"),
+      ErrorCode::kCongested));
+}
+
+// Stands for this turn's method at one actor, or at all actors of a type.
+Congestion::Place KeptState::PlaceOfMethod(uint64_t actor_or_type) const {
+  return HashInput(actor_or_type, 0).Hash(turn->code.occasion().place);
+}
+
+bool KeptState::FeedsCongestion() const {
+  const Congestion& congestion = self_.worker.congestion();
+  return !congestion.empty() && turn->frame.relay == 0 &&
+         (congestion.Has(PlaceOfMethod(self_.key_hash)) ||
+          congestion.Has(PlaceOfMethod(self_.id.type)));
+}
+
+bool KeptState::MayBeFalseRef(const CallHeader& call) const {
+  if (call.actor.type == call.interface_id) return false;
+  return IsDoubtful(self_.worker,
+                    {self_.id, call.actor, call.interface_id, call.method_id, {}, call.metadata}, {});
 }
 
 void KeptState::TellPart(const ActorId& target, uint16_t method_id, const Payload& params) {

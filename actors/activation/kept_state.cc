@@ -21,11 +21,6 @@ Id128 TurnFrame::TakeId(const ActorId& callee, uint64_t interface_id, uint16_t m
   return DerivedId(inbound, callee, interface_id, method_id, ordinal++);
 }
 
-bool TurnFrame::HasCalled() const {
-  return std::ranges::any_of(ordinals,
-                             [](const auto& made) { return std::get<1>(made.first) != kWaits; });
-}
-
 void TurnFrame::Identify(const ActorId& self, Id128 id, const CallChain& callers) {
   inbound = id;
   chain.reserve(callers.size() + 1);
@@ -72,14 +67,6 @@ TurnFrame& KeptState::Frame() {
   if (turn->kind == TurnKind::kActivate)
     turn->frame.relay = Congestion::OfMethod(self_.id, UINT16_MAX);
   return turn->frame;
-}
-
-bool KeptState::Runs(Id128 run) const { return open() && turn->frame.inbound == run; }
-
-bool KeptState::HasRepeatableIds() const {
-  if (!open()) return false;
-  const TurnKind kind = turn->kind;
-  return kind == TurnKind::kCall || kind == TurnKind::kPart;
 }
 
 void KeptState::GoBack(OpenTurn& failed) {
@@ -133,6 +120,13 @@ void KeptState::RequireTurnThatGoesOn(std::string_view called) const {
                    " in OnDeactivate(), its object's last turn: call it in an earlier one")));
 }
 
+void KeptState::RequireRun(std::string_view called) const {
+  RequireFinal(called);
+  if (in_run()) return;
+  kj::throwFatalException(Failed(absl::StrCat("actor ", self_.Name(), " called ",
+                                              std::string(called), kWhereNoEffectIsAllowed)));
+}
+
 void KeptState::RequireFinal(std::string_view called) const {
   if (open() && turn->tentative) kj::throwFatalException(self_.parts->holder()->Forbid(called));
 }
@@ -140,10 +134,6 @@ void KeptState::RequireFinal(std::string_view called) const {
 Id128 KeptState::OwnTurnId() const {
   return DerivedId({self_.shard.lineage(), self_.shard.epoch()}, self_.id, 0, 0,
                    self_.shard.next_turn);
-}
-
-void KeptState::EndRun(Id128 run, Journals::Attempt attempt) {
-  if (!self_.stopped) self_.shard.journals().End(self_.id, run, attempt);
 }
 
 // ---- Changes that go to the copies

@@ -46,9 +46,9 @@ struct TurnFrame {
   uint64_t relay = 0;  // See ActorCall::relay.
   // How many calls the running method has made so far to each method of each callee.
   RecycledMap<std::tuple<ActorId, uint64_t, uint16_t>, uint64_t> ordinals = {};
-  bool has_waits = false;  // Some of its steps are sleeps or offloaded work.
 
-  // The direct reads before the first step. They become steps only if one follows.
+  // What the run has learned before it had a journal. Most runs never need one.
+  std::optional<absl::Time> early_now = std::nullopt;
   struct EarlyRead {
     ActorId callee;
     uint64_t interface_id;
@@ -58,16 +58,11 @@ struct TurnFrame {
   };
   RecycledList<EarlyRead> early_reads = {};
 
-  // Numbers the run's next call to this method of `callee` (docs/channels.md C11). A repeated run
-  // gets the same numbers. So do its calls to other callees.
+  // Numbers the run's next call to this method of `callee` (docs/channels.md C11). A replay gets
+  // the same numbers, even if it makes more or fewer calls to other callees.
   Id128 TakeStep(const ActorId& callee, uint64_t interface_id, uint16_t method_id);
   // Like TakeStep(), but the id is unique by itself, as a key for Fetch() must be.
   Id128 TakeId(const ActorId& callee, uint64_t interface_id, uint16_t method_id);
-  std::optional<Id128> RunWithSteps() const {
-    return ordinals.empty() ? std::nullopt : std::optional(inbound);
-  }
-  static constexpr uint64_t kWaits = 2;  // The interface of the queries of C15.
-  bool HasCalled() const;
   // Sets `inbound` and `chain` for the call `id` to the actor `self`. `callers` are the actors that
   // are waiting for this call.
   void Identify(const ActorId& self, Id128 id, const CallChain& callers);
@@ -106,31 +101,39 @@ class KeptState {
     DirectCall* direct = nullptr;
     absl::InlinedVector<Letter, 1> letters;  // What the turn has told.
     size_t letter_bytes = 0;
-    bool insists = false;   // troupe attempts the run again, unless it fails for good.
-    bool repeated = false;  // A failover has cut it short, so its calls may have had effects.
+    std::shared_ptr<Journal> journal;  // Null until a run has a step.
+    bool unattended = false;           // No client waits for the turn.
+    // If the turn fails with OVERLOADED, troupe has refused it, and its code is not at fault.
+    bool may_be_refused = false;
     bool met_congestion = false;
     bool met_flood = false;
     bool tentative = false;    // The call has a claim, so it may be undone after its end.
-    bool has_waited = false;   // The code of the turn has not ended at once.
     bool erases = false;       // Erase() was called.
     bool deactivates = false;  // Deactivate() was called.
     TableId part = 0;          // The table of the part that has started the turn, or 0.
     std::string note;          // See PartTurn.
-    bool noted = false;        // ActorTurns::NoteBegun() was called.
   };
   OpenTurn* turn = nullptr;
   bool open() const { return turn != nullptr; }
   // Returns the frame of the running turn. Calculates the id and the chain of the turn when they
   // are first needed, because most turns make no calls.
   TurnFrame& Frame();
-  bool Runs(Id128 run) const;  // True if this run, which has made a call, has not ended.
-  size_t reads = 0;            // How many $readOnly methods run now.
-  // Returns true if the code that runs now gets the same ids from Frame() when it runs again.
-  bool HasRepeatableIds() const;
+  size_t reads = 0;  // How many $readOnly methods run now.
+  // Returns true in a call, told call, reminder or notice, which a failover would replay. Only such
+  // a turn may have effects.
+  bool in_run() const {
+    return open() && !turn->tentative &&
+           (turn->kind == TurnKind::kCall || turn->kind == TurnKind::kPart);
+  }
+  bool has_effects() const { return open() && turn->journal && turn->journal->has_effects(); }
+  // For a module's method that is about to throw OVERLOADED, because it has no room for now. A
+  // caller that must not fail is then made to wait, as it is for a full mailbox.
+  void RefuseTurn() { turn->may_be_refused = true; }
 
   // Throw FAILED if the actor may not call the framework function `called` now. RequireTurn()
-  // throws if no turn is running, RequireTurnThatGoesOn() also in OnDeactivate(), and
-  // RequireFinal() if the turn is tentative.
+  // throws if no turn is running, RequireTurnThatGoesOn() also in OnDeactivate(), 
+  // RequireFinal() if the turn is tentative, and RequireRun() unless in_run().
+  void RequireRun(std::string_view called) const;
   void RequireTurn(std::string_view called) const;
   void RequireTurnThatGoesOn(std::string_view called) const;
   void RequireFinal(std::string_view called) const;
@@ -142,6 +145,11 @@ class KeptState {
   // Tells a call to a part of `target`. It cannot fail. Between turns, nothing undoes it.
   void TellPart(const ActorId& target, uint16_t method_id, const Payload& params);
   void Post(Letter letter);
+  // Returns true if earlier runs of this turn's method have told a congested actor after an effect,
+  // and if the turn is one that Tell() would refuse for that.
+  bool FeedsCongestion() const;
+  // Returns true if a stranger may have chosen the callee, and it seems to lack the method.
+  bool MayBeFalseRef(const CallHeader& call) const;
   // Returns an id for a turn that no call has started. The id differs from the ids of all calls and
   // of all earlier turns.
   Id128 OwnTurnId() const;
@@ -158,8 +166,6 @@ class KeptState {
   // changes of other actors (P6.24).
   bool has_local_calls = false;
 
-  void EndRun(Id128 run, Journals::Attempt attempt);
-
   // Returns true if the call has the claim for which the savepoint was taken.
   bool IsOfSavepoint(const InboundCall& call) const {
     const auto& claim = call.header().claim;
@@ -169,16 +175,13 @@ class KeptState {
   bool has_unsaved_rows() const { return rows != nullptr && !rows->unsaved().empty(); }
   ActorRows& Rows();  // Makes `rows` if it is null.
 
-  SharedBegun begun;                     // The running turn, if the copies know of it, or null.
+  SharedBegun begun;                     // The unfinished run, if the replicas know of it, or null.
   SharedAgenda agenda;                   // According to the saved rows. May be null.
   std::unique_ptr<ActorRows> rows;       // Null while the actor uses no module.
   std::unique_ptr<Savepoint> savepoint;  // Null unless the actor has tentative changes.
   // The state as the actor's Save() wrote it. The pointer is never null. The string is empty if the
   // actor has no state yet.
   std::shared_ptr<const std::string> state;
-  // True if a failover has interrupted a turn, and that turn (described by `begun`) has not been
-  // restarted yet. It must run before all other turns.
-  bool begins_anew = false;
   bool was_dated = false;  // The loaded books had a time of use (P6.31).
 
   bool state_changed = false;  // Since the last batch.
@@ -186,6 +189,7 @@ class KeptState {
 
  private:
   void CheckCongestion(const ActorId& target, uint16_t method_id);
+  Congestion::Place PlaceOfMethod(uint64_t actor_or_type) const;
   void AddToTurn(Letter letter);
 
   ActorSelf& self_;

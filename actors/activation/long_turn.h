@@ -1,10 +1,13 @@
-// LongTurn: a method that an actor has been running for long. LongestWait: a call that has been
+// LongTurn: a method that an actor has been running for long. RunReport: its details. LongestWait: a call that has been
 // waiting.
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "absl/time/time.h"
+#include "troupe/actors/names/actor_id.h"
+#include "troupe/rpc/payload.h"
 
 namespace troupe {
 
@@ -13,6 +16,20 @@ struct LongTurn {
   absl::Duration since;
 };
 inline constexpr absl::Duration kLongTurn = absl::Seconds(1);  // Shorter turns are not reported.
+
+// What an operator sees of a run that has not ended.
+struct RunReport {
+  ActorId actor;
+  std::string what;    // Such as "Account.pay on Account/ann" or "a reminder of Shop/s".
+  absl::Duration age;  // For how long it has been running on this primary.
+  std::string why_paused = {};  // Empty unless it cannot go on without an operator or another build.
+  std::string waits_for = {};   // One of its open steps. Empty if troupe knows of none.
+  std::vector<std::string> effects = {};
+  // Its call. `params` is empty for a reminder or notice.
+  uint64_t interface_id = 0;
+  uint16_t method_id = 0;
+  Payload params = {};
+};
 
 // The call that has waited longest for its turn or for its answer to be safe, among those looked
 // at.

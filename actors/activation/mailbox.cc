@@ -44,6 +44,15 @@ void Mailbox::Put(kj::Own<InboundCall> call) {
   entries_.insert(entries_.begin() + static_cast<ptrdiff_t>(taken_ + index), {kj::mv(call), {}});
 }
 
+void Mailbox::PutBack(kj::Own<InboundCall> call) {
+  first_deadline_ = std::min(first_deadline_, call->deadline());
+  CountIn(*call);
+  const auto first = entries_.insert(entries_.begin() + static_cast<ptrdiff_t>(taken_), {kj::mv(call), {}});
+  std::stable_partition(first, entries_.end(), [](const Entry& entry) {
+    return entry.call.get() != nullptr && IsFromActor(*entry.call);
+  });
+}
+
 bool Mailbox::PutWake(TableId part) {
   if ((waking_ & SetOf(part)) != 0) return false;
   waking_ |= SetOf(part);
@@ -103,9 +112,9 @@ std::vector<kj::Own<InboundCall>> Mailbox::TakeLate(absl::Time now) {
   });
 }
 
-std::vector<Mailbox::Entry> Mailbox::TakeAll(size_t first) {
+std::vector<Mailbox::Entry> Mailbox::TakeAll() {
   std::vector<Entry> all;
-  while (size() > first) all.push_back(Take(first));
+  while (!empty()) all.push_back(Take(0));
   return all;
 }
 

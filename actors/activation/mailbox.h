@@ -44,6 +44,8 @@ class Mailbox {
   const InboundCall* FirstCall() const;
 
   void Put(kj::Own<InboundCall> call);
+  // Puts a client's call that has begun behind the calls of actors, and ahead of all other entries.
+  void PutBack(kj::Own<InboundCall> call);
   void Put(kj::Own<ActorTimer::Entry> timer) { entries_.push_back({{}, kj::mv(timer)}); }
   bool PutWake(TableId part);  // Returns false if the mailbox already has this entry.
 
@@ -65,8 +67,7 @@ class Mailbox {
   absl::Time first_deadline() const { return first_deadline_; }
   // Removes and returns the calls whose deadline has passed.
   std::vector<kj::Own<InboundCall>> TakeLate(absl::Time now);
-  // Removes and returns all entries from the index `first` on.
-  std::vector<Entry> TakeAll(size_t first = 0);
+  std::vector<Entry> TakeAll();
 
  private:
   // Update the counts below when a call enters or leaves the mailbox.

@@ -26,13 +26,19 @@ struct Activation::Turn : KeptState::OpenTurn, Recycled {
   absl::Time seen = absl::InfiniteFuture();  // When Look(), the regular check, first saw the turn.
   bool waits = false;  // True if `running` is set. A method that never waits needs no promise.
   Continuation running = {};
+  kj::Maybe<kj::Exception> failure;  // Of its code, while the turn waits for its effects.
+  kj::Own<void> counted;  // Among the worker's WaitingRuns.
+  bool dropped = false;   // An operator or an erasure has ended it.
 };
 
-// What the answer to a call depends on, once its turn is gone.
-struct Activation::ClosedTurn {
-  std::optional<Id128> run = std::nullopt;  // If it has a journal.
-  bool has_called = false;
-  bool traceless = true;
+// A run whose execution a failover has cut short. No other run begins before it.
+struct Activation::CutTurn {
+  kj::Own<InboundCall> call;         // Null for the turn of a part.
+  std::shared_ptr<Journal> journal;  // Null if it has no steps.
+  absl::Time seen = absl::InfiniteFuture();
+  bool is_retried = false;  // An operator wants it to run, although it has crashed a node.
+
+  bool has_effects() const { return journal != nullptr && journal->has_effects(); }
 };
 
 }  // namespace troupe

@@ -38,30 +38,18 @@ std::string TurnContext::KeyBeside(std::string_view name) const {
   return ::troupe::KeyBeside(self_.id, name);
 }
 
-Task<void> TurnContext::Sleep(absl::Duration duration) {
-  return origins_.InOrder(self_.host.timer().afterDelay(ToKj(duration)), duration);
-}
-
 ActorContext::NodeParts TurnContext::node() { return {self_.host, self_.type.extensions}; }
-
-kj::Promise<void> TurnContext::RunElsewhere(kj::Function<void()> work) {
-  if (self_.stopped) return Disconnected("the actor has been deactivated");
-  return origins_.InOrder(self_.host.Offload(UserCode::Current().Carry(kj::mv(work))),
-                          std::nullopt);
-}
 
 std::optional<Id128> TurnContext::TakeEffectId(const std::string& target) {
   const ActorId outside{0, target};
-  if (!kept_.HasRepeatableIds()) return std::nullopt;
+  if (!kept_.in_run()) return std::nullopt;
   return kept_.Frame().TakeId(outside, kActivationInterface, 0);
 }
 
 ActorContext::Effect TurnContext::BeginEffect(std::string_view called) {
-  if (kept_.open()) {
-    kept_.RequireFinal(called);
-    return {origins_.SafeToCall(), kept_.Frame().deadline - self_.Now()};
-  }
-  return {kept_.EarlierSafe()};
+  kept_.RequireFinal(called);
+  if (kept_.in_run()) kept_.MarkDirty();  // Its batch has all that the journal has shared.
+  return {kept_.EarlierSafe(), kept_.has_effects() && kept_.turn->unattended};
 }
 
 ActorAccess& TurnContext::Access(std::string_view) {
@@ -102,7 +90,8 @@ ParentSide::Within TurnContext::CallsWithin() const {
     return read == nullptr ? Within() : Within{.metadata = read->header().metadata};
   }
   const TurnFrame& frame = kept_.Frame();
-  return {frame.chain, frame.deadline, frame.metadata};
+  // A child's time-out reaches the method, so it must not depend on the patience of a caller.
+  return {frame.chain, absl::InfiniteFuture(), frame.metadata};
 }
 
 void TurnContext::RunLater(kj::Function<void()> work) {

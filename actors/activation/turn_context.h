@@ -31,20 +31,24 @@ class TurnContext final : public ActorContext, private ParentSide {
   const ActorId& id() const override { return self_.id; }
   CallMetadata Metadata() const override { return self_.turns.MetadataOfCall(); }
   const Log& log() const override;
-  absl::Time WallNow() const override { return self_.worker.WallNow(); }
+  absl::Time Now() const override { return origins_.Now(); }
+  uint64_t Random() override { return origins_.Random(); }
   std::string KeyBeside(std::string_view name) const override;
   kj::Own<CallOrigin> Origin() override { return origins_.OfTurns(); }
   kj::Own<CallOrigin> ToldOrigin() override { return origins_.Told(); }
   kj::Own<CallScope> BeginScope(std::string_view called) override {
     return origins_.BeginScope(called);
   }
-  Task<void> Sleep(absl::Duration duration) override;
-  kj::Promise<void> RunElsewhere(kj::Function<void()> work) override;
+  Task<void> Sleep(absl::Duration duration) override { return origins_.Sleep(duration); }
+  kj::Promise<void> RunElsewhere(kj::Function<void()> work,
+ std::shared_ptr<std::string> result) override {
+    return origins_.Offload(kj::mv(work), std::move(result));
+  }
   std::optional<Id128> TakeEffectId(const std::string& target) override;
   Effect BeginEffect(std::string_view called) override;
   kj::Promise<Payload> Request(const OutsideRequest& request,
-                               kj::FunctionParam<kj::Promise<Payload>()> send) override {
-    return origins_.Request(request, send);
+                               kj::Function<kj::Promise<Payload>()> send) override {
+    return origins_.Request(request, kj::mv(send));
   }
   NodeParts node() override;
   ActorTimer AddTimer(TimerOptions options, ActorTimer::Entry::Work work) override;

@@ -54,6 +54,23 @@ ActorId DecodeActor(wire::ActorName::Reader in) {
   return {in.getType(), std::string(reinterpret_cast<const char*>(key.begin()), key.size())};
 }
 
+void EncodeChain(const CallChain& chain, wire::Chain::Builder out) {
+  auto links = out.initLinks(static_cast<unsigned>(chain.size()));
+  for (unsigned i = 0; i < links.size(); ++i) {
+    EncodeActor(chain[i].actor, links[i].initActor());
+    links[i].setTurn(chain[i].turn);
+    links[i].setHasEffects(chain[i].has_effects);
+  }
+}
+
+CallChain DecodeChain(wire::Chain::Reader in) {
+  KJ_REQUIRE(in.getLinks().size() <= kChainMax, "the chain of calls within calls is too long");
+  CallChain out;
+  for (const auto link : in.getLinks())
+    out.push_back({DecodeActor(link.getActor()), link.getTurn(), link.getHasEffects()});
+  return out;
+}
+
 void EncodeCall(uint64_t number, const CallHeader& header, absl::Duration time_left,
                 wire::CallFrame::Builder out) {
   out.setNumber(number);
@@ -73,7 +90,7 @@ void EncodeCall(uint64_t number, const CallHeader& header, absl::Duration time_l
     auto id = out.getId().initActor();
     EncodeActor(call.caller, id.initCaller());
     id.setTold(call.told);
-    id.setRepeats(call.repeats);
+    id.setUnattended(call.unattended);
     id.setEra(call.era);
     id.setNumber(call.number);
     id.setRelay(call.relay);
@@ -81,17 +98,12 @@ void EncodeCall(uint64_t number, const CallHeader& header, absl::Duration time_l
   EncodeSending(header.sending, out.getSending());
   out.setPatience(header.patience);
   out.setByActor(header.by_actor);
+  out.setOnlyReads(header.only_reads);
   if (!header.metadata.empty()) {
     EncodeMetadata(header.metadata,
                    out.initMetadata(static_cast<unsigned>(header.metadata.entries().size())));
   }
-  if (header.chain.empty()) return;
-  auto chain = out.initChain(static_cast<unsigned>(header.chain.size()));
-  auto turns = out.initChainTurns(chain.size());
-  for (unsigned i = 0; i < chain.size(); ++i) {
-    EncodeActor(header.chain[i].actor, chain[i]);
-    turns.set(i, header.chain[i].turn);
-  }
+  if (!header.chain.empty()) EncodeChain(header.chain, out.initChain());
 }
 
 CallHeader DecodeCall(wire::CallFrame::Reader in) {
@@ -107,7 +119,7 @@ CallHeader DecodeCall(wire::CallFrame::Reader in) {
     out.id = ActorCall{DecodeActor(id.getCaller()),
                        name,
                        id.getTold(),
-                       id.getRepeats(),
+                       id.getUnattended(),
                        id.getEra(),
                        id.getNumber(),
                        id.getRelay()};
@@ -115,19 +127,14 @@ CallHeader DecodeCall(wire::CallFrame::Reader in) {
   out.sending = DecodeSending(in.getNumber(), in.getSending());
   out.patience = in.getPatience();
   out.by_actor = in.getByActor();
+  out.only_reads = in.getOnlyReads();
   if (in.hasMetadata()) {
     KJ_REQUIRE(in.getMetadata().size() <= kMetadataMax,
                "a call has more than 16 entries of metadata");
     static_assert(kMetadataMax == 16);
     out.metadata = DecodeMetadata(in.getMetadata());
   }
-  if (!in.hasChain()) return out;
-  KJ_REQUIRE(in.getChain().size() <= kChainMax, "the chain of calls within calls is too long");
-  for (auto actor : in.getChain()) out.chain.push_back({DecodeActor(actor), 0});
-  const auto turns = in.getChainTurns();
-  for (unsigned i = 0; i < std::min<size_t>(turns.size(), out.chain.size()); ++i) {
-    out.chain[i].turn = turns[i];
-  }
+  if (in.hasChain()) out.chain = DecodeChain(in.getChain());
   return out;
 }
 
@@ -138,8 +145,7 @@ kj::Exception ResultsTooLarge(const std::string& what, size_t bytes) {
 
 kj::Exception RetryMismatch(const std::string& what) {
   return Failed(absl::StrCat("RetryMismatch: ", what,
-                             " came again under the same id with other arguments: a turn that ran "
-                             "again made other calls than before, or two calls have the same id"),
+                             " has the same idempotency key as an earlier call with other arguments"),
                 ErrorCode::kRetryMismatch);
 }
 

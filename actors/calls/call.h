@@ -33,11 +33,11 @@ class Frame;
 class FrameStream;
 struct MethodInfo;
 
-// An actor that waits for the answer to a call. `turn` identifies which running method of this
-// actor waits (see LinkOf()). It is 0 if this is not known.
+// An actor that waits for the answer to a call.
 struct ChainLink {
   ActorId actor;
-  uint64_t turn = 0;
+  uint64_t turn = 0;         // Which of its turns waits (see LinkOf()). 0 for a $readOnly method.
+  bool has_effects = false;  // That turn has other effects, so it cannot begin anew.
 };
 using CallChain = RecycledVector<ChainLink>;
 
@@ -63,6 +63,8 @@ struct CallHeader {
   // the case for calls from `$readOnly` methods, from stateless pool objects, and from an actor's
   // helper objects (children.h).
   bool by_actor = false;
+  // True if the calling code is not replayed after a failover, and so must not await a change.
+  bool only_reads = false;
   wire::Patience patience = wire::Patience::WILL_WAIT;
   // Not 0 for a local call: a call between two actors of one shard that does not wait for
   // replication (P6.24). The value is the shard's epoch. The call may depend on changes that only
@@ -92,12 +94,12 @@ CallOutcome RefusalOf(wire::Patience call, kj::Exception why);
 // Ends the promise of a caller. Moved becomes DISCONNECTED.
 void Settle(Fulfiller<Payload>& caller, CallOutcome&& outcome);
 
-// Returns true if troupe makes the call again until it succeeds or fails for good.
-inline bool Insists(const CallId& id) {
+// Returns true if no client waits for the call, not even through other actors.
+inline bool IsUnattended(const CallId& id) {
   const auto* call = std::get_if<ActorCall>(&id);
-  return call != nullptr && (call->told || call->repeats);
+  return call != nullptr && (call->told || call->unattended);
 }
-
+// Returns true for a temporary error, which is any but FAILED.
 inline bool IsPassing(const kj::Maybe<kj::Exception>& failure) {
   KJ_IF_MAYBE (e, failure) return e->getType() != kj::Exception::Type::FAILED;
   return false;
@@ -218,10 +220,14 @@ inline constexpr uint16_t kImportMethod = 27;
 inline constexpr uint16_t kTraceMethod = 28;
 // Looks through a part of the actors of the called actor's type and shard (queries.capnp).
 inline constexpr uint16_t kScanMethod = 29;
+// Returns the calls that wait for a turn of the actor, to find cycles (call.capnp, WaitersRequest).
+inline constexpr uint16_t kWaitersMethod = 30;
 
 void EncodeActor(const ActorId& actor, wire::ActorName::Builder out);
 ActorId DecodeActor(wire::ActorName::Reader in);  // Throws if the key is too long.
 
+void EncodeChain(const CallChain& chain, wire::Chain::Builder out);
+CallChain DecodeChain(wire::Chain::Reader in);  // Throws if it is too long.
 void EncodeCall(uint64_t number, const CallHeader& header, absl::Duration time_left,
                 wire::CallFrame::Builder out);
 // Throws kj::Exception if a limit is exceeded.
@@ -230,6 +236,10 @@ CallHeader DecodeCall(wire::CallFrame::Reader in);
 // Errors of calls. `what` names the call.
 kj::Exception ResultsTooLarge(const std::string& what, size_t bytes);
 kj::Exception RetryMismatch(const std::string& what);
+inline constexpr char kWhereNoEffectIsAllowed[] =  // Follows the words for what an actor has done.
+    " in a timer, OnActivate(), OnDeactivate() or a $Troupe.readOnly method. These are not replayed "
+    "after a failover, so the change could happen twice or be left half done: use Tell(), if need "
+    "be to a method of the same actor";
 kj::Exception ArrivedLate(const std::string& actor);
 
 // Returns when a node ends a call that has arrived. That is a little earlier than the caller's

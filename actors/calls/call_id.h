@@ -26,7 +26,7 @@ struct ActorCall {
   ActorId caller;
   Id128 id = {};
   bool told = false;     // No user's code sees its error.
-  bool repeats = false;  // The caller makes the call again after any error but FAILED.
+  bool unattended = false;  // A told call or a module's turn has caused it, so no client waits.
   // An observer recognizes repeats of told calls by this pair, which never falls.
   uint64_t era = 0;
   uint64_t number = 0;
@@ -45,10 +45,16 @@ inline const ActorCall* ToldCall(const CallId& id) {
   const auto* call = std::get_if<ActorCall>(&id);
   return call != nullptr && call->told ? call : nullptr;
 }
-inline bool IsLetter(const CallId& id) {
-  const auto* call = std::get_if<ActorCall>(&id);
-  return call != nullptr && call->letter != nullptr;
+// Returns true if the call has an idempotency key.
+inline bool HasKey(const CallId& id) {
+  const auto* call = std::get_if<ClientCall>(&id);
+  return call != nullptr && call->sequence == kChosenId;
 }
+inline HeldLetter* LetterOf(const CallId& id) {  // Or null.
+  const auto* call = std::get_if<ActorCall>(&id);
+  return call == nullptr ? nullptr : call->letter;
+}
+inline bool IsLetter(const CallId& id) { return LetterOf(id) != nullptr; }
 inline bool IsToldLetter(const CallId& id) { return IsLetter(id) && std::get<ActorCall>(id).told; }
 
 // CallFrame in call.capnp explains the fields.

@@ -51,7 +51,7 @@ StartedCall OutCall::Begin() {
     return StartedCall::Refused(origin->Refuse(internal::CaughtException()));
   }
   CallOptions options = ref_.options_;
-  if (!options.deadline && deadline_ > absl::ZeroDuration()) options.deadline = deadline_;
+  if (deadline_ > absl::ZeroDuration()) options.usual_deadline = deadline_;
   return origin->Start(ref_.actor_, interface_id_, method_id_, std::move(params), options);
 }
 

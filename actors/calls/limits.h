@@ -29,7 +29,8 @@ inline constexpr size_t kToldBytesMax = 64 << 20;
 // shard.
 inline constexpr size_t kStoredResultBytesMax = 64 << 10;
 inline constexpr size_t kStoredResultsBytesMax = 4 << 20;
-// Limits for the calls of one method, and for the results that its journal keeps.
+// Limits for the steps of one run, and for the results that its journal keeps. Beyond them, it can
+// have no further effect.
 inline constexpr size_t kStepsMax = 1 << 18;
 inline constexpr size_t kJournalBytesMax = 64 << 20;
 
@@ -37,9 +38,7 @@ inline constexpr size_t kJournalBytesMax = 64 << 20;
 
 // Limit for the state of an actor, and for each of its rows.
 inline constexpr size_t kStateBytesMax = 8 << 20;
-// Size limit for the running call (header and parameters) that is replicated so that the next
-// primary can repeat it first after a failover. A larger call is not replicated in this way, so
-// after a failover other calls may run before it is repeated. A letter's parameters do not count.
+// Limit for the note that tells the next primary which run to replay.
 inline constexpr size_t kBegunBytesMax = 768 << 10;
 
 // ---- The checks
@@ -59,10 +58,5 @@ inline constexpr size_t kStoredBytesMax = kFrameBytesMax - kFrameRestBytes;
 static_assert(kStateBytesMax + kBegunBytesMax < kStoredBytesMax,
               "The state and the books of one actor do not fit into a frame: lower one of "
               "their limits, or raise kFrameBytesMax in rpc/limits.h");
-
-// A journal with so many steps, or with so many bytes of outcomes, takes no further queries. Their
-// second half is only for those to other actors.
-inline constexpr size_t kQueriesMax = 8192;
-inline constexpr size_t kQueryBytesMax = 2 << 20;
 
 }  // namespace troupe

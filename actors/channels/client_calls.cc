@@ -6,6 +6,7 @@
 #include "troupe/actors/channels/principal.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/rpc/status.h"
+#include "troupe/actors/calls/late_calls.h"
 
 namespace troupe {
 namespace {
@@ -183,6 +184,8 @@ bool ClientCalls::Admit(kj::Own<InboundCall>& call, Effect effect) {
     if (known.open != nullptr || slot.open != nullptr) {
       Known& first = known.open != nullptr ? known : slot;
       first.open->ExtendDeadline(call->deadline());  // Its place in the mailbox serves both.
+      // A run may wait for days, while its caller retries again and again.
+      const auto late = TakeLateCalls(first.repeats, clock_.Now());
       first.repeats.push_back(kj::mv(call));
       return false;
     }

@@ -16,7 +16,8 @@ class HeldLetter : public Letter {
   explicit HeldLetter(Letter letter) : Letter(std::move(letter)) {}
 
   absl::Time deadline = absl::InfiniteFuture();  // If it is timed(), by the clock of this node.
-  bool has_run = false;                          // For good: its error is no refusal.
+  bool has_run = false;                          // Its outcome is its method's, and no refusal.
+  bool dropped = false;  // By an operator or an erasure, so it does not become a dead letter.
   uint32_t waits_since = 0;                      // For its actor. In milliseconds, which wrap.
 
  private:

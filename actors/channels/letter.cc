@@ -93,7 +93,7 @@ Letter Letter::Take(std::string_view& in) {
   out.bytes_ = in;
   ExpectOfLetter(in.size() >= sizeof(Head));
   const Head& head = out.head();
-  ExpectOfLetter(head.kind <= Kind::kKey && head.params_bytes % kWord == 0 &&
+  ExpectOfLetter(head.kind <= Kind::kDead && head.params_bytes % kWord == 0 &&
                  head.params_bytes <= kCallBytesMax + kFrameRestBytes &&
                  std::max(head.target_bytes, head.caller_bytes) <= kKeyBytesMax &&
                  TakeBytes(in, head.letter_bytes(), out.bytes_));
@@ -106,6 +106,7 @@ void Letter::Check() const {
   const size_t note_bytes = told()                  ? 0
                             : asks                  ? sizeof(AskNote)
                             : kind() <= Kind::kStep ? sizeof(StepNote)
+                            : kind() == Kind::kDead ? sizeof(DeadNote)
                                                     : sizeof(StoredNote);
   ExpectOfLetter(in.note.size() >= note_bytes && asks == ((head().lane & kAwaitedLane) != 0));
   if (kind() == Kind::kHasRun) return ExpectOfLetter(params_bytes() == sizeof(LetterNumber));

@@ -35,6 +35,7 @@ class Letter {
     kStep,    // Of a journal.
     kStored,  // The answer for a client.
     kKey,     // The answer to a call with an id that its user has chosen.
+    kDead,    // See dead_letters.h.
   };
   // Written by the shard that sends the letter.
   struct Postmark {
@@ -83,8 +84,10 @@ class Letter {
   // True if the note begins with a deadline in milliseconds. In a parcel they count from the
   // sending, and in a ChannelLog by its clock.
   bool timed() const {
-    return kind() == Kind::kAsk || kind() == Kind::kStep || kind() == Kind::kKey;
+    return kind() == Kind::kKey || (kind() == Kind::kAsk && note<int64_t>() != INT64_MAX);
   }
+  // True for an awaited call without a deadline. Its shard retries it like a told call.
+  bool patient() const { return kind() == Kind::kAsk && !timed(); }
   absl::Duration time() const { return absl::Milliseconds(note<int64_t>()); }
   void SetTimeInCopy(absl::Duration time, std::span<char> ends_with_copy) const;
   size_t params_bytes() const { return head().params_bytes; }

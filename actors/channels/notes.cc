@@ -11,10 +11,11 @@ namespace {
 struct ChainLinkHead {
   uint64_t type;
   uint64_t turn;
-  uint64_t key_bytes;
+  uint32_t key_bytes;
+  uint32_t has_effects;
 };
 
-// Calls visit(ActorView, uint64_t turn).
+// Calls visit(ActorView, const ChainLinkHead&).
 void ForEachLink(const Letter::Content& ask, const AskNote& note, auto visit) {
   std::string_view in = ask.note.substr(sizeof note);
   for (size_t links = note.chain_links; links > 0; --links) {
@@ -23,7 +24,7 @@ void ForEachLink(const Letter::Content& ask, const AskNote& note, auto visit) {
     if (links > kChainMax || !TakeFlat(in, head) || head.key_bytes > kKeyBytesMax ||
         !TakeBytes(in, head.key_bytes, key))
       kj::throwFatalException(Failed("the chain of a call is malformed"));
-    visit(ActorView(head.type, key), head.turn);
+    visit(ActorView(head.type, key), head);
   }
 }
 
@@ -40,13 +41,13 @@ Letter MakeAsk(const CallHeader& header, const Payload& params, AskNote note) {
   const auto& id = std::get<ActorCall>(header.id);
   note.id = id.id;
   note.relay = id.relay;
-  note.repeats = id.repeats;
+  note.unattended = id.unattended;
   note.chain_links = static_cast<uint32_t>(header.chain.size());
   RecycledString bytes;
   bytes.reserve(sizeof note + kUsualLinkBytes * header.chain.size());
   bytes += BytesOfNote(note);
-  for (const auto& [actor, turn] : header.chain) {
-    AppendFlat(ChainLinkHead{actor.type, turn, actor.key.size()}, bytes);
+  for (const auto& [actor, turn, has_effects] : header.chain) {
+    AppendFlat(ChainLinkHead{actor.type, turn, static_cast<uint32_t>(actor.key.size()), has_effects}, bytes);
     bytes += actor.key;
   }
   return Letter({id.caller, header.actor, header.interface_id, header.method_id, params.words(),
@@ -85,7 +86,7 @@ Letter MakeReply(const Letter::Content& told, const CallOutcome& outcome) {
 bool CallsBack(const Letter::Content& ask, const AskNote& note) {
   bool found = false;
   ForEachLink(ask, note,
-              [&](ActorView actor, uint64_t) { found |= ActorView::Equal()(actor, ask.target); });
+              [&](ActorView actor, const ChainLinkHead&) { found |= ActorView::Equal()(actor, ask.target); });
   return found;
 }
 
@@ -107,10 +108,10 @@ CallHeader HeaderOf(const Letter& letter) {
   auto& id = std::get<ActorCall>(header.id);
   id.id = note.id;
   id.told = false;
-  id.repeats = note.repeats;
+  id.unattended = note.unattended;
   id.relay = note.relay;
-  ForEachLink(content, note, [&header](ActorView actor, uint64_t turn) {
-    header.chain.push_back({ActorId(actor), turn});
+  ForEachLink(content, note, [&header](ActorView actor, const ChainLinkHead& link) {
+    header.chain.push_back({ActorId(actor), link.turn, link.has_effects != 0});
   });
   return header;
 }

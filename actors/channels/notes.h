@@ -9,7 +9,7 @@
 
 namespace troupe {
 
-// An operator has so long to mend what keeps a told call from its next attempt (C13, C22).
+// An operator has so long to mend what keeps a told call from running. Then it is a dead letter.
 inline constexpr absl::Duration kRefusedCallWaits = absl::Hours(7 * 24);
 
 // Says what the parameters of an answer are.
@@ -17,7 +17,7 @@ enum class Ending : uint8_t {
   kOpen,     // Nothing: the call has not ended.
   kResults,  // Its results.
   kError,    // The error with which it has ended for good.
-  kRefusal,  // An error after which the same call may run again.
+  kRefusal,  // An error that says that it has not run, or was undone by troupe.
   kGone,     // Nothing: the results are too large to keep.
 };
 
@@ -40,47 +40,39 @@ struct ReplyNote {
 
 // Of Kind::kAsk. The chain of the call follows.
 struct AskNote {
+  static constexpr int64_t kNoDeadline = INT64_MAX;  // The call waits for as long as it takes.
+
   int64_t time_ms = 0;  // See Letter::timed().
-  Id128 run;
   Id128 step;
   Id128 id;
   uint64_t lineage = 0;  // Of the called shard. No other lineage runs the call.
   uint64_t relay = 0;
-  uint32_t repeats = false;
+  uint32_t unattended = false;  // See ActorCall.
   uint32_t chain_links = 0;
-};
-
-// What has become of the CallScope of a step, such as a transaction (C13).
-enum class ScopeState : uint8_t {
-  kNone,     // Or it has given up after a temporary error.
-  kReplays,  // It deals with the step's outcome, even if that is an error.
-  kFailed,   // For good, and without effect.
 };
 
 // Of Kind::kAnswer and Kind::kStep. The `target` of both is the actor that has asked.
 struct StepNote {
-  int64_t time_ms = 0;  // Until when a step is kept. See Letter::timed().
-  Id128 run = {};
+  Id128 run = {};  // Only in a step.
   Id128 step = {};
-  Id128 ask = {};  // Letter::id() of the call.
+  Id128 ask = {};  // Letter::id() of the call, if it is a letter.
   Ending outcome = Ending::kOpen;
-  uint8_t undone = false;  // It has no effect, so a further attempt of the run makes it anew.
+  // In an answer: the call has changed something. In a step: it has or may have.
+  uint8_t is_effect = false;
   // Only a step has the rest.
-  uint8_t query = false;  // It may be made again, as a read may (C14, C15).
+  uint8_t is_lone = false;  // The call has left as its run's only effect, with a deadline.
   uint8_t unused = 0;
-  uint32_t heard = 0;  // Rises with each outcome that the run gets. 0 for one that came at once.
+  uint32_t heard = 0;  // Its outcome's place among those of the run. 0 for one that came at once.
   uint64_t checksum = 0;
   uint64_t lineage = 0;
-  uint32_t timed_out = 0;  // Like `heard`, if the run has stopped waiting before the outcome came.
-  uint8_t lost = false;    // It has stopped because the called shard was lost.
-  ScopeState scope = ScopeState::kNone;
-  uint8_t turned_away = false;  // Its results mean as much as a temporary error.
-  uint8_t stale = false;  // A query of an earlier attempt, of which only `heard` still holds (C13).
 };
 
-inline bool IsFinal(const StepNote& note) {
-  return note.outcome != Ending::kOpen && note.outcome != Ending::kRefusal;
-}
+// Of Kind::kDead. Texts follow (dead_letters.cc).
+struct DeadNote {
+  int64_t at_ms = 0;  // Since 1970.
+  uint32_t effects = 0;
+  uint32_t was_returned = false;  // The call was of Kind::kReturned.
+};
 
 // Of Kind::kStored and Kind::kKey.
 struct StoredNote {

@@ -196,14 +196,19 @@ bool Activations::AnyRunning() const {
 
 bool Activations::AnyTurnSince(absl::Time long_ago) const {
   return std::ranges::any_of(looked_after_, [long_ago](const Looked& entry) {
-    return entry.activation != nullptr && entry.activation->TurnSeen() < long_ago;
+    return entry.activation != nullptr && entry.activation->TurnSeen() < long_ago &&
+ !entry.activation->MayBeLeftToReplay();
   });
 }
 
 void Activations::AddLongTurns(absl::Time now, std::vector<LongTurn>& out, size_t most) const {
   for (const auto& [activation, due] : looked_after_) {
-    if (activation != nullptr && activation->TurnSeen() < now - kLongTurn && out.size() < most)
-      out.push_back({activation->OpenTurn(), now - activation->TurnSeen()});
+    if (activation == nullptr || activation->TurnSeen() >= now - kLongTurn || out.size() >= most)
+      continue;
+    const auto run = activation->ReportRun(now);
+    const bool waits = run && !run->waits_for.empty();
+    out.push_back({activation->OpenTurn() + (waits ? ", which waits for " + run->waits_for : ""),
+                   now - activation->TurnSeen()});
   }
 }
 

@@ -73,7 +73,7 @@ class Client::Impl::ScopeCaller::Scope final : public CallScope {
     if (host() == nullptr) return Disconnected("the client has ended");
     // Ids are for the journals of actors, and work that has begun is not refused as overload.
     return caller_->caller_->Call({target, interface_id, method_id}, std::move(params),
-                                  {.deadline = options.deadline, .metadata = options.metadata},
+                                  {.deadline = options.TimeLimit(), .metadata = options.metadata},
                                   caller_->client_->options_.metadata);
   }
   Host* host() override { return caller_->client_ == nullptr ? nullptr : &caller_->client_->host_; }
@@ -82,7 +82,6 @@ class Client::Impl::ScopeCaller::Scope final : public CallScope {
     static const ActorId kNobody;
     return kNobody;
   }
-  absl::Time latest() const override { return absl::InfiniteFuture(); }
 
  private:
   kj::Own<ScopeCaller> caller_;

@@ -23,6 +23,9 @@ LaneKind KindOf(const Letter& letter) {
   return letter.told() ? LaneKind::kTold : LaneKind::kAwaited;
 }
 
+// Returns how much of its lane's room the letter takes while it is handed over.
+int RoomOf(const Letter& letter) { return letter.patient() ? kAwaitedAtOnceMax : 1; }
+
 // Returns false for the outcomes that modules wait for, such as that of a transaction.
 bool MayBeDropped(const Letter& told) {
   const Letter::Content call = told.content();
@@ -183,7 +186,8 @@ bool Deliveries::RunWithoutLane(HeldLetter& letter) {
 }
 
 bool Deliveries::HasRoomFor(const Letter& awaited) const {
-  return awaited.urgent() ||
+  // A call without a deadline takes its memory anyway, and those that run may be waiting for it.
+  return awaited.urgent() || awaited.patient() ||
          open_awaited_bytes_ < worker_.memory().budget().HeldCallBytesMax(awaited.bytes().size());
 }
 
@@ -233,7 +237,7 @@ bool Deliveries::SlowDown(Lane& lane) {
 }
 
 HeldLetter& Deliveries::Open(Lane& lane) {
-  --lane.room;
+  lane.room -= RoomOf(lane.waiting.front());
   ++lane.open;
   if (lane.kind == LaneKind::kAwaited) open_awaited_bytes_ += lane.waiting.front().bytes().size();
   lane.opened = &lane.waiting.front();
@@ -294,17 +298,16 @@ void Deliveries::End(Lane& lane, HeldLetter& letter, const CallOutcome& outcome)
   if (stopped_) return;
   const auto* error = std::get_if<kj::Exception>(&outcome);
   const auto* moved = std::get_if<Moved>(&outcome);
-  const bool told_again = letter.told() && error != nullptr &&
-                          !EndsForGood(letter, error->getType(), worker_.WallNow());
-  if (told_again && HasWaitedTooLong(lane) && MayBeDropped(letter)) {
+  const bool again = error != nullptr && IsRetried(letter, *error);
+  if (again && letter.told() && HasWaitedTooLong(lane) && MayBeDropped(letter)) {
     return End(
         lane, letter,
         Failed(absl::StrCat("the calls of this caller were refused for a week: ", Words(*error))));
   }
-  ++lane.room;
+  lane.room += RoomOf(letter);
   --lane.open;
   if (!letter.told()) open_awaited_bytes_ -= letter.bytes().size();
-  if (moved != nullptr || (told_again && !IsObserverKey(letter.target().key))) {
+  if (moved != nullptr || again) {
     mutations_.repeat_overtaken ? lane.waiting.Push(letter) : lane.waiting.Insert(letter);
     lane.trouble = moved != nullptr ? moved->text : Words(*error).substr(0, kLaneTroubleBytesMax);
     // Without a reason, it is only the activation that has ended.
@@ -312,10 +315,20 @@ void Deliveries::End(Lane& lane, HeldLetter& letter, const CallOutcome& outcome)
   }
   lane.pause = absl::ZeroDuration();
   if (error == nullptr) lane.refused_since = absl::InfiniteFuture();
-  if (letter.told()) lane.trouble.clear();
+  if (!letter.timed()) lane.trouble.clear();
   (letter.told() ? bytes_ : awaited_bytes_) -= letter.bytes().size();
   GoOn(lane);
   owner_.OnDone(letter, outcome);
+}
+
+bool Deliveries::IsRetried(const HeldLetter& letter, const kj::Exception& error) const {
+  if (letter.told()) {
+    return !IsObserverKey(letter.target().key) &&
+           !EndsForGood(letter, error.getType(), worker_.WallNow());
+  }
+  if (letter.has_run || error.getType() == kj::Exception::Type::FAILED) return false;
+  // A refusal says that nothing has happened, and goes only to a caller that can still be undone.
+  return (letter.patient() && !mutations_.refusal_reaches_method) || owner_.HasEffects(letter);
 }
 
 bool Deliveries::HasWaitedTooLong(Lane& lane) {
@@ -324,20 +337,20 @@ bool Deliveries::HasWaitedTooLong(Lane& lane) {
   return now - lane.refused_since >= kRefusedCallWaits;
 }
 
-// Logs the first error, and that with which the pause reaches its maximum.
+// Logs the error with which the pause reaches its maximum. A retry that soon succeeds is no news.
 void Deliveries::Pause(Lane& lane, const kj::Exception* error) {
   const absl::Time now = host_.clock().Now();
-  const Backoff& backoff = lane.kind == LaneKind::kTold ? kTellAgain : kHandOverAgain;
+  const Backoff& backoff =
+      lane.kind == LaneKind::kTold || error != nullptr ? kTellAgain : kHandOverAgain;
   const auto before = std::exchange(lane.pause, backoff.Next(lane.pause));
   if (!std::exchange(lane.listed, true)) paused_.emplace(now + lane.pause, &lane);
   owner_.TickAt(now + lane.pause);
-  const bool notable =
-      before == absl::ZeroDuration() || (lane.pause == kTellAgain.max && before < lane.pause);
+  const bool notable = lane.pause == kTellAgain.max && before < lane.pause;
   if (error == nullptr || !notable) return;
   const auto held_back = worker_.retry_warnings().Admit(now);
   if (!held_back) return;
   const Letter::Content letter = lane.waiting.front().content();
-  host_.log().Warning("a told call has no answer yet, and is sent again",
+  host_.log().Warning("a call is refused again and again, and is still retried",
                       {{"actor", worker_.NameOf(ActorId(letter.caller))},
                        {"to", worker_.NameOf(ActorId(letter.target))},
                        {"error", Words(*error)},
@@ -393,7 +406,7 @@ size_t Deliveries::NoteWaits(LongestWait& longest) const {
 std::vector<Deliveries::Waiting> Deliveries::ListTold() {
   std::vector<Waiting> out;
   for (const auto& [name, lane] : AllLanes()) {
-    if (lane->kind != LaneKind::kTold || lane->waiting.empty()) continue;
+    if (lane->waiting.empty() || lane->waiting.front().timed()) continue;
     const Letter::Content first = lane->waiting.front().content();
     out.push_back({std::string(name), ActorId(first.caller), ActorId(first.target),
                    lane->waiting.size(), lane->trouble});
@@ -409,9 +422,10 @@ size_t Deliveries::Drop(const Waiting& waiting, const kj::Exception& why) {
   LetterQueue all = std::exchange(kept, {}), dropped;
   while (!all.empty()) {
     HeldLetter& letter = all.Pop();
-    (MayBeDropped(letter) ? dropped : kept).Push(letter);
+    letter.dropped = MayBeDropped(letter) && !owner_.HasEffects(letter);
+    (letter.dropped ? dropped : kept).Push(letter);
   }
-  bytes_ -= dropped.bytes();
+  (found->second->kind == LaneKind::kTold ? bytes_ : awaited_bytes_) -= dropped.bytes();
   const size_t count = dropped.size();
   while (!dropped.empty()) owner_.OnDone(dropped.Pop(), kj::cp(why));
   return count;

@@ -3,7 +3,8 @@
 //
 // Used on one event loop only. Most letters run at once, as direct calls (C12). Those of one caller
 // that must wait for one target form a *lane*. Only the first told letter of a lane is in the
-// actor's mailbox, so a flood keeps no other caller waiting.
+// actor's mailbox, so a flood keeps no other caller waiting. The same holds for awaited letters
+// without a deadline: they are retried like told ones, and must not be overtaken meanwhile.
 #pragma once
 
 #include <map>
@@ -41,6 +42,7 @@ class Deliveries final : private TurnSlice::Waiter {
     // are empty if it has become an ordinary one.
     virtual std::optional<Payload> RunDirectly(
         const HeldLetter& letter, absl::FunctionRef<kj::Own<InboundCall>()> make_call) = 0;
+    virtual bool HasEffects(const Letter& letter) const = 0;  // Its run has begun, and has some.
     virtual void OnDone(HeldLetter& letter, const CallOutcome& outcome) = 0;
 
    protected:
@@ -75,7 +77,7 @@ class Deliveries final : private TurnSlice::Waiter {
   // Returns how many told letters wait. Those that are refused do not count for `longest`.
   size_t NoteWaits(LongestWait& longest) const;
 
-  // ---- For operators: the told letters of one lane that are not handed over.
+  // ---- For operators: the letters of one lane that are not handed over, and have no deadline.
   struct Waiting {
     std::string lane;
     ActorId caller, target;
@@ -127,6 +129,7 @@ class Deliveries final : private TurnSlice::Waiter {
   kj::Own<InboundCall> CallOf(Lane& lane, HeldLetter& letter);
   void CallOutside(Lane& lane);
   void End(Lane& lane, HeldLetter& letter, const CallOutcome& outcome);
+  bool IsRetried(const HeldLetter& letter, const kj::Exception& error) const;
   bool HasWaitedTooLong(Lane& lane);
   void Pause(Lane& lane, const kj::Exception* error);
 

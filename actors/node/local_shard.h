@@ -166,7 +166,6 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
     worker_.MarkDue(shard_);
     worker_.Wake();
   }
-  bool CannotRun(const ActorId& actor) const override;
   bool AdmitsLetters(LaneKind kind) const override;
   bool MayTell(ActorView target) const override;
   bool DeliverLetter(kj::Own<InboundCall>& call) override;
@@ -181,6 +180,16 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
     channels().StoreOutcome(call, outcome, keys_kept);
   }
   kj::Own<InboundCall> Reopen(const BegunTurn& cut) override { return channels().Reopen(cut); }
+  void KeepDeadLetter(const ActorId& actor, std::string what, const kj::Exception& error,
+                      std::vector<std::string> effects) override {
+    channels().KeepDeadLetter(actor, std::move(what), error, std::move(effects));
+  }
+  bool HasDeadLetters(const ActorId& actor) const override {
+    return channels_ != nullptr && channels_->dead_letters().HasAnyOf(actor);
+  }
+  void EraseDeadLetters(const ActorId& actor) override {
+    if (HasDeadLetters(actor)) channels_->EraseDeadLetters(actor);
+  }
   ActivationWorker& worker() override { return worker_; }
   ShardId shard_id() const override { return shard_; }
   uint64_t lineage() const override { return replica_.view().entry.lineage; }

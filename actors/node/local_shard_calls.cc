@@ -33,7 +33,7 @@ bool IsForExtension(const CallHeader& header) {
 bool IsForActivation(const CallHeader& header) {
   if (header.interface_id != kActivationInterface) return false;
   return TableOf(header) != 0 || header.method_id == kUnsuspendMethod ||
-         header.method_id == kStateMethod || IsWait(header) || IsForExtension(header);
+         header.method_id == kStateMethod || header.method_id == kWaitersMethod || IsWait(header) || IsForExtension(header);
 }
 
 // Returns true if a method on a node that is shutting down (draining) is waiting for this call.
@@ -91,17 +91,17 @@ bool LocalShard::FindMethod(InboundCall& call, const ActorType* type) const {
     refuse(WhyNotHosted(header.actor, worker_.node(), worker_.map()));
   } else if (const MethodInfo* method = type->FindMethod(header.interface_id, header.method_id)) {
     call.method = method;
+    if (header.only_reads && !method->read_only) {
+      const auto caller = header.chain.empty() ? "an actor" : worker_.NameOf(header.chain.back().actor);
+      call.Finish(Failed(absl::StrCat(caller, " has called ", method->name, " on ",
+                                      worker_.NameOf(header.actor), kWhereNoEffectIsAllowed)));
+    }
   } else if (!IsForActivation(header)) {
     refuse(absl::StrCat("actor type ", type->name, " has no interface ",
                         absl::Hex(header.interface_id), " with a method ", header.method_id,
                         "; is its schema older here?"));
   }
   return !call.answered();
-}
-
-bool LocalShard::CannotRun(const ActorId& actor) const {
-  return !MayChange() || registry_.Find(actor.type) == nullptr ||
-         activations_.suspended().contains(actor) || worker_.quarantine().Concerns(actor);
 }
 
 // A shard that moves goes on for as long as its methods may wait for calls and answers (P3.14).
@@ -202,7 +202,7 @@ void LocalShard::Take(kj::Own<InboundCall> call, const ActorType& type) {
   if (call->method == nullptr) FindMethod(*call, &type);  // A cut turn has passed no Deliver().
   const bool read_only = to_actor ? header.claim == nullptr && call->method->read_only
                                   : header.method_id == kScanMethod ||
-                                        header.method_id == kExportMethod || IsWait(header);
+                                        header.method_id == kExportMethod || header.method_id == kWaitersMethod || IsWait(header);
   const bool awaited = !admitting_ && HoldsUpAMove(*call);
   const auto kind = awaited     ? CallKind::kAwaited
                     : read_only ? CallKind::kReadOnly
@@ -215,6 +215,10 @@ void LocalShard::Take(kj::Own<InboundCall> call, const ActorType& type) {
     return Give(host_.clock().Recent(), kj::mv(call), type);
   }
   if (header.method_id == kUnsuspendMethod) return Unsuspend(kj::mv(call));
+  if (header.method_id == kWaitersMethod) {
+    Activation* const asked = activations_.Find(header.actor);
+    return call->Finish(asked != nullptr ? asked->AnswerWaiters(call->params()) : EmptyResults());
+  }
   if (IsWait(header)) {
     if (auto* part = static_cast<WaitingPart*>(PartOf(kWaitTable))) return part->Take(kj::mv(call));
     return call->Finish(LacksModule(worker_.node(), "topics", "troupe::Topics"));

@@ -12,6 +12,7 @@
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/state/begun_turn.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/call_error.h"
 
 namespace troupe {
 namespace {
@@ -47,7 +48,7 @@ void ShardChannels::Load(const ChannelLog::Segments& segments) {
   Held safe;
   for (HeldLetter* letter : loaded.letters) {
     if (!letter->travels()) {
-      letter->kind() == Letter::Kind::kStep ? journals_.Load(*letter) : clients_.Load(*letter);
+      LoadKept(*letter);
       continue;
     }
     const bool fits =
@@ -79,7 +80,12 @@ void ShardChannels::Restore(SenderId backup, uint64_t number, HeldLetter letter)
   HeldLetter& held = log_.Add(letter);
   held.deadline = letter.deadline;
   if (held.travels()) return deliveries_.Add(held);
-  held.kind() == Letter::Kind::kStep ? journals_.Load(held) : clients_.Load(held);
+  LoadKept(held);
+}
+
+void ShardChannels::LoadKept(HeldLetter& letter) {
+  if (letter.kind() == Letter::Kind::kStep) return journals_.Load(letter);
+  letter.kind() == Letter::Kind::kDead ? dead_.Load(letter) : clients_.Load(letter);
 }
 
 // ---- Letters that leave
@@ -189,7 +195,7 @@ void ShardChannels::Take(absl::Time now, const Parcel& parcel, Letter letter) {
   if (letter.kind() == Letter::Kind::kAsk) {
     if (letter.note<AskNote>().lineage != lineage_) return;  // Its sender sees that in the map.
     HeldLetter& ask = log_.Add(std::move(letter));
-    ask.deadline = DeadlineHere(now, ask.time());
+    if (ask.timed()) ask.deadline = DeadlineHere(now, ask.time());
     return deliveries_.Add(ask);
   }
   if (letter.kind() != Letter::Kind::kHasRun) return deliveries_.Add(log_.Add(std::move(letter)));
@@ -222,7 +228,7 @@ std::optional<Payload> ShardChannels::RunDirectly(
                   .make_ordinary = make_call,
                   .deadline = letter.deadline,
                   .metadata = std::move(in.metadata),
-                  .insists = ask == nullptr || ask->repeats,
+                  .unattended = ask == nullptr || ask->unattended,
                   .local = letter.postmark().from == id_};
   callee->RunDirectly(call);
   return std::move(call.results);
@@ -233,7 +239,7 @@ void ShardChannels::Deliver(const Letter& letter, kj::Own<InboundCall> call) {
   if (shard_.DeliverLetter(call)) return;
   if (!letter.told()) {
     return call->Finish(
-        Overloaded(absl::StrCat(Describe(*call), " came before its type was hosted; call again")));
+        Failed(absl::StrCat(Describe(*call), " did not run: its type has changed its shards")));
   }
   PostTo(ShardOf(call->header().actor, map()), letter.Copy());
   call->Finish(Payload());
@@ -244,10 +250,23 @@ std::string ShardChannels::Describe(const InboundCall& call) const {
                       actors_.NameOf(call.header().actor));
 }
 
+std::string ShardChannels::NameOfCall(const ActorId& callee, uint64_t interface_id,
+                                      uint16_t method_id) const {
+  const ActorType* const type = actors_.registry().Find(callee.type);
+  const MethodInfo* const method = type ? type->FindMethod(interface_id, method_id) : nullptr;
+  return absl::StrCat(method != nullptr                      ? method->name
+                      : interface_id == kActivationInterface ? "a call of a module"
+                                                             : absl::StrCat("method ", method_id),
+                      " on ", actors_.NameOf(callee));
+}
+
 kj::Own<InboundCall> ShardChannels::Reopen(const BegunTurn& cut) {
   if (cut.kind == BegunTurn::Kind::kLetter) return deliveries_.Reopen(cut.header);
+  const auto journal = journals_.Find(cut.header.actor);
+  const Payload params = journal == nullptr ? Payload() : journal->KeptParams();
+  if (params.empty()) return {};
   // The answer goes to nobody. The client sends the call again, and gets the stored one.
-  auto call = kj::heap<InboundCall>(cut.header, cut.params, cut.deadline, [](CallOutcome&&) {});
+  auto call = kj::heap<InboundCall>(cut.header, params, cut.deadline, [](CallOutcome&&) {});
   if (!clients_.Reopen(*call)) return {};
   return call;
 }
@@ -267,14 +286,15 @@ void ShardChannels::StoreOutcome(const CallHeader& call, const CallOutcome& outc
 void ShardChannels::Answer(const HeldLetter& ask, const CallOutcome& outcome) {
   const auto& asked = ask.note<AskNote>();
   const auto* error = std::get_if<kj::Exception>(&outcome);
-  const StepNote note{0,
-                      asked.run,
-                      asked.step,
-                      ask.id(),
-                      error == nullptr ? Ending::kResults
-                      : ask.has_run    ? Ending::kError
-                                       : Ending::kRefusal,
-                      /*undone=*/!ask.has_run};
+  const bool is_refusal =
+      error != nullptr && !ask.has_run && error->getType() != kj::Exception::Type::FAILED;
+  // A read has results, too, but never `has_run`.
+  const StepNote note{.step = asked.step,
+                      .ask = ask.id(),
+                      .outcome = error == nullptr ? Ending::kResults
+                                 : is_refusal     ? Ending::kRefusal
+                                                  : Ending::kError,
+                      .is_effect = error == nullptr ? ask.has_run : HasEffects(ask)};
   Payload params = EncodeOutcome(outcome);
   const ActorView caller = ask.content().caller;
   if (ask.postmark().from == id_)
@@ -310,18 +330,81 @@ void ShardChannels::OnDone(HeldLetter& letter, const CallOutcome& outcome) {
 }
 
 void ShardChannels::OnFailure(const HeldLetter& letter, const kj::Exception& failure) {
-  Letter::Content content = letter.content();
-  host_.log().Warning("a told call has failed, and is not sent again",
-                      {{"actor", actors_.NameOf(ActorId(content.caller))},
-                       {"to", actors_.NameOf(ActorId(content.target))},
-                       {"error", Words(failure)}});
-  if (IsObserverKey(content.target.key)) return;  // It may miss calls anyway.
-  if (!HasFlag(content, kReturns) || content.kind == Letter::Kind::kReturned)
-    return worker_.OnToldCallFailed(HeaderOf(letter), failure);
-  std::swap(content.caller, content.target);
-  content.kind = Letter::Kind::kReturned;
-  content.metadata = {{kWhyReturned, Words(failure).substr(0, kWhyReturnedBytesMax)}};
-  Post(Letter(content));
+  Letter::Content call = letter.content();
+  if (IsObserverKey(call.target.key)) return;  // It may miss calls anyway.
+  if (HasFlag(call, kReturns) && call.kind != Letter::Kind::kReturned) {
+    std::swap(call.caller, call.target);
+    call.kind = Letter::Kind::kReturned;
+    call.metadata = {{kWhyReturned, Words(failure).substr(0, kWhyReturnedBytesMax)}};
+    return Post(Letter(call));
+  }
+  worker_.OnToldCallFailed(HeaderOf(letter), failure);
+  const Journal* const journal = journals_.FindWithEffects(letter);
+  DeadLetter dead{.at = actors_.WallNow(),
+                  .what = NameOfCall(ActorId(call.target), call.interface_id, call.method_id),
+                  .error = Words(failure),
+                  .effects = journal ? journal->DescribeEffects() : std::vector<std::string>(),
+                  .actor = {}};
+  if (!IsExpected(letter, failure) && !mutations_.dead_letter_dropped)
+    return Keep(letter.postmark(), call, std::move(dead));
+  host_.log().Debug("a told call has failed", {{"call", dead.what}, {"error", dead.error}});
+}
+
+// Returns true if a failure needs no operator: one that the schema declares, the end of a call that
+// a stranger may have made up, and one that an operator has asked for.
+bool ShardChannels::IsExpected(const HeldLetter& told, const kj::Exception& failure) const {
+  if (told.dropped) return true;
+  const ErrorCode code = ErrorCodeOf(failure);
+  const bool may_lapse = ReplyNoteOf(told).lapses != ReplyNote().lapses;
+  if (may_lapse && !told.has_run &&
+      (failure.getType() == kj::Exception::Type::UNIMPLEMENTED || code == ErrorCode::kNotAllowed ||
+       code == ErrorCode::kNeedsToken))
+    return true;
+  const Letter::Content call = told.content();
+  const ActorType* const type = actors_.registry().Find(call.target.type);
+  const auto value = internal::FindValue(failure);
+  return type != nullptr && value && std::ranges::any_of(type->errors, [&](const MethodError& error) {
+           return error.interface_id == call.interface_id && error.method_id == call.method_id &&
+                  error.known->id == value->id;
+         });
+}
+
+// ---- Dead letters
+
+void ShardChannels::Keep(const Letter::Postmark& postmark, const Letter::Content& call,
+                         DeadLetter dead) {
+  dead_.Add(postmark, call, dead);
+  MarkDirty();
+  if (const auto held_back = actors_.retry_warnings().Admit(host_.clock().Now())) {
+    host_.log().Error("a dead letter is kept: see `troupe dead-letters`",
+                      {{"what", dead.what}, {"error", dead.error}, {"not_logged", *held_back}});
+  }
+}
+
+void ShardChannels::KeepDeadLetter(const ActorId& actor, std::string what,
+                                   const kj::Exception& error, std::vector<std::string> effects) {
+  ++last_.seq;
+  Keep({log_.sender(), last_, id_, id_}, {.target = actor},
+       {.at = actors_.WallNow(),
+        .what = std::move(what),
+        .error = Words(error),
+        .effects = std::move(effects),
+        .actor = {}});
+}
+
+void ShardChannels::EraseDeadLetters(const ActorId& actor) {
+  host_.log().Warning("dead letters are erased with their actor",
+                      {{"actor", actors_.NameOf(actor)}, {"count", dead_.DiscardAllOf(actor)}});
+  MarkDirty();
+}
+
+void ShardChannels::ForEachDeadLetter(
+    absl::FunctionRef<DeadLetters::Visit(const DeadLetter&)> visit) {
+  const size_t before = dead_.size();
+  for (Letter& retried : dead_.ForEach(visit)) Post(std::move(retried));
+  if (dead_.size() == before) return;
+  MarkDirty();
+  shard_.next_batch.number = shard_.AskForBatch();
 }
 
 // ---- Time
@@ -385,7 +468,7 @@ void ShardChannels::LookForCongestion(absl::Time now) {
     if (bytes >= flood) congestion.Note(now, Congestion::OfFlood(place));
   };
   if (const Letter* refused = deliveries_.FindRefused()) {
-    trouble_ = absl::StrCat("a told call to ", actors_.NameOf(ActorId(refused->target())),
+    trouble_ = absl::StrCat("a call to ", actors_.NameOf(ActorId(refused->target())),
                             " is refused again and again: the log says why");
   }
   outbox_.ForEachWaiting([&](const Letter& oldest, size_t bytes, absl::Time progress) {
@@ -395,11 +478,11 @@ void ShardChannels::LookForCongestion(absl::Time now) {
     trouble_ = absl::StrCat("shard ", to, " has taken no calls of shard ", id_, " for ",
                             absl::ToInt64Seconds(now - progress), " s");
   });
-  if (!has_memory && deliveries_.bytes() >= limit) {
+  if (!has_memory && deliveries_.bytes() + dead_.bytes() >= limit) {
     congestion.Note(now, Congestion::OfShard(id_));
     trouble_ = absl::StrCat("memory is full, so told calls to shard ", id_, " are held back");
   }
-  const uint64_t memory = MemoryLimitBytes();
+  const uint64_t memory = actors_.memory().budget().limit_bytes();
   const size_t lane_bytes = memory == 0 ? 0 : kCongestedBytes * kMemoryPerCaller / memory;
   for (const auto& [place, backlog] : deliveries_.FindBacklogs(kCongestedBytes, lane_bytes)) {
     note(place, backlog.second);

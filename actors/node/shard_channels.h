@@ -8,6 +8,7 @@
 //   ChannelTraffic  carries it to the worker of its receiver
 //   Deliveries      hands it to its actor
 //   Journals        takes its answer, if its caller waits
+//   DeadLetters     keeps it if it was told, and has failed
 // The calls of clients pass through ClientCalls instead.
 #pragma once
 
@@ -21,6 +22,7 @@
 #include "troupe/actors/channels/journals.h"
 #include "troupe/actors/channels/outbox.h"
 #include "troupe/actors/node/deliveries.h"
+#include "troupe/actors/channels/dead_letters.h"
 
 namespace troupe {
 
@@ -43,7 +45,6 @@ class ShardChannels final : private Deliveries::Owner,
    public:
     virtual void OnEarlierTick() = 0;      // next_tick() has changed.
     virtual bool takes_calls() const = 0;  // False during a restore, and while it starts.
-    virtual bool CannotRun(const ActorId& actor) const = 0;
     virtual bool AdmitsLetters(LaneKind kind) const = 0;
     virtual bool MayTell(ActorView target) const = 0;  // See Deliveries::Owner.
     // Returns false, and leaves `call` as it is, if its actor belongs to another shard.
@@ -71,6 +72,16 @@ class ShardChannels final : private Deliveries::Owner,
   kj::Own<InboundCall> Reopen(const BegunTurn& cut);
   bool has_waiting_asks() const { return deliveries_.has_waiting_asks(); }
   kj::Own<InboundCall> OpenNewestAsk() { return deliveries_.OpenNewest(); }
+
+  void KeepDeadLetter(const ActorId& actor, std::string what, const kj::Exception& error,
+                      std::vector<std::string> effects);
+  void EraseDeadLetters(const ActorId& actor);
+
+  // ---- For operators
+
+  const DeadLetters& dead_letters() const { return dead_; }
+  // As DeadLetters::ForEach(), but also tells the retried calls again, and asks for a batch.
+  void ForEachDeadLetter(absl::FunctionRef<DeadLetters::Visit(const DeadLetter&)> visit);
 
   // ---- For replication
 
@@ -109,12 +120,13 @@ class ShardChannels final : private Deliveries::Owner,
   void Deliver(const Letter& letter, kj::Own<InboundCall> call) override;
   std::optional<Payload> RunDirectly(const HeldLetter& letter,
                                      absl::FunctionRef<kj::Own<InboundCall>()> make_call) override;
+  bool HasEffects(const Letter& letter) const override {
+ return journals_.FindWithEffects(letter) != nullptr; }
   void OnDone(HeldLetter& letter, const CallOutcome& outcome) override;
   const ClusterState& map() const override { return actors_.map(); }
   void MarkDirty() override;
-  bool CannotRun(const ActorId& actor) const override { return shard_.CannotRun(actor); }
-  uint64_t MemoryLimitBytes() const override { return actors_.memory().budget().limit_bytes(); }
-  size_t BytesWaitingFor(ShardId to) const override { return outbox_.BytesFor(to); }
+  std::string NameOfCall(const ActorId& callee, uint64_t interface_id,
+ uint16_t method_id) const override;
   Id128 PostTo(ShardId to, Letter letter, absl::Time deadline = absl::InfiniteFuture()) override;
   bool serves() const override { return shard_.epoch() == epoch(); }
   std::string Describe(const InboundCall& call) const override;
@@ -123,6 +135,9 @@ class ShardChannels final : private Deliveries::Owner,
   void Release(Held& held);
   void Take(absl::Time now, const Parcel& parcel, Letter letter);
   void OnFailure(const HeldLetter& letter, const kj::Exception& failure);
+  bool IsExpected(const HeldLetter& told, const kj::Exception& failure) const;
+  void Keep(const Letter::Postmark& postmark, const Letter::Content& call, DeadLetter dead);
+  void LoadKept(HeldLetter& letter);
   void LookForCongestion(absl::Time now);
   void LookAtFloors(absl::Time now);
 
@@ -148,6 +163,7 @@ class ShardChannels final : private Deliveries::Owner,
   LetterNumber floor_;  // It is safe, or waits in a Held.
   std::string trouble_;
   Journals journals_;
+  DeadLetters dead_{log_};
   ClientCalls clients_;
   Deliveries deliveries_;
 };

@@ -6,15 +6,6 @@
 
 namespace troupe {
 
-size_t BegunTurn::bytes() const {
-  if (kind == Kind::kPart) return 128 + note.size();
-  size_t out = 512 + header.actor.key.size() + params.size_bytes() + header.metadata.bytes() +
-               48 * header.metadata.entries().size();
-  if (const auto* call = std::get_if<ActorCall>(&header.id)) out += call->caller.key.size();
-  for (const auto& link : header.chain) out += 48 + link.actor.key.size();
-  return out;
-}
-
 Payload EncodeBegun(const BegunTurn& from, absl::Time now) {
   MessageOut<wire::BegunTurn> out;
   out->setKind(static_cast<uint8_t>(from.kind));
@@ -22,7 +13,6 @@ Payload EncodeBegun(const BegunTurn& from, absl::Time now) {
   if (!from.note.empty()) out->setNote(DataOf(from.note));
   if (from.kind == BegunTurn::Kind::kPart) return out.ToPayload();
   EncodeCall(0, from.header, from.deadline - now, out->initCall());
-  out->setParams(from.params.words().asBytes());
   return out.ToPayload();
 }
 
@@ -37,11 +27,7 @@ SharedBegun DecodeBegun(std::string_view bytes, absl::Time now) {
              "a begun turn has an unknown table");
   out->note = TextOf(in->getNote());
   if (out->kind == BegunTurn::Kind::kPart) return out;
-  const auto params = in->getParams();
-  KJ_REQUIRE(params.size() <= kBegunBytesMax && params.size() % sizeof(capnp::word) == 0,
-             "the parameters of a begun turn have a wrong size", params.size());
   out->header = DecodeCall(in->getCall());
-  out->params = Payload::Own(CopyWords(params));
   out->deadline = now + absl::Milliseconds(in->getCall().getTimeLeftMs());
   return out;
 }

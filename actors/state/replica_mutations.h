@@ -137,6 +137,13 @@ struct ReplicaMutations {
   // Each breaks rule C7.
   Mutation late_sending_taken = false;
   Mutation released_early = false;
+  Mutation refusal_reaches_method = false;   // R1: a refused effect fails instead of waiting.
+  Mutation deadline_after_effect = false;    // R2: each effect inherits the deadline.
+  Mutation load_refuses_effects = false;     // R3: the share of waiting runs refuses any effect.
+  Mutation retried_after_effect = false;     // R4: a temporary error after an effect is not final.
+  Mutation clock_not_recorded = false;       // R5: a replay reads the clock again.
+  Mutation divergence_ignored = false;       // R6: a replay that differs goes on.
+  Mutation dead_letter_dropped = false;      // R7: a told call that throws is dropped.
   // If true, the copies do not get the journals. This breaks rule C9.
   Mutation journal_outside_batch = false;
   // If true, a method that runs again hears its answers in another order. This breaks rule C10.
@@ -145,18 +152,11 @@ struct ReplicaMutations {
   Mutation direct_step_forgotten = false;
   // If true, a method that runs again reads again. This breaks rule C14.
   Mutation query_forgotten = false;
-  // If true, a further attempt forgets all queries of the last one. This breaks rule C13.
-  Mutation attempt_reads_anew = false;
   // If true, a method that runs again hears the ends of its sleeps as they come. This breaks rule
   // C15.
   Mutation wait_forgotten = false;
-  // If true, a method that runs again gets an answer that came too late before. This breaks rule
-  // C14.
-  Mutation time_out_forgotten = false;
   // If true, a method that runs again does not recognize its steps. This breaks rule C11.
   Mutation ordinal_forgotten = false;
-  // If true, a told call or reminder loses its journal when it fails. This breaks rule C13.
-  Mutation attempt_forgotten = false;
   // If true, an actor's call is sent before all in-sync copies have the changes of the actor's
   // earlier turns. This breaks rule P6.6.
   Mutation outgoing_early = false;

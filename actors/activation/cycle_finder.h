@@ -1,0 +1,69 @@
+// CycleFinder: finds actors that wait for each other, and breaks the deadlock (docs/channels.md R8).
+//
+// If A calls B while B calls A, each call waits in a mailbox for the end of the other's turn. Every
+// call names the turns that wait for it, in its chain. So an actor whose turn keeps calls waiting
+// asks the actors in their chains which calls wait for *their* turns, and so on. If that leads back
+// to its own turn, it has one of these calls refused.
+//
+// The answers come from different moments, yet no false cycle is broken: a call is refused only if it
+// still waits for the same turn. Then the turn that waits for it has not ended, so the next call of
+// the cycle still waits, too.
+//
+// Used on one event loop only. Source: Chandy, Misra and Haas, "Distributed Deadlock Detection", 1983.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "absl/time/time.h"
+#include "troupe/actors/activation/actor_self.h"
+#include "troupe/actors/activation/mailbox.h"
+#include "troupe/runtime/task.h"
+
+namespace troupe {
+
+// Returns the error for a call that would wait for ever. `cycle` is such as "A/1 -> B/2 -> A/1".
+kj::Exception CallCycle(const std::string& cycle);
+
+class CycleFinder {
+ public:
+  explicit CycleFinder(ActorSelf& self) : self_(self), caller_(self.worker.router()) {}
+  KJ_DISALLOW_COPY(CycleFinder);
+
+  // What keeps the calls in the mailbox waiting.
+  struct Holdup {
+    uint64_t turn;         // As in a ChainLink.
+    size_t calls;          // How many calls of actors wait.
+    bool waits_for_others;  // The turn may wait for an actor.
+  };
+  // Begins a search if one is due. Must be called again at next_look().
+  void Look(absl::Time now, const Holdup& holdup);
+  absl::Time next_look() const { return next_; }
+
+  // Returns the results of kWaitersMethod. `turn` is what the actor runs now, if anything.
+  static Payload Answer(const Payload& request, std::optional<uint64_t> turn, Mailbox& mailbox);
+
+ private:
+  // A turn that waits for the call `call`, which waits in the mailbox of turns[at].
+  struct WaitingTurn {
+    ChainLink link;  // `has_effects` is also set for the turns between this one and the call.
+    size_t at = 0;
+    uint64_t call = 0;
+  };
+
+  Task<void> Search(uint64_t turn);
+  kj::Promise<Payload> Break(const std::vector<WaitingTurn>& turns, const WaitingTurn& last);
+  kj::Promise<Payload> Ask(const ActorId& actor, capnp::MessageBuilder& request);
+
+  ActorSelf& self_;
+  Router::Caller caller_;  // Its calls wait behind none of the actor's own.
+  Holdup seen_ = {};
+  absl::Duration pause_;
+  absl::Time next_ = absl::InfiniteFuture();
+  absl::Time not_before_ = absl::InfinitePast();
+  bool searching_ = false;
+  std::optional<Task<void>> search_;
+};
+
+}  // namespace troupe

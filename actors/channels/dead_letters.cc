@@ -1,0 +1,104 @@
+#include "troupe/actors/channels/dead_letters.h"
+
+#include <utility>
+
+#include "troupe/rpc/flat_bytes.h"
+
+namespace troupe {
+namespace {
+
+constexpr size_t kDeadTextBytesMax = 4 << 10;
+
+// The note of a dead letter is a DeadNote and these texts: `what`, the error, and each effect.
+std::string NoteOf(const DeadLetter& dead, Letter::Kind kind) {
+  std::string out(BytesOfNote(DeadNote{.at_ms = absl::ToUnixMillis(dead.at),
+                                       .effects = static_cast<uint32_t>(dead.effects.size()),
+                                       .was_returned = kind == Letter::Kind::kReturned}));
+  const auto append = [&out](std::string_view text) {
+    text = text.substr(0, kDeadTextBytesMax);
+    AppendFlat(static_cast<uint16_t>(text.size()), out);
+    out += text;
+  };
+  append(dead.what);
+  append(dead.error);
+  for (const std::string& effect : dead.effects) append(effect);
+  return out;
+}
+
+DeadLetter Decode(const Letter& letter) {
+  const Letter::Content call = letter.content();
+  const auto& note = letter.note<DeadNote>();
+  std::string_view in = call.note.substr(sizeof note);
+  const auto take = [&in] {
+    std::string_view text;
+    uint16_t size;
+    if (!TakeFlat(in, size) || !TakeBytes(in, size, text)) in = {};
+    return std::string(text);
+  };
+  DeadLetter out{.id = letter.id(),
+                 .at = absl::FromUnixMillis(note.at_ms),
+                 .what = take(),
+                 .error = take(),
+                 .actor = ActorId(call.target),
+                 .caller = ActorId(call.caller),
+                 .interface_id = call.interface_id,
+                 .method_id = call.method_id,
+                 .params = letter.params()};
+  while (out.effects.size() < note.effects && (out.effects.empty() || !in.empty()))
+    out.effects.push_back(take());
+  return out;
+}
+
+// The first call has had its reply, if it wanted one, so the second has no note.
+Letter ToldAgain(const Letter& dead) {
+  Letter::Content call = dead.content();
+  call.kind = dead.note<DeadNote>().was_returned ? Letter::Kind::kReturned : Letter::Kind::kCall;
+  call.note = {};
+  call.descent += 1;  // Or a call that has crashed a node would be refused without a try.
+  return Letter(call);
+}
+
+}  // namespace
+
+void DeadLetters::Load(HeldLetter& dead) {
+  by_actor_.emplace(dead.target(), &dead);
+  bytes_ += dead.bytes().size();
+}
+
+void DeadLetters::Add(const Letter::Postmark& postmark, Letter::Content call,
+                      const DeadLetter& dead) {
+  const std::string note = NoteOf(dead, std::exchange(call.kind, Letter::Kind::kDead));
+  call.note = note;
+  Letter letter(call);
+  letter.Stamp(postmark);
+  Load(log_.Add(std::move(letter)));
+}
+
+DeadLetters::ByActor::iterator DeadLetters::Remove(ByActor::iterator dead) {
+  HeldLetter& letter = *dead->second;
+  const auto next = by_actor_.erase(dead);
+  bytes_ -= letter.bytes().size();
+  log_.Remove(letter);
+  return next;
+}
+
+std::vector<Letter> DeadLetters::ForEach(absl::FunctionRef<Visit(const DeadLetter&)> visit) {
+  std::vector<Letter> retried;
+  for (auto at = by_actor_.begin(); at != by_actor_.end();) {
+    const DeadLetter dead = Decode(*at->second);
+    const Visit choice = visit(dead);
+    if (choice == Visit::kStop) break;
+    const bool retries = choice == Visit::kRetry && dead.may_be_retried();
+    if (retries) retried.push_back(ToldAgain(*at->second));
+    at = retries || choice == Visit::kDiscard ? Remove(at) : std::next(at);
+  }
+  return retried;
+}
+
+size_t DeadLetters::DiscardAllOf(ActorView actor) {
+  const size_t before = size();
+  for (auto [at, end] = by_actor_.equal_range(actor); at != end;) at = Remove(at);
+  return before - size();
+}
+
+}  // namespace troupe

@@ -1,0 +1,721 @@
+#include "troupe/actors/channels/journal.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/call_routes.h"
+#include "troupe/actors/calls/limits.h"
+#include "troupe/actors/channels/journals.h"
+#include "troupe/actors/names/shard_of.h"
+#include "troupe/rpc/status.h"
+#include "troupe/runtime/backoff.h"
+#include "troupe/runtime/kj_time.h"
+#include "troupe/actors/names/actor_name.h"
+#include "troupe/actors/names/hash_input.h"
+
+namespace troupe {
+namespace {
+
+constexpr size_t kOpenAskBytesMax = 256 << 20;  // The parameters of one run's unanswered calls.
+constexpr Backoff kQueryAgain{absl::Milliseconds(20), absl::Seconds(1)};
+// A correct replay can be held back for a moment, while another of its tasks reads.
+constexpr absl::Duration kPausedAfter = absl::Seconds(1);
+constexpr size_t kEffectsDescribedMax = 16;
+
+// The place of an outcome says when the run has heard it. These two are never recorded for an
+// outcome that was heard in its turn.
+constexpr uint32_t kAtOnce = 0, kAfterAll = UINT32_MAX;
+
+// The first halves of the names of the journal's own steps, which have no callee.
+enum OwnStep : uint64_t { kParamsStep = 1, kSeedStep, kClockStep };
+
+kj::Exception ExecutionEnded() { return Disconnected("the calling actor has been deactivated"); }
+
+}  // namespace
+
+// Counts a query as open, from its beginning until it has an outcome or its promise is dropped.
+class Journal::OpenQuery {
+ public:
+  OpenQuery(Journal& journal, StepKey&& key, Query&& query, const Step* known)
+      : key(std::move(key)),
+        query(std::move(query)),
+        journal_(journal.shared_from_this()),
+        execution_(journal.executions_),
+        listed_(journal.open_queries_.insert(journal.open_queries_.end(), this)) {
+    if (this->query.kind == Query::Kind::kRead) ++journal.lanes_[this->key.callee].open_reads;
+    if (known != nullptr && known->note.outcome == Ending::kGone)
+      journal.pending_places_.insert(*(place = known->note.heard));
+  }
+  ~OpenQuery() { Close(); }
+
+  bool is_stale() const { return journal_->executions_ != execution_; }
+
+  void Close() {
+    if (is_stale() || std::exchange(closed_, true)) return;
+    Journal& journal = *journal_;
+    journal.open_queries_.erase(listed_);
+    if (place) {
+      journal.pending_places_.erase(journal.pending_places_.find(*place));
+      journal.settle_next_.RequestBeforeLast();
+    }
+    if (query.kind != Query::Kind::kRead) return;
+    const auto lane = journal.lanes_.find(key.callee);
+    --lane->second.open_reads;
+    journal.SendReady(lane);
+  }
+
+  const StepKey key;
+  Query query;
+  std::optional<uint32_t> place;  // Set if an earlier execution has heard its outcome.
+  std::string trouble;            // The last refusal.
+
+ private:
+  const std::shared_ptr<Journal> journal_;
+  const uint32_t execution_;
+  const RecycledList<OpenQuery*>::iterator listed_;
+  bool closed_ = false;
+};
+
+Journal::Journal(Journals& shard, ActorId actor, Id128 run)
+    : shard_(&shard),
+      actor_(std::move(actor)),
+      run_(run),
+      ignores_record_(shard.mutations().divergence_ignored) {}
+
+Journal::~Journal() noexcept = default;
+
+// ---- Beginning and end
+
+void Journal::Attach(Execution& execution) { execution_ = &execution; }
+
+void Journal::Detach() {
+  if (std::exchange(execution_, nullptr) == nullptr) return;
+  ++executions_;
+  for (auto& [place, heard] : heard_) heard.fulfiller.Reject(ExecutionEnded());
+  for (auto at = lanes_.begin(); at != lanes_.end();) {
+    Lane& lane = at->second;
+    for (Wait& wait : lane.unsent) {
+      open_effects_ -= wait.ask.is_effect;
+      wait.fulfiller.Reject(ExecutionEnded());
+    }
+    lane.unsent.clear();
+    lane.open_reads = 0;
+    at = lane.open_letters == 0 ? lanes_.erase(at) : std::next(at);
+  }
+  unmade_effects_ = effects_;
+  for (auto& [name, step] : steps_) {
+    step.made = false;
+    for (Wait& wait : step.waits) wait.fulfiller.Reject(ExecutionEnded());
+    step.waits.clear();
+  }
+  replays_ = true;
+  accepts_ = false;
+  open_bytes_ = last_place_ = draws_ = 0;
+  open_queries_.clear();
+  heard_.clear();
+  pending_places_.clear();
+  now_.reset();
+  held_since_ = absl::InfiniteFuture();
+  await_catching_up_.clear();
+  awaits_settling_.Reject(ExecutionEnded());
+}
+
+void Journal::Close() {
+  Detach();
+  shard_ = nullptr;
+}
+
+void Journal::Forget() {
+  if (shard_ == nullptr) return;
+  Journals& shard = *shard_;
+  Close();
+  unwritten_.clear();
+  for (auto& [name, step] : steps_) {
+    if (step.entry != nullptr) shard.RemoveEntry(*step.entry);
+  }
+  steps_.clear();
+  if (shared_) shard.Remove(*this);
+}
+
+kj::Promise<void> Journal::WhenSettled() {
+  if (catching_up()) NoteHeldBack("has ended");
+  return awaits_settling_.MakePromise();
+}
+
+void Journal::Refuse(kj::Exception why) {
+  if (execution_ == nullptr || refusal_) return;
+  KJ_ASSERT(!has_effects() || kHasMutations);
+  refusal_.emplace(kj::mv(why));
+  execution_->OnRefused();
+}
+
+// ---- The record
+
+// A refused call has never happened, so its step counts as absent.
+Journal::Step* Journal::Find(Id128 id, ActorView callee) {
+  const auto at = steps_.find(NameView{id, callee});
+  return at == steps_.end() || at->second.note.outcome == Ending::kRefusal ? nullptr : &at->second;
+}
+
+// Returns the step of an earlier execution that this one is making again, or null if it is new.
+Journal::Step* Journal::Match(StepKey& key, bool is_effect) {
+  if (!replays_) return nullptr;
+  const auto differs = [&key](const Step* step) {
+    return step != nullptr && step->checksum.value() != key.checksum.value();
+  };
+  Step* step = Find(key.id, key.callee);
+  // A replay may read something else. The next one may need the first record, so both are kept.
+  if (differs(step) && !step->note.is_effect) {
+    key.id.hi ^= key.checksum.value() | 1;
+    step = Find(key.id, key.callee);
+  }
+  if (differs(step) && !accepts_ && !ignores_record_) return nullptr;
+  if (step == nullptr && accepts_ && is_effect && key.callee.type != 0)
+    step = FindUnmadeEffect(&key);
+  if (step != nullptr && !std::exchange(step->made, true) && step->note.is_effect) {
+    --unmade_effects_;
+    GoOn();
+  }
+  return step;
+}
+
+// Returns the earliest one, among those that call the same method as `like` unless that is null.
+Journal::Step* Journal::FindUnmadeEffect(const StepKey* like) {
+  Step* found = nullptr;
+  for (auto& [name, step] : steps_) {
+    const bool fits = like == nullptr || (step.callee->type == like->callee.type &&
+                                          step.interface_id == like->interface_id &&
+                                          step.method_id == like->method_id);
+    if (!fits || step.made || !step.note.is_effect) continue;
+    // An open step has no place yet, and the subtraction makes it the last.
+    if (found == nullptr || step.note.heard - 1 < found->note.heard - 1) found = &step;
+  }
+  return found;
+}
+
+Journal::Step& Journal::Record(StepKey&& key, Ending outcome, Payload params) {
+  auto& [name, step] = *steps_.try_emplace(steps_.end(), Name{key.id, std::move(key.callee)});
+  SetEffect(step, false);
+  step.note = {.run = run_, .step = key.id, .outcome = outcome};
+  step.callee = &name.second;
+  step.interface_id = key.interface_id;
+  step.method_id = key.method_id;
+  step.checksum = std::move(key.checksum);
+  step.made = true;
+  has_called_ |= step.callee->type != 0;
+  outcome_bytes_ += params.size_bytes() - step.outcome.size_bytes();
+  step.outcome = std::move(params);
+  Enlist(step);
+  return step;
+}
+
+void Journal::SetEffect(Step& step, bool is_effect) {
+  const int change = is_effect - std::exchange(step.note.is_effect, is_effect);
+  effects_ += change;
+  if (!step.made) unmade_effects_ += change;
+}
+
+void Journal::Enlist(Step& step) {
+  unwritten_bytes_ += step.outcome.size_bytes();
+  if (std::exchange(step.unwritten, true)) return;
+  unwritten_bytes_ += sizeof step + step.checksum.held_bytes();
+  unwritten_.push_back(&step);
+}
+
+void Journal::Share() {
+  if (shard_ == nullptr) return;
+  if (!std::exchange(shared_, true)) {
+    shard_->Add(shared_from_this());
+    execution_->OnShared();
+  }
+  shard_->unwritten_bytes_ += std::exchange(unwritten_bytes_, 0);
+  if (!std::exchange(listed_, true)) shard_->WriteSoon(shared_from_this());
+}
+
+void Journal::Write() {
+  listed_ = false;
+  for (Step* step : unwritten_) {
+    step->unwritten = false;
+    step->checksum = step->note.checksum = step->checksum.value();  // Frees the arguments.
+    if (step->entry != nullptr) shard_->log_.Remove(*step->entry);
+    step->entry = &shard_->log_.Add(Letter({.caller = *step->callee,
+                                            .target = actor_,
+                                            .interface_id = step->interface_id,
+                                            .method_id = step->method_id,
+                                            .params = step->outcome.words(),
+                                            .kind = Letter::Kind::kStep,
+                                            .note = BytesOfNote(step->note)}));
+    step->outcome = step->entry->params();  // Frees its first copy.
+  }
+  unwritten_.clear();
+  unwritten_bytes_ = 0;
+}
+
+void Journal::Load(HeldLetter& entry) {
+  const Letter::Content content = entry.content();
+  const auto& note = entry.note<StepNote>();
+  const auto [at, is_new] = steps_.try_emplace(Name{note.step, ActorId(content.caller)});
+  if (!is_new) return shard_->RemoveEntry(entry);
+  Step& step = at->second;
+  step.note = note;
+  step.note.is_effect = false;
+  step.callee = &at->first.second;
+  step.interface_id = content.interface_id;
+  step.method_id = content.method_id;
+  step.checksum = note.checksum;
+  step.outcome = entry.params();
+  step.entry = &entry;
+  step.made = false;
+  SetEffect(step, note.is_effect != 0);
+  outcome_bytes_ += step.outcome.size_bytes();
+  places_ = std::max(places_, note.heard);
+  shared_ = replays_ = true;
+  if (!step.awaits_answer()) return;
+  Lane& lane = lanes_[*step.callee];
+  ++lane.open_letters;
+  lane.lone_effect_is_open |= note.is_lone != 0;
+  open_effects_ += step.note.is_effect;
+}
+
+std::optional<kj::Exception> Journal::WhyFull() const {
+  if (!lacks_queries_ && steps_.size() + open_effects_ < kStepsMax &&
+      outcome_bytes_ <= kJournalBytesMax && open_bytes_ < kOpenAskBytesMax)
+    return std::nullopt;
+  return Failed(absl::StrCat(
+      "the journal of this method of ", NameOf(actor_, &shard_->map()), " is full, with ",
+      steps_.size(), " steps, ", outcome_bytes_, " bytes of results and ", open_bytes_,
+      " bytes of open calls, so it can change nothing more: divide the work, or use Tell()"));
+}
+
+// ---- Values that a replay must see again
+
+std::optional<uint64_t> Journal::RecallOrNote(Id128 name, uint64_t choice) {
+  if (const Step* step = Find(name, {})) return step->checksum.value();
+  // Such a step has its value in place of a checksum.
+  if (steps_.size() < kStepsMax) {
+    Record({.id = name, .callee = {}, .checksum = choice}, Ending::kResults, {});
+  } else {
+    lacks_queries_ = true;
+  }
+  return std::nullopt;
+}
+
+absl::Time Journal::Now(absl::FunctionRef<absl::Time()> clock) {
+  if (now_ && now_->first == last_place_) return now_->second;
+  // The clock of a new primary may be behind.
+  const absl::Time read = std::max(clock(), now_ ? now_->second : absl::InfinitePast());
+  uint64_t nanos = static_cast<uint64_t>(absl::ToUnixNanos(read));
+  if (shard_ != nullptr && !shard_->mutations().clock_not_recorded)
+    nanos = RecallOrNote({kClockStep, last_place_}, nanos).value_or(nanos);
+  return now_.emplace(last_place_, absl::FromUnixNanos(static_cast<int64_t>(nanos))).second;
+}
+
+uint64_t Journal::Random() {
+  if (!seed_) {
+    const Id128 fresh = shard_ == nullptr ? Id128() : shard_->host_.RandomId();
+    seed_ = {RecallOrNote({kSeedStep, 0}, fresh.hi).value_or(fresh.hi),
+             RecallOrNote({kSeedStep, 1}, fresh.lo).value_or(fresh.lo)};
+  }
+  return HashInput(seed_->hi, seed_->lo).Add(draws_++).Hash("");
+}
+
+void Journal::KeepParams(const Payload& params) {
+  Record({.id = {kParamsStep, 0}, .callee = {}}, Ending::kResults, params);
+}
+
+Payload Journal::KeptParams() const {
+  const auto at = steps_.find(NameView{{kParamsStep, 0}, {}});
+  return at == steps_.end() ? Payload() : at->second.outcome;
+}
+
+// ---- Letters
+
+bool Journal::HasLettersFor(const ActorId& callee) const {
+  const auto lane = lanes_.find(callee);
+  return lane != lanes_.end() && (lane->second.open_letters > 0 || !lane->second.unsent.empty());
+}
+
+bool Journal::MayCallDirectly(const ActorId& callee) const {
+  return execution_ != nullptr && !replays_ && !refusal_ && !lanes_.contains(callee) && !WhyFull();
+}
+
+void Journal::NoteDirectRead(StepKey&& key, const Payload& results) {
+  if (!shard_->mutations().query_forgotten) Record(std::move(key), Ending::kResults, results);
+}
+
+kj::Promise<Payload> Journal::NoteDirectChange(StepKey&& key, Payload results) {
+  if (execution_ == nullptr) return ExecutionEnded();
+  const uint32_t place = ++places_;
+  if (!shard_->mutations().direct_step_forgotten) {
+    Step& step = Record(std::move(key), Ending::kResults, results);
+    step.note.heard = place;
+    SetEffect(step, true);
+  }
+  Share();
+  return InOrder(place, std::move(results));
+}
+
+void Journal::NoteNoEffect(Id128 id, const ActorId& callee) {
+  Step* const step = Find(id, callee);
+  if (step == nullptr || step->awaits_answer() || !step->note.is_effect) return;
+  SetEffect(*step, false);
+  Enlist(*step);
+}
+
+kj::Promise<Payload> Journal::Call(Ask&& ask) {
+  if (execution_ == nullptr) return ExecutionEnded();
+  if (refusal_) return kj::NEVER_DONE;
+  Step* const known = Match(ask.key, ask.is_effect);
+  if (known != nullptr && !known->awaits_answer()) return Replay(*known);
+  if (known == nullptr && !ask.has_begun && !catching_up()) {
+    if (auto why = WhyFull()) return *std::move(why);
+  }
+  Wait wait{std::move(ask), shard_->host_.clock().Recent()};
+  auto answer = wait.fulfiller.MakePromise();
+  open_bytes_ += wait.ask.params.size_bytes();
+  known != nullptr ? known->waits.push_back(std::move(wait)) : Enqueue(std::move(wait));
+  return answer;
+}
+
+void Journal::Enqueue(Wait&& wait) {
+  open_effects_ += wait.ask.is_effect;
+  const auto lane = lanes_.try_emplace(wait.ask.key.callee).first;
+  lane->second.unsent.push_back(std::move(wait));
+  if (lane->second.unsent.size() == 1) SendReady(lane);
+}
+
+// Sends the letters of a lane that need not wait any longer. Destroys the lane if it is empty.
+void Journal::SendReady(Lanes::iterator at) {
+  Lane& lane = at->second;
+  while (!lane.unsent.empty() && !refusal_ && TrySend(lane, lane.unsent.front()))
+    lane.unsent.pop_front();
+  if (lane.unsent.empty() && lane.open_letters == 0 && lane.open_reads == 0) lanes_.erase(at);
+  if (settled()) awaits_settling_.Fulfill();
+}
+
+// Returns false if the call must go on waiting.
+bool Journal::TrySend(Lane& lane, Wait& wait) {
+  const Ask& ask = wait.ask;
+  if (lane.open_reads > 0 || lane.lone_effect_is_open) return false;
+  if (ask.is_effect && catching_up()) {
+    NoteHeldBack("calls " + Describe(ask.key));
+    return false;
+  }
+  const bool is_lone =
+      ask.is_effect && (!has_effects() || shard_->mutations().deadline_after_effect);
+  const absl::Time deadline =
+      ask.has_own_deadline || is_lone ? ask.deadline : absl::InfiniteFuture();
+  const ClusterState& map = shard_->map();
+  const ActorId& callee = ask.key.callee;
+  const HostedType* const type = map.FindType(callee.type);
+  const ShardId to = ShardOf(callee, type, map);
+  const bool has_shard = type != nullptr && map.shards[to].state != ShardState::kLost;
+  if (ask.has_begun || (has_shard && deadline > wait.since)) {
+    Send(lane, std::move(wait), to, deadline);
+    return true;
+  }
+  // The call stays here, where it is certain that it has not run, until its shard is there.
+  const absl::Time gives_up = ask.has_own_deadline || !is_lone
+                                  ? deadline
+                                  : std::min(deadline, wait.since + kBeginsAnew);
+  if (shard_->host_.clock().Now() < gives_up) {
+    shard_->LookAt(gives_up, *this);
+    return false;
+  }
+  Decline(std::move(wait), has_shard         ? ArrivedLate(NameOf(callee, &map))
+                           : type != nullptr ? StateLost(to, map)
+                                             : Unimplemented(WhyNotHosted(callee, "", map)));
+  return true;
+}
+
+void Journal::Send(Lane& lane, Wait&& wait, ShardId to, absl::Time deadline) {
+  Ask& ask = wait.ask;
+  ask.header.chain.back().has_effects = has_effects();
+  ask.has_begun = false;
+  const uint64_t lineage = shard_->map().shards[to].lineage;
+  const bool waits = deadline == absl::InfiniteFuture();
+  const AskNote note{.time_ms = waits ? AskNote::kNoDeadline : 0,
+                     .step = ask.key.id,
+                     .id = {},
+                     .lineage = lineage};
+  Step& step = Record(StepKey(ask.key), Ending::kOpen, {});
+  SetEffect(step, ask.is_effect);
+  step.note.lineage = lineage;
+  step.note.is_lone = lane.lone_effect_is_open = !waits && !ask.has_own_deadline;
+  ++lane.open_letters;
+  Share();
+  step.note.ask = shard_->owner_.PostTo(to, MakeAsk(ask.header, ask.params, note), deadline);
+  step.waits.push_back(std::move(wait));
+}
+
+// Ends a call that has not left, and never will.
+void Journal::Decline(Wait&& wait, kj::Exception why) {
+  open_effects_ -= wait.ask.is_effect;
+  open_bytes_ -= wait.ask.params.size_bytes();
+  if (!wait.ask.has_own_deadline) {
+    Refuse(kj::mv(why));
+    return HandOut(kAfterAll, kj::mv(wait.fulfiller), Payload());  // Keeps the method waiting.
+  }
+  Step& step = Record(std::move(wait.ask.key), Ending::kError, EncodeOutcome(kj::cp(why)));
+  HandOut(step.note.heard = ++places_, kj::mv(wait.fulfiller), kj::mv(why));
+}
+
+void Journal::Hear(ActorView callee, const StepNote& answer, Payload params) {
+  Step* const step = Find(answer.step, callee);
+  if (step == nullptr || !step->awaits_answer() || step->note.ask != answer.ask) return;
+  Conclude(*step, answer.outcome, answer.is_effect != 0, std::move(params));
+}
+
+// Takes the outcome of a letter. `is_effect` says whether the call has changed anything.
+void Journal::Conclude(Step& step, Ending outcome, bool is_effect, Payload params) {
+  const auto lane = lanes_.find(*step.callee);
+  --lane->second.open_letters;
+  if (step.note.is_lone) lane->second.lone_effect_is_open = false;
+  const bool was_catching_up = catching_up();
+  open_effects_ -= step.note.is_effect;
+  if (!is_effect) SetEffect(step, false);
+  RecycledList<Wait> waits = std::exchange(step.waits, {});
+  const bool is_heard = outcome != Ending::kRefusal ||
+                        (!waits.empty() && (waits.front().ask.has_own_deadline ||
+                                            shard_->mutations().refusal_reaches_method));
+  if (is_heard) {
+    step.note.outcome = outcome == Ending::kResults ? outcome : Ending::kError;
+    step.note.heard = ++places_;
+    outcome_bytes_ += (step.outcome = params).size_bytes();
+    for (Wait& wait : waits) {
+      open_bytes_ -= wait.ask.params.size_bytes();
+      HandOut(step.note.heard, kj::mv(wait.fulfiller), DecodeOutcome(outcome, params));
+    }
+  } else {
+    step.note.outcome = Ending::kRefusal;
+    if (has_effects() && !shard_->mutations().deadline_after_effect) {
+      // The call was not the only effect after all. It leaves again, without a deadline.
+      for (const Wait& wait : waits) open_effects_ += wait.ask.is_effect;
+      lane->second.unsent.splice(lane->second.unsent.begin(), waits);
+    } else if (!waits.empty()) {
+      Refuse(std::get<kj::Exception>(DecodeOutcome(outcome, params)));
+      HandOut(kAfterAll, kj::mv(waits.front().fulfiller), Payload());  // Keeps the method waiting.
+    }
+  }
+  Enlist(step);
+  Share();
+  SendReady(lane);
+  if (was_catching_up) GoOn();
+}
+
+// A lost shard answers no more calls, and nobody knows whether they have run.
+void Journal::LookAtMap() {
+  const ClusterState& map = shard_->map();
+  for (auto& [name, step] : steps_) {
+    if (!step.awaits_answer()) continue;
+    const ShardId to = ShardOf(*step.callee, map);
+    if (map.shards[to].state != ShardState::kLost && map.shards[to].lineage == step.note.lineage)
+      continue;
+    Conclude(step, Ending::kError, step.note.is_effect, EncodeOutcome(StateLost(to, map)));
+  }
+  for (auto lane = lanes_.begin(); lane != lanes_.end();) SendReady(lane++);
+}
+
+// ---- Queries
+
+kj::Promise<Payload> Journal::Make(StepKey&& key, Query&& query) {
+  if (execution_ == nullptr) return ExecutionEnded();
+  if (refusal_) return kj::NEVER_DONE;
+  const Step* const known = Match(key, query.kind == Query::Kind::kEffect);
+  const bool has_outcome = known != nullptr && known->note.outcome != Ending::kOpen &&
+                           known->note.outcome != Ending::kGone;
+  if (has_outcome) return Replay(*known);
+  return Perform(std::move(key), std::move(query), known);
+}
+
+Task<Payload> Journal::Perform(StepKey&& key, Query&& query, const Step* known) {
+  OpenQuery open(*this, std::move(key), std::move(query), known);
+  if (open.query.kind == Query::Kind::kEffect && known == nullptr) {
+    if (catching_up()) {
+      NoteHeldBack("sends " + Describe(open.key));
+      auto caught_up = await_catching_up_.emplace_back().MakePromise();
+      co_await caught_up;
+      if (open.is_stale()) co_await Fail(ExecutionEnded());
+    }
+    if (auto why = WhyFull()) co_await Fail(*std::move(why));
+    SetEffect(Record(StepKey(open.key), Ending::kOpen, {}), true);
+    Share();
+  }
+  CallOutcome outcome;
+  for (absl::Duration pause; !refusal_;) {
+    auto attempt = kj::evalNow([&open] { return open.query.attempt(); });
+    auto got = co_await Settled(attempt);
+    if (open.is_stale()) co_await Fail(ExecutionEnded());
+    if (got.ok()) {
+      outcome.emplace<Payload>(std::move(got.value()));
+      break;
+    }
+    if (open.query.is_refusal == nullptr || !open.query.is_refusal(got.exception())) {
+      outcome.emplace<kj::Exception>(kj::mv(got.exception()));
+      break;
+    }
+    if (!has_effects()) {
+      Refuse(kj::mv(got.exception()));
+      break;
+    }
+    open.trouble = Words(got.exception());
+    auto later = shard_->host_.timer().afterDelay(ToKj(pause = kQueryAgain.Next(pause)));
+    co_await later;
+    if (open.is_stale()) co_await Fail(ExecutionEnded());
+  }
+  kj::Promise<Payload> heard = kj::NEVER_DONE;
+  if (!refusal_) {
+    const uint32_t place = open.place ? *open.place : RecordQuery(open.key, open.query.kind, outcome);
+    heard = InOrder(place, std::move(outcome));
+  }
+  open.Close();
+  auto got = co_await Settled(heard);
+  if (!got.ok()) co_await Fail(kj::mv(got.exception()));
+  co_return std::move(got.value());
+}
+
+// Returns the place of the outcome.
+uint32_t Journal::RecordQuery(const StepKey& key, Query::Kind kind, const CallOutcome& outcome) {
+  using enum Query::Kind;
+  const ReplicaMutations& mutations = shard_->mutations();
+  // What only this replay waits for must not change the course of the next one.
+  if (kind == kSleep && (catching_up() || mutations.wait_forgotten)) return kAfterAll;
+  const uint32_t place = catching_up() && kind != kEffect ? kAtOnce : ++places_;
+  if (kind == kRead && mutations.query_forgotten) return place;
+  const Payload params = EncodeOutcome(outcome);
+  const bool is_kept = !params.empty() && params.size_bytes() <= kCallBytesMax + kFrameRestBytes;
+  if (kind != kEffect && (steps_.size() >= kStepsMax || outcome_bytes_ > kJournalBytesMax)) {
+    lacks_queries_ = true;
+    return place;
+  }
+  const Ending ending = !is_kept                                  ? Ending::kGone
+                        : std::holds_alternative<Payload>(outcome) ? Ending::kResults
+                                                                   : Ending::kError;
+  // A received payload would keep the whole buffer of its connection.
+  Step& step = Record(StepKey(key), ending, is_kept ? Payload::Copy(params.words()) : Payload());
+  step.note.heard = place;
+  if (kind != kEffect) return place;
+  SetEffect(step, true);
+  Share();
+  return place;
+}
+
+// ---- Replays, and the order of outcomes
+
+void Journal::NoteHeldBack(std::string what) {
+  if (held_since_ != absl::InfiniteFuture()) return;
+  held_since_ = shard_->host_.clock().Now();
+  held_back_ = std::move(what);
+}
+
+// Lets go of what was held back, if the replay has made all recorded effects by now.
+void Journal::GoOn() {
+  if (catching_up() || held_since_ == absl::InfiniteFuture()) return;
+  held_since_ = absl::InfiniteFuture();
+  for (auto lane = lanes_.begin(); lane != lanes_.end();) SendReady(lane++);
+  for (auto& waiter : await_catching_up_) waiter.Fulfill();
+  await_catching_up_.clear();
+  if (settled()) awaits_settling_.Fulfill();
+}
+
+kj::Promise<Payload> Journal::Replay(const Step& step) {
+  const uint32_t place = step.note.heard;
+  // A direct read has not let the run's other tasks go on, so its replay must not either.
+  if (place == kAtOnce && step.note.outcome == Ending::kResults && !heard_.contains(kAtOnce))
+    return step.outcome;
+  return InOrder(shard_->mutations().replay_unordered ? kAtOnce : place,
+                 DecodeOutcome(step.note.outcome, step.outcome));
+}
+
+kj::Promise<Payload> Journal::InOrder(uint32_t place, CallOutcome&& outcome) {
+  Fulfiller<Payload> caller;
+  auto answer = caller.MakePromise();
+  HandOut(place, kj::mv(caller), std::move(outcome));
+  return answer;
+}
+
+void Journal::HandOut(uint32_t place, Fulfiller<Payload>&& fulfiller, CallOutcome&& outcome) {
+  heard_.emplace_hint(heard_.end(), place, Heard{kj::mv(fulfiller), std::move(outcome)});
+  settle_next_.RequestBeforeLast();
+}
+
+// Hands out one outcome at a time, when all that follows from the last one is done. The first
+// execution needs that, too, or its tasks would interleave otherwise than in a replay.
+void Journal::SettleNext() {
+  if (heard_.empty() || refusal_) return;
+  if (!pending_places_.empty() && *pending_places_.begin() < heard_.begin()->first) return;
+  auto next = heard_.extract(heard_.begin());
+  if (next.mapped().fulfiller.waiting() && next.key() != kAtOnce && next.key() != kAfterAll)
+    last_place_ = next.key();
+  Settle(next.mapped().fulfiller, std::move(next.mapped().outcome));
+  if (!heard_.empty()) settle_next_.RequestBeforeLast();
+}
+
+// ---- For operators
+
+std::string Journal::Describe(const ActorId& callee, uint64_t interface_id,
+                              uint16_t method_id) const {
+  if (callee.type == 0 || shard_ == nullptr) return callee.key;
+  return shard_->owner_.NameOfCall(callee, interface_id, method_id);
+}
+
+std::string Journal::Describe(const StepKey& key) const {
+  return Describe(key.callee, key.interface_id, key.method_id);
+}
+
+std::string Journal::WhyPaused(absl::Time now) const {
+  if (!catching_up() || now - held_since_ < kPausedAfter) return "";
+  const Step& step = *const_cast<Journal*>(this)->FindUnmadeEffect(nullptr);
+  const std::string recorded = Describe(*step.callee, step.interface_id, step.method_id);
+  return absl::StrCat("its replay ", held_back_,
+                      held_back_.ends_with(" " + recorded)
+                          ? " with other arguments than its first execution"
+                          : absl::StrCat(", but has not repeated its effect ", recorded));
+}
+
+std::vector<std::string> Journal::DescribeEffects() const {
+  std::vector<const Step*> all;
+  for (const auto& [name, step] : steps_) {
+    if (step.note.is_effect) all.push_back(&step);
+  }
+  // An open step has no place yet, and the subtraction makes it the last.
+  std::ranges::stable_sort(all, {}, [](const Step* step) { return step->note.heard - 1; });
+  std::vector<std::string> out;
+  for (const Step* step : all) {
+    if (out.size() == kEffectsDescribedMax) {
+      out.push_back(absl::StrCat("and ", all.size() - out.size(), " more"));
+      break;
+    }
+    out.push_back(absl::StrCat(Describe(*step->callee, step->interface_id, step->method_id),
+                               step->note.outcome == Ending::kOpen    ? " (no outcome yet)"
+                               : step->note.outcome == Ending::kError ? " (failed, perhaps halfway)"
+                                                                      : ""));
+  }
+  return out;
+}
+
+std::string Journal::DescribeWait() const {
+  if (shard_ == nullptr) return "";
+  for (const auto& [name, step] : steps_) {
+    if (step.awaits_answer()) return Describe(*step.callee, step.interface_id, step.method_id);
+  }
+  if (!open_queries_.empty()) {
+    const OpenQuery& open = *open_queries_.front();
+    return absl::StrCat(Describe(open.key), open.trouble.empty() ? "" : ": ", open.trouble);
+  }
+  if (lanes_.empty() || lanes_.begin()->second.unsent.empty()) return "";
+  const StepKey& key = lanes_.begin()->second.unsent.front().ask.key;
+  if (catching_up()) return Describe(key);
+  return absl::StrCat(Describe(key), shard_->map().FindType(key.callee.type) == nullptr
+                                         ? ", whose type no node hosts"
+                                         : ", whose shard is lost");
+}
+
+bool Journal::waits_for_actors() const {
+  return !lanes_.empty() || std::ranges::any_of(open_queries_, [](const OpenQuery* open) {
+    return open->key.callee.type != 0;
+  });
+}
+
+}  // namespace troupe

@@ -1,0 +1,269 @@
+// Journal: the record of one run, from which another primary can replay it (docs/channels.md, R1 to
+// R6). It also sends the run's awaited calls, and hands all outcomes to the run one at a time.
+//
+// A *run* is a call, told call, reminder or notice, through all failovers. Each time that its code
+// starts is an *execution*. Whatever an execution waits for or draws at random is a *step*. A step
+// that may change something outside the actor is an *effect*; the others are *queries*.
+//
+// The journal stays in this process until the run's first letter or request leaves. From then on it
+// is *shared*: its steps are in the shard's log, and so on all replicas. A replay gets the recorded
+// outcome of each step that it makes again, in the recorded order. Its new effects are held back
+// until it has made all recorded ones. If it never does, the run is *paused*.
+//
+// Used on one event loop only. Source: the journals of Restate, and the histories of Temporal.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "troupe/actors/calls/argument_hash.h"
+#include "troupe/actors/channels/channel_log.h"
+#include "troupe/actors/channels/notes.h"
+#include "troupe/runtime/deferred.h"
+#include "troupe/runtime/task.h"
+
+namespace troupe {
+
+class Journals;
+
+// Says what a step does. A replay recognizes the step by `id` and `callee`.
+struct StepKey {
+  Id128 id;        // Counts the run's earlier steps with the same callee and method.
+  ActorId callee;  // If its type is 0, the key describes the step, as "POST https://pay.example".
+  uint64_t interface_id = 0;
+  uint16_t method_id = 0;
+  LazyChecksum checksum = {};  // Of the arguments.
+};
+
+// An awaited call that travels as a letter.
+struct Ask {
+  StepKey key;
+  CallHeader header;  // Its id is an ActorCall, and its chain ends with the calling run.
+  Payload params;
+  // Until when the call may begin. It counts only if the method has set it (`has_own_deadline`), or
+  // if the call is the run's only effect.
+  absl::Time deadline;
+  bool has_own_deadline = false;  // Then the method wants to hear of a refusal.
+  bool is_effect = true;          // False for a read, and for the calls in a transaction's body.
+  bool has_begun = false;         // It runs already, as a direct call, so it must leave at once.
+};
+
+// A step that needs no letter, such as a read, a sleep or an HTTP request.
+struct Query {
+  // Does the work. Empty results cannot be recorded, so a replay does the work again.
+  kj::Function<kj::Promise<Payload>()> attempt;
+  // Returns true if troupe has declined to do the work. The method never hears such an error: the
+  // attempt is repeated if the run has an effect, and otherwise the whole run is refused.
+  bool (*is_refusal)(const kj::Exception& error) = nullptr;
+  enum class Kind : uint8_t {
+    kOther,
+    kRead,    // Of an actor. Later letters to that actor must not overtake it.
+    kSleep,
+    kEffect,  // A request that changes something outside the cluster.
+  } kind = Kind::kOther;
+};
+
+class Journal : public std::enable_shared_from_this<Journal> {
+ public:
+  // The turn that executes the run.
+  class Execution {
+   public:
+    // The journal goes into the next batch, so the note that names this run must go there, too.
+    virtual void OnShared() = 0;
+    // Something that the run needs was refused, and the run has no effect. It hears nothing more,
+    // and must be undone with refusal(). Its code may be on the stack.
+    virtual void OnRefused() = 0;
+
+   protected:
+    ~Execution() = default;
+  };
+
+  Journal(Journals& shard, ActorId actor, Id128 run);  // Use Journals::Begin().
+  ~Journal() noexcept;
+  KJ_DISALLOW_COPY(Journal);
+
+  // ---- Beginning and end
+
+  void Attach(Execution& execution);
+  // Ends the execution, whose open steps fail. The record stays for the next one.
+  void Detach();
+  // Ends the run, and deletes the record. Letters that have left still run.
+  void Forget();
+
+  // True from when an effect leaves, unless its answer says that it has changed nothing.
+  bool has_effects() const { return effects_ > 0; }
+  bool shared() const { return shared_; }
+  bool has_called() const { return has_called_; }  // Some of its steps are calls of actors.
+  const std::optional<kj::Exception>& refusal() const { return refusal_; }
+  // Returns true if the turn may end: all its calls that are effects are answered, and a replay has
+  // made all recorded effects.
+  bool settled() const { return open_effects_ == 0 && !catching_up(); }
+  kj::Promise<void> WhenSettled();
+
+  // ---- Steps. Their promises end as that of CallOrigin::Call() does.
+
+  kj::Promise<Payload> Call(Ask&& ask);
+  kj::Promise<Payload> Make(StepKey&& key, Query&& query);
+  // Returns true if a call to `callee` could overtake an earlier one unless it goes by Call().
+  bool HasLettersFor(const ActorId& callee) const;
+  // Returns true if the next step may run as a direct call, which one of these two then records.
+  bool MayCallDirectly(const ActorId& callee) const;
+  void NoteDirectRead(StepKey&& key, const Payload& results);
+  kj::Promise<Payload> NoteDirectChange(StepKey&& key, Payload results);
+  // Says that an answered call has changed nothing after all, such as a commit that was denied.
+  void NoteNoEffect(Id128 step, const ActorId& callee);
+
+  // Returns the value that an earlier execution has chosen under this name, if any. Otherwise
+  // records `choice`.
+  std::optional<uint64_t> RecallOrNote(Id128 name, uint64_t choice);
+  // Returns the same time until the run hears its next outcome. `clock` reads the wall clock.
+  absl::Time Now(absl::FunctionRef<absl::Time()> clock);
+  uint64_t Random();  // Nobody who lacks the journal can predict it.
+
+  // Gives the record so far to the replicas. Steps that are effects do this themselves.
+  void Share();
+  // A client sends its call again only until its deadline, so the journal keeps the parameters.
+  void KeepParams(const Payload& params);
+  Payload KeptParams() const;    // Empty if there are none.
+  void Refuse(kj::Exception why);  // Only for a run without effects.
+
+  // ---- For operators
+
+  // Returns how the replay differs from the record, if it has been held back for a while.
+  std::string WhyPaused(absl::Time now) const;
+  // Lets each recorded effect stand for the replay's call of the same method, whatever its callee
+  // and arguments are. Those that the replay omits stay as they are. Call it before Attach().
+  void AcceptRecordedEffects() { accepts_ = true; }
+  std::vector<std::string> DescribeEffects() const;  // The first few, and the number of the rest.
+  std::string DescribeWait() const;                  // Empty if no step is open.
+  bool waits_for_actors() const;
+
+ private:
+  friend class Journals;
+  class OpenQuery;
+
+  using Name = std::pair<Id128, ActorId>;  // Of a step.
+  using NameView = std::pair<Id128, ActorView>;
+  struct ByName {
+    using is_transparent = void;
+    bool operator()(const auto& a, const auto& b) const {
+      return a.first != b.first ? a.first < b.first : ActorView::Less()(a.second, b.second);
+    }
+  };
+
+  struct Wait {  // Of the execution for a letter.
+    Ask ask;
+    absl::Time since;
+    Fulfiller<Payload> fulfiller = {};
+  };
+  struct Step {
+    StepNote note;
+    const ActorId* callee = nullptr;
+    uint64_t interface_id = 0;
+    uint16_t method_id = 0;
+    LazyChecksum checksum;  // Write() puts it into `note`.
+    Payload outcome;
+    HeldLetter* entry = nullptr;  // In the log.
+    bool unwritten = false;
+    bool made = true;  // By this execution.
+    RecycledList<Wait> waits;
+
+    bool awaits_answer() const { return note.outcome == Ending::kOpen && note.ask != Id128(); }
+  };
+  // What is under way to one actor. It keeps the run's calls to that actor in order.
+  struct Lane {
+    size_t open_reads = 0;
+    size_t open_letters = 0;
+    bool lone_effect_is_open = false;  // It may be refused and sent again, so the others wait.
+    RecycledList<Wait> unsent;
+  };
+  using Lanes = RecycledMap<ActorId, Lane>;
+  struct Heard {
+    Fulfiller<Payload> fulfiller;
+    CallOutcome outcome;
+  };
+
+  // ---- For Journals
+  void Load(HeldLetter& entry);
+  void Hear(ActorView callee, const StepNote& answer, Payload params);
+  void Write();
+  void LookAtMap();
+  void Close();
+
+  // ---- The record
+  Step* Find(Id128 id, ActorView callee);
+  Step* Match(StepKey& key, bool is_effect);
+  Step* FindUnmadeEffect(const StepKey* like);
+  Step& Record(StepKey&& key, Ending outcome, Payload params);
+  void SetEffect(Step& step, bool is_effect);
+  void Enlist(Step& step);
+  std::optional<kj::Exception> WhyFull() const;
+  std::string Describe(const ActorId& callee, uint64_t interface_id, uint16_t method_id) const;
+  std::string Describe(const StepKey& key) const;
+
+  // ---- Letters
+  void Enqueue(Wait&& wait);
+  void SendReady(Lanes::iterator lane);
+  bool TrySend(Lane& lane, Wait& wait);
+  void Send(Lane& lane, Wait&& wait, ShardId to, absl::Time deadline);
+  void Decline(Wait&& wait, kj::Exception why);
+  void Conclude(Step& step, Ending outcome, bool is_effect, Payload params);
+
+  // ---- Queries
+  Task<Payload> Perform(StepKey&& key, Query&& query, const Step* known);
+  uint32_t RecordQuery(const StepKey& key, Query::Kind kind, const CallOutcome& outcome);
+
+  // ---- Replays, and the order of outcomes
+  bool catching_up() const { return unmade_effects_ > 0 && !accepts_ && !ignores_record_; }
+  void NoteHeldBack(std::string what);
+  void GoOn();
+  kj::Promise<Payload> Replay(const Step& step);
+  kj::Promise<Payload> InOrder(uint32_t place, CallOutcome&& outcome);
+  void HandOut(uint32_t place, Fulfiller<Payload>&& fulfiller, CallOutcome&& outcome);
+  void SettleNext();
+
+  Journals* shard_;  // Null once the run has ended, or the shard no longer serves.
+  const ActorId actor_;
+  const Id128 run_;
+  const bool ignores_record_;  // A mutation.
+
+  RecycledMap<Name, Step, ByName> steps_;
+  RecycledVector<Step*> unwritten_;
+  size_t unwritten_bytes_ = 0;  // Of those that Journals has not counted yet.
+  size_t outcome_bytes_ = 0;
+  size_t open_bytes_ = 0;  // The parameters of calls without an answer.
+  uint32_t places_ = 0;    // The last place that an outcome has got.
+  bool lacks_queries_ = false;  // Some had no room, so no further effect could be replayed.
+  bool has_called_ = false;
+  bool shared_ = false;
+  bool listed_ = false;  // For the next batch.
+  size_t effects_ = 0;         // The steps that are effects.
+  size_t open_effects_ = 0;    // The calls among them that have no answer, and the unsent ones.
+  size_t unmade_effects_ = 0;  // The steps among them that this execution has not made yet.
+  Lanes lanes_;
+
+  // ---- Of the present execution
+  Execution* execution_ = nullptr;
+  uint32_t executions_ = 0;  // Rises when one ends.
+  bool replays_ = false;
+  bool accepts_ = false;
+  std::optional<kj::Exception> refusal_;
+  RecycledList<OpenQuery*> open_queries_;
+  RecycledMultimap<uint32_t, Heard> heard_;  // By place.
+  std::multiset<uint32_t> pending_places_;   // Of queries that are made again. Later ones wait.
+  uint32_t last_place_ = 0;                  // Of the outcome that the run has heard last.
+  std::optional<std::pair<uint32_t, absl::Time>> now_;  // With the place at which it was read.
+  std::optional<Id128> seed_;
+  uint64_t draws_ = 0;
+  std::string held_back_;  // What the replay has done before it had made all recorded effects.
+  absl::Time held_since_ = absl::InfiniteFuture();
+  RecycledList<Fulfiller<void>> await_catching_up_;
+  Fulfiller<void> awaits_settling_;
+  Deferred settle_next_{[this] { SettleNext(); }};
+};
+
+}  // namespace troupe
