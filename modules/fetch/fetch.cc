@@ -8,70 +8,56 @@
 namespace troupe {
 namespace {
 
-// As RFC 9110 defines it: the request changes nothing.
-bool IsSafe(const std::string& method) {
-  return method == "GET" || method == "HEAD" || method == "OPTIONS";
+constexpr char kKeyHeader[] = "Idempotency-Key";
+constexpr absl::Duration kPersistsFor = absl::Hours(24);  // As long as most services keep a key.
+
+// The methods are those that RFC 9110 calls safe.
+bool HasEffect(const WebRequest& request) {
+  const std::string method = MethodOf(request);
+  return !request.read_only && method != "GET" && method != "HEAD" && method != "OPTIONS";
+}
+
+// Other headers than the key do not count, because a replay may well send a newer token.
+OutsideRequest ForJournal(const WebRequest& request) {
+  const std::string key(FindHeader(request.headers, kKeyHeader));
+  return {.target = absl::StrCat(MethodOf(request), " ", WithoutSecrets(request.url)),
+          .content = PackBytes(absl::StrCat(request.url, "\n", key, "\n", request.body)),
+          .has_effect = HasEffect(request)};
 }
 
 // Throws FAILED if the request needs a key, and the calling code has none that would be the same
 // whenever it runs again.
-void AddKey(ActorContext& context, WebRequest& request) {
-  constexpr char kHeader[] = "Idempotency-Key";
-  if (!FindHeader(request.headers, kHeader).empty()) return;
-  if (const auto id = context.TakeEffectId(request.url)) {
-    return (void)request.headers.emplace_back(kHeader, id->ToString());
-  }
-  const std::string method = MethodOf(request);
-  if (IsSafe(method) || method == "PUT" || method == "DELETE") return;  // These are idempotent.
+void AddKey(ActorContext& context, const OutsideRequest& outside, WebRequest& request) {
+  if (!FindHeader(request.headers, kKeyHeader).empty()) return;
+  if (const auto id = context.TakeEffectId(outside.target))
+    return (void)request.headers.emplace_back(kKeyHeader, id->ToString());
+  const bool is_idempotent = request.method == "PUT" || request.method == "DELETE";
+  if (!outside.has_effect || is_idempotent) return;
   kj::throwFatalException(Failed(absl::StrCat(
-      "Fetch(): this ", method, " to ", request.url.substr(0, request.url.find('?')),
-      " needs a header Idempotency-Key that names the work, such as the number of an order. troupe "
-      "has no key that would be the same in a second attempt: not in "
-      "timers, OnActivate(), OnDeactivate(), $Troupe.readOnly methods and children")));
-}
-
-Payload Pack(const std::string& bytes) {
-  capnp::MallocMessageBuilder message;
-  message.getRoot<capnp::AnyPointer>().setAs<capnp::Data>(
-      kj::arrayPtr(bytes.data(), bytes.size()).asBytes());
-  return Payload::Of(message);
-}
-
-std::string_view Unpack(const Payload& packed) {
-  capnp::FlatArrayMessageReader message(packed.words());
-  const auto bytes = message.getRoot<capnp::AnyPointer>().getAs<capnp::Data>().asChars();
-  return {bytes.begin(), bytes.size()};
-}
-
-OutsideRequest ForJournal(const WebRequest& request) {
-  std::string content = absl::StrCat(request.method, " ", request.content_type);
-  for (const auto& [name, value] : request.headers)
-    absl::StrAppend(&content, "\n", name, ":", value);
-  return {.target = request.url,
-          .content = Pack(absl::StrCat(content, "\n\n", request.body)),
-          .has_effect = !IsSafe(MethodOf(request)),
-          .says_try_later = [](const Payload& packed) {
-            return SaysTryLater(DecodeHead(Unpack(packed)));
-          }};
+      "Fetch(): this ", outside.target,
+      " needs a header Idempotency-Key that names the work, such as the number of an order, because "
+      "in a child troupe has no key that would be the same in a retry")));
 }
 
 kj::Promise<Payload> Send(ActorContext& context, WebRequest request) {
   ActorContext::Effect effect = context.BeginEffect("Fetch()");
-  request.timeout = std::min(request.timeout, effect.time_left);
+  if (effect.should_persist && !request.give_up_after) request.give_up_after = kPersistsFor;
   auto send = [&host = context.node().host, request = std::move(request)]() mutable {
     return WebClient::Of(host).Send(std::move(request));
   };
   return effect.may_begin.then(kj::mv(send)).then([](WebAnswer&& answer) {
-    return Pack(EncodeAnswer(answer));
+    return PackBytes(EncodeAnswer(answer));
   });
 }
 
 }  // namespace
 
 NamedTask<WebAnswer> Fetch(ActorContext& context, WebRequest request) {
-  AddKey(context, request);
-  return context.Request(ForJournal(request), [&] { return Send(context, std::move(request)); })
-      .then([](Payload&& packed) { return DecodeAnswer(Unpack(packed)); });
+  const OutsideRequest outside = ForJournal(request);
+  AddKey(context, outside, request);
+  auto send = [&context, request = std::move(request)] { return Send(context, request); };
+  return context.Request(outside, std::move(send))
+      .then([](Payload&& packed) { return DecodeAnswer(UnpackBytes(packed)); });
 }
 
 }  // namespace troupe

@@ -4,10 +4,9 @@
 //   auto paying = Fetch(context(), {.url = "https://pay.example/charges", .body = json});
 //   const WebAnswer paid = co_await paying;
 //
-// The request carries a header Idempotency-Key. If the method runs again after a failover, or if
-// the request is repeated, the key is the same, so the service can do its work once
-// (docs/protocol.md P6.6). After a failover, the very same request may get its answer from the
-// journal (docs/channels.md C15).
+// A request that is no read is an effect of the method (docs/guarantee.md). It carries a header
+// Idempotency-Key, which is the same in every retry and in a replay after a failover, so the service
+// can do its work once. If its answer has been recorded, a replay does not send it again.
 #pragma once
 
 #include "troupe/actors/actor.h"
@@ -16,7 +15,13 @@
 namespace troupe {
 
 // Resolves to the answer, whatever its status is. Rejects as WebClient::Send() does (web_client.h).
-// Cannot be called in a call that is part of a transaction.
+//
+// It retries as WebRequest::repeats says, for 10 s. If the method has an effect, counting this
+// request, and no client waits for it, it retries for a day: in told calls, reminders and notices,
+// and in the calls that they await. WebRequest::give_up_after sets another limit.
+//
+// Throws FAILED in a call that is part of a transaction. Timers, OnActivate(), OnDeactivate() and
+// $readOnly methods may only send reads.
 NamedTask<WebAnswer> Fetch(ActorContext& context, WebRequest request);
 
 }  // namespace troupe

@@ -12,18 +12,13 @@ std::string EncodeAnswer(const WebAnswer& answer) {
   return absl::StrCat(out, "\n\n", answer.body);
 }
 
-WebAnswer DecodeHead(std::string_view bytes) {
+WebAnswer DecodeAnswer(std::string_view bytes) {
   const std::string head(bytes.substr(0, bytes.find("\n\n")));
   const std::vector<std::string> lines = absl::StrSplit(head, '\n');
   WebAnswer answer{static_cast<unsigned>(std::stoul(lines[0])), {}, {}};
   for (size_t i = 1; i < lines.size(); ++i)
     answer.headers.push_back(absl::StrSplit(lines[i], absl::MaxSplits(':', 1)));
-  return answer;
-}
-
-WebAnswer DecodeAnswer(std::string_view bytes) {
-  WebAnswer answer = DecodeHead(bytes);
-  answer.body = bytes.substr(bytes.find("\n\n") + 2);
+  answer.body = bytes.substr(head.size() + 2);
   return answer;
 }
 

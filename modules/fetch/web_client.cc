@@ -16,7 +16,7 @@
 namespace troupe {
 namespace {
 
-constexpr Backoff kTryAgain{absl::Milliseconds(100), absl::Seconds(5)};
+constexpr Backoff kTryAgain{absl::Milliseconds(100), absl::Seconds(30)};
 constexpr absl::Duration kIdleLimit = absl::Seconds(20);
 constexpr size_t kIdleMax = 64;
 constexpr size_t kOpenMax = 4096;
@@ -34,10 +34,6 @@ bool IsOwn(const kj::Exception& error) {
   return error.getType() == kj::Exception::Type::FAILED && std::strcmp(error.getFile(), kFile) == 0;
 }
 
-bool MayRepeat(const WebAnswer& answer) {
-  return answer.status == 429 || (answer.status >= 502 && answer.status <= 504);
-}
-
 }  // namespace
 
 std::string_view FindHeader(const WebHeaders& headers, std::string_view name) {
@@ -45,6 +41,15 @@ std::string_view FindHeader(const WebHeaders& headers, std::string_view name) {
     if (absl::EqualsIgnoreCase(key, std::string(name))) return value;
   }
   return {};
+}
+
+std::string WithoutSecrets(std::string_view url) {
+  url = url.substr(0, url.find_first_of("?#"));
+  const size_t scheme_end = url.find("://");
+  if (scheme_end == url.npos) return std::string(url);
+  const size_t host = scheme_end + 3;
+  const size_t at = url.substr(0, url.find('/', host)).rfind('@');
+  return std::string(url.substr(0, host)).append(url.substr(at == url.npos ? host : at + 1));
 }
 
 // Where a request goes.
@@ -88,42 +93,25 @@ WebClient::WebClient(Host& host) : host_(host) {}
 WebClient::~WebClient() noexcept(false) = default;
 
 kj::Promise<WebAnswer> WebClient::Send(WebRequest request) {
-  if (open_ >= kOpenMax) {
-    return Error(kj::Exception::Type::OVERLOADED,
-                 absl::StrCat(kOpenMax,
-                              " requests to other services are under way; send the one "
-                              "to ",
-                              request.url, " later"));
-  }
-  ++open_;
-  const absl::Time deadline = host_.clock().Now() + request.timeout;
-  auto late = host_.timer()
-                  .afterDelay(ToKj(request.timeout))
-                  .then([url = request.url, timeout = request.timeout]() -> kj::Promise<WebAnswer> {
-                    return Error(kj::Exception::Type::OVERLOADED,
-                                 absl::StrCat(url, " did not answer within ",
-                                              absl::FormatDuration(timeout)));
-                  });
-  return Repeat(std::move(request), deadline)
-      .AsPromise()
-      .exclusiveJoin(kj::mv(late))
-      .attach(kj::defer([this] { --open_; }));
+  return Repeat(std::move(request)).AsPromise();
 }
 
 // Sends the request until it is answered, or until there is no time for another attempt.
-Task<WebAnswer> WebClient::Repeat(WebRequest request, absl::Time deadline) {
+Task<WebAnswer> WebClient::Repeat(WebRequest request) {
+  const absl::Time deadline = host_.clock().Now() + request.give_up_after.value_or(request.timeout);
   const Place place = Place::Of(request.url);
   absl::Duration pause = absl::ZeroDuration();
   for (;;) {
-    bool reused = false;
-    auto tried = fake_ ? fake_(request) : Try(place, request, reused);
+    Attempt attempt{.limit = std::min(request.timeout, deadline - host_.clock().Now())};
+    auto tried = TryInTime(place, request, attempt);
     auto outcome = co_await Settled(tried);
     const bool failed = !outcome.ok();
     const bool malformed = failed && IsOwn(outcome.exception());
-    const bool again = request.repeats && !malformed && (failed || MayRepeat(outcome.value()));
+    const bool again = (request.repeats || !attempt.has_begun) && !malformed &&
+                       (failed || SaysTryLater(outcome.value()));
     // A connection that was kept from an earlier request has failed. Most likely the service had
     // closed it and has not seen this request. So try again at once.
-    if (failed && reused && !malformed) continue;
+    if (failed && attempt.reused && !attempt.is_late && !malformed) continue;
     pause = kTryAgain.Next(pause);
     absl::Duration wait = pause * (0.5 + 0.5 * host_.random().Unit());
     uint32_t seconds = 0;
@@ -133,12 +121,34 @@ Task<WebAnswer> WebClient::Repeat(WebRequest request, absl::Time deadline) {
     }
     if (!again || host_.clock().Now() + wait >= deadline) {
       if (!failed) co_return kj::mv(outcome.value());
-      const auto type = malformed ? kj::Exception::Type::FAILED : kj::Exception::Type::DISCONNECTED;
-      co_await Fail(Error(type, absl::StrCat(request.url, ": ", Words(outcome.exception()))));
+      using enum kj::Exception::Type;
+      const std::string url = WithoutSecrets(request.url);
+      if (attempt.is_late) {
+        const absl::Duration limit = again ? request.give_up_after.value_or(request.timeout) : request.timeout;
+        co_await Fail(Error(OVERLOADED, absl::StrCat(url, " did not answer within ", absl::FormatDuration(limit))));
+      }
+      const auto type = malformed ? FAILED : attempt.has_begun ? DISCONNECTED : OVERLOADED;
+      co_await Fail(Error(type, absl::StrCat(url, ": ", Words(outcome.exception()))));
     }
     auto waited = host_.timer().afterDelay(ToKj(wait));
     co_await waited;
   }
+}
+
+kj::Promise<WebAnswer> WebClient::TryInTime(const Place& place, const WebRequest& request,
+                                            Attempt& attempt) {
+  using enum kj::Exception::Type;
+  if (open_ >= kOpenMax)
+    return Error(OVERLOADED, absl::StrCat(kOpenMax, " requests to other services are under way"));
+  ++open_;
+  attempt.has_begun = true;
+  auto counted = kj::defer([this] { --open_; });
+  auto late = host_.timer().afterDelay(ToKj(attempt.limit)).then([&attempt]() -> kj::Promise<WebAnswer> {
+    attempt.is_late = true;
+    return Error(OVERLOADED, "no answer");
+  });
+  auto tried = fake_ ? fake_(request) : Try(place, request, attempt.reused);
+  return kj::mv(tried).AsPromise().exclusiveJoin(kj::mv(late)).attach(kj::mv(counted));
 }
 
 kj::Own<WebClient::Connection> WebClient::TakeIdle(const Place& place) {

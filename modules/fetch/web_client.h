@@ -40,7 +40,14 @@ class WebClient {
  private:
   struct Place;
   struct Connection;
-  Task<WebAnswer> Repeat(WebRequest request, absl::Time deadline);
+  struct Attempt {
+    absl::Duration limit;
+    bool has_begun = false;
+    bool reused = false;  // It has taken an idle connection.
+    bool is_late = false;
+  };
+  Task<WebAnswer> Repeat(WebRequest request);
+  kj::Promise<WebAnswer> TryInTime(const Place& place, const WebRequest& request, Attempt& attempt);
   Task<WebAnswer> Try(const Place& place, const WebRequest& request, bool& reused);
   Task<kj::Own<Connection>> Connect(const Place& place);
   kj::Own<Connection> TakeIdle(const Place& place);
@@ -49,7 +56,7 @@ class WebClient {
   Fake fake_;
   const kj::HttpHeaderTable table_;
   std::vector<kj::Own<Connection>> idle_;
-  size_t open_ = 0;  // Requests under way.
+  size_t open_ = 0;  // Attempts under way.
 };
 
 }  // namespace troupe

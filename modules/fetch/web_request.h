@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 #include <vector>
+#include <optional>
 
 #include "absl/time/time.h"
 
@@ -22,12 +23,17 @@ struct WebRequest {
   std::string method = {};  // If empty: GET without a body, else POST.
   std::string content_type = "application/json";
   WebHeaders headers = {};
-  absl::Duration timeout = absl::Seconds(10);  // For all attempts together.
-  // Whether to repeat the request if the connection fails, or if the service answers 429, 502, 503
-  // or 504. Set this to false if a repeated request would make the service do its work twice. A
-  // service that supports the header Idempotency-Key (an IETF draft) does the work only once if
-  // `headers` has this header.
+  absl::Duration timeout = absl::Seconds(10);  // For each attempt.
+  // Whether to retry if the connection fails, if an attempt times out, or if the service answers
+  // 408, 429 or 5xx. Set this to false if a repeated request would make the service do its work
+  // twice. A service that supports the header Idempotency-Key (an IETF draft) does the work only
+  // once if `headers` has this header.
   bool repeats = true;
+  // The time limit for all attempts together. If not set: `timeout`, but see Fetch().
+  std::optional<absl::Duration> give_up_after = std::nullopt;
+  // Says that the request changes nothing although its method is not GET, HEAD or OPTIONS, such as
+  // a search that is sent by POST. Then it is no effect of the method that sends it.
+  bool read_only = false;
 };
 
 // Returns the method with which the request is sent.
@@ -35,10 +41,17 @@ inline std::string MethodOf(const WebRequest& request) {
   return !request.method.empty() ? request.method : request.body.empty() ? "GET" : "POST";
 }
 
+// Returns the URL without its query, fragment and credentials, which may be secret.
+std::string WithoutSecrets(std::string_view url);
+
 struct WebAnswer {
   unsigned status = 0;
   WebHeaders headers;
   std::string body;  // At most 8 MiB.
 };
+
+inline bool SaysTryLater(const WebAnswer& answer) {
+  return answer.status == 408 || answer.status == 429 || answer.status >= 500;
+}
 
 }  // namespace troupe

@@ -160,7 +160,7 @@ class Harness : public Awaiting<Harness> {
   // Sets only the wall clocks forward. So all reminders that are due within `duration` become due
   // at once, even if `duration` is years.
   void AdvanceWallClocks(absl::Duration duration);
-  // Returns the time that actors get from ActorContext::WallNow().
+  // Returns the time that actors get from ActorContext::Now().
   absl::Time WallNow();
 
   // ---- Objects and nodes

@@ -97,8 +97,9 @@ class Probe::TappedScope final : public Tapped<CallScope> {
   Host* host() override { return real_->host(); }
   Id128 id() const override { return real_->id(); }
   const ActorId& self() const override { return real_->self(); }
-  absl::Time latest() const override { return real_->latest(); }
-  void NoteUndone(const kj::Exception& why) override { real_->NoteUndone(why); }
+  std::optional<absl::Time> latest() const override { return real_->latest(); }
+  void RefuseMethod(const kj::Exception& why) override { real_->RefuseMethod(why); }
+  void NoteNoEffect(const ActorId& callee, Id128 call) override { real_->NoteNoEffect(callee, call); }
   std::optional<uint64_t> RecallOrNote(Id128 name, uint64_t choice) override {
     return real_->RecallOrNote(name, choice);
   }

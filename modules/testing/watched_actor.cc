@@ -45,10 +45,11 @@ class WatchedActor::Context final : public ActorContext {
     owner_.Note(Deed::Kind::kResult, "erases itself");
     real_.Erase();
   }
-  absl::Time WallNow() const override {
-    if (!owner_.probe_) return real_.WallNow();
+  uint64_t Random() override { return real_.Random(); }
+  absl::Time Now() const override {
+    if (!owner_.probe_) return real_.Now();
     owner_.doer_->knows_time = owner_.doer_->work == Doer::Work::kChanges;
-    return real_.WallNow() + owner_.probe_->later;
+    return real_.Now() + owner_.probe_->later;
   }
   const Log& log() const override { return real_.log(); }
   NodeParts node() override { return real_.node(); }
@@ -78,14 +79,14 @@ class WatchedActor::Context final : public ActorContext {
     return real_.BeginEffect(called);
   }
   kj::Promise<Payload> Request(const OutsideRequest& request,
-                               kj::FunctionParam<kj::Promise<Payload>()> send) override {
-    return real_.Request(request, send);
+                               kj::Function<kj::Promise<Payload>()> send) override {
+    return real_.Request(request, kj::mv(send));
   }
 
  private:
-  kj::Promise<void> RunElsewhere(kj::Function<void()> work) override {
+  kj::Promise<void> RunElsewhere(kj::Function<void()> work, std::shared_ptr<std::string> result) override {
     owner_.Note(Deed::Kind::kOther, "offloads work");
-    return (real_.*&Protected::RunElsewhere)(kj::mv(work));
+    return (real_.*&Protected::RunElsewhere)(kj::mv(work), std::move(result));
   }
   ActorTimer AddTimer(TimerOptions options, ActorTimer::Entry::Work work) override {
     auto timer = std::make_shared<Timer>();

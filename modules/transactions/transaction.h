@@ -48,10 +48,11 @@ struct TransactOptions {
   // dies, the actors also stay locked for up to this time. If the nodes have permissions, a client
   // loses its locks after about 2 s while others wait for them.
   absl::Duration limit = absl::Seconds(10);
-  // Time limit for the whole transaction, over all runs of the body. At most kDeadlineMax. If an
-  // actor begins the transaction while it runs a call, the transaction must also end by the
-  // deadline of that call.
-  absl::Duration deadline = kDeadlineDefault;
+  // Time limit for the whole transaction, over all runs of the body. At most kDeadlineMax. If not
+  // set, a client tries for kDeadlineDefault. An actor's method then never sees a time-out: if it
+  // has had an effect, the transaction goes on until it succeeds, and otherwise troupe refuses the
+  // method's own call.
+  std::optional<absl::Duration> deadline = std::nullopt;
 };
 
 // One run of a transaction's body. Use the refs that Get() returns only in this run.

@@ -7,10 +7,8 @@
 namespace troupe {
 namespace {
 
-std::string WithoutQuery(const std::string& url) { return url.substr(0, url.find('?')); }
-
 std::string SayAnswer(const std::string& url, const WebAnswer& answer) {
-  return absl::StrCat(WithoutQuery(url), " answered ", answer.status, ": ",
+  return absl::StrCat(WithoutSecrets(url), " answered ", answer.status, ": ",
                       answer.body.substr(0, 200));
 }
 
@@ -30,9 +28,9 @@ kj::Promise<std::string> SendOnce(Host& host, WebRequest request, std::string ke
 NamedTask<WebAnswer> AnyWorkflow::Fetch(WebRequest request, RetryPolicy policy) {
   if (!request.repeats) policy.attempts_max = 1;
   // Hosts and headers are settings, which may change while a workflow waits.
-  const std::string url = WithoutQuery(request.url);
-  const std::string path =
-      request.url.substr(std::min(url.find('/', sizeof "https:/"), url.size()));
+  const std::string url = WithoutSecrets(request.url);
+  const std::string path = request.url.substr(
+      std::min(request.url.find_first_of("/?", sizeof "https:/"), request.url.size()));
   const std::string what = absl::StrCat(request.method, " ", path, " ", request.body);
   auto attempt = [request = std::move(request)](Host& host, std::string key) {
     return SendOnce(host, request, std::move(key));
@@ -70,12 +68,12 @@ Task<bool> AnyWorkflow::Receive(std::string_view signal, absl::Duration limit) {
 
 absl::Time AnyWorkflow::Now() {
   return Workflow<ActorBase>(steps_).Step(
-      "Now()", [](ActorBase& actor) { return ContextOf(actor).WallNow(); });
+      "Now()", [](ActorBase& actor) { return ContextOf(actor).Now(); });
 }
 
 uint64_t AnyWorkflow::Random() {
   return Workflow<ActorBase>(steps_).Step(
-      "Random()", [](ActorBase& actor) { return ContextOf(actor).node().host.RandomId().lo; });
+      "Random()", [](ActorBase& actor) { return ContextOf(actor).Random(); });
 }
 
 }  // namespace troupe

@@ -31,7 +31,7 @@ class LoginActor final : public Login::Actor {
       throw Refused::Error({"This name has another password."});
     }
 
-    const troupe::User user{.name = name, .expires = context().WallNow() + absl::Hours(24)};
+    const troupe::User user{.name = name, .expires = context().Now() + absl::Hours(24)};
     co_return troupe::SignToken(user, jwt_);
   }
 

@@ -161,7 +161,7 @@ TEST_P(JournalTest, ARepeatedMethodReadsWhatItReadBefore) {
 // Takes the seat if it is free, and fails otherwise.
 Task<void> TakeSeat(ActorContext& context) {
   auto seat = context.Get<Neighbor>("seat");
-  auto with_other_arguments = seat.Look(absl::FormatTime(context.WallNow()));
+  auto with_other_arguments = seat.Look(absl::FormatTime(context.Now()));
   co_await with_other_arguments;
   const uint64_t taken = co_await seat.Look("");
   if (taken > 0) co_await Fail("the seat is taken");

@@ -41,7 +41,7 @@ struct AlarmPart final : ActorPart {
     hook("names", actor);
     return {};
   }
-  void OnTurnEnd(Changes) override {
+  void OnTurnEnd(Next) override {
     hook("OnTurnEnd", actor);
     rows.Write(kHeadRow, "0");
   }

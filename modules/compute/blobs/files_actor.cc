@@ -53,7 +53,7 @@ class StoredFilesActor final : public compute::StoredFiles::Actor, public Remind
     // Setting it again would put it off for as long as uploads go on.
     if (unnamed_.empty())
       SetReminder(context(), kFilesReminder, {.every = kUnnamedContentLife / 4});
-    unnamed_.Put(content, absl::ToUnixMillis(context().WallNow() + kUnnamedContentLife));
+    unnamed_.Put(content, absl::ToUnixMillis(context().Now() + kUnnamedContentLife));
   }
 
   Task<void> Commit(std::string name, uint64_t content, uint32_t count) override {
@@ -66,7 +66,7 @@ class StoredFilesActor final : public compute::StoredFiles::Actor, public Remind
     if (count == 0) content = kNoFileContent;
     if (const auto old = files_.Get(name)) Doom(old->content);
     unnamed_.Erase(content);
-    files_.Put(name, {"", content, size, absl::ToUnixMillis(context().WallNow())});
+    files_.Put(name, {"", content, size, absl::ToUnixMillis(context().Now())});
   }
 
   Task<void> Discard(uint64_t content) override {
@@ -107,7 +107,7 @@ class StoredFilesActor final : public compute::StoredFiles::Actor, public Remind
   Task<void> OnReminder(const DueReminder& reminder) override {
     if (reminder.name == kSweepReminder) co_return Sweep();
     for (const auto& [content, end] : unnamed_) {
-      if (end < absl::ToUnixMillis(context().WallNow()) && unnamed_.Erase(content)) Doom(content);
+      if (end < absl::ToUnixMillis(context().Now()) && unnamed_.Erase(content)) Doom(content);
     }
     if (unnamed_.empty()) CancelReminder(context(), kFilesReminder);
     co_return;

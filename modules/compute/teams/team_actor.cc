@@ -17,7 +17,7 @@ class TeamActor final : public compute::RankTeam::Actor {
     TeamState wish = ReadTeam(in);
     if (wish.id.IsZero() || wish.id == team_.id) co_await Fail("a new team needs a new id");
     auto team = TeamState::Start(wish.id, std::move(wish.options), std::move(wish.candidates),
-                                 context().WallNow());
+                                 context().Now());
     if (!team.ok()) co_await Fail(std::string(team.status().message()));
     team_ = *std::move(team);
     team_.secret = wish.secret;
@@ -25,7 +25,7 @@ class TeamActor final : public compute::RankTeam::Actor {
   }
   Task<void> Sync(compute::NodeNews::Reader news,
                   compute::RankTeam::SyncResults::Builder out) override {
-    if (team_.Apply(ReadNews(news), context().WallNow())) TellNodes();
+    if (team_.Apply(ReadNews(news), context().Now())) TellNodes();
     WriteTeam(team_, RecordFor::kNode, out.initTeam());
     co_return;
   }

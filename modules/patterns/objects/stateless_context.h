@@ -30,17 +30,18 @@ class StatelessContext : public ActorContext {
   Task<void> Sleep(absl::Duration duration) override {
     return host_.timer().afterDelay(ToKj(duration));
   }
-  kj::Promise<void> RunElsewhere(kj::Function<void()> work) override {
+  kj::Promise<void> RunElsewhere(kj::Function<void()> work, std::shared_ptr<std::string>) override {
     return host_.Offload(UserCode::Current().Carry(kj::mv(work)));
   }
   std::optional<Id128> TakeEffectId(const std::string&) override { return std::nullopt; }
   Effect BeginEffect(std::string_view) override { return {}; }
   kj::Promise<Payload> Request(const OutsideRequest&,
-                               kj::FunctionParam<kj::Promise<Payload>()> send) override {
-    return send();
+                               kj::Function<kj::Promise<Payload>()> send) override {
+    return send().attach(kj::mv(send));
   }
   void Erase() override { Refuse("Erase()"); }
-  absl::Time WallNow() const override { return host_.clock().WallNow(); }
+  absl::Time Now() const override { return host_.clock().WallNow(); }
+  uint64_t Random() override { return host_.RandomId().lo; }
   const Log& log() const override { return host_.log(); }
   NodeParts node() override { return {host_, extensions_}; }
   kj::Own<CallOrigin> ToldOrigin() override { Refuse("Tell()"); }

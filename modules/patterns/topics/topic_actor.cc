@@ -114,7 +114,7 @@ bool Topic::Shrink(size_t most) {
   TopicLog log = LogOfTopic(context());
   const bool has_memory = PartsOfTopic(context()).self.shard.WhyNoMemory(MemoryLevel::kLow).empty();
   log.Shrink(options_.lasting_bytes,
-             has_memory ? context().WallNow() - options_.burst_age : absl::InfiniteFuture(), most);
+             has_memory ? context().Now() - options_.burst_age : absl::InfiniteFuture(), most);
   return log.bytes() > options_.lasting_bytes;
 }
 
@@ -135,7 +135,7 @@ kj::Promise<void> Topic::publish(PublishContext call) {
   }
   TopicLog log = LogOfTopic(context());
   call.getResults().setFirst(log.span().next);
-  log.Append(messages, context().WallNow(), options_);
+  log.Append(messages, context().Now(), options_);
   // A reminder that is set stays as it is.
   if (Shrink(2 * messages.size()))
     SetReminder(context(), kShrinking, {.every = kReminderPeriodMin});

@@ -65,7 +65,7 @@ class PresencePart final : public DeepPart {
   void BetweenTurns() override;
   WakeTime NextWake() const override { return Book().NextWake(); }
   void Wake(absl::Time, std::optional<std::string_view>) override;
-  void OnTurnEnd(Changes changes) override;
+  void OnTurnEnd(Next next) override;
   bool TakesFailure(const kj::Exception& failure) override;
   Names names() const override { return {"a join or leave", "OnJoin or OnLeave"}; }
   void OnErase() override { Book().Clear(); }
@@ -164,9 +164,9 @@ kj::Promise<void> PresencePart::RunEvent(ActorBase& object) {
   return (event_.joins ? Visited::Join : Visited::Leave)(object, event_.user);
 }
 
-void PresencePart::OnTurnEnd(Changes changes) {
+void PresencePart::OnTurnEnd(Next next) {
   Book().Show(event_.user, !event_.joins);
-  if (changes == Changes::kStay) Book().EndEvent(event_.user);
+  if (next == Next::kGoOn) Book().EndEvent(event_.user);
 }
 
 bool PresencePart::TakesFailure(const kj::Exception& failure) {

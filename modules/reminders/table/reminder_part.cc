@@ -54,7 +54,7 @@ class ReminderPart final : public ActorPart {
  private:
   WakeTime NextWake() const override { return row_.Get().NextWake(); }
   void Wake(absl::Time now, std::optional<std::string_view> cut) override;
-  void OnTurnEnd(Changes changes) override;
+  void OnTurnEnd(Next next) override;
   Names names() const override { return {"a reminder", "OnReminder"}; }
 
   // `edit` returns whether it has changed the table.
@@ -74,7 +74,8 @@ class ReminderPart final : public ActorPart {
 
   ActorAccess& actor_;
   HeadRow<ReminderTable> row_;
-  std::optional<ReminderTable::Firing> served_;  // Set while its turn runs.
+  std::optional<ReminderTable::Firing> served_;  // By the last turn of this part.
+  bool is_serving_ = false;                      // That turn still runs.
 };
 
 void ReminderPart::Set(std::string_view name, const ReminderOptions& options) {
@@ -88,7 +89,7 @@ void ReminderPart::Set(std::string_view name, const ReminderOptions& options) {
       present->catch_up == options.catch_up) {
     // Setting the same reminder again, for example in OnActivate(), must change nothing.
     if (!options.at && !options.after) return;
-    if (options.at == present->due && !(served_ && served_->told.name == name)) return;
+    if (options.at == present->due && !(is_serving_ && served_->told.name == name)) return;
   }
   const absl::Time now = actor_.WallNow();
   const absl::Time due = options.at ? *options.at : now + options.after.value_or(options.every);
@@ -109,15 +110,13 @@ void ReminderPart::Wake(absl::Time now, std::optional<std::string_view> cut) {
     if (Change([now](ReminderTable& table) { return table.SkipMissed(now); })) actor_.Commit();
   }
   served_ = cut ? FiringOf(*cut) : row_.Get().Due(now);
-  if (!served_) return;
+  if (!(is_serving_ = served_.has_value())) return;
   if (AdvancesEarly()) {
     Advance();
     actor_.Commit();
   }
-  // Derive the turn's id from the due time that OnReminder() gets. After a failover, the repeated
-  // turn has the same due time and thus the same id, by which it finds its journal (C11). A
-  // retry after a failure may have a later due time, and may make calls with other arguments. Such
-  // a retry gets a new id, so its calls count as new.
+  // Derive the turn's id from the due time that OnReminder() gets. A replay has the same due time,
+  // and so its steps have the same ids.
   const std::string& name = served_->told.name;
   const auto told = static_cast<uint64_t>(absl::ToUnixNanos(served_->told.due));
   const Id128 id{SipHash24(served_->set_by, told,
@@ -128,9 +127,9 @@ void ReminderPart::Wake(absl::Time now, std::optional<std::string_view> cut) {
                     }});
 }
 
-void ReminderPart::OnTurnEnd(Changes changes) {
-  if (changes == Changes::kStay && !AdvancesEarly()) Advance();
-  served_ = std::nullopt;
+void ReminderPart::OnTurnEnd(Next next) {
+  if (next == Next::kGoOn && !AdvancesEarly()) Advance();
+  is_serving_ = false;
 }
 
 }  // namespace

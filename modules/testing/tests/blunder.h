@@ -50,7 +50,7 @@ class BlunderActor final : public Blunder::Actor {
     } else if (what == "timer too often") {
       timer({.every = absl::Microseconds(1)});
     } else if (what == "reminder at and after") {
-      SetReminder(context(), "bell", {.at = context().WallNow(), .after = second});
+      SetReminder(context(), "bell", {.at = context().Now(), .after = second});
     } else if (what == "reminder without a name") {
       SetReminder(context(), "", {.after = second});
     } else if (what == "reminder too often") {

@@ -41,11 +41,12 @@ class TransactionRun {
 
  private:
   enum class Stage : uint8_t { kRunning, kDeciding, kOver };
-  enum Next : uint64_t { kRunAgain, kGiveUp, kFail };  // Only kFail is for good.
+  enum Next : uint64_t { kRunAgain, kGiveUp };
 
   Id128 IdOf(uint64_t run, uint16_t method = kTransactedMethod) const {
     return DerivedId(scope_->id(), scope_->self(), kActivationInterface, method, run);
   }
+  absl::Time Deadline() const;
   void Begin(uint64_t run);
   Host& host() {
     if (scope_->host() == nullptr) {
@@ -60,7 +61,6 @@ class TransactionRun {
   TransactionBody body_;
   TransactOptions options_;
   absl::Time began_;
-  absl::Time deadline_;
   std::string why_;  // Why the last run was not committed.
   int64_t age_ = 0;
   Stage stage_ = Stage::kOver;
@@ -68,13 +68,21 @@ class TransactionRun {
   std::unique_ptr<Transaction> transaction_;
 };
 
+// A method that has had an effect cannot be refused, so its transaction goes on until it succeeds.
+absl::Time TransactionRun::Deadline() const {
+  if (options_.deadline) return began_ + std::min(*options_.deadline, kDeadlineMax);
+  const std::optional<absl::Time> latest = scope_->latest();
+  return latest ? std::min(*latest, began_ + kDeadlineDefault) : absl::InfiniteFuture();
+}
+
 // Begins one attempt of the transaction. In a conflict, the younger transaction gives way. `age_`
 // is the negated time since the transaction began, so lower means older. A wall-clock start time is
 // not used, because a program whose clock is ahead would then lose every conflict.
 void TransactionRun::Begin(uint64_t run) {
-  age_ = -absl::ToInt64Nanoseconds(host().clock().Now() - began_);
+  const absl::Time now = host().clock().Now();
+  age_ = -absl::ToInt64Nanoseconds(now - began_);
   origin_ = kj::refcounted<TransactionOrigin>(kj::addRef(*scope_), IdOf(run), age_, options_.limit,
-                                              deadline_);
+std::min(Deadline(), now + kDeadlineMax));
   transaction_ = std::make_unique<Transaction>(kj::addRef(*origin_));
   stage_ = Stage::kRunning;
 }
@@ -101,7 +109,6 @@ kj::Exception TransactionRun::WhyGivenUp(uint64_t runs, kj::Maybe<kj::Exception>
 // execution of the method hold, even if the body goes another way now.
 Task<void> TransactionRun::Run() {
   began_ = host().clock().Now();
-  deadline_ = std::min(scope_->latest(), began_ + std::min(options_.deadline, kDeadlineMax));
   for (uint64_t run = 0;; ++run) {
     Begin(run);
     auto body = kj::evalNow([this] { return body_(*transaction_); });
@@ -148,18 +155,18 @@ Task<void> TransactionRun::Run() {
     auto released = origin_->Release();
     co_await released;
     stage_ = Stage::kOver;
-    if (commits && !may_commit) {  // So it must never be made anew.
-      co_await Fail(WithPrefix(kNotKnown, RetryMismatch("its body")));
+    if (commits && !may_commit) {  // The replay lacks a recorded effect, and so it is paused.
+      co_await Fail(Failed(absl::StrCat(kNotKnown, "its body has gone another way in a replay")));
     }
     const auto pause = Pause(run);
-    const bool is_final = failure != nullptr && !IsPassing(failure);
-    const bool is_late = host().clock().Now() + pause >= deadline_;
-    const Next wanted = is_final ? kFail : failure != nullptr || is_late ? kGiveUp : kRunAgain;
-    const auto earlier = scope_->RecallOrNote(IdOf(run), wanted);
-    if (earlier == kFail && !is_final) failure = RetryMismatch("a transaction that had failed");
-    if (earlier.value_or(wanted) != kRunAgain) {
+    const bool was_refused = IsPassing(origin_->unknown()) && IsPassing(failure);
+    const bool is_own_failure = failure != nullptr && !was_refused;
+    const bool goes_on = !is_own_failure && (!was_refused || Deadline() == absl::InfiniteFuture()) &&
+                         host().clock().Now() + pause < Deadline();
+    const auto earlier = scope_->RecallOrNote(IdOf(run), goes_on ? kRunAgain : kGiveUp);
+    if (earlier ? *earlier == kGiveUp : !goes_on) {
       kj::Exception why = WhyGivenUp(run + 1, kj::mv(failure));
-      scope_->NoteUndone(why);
+      if (!is_own_failure && !options_.deadline && scope_->latest()) scope_->RefuseMethod(why);
       co_await Fail(kj::mv(why));
     }
     if (earlier) continue;  // The pause is over.

@@ -173,7 +173,11 @@ kj::Promise<CommitReply> TransactionOrigin::Commit() {
   const Id128 id = DerivedId(id_, *first_, kActivationInterface, kCommitMethod, 0);
   return scope_
       ->Call(*first_, kActivationInterface, kCommitMethod, Encode(request), Until(deadline_, id))
-      .then([](Payload&& reply) { return DecodeCommitReply(reply); });
+      .then([self = kj::addRef(*this), id](Payload&& answer) {
+        CommitReply reply = DecodeCommitReply(answer);
+        if (!reply.committed) self->scope_->NoteNoEffect(*self->first_, id);
+        return reply;
+      });
 }
 
 kj::Promise<void> TransactionOrigin::Release() {
@@ -197,7 +201,7 @@ kj::Promise<void> TransactionOrigin::ReleaseAt(const ActorId& actor) {
   const absl::Time deadline = scope_->host()->clock().Now() + kReleaseLimit;
   const Id128 id = DerivedId(id_, actor, kActivationInterface, kReleaseMethod, 0);
   auto options = Until(deadline, id);
-  options.checksum = 0;  // Nothing in it matters, and its errors are not worth another attempt.
+  options.checksum = 0;  // It is no effect, and nothing in it matters to a replay.
   return scope_
       ->Call(actor, kActivationInterface, kReleaseMethod, Encode(LockName{id_, {}}), options)
       .ignoreResult()

@@ -56,7 +56,7 @@ class WatchPart final : public DeepPart {
     return row_.Get().HasDue() ? WakeTime::AtOnce() : WakeTime();
   }
   void Wake(absl::Time, std::optional<std::string_view> cut) override;
-  void OnTurnEnd(Changes changes) override;
+  void OnTurnEnd(Next next) override;
   Names names() const override { return {"a notice", "OnNotice"}; }
   void OnErase() override;
   Payload Handle(InboundCall& call) override;
@@ -80,7 +80,7 @@ class WatchPart final : public DeepPart {
   // Returns false for the watch whose OnNotice() runs: it is still listed, but about to be removed.
   bool IsWatched(const ActorId& target) const {
     const Watched* present = row_.Get().Find(target);
-    return present != nullptr && present->id != served_;
+    return present != nullptr && !(is_serving_ && present->id == served_);
   }
   void Add(Watched watch);
   void AddWatcher(const ActorCall& caller, Id128 watch);
@@ -93,7 +93,8 @@ class WatchPart final : public DeepPart {
   ActorSelf& self_;
   KeptState& kept_;
   HeadRow<WatchTable> row_;
-  std::optional<Id128> served_;            // The watch whose notice is running.
+  Id128 served_;            // The watch of the last notice.
+  bool is_serving_ = false;  // That notice still runs.
   std::shared_ptr<ActiveWatches> minded_;  // What was last compared with a map.
 };
 
@@ -249,19 +250,20 @@ void WatchPart::Wake(absl::Time, std::optional<std::string_view> cut) {
     notice.who = AnyRef(actor_.origins.OfTurns(), due->target, {});
   }
   served_ = due->id;
+  is_serving_ = true;
   if (self_.mutations.notice_outside_batch) {
-    Change([this](WatchTable& table) { table.Remove(*served_); });
+    Change([this](WatchTable& table) { table.Remove(served_); });
     actor_.Commit();
   }
   const WatchTable alone(std::make_shared<WatchLists>(WatchLists{{*due}, {}}));
-  actor_.StartTurn({*served_, alone.Encode(), [notice = std::move(notice)](ActorBase& object) {
+  actor_.StartTurn({served_, alone.Encode(), [notice = std::move(notice)](ActorBase& object) {
                       return Watching::Notify(object, notice);
                     }});
 }
 
-void WatchPart::OnTurnEnd(Changes changes) {
-  if (changes == Changes::kStay) Change([this](WatchTable& table) { table.Remove(*served_); });
-  served_ = std::nullopt;
+void WatchPart::OnTurnEnd(Next next) {
+  if (next == Next::kGoOn) Change([this](WatchTable& table) { table.Remove(served_); });
+  is_serving_ = false;
 }
 
 }  // namespace

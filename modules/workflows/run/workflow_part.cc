@@ -41,7 +41,7 @@ void WorkflowPart::Wake(absl::Time now, std::optional<std::string_view>) {
        }});
 }
 
-void WorkflowPart::OnTurnEnd(Changes) {
+void WorkflowPart::OnTurnEnd(Next) {
   if (const auto& why = executions_.at(*turn_).abort()) Throw(*why);
 }
 

@@ -25,7 +25,7 @@ class WorkflowPart final : public DeepPart, private Execution::Owner {
  private:
   WakeTime NextWake() const override;
   void Wake(absl::Time now, std::optional<std::string_view> cut) override;
-  void OnTurnEnd(Changes changes) override;
+  void OnTurnEnd(Next next) override;
   bool TakesFailure(const kj::Exception& failure) override;
   void BetweenTurns() override;
   bool busy() const override;

@@ -196,18 +196,18 @@ TEST_F(FinderTest, FindsRealClocksRandomNumbersAndStatics) {
 
 TEST_F(FinderTest, MindsWallNowOnlyInWhatIsAwaited) {
   code.act = [](Self& self, Other, int64_t) -> Answer {
-    co_await self.Sink().Add(absl::ToUnixMillis(self.context().WallNow()));
+    co_await self.Sink().Add(absl::ToUnixMillis(self.context().Now()));
     co_return 0;
   };
   EXPECT_THAT(Search(), HasSubstr(kOtherwise));
   code.act = [](Self& self, Other, int64_t) -> Answer {
     auto sent =
-        Fetch(self.context(), {"https://pay.example", absl::FormatTime(self.context().WallNow())});
+        Fetch(self.context(), {"https://pay.example", absl::FormatTime(self.context().Now())});
     co_return (co_await sent).status;
   };
   EXPECT_THAT(Search(), HasSubstr("Suspect.act sends two bodies with one Idempotency-Key"));
   code.act = [](Self& self, Other other, int64_t) -> Answer {
-    self.context().Tell(other).Add(absl::ToUnixMillis(self.context().WallNow()));
+    self.context().Tell(other).Add(absl::ToUnixMillis(self.context().Now()));
     co_return 0;
   };
   ExpectNoAlarm();
@@ -215,12 +215,12 @@ TEST_F(FinderTest, MindsWallNowOnlyInWhatIsAwaited) {
 
 TEST_F(FinderTest, RepeatsATurnThatKnowsTheTimeOnAnotherDay) {
   code.act = [](Self& self, Other, int64_t) -> Answer {
-    co_await self.Sink().Add(absl::ToUnixSeconds(self.context().WallNow()) / 86400);
+    co_await self.Sink().Add(absl::ToUnixSeconds(self.context().Now()) / 86400);
     co_return 0;
   };
   EXPECT_THAT(Search({.seeds = 3}), AllOf(HasSubstr(kOtherwise), HasSubstr("WallNow() jumps")));
   code.act = [](Self& self, Other, int64_t) -> Answer {
-    const int64_t now = absl::ToUnixSeconds(self.context().WallNow());
+    const int64_t now = absl::ToUnixSeconds(self.context().Now());
     co_await self.Sink().Add(std::exchange(self.state_.value, now));
     co_return now;
   };
