@@ -58,22 +58,26 @@ struct ClusterHeader $Codec.type("ClusterHeader") $Codec.check("CheckClusterHead
 }
 
 struct Bug $Codec.type("Bug") {
-  # An actor's code has crashed a process, or blocked one of its workers (P8). membership/map/bug.h
-  # explains the fields.
+  # A process has crashed, or an actor's code has blocked one of its workers (P8).
+  # membership/map/bug.h explains the fields.
   node @0 :Text;
   boot @1 :UInt64;
   number @2 :UInt32;
   build @3 :UInt64;
   cause @4 :Text;
   type @5 :UInt64;
-  key @6 :Data $Codec.max("sizeof CrashNote::key");
+  key @6 :Data $Codec.max("CrashNote::kKeyBytesMax");
   place @7 :Text;
   call @8 :UInt64;
   caller @9 :Caller;
   version @10 :UInt64;
   repaired @11 :Bool;
   forgiven @12 :Bool;
+  unixSeconds @13 :Int64;
+  blame @14 :Blame;
+  suspects @15 :List(UInt32) $Codec.max("CrashNote::kSuspectsMax");
 
+  enum Blame { certain @0; nobody @1; wasRunning @2; wasOnTrial @3; convicted @4; }
   enum Caller { none @0; known @1; anonymous @2; }
 }
 

@@ -110,7 +110,7 @@ class Membership {
     // other nodes (P1.7). `why` is an error message that explains this. Membership no longer tries
     // to join, and the owner must end the process.
     virtual void OnUnfit(const std::string& why) = 0;
-    // Called when another node says that an actor has crashed it. A map will say so, too, but only
+    // Called when another node says that it has crashed. A map will say so, too, but only
     // if enough voters are left.
     virtual void OnCrash(const Bug&) {}
 
@@ -161,7 +161,7 @@ class Membership {
   // is refused, or after `limit`.
   kj::Promise<void> Submit(Command command, absl::Duration limit = absl::Seconds(10));
 
-  // If an actor has crashed this node's last process, resolves once map() says so. Otherwise
+  // If this node's last process has crashed, resolves once map() says so. Otherwise
   // resolves at once. Call it after OnRegistered(), and run no actors until then.
   kj::Promise<void> ReportLastCrash();
   // Asks a quorum of the voters to confirm the newest map, in a round that begins after this call

@@ -1,33 +1,64 @@
 // CrashNote: what a crashing process leaves for the other nodes and for its own next start: whose
-// code has crashed it (docs/protocol.md P8.2).
+// code has crashed it, or else which code has run last (docs/protocol.md P8.2 and P8.5).
 //
 // A signal handler completes and sends the note, so the note has a fixed size and is its own
-// encoding. It fits into one datagram.
+// encoding. It fits into one datagram. Only Parse(), key() and suspects() are not safe in a
+// handler.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
+#include <vector>
 
+#include "absl/time/time.h"
 #include "troupe/runtime/ids.h"
 #include "troupe/runtime/user_code.h"
 
 namespace troupe {
 
+// What is known about the part that an actor's code has had in a crash.
+enum class CrashBlame : uint8_t {
+  kCertain,     // The fault was in this code.
+  kNobody,      // No code is named.
+  kWasRunning,  // The allocator found the heap damaged when this code used it.
+  kWasOnTrial,  // This code was a suspect of an earlier crash, and had just run again.
+  kConvicted,   // Likewise, and an earlier crash has named it, too. Only the map says this.
+};
+
+// What a crashing process knows about its crash.
+struct CrashFacts {
+  // For a crash that some earlier code may have caused. `running` is the code of the thread that
+  // has crashed, and may be empty. That thread's loop comes first in `loops`. Entries may be null.
+  static CrashFacts OfUnknownCode(std::string_view cause, const UserCode& running,
+                                  std::span<const RecentRuns* const> loops);
+
+  std::string_view cause;  // Such as "SIGFPE".
+  CrashBlame blame = CrashBlame::kNobody;
+  UserCode code = {};                             // Empty with kNobody.
+  std::span<const RecentRuns* const> loops = {};  // Their runs are the suspects.
+};
+
 struct CrashNote {
   static constexpr size_t kPlaceBytesMax = 159;  // Longer names of methods are cut.
+  static constexpr size_t kKeyBytesMax = 1024;
+  static constexpr size_t kTailBytes = 1128;
+  static constexpr size_t kSuspectsMax = kTailBytes / sizeof(uint32_t);
   // How often the note is sent. A datagram may be lost, and its sender cannot wait to learn that.
   static constexpr int kCopies = 3;
 
   // Returns nullopt if the bytes are no note.
   static std::optional<CrashNote> Parse(std::span<const std::byte> bytes);
-  // Fills in who has crashed, and by what, such as "SIGFPE". Safe in a signal handler.
-  void Blame(const UserCode& code, std::string_view by);
+  void Complete(const CrashFacts& facts, absl::Time wall_now);
   std::span<const std::byte> bytes() const;
 
-  char mark[8] = {'T', 'R', 'C', 'R', 'A', 'S', 'H', '1'};
+  std::string key() const { return {tail, key_bytes}; }
+  std::vector<uint32_t> suspects() const;  // Fingerprints of runs (RecentRuns).
+
+  char mark[8] = {'T', 'R', 'C', 'R', 'A', 'S', 'H', '2'};
 
   // ---- Known beforehand
   Id128 cluster;
@@ -35,14 +66,17 @@ struct CrashNote {
   Boot boot = 0;
   uint64_t build = 0;
 
-  // ---- Set by Blame(). See UserCode.
+  // ---- Set by Complete(). See UserCode.
+  int64_t unix_seconds = 0;
   uint64_t type = 0;
   uint64_t call = 0;
   uint16_t key_bytes = 0;
+  uint16_t suspect_count = 0;
   Caller caller = Caller::kNone;
-  char cause[21] = {};
+  CrashBlame blame = CrashBlame::kNobody;
+  char cause[26] = {};
   char place[kPlaceBytesMax + 1] = {};
-  char key[1024] = {};
+  char tail[kTailBytes] = {};  // The actor's key, and then as many suspects as fit.
 };
 
 }  // namespace troupe

@@ -96,6 +96,11 @@ class Host {
   virtual kj::Promise<void> Offload(kj::Function<void()> work) = 0;
   // Likewise on the threads for files, so that a short read never waits for the program's work.
   virtual kj::Promise<void> OffloadRead(kj::Function<void()> work) { return Offload(kj::mv(work)); }
+
+  RecentRuns& recent_runs() { return recent_runs_; }
+
+ private:
+  RecentRuns recent_runs_;
 };
 
 // How many entries of posted work may wait for one event loop. If all of them are calls, they take
@@ -158,7 +163,7 @@ class Machine {
   // numbers are 0 in simulation. A call takes up to a millisecond.
   virtual MachineFigures figures() const { return {}; }
   // Sets the note that this process leaves on its disk, and sends as a datagram to `addresses`, if
-  // an actor crashes it. Call this function and the next two on the control loop.
+  // it crashes. Call this function and the next two on the control loop.
   virtual void PrepareCrashNote(const CrashNote& /*note*/,
                                 const std::vector<std::string>& /*addresses*/) {}
   // Returns the note that an earlier process has left on the disk, until ForgetLastCrash().

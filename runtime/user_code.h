@@ -18,6 +18,7 @@
 #include "absl/time/time.h"
 #include "kj/function.h"
 #include "kj/memory.h"
+#include "troupe/runtime/recent_runs.h"
 
 namespace troupe {
 
@@ -39,6 +40,7 @@ class UserCode {
     const char* type_name = "";  // Lives as long as the node.
     std::string key;
     absl::Duration block_limit = absl::InfiniteDuration();  // See ActorTypeOptions.
+    uint64_t hash = 0;  // Of the type and the key. The same on all nodes.
   };
   // Why the code runs.
   struct Occasion {
@@ -50,7 +52,9 @@ class UserCode {
   class Slot;
 
   UserCode() = default;  // Stands for troupe's own code.
-  explicit UserCode(Owner owner) : shared_(new Shared{std::move(owner), 1}) {}
+  // Each Scope of this code is noted in `runs`, unless that is null. Scopes of clones are not.
+  explicit UserCode(Owner owner, RecentRuns* runs = nullptr)
+      : shared_(new Shared{std::move(owner), runs, 1}) {}
   UserCode(const UserCode& other) : UserCode(other.shared_, other.occasion_) {}
   UserCode(UserCode&& other) noexcept
       : shared_(std::exchange(other.shared_, nullptr)), occasion_(other.occasion_) {}
@@ -74,6 +78,13 @@ class UserCode {
     return owner().type == other.owner().type && owner().key == other.owner().key &&
            occasion_.place == other.occasion_.place && occasion_.call == other.occasion_.call;
   }
+  // A short name of this run, which it has again if it is retried on another node. An actor's runs
+  // without a call share one fingerprint, and those with anonymous callers share another.
+  uint32_t fingerprint() const { return Fingerprint(owner().hash, occasion_); }
+  static uint32_t Fingerprint(uint64_t owner_hash, const Occasion& occasion) {
+    const uint64_t call = occasion.caller == Caller::kAnonymous ? 1 : occasion.call;
+    return static_cast<uint32_t>((owner_hash ^ call) * 0x9E3779B97F4A7C15 >> 32);
+  }
   // Returns the code of the same actor on another occasion.
   UserCode For(const Occasion& occasion) const { return UserCode(shared_, occasion); }
   UserCode Clone() const { return *this ? UserCode(owner()).For(occasion_) : UserCode(); }
@@ -90,6 +101,7 @@ class UserCode {
  private:
   struct Shared {
     const Owner owner;
+    RecentRuns* const runs;
     size_t references;
   };
 
@@ -144,6 +156,7 @@ class UserCode::Scope {
  public:
   explicit Scope(UserCode code) : code_(std::move(code)) {
     if (!code_) return;
+    if (RecentRuns* runs = code_.shared_->runs) runs->Add(code_.fingerprint(), code_);
     Slot& slot = Slot::OfThisThread();
     outer_ = slot.shared_.load(std::memory_order_relaxed);
     outer_occasion_ = slot.occasion();

@@ -282,7 +282,7 @@ bool Activation::RunTurns() {
     if (turns == 0) first_turn = self_.worker.slice().asked();
     self_.worker.OnTurn(self_.shard.shard_id(), self_.id);
     if (kept_.reads > 0 && !object_.ready) return false;
-    if (Quarantined()) return false;
+    if (Quarantined() || WaitsForTrial()) return false;
     if (PauseForMemory()) return false;
     if (!object_.ready) {
       if (!Ready()) return false;

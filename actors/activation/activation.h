@@ -271,6 +271,7 @@ class Activation final : private ActorTurns,
   // ---- activation_object.cc: the actor's object, and what happens after failures
   bool Ready();
   bool Quarantined();
+  bool WaitsForTrial();
   const char* NextPlace() const;
   void BeginObject();
   void DropObject();

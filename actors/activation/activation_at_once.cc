@@ -11,7 +11,7 @@ bool Activation::IsFree() const {
   return pace_ == Pace::kFree && turn_ == nullptr && mailbox_.empty() && !tentative() &&
          object_.ready && !self_.stopped && !leaving() && self_.supervisor == nullptr &&
          cut_ == nullptr && object_.restarts_due == 0 && !parts_wait() && !unfit() &&
-         !self_.worker.quarantine().Concerns(self_.id);
+         !self_.worker.quarantine().Concerns(self_.id) && self_.worker.suspects().empty();
 }
 
 bool Activation::MayRunAtOnce(absl::Time now, bool read_only) {

@@ -196,6 +196,23 @@ bool Activation::Quarantined() {
   return true;
 }
 
+// Called just before a turn would begin. Returns true if the turn may have damaged the memory of a
+// node that has crashed, and has to wait until it can run apart from other such turns (P8.5).
+bool Activation::WaitsForTrial() {
+  Suspects& suspects = self_.worker.suspects();
+  if (suspects.empty()) return false;
+  const InboundCall* call = nullptr;
+  if (object_.ready && cut_ != nullptr) {
+    call = cut_->call.get();
+  } else if (const auto next = object_.ready ? NextEntry() : std::nullopt) {
+    call = mailbox_.at(*next).call.get();
+  }
+  const auto ask_again =
+      suspects.Admit(self_.Now(), call ? self_.CodeFor(*call) : self_.CodeFor(NextPlace()));
+  if (ask_again) failures_.WakeAt(*ask_again);
+  return ask_again.has_value();
+}
+
 // Returns where the next turn runs, unless a call starts it. Calls are held before they get into
 // the mailbox, so that they keep nothing else waiting.
 const char* Activation::NextPlace() const {

@@ -7,6 +7,7 @@
 
 #include "absl/time/time.h"
 #include "troupe/actors/activation/quarantine.h"
+#include "troupe/actors/activation/suspects.h"
 #include "troupe/actors/activation/turn_slice.h"
 #include "troupe/actors/calls/call_times.h"
 #include "troupe/actors/channels/congestion.h"
@@ -27,6 +28,7 @@ class ActivationWorker {
   struct Parts {
     TurnSlice& slice;
     const Quarantine& quarantine;
+    Suspects& suspects;
     WorkerMemory& memory;
     Congestion& congestion;
     const SharedMap& map;
@@ -34,6 +36,7 @@ class ActivationWorker {
   explicit ActivationWorker(Parts parts) : parts_(parts) {}
   TurnSlice& slice() { return parts_.slice; }
   const Quarantine& quarantine() const { return parts_.quarantine; }
+  Suspects& suspects() { return parts_.suspects; }
   WorkerMemory& memory() { return parts_.memory; }
   Congestion& congestion() { return parts_.congestion; }
   const ClusterState& map() const { return *parts_.map; }  // Only when there is a cluster map.

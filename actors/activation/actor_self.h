@@ -50,7 +50,7 @@ struct ActorSelf {
   ActivationWorker& worker = shard.worker();
   CallTimes& times = worker.TimesOf(type.id);
   const UserCode code = CodeOfActor(host, type, id.key);
-  const uint64_t key_hash = ActorKeyHash(id);  // Tells its calls from those of other actors.
+  const uint64_t key_hash = code.owner().hash;  // Tells its calls from those of other actors.
   const ReplicaMutations& mutations = shard.mutations();  // Deliberate errors, only used in tests.
 
   // True if the activation has ended, or if this copy of the shard serves no more calls.

@@ -35,16 +35,22 @@ std::string_view AsInBug(std::string_view place) {
 }
 
 kj::Exception GivenUp(const Bug& bug, const ClusterState& map) {
-  return Failed(absl::StrCat(
-      Describe(bug, map), ", so the call is given up: ",
-      bug.is_crash() ? "the log of that node has the stack trace"
-                     : "run long or blocking work with Offload(), or set a larger block_limit"));
+  const char* const advice =
+      !bug.is_crash() ? "run long or blocking work with Offload(), or set a larger block_limit"
+      : bug.blame == CrashBlame::kConvicted
+          ? "it seems to damage memory, so run it in a build with AddressSanitizer"
+          : "the log of that node has the stack trace";
+  return Failed(absl::StrCat(Describe(bug, map), ", so the call is given up: ", advice));
 }
 
 }  // namespace
 
 UserCode CodeOfActor(Host& host, const ActorType& type, std::string key) {
-  return UserCode({&host, type.id, type.name.c_str(), std::move(key), type.options.block_limit});
+  ActorId actor{type.id, std::move(key)};
+  const uint64_t hash = ActorKeyHash(actor);
+  return UserCode(
+      {&host, type.id, type.name.c_str(), std::move(actor.key), type.options.block_limit, hash},
+      &host.recent_runs());
 }
 
 UserCode::Occasion OccasionOf(const CallHeader& call, const MethodInfo& method) {
@@ -71,6 +77,8 @@ std::vector<ActorId> Quarantine::OnMap(absl::Time now, SharedMap map, Boot self)
 void Quarantine::OnCrash(absl::Time now, Bug bug) {
   if (map_ == nullptr) return;
   bug.version = kNotInMap;
+  ConvictIfNamedBefore(bug, map_->bugs);
+  ConvictIfNamedBefore(bug, heard_);
   heard_.push_back(std::move(bug));
   Collect(now);
 }
@@ -87,8 +95,7 @@ std::vector<ActorId> Quarantine::Collect(absl::Time now) {
   outbreaks_.clear();
   const auto old = std::exchange(by_actor_, {});
   for (const Bug& bug : all) {
-    // A process that has started after the bug with another program is a new build.
-    if (bug.build != build_ && self_ > bug.version) continue;
+    if (!bug.is_proven() || !MayHaveBug(bug, build_, self_)) continue;
     const ActorId actor{bug.type, bug.key};
     Known known{bug, bug.version < self_ ? absl::InfinitePast() : now};
     if (const auto earlier = old.find(actor); earlier != old.end()) {
@@ -153,17 +160,17 @@ bool Quarantine::Holds(absl::Time now, const ActorId& actor, std::string_view pl
   if (outbreak == nullptr) return false;
   if (outbreak->bugs >= 2) return true;
   const auto& [bug, since] = *outbreak->newest;
-  if (bug.is_crash()) return now < since + WaitForRepair();
+  if (bug.is_crash()) return now < since + WaitForRepair(*map_, self_);
   return bug.key == actor.key && !IsPoolKey(actor.key) && map_->FindBoot(bug.boot) != nullptr;
 }
 
-absl::Duration Quarantine::WaitForRepair() const {
-  const auto& nodes = map_->nodes;
+absl::Duration WaitForRepair(const ClusterState& map, Boot self) {
+  const auto& nodes = map.nodes;
   if (std::ranges::count(nodes, NodeState::kExcluded, &NodeEntry::state) == 0) {
     return kWaitWhileRepairing;
   }
-  const int before = std::ranges::count_if(nodes, [this](const NodeEntry& node) {
-    return node.state == NodeState::kUp && node.boot < self_;
+  const int before = std::ranges::count_if(nodes, [self](const NodeEntry& node) {
+    return node.state == NodeState::kUp && node.boot < self;
   });
   return kFirstNodeWaits + std::min(before, kWaitStepsMax) * kNextNodeWaits;
 }

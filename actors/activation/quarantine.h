@@ -8,6 +8,8 @@
 //   code that still blocks       the same method of that actor waits
 //   two bugs of one method       the method is refused until the cluster is repaired
 //
+// Only proven bugs count here. Suspects (suspects.h) deals with the other crashes.
+//
 // Does no I/O and reads no clock. Not thread-safe; each worker has one.
 #pragma once
 
@@ -45,6 +47,14 @@ inline uint64_t HashOfCall(const Id128& id) {
   constexpr uint64_t kOdd = 0x9E3779B97F4A7C15;
   return (id.hi * kOdd + id.lo) * kOdd;
 }
+
+// Returns false if the process `self`, which runs `build`, has started after the bug with another
+// program. That is a new build, in which the bug may be mended.
+inline bool MayHaveBug(const Bug& bug, uint64_t build, Boot self) {
+  return bug.build == build || self <= bug.version;
+}
+// Returns how long code that may crash the node `self` waits for the repair of an earlier crash.
+absl::Duration WaitForRepair(const ClusterState& map, Boot self);
 
 class Quarantine {
  public:
@@ -90,7 +100,6 @@ class Quarantine {
   };
 
   std::vector<ActorId> Collect(absl::Time now);
-  absl::Duration WaitForRepair() const;
   const Bug* Suspending(const ActorId& actor) const;
   const Outbreak* FindOutbreak(uint64_t type, std::string_view place) const;
 

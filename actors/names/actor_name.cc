@@ -92,7 +92,9 @@ std::string WhyNotHosted(const ActorId& actor, std::string_view node, const Clus
 std::string Describe(const Bug& bug, const ClusterState& map) {
   const std::string code = absl::StrCat(bug.place, " on ", NameOf({bug.type, bug.key}, &map));
   if (!bug.is_crash()) return absl::StrCat(code, " has blocked a worker of node ", bug.node);
-  return absl::StrCat(code, " has crashed node ", bug.node, " (", bug.cause, ")");
+  const std::string crashed = absl::StrCat(" crashed node ", bug.node, " (", bug.cause, ")");
+  if (bug.blame == CrashBlame::kNobody) return absl::StrCat("An unknown fault has", crashed);
+  return absl::StrCat(code, bug.is_proven() ? " has" : " may have", crashed);
 }
 
 }  // namespace troupe

@@ -180,7 +180,8 @@ void Node::Impl::OnRegistered(Boot boot) {
 void Node::Impl::OnMap(const SharedMap& map) {
   for (const Bug& bug : map->bugs) {
     if (bug.version <= bugs_logged_ || bug.version < boot_ || boot_ == 0) continue;
-    machine_.control().log().Error("an actor has a bug", {{"what", Describe(bug, *map)}});
+    machine_.control().log().Error(bug.is_proven() ? "an actor has a bug" : "a node has crashed",
+                                   {{"what", Describe(bug, *map)}});
   }
   bugs_logged_ = map->version;
   if (boot_ != 0) {

@@ -27,6 +27,7 @@ ClusterState RedactMap(ClusterState map) {
     bug.key = kRedacted;
     bug.place = "code";
     bug.call = 0;
+    bug.suspects.clear();
   }
   return map;
 }

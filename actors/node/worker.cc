@@ -32,7 +32,8 @@ Membership::Evidence EvidenceOf(const LinkLoss& loss) {
 
 Worker::Worker(Host& host, const Registry& registry, WorkerControl& control, WorkerOptions options,
                Introduction introduction)
-    : LocalShard::Worker({slice_, self_.quarantine, self_.memory, self_.congestion, self_.map}),
+    : LocalShard::Worker(
+          {slice_, self_.quarantine, self_.suspects, self_.memory, self_.congestion, self_.map}),
       self_{host, registry, control, options, std::move(introduction), tasks_},
       slice_(host),
       wall_(options.replica.wall_patience),
@@ -76,6 +77,7 @@ void Worker::OnMap(SharedMap map, Introduction introduction) {
   const SharedMap before = std::exchange(self_.map, map);
   self_.introduction = std::move(introduction);
   const auto blamed = self_.quarantine.OnMap(self_.Now(), map, self_.introduction.boot);
+  self_.suspects.OnMap(self_.Now(), self_.host.clock().WallNow(), map, self_.introduction.boot);
   Wake();
   traffic_.OnMap();
   inbound_.OnMap(before.get());
@@ -85,6 +87,11 @@ void Worker::OnMap(SharedMap map, Introduction introduction) {
     if (LocalShard* shard = ServingCopyOf(actor)) shard->OnQuarantine(actor);
   }
   inbound_.SendMaps(self_.Now());
+}
+
+void Worker::OnCrash(const Bug& bug) {
+  self_.quarantine.OnCrash(self_.Now(), bug);
+  self_.suspects.OnCrash(self_.Now(), bug);
 }
 
 LocalShard* Worker::ServingCopyOf(const ActorId& actor) const {
@@ -278,6 +285,8 @@ void Worker::Tick(absl::Time now, absl::Duration late) {
   if (now >= refused_.next) refused_ = {refused_.newer, CountRefused(), now + absl::Seconds(1)};
   WallNow();  // Lets wall_ notice jumps of the computer's clock at once.
   const bool check = ++ticks_ % kTicksPerDeadlineCheck == 0 || ticker_.resting();
+  self_.host.recent_runs().Age(now);
+  self_.suspects.Tick(now);
   copies_.Look(now);
   inbound_.SendMaps(now);
   inbound_.observers().EndLate(now);

@@ -91,7 +91,7 @@ class Worker final : public WorkerBody,
   // Takes a new version of the cluster map. The first version creates the copies of shards.
   // `introduction` has the boot number of this node and the id of the cluster.
   void OnMap(SharedMap map, Introduction introduction);
-  void OnCrash(const Bug& bug) { self_.quarantine.OnCrash(self_.Now(), bug); }
+  void OnCrash(const Bug& bug);
   // Takes a data connection that the control loop has accepted. Only its preamble has been read.
   void OnDataStream(kj::Own<DetachedStream> stream, std::string peer_address) {
     inbound_.Accept(kj::mv(stream), std::move(peer_address));

@@ -13,6 +13,7 @@
 #include "absl/time/time.h"
 #include "kj/async.h"
 #include "troupe/actors/activation/quarantine.h"
+#include "troupe/actors/activation/suspects.h"
 #include "troupe/actors/channels/congestion.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/node/call_rights.h"
@@ -39,6 +40,7 @@ struct WorkerSelf {
   kj::TaskSet& tasks;  // Destroyed first, because its tasks use the other parts.
   const CallRights rights{registry};
   Quarantine quarantine{options.build};
+  Suspects suspects{options.build, host.recent_runs()};
   SharedMap map = nullptr;  // Null before the first map.
   // Total time for which the event loop was blocked.
   absl::Duration stalled = absl::ZeroDuration();

@@ -1,6 +1,7 @@
 // The commands about bugs of actors: an Exclude that carries a Bug, and Forgive (docs/protocol.md
 // P8).
 #include <algorithm>
+#include <utility>
 
 #include "troupe/membership/map/apply_change.h"
 #include "troupe/membership/map/placement.h"
@@ -44,6 +45,23 @@ bool HoldsUpAShard(const ClusterState& state, Boot boot) {
     if (shard.primary == boot && shard.isr.size() > state.min_isr(id)) return true;
   }
   return false;
+}
+
+// Keeps the records within the limits of bug.h. The newest one always stays.
+void DropOldBugs(std::vector<Bug>& bugs) {
+  const auto unproven = [](const Bug& bug) { return !bug.is_proven(); };
+  if (std::cmp_greater(std::ranges::count_if(bugs, unproven), kUnprovenCrashesMax))
+    bugs.erase(std::ranges::find_if(bugs, unproven));
+  if (bugs.size() > kBugsMax) {
+    const auto older = std::span(bugs).first(bugs.size() - 1);
+    auto dropped = std::ranges::find_if(older, &Bug::forgiven);
+    if (dropped == older.end()) dropped = std::ranges::find_if(older, unproven);
+    bugs.erase(bugs.begin() + (dropped == older.end() ? 0 : dropped - older.begin()));
+  }
+  size_t lists = 0;
+  for (auto bug = bugs.rbegin(); bug != bugs.rend(); ++bug) {
+    if (!bug->suspects.empty() && ++lists > kCrashesWithSuspectsMax) bug->suspects.clear();
+  }
 }
 
 }  // namespace
@@ -97,14 +115,12 @@ Result Change::ExcludeForBug(const Exclude& c) {
   if (FindBug(after_, bug.boot, bug.number) != nullptr) {
     return lives ? Outcome::kChanged : Outcome::kAlreadySo;
   }
-  auto& bugs = after_.bugs;
-  if (bugs.size() >= kBugsMax) {
-    const auto forgiven = std::ranges::find_if(bugs, &Bug::forgiven);
-    bugs.erase(forgiven == bugs.end() ? bugs.begin() : forgiven);
-  }
-  Bug& added = bugs.emplace_back(bug);
+  Bug added = bug;
   added.version = before_.version + 1;
   added.repaired = added.forgiven = false;
+  ConvictIfNamedBefore(added, after_.bugs);
+  after_.bugs.push_back(std::move(added));
+  DropOldBugs(after_.bugs);
   return Outcome::kChanged;
 }
 

@@ -218,7 +218,7 @@ struct Exclude {
   uint64_t generation = 0;
   // With kStuck, the node itself says that a worker will stay blocked (P8.3).
   enum class Grounds : uint8_t { kEvidence, kProofOfDeath, kStuck } grounds = Grounds::kEvidence;
-  // The actor's code that has crashed the process or blocks a worker. A crash is recorded even if
+  // The crash of the process, or the actor's code that blocks a worker. A crash is recorded even if
   // the process is excluded or replaced already.
   std::optional<Bug> bug = std::nullopt;
   friend bool operator==(const Exclude&, const Exclude&) = default;

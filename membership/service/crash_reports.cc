@@ -23,7 +23,7 @@ Id128 NonceOf(const Id128& secret) {
 }
 
 // Encrypts or decrypts with AES-256 in counter mode. A signal handler cannot run a cipher, so the
-// empty note is encrypted, and Blame() mixes the texts in. The secret serves for one note only.
+// empty note is encrypted, and Complete() mixes the texts in. The secret serves for one note only.
 CrashNote MixWithKeyStream(CrashNote note, const GossipKey& gossip_key) {
   GossipKey key;  // Gossip must not share a key stream with the notes.
   const std::string seed = "crash note" + std::string(gossip_key.begin(), gossip_key.end());
@@ -40,7 +40,7 @@ CrashNote MixWithKeyStream(CrashNote note, const GossipKey& gossip_key) {
   mix(&note.type, sizeof note.type);
   mix(&note.call, sizeof note.call);
   mix(note.place, CrashNote::kPlaceBytesMax);
-  mix(note.key, sizeof note.key);
+  mix(note.tail, sizeof note.tail);
   return note;
 }
 
@@ -49,11 +49,14 @@ Bug BugOf(const std::string& node, const CrashNote& note) {
           .boot = note.boot,
           .build = note.build,
           .cause = note.cause,
+          .unix_seconds = note.unix_seconds,
+          .blame = note.blame,
           .type = note.type,
-          .key = std::string(note.key, note.key_bytes),
+          .key = note.key(),
           .place = note.place,
           .call = note.call,
-          .caller = note.caller};
+          .caller = note.caller,
+          .suspects = note.suspects()};
 }
 
 }  // namespace

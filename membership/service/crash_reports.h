@@ -1,6 +1,6 @@
 // CrashReports: brings the notes of crashed processes into the cluster map (docs/protocol.md P8.2).
 //
-// Prepares the note that this process sends to the voters if an actor crashes it. Checks the notes
+// Prepares the note that this process sends to the voters if it crashes. Checks the notes
 // of other processes. Reports the note that this node's last process has left on the disk.
 //
 // Threads: use it only on the control loop.

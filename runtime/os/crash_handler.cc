@@ -8,6 +8,7 @@
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <unistd.h>
+#include <unwind.h>
 
 #include <algorithm>
 #include <array>
@@ -79,13 +80,18 @@ struct Prepared {
   std::atomic<int> stopped = 0;
   std::atomic<int> stopped_in_code = 0;
   std::atomic<const UserCode*> stopped_code = nullptr;
-  std::atomic<pid_t> unwinding = 0;  // The thread that is in Backtrace().
-  sigjmp_buf unwinding_failed;
+  std::atomic<pid_t> guarded = 0;  // The thread that is in SurviveFaults().
+  sigjmp_buf faulted;
   // Set by CrashThread(), whose caller never returns.
   const char* verdict_cause = nullptr;
   std::atomic<const UserCode*> verdict = nullptr;
 };
 Prepared* prepared = nullptr;
+
+// The runs of all event loops. Those of further loops are read only if their own thread crashes.
+constexpr size_t kShownLoopsMax = 256;
+constinit std::array<std::atomic<const RecentRuns*>, kShownLoopsMax> shown_runs = {};
+constinit thread_local const RecentRuns* runs_of_this_thread = nullptr;
 
 // ---- The rest of this namespace runs in the handler, and so takes no locks and allocates nothing.
 
@@ -123,12 +129,36 @@ class CrashLog {
   size_t size_ = 0;
 };
 
-// Reading a damaged stack can fault. The frames that were found until then stay.
-void Backtrace(std::span<void*> frames) {
-  prepared->unwinding = ::gettid();
+// Runs `work`, which follows pointers in memory that may be damaged, until it ends or faults.
+void SurviveFaults(auto work) {
+  sigset_t blocked;
+  ::pthread_sigmask(SIG_BLOCK, nullptr, &blocked);
+  prepared->guarded = ::gettid();
   for (const int signal : {SIGSEGV, SIGBUS}) Unblock(signal);
-  if (sigsetjmp(prepared->unwinding_failed, 1) == 0) ::backtrace(frames.data(), frames.size());
-  prepared->unwinding = 0;
+  if (sigsetjmp(prepared->faulted, 1) == 0) work();
+  prepared->guarded = 0;
+  // Any other fault of the handler must end the process, and not enter the handler again.
+  ::pthread_sigmask(SIG_SETMASK, &blocked, nullptr);
+}
+
+// If the stack is damaged, the frames that were found until then stay.
+void Backtrace(std::span<void*> frames) {
+  SurviveFaults([frames] { ::backtrace(frames.data(), frames.size()); });
+}
+
+// Returns true if this thread has crashed within malloc() or one of its relatives. They crash on
+// damage that any earlier code may have done. This needs no symbols, which a program may lack.
+bool CrashedInAllocator() {
+  const void* const entries[] = {
+      reinterpret_cast<void*>(&::malloc),        reinterpret_cast<void*>(&::free),
+      reinterpret_cast<void*>(&::calloc),        reinterpret_cast<void*>(&::realloc),
+      reinterpret_cast<void*>(&::aligned_alloc), reinterpret_cast<void*>(&::posix_memalign)};
+  std::array<void*, 24> frames = {};
+  Backtrace(frames);
+  return std::ranges::any_of(frames, [&entries](void* frame) {
+    return frame != nullptr &&
+           std::ranges::count(entries, _Unwind_FindEnclosingFunction(frame)) > 0;
+  });
 }
 
 // Leaves out the frames of the handler, which end with the address that it returns to.
@@ -150,18 +180,20 @@ void LogStack(CrashLog& log, std::string_view before_frame, void* handler_return
   }
 }
 
-void LogCrash(const UserCode& code, std::string_view cause, void* handler_return) {
+void LogCrash(const CrashFacts& facts, void* handler_return) {
+  const bool certain = facts.blame == CrashBlame::kCertain;
   const bool json = StandardErrorLogFormat() == LogFormat::kJson;
-  const char* event = code ? "an actor has crashed this node" : "this node has crashed";
+  const char* event = certain ? "an actor has crashed this node" : "this node has crashed";
   CrashLog log;
   const auto field = [&](const char* key) -> CrashLog& {
     return json ? log << "\",\"" << key << "\":\"" : log << " " << key << "=";
   };
   (log << (json ? R"({"level":"error","logger":")" : "     crash ERROR   ")).Clean(prepared->node);
   (json ? field("event") : log << " ") << event;
-  field("cause") << cause;
-  if (code) {
-    (field("actor").Clean(code.owner().type_name) << "/").Clean(code.owner().key);
+  field("cause") << facts.cause;
+  if (const UserCode& code = facts.code) {
+    field(certain ? "actor" : "suspect").Clean(code.owner().type_name);
+    (log << "/").Clean(code.owner().key);
     field("in").Clean(code.occasion().place);
   }
   if (json) field("stack");
@@ -169,10 +201,10 @@ void LogCrash(const UserCode& code, std::string_view cause, void* handler_return
   log << (json ? "\"}\n" : "\n");
 }
 
-void SendNote(const UserCode& code, std::string_view cause) {
+void SendNote(const CrashFacts& facts) {
   Mail* mail = prepared->mail.load();
   if (mail == nullptr) return;
-  mail->note.Blame(code, cause);
+  mail->note.Complete(facts, absl::FromUnixSeconds(::time(nullptr)));
   const auto bytes = mail->note.bytes();
   for (size_t i = 0; i < CrashNote::kCopies * mail->count; ++i) {
     const SocketAddress& to = mail->to[i % mail->count];
@@ -229,19 +261,35 @@ void TakeOverProcess(int signal) {
   ::alarm(kHandlerSecondsMax);
 }
 
+void Report(const CrashFacts& facts, void* handler_return) {
+  SendNote(facts);
+  LogCrash(facts, handler_return);
+}
+
 void Report(const UserCode& code, std::string_view cause, void* handler_return) {
-  if (code) SendNote(code, cause);
-  LogCrash(code, cause, handler_return);
+  Report({cause, code ? CrashBlame::kCertain : CrashBlame::kNobody, code}, handler_return);
+}
+
+void AwaitOtherThreads() {
+  const timespec millisecond{0, 1'000'000};
+  for (int i = 0; i < kStopMillisecondsMax && prepared->stopped < prepared->threads_to_stop; ++i) {
+    ::nanosleep(&millisecond, nullptr);
+  }
 }
 
 // For a crash in a thread that the program has started. Returns the code of the only actor that was
 // running, which may well have been waiting for that thread, or null.
 const UserCode* OnlyOtherCode() {
-  const timespec millisecond{0, 1'000'000};
-  for (int i = 0; i < kStopMillisecondsMax && prepared->stopped < prepared->threads_to_stop; ++i) {
-    ::nanosleep(&millisecond, nullptr);
-  }
+  AwaitOtherThreads();
   return prepared->stopped_in_code == 1 ? prepared->stopped_code.load() : nullptr;
+}
+
+// For a crash that may come from damage which earlier code has done.
+void ReportSuspects(std::string_view cause, void* handler_return) {
+  AwaitOtherThreads();
+  std::array<const RecentRuns*, 1 + kShownLoopsMax> loops = {runs_of_this_thread};
+  std::ranges::copy(shown_runs, loops.begin() + 1);
+  Report(CrashFacts::OfUnknownCode(cause, UserCode::Current(), loops), handler_return);
 }
 
 void Blame(const FatalSignal& fatal, const siginfo_t& info, void* handler_return) {
@@ -250,20 +298,22 @@ void Blame(const FatalSignal& fatal, const siginfo_t& info, void* handler_return
   }
   const bool raised = info.si_code <= 0 && info.si_pid == prepared->pid;
   if (!raised && (info.si_code <= 0 || fatal.is_message)) {
-    return Report({}, fatal.name, handler_return);
+    return Report(UserCode(), fatal.name, handler_return);  // The signal has come from outside.
   }
+  if (CrashedInAllocator()) return ReportSuspects(fatal.name, handler_return);
   if (const UserCode* other = IsUserThread() ? nullptr : OnlyOtherCode()) {
     constexpr std::string_view kWhere = " in a thread";
     std::array<char, 32> cause;
     char* end = std::ranges::copy(kWhere, ::stpcpy(cause.data(), fatal.name)).out;
     return Report(*other, {cause.data(), end}, handler_return);
   }
-  const UserCode code = UserCode::Current();
-  Report(code ? code : internal::CodeThatAwaitsThisEvent(), fatal.name, handler_return);
+  UserCode code = UserCode::Current();
+  if (!code) SurviveFaults([&code] { code = internal::CodeThatAwaitsThisEvent(); });
+  code ? Report(code, fatal.name, handler_return) : ReportSuspects(fatal.name, handler_return);
 }
 
 void OnFatalSignal(int signal, siginfo_t* info, void* context) {
-  if (prepared->unwinding == ::gettid()) siglongjmp(prepared->unwinding_failed, 1);
+  if (prepared->guarded == ::gettid()) siglongjmp(prepared->faulted, 1);
   if (::getpid() == prepared->pid) {  // A child that fork() has made is not the node.
     TakeOverProcess(signal);
     Blame(*std::ranges::find(kFatalSignals, signal, &FatalSignal::number), *info,
@@ -330,6 +380,20 @@ void SetCrashNote(const CrashNote& note, const std::vector<std::string>& address
     if (address.ok() && mail.count < mail.to.size()) mail.to[mail.count++] = *address;
   }
   prepared->mail = &mail;
+}
+
+void ShowRunsToCrashHandler(const RecentRuns& runs) {
+  runs_of_this_thread = &runs;
+  for (auto& entry : shown_runs) {
+    if (const RecentRuns* none = nullptr; entry.compare_exchange_strong(none, &runs)) return;
+  }
+}
+
+void HideRunsFromCrashHandler(const RecentRuns& runs) {
+  if (runs_of_this_thread == &runs) runs_of_this_thread = nullptr;
+  for (auto& entry : shown_runs) {
+    if (entry == &runs) entry = nullptr;
+  }
 }
 
 void CrashThread(int thread, const UserCode& code, const char* cause) {

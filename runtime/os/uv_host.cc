@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "kj/debug.h"
+#include "troupe/runtime/os/crash_handler.h"
 #include "troupe/runtime/os/posix.h"
 #include "troupe/runtime/os/uv_host.h"
 #include "troupe/runtime/user_threads.h"
@@ -34,6 +35,7 @@ UvHost::UvHost(LogSink& sink, std::string node, WorkPool& pool, Security& securi
 
 void UvHost::Enter() {
   BeginUserThread();
+  ShowRunsToCrashHandler(recent_runs());
   loop_ = std::make_unique<Loop>(inbox_, security_);
   schedstat_ = OwnFd(::open("/proc/thread-self/schedstat", O_RDONLY | O_CLOEXEC));
 }
@@ -41,6 +43,7 @@ void UvHost::Enter() {
 void UvHost::Leave() {
   inbox_.Close();
   loop_ = nullptr;
+  HideRunsFromCrashHandler(recent_runs());
 }
 
 LoopSample UvHost::Sample() const {

@@ -196,6 +196,44 @@ TEST(Exclude, OfABlockedNodeFreesItsOtherShardsOnceIfOneNeedsIt) {
   EXPECT_EQ(CodeOf(state, blocked(Exclude::Grounds::kEvidence)), kRefused);
 }
 
+// Reports the crash of an earlier process of node a, and returns its record.
+Bug Crashed(ClusterState& state, CrashBlame blame, uint64_t call, int64_t unix_seconds = 0) {
+  const Boot boot = 1000 + state.version;
+  const Bug bug{.node = "a",
+                .boot = boot,
+                .cause = "SIGABRT",
+                .unix_seconds = unix_seconds,
+                .blame = blame,
+                .key = "k",
+                .place = "p",
+                .call = call,
+                .caller = Caller::kKnown,
+                .suspects = {1, 2}};
+  Do(state, Exclude{.node = "a", .boot = boot, .bug = bug});
+  return state.bugs.back();
+}
+
+TEST(Exclude, ConvictsARunOnTrialOnlyIfARecentCrashHasNamedIt) {
+  using enum CrashBlame;
+  ClusterState state = MakeCluster(3);
+  EXPECT_EQ(Crashed(state, kWasOnTrial, 1).blame, kWasOnTrial);
+  EXPECT_EQ(Crashed(state, kWasOnTrial, 2).blame, kWasOnTrial) << "another call";
+  EXPECT_EQ(Crashed(state, kWasRunning, 1).blame, kWasRunning) << "it did not run apart";
+  EXPECT_EQ(Crashed(state, kWasOnTrial, 1).blame, kConvicted);
+  EXPECT_EQ(Crashed(state, kWasOnTrial, 2, 3600).blame, kWasOnTrial) << "an hour later";
+}
+
+TEST(Exclude, KeepsProvenBugsThroughACrashLoop) {
+  ClusterState state = MakeCluster(3);
+  Crashed(state, CrashBlame::kCertain, 1);
+  for (size_t i = 0; i < 2 * kBugsMax; ++i) Crashed(state, CrashBlame::kNobody, 0);
+  EXPECT_EQ(state.bugs.front().blame, CrashBlame::kCertain);
+  EXPECT_EQ(state.bugs.size(), 1 + kUnprovenCrashesMax);
+  const auto has_suspects = [](const Bug& bug) { return !bug.suspects.empty(); };
+  EXPECT_EQ(std::ranges::count_if(state.bugs, has_suspects), ptrdiff_t{kCrashesWithSuspectsMax});
+  EXPECT_TRUE(has_suspects(state.bugs.back()));
+}
+
 TEST(Exclude, NeverRemovesTheLastCopies) {
   ClusterState state = OneShard(1);
   Do(state, AlterOf(state, 0, {1, 2}));

@@ -23,7 +23,16 @@ internal::SimHost& HostOf(const UserCode& code) {
 void SimCrash(std::string_view cause) {
   const UserCode code = RunningCode();
   internal::SimProcess& process = HostOf(code).loop().process();
-  if (!process.dead()) process.crash(code, cause);
+  if (!process.dead()) process.crash({cause, CrashBlame::kCertain, code});
+}
+
+void SimCrashInAllocator(Machine& machine, Host& thread) {
+  internal::SimProcess& process = dynamic_cast<internal::SimMachine&>(machine).sim_process();
+  if (process.dead()) return;
+  std::vector<const RecentRuns*> loops = {&thread.recent_runs()};
+  for (size_t i = 0; i < machine.worker_count(); ++i)
+    loops.push_back(&machine.worker(i).recent_runs());
+  process.crash(CrashFacts::OfUnknownCode("SIGABRT", UserCode::Current(), loops));
 }
 
 kj::Promise<void> SimBlock(absl::Duration time) {

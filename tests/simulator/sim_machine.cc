@@ -138,13 +138,17 @@ kj::Own<ThreadHandle> SimMachine::StartThread(ThreadOptions options, ThreadBody 
   return StartFiber(*threads_.back(), kj::mv(body));
 }
 
-void SimMachine::LeaveCrashNote(const UserCode& code, std::string_view cause) {
-  control_.log().Error("an actor has crashed this node",
-                       {{"cause", cause},
-                        {"actor", absl::StrCat(code.owner().type_name, "/", code.owner().key)},
-                        {"in", code.occasion().place}});
+void SimMachine::LeaveCrashNote(const CrashFacts& facts) {
+  if (const UserCode& code = facts.code; facts.blame == CrashBlame::kCertain) {
+    control_.log().Error("an actor has crashed this node",
+                         {{"cause", facts.cause},
+                          {"actor", absl::StrCat(code.owner().type_name, "/", code.owner().key)},
+                          {"in", code.occasion().place}});
+  } else {
+    control_.log().Error("this node has crashed", {{"cause", facts.cause}});
+  }
   if (!crash_note_) return;
-  crash_note_->Blame(code, cause);
+  crash_note_->Complete(facts, control_.clock().WallNow());
   if (directory_.get() != nullptr) disk_.crash_note = crash_note_;
   auto socket = control_.network().Bind(absl::StrCat(process_.computer().ip, ":0")).value();
   for (int copy = 0; copy < CrashNote::kCopies; ++copy) {

@@ -99,7 +99,7 @@ class SimMachine final : public Machine {
   void ForgetLastCrash() override { disk_.crash_note.reset(); }
 
   // Does what the crash handler of a real process does.
-  void LeaveCrashNote(const UserCode& code, std::string_view cause);
+  void LeaveCrashNote(const CrashFacts& facts);
   SimProcess& sim_process() { return process_; }
   // Stops the workers, and resolves the WatchExit() promises that wait for the end of this process.
   // Called after the process was killed and the test has destroyed its own objects on this machine.

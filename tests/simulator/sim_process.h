@@ -17,6 +17,7 @@
 #include "kj/async.h"
 #include "kj/timer.h"
 #include "troupe/runtime/clock.h"
+#include "troupe/runtime/crash_note.h"
 #include "troupe/runtime/random.h"
 #include "troupe/runtime/user_code.h"
 #include "troupe/runtime/work.h"
@@ -67,7 +68,7 @@ class SimProcess final : public SimGate {
   void SetClockRate(double rate);
   int64_t LocalTimeOf(int64_t virtual_time) const;
 
-  std::function<void(const UserCode& code, std::string_view cause)> crash;  // See SimCrash().
+  std::function<void(const CrashFacts& facts)> crash;  // See SimCrash().
 
  private:
   friend class SimTimerWait;

@@ -108,9 +108,8 @@ class SimWorld::Impl {
     place.computer->process = process.get();
     auto machine = kj::heap<SimMachine>(*process, fabric_, exits_, log_, *place.disk,
                                         kj::mv(directory), kj::mv(records));
-    process->crash = [this, &place, &crashed = *process](const UserCode& code,
-                                                         std::string_view cause) {
-      place.machines.back()->LeaveCrashNote(code, cause);
+    process->crash = [this, &place, &crashed = *process](const CrashFacts& facts) {
+      place.machines.back()->LeaveCrashNote(facts);
       schedule_.Silence(crashed);
       schedule_.At(schedule_.now(), SimEvent::kFault, nullptr, [this, &place, &crashed] {
         if (place.computer->process == &crashed) End(place, SimDiskAfter::kKeep);

@@ -188,6 +188,7 @@ ActorPool::ActorPool(const WorkerParts& worker)
       registry_(worker.self.registry),
       slice_(worker.slice),
       quarantine_(worker.self.quarantine),
+      suspects_(worker.self.suspects),
       node_(worker.self.introduction.node),
       caller_(worker.router),
       tasks_(host_.log(), "a pool's bookkeeping failed") {}
@@ -224,6 +225,8 @@ void ActorPool::Deliver(kj::Own<InboundCall> call) {
       return call->Finish(Moved{0, kHeldForRepair});
     }
   }
+  if (!suspects_.empty() && suspects_.Admit(host_.clock().Now(), code).has_value())
+    return call->Finish(Moved{0, kHeldForRepair});
   if (!type.interceptors->empty() && !Intercept(*call, type, code, node_)) return;
   auto& of_type = types_[type.id];
   if (of_type.waiting.size() >= kPoolWaitingMax) {

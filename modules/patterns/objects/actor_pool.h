@@ -19,6 +19,7 @@
 #include "kj/async.h"
 #include "troupe/actors/activation/long_turn.h"
 #include "troupe/actors/activation/quarantine.h"
+#include "troupe/actors/activation/suspects.h"
 #include "troupe/actors/activation/turn_slice.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/calls/router.h"
@@ -64,6 +65,7 @@ class ActorPool final : public WorkerExtension {
   const Registry& registry_;
   TurnSlice& slice_;
   const Quarantine& quarantine_;
+  Suspects& suspects_;
   const std::string node_;
   Router::Caller caller_;
   std::map<uint64_t, OfType> types_;

@@ -213,7 +213,7 @@ TEST_P(RightsTest, TheNoteOfACrashShowsItsKeyOnlyToNodes) {
   EXPECT_EQ(client_->map()->bugs.at(0).key, kRedacted);
   cluster_->Restart(node);
   const CrashNote note = cluster_->world().machine(node).last_crash().value();
-  EXPECT_NE(std::string(note.key, note.key_bytes), "patient");
+  EXPECT_NE(note.key(), "patient");
 }
 
 TEST(ClientIdentity, GivesNoClientTheIdsOfAnother) {
