@@ -40,6 +40,12 @@ groups:
         annotations:
           summary: "{{ $value }} shards of {{ $labels.instance }} keep calls waiting, or are closed for a restore"
 
+      - alert: TroupeNodesCrash
+        expr: max by(cluster) (troupe_cluster_recent_crashes) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Nodes of cluster {{ $labels.cluster }} have crashed {{ $value }} times in the last hour: `troupe status` lists the crashes"
+
       - alert: TroupeActorsSuspended
         expr: troupe_actors_suspended > 0
         labels: { severity: warning }

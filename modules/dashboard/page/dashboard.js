@@ -264,7 +264,7 @@ function Moves({ status }) {
 
 // ---- Actors in trouble
 
-function Troubles({ nodes, setActor }) {
+function Troubles({ nodes, crashes, setActor }) {
   const item = (text, node) => {
     const [actor] = text.match(/[^\s/]+\/[^\s:]+/) ?? [];
     const show = html`<button type="button" onClick=${() => setActor(actor)}>Show state</button>`;
@@ -278,6 +278,10 @@ function Troubles({ nodes, setActor }) {
       item(`${turn}, for ${Math.round(seconds)} s`, node.name),
     ),
   );
+  const crashed = crashes.map(
+    ({ at, text }) =>
+      html`<li><span>${`${text}, at ${new Date(at * 1000).toLocaleTimeString()}`}</span></li>`,
+  );
   const list = (items) =>
     items.length > 0
       ? html`<ul class="troubles">
@@ -287,7 +291,9 @@ function Troubles({ nodes, setActor }) {
   return html`<h3>Suspended actors</h3>
     ${list(suspended)}
     <h3>Methods that have been running for more than a second</h3>
-    ${list(long)}`;
+    ${list(long)}
+    <h3>Crashes in the last hour</h3>
+    ${list(crashed)}`;
 }
 
 // ---- The page
@@ -372,7 +378,7 @@ function Page() {
         <h2>Actor types</h2>
         <${Types} types=${calls.types} hosted=${status.types} />
         <${TopActors} top=${status.top} setActor=${setActor} />
-        <${Troubles} nodes=${status.nodes} setActor=${setActor} />
+        <${Troubles} nodes=${status.nodes} crashes=${status.crashes} setActor=${setActor} />
       </section>
       <section class="panel search">
         <h2>Look at an actor <kbd>/</kbd></h2>

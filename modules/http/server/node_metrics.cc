@@ -36,7 +36,7 @@ void AddCalls(const WorkerStatus& sum, const Registry& registry, MetricsText& ou
 }
 
 // Adds the figures that come from this node's newest cluster map.
-void AddMap(const ClusterState& map, Boot self, MetricsText& out) {
+void AddMap(const ClusterState& map, Boot self, absl::Time wall_now, MetricsText& out) {
   const std::vector<size_t> wanted = CopiesWanted(map, Copies(map));
   int primaries = 0, copies = 0, incomplete = 0, without_primary = 0, lost = 0, moves = 0;
   for (ShardId id = 0; id < map.shards.size(); ++id) {
@@ -62,6 +62,9 @@ void AddMap(const ClusterState& map, Boot self, MetricsText& out) {
   out.Add("troupe_cluster_shards_lost", "gauge", "Shards that have lost all their copies.", lost);
   out.Add("troupe_cluster_copies_arriving", "gauge", "Copies that are being made on some node.",
           moves);
+  const auto is_recent = [wall_now](const Bug& bug) { return bug.IsRecentCrash(wall_now); };
+  out.Add("troupe_cluster_recent_crashes", "gauge", "Crashes of nodes in the last hour.",
+          static_cast<double>(std::ranges::count_if(map.bugs, is_recent)));
   out.Add("troupe_cluster_map_version", "gauge",
           "Version of the cluster map that this node knows. Rises with every change.",
           static_cast<double>(map.version));
@@ -134,7 +137,7 @@ kj::Promise<std::string> CollectMetrics(NodeSelf& node) {
     out.Add("troupe_blocked_seconds_total", "counter",
             "Time for which event loops were blocked, for example by a method that computes.",
             absl::ToDoubleSeconds(sum.blocked));
-    AddMap(*membership.map(), node.boot(), out);
+    AddMap(*membership.map(), node.boot(), node.machine().control().clock().WallNow(), out);
     out.Begin("troupe_members", "gauge", "Nodes by what this node hears from them.");
     std::map<std::string, int> members = {{"alive", 0}, {"suspect", 0}, {"dead", 0}};
     for (const auto& member : membership.members()) ++members[member.state];

@@ -50,6 +50,7 @@ void CheckNodes(const StatusReport& report, Results& out) {
   // traffic is probably blocked.
   for (const NodeRow* node : Answering(report)) {
     if (node->state != "up" || node->seen == "alive" || node->seen == "unknown") continue;
+    if (report.IsRestarting(*node)) continue;
     out.push_back({Grade::kBad, "ports",
                    absl::StrCat(node->name, " answers here, but seems ", node->seen,
                                 " to other nodes. Check that they can reach ", node->address,

@@ -48,15 +48,25 @@ std::string InWords(absl::Duration time) {
   return absl::StrCat(seconds / 86400, " days");
 }
 
-// Finds nodes that hear nothing from some other node, although both nodes answer this program.
+// The advice for a trouble for which no node gives a reason.
+std::string AdviceWithoutCause(const StatusReport& report) {
+  const auto restarts = [&report](const NodeRow& node) { return report.IsRestarting(node); };
+  if (report.crashes.empty() || std::ranges::none_of(report.nodes, restarts))
+    return "The cause is unknown here: see the logs of the nodes";
+  return absl::StrCat(report.crashes.back().text, ", ", InWords(report.crashes.back().ago), " ago");
+}
+
+// Finds nodes that hear nothing from some other node, although both nodes answer this program. That
+// says nothing about the network if one of them has just been started again.
 void FindCuts(const StatusReport& report, std::vector<Finding>& out) {
   for (const NodeRow& node : report.nodes) {
-    if (!node.answer.trouble.empty()) continue;
+    if (!node.answer.trouble.empty() || report.IsRestarting(node)) continue;
     std::vector<std::string> unheard;
     for (const NodeRow& other : report.nodes) {
       const auto seen = node.answer.members.find(other.name);
       const bool dead = seen != node.answer.members.end() && seen->second == "dead";
-      if (dead && other.answer.trouble.empty() && other.state != "left")
+      if (dead && other.answer.trouble.empty() && other.state != "left" &&
+          !report.IsRestarting(other))
         unheard.push_back(other.name);
     }
     if (unheard.empty()) continue;
@@ -117,7 +127,7 @@ void FindNodes(const StatusReport& report, std::vector<Finding>& out) {
     out.push_back({Grade::kWarning,
                    absl::StrCat(JoinNames(cut), cut.size() == 1 ? " runs" : " run",
                                 ", but the cluster has excluded ", cut.size() == 1 ? "it" : "them"),
-                   notice.empty() ? "The cause is unknown here: see the logs of the nodes"
+                   notice.empty() ? AdviceWithoutCause(report)
                                   : absl::StrCat(cut.front(), " reports that ", notice),
                    Since(report, cut.front())});
   }
@@ -213,9 +223,7 @@ void FindShards(const StatusReport& report, std::vector<Finding>& out) {
     out.push_back(
         {Grade::kBad,
          absl::StrCat("Calls to ", Count(report.stalled.size(), "shard"), " wait", reported),
-         reported.empty() && report.unwritable == 0
-             ? "The cause is unknown here: see the logs of the nodes"
-             : ""});
+         reported.empty() && report.unwritable == 0 ? AdviceWithoutCause(report) : ""});
   }
 }
 
@@ -297,6 +305,17 @@ void FindOpenNodes(const StatusReport& report, std::vector<Finding>& out) {
        "Start all nodes with --permissions"});
 }
 
+void FindCrashes(const StatusReport& report, std::vector<Finding>& out) {
+  if (report.crashes.empty()) return;
+  const size_t count = report.crashes.size();
+  const CrashRow& last = report.crashes.back();
+  out.push_back({Grade::kWarning,
+                 absl::StrCat(count >= kUnprovenCrashesMax ? "At least " : "", count,
+                              count == 1 ? " crash" : " crashes", " in the last hour. The last, ",
+                              InWords(last.ago), " ago: ", last.text),
+                 absl::StrCat("The log of ", last.node, " has the stack trace")});
+}
+
 // The list keeps older calls, too, but they no longer say how the cluster is.
 void FindFailedCalls(const StatusReport& report, std::vector<Finding>& out) {
   absl::Time now = absl::InfinitePast();
@@ -327,6 +346,7 @@ std::vector<Finding> FindingsOf(const StatusReport& report) {
   FindActors(report, out);
   FindMissingCopies(report, out);  // After the notices of the nodes, which may name the cause.
   FindAbandonedTypes(report, out);
+  FindCrashes(report, out);
   FindFailedCalls(report, out);
   FindStartingShards(report, out);
   std::ranges::stable_sort(out, std::ranges::greater(), &Finding::grade);

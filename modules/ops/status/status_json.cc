@@ -93,6 +93,11 @@ Json JsonOf(const PastEvent& event) {
                        {"trouble", event.is_trouble}});
 }
 
+Json JsonOf(const CrashRow& crash) {
+  return Json::Object(
+      {{"node", crash.node}, {"at", absl::ToUnixSeconds(crash.at)}, {"text", crash.text}});
+}
+
 template <typename Row>
 Json JsonOfRows(const std::vector<Row>& rows) {
   std::vector<Json> out;
@@ -160,6 +165,7 @@ Json JsonOf(const StatusReport& report) {
                        {"actors", actors},
                        {"suspended", report.suspended},
                        {"bugs", report.bugs},
+                       {"crashes", JsonOfRows(report.crashes)},
                        {"config", config},
                        {"shards", JsonOfShards(report)},
                        {"moves", JsonOfRows(report.moves)},

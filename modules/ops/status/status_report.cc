@@ -14,6 +14,8 @@ namespace {
 
 constexpr const char* kNotAsked = "not asked";
 constexpr size_t kBugsShown = 5;
+// Within this time, a supervisor has started a crashed node again, and gossip has spread the news.
+constexpr absl::Duration kRestartTakes = absl::Seconds(30);
 
 int Badness(const std::string& seen) {
   if (seen == "dead" || seen == "starting") return 3;
@@ -128,6 +130,20 @@ void FindGone(const ClusterState& map, StatusReport& report) {
       !report.gone.empty() && 2 * (report.voters.size() - voters_gone) <= report.voters.size();
 }
 
+void ListCrashes(const ClusterState& map, StatusReport& report) {
+  absl::Time now = absl::InfinitePast();
+  for (const NodeRow& node : report.nodes) {
+    if (node.answer.trouble.empty()) now = std::max(now, node.answer.clock);
+  }
+  if (now == absl::InfinitePast()) return;
+  for (const Bug& bug : map.bugs) {
+    if (!bug.IsRecentCrash(now)) continue;
+    report.crashes.push_back({bug.node, bug.crashed_at(),
+                              std::max(now - bug.crashed_at(), absl::ZeroDuration()),
+                              Printable(Describe(bug, map))});
+  }
+}
+
 // All views of the status get their texts from here. Callers have chosen parts of many.
 std::string ShownText(capnp::Text::Reader text) { return Printable({text.begin(), text.size()}); }
 
@@ -229,6 +245,13 @@ kj::Promise<StatusReport> AskForStatus(Client& client, absl::Duration limit) {
       });
 }
 
+bool StatusReport::IsRestarting(const NodeRow& node) const {
+  if (node.answer.trouble.empty() && node.answer.boot != node.boot) return true;
+  return std::ranges::any_of(crashes, [&node](const CrashRow& crash) {
+    return crash.node == node.name && crash.ago < kRestartTakes;
+  });
+}
+
 bool StatusReport::blind() const {
   const auto answered = [](const NodeRow& node) { return node.answer.trouble.empty(); };
   return !gone.empty() && std::ranges::none_of(nodes, answered);
@@ -257,9 +280,10 @@ StatusReport MakeStatusReport(const ClusterState& map, const std::vector<NodeAns
   for (const auto& node : report.nodes) hosted.insert(node.types.begin(), node.types.end());
   report.hosted.assign(hosted.begin(), hosted.end());
   for (const Bug& bug : map.bugs) {
-    if (!bug.forgiven) report.bugs.push_back(Describe(bug, map));
+    if (bug.is_proven() && !bug.forgiven) report.bugs.push_back(Describe(bug, map));
     if (report.bugs.size() > kBugsShown) report.bugs.erase(report.bugs.begin());
   }
+  ListCrashes(map, report);
   CountShards(map, report);
   FindMoves(map, report);
   FindGone(map, report);

@@ -79,9 +79,17 @@ struct NodeRow {
   uint64_t learners = 0;
   std::vector<std::string> types;  // The types that the node hosts, sorted.
   NodeAnswer answer;
-  // The bug of an actor that has crashed the node's process or blocks it. Empty if none is known.
+  // What has crashed the node's process or blocks it. Empty if nothing is known.
   std::string bug = {};
   bool blocked = false;  // That bug is no crash.
+};
+
+// A crash of a node within the last hour, whether or not an actor is to blame.
+struct CrashRow {
+  std::string node;
+  absl::Time at;
+  absl::Duration ago;
+  std::string text;
 };
 
 // How many shards are moving to one node, and why.
@@ -141,11 +149,15 @@ struct StatusReport {
   bool stands_still = false;
   uint64_t suspended = 0;         // Suspended actors on all nodes that answered.
   std::vector<std::string> bugs;  // The last crashes and endless loops of actors, the oldest first.
+  std::vector<CrashRow> crashes;  // The oldest first.
   std::vector<PastEvent> events;  // From the node that remembers the oldest event.
   FailedCalls failed_calls;       // From all nodes.
 
   std::vector<TopEntry> TopOf(TopEntry::Kind kind) const;  // Of all nodes, the highest first.
 
+  // Returns true if the node has crashed just now, or another process answers for it than the map
+  // knows. That explains why other nodes do not hear it.
+  bool IsRestarting(const NodeRow& node) const;
   // Returns true if no node has answered. Then the report says nothing about the cluster's health.
   bool blind() const;
 

@@ -227,6 +227,18 @@ std::string SuspendedLines(const StatusReport& report, Paint paint) {
   return absl::StrCat(out, shown < report.suspended ? "  ...\n" : "");
 }
 
+std::string CrashLines(const std::vector<CrashRow>& crashes, Paint paint) {
+  constexpr size_t kShownMax = 5;
+  std::string out =
+      absl::StrCat(Painted("crashes", kRed, paint), " in the last hour: ", crashes.size(), "\n",
+                   crashes.size() > kShownMax ? "  ...\n" : "");
+  for (const CrashRow& crash : std::span(crashes).last(std::min(crashes.size(), kShownMax))) {
+    absl::StrAppend(&out, "  ", absl::FormatTime("%H:%M:%SZ", crash.at, absl::UTCTimeZone()), " ",
+                    crash.text, "\n");
+  }
+  return out;
+}
+
 }  // namespace
 
 std::string ToTable(const StatusReport& report, Paint paint) {
@@ -251,6 +263,7 @@ std::string ToTable(const StatusReport& report, Paint paint) {
     absl::StrAppend(&out, Painted("notice", kRed, paint), " of ", node.name, ": ",
                     node.answer.notice, "\n");
   }
+  if (!report.crashes.empty()) absl::StrAppend(&out, CrashLines(report.crashes, paint));
   for (const auto& bug : report.bugs)
     absl::StrAppend(&out, Painted("bug", kRed, paint), ": ", bug, "\n");
   if (report.suspended > 0) absl::StrAppend(&out, SuspendedLines(report, paint));

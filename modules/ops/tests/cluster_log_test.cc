@@ -191,6 +191,43 @@ TEST(Findings, NameNodesThatDoNotHearEachOther) {
       << "c is dead indeed";
 }
 
+Bug CrashOfC(absl::Time at) {
+  return {.node = "c",
+          .boot = 99,
+          .cause = "SIGABRT",
+          .unix_seconds = absl::ToUnixSeconds(at),
+          .blame = CrashBlame::kNobody,
+          .key = "",
+          .place = ""};
+}
+
+TEST(Findings, DoNotBlameTheNetworkForANodeThatIsStartedAgain) {
+  NodeAnswer a = AnswerWith("a", 1, 0, 0);
+  a.members["c"] = "dead";
+  a.clock = kNoon;
+  const NodeAnswer b = AnswerWith("b", 2, 0, 0);
+  const auto blames_the_network = ::testing::HasSubstr("hears nothing");
+  EXPECT_THAT(WorstOf(ThreeNodes(), {a, b, AnswerWith("c", 0, 0, 0)}),
+              ::testing::Not(blames_the_network))
+      << "the new process is not registered yet";
+  ClusterState map = ThreeNodes();
+  map.bugs = {CrashOfC(kNoon - absl::Seconds(2))};
+  EXPECT_THAT(WorstOf(map, {a, b, AnswerWith("c", 3, 0, 0)}), ::testing::Not(blames_the_network));
+  map.bugs = {CrashOfC(kNoon - absl::Minutes(5))};
+  EXPECT_THAT(WorstOf(map, {a, b, AnswerWith("c", 3, 0, 0)}), blames_the_network);
+}
+
+TEST(Findings, CountTheCrashesOfTheLastHour) {
+  NodeAnswer a = AnswerWith("a", 1, 0, 0);
+  a.clock = kNoon;
+  ClusterState map = ThreeNodes();
+  for (const int minutes : {61, 59, 3})
+    map.bugs.push_back(CrashOfC(kNoon - absl::Minutes(minutes)));
+  EXPECT_EQ(WorstOf(map, {a, AnswerWith("b", 2, 0, 0), AnswerWith("c", 3, 0, 0)}),
+            "2 crashes in the last hour. The last, 3 min ago: An unknown fault has crashed node c "
+            "(SIGABRT)");
+}
+
 TEST(Findings, DoNotBlameANodeForWhatOnlyAnExcludedOneSays) {
   ClusterState map = ThreeNodes();
   map.nodes[2].state = NodeState::kExcluded;
