@@ -24,14 +24,15 @@ class BugTest : public ::testing::TestWithParam<uint64_t> {
  protected:
   static constexpr int kBystanders = 24;
 
-  // A bug is the name of a signal, "throw", or the milliseconds for which it blocks.
+  // A bug is the name of a signal, "throw", the milliseconds for which it blocks, or one of those
+  // of DamageHeap().
   BugTest() {
     const CommitBug commit = [this](const std::string& bug) -> kj::Promise<void> {
       if (bug.empty() || !armed_) return kj::READY_NOW;
       ++committed_;
       if (int64_t ms = 0; absl::SimpleAtoi(bug, &ms)) return SimBlock(absl::Milliseconds(ms));
       if (bug == "throw") throw std::runtime_error("told to throw");
-      SimCrash(bug);
+      bug.starts_with("heap") ? DamageHeap(bug) : SimCrash(bug);
       return kj::READY_NOW;
     };
     BuggyActor::Register(buggy_, commit);
@@ -43,7 +44,28 @@ class BugTest : public ::testing::TestWithParam<uint64_t> {
     durable_ = plain_.OnDisk();
   }
 
+  // With "heap", the allocator aborts in troupe's code, after the turn and before its changes leave
+  // the node. With "heap of control", that happens on the control thread. With "heap at once", the
+  // running code itself meets the damage, and with "heap of another" only the first time.
+  void DamageHeap(const std::string& bug) {
+    Host& worker = *UserCode::Current().owner().host;
+    for (const std::string& name : cluster_->names()) {
+      if (!cluster_->has(name)) continue;
+      Machine& machine = cluster_->world().machine(name);
+      for (size_t i = 0; i < machine.worker_count(); ++i) {
+        if (&machine.worker(i) != &worker) continue;
+        if (bug == "heap of another") armed_ = false;
+        if (bug == "heap at once" || !armed_) return SimCrashInAllocator(machine, worker);
+        Host& thread = bug == "heap of control" ? machine.control() : worker;
+        aborts_.push_back(kj::evalLater([&machine, &thread] {
+                            SimCrashInAllocator(machine, thread);
+                          }).eagerlyEvaluate(nullptr));
+      }
+    }
+  }
+
   void Start(const Registry& registry, std::vector<std::string> nodes = {"a", "b", "c"}) {
+    aborts_.clear();
     cluster_ = nullptr;
     cluster_ = std::make_unique<sim::Cluster>(
         sim::ClusterOptions{.seed = GetParam(), .nodes = nodes, .workers = 1 + GetParam() % 2},
@@ -95,6 +117,18 @@ class BugTest : public ::testing::TestWithParam<uint64_t> {
     for (const std::string& name : Down()) cluster_->Restart(name);
     ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
   }
+  // Restarts dead nodes once a second. Returns how often that was necessary.
+  int Supervise(int seconds) {
+    int deaths = 0;
+    for (int i = 0; i < seconds; ++i) {
+      cluster_->Run(absl::Seconds(1));
+      for (const std::string& name : Down()) {
+        cluster_->Restart(name);
+        ++deaths;
+      }
+    }
+    return deaths;
+  }
   void Resume(const std::string& key) {
     cluster_->Await(client_->Unsuspend({capnp::typeId<Buggy>(), key}, absl::Seconds(5)));
   }
@@ -110,6 +144,7 @@ class BugTest : public ::testing::TestWithParam<uint64_t> {
   Registry buggy_, plain_, brief_, patient_, mended_, durable_;
   std::unique_ptr<sim::Cluster> cluster_;
   Client* client_ = nullptr;
+  std::vector<kj::Promise<void>> aborts_;
 };
 
 // ---- Crashes
@@ -238,7 +273,7 @@ TEST_P(BugTest, ANewBuildResumesTheActorAndRunsWhatHasWaited) {
     }
     cluster_->Run(absl::Seconds(3));
     EXPECT_EQ(cluster_->Await(Get("bad").Value()), value);
-    EXPECT_THAT(Status(), HasSubstr("All is well"));
+    EXPECT_THAT(Status(), ::testing::StartsWith("1 crash in the last hour. "));
   }
 }
 
@@ -333,6 +368,105 @@ TEST_P(BugTest, ANoteWithoutTheSecretOfItsProcessIsIgnored) {
   for (const char* name : {"b", "c"}) socket->Send(cluster_->AddressOf(name), note.bytes());
   cluster_->Run(absl::Seconds(2));
   EXPECT_EQ(cluster_->NewestMap()->version, map->version);
+}
+
+// ---- Damaged memory
+
+TEST_P(BugTest, ACallThatDamagesMemoryCostsThreeRestarts) {
+  for (const char* place : {"method", "after a wait", "after a call", "save", "callee", "pool"}) {
+    SCOPED_TRACE(place);
+    Start(plain_);
+    cluster_->Await(Get("bad").Add(5));
+    auto call = Hit("bad", place, "heap");
+    EXPECT_EQ(Supervise(15), 3);
+    EXPECT_THAT(cluster_->Await(kj::mv(call)),
+                HasSubstr("(SIGABRT), so the call is given up: it seems to damage memory"));
+    EXPECT_EQ(cluster_->Await(Get("bad").Value()), 5u);
+    ExpectBystandersAnswerBy(Now() + absl::Seconds(1));
+  }
+}
+
+TEST_P(BugTest, CodeWithoutACallerThatDamagesMemoryCostsThreeRestartsAndItsActor) {
+  for (const char* place : {"told", "reminder", "timer", "load"}) {
+    SCOPED_TRACE(place);
+    Start(durable_);
+    auto call = Hit(std::string_view(place) == "told" ? "teller" : "bad", place, "heap");
+    int deaths = 0;
+    std::vector<kj::Promise<uint64_t>> reads;  // Only a call activates an actor after a failover.
+    for (int i = 0; i < 20; ++i) {
+      deaths += Supervise(1);
+      reads.push_back(Get("bad").Value().AsPromise().eagerlyEvaluate(nullptr));
+    }
+    EXPECT_EQ(deaths, 3);
+    EXPECT_EQ(cluster_->Await(kj::mv(call)), "no error");
+    EXPECT_THAT(ErrorOf(Get("bad").Add(1)), HasSubstr("actor Buggy/bad is suspended: "));
+  }
+}
+
+// They are retried together with the culprit, at the same nodes.
+TEST_P(BugTest, CallsBesideOneThatDamagesMemoryRunExactlyOnce) {
+  constexpr int kCallsEach = 40;
+  for (const char* bug : {"heap", "heap of control"}) {
+    SCOPED_TRACE(bug);
+    Start(plain_);
+    std::vector<kj::Promise<uint64_t>> adds;
+    const auto add = [&] {
+      for (int i = 0; i < kBystanders * kCallsEach / 2; ++i)
+        adds.push_back(Bystander(i % kBystanders).Add(1).AsPromise().eagerlyEvaluate(nullptr));
+    };
+    add();
+    auto call = Hit("bad", "method", bug);
+    add();
+    EXPECT_LE(Supervise(20), 4) << "a crash may name one innocent call before the culprit";
+    EXPECT_THAT(cluster_->Await(kj::mv(call)), HasSubstr("Buggy.hit on Buggy/bad has crashed"));
+    for (auto& added : adds) cluster_->Await(kj::mv(added));
+    for (int i = 0; i < kBystanders; ++i)
+      EXPECT_EQ(cluster_->Await(Bystander(i).Value()), 7u + kCallsEach);
+  }
+}
+
+TEST_P(BugTest, ACallThatMeetsTheDamageOfAnotherIsNotGivenUp) {
+  Start(plain_);
+  auto call = Hit("unlucky", "method", "heap of another");
+  EXPECT_EQ(Supervise(8), 1);
+  EXPECT_EQ(cluster_->Await(kj::mv(call)), "no error");
+  EXPECT_EQ(cluster_->Await(Get("unlucky").Value()), 1000u);
+}
+
+TEST_P(BugTest, ACallThatMeetsItsOwnDamageCostsTwoRestarts) {
+  Start(plain_);
+  auto call = Hit("bad", "method", "heap at once");
+  EXPECT_EQ(Supervise(10), 2);
+  EXPECT_THAT(cluster_->Await(kj::mv(call)), HasSubstr("so the call is given up"));
+}
+
+TEST_P(BugTest, TheOnlyNodeFindsTheCallThatDamagesItsMemory) {
+  Start(durable_, {"a"});
+  auto call = Hit("bad", "method", "heap");
+  EXPECT_EQ(Supervise(15), 3);
+  EXPECT_THAT(cluster_->Await(kj::mv(call)), HasSubstr("has crashed node a (SIGABRT)"));
+}
+
+TEST_P(BugTest, ASuspectCostsALargeClusterNoThirdNodeWhileTwoAreDown) {
+  Start(plain_, {"a", "b", "c", "d", "e"});
+  auto call = Hit("bad", "method", "heap");
+  cluster_->Run(absl::Seconds(15));
+  EXPECT_EQ(Down().size(), 2u);
+  ExpectBystandersAnswerBy(Now() + absl::Seconds(1));
+}
+
+TEST_P(BugTest, TheStatusCountsCrashesAndNeverBlamesTheNetworkForThem) {
+  Start(plain_);
+  auto call = Hit("bad", "method", "heap");
+  for (int i = 0; i < 10; ++i) {
+    Supervise(1);
+    EXPECT_THAT(Status(), AllOf(Not(HasSubstr("network between")), Not(HasSubstr("All is well")),
+                                Not(HasSubstr("cause is unknown"))));
+  }
+  Supervise(5);
+  EXPECT_THAT(Status(), AllOf(::testing::StartsWith("3 crashes in the last hour. "),
+                              HasSubstr("An unknown fault has crashed node "),
+                              HasSubstr("Buggy.hit on Buggy/bad may have crashed node ")));
 }
 
 // ---- Blocked workers

@@ -2,6 +2,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include <array>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
@@ -31,7 +32,16 @@ troupe::Task<void> AwaitForEver() {
 
 void* volatile hoard = nullptr;
 
+// Overwrites the links of the allocator's lists of free blocks. The next uses of malloc() crash.
+[[gnu::noinline]] void WriteIntoFreedBlocks() {
+  std::array<void* volatile, 24> blocks;
+  for (size_t i = 0; i < blocks.size(); ++i) blocks[i] = std::malloc(24 + i / 2 * 16);
+  for (void* block : blocks) std::free(block);
+  for (void* block : blocks) *static_cast<volatile uint64_t*>(block) = 0x4141414141414141;
+}
+
 [[gnu::noinline]] kj::Promise<void> CommitRealBug(const std::string& bug) {
+  if (bug == "heap") WriteIntoFreedBlocks();
   if (bug == "null") *reinterpret_cast<volatile int*>(static_cast<uintptr_t>(zero)) = 1;
   if (bug == "raise") std::raise(SIGFPE);  // Not every processor traps a division by zero.
   if (bug == "abort") std::abort();

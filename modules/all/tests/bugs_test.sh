@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # bugs_test.sh TROUPE NODE: real crashes and endless loops in three real nodes, which a supervisor
-# restarts. Each bug costs its call or its actor, and at most one restart.
+# restarts. Each bug costs its call or its actor, and at most one restart, unless it damages memory.
 set -euo pipefail
 
 troupe=$1 program=$2
@@ -80,6 +80,27 @@ check reminder null 139 "is suspended: OnReminder on Buggy/reminder-null has cra
 check method sleep "" "has blocked a worker of node"
 check method await "" "has blocked a worker of node"
 check "after a wait" spin 1 "run long or blocking work with Offload()"
+
+# A write into freed memory crashes a later malloc(), so it takes further crashes to find the call.
+# If the call is answered before the first of them, nothing is retried and that one is the last.
+for place in method told; do
+  echo "heap in $place"
+  : >"$work/ends"
+  said=$(call Buggy/heap hit "{\"place\": \"$place\", \"bug\": \"heap\"}") ||
+    [[ $said == *"Buggy.hit on Buggy/heap has crashed node"*"it seems to damage memory"* ]]
+  eventually test -s "$work/ends"
+  # The last trial begins about a second after the cluster is whole.
+  for _ in {1..6}; do
+    before=$(wc -l <"$work/ends")
+    eventually whole
+    sleep 2
+    (($(wc -l <"$work/ends") > before)) || break
+  done
+  (($(wc -l <"$work/ends") <= 4))
+  for i in {1..8}; do [[ $(call "Buggy/k$i" value) == *7* ]]; done
+done
+grep -q 'this node has crashed cause=SIG[A-Z]* suspect=Buggy/heap in=Buggy.hit' "$work"/n?.log
+"$troupe" status --nodes "$seeds" --json | grep -q '"crashes":\[.*"An unknown fault\|may have crashed'
 
 # A signal from outside is no actor's fault.
 : >"$work/ends"
