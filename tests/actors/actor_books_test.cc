@@ -10,7 +10,6 @@ const absl::Time kBooksWritten = absl::FromUnixSeconds(1000);
 ActorBooks FullBooks() {
   return {{.agenda = {SetOf(2), {absl::InfinitePast(), kBooksWritten}}},
           std::make_shared<BegunTurn>(BegunTurn{.header = {.actor = {1, "a"}},
-                                                .params = EmptyResults(),
                                                 .deadline = kBooksWritten + absl::Seconds(3)})};
 }
 

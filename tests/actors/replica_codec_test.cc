@@ -71,9 +71,8 @@ TEST(ReplicaCodec, RefusesWhatIsOverItsBound) {
 
 TEST(ReplicaCodec, FitsTheLargestActorIntoAFrame) {
   auto begun = std::make_shared<BegunTurn>();
-  begun->kind = BegunTurn::Kind::kCall;
-  begun->params = Payload::Own(kj::heapArray<capnp::word>((kBegunBytesMax - 512) / 8));
-  ASSERT_EQ(begun->bytes(), kBegunBytesMax);
+  begun->kind = BegunTurn::Kind::kPart;
+  begun->note.assign(kBegunBytesMax, 'n');
   const ActorId actor{5, std::string(kKeyBytesMax, 'k')};
   const std::string state(kStateBytesMax, 's');
   const auto books = ActorBooks{{.agenda = {~TableSet{0}}}, begun}.Encode(kHere);

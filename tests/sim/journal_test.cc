@@ -1,5 +1,4 @@
-// Tests of the calls for which methods wait, and of their journals (docs/channels.md C9 to C14).
-#include <climits>
+// Tests of the calls for which methods wait, and of their journals (docs/channels.md C9 to C12).
 #include <set>
 
 #include "journal_fixture.h"
@@ -10,34 +9,7 @@
 namespace troupe {
 namespace {
 
-class JournalTest : public JournalFixture {
- protected:
-  // Each of `takers` told calls adds 1 and fails. Their next attempts come after `outage`. Returns
-  // how many of them have added twice.
-  enum class Disk { kUnused, kFull };
-  uint64_t DoubledBy(absl::Duration outage, uint64_t takers, Disk disk = Disk::kUnused) {
-    if (disk == Disk::kFull) registry_ = registry_.OnDisk();
-    Start({"a"});
-    cluster_->world().SetMemory("a", 16 << 20, [] { return 0; });
-    log_.take_adds_to = "account";
-    log_.refusals[1] = INT_MAX;
-    cluster_->Await(At("teller").TellEach("taker", takers));
-    cluster_->Run(absl::Seconds(4));
-    if (disk == Disk::kFull) {
-      cluster_->world().disk("a").Set(SimDiskFault::kFull);
-      ErrorOf(At("taker0").SlowAdd());
-    }
-    cluster_->RemoveClient("client");
-    cluster_->Pause("a");
-    cluster_->Run(outage);
-    log_.refusals[1] = 0;
-    cluster_->Resume("a");
-    cluster_->Run(absl::Seconds(1));
-    cluster_->world().disk("a").Clear(SimDiskFault::kFull);
-    EXPECT_TRUE(cluster_->RunUntil([&] { return log_.taken == takers; }));
-    return log_.added["account"] - takers;
-  }
-};
+using JournalTest = JournalFixture;
 
 TEST_P(JournalTest, ARepeatedMethodSendsNothingTwiceAndLeavesNothingBehind) {
   for (const std::string callee : {"{s}b", "elsewhere"}) {
@@ -61,8 +33,7 @@ TEST_P(JournalTest, ARepeatedMethodHearsItsAnswersInTheSameOrder) {
     auto racing = Begin(At("racer").Race("slow", "fast", "report"));
     cluster_->Run(absl::Milliseconds(500));
     cluster_->Kill(NodeOf("racer"));
-    EXPECT_THAT(ErrorOf(kj::mv(racing)),
-                ::testing::HasSubstr(without ? "RetryMismatch" : "no error"));
+    EXPECT_EQ(EndOf(kj::mv(racing)), without ? kPaused : "no error");
     EXPECT_EQ(ValueOf("report"), 2u);
   }
 }
@@ -88,24 +59,6 @@ TEST_P(JournalTest, TheTasksOfARepeatedMethodInterleaveAsBefore) {
     EXPECT_EQ(ActThroughAKill("{s}"), "no error") << shard;
     EXPECT_EQ(ValueOf("sum"), 6u);
   }
-}
-
-// Or the second task's call would get the number that the first one's had.
-TEST_P(JournalTest, ANewDirectCallDoesNotOvertakeWhatAnEarlierAttemptHasHeard) {
-  int attempts = 0;
-  strings_.task = [&](ActorContext& context) -> Task<void> {
-    if (context.key() == "teller") co_return (void) context.Tell<Puppet>("{s}").Act();
-    auto first = AddTwice(context, "far", 2);
-    if (++attempts > 1) co_await AddTwice(context, "{s}near", 1);
-    co_await first;
-    if (attempts == 1) co_await Fail(Overloaded("not yet"));
-  };
-  HostPuppets();
-  Start({"a"});
-  ValueOf("{s}near");
-  cluster_->Await(client_->Get<Puppet>("teller").Act());
-  cluster_->Run(absl::Seconds(5));
-  EXPECT_EQ(ValueOf("sum"), 3u);
 }
 
 TEST_P(JournalTest, ANewCongestionDoesNotRefuseWhatARepeatedMethodHasToldBefore) {
@@ -150,10 +103,10 @@ TEST_P(JournalTest, ARepeatedMethodReadsWhatItReadBefore) {
       auto taking = Begin(At("{s}a").AddIfZero(seat));
       cluster_->Run(absl::Milliseconds(500));
       cluster_->Kill(NodeOf("{s}a"));
-      EXPECT_NE(cluster_->Await(kj::mv(taking)), without) << seat;
+      EXPECT_EQ(EndOf(taking.then([](bool took) { EXPECT_TRUE(took); })), without ? kPaused : "no error") << seat;
       EXPECT_EQ(ValueOf(seat), 1u);
       cluster_->Run(absl::Seconds(2));
-      EXPECT_EQ(Logged(Letter::Kind::kStep), 0u);
+      EXPECT_EQ(Logged(Letter::Kind::kStep) > 0, without);
     }
   }
 }
@@ -161,7 +114,7 @@ TEST_P(JournalTest, ARepeatedMethodReadsWhatItReadBefore) {
 // Takes the seat if it is free, and fails otherwise.
 Task<void> TakeSeat(ActorContext& context) {
   auto seat = context.Get<Neighbor>("seat");
-  auto with_other_arguments = seat.Look(absl::FormatTime(context.Now()));
+  auto with_other_arguments = seat.Look(absl::FormatTime(context.node().host.clock().WallNow()));
   co_await with_other_arguments;
   const uint64_t taken = co_await seat.Look("");
   if (taken > 0) co_await Fail("the seat is taken");
@@ -191,16 +144,15 @@ TEST_P(JournalTest, WhatAMethodHasReadIsSafeBeforeItLeavesTheCluster) {
 }
 
 TEST_P(JournalTest, ARepeatedMethodMissesTheSameDeadline) {
-  for (const bool without : MutationOffAndOn()) {
-    StartAnew({.time_out_forgotten = without});
-    log_.take_lasts = absl::Seconds(1);
-    auto done = Begin(At("caller").AddOrGiveUp("slow", "report"));
-    cluster_->Run(absl::Seconds(2));
-    cluster_->Kill(NodeOf("caller"));
-    EXPECT_THAT(ErrorOf(kj::mv(done)),
-                ::testing::HasSubstr(without ? "RetryMismatch" : "no error"));
-    EXPECT_EQ(ValueOf("report"), 2u);
-  }
+  StartAnew();
+  log_.take_lasts = absl::Seconds(1);
+  auto busy = Begin(At("slow").Take(1));
+  auto done = Begin(At("caller").AddOrGiveUp("slow", "report"));
+  cluster_->Run(absl::Seconds(2));
+  cluster_->Kill(NodeOf("caller"));
+  EXPECT_EQ(EndOf(kj::mv(done)), "no error");
+  EXPECT_EQ(ValueOf("report"), 2u);
+  EXPECT_EQ(ValueOf("slow"), 1u);
 }
 
 TEST_P(JournalTest, ADirectCallIsAStep) {
@@ -224,7 +176,7 @@ TEST_P(JournalTest, ADirectCallWithOtherArgumentsIsNoticed) {
   HostPuppets();
   StartAnew();
   ValueOf("{s}sum");
-  EXPECT_THAT(ActThroughAKill("{s}"), ::testing::HasSubstr("RetryMismatch"));
+  EXPECT_EQ(ActThroughAKill("{s}"), kPaused);
   EXPECT_EQ(ValueOf("{s}sum"), 1u);
 }
 
@@ -257,56 +209,6 @@ TEST_P(JournalTest, ADirectCallWhoseSaveFailsIsUndoneAndAnswered) {
   log_.save_fails = false;
   EXPECT_EQ(ValueOf("{s}b"), 5u);
   EXPECT_FALSE(log_.added.contains("report"));
-}
-
-TEST_P(JournalTest, AToldCallThatIsRepeatedMakesItsCallsOnce) {
-  for (const bool without : MutationOffAndOn()) {
-    StartAnew({.attempt_forgotten = without});
-    log_.take_adds_to = "account";
-    log_.refusals[1] = 12;
-    cluster_->Await(At("teller").TellMany("taker", 1));
-    cluster_->Run(absl::Seconds(4));
-    cluster_->Kill(NodeOf("taker"));
-    ASSERT_TRUE(cluster_->RunUntil([&] { return log_.taken == 1; }));
-    EXPECT_EQ(ValueOf("account") > 1, without);
-  }
-}
-
-TEST_P(JournalTest, OutlastsAnOutageOfSixDays) {
-  EXPECT_EQ(DoubledBy(absl::Hours(6 * 24), 10), 0u);
-}
-
-TEST_P(JournalTest, EndsAfterAWeekOfRest) { EXPECT_EQ(DoubledBy(absl::Hours(8 * 24), 10), 10u); }
-
-TEST_P(JournalTest, DoesNotAgeOnFullDisks) {
-  EXPECT_EQ(DoubledBy(absl::Hours(2), 1500, Disk::kFull), 0u);
-}
-
-TEST_P(JournalTest, OldOnesKeepToTheirPartOfTheMemory) {
-  EXPECT_NEAR(DoubledBy(absl::Hours(2), 1500), 500, 100);
-  EXPECT_TRUE(cluster_->world().log().Contains("no room for old journals"));
-}
-
-TEST_P(JournalTest, EndsAfterAWeekAlthoughItsShardHasMoved) {
-  Start({"a", "b", "c"});
-  log_.take_adds_to = "account";
-  log_.refusals[1] = INT_MAX;
-  cluster_->Await(At("teller").TellMany("taker", 1));
-  cluster_->Run(absl::Seconds(4));
-  log_ = {};  // The last attempt makes no call, and so leaves the journal behind.
-  ASSERT_TRUE(cluster_->RunUntil([&] { return log_.taken == 1; }));
-  cluster_->RemoveClient("client");
-  const auto steps_after_four_days = [&] {
-    for (const auto& node : cluster_->names()) cluster_->Pause(node);
-    cluster_->Run(absl::Hours(4 * 24));
-    for (const auto& node : cluster_->names()) cluster_->Resume(node);
-    cluster_->Run(absl::Seconds(10));
-    return Logged(Letter::Kind::kStep);
-  };
-  EXPECT_GT(steps_after_four_days(), 0u);
-  cluster_->Kill(NodeOf("taker"));
-  cluster_->Run(absl::Seconds(10));
-  EXPECT_EQ(steps_after_four_days(), 0u);
 }
 
 TEST_P(JournalTest, NewRunsHaveNewNamesAfterEachStartFromTheSameDisk) {

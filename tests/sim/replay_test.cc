@@ -1,5 +1,7 @@
-// Tests that a method goes the same way in a further attempt, and after it has slept
-// (docs/channels.md C13, C15).
+// Tests that a replay goes the same way as the first execution of its method, or is paused
+// (docs/channels.md R5, R6).
+#include <set>
+
 #include "journal_fixture.h"
 #include "mutating.h"
 #include "seeds.h"
@@ -10,137 +12,132 @@ namespace {
 class ReplayTest : public JournalFixture {
  protected:
   ReplayTest() { HostPuppets(); }
-
-  // Tells the puppet "{s}" to do `work`.
-  void Tell(PuppetStrings::Work work) {
-    successes_ = 0;
-    strings_.task = [this, work](ActorContext& context) -> Task<void> {
-      if (context.key() == "teller") co_return (void) context.Tell<Puppet>("{s}").Act();
-      co_await work(context);
-      ++successes_;
-    };
-    cluster_->Await(client_->Get<Puppet>("teller").Act());
-  }
-  bool Succeeds() {
-    return cluster_->RunUntil([this] { return successes_ > 0; });
-  }
-  void KillPuppet() { cluster_->Kill(cluster_->PrimaryOf(client_->Get<Puppet>("{s}").id())); }
-
-  int successes_ = 0;
 };
 
-Task<void> BookIfFree(ActorContext& context, std::string key) {
-  const auto seat = context.Get<Neighbor>(key);
-  const uint64_t taken = co_await seat.Look("");
-  if (taken > 0) co_return;
-  co_await seat.Add(1);
-  co_await context.Get<Neighbor>("ticket").Take(1);
-}
-
-TEST_P(ReplayTest, AFurtherAttemptDoesNotReadItsOwnEffect) {
+TEST_P(ReplayTest, SeesTheSameTimeAndTheSameRandomNumbers) {
+  std::vector<std::string> seen;
+  strings_.task = [&seen](ActorContext& context) -> Task<void> {
+    const auto stamp = [&] { return absl::ToUnixMicros(context.Now()); };
+    const int64_t began = stamp();
+    co_await context.Get<Neighbor>(context.RandomId()).Add(began);
+    const int64_t later = stamp();
+    co_await context.Get<Neighbor>("sum").Add(later + context.Random() % 1000);
+    EXPECT_GT(later, began);
+    seen.push_back(absl::StrCat(began, " ", later));
+    co_await context.Sleep(absl::Seconds(1));
+    EXPECT_GE(stamp() - later, 1'000'000);
+  };
   for (const bool without : MutationOffAndOn()) {
-    for (const std::string seat : {"{s}active", "{s}idle", "elsewhere"}) {
-      StartAnew({.attempt_reads_anew = without});
-      ValueOf("{s}active");
-      log_.refusals[1] = 8;
-      Tell([&seat](ActorContext& context) { return BookIfFree(context, seat); });
-      cluster_->Run(absl::Milliseconds(500));
-      KillPuppet();
-      ASSERT_TRUE(Succeeds());
-      EXPECT_EQ(ValueOf(seat), 1u);
-      EXPECT_EQ(ValueOf("ticket"), without ? 0u : 1u) << seat;
-    }
+    StartAnew({.clock_not_recorded = without});
+    seen.clear();
+    EXPECT_EQ(ActThroughAKill("{s}"), without ? kPaused : "no error");
+    EXPECT_EQ(log_.added.size(), 2u);
+    EXPECT_EQ(std::ranges::count(seen, seen.front()), without ? 1 : 2);
   }
 }
 
-TEST_P(ReplayTest, ACallThatIsLeftOutIsReported) {
-  for (const bool killed : {false, true}) {
-    for (const std::string second_time : {"left", "right"}) {
-      StartAnew();
-      log_.refusals[1] = killed ? 0 : 1;
-      int executions = 0;
-      Tell([&](ActorContext& context) -> Task<void> {
-        const std::string key = ++executions == 1 ? "left" : second_time;
-        co_await context.Get<Neighbor>(key).Add(1);
-        co_await context.Sleep(absl::Seconds(1));
-        co_await context.Get<Neighbor>("ticket").Take(1);
-      });
-      cluster_->Run(absl::Milliseconds(500));
-      if (killed) KillPuppet();
-      ASSERT_TRUE(Succeeds());
-      EXPECT_EQ(cluster_->world().log().Contains("has left out a call"), second_time == "right");
-    }
-  }
-}
-
-TEST_P(ReplayTest, AMethodThatFailsByItselfReadsAnew) {
+TEST_P(ReplayTest, EachRunHasRandomNumbersOfItsOwn) {
+  std::set<uint64_t> drawn;
+  strings_.method = [&drawn](ActorContext& context) {
+    for (int i = 0; i < 10; ++i) drawn.insert(context.Random());
+  };
   StartAnew();
-  log_.refusals[1] = 2;
-  Tell([](ActorContext& context) -> Task<void> {
-    const uint64_t done = co_await context.Get<Neighbor>("job").Look("");
-    if (done > 0) co_return;
-    co_await context.Get<Neighbor>("job").Add(1);
-    co_await context.Get<Neighbor>("ticket").Take(1);
-    co_await Fail(Overloaded("the job has only begun"));
-  });
-  ASSERT_TRUE(Succeeds());
-  EXPECT_EQ(ValueOf("ticket"), 1u);
-  EXPECT_FALSE(cluster_->world().log().Contains("has left out a call"));
+  for (const char* key : {"a", "a", "b"}) cluster_->Await(client_->Get<Puppet>(key).Act());
+  EXPECT_EQ(drawn.size(), 30u);
 }
 
-TEST_P(ReplayTest, ACallThatHasFailedForGoodDoesNotRunBesideItsReplacement) {
-  for (const bool hindered : {true, false}) {
-    StartAnew();
-    int withdrawals = 0;
-    strings_.other = [&withdrawals](ActorContext&) -> Task<void> {
-      if (++withdrawals == 1) co_await Fail("no cash");
-    };
-    log_.refusals[1] = 3;
-    Tell([hindered](ActorContext& context) -> Task<void> {
-      auto withdrawn = context.Get<Puppet>("cash").Other();
-      const auto outcome = co_await Settled(withdrawn);
-      if (outcome.ok()) co_return;
-      co_await context.Get<Neighbor>("credit").Add(1);
-      if (!hindered) co_await Fail(Overloaded("waits for cash"));
-      co_await context.Get<Neighbor>("ticket").Take(1);
-    });
-    ASSERT_TRUE(Succeeds());
-    EXPECT_EQ(withdrawals, hindered ? 1 : 2);
-  }
-}
-
-TEST_P(ReplayTest, AllOtherReadsAreMadeAnew) {
-  for (const std::string first : {"{s}active", "elsewhere"}) {
-    StartAnew();
-    ValueOf(first);
-    for (const uint64_t refused : {1, 2}) log_.refusals[refused] = 1000;
-    Tell([&first](ActorContext& context) -> Task<void> {
-      const uint64_t before = co_await context.Get<Neighbor>(first).Look("");
-      co_await context.Get<Neighbor>("account").Add(1);
-      const uint64_t after = co_await context.Get<Neighbor>("account").Look("");
-      co_await context.Get<Neighbor>("ticket").Take(before + after);
-    });
-    cluster_->Run(absl::Seconds(1));
-    cluster_->Await(At(first).Add(1));
-    cluster_->Await(At("account").Add(1));
-    EXPECT_TRUE(Succeeds()) << first;
-  }
-}
-
-TEST_P(ReplayTest, AFurtherAttemptDoesNotSleepBetweenTheReadsThatItKeeps) {
+TEST_P(ReplayTest, GetsTheRecordedResultOfAnOffload) {
+  uint64_t offloads = 0;
+  strings_.task = [&offloads](ActorContext& context) -> Task<void> {
+    const uint64_t number = co_await context.Offload([&offloads] { return ++offloads; });
+    const std::string key = co_await context.Offload([&] { return std::to_string(++offloads); });
+    co_await context.Get<Neighbor>(key).Add(number);
+    co_await context.Sleep(absl::Seconds(1));
+  };
   StartAnew();
-  log_.refusals[1] = 3;
-  Tell([](ActorContext& context) -> Task<void> {
-    const auto job = context.Get<Neighbor>("job");
-    for (uint64_t done = 0; done == 0; done = co_await job.Look(""))
+  EXPECT_EQ(ActThroughAKill("{s}"), "no error");
+  EXPECT_EQ(offloads, 2u);
+  EXPECT_EQ(ValueOf("2"), 1u);
+}
+
+TEST_P(ReplayTest, ThatCallsAnotherActorIsPausedBeforeTheCallLeaves) {
+  for (const bool without : MutationOffAndOn()) {
+    StartAnew({.divergence_ignored = without});
+    int executions = 0;
+    strings_.task = [&](ActorContext& context) -> Task<void> {
+      co_await context.Get<Neighbor>(std::to_string(++executions)).Add(1);
       co_await context.Sleep(absl::Seconds(1));
-    co_await job.Add(1);
-    co_await context.Get<Neighbor>("ticket").Take(1);
+    };
+    EXPECT_EQ(ActThroughAKill("{s}"), without ? "no error" : kPaused);
+    EXPECT_EQ(ValueOf("1") + ValueOf("2"), without ? 2u : 1u);
+  }
+}
+
+TEST_P(ReplayTest, ThatLeavesOutAnEffectIsPausedAndHoldsItsActorThroughFailovers) {
+  StartAnew();
+  int executions = 0;
+  strings_.task = [&](ActorContext& context) -> Task<void> {
+    if (++executions == 1 || executions == 4) co_await context.Get<Neighbor>("sum").Add(1);
+    co_await context.Sleep(absl::Seconds(1));
+  };
+  EXPECT_EQ(ActThroughAKill("{s}"), kPaused);
+  EXPECT_TRUE(HasLogged("has ended, but has not repeated its effect Neighbor.add on Neighbor/sum"));
+  const auto puppet = client_->Get<Puppet>("{s}").WithDeadline(absl::Seconds(2));
+  EXPECT_THAT(ErrorOf(puppet.Read()), ::testing::HasSubstr("paused"));
+  for (const int next : {3, 4}) {
+    const std::string node = cluster_->PrimaryOf(puppet.id());
+    cluster_->Kill(node);
+    cluster_->Restart(node);
+    ASSERT_TRUE(cluster_->RunUntil([&] { return executions >= next; }));
+    ASSERT_TRUE(cluster_->AwaitStable());
+  }
+  EXPECT_EQ(cluster_->Await(puppet.Count()), 2u);  // The act() has ended by itself.
+  EXPECT_EQ(ValueOf("sum"), 1u);
+}
+
+TEST_P(ReplayTest, MayLeaveOutReadsAndAddOthers) {
+  StartAnew();
+  int executions = 0;
+  strings_.task = [&](ActorContext& context) -> Task<void> {
+    co_await context.Get<Neighbor>(std::to_string(++executions)).Look("");
+    co_await context.Get<Neighbor>("sum").Add(1);
+    if (executions > 1) co_await context.Get<Neighbor>("sum").Look("");
+    co_await context.Get<Neighbor>("sum").Add(10);
+    co_await context.Sleep(absl::Seconds(1));
+  };
+  EXPECT_EQ(ActThroughAKill("{s}"), "no error");
+  EXPECT_EQ(ValueOf("sum"), 11u);
+}
+
+TEST_P(ReplayTest, DoesNotSleepAgainWhereItHasSlept) {
+  StartAnew();
+  Tell([](ActorContext& context) -> Task<void> {
+    co_await context.Sleep(absl::Seconds(10));
+    co_await context.Get<Neighbor>("sum").Add(1);
+    co_await context.Sleep(absl::Seconds(1));
   });
-  cluster_->Run(absl::Seconds(10));
-  cluster_->Await(At("job").Add(1));
-  cluster_->Run(absl::Seconds(3));
+  cluster_->Run(absl::Milliseconds(10'500));
+  KillPuppet();
+  cluster_->Run(absl::Seconds(5));
   EXPECT_EQ(successes_, 1);
+}
+
+TEST_P(ReplayTest, HearsTheErrorOfAnEffectAgain) {
+  StartAnew();
+  int withdrawals = 0;
+  strings_.other = [&withdrawals](ActorContext&) -> Task<void> {
+    if (++withdrawals == 1) co_await Fail("no cash");
+  };
+  strings_.task = [](ActorContext& context) -> Task<void> {
+    auto withdrawn = context.Get<Puppet>("cash").Other();
+    const auto outcome = co_await Settled(withdrawn);
+    if (outcome.ok()) co_return;
+    co_await context.Get<Neighbor>("credit").Add(1);
+    co_await context.Sleep(absl::Seconds(1));
+  };
+  EXPECT_EQ(ActThroughAKill("{s}"), "no error");
+  EXPECT_EQ(withdrawals, 1);
+  EXPECT_EQ(ValueOf("credit"), 1u);
 }
 
 TEST_P(ReplayTest, TheCopiesGetNoJournalOfAMethodThatOnlySleeps) {
@@ -169,21 +166,9 @@ TEST_P(ReplayTest, ASleepWinsItsRaceAgain) {
   for (const bool without : MutationOffAndOn()) {
     StartAnew({.wait_forgotten = without});
     log_.take_lasts = absl::Milliseconds(200);
-    EXPECT_THAT(ActThroughAKill("racer"),
-                ::testing::HasSubstr(without ? "RetryMismatch" : "no error"));
+    EXPECT_EQ(ActThroughAKill("racer"), without ? kPaused : "no error");
     EXPECT_EQ(ValueOf("report"), 1u);
   }
-}
-
-TEST_P(ReplayTest, AMethodThatHasLostPatienceGetsItsAnswerInAFurtherAttempt) {
-  StartAnew();
-  log_.take_lasts = absl::Seconds(1);
-  Tell([](ActorContext& context) -> Task<void> {
-    const int winner = co_await RaceWithSleep(context);
-    if (winner == 1) co_await Fail(Overloaded("too slow"));
-  });
-  ASSERT_TRUE(Succeeds());
-  EXPECT_EQ(log_.taken, 1u);
 }
 
 // Before the first other step, reads of the own shard end at once. 'r' reads, and '.' yields.
@@ -196,23 +181,17 @@ Task<void> WaitAndAdd(ActorContext& context, std::string waits, uint64_t amount)
 }
 
 TEST_P(ReplayTest, ReadsThatHaveEndedAtOnceKeepTheOrderOfTasks) {
-  for (const bool killed : {false, true}) {
-    for (const std::string second : {"", ".", "..", "r", "r.", "rr"}) {
-      StartAnew();
-      ValueOf("{s}active");
-      log_.refusals[1] = killed ? 0 : 2;
-      log_.take_lasts = absl::Seconds(1);
-      Tell([&second](ActorContext& context) -> Task<void> {
-        auto one = WaitAndAdd(context, "r", 1), other = WaitAndAdd(context, second, 10);
-        co_await one;
-        co_await other;
-        co_await context.Get<Neighbor>("ticket").Take(1);
-      });
-      cluster_->Run(absl::Milliseconds(500));
-      if (killed) KillPuppet();
-      EXPECT_TRUE(Succeeds()) << killed << second;
-      EXPECT_EQ(ValueOf("sum"), 11u) << killed << second;
-    }
+  for (const std::string second : {"", ".", "..", "r", "r.", "rr"}) {
+    StartAnew();
+    ValueOf("{s}active");
+    strings_.task = [&second](ActorContext& context) -> Task<void> {
+      auto one = WaitAndAdd(context, "r", 1), other = WaitAndAdd(context, second, 10);
+      co_await one;
+      co_await other;
+      co_await context.Sleep(absl::Seconds(1));
+    };
+    EXPECT_EQ(ActThroughAKill("{s}"), "no error") << second;
+    EXPECT_EQ(ValueOf("sum"), 11u) << second;
   }
 }
 
@@ -221,122 +200,51 @@ Task<void> AwaitAndAdd(ActorContext& context, Task<uint64_t> first, uint64_t amo
   co_await context.Get<Neighbor>("sum").Add(amount);
 }
 
-TEST_P(ReplayTest, AReadWhoseActorIsBusyThisTimeKeepsItsPlace) {
-  StartAnew();
-  for (const char* key : {"{s}busy", "{s}free"}) ValueOf(key);
-  log_.refusals[1] = 6;
-  Tell([](ActorContext& context) -> Task<void> {
-    auto one = AwaitAndAdd(context, context.Get<Neighbor>("{s}busy").Look(""), 1),
-         other = AwaitAndAdd(context, context.Get<Neighbor>("{s}free").Look(""), 10);
-    co_await one;
-    co_await other;
-    co_await context.Get<Neighbor>("ticket").Take(1);
-  });
-  ASSERT_TRUE(cluster_->RunUntil([this] { return log_.refusals[1] < 6; }));
-  cluster_->Await(At("{s}busy").ReportSlowly("report"));
-  EXPECT_TRUE(Succeeds());
-  EXPECT_EQ(ValueOf("sum"), 11u);
-}
-
 TEST_P(ReplayTest, AKnownStepDoesNotWaitBehindAnOpenRead) {
   StartAnew();
-  log_.refusals[1] = 1;
-  Tell([this](ActorContext& context) -> Task<void> {
+  int executions = 0;
+  strings_.task = [&executions](ActorContext& context) -> Task<void> {
     const auto shared = context.Get<Neighbor>("shared");
     std::optional<Task<uint64_t>> read;
-    if (log_.refusals[1] == 0) read.emplace(shared.Look("slowly"));
+    if (++executions > 1) read.emplace(shared.Look("slowly"));
     auto one = AwaitAndAdd(context, shared.Add(1), 1);
     co_await context.Sleep(absl::Milliseconds(300));
     co_await context.Get<Neighbor>("sum").Add(10);
     co_await one;
-    co_await context.Get<Neighbor>("ticket").Take(1);
-  });
-  EXPECT_TRUE(Succeeds());
+    co_await context.Sleep(absl::Seconds(1));
+  };
+  EXPECT_EQ(ActThroughAKill("{s}"), "no error");
   EXPECT_EQ(ValueOf("sum"), 11u);
 }
 
-TEST_P(ReplayTest, AMethodThatMayHoldLocksDoesNotPauseLongForARead) {
-  StartAnew();
-  log_.refusals[1] = 3;
-  Tell([](ActorContext& context) -> Task<void> {
-    auto scope = context.BeginScope("Transact()");
-    co_await AwaitAndAdd(context, context.Get<Neighbor>("locked").Look("slowly"), 1);
-    co_await context.Get<Neighbor>("ticket").Take(1);
-  });
-  cluster_->Run(absl::Seconds(3));
-  EXPECT_EQ(successes_, 1);
-}
-
-TEST_P(ReplayTest, AScopeHearsTheErrorOfACallWithAChecksumAgain) {
-  for (const bool has_checksum : {true, false}) {
-    for (const int deadline_ms : {100, 5000}) {  // It times out, or is refused.
-      StartAnew();
-      log_.refusals[1] = 1;
-      log_.take_lasts = absl::Milliseconds(500);
-      std::vector<bool> taken;
-      Tell([&](ActorContext& context) -> Task<void> {
-        auto scope = context.BeginScope("Transact()");
-        const auto deadline = absl::Milliseconds(taken.empty() ? deadline_ms : 5000);
-        CallOptions options{deadline, Id128{1, 1}};
-        if (has_checksum) options.checksum = 1;
-        auto call = Refer<Neighbor>(kj::addRef(*scope), "slow", options).Take(1);
-        const auto outcome = co_await Settled(call);
-        taken.push_back(outcome.ok());
-        if (taken.size() == 1) co_await Fail(Overloaded("not yet"));
-      });
-      ASSERT_TRUE(Succeeds());
-      EXPECT_THAT(taken, ::testing::ElementsAre(false, !has_checksum)) << deadline_ms;
-    }
-  }
-}
-
-TEST_P(ReplayTest, AMethodThatKeepsFailingByItselfRacesAnew) {
-  StartAnew();
-  cluster_->Await(At("right").Add(1));
-  int attempts = 0;
-  Tell([&attempts](ActorContext& context) -> Task<void> {
-    const bool first = ++attempts == 1;
-    auto wrong = context.Get<Neighbor>("wrong").Look(first ? "" : "slowly").AsPromise();
-    auto race = wrong.exclusiveJoin(context.Get<Neighbor>("right").Look(first ? "slowly" : ""));
-    const uint64_t value = co_await race;
-    co_await context.Get<Neighbor>("sum").Add(1);
-    if (value == 0) co_await Fail(Overloaded("outdated"));
-  });
-  EXPECT_TRUE(Succeeds());
-}
-
-// Waits in random ways, and adds `amount` to the sum three times. Sleeps, or else fails by itself
-// `own_errors` times.
-Task<void> Wander(ActorContext& context, Random random, uint64_t amount, int* own_errors) {
+// Waits in random ways, and adds `amount` to the sum three times.
+Task<void> Wander(ActorContext& context, Random random, uint64_t amount) {
   for (int added = 0; added < 3;) {
     const auto other =
         context.Get<Neighbor>(absl::StrCat(random.Below(2) ? "{s}" : "", random.Below(3)));
-    const uint64_t way = random.Below(7);
-    if (way == 0 && !own_errors) co_await context.Sleep(absl::Milliseconds(random.Below(30)));
+    const uint64_t way = random.Below(9);
+    if (way == 0) co_await context.Sleep(absl::Milliseconds(random.Below(30)));
     if (way == 1) co_await context.Offload([] {}).AsPromise();
     if (way == 2) co_await other.Look("");
     if (way == 3) co_await other.Add(1);
-    if (way == 4) co_await other.Take(amount);
-    if (way < 5) continue;
+    if (way == 4) co_await other.Add(absl::ToUnixMicros(context.Now()) % 1000);
+    if (way == 5) co_await other.Add(context.Random() % 1000);
+    if (way == 6) co_await other.SlowAdd();
+    if (way < 7) continue;
     co_await context.Get<Neighbor>("sum").Add(amount);
     ++added;
   }
-  if (own_errors && --*own_errors >= 0) co_await Fail(Overloaded("not yet"));
 }
 
-TEST_P(ReplayTest, RacingTasksTakeEffectOnceThroughRefusalsAndKills) {
+TEST_P(ReplayTest, RacingTasksTakeEffectOnceThroughKills) {
   Random random(GetParam());
   for (int program = 0; program < 20; ++program) {
     StartAnew();
     for (const char* key : {"{s}0", "{s}1"}) ValueOf(key);  // Calls of active actors are direct.
-    const std::vector<uint64_t> amounts = {1, 10, 100, 1000};
-    for (const uint64_t amount : amounts) log_.refusals[amount] = static_cast<int>(random.Below(3));
-    int own_errors = 8;
-    Tell([&, seed = random.Below(1 << 30)](ActorContext& context) -> Task<void> {
+    Tell([seed = random.Below(1 << 30)](ActorContext& context) -> Task<void> {
       std::vector<Task<void>> tasks;
-      for (const uint64_t amount : amounts)
-        tasks.push_back(
-            Wander(context, Random(seed + amount), amount, program % 2 ? &own_errors : nullptr));
+      for (const uint64_t amount : {1, 10, 100, 1000})
+        tasks.push_back(Wander(context, Random(seed + amount), amount));
       for (auto& task : tasks) co_await task;
     });
     for (uint64_t kills = 1 + random.Below(2); kills > 0; --kills) {

@@ -39,7 +39,7 @@ std::string ReceiptNote(uint64_t serial, const TopicSubscriber& to, const TopicM
 struct TopicTelling {
   ActorParts& topic;
   const TopicLog& log;
-  const absl::Time now = topic.Now();
+  const absl::Time now = topic.WallNow();
   std::map<uint64_t, TopicMessage> decoded = {};
 
   TopicMessage NextFor(const TopicSubscriber& to) {

@@ -173,7 +173,7 @@ kj::Promise<CommitReply> TransactionOrigin::Commit() {
   const Id128 id = DerivedId(id_, *first_, kActivationInterface, kCommitMethod, 0);
   return scope_
       ->Call(*first_, kActivationInterface, kCommitMethod, Encode(request), Until(deadline_, id))
-      .then([self = kj::addRef(*this), id](Payload&& answer) {
+      .then([self = kj::addRef(*this), id](Payload&& answer) mutable {
         CommitReply reply = DecodeCommitReply(answer);
         if (!reply.committed) self->scope_->NoteNoEffect(*self->first_, id);
         return reply;
