@@ -71,7 +71,7 @@ Letter MakeToldLetter(const ActivationWorker& worker, Letter::Content call) {
 
 void KeptState::Tell(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                      const Payload& params, const CallMetadata& metadata,
-                     std::string_view reply_note) {
+                     std::string_view reply_note, Pacing pacing) {
   RequireTurnThatGoesOn("Tell()");
   if (target.type == 0) {
     kj::throwFatalException(
@@ -92,7 +92,8 @@ void KeptState::Tell(const ActorId& target, uint64_t interface_id, uint16_t meth
   };
   limit("the key of the called actor", target.key.size(), kKeyBytesMax);
   limit("its parameters", params.size_bytes(), kToldCallBytesMax);
-  if (!self_.worker.congestion().empty()) CheckCongestion(target, method_id);
+  if (!self_.worker.congestion().empty() && pacing == Pacing::kByCongestion)
+    CheckCongestion(target, method_id);
   const uint64_t call = turn->code.occasion().call;
   const uint64_t parent = call != 0 ? call + self_.key_hash : Frame().inbound.lo;
   const uint64_t descent = (std::rotl(parent, 29) + turn->letters.size() + 1) * 0xBF58476D1CE4E5B9;
@@ -112,7 +113,7 @@ void KeptState::Tell(const ActorId& target, uint64_t interface_id, uint16_t meth
 void KeptState::CheckCongestion(const ActorId& target, uint16_t method_id) {
   Congestion& congestion = self_.worker.congestion();
   const auto place = FindCongestion(self_, target, method_id);
-  if (!place) return;
+  if (!place || turn->repeated) return;
   turn->met_congestion = true;
   const Congestion::Place relay = Frame().relay;
   const bool floods = congestion.Has(Congestion::OfFlood(Congestion::OfActor(target))) &&

@@ -138,10 +138,18 @@ class KeptState {
   void RequireTurnThatGoesOn(std::string_view called) const;
   void RequireFinal(std::string_view called) const;
 
+  enum class Pacing : uint8_t {
+    kByCongestion,
+    kByCaller,  // The caller limits its unfinished calls itself, so no congestion refuses them.
+  };
   // Tells a call of the user's code, as a part of the running turn. Throws FAILED if it is wrong or
   // too large, and OVERLOADED if it is new work for a congested place (docs/channels.md C5).
   void Tell(const ActorId& target, uint64_t interface_id, uint16_t method_id, const Payload& params,
-            const CallMetadata& metadata, std::string_view reply_note = {});
+            const CallMetadata& metadata, std::string_view reply_note = {},
+            Pacing pacing = Pacing::kByCongestion);
+  // Judges a call of the running turn as Tell() does: throws OVERLOADED if it is new work for a
+  // congested place.
+  void CheckCongestion(const ActorId& target, uint16_t method_id);
   // Tells a call to a part of `target`. It cannot fail. Between turns, nothing undoes it.
   void TellPart(const ActorId& target, uint16_t method_id, const Payload& params);
   void Post(Letter letter);
@@ -188,7 +196,6 @@ class KeptState {
   uint64_t batch = 1;          // Has the actor's last change. 1 if that is of an earlier epoch.
 
  private:
-  void CheckCongestion(const ActorId& target, uint16_t method_id);
   Congestion::Place PlaceOfMethod(uint64_t actor_or_type) const;
   void AddToTurn(Letter letter);
 
