@@ -66,12 +66,12 @@ Letter MakeReply(const Letter::Content& told, const CallOutcome& outcome) {
   std::string_view rest = told.note;
   ReplyNote note;
   TakeFlat(rest, note);
-  if (note.interface_id != 0) {
+  if (note.receipt) {
     const auto* error = std::get_if<kj::Exception>(&outcome);
     const bool refused = error && (error->getType() == kj::Exception::Type::UNIMPLEMENTED ||
                                    ErrorCodeOf(*error) == ErrorCode::kNotAllowed ||
                                    ErrorCodeOf(*error) == ErrorCode::kNeedsToken);
-    return Letter({told.target, told.caller, note.interface_id, note.method, CopyWords(rest),
+    return Letter({told.target, told.caller, kActivationInterface, note.method, CopyWords(rest),
                    refused ? CallMetadata{{kReceiptOfRefusal, "true"}} : CallMetadata()});
   }
   note.outcome = std::holds_alternative<Payload>(outcome) ? Ending::kResults : Ending::kError;

@@ -30,12 +30,12 @@ struct ReplyNote {
   // until it lapses. That time is in seconds since 1970.
   uint8_t optional = false;
   uint32_t lapses = UINT32_MAX;
-  // If set, the reply is a *receipt*: a call of `method` of the caller itself, without the outcome.
-  // Its parameters follow.
-  uint64_t interface_id = 0;
+  // If set, the reply is a *receipt*: a call of `method` without the outcome, so an error is
+  // treated like that of any told call. Its parameters follow.
+  uint64_t receipt = false;
 
   bool wanted() const { return outcome == Ending::kOpen; }
-  bool takes_errors() const { return wanted() && interface_id == 0; }
+  bool takes_errors() const { return wanted() && !receipt; }
 };
 
 // Of Kind::kAsk. The chain of the call follows.

@@ -1,1 +1,1 @@
-troupe_module(patterns MODULES reminders ROOMS . objects children topics)
+troupe_module(patterns MODULES metrics reminders ROOMS . objects children topics)

@@ -13,8 +13,9 @@ interface Listener {
 
   missed @0 (topic :Text, count :UInt64, next :UInt64) -> ();
   # `missed` tells a subscriber that it has missed `count` messages, because the topic's log no
-  # longer has them. The next message that comes has the number `next`. `count` is 0 if it is not
-  # known, because the topic was erased or lost. Nobody can publish this message.
+  # longer has them. The next message that comes has the number `next`. For a client's observer,
+  # `count` is 0 if it is not known, because the topic was erased or lost. Nobody can publish this
+  # message.
 }
 
 struct TopicMessage {
@@ -26,19 +27,19 @@ struct TopicMessage {
   user @3 :Text;    # The user of the public port who has published. Only the topic sets it.
 }
 
-interface Topic $Troupe.startsEmpty {
+interface Topic {
   # Topic is the interface of the actors that implement topics, one actor for each topic. The key of
   # such an actor is the topic's name, "@", and 16 hexadecimal digits. The digits are the id of the
   # interface that the subscribers implement. Messages are numbered from 1.
 
   publish @0 (messages :List(TopicMessage)) -> (first :UInt64);
-  # `publish` adds messages to the topic. `first` is the number of the first one.
+  # `publish` adds messages to the topic. `first` is the number of the first one. Fails with
+  # OVERLOADED while a subscribed actor is too far behind.
 
-  subscribe @1 (subscriber :Troupe.ActorRef, from :UInt64) -> (next :UInt64, refused :Text);
+  subscribe @1 (subscriber :Troupe.ActorRef, from :UInt64) -> (next :UInt64);
   # After `subscribe`, the subscriber gets each message from number `from` on. If `from` is 0, a new
   # subscriber gets all messages from now on, and an existing subscriber continues where it is.
-  # `next` is the number of the first message that the subscriber gets. If the topic is full,
-  # `refused` says so.
+  # `next` is the number of the first message that the subscriber gets.
 
   unsubscribe @2 (subscriber :Troupe.ActorRef) -> (was :Bool);
 
@@ -55,10 +56,6 @@ interface Topic $Troupe.startsEmpty {
   # with the oldest message. If `from` is 0, it returns no messages. `first` is the number of the
   # first message in the result. The log has those from `oldest` to before `next`. After a
   # restore, it shares those before `fork` with the log `parent`.
-
-  confirm @5 (serial :UInt64, bytes :UInt64, decidesTrial :Bool) -> (refused :Text);
-  # `confirm` is the receipt for a call that the topic has told to the subscriber `serial`. `bytes`
-  # was that subscriber's `toldBytes` after the call. Clients are refused.
 }
 
 struct TopicWait {
@@ -80,25 +77,49 @@ struct TopicCredential {
 struct TopicRow {
   # A message as the topic stores it.
   message @0 :TopicMessage;
-  publishedMs @1 :Int64;
-  publisher @2 :List(TopicCredential);  # Only subscribers that it may call get the message.
+  publisher @1 :List(TopicCredential);  # Only subscribers that it may call get the message.
+}
+
+struct TopicSubscriberRow {
+  # Who a subscriber is. How far it has got is in another row (topics/topic_subscribers.h).
+  ref @0 :Troupe.ActorRef;
+  by @1 :List(TopicCredential);  # Of the client that has subscribed it.
 }
 
 struct TopicState {
-  subscribers @0 :List(Subscriber);
-  nextSerial @1 :UInt64;
+  # Empty, because messages and subscribers are rows. A type with a state can be listed, and does not
+  # start again by itself after a loss.
+}
 
-  struct Subscriber {
-    # See TopicSubscriber in topics/topic_subscribers.h.
+# The parameters and results of the methods in topics/topic_methods.h.
+
+struct TopicReceipt {
+  # Says that a call which the topic has told to a subscriber has ended.
+  slot @0 :UInt32;
+  serial @1 :UInt64;
+  bytes @2 :UInt64;  # The `told_bytes` of the subscriber's window after the call.
+  decidesTrial @3 :Bool;
+}
+
+struct TopicSurvivors {
+  # The subscribers that an erased topic passes on to its next life.
+  subscribers @0 :List(Survivor);
+
+  struct Survivor {
+    who @0 :TopicSubscriberRow;
+    owner @1 :UInt64;
+    mayHold @2 :Bool;
+    onTrial @3 :Bool;
+    missed @4 :UInt64;  # The messages that it has not got, and has not been told of.
+  }
+}
+
+struct TopicSubscriberList {
+  subscribers @0 :List(Entry);
+
+  struct Entry {
     ref @0 :Troupe.ActorRef;
-    serial @1 :UInt64;
-    next @2 :UInt64;
-    owner @3 :UInt64;
-    by @4 :List(TopicCredential);
-    onTrial @5 :Bool;
-    toldBytes @6 :UInt64;  # These four are its TopicWindow.
-    confirmedBytes @7 :UInt64;
-    askedMs @8 :Int64;
-    probes @9 :UInt8;
+    behind @1 :UInt64;  # How many published messages have not been sent to it yet.
+    missed @2 :UInt64;  # How many it has missed since it subscribed.
   }
 }

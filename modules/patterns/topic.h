@@ -13,7 +13,7 @@
 // the messages. Topics with different languages are different topics, even if they have the same
 // name. Each topic is an actor of the type troupe::Topic, so a program of the cluster must host
 // this type: .Host<troupe::Topic>() (topic_actor.h). Subscribed actors get each message once and in
-// order. See docs/semantics.md, "Topics".
+// order, and one that falls far behind slows the publishers. See docs/semantics.md, "Topics".
 //
 // The objects of the classes below are values, like refs. Use them only on the event loop of the
 // client or actor that made them.
@@ -46,8 +46,9 @@ class AnyTopic {
   const ActorId& id() const { return id_; }  // The id of the Topic actor.
 
  protected:
-  // Throws FAILED if the name is empty or too long.
-  AnyTopic(kj::Own<CallOrigin> origin, uint64_t language, std::string_view name);
+  // `actor` is null for a client. Throws FAILED if the name is empty or too long.
+  AnyTopic(kj::Own<CallOrigin> origin, ActorContext* actor, uint64_t language,
+           std::string_view name);
 
   // Records the calls that are made through a ref, instead of sending them.
   class Recorder final : public CallOrigin {
@@ -59,13 +60,16 @@ class AnyTopic {
   };
   static AnyRef Into(Recorder& recorder, uint64_t language);
   Task<uint64_t> Publish(Recorder& recorder) const;
-  void Tell(kj::Own<CallOrigin> told, Recorder& recorder) const;
+  void Tell(Recorder& recorder) const;
 
   Task<uint64_t> Subscribe(const ActorId& subscriber, std::optional<uint64_t> from) const;
   Task<bool> Unsubscribe(const ActorId& subscriber) const;
+  void TellSubscribe(const ActorId& subscriber, std::optional<uint64_t> from) const;
+  void TellUnsubscribe(const ActorId& subscriber) const;
 
  private:
   kj::Own<CallOrigin> origin_;
+  ActorContext* actor_;
   ActorId id_;
   std::string name_;
 };
@@ -80,14 +84,12 @@ struct SubscribeOptions {
 template <typename Language>
 class TopicOf : public AnyTopic {
  public:
-  TopicOf(kj::Own<CallOrigin> origin, std::string_view name)
-      : AnyTopic(kj::mv(origin), capnp::typeId<Language>(), name) {}
-
   // Publishes messages: each call that `say` makes on its argument goes to all subscribers. The
   // calls keep their order, and no message of another publisher comes between them. `say` runs at
   // once. Once the messages are replicated, resolves to the number of the first one, without
   // waiting for subscribers. Rejects with FAILED, naming the limit, if the messages together are
-  // too large for the topic's log.
+  // too large for the topic's log. While a subscribed actor is far behind, a client gets
+  // OVERLOADED, and an actor is refused or slowed down as by ActorContext::Tell().
   template <typename Say>
   NamedTask<uint64_t> Publish(Say&& say) const {
     auto recorder = Listen(say);
@@ -109,6 +111,9 @@ class TopicOf : public AnyTopic {
   }
 
  protected:
+  TopicOf(kj::Own<CallOrigin> origin, ActorContext* actor, std::string_view name)
+      : AnyTopic(kj::mv(origin), actor, capnp::typeId<Language>(), name) {}
+
   template <typename Say>
   kj::Own<AnyTopic::Recorder> Listen(Say& say) const {
     auto recorder = kj::refcounted<AnyTopic::Recorder>();
@@ -118,23 +123,32 @@ class TopicOf : public AnyTopic {
   }
 };
 
-// The topic object that GetTopic() returns to an actor.
+// The topic object that GetTopic() returns to an actor. The actor's object must outlive it.
 template <typename Language>
 class ActorTopic : public TopicOf<Language> {
  public:
-  ActorTopic(kj::Own<CallOrigin> origin, kj::Own<CallOrigin> told, std::string_view name)
-      : TopicOf<Language>(kj::mv(origin), name), told_(kj::mv(told)) {}
+  ActorTopic(ActorContext& context, std::string_view name)
+      : TopicOf<Language>(context.Origin(), &context, name) {}
 
   // Publishes messages together with the other changes of the turn, and only if the turn succeeds:
-  // see ActorContext::Tell(). May only be called in the turn that made this object.
+  // see ActorContext::Tell(). That includes its backpressure, while a subscribed actor is far
+  // behind.
   template <typename Say>
   void Tell(Say&& say) const {
     auto recorder = this->Listen(say);
-    AnyTopic::Tell(Share(told_), *recorder);
+    AnyTopic::Tell(*recorder);
   }
 
- private:
-  kj::Own<CallOrigin> told_;
+  // Like Subscribe() and Unsubscribe(), but as told calls: they take effect after the turn, only if
+  // it succeeds, and in order with this actor's Tell(). So they also work in OnActivate() and
+  // timers. If the topic has no room for the subscriber, the call fails like any told call.
+  void TellSubscribe(const typename Language::Ref& subscriber,
+                     const SubscribeOptions& options = {}) const {
+    AnyTopic::TellSubscribe(subscriber.id(), options.from);
+  }
+  void TellUnsubscribe(const typename Language::Ref& subscriber) const {
+    AnyTopic::TellUnsubscribe(subscriber.id());
+  }
 };
 
 // The topic object that GetTopic() returns to a client. The client must outlive it.
@@ -142,7 +156,7 @@ template <typename Language>
 class ClientTopic : public TopicOf<Language> {
  public:
   ClientTopic(Client& client, std::string_view name)
-      : TopicOf<Language>(client.Origin(), name), client_(&client) {}
+      : TopicOf<Language>(client.Origin(), nullptr, name), client_(&client) {}
 
   using TopicOf<Language>::Subscribe;
   // Subscribes an observer of this client. The observer gets the messages in order, and no message
@@ -165,7 +179,7 @@ class ClientTopic : public TopicOf<Language> {
 // Return the topic with this name, for publishing and subscribing.
 template <HasRef Language>
 ActorTopic<Language> GetTopic(ActorContext& context, std::string_view name) {
-  return ActorTopic<Language>(context.Origin(), context.ToldOrigin(), name);
+  return ActorTopic<Language>(context, name);
 }
 template <HasRef Language>
 ClientTopic<Language> GetTopic(Client& client, std::string_view name) {

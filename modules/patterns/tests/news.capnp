@@ -17,6 +17,9 @@ interface Reader extends(News) $Troupe.actor(state = "ReaderState") {
   follow @1 (topic :Text) -> (first :UInt64);
   # follow() subscribes this reader to the topic.
   forget @2 (topic :Text) -> (was :Bool);
+  join @3 (topic :Text) -> ();
+  leave @4 (topic :Text) -> ();
+  # join() and leave() do the same by told calls.
 }
 struct ReaderState {
   numbers @0 :List(UInt64);
@@ -30,5 +33,8 @@ interface Editor $Troupe.actor(state = "EditorState") {
   # nothing.
   ask @1 (topic :Text) -> (first :UInt64);
   # ask() publishes one item and waits until the topic has it.
+  order @2 (editor :Text, topic :Text) -> ();
+  # order() tells another editor to print one item.
+  printed @3 () -> (printed :UInt64) $Troupe.readOnly;
 }
 struct EditorState { printed @0 :UInt64; }

@@ -21,6 +21,8 @@ struct NewsOffice {
   std::map<std::string, int> overloaded;  // How many items a reader refuses as OVERLOADED.
   std::map<std::string, int> failing;     // How many items a reader refuses as FAILED.
   uint64_t items = 0;                     // How many items the readers have got together.
+  // What a reader does with each item, before it keeps the number.
+  std::map<std::string, std::function<Task<void>(ActorContext&, std::string text)>> reactions;
 };
 
 class ReaderActor final : public Reader::Actor {
@@ -28,7 +30,7 @@ class ReaderActor final : public Reader::Actor {
   explicit ReaderActor(NewsOffice& office) : office_(office) {}
 
  private:
-  Task<void> Item(uint64_t number, std::string) override {
+  Task<void> Item(uint64_t number, std::string text) override {
     const std::string key(context().key());
     ++office_.items;
     if (office_.stuck.contains(key)) co_await kj::Promise<void>(kj::NEVER_DONE);
@@ -36,6 +38,10 @@ class ReaderActor final : public Reader::Actor {
       co_await Fail(kj::Exception::Type::OVERLOADED, "not just now");
     }
     if (office_.failing[key]-- > 0) co_await Fail("not this one");
+    if (office_.reactions.contains(key)) {
+      auto reacted = office_.reactions.at(key)(context(), text);
+      co_await reacted;
+    }
     numbers_.push_back(number);
   }
   Task<void> About(News::Ref subject) override {
@@ -58,6 +64,14 @@ class ReaderActor final : public Reader::Actor {
   }
   Task<bool> Forget(std::string topic) override {
     co_return co_await GetTopic<News>(context(), topic).Unsubscribe(Self());
+  }
+  Task<void> Join(std::string topic) override {
+    GetTopic<News>(context(), topic).TellSubscribe(Self());
+    co_return;
+  }
+  Task<void> Leave(std::string topic) override {
+    GetTopic<News>(context(), topic).TellUnsubscribe(Self());
+    co_return;
   }
 
   void Save(ReaderState::Builder out) const override {
@@ -92,6 +106,11 @@ class EditorActor final : public Editor::Actor {
         GetTopic<News>(context(), topic).Publish([&](auto& all) { all.Item(printed_, "asked"); });
     co_return co_await published;
   }
+  Task<void> Order(std::string editor, std::string topic) override {
+    context().Tell<Editor>(editor).Print(topic, 1, false);
+    co_return;
+  }
+  Task<uint64_t> Printed() override { co_return printed_; }
   void Save(EditorState::Builder out) const override { out.setPrinted(printed_); }
   void Load(EditorState::Reader in) override { printed_ = in.getPrinted(); }
 

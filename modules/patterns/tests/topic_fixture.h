@@ -6,6 +6,7 @@
 
 #include "cluster_fixture.h"
 #include "news.h"
+#include "troupe/ops/status/status_report.h"
 #include "troupe/patterns/topic.h"
 
 namespace troupe {
@@ -15,6 +16,8 @@ inline std::vector<uint64_t> From(uint64_t first, uint64_t last) {
   for (uint64_t i = first; i <= last; ++i) out.push_back(i);
   return out;
 }
+
+inline bool DropsAlways(std::string_view) { return true; }
 
 class TopicTest : public ClusterFixture {
  protected:
@@ -65,6 +68,9 @@ class TopicTest : public ClusterFixture {
     cluster_->Run(absl::Milliseconds(300));
     cluster_->Restart(node);
     ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
+  }
+  std::string StatusText() {
+    return ToTable(cluster_->Await(AskForStatus(*client_, absl::Seconds(1))), Paint::kPlain);
   }
   absl::Time Now() { return cluster_->world().machine("client").control().clock().Now(); }
 

@@ -1,14 +1,16 @@
 // Tests of topics: each subscriber gets every published item once and in order, and a slow
-// subscriber delays no other.
+// subscriber delays no other. topic_backlog_test.cc has those of subscribers that are far behind.
 #include "troupe/patterns/topic.h"
 #include "exported_actors.h"
 #include "topic_fixture.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/ops/status/status_report.h"
 #include "troupe/patterns/topics/named_key.h"
+#include "troupe/patterns/topics/subscriber_list.h"
 #include "troupe/patterns/topics/topic_message.h"
 #include "troupe/patterns/topics/topic_window.h"
 #include "troupe/permissions/authorization.h"
+#include "troupe/queries/queries.h"
 #include "troupe/transactions/transaction.h"
 
 namespace troupe {
@@ -136,6 +138,21 @@ TEST_P(TopicTest, WhoUnsubscribesGetsNoMore) {
   Publish(5);
   cluster_->Run(absl::Seconds(2));
   EXPECT_THAT(Seen("ann").numbers, ElementsAre(1));
+}
+
+TEST_P(TopicTest, AnActorSubscribesAndUnsubscribesByToldCalls) {
+  Begin({.subscribers_max = 1});
+  for (const char* reader : {"ann", "bob"}) {
+    cluster_->Await(client_->Get<Reader>(reader).Join("daily"));
+    KillTopic();
+  }
+  EXPECT_THAT(StatusText(), HasSubstr("1 have subscribed to the topic, and no more can"));
+  Publish();
+  EXPECT_TRUE(Comes("ann", 1));
+  cluster_->Await(client_->Get<Reader>("ann").Leave("daily"));
+  cluster_->Run(absl::Seconds(1));
+  Publish();
+  EXPECT_FALSE(Comes("ann", 2, absl::Seconds(1)));
 }
 
 TEST_P(TopicTest, RefsArePublished) {
@@ -296,7 +313,7 @@ TEST_P(TopicTest, WhatATransactionPublishesIsDeliveredOnceItIsCommitted) {
   EXPECT_THAT(screen->numbers, ElementsAre(2));
 }
 
-TEST_P(TopicTest, ASubscriberThatIsStuckHoldsUpNobody) {
+TEST_P(TopicTest, ASubscriberThatIsALittleBehindHoldsUpNobody) {
   Begin();
   for (const char* reader : {"ann", "stuck", "bob"}) Follow(reader);
   office_.stuck.insert("stuck");
@@ -322,28 +339,32 @@ TEST_P(TopicTest, WhatFailsForNowComesAgainAndWhatFailsForGoodIsPassedOver) {
   EXPECT_THAT(Seen("ann").numbers, ElementsAre(1, 2, 4));
 }
 
-TEST_P(TopicTest, AMessageThatItsSubscriberDoesNotKnowLapses) {
+// As in a rolling update, the subscriber lacks the method of the second message.
+TEST_P(TopicTest, AnUnknownMessageLapsesOnlyInATopicThatDrops) {
   if (GetParam() > 1) return;  // Ten minutes take a while.
-  Begin();
-  // The topic's node does not know this language, so it cannot refuse the message.
-  auto topic = client_->Get<schema::Topic>(NamedKey("topic", "daily", 77));
-  auto subscribe = topic.subscribeRequest();
-  WriteActor(client_->Get<Reader>("ann").id(), subscribe.initSubscriber());
-  cluster_->Await(subscribe.send().ignoreResult());
-  auto request = topic.publishRequest();
-  auto messages = request.initMessages(2);
-  WriteMessage({capnp::typeId<News>(), 99, EmptyResults()}, messages[0]);
-  WriteMessage({capnp::typeId<News>(), 0, EmptyResults()}, messages[1]);
-  cluster_->Await(request.send().ignoreResult());
-  EXPECT_FALSE(Comes("ann", 1, absl::Seconds(1)));
+  Begin({.drops = [](std::string_view name) { return name == "ann"; }});
+  for (const char* reader : {"ann", "bob"}) {
+    // The topic's node does not know this language, so it cannot refuse the message.
+    auto topic = client_->Get<schema::Topic>(NamedKey("topic", reader, 77));
+    auto subscribe = topic.subscribeRequest();
+    WriteActor(client_->Get<Reader>(reader).id(), subscribe.initSubscriber());
+    cluster_->Await(subscribe.send().ignoreResult());
+    auto request = topic.publishRequest();
+    auto messages = request.initMessages(3);
+    WriteMessage({capnp::typeId<News>(), 0, EmptyResults()}, messages[0]);
+    WriteMessage({capnp::typeId<News>(), 99, EmptyResults()}, messages[1]);
+    WriteMessage({capnp::typeId<News>(), 0, EmptyResults()}, messages[2]);
+    cluster_->Await(request.send().ignoreResult());
+  }
+  EXPECT_FALSE(Comes("ann", 2, absl::Seconds(1)));
   cluster_->Run(absl::Minutes(10));
-  EXPECT_TRUE(Comes("ann", 1));
-  EXPECT_THAT(ToTable(cluster_->Await(AskForStatus(*client_, absl::Seconds(1))), Paint::kPlain),
-              HasSubstr(": method 99 from Topic/daily"));
+  EXPECT_TRUE(Comes("ann", 2));
+  EXPECT_FALSE(Comes("bob", 2, absl::Seconds(5)));
+  EXPECT_THAT(StatusText(), HasSubstr("a told call to Reader/bob is refused again and again"));
 }
 
-TEST_P(TopicTest, WhoFallsBehindTheLogIsToldHowManyItHasMissed) {
-  Begin({.messages_max = 20});
+TEST_P(TopicTest, ATopicThatDropsCountsAndReportsEachGap) {
+  Begin({.backlog_bytes = 1, .drops = DropsAlways, .messages_max = 20});
   Follow("ann");
   Follow("slow");
   office_.overloaded["slow"] = 1000000;
@@ -363,6 +384,19 @@ TEST_P(TopicTest, WhoFallsBehindTheLogIsToldHowManyItHasMissed) {
   EXPECT_EQ(seen.numbers, expected);
   EXPECT_EQ(seen.missed, 80 - TopicWindow::kCalls);
   EXPECT_EQ(Seen("ann").missed, 0u);
+  uint64_t reported = 0;  // The topic may have moved meanwhile.
+  for (const NodeRow& node : cluster_->Await(AskForStatus(*client_, absl::Seconds(1))).nodes) {
+    const std::string& notice = node.answer.notice;
+    const std::string begins = "subscribers have missed ";
+    const size_t at = notice.find(begins);
+    if (at == notice.npos) continue;
+    reported += std::stoull(notice.substr(at + begins.size()));
+    EXPECT_THAT(notice, HasSubstr("the last by Reader/slow from Topic/daily"));
+  }
+  EXPECT_EQ(reported, seen.missed);
+  const auto listed = cluster_->Await(ListSubscribers(*client_, TopicId()));
+  ASSERT_THAT(listed, SizeIs(2));
+  EXPECT_EQ(listed[1].missed, seen.missed);
 }
 
 TEST_P(TopicTest, SubscribersGetWhatTheLogHasFromANumberOn) {
@@ -386,7 +420,7 @@ TEST_P(TopicTest, SubscribersGetWhatTheLogHasFromANumberOn) {
 }
 
 TEST_P(TopicTest, WhatIsMissedAgainAndAgainIsCountedOnceThroughKills) {
-  Begin({.messages_max = 5});
+  Begin({.drops = DropsAlways, .messages_max = 5});
   Random random(GetParam());
   Follow("slow");
   for (int round = 0; round < 12; ++round) {
@@ -446,9 +480,11 @@ TEST_P(TopicTest, BoundsAreNamed) {
   }
   auto refused = kj::runCatchingExceptions([&] { Topic({.messages_max = 0}); });
   EXPECT_THAT(Words(KJ_ASSERT_NONNULL(refused)), HasSubstr("the log of a topic is"));
+  refused = kj::runCatchingExceptions([&] { Topic({.backlog_bytes = 9 << 20}); });
+  EXPECT_THAT(Words(KJ_ASSERT_NONNULL(refused)), HasSubstr("backlog_bytes of a topic is"));
 }
 
-// These seeds also apply to the tests in topic_observer_test.cc, which use the same fixture.
+// These seeds also apply to the tests in the other files that use the same fixture.
 TEST_P(TopicTest, ThatIsDurableKeepsItsSubscribersThroughALossOfPower) {
   registry_.Host<ReaderActor>([this] { return kj::heap<ReaderActor>(office_); }, {.durable = true});
   registry_.Host<Topic>({.durable = true});
@@ -462,16 +498,45 @@ TEST_P(TopicTest, ThatIsDurableKeepsItsSubscribersThroughALossOfPower) {
   EXPECT_EQ(Seen("ann").numbers, From(1, 4));
 }
 
-TEST_P(TopicTest, StartsEmptyByItselfAfterALossWhileOtherTypesWait) {
-  Begin();
-  Publish(3);
-  Add("k");
+TEST_P(TopicTest, ThatHasLostItsSubscribersTakesNoMessagesInSilence) {
+  registry_.Host<ReaderActor>([this] { return kj::heap<ReaderActor>(office_); }, {.durable = true});
+  registry_.Host<Topic>();
+  Start(nodes_);
+  Follow("ann");
   for (const auto& node : nodes_) cluster_->PowerOff(node, SimDiskAfter::kKeep);
   for (const auto& node : nodes_) cluster_->Restart(node);
   cluster_->Run(absl::Seconds(10));  // A call on an old link would have an unknown outcome.
+  auto published = Daily().Publish([](auto& all) { all.Item(1, ""); });
+  EXPECT_THAT(ErrorOf(kj::mv(published).AsPromise().ignoreResult()), HasSubstr("StateLost"));
+  EXPECT_THAT(StatusText(), HasSubstr("lost all copies"));
+}
+
+TEST_P(TopicTest, AnErasureDeletesTheMessagesAndKeepsTheSubscribers) {
+  Begin();
+  Random random(GetParam());
+  Follow("ann");
+  Follow("slow");
+  office_.overloaded["slow"] = 1000000;
+  Publish(100);
+  ASSERT_TRUE(Comes("ann", 100));
+  auto erased = ActorQueries(*client_).Erase(TopicId()).eagerlyEvaluate(nullptr);
+  cluster_->Run(absl::Microseconds(static_cast<int64_t>(random.Below(3000))));
+  KillTopic();
+  EXPECT_TRUE(cluster_->Await(kj::mv(erased)));
   EXPECT_EQ(Publish(), 1u);
-  EXPECT_THAT(ErrorOf(client_->Get<Counter>("k").getRequest().send().ignoreResult()),
-              ::testing::HasSubstr("StateLost"));
+  office_.overloaded.clear();
+  EXPECT_TRUE(Comes("ann", 101) && Comes("slow", TopicWindow::kCalls + 1));
+  EXPECT_EQ(Seen("ann").numbers, From(1, 101));
+  EXPECT_EQ(Seen("ann").missed, 0u);
+  EXPECT_EQ(Seen("slow").numbers.back(), 101u);
+  EXPECT_EQ(Seen("slow").missed, 100 - TopicWindow::kCalls);
+
+  Follow("late");
+  office_.overloaded["late"] = 1000000;
+  Publish(TopicWindow::kCalls + 5);
+  ASSERT_TRUE(Comes("ann", published_) && Comes("slow", 2 * TopicWindow::kCalls + 6));
+  cluster_->Await(ActorQueries(*client_).Erase(TopicId()));
+  EXPECT_THAT(StatusText(), HasSubstr("the last by Reader/late"));
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, TopicTest, ::testing::Range<uint64_t>(1, 6));

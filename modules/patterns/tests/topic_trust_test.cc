@@ -3,8 +3,9 @@
 #include "troupe/actors/authorizer.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/patterns/group.h"
+#include "troupe/patterns/topics/subscriber_list.h"
 #include "troupe/patterns/topics/topic_message.h"
-#include "troupe/patterns/topics/topic_window.h"
+#include "troupe/patterns/topics/topic_methods.h"
 #include "troupe/permissions/authorization.h"
 
 namespace troupe {
@@ -48,19 +49,41 @@ TEST_P(TopicTrustTest, AClientPublishesOnlySoundMessagesOfTheLanguage) {
   EXPECT_EQ(Publish(), 1u);
 }
 
-TEST_P(TopicTrustTest, AClientCannotConfirm) {
-  Begin({.messages_max = 200});
-  Follow("ann");
-  office_.overloaded["ann"] = 1000000;
-  Publish(200);
-  auto confirm = Raw().confirmRequest();
-  confirm.setSerial(1);
-  confirm.setBytes(UINT64_MAX);
-  EXPECT_TRUE(cluster_->Await(confirm.send().then([](auto&& r) { return r.hasRefused(); })));
-  Publish(200);
+TEST_P(TopicTrustTest, AClientCannotMakeTheTopicsOwnCalls) {
+  Begin();
+  for (const uint16_t method : {kReceiptMethod, kSurviveMethod}) {
+    auto called =
+        client_->Origin()->Call(TopicId(), kActivationInterface, method, EmptyResults(), {});
+    EXPECT_NE(ErrorOf(called.ignoreResult()), "no error");
+  }
+  EXPECT_NE(ErrorOf(ListSubscribers(*client_, At("ann").id()).ignoreResult()), "no error");
+}
+
+TEST_P(TopicTrustTest, AClientWithoutTheRightToLockCannotHoldATopicUp) {
+  Allow("'Topic', 'Reader'");
+  Begin({.backlog_bytes = 1, .messages_max = 10});
+  cluster_->Await(Daily().Subscribe(At("slow")));
+  Publish();
+  ASSERT_TRUE(Comes("slow", 1));
+  office_.overloaded["slow"] = 1000000;
+  for (int i = 0; i < 20; ++i) Publish(10);
   office_.overloaded.clear();
-  EXPECT_TRUE(Comes("ann", TopicWindow::kCalls + 200));
-  EXPECT_EQ(Seen("ann").missed, 200 - TopicWindow::kCalls);
+  EXPECT_TRUE(cluster_->RunUntil([&] { return Seen("slow").numbers.back() == published_; }));
+  EXPECT_GT(Seen("slow").missed, 0u);
+  EXPECT_THAT(ErrorOf(ListSubscribers(*client_, TopicId()).ignoreResult()),
+              HasSubstr("Topic.$lock"));
+  EXPECT_THAT(ErrorOf(RemoveSubscriber(*client_, TopicId(), At("slow").id()).ignoreResult()),
+              HasSubstr("Topic.$lock"));
+}
+
+TEST_P(TopicTrustTest, AClientWithTheRightToLockSubscribesActorsThatMissNothing) {
+  Allow("'Topic', 'Topic.$lock', 'Reader'");
+  Begin({.backlog_bytes = 1});
+  cluster_->Await(Daily().Subscribe(At("slow")));
+  office_.overloaded["slow"] = 1000000;
+  Publish(100);
+  EXPECT_THAT(Refusal(Daily().Publish([](auto& all) { all.Item(0, ""); })),
+              HasSubstr("takes no messages now"));
 }
 
 TEST_P(TopicTrustTest, OnlyActorsThatCanTakeTheMessagesAreSubscribed) {

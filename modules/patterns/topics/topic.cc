@@ -2,10 +2,11 @@
 
 #include <algorithm>
 
+#include "troupe/actors/activation/actor_parts.h"
 #include "troupe/actors/ref.h"
 #include "troupe/patterns/topics/named_key.h"
 #include "troupe/patterns/topics/topic_message.h"
-#include "troupe/rpc/status.h"
+#include "troupe/patterns/topics/topic_methods.h"
 
 namespace troupe {
 namespace {
@@ -27,8 +28,10 @@ kj::Promise<Payload> AnyTopic::Recorder::Refuse(kj::Exception&& why) {
   kj::throwFatalException(kj::mv(why));
 }
 
-AnyTopic::AnyTopic(kj::Own<CallOrigin> origin, uint64_t language, std::string_view name)
+AnyTopic::AnyTopic(kj::Own<CallOrigin> origin, ActorContext* actor, uint64_t language,
+                   std::string_view name)
     : origin_(kj::mv(origin)),
+      actor_(actor),
       id_{capnp::typeId<schema::Topic>(), NamedKey("topic", name, language)},
       name_(name) {}
 
@@ -47,33 +50,55 @@ auto PublishRequest(schema::Topic::Client topic, const std::vector<TopicMessage>
   return request;
 }
 
+auto SubscribeRequest(schema::Topic::Client topic, const ActorId& subscriber,
+                      std::optional<uint64_t> from) {
+  auto request = topic.subscribeRequest();
+  WriteActor(subscriber, request.initSubscriber());
+  if (from) request.setFrom(std::max<uint64_t>(1, *from));
+  return request;
+}
+
+auto UnsubscribeRequest(schema::Topic::Client topic, const ActorId& subscriber) {
+  auto request = topic.unsubscribeRequest();
+  WriteActor(subscriber, request.initSubscriber());
+  return request;
+}
+
 }  // namespace
 
+// An actor must not wait for room in the topic, because the slow subscriber may be waiting for that
+// actor. So the topic takes its call, and the backpressure acts before the call leaves.
 Task<uint64_t> AnyTopic::Publish(Recorder& recorder) const {
+  if (actor_ != nullptr) {
+    KeptState& kept = ActorParts::Of(actor_->Access("Publish()")).kept;
+    if (kept.open()) kept.CheckCongestion(id_, kTopicPublish);
+  }
   auto sent = PublishRequest(TopicAt(Share(origin_), id_), recorder.messages).send();
   return sent.then([](auto&& results) { return results.getFirst(); });
 }
 
-void AnyTopic::Tell(kj::Own<CallOrigin> told, Recorder& recorder) const {
-  // This is a one-way call, so drop the promise of its answer.
-  auto told_once = PublishRequest(TopicAt(kj::mv(told), id_), recorder.messages).send();
-}
-
 Task<uint64_t> AnyTopic::Subscribe(const ActorId& subscriber, std::optional<uint64_t> from) const {
-  auto request = TopicAt(Share(origin_), id_).subscribeRequest();
-  WriteActor(subscriber, request.initSubscriber());
-  if (from) request.setFrom(std::max<uint64_t>(1, *from));
-  return request.send().then([](auto&& results) -> kj::Promise<uint64_t> {
-    const auto refused = results.getRefused();
-    if (refused.size() > 0) return Failed({refused.begin(), refused.size()});
-    return results.getNext();
-  });
+  auto sent = SubscribeRequest(TopicAt(Share(origin_), id_), subscriber, from).send();
+  return sent.then([](auto&& results) { return results.getNext(); });
 }
 
 Task<bool> AnyTopic::Unsubscribe(const ActorId& subscriber) const {
-  auto request = TopicAt(Share(origin_), id_).unsubscribeRequest();
-  WriteActor(subscriber, request.initSubscriber());
-  return request.send().then([](auto&& results) { return results.getWas(); });
+  auto sent = UnsubscribeRequest(TopicAt(Share(origin_), id_), subscriber).send();
+  return sent.then([](auto&& results) { return results.getWas(); });
+}
+
+// These are one-way calls, so they drop the promises of their answers.
+
+void AnyTopic::Tell(Recorder& recorder) const {
+  auto told = PublishRequest(TopicAt(actor_->ToldOrigin(), id_), recorder.messages).send();
+}
+
+void AnyTopic::TellSubscribe(const ActorId& subscriber, std::optional<uint64_t> from) const {
+  auto told = SubscribeRequest(TopicAt(actor_->ToldOrigin(), id_), subscriber, from).send();
+}
+
+void AnyTopic::TellUnsubscribe(const ActorId& subscriber) const {
+  auto told = UnsubscribeRequest(TopicAt(actor_->ToldOrigin(), id_), subscriber).send();
 }
 
 }  // namespace troupe

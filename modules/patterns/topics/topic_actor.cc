@@ -7,12 +7,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/authorizer.h"
-#include "troupe/actors/channels/receipt.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/patterns/topics/named_key.h"
 #include "troupe/patterns/topics/topic_letters.h"
 #include "troupe/patterns/topics/topic_message.h"
+#include "troupe/patterns/topics/topic_part.h"
 #include "troupe/patterns/topics/topic_waits.h"
 #include "troupe/rpc/status.h"
 
@@ -20,36 +20,20 @@ namespace troupe {
 namespace {
 
 // The reminders.
-constexpr char kAging[] = "aging", kDelivering[] = "delivering", kShrinking[] = "shrinking";
-constexpr absl::Duration kDeliverAgainAfter = absl::Milliseconds(200);
+constexpr char kAging[] = "aging", kShrinking[] = "shrinking";
 constexpr size_t kReadBytes = 128 << 10;  // How many bytes of messages read() returns, about.
 constexpr size_t kShrunkAtOnce = 4096;    // Messages. That takes a few milliseconds.
+// A client needs this right, or its subscriptions do not slow the publishers. With it, the client
+// could also block the topic by a transaction.
+constexpr char kRightToHold[] = "Topic.$lock";
 
-ActorParts& PartsOfTopic(ActorContext& context) { return ActorParts::Of(context.Access("Topic")); }
-
-TopicLog LogOfTopic(ActorContext& context) {
-  ActorParts& topic = PartsOfTopic(context);
-  topic.Part(Topics::kTable, "troupe::Topics", "a method of Topic");
-  return TopicLog(topic.rows(Topics::kTable));
-}
-
-// Returns the interface of the topic's subscribers, if this program has its schema.
-std::optional<capnp::InterfaceSchema> LanguageOfTopic(const ActorSelf& topic) {
-  const uint64_t id = LanguageInKey(topic.id.key);
-  const Registry& registry = topic.worker.registry();
-  if (registry.languages().contains(id)) return registry.languages().at(id);
-  for (const auto& [type_id, type] : registry.types()) {
-    KJ_IF_MAYBE (language, type.interface.findSuperclass(id)) return *language;
-  }
-  return std::nullopt;
-}
-
-std::string WhyNoSubscriber(const ActorSelf& topic, const ActorId& actor) {
+std::string WhyNoSubscriber(const TopicPart& part, const ActorId& actor) {
+  const ActorSelf& topic = part.actor.self;
   if (IsObserverKey(actor.key) || actor.type == topic.id.type)
     return "a topic can only have other actors as subscribers; a client subscribes its own "
            "Observer";
   const ActorType* type = topic.worker.registry().Find(actor.type);
-  const auto language = LanguageOfTopic(topic);
+  const auto& language = part.language;
   if (type == nullptr || !language || type->interface.extends(*language))
     return WhyNotListed(actor, topic.worker.map());
   return absl::StrCat("expected a subscriber whose interface extends ",
@@ -58,152 +42,167 @@ std::string WhyNoSubscriber(const ActorSelf& topic, const ActorId& actor) {
 
 }  // namespace
 
-Topic::Topic(TopicOptions options)
-    : options_(options), subscribers_(std::make_unique<TopicSubscribers>()) {
-  CheckTopicOptions(options);
+Topic::Topic(TopicOptions options) : options_(options) { CheckTopicOptions(options); }
+
+const Authorizer* Topic::authorizer() {
+  if (!authorizer_)
+    authorizer_ = AuthorizerOf(TopicPart::Of(context()).actor.self.worker.registry());
+  return *authorizer_;
 }
-Topic::~Topic() noexcept(false) = default;
 
-void Topic::Save(schema::TopicState::Builder out) const { subscribers_->Save(out); }
-void Topic::Load(schema::TopicState::Reader in) { subscribers_->Load(in); }
+// Returns true if whoever has made a subscription has this right on the topic.
+bool Topic::Allows(const CallMetadata& subscribed_by, std::string_view method) {
+  if (subscribed_by.empty() || authorizer() == nullptr) return true;
+  const ActorId& id = context().id();
+  return !authorizer()->WhyNot(SubscriberIn(subscribed_by),
+                               {Right::Kind::kMethod, id.type, "Topic", id.key, method});
+}
 
-// Ends the subscriptions that their clients could no longer make.
-void Topic::DropForbidden() {
-  const ActorParts& topic = PartsOfTopic(context());
-  if (subscribers_->by_serial.empty() || topic.kept.turn->tentative) return;
-  const ActorSelf& self = topic.self;
-  if (!authorizer_) authorizer_ = AuthorizerOf(self.worker.registry());
-  const Authorizer* authorizer = *authorizer_;
-  const uint64_t version = authorizer == nullptr ? 0 : authorizer->version();
+// Judges the subscriptions that clients have made again, if the rights have changed.
+void Topic::ApplyRights() {
+  const uint64_t version = authorizer() == nullptr ? 0 : authorizer()->version();
   if (std::exchange(rights_version_, version) == version) return;
-  const Right right{Right::Kind::kMethod, self.id.type, "Topic", self.id.key, "Topic.subscribe"};
-  const size_t ended = std::erase_if(subscribers_->by_serial, [&](const auto& entry) {
-    const CallMetadata& by = entry.second.by;
-    return !by.empty() && authorizer->WhyNot(SubscriberIn(by), right);
-  });
-  if (ended == 0) return;
-  self.host.log().Warning("subscriptions have ended, because their clients have lost the right",
-                          {{"topic", std::string(NameInKey(self.id.key))}, {"count", ended}});
+  TopicPart& topic = TopicPart::Of(context());
+  TopicSubscribers subscribers = topic.subscribers();
+  for (TopicSubscriber& one : subscribers.List()) {
+    if (one.owner == kProgramOwns) continue;
+    const CallMetadata by = subscribers.WhoIs(one).by;
+    one.may_hold = Allows(by, kRightToHold);
+    Allows(by, "Topic.subscribe") ? subscribers.Update(one)
+                                  : topic.End(one, "its client has lost the right to subscribe");
+  }
 }
 
-// The reminder goes on after a failover, and for subscribers that had no room.
+// Sends what the subscribers have room for, and then deletes what the log need not keep.
 void Topic::Deliver() {
-  DropForbidden();
-  ActorParts& topic = PartsOfTopic(context());
-  const Untold untold = subscribers_->by_serial.empty() ? Untold::kNothing
-                        : topic.kept.turn->tentative
-                            ? Untold::kForNextTurn
-                            : TellSubscribers(topic, LogOfTopic(context()), *subscribers_);
-  if (untold == Untold::kForNextTurn) DeliverSoon();
-  const bool delivers = untold != Untold::kNothing;
-  if (std::exchange(reminded_, delivers) == delivers) return;
-  if (!delivers) return (void)CancelReminder(context(), kDelivering);
-  SetReminder(context(), kDelivering, {.after = kDeliverAgainAfter, .every = kReminderPeriodMin});
-}
-
-void Topic::DeliverSoon() {
-  if (soon_.running()) return;
-  soon_ = context().StartTimer({.after = absl::ZeroDuration(), .keeps_active = true}, [this] {
-    soon_ = {};
-    Deliver();
-  });
+  TopicPart& topic = TopicPart::Of(context());
+  if (topic.subscribers().empty()) {
+    topic.hold_up.Clear();
+  } else if (topic.actor.kept.turn->tentative) {
+    topic.subscribers().DeliverAt(WakeTime::AtOnce());  // That is after the transaction.
+  } else {
+    ApplyRights();
+    TellSubscribers(topic, options_);
+  }
+  topic.log().Trim(topic.subscribers().needed(), options_);
 }
 
 // Lets go of up to `most` messages of a burst. Returns true if more must go later.
 bool Topic::Shrink(size_t most) {
-  TopicLog log = LogOfTopic(context());
-  const bool has_memory = PartsOfTopic(context()).self.shard.WhyNoMemory(MemoryLevel::kLow).empty();
-  log.Shrink(options_.lasting_bytes,
-             has_memory ? context().Now() - options_.burst_age : absl::InfiniteFuture(), most);
+  TopicPart& topic = TopicPart::Of(context());
+  TopicLog log = topic.log();
+  const bool has_memory = topic.actor.self.shard.WhyNoMemory(MemoryLevel::kLow).empty();
+  log.Shrink(topic.subscribers().needed(), options_.lasting_bytes,
+             has_memory ? context().WallNow() - options_.burst_age : absl::InfiniteFuture(), most);
   return log.bytes() > options_.lasting_bytes;
 }
 
+// Throws if the messages are too large, or must wait until a subscriber has caught up.
+void Topic::Admit(const ListCaller& caller, const std::vector<TopicMessage>& messages) {
+  TopicLog::Backlog added{messages.size()};
+  for (const TopicMessage& message : messages) added.bytes += message.bytes();
+  TopicLog::CheckSize(added, options_);
+  TopicPart& topic = TopicPart::Of(context());
+  KeptState& kept = topic.actor.kept;
+  const TopicLog::Backlog backlog = topic.log().From(topic.subscribers().needed());
+  const auto has_room = [&] {
+    if (backlog.messages + added.messages > kTopicLargest.messages_max ||
+        backlog.bytes + added.bytes > kTopicLargest.bytes_max)
+      return false;
+    switch (PressureOf(backlog, options_)) {
+      case TopicPressure::kNone:
+        return true;
+      case TopicPressure::kHeldUp:  // Told calls come first, because their senders have an answer.
+        return !caller.is_client;
+      case TopicPressure::kFlooded:
+        // A told call can wait. An actor cannot, because the subscriber may be waiting for it.
+        return !caller.is_client && kept.Frame().relay != PlaceOfPublishing(context().id());
+    }
+    KJ_UNREACHABLE;
+  };
+  if (has_room()) return;
+  kept.turn->met_congestion = true;
+  kj::throwFatalException(Overloaded(absl::StrCat(
+      "topic ", std::string(NameInKey(context().key())), " takes no messages now: a subscriber is ",
+      backlog.messages, " messages behind, and `troupe status` names it; call again later")));
+}
+
 kj::Promise<void> Topic::publish(PublishContext call) {
-  const bool by_client = ListCaller::Of(context()).is_client;
-  ActorSelf& self = PartsOfTopic(context()).self;
-  const auto language = by_client ? LanguageOfTopic(self) : std::nullopt;
+  const ListCaller caller = ListCaller::Of(context());
+  TopicPart& topic = TopicPart::Of(context());
   CallMetadata publisher = Credentials(context().Metadata());
-  if (by_client && !publisher.Find(kUser).empty())
+  if (caller.is_client && !publisher.Find(kUser).empty())
     publisher = publisher.With(kDirectCaller, "true");
   std::vector<TopicMessage> messages;
   for (auto in : call.getParams().getMessages()) {
     TopicMessage& message = messages.emplace_back(ReadMessage(in));
     CheckPublishable(message);
-    if (by_client) CheckMessageOfClient(message, language);
+    if (caller.is_client) CheckMessageOfClient(message, topic.language);
     message.publisher = publisher;
-    if (messages.size() > options_.messages_max) break;  // Append() refuses them.
+    if (messages.size() > options_.messages_max) break;  // Admit() refuses them.
   }
-  TopicLog log = LogOfTopic(context());
+  Admit(caller, messages);
+  TopicLog log = topic.log();
   call.getResults().setFirst(log.span().next);
-  log.Append(messages, context().Now(), options_);
+  log.Append(messages, context().WallNow());
+  Deliver();
   // A reminder that is set stays as it is.
   if (Shrink(2 * messages.size()))
     SetReminder(context(), kShrinking, {.every = kReminderPeriodMin});
   if (options_.age_max != absl::InfiniteDuration())
     SetReminder(context(), kAging, {.every = options_.age_max / 2});
-  Deliver();
-  WakeReaders(self);
+  WakeReaders(topic.actor.self);
   return kj::READY_NOW;
 }
 
-// A full topic says so in a result, because an error would make it load all subscribers again.
 kj::Promise<void> Topic::subscribe(SubscribeContext call) {
   const ListCaller caller = ListCaller::Of(context());
-  const ActorId actor = ReadActor(call.getParams().getSubscriber());
-  const auto topic = absl::StrCat("topic ", std::string(NameInKey(context().key())), ": ");
-  if (auto why = WhyNoSubscriber(PartsOfTopic(context()).self, actor); !why.empty())
-    return Failed(topic + why);
-  const auto next = subscribers_->Subscribe(
-      {actor, call.getParams().getFrom(), caller, SubscriberCredentials(context().Metadata())},
-      LogOfTopic(context()).span(), options_.subscribers_max);
+  TopicPart& topic = TopicPart::Of(context());
+  const TopicSubscribers::Who who{ReadActor(call.getParams().getSubscriber()),
+                                  SubscriberCredentials(context().Metadata())};
+  const auto name = absl::StrCat("topic ", std::string(NameInKey(context().key())), ": ");
+  if (auto why = WhyNoSubscriber(topic, who.id); !why.empty()) return Failed(name + why);
+  TopicLog log = topic.log();
+  log.Create();
+  const auto next = topic.subscribers().Subscribe({.who = who,
+                                                   .from = call.getParams().getFrom(),
+                                                   .caller = caller,
+                                                   .may_hold = Allows(who.by, kRightToHold),
+                                                   .serial = topic.actor.turn_number()},
+                                                  log.span(), options_.subscribers_max);
   if (absl::IsPermissionDenied(next.status()))
     return Failed(kEntryOfAnother, ErrorCode::kNotAllowed);
-  if (next.ok()) {
-    call.getResults().setNext(*next);
-    Deliver();
-  } else {
-    call.getResults().setRefused(absl::StrCat(topic, next.status().message()).c_str());
-  }
+  if (!next.ok()) return Failed(absl::StrCat(name, next.status().message()));
+  call.getResults().setNext(*next);
+  Deliver();
   return kj::READY_NOW;
 }
 
 kj::Promise<void> Topic::unsubscribe(UnsubscribeContext call) {
   const ListCaller caller = ListCaller::Of(context());
-  const auto was = subscribers_->Unsubscribe(ReadActor(call.getParams().getSubscriber()), caller);
-  if (!was.ok()) return Failed(kEntryOfAnother, ErrorCode::kNotAllowed);
-  call.getResults().setWas(*was);
-  return kj::READY_NOW;
-}
-
-// All subscribers confirm at about the same time, so one later turn does the work for all.
-kj::Promise<void> Topic::confirm(ConfirmContext call) {
-  if (ListCaller::Of(context()).is_client) {  // An error would undo the receipts of others.
-    call.getResults().setRefused("only nodes confirm deliveries");
-    return kj::READY_NOW;
-  }
-  const auto params = call.getParams();
-  const auto at = subscribers_->by_serial.find(params.getSerial());
-  if (at == subscribers_->by_serial.end()) return kj::READY_NOW;
-  at->second.window.Confirm(params.getBytes());
-  if (params.getDecidesTrial() && std::exchange(at->second.on_trial, false) &&
-      !context().Metadata().Find(kReceiptOfRefusal).empty())
-    subscribers_->by_serial.erase(at);
-  DeliverSoon();
+  TopicSubscribers subscribers = TopicPart::Of(context()).subscribers();
+  const auto found = subscribers.Find(ReadActor(call.getParams().getSubscriber()));
+  if (!found) return kj::READY_NOW;
+  if (!caller.MayChange(found->owner)) return Failed(kEntryOfAnother, ErrorCode::kNotAllowed);
+  subscribers.Remove(*found);
+  call.getResults().setWas(true);
+  Deliver();
   return kj::READY_NOW;
 }
 
 kj::Promise<void> Topic::look(LookContext call) {
-  const TopicLog log = LogOfTopic(context());
+  TopicPart& topic = TopicPart::Of(context());
+  const TopicLog log = topic.log();
   auto out = call.getResults();
   out.setFirst(log.span().first);
   out.setNext(log.span().next);
   out.setBytes(log.bytes());
-  out.setSubscribers(static_cast<uint32_t>(subscribers_->by_serial.size()));
+  out.setSubscribers(static_cast<uint32_t>(topic.subscribers().size()));
   return kj::READY_NOW;
 }
 
 kj::Promise<void> Topic::read(ReadContext call) {
-  const TopicLog log = LogOfTopic(context());
+  const TopicLog log = TopicPart::Of(context()).log();
   const TopicSpan& span = log.span();
   const uint64_t first =
       span.Locate({call.getParams().getLog(), call.getParams().getFrom()}).place.next;
@@ -231,12 +230,13 @@ kj::Promise<void> Topic::read(ReadContext call) {
 Task<void> Topic::OnReminder(const DueReminder& reminder) {
   if (reminder.name == kShrinking && !Shrink(kShrunkAtOnce)) CancelReminder(context(), kShrinking);
   if (reminder.name == kAging) {
-    TopicLog log = LogOfTopic(context());
+    TopicPart& topic = TopicPart::Of(context());
+    TopicLog log = topic.log();
     const bool ages = options_.age_max != absl::InfiniteDuration();  // The option may have changed.
     if (ages) log.Age();
+    log.Trim(topic.subscribers().needed(), options_);
     if (!ages || log.bytes() == 0) CancelReminder(context(), kAging);
   }
-  Deliver();
   co_return;
 }
 

@@ -14,14 +14,13 @@ namespace {
 
 constexpr size_t kPublishedBytesMax = 4 << 20;  // A message must fit into a told call.
 
-std::string RowOfMessage(const TopicMessage& message, absl::Time now) {
+Payload EncodeTopicRow(const TopicMessage& message) {
   SmallMessage builder;
   auto out = builder.initRoot<schema::TopicRow>();
   WriteMessage(message, out.initMessage());
-  out.setPublishedMs(absl::ToUnixMillis(now));
   if (const auto count = static_cast<unsigned>(message.publisher.entries().size()))
     EncodeMetadata(message.publisher, out.initPublisher(count));
-  return std::string(Payload::Of(builder).bytes());
+  return Payload::Of(builder);
 }
 
 }  // namespace
@@ -33,6 +32,11 @@ void CheckTopicOptions(const TopicOptions& options) {
                             "; expected at least 2s")));
   }
   auto within = [](size_t value, size_t largest) { return value >= 1 && value <= largest; };
+  if (!within(options.backlog_bytes, kTopicLargest.backlog_bytes)) {
+    kj::throwFatalException(
+        Failed(absl::StrCat("backlog_bytes of a topic is ", options.backlog_bytes,
+                            "; expected 1 to ", kTopicLargest.backlog_bytes)));
+  }
   if (within(options.messages_max, kTopicLargest.messages_max) &&
       within(options.bytes_max, kTopicLargest.bytes_max) &&
       within(options.subscribers_max, kTopicLargest.subscribers_max)) {
@@ -64,62 +68,91 @@ std::string TopicLog::RestoredHead(std::string_view row) {
 }
 
 void TopicLog::WriteHead() {
-  if (span().log == 0) return;
   std::string bytes;
   AppendFlat(head_, bytes);
   rows_.Write(kHeadRow, std::move(bytes));
 }
 
-TopicLog::Entry TopicLog::Read(uint64_t number) const {
-  const Row row = rows_.Read(number);
-  KJ_REQUIRE(row != nullptr, "a topic's log is damaged", number);
-  const auto words = CopyWords(*row);
-  capnp::FlatArrayMessageReader reader(words);
-  const auto in = reader.getRoot<schema::TopicRow>();
-  Entry entry{ReadMessage(in.getMessage()), absl::FromUnixMillis(in.getPublishedMs())};
-  entry.message.publisher = DecodeMetadata(in.getPublisher());
-  return entry;
+Row TopicLog::RowOf(uint64_t number) const {
+  Row row = rows_.Read(number);
+  KJ_REQUIRE(SizeOfRow(row) > sizeof(Stamp), "a topic's log is damaged", number);
+  return row;
 }
 
-void TopicLog::Append(const std::vector<TopicMessage>& messages, absl::Time now,
-                      const TopicOptions& options) {
-  size_t bytes = 0;
-  for (const auto& message : messages) bytes += message.bytes();
+TopicLog::Stamp TopicLog::StampOf(uint64_t number) const {
+  const Row row = RowOf(number);
+  std::string_view bytes = *row;
+  Stamp stamp;
+  TakeFlat(bytes, stamp);
+  return stamp;
+}
+
+TopicMessage TopicLog::At(uint64_t number) const {
+  const auto words = CopyWords(std::string_view(*RowOf(number)).substr(sizeof(Stamp)));
+  capnp::FlatArrayMessageReader reader(words);
+  const auto in = reader.getRoot<schema::TopicRow>();
+  TopicMessage message = ReadMessage(in.getMessage());
+  message.publisher = DecodeMetadata(in.getPublisher());
+  return message;
+}
+
+TopicLog::Backlog TopicLog::From(uint64_t number) const {
+  number = std::max(number, span().first);
+  if (number >= span().next) return {};
+  return {span().next - number, head_.end - StampOf(number).offset};
+}
+
+void TopicLog::CheckSize(Backlog published, const TopicOptions& options) {
   const size_t most = std::min({options.bytes_max, options.lasting_bytes, kPublishedBytesMax});
-  if (messages.size() > options.messages_max || bytes > most) {
-    kj::throwFatalException(
-        Failed(absl::StrCat(messages.size(), " messages with ", bytes,
-                            " bytes were published at once; the log of this topic holds at most ",
-                            options.messages_max, " messages and ", most, " bytes for long")));
-  }
+  if (published.messages <= options.messages_max && published.bytes <= most) return;
+  kj::throwFatalException(
+      Failed(absl::StrCat(published.messages, " messages with ", published.bytes,
+                          " bytes were published at once; the log of this topic holds at most ",
+                          options.messages_max, " messages and ", most, " bytes for long")));
+}
+
+void TopicLog::Append(const std::vector<TopicMessage>& messages, absl::Time now) {
   if (std::exchange(head_.restored, 0) != 0 || span().log == 0) {
     const auto id = static_cast<uint64_t>(std::max<int64_t>(1, absl::ToUnixNanos(now)));
     head_.span.parent = std::exchange(head_.span.log, id == span().log ? id + 1 : id);
     head_.span.fork = span().next;
   }
-  for (const auto& message : messages) rows_.Write(head_.span.next++, RowOfMessage(message, now));
-  head_.bytes += bytes;
-  while (span().next - span().first > options.messages_max || head_.bytes > options.bytes_max)
-    DeleteOldest();
+  for (const auto& message : messages) {
+    std::string row;
+    AppendFlat(Stamp{head_.end, absl::ToUnixMillis(now)}, row);
+    row += EncodeTopicRow(message).bytes();
+    rows_.Write(head_.span.next++, std::move(row));
+    head_.end += message.bytes();
+    head_.bytes += message.bytes();
+  }
+  WriteHead();
+}
+
+void TopicLog::Age() {
+  head_.old = std::exchange(head_.young, span().next);
   WriteHead();
 }
 
 void TopicLog::DeleteOldest() {
-  head_.bytes -= At(span().first).bytes();
   rows_.Delete(head_.span.first++);
+  head_.bytes = From(span().first).bytes;
 }
 
-void TopicLog::Shrink(size_t bytes_kept, absl::Time until, size_t most) {
+void TopicLog::Trim(uint64_t needed, const TopicOptions& options) {
   const uint64_t before = span().first;
-  while (most-- > 0 && bytes() > bytes_kept && Read(span().first).published <= until)
+  while (span().first < std::min(needed, span().next) &&
+         (span().first < head_.old || span().next - span().first > options.messages_max ||
+          bytes() > options.bytes_max))
     DeleteOldest();
   if (span().first != before) WriteHead();
 }
 
-void TopicLog::Age() {
-  while (span().first < head_.young) DeleteOldest();
-  head_.young = span().next;
-  WriteHead();
+void TopicLog::Shrink(uint64_t needed, size_t bytes_kept, absl::Time until, size_t most) {
+  const uint64_t before = span().first;
+  while (most-- > 0 && span().first < needed && bytes() > bytes_kept &&
+         absl::FromUnixMillis(StampOf(span().first).published_ms) <= until)
+    DeleteOldest();
+  if (span().first != before) WriteHead();
 }
 
 void TopicLog::Erase() {

@@ -6,7 +6,7 @@
 #include "troupe/actors/activation/actor_parts.h"
 #include "troupe/actors/activation/waiting_part.h"
 #include "troupe/actors/authorizer.h"
-#include "troupe/patterns/topics/topic_log.h"
+#include "troupe/patterns/topics/topic_methods.h"
 #include "troupe/patterns/topics/topic_reader.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
@@ -16,7 +16,6 @@ namespace troupe {
 namespace {
 
 static_assert(Topics::kTable == kWaitTable);
-constexpr uint16_t kTopicReadMethod = 4;
 constexpr size_t kWaitBytesMax = 128;
 
 bool HasNewsFor(TopicPlace place, const Payload& results) {
@@ -150,7 +149,7 @@ class TopicWaits final : public WaitingPart {
 
   kj::Promise<Payload> Read(Router::Caller& caller, CallHeader header, TopicPlace place) {
     header.interface_id = capnp::typeId<schema::Topic>();
-    header.method_id = kTopicReadMethod;
+    header.method_id = kTopicRead;
     OutgoingMessage message;
     auto params = message.root().initAs<schema::Topic::ReadParams>();
     params.setLog(place.log);
@@ -167,31 +166,12 @@ class TopicWaits final : public WaitingPart {
   Tasks tasks_{shard_.host().log(), "a read of a topic could not be answered"};
 };
 
-class TopicPart final : public ActorPart {
- public:
-  explicit TopicPart(ActorParts& topic) : topic_(topic) {}
-
-  void OnErase() override {
-    TopicLog(topic_.rows(Topics::kTable)).Erase();
-    WakeReaders(topic_.self);
-  }
-
- private:
-  ActorParts& topic_;
-};
-
 }  // namespace
 
 void WakeReaders(ActorSelf& topic) {
   if (ShardPart* waits = topic.shard.PartOf(Topics::kTable))
     static_cast<TopicWaits*>(waits)->Wake(topic.id.key);
 }
-
-std::unique_ptr<ActorPart> Topics::MakePart(ActorAccess& actor) const {
-  return std::make_unique<TopicPart>(ActorParts::Of(actor));
-}
-
-std::string Topics::RestoredHead(std::string_view row) const { return TopicLog::RestoredHead(row); }
 
 std::shared_ptr<ShardPart> Topics::StartShard(ActivationShard& shard) const {
   if (shard.worker().registry().Find(capnp::typeId<schema::Topic>()) == nullptr) return nullptr;

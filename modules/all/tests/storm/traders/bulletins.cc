@@ -1,5 +1,6 @@
 // Bulletins: load for topics. Clients and traders (test actors, see traders.h) publish
-// items to a topic, and subscribers must get all of them in the same order.
+// items to a topic, and subscribers must get all of them in the same order, however far
+// faults let them fall behind.
 #include <algorithm>
 #include <map>
 #include <set>
@@ -16,6 +17,8 @@ constexpr char kTopic[] = "daily";
 // Maximum number of items from one publisher. At the end, the run waits until all readers have all
 // items, and with more items that would take too long.
 constexpr uint64_t kPublishedMax = 40;
+// A few items of this size fill the window of a subscriber, so that later ones wait in the topic.
+constexpr size_t kPaddingBytes = 24 << 10;
 
 using Items = TraderBook::Named;
 
@@ -25,7 +28,7 @@ class Screen final : public Bulletin::Actor {
   Items items;
 
  private:
-  Task<void> Item(std::string from, uint64_t number) override {
+  Task<void> Item(std::string from, uint64_t number, std::string) override {
     items.emplace_back(from, number);
     co_return;
   }
@@ -45,9 +48,14 @@ class Bulletins final : public Trade {
   void Subscribe(const std::string& key) {
     const std::string& client = TradeFloor::clients().front();
     Bulletin::Ref reader = floor_.bed().client(client).Get<Trader>(key);
-    floor_.Watch(absl::StrCat("subscribing ", key),
-                 Topic(client).Subscribe(reader, {.from = 1}).AsPromise(),
-                 [this, key](uint64_t) { readers_.insert(key); });
+    ++subscribing_;
+    floor_.Watch(
+        absl::StrCat("subscribing ", key), Topic(client).Subscribe(reader).AsPromise(),
+        [this, key](uint64_t) {
+          readers_.insert(key);
+          --subscribing_;
+        },
+        [this](Ended) { --subscribing_; });
   }
   void Observe() {
     const std::string& client = TradeFloor::clients().back();
@@ -61,6 +69,7 @@ class Bulletins final : public Trade {
   }
 
   void Next(const std::string& client) override {
+    if (subscribing_ > 0) return;  // The log would not keep the first items for them.
     auto& random = floor_.random();
     const auto count = static_cast<uint32_t>(1 + random.Below(2));
     if (random.Chance(0.4)) {
@@ -76,7 +85,8 @@ class Bulletins final : public Trade {
     if (asked + count > kPublishedMax) return;
     const uint64_t first = asked + 1;
     auto sent = Topic(client).Publish([&](auto& all) {
-      for (uint32_t i = 0; i < count; ++i) all.Item(client, ++asked);
+      for (uint32_t i = 0; i < count; ++i)
+        all.Item(client, ++asked, std::string(random.Chance(0.5) ? kPaddingBytes : 0, 'x'));
     });
     floor_.Watch(absl::StrCat("item ", first, " of ", client), kj::mv(sent).AsPromise(),
                  [this, client, first, count](uint64_t place) {
@@ -161,6 +171,7 @@ class Bulletins final : public Trade {
     return "";
   }
 
+  int subscribing_ = 0;            // Open calls.
   std::set<std::string> readers_;  // Traders whose subscription the topic has confirmed.
   std::map<std::string, uint64_t> published_;  // How many items each client has published.
   // For each trader, how many items clients asked the trader to publish, and how many the trader

@@ -7,7 +7,7 @@ using Troupe = import "/troupe/actors/troupe.capnp";
 using Topics = import "/troupe/patterns/topic.capnp";
 
 interface Bulletin extends(Topics.Listener) $Troupe.actor() {
-  item @0 (from :Text, number :UInt64) -> ();
+  item @0 (from :Text, number :UInt64, padding :Text) -> ();
   # item() takes an item of the topic from the publisher `from`, who numbers its items 1, 2, 3, ...
 }
 

@@ -106,18 +106,18 @@ Task<void> TraderActor::Mark(uint64_t entry) {
 
 Task<uint64_t> TraderActor::Announce(std::string topic, uint32_t items) {
   GetTopic<Bulletin>(context(), topic).Tell([&](auto& all) {
-    for (uint32_t i = 0; i < items; ++i) all.Item(Key(), ++book_.announced);
+    for (uint32_t i = 0; i < items; ++i) all.Item(Key(), ++book_.announced, "");
   });
   co_return book_.announced;
 }
 
-Task<void> TraderActor::Item(std::string from, uint64_t number) {
+Task<void> TraderActor::Item(std::string from, uint64_t number, std::string) {
   book_.items.emplace_back(from, number);
   co_return;
 }
 
 Task<void> TraderActor::Missed(std::string, uint64_t count, uint64_t) {
-  book_.Wrong(absl::StrCat("missed ", count, " items that the log still has"));
+  book_.Wrong(absl::StrCat("missed ", count, " items of the topic"));
   co_return;
 }
 

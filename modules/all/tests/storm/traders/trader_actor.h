@@ -34,7 +34,7 @@ class TraderActor final : public Trader::Actor, public Watching {
   Task<void> Mark(uint64_t entry) override;
 
   Task<uint64_t> Announce(std::string topic, uint32_t items) override;
-  Task<void> Item(std::string from, uint64_t number) override;
+  Task<void> Item(std::string from, uint64_t number, std::string padding) override;
   Task<void> Missed(std::string topic, uint64_t count, uint64_t next) override;
 
   Task<Trader::WatchReply> Watch(std::string who, std::string how) override;
