@@ -19,7 +19,8 @@ _troupe() {
   done
   word=${all[n - 1]}
   local commands='new run status doctor top call schema state trace backup restore rolling-restart resume
-    waits unlock drop-calls recover declare-lost remove-node actors files certs completion help'
+    waits unlock drop-calls recover declare-lost remove-node actors files certs completion help
+    subscribers unsubscribe'
   if ((n == 2)); then
     COMPREPLY=($(compgen -W "$commands" -- "$word"))
     return

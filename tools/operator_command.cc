@@ -100,8 +100,8 @@ void AddOperatorFlags(Flags& flags, OperatorCommand& command) {
               });
   }
   flags.Switch("yes", command.request.confirmed,
-               "With recover, declare-lost and drop-calls: confirms the loss. With remove-node: "
-               "also gives up copies that shards still count on.");
+               "With recover, declare-lost, drop-calls and unsubscribe: confirms the loss. With "
+               "remove-node: also gives up copies that shards still count on.");
 }
 
 absl::StatusOr<OperatorCommand> ReadOperatorCommand(const std::string& name,

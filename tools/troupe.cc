@@ -27,6 +27,7 @@
 #include "run/run_command.h"
 #include "run/run_keeper.h"
 #include "run/run_node.h"
+#include "subscribers_command.h"
 #include "top_command.h"
 #include "trace_command.h"
 #include "troupe/actors/client.h"
@@ -85,6 +86,9 @@ constexpr const char* kCommands = R"(usage: troupe COMMAND [FLAG]...
                            commands, a name that ends with * stands for all that begin so
   unlock TYPE/KEY          aborts the transaction that locks an actor, unless it is committed
   drop-calls TYPE/KEY      lets the told calls that wait for an actor fail; needs --yes
+  subscribers Topic/KEY    lists the actors that have subscribed to a topic, the slowest first
+  unsubscribe Topic/KEY TYPE/KEY
+                           removes a subscriber, such as one that holds the topic up; needs --yes
   recover [SHARD...]       starts LOST shards again without their state: the named ones, or all
   recover --node HOST:PORT
                            lets the cluster continue from this node after a majority of the
@@ -252,6 +256,7 @@ std::vector<Subcommand> Commands() {
   add({"call", "schema", "state", "actors"}, CallAndJudge);
   add({"recover", "declare-lost", "remove-node"}, Operate);
   add({"waits", "unlock", "drop-calls"}, RunWaitsCommand);
+  add({"subscribers", "unsubscribe"}, RunSubscribersCommand);
   add({"backup", "restore"}, RunBackupCommand);
   return out;
 }

@@ -65,6 +65,19 @@ groups:
         annotations:
           summary: "Told calls of {{ $labels.instance }} have failed for good: `troupe status` lists them"
 
+      - alert: TroupeTopicHeldUp
+        expr: troupe_topics_held_up > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} topics of {{ $labels.instance }} slow their publishers: `troupe status` names a subscriber"
+
+      - alert: TroupeTopicMessagesMissed
+        expr: increase(troupe_topic_messages_missed_total[1h]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Actors have missed messages of topics of {{ $labels.instance }}: `troupe status` names one"
+
       - alert: TroupeLoopBlocked
         expr: rate(troupe_blocked_seconds_total[5m]) > 0.05
         for: 5m

@@ -61,4 +61,12 @@ for guest in ann bob; do
   diff <(for node in n1 n2 n3; do for i in 1 2 3 4 5; do echo "$guest: $node $i"; done; done) \
     <(grep "^$guest: " "$work/ann.seen")
 done
+
+# Observers are no subscribed actors, so the commands for those find none.
+topic=$("$command" actors ls Topic --nodes "$seeds")
+[[ $("$command" subscribers "$topic" --nodes "$seeds" --json) == '{"subscribers":[]}' ]]
+refusal() { ! "$command" "$@" --nodes "$seeds" 2>&1; }
+[[ $(refusal subscribers lobby) == *'expected a topic as `troupe actors ls Topic` shows it'* ]]
+[[ $(refusal unsubscribe "$topic" Room/lobby) == *'add --yes'* ]]
+[[ $(refusal unsubscribe "$topic" Room/lobby --yes) == *'Room/lobby is not subscribed to'* ]]
 echo "$said lines, seen by both in one order, through three kills"
