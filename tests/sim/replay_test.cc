@@ -49,8 +49,10 @@ TEST_P(ReplayTest, EachRunHasRandomNumbersOfItsOwn) {
 TEST_P(ReplayTest, GetsTheRecordedResultOfAnOffload) {
   uint64_t offloads = 0;
   strings_.task = [&offloads](ActorContext& context) -> Task<void> {
-    const uint64_t number = co_await context.Offload([&offloads] { return ++offloads; });
-    const std::string key = co_await context.Offload([&] { return std::to_string(++offloads); });
+    auto counting = context.Offload([&offloads] { return ++offloads; });
+    const uint64_t number = co_await counting;
+    auto naming = context.Offload([&offloads] { return std::to_string(++offloads); });
+    const std::string key = co_await naming;
     co_await context.Get<Neighbor>(key).Add(number);
     co_await context.Sleep(absl::Seconds(1));
   };

@@ -93,7 +93,7 @@ bool Topic::Shrink(size_t most) {
   TopicLog log = topic.log();
   const bool has_memory = topic.actor.self.shard.WhyNoMemory(MemoryLevel::kLow).empty();
   log.Shrink(topic.subscribers().needed(), options_.lasting_bytes,
-             has_memory ? context().WallNow() - options_.burst_age : absl::InfiniteFuture(), most);
+             has_memory ? context().Now() - options_.burst_age : absl::InfiniteFuture(), most);
   return log.bytes() > options_.lasting_bytes;
 }
 
@@ -121,7 +121,7 @@ void Topic::Admit(const ListCaller& caller, const std::vector<TopicMessage>& mes
     KJ_UNREACHABLE;
   };
   if (has_room()) return;
-  kept.turn->met_congestion = true;
+  kept.RefuseTurn();
   kj::throwFatalException(Overloaded(absl::StrCat(
       "topic ", std::string(NameInKey(context().key())), " takes no messages now: a subscriber is ",
       backlog.messages, " messages behind, and `troupe status` names it; call again later")));
@@ -144,7 +144,7 @@ kj::Promise<void> Topic::publish(PublishContext call) {
   Admit(caller, messages);
   TopicLog log = topic.log();
   call.getResults().setFirst(log.span().next);
-  log.Append(messages, context().WallNow());
+  log.Append(messages, context().Now());
   Deliver();
   // A reminder that is set stays as it is.
   if (Shrink(2 * messages.size()))
