@@ -95,11 +95,11 @@ class ActorContext {
   // such as durable. See KeyBeside() in actor_id.h.
   virtual std::string KeyBeside(std::string_view name) const = 0;
 
-  // Returns an object for one-way calls: nobody waits for their answers. A one-way call is sent once
-  // the changes of this turn are replicated, and never if the turn fails. The call takes effect
-  // exactly once, even if nodes die meanwhile. If the callee throws an error that it does not
-  // declare, the call is kept as a *dead letter*, which an operator can retry. Several one-way calls
-  // to one callee run one after another, in the order in which they were made.
+  // Returns an object for one-way calls: nobody waits for their answers. A one-way call is sent
+  // once the changes of this turn are replicated, and never if the turn fails. The call takes
+  // effect exactly once, even if nodes die meanwhile. If the callee throws an error that it does
+  // not declare, the call is kept as a *dead letter*, which an operator can retry. Several one-way
+  // calls to one callee run one after another, in the order in which they were made.
   //
   // Throws FAILED above 4 MiB for a call or 64 MiB for a turn. Throws OVERLOADED if too many calls
   // wait for the callee, but never after an effect (docs/channels.md, C5).
@@ -142,7 +142,8 @@ class ActorContext {
   // object. Rejects with what `work` throws.
   //
   // A replay of the method gets the recorded result if that is a number, an enum, or a std::string
-  // of up to 8 MiB. Otherwise `work` runs again, and must return the same if an effect depends on it.
+  // of up to 8 MiB. Otherwise `work` runs again, and must return the same if an effect depends on
+  // it.
   template <typename Work>
   NamedTask<std::invoke_result_t<Work&>> Offload(Work work) {
     using Result = std::invoke_result_t<Work&>;
@@ -185,8 +186,8 @@ class ActorContext {
   virtual void Erase() = 0;
 
   // Returns the wall-clock time: this node's, or virtual time in a simulation. Within a method,
-  // reminder or notice, it advances only when an awaited call, request, sleep or offload ends, and a
-  // replay gets the same values. So it may go into calls, unlike the time of absl::Now().
+  // reminder or notice, it advances only when an awaited call, request, sleep or offload ends, and
+  // a replay gets the same values. So it may go into calls, unlike the time of absl::Now().
   virtual absl::Time Now() const = 0;
   // Returns 64 random bits that outsiders cannot predict. A replay gets the same ones.
   virtual uint64_t Random() = 0;
@@ -236,7 +237,8 @@ class ActorContext {
 
  protected:
   virtual ActorTimer AddTimer(TimerOptions options, ActorTimer::Entry::Work work) = 0;
-  // If `result` is not null, `work` writes all that it yields there, and a replay may do so instead.
+  // If `result` is not null, `work` writes all that it yields there, and a replay may do so
+  // instead.
   virtual kj::Promise<void> RunElsewhere(kj::Function<void()> work,
                                          std::shared_ptr<std::string> result) = 0;
 };
@@ -251,9 +253,9 @@ class ActorBase {
   virtual void LoadState(capnp::AnyPointer::Reader in) = 0;
 
   // Runs as the first turn of each new object, after Load(). An actor gets a new object at its
-  // first turn, and after a failed turn. OnActivate() may change the actor, read others and tell them, but not await a change. If
-  // it throws, the waiting calls are refused with that error, and this counts as a failure of the
-  // actor (see Supervision in actor_options.h).
+  // first turn, and after a failed turn. OnActivate() may change the actor, read others and tell
+  // them, but not await a change. If it throws, the waiting calls are refused with that error, and
+  // this counts as a failure of the actor (see Supervision in actor_options.h).
   virtual Task<void> OnActivate() { return kj::READY_NOW; }
 
   // Runs as the last turn of an object that ends in an orderly way: because the object is idle or

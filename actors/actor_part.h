@@ -41,9 +41,9 @@ class ActorPart {
   // from the note alone: OnActivate() may have changed the rows since.
   virtual void Wake(absl::Time /*now*/, std::optional<std::string_view> /*cut*/) {}
   // Called at the end of a turn that this part has started. After kGoOn, write the rows that keep
-  // Wake() from starting this turn again: it has succeeded, or has failed after an effect and is now
-  // a dead letter. After kRepeat, it has left no trace. If the rows of a successful turn cannot be
-  // saved, they are undone. So this function may be called more than once for one turn.
+  // Wake() from starting this turn again: it has succeeded, or has failed after an effect and is
+  // now a dead letter. After kRepeat, it has left no trace. If the rows of a successful turn cannot
+  // be saved, they are undone. So this function may be called more than once for one turn.
   enum class Next : uint8_t { kGoOn, kRepeat };
   virtual void OnTurnEnd(Next) {}
   // Names the turns of this part in errors and logs. Is asked once. Both texts must live as long

@@ -21,7 +21,6 @@ const kindMap :UInt16 = 51;       # Header: MapFrame. Payload: ClusterState of
 # Kind 52 is kindReplica in replication.capnp.
 const kindParcels :UInt16 = 53;     # Header: ParcelsFrame. Payload: see channels/parcel.h.
 const kindObserve :UInt16 = 55;     # Header: ObserveFrame.
-const kindFailedCalls :UInt16 = 63;  # Header: FailedCallsFrame.
 
 struct ActorName {
   type @0 :UInt64;  # The actor's type: the id of its Cap'n Proto interface.
@@ -211,19 +210,6 @@ interface Reporter {
   status @0 () -> StatusFrame;
 }
 
-struct FailedCall {
-  # A told call that has failed for good: see actors/node/failed_calls.h.
-  id @0 :Wire.Id128;
-  at @1 :Int64;  # Nanoseconds since 1970.
-  text @2 :Text;
-}
-
-struct FailedCallsFrame {
-  # A worker sends a call to all other nodes when it fails, and its whole list on each new link. The
-  # receiver adds the calls to its own list.
-  calls @0 :List(FailedCall);
-}
-
 struct StatusFrame {
   # A StatusFrame is the status of one node, for `troupe status`.
   node @0 :Text;
@@ -269,9 +255,15 @@ struct StatusFrame {
   callFigures @15 :List(CallFigures);  # The calls to actors on this node, by type.
   blockedMs @16 :UInt64;     # How long event loops of the node have been blocked since its start.
   longTurns @17 :List(LongTurn);  # Some methods that have been running for long.
-  failedCalls @18 :List(FailedCall);
+  deadLetters @18 :Tally;    # In the shards that the node serves.
   top @19 :List(TopEntry);
   serving @20 :UInt64;       # How many shards the node serves as their primary.
+  pausedRuns @21 :Tally;
+
+  struct Tally {
+    count @0 :UInt64;
+    examples @1 :List(Text);
+  }
 
   struct TopEntry {
     # See actors/node/top_entry.h. Entries of unknown kinds are ignored.

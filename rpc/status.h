@@ -22,16 +22,16 @@ inline constexpr size_t kFailureTextBytesMax = 4 << 10;
 // Which error of troupe it is, where code has to tell. The words of a message may change, but these
 // numbers do not: they are on the wire and on disks. Modules use numbers from 256 on.
 enum class ErrorCode : uint16_t {
-  kNone = 0,           // Any other error, and every error of a called method.
-  kStateLost = 1,      // No copy of the actor's shard is left.
-  kResultGone = 2,     // The call has run, but its answer is no longer kept.
+  kNone = 0,               // Any other error, and every error of a called method.
+  kStateLost = 1,          // No copy of the actor's shard is left.
+  kResultGone = 2,         // The call has run, but its answer is no longer kept.
   kFailedAfterEffect = 3,  // The method met a temporary error after it had changed something else.
-  kTurnLimit = 4,  // The method has not ended in time, and has had no effect.
-  kRetryMismatch = 5,  // The call's id was used before, with other arguments.
-  kArrivedLate = 6,    // The deadline had passed when the call reached the actor's node.
-  kNotAllowed = 7,     // The permissions forbid the call.
-  kNeedsToken = 8,     // Like kNotAllowed, but the caller has not said who it is.
-  kNoSuchModule = 9,   // The program of the called actor lacks a module that the call needs.
+  kTurnLimit = 4,          // The method has not ended in time, and has had no effect.
+  kRetryMismatch = 5,      // The call's id was used before, with other arguments.
+  kArrivedLate = 6,        // The deadline had passed when the call reached the actor's node.
+  kNotAllowed = 7,         // The permissions forbid the call.
+  kNeedsToken = 8,         // Like kNotAllowed, but the caller has not said who it is.
+  kNoSuchModule = 9,       // The program of the called actor lacks a module that the call needs.
   kMemoryFull = 10,  // A turn was undone or put off, because a copy has no memory for its changes.
   kBusy = 11,        // The call did not run, because its worker has more work than it can do.
   kCallCycle = 12,   // The call would have waited for a method that waits for it.

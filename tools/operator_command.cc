@@ -100,7 +100,7 @@ void AddOperatorFlags(Flags& flags, OperatorCommand& command) {
               });
   }
   flags.Switch("yes", command.request.confirmed,
-               "With recover, declare-lost, drop-calls and unsubscribe: confirms the loss. With "
+               "With commands that give something up, such as recover: confirms the loss. With "
                "remove-node: also gives up copies that shards still count on.");
 }
 

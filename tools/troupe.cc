@@ -23,6 +23,7 @@
 #include "files_command.h"
 #include "new_command.h"
 #include "operator_command.h"
+#include "repair_command.h"
 #include "restart_command.h"
 #include "run/run_command.h"
 #include "run/run_keeper.h"
@@ -82,6 +83,19 @@ constexpr const char* kCommands = R"(usage: troupe COMMAND [FLAG]...
                            systemd, Kubernetes or the like must start the nodes again
   trace TYPE/KEY           shows the calls of an actor as they happen
   resume TYPE/KEY          ends the suspension of an actor, so that it is tried again at once
+  runs [show] [WHICH]      lists the methods that are paused, or have been running for more than a
+                           second; show adds their parameters. WHICH is an id, TYPE/KEY, or the
+                           beginning of such names and *
+  runs retry WHICH         replays paused runs, also those that have crashed a node
+  runs accept WHICH        replays paused runs, and lets their recorded effects stand for those that
+                           differ; needs --yes
+  runs end WHICH           ends paused runs, or any run by its id. Their effects stay; needs --yes
+  dead-letters [show] [WHICH]
+                           lists the told calls, reminders and notices that have failed
+  dead-letters retry WHICH
+                           tells them again, unless they have had effects
+  dead-letters discard WHICH
+                           deletes them; needs --yes
   waits [TYPE/KEY]         lists locked actors, and told calls that wait. Here and in the next two
                            commands, a name that ends with * stands for all that begin so
   unlock TYPE/KEY          aborts the transaction that locks an actor, unless it is committed
@@ -256,6 +270,7 @@ std::vector<Subcommand> Commands() {
   add({"call", "schema", "state", "actors"}, CallAndJudge);
   add({"recover", "declare-lost", "remove-node"}, Operate);
   add({"waits", "unlock", "drop-calls"}, RunWaitsCommand);
+  add({"runs", "dead-letters"}, RunRepairCommand);
   add({"subscribers", "unsubscribe"}, RunSubscribersCommand);
   add({"backup", "restore"}, RunBackupCommand);
   return out;

@@ -29,8 +29,8 @@ bool Intercepted(const ActorSelf& self, InboundCall& call) {
   return Intercept(call, self.type, self.CodeFor(call), self.worker.node());
 }
 
-// Returns the error if a turn of this actor waits for the call, which would have to wait for the end
-// of that turn. A read may run beside the read that waits for it.
+// Returns the error if a turn of this actor waits for the call, which would have to wait for the
+// end of that turn. A read may run beside the read that waits for it.
 std::optional<kj::Exception> WhyCycle(const ActorSelf& self, const InboundCall& call) {
   const CallChain& chain = call.header().chain;
   const auto own = std::ranges::find(chain, self.id, &ChainLink::actor);
@@ -111,7 +111,8 @@ bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
     return true;
   }
   if (unfit() && !MayErase(*call))
-    return refuse(Overloaded(absl::StrCat("actor ", self_.Name(), " cannot run: ", parts_->unfit())));
+    return refuse(
+        Overloaded(absl::StrCat("actor ", self_.Name(), " cannot run: ", parts_->unfit())));
   if (call->header().interface_id == kActivationInterface) {
     if (IsErase(call->header())) {
       call->method = &self_.type.erase;
@@ -208,9 +209,7 @@ void Activation::DeliverAskState(kj::Own<InboundCall> call) {
   KeepLooking();
 }
 
-bool Activation::Waits(const ChainLink& link) {
-  return LinkOfTurn() == link.turn;
-}
+bool Activation::Waits(const ChainLink& link) { return LinkOfTurn() == link.turn; }
 
 void Activation::KeepLooking() {
   // After Stop(), the shard destroys this activation, and must not get a pointer to it again.
@@ -387,8 +386,8 @@ void Activation::NoteWait(absl::Time now, LongestWait& longest) const {
   if (first == nullptr || first->arrived() == absl::Time()) return;
   if (now - first->arrived() <= longest.time) return;
   const std::string open = OpenTurn();
-  const std::string why = paused() ? ", whose run is paused"
- : !open.empty()             ? absl::StrCat(", which runs ", open)
+  const std::string why = paused()                  ? ", whose run is paused"
+                          : !open.empty()           ? absl::StrCat(", which runs ", open)
                           : tentative()             ? WhoHolds()
                           : pace_ == Pace::kPausing ? ", whose worker has more work than it can do"
                           : self_.supervisor        ? ", which has failed and pauses"

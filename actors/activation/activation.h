@@ -36,6 +36,7 @@
 #include "troupe/actors/activation/actor_self.h"
 #include "troupe/actors/activation/call_answers.h"
 #include "troupe/actors/activation/call_origins.h"
+#include "troupe/actors/activation/cycle_finder.h"
 #include "troupe/actors/activation/failures.h"
 #include "troupe/actors/activation/kept_state.h"
 #include "troupe/actors/activation/long_turn.h"
@@ -43,7 +44,6 @@
 #include "troupe/actors/activation/read_turns.h"
 #include "troupe/actors/activation/turn_context.h"
 #include "troupe/runtime/destroy_later.h"
-#include "troupe/actors/activation/cycle_finder.h"
 
 namespace troupe {
 
@@ -159,7 +159,8 @@ class Activation final : private ActorTurns,
 
   bool idle() const;
   bool busy() const;  // True while a move of the shard must wait for this actor.
-  // Returns true if the actor's run has waited for so long that a move leaves it to the next primary.
+  // Returns true if the actor's run has waited for so long that a move leaves it to the next
+  // primary.
   bool MayBeLeftToReplay() const;
   bool running() const { return turn_ != nullptr || kept_.reads > 0; }
   std::string OpenTurn() const;  // Name of the running turn, for messages. Empty if none runs.
@@ -250,6 +251,7 @@ class Activation final : private ActorTurns,
   const Journal* JournalOfRun() const;
   std::string NameOfRun() const;
   std::string WhyPaused(absl::Time now) const;
+  Id128 IdOfRun() const;
   void LogIfPaused(absl::Time now);
 
   // ---- activation_memory.cc: refusals while memory is full
@@ -326,8 +328,8 @@ class Activation final : private ActorTurns,
   Mailbox mailbox_;
   Failures failures_;
   ReadTurns reads_;
-  std::unique_ptr<Turn> turn_;  // The running turn that may change the actor, or null.
-  std::unique_ptr<CutTurn> cut_;  // Null unless a run waits for its replay.
+  std::unique_ptr<Turn> turn_;           // The running turn that may change the actor, or null.
+  std::unique_ptr<CutTurn> cut_;         // Null unless a run waits for its replay.
   std::unique_ptr<CycleFinder> cycles_;  // Null unless a turn keeps calls of actors waiting.
   Retirement retirement_;
   enum class Pace : uint8_t {

@@ -59,8 +59,8 @@ absl::Time Activation::NextLook(absl::Time now) const {
       {now + kLookPauseMax, holder() == nullptr ? absl::InfiniteFuture() : holder()->NextLook()});
   if (idle()) return tentative() ? next : absl::InfiniteFuture();
   const absl::Time seen = TurnSeen();
-  const bool only_waits =
-      running() ? seen != absl::InfiniteFuture() : pace_ == Pace::kPausing || tentative() || cut_ != nullptr;
+  const bool only_waits = running() ? seen != absl::InfiniteFuture()
+                                    : pace_ == Pace::kPausing || tentative() || cut_ != nullptr;
   if (!only_waits) return now;
   const InboundCall* call = turn_ != nullptr ? turn_->call.get() : nullptr;
   const absl::Time deadline = call != nullptr && call->deadline() > now ? call->deadline() : next;

@@ -10,7 +10,8 @@ namespace troupe {
 namespace {
 
 kj::Exception IsErased(const std::string& call) {
-  return Failed(absl::StrCat("Erased: ", call, " was ended by an erasure of its actor"), ErrorCode::kEnded);
+  return Failed(absl::StrCat("Erased: ", call, " was ended by an erasure of its actor"),
+                ErrorCode::kEnded);
 }
 
 }  // namespace
@@ -23,7 +24,8 @@ bool Activation::MayErase(const InboundCall& call) const {
 // Only Look() calls this, so none of the actor's code is on the stack.
 void Activation::EndTurnsForErasure(absl::Time now) {
   reads_.EndOverdue(now, absl::ZeroDuration(), IsErased);
-  if (!self_.stopped && turn_ != nullptr && erasing()) EndOpenTurn(IsErased(OpenTurn()), Dropped::kYes);
+  if (!self_.stopped && turn_ != nullptr && erasing())
+    EndOpenTurn(IsErased(OpenTurn()), Dropped::kYes);
 }
 
 bool Activation::Erase() {

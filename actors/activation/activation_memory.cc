@@ -66,8 +66,7 @@ kj::Exception Activation::RefuseForMemory(const std::string& what, const std::st
 // longer refuse it. A replay must run, because it may have had that effect already.
 std::unique_ptr<kj::Exception> Activation::WhyPutOff() {
   const WorkerMemory::Code code{self_.id.type, turn_->code.occasion().place};
-  if (!self_.worker.memory().HasOvergrown(code) || kept_.begun != nullptr)
-    return nullptr;
+  if (!self_.worker.memory().HasOvergrown(code) || kept_.begun != nullptr) return nullptr;
   const std::string why = self_.shard.WhyNoMemory(MemoryLevel::kOverfull);
   return why.empty() ? nullptr
                      : std::make_unique<kj::Exception>(RefuseForMemory(" is put off", why));

@@ -217,7 +217,8 @@ bool Activation::WaitsForTrial() {
 // the mailbox, so that they keep nothing else waiting.
 const char* Activation::NextPlace() const {
   if (!object_.ready) return place::kLoad;
-  if (cut_ != nullptr) return kept_.begun->table != 0 && parts_ ? NamesOf(kept_.begun->table).code : "";
+  if (cut_ != nullptr)
+    return kept_.begun->table != 0 && parts_ ? NamesOf(kept_.begun->table).code : "";
   if (mailbox_.empty()) return "";
   const Mailbox::Entry& first = mailbox_.at(0);
   if (first.part != 0 && parts_ != nullptr) return NamesOf(first.part).code;

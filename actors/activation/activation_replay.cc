@@ -6,11 +6,11 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "troupe/actors/activation/turn.h"
 #include "troupe/actors/channels/held_letter.h"
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/words.h"
-#include "absl/strings/str_join.h"
 
 namespace troupe {
 namespace {
@@ -88,8 +88,9 @@ bool Activation::StartCutTurn() {
   }
   if (cut_ == nullptr) return true;  // BeginTurn() has taken it.
   if (cut_->has_effects()) {
-    self_.host.log().Error("a method is left half done, because its call is no longer stored",
-                           {{"actor", self_.Name()}, {"effect", cut_->journal->DescribeEffects()[0]}});
+    self_.host.log().Error(
+        "a method is left half done, because its call is no longer stored",
+        {{"actor", self_.Name()}, {"effect", cut_->journal->DescribeEffects()[0]}});
   }
   DropCutTurn();
   return true;
@@ -146,14 +147,22 @@ std::string Activation::NameOfRun() const {
   const BegunTurn& begun = *kept_.begun;
   if (begun.kind == BegunTurn::Kind::kPart)
     return absl::StrCat(NamesOf(begun.table).turn, " of ", self_.Name());
-  const MethodInfo* method = self_.type.FindMethod(begun.header.interface_id, begun.header.method_id);
+  const MethodInfo* method =
+      self_.type.FindMethod(begun.header.interface_id, begun.header.method_id);
   return absl::StrCat(method != nullptr ? method->name : "a call", " on ", self_.Name());
+}
+
+Id128 Activation::IdOfRun() const {
+  if (const Journal* journal = JournalOfRun()) return journal->run();
+  if (cut_ != nullptr) return InboundId(kept_.begun->header);
+  return turn_->call.get() != nullptr ? InboundId(turn_->call->header()) : turn_->frame.inbound;
 }
 
 std::optional<RunReport> Activation::ReportRun(absl::Time now) const {
   if (cut_ == nullptr && !kept_.in_run()) return std::nullopt;
   const absl::Time seen = cut_ != nullptr ? cut_->seen : turn_->seen;
-  RunReport out{.actor = self_.id,
+  RunReport out{.id = DerivedId(IdOfRun(), self_.id, 0, 0, 0),
+                .actor = self_.id,
                 .what = NameOfRun(),
                 .age = now - std::min(seen, now),
                 .why_paused = WhyPaused(now)};
@@ -200,10 +209,10 @@ void Activation::RewindTurn() {
 absl::Status Activation::EndRun() {
   const auto run = ReportRun(self_.Now());
   if (!run) return absl::FailedPreconditionError(absl::StrCat(self_.Name(), " runs no method"));
-  const kj::Exception why = Failed(
-      absl::StrCat("an operator has ended ", run->what, "; its own changes are undone",
-                   run->effects.empty() ? "" : ", but what it has changed elsewhere stays"),
-      ErrorCode::kEnded);
+  const kj::Exception why =
+      Failed(absl::StrCat("an operator has ended ", run->what, "; its own changes are undone",
+                          run->effects.empty() ? "" : ", but what it has changed elsewhere stays"),
+             ErrorCode::kEnded);
   self_.host.log().Warning("an operator has ended a run",
                            {{"run", run->what}, {"effects", absl::StrJoin(run->effects, "; ")}});
   if (cut_ == nullptr) {

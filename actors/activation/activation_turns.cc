@@ -122,10 +122,11 @@ void Activation::Answer(kj::Own<InboundCall> call, CallOutcome&& outcome,
     case TurnEnd::kFailedAfterEffect:
       // A temporary error would invite a retry, which would have the effect a second time.
       if (!IsPassing(failure)) break;
-      failure = Failed(absl::StrCat(self_.Describe(*call),
-                                    " has failed after it had changed something else, which stays: ",
-                                    Words(KJ_ASSERT_NONNULL(failure))),
-                       ErrorCode::kFailedAfterEffect);
+      failure =
+          Failed(absl::StrCat(self_.Describe(*call),
+                              " has failed after it had changed something else, which stays: ",
+                              Words(KJ_ASSERT_NONNULL(failure))),
+                 ErrorCode::kFailedAfterEffect);
       break;
   }
   KJ_IF_MAYBE (e, failure) {

@@ -9,13 +9,13 @@
 #include "troupe/actors/activation/quarantine.h"
 #include "troupe/actors/activation/suspects.h"
 #include "troupe/actors/activation/turn_slice.h"
+#include "troupe/actors/activation/waiting_runs.h"
 #include "troupe/actors/calls/call_times.h"
 #include "troupe/actors/channels/congestion.h"
 #include "troupe/actors/names/actor_id.h"
 #include "troupe/actors/state/memory_budget.h"
 #include "troupe/membership/map/cluster_state.h"
 #include "troupe/runtime/log_throttle.h"
-#include "troupe/actors/activation/waiting_runs.h"
 
 namespace troupe {
 

@@ -277,8 +277,9 @@ void ActorParts::StartTurn(PartTurn turn) {
     kj::throwFatalException(Failed("a module may call StartTurn() only once, in Wake()"));
   }
   if (turn.note.size() > kBegunBytesMax) {
-    kj::throwFatalException(Failed(absl::StrCat("the note of a module's turn has ", turn.note.size(),
-                                                " bytes; at most ", kBegunBytesMax, " are allowed")));
+    kj::throwFatalException(
+        Failed(absl::StrCat("the note of a module's turn has ", turn.note.size(),
+                            " bytes; at most ", kBegunBytesMax, " are allowed")));
   }
   *asked_turn_ = std::move(turn);
 }

@@ -15,9 +15,9 @@
 #include "troupe/actors/activation/supervisor.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/calls/router.h"
+#include "troupe/actors/channels/journal.h"
 #include "troupe/actors/registry.h"
 #include "troupe/runtime/host.h"
-#include "troupe/actors/channels/journal.h"
 
 namespace troupe {
 

@@ -1,21 +1,21 @@
 #include "troupe/actors/activation/call_origins.h"
 
 #include <algorithm>
-#include <utility>
 #include <atomic>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/actor_parts.h"
 #include "troupe/actors/calls/argument_hash.h"
+#include "troupe/actors/calls/call_routes.h"
+#include "troupe/actors/calls/limits.h"
 #include "troupe/actors/calls/part_method.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/rpc/status.h"
-#include "troupe/actors/calls/call_routes.h"
-#include "troupe/actors/calls/limits.h"
-#include "troupe/runtime/kj_time.h"
 #include "troupe/rpc/words.h"
+#include "troupe/runtime/kj_time.h"
 
 namespace troupe {
 
@@ -210,8 +210,8 @@ StepKey CallOrigins::TakeStep(const ActorId& callee, uint64_t interface_id, uint
           options.checksum ? *options.checksum : LazyChecksum(interface_id, method_id, params)};
 }
 
-// Refuses the run, and returns true, if it would add to a load that is too high already. This is the
-// last moment for that, because its first letter or request is about to leave.
+// Refuses the run, and returns true, if it would add to a load that is too high already. This is
+// the last moment for that, because its first letter or request is about to leave.
 bool CallOrigins::IsRefusedForLoad() {
   Journal& journal = JournalOfRun();
   if (journal.shared() && !self_.mutations.load_refuses_effects) return false;

@@ -1,15 +1,17 @@
-// CycleFinder: finds actors that wait for each other, and breaks the deadlock (docs/channels.md R8).
+// CycleFinder: finds actors that wait for each other, and breaks the deadlock (docs/channels.md
+// R8).
 //
 // If A calls B while B calls A, each call waits in a mailbox for the end of the other's turn. Every
 // call names the turns that wait for it, in its chain. So an actor whose turn keeps calls waiting
 // asks the actors in their chains which calls wait for *their* turns, and so on. If that leads back
 // to its own turn, it has one of these calls refused.
 //
-// The answers come from different moments, yet no false cycle is broken: a call is refused only if it
-// still waits for the same turn. Then the turn that waits for it has not ended, so the next call of
-// the cycle still waits, too.
+// The answers come from different moments, yet no false cycle is broken: a call is refused only if
+// it still waits for the same turn. Then the turn that waits for it has not ended, so the next call
+// of the cycle still waits, too.
 //
-// Used on one event loop only. Source: Chandy, Misra and Haas, "Distributed Deadlock Detection", 1983.
+// Used on one event loop only. Source: Chandy, Misra and Haas, "Distributed Deadlock Detection",
+// 1983.
 #pragma once
 
 #include <cstdint>
@@ -33,8 +35,8 @@ class CycleFinder {
 
   // What keeps the calls in the mailbox waiting.
   struct Holdup {
-    uint64_t turn;         // As in a ChainLink.
-    size_t calls;          // How many calls of actors wait.
+    uint64_t turn;          // As in a ChainLink.
+    size_t calls;           // How many calls of actors wait.
     bool waits_for_others;  // The turn may wait for an actor.
   };
   // Begins a search if one is due. Must be called again at next_look().

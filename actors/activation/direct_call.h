@@ -22,7 +22,7 @@ struct DirectCall {
   absl::Time deadline = absl::InfiniteFuture();
   CallMetadata metadata = {};
   bool unattended = false;  // See OpenTurn.
-  bool local = true;     // An actor of the same shard has made it.
+  bool local = true;        // An actor of the same shard has made it.
 
   // The activation sets the rest.
   kj::Own<InboundCall> ordinary = {};  // Until a turn takes it.

@@ -10,10 +10,10 @@
 #include "troupe/actors/channels/notes.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/names/child_key.h"
+#include "troupe/actors/names/hash_input.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/rpc/flat_bytes.h"
 #include "troupe/rpc/status.h"
-#include "troupe/actors/names/hash_input.h"
 
 namespace troupe {
 namespace {
@@ -50,7 +50,8 @@ bool MayBeChosenByClient(const Letter::Content& call, const ReplyNote& note) {
   return !call.metadata.Find(kPublishedByClient).empty() || !call.metadata.Find(subscribed).empty();
 }
 
-bool IsDoubtful(const ActivationWorker& worker, const Letter::Content& call, const ReplyNote& note) {
+bool IsDoubtful(const ActivationWorker& worker, const Letter::Content& call,
+                const ReplyNote& note) {
   // An honest call looks the same if its type starts late, so it is at stake only for strangers.
   return MayBeChosenByClient(call, note) && SeemsMadeUp(worker, call) &&
          (!call.metadata.Find(kUser).empty() || worker.registry().judges_callers());
@@ -113,14 +114,15 @@ void KeptState::Tell(const ActorId& target, uint64_t interface_id, uint16_t meth
 void KeptState::CheckCongestion(const ActorId& target, uint16_t method_id) {
   Congestion& congestion = self_.worker.congestion();
   const auto place = FindCongestion(self_, target, method_id);
-  if (!place || turn->repeated) return;
+  if (!place) return;
   turn->met_congestion = true;
   const Congestion::Place relay = Frame().relay;
   const bool floods = congestion.Has(Congestion::OfFlood(Congestion::OfActor(target))) &&
                       (std::exchange(turn->met_flood, true) || relay == Congestion::kUnknownMethod);
   if ((relay != 0 && !floods) || has_effects()) {
     if (relay != 0) return congestion.NoteFeeder(relay, *place);
-    // Each run may be at another actor. But only a flood is worth refusing the method at all of them.
+    // Each run may be at another actor. But only a flood is worth refusing the method at all of
+    // them.
     const Congestion::Place flood = Congestion::OfFlood(*place);
     if (congestion.Has(flood)) congestion.NoteFeeder(PlaceOfMethod(self_.id.type), flood);
     return congestion.NoteFeeder(PlaceOfMethod(self_.key_hash), *place);
@@ -128,7 +130,8 @@ void KeptState::CheckCongestion(const ActorId& target, uint16_t method_id) {
   RefuseTurn();
   kj::throwFatalException(Overloaded(
       absl::StrCat("actor ", self_.Name(), " cannot make another told call now: too many wait for ",
-                   self_.worker.NameOf(target), ", or for an actor that it tells; call again later"),
+                   self_.worker.NameOf(target),
+                   ", or for an actor that it tells; call again later"),
       ErrorCode::kCongested));
 }
 
@@ -147,7 +150,8 @@ bool KeptState::FeedsCongestion() const {
 bool KeptState::MayBeFalseRef(const CallHeader& call) const {
   if (call.actor.type == call.interface_id) return false;
   return IsDoubtful(self_.worker,
-                    {self_.id, call.actor, call.interface_id, call.method_id, {}, call.metadata}, {});
+                    {self_.id, call.actor, call.interface_id, call.method_id, {}, call.metadata},
+                    {});
 }
 
 void KeptState::TellPart(const ActorId& target, uint16_t method_id, const Payload& params) {

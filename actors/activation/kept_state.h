@@ -131,7 +131,7 @@ class KeptState {
   void RefuseTurn() { turn->may_be_refused = true; }
 
   // Throw FAILED if the actor may not call the framework function `called` now. RequireTurn()
-  // throws if no turn is running, RequireTurnThatGoesOn() also in OnDeactivate(), 
+  // throws if no turn is running, RequireTurnThatGoesOn() also in OnDeactivate(),
   // RequireFinal() if the turn is tentative, and RequireRun() unless in_run().
   void RequireRun(std::string_view called) const;
   void RequireTurn(std::string_view called) const;

@@ -1,5 +1,5 @@
-// LongTurn: a method that an actor has been running for long. RunReport: its details. LongestWait: a call that has been
-// waiting.
+// LongTurn: a method that an actor has been running for long. RunReport: its details. LongestWait:
+// a call that has been waiting.
 #pragma once
 
 #include <string>
@@ -19,11 +19,13 @@ inline constexpr absl::Duration kLongTurn = absl::Seconds(1);  // Shorter turns 
 
 // What an operator sees of a run that has not ended.
 struct RunReport {
+  Id128 id;  // Unique in the cluster, and the same on each primary.
   ActorId actor;
   std::string what;    // Such as "Account.pay on Account/ann" or "a reminder of Shop/s".
   absl::Duration age;  // For how long it has been running on this primary.
-  std::string why_paused = {};  // Empty unless it cannot go on without an operator or another build.
-  std::string waits_for = {};   // One of its open steps. Empty if troupe knows of none.
+  std::string why_paused =
+      {};                      // Empty unless it cannot go on without an operator or another build.
+  std::string waits_for = {};  // One of its open steps. Empty if troupe knows of none.
   std::vector<std::string> effects = {};
   // Its call. `params` is empty for a reminder or notice.
   uint64_t interface_id = 0;

@@ -6,9 +6,9 @@
 
 #include "troupe/actors/activation/method_metadata.h"
 #include "troupe/actors/activation/quarantine.h"
+#include "troupe/actors/channels/held_letter.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/work.h"
-#include "troupe/actors/channels/held_letter.h"
 
 namespace troupe {
 
@@ -94,7 +94,8 @@ void ReadTurns::End(Read& read, kj::Maybe<kj::Exception> failure) {
   if (read.call.get() == nullptr) return;  // Abandon() has dropped the call.
   read.call->NoteEnd();
   KJ_IF_MAYBE (error, failure) {  // The method's own error is final, whatever its kind.
-    if (HeldLetter* letter = LetterOf(read.call->header().id)) letter->has_run = IsFromCallee(*error);
+    if (HeldLetter* letter = LetterOf(read.call->header().id))
+      letter->has_run = IsFromCallee(*error);
   }
   CallOutcome outcome = read.context->Outcome(failure, [&] { return self_.Describe(*read.call); });
   // Answer a caller in the same shard at once. The exception is a read that began without a read

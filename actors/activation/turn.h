@@ -27,8 +27,8 @@ struct Activation::Turn : KeptState::OpenTurn, Recycled {
   bool waits = false;  // True if `running` is set. A method that never waits needs no promise.
   Continuation running = {};
   kj::Maybe<kj::Exception> failure;  // Of its code, while the turn waits for its effects.
-  kj::Own<void> counted;  // Among the worker's WaitingRuns.
-  bool dropped = false;   // An operator or an erasure has ended it.
+  kj::Own<void> counted;             // Among the worker's WaitingRuns.
+  bool dropped = false;              // An operator or an erasure has ended it.
 };
 
 // A run whose execution a failover has cut short. No other run begins before it.

@@ -41,7 +41,7 @@ class TurnContext final : public ActorContext, private ParentSide {
   }
   Task<void> Sleep(absl::Duration duration) override { return origins_.Sleep(duration); }
   kj::Promise<void> RunElsewhere(kj::Function<void()> work,
- std::shared_ptr<std::string> result) override {
+                                 std::shared_ptr<std::string> result) override {
     return origins_.Offload(kj::mv(work), std::move(result));
   }
   std::optional<Id128> TakeEffectId(const std::string& target) override;

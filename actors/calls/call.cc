@@ -43,6 +43,13 @@ Sending DecodeSending(uint64_t number, wire::CallFrame::Sending::Reader in) {
 
 }  // namespace
 
+void FailIfMalformed(kj::Own<InboundCall>& call, kj::FunctionParam<void()> answer) {
+  KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { answer(); })) {
+    if (call.get() == nullptr || call->answered()) kj::throwFatalException(kj::mv(*e));
+    call->Finish(Failed(Words(*e)));
+  }
+}
+
 void EncodeActor(const ActorId& actor, wire::ActorName::Builder out) {
   out.setType(actor.type);
   out.setKey(kj::arrayPtr(reinterpret_cast<const kj::byte*>(actor.key.data()), actor.key.size()));
@@ -144,9 +151,10 @@ kj::Exception ResultsTooLarge(const std::string& what, size_t bytes) {
 }
 
 kj::Exception RetryMismatch(const std::string& what) {
-  return Failed(absl::StrCat("RetryMismatch: ", what,
-                             " has the same idempotency key as an earlier call with other arguments"),
-                ErrorCode::kRetryMismatch);
+  return Failed(
+      absl::StrCat("RetryMismatch: ", what,
+                   " has the same idempotency key as an earlier call with other arguments"),
+      ErrorCode::kRetryMismatch);
 }
 
 kj::Exception ArrivedLate(const std::string& actor) {

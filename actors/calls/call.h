@@ -222,6 +222,11 @@ inline constexpr uint16_t kTraceMethod = 28;
 inline constexpr uint16_t kScanMethod = 29;
 // Returns the calls that wait for a turn of the actor, to find cycles (call.capnp, WaitersRequest).
 inline constexpr uint16_t kWaitersMethod = 30;
+// Lists, retries or ends the paused runs and dead letters of the actor's shard (repair.capnp).
+inline constexpr uint16_t kRepairMethod = 31;
+
+// Runs `answer`, which takes `call`. If it throws before that, the call fails.
+void FailIfMalformed(kj::Own<InboundCall>& call, kj::FunctionParam<void()> answer);
 
 void EncodeActor(const ActorId& actor, wire::ActorName::Builder out);
 ActorId DecodeActor(wire::ActorName::Reader in);  // Throws if the key is too long.
@@ -237,7 +242,8 @@ CallHeader DecodeCall(wire::CallFrame::Reader in);
 kj::Exception ResultsTooLarge(const std::string& what, size_t bytes);
 kj::Exception RetryMismatch(const std::string& what);
 inline constexpr char kWhereNoEffectIsAllowed[] =  // Follows the words for what an actor has done.
-    " in a timer, OnActivate(), OnDeactivate() or a $Troupe.readOnly method. These are not replayed "
+    " in a timer, OnActivate(), OnDeactivate() or a $Troupe.readOnly method. These are not "
+    "replayed "
     "after a failover, so the change could happen twice or be left half done: use Tell(), if need "
     "be to a method of the same actor";
 kj::Exception ArrivedLate(const std::string& actor);

@@ -25,7 +25,7 @@ inline constexpr uint64_t kChosenId = UINT64_MAX;
 struct ActorCall {
   ActorId caller;
   Id128 id = {};
-  bool told = false;     // No user's code sees its error.
+  bool told = false;        // No user's code sees its error.
   bool unattended = false;  // A told call or a module's turn has caused it, so no client waits.
   // An observer recognizes repeats of told calls by this pair, which never falls.
   uint64_t era = 0;

@@ -2,11 +2,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/argument_hash.h"
+#include "troupe/actors/calls/late_calls.h"
 #include "troupe/actors/calls/worker_sender.h"
 #include "troupe/actors/channels/principal.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/rpc/status.h"
-#include "troupe/actors/calls/late_calls.h"
 
 namespace troupe {
 namespace {

@@ -60,6 +60,11 @@ Letter ToldAgain(const Letter& dead) {
 
 }  // namespace
 
+std::string DeadLetters::DescribeOne() const {
+  const DeadLetter dead = Decode(*by_actor_.begin()->second);
+  return dead.what + ": " + dead.error;
+}
+
 void DeadLetters::Load(HeldLetter& dead) {
   by_actor_.emplace(dead.target(), &dead);
   bytes_ += dead.bytes().size();

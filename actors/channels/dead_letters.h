@@ -1,10 +1,10 @@
-// DeadLetters: the work of one shard's actors that has failed while nobody waited for it, kept until
-// an operator retries or discards it (docs/channels.md R7). It is a told call that has thrown an
-// undeclared error or was refused for a week, or a reminder or notice that has thrown after an
+// DeadLetters: the work of one shard's actors that has failed while nobody waited for it, kept
+// until an operator retries or discards it (docs/channels.md R7). It is a told call that has thrown
+// an undeclared error or was refused for a week, or a reminder or notice that has thrown after an
 // effect.
 //
-// Dead letters are in the shard's log, so they are replicated, on disk and in backups like the calls
-// that still wait. They are erased with their actor. Does no I/O and reads no clock.
+// Dead letters are in the shard's log, so they are replicated, on disk and in backups like the
+// calls that still wait. They are erased with their actor. Does no I/O and reads no clock.
 #pragma once
 
 #include <map>
@@ -19,9 +19,9 @@
 namespace troupe {
 
 struct DeadLetter {
-  Id128 id = {};       // Unique in the cluster.
-  absl::Time at;       // When it has failed, by the wall clock.
-  std::string what;    // Such as "Account.deposit on Account/bob" or "a reminder of Shop/s".
+  Id128 id = {};     // Unique in the cluster.
+  absl::Time at;     // When it has failed, by the wall clock.
+  std::string what;  // Such as "Account.deposit on Account/bob" or "a reminder of Shop/s".
   std::string error;
   // What its run has changed elsewhere before it failed. A retry would do that a second time.
   std::vector<std::string> effects = {};
@@ -41,6 +41,7 @@ class DeadLetters {
   size_t size() const { return by_actor_.size(); }
   size_t bytes() const { return bytes_; }
   bool HasAnyOf(ActorView actor) const { return by_actor_.contains(actor); }
+  std::string DescribeOne() const;  // Returns its `what` and its error. There must be one.
 
   void Load(HeldLetter& dead);
   // The functions that change the log do not ask for a batch.

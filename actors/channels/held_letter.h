@@ -17,8 +17,8 @@ class HeldLetter : public Letter {
 
   absl::Time deadline = absl::InfiniteFuture();  // If it is timed(), by the clock of this node.
   bool has_run = false;                          // Its outcome is its method's, and no refusal.
-  bool dropped = false;  // By an operator or an erasure, so it does not become a dead letter.
-  uint32_t waits_since = 0;                      // For its actor. In milliseconds, which wrap.
+  bool dropped = false;      // By an operator or an erasure, so it does not become a dead letter.
+  uint32_t waits_since = 0;  // For its actor. In milliseconds, which wrap.
 
  private:
   friend class ChannelLog;

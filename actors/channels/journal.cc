@@ -7,12 +7,12 @@
 #include "troupe/actors/calls/call_routes.h"
 #include "troupe/actors/calls/limits.h"
 #include "troupe/actors/channels/journals.h"
+#include "troupe/actors/names/actor_name.h"
+#include "troupe/actors/names/hash_input.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/backoff.h"
 #include "troupe/runtime/kj_time.h"
-#include "troupe/actors/names/actor_name.h"
-#include "troupe/actors/names/hash_input.h"
 
 namespace troupe {
 namespace {
@@ -416,9 +416,8 @@ bool Journal::TrySend(Lane& lane, Wait& wait) {
     return true;
   }
   // The call stays here, where it is certain that it has not run, until its shard is there.
-  const absl::Time gives_up = ask.has_own_deadline || !is_lone
-                                  ? deadline
-                                  : std::min(deadline, wait.since + kBeginsAnew);
+  const absl::Time gives_up =
+      ask.has_own_deadline || !is_lone ? deadline : std::min(deadline, wait.since + kBeginsAnew);
   if (shard_->host_.clock().Now() < gives_up) {
     shard_->LookAt(gives_up, *this);
     return false;
@@ -566,7 +565,8 @@ Task<Payload> Journal::Perform(StepKey&& key, Query&& query, const Step* known) 
   }
   kj::Promise<Payload> heard = kj::NEVER_DONE;
   if (!refusal_) {
-    const uint32_t place = open.place ? *open.place : RecordQuery(open.key, open.query.kind, outcome);
+    const uint32_t place =
+        open.place ? *open.place : RecordQuery(open.key, open.query.kind, outcome);
     heard = InOrder(place, std::move(outcome));
   }
   open.Close();
@@ -589,7 +589,7 @@ uint32_t Journal::RecordQuery(const StepKey& key, Query::Kind kind, const CallOu
     lacks_queries_ = true;
     return place;
   }
-  const Ending ending = !is_kept                                  ? Ending::kGone
+  const Ending ending = !is_kept                                   ? Ending::kGone
                         : std::holds_alternative<Payload>(outcome) ? Ending::kResults
                                                                    : Ending::kError;
   // A received payload would keep the whole buffer of its connection.

@@ -61,7 +61,7 @@ struct Query {
   bool (*is_refusal)(const kj::Exception& error) = nullptr;
   enum class Kind : uint8_t {
     kOther,
-    kRead,    // Of an actor. Later letters to that actor must not overtake it.
+    kRead,  // Of an actor. Later letters to that actor must not overtake it.
     kSleep,
     kEffect,  // A request that changes something outside the cluster.
   } kind = Kind::kOther;
@@ -96,6 +96,7 @@ class Journal : public std::enable_shared_from_this<Journal> {
 
   // True from when an effect leaves, unless its answer says that it has changed nothing.
   bool has_effects() const { return effects_ > 0; }
+  Id128 run() const { return run_; }
   bool shared() const { return shared_; }
   bool has_called() const { return has_called_; }  // Some of its steps are calls of actors.
   const std::optional<kj::Exception>& refusal() const { return refusal_; }
@@ -128,7 +129,7 @@ class Journal : public std::enable_shared_from_this<Journal> {
   void Share();
   // A client sends its call again only until its deadline, so the journal keeps the parameters.
   void KeepParams(const Payload& params);
-  Payload KeptParams() const;    // Empty if there are none.
+  Payload KeptParams() const;      // Empty if there are none.
   void Refuse(kj::Exception why);  // Only for a run without effects.
 
   // ---- For operators
@@ -235,12 +236,12 @@ class Journal : public std::enable_shared_from_this<Journal> {
   RecycledVector<Step*> unwritten_;
   size_t unwritten_bytes_ = 0;  // Of those that Journals has not counted yet.
   size_t outcome_bytes_ = 0;
-  size_t open_bytes_ = 0;  // The parameters of calls without an answer.
-  uint32_t places_ = 0;    // The last place that an outcome has got.
+  size_t open_bytes_ = 0;       // The parameters of calls without an answer.
+  uint32_t places_ = 0;         // The last place that an outcome has got.
   bool lacks_queries_ = false;  // Some had no room, so no further effect could be replayed.
   bool has_called_ = false;
   bool shared_ = false;
-  bool listed_ = false;  // For the next batch.
+  bool listed_ = false;        // For the next batch.
   size_t effects_ = 0;         // The steps that are effects.
   size_t open_effects_ = 0;    // The calls among them that have no answer, and the unsent ones.
   size_t unmade_effects_ = 0;  // The steps among them that this execution has not made yet.

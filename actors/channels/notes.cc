@@ -47,7 +47,9 @@ Letter MakeAsk(const CallHeader& header, const Payload& params, AskNote note) {
   bytes.reserve(sizeof note + kUsualLinkBytes * header.chain.size());
   bytes += BytesOfNote(note);
   for (const auto& [actor, turn, has_effects] : header.chain) {
-    AppendFlat(ChainLinkHead{actor.type, turn, static_cast<uint32_t>(actor.key.size()), has_effects}, bytes);
+    AppendFlat(
+        ChainLinkHead{actor.type, turn, static_cast<uint32_t>(actor.key.size()), has_effects},
+        bytes);
     bytes += actor.key;
   }
   return Letter({id.caller, header.actor, header.interface_id, header.method_id, params.words(),
@@ -85,8 +87,9 @@ Letter MakeReply(const Letter::Content& told, const CallOutcome& outcome) {
 
 bool CallsBack(const Letter::Content& ask, const AskNote& note) {
   bool found = false;
-  ForEachLink(ask, note,
-              [&](ActorView actor, const ChainLinkHead&) { found |= ActorView::Equal()(actor, ask.target); });
+  ForEachLink(ask, note, [&](ActorView actor, const ChainLinkHead&) {
+    found |= ActorView::Equal()(actor, ask.target);
+  });
   return found;
 }
 

@@ -197,7 +197,7 @@ bool Activations::AnyRunning() const {
 bool Activations::AnyTurnSince(absl::Time long_ago) const {
   return std::ranges::any_of(looked_after_, [long_ago](const Looked& entry) {
     return entry.activation != nullptr && entry.activation->TurnSeen() < long_ago &&
- !entry.activation->MayBeLeftToReplay();
+           !entry.activation->MayBeLeftToReplay();
   });
 }
 
@@ -205,10 +205,19 @@ void Activations::AddLongTurns(absl::Time now, std::vector<LongTurn>& out, size_
   for (const auto& [activation, due] : looked_after_) {
     if (activation == nullptr || activation->TurnSeen() >= now - kLongTurn || out.size() >= most)
       continue;
+    if (activation->paused()) continue;
     const auto run = activation->ReportRun(now);
     const bool waits = run && !run->waits_for.empty();
     out.push_back({activation->OpenTurn() + (waits ? ", which waits for " + run->waits_for : ""),
                    now - activation->TurnSeen()});
+  }
+}
+
+void Activations::AddPausedRuns(absl::Time now, Tally& out) const {
+  for (const auto& [activation, due] : looked_after_) {
+    const auto run = activation && activation->paused() ? activation->ReportRun(now) : std::nullopt;
+    if (run && !run->why_paused.empty())
+      out.Add(1, [&run] { return run->what + ": " + run->why_paused; });
   }
 }
 

@@ -17,6 +17,7 @@
 #include "absl/time/time.h"
 #include "kj/async.h"
 #include "troupe/actors/activation/activation.h"
+#include "troupe/actors/node/tally.h"
 #include "troupe/actors/state/due_heap.h"
 #include "troupe/runtime/deferred.h"
 
@@ -60,6 +61,7 @@ class Activations {
   bool AnyTurnSince(absl::Time long_ago) const;
   // Adds the methods that have run for kLongTurn to `out`, until it has `most` entries.
   void AddLongTurns(absl::Time now, std::vector<LongTurn>& out, size_t most) const;
+  void AddPausedRuns(absl::Time now, Tally& out) const;
 
  private:
   struct Looked {

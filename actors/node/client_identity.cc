@@ -75,6 +75,7 @@ std::string ClientIdentity::WhyNot(const CallHeader& header) const {
     case kExportMethod:
     case kImportMethod:
     case kTraceMethod:
+    case kRepairMethod:
       return WhyNoOperator();
     default:
       return absl::StrCat("only actors send calls of the framework's method ", header.method_id);

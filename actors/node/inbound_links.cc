@@ -155,11 +155,6 @@ void InboundLinks::OnFrame(Link& link, kj::Own<Frame> frame) {
     case wire::KIND_PARCELS:
       if (link.peer().role == Role::kNode) OnParcels(*frame);
       return;
-    case wire::KIND_FAILED_CALLS:
-      if (link.peer().role == Role::kNode) {
-        self_.failed_calls.Read(frame->header<wire::FailedCallsFrame>().getCalls());
-      }
-      return;
     case wire::KIND_MAP_PULL:
       session.wants_map = true;
       if (self_.map && client_maps_.IsNewsFor(frame->header<wire::MapPull>().getHave())) {

@@ -101,6 +101,11 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   void DeliverLetters() {
     if (channels_ != nullptr) channels_->Deliver();
   }
+  void AddDeadLetters(Tally& out) const {
+    if (channels_ == nullptr) return;
+    const DeadLetters& dead = channels_->dead_letters();
+    out.Add(dead.size(), [&dead] { return dead.DescribeOne(); });
+  }
   std::string WhyLettersWait() const { return channels_ == nullptr ? "" : channels_->trouble(); }
   // Begins to hand the shard over to the in-sync copy `to`. Returns false if this is not possible
   // now.

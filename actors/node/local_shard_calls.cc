@@ -10,6 +10,7 @@
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/actors/node/local_shard.h"
+#include "troupe/actors/node/shard_repair.h"
 #include "troupe/actors/state/actor_books.h"
 #include "troupe/membership/map/stored_types.h"
 #include "troupe/rpc/status.h"
@@ -33,7 +34,8 @@ bool IsForExtension(const CallHeader& header) {
 bool IsForActivation(const CallHeader& header) {
   if (header.interface_id != kActivationInterface) return false;
   return TableOf(header) != 0 || header.method_id == kUnsuspendMethod ||
-         header.method_id == kStateMethod || header.method_id == kWaitersMethod || IsWait(header) || IsForExtension(header);
+         header.method_id == kStateMethod || header.method_id == kWaitersMethod ||
+         header.method_id == kRepairMethod || IsWait(header) || IsForExtension(header);
 }
 
 // Returns true if a method on a node that is shutting down (draining) is waiting for this call.
@@ -92,7 +94,8 @@ bool LocalShard::FindMethod(InboundCall& call, const ActorType* type) const {
   } else if (const MethodInfo* method = type->FindMethod(header.interface_id, header.method_id)) {
     call.method = method;
     if (header.only_reads && !method->read_only) {
-      const auto caller = header.chain.empty() ? "an actor" : worker_.NameOf(header.chain.back().actor);
+      const auto caller =
+          header.chain.empty() ? "an actor" : worker_.NameOf(header.chain.back().actor);
       call.Finish(Failed(absl::StrCat(caller, " has called ", method->name, " on ",
                                       worker_.NameOf(header.actor), kWhereNoEffectIsAllowed)));
     }
@@ -202,7 +205,8 @@ void LocalShard::Take(kj::Own<InboundCall> call, const ActorType& type) {
   if (call->method == nullptr) FindMethod(*call, &type);  // A cut turn has passed no Deliver().
   const bool read_only = to_actor ? header.claim == nullptr && call->method->read_only
                                   : header.method_id == kScanMethod ||
-                                        header.method_id == kExportMethod || header.method_id == kWaitersMethod || IsWait(header);
+                                        header.method_id == kExportMethod ||
+                                        header.method_id == kWaitersMethod || IsWait(header);
   const bool awaited = !admitting_ && HoldsUpAMove(*call);
   const auto kind = awaited     ? CallKind::kAwaited
                     : read_only ? CallKind::kReadOnly
@@ -218,6 +222,12 @@ void LocalShard::Take(kj::Own<InboundCall> call, const ActorType& type) {
   if (header.method_id == kWaitersMethod) {
     Activation* const asked = activations_.Find(header.actor);
     return call->Finish(asked != nullptr ? asked->AnswerWaiters(call->params()) : EmptyResults());
+  }
+  if (header.method_id == kRepairMethod) {
+    return FailIfMalformed(call, [&] {
+      Payload results = AnswerRepair(*this, worker_.map(), host_.clock().Now(), call->params());
+      AnswerWhenSafe(kj::mv(call), std::move(results));
+    });
   }
   if (IsWait(header)) {
     if (auto* part = static_cast<WaitingPart*>(PartOf(kWaitTable))) return part->Take(kj::mv(call));

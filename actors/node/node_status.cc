@@ -26,6 +26,12 @@ void WriteFigures(uint64_t type, const CallTotals& totals,
   out.setUnanswered(totals.unanswered);
 }
 
+void WriteTally(const Tally& tally, wire::StatusFrame::Tally::Builder out) {
+  out.setCount(tally.count);
+  auto examples = out.initExamples(static_cast<unsigned>(tally.examples.size()));
+  for (unsigned i = 0; i < examples.size(); ++i) examples.set(i, tally.examples[i].c_str());
+}
+
 }  // namespace
 
 kj::Promise<Payload> Node::Impl::CollectStatus() {
@@ -92,7 +98,8 @@ kj::Promise<Payload> Node::Impl::CollectStatus() {
       top[i].setName(sum.top[i].name.c_str());
       top[i].setValue(sum.top[i].value);
     }
-    sum.failed_calls.Write(out.initFailedCalls(sum.failed_calls.size()));
+    WriteTally(sum.paused_runs, out.initPausedRuns());
+    WriteTally(sum.dead_letters, out.initDeadLetters());
     auto types = out.initTypes(static_cast<unsigned>(registry_.types().size()));
     unsigned next_type = 0;
     for (const auto& [id, type] : registry_.types()) {

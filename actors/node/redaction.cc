@@ -14,10 +14,8 @@ Payload RedactStatus(const Payload& status) {
   auto suspended = out.getSuspendedActors();
   for (unsigned i = 0; i < suspended.size(); ++i) suspended.set(i, kRedacted);
   for (auto turn : out.getLongTurns()) turn.setText(kRedacted);
-  for (auto call : out.getFailedCalls()) {
-    call.setText(kRedacted);
-    call.getId().setHi(0);  // Half of the id tells the calls apart.
-  }
+  out.getPausedRuns().initExamples(0);
+  out.getDeadLetters().initExamples(0);
   out.initTop(0);
   return Payload::Of(message);
 }

@@ -338,7 +338,7 @@ void ShardChannels::OnFailure(const HeldLetter& letter, const kj::Exception& fai
     call.metadata = {{kWhyReturned, Words(failure).substr(0, kWhyReturnedBytesMax)}};
     return Post(Letter(call));
   }
-  worker_.OnToldCallFailed(HeaderOf(letter), failure);
+  worker_.OnToldCallFailed();
   const Journal* const journal = journals_.FindWithEffects(letter);
   DeadLetter dead{.at = actors_.WallNow(),
                   .what = NameOfCall(ActorId(call.target), call.interface_id, call.method_id),
@@ -363,7 +363,8 @@ bool ShardChannels::IsExpected(const HeldLetter& told, const kj::Exception& fail
   const Letter::Content call = told.content();
   const ActorType* const type = actors_.registry().Find(call.target.type);
   const auto value = internal::FindValue(failure);
-  return type != nullptr && value && std::ranges::any_of(type->errors, [&](const MethodError& error) {
+  return type != nullptr && value &&
+         std::ranges::any_of(type->errors, [&](const MethodError& error) {
            return error.interface_id == call.interface_id && error.method_id == call.method_id &&
                   error.known->id == value->id;
          });

@@ -19,10 +19,10 @@
 #include "absl/container/inlined_vector.h"
 #include "troupe/actors/activation/activation_shard.h"
 #include "troupe/actors/channels/client_calls.h"
+#include "troupe/actors/channels/dead_letters.h"
 #include "troupe/actors/channels/journals.h"
 #include "troupe/actors/channels/outbox.h"
 #include "troupe/actors/node/deliveries.h"
-#include "troupe/actors/channels/dead_letters.h"
 
 namespace troupe {
 
@@ -36,7 +36,7 @@ class ShardChannels final : private Deliveries::Owner,
     virtual Floors& floors() = 0;
     virtual Quotas& quotas() = 0;
     virtual void DeliverSoon(ShardId shard) = 0;  // Asks for a call of Deliver().
-    virtual void OnToldCallFailed(const CallHeader& header, const kj::Exception& error) = 0;
+    virtual void OnToldCallFailed() = 0;
 
    protected:
     ~Worker() = default;
@@ -121,12 +121,13 @@ class ShardChannels final : private Deliveries::Owner,
   std::optional<Payload> RunDirectly(const HeldLetter& letter,
                                      absl::FunctionRef<kj::Own<InboundCall>()> make_call) override;
   bool HasEffects(const Letter& letter) const override {
- return journals_.FindWithEffects(letter) != nullptr; }
+    return journals_.FindWithEffects(letter) != nullptr;
+  }
   void OnDone(HeldLetter& letter, const CallOutcome& outcome) override;
   const ClusterState& map() const override { return actors_.map(); }
   void MarkDirty() override;
   std::string NameOfCall(const ActorId& callee, uint64_t interface_id,
- uint16_t method_id) const override;
+                         uint16_t method_id) const override;
   Id128 PostTo(ShardId to, Letter letter, absl::Time deadline = absl::InfiniteFuture()) override;
   bool serves() const override { return shard_.epoch() == epoch(); }
   std::string Describe(const InboundCall& call) const override;

@@ -110,36 +110,8 @@ void Worker::MovePrimaries(std::vector<WantedMove> moves) {
 
 // ---- Links that this node has opened
 
-static void SendFailedCalls(Link& link, const FailedCalls& calls) {
-  if (calls.size() == 0) return;
-  capnp::MallocMessageBuilder message;
-  calls.Write(message.initRoot<wire::FailedCallsFrame>().initCalls(calls.size()));
-  link.stream().Send(wire::KIND_FAILED_CALLS, message);
-}
-
-// The other nodes get the call before the batch that removes its letter.
-void Worker::OnToldCallFailed(const CallHeader& header, const kj::Exception& error) {
-  std::string method = header.interface_id == kActivationInterface
-                           ? (HasFlag(header, kUrgent) ? "the decision on its tentative changes"
-                                                       : "a call of a module")
-                           : absl::StrCat("method ", header.method_id);
-  if (const ActorType* type = self_.registry.Find(header.actor.type)) {
-    if (auto* known = type->FindMethod(header.interface_id, header.method_id)) method = known->name;
-  }
-  FailedCalls one;
-  one.Add({InboundId(header), WallNow(),
-           absl::StrCat(method, " from ", NameOf(ToldCall(header.id)->caller), " to ",
-                        NameOf(header.actor), ": ", Words(error))});
-  ++told_failures_;
-  self_.failed_calls.Add(one);
-  for (const std::string& node : links_.wanted()) {
-    if (Link* link = links_.Find(node)) SendFailedCalls(*link, one);
-  }
-}
-
 void Worker::OnLinkUp(const std::string& node, Link& link) {
   Wake();
-  SendFailedCalls(link, self_.failed_calls);
   traffic_.OnLinkUp(node);
   self_.control.OnTraffic(node, link.peer().boot);
   router_.OnLinkUp();
@@ -375,7 +347,8 @@ void WorkerStatus::Add(const WorkerStatus& more) {
   stalled.insert(stalled.end(), more.stalled.begin(), more.stalled.end());
   blocked += more.blocked;
   slow.insert(more.slow.begin(), more.slow.end());
-  failed_calls.Add(more.failed_calls);
+  paused_runs.Add(more.paused_runs);
+  dead_letters.Add(more.dead_letters);
   told_waiting += more.told_waiting;
   told_failures += more.told_failures;
   AddToTop(more.top, top);
@@ -391,7 +364,6 @@ WorkerStatus Worker::status() const {
   out.blocked = self_.stalled;
   out.refused_lately = CountRefused() - refused_.older;
   out.slow = traffic_.SlowNodes();
-  out.failed_calls = self_.failed_calls;
   out.told_failures = told_failures_;
   for (const auto& [type, times] : times_) out.calls.emplace(type, times.totals());
   for (const auto& [actor, why] : self_.quarantine.Suspended()) {
@@ -410,6 +382,8 @@ WorkerStatus Worker::status() const {
     if (out.stuck_letters.empty()) out.stuck_letters = shard_copy->WhyLettersWait();
     out.told_waiting += shard_copy->NoteWaits(now, out.longest_wait);
     shard_copy->activations().AddLongTurns(now, out.long_turns, kLongTurnsShown);
+    shard_copy->activations().AddPausedRuns(now, out.paused_runs);
+    shard_copy->AddDeadLetters(out.dead_letters);
     out.activations += shard_copy->activations().size();
     out.stored_actors += shard_copy->stored_actors();
     out.serving += serves;

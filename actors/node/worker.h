@@ -60,7 +60,8 @@ struct WorkerStatus {
   std::string stuck_letters = {};  // See ShardChannels::trouble().
   uint64_t refused_lately = 0;     // Calls that got an error which is not the actor's answer.
   std::map<std::string, std::string> slow = {};  // Why other nodes are slow, by their names.
-  FailedCalls failed_calls = {};
+  Tally paused_runs = {};
+  Tally dead_letters = {};
   std::set<std::string> awaited = {};  // The nodes for whose copies the `unchecked` wait.
   uint64_t told_waiting = 0;           // Told calls that wait in the shards of their actors.
   uint64_t told_failures = 0;          // How many told calls of this worker have failed for good.
@@ -147,7 +148,7 @@ class Worker final : public WorkerBody,
   void OnRoundsLogged() override { traffic_.SendLoggedReplies(); }
   void Touch(ShardId shard) override { traffic_.Touch(shard); }
   void Measure(InboundCall& call, absl::Time now) override;
-  void OnToldCallFailed(const CallHeader& header, const kj::Exception& error) override;
+  void OnToldCallFailed() override { ++told_failures_; }
   ParcelSink& parcels() override { return channels_; }
   Floors& floors() override { return channels_.floors(); }
   Quotas& quotas() override { return quotas_; }

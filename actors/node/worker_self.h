@@ -17,7 +17,6 @@
 #include "troupe/actors/channels/congestion.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/node/call_rights.h"
-#include "troupe/actors/node/failed_calls.h"
 #include "troupe/actors/node/worker_control.h"
 #include "troupe/actors/node/worker_options.h"
 #include "troupe/actors/registry.h"
@@ -48,7 +47,6 @@ struct WorkerSelf {
   WorkerMemory memory{*options.memory};
   Congestion congestion = {};
   PeerBuffers buffers{host.timer(), options.memory->buffers()};  // Of the worker's clients.
-  FailedCalls failed_calls = {};                                 // Of all nodes.
   WorkerExtension* follower = nullptr;  // Set by an extension while it follows the calls of actors.
 
   absl::Time Now() const { return host.clock().Now(); }

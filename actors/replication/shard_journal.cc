@@ -17,7 +17,7 @@
 namespace troupe {
 namespace {
 
-constexpr uint32_t kFormat = 14;
+constexpr uint32_t kFormat = 15;
 
 // The key of a record begins with "s", the shard and one of these letters, so the records are read
 // in this order. Numbers are big-endian.

@@ -1,8 +1,8 @@
 // BegunTurn: says which run an actor is executing, that of a call or of a part. The replicas get it
 // together with the run's journal, before its first effect leaves.
 //
-// Plain value. After a failover, the next primary replays this run before any other turn. So the run
-// starts from the same state as the first time (docs/protocol.md P6.21).
+// Plain value. After a failover, the next primary replays this run before any other turn. So the
+// run starts from the same state as the first time (docs/protocol.md P6.21).
 #pragma once
 
 #include <cstddef>
@@ -27,7 +27,6 @@ struct BegunTurn {
   absl::Time deadline = absl::InfinitePast();
   uint8_t table = 0;      // Of the part.
   std::string note = {};  // See PartTurn.
-
 };
 using SharedBegun = std::shared_ptr<const BegunTurn>;
 

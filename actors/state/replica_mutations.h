@@ -137,13 +137,13 @@ struct ReplicaMutations {
   // Each breaks rule C7.
   Mutation late_sending_taken = false;
   Mutation released_early = false;
-  Mutation refusal_reaches_method = false;   // R1: a refused effect fails instead of waiting.
-  Mutation deadline_after_effect = false;    // R2: each effect inherits the deadline.
-  Mutation load_refuses_effects = false;     // R3: the share of waiting runs refuses any effect.
-  Mutation retried_after_effect = false;     // R4: a temporary error after an effect is not final.
-  Mutation clock_not_recorded = false;       // R5: a replay reads the clock again.
-  Mutation divergence_ignored = false;       // R6: a replay that differs goes on.
-  Mutation dead_letter_dropped = false;      // R7: a told call that throws is dropped.
+  Mutation refusal_reaches_method = false;  // R1: a refused effect fails instead of waiting.
+  Mutation deadline_after_effect = false;   // R2: each effect inherits the deadline.
+  Mutation load_refuses_effects = false;    // R3: the share of waiting runs refuses any effect.
+  Mutation retried_after_effect = false;    // R4: a temporary error after an effect is not final.
+  Mutation clock_not_recorded = false;      // R5: a replay reads the clock again.
+  Mutation divergence_ignored = false;      // R6: a replay that differs goes on.
+  Mutation dead_letter_dropped = false;     // R7: a told call that throws is dropped.
   // If true, the copies do not get the journals. This breaks rule C9.
   Mutation journal_outside_batch = false;
   // If true, a method that runs again hears its answers in another order. This breaks rule C10.

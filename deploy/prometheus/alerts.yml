@@ -59,11 +59,17 @@ groups:
         annotations:
           summary: "{{ $value }} workflows of {{ $labels.instance }} are stuck: `troupe status` names one"
 
-      - alert: TroupeToldCallsFailed
-        expr: increase(troupe_told_calls_failed_total[1h]) > 0
+      - alert: TroupeRunsPaused
+        expr: troupe_runs_paused > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} runs of {{ $labels.instance }} are paused and hold their actors: see `troupe runs`"
+
+      - alert: TroupeDeadLetters
+        expr: troupe_dead_letters > 0
         labels: { severity: warning }
         annotations:
-          summary: "Told calls of {{ $labels.instance }} have failed for good: `troupe status` lists them"
+          summary: "{{ $labels.instance }} keeps {{ $value }} dead letters: see `troupe dead-letters`"
 
       - alert: TroupeTopicHeldUp
         expr: troupe_topics_held_up > 0

@@ -33,10 +33,11 @@ void AddKey(ActorContext& context, const OutsideRequest& outside, WebRequest& re
     return (void)request.headers.emplace_back(kKeyHeader, id->ToString());
   const bool is_idempotent = request.method == "PUT" || request.method == "DELETE";
   if (!outside.has_effect || is_idempotent) return;
-  kj::throwFatalException(Failed(absl::StrCat(
-      "Fetch(): this ", outside.target,
-      " needs a header Idempotency-Key that names the work, such as the number of an order, because "
-      "in a child troupe has no key that would be the same in a retry")));
+  kj::throwFatalException(
+      Failed(absl::StrCat("Fetch(): this ", outside.target,
+                          " needs a header Idempotency-Key that names the work, such as the number "
+                          "of an order, because "
+                          "in a child troupe has no key that would be the same in a retry")));
 }
 
 kj::Promise<Payload> Send(ActorContext& context, WebRequest request) {
@@ -56,8 +57,9 @@ NamedTask<WebAnswer> Fetch(ActorContext& context, WebRequest request) {
   const OutsideRequest outside = ForJournal(request);
   AddKey(context, outside, request);
   auto send = [&context, request = std::move(request)] { return Send(context, request); };
-  return context.Request(outside, std::move(send))
-      .then([](Payload&& packed) { return DecodeAnswer(UnpackBytes(packed)); });
+  return context.Request(outside, std::move(send)).then([](Payload&& packed) {
+    return DecodeAnswer(UnpackBytes(packed));
+  });
 }
 
 }  // namespace troupe

@@ -5,8 +5,8 @@
 //   const WebAnswer paid = co_await paying;
 //
 // A request that is no read is an effect of the method (docs/guarantee.md). It carries a header
-// Idempotency-Key, which is the same in every retry and in a replay after a failover, so the service
-// can do its work once. If its answer has been recorded, a replay does not send it again.
+// Idempotency-Key, which is the same in every retry and in a replay after a failover, so the
+// service can do its work once. If its answer has been recorded, a replay does not send it again.
 #pragma once
 
 #include "troupe/actors/actor.h"

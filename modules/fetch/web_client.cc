@@ -124,8 +124,10 @@ Task<WebAnswer> WebClient::Repeat(WebRequest request) {
       using enum kj::Exception::Type;
       const std::string url = WithoutSecrets(request.url);
       if (attempt.is_late) {
-        const absl::Duration limit = again ? request.give_up_after.value_or(request.timeout) : request.timeout;
-        co_await Fail(Error(OVERLOADED, absl::StrCat(url, " did not answer within ", absl::FormatDuration(limit))));
+        const absl::Duration limit =
+            again ? request.give_up_after.value_or(request.timeout) : request.timeout;
+        co_await Fail(Error(
+            OVERLOADED, absl::StrCat(url, " did not answer within ", absl::FormatDuration(limit))));
       }
       const auto type = malformed ? FAILED : attempt.has_begun ? DISCONNECTED : OVERLOADED;
       co_await Fail(Error(type, absl::StrCat(url, ": ", Words(outcome.exception()))));
@@ -143,10 +145,11 @@ kj::Promise<WebAnswer> WebClient::TryInTime(const Place& place, const WebRequest
   ++open_;
   attempt.has_begun = true;
   auto counted = kj::defer([this] { --open_; });
-  auto late = host_.timer().afterDelay(ToKj(attempt.limit)).then([&attempt]() -> kj::Promise<WebAnswer> {
-    attempt.is_late = true;
-    return Error(OVERLOADED, "no answer");
-  });
+  auto late =
+      host_.timer().afterDelay(ToKj(attempt.limit)).then([&attempt]() -> kj::Promise<WebAnswer> {
+        attempt.is_late = true;
+        return Error(OVERLOADED, "no answer");
+      });
   auto tried = fake_ ? fake_(request) : Try(place, request, attempt.reused);
   return kj::mv(tried).AsPromise().exclusiveJoin(kj::mv(late)).attach(kj::mv(counted));
 }

@@ -1,11 +1,11 @@
 // WebRequest, WebAnswer: an HTTP request to a service outside the cluster, and its answer.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
-#include <optional>
 
 #include "absl/time/time.h"
 

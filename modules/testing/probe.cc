@@ -99,7 +99,9 @@ class Probe::TappedScope final : public Tapped<CallScope> {
   const ActorId& self() const override { return real_->self(); }
   std::optional<absl::Time> latest() const override { return real_->latest(); }
   void RefuseMethod(const kj::Exception& why) override { real_->RefuseMethod(why); }
-  void NoteNoEffect(const ActorId& callee, Id128 call) override { real_->NoteNoEffect(callee, call); }
+  void NoteNoEffect(const ActorId& callee, Id128 call) override {
+    real_->NoteNoEffect(callee, call);
+  }
   std::optional<uint64_t> RecallOrNote(Id128 name, uint64_t choice) override {
     return real_->RecallOrNote(name, choice);
   }

@@ -84,7 +84,8 @@ class WatchedActor::Context final : public ActorContext {
   }
 
  private:
-  kj::Promise<void> RunElsewhere(kj::Function<void()> work, std::shared_ptr<std::string> result) override {
+  kj::Promise<void> RunElsewhere(kj::Function<void()> work,
+                                 std::shared_ptr<std::string> result) override {
     owner_.Note(Deed::Kind::kOther, "offloads work");
     return (real_.*&Protected::RunElsewhere)(kj::mv(work), std::move(result));
   }

@@ -67,8 +67,8 @@ Task<bool> AnyWorkflow::Receive(std::string_view signal, absl::Duration limit) {
 }
 
 absl::Time AnyWorkflow::Now() {
-  return Workflow<ActorBase>(steps_).Step(
-      "Now()", [](ActorBase& actor) { return ContextOf(actor).Now(); });
+  return Workflow<ActorBase>(steps_).Step("Now()",
+                                          [](ActorBase& actor) { return ContextOf(actor).Now(); });
 }
 
 uint64_t AnyWorkflow::Random() {

@@ -21,7 +21,9 @@ class JournalFixture : public NeighborFixture {
   static constexpr const char* kPaused = "paused";
   std::string EndOf(kj::Promise<void> call) {
     std::string end;
-    auto ended = call.then([&end] { end = "no error"; }, [&end](kj::Exception&& e) { end = Words(e); }).eagerlyEvaluate(nullptr);
+    auto ended =
+        call.then([&end] { end = "no error"; }, [&end](kj::Exception&& e) { end = Words(e); })
+            .eagerlyEvaluate(nullptr);
     for (int i = 0; i < 6000 && end.empty(); ++i) {
       if (i % 100 == 0 && HasLogged("a run is paused")) return kPaused;
       cluster_->Run(absl::Milliseconds(10));

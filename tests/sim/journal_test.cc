@@ -103,7 +103,9 @@ TEST_P(JournalTest, ARepeatedMethodReadsWhatItReadBefore) {
       auto taking = Begin(At("{s}a").AddIfZero(seat));
       cluster_->Run(absl::Milliseconds(500));
       cluster_->Kill(NodeOf("{s}a"));
-      EXPECT_EQ(EndOf(taking.then([](bool took) { EXPECT_TRUE(took); })), without ? kPaused : "no error") << seat;
+      EXPECT_EQ(EndOf(taking.then([](bool took) { EXPECT_TRUE(took); })),
+                without ? kPaused : "no error")
+          << seat;
       EXPECT_EQ(ValueOf(seat), 1u);
       cluster_->Run(absl::Seconds(2));
       EXPECT_EQ(Logged(Letter::Kind::kStep) > 0, without);

@@ -128,7 +128,7 @@ TEST_P(OneRunTest, AMethodThatSetsADeadlineHearsThatItsCallHasNotRun) {
   Tell([&error](ActorContext& context) -> Task<void> {
     co_await context.Get<Neighbor>("from").Add(1);
     auto adding = context.Get<Neighbor>("to").WithDeadline(absl::Seconds(1)).Add(1);
-    const auto added = co_await Settled(adding);
+    auto added = co_await Settled(adding);
     if (!added.ok()) error = Words(added.exception());
   });
   ASSERT_TRUE(Succeeds());
@@ -165,7 +165,8 @@ TEST_P(OneRunTest, AnEffectWaitsForANodeThatHostsItsType) {
                                 {.role = "neighbors"});
   HostPuppets();
   auto options = Options();
-  options.roles = {{"a", {"default"}}, {"b", {"default"}}, {"c", {"default"}}, {"d", {"neighbors"}}};
+  options.roles = {
+      {"a", {"default"}}, {"b", {"default"}}, {"c", {"default"}}, {"d", {"neighbors"}}};
   Start({"a", "b", "c"}, options);
   Tell([](ActorContext& context) -> Task<void> {
     co_await context.Get<Puppet>("first").Count();
@@ -286,7 +287,7 @@ TEST_P(OneRunTest, CodeThatIsNotReplayedMayReadAndTellButHasNoEffects) {
     strings_.method = [&](ActorContext& context) {
       timer = context.StartTimer({.after = absl::Milliseconds(1)}, [&]() -> Task<void> {
         auto adding = strings_.read(context);
-        const auto added = co_await Settled(adding);
+        auto added = co_await Settled(adding);
         if (!added.ok()) error = Words(added.exception());
         context.Tell<Neighbor>(callee).Add(10);
       });

@@ -264,11 +264,12 @@ function Moves({ status }) {
 
 // ---- Actors in trouble
 
-function Troubles({ nodes, crashes, setActor }) {
+function Troubles({ status, setActor }) {
+  const { nodes, crashes } = status;
   const item = (text, node) => {
     const [actor] = text.match(/[^\s/]+\/[^\s:]+/) ?? [];
     const show = html`<button type="button" onClick=${() => setActor(actor)}>Show state</button>`;
-    return html`<li><span>${`${text}, on ${node}`}</span>${actor && show}</li>`;
+    return html`<li><span>${node ? `${text}, on ${node}` : text}</span>${actor && show}</li>`;
   };
   const suspended = nodes.flatMap((node) =>
     (node.suspended_actors ?? []).map((text) => item(text, node.name)),
@@ -282,13 +283,21 @@ function Troubles({ nodes, crashes, setActor }) {
     ({ at, text }) =>
       html`<li><span>${`${text}, at ${new Date(at * 1000).toLocaleTimeString()}`}</span></li>`,
   );
+  const tally = ({ count, examples }, command) => [
+    ...examples.map((text) => item(text)),
+    ...(count > 0 ? [html`<li><span>${count} in all: see <code>${command}</code></span></li>`] : []),
+  ];
   const list = (items) =>
     items.length > 0
       ? html`<ul class="troubles">
           ${items}
         </ul>`
       : html`<p class="muted">None.</p>`;
-  return html`<h3>Suspended actors</h3>
+  return html`<h3>Paused runs</h3>
+    ${list(tally(status.paused_runs, "troupe runs"))}
+    <h3>Dead letters</h3>
+    ${list(tally(status.dead_letters, "troupe dead-letters"))}
+    <h3>Suspended actors</h3>
     ${list(suspended)}
     <h3>Methods that have been running for more than a second</h3>
     ${list(long)}
@@ -378,7 +387,7 @@ function Page() {
         <h2>Actor types</h2>
         <${Types} types=${calls.types} hosted=${status.types} />
         <${TopActors} top=${status.top} setActor=${setActor} />
-        <${Troubles} nodes=${status.nodes} crashes=${status.crashes} setActor=${setActor} />
+        <${Troubles} status=${status} setActor=${setActor} />
       </section>
       <section class="panel search">
         <h2>Look at an actor <kbd>/</kbd></h2>

@@ -6,6 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "troupe/http/json/json_listing.h"
+#include "troupe/http/json/json_repairs.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -108,6 +109,33 @@ kj::Promise<HttpReply> EraseActor(Host& host, JsonCalls& calls, const HttpReques
             return HttpReply{.body = Json::Object({{"erased", had}}).text()};
           },
           [&host, late](kj::Exception&& e) { return ProblemOf(e, host.clock().Now() > late); });
+}
+
+kj::Promise<HttpReply> RepairByHttp(JsonCalls& calls, const HttpRequest& request,
+                                    const Identify& identify) {
+  const SharedMap map = calls.map();
+  if (map == nullptr) return NoMapYet();
+  const std::vector<std::string>& path = request.path;
+  RepairRequest asked{path[0] == "runs" ? RepairSubject::kRuns : RepairSubject::kDeadLetters};
+  if (path.size() > 1) {
+    const auto action = RepairActionNamed(asked.subject, path.size() > 2 ? path[2] : "show");
+    if (!action.ok()) return Problem(404, std::string(action.status().message()));
+    asked.action = *action;
+    if (!IsRepairTarget(asked.which = path[1])) {
+      return Problem(400, absl::StrCat("expected an id, TYPE%2FKEY, or its beginning and *, got \"",
+                                       path[1], "\""));
+    }
+  }
+  CallOptions options;
+  KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { options = OptionsOf(request, identify); }))
+    return Problem(400, Words(*e));
+  return Repair(calls.origin(), *map, asked, options)
+      .then([&calls](RepairReport&& report) { return WithParamsAsJson(calls, std::move(report)); })
+      .then([subject = asked.subject](RepairReport&& report) {
+        // What the other shards have done is still worth knowing.
+        return HttpReply{.status = report.errors.empty() ? 200u : 503u,
+                         .body = JsonOfRepair(subject, report).text()};
+      });
 }
 
 }  // namespace troupe

@@ -17,5 +17,8 @@ kj::Promise<HttpReply> ListActors(Host& host, JsonCalls& calls, const HttpReques
 // DELETE /actors/TYPE/KEY
 kj::Promise<HttpReply> EraseActor(Host& host, JsonCalls& calls, const HttpRequest& request,
                                   const Identify& identify);
+// /runs and /dead-letters
+kj::Promise<HttpReply> RepairByHttp(JsonCalls& calls, const HttpRequest& request,
+                                    const Identify& identify);
 
 }  // namespace troupe

@@ -88,6 +88,8 @@ kj::Promise<HttpReply> HttpGateway::Handle(HttpPath path, const HttpRequest& req
       return ListActors(host_, calls_, request, identify);
     case HttpPath::kErase:
       return EraseActor(host_, calls_, request, identify);
+    case HttpPath::kRepair:
+      return RepairByHttp(calls_, request, identify);
     case HttpPath::kSchema:
       return ShowSchema(request.path[1]);
     case HttpPath::kOpenApi:

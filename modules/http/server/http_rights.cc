@@ -34,7 +34,8 @@ std::optional<HttpReply> WhyForbidden(NodePages& node, JsonCalls& calls, const H
   const Authorizer* authorizer = node.rights().authorizer();
   if (authorizer == nullptr || request.path.empty() || request.method == kj::HttpMethod::OPTIONS)
     return std::nullopt;
-  if (request.path[0] == "cluster") {
+  if (request.path[0] == "cluster" || request.path[0] == "runs" ||
+      request.path[0] == "dead-letters") {
     if (auto why = authorizer->WhyNot(identify({}), {Right::Kind::kOperator}))
       return ProblemOf(*why, false);
   } else if (ShowsSchema(request.path)) {

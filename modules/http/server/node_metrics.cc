@@ -126,10 +126,16 @@ kj::Promise<std::string> CollectMetrics(NodeSelf& node) {
     out.Add("troupe_actors_suspended", "gauge",
             "Actors on this node that are suspended because they failed too often.",
             static_cast<double>(sum.suspended));
+    out.Add("troupe_runs_paused", "gauge",
+            "Runs on this node that have had an effect and cannot go on. Each holds its actor.",
+            static_cast<double>(sum.paused_runs.count));
+    out.Add("troupe_dead_letters", "gauge",
+            "Failed told calls, reminders and notices that this node keeps for an operator.",
+            static_cast<double>(sum.dead_letters.count));
     out.Add("troupe_told_calls_waiting", "gauge", "Told calls that wait for actors of this node.",
             static_cast<double>(sum.told_waiting));
     out.Add("troupe_told_calls_failed_total", "counter",
-            "Told calls and messages of topics that have failed for good.",
+            "Told calls and messages of topics that have failed, also with declared errors.",
             static_cast<double>(sum.told_failures));
     out.Add("troupe_shards_stalled", "gauge",
             "Shards of this node that keep calls waiting, or are closed for a restore.",

@@ -17,8 +17,7 @@
 namespace troupe {
 namespace {
 
-// The deadline of a restored call must not pass while the shards are closed. Its caller begins to
-// wait anew when they open.
+// The deadline of a restored call must not pass while the shards are closed.
 constexpr absl::Duration kRestoredCallTime = absl::Hours(24);
 
 // Letters of one lane must stay in order, and an answer needs its step.
@@ -46,7 +45,8 @@ class Survey {
     for (auto& some : letters_) {
       for (OpenLetter& open : some) {
         open.number = out_.letters.size() + 1;
-        if (open.is_call()) out_.types.insert(open.letter.target().type);
+        if (open.is_call() || open.letter.kind() == Letter::Kind::kDead)
+          out_.types.insert(open.letter.target().type);
         out_.letters.push_back(std::move(open));
       }
     }

@@ -14,7 +14,8 @@
 
 namespace troupe {
 
-// A call, an answer, a step of a journal or a key. It belongs to the actor that OwnerOf() returns.
+// A call, an answer, a step of a journal, a key or a dead letter. It belongs to the actor that
+// OwnerOf() returns.
 struct OpenLetter {
   Letter letter;
   absl::Duration time_left = {};

@@ -2,14 +2,10 @@
 
 #include <deque>
 #include <memory>
-#include <set>
 
-#include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/call.h"
-#include "troupe/actors/names/actor_name.h"
+#include "troupe/actors/names/shard_addresses.h"
 #include "troupe/membership/cluster.codec.h"
-#include "troupe/membership/map/stored_types.h"
-#include "troupe/rpc/status.h"
 
 namespace troupe {
 namespace {
@@ -33,26 +29,8 @@ kj::Promise<void> DoNext(const std::shared_ptr<ShardsToDo>& all) {
 
 }  // namespace
 
-ShardCalls::ShardCalls(Client& client) : origin_(client.Origin()) {
-  const SharedMap map = client.map();
-  std::set<uint64_t> running, down;
-  for (const NodeEntry& node : map->nodes) {
-    if (node.state == NodeState::kLeft) continue;
-    (node.state == NodeState::kExcluded ? down : running)
-        .insert(node.types.begin(), node.types.end());
-  }
-  for (const uint64_t type : running) {
-    const size_t set = map->RoleOfType(type);
-    for (uint32_t i = 0; i < map->roles[set].shards; ++i)
-      names_.try_emplace(map->FirstShardOf(set) + i, ActorId{type, KeyWithHash(i)});
-  }
-  for (const uint64_t type : down) {
-    if (IsRetired(*map, type) || Has(map->FirstShardOf(map->RoleOfType(type)))) continue;
-    kj::throwFatalException(
-        Failed(absl::StrCat("no running node hosts the actors ", NameOf({type, "*"}, map.get()),
-                            ": start the nodes that are excluded first")));
-  }
-}
+ShardCalls::ShardCalls(Client& client)
+    : origin_(client.Origin()), names_(ShardAddresses(*client.map())) {}
 
 std::vector<ShardId> ShardCalls::shards() const {
   std::vector<ShardId> out;

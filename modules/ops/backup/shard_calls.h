@@ -32,7 +32,7 @@ class ShardCalls {
 
  private:
   kj::Own<CallOrigin> origin_;
-  std::map<ShardId, ActorId> names_;  // Calls to this actor reach the shard. It need not exist.
+  std::map<ShardId, ActorId> names_;
 };
 
 // Runs `work` for each shard, for `at_once` at a time. Begins no more once one has failed.

@@ -11,12 +11,4 @@ namespace troupe {
 
 void Import(const WorkerSelf& self, LocalShard& shard, kj::Own<InboundCall>& call);
 
-// Runs `answer`, which takes `call`. If it throws before that, the call fails.
-inline void FailIfMalformed(kj::Own<InboundCall>& call, kj::FunctionParam<void()> answer) {
-  KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { answer(); })) {
-    if (call.get() == nullptr || call->answered()) kj::throwFatalException(kj::mv(*e));
-    call->Finish(Failed(Words(*e)));
-  }
-}
-
 }  // namespace troupe

@@ -316,18 +316,33 @@ void FindCrashes(const StatusReport& report, std::vector<Finding>& out) {
                  absl::StrCat("The log of ", last.node, " has the stack trace")});
 }
 
-// The list keeps older calls, too, but they no longer say how the cluster is.
-void FindFailedCalls(const StatusReport& report, std::vector<Finding>& out) {
-  absl::Time now = absl::InfinitePast();
-  for (const NodeRow& node : report.nodes) now = std::max(now, node.answer.clock);
-  const auto& calls = report.failed_calls.list();
-  const size_t recent = std::ranges::count_if(
-      calls, [now](const FailedCall& call) { return now - call.at < absl::Hours(1); });
-  if (recent == 0) return;
-  out.push_back({Grade::kWarning,
-                 absl::StrCat(recent == FailedCalls::kMax ? "At least " : "",
-                              Count(recent, "told call"), recent == 1 ? " has" : " have",
-                              " failed for good in the last hour. The last: ", calls.back().text)});
+// A caller without the right to see them gets no examples.
+std::string ExampleOf(const Tally& tally) {
+  return tally.examples.empty()
+             ? ""
+             : absl::StrCat(tally.count == 1 ? ": " : ", such as ", tally.examples[0]);
+}
+
+// They come before the waits that they cause.
+void FindPausedRuns(const StatusReport& report, std::vector<Finding>& out) {
+  const Tally& paused = report.paused_runs;
+  if (paused.count == 0) return;
+  out.push_back({Grade::kBad,
+                 absl::StrCat(Count(paused.count, "run"),
+                              paused.count == 1 ? " is paused and holds its actor"
+                                                : " are paused and hold their actors",
+                              ExampleOf(paused)),
+                 "Deploy a corrected program, or see `troupe runs`"});
+}
+
+void FindDeadLetters(const StatusReport& report, std::vector<Finding>& out) {
+  const Tally& dead = report.dead_letters;
+  if (dead.count == 0) return;
+  out.push_back(
+      {Grade::kWarning,
+       absl::StrCat(Count(dead.count, "dead letter"), dead.count == 1 ? " waits" : " wait",
+                    " for an operator", ExampleOf(dead)),
+       "Correct the cause, then see `troupe dead-letters`"});
 }
 
 }  // namespace
@@ -343,11 +358,12 @@ std::vector<Finding> FindingsOf(const StatusReport& report) {
   FindNodes(report, out);
   FindOpenNodes(report, out);
   FindShards(report, out);
+  FindPausedRuns(report, out);
   FindActors(report, out);
   FindMissingCopies(report, out);  // After the notices of the nodes, which may name the cause.
   FindAbandonedTypes(report, out);
   FindCrashes(report, out);
-  FindFailedCalls(report, out);
+  FindDeadLetters(report, out);
   FindStartingShards(report, out);
   std::ranges::stable_sort(out, std::ranges::greater(), &Finding::grade);
   if (out.empty()) {

@@ -143,11 +143,9 @@ std::string ToJson(const StatusReport& report) { return JsonOf(report).text() + 
 Json JsonOf(const StatusReport& report) {
   uint64_t actors = 0;
   for (const auto& node : report.nodes) actors += node.answer.actors;
-  std::vector<Json> failed_calls;
-  for (const FailedCall& call : report.failed_calls.list()) {
-    failed_calls.push_back(
-        Json::Object({{"at", absl::ToUnixSeconds(call.at)}, {"text", call.text}}));
-  }
+  const auto tally = [](const Tally& of) {
+    return Json::Object({{"count", of.count}, {"examples", of.examples}});
+  };
   const Json config = Json::Object({{"replicas", report.config.replicas},
                                     {"min_isr", report.roles.empty() ? 0 : report.roles[0].min_isr},
                                     {"shards", report.config.shards},
@@ -170,7 +168,8 @@ Json JsonOf(const StatusReport& report) {
                        {"shards", JsonOfShards(report)},
                        {"moves", JsonOfRows(report.moves)},
                        {"copies_to_move", report.copies_to_move},
-                       {"failed_calls", failed_calls},
+                       {"paused_runs", tally(report.paused_runs)},
+                       {"dead_letters", tally(report.dead_letters)},
                        {"events", JsonOfRows(report.events)},
                        {"top", JsonOfTop(report)},
                        {"nodes", JsonOfRows(report.nodes)}});

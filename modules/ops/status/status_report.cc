@@ -190,7 +190,13 @@ NodeAnswer ReadAnswer(const Payload& payload) {
                              ShownText(event.getText()), event.getIsTrouble()});
   }
   answer.blocked = absl::Milliseconds(frame.getBlockedMs());
-  answer.failed_calls.Read(frame.getFailedCalls());
+  const auto read_tally = [](wire::StatusFrame::Tally::Reader in) {
+    Tally out{in.getCount()};
+    for (const auto example : in.getExamples()) out.examples.push_back(ShownText(example));
+    return out;
+  };
+  answer.paused_runs = read_tally(frame.getPausedRuns());
+  answer.dead_letters = read_tally(frame.getDeadLetters());
   for (auto entry : frame.getTop())
     answer.top.push_back(
         {TopEntry::Kind{entry.getKind()}, ShownText(entry.getName()), entry.getValue()});
@@ -289,7 +295,8 @@ StatusReport MakeStatusReport(const ClusterState& map, const std::vector<NodeAns
   FindGone(map, report);
   for (const auto& node : report.nodes) {
     report.suspended += node.answer.suspended;
-    report.failed_calls.Add(node.answer.failed_calls);
+    report.paused_runs.Add(node.answer.paused_runs);
+    report.dead_letters.Add(node.answer.dead_letters);
     const auto& events = node.answer.events;
     if (!events.empty() &&
         (report.events.empty() || events.front().ago > report.events.front().ago)) {

@@ -15,7 +15,7 @@
 #include "troupe/actors/activation/long_turn.h"
 #include "troupe/actors/calls/call_times.h"
 #include "troupe/actors/client.h"
-#include "troupe/actors/node/failed_calls.h"
+#include "troupe/actors/node/tally.h"
 #include "troupe/actors/node/top_entry.h"
 #include "troupe/actors/replication/stalled_shard.h"
 #include "troupe/membership/map/cluster_state.h"
@@ -60,7 +60,7 @@ struct NodeAnswer {
   std::map<uint64_t, CallTotals> call_figures = {};  // The calls to actors, by type.
   absl::Duration blocked = {};  // How long event loops have been blocked since the node started.
   std::vector<LongTurn> long_turns = {};  // Some methods that have been running for long.
-  FailedCalls failed_calls = {};
+  Tally paused_runs = {}, dead_letters = {};
   std::vector<TopEntry> top = {};
   uint32_t trust = 0;  // See TrustFingerprint().
   bool checks_rights = false;
@@ -151,7 +151,7 @@ struct StatusReport {
   std::vector<std::string> bugs;  // The last crashes and endless loops of actors, the oldest first.
   std::vector<CrashRow> crashes;  // The oldest first.
   std::vector<PastEvent> events;  // From the node that remembers the oldest event.
-  FailedCalls failed_calls;       // From all nodes.
+  Tally paused_runs, dead_letters;  // Of all nodes that answer.
 
   std::vector<TopEntry> TopOf(TopEntry::Kind kind) const;  // Of all nodes, the highest first.
 

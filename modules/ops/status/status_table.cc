@@ -227,6 +227,14 @@ std::string SuspendedLines(const StatusReport& report, Paint paint) {
   return absl::StrCat(out, shown < report.suspended ? "  ...\n" : "");
 }
 
+std::string TallyLines(const Tally& tally, const char* name, const char* command, Paint paint) {
+  if (tally.count == 0) return "";
+  std::string out = absl::StrCat(Painted(name, kRed, paint), ": ", tally.count, " (see `troupe ",
+                                 command, "`)\n");
+  for (const std::string& example : tally.examples) absl::StrAppend(&out, "  ", example, "\n");
+  return absl::StrCat(out, tally.examples.size() < tally.count ? "  ...\n" : "");
+}
+
 std::string CrashLines(const std::vector<CrashRow>& crashes, Paint paint) {
   constexpr size_t kShownMax = 5;
   std::string out =
@@ -267,11 +275,8 @@ std::string ToTable(const StatusReport& report, Paint paint) {
   for (const auto& bug : report.bugs)
     absl::StrAppend(&out, Painted("bug", kRed, paint), ": ", bug, "\n");
   if (report.suspended > 0) absl::StrAppend(&out, SuspendedLines(report, paint));
-  for (const FailedCall& call : report.failed_calls.list()) {
-    absl::StrAppend(&out, Painted("failed", kRed, paint), " at ",
-                    absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", call.at, absl::UTCTimeZone()), ": ",
-                    call.text, "\n");
-  }
+  absl::StrAppend(&out, TallyLines(report.paused_runs, "paused runs", "runs", paint),
+                  TallyLines(report.dead_letters, "dead letters", "dead-letters", paint));
   for (const auto& node : report.nodes) {
     if (node.answer.trouble.empty()) continue;
     absl::StrAppend(&out, "no answer from ", node.name, ": ", node.answer.trouble, "\n");

@@ -14,11 +14,6 @@ namespace {
 constexpr size_t kWaitsListedMax = 256;  // By one shard, so that the answer fits into a frame.
 constexpr absl::Duration kWaitsAnswerLimit = absl::Seconds(5);
 
-bool FitsPattern(std::string_view name, std::string_view pattern) {
-  return pattern.ends_with('*') ? name.starts_with(pattern.substr(0, pattern.size() - 1))
-                                : name == pattern;
-}
-
 Payload EncodeWaits(const std::vector<ClusterWaits::Entry>& entries) {
   capnp::MallocMessageBuilder message;
   auto answer = message.initRoot<wire::WaitsAnswer>();

@@ -84,7 +84,8 @@ class ActorPool::Object final : private StatelessContext, private ObjectMailbox:
       call->Finish(Failed(what + " is still running at its deadline: divide the work"));
     } else if (mailbox_.begun() == absl::InfiniteFuture()) {
       call->Finish(
-          Overloaded(what + " did not begin before its deadline, because its worker was too busy", ErrorCode::kBusy));
+          Overloaded(what + " did not begin before its deadline, because its worker was too busy",
+                     ErrorCode::kBusy));
     } else {
       call->Finish(Overloaded(what + " is still running at its deadline"));
     }
@@ -233,7 +234,8 @@ void ActorPool::Deliver(kj::Own<InboundCall> call) {
     return call->Finish(
         Overloaded(absl::StrCat("the pool of ", type.name, " is full: all ", of_type.objects.size(),
                                 " of its actors here are busy, and ", kPoolWaitingMax,
-                                " calls wait; call again later, or give it a larger pool_size"), ErrorCode::kBusy));
+                                " calls wait; call again later, or give it a larger pool_size"),
+                   ErrorCode::kBusy));
   }
   of_type.waiting.push_back(kj::mv(call));
   Run(of_type);
@@ -251,7 +253,8 @@ void ActorPool::Run(OfType& of_type) {
     if (ToldCall(call->header().id) != nullptr &&
         call->deadline() - host_.clock().Now() < kDeadlineMax / 2) {
       // It comes again with all of its time.
-      call->Finish(Overloaded(absl::StrCat("the pool of ", type.name, " is too busy"), ErrorCode::kBusy));
+      call->Finish(
+          Overloaded(absl::StrCat("the pool of ", type.name, " is too busy"), ErrorCode::kBusy));
       continue;
     }
     if (free == objects.end())
@@ -276,7 +279,8 @@ void ActorPool::Tick(absl::Time now) {
       call->Finish(Overloaded(
           absl::StrCat("a call to the pool of ", type.name, " found none of its ",
                        of_type.objects.size(), " actors here free before its deadline, as did ",
-                       before - 1, " others; call again later, or give it a larger pool_size"), ErrorCode::kBusy));
+                       before - 1, " others; call again later, or give it a larger pool_size"),
+          ErrorCode::kBusy));
     }
     // A caller may make its next call as soon as it has its answer, which adds an object.
     for (size_t i = 0; i < of_type.objects.size(); ++i) of_type.objects[i]->AnswerIfLate(now);

@@ -82,7 +82,7 @@ void TransactionRun::Begin(uint64_t run) {
   const absl::Time now = host().clock().Now();
   age_ = -absl::ToInt64Nanoseconds(now - began_);
   origin_ = kj::refcounted<TransactionOrigin>(kj::addRef(*scope_), IdOf(run), age_, options_.limit,
-std::min(Deadline(), now + kDeadlineMax));
+                                              std::min(Deadline(), now + kDeadlineMax));
   transaction_ = std::make_unique<Transaction>(kj::addRef(*origin_));
   stage_ = Stage::kRunning;
 }
@@ -161,7 +161,8 @@ Task<void> TransactionRun::Run() {
     const auto pause = Pause(run);
     const bool was_refused = IsPassing(origin_->unknown()) && IsPassing(failure);
     const bool is_own_failure = failure != nullptr && !was_refused;
-    const bool goes_on = !is_own_failure && (!was_refused || Deadline() == absl::InfiniteFuture()) &&
+    const bool goes_on = !is_own_failure &&
+                         (!was_refused || Deadline() == absl::InfiniteFuture()) &&
                          host().clock().Now() + pause < Deadline();
     const auto earlier = scope_->RecallOrNote(IdOf(run), goes_on ? kRunAgain : kGiveUp);
     if (earlier ? *earlier == kGiveUp : !goes_on) {

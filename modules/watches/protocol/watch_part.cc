@@ -93,8 +93,8 @@ class WatchPart final : public DeepPart {
   ActorSelf& self_;
   KeptState& kept_;
   HeadRow<WatchTable> row_;
-  Id128 served_;            // The watch of the last notice.
-  bool is_serving_ = false;  // That notice still runs.
+  Id128 served_;                           // The watch of the last notice.
+  bool is_serving_ = false;                // That notice still runs.
   std::shared_ptr<ActiveWatches> minded_;  // What was last compared with a map.
 };
 

@@ -1,0 +1,19 @@
+// AnswerRepair(): lists, retries and ends the paused runs and dead letters of one shard, for an
+// operator (repair.capnp).
+//
+// Used on the event loop of the shard.
+#pragma once
+
+#include "troupe/actors/calls/call.h"
+#include "troupe/membership/map/cluster_state.h"
+
+namespace troupe {
+
+class LocalShard;
+
+// Returns the results of kRepairMethod, which may leave once the shard's next batch is safe. Throws
+// kj::Exception if `request` is malformed.
+Payload AnswerRepair(LocalShard& shard, const ClusterState& map, absl::Time now,
+                     const Payload& request);
+
+}  // namespace troupe
