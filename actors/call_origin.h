@@ -43,7 +43,9 @@ struct CallOptions {
 
   // For modules whose parameters change if a call is repeated: a hash of what must not change.
   std::optional<uint64_t> checksum = std::nullopt;
-  absl::Duration usual_deadline = kDeadlineDefault;  // For generated code: $Troupe.deadline.
+  // For generated code: $Troupe.deadline and $Troupe.readOnly.
+  absl::Duration usual_deadline = kDeadlineDefault;
+  bool is_read = false;
 
   absl::Duration TimeLimit() const { return deadline.value_or(usual_deadline); }
 };

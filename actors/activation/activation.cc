@@ -355,7 +355,7 @@ void Activation::OnSlice() {
 // ---- Names of turns, for logs and errors
 
 std::string Activation::Running() const {
-  if (!kept_.open()) return cut_ != nullptr ? "a paused run" : "nothing";
+  if (!kept_.open()) return cut_ != nullptr ? NameOfRun() : "nothing";
   switch (turn_->kind) {
     case TurnKind::kActivate:
       return "its OnActivate";
@@ -372,7 +372,11 @@ std::string Activation::Running() const {
   return turn_->call.get() != nullptr ? self_.Describe(*turn_->call) : "nothing";
 }
 
-std::string Activation::WhoHolds() const { return holder() != nullptr ? holder()->WhoHolds() : ""; }
+std::string Activation::WhoHolds() const {
+  return paused()              ? ", which is paused: see `troupe runs`"
+         : holder() != nullptr ? holder()->WhoHolds()
+                               : "";
+}
 
 std::string Activation::OpenTurn() const {
   if (turn_ == nullptr) return reads_.Oldest();

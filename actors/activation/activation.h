@@ -251,6 +251,7 @@ class Activation final : private ActorTurns,
   const Journal* JournalOfRun() const;
   std::string NameOfRun() const;
   std::string WhyPaused(absl::Time now) const;
+  InboundCall* CallOfRun() const;  // Null unless the cut or open turn is that of a call.
   Id128 IdOfRun() const;
   void LogIfPaused(absl::Time now);
 

@@ -16,12 +16,14 @@ namespace {
 constexpr absl::Duration kLookPauseMax = absl::Seconds(1);
 
 // Answers a call that still runs at its deadline. A letter keeps its real answer for the journal.
-void SayStillRunning(const ActorSelf& self, InboundCall& call) {
+void SayStillRunning(const ActorSelf& self, InboundCall& call, const std::string& why_paused) {
   if (IsLetter(call.header().id) || call.answered()) return;
-  call.Finish(
-      Overloaded(absl::StrCat(self.Describe(call),
-                              " is still running at its deadline; it goes on, and a retry under "
-                              "the same id would get its answer")));
+  call.Finish(Overloaded(absl::StrCat(
+      self.Describe(call),
+      why_paused.empty()
+          ? " is still running at its deadline; it goes on"
+          : absl::StrCat(" is paused (", why_paused, "); see `troupe runs`. It may go on later"),
+      ", and a retry under the same id would get its answer")));
 }
 
 }  // namespace
@@ -62,7 +64,7 @@ absl::Time Activation::NextLook(absl::Time now) const {
   const bool only_waits = running() ? seen != absl::InfiniteFuture()
                                     : pace_ == Pace::kPausing || tentative() || cut_ != nullptr;
   if (!only_waits) return now;
-  const InboundCall* call = turn_ != nullptr ? turn_->call.get() : nullptr;
+  const InboundCall* const call = CallOfRun();
   const absl::Time deadline = call != nullptr && call->deadline() > now ? call->deadline() : next;
   const absl::Time limit =
       kept_.has_effects() ? absl::InfiniteFuture() : seen + self_.type.options.turn_limit;
@@ -107,9 +109,10 @@ void Activation::CheckDeadlines(absl::Time now) {
       return absl::StrCat(turn_ || cut_ ? absl::StrCat(", running: ", Running()) : "", WhoHolds());
     });
   }
-  if (turn_ && turn_->call.get() && turn_->call->deadline() <= now) {
-    if (self_.mutations.cancel_ends_turn) return EndOpenTurn(Failed("cancelled"));
-    SayStillRunning(self_, *turn_->call);
+  if (InboundCall* const call = CallOfRun(); call != nullptr && call->deadline() <= now) {
+    if (self_.mutations.cancel_ends_turn && cut_ == nullptr)
+      return EndOpenTurn(Failed("cancelled"));
+    if (!call->answered()) SayStillRunning(self_, *call, WhyPaused(now));
   }
 }
 

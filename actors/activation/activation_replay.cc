@@ -152,6 +152,10 @@ std::string Activation::NameOfRun() const {
   return absl::StrCat(method != nullptr ? method->name : "a call", " on ", self_.Name());
 }
 
+InboundCall* Activation::CallOfRun() const {
+  return cut_ != nullptr ? cut_->call.get() : turn_ != nullptr ? turn_->call.get() : nullptr;
+}
+
 Id128 Activation::IdOfRun() const {
   if (const Journal* journal = JournalOfRun()) return journal->run();
   if (cut_ != nullptr) return InboundId(kept_.begun->header);
@@ -170,7 +174,7 @@ std::optional<RunReport> Activation::ReportRun(absl::Time now) const {
     out.waits_for = journal->DescribeWait();
     out.effects = journal->DescribeEffects();
   }
-  if (const InboundCall* call = (cut_ != nullptr ? cut_->call : turn_->call).get()) {
+  if (const InboundCall* call = CallOfRun()) {
     out.interface_id = call->header().interface_id;
     out.method_id = call->header().method_id;
     out.params = call->params();

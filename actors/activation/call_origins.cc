@@ -291,6 +291,11 @@ kj::Promise<Payload> CallOrigins::Call(const ActorId& target, uint64_t interface
                            DeadlineOf(options, self_.Now(), read));
   }
   if (kept_.turn->tentative) return self_.parts->holder()->ForbidCall(target);
+  if (options.id) {
+    return Failed(absl::StrCat("actor ", self_.Name(),
+                               " has set CallOptions::id, which is for clients: "
+                               "the calls of a method take effect once without it"));
+  }
 
   StepKey key = TakeStep(target, interface_id, method_id, params, options);
   CallHeader header = HeaderOfTurn(target, interface_id, method_id, key.id, options);
@@ -301,8 +306,8 @@ kj::Promise<Payload> CallOrigins::Call(const ActorId& target, uint64_t interface
   }
   if (IsObserverKey(target.key) || IsPoolKey(target.key))
     return CallOutsideOfShards(std::move(key), std::move(header), std::move(params), options);
-  // Only nodes that host a type know its reads. The answer tells the others.
-  const bool is_read = self_.shard.IsReadOnly(header);
+  // If neither the ref nor this node knows that the method only reads, its answer says so.
+  const bool is_read = options.is_read || self_.shard.IsReadOnly(header);
   if (is_read && !JournalOfRun().HasLettersFor(target))
     return ReadInRun(std::move(key), std::move(header), std::move(params), options);
   return CallByLetter(std::move(key), std::move(header), std::move(params), options, !is_read);
@@ -329,6 +334,7 @@ kj::Promise<Payload> CallOrigins::ReadInRun(StepKey&& key, CallHeader&& header, 
                                             const CallOptions& options,
                                             kj::Maybe<kj::Promise<Payload>> begun) {
   TryLocal(header);
+  header.only_reads = true;
   const CallOptions limits{.deadline = options.deadline, .usual_deadline = options.usual_deadline};
   auto attempt = [this, header = std::move(header), params = std::move(params), limits,
                   begun = kj::mv(begun)]() mutable -> kj::Promise<Payload> {

@@ -15,8 +15,12 @@ StartedCall StartedCall::Refused(kj::Promise<Payload> rejected) {
 }
 
 OutCall::OutCall(const AnyRef& ref, uint64_t interface_id, uint16_t method_id,
-                 absl::Duration deadline)
-    : ref_(ref), interface_id_(interface_id), method_id_(method_id), deadline_(deadline) {}
+                 absl::Duration deadline, bool is_read)
+    : ref_(ref),
+      interface_id_(interface_id),
+      method_id_(method_id),
+      deadline_(deadline),
+      is_read_(is_read) {}
 
 Task<void> OutCall::Send() {
   StartedCall call = Start();
@@ -52,6 +56,7 @@ StartedCall OutCall::Begin() {
   }
   CallOptions options = ref_.options_;
   if (deadline_ > absl::ZeroDuration()) options.usual_deadline = deadline_;
+  options.is_read = is_read_;
   return origin->Start(ref_.actor_, interface_id_, method_id_, std::move(params), options);
 }
 

@@ -27,7 +27,7 @@ class OutCall {
   // `deadline` is the method's deadline in the schema, or zero if the schema has none. If the ref
   // has a deadline, the deadline of the ref is used instead.
   OutCall(const AnyRef& ref, uint64_t interface_id, uint16_t method_id,
-          absl::Duration deadline = absl::ZeroDuration());
+          absl::Duration deadline = absl::ZeroDuration(), bool is_read = false);
 
   template <typename Struct>
   typename Struct::Builder Params() {
@@ -88,6 +88,7 @@ class OutCall {
   const uint64_t interface_id_;
   const uint16_t method_id_;
   const absl::Duration deadline_;
+  const bool is_read_;
   std::span<const internal::ErrorClass* const> errors_;
   OutgoingMessage message_;
 };

@@ -27,6 +27,15 @@ constexpr absl::Duration kChannelStuck = absl::Seconds(2);
 constexpr size_t kHeldBytesWithoutRoom = 16 << 10;
 constexpr size_t kWhyReturnedBytesMax = 1024;
 
+// Returns true if a stranger may have chosen the call's target or method, and it could not run. To
+// keep such calls would let anybody fill the memory.
+bool MayBeMadeUp(const HeldLetter& told, const kj::Exception& failure) {
+  const ErrorCode code = ErrorCodeOf(failure);
+  return ReplyNoteOf(told).lapses != ReplyNote().lapses && !told.has_run &&
+         (failure.getType() == kj::Exception::Type::UNIMPLEMENTED ||
+          code == ErrorCode::kNotAllowed || code == ErrorCode::kNeedsToken);
+}
+
 }  // namespace
 
 ShardChannels::ShardChannels(Host& host, Worker& worker, Shard& shard)
@@ -345,21 +354,18 @@ void ShardChannels::OnFailure(const HeldLetter& letter, const kj::Exception& fai
                   .error = Words(failure),
                   .effects = journal ? journal->DescribeEffects() : std::vector<std::string>(),
                   .actor = {}};
-  if (!IsExpected(letter, failure) && !mutations_.dead_letter_dropped)
+  if (letter.dropped || IsDeclared(letter, failure))
+    return host_.log().Debug("a told call has failed",
+                             {{"call", dead.what}, {"error", dead.error}});
+  if (!MayBeMadeUp(letter, failure) && !mutations_.dead_letter_dropped)
     return Keep(letter.postmark(), call, std::move(dead));
-  host_.log().Debug("a told call has failed", {{"call", dead.what}, {"error", dead.error}});
+  if (const auto held_back = actors_.retry_warnings().Admit(host_.clock().Now())) {
+    host_.log().Warning("a told call is dropped: its callee does not exist or does not allow it",
+                        {{"call", dead.what}, {"error", dead.error}, {"not_logged", *held_back}});
+  }
 }
 
-// Returns true if a failure needs no operator: one that the schema declares, the end of a call that
-// a stranger may have made up, and one that an operator has asked for.
-bool ShardChannels::IsExpected(const HeldLetter& told, const kj::Exception& failure) const {
-  if (told.dropped) return true;
-  const ErrorCode code = ErrorCodeOf(failure);
-  const bool may_lapse = ReplyNoteOf(told).lapses != ReplyNote().lapses;
-  if (may_lapse && !told.has_run &&
-      (failure.getType() == kj::Exception::Type::UNIMPLEMENTED || code == ErrorCode::kNotAllowed ||
-       code == ErrorCode::kNeedsToken))
-    return true;
+bool ShardChannels::IsDeclared(const Letter& told, const kj::Exception& failure) const {
   const Letter::Content call = told.content();
   const ActorType* const type = actors_.registry().Find(call.target.type);
   const auto value = internal::FindValue(failure);

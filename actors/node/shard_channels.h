@@ -136,7 +136,7 @@ class ShardChannels final : private Deliveries::Owner,
   void Release(Held& held);
   void Take(absl::Time now, const Parcel& parcel, Letter letter);
   void OnFailure(const HeldLetter& letter, const kj::Exception& failure);
-  bool IsExpected(const HeldLetter& told, const kj::Exception& failure) const;
+  bool IsDeclared(const Letter& told, const kj::Exception& failure) const;
   void Keep(const Letter::Postmark& postmark, const Letter::Content& call, DeadLetter dead);
   void LoadKept(HeldLetter& letter);
   void LookForCongestion(absl::Time now);

@@ -1,6 +1,7 @@
 #include "troupe/fetch/fetch.h"
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/names/child_key.h"
 #include "troupe/fetch/recorded_answer.h"
 #include "troupe/fetch/web_client.h"
 #include "troupe/rpc/status.h"
@@ -32,7 +33,8 @@ void AddKey(ActorContext& context, const OutsideRequest& outside, WebRequest& re
   if (const auto id = context.TakeEffectId(outside.target))
     return (void)request.headers.emplace_back(kKeyHeader, id->ToString());
   const bool is_idempotent = request.method == "PUT" || request.method == "DELETE";
-  if (!outside.has_effect || is_idempotent) return;
+  // An actor's code that is not replayed gets a better error from Request().
+  if (!outside.has_effect || is_idempotent || !IsChildKey(context.id().key)) return;
   kj::throwFatalException(
       Failed(absl::StrCat("Fetch(): this ", outside.target,
                           " needs a header Idempotency-Key that names the work, such as the number "

@@ -139,7 +139,7 @@ void Harness::RequireHosted(capnp::InterfaceSchema schema) const {
       ">(key), first. Hosted are: ", hosted.empty() ? "none" : absl::StrJoin(hosted, ", ")));
 }
 
-absl::Time Harness::WallNow() {
+absl::Time Harness::Now() {
   return cluster().world().machine(cluster().names().front()).control().clock().WallNow();
 }
 

@@ -161,7 +161,7 @@ class Harness : public Awaiting<Harness> {
   // at once, even if `duration` is years.
   void AdvanceWallClocks(absl::Duration duration);
   // Returns the time that actors get from ActorContext::Now().
-  absl::Time WallNow();
+  absl::Time Now();
 
   // ---- Objects and nodes
   // Deactivates the actor when its current method has ended. This also calls OnDeactivate(). The

@@ -94,7 +94,7 @@ class Play {
   Tally& tally(const std::string& name = "") { return model<std::map<std::string, Tally>>()[name]; }
 
   // ---- Time
-  virtual absl::Time WallNow() = 0;  // That of the nodes.
+  virtual absl::Time Now() = 0;  // The wall clock of the nodes.
   virtual Task<void> Sleep(absl::Duration time) = 0;
 
  protected:

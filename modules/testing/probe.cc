@@ -32,10 +32,6 @@ class Probe::Tapped : public Base {
     probe_.Note(reads ? Deed::Kind::kOther : kind_, *by_, text);
     if (type == nullptr && target.type != 0 && !observer)
       watch.report(absl::StrCat(by_->place, " ", text, ", whose type the test does not host"));
-    if (by_->work == Doer::Work::kReads && !told && !reads && !observer && method != nullptr) {
-      watch.report(absl::StrCat(by_->place, " is $readOnly, but changes another actor: it ", text,
-                                ". That call can take effect twice."));
-    }
     if (type != nullptr && !observer && !IsPoolKey(target.key)) probe_.last_called = target;
     if (!told && !reads) probe_.on_wait(method != nullptr && !observer ? &target : nullptr);
 
@@ -43,12 +39,6 @@ class Probe::Tapped : public Base {
     if (limit_ < options.TimeLimit()) options.deadline = limit_;
     auto call = real_->Call(target, interface_id, method_id, std::move(params), options);
     if (told) return call;
-    if (!reads && by_->knows_time) {
-      call = call.then([&probe = probe_, by = *by_](Payload&& answer) -> kj::Promise<Payload> {
-        if (probe.on_effect(by)) return kj::NEVER_DONE;
-        return std::move(answer);
-      });
-    }
     const bool may_pass = IsPoolKey(target.key) || (reads && by_->work == Doer::Work::kReads);
     return Await(may_pass ? kj::mv(call) : AsWait(kj::mv(call), callee));
   }
@@ -124,11 +114,10 @@ void Probe::Note(Deed::Kind kind, const Doer& by, std::string text) {
 void Probe::OnError(const Doer& by, const kj::Exception& error) {
   const std::string words = Words(error);
   errors.insert(words);
-  failed_in[by.name] = by.place;
   if (IsFromCallee(error)) return;
-  if (ErrorCodeOf(error) == ErrorCode::kRetryMismatch) {
-    watch->report(absl::StrCat(by.place, " does something else when it runs again: ", words));
-  } else if (absl::StrContains(words, "call cycle: ") || absl::StrContains(words, "readOnly")) {
+  // A cycle in which one run could give way is over, and has cost only time.
+  const bool is_cycle = ErrorCodeOf(error) == ErrorCode::kCallCycle && !IsPassing(error);
+  if (is_cycle || absl::StrContains(words, "readOnly")) {
     watch->report(absl::StrCat(by.place, " does what troupe refuses: ", words));
   }
 }

@@ -16,7 +16,6 @@ struct Doer {
   std::string name;        // Such as "Counter/visits".
   std::string place = {};  // The code that began last, such as "Counter.add".
   Work work = Work::kTest;
-  bool knows_time = false;  // That code may change the actor, and has called WallNow().
 };
 
 struct Deed {
@@ -57,17 +56,12 @@ class Probe {
   std::function<void(const std::string&)> show;
   // The running code waits for an effect elsewhere. `callee` is null unless that is a method.
   std::function<void(const ActorId* callee)> on_wait;
-  // An effect that `by` waits for has happened. Returns true if its node is about to die.
-  std::function<bool(const Doer& by)> on_effect;
   std::function<void(uint64_t struct_id, capnp::AnyPointer::Reader)> on_state;
-
-  absl::Duration later;  // Is added to the WallNow() of all actors.
 
   // ---- What it has seen
   std::vector<Deed> deeds;
-  std::set<std::string> errors;                  // The words of all errors of turns and calls.
-  std::map<std::string, std::string> failed_in;  // The place of each actor's last error.
-  std::optional<Doer> fetcher;                   // Has begun a request that has not arrived yet.
+  std::set<std::string> errors;  // The words of all errors of turns and calls.
+  std::optional<Doer> fetcher;   // Has begun a request that has not arrived yet.
   ActorId last_called;
   absl::Time busy_at = absl::InfinitePast();  // The last deed of an actor, except in timers.
   bool has_unknown = false;                   // A client does not know whether its call has run.

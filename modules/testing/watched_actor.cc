@@ -46,11 +46,7 @@ class WatchedActor::Context final : public ActorContext {
     real_.Erase();
   }
   uint64_t Random() override { return real_.Random(); }
-  absl::Time Now() const override {
-    if (!owner_.probe_) return real_.Now();
-    owner_.doer_->knows_time = owner_.doer_->work == Doer::Work::kChanges;
-    return real_.Now() + owner_.probe_->later;
-  }
+  absl::Time Now() const override { return real_.Now(); }
   const Log& log() const override { return real_.log(); }
   NodeParts node() override { return real_.node(); }
   ActorAccess& Access(std::string_view called) override { return real_.Access(called); }

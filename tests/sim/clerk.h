@@ -29,7 +29,7 @@ struct ClerkOffice {
   // Actor key -> the period, in milliseconds, of the timer that OnActivate() starts.
   std::map<std::string, uint64_t> tick_on_activation;
   std::set<std::string> never_deactivates;
-  // Actor key -> the key of the ClerkActor that OnActivate() calls.
+  // Actor key -> the key of the ClerkActor that OnActivate() reads.
   std::map<std::string, std::string> activates_with;
   bool adds_at_end = false;      // OnDeactivate() adds 100 to the value.
   uint64_t reminder_asks = 0;    // How many calls to a counter OnReminder() makes.
@@ -50,7 +50,7 @@ class ClerkActor : public Clerk::Actor {
     if (office_.fails_to_activate.contains(Key())) return Refuse("told to fail to activate");
     if (uint64_t every = office_.tick_on_activation[Key()]) StartTicking(every, false, 0);
     if (auto other = office_.activates_with.find(Key()); other != office_.activates_with.end()) {
-      return context().Get<Clerk>(other->second).Add(0).AsPromise().ignoreResult();
+      return context().Get<Clerk>(other->second).Look().AsPromise().ignoreResult();
     }
     return kj::READY_NOW;
   }

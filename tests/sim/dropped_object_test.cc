@@ -47,12 +47,14 @@ TEST_P(DroppedObjectTest, TheLastTurnOfAnIdleActorGetsItsAnswersDuringAMove) {
   cluster_->Run(absl::Seconds(2));
   const std::string node = cluster_->PrimaryOf(At().id());
   const std::string other = KeyAwayFrom(node);
-  uint64_t count = 0;
+  bool answered = false;
   strings_.on_deactivate = [&](ActorContext& actor) -> Task<void> {
-    if (actor.key() == "x") count = co_await actor.Get<Puppet>(other).Count();
+    if (actor.key() != "x") co_return;
+    co_await actor.Get<Puppet>(other).Read();
+    answered = true;
   };
   cluster_->Leave(node);
-  ASSERT_TRUE(cluster_->RunUntil([&] { return count > 0; }));
+  ASSERT_TRUE(cluster_->RunUntil([&] { return answered; }));
   EXPECT_FALSE(cluster_->world().log().Contains("the move of a shard is given up"));
 }
 
@@ -64,7 +66,7 @@ TEST_P(DroppedObjectTest, CallsAroundItsEndKeepTheirOrderIfTheMoveIsGivenUp) {
     ends = true;
     return actor.Sleep(absl::Milliseconds(100));
   };
-  strings_.read = [](ActorContext& actor) -> Task<void> {
+  strings_.other = [](ActorContext& actor) -> Task<void> {
     auto first = actor.Get<Puppet>("{s}x").Count();
     co_await actor.Sleep(absl::Milliseconds(200));
     const uint64_t second = co_await actor.Get<Puppet>("{s}x").Count();
@@ -75,7 +77,7 @@ TEST_P(DroppedObjectTest, CallsAroundItsEndKeepTheirOrderIfTheMoveIsGivenUp) {
   const std::string node = cluster_->PrimaryOf(At("{s}x").id());
   cluster_->Leave(node);
   ASSERT_TRUE(cluster_->RunUntil([&] { return ends; }));
-  cluster_->Await(At(KeyAwayFrom(node).c_str()).Read());
+  cluster_->Await(At(KeyAwayFrom(node).c_str()).Other());
 }
 
 TEST_P(DroppedObjectTest, ARestartThatFailsIsTriedAgainWithoutACall) {

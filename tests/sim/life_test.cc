@@ -170,10 +170,8 @@ TEST_P(LifeTest, OnDeactivateThatNeverEndsIsCutShortAndChangesNothing) {
   EXPECT_EQ(office_.activated["x"], 2u);
 }
 
-TEST_P(LifeTest, OnDeactivateIsCutShortThoughAMarkArrivesMeanwhile) {
+TEST_P(LifeTest, OnDeactivateIsCutShortIfItNeverEnds) {
   office_.never_deactivates.insert("x");
-  // When z is activated, it calls x. One second later, z tells x that it will never repeat this
-  // call (such a message is a "mark"). It arrives while x hangs in OnDeactivate().
   office_.activates_with = {{"z", "x"}};
   HostClerks({.idle_timeout = absl::Milliseconds(500)});
   Start({"a", "b", "c"});

@@ -24,9 +24,9 @@ class LocalCallTest : public NeighborFixture {
   }
 
   // Tests whether an unreplicated change can leak out of its shard. Adds 7 to "{s}b" while the
-  // backups are cut off. A read-only method of "{s}a" then reads this value and adds it to an actor
-  // in another shard. Returns the amount that has reached that actor while the backups are still
-  // cut off.
+  // backups are cut off. A read-only method of "{s}a" then reads this value and shows it to an
+  // actor in another shard. Returns the amount that has reached that actor while the backups are
+  // still cut off.
   uint64_t LeakedByARead(const ReplicaMutations& mutations) {
     const std::string far = StartCutOff(mutations);
     auto added = Begin(At("{s}b").Add(7));
@@ -152,7 +152,7 @@ TEST_P(LocalCallTest, ATurnWithMoreCallsThanItsJournalTakesFails) {
   StartWith({"a"}, kNoMutations);
   EXPECT_THAT(ErrorOf(At("{s}a").AddMany("{s}b", kStepsMax + 1).AsPromise().ignoreResult(),
                       absl::Seconds(1)),
-              HasSubstr("its journal is full"));
+              HasSubstr("the journal of this method of Neighbor/{s}a is full"));
   const uint64_t value = cluster_->Await(At("{s}a").AddMany("{s}b", 1));
   EXPECT_EQ(ValueOf("{s}b"), value);
 }

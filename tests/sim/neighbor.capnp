@@ -11,8 +11,8 @@ interface Neighbor $Troupe.actor(state = "NeighborState") {
   pass @3 (to :Text, report :Text) -> ();
   # pass() adds 1 to `to`, and then adds the new value of `to` to `report`.
   peek @4 (at :Text, how :Text, report :Text) -> (value :UInt64) $Troupe.readOnly;
-  # peek() calls look() of `at`, with a deadline of 500 ms if `how` is "hastily". Then it adds the
-  # value to `report`, unless `report` is empty.
+  # peek() calls look() of `at`, with a deadline of 500 ms if `how` is "hastily". Then it shows
+  # the value to `report`, unless `report` is empty.
   addAndLook @5 (to :Text) -> (value :UInt64);
   # addAndLook() calls slowAdd() and look() of `to`, and only then waits for both answers.
   slowAdd @6 () -> ();
@@ -44,7 +44,7 @@ interface Neighbor $Troupe.actor(state = "NeighborState") {
   addOrGiveUp @20 (to :Text, report :Text) -> ();
   # Gives take() of `to` 300 ms. Adds 1 to `report` if it answers, else 2, and waits 3 s.
 
-  lookAndSend @21 (at :Text) -> ();  # Sends the value out of the cluster, and waits for a second.
+  lookAndSend @21 (at :Text) -> ();  # Sends the value to a service, which takes a second.
 }
 
 struct NeighborState {

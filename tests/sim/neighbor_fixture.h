@@ -14,7 +14,7 @@ namespace troupe {
 
 // Shows a test what the actors have done, even if their changes are not acknowledged yet.
 struct NeighborLog {
-  std::map<std::string, uint64_t> added;  // The sum of all calls of add(), for each actor.
+  std::map<std::string, uint64_t> added;  // The sum of all calls of add() and look("+N").
   uint64_t taken = 0;                     // How many calls of take() have succeeded.
   uint64_t out_of_order = 0;
   std::map<uint64_t, int> refusals;  // How often take() refuses each number with OVERLOADED.
@@ -42,6 +42,7 @@ class NeighborActor final : public Neighbor::Actor {
   Task<uint64_t> Look(std::string how) override {
     if (how == "slowly" || how == "hastily") co_await context().Sleep(absl::Seconds(1));
     if (how == "fail") co_await Fail("told to fail");
+    if (how.starts_with("+")) log_.added[Key()] += std::stoull(how);
     co_return value_;
   }
   Task<uint64_t> AddMany(std::string to, uint64_t times) override {
@@ -59,7 +60,7 @@ class NeighborActor final : public Neighbor::Actor {
   Task<uint64_t> Peek(std::string at, std::string how, std::string report) override {
     const auto limit = how == "hastily" ? absl::Milliseconds(500) : absl::Seconds(20);
     const uint64_t value = co_await At(at).WithDeadline(limit).Look(how);
-    if (!report.empty()) co_await At(report).Add(value);
+    if (!report.empty()) co_await At(report).Look("+" + std::to_string(value));
     co_return value;
   }
   Task<uint64_t> AddAndLook(std::string to) override {
@@ -147,12 +148,21 @@ class NeighborActor final : public Neighbor::Actor {
     co_await At(report).Add(added.ok() ? 1 : 2);
     co_await context().Sleep(absl::Seconds(3));
   }
-  kj::Promise<void> MaySend() { return context().BeginEffect("a test").may_begin; }
+  kj::Promise<Payload> Send(uint64_t value) {  // As Fetch() does.
+    auto send = [this, value] {
+      return context().BeginEffect("a test").may_begin.then([this, value] {
+        log_.sent.push_back(value);
+        return context().node().host.timer().afterDelay(kj::SECONDS).then([] {
+          return PackBytes("");
+        });
+      });
+    };
+    return context().Request({"a service", PackBytes(std::to_string(value))}, send);
+  }
   Task<void> LookAndSend(std::string at) override {
     const uint64_t value = co_await At(at).Look("");
-    co_await MaySend();
-    log_.sent.push_back(value);
-    co_await context().Sleep(absl::Seconds(1));
+    auto sent = Send(value);
+    co_await sent;
   }
   Task<uint64_t> LookAndAdd(std::string to) override {
     auto looked = At(to).Look("");

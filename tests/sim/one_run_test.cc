@@ -34,7 +34,7 @@ Task<void> AddToBoth(ActorContext& context) {
 
 // ---- Effects wait
 
-TEST_P(OneRunTest, ALaterEffectWaitsUntilItsCalleeTakesCallsAgain) {
+TEST_P(OneRunTest, ALaterEffectWaitsWhileItsCalleeIsSuspended) {
   for (const bool without : MutationOffAndOn()) {
     StartAnew({.refusal_reaches_method = without});
     strings_.on_activate = [&, until = Now() + absl::Seconds(100)](ActorContext& context) {
@@ -44,7 +44,8 @@ TEST_P(OneRunTest, ALaterEffectWaitsUntilItsCalleeTakesCallsAgain) {
       co_await context.Get<Neighbor>("from").Add(1);
       co_await context.Get<Puppet>("broken").Count();
     });
-    cluster_->Run(absl::Seconds(200));
+    cluster_->Run(absl::Seconds(100) + Supervision().suspended_for);
+    cluster_->Run(absl::Seconds(10));
     EXPECT_EQ(successes_, without ? 0 : 1);
     EXPECT_EQ(ValueOf("from"), 1u);
   }

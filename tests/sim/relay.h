@@ -28,15 +28,12 @@ class RelayActor : public Relay::Actor {
     context().Tell<Relay>(to).Add(1);
     co_return;
   }
-  Task<void> PassInRead(std::string to) override {
-    auto added = context().Get<Relay>(to).Add(1);
-    co_await added;
-  }
+  Task<void> PassInRead(std::string to) override { co_await context().Get<Relay>(to).Value(); }
   Task<void> ByPool(std::string to) override { return context().Pool<Hand>().Touch(to); }
   Task<void> ByChild(std::string to) override { return hand_.Touch(to); }
   Task<void> Later(std::string to) override {
     timer_ = context().StartTimer({.after = absl::Milliseconds(1)}, [this, to] {
-      return context().Get<Relay>(to).Add(1).AsPromise().ignoreResult();
+      return context().Get<Relay>(to).Value().AsPromise().ignoreResult();
     });
     co_return;
   }

@@ -1,5 +1,5 @@
 // Tests that a failover does not change what methods do, however they call each other
-// (docs/channels.md C9 to C14). Each method is a script of words:
+// (docs/channels.md C9 to C12). Each method is a script of words:
 //
 //   +x                   appends x to the actor's state
 //   sleep 10             milliseconds
@@ -23,6 +23,7 @@ namespace {
 struct Playbook {
   std::map<std::string, std::string> keys;  // By the names in scripts.
   std::set<std::string> refused;
+  std::set<std::string> read;  // The scripts with which read() has begun.
   int failing_activations = 0;
   int slow_activations = 0;
   std::string expired;  // The key of an actor that erases itself when it is next activated.
@@ -34,7 +35,10 @@ class MimeActor : public Mime::Actor {
 
  private:
   Task<std::string> Newer(std::string script) override { return Play(script); }
-  Task<std::string> Read(std::string script) override { return Play(script); }
+  Task<std::string> Read(std::string script) override {
+    book_.read.insert(script);
+    return Play(script);
+  }
   Task<std::string> Play(std::string script) override {
     std::istringstream in(script);
     std::vector<Task<void>> started;
@@ -60,12 +64,12 @@ class MimeActor : public Mime::Actor {
     co_return text_;
   }
 
-  Task<void> Do(std::string word, std::istream& in, absl::Duration limit = kDeadlineDefault) {
+  Task<void> Do(std::string word, std::istream& in, std::optional<absl::Duration> limit = {}) {
     const std::string argument = Next(in);
     if (word == "sleep") return context().Sleep(absl::Milliseconds(std::stoi(argument)));
     if (word == "within") return Do(Next(in), in, absl::Milliseconds(std::stoi(argument)));
     const std::string script = InBrackets(in);
-    const auto to = context().Get<Mime>(book_.keys.at(argument)).WithDeadline(limit);
+    const auto to = context().Get<Mime>(book_.keys.at(argument), {.deadline = limit});
     if (word != "tell")
       return (word == "play" ? to.Play(script) : to.Read(script)).AsPromise().ignoreResult();
     context().Tell(to).Play(script);
@@ -229,8 +233,8 @@ TEST_P(ScriptTest, AReadCallsNobodyWhileTheStateThatItSeesIsNotSafe) {
     if (node != NodeOf("A")) cluster_->Cut(NodeOf("A"), node);
   }
   RunFor(0, At("A").Play("+x"));
-  RunFor(50, At("A").Read("play Z ( +x )"));
-  EXPECT_EQ(StateOf("Z"), "");
+  RunFor(50, At("A").Read("read Z ( +x )"));
+  EXPECT_FALSE(book_.read.contains("+x "));
 }
 
 TEST_P(ScriptTest, AReadPassesOnWhoWaitsForItAndForHowLong) {
@@ -243,11 +247,11 @@ TEST_P(ScriptTest, AReadPassesOnWhoWaitsForItAndForHowLong) {
                            .AsPromise()
                            .ignoreResult());
       };
-      EXPECT_THAT(through("play F ( )"), ::testing::HasSubstr("call cycle"));
-      through("sleep 600 play C ( +c )");
+      EXPECT_THAT(through("read F ( )"), ::testing::HasSubstr("call cycle"));
+      through("sleep 600 read C ( +c )");
     }
   }
-  EXPECT_EQ(StateOf("C"), "");
+  EXPECT_FALSE(book_.read.contains("+c "));
 }
 
 TEST_P(ScriptTest, AKeyKeepsNoPassingErrorOfAMethodThatHasLeftNoTrace) {
@@ -260,7 +264,7 @@ TEST_P(ScriptTest, AnErrorThatAKeyKeepsIsFinal) {
   const Mime::Ref keyed = client_->Get<Mime>(book_.keys.at("A"), {.id = Id128{1, 2}});
   for (int i = 0; i < 2; ++i) {
     EXPECT_THAT(ErrorOf(keyed.Play("play B ( +b ) refuse").AsPromise().ignoreResult()),
-                ::testing::ContainsRegex("^Interrupted: .* are not undone: not now"));
+                ::testing::HasSubstr("changed something else, which stays: not now"));
   }
   EXPECT_EQ(StateOf("B"), "b");
 }
@@ -281,7 +285,7 @@ TEST_P(ScriptTest, ARefusedCallDoesNotRunBehindALaterOneAfterAFailover) {
 }
 
 TEST_P(ScriptTest, ACallThatWasNotSentIsNotSentAfterAFailover) {
-  RunFor(500, At("A", 100).Play("sleep 200 try play B ( +b ) sleep 1000"));
+  RunFor(500, At("A").Play("try within 0 play B ( +b ) play C ( ) sleep 1000"));
   cluster_->Kill(NodeOf("A"));
   EXPECT_EQ(StateOf("A"), "!");
   EXPECT_EQ(StateOf("B"), "");
@@ -300,7 +304,7 @@ TEST_P(ScriptTest, CallsToALostShardDoNotPileUp) {
   LoseZ();
   for (int i = 0; i < 10; ++i)
     RunFor(200, At("A").Play("within 100 play Z ( +" + std::string(100'000, 'z') + " )"));
-  EXPECT_EQ(Logged(Letter::Kind::kAsk), 1u);
+  EXPECT_EQ(Logged(Letter::Kind::kAsk), 0u);
 }
 
 TEST_P(ScriptTest, ARepeatForWhichTheNodeHasNoRoomIsNotRefused) {
@@ -326,16 +330,27 @@ class UpgradeScriptTest : public ScriptTest {
     const uint64_t mime = capnp::typeId<Mime>();
     const_cast<ActorType*>(registry_.Find(mime))->methods.erase({mime, 1});
   }
+
+ protected:
   Registry newer_;
 };
 
-TEST_P(UpgradeScriptTest, AnOlderProgramThatTakesOverServesItsMethodsAndDeniesNoEffect) {
+TEST_P(UpgradeScriptTest, AnOlderProgramThatTakesOverPausesTheRunForANewerOne) {
   Place("A", [&] { return NodeOf("A") == "a"; });
-  auto call = At("A", 5000).Newer("play B ( +b ) sleep 2000").AsPromise().ignoreResult();
+  auto call = At("A", 5000).Newer("play B ( +b ) sleep 2000 +a").AsPromise().ignoreResult();
   cluster_->Run(absl::Milliseconds(500));
   cluster_->Kill(NodeOf("A"));
   EXPECT_THAT(ErrorOf(kj::mv(call)), ::testing::ContainsRegex("no answer.*schema older"));
-  EXPECT_EQ(cluster_->Await(At("A", 1000).Play("+a")), "a");
+  EXPECT_THAT(ErrorOf(At("A", 1000).Play("+x").AsPromise().ignoreResult()),
+              ::testing::HasSubstr("which is paused"));
+  cluster_->Restart("a");
+  for (const char* node : {"b", "c", "d", "e", "f", "g"}) {
+    cluster_->SetProgram(node, newer_);
+    ASSERT_TRUE(cluster_->AwaitStable());
+    cluster_->Kill(node);
+    cluster_->Restart(node);
+  }
+  EXPECT_EQ(StateOf("A") + StateOf("B"), "ab");
 }
 
 class FrailScriptTest : public ScriptTest {
@@ -362,14 +377,14 @@ TEST_P(FrailScriptTest, AMethodThatHasBegunRunsOnceThoughOnActivateErasesItsActo
   EXPECT_EQ(StateOf("A") + StateOf("B"), "ab");
 }
 
-TEST_P(FrailScriptTest, AMethodThatWasGivenUpDoesNotRunLater) {
+TEST_P(FrailScriptTest, AMethodWithAnEffectOutlastsItsDeadlineAndItsActorsSuspension) {
   RunFor(500, At("A", 10'000).Play("play B ( +b ) sleep 2000 +a"));
   book_.failing_activations = 1000;
   cluster_->Kill(NodeOf("A"));
   cluster_->Run(absl::Minutes(1));
   book_.failing_activations = 0;
   cluster_->Kill(NodeOf("A"));
-  EXPECT_EQ(StateOf("A"), "");
+  EXPECT_EQ(StateOf("A") + StateOf("B"), "ab");
 }
 
 TEST_P(FrailScriptTest, AMethodThatExpiresDuringOnActivateRunsOnceWhenItIsRetried) {

@@ -16,7 +16,7 @@ struct Waterworks {
   std::map<std::string, std::string> next;  // take() passes its call on, after a millisecond.
   std::map<std::string, int> echoes;        // take() tells its own actor so many calls.
   std::set<std::string> fickle;             // take() lasts 10 ms, and deactivates its actor.
-  std::set<std::string> greeting;           // OnActivate() has another sluice tell this one.
+  std::set<std::string> greeting;           // OnActivate() tells its own actor a call.
   std::string spring;                       // If set, pour() lets this spring tell take().
 };
 
@@ -53,7 +53,8 @@ class SluiceActor final : public Sluice::Actor {
   Task<void> Meet(Sluice::Ref) override { co_return; }
   Task<void> OnActivate() override {
     const std::string key(context().key());
-    if (works_.greeting.contains(key)) co_await context().Get<Sluice>("host").Introduce(key, "x");
+    if (works_.greeting.contains(key)) context().Tell<Sluice>(key).Meet(Self());
+    co_return;
   }
   Task<Sluice::LookReply> Look() override { co_return {taken_, out_of_order_}; }
 

@@ -165,7 +165,7 @@ TEST_P(StreamTest, AWriteThatHasWaitedIsStillACallOfItsMethod) {
   Begin();
   office_.window = {.calls = 1};
   auto source = client_->Get<Upload>("source", {.metadata = {{"tenant", "acme"}}});
-  cluster_->Await(source.CopyAsRead(File(), 3));
+  cluster_->Await(source.Copy(File(), 3, 1));
   EXPECT_EQ(office_.last_metadata.Find("tenant"), "acme");
 }
 

@@ -23,7 +23,6 @@ interface Upload $Troupe.actor(state = "UploadState") {
   # copy() streams chunks to another file before it returns.
 
   tellEach @4 (to :Upload, chunks :UInt64) -> ();
-  copyAsRead @5 (to :Upload, chunks :UInt64) -> () $Troupe.readOnly;
 }
 
 struct UploadState {

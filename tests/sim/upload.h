@@ -70,7 +70,6 @@ class UploadActor final : public Upload::Actor {
     for (uint64_t i = 0; i < chunks; ++i) co_await out.Write(i, std::string(bytes, 'x'));
     co_await out.Done();
   }
-  Task<void> CopyAsRead(Upload::Ref to, uint64_t chunks) override { return Copy(to, chunks, 1); }
 
   Task<void> TellEach(Upload::Ref to, uint64_t chunks) override {
     for (uint64_t i = 0; i < chunks; ++i) context().Tell(to).Write(i, "told");

@@ -115,11 +115,15 @@ std::string Sending(const Method& method) {
 }
 
 // Returns the C++ arguments that identify the method, such as "0x1234u, 2": the interface's id and
-// the method's number. The deadline follows if the method has one.
+// the method's number. Its deadline follows if it has one, and a mark if it only reads.
 std::string Named(const Method& method) {
   std::string out = Hex(method.interface_id) + ", " + std::to_string(method.ordinal);
-  if (method.deadline_ms == 0) return out;
-  return out + ", ::absl::Milliseconds(" + std::to_string(method.deadline_ms) + ")";
+  if (method.deadline_ms != 0) {
+    out += ", ::absl::Milliseconds(" + std::to_string(method.deadline_ms) + ")";
+  } else if (method.read_only) {
+    out += ", {}";
+  }
+  return method.read_only ? out + ", /*is_read=*/true" : out;
 }
 
 // Returns C++ statements that write the parameters into a call. `call` is how the statements access

@@ -9,6 +9,7 @@
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/ops/status/findings.h"
 #include "troupe/queries/queries.h"
+#include "troupe/queries/repairs.h"
 #include "troupe/rpc/status.h"
 #include "troupe/sim/cluster.h"
 #include "troupe/sim/sim_bugs.h"
@@ -150,8 +151,8 @@ class BugTest : public ::testing::TestWithParam<uint64_t> {
 // ---- Crashes
 
 TEST_P(BugTest, ACrashCostsItsCallAndOneNode) {
-  for (const char* place : {"method", "after a wait", "after a call", "continuation", "chain",
-                            "offload", "save", "child", "callee", "direct read", "pool"}) {
+  for (const char* place : {"method", "after a wait", "continuation", "chain", "offload", "save",
+                            "child", "callee", "direct read", "pool"}) {
     SCOPED_TRACE(place);
     Start(plain_);
     cluster_->Await(Get("bad").Add(5));
@@ -165,6 +166,26 @@ TEST_P(BugTest, ACrashCostsItsCallAndOneNode) {
     EXPECT_EQ(cluster_->Await(Get("bad").Value()), 5u);
     EXPECT_EQ(ErrorOfHit("bad", "method", ""), "no error");
     EXPECT_EQ(committed_, 1);
+  }
+}
+
+TEST_P(BugTest, ACrashAfterAnEffectPausesItsRunUntilAnOperatorRetriesIt) {
+  for (const auto& [bug, deaths] : {std::pair{"SIGFPE", 1}, {"heap", 3}}) {
+    armed_ = true;
+    Start(plain_);
+    auto call = Hit("bad", "after a call", bug);
+    EXPECT_EQ(Supervise(35), deaths) << bug;
+    EXPECT_THAT(cluster_->Await(kj::mv(call)),
+                AllOf(HasSubstr("is paused"), HasSubstr("has crashed node")));
+    EXPECT_THAT(Status(), HasSubstr("1 run is paused and holds its actor: Buggy.hit on Buggy/bad"));
+    ExpectBystandersAnswerBy(Now() + absl::Seconds(1));
+    armed_ = false;
+    const auto repair = [this](RepairAction action) {
+      return cluster_->Await(troupe::Repair(*client_, {RepairSubject::kRuns, action})).count;
+    };
+    EXPECT_EQ(repair(RepairAction::kRetry), 1u);
+    cluster_->Await(Get("bad").Value());
+    EXPECT_EQ(repair(RepairAction::kList), 0u);
   }
 }
 
@@ -373,7 +394,7 @@ TEST_P(BugTest, ANoteWithoutTheSecretOfItsProcessIsIgnored) {
 // ---- Damaged memory
 
 TEST_P(BugTest, ACallThatDamagesMemoryCostsThreeRestarts) {
-  for (const char* place : {"method", "after a wait", "after a call", "save", "callee", "pool"}) {
+  for (const char* place : {"method", "after a wait", "save", "callee", "pool"}) {
     SCOPED_TRACE(place);
     Start(plain_);
     cluster_->Await(Get("bad").Add(5));

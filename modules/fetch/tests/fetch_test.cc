@@ -102,11 +102,10 @@ class FetchTest : public ClusterFixture {
     BeginWithHostedTypes();
     cluster_->Await(client_->Get<Puppet>("teller").Act());
   }
-  // Sends a GET if `order` is empty. Fails with OVERLOADED if the cashier is busy.
+  // Sends a GET if `order` is empty.
   Task<void> Pay(ActorContext& context, std::string order) {
-    auto sent = Fetch(context, {.url = url_, .body = order, .repeats = false});
+    auto sent = Fetch(context, {.url = url_, .body = order});
     const WebAnswer answer = co_await sent;
-    if (answer.status != 200) co_await Fail(Overloaded(answer.body));
     EXPECT_EQ(answer.body, "receipt for " + order);
   }
   // Lets a ChargingKiosk send the till's request. Returns how many requests the cashier gets.
@@ -182,16 +181,54 @@ TEST_P(FetchTest, AMethodThatAFailoverRepeatsGetsItsEarlierAnswers) {
   EXPECT_EQ(cashier_->requests, 2);
 }
 
-TEST_P(FetchTest, AFurtherAttemptSendsAgainButKeepsAnAnswerIfItIsTurnedAway) {
-  bool paid = false;
+TEST_P(FetchTest, AToldMethodWaitsInItsRequestThroughAnOutageOfTheService) {
+  int executions = 0, paid = 0;
   BeginAndTell([&](ActorContext& context) -> Task<void> {
+    ++executions;
+    co_await context.Sleep(absl::Seconds(1));
     for (int i = 0; i < 3; ++i) co_await Pay(context, std::to_string(i));
-    paid = true;
+    ++paid;
   });
-  ASSERT_TRUE(cluster_->RunUntil([&] { return cashier_->requests == 3; }));
-  ++cashier_->requests;  // Next time, it turns away the second order instead of the third.
-  ASSERT_TRUE(cluster_->RunUntil([&] { return paid; }));
-  EXPECT_EQ(cashier_->requests, 7);
+  cashier_->work = 15 * kj::SECONDS;  // Each attempt times out.
+  cluster_->Run(absl::Minutes(2));
+  cashier_->work = 20 * kj::MILLISECONDS;
+  ASSERT_TRUE(cluster_->RunUntil([&] { return paid > 0; }, absl::Minutes(2)));
+  EXPECT_EQ(executions, 1);
+  EXPECT_THAT(cashier_->charged, ::testing::Each(::testing::Pair(::testing::_, 1)));
+}
+
+TEST_P(FetchTest, AToldMethodGivesUpWhenItSaysSo) {
+  BeginAndTell([this](ActorContext& context) -> Task<void> {
+    co_await context.Sleep(absl::Seconds(1));
+    co_await till_.Charge(context);
+  });
+  till_.request = {.url = url_, .body = "order", .give_up_after = absl::Seconds(30)};
+  cashier_->Stop();
+  cluster_->Run(absl::Seconds(32));
+  EXPECT_THAT(till_.errors, ::testing::SizeIs(1));
+}
+
+TEST_P(FetchTest, AReplayMaySendOtherHeadersButNoOtherBody) {
+  int executions = 0;
+  BeginAndTell([&](ActorContext& context) -> Task<void> {
+    ++executions;
+    till_.request = {.url = url_, .body = executions < 3 ? "order" : "another order"};
+    till_.request.headers = {{"Authorization", std::to_string(executions)}};
+    co_await till_.Charge(context);
+    co_await context.Sleep(absl::Minutes(1));
+  });
+  for (const bool paused : {false, true}) {
+    cluster_->Run(absl::Milliseconds(500));
+    const std::string node = cluster_->PrimaryOf(client_->Get<Puppet>("payer").id());
+    cluster_->Kill(node);
+    cluster_->Run(absl::Seconds(4));
+    EXPECT_EQ(cluster_->world().log().Contains("a run is paused"), paused);
+    executions = 1;
+    cluster_->Restart(node);
+    ASSERT_TRUE(cluster_->AwaitStable());
+    executions = 2;
+  }
+  EXPECT_EQ(cashier_->requests, 1);
 }
 
 // The cashier checks that no key comes with two orders.
@@ -211,21 +248,31 @@ TEST_P(FetchTest, RacingTasksKeepTheirKeys) {
   EXPECT_EQ(cashier_->charged.size(), 10u);
 }
 
-TEST_P(FetchTest, APostIsRefusedWhereItsKeyWouldChange) {
+TEST_P(FetchTest, APostIsRefusedInCodeThatIsNotReplayed) {
   BeginWithTill();
-  for (const std::string& place : PlacesWithoutKey()) {
-    EXPECT_EQ(ChargeIn(place), 0) << place;
-    EXPECT_THAT(till_.errors, ::testing::ElementsAre(HasSubstr("needs a header Idempotency-Key")))
-        << place;
+  for (const WebHeaders& headers : {WebHeaders(), WebHeaders{{"idempotency-key", "order 17"}}}) {
+    till_.request.headers = headers;
+    for (const char* place : {"timer", "activate", "deactivate", "read"}) {
+      if (!headers.empty() && std::string_view(place) == "activate") continue;  // It is active.
+      EXPECT_EQ(ChargeIn(place), 0) << place;
+      EXPECT_THAT(till_.errors, ::testing::ElementsAre(HasSubstr("use Tell()"))) << place;
+    }
   }
   EXPECT_GT(ChargeIn("reminder"), 0);
 }
 
-TEST_P(FetchTest, ARequestWithItsOwnKeyIsSentFromEverywhere) {
+TEST_P(FetchTest, APostOfAChildNeedsAKeyOfItsOwn) {
   BeginWithTill();
+  EXPECT_EQ(ChargeIn("child"), 0);
+  EXPECT_THAT(till_.errors, ::testing::ElementsAre(HasSubstr("needs a header Idempotency-Key")));
   till_.request.headers = {{"idempotency-key", "order 17"}};
+  EXPECT_GT(ChargeIn("child"), 0);
+}
+
+TEST_P(FetchTest, APostThatOnlyReadsIsSentFromEverywhere) {
+  BeginWithTill();
+  till_.request.read_only = true;
   for (const std::string& place : PlacesWithoutKey()) EXPECT_GT(ChargeIn(place), 0) << place;
-  EXPECT_EQ(cashier_->charged["order"], 1);
 }
 
 TEST_P(FetchTest, AGetNeedsNoKey) {
@@ -264,7 +311,7 @@ TEST_P(FetchTest, ARequestThatMustNotBeRepeatedIsSentOnceThoughTheConnectionFail
   auto second = order("second").ignoreResult().eagerlyEvaluate(nullptr);
   cluster_->Run(absl::Milliseconds(300));
   cashier_->HangUp();
-  EXPECT_THAT(ErrorOf(kj::mv(second)), HasSubstr(address));
+  EXPECT_THAT(ErrorOf(kj::mv(second)), HasSubstr(WithoutSecrets(address)));
   EXPECT_EQ(cashier_->requests, 2);
 }
 
@@ -318,17 +365,14 @@ TEST_P(FetchTest, AnExcludedNodeSendsCallsThatItCannotPassOnElsewhere) {
   EXPECT_THAT(answer.body, HasSubstr("has excluded this node"));
 }
 
-TEST_P(FetchTest, AnErrorNamesTheService) {
+TEST_P(FetchTest, AnErrorNamesTheServiceWithoutItsSecrets) {
   Begin();
   const auto error_of = [&](const std::string& url) {
-    return ErrorOf(client_->Get<Kiosk>("x")
-                       .WithDeadline(absl::Seconds(3))
-                       .Buy("order", url)
-                       .AsPromise()
-                       .ignoreResult());
+    return ErrorOf(client_->Get<Kiosk>("x").Buy("order", url).AsPromise().ignoreResult());
   };
   cashier_->Stop();
-  EXPECT_THAT(error_of(url_), HasSubstr(url_));
+  EXPECT_THAT(error_of(url_), HasSubstr(url_.substr(0, url_.find('?')) + ": "));
+  EXPECT_EQ(WithoutSecrets("https://ann:pw@pay.example/a@b?key=1"), "https://pay.example/a@b");
   EXPECT_THAT(error_of("ftp://x"), HasSubstr("expected"));
   EXPECT_EQ(cluster_->Await(client_->Get<Kiosk>("x").Look()).paid, 0u);
 }

@@ -43,7 +43,7 @@ TEST_P(LettersTest, ThatPileUpAreInTheStatus) {
   cluster_->Await(client_->Get<Sluice>("x").Pour("sink", 1, 0));
   cluster_->Run(absl::Seconds(4));
   EXPECT_THAT(ToTable(cluster_->Await(AskForStatus(*client_, absl::Seconds(1))), Paint::kPlain),
-              HasSubstr("a told call to Sluice/sink is refused again and again"));
+              HasSubstr("a call to Sluice/sink is refused again and again"));
   cluster_->Await(client_->Get<Sluice>("x").Pour("sink", 6, 1 << 20));
   cluster_->Run(absl::Seconds(1));
   EXPECT_THAT(ToTable(cluster_->Await(AskForStatus(*client_, absl::Seconds(1))), Paint::kPlain),

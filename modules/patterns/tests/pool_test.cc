@@ -249,7 +249,7 @@ TEST_P(PoolTest, ALongToldCallRunsOnce) {
     cluster_->Await(client_->Get<Miller>("m").Order(seconds * 1000));
     cluster_->Run(absl::Seconds(seconds + 5));
     EXPECT_EQ(yard_.begun, 1u);
-    EXPECT_EQ(cluster_->world().log().Contains("a told call has failed"), seconds > 300);
+    EXPECT_EQ(cluster_->world().log().Contains("a dead letter is kept"), seconds > 300);
   }
 }
 
@@ -262,7 +262,7 @@ TEST_P(PoolTest, AToldCallThatHasWaitedLongRunsOnce) {
   cluster_->Await(client_->Get<Miller>("second").Order(25'000));
   cluster_->Run(absl::Seconds(320));
   EXPECT_EQ(yard_.begun, 2u);
-  EXPECT_FALSE(cluster_->world().log().Contains("a told call has failed"));
+  EXPECT_FALSE(cluster_->world().log().Contains("a dead letter is kept"));
 }
 
 TEST_P(PoolTest, IsFullAtItsBound) {

@@ -110,8 +110,7 @@ TEST_P(TopicTest, AMessageReachesOnlyActorsThatItsPublisherMayCall) {
   cluster_->Await(GetTopic<News>(editor, "daily").Publish([](auto& all) { all.Item(7, "news"); }));
   cluster_->Run(absl::Seconds(2));
   EXPECT_THAT(Seen("ann").numbers, ElementsAre(1, 7));
-  EXPECT_THAT(ToTable(cluster_->Await(AskForStatus(editor, absl::Seconds(1))), Paint::kPlain),
-              ::testing::ContainsRegex("2 told calls have failed.*to Reader/ann: not allowed"));
+  EXPECT_TRUE(cluster_->world().log().Contains("a told call is dropped"));
 }
 
 TEST_P(TopicTest, AClientCannotReplayMessagesToAnActorThatItMayNotCall) {
@@ -360,7 +359,7 @@ TEST_P(TopicTest, AnUnknownMessageLapsesOnlyInATopicThatDrops) {
   cluster_->Run(absl::Minutes(10));
   EXPECT_TRUE(Comes("ann", 2));
   EXPECT_FALSE(Comes("bob", 2, absl::Seconds(5)));
-  EXPECT_THAT(StatusText(), HasSubstr("a told call to Reader/bob is refused again and again"));
+  EXPECT_THAT(StatusText(), HasSubstr("a call to Reader/bob is refused again and again"));
 }
 
 TEST_P(TopicTest, ATopicThatDropsCountsAndReportsEachGap) {

@@ -167,13 +167,13 @@ TEST_P(InterceptTest, CallsOfATransactionAreJudgedOneByOne) {
 TEST_P(InterceptTest, WhatAnActorDoesByItselfHasNoMetadata) {
   Begin();
   cluster_->Await(At("x").Later("later"));
-  EXPECT_TRUE(Sees("before Relay.add of later for  by an actor"));
+  EXPECT_TRUE(Sees("before Relay.value of later for  by an actor"));
 }
 
 TEST_P(InterceptTest, AReadHandsItsMetadataOn) {
   Begin();
   cluster_->Await(At("x").PassInRead("read"));
-  EXPECT_TRUE(Sees("before Relay.add of read for ann by an actor"));
+  EXPECT_TRUE(Sees("before Relay.value of read for ann by an actor"));
 }
 
 TEST_P(InterceptTest, WhatATurnOrAnInterceptorAddsIsHandedOnFromThere) {
@@ -266,8 +266,8 @@ TEST_P(InterceptTest, WhatAnActorCallsByItselfNeedsNoToken) {
   const auto by_token = client_->Get<Relay>("x").WithMetadata(kAuthorization, kToken);
   cluster_->Await(by_token.Later("y"));
   cluster_->Await(by_token.PassInRead("z"));
-  EXPECT_TRUE(Sees("after Relay.add of y"));
-  EXPECT_TRUE(Sees("after Relay.add of z"));
+  EXPECT_TRUE(Sees("after Relay.value of y"));
+  EXPECT_TRUE(Sees("after Relay.value of z"));
 }
 
 TEST_P(InterceptTest, AnActorsCallsNeedNoPermissionOfItsCaller) {
@@ -309,13 +309,12 @@ TEST_P(InterceptTest, TheStatusShowsAFailedToldCallThoughAllNodesRestartInTurn) 
     cluster_->Restart(node);
     ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
     cluster_->Run(absl::Seconds(2));
-    EXPECT_THAT(status(),
-                AllOf(::testing::StartsWith("1 told call has failed for good"),
-                      HasSubstr("Relay.add from Relay/x to Relay/y: this relay is closed")));
+    EXPECT_THAT(status(), AllOf(::testing::StartsWith("1 dead letter waits for an operator"),
+                                HasSubstr("Relay.add on Relay/y: this relay is closed")));
   }
   for (int i = 0; i < 100; ++i) cluster_->Await(At("x").Inform("z"));
   cluster_->Run(absl::Seconds(1));
-  EXPECT_THAT(status(), ::testing::StartsWith("At least 64 told calls have failed for good"));
+  EXPECT_THAT(status(), ::testing::StartsWith("101 dead letters wait"));
 }
 
 // ---- The tracing interceptor

@@ -270,10 +270,7 @@ TEST_P(TimeTest, WhatWasMissedIsMadeUpForAsTheReminderSays) {
   EXPECT_EQ(next.missed, once.missed + 1);
 }
 
-// OnReminder() fails, and runs again later. By then more due times have passed, so OnReminder()
-// gets a later due time, and passes it on in a call. The arguments of this call differ from those
-// in the first attempt. Still, the called actor must accept the call.
-TEST_P(TimeTest, AReminderThatFailedTellsOthersWhatIsDueWhenItIsTriedAgain) {
+TEST_P(TimeTest, AReminderThatFailsAfterAnEffectIsADeadLetterAndGoesOnAtItsNextTime) {
   office_.counts_first = true;
   office_.counts_elsewhere = false;
   office_.fails_after_reminders.insert("k");
@@ -282,10 +279,10 @@ TEST_P(TimeTest, AReminderThatFailedTellsOthersWhatIsDueWhenItIsTriedAgain) {
   Remind("k", absl::Seconds(1), absl::Seconds(1));
   cluster_->Run(absl::Milliseconds(1900));
   office_.fails_after_reminders.clear();
-  const uint64_t failures = office_.failures;
-  EXPECT_GE(failures, 2u);
+  cluster_->Kill(cluster_->PrimaryOf(ClerkId("k")));
   cluster_->Run(absl::Seconds(5));
-  EXPECT_EQ(office_.failures, failures);
+  EXPECT_EQ(office_.failures, 1u);
+  EXPECT_EQ(Logged(Letter::Kind::kDead), 1u);
   EXPECT_GE(Look("k").served.size(), 2u);
 }
 
@@ -446,7 +443,7 @@ class BillerActor final : public PuppetActor, public Reminded {
   std::vector<std::string>& ended_;
 };
 
-TEST_P(TimeTest, AnInterruptedReminderGoesOnWhateverBecomesOfTheTableUnlessItsActorIsErased) {
+TEST_P(TimeTest, AnInterruptedReminderGoesOnWhateverOnActivateDoes) {
   PuppetStrings strings{.method = [](ActorContext& context) {
     SetReminder(context, "bill", {.after = absl::Milliseconds(10)});
     SetReminder(context, "expire", {.after = absl::Hours(24)});
@@ -467,7 +464,7 @@ TEST_P(TimeTest, AnInterruptedReminderGoesOnWhateverBecomesOfTheTableUnlessItsAc
     };
     cluster_->Kill(cluster_->PrimaryOf(biller.id()));
     cluster_->Run(absl::Seconds(5));
-    EXPECT_EQ(std::exchange(ended, {}), std::vector<std::string>(how != "erase", "bill 1")) << how;
+    EXPECT_EQ(std::exchange(ended, {}), std::vector<std::string>{"bill 1"}) << how;
   }
 }
 

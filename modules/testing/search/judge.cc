@@ -73,8 +73,8 @@ std::string Contrast(const Difference& difference, const char* one, const char* 
 std::string ExplainChance(const Difference& difference) {
   std::string what = difference.one.by.place + " does something else when it runs again";
   std::string advice =
-      "Look for a real clock, a random number, a static or uninitialized variable, or the order of "
-      "a hash table.";
+      "Take time and chance from context().Now() and context().Random(). Also look for a static or "
+      "uninitialized variable, or the order of a hash table.";
   if (difference.one.by.work == Doer::Work::kTest) {
     advice = "Keep what the test changes in play.model(), and choose by play.Number().";
   } else if (difference.one.kind != Deed::Kind::kCalls &&
@@ -140,12 +140,6 @@ void Judge(const Script& script, const Plan& plan, Verdict& verdict) {
       verdict.story_end = difference->one.at - verdict.start;
       return verdict.what.Set(what);
     }
-  }
-  if (first->timed_effects > 0) {
-    manner.repeated = Random(plan.seed).Fork("repeat").Below(first->timed_effects);
-    run(Swap::kNever);
-    if (verdict.finding != Finding::kNone) return;
-    manner.repeated.reset();
   }
   verdict = *first;
   manner.patient = true;

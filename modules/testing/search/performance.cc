@@ -67,7 +67,7 @@ class Performance::Player final : public Play {
   }
   std::string NewId() override { return absl::StrCat("id", ++run_.ids_); }
   Client& client() override { return client_; }
-  absl::Time WallNow() override { return run_.harness_.client().host().clock().WallNow(); }
+  absl::Time Now() override { return run_.harness_.client().host().clock().WallNow(); }
   Task<void> Sleep(absl::Duration time) override {
     sleeps_until = run_.Now() + time;
     return client_.timer().afterDelay(ToKj(time));
@@ -134,7 +134,6 @@ Performance::Performance(const Script& script, const Plan& plan, Manner manner, 
         Find(Finding::kCondition, "a condition does not hold: " + Words(*e));
     }
   };
-  probe_.on_effect = [this](const Doer& by) { return OnEffect(by); };
   probe_.on_wait = [this](const ActorId* callee) { OnWait(callee); };
 }
 
@@ -264,7 +263,6 @@ WebAnswer Performance::AnswerRequest(const WebRequest& request) {
       absl::StrCat("gets ", request.url, " ", request.body, " with the key ", key);
   Doer by = std::exchange(probe_.fetcher, std::nullopt)
                 .value_or(Doer{"", "a request", Doer::Work::kWorkflow});
-  OnEffect(by);
   by.name = "the web";
   probe_.Show(by, text);
   probe_.Note(Deed::Kind::kCalls, by, text);
@@ -329,19 +327,15 @@ void Performance::ReadLog() {
   while (lines_read_ < lines.size()) {
     const std::string& line = lines[lines_read_++];
     for (const char* event : {"actor suspended", "a workflow is stuck", "an actor cannot run",
-                              "a subscriber failed", "a turn has not ended"}) {
+                              "a subscriber failed", "a turn has not ended", "a run is paused"}) {
       if (const size_t at = line.find(event); at != line.npos)
         Find(Finding::kNoticed, line.substr(at));
     }
     if (absl::StrContains(line, "a turn without a caller failed"))
       retry_by_ = Now() + Supervision().pause_max;
-    if (!absl::StrContains(line, "a told call has failed")) continue;
-    for (const auto& [actor, place] : probe_.failed_in) {
-      if (!absl::StrContains(line, absl::StrCat(" to=", actor, " "))) continue;
+    if (const size_t at = line.find("what="); absl::StrContains(line, "a dead letter is kept"))
       Find(Finding::kNoticed,
-           absl::StrCat(place, " fails in a told call, and no caller learns of it: ",
-                        line.substr(line.find("actor="))));
-    }
+           "work fails that no caller waits for, and becomes a dead letter: " + line.substr(at));
   }
 }
 
@@ -362,9 +356,6 @@ void Performance::Show(const std::string& line) {
 void Performance::Find(Finding finding, const std::string& text) {
   const std::string what = WithAdviceForTests(text);
   if (over_ || IsAllowed(script_, what)) return;
-  if (manner_.repeated && !absl::StrContains(what, "when it runs again") &&
-      !absl::StrContains(what, kTwoBodies))
-    return;
   over_ = true;
   verdict_.finding = finding;
   verdict_.what.Set(what);

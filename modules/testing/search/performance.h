@@ -9,9 +9,6 @@ namespace troupe::testing {
 struct Manner {
   Swap swap = Swap::kNever;
   bool patient = false;  // Waits a minute before AtEnd(), for timers and late retries.
-  // The turn of this one of Verdict::timed_effects loses its node, and runs again at a later date.
-  // The test has not asked for that date, so only a differing repeat is a finding.
-  std::optional<size_t> repeated;
 };
 
 class Performance {
@@ -36,7 +33,6 @@ class Performance {
   // ---- Faults
   void Strike(const Step& step);
   void OnWait(const ActorId* callee);
-  bool OnEffect(const Doer& by);
   void Kill(const std::string& node, Random& random);
   void Disturb(const std::string& what, absl::Duration time, std::function<void()> mend);
   void DeactivateAll();

@@ -69,25 +69,6 @@ void Performance::OnWait(const ActorId* callee) {
                });
 }
 
-bool Performance::OnEffect(const Doer& by) {
-  const absl::Duration kLater = absl::Hours(32 * 24 + 1) + absl::Seconds(61);
-  constexpr absl::Duration kRepeatedWithin = absl::Seconds(3);
-  if (over_ || !by.knows_time || !IsWhole()) return false;
-  if (verdict_.timed_effects++ != manner_.repeated) return false;
-  const auto object = std::ranges::find_if(watch_.objects, [&](const WatchedActor* one) {
-    return one->id().type != 0 && !one->pooled() && watch_.NameOf(one->id()) == by.name;
-  });
-  if (object == watch_.objects.end()) return false;
-  watch_.after(absl::ZeroDuration(), [this, actor = (*object)->id(), kLater] {
-    Random random(plan_.seed);
-    if (IsWhole()) Kill(cluster().PrimaryOf(actor), random);
-    probe_.later = kLater;
-    Show("* WallNow() jumps by " + absl::FormatDuration(kLater));
-  });
-  watch_.after(kRepeatedWithin, [this] { over_ = true; });
-  return true;
-}
-
 void Performance::Kill(const std::string& node, Random& random) {
   if (!cluster().has(node)) return;
   cluster().Kill(node, SimDiskAfter::kKeep);

@@ -41,7 +41,6 @@ struct Verdict {
   absl::Time start;
   absl::Duration story_end = absl::InfiniteDuration();  // Later lines do not matter.
   size_t steps_begun = 0;
-  size_t timed_effects = 0;   // Calls and requests that a turn has awaited after WallNow().
   FixedText methods_not_run;  // One in each line.
   FixedText errors;           // A line for each action that has failed: its name, a tab, the error.
   // By Step::number.

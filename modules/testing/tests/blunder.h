@@ -71,10 +71,9 @@ class BlunderActor final : public Blunder::Actor {
       co_await Blunder::Ref().Take("");
     } else if (what == "long key") {
       co_await context().Get<Blunder>(std::string(1025, 'k')).Take("");
-    } else if (what == "one id twice") {
-      auto same = context().Get<Blunder>("other", {.id = troupe::Id128{1, 2}});
-      co_await same.Take("a");
-      co_await same.Take("b");
+    } else if (what == "an id") {
+      auto keyed = context().Get<Blunder>("other", {.id = troupe::Id128{1, 2}});
+      co_await keyed.Take("a");
     } else if (what == "deeper") {
       co_await context().Get<Blunder>(std::string(context().key()) + "x").Commit("deeper");
     } else if (what == "stray") {

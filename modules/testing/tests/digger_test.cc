@@ -64,10 +64,10 @@ TEST(Harness, HasObserversAndAWallClock) {
   auto foreman = harness.Observe<Foreman>(heard);
   EXPECT_EQ(harness.Await(foreman.ref().Dig(5)), 5u);
   EXPECT_EQ(heard, 5u);
-  const absl::Time before = harness.WallNow();
+  const absl::Time before = harness.Now();
   harness.AdvanceWallClocks(absl::Hours(24));
-  EXPECT_GT(harness.WallNow(), before + absl::Hours(24));
-  EXPECT_LT(harness.WallNow(), before + absl::Hours(24) + absl::Seconds(1));
+  EXPECT_GT(harness.Now(), before + absl::Hours(24));
+  EXPECT_LT(harness.Now(), before + absl::Hours(24) + absl::Seconds(1));
 }
 
 TEST(Sleep, LastsAsLongAsItIsToldTo) {

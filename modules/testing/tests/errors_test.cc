@@ -160,8 +160,7 @@ TEST_F(ErrorsTest, OfCallsNameTheBoundAndWhatCame) {
                     HasSubstr("was answered, but the answer is not kept")));
   EXPECT_THAT(Commit("long key"), AllOf(HasSubstr("the actor's key has"), HasSubstr("1025 bytes")));
   EXPECT_THAT(Commit("nobody"), HasSubstr("a ref that refers to nobody was called"));
-  EXPECT_THAT(Commit("one id twice"),
-              HasSubstr("came again under the same id with other arguments"));
+  EXPECT_THAT(Commit("an id"), HasSubstr("CallOptions::id, which is for clients"));
   EXPECT_THAT(Commit("deeper"), HasSubstr("calls within calls are"));
   EXPECT_THAT(harness_->Fails(blunder_.Take(std::string(9 << 20, 'x'))),
               HasSubstr("the parameters of the call to"));

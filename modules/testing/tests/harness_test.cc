@@ -457,9 +457,8 @@ TEST_F(HarnessTest, AFailedTestPrintsItsLastTurns) {
                     HasSubstr("BoxOffice/hamlet: sell(seats = 20, to = \"bob\"): failed: ")));
   EXPECT_THAT(OutputOf("HarnessTest.DISABLED_Throws"), HasSubstr("failed: expected"));
   EXPECT_THAT(OutputOf("HarnessTest.DISABLED_CallsWhomNobodyHosts"),
-              AllOf(HasSubstr("sell(seats = 2, to = \"bob\"): failed: actor "),
-                    HasSubstr("no actors of type"),
-                    HasSubstr("the test must host every actor that its actors call")));
+              AllOf(HasSubstr("sell(seats = 2, to = \"bob\"): was cut short"),
+                    HasSubstr("are hosted by any node; hosted are: BoxOffice")));
 }
 
 }  // namespace

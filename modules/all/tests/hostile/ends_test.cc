@@ -153,7 +153,8 @@ TEST_P(EndsTest, AToldCallToAMadeUpRefFailsSoonAndIsReported) {
   Tell(PurseId("p0"));
   cluster_->Run(absl::Seconds(35));
   EXPECT_EQ(Waits(), "");
-  EXPECT_THAT(Status(), HasSubstr("2 told calls have failed for good"));
+  EXPECT_TRUE(cluster_->world().log().Contains("a told call is dropped"));
+  EXPECT_EQ(Logged(Letter::Kind::kDead), 0u);
 }
 
 TEST_P(EndsTest, AnOperatorSeesAndDropsWaitingToldCalls) {
@@ -165,7 +166,7 @@ TEST_P(EndsTest, AnOperatorSeesAndDropsWaitingToldCalls) {
   cluster_->Kill(cluster_->PrimaryOf({capnp::typeId<Porter>(), "closed"}));
   cluster_->Run(absl::Seconds(3));
   EXPECT_EQ(Waits(), "");
-  EXPECT_THAT(Status(), HasSubstr("an operator has dropped the call"));
+  EXPECT_EQ(Logged(Letter::Kind::kDead), 0u);
 }
 
 TEST_P(EndsTest, ToldCallsThatAreRefusedForAWeekFail) {

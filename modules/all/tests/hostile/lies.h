@@ -143,8 +143,9 @@ class Lies {
     const auto table = static_cast<TableId>(1 + Below(10));
     const unsigned flags = OneOf<unsigned>({kRecorded | kForClients, Below(32) * 8u});
     const uint16_t part = PartMethod(table, static_cast<uint8_t>(Below(4)), flags);
-    const uint16_t method = OneOf(
-        {part, part, kEraseMethod, kSchemaMethod, static_cast<uint16_t>(kScanMethod + Below(20))});
+    const uint16_t method =
+        OneOf({part, part, kEraseMethod, kSchemaMethod, kScanMethod, kWaitersMethod,
+               static_cast<uint16_t>(kRepairMethod + 1 + Below(20))});
     Send(Victim(), kActivationInterface, method, EmptyResults());
   }
   void Scan() {

@@ -5,8 +5,8 @@
 // erased. Some of its calls, activations, timers and reminders fail. Each second, a reminder makes
 // the diary call another actor, the tower. The values that clients see must be linearizable.
 // Erasing a diary sets its value to 0. Each reminder must be handled once, in order, and must cause
-// one call to the tower. If the handling of a reminder fails, the reminder is repeated, and may
-// call the tower again.
+// one call to the tower. A reminder that fails before that call is repeated, and one that fails
+// after it is not.
 //
 // Diaries need the simulator, because all their actors and the checker share one DiaryHabits.
 #pragma once
@@ -38,8 +38,7 @@ struct DiaryHabits {
   // True if the wall clocks of nodes may jump by minutes. Then reminders may be missed or come
   // twice.
   bool clocks_jump = false;
-  // The reminders that a diary failed to handle, each as the diary's key and the due time. The
-  // diary handles such a reminder again, and may then call the actor "tower" a second time.
+  // The reminders that have failed after their effect, each as the diary's key and the due time.
   std::set<std::pair<std::string, int64_t>> failed;
 };
 

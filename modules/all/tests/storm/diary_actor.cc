@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/reminders/reminders.h"
+#include "troupe/rpc/status.h"
 
 namespace troupe::sim {
 namespace {
@@ -43,25 +44,24 @@ Task<void> DiaryActor::Serve(DueReminder reminder) {
     wrong_ = absl::StrCat(reminder.missed, " due times were missed");
   }
   Note(due);
+  if (habits_->Fails()) co_await Fail(Failed("a diary is told to fail a reminder"));
   auto request = context().Get<Diary>(kTower).ringRequest();
   request.setDiary(Key());
   request.setDue(due);
-  auto failed = [habits = habits_, key = Key(), due] { habits->failed.insert({key, due}); };
-  auto rung = request.send().ignoreResult().catch_([failed](kj::Exception&& e) {
-    failed();
-    kj::throwFatalException(kj::mv(e));
-  });
+  auto rung = request.send().ignoreResult();
   co_await rung;
   if (!habits_->Fails()) co_return;
-  failed();
-  auto refused = Refuse("a reminder");
-  co_await refused;
+  habits_->failed.insert({Key(), due});
+  co_await Fail(Failed("a diary is told to fail a reminder after its effect"));
 }
 
 void DiaryActor::Note(int64_t due) {
   const int64_t every = absl::ToInt64Nanoseconds(kBellEvery);
-  if (!served_.empty() && due != served_.back() + every && !habits_->clocks_jump) {
-    wrong_ = absl::StrCat("after ", served_.back(), " the due time ", due, " was served");
+  if (!served_.empty() && !habits_->clocks_jump) {
+    int64_t next = served_.back() + every;
+    while (next < due && habits_->failed.contains({Key(), next})) next += every;
+    if (due != next)
+      wrong_ = absl::StrCat("after ", served_.back(), " the due time ", due, " was served");
   }
   served_.push_back(due);
 }
@@ -102,7 +102,7 @@ kj::Promise<void> DiaryActor::ring(RingContext call) {
   const std::pair<std::string, int64_t> one{call.getParams().getDiary().cStr(),
                                             call.getParams().getDue()};
   const bool again = std::find(rung_.begin(), rung_.end(), one) != rung_.end();
-  if (again && !habits_->failed.contains(one) && !habits_->clocks_jump) {
+  if (again && !habits_->clocks_jump) {
     wrong_ = absl::StrCat(one.first, " has rung twice for ", one.second);
   }
   rung_.push_back(one);

@@ -26,8 +26,7 @@ class PublicUsersTest : public ClubTest {
     users.emplace(harness.client().host(), *node, harness.client().Origin());
   }
   std::string Token(const char* name) {
-    return SignToken({name, {{"a", "1"}, {"b", "2"}}, harness.WallNow() + absl::Hours(1)},
-                     options.jwt);
+    return SignToken({name, {{"a", "1"}, {"b", "2"}}, harness.Now() + absl::Hours(1)}, options.jwt);
   }
   SharedUser Login(const char* name) {
     return harness.Await(users->Identify(*name ? Token(name) : "", kAddress));
@@ -241,7 +240,7 @@ TEST_F(PublicUsersTest, KeysAtAnAddressRotateAndOutlastAnOutage) {
   const ProvidedKey first("1"), second("2"), forged("3");
   WebAnswer answer = first.published;
   int fetches = 0;
-  const absl::Time start = harness.WallNow();
+  const absl::Time start = harness.Now();
   WebClient::Of(harness.client().host()).SetFake([&](const WebRequest&) -> Task<WebAnswer> {
     ++fetches;
     co_return answer;
@@ -255,7 +254,7 @@ TEST_F(PublicUsersTest, KeysAtAnAddressRotateAndOutlastAnOutage) {
   for (int i = 0; i < 100; ++i) flood.push_back(users->Identify(first.token, kAddress));
   for (auto& one : flood)
     EXPECT_THAT(harness.Fails(kj::mv(one)), HasSubstr("no key has its `kid`"));
-  EXPECT_LE(fetches, 1 + (harness.WallNow() - start) / kKeysRefetchPause);
+  EXPECT_LE(fetches, 1 + (harness.Now() - start) / kKeysRefetchPause);
 
   answer = {200, {}, "<html>We will be back soon, and are sorry for the trouble.</html>"};
   EXPECT_EQ(Identify(forged.token), "cannot check the token now: try again");

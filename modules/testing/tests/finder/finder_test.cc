@@ -194,35 +194,14 @@ TEST_F(FinderTest, FindsRealClocksRandomNumbersAndStatics) {
   }
 }
 
-TEST_F(FinderTest, MindsWallNowOnlyInWhatIsAwaited) {
-  code.act = [](Self& self, Other, int64_t) -> Answer {
-    co_await self.Sink().Add(absl::ToUnixMillis(self.context().Now()));
-    co_return 0;
-  };
-  EXPECT_THAT(Search(), HasSubstr(kOtherwise));
-  code.act = [](Self& self, Other, int64_t) -> Answer {
-    auto sent =
-        Fetch(self.context(), {"https://pay.example", absl::FormatTime(self.context().Now())});
-    co_return (co_await sent).status;
-  };
-  EXPECT_THAT(Search(), HasSubstr("Suspect.act sends two bodies with one Idempotency-Key"));
+TEST_F(FinderTest, AcceptsTheTimeAndChanceOfTheContextInAllEffects) {
   code.act = [](Self& self, Other other, int64_t) -> Answer {
-    self.context().Tell(other).Add(absl::ToUnixMillis(self.context().Now()));
+    ActorContext& context = self.context();
+    co_await self.Sink().Add(absl::ToUnixMillis(context.Now()) + context.Random() % 100);
+    auto sent = Fetch(context, {"https://pay.example", absl::FormatTime(context.Now())});
+    co_await sent;
+    context.Tell(other).Add(absl::ToUnixMillis(context.Now()));
     co_return 0;
-  };
-  ExpectNoAlarm();
-}
-
-TEST_F(FinderTest, RepeatsATurnThatKnowsTheTimeOnAnotherDay) {
-  code.act = [](Self& self, Other, int64_t) -> Answer {
-    co_await self.Sink().Add(absl::ToUnixSeconds(self.context().Now()) / 86400);
-    co_return 0;
-  };
-  EXPECT_THAT(Search({.seeds = 3}), AllOf(HasSubstr(kOtherwise), HasSubstr("WallNow() jumps")));
-  code.act = [](Self& self, Other, int64_t) -> Answer {
-    const int64_t now = absl::ToUnixSeconds(self.context().Now());
-    co_await self.Sink().Add(std::exchange(self.state_.value, now));
-    co_return now;
   };
   ExpectNoAlarm();
 }
@@ -330,7 +309,13 @@ TEST_F(FinderTest, FindsActorsThatWaitForEver) {
     if (other.id() != self.context().id()) co_await other.Add(n);
     co_return 0;
   };
-  EXPECT_THAT(Search(), HasSubstr("actors wait for each other"));
+  ExpectNoAlarm();  // One of them gives way.
+  code.act = [](Self& self, Other other, int64_t n) -> Answer {
+    co_await self.Sink().Add(n);
+    if (other.id() != self.context().id()) co_await other.Add(n);
+    co_return 0;
+  };
+  EXPECT_THAT(Search(), HasSubstr("call cycle"));
   code.act = [](Self&, Other other, int64_t) { return other.Look(); };
   EXPECT_THAT(Search({.keys = 1}), HasSubstr("call cycle"));
   code.act = [](Self&, Other, int64_t) { return kj::Promise<int64_t>(kj::NEVER_DONE); };
@@ -342,7 +327,7 @@ TEST_F(FinderTest, FindsFailuresThatNoCallerSees) {
     self.context().Tell(other).Add(n + 6);
     co_return 0;
   };
-  EXPECT_THAT(Search(), HasSubstr("Suspect.add fails in a told call, and no caller learns of it"));
+  EXPECT_THAT(Search(), AllOf(HasSubstr("becomes a dead letter"), HasSubstr("Suspect.add")));
   code.act = [](Self& self, Other, int64_t) -> Answer {
     SetReminder(self.context(), "bill", {.after = absl::Hours(24 * 30)});
     co_return 0;
@@ -371,7 +356,7 @@ TEST_F(FinderTest, FindsWorkThatAFaultLosesAndReplaysIt) {
   EXPECT_EQ(Search({.steps = 8}), report);
 }
 
-TEST_F(FinderTest, FindsATimeoutThatIsTakenForARefusal) {
+TEST_F(FinderTest, FindsNoHalfDoneMethodWhereAClientHasTimedOut) {
   code.act = [](Self& self, Other, int64_t n) -> Answer {
     auto outcome = co_await Settled(self.Sink().Add(n));
     if (outcome.ok()) self.state_.value -= n;
@@ -384,8 +369,7 @@ TEST_F(FinderTest, FindsATimeoutThatIsTakenForARefusal) {
       EXPECT_EQ(sum, 0);
     });
   };
-  EXPECT_THAT(Search(), HasSubstr("the next action has deadlines"));
-  EXPECT_EQ(Search({.seeds = 30, .timeouts = false}), "");
+  ExpectNoAlarm();
 }
 
 TEST_F(FinderTest, WaitsForAWorkflowThatStartsLate) {
