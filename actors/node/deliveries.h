@@ -1,5 +1,5 @@
 // Deliveries: the letters that wait in a shard for their actors, or for pools and observers. Hands
-// them over in order, and again after a pause if they are refused (docs/channels.md C5, C9, C13).
+// them over in order, and again after a pause if they are refused (docs/channels.md C5, C9, R1).
 //
 // Used on one event loop only. Most letters run at once, as direct calls (C12). Those of one caller
 // that must wait for one target form a *lane*. Only the first told letter of a lane is in the

@@ -60,6 +60,7 @@ void* volatile hoard = nullptr;
   if (bug == "sleep") ::sleep(3);
   while (bug == "spin" && zero == 0) {
   }
+  if (bug == "fail") return KJ_EXCEPTION(FAILED, "a bad build");
   if (bug == "await") return AwaitForEver();
   return kj::READY_NOW;
 }

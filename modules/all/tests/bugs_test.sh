@@ -57,6 +57,31 @@ check() {
   ended "$3"
 }
 
+# An operator deals with a dead letter and a paused run, from the shell and by HTTP.
+operate() { "$troupe" "$@" --nodes "$seeds" 2>&1; }
+says() { [[ $("${@:2}") == $1 ]]; }
+http() { curl -sS "${@:2}" "http://127.0.0.1:$((port + 1))$1"; }
+metrics() { for i in 1 2 3; do curl -sS "http://127.0.0.1:$((port + i))/metrics"; done; }
+call Buggy/teller hit '{"place": "told", "bug": "fail"}' >/dev/null
+eventually says '1 dead letter waits for an operator: Buggy.hit on Buggy/bad: *' operate status
+says $'*\ntroupe_dead_letters 1\n*' metrics
+says '*caller:    Buggy/teller*{"place":"method","bug":"fail"}*a bad build*' operate dead-letters show
+says 'retried: 1' operate dead-letters retry 'Buggy/b*'
+eventually says '*"params":{"place":"method","bug":"fail"}*"count":1,*' http /dead-letters/Buggy%2Fbad
+says '*never runs; add --yes*' operate dead-letters discard Buggy/bad
+says '*expected show, retry or discard*' http '/dead-letters/*/end' -X POST
+says '*"count":1,*' http '/dead-letters/*/discard' -X POST
+says '' operate dead-letters
+
+says '*is paused*has crashed node*' call Buggy/half hit '{"place": "after a call", "bug": "abort"}' --timeout 8s
+eventually whole
+eventually says '1 run is paused and holds its actor: Buggy.hit on Buggy/half*' operate status
+says $'*\ntroupe_runs_paused 1\n*' metrics
+says '*"paused":true*"effects":?"Buggy.add on Buggy/witness"?*' http /runs
+says 'ended: 1' operate runs end "$(operate runs | grep -o '^[0-9a-f]*')" --yes
+says '*0*' call Buggy/half value
+says '*1*' call Buggy/witness value
+
 check method null 139 "Buggy.hit on Buggy/method-null has crashed node"
 grep -h -A12 'an actor has crashed this node cause=SIGSEGV actor=Buggy/method-null in=Buggy.hit' \
   "$work"/n?.log | grep -q 'at .*CommitRealBug'

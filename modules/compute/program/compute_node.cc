@@ -166,6 +166,39 @@ std::unique_ptr<NodeExtension> Compute::Extend(NodeSelf& node) const {
       NodeLimits{AuthorizerOf(node.registry()), node.workers().memory().limit_bytes(), files_});
 }
 
+namespace {
+
+// Each Put() makes a new id. A replay of the method must get the first, to pass on the same blob.
+class RecordedBlobs final : public BlobBackend {
+ public:
+  RecordedBlobs(ActorContext& context, Blobs blobs) : context_(context), blobs_(std::move(blobs)) {}
+
+ private:
+  kj::Promise<Blob> Put(SharedBytes bytes, PutOptions options) override {
+    const OutsideRequest request{"a Put() of a blob", PackBytes(std::to_string(bytes.size())), false};
+    auto put = [blobs = blobs_, bytes = std::move(bytes), options] {
+      return blobs.Put(bytes, options).AsPromise().then([](Blob blob) {
+        capnp::MallocMessageBuilder message;
+        blob.Write(message.initRoot<schema::Blob>());
+        return Payload::Of(message);
+      });
+    };
+    return context_.Request(request, std::move(put)).then([](Payload&& recorded) {
+      capnp::FlatArrayMessageReader message(recorded.words());
+      return Blob::Read(message.getRoot<schema::Blob>());
+    });
+  }
+  kj::Promise<SharedBytes> Get(Blob blob, uint64_t offset, uint64_t size) override {
+    return blobs_.Get(blob, offset, size).AsPromise();
+  }
+  kj::Promise<void> Erase(Blob blob) override { return blobs_.Erase(blob).AsPromise(); }
+
+  ActorContext& context_;
+  const Blobs blobs_;
+};
+
+}  // namespace
+
 Blobs::Blobs(ActorContext& context) {
   const auto node = context.node();
   auto* compute = node.Find<ComputeNode>();
@@ -174,7 +207,7 @@ Blobs::Blobs(ActorContext& context) {
         Failed("an actor can use blobs only on a node that troupe::Program runs, and only if the "
                "actor is no child"));
   }
-  *this = compute->BlobsFor(node.host);
+  backend_ = std::make_shared<RecordedBlobs>(context, compute->BlobsFor(node.host));
 }
 
 }  // namespace troupe

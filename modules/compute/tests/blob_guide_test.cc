@@ -60,6 +60,31 @@ Task<std::string> StoreModel(troupe::Client& client, std::vector<float> weights)
   co_return std::to_string(again.back());
 }
 
+class CopyingAlbum final : public Album::Actor {
+  Task<void> SetCover(troupe::schema::Blob::Reader) override { co_return; }
+  Task<void> Thumbnail(Album::ThumbnailResults::Builder) override {
+    auto putting = troupe::Blobs(context()).Put(std::string("small"));
+    const troupe::Blob small = co_await putting;
+    auto setting = context().Get<Album>("other").SetCoverWith([&](auto to) { small.Write(to.initPhoto()); });
+    co_await setting;
+    co_await context().Sleep(absl::Seconds(1));
+  }
+  void Save(AlbumState::Builder) const override {}
+  void Load(AlbumState::Reader) override {}
+};
+
+TEST(BlobGuide, AReplayPassesOnTheSameBlob) {
+  troupe::Program program;
+  program.Host<CopyingAlbum>();
+  sim::Cluster cluster({.nodes = {"a", "b", "c", "d"}}, program.registry());
+  const auto album = cluster.AddClient("user").Get<Album>("holiday");
+  ASSERT_TRUE(cluster.AwaitStable());
+  auto copying = album.Thumbnail().AsPromise().ignoreResult().eagerlyEvaluate(nullptr);
+  cluster.Run(absl::Milliseconds(500));
+  cluster.Kill(cluster.PrimaryOf(album.id()));
+  cluster.Await(kj::mv(copying));
+}
+
 TEST(BlobGuide, ABlobInTheStateOfAnActorSurvivesItsNode) {
   troupe::Program program;
   program.Host<AlbumActor>();

@@ -8,6 +8,8 @@
 #include "sluice.h"
 #include "troupe/membership/service/operator_call.h"
 #include "troupe/transactions/transaction.h"
+#include "puppet.h"
+#include "troupe/queries/repairs.h"
 
 namespace troupe {
 namespace {
@@ -309,6 +311,45 @@ TEST_P(BackupTest, FillsAShardAgainThatWasLostAtTheEndOfItsRestore) {
   EXPECT_LT(outcome.actors, uint64_t{kCoffers}) << "others may have run";
   EXPECT_GT(outcome.skipped_shards, 0u) << "the operator must hear of them";
   EXPECT_EQ(AllCoins(), kCoffers);
+}
+
+TEST_P(BackupTest, HasDeadLettersAndPausedRuns) {
+  PuppetStrings strings;
+  std::string payee = "first";
+  strings.method = [](ActorContext& context) { context.Tell<Puppet>("ill").Other(); };
+  strings.other = [](ActorContext&) -> Task<void> { co_await Fail("a bad build"); };
+  strings.task = [&payee](ActorContext& context) -> Task<void> {
+    if (context.key() != "payer") co_return;
+    co_await context.Get<Coffer>(payee).Add(1, 0);
+    co_await context.Sleep(absl::Seconds(1));
+  };
+  End();
+  KJ_DEFER(End());
+  registry_.Host<PuppetActor>([&strings] { return kj::heap<PuppetActor>(strings); });
+  StartWith({.seed = GetParam()});
+  const auto repair = [this](RepairSubject subject, RepairAction action) {
+    return cluster_->Await(Repair(*client_, {subject, action})).count;
+  };
+  cluster_->Await(client_->Get<Puppet>("teller").Act());
+  strings.method = [](ActorContext&) {};
+  auto paying = client_->Get<Puppet>("payer").Act().AsPromise().eagerlyEvaluate(nullptr);
+  cluster_->Run(absl::Milliseconds(500));
+  payee = "second";
+  cluster_->Kill(cluster_->PrimaryOf(client_->Get<Puppet>("payer").id()));
+  cluster_->Run(absl::Seconds(5));
+  paying = nullptr;
+  BackUp();
+  StartAnother();
+  Restore();
+  cluster_->Run(absl::Seconds(5));
+
+  EXPECT_EQ(repair(RepairSubject::kRuns, RepairAction::kAccept), 1u);
+  EXPECT_EQ(cluster_->Await(client_->Get<Puppet>("payer").Count()), 2u);
+  EXPECT_EQ(Coins("first") + Coins("second"), 1);
+  strings.other = [](ActorContext& context) { return context.Get<Coffer>("late").Add(1, 0).AsPromise().ignoreResult(); };
+  EXPECT_EQ(repair(RepairSubject::kDeadLetters, RepairAction::kRetry), 1u);
+  cluster_->Run(absl::Seconds(1));
+  EXPECT_EQ(Coins("late"), 1);
 }
 
 TEST_P(BackupTest, LetsNoDeadlinePassWhileItsRestoreIsInterrupted) {

@@ -8,6 +8,7 @@
 #include "troupe/disk/disk.h"
 #include "troupe/ops/status/status_report.h"
 #include "troupe/storm/liveness.h"
+#include "shops.h"
 
 namespace troupe::sim {
 
@@ -19,6 +20,9 @@ std::vector<Workload::Maker> HostWorkloadsOfModules(const WorkloadPlan& plan, Re
     out.push_back(MakeBackups(plan));
   if (Random(plan.seed).Fork("archivist").Chance(0.4) || plan.choice == WorkloadChoice::kAll)
     out.push_back(HostArchives(plan, registry));
+  if (plan.one_process &&
+      (Random(plan.seed).Fork("shopper").Chance(0.5) || plan.choice == WorkloadChoice::kAll))
+    out.push_back(HostShops(plan, registry));
   Random random = Random(plan.seed).Fork("diaries");
   const bool chosen = random.Chance(0.5) || plan.choice == WorkloadChoice::kAll;
   if (!chosen || !plan.one_process) return out;
