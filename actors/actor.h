@@ -69,7 +69,7 @@ class ActorContext {
   // when all its effects are answered, even those that it has not awaited.
   //
   // Timers, OnActivate(), OnDeactivate() and $readOnly methods are not replayed. An effect in them
-  // fails with FAILED, so they read, or use Tell(). See docs/guarantee.md.
+  // fails with FAILED. The first two can use Tell() instead. See docs/guarantee.md.
   template <typename Interface>
   RefOf<Interface> Get(std::string_view key, CallOptions options = {}) {
     return Refer<Interface>(Origin(), key, options);

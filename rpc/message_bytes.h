@@ -37,6 +37,7 @@ class MessageIn {
  public:
   explicit MessageIn(std::string_view bytes) : words_(CopyWords(bytes)) {}
   const typename Struct::Reader* operator->() const { return &root_; }
+  typename Struct::Reader operator*() const { return root_; }
 
  private:
   kj::Array<capnp::word> words_;

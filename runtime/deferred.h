@@ -7,16 +7,16 @@
 #include <utility>
 
 #include "kj/debug.h"
-#include "kj/function.h"
 #include "kj/list.h"
 #include "troupe/runtime/caught_exception.h"
 #include "troupe/runtime/kj_version.h"
+#include "troupe/runtime/recycled.h"
 
 namespace troupe {
 
 class Deferred final : private internal::FrameEvent {
  public:
-  explicit Deferred(kj::Function<void()> function) : function_(kj::mv(function)) {}
+  explicit Deferred(RecycledFunction<void()> function) : function_(kj::mv(function)) {}
   ~Deferred() noexcept(false) { Unlist(); }
 
   void Request() { armBreadthFirst(); }    // After the events that are ready now.
@@ -58,7 +58,7 @@ class Deferred final : private internal::FrameEvent {
   }
   void traceEvent(kj::_::TraceBuilder&) override {}
 
-  kj::Function<void()> function_;
+  RecycledFunction<void()> function_;
   bool gathers_ = false;
   kj::ListLink<Deferred> link_;
   static inline thread_local kj::List<Deferred, &Deferred::link_> before_last_;

@@ -6,6 +6,7 @@
 // last is used first, so it is still in the processor's cache. Any thread may free any block.
 #pragma once
 
+#include <concepts>
 #include <cstddef>
 #include <functional>
 #include <list>
@@ -90,23 +91,30 @@ template <typename Key, typename Value>
 using RecycledMultimap =
     std::multimap<Key, Value, std::less<>, Recycler<std::pair<const Key, Value>>>;
 
-// Like kj::Function<void(Argument)>, in recycled memory.
-template <typename Argument>
-class Callback {
+// Like kj::Function, in recycled memory. It always owns its function.
+template <typename Signature>
+class RecycledFunction;
+template <typename Result, typename... Arguments>
+class RecycledFunction<Result(Arguments...)> {
  public:
-  template <std::invocable<Argument> Function>
-  Callback(Function function) : body_(new BodyOf<Function>(std::move(function))) {}
-  void operator()(Argument argument) { body_->Run(std::forward<Argument>(argument)); }
+  template <std::invocable<Arguments...> Function>
+  requires(!std::same_as<Function, RecycledFunction>) RecycledFunction(Function function)
+      : body_(new BodyOf<Function>(std::move(function))) {}
+  Result operator()(Arguments... arguments) {
+    return body_->Run(std::forward<Arguments>(arguments)...);
+  }
 
  private:
   struct Body : Recycled {
     virtual ~Body() noexcept(false) = default;
-    virtual void Run(Argument argument) = 0;
+    virtual Result Run(Arguments... arguments) = 0;
   };
   template <typename Function>
   struct BodyOf final : Body {
     explicit BodyOf(Function&& from) : function(std::move(from)) {}
-    void Run(Argument argument) override { function(std::forward<Argument>(argument)); }
+    Result Run(Arguments... arguments) override {
+      return static_cast<Result>(function(std::forward<Arguments>(arguments)...));
+    }
     Function function;
   };
 

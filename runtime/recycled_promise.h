@@ -120,7 +120,7 @@ class Fulfiller {
 // Unlike a callback of KJ, `then` may destroy its owner. What it throws is logged.
 class Continuation {
  public:
-  using Then = Callback<kj::Maybe<kj::Exception>&&>;
+  using Then = RecycledFunction<void(kj::Maybe<kj::Exception>&&)>;
 
   Continuation() = default;
   Continuation(kj::Promise<void> promise, Then then);

@@ -280,6 +280,7 @@ class Activation final : private ActorTurns,
   void DropObject();
   void OnNewerState(uint32_t version);
   void OnFailedCall(const kj::Exception& failure);
+  bool TellPartOfFailure(TableId part, const kj::Exception& failure, bool is_final);
   void OnFailedOwnTurn(const kj::Exception& failure, TurnKind kind, TableId part = 0);
   void OnRefusedOwnTurn(const kj::Exception& why, TurnKind kind);
   void TellOfEnd(ActorEnd end, const kj::Exception& why);

@@ -15,15 +15,13 @@ namespace {
 // The longest time between two deadline checks (Look()) of an actor that only waits for answers.
 constexpr absl::Duration kLookPauseMax = absl::Seconds(1);
 
-// Answers a call that still runs at its deadline. A letter keeps its real answer for the journal.
-void SayStillRunning(const ActorSelf& self, InboundCall& call, const std::string& why_paused) {
-  if (IsLetter(call.header().id) || call.answered()) return;
-  call.Finish(Overloaded(absl::StrCat(
-      self.Describe(call),
+kj::Exception StillRunning(const std::string& what, const std::string& why_paused) {
+  return Overloaded(absl::StrCat(
+      what,
       why_paused.empty()
           ? " is still running at its deadline; it goes on"
           : absl::StrCat(" is paused (", why_paused, "); see `troupe runs`. It may go on later"),
-      ", and a retry under the same id would get its answer")));
+      ", and a retry under the same id would get its answer"));
 }
 
 }  // namespace
@@ -112,7 +110,10 @@ void Activation::CheckDeadlines(absl::Time now) {
   if (InboundCall* const call = CallOfRun(); call != nullptr && call->deadline() <= now) {
     if (self_.mutations.cancel_ends_turn && cut_ == nullptr)
       return EndOpenTurn(Failed("cancelled"));
-    if (!call->answered()) SayStillRunning(self_, *call, WhyPaused(now));
+    if (IsLetter(call->header().id)) return;  // Its caller waits for the real answer.
+    const auto error = [&] { return StillRunning(self_.Describe(*call), WhyPaused(now)); };
+    if (!call->answered()) call->Finish(error());
+    if (call->watcher != nullptr) call->watcher->OnLate(*call, error);
   }
 }
 

@@ -115,8 +115,6 @@ void Activation::OnFailedOwnTurn(const kj::Exception& failure, TurnKind kind, Ta
                            : kind == TurnKind::kDeactivate ? "its OnDeactivate"
                            : kind == TurnKind::kTimer      ? "a timer"
                                                            : NamesOf(part).turn;
-  DeepPart* const deep = part == 0 ? nullptr : parts_->FindDeep(part);
-  if (deep != nullptr && deep->TakesFailure(failure)) return;
   self_.host.log().Warning("a turn without a caller failed",
                            {{"actor", self_.Name()}, {"turn", what}, {"error", Words(failure)}});
   if (kind == TurnKind::kDeactivate) return;

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "troupe/actors/activation/turn.h"
 #include "troupe/actors/channels/held_letter.h"
 #include "troupe/rpc/status.h"
@@ -129,7 +130,8 @@ std::string Activation::WhyPaused(absl::Time now) const {
   if (cut_ == nullptr) return JournalOfRun() == nullptr ? "" : JournalOfRun()->WhyPaused(now);
   if (!cut_->has_effects()) return "";
   if (unfit()) return parts_->unfit();
-  if (const auto why = WhyNotReplayed()) return Words(*why);
+  if (const auto why = WhyNotReplayed())
+    return absl::StrReplaceAll(Words(*why), {{kCallIsGivenUp, ""}});
   if (const auto why = self_.worker.quarantine().Suspension(self_.id); why && !cut_->is_retried)
     return Words(*why);
   return self_.supervisor != nullptr && !object_.ready ? self_.supervisor->last_error() : "";
@@ -227,8 +229,7 @@ absl::Status Activation::EndRun() {
   if (cut_ == nullptr) return absl::OkStatus();
   if (kept_.begun->kind == BegunTurn::Kind::kPart && !unfit()) {
     const TableId part = kept_.begun->table;
-    if (Parts().Wake(part, kept_.begun->note)) parts_->GiveUpTurn(part);
-    if (DeepPart* deep = parts_->FindDeep(part)) deep->TakesFailure(why);
+    if (Parts().Wake(part, kept_.begun->note)) TellPartOfFailure(part, why, /*is_final=*/true);
   }
   EndCutTurn(why);
   AnnounceWake();

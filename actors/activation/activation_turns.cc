@@ -193,20 +193,30 @@ void Activation::EndOwn(kj::Maybe<kj::Exception> failure) {
     case TurnEnd::kRefused:
       OnRefusedOwnTurn(KJ_ASSERT_NONNULL(failure), kind);
       break;
-    case TurnEnd::kFailedAfterEffect:
-      // The turn of a part, which must not start it again.
-      if (!dropped) {
-        self_.shard.KeepDeadLetter(self_.id, absl::StrCat(NamesOf(part).turn, " of ", self_.Name()),
-                                   KJ_ASSERT_NONNULL(failure), journal->DescribeEffects());
-      }
-      [[fallthrough]];
     case TurnEnd::kFailed:
-      if (part != 0 && (dropped || end == TurnEnd::kFailedAfterEffect)) parts_->GiveUpTurn(part);
-      OnFailedOwnTurn(KJ_ASSERT_NONNULL(failure), kind, part);
+    case TurnEnd::kFailedAfterEffect: {
+      const kj::Exception& why = KJ_ASSERT_NONNULL(failure);
+      const bool has_effects = end == TurnEnd::kFailedAfterEffect;  // Only the turn of a part can.
+      if (part != 0 && TellPartOfFailure(part, why, dropped || has_effects)) break;
+      if (has_effects && !dropped) {
+        self_.shard.KeepDeadLetter(self_.id, absl::StrCat(NamesOf(part).turn, " of ", self_.Name()),
+                                   why, journal->DescribeEffects());
+      }
+      OnFailedOwnTurn(why, kind, part);
       break;
+    }
   }
   if (journal != nullptr) journal->Forget();
   if (part != 0) AnnounceWake();
+}
+
+// Returns true if the part deals with the failure of its turn, so that the actor has not failed.
+bool Activation::TellPartOfFailure(TableId part, const kj::Exception& failure, bool is_final) {
+  if (erasing() && !tentative()) return true;
+  DeepPart* const deep = parts_->FindDeep(part);
+  if (deep != nullptr && deep->TakesFailure(failure)) return true;
+  if (is_final) parts_->GiveUpTurn(part);
+  return false;
 }
 
 // ---- The end of a turn

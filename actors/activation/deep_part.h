@@ -29,7 +29,8 @@ class DeepPart : public ActorPart {
 
   virtual void BetweenTurns() {}
   virtual bool busy() const { return false; }  // The activation stays, unless its shard moves.
-  // Called after a turn of this part was undone. If it returns true, the actor has not failed.
+  // Called after a turn of this part was undone. If it returns true, the actor has not failed, and
+  // the part itself decides whether the turn starts again.
   virtual bool TakesFailure(const kj::Exception&) { return false; }
   virtual void OnEnd(ActorEnd, const std::string& /*why*/) {}  // Called between turns.
 };

@@ -56,6 +56,9 @@ inline bool MayHaveBug(const Bug& bug, uint64_t build, Boot self) {
 // Returns how long code that may crash the node `self` waits for the repair of an earlier crash.
 absl::Duration WaitForRepair(const ClusterState& map, Boot self);
 
+// The part of a refusal that does not hold for a run with an effect, which is paused instead.
+inline constexpr char kCallIsGivenUp[] = ", so the call is given up";
+
 class Quarantine {
  public:
   // `build` is that of this node's program.

@@ -13,6 +13,7 @@
 #include <variant>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/time/time.h"
 #include "kj/exception.h"
 #include "kj/function.h"
@@ -119,10 +120,12 @@ class CallHook {
 // If it is destroyed without an answer, it answers Moved, and the caller sends the call again.
 class InboundCall : public Recycled {
  public:
-  using Answer = Callback<CallOutcome&&>;
+  using Answer = RecycledFunction<void(CallOutcome&&)>;
   class Watcher {
    public:
     virtual void OnClosed(InboundCall& call) = 0;  // It is being destroyed.
+    // Its deadline has passed while it runs. Ends the retries that wait for it, with `error()`.
+    virtual void OnLate(InboundCall& call, absl::FunctionRef<kj::Exception()> error) = 0;
 
    protected:
     ~Watcher() = default;
@@ -243,9 +246,8 @@ kj::Exception ResultsTooLarge(const std::string& what, size_t bytes);
 kj::Exception RetryMismatch(const std::string& what);
 inline constexpr char kWhereNoEffectIsAllowed[] =  // Follows the words for what an actor has done.
     " in a timer, OnActivate(), OnDeactivate() or a $Troupe.readOnly method. These are not "
-    "replayed "
-    "after a failover, so the change could happen twice or be left half done: use Tell(), if need "
-    "be to a method of the same actor";
+    "replayed after a failover, so the change could happen twice or be left half done: make it in "
+    "an ordinary method, which a timer or OnActivate() can reach by Tell()";
 kj::Exception ArrivedLate(const std::string& actor);
 
 // Returns when a node ends a call that has arrived. That is a little earlier than the caller's

@@ -380,6 +380,14 @@ void ClientCalls::OnClosed(InboundCall& call) {
   for (auto& repeat : repeats) Answer(*repeat, {nullptr, answer ? &*answer : nullptr, {}});
 }
 
+void ClientCalls::OnLate(InboundCall& call, absl::FunctionRef<kj::Exception()> error) {
+  Sender& sender = SenderOf(call.header().sending.sender);
+  Slot& slot = FindSlot(sender.slots, call.header().sending.sequence)->second;
+  Key* const key = slot.changes ? KeyOf(call.header()) : nullptr;
+  Known& known = key != nullptr ? static_cast<Known&>(*key) : slot;
+  for (auto& repeat : std::exchange(known.repeats, {})) repeat->Finish(error());
+}
+
 // ---- Forgetting
 
 void ClientCalls::Release(Sender& sender, const Sending& sending) {

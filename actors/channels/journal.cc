@@ -118,7 +118,7 @@ void Journal::Detach() {
   now_.reset();
   held_since_ = absl::InfiniteFuture();
   await_catching_up_.clear();
-  awaits_settling_.Reject(ExecutionEnded());
+  if (awaits_settling_.waiting()) awaits_settling_.Reject(ExecutionEnded());
 }
 
 void Journal::Close() {
@@ -563,8 +563,10 @@ Task<Payload> Journal::Perform(StepKey&& key, Query&& query, const Step* known) 
     co_await later;
     if (open.is_stale()) co_await Fail(ExecutionEnded());
   }
-  kj::Promise<Payload> heard = kj::NEVER_DONE;
-  if (!refusal_) {
+  kj::Promise<Payload> heard = nullptr;
+  if (refusal_) {
+    heard = kj::NEVER_DONE;
+  } else {
     const uint32_t place =
         open.place ? *open.place : RecordQuery(open.key, open.query.kind, outcome);
     heard = InOrder(place, std::move(outcome));

@@ -55,7 +55,7 @@ struct Ask {
 // A step that needs no letter, such as a read, a sleep or an HTTP request.
 struct Query {
   // Does the work. Empty results cannot be recorded, so a replay does the work again.
-  kj::Function<kj::Promise<Payload>()> attempt;
+  RecycledFunction<kj::Promise<Payload>()> attempt;
   // Returns true if troupe has declined to do the work. The method never hears such an error: the
   // attempt is repeated if the run has an effect, and otherwise the whole run is refused.
   bool (*is_refusal)(const kj::Exception& error) = nullptr;

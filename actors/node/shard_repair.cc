@@ -134,7 +134,7 @@ class ShardRepair {
 Payload AnswerRepair(LocalShard& shard, const ClusterState& map, absl::Time now,
                      const Payload& params) {
   const MessageIn<wire::RepairRequest> request(params.bytes());
-  ShardRepair repair(shard, map, *request.operator->());
+  ShardRepair repair(shard, map, *request);
   const bool of_runs = request->getSubject() == wire::RepairRequest::Subject::RUNS;
   of_runs ? repair.VisitRuns(now) : repair.VisitDeadLetters();
   return std::move(repair).Answer();

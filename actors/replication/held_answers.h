@@ -29,7 +29,8 @@ struct SafePoint {
 
 class HeldAnswers {
  public:
-  using Done = Callback<bool>;  // Gets true if the answer may leave. It may hold further ones.
+  using Done =
+      RecycledFunction<void(bool)>;  // Gets true if the answer may leave. It may hold further ones.
 
   bool empty() const { return by_batch_.empty() && by_confirmation_.empty(); }
   void Hold(SafePoint needed, Done done) {

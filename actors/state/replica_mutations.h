@@ -150,10 +150,10 @@ struct ReplicaMutations {
   Mutation replay_unordered = false;
   // If true, a direct call is not in the journal of its caller. This breaks rule C12.
   Mutation direct_step_forgotten = false;
-  // If true, a method that runs again reads again. This breaks rule C14.
+  // If true, a method that runs again reads again. This breaks rule R5.
   Mutation query_forgotten = false;
   // If true, a method that runs again hears the ends of its sleeps as they come. This breaks rule
-  // C15.
+  // R5.
   Mutation wait_forgotten = false;
   // If true, a method that runs again does not recognize its steps. This breaks rule C11.
   Mutation ordinal_forgotten = false;

@@ -80,7 +80,8 @@ class FakeActor {
     });
   }
   FakeActor& Fails(std::string_view method, std::string error);
-  // Makes `method` never answer, so that its calls fail when their deadlines pass.
+  // Makes `method` never answer, so that a client's calls fail when their deadlines pass. An
+  // actor that awaits a change goes on waiting.
   FakeActor& Hangs(std::string_view method);
 
   // Returns the received calls in order, such as "send(to = \"bob\")". The harness keeps only the

@@ -157,7 +157,7 @@ class NeighborActor final : public Neighbor::Actor {
         });
       });
     };
-    return context().Request({"a service", PackBytes(std::to_string(value))}, send);
+    return context().Request({"a service", PackBytes(std::to_string(value))}, kj::mv(send));
   }
   Task<void> LookAndSend(std::string at) override {
     const uint64_t value = co_await At(at).Look("");

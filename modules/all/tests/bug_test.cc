@@ -189,6 +189,19 @@ TEST_P(BugTest, ACrashAfterAnEffectPausesItsRunUntilAnOperatorRetriesIt) {
   }
 }
 
+TEST_P(BugTest, ANewBuildEndsARunThatACrashHasPaused) {
+  Start(plain_);
+  auto call = Hit("bad", "after a call", "SIGSEGV");
+  EXPECT_EQ(Supervise(5), 1);
+  for (const auto& name : cluster_->names()) {
+    cluster_->SetProgram(name, mended_);
+    cluster_->Kill(name, SimDiskAfter::kKeep);
+    Repair();
+  }
+  EXPECT_EQ(cluster_->Await(Get("bad").Value()), 1000u);
+  EXPECT_EQ(cluster_->Await(Get("witness").Value()), 1u);
+}
+
 TEST_P(BugTest, ADestructorOfAPoolThatCrashesCostsOneNode) {
   Start(plain_);
   EXPECT_THAT(ErrorOfHit("bad", "pool", "~SIGSEGV"), HasSubstr("so the call is given up"));

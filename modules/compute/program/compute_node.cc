@@ -175,7 +175,8 @@ class RecordedBlobs final : public BlobBackend {
 
  private:
   kj::Promise<Blob> Put(SharedBytes bytes, PutOptions options) override {
-    const OutsideRequest request{"a Put() of a blob", PackBytes(std::to_string(bytes.size())), false};
+    const OutsideRequest request{"a Put() of a blob", PackBytes(std::to_string(bytes.size())),
+                                 false};
     auto put = [blobs = blobs_, bytes = std::move(bytes), options] {
       return blobs.Put(bytes, options).AsPromise().then([](Blob blob) {
         capnp::MallocMessageBuilder message;

@@ -65,7 +65,8 @@ class CopyingAlbum final : public Album::Actor {
   Task<void> Thumbnail(Album::ThumbnailResults::Builder) override {
     auto putting = troupe::Blobs(context()).Put(std::string("small"));
     const troupe::Blob small = co_await putting;
-    auto setting = context().Get<Album>("other").SetCoverWith([&](auto to) { small.Write(to.initPhoto()); });
+    auto setting =
+        context().Get<Album>("other").SetCoverWith([&](auto to) { small.Write(to.initPhoto()); });
     co_await setting;
     co_await context().Sleep(absl::Seconds(1));
   }

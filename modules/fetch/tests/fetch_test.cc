@@ -255,7 +255,7 @@ TEST_P(FetchTest, APostIsRefusedInCodeThatIsNotReplayed) {
     for (const char* place : {"timer", "activate", "deactivate", "read"}) {
       if (!headers.empty() && std::string_view(place) == "activate") continue;  // It is active.
       EXPECT_EQ(ChargeIn(place), 0) << place;
-      EXPECT_THAT(till_.errors, ::testing::ElementsAre(HasSubstr("use Tell()"))) << place;
+      EXPECT_THAT(till_.errors, ::testing::ElementsAre(HasSubstr("are not replayed"))) << place;
     }
   }
   EXPECT_GT(ChargeIn("reminder"), 0);

@@ -4,12 +4,12 @@
 #include "coffer.troupe.h"
 #include "exported_actors.h"
 #include "mutating.h"
+#include "puppet.h"
 #include "seeds.h"
 #include "sluice.h"
 #include "troupe/membership/service/operator_call.h"
-#include "troupe/transactions/transaction.h"
-#include "puppet.h"
 #include "troupe/queries/repairs.h"
+#include "troupe/transactions/transaction.h"
 
 namespace troupe {
 namespace {
@@ -346,7 +346,9 @@ TEST_P(BackupTest, HasDeadLettersAndPausedRuns) {
   EXPECT_EQ(repair(RepairSubject::kRuns, RepairAction::kAccept), 1u);
   EXPECT_EQ(cluster_->Await(client_->Get<Puppet>("payer").Count()), 2u);
   EXPECT_EQ(Coins("first") + Coins("second"), 1);
-  strings.other = [](ActorContext& context) { return context.Get<Coffer>("late").Add(1, 0).AsPromise().ignoreResult(); };
+  strings.other = [](ActorContext& context) {
+    return context.Get<Coffer>("late").Add(1, 0).AsPromise().ignoreResult();
+  };
   EXPECT_EQ(repair(RepairSubject::kDeadLetters, RepairAction::kRetry), 1u);
   cluster_->Run(absl::Seconds(1));
   EXPECT_EQ(Coins("late"), 1);

@@ -24,7 +24,8 @@ class HallActor final : public Hall::Actor, public Visited {
   Task<void> OnJoin(std::string user) override {
     EXPECT_TRUE(PresentUsers(context()).contains(user));
     if (user == "eve") throw std::runtime_error("eve is banned");
-    return Witness("+" + user + " ");
+    co_await Witness("+" + user + " ");
+    if (user == "mallory") throw std::runtime_error("mallory is banned, too");
   }
   Task<void> OnLeave(std::string user) override {
     EXPECT_FALSE(PresentUsers(context()).contains(user));
@@ -238,6 +239,13 @@ TEST_P(PresenceTest, ARefusalIsNoFailureOfTheActor) {
   Enter("ann", near_);
   EXPECT_EQ(Present(), "ann");
   EXPECT_EQ(After(12), "+ann ");
+}
+
+TEST_P(PresenceTest, AJoinThatThrowsAfterAnEffectIsRefused) {
+  EXPECT_THAT(ErrorOf(Connect("mallory", near_).Enter(HallId())), HasSubstr("is banned"));
+  EXPECT_EQ(After(12), "+mallory ");
+  EXPECT_EQ(Present(), "");
+  EXPECT_EQ(Logged(Letter::Kind::kDead), 0u);
 }
 
 TEST_P(PresenceTest, EnteringAlwaysEnds) {

@@ -167,7 +167,11 @@ Task<void> TransactionRun::Run() {
     const auto earlier = scope_->RecallOrNote(IdOf(run), goes_on ? kRunAgain : kGiveUp);
     if (earlier ? *earlier == kGiveUp : !goes_on) {
       kj::Exception why = WhyGivenUp(run + 1, kj::mv(failure));
-      if (!is_own_failure && !options_.deadline && scope_->latest()) scope_->RefuseMethod(why);
+      if (!is_own_failure && !options_.deadline && scope_->self().type != 0 && scope_->latest()) {
+        scope_->RefuseMethod(why);
+        kj::Promise<void> undone = kj::NEVER_DONE;
+        co_await undone;
+      }
       co_await Fail(kj::mv(why));
     }
     if (earlier) continue;  // The pause is over.

@@ -96,7 +96,8 @@ TEST_P(TransactionReplayTest, AfterAnEffectItWaitsForLocksBeyondAllDeadlines) {
     StartAndTell([](ActorContext&) -> Task<void> { co_return; });
     strings_.other = [&](ActorContext& context) -> Task<void> {
       if (has_effect) co_await context.Get<Purse>("fee").Deposit(1);
-      auto paid = Transact(context, [](Transaction& tx) -> Task<void> { co_await tx.Get<Purse>("p0").Deposit(1); });
+      auto paid = Transact(
+          context, [](Transaction& tx) -> Task<void> { co_await tx.Get<Purse>("p0").Deposit(1); });
       auto outcome = co_await Settled(paid);
       has_heard = true;
       EXPECT_TRUE(outcome.ok()) << Words(outcome.exception());

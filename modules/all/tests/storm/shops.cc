@@ -5,14 +5,14 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "shop.troupe.h"
 #include "troupe/fetch/fetch.h"
 #include "troupe/fetch/web_client.h"
 #include "troupe/queries/repairs.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
-#include "absl/strings/str_join.h"
-#include "absl/strings/str_split.h"
 
 namespace troupe::sim {
 namespace {
@@ -65,7 +65,8 @@ class ShopActor final : public Shop::Actor {
     auto paid = co_await Settled(paying);
     if (paid.ok()) co_return NotePaid(payment, amount);
     const kj::Exception& error = paid.exception();
-    const bool is_cycle = ErrorCodeOf(error) == ErrorCode::kCallCycle && error.getType() == kj::Exception::Type::FAILED;
+    const bool is_cycle = ErrorCodeOf(error) == ErrorCode::kCallCycle &&
+                          error.getType() == kj::Exception::Type::FAILED;
     // A node that loses its shard ends its methods with an error, but nothing of them stays.
     if (is_cycle || absl::StrContains(Words(error), kBadBuild)) co_return;
     if (!absl::StrContains(Words(error), "has been deactivated"))
@@ -118,9 +119,11 @@ class ShopActor final : public Shop::Actor {
     WebClient::Of(host).SetFake(
         [street = street_, &host](const WebRequest& sent) { return street->Charge(host, sent); });
     state_.fulfilled.push_back(payment);
-    const std::string invoice = absl::StrCat(payment, " is invoice ", state_.fulfilled.size(), " of ",
-                                             absl::FormatTime(context().Now()));
-    auto charging = Fetch(context(), {.url = "http://pay.example", .body = invoice, .timeout = absl::Milliseconds(300)});
+    const std::string invoice = absl::StrCat(payment, " is invoice ", state_.fulfilled.size(),
+                                             " of ", absl::FormatTime(context().Now()));
+    auto charging =
+        Fetch(context(),
+              {.url = "http://pay.example", .body = invoice, .timeout = absl::Milliseconds(300)});
     const WebAnswer charged = co_await charging;
     if (charged.status != 200) street_->report(absl::StrCat("order ", payment, " was given up"));
     if (FailsAfterItsCharge(payment)) co_await Fail(Overloaded(kOwnFailure));
@@ -136,7 +139,9 @@ class ShopActor final : public Shop::Actor {
 class Shops final : public Workload {
  public:
   Shops(Testbed& bed, Random random, std::shared_ptr<Street> street)
-      : Workload("shops", bed, random), client_(bed.AddClient(kShopper)), street_(std::move(street)) {
+      : Workload("shops", bed, random),
+        client_(bed.AddClient(kShopper)),
+        street_(std::move(street)) {
     street_->report = [this](const std::string& what) { Report(what); };
   }
   ~Shops() noexcept(false) override {
@@ -162,7 +167,8 @@ class Shops final : public Workload {
   void Next() {
     const uint64_t own = random_.Below(kShops), payment = next_;
     const auto other = [&] { return ShopKey((own + 1 + random_.Below(kShops - 1)) % kShops); };
-    const CallOptions options{absl::Milliseconds(random_.Chance(0.3) ? 5 << random_.Below(7) : 20'000)};
+    const CallOptions options{
+        absl::Milliseconds(random_.Chance(0.3) ? 5 << random_.Below(7) : 20'000)};
     const auto shop = client_.Get<Shop>(ShopKey(own), options);
     const uint64_t kind = random_.Below(100);
     next_ += 3;
@@ -182,7 +188,8 @@ class Shops final : public Workload {
     auto failed = [this](kj::Exception&& error) {
       if (IsUnexplained(error)) Report(Words(error));
     };
-    tasks_.add(kj::mv(call).AsPromise().then(answered, failed).then([this] { --open_; }));
+    tasks_.add(
+        kj::mv(call).AsPromise().then(kj::mv(answered), kj::mv(failed)).then([this] { --open_; }));
   }
 
   // ---- The operator
@@ -194,7 +201,7 @@ class Shops final : public Workload {
     auto taken = [take](RepairReport&& report) {
       if (take) take(report);
     };
-    tasks_.add(asked.then(taken, [](kj::Exception&&) {}).then([this] { --open_; }));
+    tasks_.add(asked.then(kj::mv(taken), [](kj::Exception&&) {}).then([this] { --open_; }));
   }
   void AcceptCarelessRun() {
     Operate({RepairSubject::kRuns, RepairAction::kAccept, absl::StrCat("Shop/", kCareless)});
@@ -222,19 +229,22 @@ class Shops final : public Workload {
       for (const RepairEntry& run : runs.entries)
         wrong = absl::StrCat(run.what, " does not end: ", run.trouble, run.waits_for);
     });
-    Operate({RepairSubject::kDeadLetters, RepairAction::kList, "Shop/*"}, [&](const RepairReport& all) {
-      for (const RepairEntry& dead : all.entries) {
-        if (dead.effects.empty() || absl::StrContains(dead.trouble, kOwnFailure)) continue;
-        Report(absl::StrCat(dead.what, " was ended after an effect: ", dead.trouble));
-      }
-    });
+    Operate({RepairSubject::kDeadLetters, RepairAction::kList, "Shop/*"},
+            [&](const RepairReport& all) {
+              for (const RepairEntry& dead : all.entries) {
+                if (dead.effects.empty() || absl::StrContains(dead.trouble, kOwnFailure)) continue;
+                Report(absl::StrCat(dead.what, " was ended after an effect: ", dead.trouble));
+              }
+            });
     for (uint64_t i = 0; i <= kShops; ++i) {
       const std::string key = i < kShops ? ShopKey(i) : kCareless;
       ++open_;
       auto shown = client_.Get<Shop>(key).WithDeadline(absl::Seconds(2)).Show().AsPromise();
-      tasks_.add(shown.then([&states, key](ShopState::Value&& state) { states[key] = std::move(state); },
-                            [&wrong](kj::Exception&& error) { wrong = Words(error); })
-                     .then([this] { --open_; }));
+      tasks_.add(
+          shown
+              .then([&states, key](ShopState::Value&& state) { states[key] = std::move(state); },
+                    [&wrong](kj::Exception&& error) { wrong = Words(error); })
+              .then([this] { --open_; }));
     }
     KJ_ASSERT(AwaitIdle());
     return wrong.empty() ? Compare(states) : wrong;
@@ -253,7 +263,8 @@ class Shops final : public Workload {
     for (uint64_t n = 1; n < next_; ++n) {
       const int charges = street_->charges[n];
       if (paid[n] > 1 || paid[n] != received[n] || (sent_.contains(n) && paid[n] == 0))
-        return absl::StrCat("payment ", n, " was paid ", paid[n], " times, and received ", received[n]);
+        return absl::StrCat("payment ", n, " was paid ", paid[n], " times, and received ",
+                            received[n]);
       if (ordered[n] > 1 || (ordered_.contains(n) && ordered[n] == 0) || charges != ordered[n] ||
           fulfilled[n] != (FailsAfterItsCharge(n) ? 0 : ordered[n])) {
         return absl::StrCat("order ", n, " was placed ", ordered[n], " times, charged ", charges,

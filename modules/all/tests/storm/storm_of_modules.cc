@@ -4,11 +4,11 @@
 #include "archives.h"
 #include "backups.h"
 #include "diary.h"
+#include "shops.h"
 #include "traders.h"
 #include "troupe/disk/disk.h"
 #include "troupe/ops/status/status_report.h"
 #include "troupe/storm/liveness.h"
-#include "shops.h"
 
 namespace troupe::sim {
 

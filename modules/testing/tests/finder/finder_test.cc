@@ -144,7 +144,7 @@ TEST_F(FinderTest, FindsEachKindOfChangeInARead) {
   EXPECT_THAT(Search(), HasSubstr("Suspect.look does what troupe refuses"));
   code = {};
   code.look_adds = true;
-  EXPECT_THAT(Search(), HasSubstr("Suspect.look is $readOnly, but changes another actor"));
+  EXPECT_THAT(Search(), HasSubstr("Suspect.look does what troupe refuses"));
 }
 
 TEST_F(FinderTest, MindsACacheOnlyIfItIsStale) {
