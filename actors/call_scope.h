@@ -21,6 +21,8 @@ class CallScope : public CallOrigin {
   virtual Id128 id() const = 0;
   // Returns the actor that began the scope. If a client began it, the type is 0.
   virtual const ActorId& self() const = 0;
+  // Use this for each wait. In an actor, a replay then gets its calls in the same order.
+  virtual kj::Promise<void> Sleep(absl::Duration duration) = 0;
 
   // ---- For the scope of an actor. Its calls with a CallOptions::checksum are tentative, and keep
   // their deadlines. Any other call is an effect of the method (docs/channels.md).
@@ -32,6 +34,8 @@ class CallScope : public CallOrigin {
   virtual void RefuseMethod(const kj::Exception& /*why*/) {}
   // Says that the answered call with this CallOptions::id has changed nothing.
   virtual void NoteNoEffect(const ActorId& /*callee*/, Id128 /*call*/) {}
+  // Returns true if an operator lets recorded calls stand for those of a replay that differ.
+  virtual bool AcceptsRecordedCalls() const { return false; }
   // For a choice that depends on the time, on chance or on the user's code. In a replay, returns
   // what the method has chosen under this `name` before. Otherwise records `choice`.
   virtual std::optional<uint64_t> RecallOrNote(Id128 /*name*/, uint64_t /*choice*/) {

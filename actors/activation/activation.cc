@@ -18,6 +18,10 @@ constexpr size_t kLocalDepthMax = 64;
 
 // Returns how many calls may wait at an actor before `call` is refused.
 size_t MailboxLimitFor(const InboundCall& call) {
+  // Its caller cannot give up, and would wait where no search for cycles finds it.
+  const CallChain& chain = call.header().chain;
+  if (!chain.empty() && (chain.back().has_effects || call.deadline() == absl::InfiniteFuture()))
+    return SIZE_MAX;
   return IsFromActor(call) ? kMailboxOfActorsMax : kMailboxMax;
 }
 
@@ -137,8 +141,7 @@ bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
 
   // ---- Refusals that say something about the actor, which a forbidden caller must not learn
   if (self_.suspended()) return refuse(failures_.SuspendedError());
-  const Claim* const claim = call->header().claim.get();
-  if (claim != nullptr && Parts().HolderOf(*claim).Refuses(call)) return true;
+  if (call->header().claim != nullptr && Parts().RefusesClaim(call)) return true;
   if (auto why = WhyNotAdmitted(*call)) return refuse(*std::move(why));
 
   if (!self_.shard.moving() && MayRunAtOnce(now, self_.IsRead(*call))) {
@@ -314,8 +317,7 @@ void Activation::RunCall(kj::Own<InboundCall> call) {
   if (calls_.WaitedInVain(*call, self_.worker.slice().asked())) return;
   if (self_.IsRead(*call)) {
     reads_.Start(kj::mv(call));
-  } else if (const Claim* claim = call->header().claim.get();
-             claim == nullptr || !Parts().HolderOf(*claim).Refuses(call)) {
+  } else if (call->header().claim == nullptr || !Parts().RefusesClaim(call)) {
     StartMutating(kj::mv(call));
   }
 }

@@ -280,6 +280,8 @@ class Activation final : private ActorTurns,
   void DropObject();
   void OnNewerState(uint32_t version);
   void OnFailedCall(const kj::Exception& failure);
+  void ReportHalfDone(const InboundCall& call, const kj::Exception& why, const Journal& journal,
+                      bool was_replay);
   bool TellPartOfFailure(TableId part, const kj::Exception& failure, bool is_final);
   void OnFailedOwnTurn(const kj::Exception& failure, TurnKind kind, TableId part = 0);
   void OnRefusedOwnTurn(const kj::Exception& why, TurnKind kind);
@@ -290,7 +292,7 @@ class Activation final : private ActorTurns,
 
   // ---- activation_end.cc: deadlines, and the end of the activation
   absl::Time NextLook(absl::Time now) const;
-  void CheckDeadlines(absl::Time now);
+  absl::Time CheckDeadlines(absl::Time now);
   void EndWhatNeverEnds(absl::Time now);
   void EndOpenTurn(const kj::Exception& why, Dropped dropped = Dropped::kNo);
   void LookAtRun(absl::Time now);

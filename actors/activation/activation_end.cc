@@ -19,7 +19,7 @@ kj::Exception StillRunning(const std::string& what, const std::string& why_pause
   return Overloaded(absl::StrCat(
       what,
       why_paused.empty()
-          ? " is still running at its deadline; it goes on"
+          ? " is still running at its deadline; it may still take effect"
           : absl::StrCat(" is paused (", why_paused, "); see `troupe runs`. It may go on later"),
       ", and a retry under the same id would get its answer"));
 }
@@ -28,8 +28,9 @@ kj::Exception StillRunning(const std::string& what, const std::string& why_pause
 
 absl::Time Activation::Look(absl::Time now) {
   Spend(self_.host.clock(), Work::kLook);
+  absl::Time deadline = absl::InfiniteFuture();
   if (!idle()) {
-    CheckDeadlines(now);
+    deadline = CheckDeadlines(now);
     erasing() && !tentative() ? EndTurnsForErasure(now) : EndWhatNeverEnds(now);
   }
   if (holder() != nullptr) holder()->Look(now);
@@ -46,7 +47,7 @@ absl::Time Activation::Look(absl::Time now) {
   self_.used = has_work;  // The work may end long after this look.
   NoteUse();
   if (leaving()) ProceedToRetire();
-  return NextLook(now);
+  return std::min(NextLook(now), idle() ? absl::InfiniteFuture() : deadline);
 }
 
 // Returns the time at which the shard must next check this actor's deadlines (Look()). An actor
@@ -85,7 +86,7 @@ void Activation::LookAtRun(absl::Time now) {
   if (!running() || waiting == 0) return cycles_.reset();
   if (cycles_ == nullptr) cycles_ = std::make_unique<CycleFinder>(self_);
   const Journal* const journal = kept_.in_run() ? turn_->journal.get() : nullptr;
-  const bool waits_for_others = !kept_.in_run() || (journal && journal->waits_for_actors());
+  const bool waits_for_others = !kept_.in_run() || (journal && journal->has_called());
   cycles_->Look(now, {*LinkOfTurn(), waiting, waits_for_others});
 }
 
@@ -96,25 +97,36 @@ std::optional<uint64_t> Activation::LinkOfTurn() {
 }
 
 Payload Activation::AnswerWaiters(const Payload& request) {
-  return CycleFinder::Answer(request, LinkOfTurn(), mailbox_);
+  const Journal* const journal = JournalOfRun();
+  return CycleFinder::Answer(request, self_.Now(),
+                             {.turn = LinkOfTurn(),
+                              .mailbox = mailbox_,
+                              .claimed = journal ? journal->ListClaimed() : std::vector<ActorId>(),
+                              .claim = tentative() ? &parts_->claim_waits : nullptr});
 }
 
 // ---- Calls whose deadline has passed
 
-void Activation::CheckDeadlines(absl::Time now) {
+// Returns the next deadline of a client that waits for the run.
+absl::Time Activation::CheckDeadlines(absl::Time now) {
   if (now >= mailbox_.first_deadline()) {
     calls_.EndLateCalls(mailbox_, now, [this] {
       return absl::StrCat(turn_ || cut_ ? absl::StrCat(", running: ", Running()) : "", WhoHolds());
     });
   }
-  if (InboundCall* const call = CallOfRun(); call != nullptr && call->deadline() <= now) {
-    if (self_.mutations.cancel_ends_turn && cut_ == nullptr)
-      return EndOpenTurn(Failed("cancelled"));
-    if (IsLetter(call->header().id)) return;  // Its caller waits for the real answer.
-    const auto error = [&] { return StillRunning(self_.Describe(*call), WhyPaused(now)); };
-    if (!call->answered()) call->Finish(error());
-    if (call->watcher != nullptr) call->watcher->OnLate(*call, error);
+  InboundCall* const call = CallOfRun();
+  if (call == nullptr) return absl::InfiniteFuture();
+  const bool is_late = call->deadline() <= now;
+  if (is_late && self_.mutations.cancel_ends_turn && cut_ == nullptr) {
+    EndOpenTurn(Failed("cancelled"));
+    return absl::InfiniteFuture();
   }
+  if (IsLetter(call->header().id)) return absl::InfiniteFuture();  // It waits for the real answer.
+  const auto error = [&] { return StillRunning(self_.Describe(*call), WhyPaused(now)); };
+  if (is_late && !call->answered()) call->Finish(error());
+  return std::min(
+      is_late ? absl::InfiniteFuture() : call->deadline(),
+      call->watcher ? call->watcher->EndLateRetries(*call, error) : absl::InfiniteFuture());
 }
 
 // ---- Turns that last too long

@@ -131,7 +131,7 @@ std::string Activation::WhyPaused(absl::Time now) const {
   if (!cut_->has_effects()) return "";
   if (unfit()) return parts_->unfit();
   if (const auto why = WhyNotReplayed())
-    return absl::StrReplaceAll(Words(*why), {{kCallIsGivenUp, ""}});
+    return absl::StrReplaceAll(Words(*why), {{kCallIsGivenUp, ": "}});
   if (const auto why = self_.worker.quarantine().Suspension(self_.id); why && !cut_->is_retried)
     return Words(*why);
   return self_.supervisor != nullptr && !object_.ready ? self_.supervisor->last_error() : "";
@@ -145,6 +145,8 @@ void Activation::LogIfPaused(absl::Time now) {
 }
 
 std::string Activation::NameOfRun() const {
+  if (cut_ == nullptr && turn_->part != 0)
+    return absl::StrCat(NamesOf(turn_->part).turn, " of ", self_.Name());
   if (cut_ == nullptr) return OpenTurn();
   const BegunTurn& begun = *kept_.begun;
   if (begun.kind == BegunTurn::Kind::kPart)

@@ -58,9 +58,10 @@ class ActivationShard {
                             absl::Duration keys_kept) = 0;  // For a repeat of the call.
   // Returns the call of a run that must be replayed, or null if that is gone or open already.
   virtual kj::Own<InboundCall> Reopen(const BegunTurn& cut) = 0;
-  // Keeps the record of a part's turn that has failed after these effects (dead_letters.h).
+  // Keeps the record of a run that has failed after these effects (dead_letters.h). `call` is that
+  // of a client, or null for the turn of a part.
   virtual void KeepDeadLetter(const ActorId& actor, std::string what, const kj::Exception& error,
-                              std::vector<std::string> effects) = 0;
+                              std::vector<std::string> effects, const InboundCall* call) = 0;
   virtual bool HasDeadLetters(const ActorId& actor) const = 0;
   virtual void EraseDeadLetters(const ActorId& actor) = 0;
   // Returns true if `actor` belongs to this shard.

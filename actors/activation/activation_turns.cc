@@ -25,6 +25,7 @@ void Activation::BeginTurn(TurnKind kind, UserCode code, absl::Time deadline) {
   turn_->number = self_.shard.next_turn++;
   turn_->frame.deadline = deadline;
   if (cut_ == nullptr || !kept_.in_run()) return;
+  turn_->is_replay = true;
   turn_->journal = std::move(std::exchange(cut_, nullptr)->journal);
   if (turn_->journal != nullptr) turn_->journal->Attach(*this);
 }
@@ -50,6 +51,9 @@ void Activation::StartMutating(kj::Own<InboundCall> call) {
       retirement_.why = Retirement::Why::kNone;
     }
     kept_.Stage();  // The savepoint must not reach the copies before the end of its turn.
+    if (!tentative())
+      Parts().claim_waits = {header.chain.empty() ? std::nullopt
+                                                  : std::optional(header.chain.back().turn)};
     Parts().HolderOf(*header.claim).OnTurn(*header.claim);
     turn_->tentative = true;
   }
@@ -90,13 +94,37 @@ void Activation::AnswerTurn(kj::Maybe<kj::Exception> failure) {
   CallOutcome outcome = context->Outcome(failure, [&] { return self_.Describe(*call); });
   if (IsToldLetter(call->header().id))
     turn_->frees_bytes = static_cast<uint32_t>(sizeof(HeldLetter) + call->params().size_bytes());
-  if (turn_->dropped) MarkAsDropped(*call);
+  const bool dropped = turn_->dropped, was_replay = turn_->is_replay;
+  if (dropped) MarkAsDropped(*call);
   const std::shared_ptr<Journal> journal = turn_->journal;
   if (journal != nullptr && journal->has_called())
     self_.worker.slice().overload().OnAwaits(call->method);
   const TurnEnd end = CloseTurn(failure);
+  if (end == TurnEnd::kFailedAfterEffect && !IsLetter(call->header().id) && !dropped)
+    ReportHalfDone(*call, KJ_ASSERT_NONNULL(failure), *journal, was_replay);
   Answer(kj::mv(call), std::move(outcome), failure, end);
   if (journal != nullptr) journal->Forget();  // The answer to a letter still needs it.
+}
+
+// A client that hears the error of its own method knows what to make of it, so that is only logged.
+// But the client may have left, and an error of troupe says nothing about the work that is half
+// done.
+void Activation::ReportHalfDone(const InboundCall& call, const kj::Exception& why,
+                                const Journal& journal, bool was_replay) {
+  if (internal::FindValue(why)) return;  // A declared error is an outcome like any other.
+  const bool is_of_troupe =
+      why.getType() != kj::Exception::Type::FAILED || ErrorCodeOf(why) != ErrorCode::kNone;
+  if (call.answered() || was_replay || is_of_troupe) {
+    return self_.shard.KeepDeadLetter(self_.id, self_.Describe(call), why,
+                                      journal.DescribeEffects(), &call);
+  }
+  if (const auto held_back = self_.worker.retry_warnings().Admit(self_.Now())) {
+    self_.host.log().Warning("a method has thrown after an effect, which stays",
+                             {{"call", self_.Describe(call)},
+                              {"effect", journal.DescribeEffects().front()},
+                              {"error", Words(why)},
+                              {"not_logged", *held_back}});
+  }
 }
 
 // Answers a call whose turn has ended, and decides what happens if that call arrives again.
@@ -200,7 +228,7 @@ void Activation::EndOwn(kj::Maybe<kj::Exception> failure) {
       if (part != 0 && TellPartOfFailure(part, why, dropped || has_effects)) break;
       if (has_effects && !dropped) {
         self_.shard.KeepDeadLetter(self_.id, absl::StrCat(NamesOf(part).turn, " of ", self_.Name()),
-                                   why, journal->DescribeEffects());
+                                   why, journal->DescribeEffects(), nullptr);
       }
       OnFailedOwnTurn(why, kind, part);
       break;
@@ -229,9 +257,10 @@ void Activation::OnCodeEnded(kj::Maybe<kj::Exception> failure) {
   if (journal != nullptr && journal->refusal()) return EndTurn(kj::cp(*journal->refusal()));
   if (journal == nullptr || journal->settled()) return EndTurn(kj::mv(failure));
   turn_->failure = kj::mv(failure);
-  turn_->running = self_.WhenOver(journal->WhenSettled(), [this](kj::Maybe<kj::Exception>) {
-    if (!self_.stopped) OnCodeEnded(kj::mv(turn_->failure));
-  });
+  turn_->running =
+      self_.WhenOver(journal->WhenSettled(turn_->failure), [this](kj::Maybe<kj::Exception>) {
+        if (!self_.stopped) OnCodeEnded(kj::mv(turn_->failure));
+      });
 }
 
 void Activation::OnRefused() {

@@ -183,6 +183,13 @@ bool ActorParts::erases() const {
   });
 }
 
+bool ActorParts::RefusesClaim(kj::Own<InboundCall>& call) {
+  CallChain chain = holder_ != nullptr ? call->header().chain : CallChain();
+  if (!HolderOf(*call->header().claim).Refuses(call)) return false;
+  claim_waits.NoteTurnedAway(self.Now(), std::move(chain));
+  return true;
+}
+
 Payload ActorParts::Handle(InboundCall& call) {
   if (!IsErase(call.header())) return FindDeep(TableOf(call.header()))->Handle(call);
   if (!owner_.Erase()) return EmptyResults();

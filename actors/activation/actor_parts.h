@@ -15,6 +15,7 @@
 #include "troupe/actors/activation/actor_self.h"
 #include "troupe/actors/activation/call_answers.h"
 #include "troupe/actors/activation/call_origins.h"
+#include "troupe/actors/activation/claim_waits.h"
 #include "troupe/actors/activation/deep_part.h"
 #include "troupe/actors/activation/kept_state.h"
 #include "troupe/actors/activation/mailbox.h"
@@ -43,6 +44,8 @@ class ActorParts final : public ActorAccess {
   Mailbox& mailbox;
   CallOrigins& origins;
 
+  ClaimWaits claim_waits;  // Of the savepoint.
+
   ActorParts(ActorSelf& self, KeptState& kept, CallAnswers& calls, Mailbox& mailbox,
              CallOrigins& origins, Owner& owner)
       : self(self), kept(kept), calls(calls), mailbox(mailbox), origins(origins), owner_(owner) {}
@@ -64,6 +67,8 @@ class ActorParts final : public ActorAccess {
   ActorPart::Names NamesOf(TableId table) const;
   Holder& HolderOf(const Claim& claim) { return static_cast<Holder&>(*Find(claim.table)); }
   Holder* holder() const { return holder_; }  // Of the savepoint, or null.
+  // Asks the holder of the call's claim. Returns true if that has answered the call.
+  bool RefusesClaim(kj::Own<InboundCall>& call);
   bool busy() const;
 
   // ---- Calls for parts

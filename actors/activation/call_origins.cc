@@ -143,6 +143,13 @@ class CallOrigins::TurnScope final : public CallScope {
   }
   Id128 id() const override { return id_; }
   const ActorId& self() const override { return self_; }
+  kj::Promise<void> Sleep(absl::Duration duration) override {
+    return journal() == nullptr ? kj::Promise<void>(Deactivated())
+                                : turns_->calls()->Sleep(duration);
+  }
+  bool AcceptsRecordedCalls() const override {
+    return journal() != nullptr && journal()->accepts_recorded_effects();
+  }
 
   std::optional<absl::Time> latest() const override {
     if (journal() == nullptr) return absl::InfinitePast();

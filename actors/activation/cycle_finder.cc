@@ -105,9 +105,10 @@ kj::Promise<Payload> CycleFinder::Break(const std::vector<WaitingTurn>& turns,
   const WaitingTurn* victim = &last;
   std::string cycle = self_.Name();
   for (const WaitingTurn* waiter = &last;; waiter = &turns[waiter->at]) {
-    if (std::tie(waiter->link.has_effects, waiter->call) <
-        std::tie(victim->link.has_effects, victim->call))
-      victim = waiter;
+    const auto rank = [](const WaitingTurn* one) {
+      return std::tuple(one->call == 0, one->link.has_effects, one->call);
+    };
+    if (rank(waiter) < rank(victim)) victim = waiter;
     absl::StrAppend(&cycle, " -> ", self_.worker.NameOf(turns[waiter->at].link.actor));
     if (waiter->at == 0) break;
   }
@@ -121,11 +122,14 @@ kj::Promise<Payload> CycleFinder::Break(const std::vector<WaitingTurn>& turns,
   return Ask(callee.actor, message);
 }
 
-Payload CycleFinder::Answer(const Payload& params, std::optional<uint64_t> turn, Mailbox& mailbox) {
+Payload CycleFinder::Answer(const Payload& params, absl::Time now, const Waits& waits) {
   const MessageIn<wire::WaitersRequest> request(params.bytes());
   capnp::MallocMessageBuilder message;
   auto answer = message.initRoot<wire::Waiters>();
-  if (turn != request->getTurn()) return Payload::Of(message);
+  const uint64_t turn = request->getTurn();
+  const bool is_claimant = waits.claim != nullptr && waits.claim->claimant == turn;
+  if (waits.turn != turn && !is_claimant) return Payload::Of(message);
+  Mailbox& mailbox = waits.mailbox;
 
   if (const uint64_t victim = request->getVictim(); victim != 0) {
     const auto index =
@@ -142,17 +146,26 @@ Payload CycleFinder::Answer(const Payload& params, std::optional<uint64_t> turn,
     return Payload::Of(message);
   }
 
-  std::vector<const InboundCall*> calls;
+  std::vector<std::pair<uint64_t, CallChain>> calls;
   for (size_t i = 0, bytes = 0; i < mailbox.size() && bytes < kCallBytesMax / 2; ++i) {
     const InboundCall* call = mailbox.at(i).call.get();
     if (call == nullptr || call->header().chain.empty()) continue;
-    calls.push_back(call);
+    if (is_claimant && call->header().chain.back().turn == turn) continue;  // It holds the lock.
+    calls.emplace_back(NumberOf(*call), call->header().chain);
     for (const ChainLink& link : call->header().chain) bytes += sizeof link + link.actor.key.size();
+  }
+  if (is_claimant) {
+    for (const auto& [at, chain] : waits.claim->turned_away) {
+      if (now - at < ClaimWaits::kRetriesWithin && chain.back().turn != turn)
+        calls.emplace_back(0, chain);
+    }
+  } else {
+    for (const ActorId& claimed : waits.claimed) calls.push_back({0, {{claimed, turn}}});
   }
   auto list = answer.initCalls(static_cast<unsigned>(calls.size()));
   for (unsigned i = 0; i < list.size(); ++i) {
-    list[i].setId(NumberOf(*calls[i]));
-    EncodeChain(calls[i]->header().chain, list[i].initChain());
+    list[i].setId(calls[i].first);
+    EncodeChain(calls[i].second, list[i].initChain());
   }
   return Payload::Of(message);
 }

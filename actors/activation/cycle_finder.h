@@ -6,6 +6,9 @@
 // asks the actors in their chains which calls wait for *their* turns, and so on. If that leads back
 // to its own turn, it has one of these calls refused.
 //
+// An actor that a transaction has locked waits for the turn that began the transaction. Whoever
+// waits for the lock, or retries for it, waits for that actor.
+//
 // The answers come from different moments, yet no false cycle is broken: a call is refused only if
 // it still waits for the same turn. Then the turn that waits for it has not ended, so the next call
 // of the cycle still waits, too.
@@ -20,6 +23,7 @@
 
 #include "absl/time/time.h"
 #include "troupe/actors/activation/actor_self.h"
+#include "troupe/actors/activation/claim_waits.h"
 #include "troupe/actors/activation/mailbox.h"
 #include "troupe/runtime/task.h"
 
@@ -43,15 +47,22 @@ class CycleFinder {
   void Look(absl::Time now, const Holdup& holdup);
   absl::Time next_look() const { return next_; }
 
-  // Returns the results of kWaitersMethod. `turn` is what the actor runs now, if anything.
-  static Payload Answer(const Payload& request, std::optional<uint64_t> turn, Mailbox& mailbox);
+  // What an actor knows about waits.
+  struct Waits {
+    std::optional<uint64_t> turn;  // What it runs now.
+    Mailbox& mailbox;
+    std::vector<ActorId> claimed;  // Actors that this turn may have claimed.
+    const ClaimWaits* claim;       // Null unless the actor is claimed itself.
+  };
+  static Payload Answer(const Payload& request, absl::Time now,
+                        const Waits& waits);  // To kWaitersMethod.
 
  private:
   // A turn that waits for the call `call`, which waits in the mailbox of turns[at].
   struct WaitingTurn {
     ChainLink link;  // `has_effects` is also set for the turns between this one and the call.
     size_t at = 0;
-    uint64_t call = 0;
+    uint64_t call = 0;  // 0 if it waits without a call that could be refused.
   };
 
   Task<void> Search(uint64_t turn);

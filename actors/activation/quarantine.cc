@@ -40,7 +40,7 @@ kj::Exception GivenUp(const Bug& bug, const ClusterState& map) {
       : bug.blame == CrashBlame::kConvicted
           ? "it seems to damage memory, so run it in a build with AddressSanitizer"
           : "the log of that node has the stack trace";
-  return Failed(absl::StrCat(Describe(bug, map), kCallIsGivenUp, ": ", advice));
+  return Failed(absl::StrCat(Describe(bug, map), kCallIsGivenUp, advice));
 }
 
 }  // namespace

@@ -57,7 +57,7 @@ inline bool MayHaveBug(const Bug& bug, uint64_t build, Boot self) {
 absl::Duration WaitForRepair(const ClusterState& map, Boot self);
 
 // The part of a refusal that does not hold for a run with an effect, which is paused instead.
-inline constexpr char kCallIsGivenUp[] = ", so the call is given up";
+inline constexpr char kCallIsGivenUp[] = ", so the call is given up: ";
 
 class Quarantine {
  public:

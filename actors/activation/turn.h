@@ -29,6 +29,7 @@ struct Activation::Turn : KeptState::OpenTurn, Recycled {
   kj::Maybe<kj::Exception> failure;  // Of its code, while the turn waits for its effects.
   kj::Own<void> counted;             // Among the worker's WaitingRuns.
   bool dropped = false;              // An operator or an erasure has ended it.
+  bool is_replay = false;
 };
 
 // A run whose execution a failover has cut short. No other run begins before it.

@@ -124,8 +124,10 @@ class InboundCall : public Recycled {
   class Watcher {
    public:
     virtual void OnClosed(InboundCall& call) = 0;  // It is being destroyed.
-    // Its deadline has passed while it runs. Ends the retries that wait for it, with `error()`.
-    virtual void OnLate(InboundCall& call, absl::FunctionRef<kj::Exception()> error) = 0;
+    // Retries of the call wait for its answer. Ends those that are late with `error()`, and returns
+    // the first deadline of the others.
+    virtual absl::Time EndLateRetries(InboundCall& call,
+                                      absl::FunctionRef<kj::Exception()> error) = 0;
 
    protected:
     ~Watcher() = default;

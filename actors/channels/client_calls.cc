@@ -380,12 +380,18 @@ void ClientCalls::OnClosed(InboundCall& call) {
   for (auto& repeat : repeats) Answer(*repeat, {nullptr, answer ? &*answer : nullptr, {}});
 }
 
-void ClientCalls::OnLate(InboundCall& call, absl::FunctionRef<kj::Exception()> error) {
+absl::Time ClientCalls::EndLateRetries(InboundCall& call,
+                                       absl::FunctionRef<kj::Exception()> error) {
   Sender& sender = SenderOf(call.header().sending.sender);
   Slot& slot = FindSlot(sender.slots, call.header().sending.sequence)->second;
   Key* const key = slot.changes ? KeyOf(call.header()) : nullptr;
   Known& known = key != nullptr ? static_cast<Known&>(*key) : slot;
-  for (auto& repeat : std::exchange(known.repeats, {})) repeat->Finish(error());
+  if (known.repeats.empty()) return absl::InfiniteFuture();
+  auto late = TakeLateCalls(known.repeats, clock_.Now());
+  absl::Time next = absl::InfiniteFuture();
+  for (const auto& repeat : known.repeats) next = std::min(next, repeat->deadline());
+  for (auto& repeat : late) repeat->Finish(error());
+  return next;
 }
 
 // ---- Forgetting

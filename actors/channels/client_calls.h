@@ -92,7 +92,7 @@ class ClientCalls final : private InboundCall::Watcher {
   };
 
   void OnClosed(InboundCall& call) override;
-  void OnLate(InboundCall& call, absl::FunctionRef<kj::Exception()> error) override;
+  absl::Time EndLateRetries(InboundCall& call, absl::FunctionRef<kj::Exception()> error) override;
 
   Sender& SenderOf(const Id128& id);
   Sender* SenderFor(const CallHeader& call);

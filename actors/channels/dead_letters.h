@@ -1,7 +1,7 @@
 // DeadLetters: the work of one shard's actors that has failed while nobody waited for it, kept
 // until an operator retries or discards it (docs/channels.md R7). It is a told call that has thrown
-// an undeclared error or was refused for a week, or a reminder or notice that has thrown after an
-// effect.
+// an undeclared error or was refused for a week, or a run that has thrown after an effect: a
+// reminder, a notice, or a call whose client may not have heard of it.
 //
 // Dead letters are in the shard's log, so they are replicated, on disk and in backups like the
 // calls that still wait. They are erased with their actor. Does no I/O and reads no clock.

@@ -22,6 +22,7 @@ constexpr Backoff kQueryAgain{absl::Milliseconds(20), absl::Seconds(1)};
 // A correct replay can be held back for a moment, while another of its tasks reads.
 constexpr absl::Duration kPausedAfter = absl::Seconds(1);
 constexpr size_t kEffectsDescribedMax = 16;
+constexpr size_t kClaimedListedMax = 64;
 
 // The place of an outcome says when the run has heard it. These two are never recorded for an
 // outcome that was heard in its turn.
@@ -138,8 +139,12 @@ void Journal::Forget() {
   if (shared_) shard.Remove(*this);
 }
 
-kj::Promise<void> Journal::WhenSettled() {
-  if (catching_up()) NoteHeldBack("has ended");
+kj::Promise<void> Journal::WhenSettled(const kj::Maybe<kj::Exception>& failure) {
+  if (catching_up()) {
+    NoteHeldBack(failure == nullptr
+                     ? "has ended"
+                     : absl::StrCat("has thrown (", Words(KJ_ASSERT_NONNULL(failure)), ")"));
+  }
   return awaits_settling_.MakePromise();
 }
 
@@ -166,7 +171,10 @@ Journal::Step* Journal::Match(StepKey& key, bool is_effect) {
   };
   Step* step = Find(key.id, key.callee);
   // A replay may read something else. The next one may need the first record, so both are kept.
-  if (differs(step) && !step->note.is_effect) {
+  // But the calls of a module lead up to its effect, so they are accepted with it.
+  const bool is_accepted =
+      accepts_ && key.callee.type != 0 && key.interface_id == kActivationInterface;
+  if (differs(step) && !step->note.is_effect && !is_accepted) {
     key.id.hi ^= key.checksum.value() | 1;
     step = Find(key.id, key.callee);
   }
@@ -203,7 +211,6 @@ Journal::Step& Journal::Record(StepKey&& key, Ending outcome, Payload params) {
   step.method_id = key.method_id;
   step.checksum = std::move(key.checksum);
   step.made = true;
-  has_called_ |= step.callee->type != 0;
   outcome_bytes_ += params.size_bytes() - step.outcome.size_bytes();
   step.outcome = std::move(params);
   Enlist(step);
@@ -341,11 +348,13 @@ bool Journal::MayCallDirectly(const ActorId& callee) const {
 }
 
 void Journal::NoteDirectRead(StepKey&& key, const Payload& results) {
+  has_called_ = true;
   if (!shard_->mutations().query_forgotten) Record(std::move(key), Ending::kResults, results);
 }
 
 kj::Promise<Payload> Journal::NoteDirectChange(StepKey&& key, Payload results) {
   if (execution_ == nullptr) return ExecutionEnded();
+  has_called_ = true;
   const uint32_t place = ++places_;
   if (!shard_->mutations().direct_step_forgotten) {
     Step& step = Record(std::move(key), Ending::kResults, results);
@@ -366,6 +375,12 @@ void Journal::NoteNoEffect(Id128 id, const ActorId& callee) {
 kj::Promise<Payload> Journal::Call(Ask&& ask) {
   if (execution_ == nullptr) return ExecutionEnded();
   if (refusal_) return kj::NEVER_DONE;
+  has_called_ = true;
+  if (ask.key.interface_id == kActivationInterface &&
+      std::ranges::count(claimed_, ask.key.callee) == 0) {
+    if (claimed_.size() == kClaimedListedMax) claimed_.pop_front();
+    claimed_.push_back(ask.key.callee);
+  }
   Step* const known = Match(ask.key, ask.is_effect);
   if (known != nullptr && !known->awaits_answer()) return Replay(*known);
   if (known == nullptr && !ask.has_begun && !catching_up()) {
@@ -521,6 +536,7 @@ void Journal::LookAtMap() {
 kj::Promise<Payload> Journal::Make(StepKey&& key, Query&& query) {
   if (execution_ == nullptr) return ExecutionEnded();
   if (refusal_) return kj::NEVER_DONE;
+  has_called_ |= key.callee.type != 0;
   const Step* const known = Match(key, query.kind == Query::Kind::kEffect);
   const bool has_outcome = known != nullptr && known->note.outcome != Ending::kOpen &&
                            known->note.outcome != Ending::kGone;
@@ -714,10 +730,6 @@ std::string Journal::DescribeWait() const {
                                          : ", whose shard is lost");
 }
 
-bool Journal::waits_for_actors() const {
-  return !lanes_.empty() || std::ranges::any_of(open_queries_, [](const OpenQuery* open) {
-    return open->key.callee.type != 0;
-  });
-}
+std::vector<ActorId> Journal::ListClaimed() const { return {claimed_.begin(), claimed_.end()}; }
 
 }  // namespace troupe

@@ -98,12 +98,12 @@ class Journal : public std::enable_shared_from_this<Journal> {
   bool has_effects() const { return effects_ > 0; }
   Id128 run() const { return run_; }
   bool shared() const { return shared_; }
-  bool has_called() const { return has_called_; }  // Some of its steps are calls of actors.
+  bool has_called() const { return has_called_; }  // It has called an actor, or tried to.
   const std::optional<kj::Exception>& refusal() const { return refusal_; }
   // Returns true if the turn may end: all its calls that are effects are answered, and a replay has
   // made all recorded effects.
   bool settled() const { return open_effects_ == 0 && !catching_up(); }
-  kj::Promise<void> WhenSettled();
+  kj::Promise<void> WhenSettled(const kj::Maybe<kj::Exception>& failure);  // That of the code.
 
   // ---- Steps. Their promises end as that of CallOrigin::Call() does.
 
@@ -139,9 +139,11 @@ class Journal : public std::enable_shared_from_this<Journal> {
   // Lets each recorded effect stand for the replay's call of the same method, whatever its callee
   // and arguments are. Those that the replay omits stay as they are. Call it before Attach().
   void AcceptRecordedEffects() { accepts_ = true; }
+  bool accepts_recorded_effects() const { return accepts_; }
   std::vector<std::string> DescribeEffects() const;  // The first few, and the number of the rest.
   std::string DescribeWait() const;                  // Empty if no step is open.
-  bool waits_for_actors() const;
+  // Returns the last few actors that a module has called for the run, and may so have claimed.
+  std::vector<ActorId> ListClaimed() const;
 
  private:
   friend class Journals;
@@ -246,6 +248,7 @@ class Journal : public std::enable_shared_from_this<Journal> {
   size_t open_effects_ = 0;    // The calls among them that have no answer, and the unsent ones.
   size_t unmade_effects_ = 0;  // The steps among them that this execution has not made yet.
   Lanes lanes_;
+  RecycledList<ActorId> claimed_;
 
   // ---- Of the present execution
   Execution* execution_ = nullptr;

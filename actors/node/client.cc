@@ -78,6 +78,9 @@ class Client::Impl::ScopeCaller::Scope final : public CallScope {
   }
   Host* host() override { return caller_->client_ == nullptr ? nullptr : &caller_->client_->host_; }
   Id128 id() const override { return id_; }
+  kj::Promise<void> Sleep(absl::Duration duration) override {
+    return host()->timer().afterDelay(ToKj(duration));
+  }
   const ActorId& self() const override {
     static const ActorId kNobody;
     return kNobody;

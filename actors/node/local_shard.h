@@ -186,8 +186,8 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   }
   kj::Own<InboundCall> Reopen(const BegunTurn& cut) override { return channels().Reopen(cut); }
   void KeepDeadLetter(const ActorId& actor, std::string what, const kj::Exception& error,
-                      std::vector<std::string> effects) override {
-    channels().KeepDeadLetter(actor, std::move(what), error, std::move(effects));
+                      std::vector<std::string> effects, const InboundCall* call) override {
+    channels().KeepDeadLetter(actor, std::move(what), error, std::move(effects), call);
   }
   bool HasDeadLetters(const ActorId& actor) const override {
     return channels_ != nullptr && channels_->dead_letters().HasAnyOf(actor);

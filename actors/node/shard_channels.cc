@@ -263,10 +263,12 @@ std::string ShardChannels::NameOfCall(const ActorId& callee, uint64_t interface_
                                       uint16_t method_id) const {
   const ActorType* const type = actors_.registry().Find(callee.type);
   const MethodInfo* const method = type ? type->FindMethod(interface_id, method_id) : nullptr;
-  return absl::StrCat(method != nullptr                      ? method->name
-                      : interface_id == kActivationInterface ? "a call of a module"
-                                                             : absl::StrCat("method ", method_id),
-                      " on ", actors_.NameOf(callee));
+  std::string name = method != nullptr ? method->name : absl::StrCat("method ", method_id);
+  if (const TableId table = TableOf(CallHeader{{}, interface_id, method_id})) {
+    const Module* const module = actors_.registry().ModuleOf(table);
+    name = module != nullptr ? module->NameOfMethod(method_id) : "a module's method";
+  }
+  return absl::StrCat(name, " on ", actors_.NameOf(callee));
 }
 
 kj::Own<InboundCall> ShardChannels::Reopen(const BegunTurn& cut) {
@@ -389,9 +391,16 @@ void ShardChannels::Keep(const Letter::Postmark& postmark, const Letter::Content
 }
 
 void ShardChannels::KeepDeadLetter(const ActorId& actor, std::string what,
-                                   const kj::Exception& error, std::vector<std::string> effects) {
+                                   const kj::Exception& error, std::vector<std::string> effects,
+                                   const InboundCall* call) {
+  Letter::Content content{.target = actor};
+  if (call != nullptr && call->params().size_bytes() <= kToldCallBytesMax) {
+    content.interface_id = call->header().interface_id;
+    content.method_id = call->header().method_id;
+    content.params = call->params().words();
+  }
   ++last_.seq;
-  Keep({log_.sender(), last_, id_, id_}, {.target = actor},
+  Keep({log_.sender(), last_, id_, id_}, content,
        {.at = actors_.WallNow(),
         .what = std::move(what),
         .error = Words(error),

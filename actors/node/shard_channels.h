@@ -74,7 +74,7 @@ class ShardChannels final : private Deliveries::Owner,
   kj::Own<InboundCall> OpenNewestAsk() { return deliveries_.OpenNewest(); }
 
   void KeepDeadLetter(const ActorId& actor, std::string what, const kj::Exception& error,
-                      std::vector<std::string> effects);
+                      std::vector<std::string> effects, const InboundCall* call);
   void EraseDeadLetters(const ActorId& actor);
 
   // ---- For operators

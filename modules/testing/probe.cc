@@ -87,6 +87,8 @@ class Probe::TappedScope final : public Tapped<CallScope> {
   Host* host() override { return real_->host(); }
   Id128 id() const override { return real_->id(); }
   const ActorId& self() const override { return real_->self(); }
+  kj::Promise<void> Sleep(absl::Duration duration) override { return real_->Sleep(duration); }
+  bool AcceptsRecordedCalls() const override { return real_->AcceptsRecordedCalls(); }
   std::optional<absl::Time> latest() const override { return real_->latest(); }
   void RefuseMethod(const kj::Exception& why) override { real_->RefuseMethod(why); }
   void NoteNoEffect(const ActorId& callee, Id128 call) override {

@@ -34,6 +34,7 @@ typedef Data {
 Shard shard;
 byte made, winner;  // The method's own variables, which a failover loses.
 byte left;          // The letters that have left.
+byte seen[RUNS];    // What the third callee was told.
 byte late;          // The first letters to A that its shard has refused.
 
 #define here shard.live
@@ -48,6 +49,14 @@ inline Call(argument) {
   :: made <= here.steps -> assert(made < 3 || here.third == argument)
   :: else -> here.steps++; here.third = argument; Send(1 << (made - 1))
   fi
+}
+
+inline Leave() {
+  if
+  :: shard.safe.sent & ~left & Of(shard.safe.ended, THIRD) -> seen[shard.safe.ended] = shard.safe.third
+  :: else
+  fi;
+  left = left | shard.safe.sent
 }
 
 inline ForgetMethod() { made = 0; winner = 0 }
@@ -75,7 +84,7 @@ inline Hear(answer) {
 #define CALLEES(of)                                                                     \
   ANSWER(of, A, HasRun(of)) ANSWER(of, B, left & Of(of, B)) ANSWER(of, LATE, late & Of(of, A)) \
   :: d_step { Serves(shard) && (shard.safe.sent & ~left & Of(of, A)) ->                 \
-              late = late | Of(of, A); left = shard.safe.sent }
+              late = late | Of(of, A); Leave() }
 
 inline OnBatch() {
   shard.batch.steps = (journal_outside_batch -> shard.safe.steps : shard.batch.steps)
@@ -90,8 +99,9 @@ active proctype World() {
               here.now = (here.now == 0 || clock_not_journaled -> failovers + 1 : here.now) }
   :: d_step { Runs && made == 2 && winner != 0 -> Call(winner + 4 * here.now) }
   // The method ends. If an operator ends it, it may have an answer left to come.
-  :: d_step { Runs && made == 3 && (left & Own(THIRD)) -> EndRun() }
-  :: d_step { Serves(shard) && (shard.safe.sent & ~left) -> left = shard.safe.sent }
+  :: d_step { Runs && made == 3 && (left & Own(THIRD)) ->
+              assert(seen[here.ended] == here.third); EndRun() }
+  :: d_step { Serves(shard) && (shard.safe.sent & ~left) -> Leave() }
   REPLICATE(shard, OnBatch(), ForgetMethod())
   :: assert(!(goal && shard.safe.ended == RUNS && failovers == FAILOVERS))
   od

@@ -321,6 +321,21 @@ TEST_P(OneRunTest, AToldCallThatThrowsIsKeptThroughFailoversWhileLaterOnesGoOn) 
   }
 }
 
+TEST_P(OneRunTest, AnErrorAfterAnEffectIsKeptUnlessTheClientHearsIt) {
+  StartAnew();
+  strings_.task = [](ActorContext& context) -> Task<void> {
+    co_await context.Get<Neighbor>("card").Add(1);
+    co_await context.Sleep(absl::Seconds(1));
+    co_await Fail("sold out");
+  };
+  for (const size_t has_left : {0, 1}) {
+    ErrorOf(PuppetAt("{s}").WithDeadline(absl::Milliseconds(has_left ? 500 : 5000)).Act());
+    cluster_->Run(absl::Seconds(1));
+    EXPECT_EQ(Logged(Letter::Kind::kDead), has_left);
+  }
+  EXPECT_TRUE(HasLogged("a method has thrown after an effect"));
+}
+
 TEST_P(OneRunTest, DeadLettersAreErasedWithTheirActor) {
   StartAnew();
   Tell([](ActorContext&) -> Task<void> { co_await Fail("a bad build"); });

@@ -174,8 +174,7 @@ Task<void> TransactionRun::Run() {
       }
       co_await Fail(kj::mv(why));
     }
-    if (earlier) continue;  // The pause is over.
-    auto later = host().timer().afterDelay(ToKj(pause));
+    auto later = scope_->Sleep(pause);
     co_await later;
   }
 }

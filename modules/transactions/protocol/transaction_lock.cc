@@ -324,10 +324,12 @@ void TransactionLock::Hear(const ActorCall& letter, uint16_t method, const LockN
 bool TransactionLock::AnswersWithinTurn(kj::Own<InboundCall>& call) {
   const CallHeader& header = call->header();
   const uint16_t method = header.method_id;
-  if (!IsLetter(header.id) || method == kCommitMethod || method == kReleaseMethod) return false;
+  if (!IsLetter(header.id) || method == kCommitMethod) return false;
   LockName name;
   const auto unreadable = kj::runCatchingExceptions([&] { name = DecodeLockName(call->params()); });
+  if (method == kReleaseMethod) name = {BoundRunId(name.id, header), {}};
   if (unreadable != nullptr || (locked() && lock_->id == name.id)) return false;
+  if (method == kReleaseMethod) Release(*call, name);  // The turn may be waiting for its sender.
   const ActorCall& letter = std::get<ActorCall>(header.id);
   if (method == kAskMethod && !letter.returned) {
     const Payload params = Encode(name);
@@ -398,6 +400,12 @@ void TransactionLock::AskFirst() {
 
 std::unique_ptr<ActorPart> Transactions::MakePart(ActorAccess& actor) const {
   return std::make_unique<TransactionLock>(ActorParts::Of(actor));
+}
+
+const char* Transactions::NameOfMethod(uint16_t method_id) const {
+  return method_id == kCommitMethod       ? "the commit of a transaction"
+         : method_id == kTransactedMethod ? "a method within a transaction"
+                                          : "the end of a transaction";
 }
 
 kj::Own<InboundCall> Transactions::Unwrap(kj::Own<InboundCall> call, const ClusterState& map,

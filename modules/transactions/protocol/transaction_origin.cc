@@ -115,7 +115,8 @@ kj::Promise<Payload> TransactionOrigin::Call(const ActorId& target, uint64_t int
 
 bool TransactionOrigin::GoesOnAsBefore(uint64_t next) {
   const Id128 place{id_.hi + 1, id_.lo + calls_};
-  if (scope_->RecallOrNote(place, next).value_or(next) == next) return true;
+  if (scope_->RecallOrNote(place, next).value_or(next) == next || scope_->AcceptsRecordedCalls())
+    return true;
   Lose("its body has gone another way than before its method ran again");
   return false;
 }

@@ -2,6 +2,7 @@
 #include "puppet.h"
 #include "purse_fixture.h"
 #include "seeds.h"
+#include "troupe/queries/repairs.h"
 
 namespace troupe {
 namespace {
@@ -183,6 +184,69 @@ TEST_P(TransactionReplayTest, RacingTransactionsTakeEffectOnceThroughKills) {
     EXPECT_TRUE(Succeeds()) << program;
     for (const char* key : {"booked", "sum"}) EXPECT_EQ(Balance(key), 222) << key << program;
     EXPECT_EQ(PlainSum(), 0) << program;
+  }
+}
+
+TEST_P(TransactionReplayTest, TransactionsThatGiveWayToEachOtherReplayWithTheSameTimes) {
+  Random random(GetParam());
+  for (int program = 0; program < 10; ++program) {
+    StartAndTell([](ActorContext& context) -> Task<void> {
+      const auto pay = [&context](Transaction& tx, uint64_t payee) -> Task<void> {
+        const int64_t stamp = absl::ToUnixMicros(context.Now()) % 1000;
+        co_await tx.Get<Purse>("payer").Deposit(-stamp);
+        co_await tx.Get<Purse>(Name(payee)).Deposit(stamp);
+      };
+      std::vector<Task<void>> tasks;
+      for (uint64_t i = 0; i < kPurses; ++i)
+        tasks.push_back(Transact(context, [pay, i](Transaction& tx) { return pay(tx, i); }));
+      for (auto& task : tasks) co_await task;
+      co_await context.Sleep(absl::Seconds(1));
+    });
+    cluster_->Run(absl::Milliseconds(random.Below(200)));
+    KillClerk();
+    ASSERT_TRUE(Succeeds()) << program;
+    EXPECT_EQ(PlainSum(), -Balance("payer")) << program;
+  }
+}
+
+TEST_P(TransactionReplayTest, AnOperatorCanAcceptATransactionWhoseArgumentsDiffer) {
+  int64_t executions = 0;
+  StartAndTell([&executions](ActorContext& context) -> Task<void> {
+    auto paid = Transact(context, [amount = ++executions](Transaction& tx) -> Task<void> {
+      co_await tx.Get<Purse>("p0").Deposit(amount);
+      co_await tx.Get<Purse>("p1").Deposit(amount);
+    });
+    co_await paid;
+    co_await context.Sleep(absl::Seconds(1));
+  });
+  cluster_->Run(absl::Milliseconds(500));
+  KillClerk();
+  cluster_->Run(absl::Seconds(10));
+  const auto accepted =
+      cluster_->Await(Repair(*client_, {RepairSubject::kRuns, RepairAction::kAccept}));
+  EXPECT_THAT(accepted.entries.at(0).effects,
+              ::testing::ElementsAre("the commit of a transaction on Purse/p0"));
+  EXPECT_TRUE(Succeeds());
+  EXPECT_EQ(PlainSum(), 2);
+}
+
+TEST_P(TransactionReplayTest, MethodsWhoseTransactionsNeedEachOthersActorsBothEnd) {
+  for (const bool shares_first : {false, true}) {
+    StartAndTell([](ActorContext&) -> Task<void> { co_return; });
+    strings_.other = [shares_first](ActorContext& context) -> Task<void> {
+      co_await context.Sleep(absl::Milliseconds(50));
+      auto both = Transact(context, [&](Transaction& tx) -> Task<void> {
+        if (shares_first) co_await tx.Get<Purse>("p0").Deposit(1);
+        co_await tx.Get<Puppet>(context.key() == "x" ? "y" : "x").Count();
+      });
+      co_await both;
+    };
+    const absl::Time began = cluster_->world().Now();
+    auto x = client_->Get<Puppet>("x").Other(), y = client_->Get<Puppet>("y").Other();
+    EXPECT_EQ(ErrorOf(kj::mv(x)), "no error");
+    EXPECT_EQ(ErrorOf(kj::mv(y)), "no error");
+    EXPECT_LT(cluster_->world().Now() - began, absl::Seconds(2)) << shares_first;
+    EXPECT_EQ(Balance("p0"), shares_first ? 2 : 0);
   }
 }
 

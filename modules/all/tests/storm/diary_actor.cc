@@ -44,7 +44,9 @@ Task<void> DiaryActor::Serve(DueReminder reminder) {
     wrong_ = absl::StrCat(reminder.missed, " due times were missed");
   }
   Note(due);
-  if (habits_->Fails()) co_await Fail(Failed("a diary is told to fail a reminder"));
+  // A replay must reach the effect again, so this choice is a recorded one.
+  if (Random(context().Random()).Chance(habits_->failures))
+    co_await Fail(Failed("a diary is told to fail a reminder"));
   auto request = context().Get<Diary>(kTower).ringRequest();
   request.setDiary(Key());
   request.setDue(due);

@@ -13,6 +13,7 @@
 #include "troupe/queries/repairs.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
+#include "troupe/transactions/transaction.h"
 
 namespace troupe::sim {
 namespace {
@@ -59,18 +60,34 @@ class ShopActor final : public Shop::Actor {
     if (street_->has_bad_build && street_->random.Chance(0.3)) co_await Fail("a shop cannot open");
   }
 
+  std::string Stamp() {
+    return absl::StrCat(absl::FormatTime(context().Now()), context().RandomId());
+  }
   Task<void> PayOne(uint64_t payment, std::string to, int64_t amount) {
-    const std::string stamp = absl::StrCat(absl::FormatTime(context().Now()), context().RandomId());
-    auto paying = context().Get<Shop>(to).Deposit(payment, amount, stamp);
+    return Complete(context().Get<Shop>(to).Deposit(payment, amount, Stamp()), payment, 1, amount);
+  }
+  Task<void> PayAtomically(uint64_t first, std::vector<std::string> to, int64_t amount) {
+    auto paying = Transact(context(), [this, first, to, amount](Transaction& tx) -> Task<void> {
+      for (size_t i = 0; i < to.size(); ++i) {
+        auto deposited = tx.Get<Shop>(to[i]).Deposit(first + i, amount, Stamp());
+        co_await deposited;
+      }
+    });
+    return Complete(kj::mv(paying), first, to.size(), amount);
+  }
+  Task<void> Complete(Task<void> paying, uint64_t first, size_t count, int64_t amount) {
     auto paid = co_await Settled(paying);
-    if (paid.ok()) co_return NotePaid(payment, amount);
+    if (paid.ok()) {
+      while (count-- > 0) NotePaid(first++, amount);
+      co_return;
+    }
     const kj::Exception& error = paid.exception();
     const bool is_cycle = ErrorCodeOf(error) == ErrorCode::kCallCycle &&
                           error.getType() == kj::Exception::Type::FAILED;
-    // A node that loses its shard ends its methods with an error, but nothing of them stays.
     if (is_cycle || absl::StrContains(Words(error), kBadBuild)) co_return;
+    // A node that loses its shard ends its methods with an error, but nothing of them stays.
     if (!absl::StrContains(Words(error), "has been deactivated"))
-      street_->report(absl::StrCat("payment ", payment, " has met an error: ", Words(error)));
+      street_->report(absl::StrCat("payment ", first, " has met an error: ", Words(error)));
     co_await Fail(kj::cp(error));
   }
   void NotePaid(uint64_t payment, int64_t amount) {
@@ -87,8 +104,12 @@ class ShopActor final : public Shop::Actor {
       if (theirs.ok()) amount += theirs.value() % 7;
     }
     std::vector<Task<void>> payments;
-    for (const std::string& payee : to) {
-      payments.push_back(PayOne(first++, payee, amount));
+    const size_t atomic = first % 5 == 0 ? 2 : 0;  // So many payments share a transaction.
+    for (size_t i = 0; i < to.size(); i += std::max<size_t>(atomic, 1)) {
+      const std::vector<std::string> some(to.begin() + i,
+                                          to.begin() + std::min(i + atomic, to.size()));
+      payments.push_back(atomic > 0 ? PayAtomically(first + i, some, amount)
+                                    : PayOne(first + i, to[i], amount));
       if (together) continue;
       co_await payments.back();
       payments.clear();
