@@ -157,7 +157,12 @@ kj::Promise<Payload> TransactionOrigin::OnAnswer(const ActorId& target, Transact
   grant = done.grant;
   if (target == *first_) first_answers_->fulfill();
   if (auto* results = std::get_if<Payload>(&done.outcome)) return std::move(*results);
-  return kj::mv(std::get<kj::Exception>(done.outcome));
+  auto& error = std::get<kj::Exception>(done.outcome);
+  // troupe has undone the call for lack of room. That is a refusal, and no error of its method.
+  const ErrorCode code = ErrorCodeOf(error);
+  const bool is_refusal = code == ErrorCode::kMemoryFull || code == ErrorCode::kCongested;
+  if (is_refusal && unknown_ == nullptr) unknown_ = kj::cp(error);
+  return kj::mv(error);
 }
 
 void TransactionOrigin::Lose(std::string why) {
