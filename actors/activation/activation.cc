@@ -396,8 +396,9 @@ void Activation::NoteWait(absl::Time now, LongestWait& longest) const {
                           : !open.empty()           ? absl::StrCat(", which runs ", open)
                           : tentative()             ? WhoHolds()
                           : pace_ == Pace::kPausing ? ", whose worker has more work than it can do"
-                          : self_.supervisor        ? ", which has failed and pauses"
-                                                    : ", for an unknown reason";
+                          : waits_for_trial_ ? ", which ran just before a crash and is suspected"
+                          : self_.supervisor ? ", which has failed and pauses"
+                                             : ", for an unknown reason";
   longest = {now - first->arrived(),
              absl::StrCat("with ", mailbox_.size() - 1, " others at ", self_.Name(), why)};
 }

@@ -342,8 +342,9 @@ class Activation final : private ActorTurns,
     kPausing,  // No turn begins until the TurnSlice wakes this actor.
   } pace_ = Pace::kFree;
   bool pause_is_logged_ = false;
-  bool loaded_in_pace_ = false;  // See PauseForMemory().
-  kj::Own<void> backlog_;        // Counts for Overload while the actor waits for a slice.
+  bool loaded_in_pace_ = false;   // See PauseForMemory().
+  bool waits_for_trial_ = false;  // What WaitsForTrial() has last said.
+  kj::Own<void> backlog_;         // Counts for Overload while the actor waits for a slice.
   Router::Caller caller_;
   kj::TaskSet tasks_;
 };

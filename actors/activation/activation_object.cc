@@ -198,7 +198,7 @@ bool Activation::Quarantined() {
 // node that has crashed, and has to wait until it can run apart from other such turns (P8.5).
 bool Activation::WaitsForTrial() {
   Suspects& suspects = self_.worker.suspects();
-  if (suspects.empty()) return false;
+  if (suspects.empty()) return waits_for_trial_ = false;
   const InboundCall* call = nullptr;
   if (object_.ready && cut_ != nullptr) {
     call = cut_->call.get();
@@ -208,7 +208,7 @@ bool Activation::WaitsForTrial() {
   const auto ask_again =
       suspects.Admit(self_.Now(), call ? self_.CodeFor(*call) : self_.CodeFor(NextPlace()));
   if (ask_again) failures_.WakeAt(*ask_again);
-  return ask_again.has_value();
+  return waits_for_trial_ = ask_again.has_value();
 }
 
 // Returns where the next turn runs, unless a call starts it. Calls are held before they get into
