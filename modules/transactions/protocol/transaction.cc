@@ -50,7 +50,8 @@ class TransactionRun {
   void Begin(uint64_t run);
   Host& host() {
     if (scope_->host() == nullptr) {
-      kj::throwFatalException(Disconnected("the caller that began the transaction has ended"));
+      kj::throwFatalException(
+          Disconnected("the caller that began the transaction has been deactivated"));
     }
     return *scope_->host();
   }

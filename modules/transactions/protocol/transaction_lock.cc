@@ -73,6 +73,7 @@ class TransactionLock final : public Holder {
   LockVerdict VerdictOn(const Claim& claim) const;
   std::optional<kj::Exception> WhyNotItsFirst(const CallHeader& call) const;
   bool AnswersWithinTurn(kj::Own<InboundCall>& call);
+  bool RefusesCommit(kj::Own<InboundCall>& call);
   void Begin(ActorLock lock);
   Payload Perform(const InboundCall& call);
   CommitReply Commit(const InboundCall& call);
@@ -324,7 +325,8 @@ void TransactionLock::Hear(const ActorCall& letter, uint16_t method, const LockN
 bool TransactionLock::AnswersWithinTurn(kj::Own<InboundCall>& call) {
   const CallHeader& header = call->header();
   const uint16_t method = header.method_id;
-  if (!IsLetter(header.id) || method == kCommitMethod) return false;
+  if (!IsLetter(header.id)) return false;
+  if (method == kCommitMethod) return RefusesCommit(call);
   LockName name;
   const auto unreadable = kj::runCatchingExceptions([&] { name = DecodeLockName(call->params()); });
   if (method == kReleaseMethod) name = {BoundRunId(name.id, header), {}};
@@ -339,6 +341,18 @@ bool TransactionLock::AnswersWithinTurn(kj::Own<InboundCall>& call) {
     kept_.MarkDirty();
   }
   calls_.Answer(kj::mv(call), EmptyResults());
+  return true;
+}
+
+// A commit that comes after its lock has ended must not wait for the running turn, which may be
+// waiting for the method that commits.
+bool TransactionLock::RefusesCommit(kj::Own<InboundCall>& call) {
+  Id128 run;
+  const auto unreadable = kj::runCatchingExceptions(
+      [&] { run = BoundRunId(DecodeCommitRequest(call->params()).id, call->header()); });
+  if (unreadable != nullptr || (locked() && lock_->id == run)) return false;
+  const Payload refusal = Encode(Commit(*call));
+  calls_.Answer(kj::mv(call), refusal);
   return true;
 }
 

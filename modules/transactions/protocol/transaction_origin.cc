@@ -131,7 +131,7 @@ kj::Promise<Payload> TransactionOrigin::Send(const ActorId& target, TransactedCa
                                              CallMetadata metadata) {
   if (lost()) return kj::NEVER_DONE;
   if (scope_->host() == nullptr)
-    return Disconnected("the caller that began the transaction has ended");
+    return Disconnected("the caller that began the transaction has been deactivated");
   call.stamp.grant = members_[target].grant;
   auto options = Until(deadline, id);
   options.metadata = std::move(metadata);

@@ -250,6 +250,45 @@ TEST_P(TransactionReplayTest, MethodsWhoseTransactionsNeedEachOthersActorsBothEn
   }
 }
 
+TEST_P(TransactionReplayTest, ACommitAfterItsLockHasEndedDoesNotWaitForATurnThatWaitsForIt) {
+  StartAndTell([](ActorContext&) -> Task<void> { co_return; });
+  int bodies = 0;
+  strings_.other = [&bodies](ActorContext& context) -> Task<void> {
+    if (context.key() == "y") co_return (void) co_await context.Get<Puppet>("x").Count();
+    const auto body = [&](Transaction& tx) -> Task<void> {
+      co_await tx.Get<Puppet>("y").Count();
+      if (++bodies == 1) co_await context.Sleep(absl::Seconds(1));
+    };
+    auto slow = Transact(context, body, {.limit = absl::Milliseconds(200)});
+    co_await slow;
+  };
+  auto x = client_->Get<Puppet>("x").Other();
+  cluster_->Run(absl::Milliseconds(100));
+  auto y = client_->Get<Puppet>("y").Other();
+  EXPECT_EQ(ErrorOf(kj::mv(x)), "no error");
+  EXPECT_EQ(ErrorOf(kj::mv(y)), "no error");
+}
+
+TEST_P(TransactionReplayTest, AfterAnEffectATransactionWaitsWhileMemoryIsFull) {
+  StartAndTell([](ActorContext& context) -> Task<void> {
+    co_await context.Get<Purse>("p0").Deposit(1);
+    co_await context.Sleep(absl::Seconds(2));
+    auto filled = Transact(
+        context, [](Transaction& tx) -> Task<void> { co_await tx.Get<Purse>("p0").Fill(10'000); });
+    co_await filled;
+  });
+  const auto use = [this](uint64_t percent) {
+    for (const auto& node : cluster_->names())
+      cluster_->world().SetMemory(node, 100 << 24, [percent] { return percent << 24; });
+  };
+  cluster_->Run(absl::Milliseconds(500));
+  use(78);
+  cluster_->Run(absl::Seconds(5));
+  EXPECT_FALSE(done_);
+  use(10);
+  EXPECT_TRUE(Succeeds());
+}
+
 INSTANTIATE_TEST_SUITE_P(Seeds, TransactionReplayTest, ::testing::ValuesIn(SeedsOr(1, 3)));
 
 }  // namespace

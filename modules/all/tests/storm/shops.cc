@@ -248,7 +248,7 @@ class Shops final : public Workload {
     std::map<std::string, ShopState::Value> states;
     Operate({RepairSubject::kRuns, RepairAction::kList, "Shop/*"}, [&](const RepairReport& runs) {
       for (const RepairEntry& run : runs.entries)
-        wrong = absl::StrCat(run.what, " does not end: ", run.trouble, run.waits_for);
+        absl::StrAppend(&wrong, run.what, " does not end: ", run.trouble, run.waits_for, ". ");
     });
     Operate({RepairSubject::kDeadLetters, RepairAction::kList, "Shop/*"},
             [&](const RepairReport& all) {
@@ -264,7 +264,7 @@ class Shops final : public Workload {
       tasks_.add(
           shown
               .then([&states, key](ShopState::Value&& state) { states[key] = std::move(state); },
-                    [&wrong](kj::Exception&& error) { wrong = Words(error); })
+                    [&wrong](kj::Exception&& error) { wrong += Words(error) + ". "; })
               .then([this] { --open_; }));
     }
     KJ_ASSERT(AwaitIdle());
