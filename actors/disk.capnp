@@ -1,18 +1,19 @@
-# The records that a node keeps on disk for shards of durable types, in its RecordStore
-# (runtime/record_store.h). Rules: docs/protocol.md P3.19. The keys of the records are defined in
-# actors/replication/shard_journal.cc.
+# What a node keeps in its RecordStore (runtime/record_store.h), beside the checkpoints of its
+# shards. Those are defined in actors/replication/shard_journal.cc.
 
 @0xe7c1b4f06a2d9853;
 
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("troupe::wire");
 
-struct DiskShard {
-  # Each shard has one DiskShard on the disk. It is written with the images of the actors.
+struct DiskSeal {
+  # Ties the record store to its cluster and its write-ahead log (docs/protocol.md P3.28). Each
+  # checkpoint of the whole node writes it anew.
 
-  format @0 :UInt32;  # A program refuses every format but its own.
+  format @0 :UInt32;  # Of the checkpoints and of the log. A program refuses every other one.
   clusterHi @1 :UInt64;
   clusterLo @2 :UInt64;
-  lineage @3 :UInt64;
-  hasColdActors @4 :Bool;  # Then a start need not try whether all images fit into memory.
+  logHi @3 :UInt64;
+  logLo @4 :UInt64;
+  firstFile @5 :UInt64;  # The records have all that is in the log's files before this one.
 }

@@ -28,7 +28,6 @@ namespace troupe {
 class ActivationShard;
 class Host;
 class InboundCall;
-class RedoLog;
 class Registry;
 class Settings;
 class ShardPart;
@@ -71,10 +70,6 @@ class Module {
   // ---- For troupe's own modules, because the types are internal
   // True for a module with a table below kFirstOwnTable. Its code is not blamed on actors.
   virtual bool built_in() const { return false; }
-  // Reads the node's redo log before the node registers, and blocks meanwhile.
-  virtual absl::Status OpenRedoLog(NodeSelf&, std::unique_ptr<RedoLog>&) const {
-    return absl::OkStatus();
-  }
   virtual const TextProtocol* protocol() const { return nullptr; }
   virtual std::shared_ptr<WorkerExtension> StartWorker(const WorkerParts&) const { return nullptr; }
   // Called when this node begins to serve a shard. Returns the module's part of it, or null.

@@ -27,6 +27,15 @@ namespace troupe {
 
 class ShardReplica;
 
+// For a node with a data directory. Tests lower these, so that a short run meets them.
+struct DiskOptions {
+  // A checkpoint replaces the write-ahead log when that has this size, and is larger than the
+  // checkpoint would be. A restart reads the whole log.
+  uint64_t log_bytes = 32 << 20;
+  // The least pause between two searches of the whole disk for damage, and before the first.
+  absl::Duration scrub_rest = absl::Minutes(1);
+};
+
 struct NodeOptions {
   MembershipOptions membership;
   size_t workers = 1;  // At most 256.
@@ -34,12 +43,14 @@ struct NodeOptions {
   // process has a lower limit, that limit applies.
   uint64_t memory_bytes = 0;
   ReplicaOptions replica;
+  DiskOptions disk;
 };
 
 class Node final {
  public:
   // `machine` must outlive the node. The node hosts those types of `registry` whose role is in
-  // MembershipOptions::roles, or all types if no roles are set.
+  // MembershipOptions::roles, or all types if no roles are set. If the machine has a data
+  // directory, all of them are durable, except those that are memory-only.
   Node(Machine& machine, const Registry& registry, NodeOptions options);
   ~Node() noexcept(false);
   KJ_DISALLOW_COPY(Node);
@@ -54,17 +65,21 @@ class Node final {
   // another process has taken over this node's name.
   kj::Promise<void> Ready();
   // Rejects when the node has to end, because another process has taken over its name, its types do
-  // not fit those of the cluster, its disk fails while it has copies of durable shards, or an actor
-  // keeps a worker blocked.
+  // not fit those of the cluster, its disk fails, or an actor keeps a worker blocked.
   kj::Promise<void> Failed();
 
-  // Ends the node in an orderly way: hands its shards over to other nodes, then leaves the cluster.
-  // Resolves when the node has left. After `limit`, the node leaves even if actors are still
-  // running methods. But the node stays a member and serves calls as long as it has the last copy
-  // of a shard, or no majority of the voters answers. The log and `troupe status` then say why the
-  // node stays (P2.13). A node that is still joining first tries to finish that, for up to 2 s. May
-  // be called once.
+  // Ends the node in an orderly way, as SIGTERM does. Resolves when the process may end. A node
+  // that is still joining first tries to finish that, for up to 2 s. May be called once.
+  //
+  // A node with a data directory will be back. It hands over its primaries, and its vote if another
+  // node can take it, and then counts as down. The cluster keeps its places (P2.13). It ends within
+  // `limit`, unless it has the last copy of a memory-only shard. Any other node does Leave().
   kj::Promise<void> Drain(absl::Duration limit);
+  // Like Drain(), but the node leaves for good, and the cluster shrinks. After `limit`, it leaves
+  // even if actors are still running methods. But it stays a member and serves calls as long as it
+  // has the last copy of a shard, or no majority of the voters answers. The log and `troupe status`
+  // then say why.
+  kj::Promise<void> Leave(absl::Duration limit);
 
   const std::string& address() const;  // The bound address. Valid after Start().
   Membership& membership();

@@ -27,6 +27,13 @@ struct Introduction;
 struct NodeOptions;
 struct StatusOfNode;
 
+// What a node knows about the disk on which it keeps actors.
+struct DiskFigures {
+  bool refuses_growth = false;  // It is full, or nearly.
+  bool is_damaged = false;      // And it keeps its files, because they are the last of some shard.
+  uint64_t rebuilds = 0;        // How often this process has replaced damaged files.
+};
+
 class NodeSelf {
  public:
   virtual Machine& machine() = 0;
@@ -39,6 +46,9 @@ class NodeSelf {
   virtual std::string WhyNotReady() const = 0;
   virtual kj::Promise<Payload> CollectStatus() = 0;  // Resolves to the node's wire::StatusFrame.
   virtual void Fail(std::string_view why) = 0;       // Ends the node.
+  // Ends the node, too, unless its files are damaged and it can fetch new replicas.
+  virtual void OnDiskFailure(std::string_view why) = 0;
+  virtual DiskFigures disk_figures() const = 0;
 
  protected:
   ~NodeSelf() = default;

@@ -43,7 +43,7 @@ struct ActorType {
   ActorTypeOptions options;
   absl::Duration idle_timeout = kIdleTimeoutDefault;  // From `options`, the schema or the default.
   bool has_state = true;                              // True if the class has a Save().
-  // The annotations of these names, or `options`. A durable type has neither of the others.
+  // The annotations of these names, or `options`. OnDisk() makes further types durable.
   bool durable = false;
   bool memory_only = false;
   bool starts_empty = false;
@@ -156,9 +156,11 @@ class Registry {
 
   // Returns a registry with only the types of these roles. If `roles` is empty, it has all types.
   Registry OfRoles(const std::vector<std::string>& roles) const;
-  // Returns a registry in which every type that has state is durable, as if marked $Troupe.durable.
-  // For tests.
+  // Returns the types as a node with a data directory hosts them: all are durable, except those
+  // that are memory-only.
   Registry OnDisk() const;
+  // For tests. Returns a registry in which only the types that ask for it are ever durable.
+  Registry InMemory() const;
 
   bool judges_callers() const;  // True if a module is an Authorizer (authorizer.h).
 

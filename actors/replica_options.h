@@ -14,7 +14,6 @@ namespace troupe {
 class LearnerSlots;
 class PeerHealth;
 class RecordStore;
-class RedoWriter;
 class WorkerMemory;
 struct ReplicaMutations;
 
@@ -45,7 +44,6 @@ struct ReplicaOptions {
   // A durable copy up to this size stays in memory. A larger one keeps there only what is in use or
   // has just changed (P3.29).
   size_t resident_bytes = 64 << 10;
-  RedoWriter* redo = nullptr;  // Set if copies are kept in a redo log (P3.28), which outlives them.
   // If the wall clock jumps, reminders follow the jump only after the clock has kept the new time
   // for this long.
   absl::Duration wall_patience = absl::Seconds(30);

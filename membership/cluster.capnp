@@ -89,19 +89,17 @@ struct Role $Codec.type("RoleEntry") {
                                 # shards.
   minIsr @2 :UInt32;            # How many copies of a shard must be in sync before the shard
                                 # answers calls.
-  durable @3 :Bool;             # These three are those of each HostedType in the set.
-  memoryOnly @4 :Bool;
-  startsEmpty @5 :Bool;
+  durable @3 :Bool;             # These two are those of each HostedType in the set.
+  startsEmpty @4 :Bool;
 }
 
 struct HostedType $Codec.type("HostedType") {
   id @0 :UInt64;
   name @1 :Text;                # Name of the actor type. Not empty.
   role @2 :Text = "default";    # The actors of this type are in the shards of this role.
-  durable @3 :Bool;             # The annotation of this name (actors/troupe.capnp).
+  durable @3 :Bool;             # Its actors are kept on disk.
   retired @4 :Bool;             # True if nodes may stop hosting the type (P1.12).
-  memoryOnly @5 :Bool;          # These two are annotations, too.
-  startsEmpty @6 :Bool;
+  startsEmpty @5 :Bool;         # The annotation of this name (actors/troupe.capnp).
 }
 
 struct OutlinedType $Codec.type("HostedType") {
@@ -111,9 +109,8 @@ struct OutlinedType $Codec.type("HostedType") {
   role @2 :Text = "default";
   durable @3 :Bool;
   retired @4 :Bool;
-  memoryOnly @5 :Bool;
-  startsEmpty @6 :Bool;
-  outline @7 :Data $Codec.max("kOutlineBytesMax");
+  startsEmpty @5 :Bool;
+  outline @6 :Data $Codec.max("kOutlineBytesMax");
 }
 
 struct ClusterConfig $Codec.type("ClusterConfig") {
@@ -146,8 +143,9 @@ struct Node $Codec.type("NodeEntry") {
   state @8 :NodeState;
   types @9 :List(UInt64) $Codec.max("kTypesMax");
   # Ids of the actor types that the node hosts, sorted. If empty, the node gets no copies of shards.
-  redoLog @10 :Wire.Id128;      # Id of the node's redo log. Zero if it has none.
-  replaced @11 :Bool;           # The node is excluded, and a new node has joined in its place.
+  replaced @10 :Bool;           # The node is excluded, and a new node has joined in its place.
+  willReturn @11 :Bool;         # The node is draining or excluded because it was stopped.
+  diskIsLow @12 :Bool;          # Its durable copies should not grow, nor become more.
 }
 
 enum ShardState { active @0; noPrimary @1; lost @2; }
@@ -166,6 +164,8 @@ struct Shard $Codec.type("ShardEntry") {
   noWait @7 :UInt64;            # Boot number of a process whose read leases (P4) are void. The new
                                 # primary need not wait until these leases end. 0 if there is none.
   state @8 :ShardState;
+  reserved @9 :List(UInt64) $Codec.max("kReplicasMax");
+  # Durable copies whose nodes are away, and whose places no new copy takes yet. Sorted.
 }
 
 struct ClusterDifference $Codec.type("ClusterDifference") {
@@ -200,13 +200,13 @@ struct Command $Codec.type("Command") {
   union {
     register @0 :Register;
     exclude @1 :Exclude;
-    readmit @2 :Readmit;
+    readmit @2 :Absence;
     alterIsr @3 :AlterIsr;
     addLearner @4 :Learner;
     removeLearner @5 :Learner;
     movePrimary @6 :MovePrimary;
-    drain @7 :NodeRef;
-    leave @8 :NodeRef;
+    drain @7 :Drain;
+    leave @8 :Leave;
     recover @9 :Recover;
     declareLost @10 :DeclareLost;
     setPendingVoters @11 :SetPendingVoters;
@@ -215,6 +215,8 @@ struct Command $Codec.type("Command") {
     forgive @14 :Forgive;
     removeNode @15 :RemoveNode;
     addOutline @16 :AddOutline;
+    endGrace @17 :Absence;
+    reportDisk @18 :ReportDisk;
   }
 
   struct Register $Codec.type("Register") {
@@ -231,11 +233,21 @@ struct Command $Codec.type("Command") {
     types @8 :List(OutlinedType) $Codec.max("kTypesMax");
     # The actor types that the node hosts, sorted by id.
     retires @9 :List(Text) $Codec.max("kTypesMax");  # Names of types that it gives up (P1.12).
-    redoLog @10 :Wire.Id128;    # If the map has the same id, the old process's copies are whole.
+    diskIsDamaged @10 :Bool;    # The new process cannot read the old one's copies, and erases them.
   }
-  struct NodeRef $Codec.type("Drain") $Codec.type("Leave") {
+  struct Drain $Codec.type("Drain") {
     node @0 :Text;
     boot @1 :UInt64;
+    willReturn @2 :Bool;
+  }
+  struct Leave $Codec.type("Leave") {
+    node @0 :Text;
+    boot @1 :UInt64;
+  }
+  struct ReportDisk $Codec.type("ReportDisk") {
+    node @0 :Text;
+    boot @1 :UInt64;
+    isLow @2 :Bool;
   }
   struct Exclude $Codec.type("Exclude") {
     node @0 :Text;
@@ -250,7 +262,7 @@ struct Command $Codec.type("Command") {
       stuck @2;                 # The node says that a worker will stay blocked.
     }
   }
-  struct Readmit $Codec.type("Readmit") {
+  struct Absence $Codec.type("Readmit") $Codec.type("EndGrace") {
     node @0 :Text;
     boot @1 :UInt64;
     generation @2 :UInt64;

@@ -162,7 +162,6 @@ struct Founder $Codec.type("Founder") {
   roles @4 :List(Text) $Codec.max("kRolesMax");
   storage @5 :Wire.Id128;
   types @6 :List(Cluster.OutlinedType) $Codec.max("kTypesMax");
-  redoLog @7 :Wire.Id128;
 }
 
 struct OperatorAnswer $Codec.type("OperatorReply") {

@@ -52,6 +52,9 @@ struct MembershipOptions {
   // no new node has replaced it (P2.14). That is longer than a reboot, and long enough for an alert
   // to reach somebody. With InfiniteDuration(), only an operator removes nodes.
   absl::Duration forget_after = absl::Minutes(15);
+  // The flag --rebuild-after: for how long a node must be down until other nodes get new copies in
+  // place of its durable ones (P2.15). That is longer than an update or a reboot.
+  absl::Duration rebuild_after = absl::Minutes(5);
   GossipKeys gossip_keys;  // If empty, gossip is neither encrypted nor authenticated.
   GossipSecrecy gossip_secrecy = GossipSecrecy::kRequired;  // Used only if there are keys.
   // Rules of the protocol that are switched off. Only tests switch rules off.
@@ -67,6 +70,12 @@ struct MembershipOptions {
   // refused.
   std::function<void()> end = nullptr;
 };
+
+// Follows the description of damage on a disk that has the last copy of a shard.
+inline constexpr char kDamagedLastCopyAdvice[] =
+    "; this node keeps its files, because no running node has a replica of all of them. Start the "
+    "nodes that are down. If there are none, restore a backup into a new cluster, or give up this "
+    "node's shards by starting it on an empty data directory";
 
 // What gossip knows of a member, for `troupe status`.
 struct MemberView {
@@ -91,7 +100,7 @@ class Membership {
     virtual void OnRegistered(Boot boot) = 0;
     // Says why this process must rejoin: it is no longer a member, or it has created a cluster
     // alone although it belongs to another one. The owner ends this Membership, calls
-    // ForgetCluster() unless the kind is kForgotten, and joins again through `addresses`.
+    // ForgetCluster() unless it keeps_vote(), and joins again through `addresses`.
     struct Outcast {
       enum class Kind : uint8_t {
         kPutOut,  // The cluster was recovered without this process, which seemed lost (P2.12).
@@ -101,9 +110,13 @@ class Membership {
         // The cluster has forgotten this node, which seemed dead (P2.14). The node must keep its
         // vote. This is said every second, so the owner may ignore it until it is ready to act.
         kForgotten,
+        kDamaged,  // The owner itself has found its files damaged (P3.31).
       } kind = Kind::kPutOut;
       std::string why;
       std::vector<std::string> addresses;
+
+      // A node that stays in the same generation must not forget what it has promised (P2.3).
+      bool keeps_vote() const { return kind == Kind::kForgotten || kind == Kind::kDamaged; }
     };
     virtual void OnOutcast(const Outcast& outcast) = 0;
     // Called if this process can never be a member, because its actor types do not fit those of the
@@ -127,10 +140,11 @@ class Membership {
   // the port is in use, InvalidArgument for options that contradict each other, DataLoss for a
   // damaged data directory, FailedPrecondition for the data directory of another node. Joining has
   // no time limit; OnRegistered() is called when this process has joined.
-  // `open_redo_log` is called once the data directory has proved to be this node's. It returns the
-  // id of the node's redo log (P3.28), or an error for Start().
-  using OpenRedoLog = std::function<absl::StatusOr<Id128>()>;
-  absl::Status Start(const std::string& address, const OpenRedoLog& open_redo_log = nullptr);
+  // `open_disk` is called once the data directory has proved to be this node's. It returns an error
+  // for Start(), or says what is damaged of the actors there, or returns an empty text. A node with
+  // damage registers without its copies, and only once other nodes have all of them (P3.31).
+  using OpenDisk = std::function<absl::StatusOr<std::string>()>;
+  absl::Status Start(const std::string& address, const OpenDisk& open_disk = nullptr);
 
   // Changes the numeric address that other nodes dial. Does nothing once this process is a member.
   void SetAddress(const std::string& address);
@@ -195,6 +209,11 @@ class Membership {
   // agreed, or when no other node is left to ask. Until then this node stays a member and answers
   // calls. If leaving takes longer than `patience`, the log and notice() say why.
   kj::Promise<void> Leave(absl::Duration patience);
+  // For a node that will be back: hands over its vote if another node can take it, and has itself
+  // excluded. Resolves within `limit`, unless this node has the last copy of a memory-only shard.
+  kj::Promise<void> Stop(absl::Duration limit);
+  // Returns true if some shard has no other copy that could be elected and whose node seems to run.
+  bool HasLastCopy() const;
   // Returns true if no other node is left that could take over from this one. Call only when there
   // is a map.
   bool IsAlone() const;

@@ -27,12 +27,12 @@
 #include "troupe/runtime/data_directory.h"
 #include "troupe/runtime/ids.h"
 #include "troupe/runtime/log.h"
+#include "troupe/runtime/log_files.h"
 #include "troupe/runtime/loop_services.h"
 #include "troupe/runtime/machine_figures.h"
 #include "troupe/runtime/network.h"
 #include "troupe/runtime/random.h"
 #include "troupe/runtime/record_store.h"
-#include "troupe/runtime/redo_files.h"
 #include "troupe/runtime/user_code.h"
 
 namespace troupe {
@@ -151,8 +151,8 @@ class Machine {
   // Null if the node stores nothing on disk. The record store outlives the workers.
   // RecordStore::Scan() blocks, so call it through Host::Offload().
   virtual RecordStore* record_store() = 0;
-  // Returns null if the node keeps no redo log. Destroy the result before the next call.
-  virtual std::unique_ptr<RedoFiles> OpenRedoFiles() { return nullptr; }
+  // The files of the write-ahead log. A machine has them if it has a record store.
+  virtual LogFiles* log_files() { return nullptr; }
 
   // Returns the path of the data directory, in which modules may keep files, or an empty text if
   // there is none. Returns nullopt if the machine has no real files. May be called from any thread.

@@ -1,10 +1,10 @@
 // RecordStore: stores many small records on disk, ordered by key. Changes are written in batches.
 // After a crash, a batch is on disk as a whole or not at all.
 //
-// The store is in the data directory and protected by the directory's lock. The store keeps the
-// state of the actors that are to survive a restart of the whole cluster (durable types). The
-// node's identity, its votes on new cluster maps and its newest cluster map are stored in the
-// DataDirectory itself. Keys must not begin with three bytes 255.
+// The store is in the data directory and protected by the directory's lock. It keeps the
+// checkpoints of durable actors. Their newest changes are in the write-ahead log (log_files.h), so
+// the store needs no log of its own, and a write does not wait for the disk. The node's identity,
+// its vote and its newest cluster map are stored in the DataDirectory itself.
 //
 // Threads: all event loops of a process share one store, and may call all functions.
 #pragma once
@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/time/time.h"
 #include "kj/async.h"
 
 namespace troupe {
@@ -58,20 +59,34 @@ class RecordReader {
       size_t bytes_max = SIZE_MAX) = 0;
 };
 
+enum class DiskRoom : uint8_t {
+  kEnough,
+  kLow,   // State should stop growing, or there will be no room to write its erasure.
+  kFull,  // Writes wait for room.
+};
+// How often a full disk is tried again, and how often a RecordStore measures its room.
+inline constexpr absl::Duration kRoomLook = absl::Milliseconds(250);
+
 class RecordStore : public RecordReader {
  public:
-  // Applies `changes` in order. Either all or none of them are applied, even if the process or the
-  // computer crashes meanwhile. Resolves, on the loop of `host`, once the changes would survive a
-  // loss of power. Dropping the promise does not cancel the write.
+  // Applies `changes` in order, all or none of them. Resolves, on the loop of `host`, once scans
+  // show them. Dropping the promise does not cancel the write.
   //
-  // Writes of one loop are applied in the order of the calls, so after a crash the store has all
-  // writes up to some point and none after it. The store writes all waiting writes together, and
-  // waits for the disk only once. The store does not limit how many writes wait. Its callers do: a
+  // Writes are applied in the order of the calls. After a crash, the store has all writes up to
+  // some point and none after it. The store does not limit how many writes wait. Its callers do: a
   // copy of a shard accepts no more changes while too much of its data waits for the disk.
   //
-  // Rejects with FAILED and the reason when the disk fails. From then on every write rejects until
-  // the store is opened again, because nobody knows which of the last writes are on the disk.
+  // Waits while the disk is full. Rejects with FAILED and the reason when the disk fails, and so
+  // does every later write.
   virtual kj::Promise<void> Write(Host& host, std::vector<RecordChange> changes) = 0;
+  // Resolves once all earlier writes would survive a loss of power. Waits and rejects like Write().
+  virtual kj::Promise<void> Flush(Host& host) = 0;
+  // Removes all records from the disk, also if the store is damaged. It then works again.
+  virtual kj::Promise<void> Clear(Host& host) = 0;
+
+  virtual DiskRoom room() = 0;  // Does not block. May be outdated by kRoomLook.
+  // Returns the first DataLoss error that any read or write has met, or OK.
+  virtual absl::Status damage() const = 0;
 
   // Returns the records as they are now: with all writes that have resolved, and none that begins
   // later. Does not block. The disk keeps them while the result exists, unless the store must be

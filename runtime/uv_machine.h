@@ -62,7 +62,7 @@ class UvMachine final : public Machine {
                                     kj::Function<void(BlockingThread&)> body) override;
   DataDirectory* data_directory() override { return data_directory_.get(); }
   RecordStore* record_store() override { return record_store_.get(); }
-  std::unique_ptr<RedoFiles> OpenRedoFiles() override;
+  LogFiles* log_files() override { return log_files_.get(); }
   std::optional<std::string> files_path() const override { return disk_path_; }
   ProcessIdentity process() const override;
   MachineFigures figures() const override;
@@ -94,6 +94,7 @@ class UvMachine final : public Machine {
   const std::shared_ptr<const OwnFd> statm_;   // Stays open, because descriptors may run out.
   std::unique_ptr<MemoryGuard> memory_guard_;  // Null unless the machine reports crashes.
   std::unique_ptr<RecordStore> record_store_;  // Outlives pool_, whose threads use the store.
+  std::unique_ptr<LogFiles> log_files_;        // Likewise.
   std::string disk_path_;                      // Empty if the machine keeps nothing on disk.
   std::optional<CrashNote> last_crash_;
   WorkPool pool_;

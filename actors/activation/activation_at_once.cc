@@ -42,7 +42,7 @@ bool Activation::MayRunDirectly(absl::Time now, const MethodInfo& method,
   if (!metadata.empty() && IsRelayed(metadata)) return false;
   const bool may_fail_to_save =
       !method.read_only &&
-      (self_.worker.memory().AnyAt(MemoryLevel::kFull) || !self_.shard.WhyNoRoom().empty());
+      (self_.worker.memory().MayRefuse(MemoryLevel::kFull) || !self_.shard.WhyNoRoom().empty());
   return !may_fail_to_save && MayRunAtOnce(now, method.read_only);
 }
 

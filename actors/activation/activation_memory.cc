@@ -33,7 +33,8 @@ bool IsCongested(const ActorSelf& self) {
 std::string Activation::WhyNoRoom() const {
   std::string why = self_.shard.WhyNoRoom();
   constexpr auto level = MemoryLevel::kFull;
-  if (!why.empty() || !self_.type.state || kept_.batch > 1 || !self_.worker.memory().AnyAt(level))
+  if (!why.empty() || !self_.type.state || kept_.batch > 1 ||
+      !self_.worker.memory().MayRefuse(level))
     return why;
   return self_.shard.store().Has(self_.id) || IsCongested(self_) ? ""
                                                                  : self_.shard.WhyNoMemory(level);

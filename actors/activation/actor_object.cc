@@ -82,7 +82,7 @@ void ActorObject::SaveOrThrow(const std::string& before, Admit admit) {
   memory.OnTaken(bytes.size() + (with_rows ? kept_.rows->unsaved().bytes() : 0));
   const int64_t growth =
       std::ssize(bytes) - std::ssize(old) + (with_rows ? kept_.rows->UnsavedGrowth() : 0);
-  if (memory.AnyAt(MemoryLevel::kFull)) admit(growth);
+  if (memory.MayRefuse(MemoryLevel::kFull)) admit(growth);
   // The other copies report their memory only when they have the change. Until then, further
   // turns must not grow without a limit. Growth is in the object, the store and two frames.
   if (growth > 0) memory.WaitToCopy(self_.Now(), 4 * static_cast<size_t>(growth));

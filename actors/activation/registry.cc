@@ -69,8 +69,8 @@ void Registry::Add(capnp::InterfaceSchema schema, ActorType type) {
     if (type.idle_timeout <= absl::ZeroDuration() || type.idle_timeout > *life)
       type.idle_timeout = *life;
   }
-  // A class without state, such as a mock, is not durable, even if its interface is marked
-  // $Troupe.durable: it has nothing to store on a disk.
+  // A class without state, such as a mock, demands no disk, even if its interface is marked
+  // $Troupe.durable.
   const auto annotations = schema.getProto().getAnnotations();
   type.durable = type.has_state && (type.options.durable || Has(annotations, kDurable));
   type.memory_only = type.options.memory_only || Has(annotations, kMemoryOnly);
@@ -151,10 +151,13 @@ Registry Registry::OfRoles(const std::vector<std::string>& roles) const {
 
 Registry Registry::OnDisk() const {
   Registry out = *this;
-  for (auto& [id, type] : out.types_) {
-    type.durable = type.has_state;
-    if (type.durable) type.memory_only = type.starts_empty = false;
-  }
+  for (auto& [id, type] : out.types_) type.durable = !type.memory_only;
+  return out;
+}
+
+Registry Registry::InMemory() const {
+  Registry out = *this;
+  for (auto& [id, type] : out.types_) type.memory_only = !type.durable;
   return out;
 }
 

@@ -23,11 +23,7 @@ inline constexpr size_t kChannelWindowBytes = 256 << 10;
 // taken. It does so if its own state survives more than that of the receiver (C18).
 inline bool HoldsUntilRun(const ClusterState& map, ShardId from, ShardId to) {
   if (std::max(from, to) < map.roles[0].shards) return false;
-  const auto survives = [&map](ShardId shard) {
-    const RoleEntry& set = map.roles[map.RoleOf(shard)];
-    return 2 * set.durable + set.logged();
-  };
-  return survives(from) > survives(to);
+  return map.IsDurable(from) && !map.IsDurable(to);
 }
 
 class Outbox {

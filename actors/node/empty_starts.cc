@@ -8,8 +8,7 @@ std::vector<Recover> ShardsThatStartEmpty(const ClusterState& map, const Registr
     const size_t role = map.RoleOfType(type.id);
     const ActorType* known = registry.Find(type.id);
     hosted[role] = true;
-    if (!type.starts_empty &&
-        (type.durable || (known == nullptr ? !type.retired : known->has_state)))
+    if (!type.starts_empty && (known == nullptr ? !type.retired : known->has_state))
       stateful[role] = true;
   }
   std::vector<Recover> lost;

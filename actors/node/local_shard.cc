@@ -38,7 +38,7 @@ LocalShard::LocalShard(Host& host, const Registry& registry, Worker& worker, Sha
             }),
       wakes_(replica_.store(), durable_ ? &cold_ : nullptr, [this] { OnEarlierTick(); }) {
   if (!durable_) return;
-  auto begin = [this](RestoredCopy&& restored) { return Begin(std::move(restored)); };
+  auto begin = [this](RestoredCopy&& restored) { Begin(std::move(restored)); };
   restore_ = worker.disk().Restore(shard, kj::mv(begin)).eagerlyEvaluate(nullptr);
 }
 
@@ -96,7 +96,7 @@ void LocalShard::SetNoRoom(absl::Time now, bool no_room) {
 
 std::string LocalShard::WhyNoMemory(MemoryLevel level) const {
   const WorkerMemory& memory = worker_.memory();
-  if (!memory.AnyAt(level)) return "";
+  if (!memory.MayRefuse(level)) return "";
   for (const CopyId copy : replica_.view().entry.isr) {
     if ((copy == self_ ? memory.level() : memory.LevelOf(copy)) < level) continue;
     const NodeEntry* node = worker_.map().FindBoot(copy);
@@ -105,7 +105,7 @@ std::string LocalShard::WhyNoMemory(MemoryLevel level) const {
                         " is full, so actors cannot grow; erase actors, add nodes, or give the "
                         "nodes more memory");
   }
-  return "";
+  return durable_ && WorkerMemory::LowDiskReaches(level) ? WhyDisksAreLow() : "";
 }
 
 void LocalShard::ForgetDeadline() {

@@ -54,7 +54,6 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
     virtual void Measure(InboundCall& call, absl::Time now) = 0;
     OpenWakes open_wakes;
     virtual WorkerDisk& disk() = 0;
-    virtual void OnRoundsLogged() = 0;  // See RedoWriter::Owner.
     virtual const WorkerExtensions& extensions() const = 0;
     virtual WorkerExtension* FollowerOf(const ActorId& actor) const = 0;  // Mostly null.
 
@@ -78,7 +77,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   // the next tick: see ShardReplica::OnPeerSilent().
   void OnPeerSilent(absl::Time now, CopyId peer, absl::Duration silence);
   void OnWritten(absl::Time now, uint64_t number);
-  void OnLogged(absl::Time now, Version batch);
+  void Checkpoint(absl::Time now);  // Only for a durable copy that is not restoring().
   // `no_room` is true if the disk of this node is full.
   void SetNoRoom(absl::Time now, bool no_room);
   void Tick(absl::Time now, absl::Duration stalled);
@@ -233,7 +232,8 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   void Nudge(const ActorId& actor) override;
 
   ShardChannels& MakeChannels();
-  kj::Promise<void> Begin(RestoredCopy restored);
+  void Begin(RestoredCopy restored);
+  std::string WhyDisksAreLow() const;
   SafePoint Safe() const;
   bool FindMethod(InboundCall& call, const ActorType* type) const;
   void OnServing(ServingChange change);

@@ -1,6 +1,8 @@
 // LocalShard: reads a durable copy from its disk, and lets what is not in use leave memory (P3.29).
 #include <utility>
 
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "troupe/actors/node/local_shard.h"
 
 namespace troupe {
@@ -14,14 +16,15 @@ constexpr uint64_t kMemoryPerIdleObject = 32 << 10;
 
 }  // namespace
 
-kj::Promise<void> LocalShard::Begin(RestoredCopy restored) {
+void LocalShard::Begin(RestoredCopy restored) {
   // The shard has lost its state since these data were written, and has started anew (P3.1).
-  if (restored.lineage != 0 && restored.lineage != worker_.map().shards[shard_].lineage)
-    return worker_.disk().Erase(shard_).then([this] { return Begin({}); });
+  if (restored.lineage != 0 && restored.lineage != worker_.map().shards[shard_].lineage) {
+    worker_.disk().Erase(shard_);
+    restored = {};
+  }
   restoring_ = false;
   replica_.Restore(host_.clock().Now(), std::move(restored));
   OnMap(worker_.map());
-  return kj::READY_NOW;
 }
 
 void LocalShard::OnWritten(absl::Time now, uint64_t number) {
@@ -30,9 +33,21 @@ void LocalShard::OnWritten(absl::Time now, uint64_t number) {
   Evict();
 }
 
-void LocalShard::OnLogged(absl::Time now, Version batch) {
-  Do([&](auto& out) { replica_.OnLogged(now, batch, out); });
-  if (!replica_.steady()) worker_.Touch(shard_);
+void LocalShard::Checkpoint(absl::Time now) {
+  Do([&](auto& out) { replica_.Checkpoint(now, out); });
+}
+
+// A shard that has enough copies with room goes on without the others when their disks are full.
+std::string LocalShard::WhyDisksAreLow() const {
+  const ShardView& view = replica_.view();
+  std::vector<std::string> low;
+  for (const CopyId copy : view.entry.isr) {
+    const NodeEntry* node = worker_.map().FindBoot(copy);
+    if (node != nullptr && node->disk_is_low) low.push_back(node->name);
+  }
+  if (low.empty() || view.entry.isr.size() - low.size() >= view.min_isr) return "";
+  return absl::StrCat("the disk is nearly full on ", absl::StrJoin(low, ", "),
+                      ", so actors cannot grow; erase actors, add nodes, or enlarge the disks");
 }
 
 void LocalShard::OnRead(uint64_t number, const ReadImages& read) {

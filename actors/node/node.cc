@@ -10,9 +10,9 @@
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/node/empty_starts.h"
 #include "troupe/actors/node/node_impl.h"
-#include "troupe/actors/replication/store_seal.h"
 #include "troupe/membership/map/placement.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/kj_time.h"
 
 namespace troupe {
 namespace {
@@ -26,8 +26,7 @@ NodeOptions Announcing(NodeOptions options, const Registry& registry) {
   options.membership.types.clear();
   for (const auto& [id, type] : registry.types()) {
     options.membership.types.push_back({id, type.name, type.options.role, type.durable, false,
-                                        SharedOutline(type.outline), type.memory_only,
-                                        type.starts_empty});
+                                        SharedOutline(type.outline), type.starts_empty});
   }
   if (options.membership.roles.empty()) {
     const auto roles = registry.roles();
@@ -36,31 +35,32 @@ NodeOptions Announcing(NodeOptions options, const Registry& registry) {
   return options;
 }
 
-absl::Status CheckDisk(Machine& machine, const Registry& registry) {
-  constexpr char kAdvice[] = "link troupe::all, or add With<troupe::Disk>()";
-  const bool has_directory = machine.data_directory() != nullptr;
-  if (machine.record_store() == nullptr) {
-    if (const ActorType* durable = registry.FindDurable()) {
-      return absl::FailedPreconditionError(absl::StrCat(
-          "actor type ", durable->name, " is $Troupe.durable, so its state is kept on disk, but ",
-          has_directory ? absl::StrCat("this program lacks the module for that: ", kAdvice)
-                        : "this node has no data directory: set --data-dir PATH"));
-    }
-    if (!has_directory) return absl::OkStatus();
-    const auto is_logged = [](const auto& type) { return !type.second.memory_only; };
-    if (std::ranges::any_of(registry.types(), is_logged)) {
-      machine.control().log().Warning(
-          "the data directory keeps no actors, because this program lacks the module for that",
-          {{"advice", kAdvice}});
-    }
-  }
-  return CheckSeal(machine);
+Registry AsHostedOn(Machine& machine, Registry registry) {
+  return machine.data_directory() == nullptr ? std::move(registry) : registry.OnDisk();
 }
 
-// A few shards do not count: if all nodes were then taken out of service, all calls would fail.
+absl::Status CheckDisk(Machine& machine, const Registry& registry) {
+  if (machine.record_store() != nullptr) return absl::OkStatus();
+  DataDirectory* const directory = machine.data_directory();
+  const ActorType* durable = registry.FindDurable();
+  if (durable == nullptr)
+    return directory == nullptr ? absl::OkStatus() : NodeDisk::CheckUnused(*directory);
+  return absl::FailedPreconditionError(absl::StrCat(
+      "actor type ", durable->name,
+      directory == nullptr
+          ? " is $Troupe.durable, so its state is kept on disk, but this node has no data "
+            "directory: set --data-dir PATH"
+          : " is to be kept in the data directory, but this program lacks the module for that: "
+            "link troupe::all, or add With<troupe::Disk>()"));
+}
+
+// A node that is not ready gets no calls at all. So a few shards do not count, and neither do
+// memory-only types while others work.
 std::string WhyMostShardsFail(const ClusterState& map, const NodeEntry& node) {
   std::set<size_t> roles;
   for (const uint64_t type : node.types) roles.insert(map.RoleOfType(type));
+  std::string why;
+  size_t failing = 0;
   for (const size_t role : roles) {
     const RoleEntry& set = map.roles[role];
     size_t lost = 0, waiting = 0;
@@ -70,8 +70,9 @@ std::string WhyMostShardsFail(const ClusterState& map, const NodeEntry& node) {
         ++(shard.state == ShardState::kLost ? lost : waiting);
     }
     if (2 * (lost + waiting) < set.shards) continue;
-    return absl::StrCat("of the ", set.shards, " shards of role ", Describe(set), ", ", lost,
-                        " are lost and ", waiting, " wait for copies: see `troupe status`");
+    why = absl::StrCat("of the ", set.shards, " shards of role ", Describe(set), ", ", lost,
+                       " are lost and ", waiting, " wait for copies: see `troupe status`");
+    if (set.durable || ++failing == roles.size()) return why;
   }
   return "";
 }
@@ -81,13 +82,15 @@ std::string WhyMostShardsFail(const ClusterState& map, const NodeEntry& node) {
 Node::Impl::Impl(Machine& machine, const Registry& registry, NodeOptions options)
     : machine_(machine),
       roles_known_(registry.roles()),
-      registry_(registry.OfRoles(options.membership.roles)),
+      registry_(AsHostedOn(machine, registry.OfRoles(options.membership.roles))),
       options_(Announcing(std::move(options), registry_)),
+      disk_(machine.record_store() == nullptr ? nullptr
+                                              : std::make_unique<NodeDisk>(machine, options_.disk)),
       workers_(machine, registry_, options_),
       listener_(machine, workers_, registry_, extensions_),
       membership_(std::make_unique<Membership>(machine, options_.membership,
                                                static_cast<Membership::Watcher&>(*this))),
-      troubles_(machine, workers_, listener_),
+      troubles_(machine, disk_.get(), workers_, listener_),
       mover_(machine.control(), workers_,
              [this] {
                return PrimaryMover::NodeNow{membership_->map(), boot_, draining_};
@@ -113,14 +116,12 @@ absl::Status Node::Impl::Start() {
 }
 
 absl::Status Node::Impl::StartMembership() {
-  const auto open_redo_log = [this]() -> absl::StatusOr<Id128> {
-    redo_log_ = nullptr;
-    for (const auto& module : registry_.modules()) {
-      if (auto opened = module->OpenRedoLog(*this, redo_log_); !opened.ok()) return opened;
-    }
-    return redo_log_ == nullptr ? Id128() : redo_log_->id();
+  const auto open_disk = [this]() -> absl::StatusOr<std::string> {
+    if (disk_ == nullptr) return "";
+    if (absl::Status opened = disk_->Open(); !opened.ok()) return opened;
+    return disk_->damage();
   };
-  if (auto started = membership_->Start(address(), open_redo_log); !started.ok()) return started;
+  if (auto started = membership_->Start(address(), open_disk); !started.ok()) return started;
   listener_.Accept(*membership_, *tasks_);
   return absl::OkStatus();
 }
@@ -135,6 +136,7 @@ std::string Node::Impl::WhyNotReady() const {
   const NodeEntry* node = map == nullptr ? nullptr : map->FindNode(options_.membership.node);
   if (node == nullptr || node->boot != boot_) return "the cluster does not know this node yet";
   if (node->state == NodeState::kDraining) return "this node is draining";
+  if (node->state == NodeState::kLeft) return "this node has left the cluster";
   if (node->state != NodeState::kUp) return "the cluster has excluded this node";
   if (membership_->IsStranded()) return "no majority of the voters answers this node";
   return WhyMostShardsFail(*map, *node);
@@ -157,25 +159,65 @@ void Node::Impl::OnRegistered(Boot boot) {
   boot_ = boot;
   requests_ = std::make_unique<WorkerRequests>(machine_.control(), workers_, *membership_, *tasks_,
                                                static_cast<NodeSelf&>(*this));
-  kj::Promise<void> sealed = kj::READY_NOW;
-  if (registry_.FindDurable() != nullptr) {
-    sealed = Seal(machine_).catch_([this](kj::Exception&& e) -> kj::Promise<void> {
-      requests_->OnDiskFailure(Words(e));
-      return kj::NEVER_DONE;
-    });
-  }
-  auto reported = sealed.then([this] { return membership_->ReportLastCrash(); });
-  auto started = reported.then([this, introduction = membership_->Introduce()] {
-    return workers_.Start(*requests_, redo_log_.get(), introduction);
-  });
-  tasks_->add(started.then([this] {
-    PublishMap();
-    tasks_->add(troubles_.Watch());
-    watchdog_ =
-        std::make_unique<Watchdog>(machine_, workers_, *membership_, options_.membership.build,
-                                   [this](std::string why) { outcome_.Fail(why); });
-  }));
+  tasks_->add(kj::evalLater([this] { return StartWorkers().AsPromise(); }));
 }
+
+Task<void> Node::Impl::StartWorkers() {
+  if (disk_ != nullptr) {
+    if (!disk_->damage().empty()) troubles_.OnRebuild(disk_->damage());
+    co_await OrDiskFailure(disk_->Prepare(membership_->map()->cluster));
+  }
+  co_await membership_->ReportLastCrash();
+  auto started = workers_.Start(*requests_, disk_.get(), membership_->Introduce());
+  co_await started;
+  PublishMap();
+  tasks_->add(troubles_.Watch());
+  watchdog_ =
+      std::make_unique<Watchdog>(machine_, workers_, *membership_, options_.membership.build,
+                                 [this](std::string why) { outcome_.Fail(why); });
+  if (disk_ == nullptr) co_return;
+  tasks_->add(OrDiskFailure(disk_->KeepCheckpointing(workers_)));
+  tasks_->add(disk_->KeepScrubbing());
+  tasks_->add(WatchDisk());
+}
+
+// ---- The disk
+
+kj::Promise<void> Node::Impl::OrDiskFailure(kj::Promise<void> work) {
+  return work.catch_([this](kj::Exception&& e) -> kj::Promise<void> {
+    OnDiskFailure(Words(e));
+    return kj::NEVER_DONE;
+  });
+}
+
+// The shards of a node that ends go on from their replicas on other nodes.
+void Node::Impl::OnDiskFailure(std::string_view why) {
+  if (ReplaceDamagedFiles()) return;
+  outcome_.Fail(absl::StrCat("the state of durable types cannot be saved: ", std::string(why),
+                             machine_.record_store()->damage().ok() ? "" : kDamagedLastCopyAdvice));
+}
+
+// Returns true if the record store is damaged, and the node is about to join again without it.
+bool Node::Impl::ReplaceDamagedFiles() {
+  const absl::Status damage = machine_.record_store()->damage();
+  if (damage.ok() || membership_->HasLastCopy()) return false;
+  OnOutcast({Outcast::Kind::kDamaged, std::string(damage.message()),
+             AddressesOfNodes(*membership_->map(), options_.membership.node)});
+  return joining_anew_;
+}
+
+// Tells the cluster whether the disk is nearly full, and acts on damage that a scrub has found.
+Task<void> Node::Impl::WatchDisk() {
+  while (!ReplaceDamagedFiles()) {
+    co_await machine_.control().timer().afterDelay(ToKj(kRoomLook));
+    const NodeEntry* entry = membership_->map()->FindBoot(boot_);
+    const bool low = troubles_.disk_figures().refuses_growth;
+    if (entry != nullptr && entry->alive() && entry->disk_is_low != low)
+      requests_->Propose(ReportDisk{entry->name, boot_, low});
+  }
+}
+
+// ---- Maps
 
 void Node::Impl::OnMap(const SharedMap& map) {
   for (const Bug& bug : map->bugs) {
@@ -191,6 +233,7 @@ void Node::Impl::OnMap(const SharedMap& map) {
                                  self->boot, " by another process; this one was boot ", boot_));
     }
   }
+  LeaveIfRemoved(*map);
   PublishMap();
 }
 
@@ -225,7 +268,12 @@ Node::~Node() noexcept(false) = default;
 absl::Status Node::Start() { return impl_->Start(); }
 kj::Promise<void> Node::Ready() { return impl_->Ready(); }
 kj::Promise<void> Node::Failed() { return impl_->Failed(); }
-kj::Promise<void> Node::Drain(absl::Duration limit) { return impl_->Drain(limit); }
+kj::Promise<void> Node::Drain(absl::Duration limit) {
+  return impl_->End(impl_->will_return() ? Impl::Departure::kStop : Impl::Departure::kLeave, limit);
+}
+kj::Promise<void> Node::Leave(absl::Duration limit) {
+  return impl_->End(Impl::Departure::kLeave, limit);
+}
 const std::string& Node::address() const { return impl_->address(); }
 Membership& Node::membership() { return impl_->membership(); }
 bool Node::ready() const { return impl_->ready(); }

@@ -3,6 +3,7 @@
 //
 // Used on the control loop only. The parts around it:
 //   NodeListener    accepts connections, and hands them to the membership or to a worker
+//   NodeDisk        opens the state on disk, and replaces its log by checkpoints
 //   NodeWorkers     starts and stops the workers, and runs functions on their event loops
 //   WorkerRequests  does what the workers ask of the rest of the node
 //   PrimaryMover    moves primaries to other nodes
@@ -19,6 +20,7 @@
 #include "absl/status/status.h"
 #include "kj/async.h"
 #include "troupe/actors/node.h"
+#include "troupe/actors/node/node_disk.h"
 #include "troupe/actors/node/node_listener.h"
 #include "troupe/actors/node/node_outcome.h"
 #include "troupe/actors/node/node_troubles.h"
@@ -42,7 +44,10 @@ class Node::Impl final : private Membership::Watcher, private NodeSelf {
   absl::Status Start();
   kj::Promise<void> Ready() { return outcome_.Ready(); }
   kj::Promise<void> Failed() { return outcome_.Failed(); }
-  kj::Promise<void> Drain(absl::Duration limit, absl::Duration waited = {});
+  // With kRemoval, an operator has asked the node to leave, and it waits until all is handed over.
+  enum class Departure : uint8_t { kStop, kLeave, kRemoval };
+  Task<void> End(Departure departure, absl::Duration limit);
+  bool will_return() const { return machine_.data_directory() != nullptr; }
   const std::string& address() const { return listener_.address(); }
   Membership& membership() override { return *membership_; }
   bool ready() const;
@@ -66,6 +71,8 @@ class Node::Impl final : private Membership::Watcher, private NodeSelf {
   NodeWorkers& workers() override { return workers_; }
   uint64_t boot() const override { return boot_; }
   void Fail(std::string_view why) override { outcome_.Fail(why); }
+  void OnDiskFailure(std::string_view why) override;
+  DiskFigures disk_figures() const override { return troubles_.disk_figures(); }
   kj::Promise<Payload> CollectStatus() override;
   std::string WhyNotReady() const override;
 
@@ -74,15 +81,21 @@ class Node::Impl final : private Membership::Watcher, private NodeSelf {
   kj::Own<Tasks> NewTasks() const {
     return kj::heap<Tasks>(machine_.control().log(), "node task failed");
   }
-  kj::Promise<void> WaitUntilMoved(absl::Time deadline);
-  kj::Promise<void> JoinAnew(const Outcast& outcast);
+  Task<void> StartWorkers();
+  kj::Promise<void> OrDiskFailure(kj::Promise<void> work);
+  Task<void> WatchDisk();
+  bool ReplaceDamagedFiles();
+  Task<void> Depart(Departure departure, absl::Time deadline);
+  Task<void> HandOver(Departure departure, absl::Time deadline);
+  void LeaveIfRemoved(const ClusterState& map);
+  Task<void> JoinAnew(Outcast outcast);
 
   Machine& machine_;
   const std::set<std::string> roles_known_;  // The roles of all actor types in this program.
   Registry registry_;                        // The actor types that this node hosts.
   NodeExtensions extensions_;
   const NodeOptions options_;
-  std::unique_ptr<RedoLog> redo_log_;  // Null if the node has none.
+  const std::unique_ptr<NodeDisk> disk_;  // Null if the node stores no actors.
   NodeWorkers workers_;
   NodeListener listener_;
   std::unique_ptr<Membership> membership_;
@@ -100,6 +113,8 @@ class Node::Impl final : private Membership::Watcher, private NodeSelf {
   kj::Own<Tasks> tasks_;
   bool joining_anew_ = false;
   kj::Promise<void> rejoin_ = nullptr;
+  kj::Promise<void> removal_ = nullptr;
+  bool departed_ = false;
 };
 
 }  // namespace troupe

@@ -1,31 +1,14 @@
 // Node::Impl: joins a cluster as if this process were new, after the old cluster has excluded or
-// forgotten this node, or after the node has given up a cluster that it had founded alone
-// (docs/protocol.md P2.11, P2.12, P2.14).
+// forgotten this node, after the node has given up a cluster that it had founded alone, or after it
+// has found its files damaged (docs/protocol.md P2.11, P2.12, P2.14, P3.31).
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "troupe/actors/node/node_impl.h"
-#include "troupe/actors/replication/shard_journal.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
-namespace {
-
-// Waits until everything that the old workers have written is on the disk, because the new workers
-// read this data. If this node gives up its own cluster, also deletes all shards from its disk,
-// because they must not become copies of another cluster's shards (P3.19).
-kj::Promise<void> LeaveRecords(Machine& machine, const Registry& registry,
-                               const Membership::Watcher::Outcast& outcast) {
-  using Kind = Membership::Watcher::Outcast::Kind;
-  RecordStore* records = machine.record_store();
-  if (records == nullptr || registry.FindDurable() == nullptr) return kj::READY_NOW;
-  std::vector<RecordChange> changes;
-  if (outcast.kind == Kind::kAlone) changes.push_back(ShardJournal::AllShards());
-  return records->Write(machine.control(), std::move(changes));
-}
-
-}  // namespace
 
 // Called by membership_ when this node must leave its cluster and join anew. JoinAnew() destroys
 // membership_, so it must not run within this call, and is deferred to a promise.
@@ -34,9 +17,7 @@ void Node::Impl::OnOutcast(const Outcast& outcast) {
   // If the workers do not run yet, do nothing. membership_ calls this function again later.
   if (outcast.kind != Outcast::Kind::kPutOut && !workers_.running()) return;
   // A blocked worker cannot be stopped. The watchdog ends the process if it stays blocked.
-  // Nor can a redo log whose disk hangs.
-  const bool stuck = workers_.AnyBlocked() || (redo_log_ && !redo_log_->Trouble().empty());
-  if (outcast.kind == Outcast::Kind::kForgotten && stuck) return;
+  if (outcast.keeps_vote() && workers_.AnyBlocked()) return;
   joining_anew_ = true;
   auto& host = machine_.control();
   auto idle =
@@ -47,7 +28,7 @@ void Node::Impl::OnOutcast(const Outcast& outcast) {
                      sum.restoring == 0;
             });
   rejoin_ = idle.then([this, outcast, &host](bool idle) -> kj::Promise<void> {
-                  if (idle && !draining_) return JoinAnew(outcast);
+                  if (idle && !draining_) return JoinAnew(outcast).AsPromise();
                   if (outcast.kind != Outcast::Kind::kAlone) return kj::READY_NOW;
                   const std::string notice = absl::StrCat(
                       outcast.why,
@@ -66,7 +47,7 @@ void Node::Impl::OnOutcast(const Outcast& outcast) {
 }
 
 // Joins the cluster like a new process, but keeps the port and the lock of the data directory.
-kj::Promise<void> Node::Impl::JoinAnew(const Outcast& outcast) {
+Task<void> Node::Impl::JoinAnew(Outcast outcast) {
   machine_.control().log().Warning(
       "stops serving and joins anew",
       {{"reason", outcast.why}, {"by", absl::StrJoin(outcast.addresses, ",")}});
@@ -85,17 +66,14 @@ kj::Promise<void> Node::Impl::JoinAnew(const Outcast& outcast) {
   membership_ = nullptr;  // Closes the old membership's socket.
   membership_ = std::make_unique<Membership>(machine_, std::move(options),
                                              static_cast<Membership::Watcher&>(*this));
-  return LeaveRecords(machine_, registry_, outcast)
-      .then([this, kind = outcast.kind]() -> kj::Promise<void> {
-        // A forgotten node stays in the same generation, so it must keep its vote (P2.3).
-        if (kind == Outcast::Kind::kForgotten) return kj::READY_NOW;
-        return Membership::ForgetCluster(machine_);
-      })
-      .then([this]() -> kj::Promise<void> {
-        auto started = StartMembership();
-        if (!started.ok()) return troupe::Failed(std::string(started.message()));
-        return kj::READY_NOW;
-      });
+  if (disk_ != nullptr) {
+    co_await disk_->Close();
+    // The shards of a cluster that is given up must not become copies of another's (P3.19).
+    if (outcast.kind == Outcast::Kind::kAlone) co_await disk_->Erase();
+  }
+  if (!outcast.keeps_vote()) co_await Membership::ForgetCluster(machine_);
+  const absl::Status started = StartMembership();
+  if (!started.ok()) co_await troupe::Fail(troupe::Failed(std::string(started.message())));
 }
 
 }  // namespace troupe

@@ -44,7 +44,6 @@ kj::Promise<Payload> Node::Impl::CollectStatus() {
     out.setMapVersion(membership_->map()->version);
     std::vector<std::string> notices{membership_->notice(), membership_->LinkTroubles()};
     for (std::string& trouble : troubles_.Notices()) notices.push_back(std::move(trouble));
-    if (redo_log_ != nullptr) notices.push_back(redo_log_->Trouble());
     for (std::string& trouble : sum.Notices()) notices.push_back(std::move(trouble));
     std::erase(notices, "");
     out.setNotice(absl::StrJoin(notices, ". ").c_str());

@@ -5,7 +5,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/runtime/certificate_notices.h"
-#include "troupe/runtime/disk_room.h"
 #include "troupe/runtime/kj_time.h"
 
 namespace troupe {
@@ -20,6 +19,10 @@ constexpr absl::Duration kPeakCounts = absl::Seconds(3);
 constexpr char kDiskFull[] =
     "the disk of this node is full: calls that change durable actors are refused until there is "
     "room, or other nodes serve them";
+constexpr char kDiskLow[] =
+    "the disk of this node is nearly full: calls that make actors grow are refused, unless other "
+    "nodes have room for them; erase actors, add nodes, or enlarge the disk";
+constexpr absl::Duration kRebuildCounts = absl::Hours(1);  // The status names it for this long.
 
 constexpr char kExhausted[] =
     "new connections wait: this process may open no more files, or the system has no memory for "
@@ -82,20 +85,50 @@ void NodeTroubles::SayIfPaused(absl::Duration late, ThreadTime then) const {
 // stays blocked, logs this again each time the delay has doubled.
 void NodeTroubles::Look(absl::Time now) {
   const Log& log = machine_.control().log();
-  if (const bool full = IsFull(machine_.record_store()); full && now >= say_full_again_) {
+  if (const std::string why = WhyNoRoom(); !why.empty() && now >= say_full_again_) {
     say_full_again_ = now + kSayFullAgain;
-    log.Error(kDiskFull);
+    log.Error(why);
+  }
+  if (const std::string why = WhyDamaged(); !why.empty() && now >= say_damaged_again_) {
+    say_damaged_again_ = now + kSayFullAgain;
+    log.Error(why);
   }
   if ((listener_.IsExhausted() || listener_.IsShortOfFiles()) && now >= say_exhausted_again_) {
     say_exhausted_again_ = now + kSayFullAgain;
     log.Error(listener_.IsExhausted() ? kExhausted : kShortOfFiles);
   }
-  const absl::Duration stall = UnfinishedWrite(machine_.record_store());
+  const absl::Duration stall = Stall();
   if (stall < kDiskStalls) told_stall_ = absl::ZeroDuration();
   if (stall >= std::max(kDiskStalls, 2 * told_stall_)) {
     told_stall_ = stall;
     log.Warning(Describe(stall));
   }
+}
+
+DiskFigures NodeTroubles::disk_figures() const {
+  if (disk_ == nullptr) return {};
+  RecordStore& records = *machine_.record_store();
+  return {disk_->IsFull() || records.room() != DiskRoom::kEnough, !records.damage().ok(),
+          rebuilds_};
+}
+
+std::string NodeTroubles::WhyNoRoom() const {
+  if (!disk_figures().refuses_growth) return "";
+  return disk_->IsFull() ? kDiskFull : kDiskLow;
+}
+
+std::string NodeTroubles::WhyDamaged() const {
+  if (!disk_figures().is_damaged) return "";
+  return absl::StrCat(machine_.record_store()->damage().message(), kDamagedLastCopyAdvice);
+}
+
+void NodeTroubles::OnRebuild(const std::string& damage) {
+  ++rebuilds_;
+  last_damage_ = damage;
+  last_rebuild_ = machine_.control().clock().Now();
+  machine_.control().log().Error(
+      "files of this node are damaged: it erases them, and fetches new replicas; check its disk",
+      {{"damage", damage}});
 }
 
 // Logs when memory has become fuller, and once a minute while it is low.
@@ -133,8 +166,16 @@ std::vector<std::string> NodeTroubles::Notices() const {
   std::erase(notices, "");
   const MemoryLevel level = std::max(peak_, workers_.memory().level());
   if (level >= MemoryLevel::kLow) notices.push_back(Describe(workers_.memory(), level));
-  if (IsFull(machine_.record_store())) notices.emplace_back(kDiskFull);
-  const absl::Duration stall = UnfinishedWrite(machine_.record_store());
+  for (std::string why : {WhyNoRoom(), WhyDamaged()}) {
+    if (!why.empty()) notices.push_back(std::move(why));
+  }
+  if (machine_.control().clock().Now() < last_rebuild_ + kRebuildCounts) {
+    notices.push_back(
+        absl::StrCat("within the last hour it has replaced damaged files by new "
+                     "replicas, so check its disk (",
+                     last_damage_, ")"));
+  }
+  const absl::Duration stall = Stall();
   if (stall >= kDiskStalls) notices.push_back(Describe(stall));
   if (listener_.IsExhausted()) notices.emplace_back(kExhausted);
   if (listener_.IsShortOfFiles()) notices.emplace_back(kShortOfFiles);

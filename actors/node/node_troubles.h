@@ -1,5 +1,5 @@
-// NodeTroubles: notices problems of a node: full memory, a full or blocked disk, a lack of file
-// descriptors, and blocked workers. Reports them in the log and in `troupe status`.
+// NodeTroubles: notices problems of a node: full memory, a full, blocked or damaged disk, a lack of
+// file descriptors, and blocked workers. Reports them in the log and in `troupe status`.
 //
 // Used on the control loop only.
 #pragma once
@@ -9,6 +9,7 @@
 
 #include "absl/time/time.h"
 #include "kj/async.h"
+#include "troupe/actors/node/node_disk.h"
 #include "troupe/actors/node/node_listener.h"
 #include "troupe/actors/node/node_workers.h"
 #include "troupe/runtime/host.h"
@@ -17,9 +18,10 @@ namespace troupe {
 
 class NodeTroubles {
  public:
-  // All arguments outlive this object.
-  NodeTroubles(Machine& machine, const NodeWorkers& workers, const NodeListener& listener)
-      : machine_(machine), workers_(workers), listener_(listener) {}
+  // All arguments outlive this object. `disk` may be null.
+  NodeTroubles(Machine& machine, const NodeDisk* disk, const NodeWorkers& workers,
+               const NodeListener& listener)
+      : machine_(machine), disk_(disk), workers_(workers), listener_(listener) {}
   KJ_DISALLOW_COPY(NodeTroubles);
 
   // Logs problems from now on, until the returned promise is dropped. Must be called when the
@@ -27,17 +29,29 @@ class NodeTroubles {
   kj::Promise<void> Watch();
   // Returns the problems that the whole node has now, each as a sentence without a full stop.
   std::vector<std::string> Notices() const;
+  DiskFigures disk_figures() const;
+  void OnRebuild(const std::string& damage);  // Called when the node erases its damaged files.
 
  private:
   kj::Promise<void> WatchLoop(absl::Time last, ThreadTime then);
   void SayIfPaused(absl::Duration late, ThreadTime then) const;
   void Look(absl::Time now);
+  std::string WhyNoRoom() const;
+  std::string WhyDamaged() const;
+  absl::Duration Stall() const {
+    return disk_ == nullptr ? absl::ZeroDuration() : disk_->Unfinished();
+  }
   void LookAtMemory(absl::Time now);
 
   Machine& machine_;
+  const NodeDisk* const disk_;
   const NodeWorkers& workers_;
   const NodeListener& listener_;
   absl::Time say_full_again_ = absl::InfinitePast();  // When to log again that the disk is full.
+  absl::Time say_damaged_again_ = absl::InfinitePast();
+  uint64_t rebuilds_ = 0;
+  std::string last_damage_;
+  absl::Time last_rebuild_ = absl::InfinitePast();
   absl::Time say_exhausted_again_ = absl::InfinitePast();
   // How long the disk had been blocked when this was last logged.
   absl::Duration told_stall_ = absl::ZeroDuration();

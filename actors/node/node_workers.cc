@@ -1,9 +1,11 @@
 #include "troupe/actors/node/node_workers.h"
-#include "troupe/actors/names/observer_key.h"
 
 #include <algorithm>
 #include <memory>
 #include <utility>
+
+#include "troupe/actors/names/observer_key.h"
+#include "troupe/actors/node/node_disk.h"
 
 namespace troupe {
 namespace {
@@ -21,13 +23,16 @@ struct ReturningCall {
 
 }  // namespace
 
-kj::Promise<void> NodeWorkers::Start(WorkerControl& control, RedoLog* redo_log,
+kj::Promise<void> NodeWorkers::Start(WorkerControl& control, NodeDisk* disk,
                                      const Introduction& introduction) {
-  auto make = [this, &control, redo_log, introduction](size_t index,
-                                                       Host& host) -> kj::Own<WorkerBody> {
+  auto make = [this, &control, disk, introduction](size_t index,
+                                                   Host& host) -> kj::Own<WorkerBody> {
     WorkerOptions options;
-    options.records = machine_.record_store();
-    options.redo_log = redo_log;
+    if (disk != nullptr) {
+      options.records = machine_.record_store();
+      options.log = &disk->log();
+      options.stored = &disk->stored();
+    }
     options.memory = memory_;
     options.index = index;
     options.count = options_.workers;
@@ -148,6 +153,33 @@ kj::Promise<WorkerStatus> NodeWorkers::SumOfStatus(std::optional<Worker::Admissi
         return worker.status();
       },
       admission ? Blocked::kAwait : Blocked::kSkip);
+}
+
+kj::Promise<uint64_t> NodeWorkers::SumOfImageBytes() {
+  struct Bytes {
+    uint64_t count = 0;
+    void Add(const Bytes& more) { count += more.count; }
+  };
+  return AddUp<Bytes>([](Worker& worker) { return Bytes{worker.SumOfImageBytes()}; })
+      .then([](Bytes sum) { return sum.count; });
+}
+
+kj::Promise<void> NodeWorkers::WriteCheckpoints() {
+  kj::Vector<kj::Promise<void>> all;
+  for (size_t i = 0; i < workers_.size(); ++i) {
+    auto paf = kj::newPromiseAndFulfiller<void>();
+    // A worker that stops drops its callback on its own thread, so the promise owns the fulfiller.
+    auto fulfiller = std::make_shared<kj::Own<kj::PromiseFulfiller<void>>>(kj::mv(paf.fulfiller));
+    Post(i, [&control = machine_.control(), weak = std::weak_ptr(fulfiller)](Worker& worker) {
+      worker.WriteCheckpoints([&control, weak] {
+        control.PostControl([weak] {
+          if (const auto waiting = weak.lock()) (*waiting)->fulfill();
+        });
+      });
+    });
+    all.add(paf.promise.attach(std::move(fulfiller)));
+  }
+  return kj::joinPromises(all.releaseAsArray());
 }
 
 void NodeWorkers::ForEachReplica(const std::function<void(const ShardReplica&)>& look) const {

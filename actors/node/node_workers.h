@@ -20,6 +20,8 @@
 
 namespace troupe {
 
+class NodeDisk;
+
 class NodeWorkers {
  public:
   // All arguments outlive this object.
@@ -36,10 +38,9 @@ class NodeWorkers {
 
   const FileBudget& files() const { return files_; }
 
-  // Resolves when all workers run. May be called again after Stop(). `control` and `redo_log`,
+  // Resolves when all workers run. May be called again after Stop(). `control` and `disk`,
   // which may be null, outlive the workers.
-  kj::Promise<void> Start(WorkerControl& control, RedoLog* redo_log,
-                          const Introduction& introduction);
+  kj::Promise<void> Start(WorkerControl& control, NodeDisk* disk, const Introduction& introduction);
   void Stop();
   bool running() const { return running_; }
   size_t size() const { return workers_.size(); }
@@ -51,6 +52,8 @@ class NodeWorkers {
   void OnMap(const SharedMap& map, const Introduction& introduction);
   void OnCrash(const Bug& bug);
   void MovePrimaries(const std::vector<WantedMove>& moves);
+  kj::Promise<void> WriteCheckpoints();
+  kj::Promise<uint64_t> SumOfImageBytes();
   // See WorkerControl::Forward().
   void Forward(size_t from, size_t to, kj::Own<InboundCall> call);
   void ForwardParcels(size_t to, std::string parcels);

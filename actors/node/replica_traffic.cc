@@ -98,6 +98,21 @@ void ReplicaTraffic::Peer::Disconnect() {
   in_flight = snapshots_in_flight = 0;
   queue.clear();
   queue_has_batch = false;
+  learner_bytes = kLearnerBytesAtFirst;
+  fastest_answer = absl::InfiniteDuration();
+}
+
+void ReplicaTraffic::Peer::OnBatchesAnswered(absl::Duration took) {
+  constexpr absl::Duration kQueueing = absl::Milliseconds(50);  // Beyond the link's own latency.
+  constexpr size_t kLearnerBytesMin = 4 << 10;
+  in_flight = 0;
+  fastest_answer = std::min(fastest_answer, took);
+  const bool had_backlog = std::exchange(has_backlog, false);
+  if (took > 2 * (fastest_answer + kQueueing)) {
+    learner_bytes = std::max(learner_bytes / 2, kLearnerBytesMin);
+  } else if (had_backlog && took < 2 * fastest_answer + kQueueing) {
+    learner_bytes = std::min(2 * learner_bytes, kReplicaFrameBytes);
+  }
 }
 
 void ReplicaTraffic::OnLinkUp(const std::string& node) {
@@ -213,33 +228,16 @@ void ReplicaTraffic::SendTo(CopyId copy, const ReplicaMessage& message) {
   if (!collecting_) Touch(message.shard);
 }
 
-// Sends the first `bytes` of the replies, now or later, and removes them.
+// Sends the first `bytes` of the replies, and removes them. Without a link, they are dropped, and
+// the primaries ask again.
 void ReplicaTraffic::Reply(size_t bytes, uint64_t acknowledges) {
-  const RedoWriter* redo = copies_.redo();
-  if (bytes == 0 || redo == nullptr || redo->logged() == redo->appended())
-    return SendReplies(asker_, replies_, bytes, acknowledges);
-  held_.push_back({redo->appended(), asker_, replies_.substr(0, bytes), acknowledges});
+  const auto* peer = asker_.link == nullptr ? PeerOf(asker_.copy) : nullptr;
+  if (Link* const link = peer == nullptr ? asker_.link : links_.Find(peer->first))
+    return SendFrame(*link, replies_, bytes, 0, acknowledges);
   replies_.erase(0, bytes);
 }
 
-// Without a link, the replies are dropped, and the primaries ask again.
-void ReplicaTraffic::SendReplies(Asker to, std::string& replies, size_t bytes,
-                                 uint64_t acknowledges) {
-  const auto* peer = to.link == nullptr ? PeerOf(to.copy) : nullptr;
-  if (Link* const link = peer == nullptr ? to.link : links_.Find(peer->first))
-    return SendFrame(*link, replies, bytes, 0, acknowledges);
-  replies.erase(0, bytes);
-}
-
-void ReplicaTraffic::SendLoggedReplies() {
-  auto next = held_.begin();
-  for (; next != held_.end() && next->round <= copies_.redo()->logged(); ++next)
-    SendReplies(next->to, next->bytes, next->bytes.size(), next->acknowledges);
-  held_.erase(held_.begin(), next);
-}
-
 void ReplicaTraffic::OnClosed(Link& link) {
-  std::erase_if(held_, [&link](const HeldReplies& replies) { return replies.to.link == &link; });
   std::erase_if(early_, [&link](const auto& entry) { return entry.second.from.link == &link; });
 }
 
@@ -265,8 +263,9 @@ void ReplicaTraffic::EndTurn() {
         if (shard_copy != nullptr && shard_copy->replica().HasUnsent(peer.copy)) {
           Spend(self_.host.clock(), Work::kShard);
           shard_copy->Do([&, &peer = peer](auto& out) {
-            shard_copy->replica().CollectFor(now, peer.copy, out);
+            shard_copy->replica().CollectFor(now, peer.copy, out, peer.learner_bytes);
           });
+          peer.has_backlog |= shard_copy->replica().HasUnsent(peer.copy);
         }
       }
     }
@@ -374,7 +373,7 @@ void ReplicaTraffic::OnAnswer(absl::Time now, Peer& peer, Frame& frame) {
   }
   if (peer.snapshots_in_flight == number) OnSnapshotsTaken(peer);
   if (peer.in_flight != number) return;
-  peer.in_flight = 0;
+  peer.OnBatchesAnswered(now - peer.batches_sent);
   health.OnBatchesAnswered(peer.copy, now - peer.batches_sent);
   if (!unsent_.list().empty()) end_turn_.RequestLast();
 }

@@ -53,8 +53,6 @@ class ReplicaTraffic {
   }
   void OnForwarded(CopyId from, std::string_view messages);  // By another worker.
   void OnClosed(Link& link);  // For a link that another node has opened.
-  // Replies wait until the redo log has the batches that they acknowledge (P3.28).
-  void SendLoggedReplies();
   void OnLinkUp(const std::string& node);
   Boot OnLinkDown(const std::string& node);  // Returns the node's boot number, or 0 if unknown.
 
@@ -68,6 +66,8 @@ class ReplicaTraffic {
   absl::Time NextWork() const;
 
  private:
+  static constexpr size_t kLearnerBytesAtFirst = 16 << 10;
+
   struct Peer {
     CopyId copy = 0;
     std::string queue;
@@ -81,7 +81,13 @@ class ReplicaTraffic {
     bool heartbeat_due = false;  // The next frame is a heartbeat of the worker.
     bool apart = false;          // That node or this one is excluded.
     bool no_room = false;        // The node's last answer said that its disk is full.
+    // How many bytes of batches each learner gets in one frame. It follows what the link carries,
+    // so that a backlog holds up neither heartbeats nor the batches of other shards.
+    size_t learner_bytes = kLearnerBytesAtFirst;
+    bool has_backlog = false;  // The frame in flight has left batches behind.
+    absl::Duration fastest_answer = absl::InfiniteDuration();
 
+    void OnBatchesAnswered(absl::Duration took);
     void Disconnect();
   };
   using Peers = std::map<std::string, Peer>;  // By node name.
@@ -89,13 +95,6 @@ class ReplicaTraffic {
   struct Asker {
     CopyId copy = 0;       // 0 if nobody expects replies.
     Link* link = nullptr;  // Which that node has opened. Null if its messages were forwarded.
-  };
-
-  struct HeldReplies {
-    uint64_t round;  // See RedoWriter::logged().
-    Asker to;
-    std::string bytes;
-    uint64_t acknowledges;
   };
 
   // A primary may ask a new copy before this node has made it, or has read it from the disk. The
@@ -114,7 +113,6 @@ class ReplicaTraffic {
   void SendSnapshots(absl::Time now, const std::string& node, Peer& peer);
   Peers::value_type* PeerOf(CopyId copy);  // Null unless it is a peer's present process.
   void Reply(size_t bytes, uint64_t acknowledges);
-  void SendReplies(Asker to, std::string& replies, size_t bytes, uint64_t acknowledges);
   void SendFrame(Link& link, std::string& queue, size_t bytes, uint64_t number,
                  uint64_t acknowledges = 0);
   void HandleMessages(std::string_view messages, CopyId from);
@@ -127,7 +125,6 @@ class ReplicaTraffic {
   Peers peers_;
   Asker asker_;  // While this worker handles its messages.
   std::string replies_;
-  std::vector<HeldReplies> held_;  // The oldest first. The log does not let them wait for long.
   std::map<ShardId, EarlyRequest> early_;
   SmallMessage header_;  // Of all frames.
   wire::ReplicaFrame::Builder frame_ = header_.initRoot<wire::ReplicaFrame>();

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "troupe/runtime/disk_room.h"
 #include "troupe/runtime/work.h"
 
 namespace troupe {
@@ -25,7 +24,8 @@ constexpr size_t kShortLeasePrimariesMax = 512;
 constexpr size_t kManyPrimaries = 2048;
 
 bool HasCopy(const ShardEntry& entry, CopyId copy) {
-  return Contains(entry.isr, copy) || Contains(entry.elr, copy) || Contains(entry.learners, copy);
+  return Contains(entry.isr, copy) || Contains(entry.elr, copy) || Contains(entry.learners, copy) ||
+         Contains(entry.reserved, copy);
 }
 
 }  // namespace
@@ -38,23 +38,10 @@ ShardCopies::ShardCopies(WorkerSelf& self, LocalShard::Worker& worker)
               if (auto* shard_copy = Find(shard)) shard_copy->OnWritten(now, number);
             }),
       health_(self.options.replica.times),
-      learner_slots_([this](ShardId shard) { TickSoon(shard); }),
-      hosts_durable_(self.registry.FindDurable() != nullptr) {
-  RedoLog* const log = self.options.redo_log;
-  if (log != nullptr) redo_ = log->StartWriter(self.host, self.options.index, *this);
-}
+      learner_slots_([this](ShardId shard) { TickSoon(shard); }) {}
 
 LocalShard* ShardCopies::Find(ShardId shard) const {
   return shard < shards_.size() ? shards_[shard].get() : nullptr;
-}
-
-const CopyState* ShardCopies::FindCopy(ShardId shard) const {
-  const LocalShard* shard_copy = Find(shard);
-  return shard_copy == nullptr ? nullptr : &shard_copy->replica().state();
-}
-
-void ShardCopies::OnLogged(absl::Time now, ShardId shard, Version batch) {
-  if (auto* shard_copy = Find(shard)) shard_copy->OnLogged(now, batch);
 }
 
 void ShardCopies::OnMap(const ClusterState* before) {
@@ -66,12 +53,11 @@ void ShardCopies::OnMap(const ClusterState* before) {
   due_.resize(shards_.size(), absl::InfiniteFuture());
   Spend(self_.host.clock(), Work::kShard, shards.size() / count);
   CountPrimaries();
-  if (before == nullptr && redo_ != nullptr) {
-    // A copy that the map does not list stays for a while, too, and needs less if it is added
-    // again.
-    for (auto& [shard, restored] : redo_->Restore(*self_.map))
-      MakeCopy(shard).replica().Restore(self_.Now(), std::move(restored));
-  }
+  // A copy that the map does not list stays for a while, too, and needs less if it is added again.
+  // Only `troupe recover` can make the map forget a whole shard.
+  for (const ShardId shard : disk_.Unclaimed())
+    shard < shards.size() && self_.map->IsDurable(shard) ? (void)MakeCopy(shard)
+                                                         : disk_.Erase(shard);
   for (size_t shard = self_.options.index; shard < shards.size(); shard += count) {
     TakeShard(static_cast<ShardId>(shard), alike ? before : nullptr);
   }
@@ -103,11 +89,9 @@ LocalShard& ShardCopies::MakeCopy(ShardId shard) {
   auto options = self_.options.replica;
   options.durable = self_.map->IsDurable(shard) && self_.options.records != nullptr;
   options.records = self_.options.records;
-  options.redo = self_.map->IsLogged(shard) ? redo_.get() : nullptr;
   options.health = &health_;
   options.learner_slots = &learner_slots_;
   options.memory = &self_.memory;
-  off_disk_.erase(shard);
   auto& slot = shards_[shard];
   slot = std::make_unique<LocalShard>(self_.host, self_.registry, worker_, shard,
                                       self_.introduction.boot, options);
@@ -119,22 +103,17 @@ LocalShard& ShardCopies::MakeCopy(ShardId shard) {
 
 void ShardCopies::TakeShard(ShardId shard, const ClusterState* before) {
   const auto& map = *self_.map;
-  const bool durable = map.IsDurable(shard) && self_.options.records != nullptr;
   const CopyId self = self_.introduction.boot;
   const bool ours = HasCopy(map.shards[shard], self);
   auto& slot = shards_[shard];
-  if (!slot && ours) {
-    // EraseFromDisk() calls TakeShard() again when it is done.
-    if (erasing_.contains(shard)) return;
-    MakeCopy(shard);
-  }
+  if (!slot && ours) MakeCopy(shard);
   if (ours) {
     unneeded_.erase(shard);
   } else if (map.version < self) {
     // Do nothing. This map was made before this process registered, so it may still list our copy
     // under the id (boot number) of this node's previous process. The copy may thus still be
     // needed.
-  } else if (slot || (durable && hosts_durable_ && !off_disk_.contains(shard))) {
+  } else if (slot) {
     unneeded_.try_emplace(shard, self_.Now());
   }
   if (!slot) return;
@@ -196,7 +175,7 @@ void ShardCopies::OnStalled() {
 
 // Tells the copies when the disk has become full, or has room again.
 void ShardCopies::LookAtDisk(absl::Time now) {
-  const bool no_room = IsFull(self_.options.records);
+  const bool no_room = disk_.IsFull();
   if (std::exchange(no_room_, no_room) == no_room) return;
   for (const auto& shard_copy : shards_) {
     if (shard_copy) shard_copy->SetNoRoom(now, no_room);
@@ -226,8 +205,9 @@ void ShardCopies::HearFromPrimary(ShardId shard) {
 void ShardCopies::Look(absl::Time now) {
   if (unneeded_.empty()) return;
   std::map<ShardId, absl::Time> due;
-  for (const auto& [shard, since] : unneeded_) {
-    if (now >= since + kUnneededCopyStays) due.emplace(shard, since);
+  for (auto& [shard, since] : unneeded_) {
+    if (now < since + kUnneededCopyStays) continue;
+    MayDrop(*self_.map, shard) ? (void)due.emplace(shard, since) : (void)(since = now);
   }
   if (due.empty() || std::exchange(dropping_, true)) return;
   self_.control.Confirm(self_.options.index, [this, due = std::move(due)](SharedMap map) {
@@ -236,9 +216,20 @@ void ShardCopies::Look(absl::Time now) {
     for (const auto& [shard, since] : due) {
       const auto it = unneeded_.find(shard);
       if (it == unneeded_.end() || it->second != since) continue;
-      if (!HasCopy(map->shards[shard], self_.introduction.boot)) Drop(shard);
+      if (MayDrop(*map, shard)) Drop(shard);
     }
   });
+}
+
+// A durable copy may be the last one that an operator can still use, if other disks fail next.
+bool ShardCopies::MayDrop(const ClusterState& map, ShardId shard) const {
+  const ShardEntry& entry = map.shards[shard];
+  const CopyId self = self_.introduction.boot;
+  if (HasCopy(entry, self)) return false;
+  if (!map.IsDurable(shard)) return true;
+  const auto in_sync = std::ranges::count_if(entry.isr, [&](CopyId one) { return map.IsUp(one); });
+  return map.IsUp(self) && entry.state == ShardState::kActive &&
+         static_cast<size_t>(in_sync) >= std::min<size_t>(map.config.replicas, CountUp(map) - 1);
 }
 
 void ShardCopies::Drop(ShardId shard) {
@@ -248,17 +239,35 @@ void ShardCopies::Drop(ShardId shard) {
   confirmations_.erase(shard);
   dropped_while_confirming_.insert(shard);
   shards_[shard] = nullptr;
-  if (redo_ != nullptr && self_.map->IsLogged(shard)) redo_->Erase(shard);
-  if (self_.map->IsDurable(shard) && self_.options.records != nullptr) EraseFromDisk(shard);
+  if (self_.map->IsDurable(shard)) disk_.Erase(shard);
 }
 
-void ShardCopies::EraseFromDisk(ShardId shard) {
-  off_disk_.insert(shard);
-  erasing_.insert(shard);
-  self_.tasks.add(disk_.Erase(shard).then([this, shard] {
-    erasing_.erase(shard);
-    TakeShard(shard);
-  }));
+// ---- Checkpoints of the whole node
+
+Task<void> ShardCopies::WriteCheckpoints() {
+  constexpr auto kLookAgain = 20 * kj::MILLISECONDS;
+  constexpr size_t kCopiesAtOnce = 32;
+  const auto is_being_read = [this](ShardId shard) {
+    return disk_.IsLogged(shard) && (Find(shard) == nullptr || Find(shard)->restoring());
+  };
+  size_t written = 0;
+  for (ShardId shard = 0; shard < disk_.shard_count(); ++shard) {
+    while (is_being_read(shard)) co_await self_.host.timer().afterDelay(kLookAgain);
+    if (!disk_.IsLogged(shard)) continue;
+    Find(shard)->Checkpoint(self_.Now());
+    if (disk_.WritesManyImages() || ++written % kCopiesAtOnce == 0)
+      co_await disk_.WriteCheckpoints();
+  }
+  co_await disk_.WriteCheckpoints();
+}
+
+uint64_t ShardCopies::SumOfImageBytes() const {
+  uint64_t bytes = 0;
+  for (ShardId shard = 0; shard < shards_.size(); ++shard) {
+    if (shards_[shard] && disk_.IsLogged(shard))
+      bytes += shards_[shard]->replica().state().disk->image_bytes();
+  }
+  return bytes;
 }
 
 // ---- Reads that wait for a confirmation by the voters

@@ -3,7 +3,8 @@
 // Used on one event loop only. Creates a copy when the cluster map lists this node for the shard,
 // and drops copies that are not listed any more. A copy that the map no longer lists stays for a
 // while, because leases that the copy has granted may still count, and messages to the copy may be
-// under way (docs/protocol.md P3.15).
+// under way. A durable copy also stays until the shard is whole without it (docs/protocol.md
+// P3.15).
 #pragma once
 
 #include <map>
@@ -17,10 +18,11 @@
 #include "troupe/actors/node/worker_self.h"
 #include "troupe/actors/replication/learner_slots.h"
 #include "troupe/actors/replication/peer_health.h"
+#include "troupe/runtime/task.h"
 
 namespace troupe {
 
-class ShardCopies final : private RedoWriter::Owner {
+class ShardCopies {
  public:
   // The copies use `worker` to send messages and to reach the rest of the node.
   ShardCopies(WorkerSelf& self, LocalShard::Worker& worker);
@@ -45,6 +47,10 @@ class ShardCopies final : private RedoWriter::Owner {
   void HearFromPrimary(ShardId shard);
   void Clear() { shards_.clear(); }
 
+  // See Worker::WriteCheckpoints(). Takes a few copies at a time, so that calls go on meanwhile.
+  Task<void> WriteCheckpoints();
+  uint64_t SumOfImageBytes() const;  // About what that would write.
+
   // Asks a majority of the voters whether this copy of the shard is still the primary. Some reads
   // wait for the answer (P4.2). The requests of many shards are combined into one.
   void ConfirmRead(ShardId shard, uint64_t id);
@@ -53,29 +59,21 @@ class ShardCopies final : private RedoWriter::Owner {
   const std::set<CopyId>& partners() const { return partners_; }
   bool no_room() const { return no_room_; }  // Whether the disk was full at the last tick.
   WorkerDisk& disk() { return disk_; }
-  const RedoWriter* redo() const { return redo_.get(); }  // Null if the node has no redo log.
   PeerHealth& health() { return health_; }
 
  private:
-  // Implements RedoWriter::Owner.
-  const CopyState* FindCopy(ShardId shard) const override;
-  size_t shard_count() const override { return shards_.size(); }
-  void OnLogged(absl::Time now, ShardId shard, Version batch) override;
-  void OnRoundsLogged() override { worker_.OnRoundsLogged(); }
-
   void CountPrimaries();
   LocalShard& MakeCopy(ShardId shard);
   void TakeShard(ShardId shard, const ClusterState* before = nullptr);
   void TickSoon(ShardId shard);
   void LookAtDisk(absl::Time now);
   void Drop(ShardId shard);
-  void EraseFromDisk(ShardId shard);
+  bool MayDrop(const ClusterState& map, ShardId shard) const;
   void BeginConfirmation();
 
   WorkerSelf& self_;
   LocalShard::Worker& worker_;
   WorkerDisk disk_;
-  std::unique_ptr<RedoWriter> redo_;
   PeerHealth health_;
   LearnerSlots learner_slots_;
   std::vector<std::unique_ptr<LocalShard>> shards_;  // Indexed by shard.
@@ -93,12 +91,6 @@ class ShardCopies final : private RedoWriter::Owner {
   // map has not listed it, or when a primary last sent something to it, if that was later.
   std::map<ShardId, absl::Time> unneeded_;
   bool dropping_ = false;  // The voters are being asked whether copies can be dropped.
-  // True if this node hosts durable types. If false, nothing is erased from the disk, because
-  // erasing would create files there.
-  const bool hosts_durable_;
-  // Shards that are being erased from the disk. Until this is done, they get no new copy.
-  std::set<ShardId> erasing_;
-  std::set<ShardId> off_disk_;  // Durable shards whose data was erased from the disk.
 
   // For each shard, the id of the newest request to confirm that this copy is still the primary.
   // The answer also counts for all earlier requests of the shard.

@@ -79,6 +79,7 @@ void Worker::OnMap(SharedMap map, Introduction introduction) {
   const auto blamed = self_.quarantine.OnMap(self_.Now(), map, self_.introduction.boot);
   self_.suspects.OnMap(self_.Now(), self_.host.clock().WallNow(), map, self_.introduction.boot);
   Wake();
+  self_.memory.SetLowDisks(std::ranges::any_of(map->nodes, &NodeEntry::disk_is_low));
   traffic_.OnMap();
   inbound_.OnMap(before.get());
   copies_.OnMap(before.get());

@@ -115,6 +115,13 @@ class Worker final : public WorkerBody,
   // shards.
   void MovePrimaries(std::vector<WantedMove> moves);
 
+  // Calls `done` when the record store has a checkpoint of each durable copy, which includes all
+  // that the copy has logged so far.
+  void WriteCheckpoints(kj::Function<void()> done) {
+    tasks_.add(copies_.WriteCheckpoints().AsPromise().then(kj::mv(done)));
+  }
+  uint64_t SumOfImageBytes() const { return copies_.SumOfImageBytes(); }
+
   WorkerStatus status() const;
   // Says whether the worker takes calls. If it refuses a call, the caller sends the call to another
   // node.
@@ -145,7 +152,6 @@ class Worker final : public WorkerBody,
   void Propose(Command command) override { self_.control.Propose(std::move(command)); }
   void ConfirmRead(ShardId shard, uint64_t id) override { copies_.ConfirmRead(shard, id); }
   WorkerDisk& disk() override { return copies_.disk(); }
-  void OnRoundsLogged() override { traffic_.SendLoggedReplies(); }
   void Touch(ShardId shard) override { traffic_.Touch(shard); }
   void Measure(InboundCall& call, absl::Time now) override;
   void OnToldCallFailed() override { ++told_failures_; }

@@ -23,7 +23,7 @@ class WorkerControl {
   virtual void Confirm(size_t worker, kj::Function<void(SharedMap)> done) = 0;
   virtual void OnEvidence(std::string node, Boot boot, Membership::Evidence evidence) = 0;
   virtual void OnTraffic(std::string node, Boot boot) = 0;
-  // Called when the disk has failed. This node must then end.
+  // See NodeSelf::OnDiskFailure().
   virtual void OnDiskFailure(std::string why) = 0;
   // Passes a call from worker `from` to worker `to`, which owns the shard of the call. The call is
   // answered on the event loop of `from`. If the inbox of `to` is full, the call

@@ -1,8 +1,43 @@
 #include "troupe/actors/node/worker_disk.h"
 
+#include "troupe/actors/replication/write_ahead_log.h"
 #include "troupe/runtime/exception_words.h"
 
 namespace troupe {
+
+WorkerDisk::WorkerDisk(WorkerSelf& self, OnWritten written)
+    : self_(self), written_(kj::mv(written)) {
+  if (self.options.stored == nullptr) return;
+  last_sequence_ = self.options.stored->last_sequence();
+  for (auto& [shard, stored] : self.options.stored->shards()) {
+    using enum StoredShard::Checkpoint;
+    if (self.WorkerOf(shard) != self.options.index) continue;
+    if (stored.checkpoint == kErased) {
+      ShardJournal(shard).EraseCheckpoint(stored.sequence, changes_);
+      write_.RequestLast();
+    }
+    if (stored.checkpoint != kValid && stored.entries.empty()) continue;
+    At(shard) = {.exists = true, .logged = !stored.entries.empty()};
+    unclaimed_.emplace(shard, std::move(stored));
+  }
+}
+
+WorkerDisk::Shard& WorkerDisk::At(ShardId shard) {
+  if (shard >= shards_.size()) shards_.resize(shard + 1);
+  return shards_[shard];
+}
+
+std::vector<ShardId> WorkerDisk::Unclaimed() const {
+  std::vector<ShardId> shards;
+  for (const auto& [shard, stored] : unclaimed_) shards.push_back(shard);
+  return shards;
+}
+
+bool WorkerDisk::IsFull() const {
+  const WorkerOptions& options = self_.options;
+  return options.records != nullptr &&
+         (options.records->room() == DiskRoom::kFull || options.log->lacks_room());
+}
 
 kj::Promise<void> WorkerDisk::OrEnd(kj::Promise<void> operation) {
   return operation.catch_([this](kj::Exception&& e) -> kj::Promise<void> {
@@ -11,8 +46,10 @@ kj::Promise<void> WorkerDisk::OrEnd(kj::Promise<void> operation) {
   });
 }
 
-kj::Promise<void> WorkerDisk::Restore(ShardId shard,
-                                      kj::Function<kj::Promise<void>(RestoredCopy&&)> begin) {
+kj::Promise<void> WorkerDisk::Restore(ShardId shard, kj::Function<void(RestoredCopy&&)> begin) {
+  auto stored = unclaimed_.extract(shard);
+  if (stored.empty())
+    return OrEnd(kj::evalLater([] { return RestoredCopy(); }).then(kj::mv(begin)));
   constexpr size_t kRestoredAtOnce = 3;  // A disk serves several reads as fast as one.
   kj::Promise<void> turn = kj::READY_NOW;
   if (restores_.size() == kRestoredAtOnce) {
@@ -20,9 +57,9 @@ kj::Promise<void> WorkerDisk::Restore(ShardId shard,
     restores_.pop_front();
   }
   auto ended = kj::newPromiseAndFulfiller<void>();
-  auto read = turn.then([this, shard] {
-    return JournalOf(shard).Load(self_.host, *self_.options.records,
-                                 self_.options.replica.resident_bytes);
+  auto read = turn.then([this, shard, stored = std::move(stored.mapped())]() mutable {
+    return ShardJournal(shard).Load(self_.host, *self_.options.records, std::move(stored),
+                                    self_.options.replica.resident_bytes);
   });
   restores_.push_back(kj::mv(ended.promise));
   // Lets the next read begin, even if this one is cancelled.
@@ -30,13 +67,67 @@ kj::Promise<void> WorkerDisk::Restore(ShardId shard,
   return OrEnd(read.then(kj::mv(begin)).attach(kj::mv(next)));
 }
 
+// ---- Writing
+
 void WorkerDisk::Write(ShardId shard, const DiskWrite& write) {
-  JournalOf(shard).Write(write, changes_);
-  writes_.emplace_back(shard, write.number);
-  unwritten_image_bytes_ += write.images.bytes().size();
-  unflushed_image_bytes_ += write.images.bytes().size();
-  flush_.RequestLast();
+  if (write.anew) EraseData(shard);
+  Shard& state = At(shard);
+  state.exists = true;
+  state.logged = write.kind == DiskWrite::Kind::kEntry;
+  const Receipt receipt{shard, state.erasures, write.number};
+  if (state.logged) {
+    ShardJournal(shard).WriteEntry(++last_sequence_, write, entries_);
+    entry_receipts_.push_back(receipt);
+  } else {
+    ShardJournal(shard).WriteCheckpoint(++last_sequence_, write, changes_);
+    checkpoint_receipts_.push_back(receipt);
+    unwritten_image_bytes_ += write.images.bytes().size();
+    gathered_image_bytes_ += write.images.bytes().size();
+  }
+  write_.RequestLast();
 }
+
+void WorkerDisk::Erase(ShardId shard) {
+  unclaimed_.erase(shard);
+  ++At(shard).erasures;
+  EraseData(shard);
+}
+
+void WorkerDisk::EraseData(ShardId shard) {
+  Shard& state = At(shard);
+  if (!state.exists) return;
+  state.exists = state.logged = false;
+  ShardJournal(shard).EraseInLog(++last_sequence_, entries_);
+  ShardJournal(shard).EraseCheckpoint(last_sequence_, changes_);
+  write_.RequestLast();
+}
+
+void WorkerDisk::AppendEntries() {
+  constexpr size_t kKeptBytesMax = 256 << 10;
+  auto flushed = self_.options.log->Append(self_.host, entries_);
+  entries_.clear();
+  if (entries_.capacity() > kKeptBytesMax) entries_.shrink_to_fit();
+  self_.tasks.add(OrEnd(
+      flushed.then([this, receipts = std::exchange(entry_receipts_, {})] { Report(receipts); })));
+}
+
+kj::Promise<void> WorkerDisk::WriteCheckpoints() {
+  auto done = self_.options.records->Write(self_.host, std::exchange(changes_, {}));
+  return OrEnd(done.then([this, receipts = std::exchange(checkpoint_receipts_, {}),
+                          image_bytes = std::exchange(gathered_image_bytes_, 0)] {
+    unwritten_image_bytes_ -= image_bytes;
+    Report(receipts);
+  }));
+}
+
+void WorkerDisk::Report(const std::vector<Receipt>& receipts) {
+  const absl::Time now = self_.Now();
+  for (const auto& [shard, erasures, number] : receipts) {
+    if (shards_[shard].erasures == erasures) written_(now, shard, number);
+  }
+}
+
+// ---- Reading
 
 void WorkerDisk::Read(ShardId shard, DiskRead read, OnRead then) {
   auto& waiting = (read.bytes_max == SIZE_MAX ? short_reads_ : long_reads_).waiting;
@@ -58,7 +149,7 @@ void WorkerDisk::BeginReads(ReadQueue& queue) {
     std::vector<OnRead> callers;
     for (; !queue.waiting.empty() && jobs->size() < queue.at_once; queue.waiting.pop_front()) {
       WaitingRead& next = queue.waiting.front();
-      jobs->push_back({JournalOf(next.shard), std::move(next.read)});
+      jobs->push_back({ShardJournal(next.shard), std::move(next.read)});
       callers.push_back(kj::mv(next.then));
     }
     auto done = OrEnd(self_.host.OffloadRead([jobs, records = self_.options.records] {
@@ -77,23 +168,6 @@ void WorkerDisk::BeginReads(ReadQueue& queue) {
       }
     }));
   }
-}
-
-kj::Promise<void> WorkerDisk::Erase(ShardId shard) {
-  self_.tasks.add(Flush());  // Other shards must hear of their writes even if the caller cancels.
-  changes_.push_back(JournalOf(shard).Erase());
-  return Flush();
-}
-
-kj::Promise<void> WorkerDisk::Flush() {
-  if (changes_.empty()) return kj::READY_NOW;
-  auto done = self_.options.records->Write(self_.host, std::exchange(changes_, {}));
-  return OrEnd(done.then([this, writes = std::exchange(writes_, {}),
-                          image_bytes = std::exchange(unflushed_image_bytes_, 0)] {
-    unwritten_image_bytes_ -= image_bytes;
-    const absl::Time now = self_.Now();
-    for (const auto& [shard, number] : writes) written_(now, shard, number);
-  }));
 }
 
 }  // namespace troupe

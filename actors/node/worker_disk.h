@@ -1,12 +1,14 @@
-// WorkerDisk: reads and writes the durable copies of one worker. All that they write in one round
-// of the event loop is one write of the RecordStore.
+// WorkerDisk: reads and writes the durable copies of one worker. All that they log in one round of
+// the event loop is one append to the node's write-ahead log.
 //
-// For one event loop only. If an operation fails, the process ends, because it is not known what is
-// on the disk. Its promise then never resolves.
+// For one event loop only. If an operation fails, the node stops using the disk, because it is not
+// known what is on it. The promise of that operation then never resolves.
 #pragma once
 
 #include <deque>
 #include <list>
+#include <map>
+#include <string>
 #include <vector>
 
 #include "troupe/actors/node/worker_self.h"
@@ -17,19 +19,29 @@ namespace troupe {
 
 class WorkerDisk {
  public:
-  // Gets DiskWrite::number when that write would survive a loss of power.
+  // Gets DiskWrite::number when that write is done, unless the shard was erased meanwhile.
   using OnWritten = kj::Function<void(absl::Time now, ShardId shard, uint64_t number)>;
-  WorkerDisk(WorkerSelf& self, OnWritten written) : self_(self), written_(kj::mv(written)) {}
+  // Takes this worker's shards out of WorkerOptions::stored.
+  WorkerDisk(WorkerSelf& self, OnWritten written);
 
+  // Returns the shards that an earlier process has left, and that were neither restored nor erased.
+  std::vector<ShardId> Unclaimed() const;
   // Reads a few shards at a time, and passes each to its `begin`.
-  kj::Promise<void> Restore(ShardId shard, kj::Function<kj::Promise<void>(RestoredCopy&&)> begin);
+  kj::Promise<void> Restore(ShardId shard, kj::Function<void(RestoredCopy&&)> begin);
   void Write(ShardId shard, const DiskWrite& write);
   using OnRead = kj::Function<void(const ReadImages& read)>;
   void Read(ShardId shard, DiskRead read, OnRead then);
-  kj::Promise<void> Erase(ShardId shard);  // Resolves after all earlier writes were reported.
+  void Erase(ShardId shard);
+
+  size_t shard_count() const { return shards_.size(); }  // The disk has none beyond it.
+  // Returns true if the log has entries of the shard that no checkpoint includes.
+  bool IsLogged(ShardId shard) const { return shard < shards_.size() && shards_[shard].logged; }
+  // Resolves when the record store has all checkpoints that were passed in so far.
+  kj::Promise<void> WriteCheckpoints();
   // Images that can wait should do so while this is true. On their way to the disk they are copied
   // three times, and many shards may have them at once.
   bool WritesManyImages() const { return unwritten_image_bytes_ > 1 << 20; }
+  bool IsFull() const;
   size_t open_reads() const { return open_reads_; }
   // Returns for how long the oldest read has been on its thread, while the event loop ran.
   absl::Duration ReadsOwe(absl::Time now) const {
@@ -37,6 +49,16 @@ class WorkerDisk {
   }
 
  private:
+  struct Shard {
+    bool exists = false;  // The disk has data of it.
+    bool logged = false;
+    uint32_t erasures = 0;  // Tells the writes of a copy from those of the copy before it.
+  };
+  struct Receipt {
+    ShardId shard;
+    uint32_t erasures;
+    uint64_t number;
+  };
   struct WaitingRead {
     ShardId shard;
     DiskRead read;
@@ -49,17 +71,25 @@ class WorkerDisk {
     int free_threads;  // Of this worker's share.
   };
 
+  Shard& At(ShardId shard);
+  void EraseData(ShardId shard);
+  void AppendEntries();
+  void Report(const std::vector<Receipt>& receipts);
   void BeginReads(ReadQueue& queue);
-  ShardJournal JournalOf(ShardId shard) const { return {shard, self_.map->cluster}; }
-  kj::Promise<void> Flush();
   kj::Promise<void> OrEnd(kj::Promise<void> operation);
 
   WorkerSelf& self_;
   OnWritten written_;
+  std::map<ShardId, StoredShard> unclaimed_;
+  std::vector<Shard> shards_;
+  uint64_t last_sequence_ = 0;
+  // What this round of the event loop has written, and for whom.
+  std::string entries_;
+  std::vector<Receipt> entry_receipts_;
   std::vector<RecordChange> changes_;
-  std::vector<std::pair<ShardId, uint64_t>> writes_;  // Whose changes these are.
+  std::vector<Receipt> checkpoint_receipts_;
   size_t unwritten_image_bytes_ = 0;
-  size_t unflushed_image_bytes_ = 0;        // Those in changes_.
+  size_t gathered_image_bytes_ = 0;         // Those in changes_.
   std::deque<kj::Promise<void>> restores_;  // The ends of the last that were asked for.
   size_t open_reads_ = 0;
   std::list<absl::Time> reads_began_;  // Each less WorkerSelf::stalled at that time.
@@ -69,7 +99,10 @@ class WorkerDisk {
     BeginReads(short_reads_);
     BeginReads(long_reads_);
   }};
-  Deferred flush_{[this] { self_.tasks.add(Flush()); }};
+  Deferred write_{[this] {
+    if (!entries_.empty()) AppendEntries();
+    if (!changes_.empty()) self_.tasks.add(WriteCheckpoints());
+  }};
 };
 
 }  // namespace troupe

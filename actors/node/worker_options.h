@@ -9,12 +9,14 @@
 #include "troupe/actors/node.h"
 #include "troupe/actors/node/file_budget.h"
 #include "troupe/actors/replica_options.h"
-#include "troupe/actors/replication/redo_log.h"
 #include "troupe/actors/state/memory_budget.h"
 #include "troupe/actors/stateless/observer_links.h"
 #include "troupe/runtime/record_store.h"
 
 namespace troupe {
+
+class StoredShards;
+class WriteAheadLog;
 
 // Limits of one worker. If a client exceeds a limit, its error says which one. Links from other
 // nodes are always accepted. On a node with little memory, the MemoryBudget lowers these limits.
@@ -35,10 +37,10 @@ struct WorkerLimits {
 };
 
 struct WorkerOptions {
-  // Stores the data of durable shards on disk. Outlives the worker. Null if this node stores
-  // nothing on disk.
+  // These two store durable shards, and outlive the worker. Null if this node stores no actors.
   RecordStore* records = nullptr;
-  RedoLog* redo_log = nullptr;  // Outlives the worker. Null if this node has none.
+  WriteAheadLog* log = nullptr;
+  StoredShards* stored = nullptr;  // What they had at the start. Valid while the worker is made.
   size_t index = 0;
   size_t count = 1;
   uint64_t build = 0;  // See MembershipOptions.

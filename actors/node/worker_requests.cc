@@ -73,12 +73,8 @@ void WorkerRequests::OnTraffic(std::string name, Boot boot) {
   });
 }
 
-// Ends this process. The shards that it hosts continue on their replicas on other nodes. When this
-// node is restarted, it reads its data from the disk again.
 void WorkerRequests::OnDiskFailure(std::string why) {
-  ToControl([why = std::move(why)](WorkerRequests& self) {
-    self.owner_.Fail(absl::StrCat("the state of durable types cannot be saved: ", why));
-  });
+  ToControl([why = std::move(why)](WorkerRequests& self) { self.owner_.OnDiskFailure(why); });
 }
 
 void WorkerRequests::Forward(size_t from, size_t to, kj::Own<InboundCall> call) {

@@ -38,7 +38,7 @@ bool IsDrainLimit(const std::string& value) {
   return absl::ParseDuration(value, &limit) && limit >= absl::ZeroDuration() && limit <= kDrainMax;
 }
 
-std::optional<absl::Duration> ToForgetAfter(const std::string& value) {
+std::optional<absl::Duration> ToTimeOrNever(const std::string& value) {
   if (value == "never") return absl::InfiniteDuration();
   absl::Duration time;
   if (absl::ParseDuration(value, &time) && time >= absl::Seconds(1)) return time;
@@ -244,7 +244,12 @@ std::vector<SettingInfo> NodeSettingTable(const NodeDefaults& defaults) {
        "the "
        "node. A node that a new one has replaced is forgotten within seconds, unless this is "
        "never. Set the same time on all nodes.",
-       [](const std::string& v) { return ToForgetAfter(v).has_value(); }},
+       [](const std::string& v) { return ToTimeOrNever(v).has_value(); }},
+      {"rebuild-after", kText, "DURATION", "5m", "a time of at least 1s, such as 5m, or never",
+       "When a node with a data directory has been down for this long, other nodes get new "
+       "replicas in place of its own. If it is back earlier, it fetches only what it has missed. "
+       "Shards that cannot answer without it do not wait. Set the same time on all nodes.",
+       [](const std::string& v) { return ToTimeOrNever(v).has_value(); }},
       {"certs", kText, "DIR", "", "the path of a directory with certificates",
        "A directory with the files ca.crt, tls.crt and tls.key, as `troupe certs` makes them. With "
        "it, all connections are encrypted, and only programs with a certificate of the same "
@@ -304,7 +309,8 @@ absl::StatusOr<NodeSettings> ToNodeSettings(const Settings& settings) {
   }
   membership.times = FailureTimes::For(membership.swim);
   membership.trust_refused = settings.On("trust-refused");
-  membership.forget_after = *ToForgetAfter(settings.Text("forget-after"));
+  membership.forget_after = *ToTimeOrNever(settings.Text("forget-after"));
+  membership.rebuild_after = *ToTimeOrNever(settings.Text("rebuild-after"));
   membership.gossip_secrecy = *ToGossipSecrecy(settings.Text("gossip-secrecy"));
   if (!settings.Text("certs").empty()) {
     out.certificates = settings.Text("certs");

@@ -27,16 +27,15 @@ DiskWrite& CopyDisk::BeginWrite(const ActorStore& store, uint64_t lineage, Versi
   write.lineage = lineage;
   write.position = position;
   write.mark = store.mark();
-  write.has_cold_actors = store.partial();
   write.listed_since = changes_.since_on_disk();
   return write;
 }
 
 void CopyDisk::Record(absl::Time now, const Updates& updates, const ActorStore& store,
                       uint64_t lineage, Version position) {
-  DiskWrite& write = BeginWrite(store, lineage, position);
-  book_.Plan(now, updates, store, resident_bytes_ / 2, write);
-  if (write.index == 0) NoteImages(now, write);
+  BeginWrite(store, lineage, position).updates = updates;
+  book_.OnEntry(updates, store);
+  if (book_.changed_bytes() >= kUnwrittenImageBytesMax) Checkpoint(now, store, lineage, position);
 }
 
 void CopyDisk::Tidy(absl::Time now, const ActorStore& store, uint64_t lineage, Version position,
@@ -45,15 +44,18 @@ void CopyDisk::Tidy(absl::Time now, const ActorStore& store, uint64_t lineage, V
   const bool frees_memory =
       IsLarge(store) && book_.has_changes() && book_.image_bytes() >= resident_bytes_ / 2;
   const bool erases = book_.has_erasures() || changes_.IsOutdated(now);
+  const bool pays = book_.replay_bytes() >= book_.image_bytes();
   const bool due = rests ? store.mark() >= position && (frees_memory || erases)
-                         : frees_memory && memory == Memory::kShort;
-  if (!due || !begun_.empty()) return;
-  DiskWrite& write = BeginWrite(store, lineage, position);
-  book_.PlanImages(now, store, write);
-  NoteImages(now, write);
+                         : frees_memory && (pays || memory == Memory::kShort);
+  if (due && begun_checkpoints_.empty()) Checkpoint(now, store, lineage, position);
 }
 
-void CopyDisk::NoteImages(absl::Time now, DiskWrite& write) {
+void CopyDisk::Checkpoint(absl::Time now, const ActorStore& store, uint64_t lineage,
+                          Version position) {
+  DiskWrite& write = BeginWrite(store, lineage, position);
+  write.kind = DiskWrite::Kind::kCheckpoint;
+  write.has_cold_actors = store.partial();
+  book_.PlanCheckpoint(now, store, write);
   Imaged& imaged = imaged_.emplace_back(Imaged{write.number, write.erased});
   for (const ActorUpdate& image : write.images) imaged.actors.emplace_back(image.actor);
   for (const ActorId& actor : imaged.actors) unsettled_[actor] = write.number;
@@ -73,7 +75,8 @@ void CopyDisk::Take(absl::Duration now, ReplicaEffects& out) {
   for (DiskWrite& write : unbegun_) {
     const size_t bytes = write.updates.bytes().size() + write.images.bytes().size();
     waiting_bytes_ += bytes;
-    begun_.push_back({write.number, write.position, bytes, now});
+    (write.kind == DiskWrite::Kind::kEntry ? begun_entries_ : begun_checkpoints_)
+        .push_back({write.number, write.position, bytes, now});
     out.write.push_back(std::move(write));
   }
   unbegun_.clear();
@@ -82,17 +85,18 @@ void CopyDisk::Take(absl::Duration now, ReplicaEffects& out) {
 }
 
 void CopyDisk::OnWritten(uint64_t number) {
-  while (!begun_.empty() && begun_.front().number <= number) {
-    written_ = begun_.front().position;
-    last_done_ = begun_.front().number;
-    waiting_bytes_ -= begun_.front().bytes;
-    begun_.pop_front();
+  const bool checkpoint = std::ranges::count(begun_checkpoints_, number, &Begun::number) > 0;
+  auto& begun = checkpoint ? begun_checkpoints_ : begun_entries_;
+  for (; !begun.empty() && begun.front().number <= number; begun.pop_front()) {
+    if (!checkpoint) written_ = begun.front().position;
+    waiting_bytes_ -= begun.front().bytes;
   }
+  if (checkpoint) last_done_ = number;
 }
 
 std::optional<absl::Duration> CopyDisk::waiting_since() const {
-  if (begun_.empty()) return std::nullopt;
-  return begun_.front().since;
+  if (begun_entries_.empty()) return std::nullopt;
+  return begun_entries_.front().since;
 }
 
 // ---- Actors that are on disk only

@@ -28,12 +28,16 @@ struct PendingRead {
   // All that the read has covered is in the store during this call.
   using Then = std::function<void(absl::Time now, const ReadImages& read, ReplicaEffects& out)>;
   Then then;
-  uint64_t last_write = 0;  // That was done when the read began.
+  uint64_t last_write = 0;  // The last checkpoint that was done when the read began.
   enum class Of : uint8_t { kImages, kSnapshot, kAllVersions, kChanges } of = Of::kImages;
   bool done = false;
   std::vector<Updates> versions = {};
 };
 using OwnedRead = std::shared_ptr<PendingRead>;
+
+// Images of this size are written at once, because more would block the event loop for too long. A
+// single actor, which may change little with each call, never reaches it.
+inline constexpr size_t kUnwrittenImageBytesMax = 16 << 20;
 
 class CopyDisk {
  public:
@@ -45,13 +49,14 @@ class CopyDisk {
         changes_(changes),
         written_(written) {}
 
-  // Prepares a write of `updates`, which `store` has just applied. `position` is the last batch
-  // that the copy has after these updates. `lineage` is a number that rises when the shard has lost
-  // its state and starts again empty.
+  // Prepares a log entry with `updates`, which `store` has just applied. `position` is the last
+  // batch that the copy has after these updates. `lineage` is a number that rises when the shard
+  // has lost its state and starts again empty.
   void Record(absl::Time now, const Updates& updates, const ActorStore& store, uint64_t lineage,
               Version position);
-  // Prepares a write of images if nothing has changed since the last call, and that frees memory or
-  // erases an actor from the disk. While memory is short, it does not wait for such a rest.
+  void Checkpoint(absl::Time now, const ActorStore& store, uint64_t lineage, Version position);
+  // Prepares a checkpoint if that frees memory or erases an actor from the disk. A copy that keeps
+  // changing gets one only when it is no larger than the entries before it, or memory is short.
   enum class Memory : uint8_t { kEnough, kShort };
   void Tidy(absl::Time now, const ActorStore& store, uint64_t lineage, Version position,
             Memory memory);
@@ -62,7 +67,7 @@ class CopyDisk {
   // Appends the prepared writes and reads to `out`. The caller must perform them. `now` is the
   // present time by the clock CopyState::RunTime().
   void Take(absl::Duration now, ReplicaEffects& out);
-  // Called when all writes up to `number` would survive a loss of power.
+  // Called when the write `number` is done, and so are all earlier ones of its kind.
   void OnWritten(uint64_t number);
 
   // ---- Actors that are on disk only
@@ -90,11 +95,12 @@ class CopyDisk {
   ChangeList& changes() { return changes_; }
   // The last batch that the copy has on disk.
   Version written() const { return written_; }
-  // When the oldest unfinished write began, by the clock CopyState::RunTime(). Returns nullopt if
-  // all writes are done.
+  // When the oldest unfinished entry began, by the clock CopyState::RunTime(). Returns nullopt if
+  // all entries are done.
   std::optional<absl::Duration> waiting_since() const;
   // The approximate size of all unfinished writes.
   size_t waiting_bytes() const { return waiting_bytes_; }
+  size_t image_bytes() const { return book_.image_bytes(); }  // Of the next checkpoint, about.
 
  private:
   struct Begun {
@@ -110,7 +116,6 @@ class CopyDisk {
   };
 
   DiskWrite& BeginWrite(const ActorStore& store, uint64_t lineage, Version position);
-  void NoteImages(absl::Time now, DiskWrite& write);
   bool IsLarge(const ActorStore& store) const;
   void Settle();
   void ForEachShadowed(absl::FunctionRef<void(const ActorId&)> visit) const;
@@ -120,11 +125,11 @@ class CopyDisk {
   ChangeList changes_;
   bool anew_ = false;
   std::vector<DiskWrite> unbegun_;
-  std::deque<Begun> begun_;
+  std::deque<Begun> begun_entries_, begun_checkpoints_;
   uint64_t last_number_ = 0;
   size_t waiting_bytes_ = 0;
   Version written_;
-  uint64_t last_done_ = 0;
+  uint64_t last_done_ = 0;  // Of the checkpoints.
   uint64_t last_at_tidy_ = 0;
 
   std::vector<DiskRead> unbegun_reads_;

@@ -13,7 +13,6 @@
 #include "troupe/actors/replication/copy_disk.h"
 #include "troupe/actors/replication/lease.h"
 #include "troupe/actors/replication/peer_health.h"
-#include "troupe/actors/replication/redo_log.h"
 #include "troupe/actors/replication/replica_effects.h"
 #include "troupe/actors/replication/shard_view.h"
 #include "troupe/actors/state/memory_budget.h"
@@ -93,12 +92,11 @@ struct CopyState {
     if (std::exchange(unchecked, false) && disk.has_value()) disk->changes().OnChecked(batch);
   }
 
-  bool on_disk() const { return disk.has_value() || options.redo != nullptr; }
+  bool on_disk() const { return disk.has_value(); }
   // Prepares the disk write of `updates`, if this copy is on disk. The store must already have
   // applied the updates, and `position` must be up to date.
   void Keep(absl::Time now, const Updates& updates) {
     if (disk.has_value()) disk->Record(now, updates, store, lineage, position);
-    if (options.redo != nullptr) options.redo->Append(*this, updates.bytes());
   }
 
   std::shared_ptr<ActorStore::View> OpenView() {

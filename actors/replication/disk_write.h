@@ -1,10 +1,11 @@
 // DiskWrite, DiskRead: what a copy of a durable shard asks of its disk (docs/protocol.md P3.19,
 // P3.29).
 //
-// ShardReplica asks for them (shard_replica.h), and the owner of the disk performs them. The disk
-// has *images* of acknowledged actors, and a *log* of all else: its record 0 has the actors that
-// were not acknowledged yet when the images were written, and each further record has later
-// updates. While the shard lacks a copy, the disk also has a *list* of the images that change.
+// ShardReplica asks for them (shard_replica.h), and the owner of the disk performs them. Each batch
+// is an *entry* of the node's write-ahead log. Now and then a *checkpoint* makes the entries
+// needless. It has *images* of the acknowledged actors that have changed, and *carries* those that
+// are not acknowledged yet. While the shard lacks a copy, the disk also has a *list* of the images
+// that change.
 #pragma once
 
 #include <cstdint>
@@ -19,19 +20,20 @@ namespace troupe {
 
 class RecordReader;
 
-// Writes are done in order, each as a whole or not at all.
+// Writes of one kind are done in order, each as a whole or not at all. An entry is done when it
+// would survive a loss of power, and a checkpoint when reads show it.
 struct DiskWrite {
-  uint64_t number = 0;  // Number of this write, counted from 1 in each process.
-  bool anew = false;  // First delete the shard's old records on disk: the shard starts again empty.
+  enum class Kind : uint8_t { kEntry, kCheckpoint } kind = Kind::kEntry;
+  bool anew = false;    // First delete the shard's old data on disk: the shard starts again empty.
+  uint64_t number = 0;  // Number of this write, counted from 1 by each copy.
   uint64_t lineage = 0;
   Version position;      // The last batch that the copy has after this write.
   Version mark;          // All in-sync copies have the batches up to this one.
   Version listed_since;  // See ChangeList.
-  uint32_t index = 0;    // Of the record with `updates`.
-  Updates updates;       // May borrow from the message that has caused the write.
+  // The batch, or the carried actors. May borrow from the message that has caused the write.
+  Updates updates;
 
-  // With the index 0, the write begins a new log, and also changes images.
-  uint32_t old_records = 0;
+  // Only for a checkpoint.
   bool has_cold_actors = false;
   Updates images;
   std::vector<ActorId> erased;

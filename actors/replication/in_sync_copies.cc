@@ -11,12 +11,8 @@ namespace {
 // answer to a caller waits for this copy.
 constexpr uint64_t kJoinLag = 2;
 
-// Limits for PlanAdmission(), which briefly delays answers so that a learner (a copy that is
-// catching up) can get in sync under load. An attempt begins only if the learner is at most
-// kAdmissionLag batches behind and the batch log has at most kAdmissionBytes. The attempt ends
-// after kAdmissionLimit, and the next one begins after kAdmissionPause.
-constexpr uint64_t kAdmissionLag = 4096;
-constexpr size_t kAdmissionBytes = 4 << 20;
+// Answers stop waiting for a learner that has acknowledged nothing for kAdmissionLimit. The next
+// attempt begins after kAdmissionPause.
 constexpr absl::Duration kAdmissionLimit = absl::Milliseconds(500);
 constexpr absl::Duration kAdmissionPause = absl::Seconds(5);
 
@@ -40,8 +36,12 @@ absl::InlinedVector<CopyId, 8> InSyncCopies::Needed() const {
   if (pending() && !copy_.mutations.no_union && !copy_.mutations.released_by_shrink) {
     std::ranges::remove_copy(proposed(), std::back_inserter(needed), copy_.self);
   }
-  if (admission_.has_value() && Follows(admission_->copy)) needed.push_back(admission_->copy);
   return needed;
+}
+
+uint64_t InSyncCopies::PaceOfLearner() const {
+  if (!admission_.has_value() || !Follows(admission_->copy)) return UINT64_MAX;
+  return admission_->acked + admission_->half_batches / 2;
 }
 
 // ---- Disks that were set back.
@@ -191,7 +191,8 @@ CopySet InSyncCopies::ReadyToJoin(absl::Time now) const {
   for (CopyId copy : entry().learners) {
     if (copy == copy_.self || !copy_.view.IsUp(copy) || DoesWithout(copy)) continue;
     const Peer& peer = peers_.at(copy);
-    const bool let_in = admission_.has_value() && admission_->copy == copy;
+    const bool let_in =
+        admission_.has_value() && admission_->copy == copy && admission_->half_batches < 2;
     const bool near = let_in || peer.acked + kJoinLag >= led_.log.newest();
     if ((HasAllThatCounts(peer) && near) || copy_.mutations.grow_before_tail) ready.push_back(copy);
   }
@@ -200,24 +201,30 @@ CopySet InSyncCopies::ReadyToJoin(absl::Time now) const {
 
 // Helps one learner (a copy that is catching up) to become an in-sync copy (P3.8). To join, it
 // needs every batch on which an answer depends. Under load it never gets there, because the newest
-// batches are always still on their way to it. So for a short time, the primary makes its answers
-// wait for this learner, too.
+// batches are always still on their way to it, and a primary that waits for nobody may even make
+// them faster than the link carries them. So answers may be only so many batches ahead of the
+// learner, and that lead shrinks by one for every two batches that it acknowledges. The lead begins
+// at twice the backlog, so a learner that catches up by itself delays nothing until it is near.
 void InSyncCopies::PlanAdmission(absl::Time now) {
   auto follows = [&](CopyId copy) {
     return Contains(entry().learners, copy) && copy_.view.IsUp(copy) && Follows(copy) &&
            !DoesWithout(copy);
   };
-  if (admission_.has_value()) {
-    if (follows(admission_->copy) && now < admission_->since + kAdmissionLimit) return;
-    admission_.reset();
-    next_admission_ = now + kAdmissionPause;
+  const auto widest_lead = [&](uint64_t acked) { return 4 * (led_.log.newest() - acked); };
+  if (admission_.has_value() && follows(admission_->copy)) {
+    auto& [copy, acked, since, lead] = *admission_;
+    const uint64_t gained = peers_.at(copy).acked - std::min(acked, peers_.at(copy).acked);
+    acked += gained;
+    lead = std::min(lead - std::min(lead, gained), widest_lead(acked));
+    if (gained > 0 || acked == led_.log.newest()) since = now;
+    if (now < since + kAdmissionLimit) return;
   }
+  if (std::exchange(admission_, std::nullopt)) next_admission_ = now + kAdmissionPause;
   if (!MayGrow(now) || now < next_admission_) return;
   for (CopyId copy : entry().learners) {
     if (!follows(copy)) continue;
-    const uint64_t behind = led_.log.newest() - peers_.at(copy).acked;
-    if (behind > kAdmissionLag || led_.log.bytes() > kAdmissionBytes) continue;
-    admission_ = Admission{copy, now};
+    const uint64_t acked = peers_.at(copy).acked;
+    admission_ = Admission{copy, acked, now, widest_lead(acked)};
     return;
   }
 }

@@ -41,6 +41,8 @@ class InSyncCopies {
 
   // Returns the other copies that must have a batch before the batch counts as complete.
   absl::InlinedVector<CopyId, 8> Needed() const;
+  // Returns the last batch that may count as complete without leaving a learner behind for good.
+  uint64_t PaceOfLearner() const;
   bool Enough() const { return entry().isr.size() >= copy_.view.min_isr; }
   // Returns true if there are enough in-sync copies with room on their disks. The shard can then
   // continue without the copies whose disks are full.
@@ -72,11 +74,12 @@ class InSyncCopies {
     absl::Time sent;
     absl::Time since;
   };
-  // A learner (a copy that is catching up) that has nearly caught up. The primary already makes its
-  // answers wait for this learner, so that the learner can close the gap and join the in-sync set.
+  // The learner for which answers wait, so that it can close the gap and join the in-sync set.
   struct Admission {
     CopyId copy = 0;
-    absl::Time since;
+    uint64_t acked = 0;         // The last batch that it had acknowledged at `since`.
+    absl::Time since;           // When it last came closer, or had nothing to catch up on.
+    uint64_t half_batches = 0;  // By how much answers may be ahead of it.
   };
 
   const ShardEntry& entry() const { return copy_.view.entry; }

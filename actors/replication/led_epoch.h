@@ -22,7 +22,6 @@ struct LedEpoch {
   const Version began_at = {};  // The last batch that this copy had when the epoch began.
   Phase phase = Phase::kCollecting;
   BatchLog log = {};
-  uint64_t logged = 0;  // The last batch in this node's redo log.
   // The last batch that all in-sync copies have acknowledged. Copies that this primary has proposed
   // as in-sync copies (AlterIsr) count, too.
   uint64_t acked_by_all = 0;

@@ -92,7 +92,6 @@ bool Primary::ReadReported(const std::vector<CopyReport>& reports) {
 void Primary::Progress(absl::Time now, ReplicaEffects& out) {
   if (led_.collecting()) return;
   uint64_t acked = copy_.Kept(led_.epoch, led_.log.newest());
-  if (copy_.options.redo != nullptr && !copy_.mutations.acknowledged_unwritten) acked = led_.logged;
   const bool needs_all_peers = peers_.empty() || steady();
   if (needs_all_peers) {
     for (const auto& [id, peer] : peers_) acked = std::min(acked, peer.held());
@@ -101,6 +100,7 @@ void Primary::Progress(absl::Time now, ReplicaEffects& out) {
     for (CopyId copy : in_sync_.Needed()) acked = std::min(acked, peers_.at(copy).held());
   }
   led_.acked_by_all = std::max(led_.acked_by_all, acked);
+  if (!needs_all_peers) acked = std::min(acked, in_sync_.PaceOfLearner());
   // A batch is complete when all needed copies have it and enough copies are in sync. Both
   // conditions must hold in the same map (P3.5).
   if (copy_.mutations.answer_early) acked = led_.log.newest();

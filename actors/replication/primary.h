@@ -49,10 +49,6 @@ class Primary {
   void OnReport(absl::Time now, CopyId from, const Report& report, ReplicaEffects& out);
   void OnReadConfirmed(absl::Time now, uint64_t id, ReplicaEffects& out);
   void OnWritten(absl::Time now, ReplicaEffects& out) { Progress(now, out); }
-  void OnLogged(absl::Time now, uint64_t seq, ReplicaEffects& out) {
-    led_.logged = seq;
-    Progress(now, out);
-  }
   void OnPeerConnected(CopyId peer);
   void OnPeerSilent(absl::Time now, CopyId peer, absl::Duration silence);
   void Tick(absl::Time now, ReplicaEffects& out);
@@ -82,7 +78,7 @@ class Primary {
   void EndLoopTurn(absl::Time now, ReplicaEffects& out);
   bool HasUnsent(CopyId peer) const;
   bool HasAnythingUnsent() const;
-  void CollectFor(absl::Time now, CopyId peer, ReplicaEffects& out);
+  void CollectFor(absl::Time now, CopyId peer, size_t learner_bytes, ReplicaEffects& out);
   bool HasUnsentSnapshot(CopyId peer) const;
   void CollectSnapshotFor(absl::Time now, CopyId peer, size_t bytes, ReplicaEffects& out);
   std::vector<CopyId> Peers() const;

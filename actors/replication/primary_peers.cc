@@ -224,8 +224,8 @@ void Primary::OnAck(absl::Time now, CopyId from, const Ack& ack, ReplicaEffects&
     const absl::Duration since = copy_.RunTime(now) - absl::Milliseconds(ack.disk_owes_ms);
     peer.owes = std::min(peer.owes.value_or(since), since);
   }
-  Progress(now, out);
   if (!peer.in_isr) PlanIsr(now, out);  // A learner may have caught up just now.
+  Progress(now, out);
 }
 
 void Primary::OnPeerConnected(CopyId copy) {
@@ -375,7 +375,7 @@ void Primary::CollectSnapshotFor(absl::Time now, CopyId copy, size_t bytes, Repl
   }
 }
 
-void Primary::CollectFor(absl::Time now, CopyId copy, ReplicaEffects& out) {
+void Primary::CollectFor(absl::Time now, CopyId copy, size_t learner_bytes, ReplicaEffects& out) {
   auto it = peers_.find(copy);
   if (it == peers_.end()) return;
   Peer& peer = it->second;
@@ -383,7 +383,9 @@ void Primary::CollectFor(absl::Time now, CopyId copy, ReplicaEffects& out) {
   Cut(now);
   if (!peer.awaited()) peer.progress = now;
   if (!peer.owes.has_value() && peer.sent < led_.log.newest()) peer.owes = copy_.RunTime(now);
-  for (size_t bytes = 0; peer.sent < led_.log.newest() && bytes < kCollectBytesMax; ++peer.sent) {
+  const size_t bytes_max =
+      peer.in_isr ? kCollectBytesMax : std::min(kCollectBytesMax, learner_bytes);
+  for (size_t bytes = 0; peer.sent < led_.log.newest() && bytes < bytes_max; ++peer.sent) {
     uint64_t seq = std::max(peer.sent + 1, led_.log.oldest());
     Updates updates = led_.log.At(seq);
     bytes += updates.bytes().size();

@@ -24,7 +24,7 @@ struct ReplicaEffects {
     ReplicaMessage message;
   };
   absl::InlinedVector<Outgoing, 1> send;
-  // Write these in order. Call OnWritten() when a write would survive a loss of power.
+  // Write these in order. Call OnWritten() when one is done.
   std::vector<DiskWrite> write;
   std::vector<DiskRead> read;  // Call OnRead() with the result of each.
   std::vector<ServingChange> serving;

@@ -6,41 +6,55 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "capnp/message.h"
-#include "capnp/serialize.h"
-#include "troupe/actors/disk.capnp.h"
 #include "troupe/actors/names/big_endian.h"
+#include "troupe/membership/map/limits.h"
 #include "troupe/rpc/flat_bytes.h"
-#include "troupe/rpc/message_bytes.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
 namespace {
 
-constexpr uint32_t kFormat = 15;
-
-// The key of a record begins with "s", the shard and one of these letters, so the records are read
-// in this order. Numbers are big-endian.
+// The key of a checkpoint's head is "c" and the shard, so that a start reads all heads at once. The
+// other keys are "s", the shard and one of the letters below. Numbers are big-endian.
+constexpr char kHeads = 'c';
 constexpr char kShards = 's';
-constexpr char kMeta = 'D';    // The value is a DiskShard.
-constexpr char kImage = 'I';   // The actor follows. The value is one update.
-constexpr char kListed = 'K';  // Likewise, but without contents. It may be a tombstone.
-constexpr char kLog = 'L';     // The index follows. The value is a DiskLogHead and any updates.
-constexpr size_t kPrefixBytes = 1 + 4;
+constexpr char kCarried = 'C';  // The value is any updates.
+constexpr char kImage = 'I';    // The actor follows. The value is one update.
+constexpr char kListed = 'K';   // Likewise, but without contents. It may be a tombstone.
 
-struct DiskLogHead {
+// The head of a checkpoint, and of an entry of the log.
+struct CopyHead {
+  uint64_t sequence;
+  uint64_t lineage;  // 0 if the shard is erased.
   Version position;
   Version mark;
   Version listed_since;
+  uint64_t update_bytes;  // That follow the head of an entry.
+  ShardId shard;
+  uint32_t has_cold_actors;  // Then a start need not try whether all images fit into memory.
 };
+
+CopyHead HeadOf(ShardId shard, uint64_t sequence, const DiskWrite& write) {
+  return {sequence,   write.lineage,        write.position,
+          write.mark, write.listed_since,   write.updates.bytes().size(),
+          shard,      write.has_cold_actors};
+}
+
+size_t PaddingAfter(size_t bytes) { return -bytes % 8; }  // The log takes whole words.
+
+bool TakeEntry(std::string_view& in, CopyHead& head, std::string_view& updates) {
+  std::string_view padding;
+  return TakeFlat(in, head) && TakeBytes(in, head.update_bytes, updates) &&
+         TakeBytes(in, PaddingAfter(updates.size()), padding);
+}
 
 template <typename Number>
 void Append(std::string& out, Number number) {
   out += ToBigEndian(number).substr(8 - sizeof number);
 }
 
-std::string PrefixOf(ShardId shard) {
-  std::string key(1, kShards);
+std::string PrefixOf(ShardId shard, char first = kShards) {
+  std::string key(1, first);
   Append(key, static_cast<uint32_t>(shard));
   return key;
 }
@@ -52,17 +66,9 @@ std::string KeyOf(ShardId shard, char kind, ActorView actor) {
   return key;
 }
 
-std::string LogKey(ShardId shard, uint32_t index) {
-  std::string key = PrefixOf(shard) + kLog;
-  Append(key, index);
-  return key;
-}
-
-PutRecord LogRecord(ShardId shard, const DiskWrite& write) {
-  PutRecord record{LogKey(shard, write.index), {}};
-  record.value.reserve(sizeof(DiskLogHead) + write.updates.bytes().size());
-  AppendFlat(DiskLogHead{write.position, write.mark, write.listed_since}, record.value);
-  record.value += write.updates.bytes();
+PutRecord HeadRecord(const CopyHead& head) {
+  PutRecord record{PrefixOf(head.shard, kHeads), {}};
+  AppendFlat(head, record.value);
   return record;
 }
 
@@ -124,25 +130,18 @@ class Reading {
     return {Updates(std::move(images)), std::move(rest), aborted_};
   }
 
-  RestoredCopy Copy(absl::Time now, Id128 cluster, size_t resident_bytes) && {
-    const std::string prefix = PrefixOf(shard_);
-    const auto first = List(prefix, PrefixOf(shard_ + 1), 1);
-    if (first.empty()) return {};
-    if (first[0].key != prefix + kMeta)
-      RefuseCopy(shard_, "it has actors, but not the epoch and lineage that they belong to");
-    TakeMeta(MessageIn<wire::DiskShard>(first[0].value), cluster);
-    ReadImages read;
-    if (!copy_.store.partial()) read = Images({{IdRange()}, resident_bytes});
-    if (copy_.store.partial() || read.rest) {
-      copy_.store.SetPartial();
-      read = Images({{IdRange::ShardsOwnRows()}});
+  RestoredCopy Copy(absl::Time now, const StoredShard& stored, size_t resident_bytes) && {
+    const bool has_checkpoint = stored.checkpoint == StoredShard::Checkpoint::kValid;
+    if (has_checkpoint) ReadCheckpoint(now, resident_bytes);
+    CopyHead head;
+    for (std::string_view rest = stored.entries, bytes; TakeEntry(rest, head, bytes);) {
+      const Updates updates = Checked(bytes);
+      if (has_checkpoint) ReadBases(now, updates);
+      Replay(now, head, updates);
+      copy_.book.OnEntry(updates, copy_.store);
     }
-    for (const ActorUpdate& image : read.images) copy_.store.Fill(now, image);
-    const EraseRecords list = WholeList(shard_);
-    for (const PutRecord& record : List(list.end, PrefixOf(shard_ + 1)))
-      TakeRecord(now, std::string_view(record.key).substr(kPrefixBytes), record.value);
-    if (copy_.book.next_index() == 0) RefuseCopy(shard_, "its log is missing");
-    copy_.changes = {listed_since_, !List(list.begin, list.end, 1).empty(), copy_.position};
+    const bool has_list = has_checkpoint && First(WholeList(shard_)).has_value();
+    copy_.changes = {listed_since_, has_list, copy_.position};
     return std::move(copy_);
   }
 
@@ -155,53 +154,63 @@ class Reading {
     kj::throwFatalException(Failed(absl::StrCat("the copy of shard ", shard_,
                                                 " on disk cannot be used: ", scanned.message())));
   }
-  std::vector<PutRecord> List(const std::string& begin, const std::string& end,
-                              size_t bytes_max = SIZE_MAX) {
-    std::vector<PutRecord> out;
-    const auto take = [&out](std::string_view key, std::string_view value) {
-      out.push_back({std::string(key), std::string(value)});
-    };
-    Scan(begin, end, take, bytes_max);
-    return out;
+  std::optional<std::string> First(const EraseRecords& range) {
+    std::optional<std::string> first;
+    const auto take = [&first](std::string_view, std::string_view value) { first = value; };
+    Scan(range.begin, range.end, take, 0);
+    return first;
+  }
+  std::string Get(const std::string& key) {
+    std::optional<std::string> value = First({key, key + '\0'});
+    if (!value) RefuseCopy(shard_, "a part of its checkpoint is missing");
+    return *std::move(value);
+  }
+  Updates Checked(std::string_view bytes) const {
+    const auto updates = Updates::Check(bytes);
+    if (!updates) RefuseCopy(shard_, "an update is malformed");
+    return *updates;
   }
 
-  void TakeRecord(absl::Time now, std::string_view key, std::string_view value) {
-    DiskLogHead head;
-    if (!key.starts_with(kLog) || key.size() != 1 + sizeof(uint32_t) || !TakeFlat(value, head))
-      RefuseCopy(shard_, "it has a record of an unknown kind");
-    const auto updates = Updates::Check(value);
-    if (!updates) RefuseCopy(shard_, "an update is malformed");
-    copy_.position = head.position;
-    listed_since_ = head.listed_since;
-    copy_.store.RaiseMark(head.mark);
-    for (const ActorUpdate& update : *updates) {
+  void ReadCheckpoint(absl::Time now, size_t resident_bytes) {
+    CopyHead head;
+    const std::string head_bytes = Get(PrefixOf(shard_, kHeads));
+    if (std::string_view in = head_bytes; !TakeFlat(in, head))
+      RefuseCopy(shard_, "the head of its checkpoint is malformed");
+    ReadImages read;
+    if (!head.has_cold_actors) read = Images({{IdRange()}, resident_bytes});
+    if (head.has_cold_actors || read.rest) {
+      copy_.store.SetPartial();
+      read = Images({{IdRange::ShardsOwnRows()}});
+    }
+    for (const ActorUpdate& image : read.images) copy_.store.Fill(now, image);
+    const std::string carried = Get(PrefixOf(shard_) + kCarried);
+    const Updates updates = Checked(carried);
+    Replay(now, head, updates);
+    copy_.book.OnCheckpoint(updates);
+  }
+
+  // Reads the images that the deltas change.
+  void ReadBases(absl::Time now, const Updates& updates) {
+    for (const ActorUpdate& update : updates) {
       if (update.kind != ActorUpdate::Kind::kDelta || copy_.book.IsInLog(update.actor) ||
           copy_.store.FindWithTombstones(update.actor) != nullptr)
         continue;
       const ReadImages base = Images({{IdRange::Only(update.actor)}});
       for (const ActorUpdate& image : base.images) copy_.store.Fill(now, image);
     }
-    if (!copy_.Take(now, static_cast<uint32_t>(FromBigEndian(key.substr(1))), *updates))
-      RefuseCopy(shard_, "an update does not follow the one before it");
   }
 
-  void TakeMeta(const MessageIn<wire::DiskShard>& in, Id128 ours) {
-    if (in->getFormat() != kFormat) {
-      RefuseCopy(shard_, absl::StrCat("it has format ", in->getFormat(),
-                                      ", but this program reads only format ", kFormat,
-                                      ": start the program that wrote it, or a newer one"));
+  // A learner logs an image again if it gets it again after the actor has left its memory. So an
+  // update that the store has already is no fault.
+  void Replay(absl::Time now, const CopyHead& head, const Updates& updates) {
+    copy_.lineage = head.lineage;
+    copy_.position = head.position;
+    listed_since_ = head.listed_since;
+    copy_.store.RaiseMark(head.mark);
+    for (const ActorUpdate& update : updates) {
+      if (copy_.store.Apply(now, update) == ActorStore::Outcome::kWrongBase)
+        RefuseCopy(shard_, "an update does not follow the one before it");
     }
-    const Id128 cluster{in->getClusterHi(), in->getClusterLo()};
-    if (cluster != ours) {
-      RefuseCopy(
-          shard_,
-          absl::StrCat(
-              "it belongs to cluster ", cluster.ToString(), ", but this node is in cluster ",
-              ours.ToString(),
-              ": start the node on its data directory for this cluster, or on an empty one"));
-    }
-    copy_.lineage = in->getLineage();
-    if (in->getHasColdActors()) copy_.store.SetPartial();
   }
 
   const ShardId shard_;
@@ -213,44 +222,89 @@ class Reading {
 
 }  // namespace
 
-kj::Promise<RestoredCopy> ShardJournal::Load(Host& host, RecordStore& records,
+// ---- StoredShards
+
+absl::Status StoredShards::ReadCheckpoints(RecordReader& records) {
+  bool sound = true;
+  const auto take = [&](std::string_view key, std::string_view value) {
+    using enum StoredShard::Checkpoint;
+    CopyHead head;
+    sound = sound && TakeFlat(value, head) && key == PrefixOf(head.shard, kHeads);
+    if (!sound) return;
+    shards_[head.shard] = {head.sequence, head.lineage == 0 ? kNone : kValid};
+    last_sequence_ = std::max(last_sequence_, head.sequence);
+  };
+  const absl::Status read = records.Scan(std::string(1, kHeads), std::string(1, kHeads + 1), take);
+  return !read.ok() || sound ? read : absl::DataLossError("the head of a checkpoint is malformed");
+}
+
+absl::Status StoredShards::TakeEntries(std::string_view entries) {
+  using enum StoredShard::Checkpoint;
+  while (!entries.empty()) {
+    const std::string_view before = entries;
+    CopyHead head;
+    if (std::string_view updates; !TakeEntry(entries, head, updates) || head.shard >= kShardsMax)
+      return absl::DataLossError("an entry is malformed");
+    last_sequence_ = std::max(last_sequence_, head.sequence);
+    StoredShard& shard = shards_[head.shard];
+    if (head.sequence <= shard.sequence) continue;
+    if (head.lineage == 0) {
+      shard = {head.sequence, kErased};
+    } else {
+      shard.entries += before.substr(0, before.size() - entries.size());
+    }
+  }
+  return absl::OkStatus();
+}
+
+bool StoredShards::HasData() const {
+  return std::ranges::any_of(shards_, [](const auto& shard) {
+    return shard.second.checkpoint != StoredShard::Checkpoint::kNone ||
+           !shard.second.entries.empty();
+  });
+}
+
+// ---- ShardJournal
+
+kj::Promise<RestoredCopy> ShardJournal::Load(Host& host, RecordStore& records, StoredShard stored,
                                              size_t resident_bytes) const {
   const auto copy = std::make_shared<RestoredCopy>();
-  auto read = [copy, &records, resident_bytes, journal = *this, now = host.clock().Now()] {
-    *copy = Reading(journal.shard_, records).Copy(now, journal.cluster_, resident_bytes);
+  auto read = [copy, &records, stored = std::move(stored), resident_bytes, journal = *this,
+               now = host.clock().Now()] {
+    *copy = journal.Read(now, records, stored, resident_bytes);
   };
   return host.OffloadRead(std::move(read)).then([copy] { return std::move(*copy); });
 }
 
-ReadImages ShardJournal::Read(RecordStore& records, const DiskRead& read) const {
+RestoredCopy ShardJournal::Read(absl::Time now, RecordReader& records, const StoredShard& stored,
+                                size_t resident_bytes) const {
+  return Reading(shard_, records).Copy(now, stored, resident_bytes);
+}
+
+ReadImages ShardJournal::Read(RecordReader& records, const DiskRead& read) const {
   return Reading(shard_, read.snapshot ? *read.snapshot : records).Images(read);
 }
 
-void ShardJournal::Write(const DiskWrite& write, std::vector<RecordChange>& changes) const {
-  if (write.anew) changes.push_back(Erase());
-  changes.push_back(LogRecord(shard_, write));
-  if (write.index != 0) return;
-  // Erased ranges would slow down all later reads.
-  for (uint32_t index = 1; index < write.old_records; ++index)
-    changes.push_back(EraseRecord{LogKey(shard_, index)});
+void ShardJournal::WriteEntry(uint64_t sequence, const DiskWrite& write, std::string& log) const {
+  AppendFlat(HeadOf(shard_, sequence, write), log);
+  log += write.updates.bytes();
+  log.append(PaddingAfter(write.updates.bytes().size()), '\0');
+}
+
+void ShardJournal::WriteCheckpoint(uint64_t sequence, const DiskWrite& write,
+                                   std::vector<RecordChange>& changes) const {
+  changes.push_back(HeadRecord(HeadOf(shard_, sequence, write)));
+  changes.push_back(PutRecord{PrefixOf(shard_) + kCarried, std::string(write.updates.bytes())});
   for (const ActorUpdate& image : write.images) changes.push_back(RecordOf(shard_, kImage, image));
   for (const ActorId& actor : write.erased)
     changes.push_back(EraseRecord{KeyOf(shard_, kImage, actor)});
   if (write.list == DiskWrite::List::kGrows) AddToList(shard_, write, changes);
   if (write.list == DiskWrite::List::kIsErased) changes.push_back(WholeList(shard_));
-  MessageOut<wire::DiskShard> meta;
-  meta->setFormat(kFormat);
-  meta->setClusterHi(cluster_.hi);
-  meta->setClusterLo(cluster_.lo);
-  meta->setLineage(write.lineage);
-  meta->setHasColdActors(write.has_cold_actors);
-  changes.push_back(PutRecord{PrefixOf(shard_) + kMeta, meta.ToBytes()});
 }
 
-EraseRecords ShardJournal::AllShards() {
-  return {std::string(1, kShards), std::string(1, kShards + 1)};
+void ShardJournal::EraseCheckpoint(uint64_t sequence, std::vector<RecordChange>& changes) const {
+  changes.push_back(HeadRecord(HeadOf(shard_, sequence, {})));
+  changes.push_back(EraseRecords{PrefixOf(shard_), PrefixOf(shard_ + 1)});
 }
-
-EraseRecords ShardJournal::Erase() const { return {PrefixOf(shard_), PrefixOf(shard_ + 1)}; }
 
 }  // namespace troupe

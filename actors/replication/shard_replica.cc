@@ -45,13 +45,8 @@ void ShardReplica::Restore(absl::Time now, RestoredCopy restored) {
   copy_.position = restored.position;
   copy_.unchecked = true;
   copy_.store = std::move(restored.store);
-  if (copy_.options.durable)
-    copy_.disk.emplace(copy_.options.resident_bytes, std::move(restored.book), restored.position,
-                       restored.changes);
-}
-
-void ShardReplica::OnLogged(absl::Time now, Version batch, ReplicaEffects& out) {
-  if (primary_ && primary_->epoch() == batch.epoch) primary_->OnLogged(now, batch.seq, out);
+  copy_.disk.emplace(copy_.options.resident_bytes, std::move(restored.book), restored.position,
+                     restored.changes);
 }
 
 void ShardReplica::OnWritten(absl::Time now, uint64_t number, ReplicaEffects& out) {
@@ -84,6 +79,11 @@ void ShardReplica::Tidy(absl::Time now, ReplicaEffects& out) {
   if (copy_.no_room) return;
   copy_.disk->Tidy(now, copy_.store, copy_.lineage, copy_.position,
                    copy_.MemoryOf(self()) == MemoryLevel::kEnough ? kEnough : kShort);
+  ToDisk(now, out);
+}
+
+void ShardReplica::Checkpoint(absl::Time now, ReplicaEffects& out) {
+  copy_.disk->Checkpoint(now, copy_.store, copy_.lineage, copy_.position);
   ToDisk(now, out);
 }
 
@@ -221,8 +221,9 @@ void ShardReplica::EndLoopTurn(absl::Time now, ReplicaEffects& out) {
   ToDisk(now, out);
 }
 
-void ShardReplica::CollectFor(absl::Time now, CopyId peer, ReplicaEffects& out) {
-  if (primary_) primary_->CollectFor(now, peer, out);
+void ShardReplica::CollectFor(absl::Time now, CopyId peer, ReplicaEffects& out,
+                              size_t learner_bytes) {
+  if (primary_) primary_->CollectFor(now, peer, learner_bytes, out);
   ToDisk(now, out);
 }
 

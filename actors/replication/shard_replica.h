@@ -41,11 +41,8 @@ class ShardReplica {
   // Takes over the data that an earlier process of this node has left on disk. Must be called
   // before all other functions.
   void Restore(absl::Time now, RestoredCopy restored);
-  // Called when all writes up to `number` would survive a loss of power.
+  // Called when the write `number` is done (DiskWrite).
   void OnWritten(absl::Time now, uint64_t number, ReplicaEffects& out);
-  // Called when the redo log has a batch that this copy has made. Other copies acknowledge at once,
-  // so the worker must hold their messages until the log has their batches (P3.28).
-  void OnLogged(absl::Time now, Version batch, ReplicaEffects& out);
   void OnRead(absl::Time now, uint64_t number, const ReadImages& read, ReplicaEffects& out);
   // Only for a partial store. See CopyDisk.
   [[nodiscard]] OwnedRead Read(absl::Time now, DiskRead read, PendingRead::Then then,
@@ -53,6 +50,7 @@ class ShardReplica {
   // Only for a durable copy. Tidy() must be called about once a second, and Evict() after writes,
   // reads and Release(), when nobody has a pointer into the store.
   void Tidy(absl::Time now, ReplicaEffects& out);
+  void Checkpoint(absl::Time now, ReplicaEffects& out);
   void Release(const IdRange& range) { copy_.disk->Release(range, copy_.store); }
   void Evict(absl::FunctionRef<bool(ActorView owner)> in_use) {
     copy_.disk->Evict(copy_.store, in_use);
@@ -126,8 +124,9 @@ class ShardReplica {
   // A batch or a part of a snapshot, for any copy.
   bool HasAnythingUnsent() const { return primary_ && primary_->HasAnythingUnsent(); }
   // Makes a batch if anything has changed, and appends all batches that were not sent to `peer`
-  // yet.
-  void CollectFor(absl::Time now, CopyId peer, ReplicaEffects& out);
+  // yet. A learner, which may be far behind, gets only about `learner_bytes` of them.
+  void CollectFor(absl::Time now, CopyId peer, ReplicaEffects& out,
+                  size_t learner_bytes = SIZE_MAX);
   // HasUnsentSnapshot() returns true if `peer` is a learner that can be sent more of its snapshot
   // now. CollectSnapshotFor() appends about `bytes` of this snapshot to `out`.
   bool HasUnsentSnapshot(CopyId peer) const {

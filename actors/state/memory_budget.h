@@ -111,13 +111,22 @@ class WorkerMemory {
   MemoryLevel LevelOf(Boot node) const;
   // Returns true if this node or any other one has reached `level`.
   bool AnyAt(MemoryLevel level) const { return std::max(budget_.level(), highest_other_) >= level; }
+  // State on a disk that is nearly full may grow as little as state in overfull memory.
+  static bool LowDiskReaches(MemoryLevel level) {
+    return level == MemoryLevel::kFull || level == MemoryLevel::kOverfull;
+  }
+  void SetLowDisks(bool any) { low_disks_ = any; }
+  // Returns false if no shard refuses the growth that is refused at `level`.
+  bool MayRefuse(MemoryLevel level) const {
+    return AnyAt(level) || (low_disks_ && LowDiskReaches(level));
+  }
 
   // The methods, reminders and the like that have grown an actor beyond kOverfull, in a turn that
   // could not be undone. Forgotten when there is room again.
   using Code = std::pair<uint64_t, const char*>;  // The actor type, and the place (UserCode).
   void NoteOvergrowth(Code code) { overgrown_.insert(code); }
   bool HasOvergrown(Code code) {
-    if (!overgrown_.empty() && !AnyAt(MemoryLevel::kOverfull)) overgrown_.clear();
+    if (!overgrown_.empty() && !MayRefuse(MemoryLevel::kOverfull)) overgrown_.clear();
     return overgrown_.contains(code);
   }
 
@@ -131,6 +140,7 @@ class WorkerMemory {
   std::set<Code> overgrown_;
   std::map<Boot, MemoryLevel> others_;  // Only nodes whose memory is at least full.
   MemoryLevel highest_other_ = MemoryLevel::kEnough;
+  bool low_disks_ = false;
 };
 
 }  // namespace troupe

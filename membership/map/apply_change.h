@@ -40,6 +40,8 @@ class Change {
   Result operator()(const RemoveLearner& c);
   Result operator()(const MovePrimary& c);
   Result operator()(const Drain& c);
+  Result operator()(const EndGrace& c);
+  Result operator()(const ReportDisk& c);
   Result operator()(const Leave& c);
   Result operator()(const RemoveNode& c);
   Result operator()(const Recover& c);
@@ -56,14 +58,15 @@ class Change {
   NodeEntry* Find(const std::string& name);
   // Returns the node's entry if `boot` is the node's current boot number, else an error.
   absl::StatusOr<NodeEntry*> FindCurrent(const std::string& name, Boot boot);
+  // Likewise, if the node is excluded in this generation.
+  absl::StatusOr<NodeEntry*> FindExcluded(const std::string& name, Boot boot, uint64_t generation);
   // Returns the shard if it exists, is in `epoch` and has a primary, else an error.
   absl::StatusOr<ShardEntry*> FindActive(ShardId id, Epoch epoch);
   absl::StatusOr<ShardEntry*> FindShard(ShardId id);
   absl::Status CheckLosesNothing(const NodeEntry& node) const;
   absl::Status CheckOthersTakeOver(const Exclude& c) const;
   Result ExcludeForBug(const Exclude& c);
-  enum class RedoLogIs : uint8_t { kWhole, kGone };
-  void RenameOnDisk(CopyId old, CopyId next, RedoLogIs log);
+  void RenameOnDisk(CopyId old, CopyId next);
   void ForgetOldestLeft(Boot but);
   void TakePlaces(CopyId old, CopyId next);
 

@@ -1,4 +1,4 @@
-// The commands about nodes: Register, Exclude, Readmit, Drain, Leave and RemoveNode.
+// The commands about nodes: Register, Exclude, Readmit, Drain, Leave and the like.
 #include <algorithm>
 
 #include "troupe/membership/map/apply_change.h"
@@ -77,6 +77,16 @@ absl::StatusOr<NodeEntry*> Change::FindCurrent(const std::string& name, Boot boo
   return node;
 }
 
+absl::StatusOr<NodeEntry*> Change::FindExcluded(const std::string& name, Boot boot,
+                                                uint64_t generation) {
+  absl::StatusOr<NodeEntry*> found = FindCurrent(name, boot);
+  if (!found.ok()) return found;
+  const NodeEntry& node = **found;
+  if (node.state == NodeState::kExcluded && node.generation == generation) return found;
+  return Refused("node ", name, " is ", Name(node.state), " in generation ", node.generation,
+                 ", expected excluded in ", generation);
+}
+
 Result Change::operator()(const Register& c) {
   if (absl::Status s = CheckSizes(c); !s.ok()) return s;
   NodeEntry* node = Find(c.node);
@@ -97,6 +107,8 @@ Result Change::operator()(const Register& c) {
       return Refused("storage ", c.storage.ToString(), " is in use by node ", other.name);
     }
   }
+  if (c.disk_is_damaged && CountLastCopies(after_, current, Kept::kOnDisk) > 0)
+    return Refused("the damaged disk of node ", c.node, " has the last copy of some shards");
   if (absl::Status s = CheckAbandonsNone(after_, c); !s.ok()) return s;
   if (absl::Status s = CheckFits(after_, c.node, c.types); !s.ok()) return s;
   if (node == nullptr) {
@@ -111,9 +123,8 @@ Result Change::operator()(const Register& c) {
   // If the new process holds the lock of the old process's data directory, the old process is dead.
   // Then no new primary has to wait until the read leases (P4) of the old process end.
   if (c.holds_data_lock) no_wait_ = current;
-  const bool keeps_copies = (same_storage || mutations_.rename_any_storage) &&
+  const bool keeps_copies = !c.disk_is_damaged && (same_storage || mutations_.rename_any_storage) &&
                             (c.holds_data_lock || mutations_.rename_without_lock);
-  const bool keeps_log = !c.redo_log.IsZero() && c.redo_log == node->redo_log;
   *node = NodeEntry{};
   node->name = c.node;
   node->boot = before_.version + 1;
@@ -122,13 +133,10 @@ Result Change::operator()(const Register& c) {
   node->zone = c.zone;
   node->roles = c.roles;
   node->storage = c.storage;
-  node->redo_log = c.redo_log;
   node->types = IdsOf(c.types);
   TakeTypesAndShardSets(after_, c.types);
   RetireTypes(after_, c);
-  if (keeps_copies && current != 0) {
-    RenameOnDisk(current, node->boot, keeps_log ? RedoLogIs::kWhole : RedoLogIs::kGone);
-  }
+  if (keeps_copies && current != 0) RenameOnDisk(current, node->boot);
   if (mutations_.entry_by_node && current != 0) TakePlaces(current, node->boot);
   return Outcome::kChanged;
 }
@@ -136,14 +144,16 @@ Result Change::operator()(const Register& c) {
 // Gives the old process's copies of shards that are on disk to the node's new process
 // (P3.18). The disk has everything that the old process acknowledged. So the new process is in sync
 // wherever the old one was. Requests to the old process may be lost, so a new epoch begins, in
-// which the primary brings all copies to the same state. Copies that were still catching up
-// (learners) are not taken over.
-void Change::RenameOnDisk(CopyId old, CopyId next, RedoLogIs log) {
+// which the primary brings all copies to the same state. A copy that was still catching up
+// (a learner) begins again, and only its place is kept.
+void Change::RenameOnDisk(CopyId old, CopyId next) {
   const Copies copies(after_);
   for (ShardId id = 0; id < before_.shards.size(); ++id) {
-    if (!after_.IsDurable(id) && !(after_.IsLogged(id) && log == RedoLogIs::kWhole)) continue;
+    if (!after_.IsDurable(id)) continue;
     ShardEntry& shard = after_.shards[id];
     Rename(shard.elr, old, next);
+    Rename(shard.reserved, old, next);
+    if (Contains(shard.learners, old)) Insert(shard.reserved, next);
     if (!Rename(shard.isr, old, next) || shard.state != ShardState::kActive) continue;
     CopyId primary = shard.primary;
     if (primary == old) {
@@ -201,7 +211,7 @@ Result Change::operator()(const Readmit& c) {
   if (absl::Status s = CheckFits(after_, node); !s.ok()) return s;
   node.state = NodeState::kUp;
   node.generation += 1;
-  node.replaced = false;
+  node.replaced = node.will_return = false;
   return Outcome::kChanged;
 }
 
@@ -209,12 +219,27 @@ Result Change::operator()(const Drain& c) {
   absl::StatusOr<NodeEntry*> found = FindCurrent(c.node, c.boot);
   if (!found.ok()) return found.status();
   NodeEntry& node = **found;
-  if (node.state == NodeState::kDraining) return Outcome::kAlreadySo;
-  if (node.state != NodeState::kUp) {
+  if (node.leaving() || (node.stopping() && c.will_return)) return Outcome::kAlreadySo;
+  if (!node.alive()) {
     return Refused("node ", c.node, " is ", Name(node.state), ", expected up");
   }
   node.state = NodeState::kDraining;
+  node.will_return = c.will_return;
   return Outcome::kChanged;
+}
+
+Result Change::operator()(const EndGrace& c) {
+  if (auto found = FindExcluded(c.node, c.boot, c.generation); !found.ok()) return found.status();
+  if (!HasReservedCopy(after_, c.boot)) return Outcome::kAlreadySo;
+  for (ShardEntry& shard : after_.shards) Erase(shard.reserved, c.boot);
+  return Outcome::kChanged;
+}
+
+Result Change::operator()(const ReportDisk& c) {
+  absl::StatusOr<NodeEntry*> found = FindCurrent(c.node, c.boot);
+  if (!found.ok()) return found.status();
+  return std::exchange((*found)->disk_is_low, c.is_low) == c.is_low ? Outcome::kAlreadySo
+                                                                    : Outcome::kChanged;
 }
 
 // Returns an error if the node has the last copy of a shard, because then it must not leave.
@@ -249,7 +274,7 @@ Result Change::operator()(const Leave& c) {
   if (Votes(after_, c.node)) return Refused("node ", c.node, " is still a voter");
   if (absl::Status s = CheckLosesNothing(node); !s.ok()) return s;
   node.state = NodeState::kLeft;
-  node.replaced = false;
+  node.replaced = node.will_return = node.disk_is_low = false;
   ForgetOldestLeft(c.boot);
   LowerMinIsr(after_);
   return Outcome::kChanged;
@@ -260,10 +285,7 @@ Result Change::operator()(const RemoveNode& c) {
   if (!found.ok()) return found.status();
   const NodeEntry& node = **found;
   if (node.state == NodeState::kLeft) return Outcome::kAlreadySo;
-  if (node.state != NodeState::kExcluded || node.generation != c.generation) {
-    return Refused("node ", c.node, " is ", Name(node.state), " in generation ", node.generation,
-                   ", expected excluded in ", c.generation);
-  }
+  if (found = FindExcluded(c.node, c.boot, c.generation); !found.ok()) return found.status();
   if (c.grounds == RemoveNode::Grounds::kUnneeded) {
     if (absl::Status s = CheckUnneeded(after_, node); !s.ok()) return s;
   }

@@ -110,8 +110,7 @@ Result Change::operator()(const MovePrimary& c) {
     if (!copies.IsUp(to)) to = copies.Elect(c.shard, shard.elr);
   }
   // The disk of a draining node may be the only one with all acknowledged batches (P3.27).
-  const bool needed =
-      c.to != 0 && copies.IsAlive(to) && before_.IsOnDisk(c.shard, *copies.Node(to));
+  const bool needed = c.to != 0 && copies.IsAlive(to) && before_.IsDurable(c.shard);
   if (!(copies.IsUp(to) || needed) || !(Contains(shard.isr, to) || Contains(shard.elr, to))) {
     return Refused("shard ", c.shard, " has no electable copy ", c.to, " on a node that is up");
   }

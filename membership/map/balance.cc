@@ -4,6 +4,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -24,6 +25,7 @@ struct Holder {
   size_t types = 0;  // How many actor types of the set the node hosts. If 0, it gets no copies.
   size_t copies = 0;
   bool full = false;  // True if no shard is left whose copy could usefully move to this node.
+  bool lacks_room = false;
 };
 
 // How many copies of shards a node receives now, and how many it sends to other nodes. A copy is
@@ -51,11 +53,13 @@ class ShardSetBalance {
   void Plan() {
     CountCopies();
     FinishMoves();
+    if (AwaitsANode()) return;
     while (BeginMove()) {
     }
     for (const auto& [copy, holder] : holders_) {
       const size_t due = share_ - std::min(share_, tolerated_ / 2);
-      if (holder.types > 0 && holder.copies < due) out_.missing += due - holder.copies;
+      if (holder.types > 0 && !holder.lacks_room && holder.copies < due)
+        out_.missing += due - holder.copies;
     }
   }
 
@@ -74,12 +78,20 @@ class ShardSetBalance {
     return up;
   }
 
+  // Returns true if the numbers of copies are about to change, because a node is away for a while.
+  bool AwaitsANode() const {
+    const auto shards = std::span(state_.shards).subspan(first_, end_ - first_);
+    return std::ranges::any_of(state_.nodes, &NodeEntry::stopping) ||
+           std::ranges::any_of(shards, [](const auto& shard) { return !shard.reserved.empty(); });
+  }
+
   void CountCopies() {
     for (const NodeEntry& node : state_.nodes) {
       if (node.state != NodeState::kUp) continue;
       Holder holder;
       holder.node = &node;
       holder.types = copies_.TypesAt(node.boot, first_);
+      holder.full = holder.lacks_room = copies_.LacksRoom(node.boot, first_);
       holders_.emplace(node.boot, holder);
       if (holder.types > 0 && !node.zone.empty()) zones_.insert(node.zone);
     }
@@ -119,15 +131,16 @@ class ShardSetBalance {
 
   // Chooses the copy to remove from a shard that has one copy too many. Returns 0 if none should be
   // removed now. Never chooses the primary, because its removal would interrupt calls. Prefers a
-  // copy in a zone that has another copy of the shard, then a copy on a node that hosts fewer actor
-  // types, then a copy on the fullest node.
+  // copy on a disk that is nearly full, then a copy in a zone that has another copy of the shard,
+  // then a copy on a node that hosts fewer actor types, then a copy on the fullest node.
   CopyId Leaver(const ShardEntry& shard, const CopySet& present) {
     CopyId best = 0;
-    std::tuple<size_t, size_t, size_t> best_rank;
+    std::tuple<bool, size_t, size_t, size_t> best_rank;
     for (CopyId copy : shard.isr) {
       const Holder* holder = Find(copy);
       if (holder == nullptr || copy == shard.primary) continue;
-      const std::tuple rank(Spread(present, 0, copy), SIZE_MAX - holder->types, holder->copies);
+      const std::tuple rank(holder->lacks_room, Spread(present, 0, copy), SIZE_MAX - holder->types,
+                            holder->copies);
       if (best != 0 && rank <= best_rank) continue;
       best = copy;
       best_rank = rank;
@@ -137,7 +150,11 @@ class ShardSetBalance {
     // copy has become the primary.
     const bool waits = wanted_ == 1 && best != 0 && Find(shard.primary) != nullptr &&
                        Find(best)->copies < Find(shard.primary)->copies;
-    return waits ? 0 : best;
+    // A primary without room must not push out the copies that let the shard grow.
+    const bool needed = best != 0 && !Find(best)->lacks_room &&
+                        copies_.LacksRoom(shard.primary, first_) &&
+                        present.size() - 2 < state_.min_isr(first_);
+    return waits || needed ? 0 : best;
   }
 
   // Finishes the moves that are under way. While a copy of a shard moves, the shard has more copies

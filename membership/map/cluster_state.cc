@@ -54,6 +54,8 @@ ShardId ClusterState::FirstShardOf(size_t role) const {
   return first;
 }
 
+bool ClusterState::IsOnDisk() const { return std::ranges::any_of(roles, &RoleEntry::durable); }
+
 const NodeEntry* ClusterState::FindBoot(Boot boot) const {
   for (const NodeEntry& node : nodes) {
     if (node.boot == boot && boot != 0) return &node;
@@ -88,13 +90,11 @@ ClusterState Found(Id128 cluster, ClusterConfig config, std::vector<Founder> fou
     node.zone = std::move(founder.zone);
     node.roles = std::move(founder.roles);
     node.storage = founder.storage;
-    node.redo_log = founder.redo_log;
     node.types = IdsOf(founder.types);
     state.nodes.push_back(std::move(node));
     TakeTypes(state, founder.types);
   }
   std::ranges::sort(state.nodes, {}, &NodeEntry::name);
-  state.voters = WantedVoters(state);
   std::vector<RoleEntry> sets;
   for (const HostedType& type : state.types) sets.push_back(ShardSetOf(type));
   if (sets.empty()) sets.push_back({kDefaultRole});
@@ -102,6 +102,7 @@ ClusterState Found(Id128 cluster, ClusterConfig config, std::vector<Founder> fou
     return std::pair(set.name != kDefaultRole, set.key());
   });
   for (const RoleEntry& set : sets) AddRole(state, set);
+  state.voters = WantedVoters(state);
   RaiseMinIsr(state);
   return state;
 }
@@ -147,7 +148,13 @@ struct Describer {
                         c.to);
   }
   std::string operator()(const Drain& c) const {
-    return absl::StrCat("Drain ", c.node, " boot ", c.boot);
+    return absl::StrCat("Drain ", c.node, " boot ", c.boot, c.will_return ? " for a while" : "");
+  }
+  std::string operator()(const EndGrace& c) const {
+    return absl::StrCat("EndGrace ", c.node, " boot ", c.boot, " generation ", c.generation);
+  }
+  std::string operator()(const ReportDisk& c) const {
+    return absl::StrCat("ReportDisk ", c.node, " boot ", c.boot, c.is_low ? " low" : " has room");
   }
   std::string operator()(const Leave& c) const {
     return absl::StrCat("Leave ", c.node, " boot ", c.boot);
@@ -179,7 +186,6 @@ std::string Describe(const Command& command) { return std::visit(Describer{}, co
 
 std::string Describe(const RoleEntry& shard_set) {
   return absl::StrCat(shard_set.name, shard_set.durable ? ", durable" : "",
-                      shard_set.memory_only ? ", memory only" : "",
                       shard_set.starts_empty ? ", starts empty" : "");
 }
 

@@ -50,22 +50,20 @@ class SharedOutline {
 };
 
 // Tells a shard set from all others: its role, which it borrows, and how its types are kept.
-using ShardSetKey = std::tuple<std::string_view, bool, bool, bool>;
+using ShardSetKey = std::tuple<std::string_view, bool, bool>;
 
 // An actor type that nodes can host. The cluster map contains nothing else about an actor type.
 struct HostedType {
   uint64_t id = 0;
   std::string name;
   std::string role = kDefaultRole;
-  bool durable = false;  // $Troupe.durable.
+  bool durable = false;  // Its actors are kept on disk.
   bool retired = false;  // True if nodes may stop hosting the type (P1.12).
   // In the map: of all programs that have hosted the type. Clients get a map without outlines.
   SharedOutline outline = {};
-  // The annotations of these names. A durable type has neither.
-  bool memory_only = false;
-  bool starts_empty = false;
+  bool starts_empty = false;  // The annotation of this name.
 
-  ShardSetKey set_key() const { return {role, durable, memory_only, starts_empty}; }
+  ShardSetKey set_key() const { return {role, durable, starts_empty}; }
   friend bool operator==(const HostedType&, const HostedType&) = default;
 };
 
@@ -81,10 +79,14 @@ struct NodeEntry {
   NodeState state = NodeState::kUp;
   // Ids of the actor types that the node hosts, sorted. ClusterState::types has their names.
   std::vector<uint64_t> types;
-  Id128 redo_log = {};  // Id of the node's redo log (P3.28). Zero if it has none.
   // True if the node is excluded, and a node with a new name has joined in its place (P2.14).
   bool replaced = false;
+  // True if the node is draining or excluded because it was stopped, and is expected back (P2.13).
+  bool will_return = false;
+  bool disk_is_low = false;  // Its durable copies should not grow, nor become more (P3.32).
 
+  bool stopping() const { return state == NodeState::kDraining && will_return; }
+  bool leaving() const { return state == NodeState::kDraining && !will_return; }  // For good.
   bool alive() const { return state == NodeState::kUp || state == NodeState::kDraining; }
   // A node that hosts no actor types gets no copies of shards.
   bool hosts() const { return !types.empty(); }
@@ -118,6 +120,9 @@ struct ShardEntry {
   uint64_t isr_version = 1;      // Rises with every change of `isr`. Used for compare-and-set.
   Boot no_wait = 0;              // Boot number of a process whose read leases (P4) are void, or 0.
   ShardState state = ShardState::kActive;
+  // Durable copies that have left `isr` and `learners`, but whose nodes are expected back, sorted.
+  // No new copy takes their places until the command EndGrace (P2.15).
+  std::vector<CopyId> reserved = {};
 
   friend bool operator==(const ShardEntry&, const ShardEntry&) = default;
 };
@@ -138,17 +143,15 @@ struct RoleEntry {
   std::string name;
   uint32_t shards = 0;   // Number of shards. Their ids follow those of the previous shard set.
   uint32_t min_isr = 1;  // How many copies must now be in sync for a shard to answer calls.
-  bool durable = false;  // These three are those of each HostedType in the set.
-  bool memory_only = false;
+  bool durable = false;  // These two are those of each HostedType in the set.
   bool starts_empty = false;
 
-  ShardSetKey key() const { return {name, durable, memory_only, starts_empty}; }
-  bool logged() const { return !durable && !memory_only; }  // Its copies are in redo logs.
+  ShardSetKey key() const { return {name, durable, starts_empty}; }
   friend bool operator==(const RoleEntry&, const RoleEntry&) = default;
 };
 // Returns the shard set of a type, without its number of shards and its min_isr.
 inline RoleEntry ShardSetOf(const HostedType& type) {
-  return {type.role, 0, 1, type.durable, type.memory_only, type.starts_empty};
+  return {type.role, 0, 1, type.durable, type.starts_empty};
 }
 
 struct ClusterState {
@@ -175,11 +178,7 @@ struct ClusterState {
   size_t RoleOfType(const HostedType& type) const;
   ShardId FirstShardOf(size_t role) const;
   bool IsDurable(ShardId shard) const { return roles[RoleOf(shard)].durable; }
-  bool IsLogged(ShardId shard) const { return roles[RoleOf(shard)].logged(); }
-  // Returns true if a copy of the shard on that node can outlive the node's process.
-  bool IsOnDisk(ShardId shard, const NodeEntry& node) const {
-    return IsDurable(shard) || (IsLogged(shard) && !node.redo_log.IsZero());
-  }
+  bool IsOnDisk() const;  // True if any shard set is durable.
   uint32_t min_isr(ShardId shard) const { return roles[RoleOf(shard)].min_isr; }
   const NodeEntry* FindNode(std::string_view name) const;
   const NodeEntry* FindBoot(Boot boot) const;  // Null if no node has `boot` now.
@@ -209,7 +208,8 @@ struct Register {
   Id128 storage;
   std::vector<HostedType> types;          // Sorted by id.
   std::vector<std::string> retires = {};  // Names of types.
-  Id128 redo_log = {};
+  // The new process cannot read the copies of the old one, and is about to erase them (P3.31).
+  bool disk_is_damaged = false;
   friend bool operator==(const Register&, const Register&) = default;
 };
 struct Exclude {
@@ -260,7 +260,22 @@ struct MovePrimary {
 struct Drain {
   std::string node;
   Boot boot = 0;
+  bool will_return = false;  // False makes a node that is stopping leave for good.
   friend bool operator==(const Drain&, const Drain&) = default;
+};
+// Gives up the places that shards have reserved for an excluded node, so that they get new copies.
+struct EndGrace {
+  std::string node;
+  Boot boot = 0;
+  uint64_t generation = 0;
+  friend bool operator==(const EndGrace&, const EndGrace&) = default;
+};
+// Sets NodeEntry::disk_is_low. The node repeats it until the map is right.
+struct ReportDisk {
+  std::string node;
+  Boot boot = 0;
+  bool is_low = false;
+  friend bool operator==(const ReportDisk&, const ReportDisk&) = default;
 };
 struct Leave {
   std::string node;
@@ -324,9 +339,10 @@ struct AddOutline {
   friend bool operator==(const AddOutline&, const AddOutline&) = default;
 };
 
-using Command = std::variant<Register, Exclude, Readmit, AlterIsr, AddLearner, RemoveLearner,
-                             MovePrimary, Drain, Leave, Recover, DeclareLost, SetPendingVoters,
-                             AdoptPendingVoters, SetConfig, Forgive, RemoveNode, AddOutline>;
+using Command =
+    std::variant<Register, Exclude, Readmit, AlterIsr, AddLearner, RemoveLearner, MovePrimary,
+                 Drain, Leave, Recover, DeclareLost, SetPendingVoters, AdoptPendingVoters,
+                 SetConfig, Forgive, RemoveNode, AddOutline, EndGrace, ReportDisk>;
 
 // The result of a command that is not refused. If `changed` is true, `state` is the new map, one
 // version higher. Otherwise the old map already showed the command's effect, and `state` is the old
@@ -352,8 +368,8 @@ struct Founder {
   std::vector<std::string> roles;
   Id128 storage;
   std::vector<HostedType> types;          // Sorted by id.
-  std::vector<std::string> retires = {};  // As in Register. Not sent to other founders.
-  Id128 redo_log = {};
+  std::vector<std::string> retires = {};  // These two as in Register. Not sent to other founders.
+  bool disk_is_damaged = false;
 };
 // Returns the first map of a new cluster with n founders. The founders get the boot numbers 1 to n
 // in the order given, and the map gets version n. All shards are spread over the founders that host
@@ -370,7 +386,7 @@ uint64_t PlacementScore(ShardId shard, std::string_view node);
 // Plans at most `limit` repairs for the coordinator, the most urgent first. First comes the next
 // step towards the right number of voters (1, 3 or 5), if one is due. Then come an AddLearner for
 // each missing copy of a shard, if a node can take this copy, and a RemoveLearner for each learner
-// whose node is not UP.
+// whose node is not UP, or lacks room and is not needed. A reserved copy is not missing.
 std::vector<Command> PlanRepairs(const ClusterState& state, size_t limit);
 // A planned move of a shard's primary from one node to another.
 struct WantedMove {

@@ -18,9 +18,7 @@ namespace {
 constexpr size_t kListed = 6;      // How many names an error message lists.
 constexpr size_t kNameShown = 48;  // How many bytes of a name an error message shows.
 
-bool IsPlainlyKept(const HostedType& type) {
-  return ShardSetOf(type).logged() && !type.starts_empty;
-}
+bool IsPlainlyKept(const HostedType& type) { return !type.durable && !type.starts_empty; }
 
 // Returns a text like "gpu, durable", which is empty for a type without a role and annotations.
 std::string HowKept(const HostedType& type) {
@@ -77,11 +75,16 @@ absl::Status HasOtherRole(const HostedType& type, const HostedType& known, std::
 
 absl::Status IsOtherwiseKept(const HostedType& type, const HostedType& known,
                              std::string_view name) {
-  return absl::InvalidArgumentError(
-      absl::StrCat("node ", Shown(name), " hosts ", ListTypes({type}), ", but this cluster has ",
-                   ListTypes({known}),
-                   ": how a type is kept cannot be changed; make a backup, and restore it "
-                   "into a new cluster"));
+  const char* const cause =
+      type.durable == known.durable ? ""
+      : known.durable ? ". A type is durable only on a node with --data-dir, and without "
+                        "$Troupe.memoryOnly"
+                      : ". With --data-dir, every type without $Troupe.memoryOnly is durable";
+  return absl::InvalidArgumentError(absl::StrCat(
+      "node ", Shown(name), " hosts ", ListTypes({type}), ", but this cluster has ",
+      ListTypes({known}), cause,
+      ". In a cluster, how a type is kept cannot be changed; make a backup, and restore it into a "
+      "new cluster"));
 }
 
 bool Names(const NodeEntry& node, uint64_t type) {

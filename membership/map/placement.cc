@@ -89,6 +89,11 @@ bool Copies::IsAlive(CopyId copy) const {
   return node != nullptr && node->alive();
 }
 
+bool Copies::LacksRoom(CopyId copy, ShardId shard) const {
+  const NodeEntry* node = Node(copy);
+  return node != nullptr && node->disk_is_low && state_.IsDurable(shard);
+}
+
 size_t Copies::TypesAt(CopyId copy, ShardId shard) const {
   auto found = by_boot_.find(copy);
   const size_t role = state_.RoleOf(shard);
@@ -145,10 +150,11 @@ std::vector<CopyId> ChooseNodesForCopies(const ClusterState& state, const Copies
     if (const NodeEntry* node = copies.Node(copy)) zones.push_back(node->zone);
   }
   std::vector<CopyId> chosen;
-  auto take = [&](bool only_new_zones) {
+  auto take = [&](bool only_with_room, bool only_new_zones) {
     for (Candidate& candidate : candidates) {
       if (chosen.size() == count) return;
       if (candidate.node == nullptr) continue;
+      if (only_with_room && copies.LacksRoom(candidate.node->boot, shard)) continue;
       const std::string& zone = candidate.node->zone;
       bool is_new = zone.empty() || std::find(zones.begin(), zones.end(), zone) == zones.end();
       if (only_new_zones && !is_new) continue;
@@ -157,8 +163,9 @@ std::vector<CopyId> ChooseNodesForCopies(const ClusterState& state, const Copies
       candidate.node = nullptr;
     }
   };
-  take(true);
-  take(false);
+  for (const bool only_with_room : {true, false}) {
+    for (const bool only_new_zones : {true, false}) take(only_with_room, only_new_zones);
+  }
   return chosen;
 }
 
@@ -241,35 +248,37 @@ std::vector<VoterId> OnTheWayTo(const VoterId& last, const ClusterState& state) 
 }  // namespace
 
 std::vector<VoterId> WantedVoters(const ClusterState& state) {
-  std::vector<VoterId> kept, fresh, excluded;
-  size_t members = 0;  // The number of nodes that may vote: neither draining nor gone.
+  std::vector<VoterId> kept, fresh, stopping, excluded;
+  size_t members = 0;  // The number of nodes that may vote: neither leaving nor gone.
+  size_t up = 0;       // Of these, those that run. So a stop never makes the voters fewer.
+  const bool on_disk = state.IsOnDisk();
   for (const NodeEntry& node : state.nodes) {
-    bool stays = node.state == NodeState::kUp || node.state == NodeState::kExcluded;
-    if (!stays) continue;
+    if (node.state == NodeState::kLeft || node.leaving()) continue;
+    if (on_disk && node.storage.IsZero()) continue;  // A loss of power would take its vote.
     ++members;
+    up += node.alive();
     VoterId id = VoterOf(node);
     bool votes = std::binary_search(state.voters.begin(), state.voters.end(), id);
     if (node.state == NodeState::kUp) (votes ? kept : fresh).push_back(id);
+    if (node.stopping() && votes) stopping.push_back(id);
     if (node.state == NodeState::kExcluded && votes) excluded.push_back(id);
   }
   // Voters whose process was replaced by a newer one come last, together with the excluded
   // voters. They stay voters only if there are too few others.
   for (const VoterId& voter : state.voters) {
     const NodeEntry* node = state.FindNode(voter.node);
-    if (node != nullptr && node->state != NodeState::kDraining && node->state != NodeState::kLeft &&
+    if (node != nullptr && !node->leaving() && node->state != NodeState::kLeft &&
         VoterOf(*node) != voter) {
       excluded.push_back(voter);
     }
   }
   // Choose five voters only if at least four nodes are UP. With only three UP, five voters would
   // survive no further failure, whereas three live voters survive one.
-  const size_t up = kept.size() + fresh.size();
   size_t size = members >= 5 && up >= 4 ? 5 : members >= 3 ? 3 : 1;
-  // Draining nodes must not hand the majority to excluded ones.
-  if (up == 1 && std::ranges::count(state.nodes, NodeState::kDraining, &NodeEntry::state) > 0)
-    size = 1;
+  // Nodes that leave must not hand the majority to excluded ones.
+  if (up == 1 && std::ranges::any_of(state.nodes, &NodeEntry::leaving)) size = 1;
   std::vector<VoterId> wanted;
-  for (const auto* candidates : {&kept, &fresh, &excluded}) {
+  for (const auto* candidates : {&kept, &fresh, &stopping, &excluded}) {
     for (const VoterId& voter : *candidates) {
       if (wanted.size() < size) wanted.push_back(voter);
     }

@@ -35,6 +35,8 @@ class Copies {
   bool Exists(CopyId copy) const { return Node(copy) != nullptr; }
   bool IsUp(CopyId copy) const;
   bool IsAlive(CopyId copy) const;  // True if the node is UP or DRAINING.
+  // Returns true if the shard is durable, and the disk of the copy's node is nearly full.
+  bool LacksRoom(CopyId copy, ShardId shard) const;
   // Returns how many actor types of the shard's set the copy's node hosts. A node that hosts none
   // of them gets no copy of the shard.
   size_t TypesAt(CopyId copy, ShardId shard) const;
@@ -59,7 +61,8 @@ class Copies {
 bool IsLastCopy(const ShardEntry& shard, const Copies& copies, CopyId copy);
 
 // Returns up to `count` UP nodes that host actor types of the shard's set and have no copy in
-// `present`. Nodes in zones without a copy come first, then those with the higher PlacementScore().
+// `present`. Nodes with room come first, then those in zones without a copy, then those with the
+// higher PlacementScore().
 std::vector<CopyId> ChooseNodesForCopies(const ClusterState& state, const Copies& copies,
                                          ShardId shard, const CopySet& present, size_t count);
 
@@ -79,7 +82,8 @@ VoterId VoterOf(const NodeEntry& node);
 
 // Returns the voters that the cluster should have, sorted: one voter for one or two nodes, three
 // voters for three or four nodes, and five voters for more nodes (P2.6). Prefers UP nodes that vote
-// already. Returns `state.voters` if nothing can be improved.
+// already. In a cluster on disk, only nodes with a data directory count. Returns `state.voters` if
+// nothing can be improved.
 std::vector<VoterId> WantedVoters(const ClusterState& state);
 
 // Returns true if no change of the voters is under way or due. Then the cluster has the right

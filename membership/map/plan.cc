@@ -1,5 +1,6 @@
 // Planning: what the coordinator does next for voters and copies, and which primaries should move.
 #include <algorithm>
+#include <iterator>
 #include <map>
 
 #include "troupe/membership/map/apply_change.h"
@@ -14,13 +15,9 @@ namespace {
 // spares help if the primary cannot reach some learners. PlanBalance() later removes the surplus.
 constexpr size_t kSpareLearners = 2;
 
-// Counts the copies that will last: copies on UP nodes that are in sync or still catching up.
-size_t LastingCopies(const ShardEntry& shard, const Copies& copies) {
-  size_t count = 0;
-  for (const CopySet* set : {&shard.isr, &shard.learners}) {
-    for (CopyId copy : *set) count += copies.IsUp(copy) ? 1 : 0;
-  }
-  return count;
+bool IsWhole(const ShardEntry& shard, const Copies& copies, size_t wanted) {
+  const auto up = std::ranges::count_if(shard.isr, [&](CopyId copy) { return copies.IsUp(copy); });
+  return static_cast<size_t>(up) >= wanted;
 }
 
 void PlanVoters(const ClusterState& state, std::vector<Command>& plan) {
@@ -32,33 +29,70 @@ void PlanVoters(const ClusterState& state, std::vector<Command>& plan) {
   if (wanted != state.voters) plan.push_back(SetPendingVoters{state.voters, wanted});
 }
 
+// What a shard lacks.
 struct Shortage {
-  size_t lasting;
+  size_t lasting;  // Copies on UP nodes: in sync, catching up, or about to begin that.
   ShardId shard;
   size_t missing;
+  size_t missing_with_room;  // Nodes with room are worth this many new copies.
   friend auto operator<=>(const Shortage&, const Shortage&) = default;
 };
+
+Shortage ShortageOf(const ClusterState& state, const Copies& copies, ShardId id, size_t wanted) {
+  const ShardEntry& shard = state.shards[id];
+  const size_t min_isr = state.min_isr(id);
+  size_t lasting = 0, away = 0, with_room = 0, in_sync_without_room = 0;
+  for (const CopySet* set : {&shard.isr, &shard.learners, &shard.reserved}) {
+    for (const CopyId copy : *set) {
+      if (!copies.IsUp(copy)) {
+        away += set == &shard.reserved || (copies.Node(copy)->stopping() && state.IsDurable(id));
+        continue;
+      }
+      ++lasting;
+      with_room += !copies.LacksRoom(copy, id);
+      in_sync_without_room += copies.LacksRoom(copy, id) && set == &shard.isr;
+    }
+  }
+  // A shard waits for the nodes that are away only if it can answer without them.
+  const bool refuses = shard.isr.size() < min_isr;
+  if (!refuses && lasting >= min_isr)
+    wanted = std::min<size_t>(
+        wanted, state.config.replicas - std::min<size_t>(state.config.replicas, away));
+  const size_t due = wanted + (refuses ? kSpareLearners : 0);
+  // A copy without room may stay in sync while others let the shard grow. It may never catch up.
+  const size_t due_with_room =
+      with_room == lasting ? 0 : std::max(min_isr, wanted - std::min(wanted, in_sync_without_room));
+  return {lasting, id, due - std::min(due, lasting),
+          due_with_room - std::min(due_with_room, with_room)};
+}
 
 void PlanLearners(const ClusterState& state, const Copies& copies, size_t limit,
                   std::vector<Command>& plan) {
   const std::vector<size_t> wanted = CopiesWanted(state, copies);
+  const auto is_up = [&copies](CopyId copy) { return copies.IsUp(copy); };
   std::vector<Shortage> shortages;
   for (ShardId id = 0; id < state.shards.size(); ++id) {
     const ShardEntry& shard = state.shards[id];
     if (shard.state != ShardState::kActive) continue;
-    const size_t lasting = LastingCopies(shard, copies);
-    const size_t spare = shard.isr.size() < state.min_isr(id) ? kSpareLearners : 0;
-    const size_t due = wanted[state.RoleOf(id)] + spare;
-    if (lasting < due) shortages.push_back({lasting, id, due - lasting});
+    const Shortage shortage = ShortageOf(state, copies, id, wanted[state.RoleOf(id)]);
+    if (shortage.missing + shortage.missing_with_room > 0 ||
+        std::ranges::any_of(shard.reserved, is_up))
+      shortages.push_back(shortage);
   }
   std::sort(shortages.begin(), shortages.end());  // Shards with the fewest copies first.
-  for (const Shortage& shortage : shortages) {
-    const ShardEntry& shard = state.shards[shortage.shard];
-    CopySet present = Union(shard.isr, shard.learners);
-    for (CopyId learner :
-         ChooseNodesForCopies(state, copies, shortage.shard, present, shortage.missing)) {
+  for (const auto& [lasting, id, missing, missing_with_room] : shortages) {
+    const ShardEntry& shard = state.shards[id];
+    std::vector<CopyId> learners;
+    std::ranges::copy_if(shard.reserved, std::back_inserter(learners), is_up);
+    const CopySet present = Union(Union(shard.isr, shard.learners), learners);
+    size_t chosen = 0;
+    for (const CopyId copy :
+         ChooseNodesForCopies(state, copies, id, present, std::max(missing, missing_with_room))) {
+      if (chosen++ < missing || !copies.LacksRoom(copy, id)) learners.push_back(copy);
+    }
+    for (const CopyId learner : learners) {
       if (plan.size() >= limit) return;
-      plan.push_back(AddLearner{shortage.shard, shard.epoch, learner});
+      plan.push_back(AddLearner{id, shard.epoch, learner});
     }
   }
 }
@@ -69,7 +103,9 @@ void PlanRemovals(const ClusterState& state, const Copies& copies, size_t limit,
     const ShardEntry& shard = state.shards[id];
     if (shard.state != ShardState::kActive) continue;
     for (CopyId copy : shard.learners) {
-      if (copies.IsUp(copy)) continue;
+      const bool useless =
+          copies.LacksRoom(copy, id) && IsWhole(shard, copies, state.config.replicas);
+      if (copies.IsUp(copy) && !useless) continue;
       if (plan.size() >= limit) return;
       plan.push_back(RemoveLearner{id, shard.epoch, copy});
     }
@@ -129,8 +165,7 @@ bool FullyReplicated(const ClusterState& state, const Copies& copies) {
     // Skip shards without a primary. Such a shard may wait for a node that never returns, and must
     // not delay the moves of other shards.
     if (shard.state != ShardState::kActive) continue;
-    size_t up = std::ranges::count_if(shard.isr, [&](CopyId copy) { return copies.IsUp(copy); });
-    if (up < wanted[state.RoleOf(id)]) return false;
+    if (!IsWhole(shard, copies, wanted[state.RoleOf(id)])) return false;
   }
   return true;
 }

@@ -51,6 +51,21 @@ bool HasElectableCopy(const ClusterState& state, Boot boot) {
   });
 }
 
+bool HasReservedCopy(const ClusterState& state, Boot boot) {
+  return std::ranges::any_of(
+      state.shards, [boot](const ShardEntry& shard) { return Contains(shard.reserved, boot); });
+}
+
+size_t CountLastCopies(const ClusterState& state, Boot boot, Kept kept) {
+  const Copies copies(state);
+  size_t count = 0;
+  for (ShardId id = 0; id < state.shards.size(); ++id) {
+    if (kept == Kept::kAnyhow || state.IsDurable(id) == (kept == Kept::kOnDisk))
+      count += IsLastCopy(state.shards[id], copies, boot);
+  }
+  return count;
+}
+
 void NoteReplacement(ClusterState& state, const Register& newcomer) {
   NodeEntry* replaced = nullptr;
   const auto rank = [&](const NodeEntry& node) {

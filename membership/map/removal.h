@@ -14,6 +14,11 @@ namespace troupe {
 bool Votes(const ClusterState& state, const std::string& node);
 // Returns true if some shard could elect the copy of this process.
 bool HasElectableCopy(const ClusterState& state, Boot boot);
+// Returns true if some shard keeps a place for the copy of this process (ShardEntry::reserved).
+bool HasReservedCopy(const ClusterState& state, Boot boot);
+// Returns how many shards that are kept in this way could have no primary without this process.
+enum class Kept : uint8_t { kOnDisk, kInMemory, kAnyhow };
+size_t CountLastCopies(const ClusterState& state, Boot boot, Kept kept = Kept::kAnyhow);
 
 // Call this when `newcomer` registers under a name that the map does not have. Sets
 // NodeEntry::replaced of one excluded node with the same roles, if there is one.

@@ -104,6 +104,26 @@ void UpdateShard(ShardId id, const ShardEntry& before, const Copies& copies_befo
   }
 }
 
+// Keeps the places of durable copies that may come back, which then need only what they missed.
+void KeepPlaces(ShardId id, const ShardEntry& before, ClusterState& state, const Copies& copies) {
+  ShardEntry& shard = state.shards[id];
+  if (shard.reserved.empty() && shard.isr == before.isr && shard.learners == before.learners)
+    return;
+  const CopySet earlier = std::exchange(shard.reserved, {});
+  if (shard.state == ShardState::kLost || !state.IsDurable(id)) return;
+  const auto stays = [&](CopyId copy) {
+    return copies.TypesAt(copy, id) > 0 && !copies.Node(copy)->leaving();
+  };
+  const CopySet present = Union(shard.isr, shard.learners);
+  const auto staying = static_cast<size_t>(std::ranges::count_if(present, stays));
+  for (const CopySet* set : {&before.isr, &earlier, &before.learners}) {
+    for (const CopyId copy : Difference(*set, present)) {
+      if (stays(copy) && staying + shard.reserved.size() < state.config.replicas)
+        Insert(shard.reserved, copy);
+    }
+  }
+}
+
 }  // namespace
 
 void Elect(ShardEntry& shard, CopyId copy, Boot no_wait) {
@@ -121,6 +141,7 @@ void UpdateShards(const ClusterState& before, ClusterState& after, Boot no_wait,
     if (id >= before.shards.size()) continue;  // A new shard, which has its copies already.
     UpdateShard(id, before.shards[id], copies_before, after.shards[id], copies, after.min_isr(id),
                 no_wait, mutations);
+    KeepPlaces(id, before.shards[id], after, copies);
   }
 }
 
@@ -128,6 +149,7 @@ void UpdateShard(ShardId id, const ShardEntry& before, ClusterState& after,
                  const MembershipMutations& mutations) {
   const Copies copies(after);
   UpdateShard(id, before, copies, after.shards[id], copies, after.min_isr(id), 0, mutations);
+  KeepPlaces(id, before, after, copies);
 }
 
 namespace {
@@ -179,7 +201,7 @@ absl::Status Wrong(ShardId id, const char* what) {
 
 absl::Status ValidateShard(ShardId id, const ShardEntry& shard, const Copies& copies,
                            uint32_t min_isr) {
-  for (const CopySet* set : {&shard.isr, &shard.elr, &shard.learners}) {
+  for (const CopySet* set : {&shard.isr, &shard.elr, &shard.learners, &shard.reserved}) {
     if (!IsCopySet(*set)) return Wrong(id, "a copy set is not sorted or has duplicates");
     for (CopyId copy : *set) {
       if (!copies.Exists(copy))
@@ -193,6 +215,8 @@ absl::Status ValidateShard(ShardId id, const ShardEntry& shard, const Copies& co
   if (Difference(shard.learners, shard.isr) != shard.learners) {
     return Wrong(id, "a copy is in isr and learners");
   }
+  if (Difference(Difference(shard.reserved, shard.isr), shard.learners) != shard.reserved)
+    return Wrong(id, "a place is reserved for a copy that is there");
   switch (shard.state) {
     case ShardState::kActive:
       if (!Contains(shard.isr, shard.primary)) return Wrong(id, "the primary is not in isr");

@@ -30,6 +30,9 @@ void Elect(ShardEntry& shard, CopyId copy, Boot no_wait);
 // - Copies that leave `isr` enter `elr` while `isr` is smaller than min_isr. `elr` is emptied once
 //   a shard has a primary and min_isr copies in sync. Copies in `elr` on UP nodes become learners
 //   at once.
+// - A durable copy that leaves `isr` or `learners` is `reserved`, unless its node leaves for good
+// or
+//   the shard has all its copies without it.
 // - isr_version rises with every change of `isr` and every election.
 void UpdateShards(const ClusterState& before, ClusterState& after, Boot no_wait,
                   const MembershipMutations& mutations = kNoMembershipMutations);

@@ -37,7 +37,7 @@ bool OriginalsReplace(const NodeEntry& node, const ClusterState& map,
   };
   for (ShardId id = 0; id < map.shards.size(); ++id) {
     const CopySet electable = Union(map.shards[id].isr, map.shards[id].elr);
-    if (!map.IsOnDisk(id, node) || !Contains(electable, node.boot)) continue;
+    if (!map.IsDurable(id) || !Contains(electable, node.boot)) continue;
     if (std::ranges::none_of(electable, is_original)) return false;
   }
   return true;
@@ -47,14 +47,13 @@ bool OriginalsReplace(const NodeEntry& node, const ClusterState& map,
 // nothing changes. If only its disk or a copy of the disk survived, the node becomes excluded until
 // it registers again and keeps the copies on its disk. Otherwise the node counts as having left. So
 // does a copied disk that no shard needs, because it may be old.
-void Outlive(NodeEntry& node, const ClusterState& map, std::span<const Remains> survivors,
-             bool durable) {
+void Outlive(NodeEntry& node, const ClusterState& map, std::span<const Remains> survivors) {
   const auto survivor = std::ranges::find(survivors, node.name, &Remains::node);
   const bool there = survivor != survivors.end();
   if (there && survivor->nonce == node.nonce) return;
   const bool kept = there && HasDiskOf(*survivor, node) &&
                     (survivor->storage == node.storage || !OriginalsReplace(node, map, survivors));
-  if ((!durable && node.redo_log.IsZero()) || !kept || node.state == NodeState::kLeft) {
+  if (!map.IsOnDisk() || !kept || node.state == NodeState::kLeft) {
     node.state = NodeState::kLeft;
     return;
   }
@@ -120,8 +119,7 @@ absl::StatusOr<ClusterState> NextGeneration(const ClusterState& newest, uint64_t
   ClusterState next = newest;
   next.generation = generation;
   next.version = std::max(newest.version + 1, (generation - 1) << kGenerationShift);
-  const bool durable = std::ranges::any_of(next.roles, &RoleEntry::durable);
-  for (NodeEntry& node : next.nodes) Outlive(node, newest, survivors, durable);
+  for (NodeEntry& node : next.nodes) Outlive(node, newest, survivors);
   next.voters = {VoterOf(founder.name, founder.nonce, founder.storage)};
   next.pending.clear();
   LowerMinIsr(next);
@@ -142,15 +140,14 @@ absl::StatusOr<ClusterState> NextGeneration(const ClusterState& newest, uint64_t
                      founder.storage,
                      founder.types,
                      founder.retires,
-                     founder.redo_log};
+                     founder.disk_is_damaged};
     auto registered = Apply(next, command);
     if (!registered.ok()) return registered.status();
     next = std::move(registered->state);
   }
   for (ShardId id = 0; id < next.shards.size(); ++id) {
     ShardEntry& shard = next.shards[id];
-    const auto on_disk = [&](const NodeEntry& node) { return next.IsOnDisk(id, node); };
-    if (std::ranges::none_of(newest.nodes, on_disk)) continue;
+    if (!next.IsDurable(id)) continue;
     shard.epoch += kEpochLeap;
     shard.isr_version += 1;
   }

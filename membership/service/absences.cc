@@ -1,12 +1,39 @@
 #include "troupe/membership/service/absences.h"
 
 #include <algorithm>
+#include <set>
 
 #include "troupe/membership/map/removal.h"
 
 namespace troupe {
 
+void Absences::LookAtPlaces(const ClusterState& map) {
+  std::set<CopyId> reserved, learning;
+  for (const ShardEntry& shard : map.shards) {
+    reserved.insert(shard.reserved.begin(), shard.reserved.end());
+    if (!awaited_since_.empty()) learning.insert(shard.learners.begin(), shard.learners.end());
+  }
+  auto before = std::exchange(awaited_since_, {});
+  for (const NodeEntry& node : map.nodes) {
+    if (reserved.contains(node.boot)) before.try_emplace(node.name, self_.Now());
+    if (reserved.contains(node.boot) || learning.contains(node.boot))
+      awaited_since_.insert(before.extract(node.name));
+  }
+}
+
+void Absences::EndGraces(const ClusterState& map, std::vector<Command>& plan) const {
+  const MembershipOptions& options = self_.options;
+  for (const auto& [name, since] : awaited_since_) {
+    const NodeEntry* node = map.FindNode(name);
+    if (node == nullptr || node->state != NodeState::kExcluded) continue;
+    absl::Duration grace = std::min(options.rebuild_after, options.forget_after);
+    if (node->replaced) grace = std::min(grace, options.times.replaced);
+    if (self_.Now() - since >= grace) plan.push_back(EndGrace{name, node->boot, node->generation});
+  }
+}
+
 void Absences::Look(const ClusterState& map) {
+  LookAtPlaces(map);
   const auto before = std::exchange(silent_since_, {});
   for (const NodeEntry& node : map.nodes) {
     if (node.state != NodeState::kExcluded || node.name == self_.name()) continue;

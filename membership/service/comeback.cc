@@ -37,7 +37,8 @@ void Comeback::taskFailed(kj::Exception&& exception) {
 
 const NodeEntry* Comeback::Excluded() const {
   const NodeEntry* entry = maps_.map() == nullptr ? nullptr : maps_.map()->FindBoot(self_.boot);
-  return entry != nullptr && entry->state == NodeState::kExcluded ? entry : nullptr;
+  const bool excluded = entry != nullptr && entry->state == NodeState::kExcluded;
+  return excluded && !self_.stays_excluded ? entry : nullptr;
 }
 
 void Comeback::OnNewMap() {

@@ -44,7 +44,7 @@ class Comeback final : private kj::TaskSet::ErrorHandler {
   };
 
   void taskFailed(kj::Exception&& exception) override;
-  const NodeEntry* Excluded() const;  // This node's map entry if the node is excluded; else null.
+  const NodeEntry* Excluded() const;  // This node's entry if it is excluded, and wants to be back.
   bool IsMissed() const;
   void Tick();
   void Probe();

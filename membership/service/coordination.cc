@@ -96,6 +96,7 @@ void Coordination::Repair() {
   if (!Coordinates()) return;
   std::vector<Command> plan = PlanRepairs(*maps_.map(), kRepairsAtOnce);
   KeepLiveVoters(plan);
+  absences_.EndGraces(*maps_.map(), plan);
   if (VotersAreWhole(*maps_.map())) {
     if (auto step = absences_.Plan(*maps_.map())) plan.push_back(*std::move(step));
   }

@@ -11,7 +11,7 @@ Joiner::Joiner(Self& self, ControlLinks& links, GossipShell& gossip, MapStore& m
       maps_(maps),
       announcer_(announcer),
       owner_(owner),
-      registrar_(self, maps, shell, announcer),
+      registrar_(self, gossip, maps, shell, announcer),
       founding_(self, links, maps, shell, static_cast<Founding::Owner&>(*this)),
       comeback_(self, links, gossip, maps, shell, announcer),
       seeds_(self,
@@ -65,6 +65,7 @@ void Joiner::OnNewMap() {
 
 void Joiner::OnSeedProblem(const std::string& address, const Visit& visit) {
   seeds_.OnProblem(address, visit);
+  if (visit.refused == wire::Refusal::Reason::CLUSTER_ID) self_.met_other_cluster = self_.Now();
   if (visit.refused == wire::Refusal::Reason::GENERATION) {
     announcer_.OnOutdated(visit.problem);
   }

@@ -5,8 +5,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/membership/map/removal.h"
+#include "troupe/membership/map/placement.h"
 #include "troupe/membership/service/alarm.h"
+#include "troupe/membership/service/seen_map.h"
 
 namespace troupe {
 namespace {
@@ -16,16 +17,21 @@ constexpr absl::Duration kTryLeaveAgain = absl::Milliseconds(50);
 constexpr absl::Duration kLeaveAskLimit = absl::Seconds(2);
 constexpr absl::Duration kGossipLimit = absl::Seconds(2);
 constexpr absl::Duration kSayLeavingAgain = absl::Seconds(10);
+// If all nodes are told to stop, their signals do not come at quite the same time. None of them
+// should be excluded then, so that any majority of them can start the cluster again.
+constexpr absl::Duration kOthersMayStop = absl::Milliseconds(300);
+constexpr absl::Duration kVoteMoves = absl::Seconds(2);  // Otherwise it moves after the exclusion.
 
 }  // namespace
 
 Leaving::Leaving(Self& self, GossipShell& gossip, MapStore& maps, RegisterShell& shell,
-                 Announcer& announcer, Joiner& joiner, Coordination& coordination,
-                 std::string& notice)
+                 Stranded& stranded, Announcer& announcer, Joiner& joiner,
+                 Coordination& coordination, std::string& notice)
     : self_(self),
       gossip_(gossip),
       maps_(maps),
       shell_(shell),
+      stranded_(stranded),
       announcer_(announcer),
       joiner_(joiner),
       coordination_(coordination),
@@ -55,19 +61,8 @@ bool Leaving::MayEnd() const {
   return true;
 }
 
-// Returns true if this node does not have the last copy of any shard. Other copies count only if
-// gossip shows their nodes as alive, because the map may not show yet that a node has died or was
-// started anew (P2.13).
-bool Leaving::LosesNothing() const {
-  ClusterState map = *maps_.map();
-  for (NodeEntry& other : map.nodes) {
-    if (other.name == self_.name() || other.state == NodeState::kLeft) continue;
-    const auto member = gossip_.swim().Find(other.name);
-    const bool lives =
-        member && member->id.nonce == other.nonce && member->state == MemberState::kAlive;
-    if (!lives) other.state = NodeState::kExcluded;
-  }
-  return Apply(map, troupe::Leave{self_.name(), self_.boot}).ok();
+bool Leaving::HasLastCopy(Kept kept) const {
+  return CountLastCopies(SeenMap(self_, gossip_.swim(), *maps_.map()), self_.boot, kept) > 0;
 }
 
 // Asks the voters again and again, until they let this node leave.
@@ -75,9 +70,9 @@ kj::Promise<void> Leaving::LeaveRegister(absl::Time patience) {
   if (MayEnd()) return kj::READY_NOW;
   const NodeEntry& entry = *maps_.map()->FindNode(self_.name());
   std::optional<Command> command;
-  if (entry.state == NodeState::kUp) {
+  if (entry.state == NodeState::kUp || entry.stopping()) {
     command = Drain{entry.name, entry.boot};
-  } else if (!Votes(*maps_.map(), self_.name()) && LosesNothing()) {
+  } else if (!Votes(*maps_.map(), self_.name()) && !HasLastCopy(Kept::kAnyhow)) {
     command = troupe::Leave{entry.name, entry.boot};
   }
   const std::string waits = Votes(*maps_.map(), self_.name())
@@ -102,11 +97,16 @@ void Leaving::SayStays(const std::string& why) {
   self_.log().Warning(notice_);
 }
 
-kj::Promise<void> Leaving::LeaveGossip() {
+kj::Promise<void> Leaving::LeaveGossip(absl::Duration limit) {
+  notice_.clear();
+  self_.leaving = true;
+  joiner_.StopLooking();
+  shell_.StopProposing();
+  coordination_.UpdateOrder();
   auto paf = kj::newPromiseAndFulfiller<void>();
   gossip_left_ = kj::mv(paf.fulfiller);
   gossip_.Tell([](Swim& swim, absl::Time now, SwimActions& actions) { swim.Leave(now, actions); });
-  return kj::mv(paf.promise);
+  return paf.promise.exclusiveJoin(self_.host.timer().afterDelay(KjWait(limit)));
 }
 
 void Leaving::OnGossipLeft() {
@@ -115,14 +115,44 @@ void Leaving::OnGossipLeft() {
 
 kj::Promise<void> Leaving::Leave(absl::Duration patience) {
   announcer_.OnLeaving();
-  return LeaveRegister(self_.Now() + patience).then([this] {
-    notice_.clear();
-    self_.leaving = true;
-    joiner_.StopLooking();
-    shell_.StopProposing();
-    coordination_.UpdateOrder();
-    return LeaveGossip().exclusiveJoin(self_.host.timer().afterDelay(KjWait(kGossipLimit)));
-  });
+  return LeaveRegister(self_.Now() + patience).then([this] { return LeaveGossip(kGossipLimit); });
+}
+
+bool Leaving::HandsOverVote() const {
+  return Votes(*maps_.map(), self_.name()) && !VotersAreWhole(*maps_.map());
+}
+
+// Whatever is not done by the deadline, the others do as after a crash.
+Task<void> Leaving::Stop(absl::Duration limit) {
+  announcer_.OnLeaving();
+  const absl::Time began = self_.Now(), deadline = began + limit;
+  while (!self_.leaving && !MayEnd()) {
+    const NodeEntry entry = *maps_.map()->FindNode(self_.name());
+    const absl::Time now = self_.Now();
+    const absl::Duration wait = std::min(HandsOverVote() ? kVoteMoves : kOthersMayStop, limit / 2);
+    const bool holds = HasLastCopy(Kept::kInMemory);
+    self_.stays_excluded = !holds;
+    std::optional<Command> command;
+    if (holds) {
+      if (now >= deadline)
+        SayStays("no other node that lives has a copy of some memory-only shards");
+      if (entry.state == NodeState::kUp) command = Drain{entry.name, entry.boot, true};
+    } else if (entry.state == NodeState::kExcluded) {
+      break;
+    } else if (now >= deadline || stranded_.now()) {
+      co_return;
+    } else if (now >= began + wait) {
+      command = Exclude{entry.name, entry.boot, entry.generation};
+    }
+    if (command) {
+      auto asked = shell_.Execute(*std::move(command),
+                                  std::clamp(deadline - now, kTryLeaveAgain, kLeaveAskLimit));
+      const absl::Status done = co_await asked;
+      if (done.ok()) continue;
+    }
+    co_await self_.host.timer().afterDelay(KjWait(kTryLeaveAgain));
+  }
+  if (!self_.leaving) co_await LeaveGossip(std::min(deadline - self_.Now(), kGossipLimit));
 }
 
 }  // namespace troupe

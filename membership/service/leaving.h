@@ -1,15 +1,16 @@
-// Leaving: takes this node out of the cluster: out of the voters first, then out of the map, then
-// out of gossip (docs/protocol.md P2.13).
+// Leaving: ends this node's part in the cluster (docs/protocol.md P2.13). A node that leaves goes
+// out of the voters first, then out of the map, then out of gossip. One that will be back has
+// itself excluded instead, and keeps its places.
 //
-// Threads: use it only on the control loop. There is no time limit: this class asks again and again
-// until the voters let this node leave. Only an operator can end the node earlier, with a second
-// signal.
+// Threads: use it only on the control loop. Leaving has no time limit: this class asks again and
+// again until the voters agree. Only an operator can end the node earlier, with a second signal.
 #pragma once
 
 #include <string>
 
 #include "absl/time/time.h"
 #include "kj/async.h"
+#include "troupe/membership/map/removal.h"
 #include "troupe/membership/register/map_store.h"
 #include "troupe/membership/service/announcer.h"
 #include "troupe/membership/service/coordination.h"
@@ -17,18 +18,22 @@
 #include "troupe/membership/service/joiner.h"
 #include "troupe/membership/service/register_shell.h"
 #include "troupe/membership/service/self.h"
+#include "troupe/membership/service/stranded.h"
+#include "troupe/runtime/task.h"
 
 namespace troupe {
 
 class Leaving {
  public:
   // `notice` is a text for the operator, which SayStays() sets.
-  Leaving(Self& self, GossipShell& gossip, MapStore& maps, RegisterShell& shell,
+  Leaving(Self& self, GossipShell& gossip, MapStore& maps, RegisterShell& shell, Stranded& stranded,
           Announcer& announcer, Joiner& joiner, Coordination& coordination, std::string& notice);
   KJ_DISALLOW_COPY(Leaving);
 
-  // membership.h describes these three functions.
+  // membership.h describes these functions.
   kj::Promise<void> Leave(absl::Duration patience);
+  Task<void> Stop(absl::Duration limit);
+  bool HasLastCopy(Kept kept) const;
   bool IsAlone() const;
   void SayStays(const std::string& why);
 
@@ -36,14 +41,15 @@ class Leaving {
 
  private:
   bool MayEnd() const;
-  bool LosesNothing() const;
+  bool HandsOverVote() const;
   kj::Promise<void> LeaveRegister(absl::Time patience);
-  kj::Promise<void> LeaveGossip();
+  kj::Promise<void> LeaveGossip(absl::Duration limit);
 
   Self& self_;
   GossipShell& gossip_;
   MapStore& maps_;
   RegisterShell& shell_;
+  Stranded& stranded_;
   Announcer& announcer_;
   Joiner& joiner_;
   Coordination& coordination_;

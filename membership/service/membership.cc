@@ -13,8 +13,8 @@ Membership::Membership(Machine& machine, MembershipOptions options, Watcher& wat
 
 Membership::~Membership() noexcept(false) = default;
 
-absl::Status Membership::Start(const std::string& address, const OpenRedoLog& open_redo_log) {
-  return impl_->Start(address, open_redo_log);
+absl::Status Membership::Start(const std::string& address, const OpenDisk& open_disk) {
+  return impl_->Start(address, open_disk);
 }
 
 void Membership::SetAddress(const std::string& address) { impl_->SetAddress(address); }
@@ -71,6 +71,8 @@ GossipSealCounters Membership::gossip_seal() const { return impl_->gossip.seal()
 kj::Promise<void> Membership::Leave(absl::Duration patience) {
   return impl_->leaving.Leave(patience);
 }
+kj::Promise<void> Membership::Stop(absl::Duration limit) { return impl_->leaving.Stop(limit); }
+bool Membership::HasLastCopy() const { return impl_->leaving.HasLastCopy(Kept::kAnyhow); }
 bool Membership::IsAlone() const { return impl_->leaving.IsAlone(); }
 void Membership::SayStays(const std::string& why) { impl_->leaving.SayStays(why); }
 
@@ -81,6 +83,7 @@ std::string Membership::notice() const {
   const std::string& copies = impl_->desk.copies_wait_for();
   if (!copies.empty()) return copies;
   if (!voters.MissesMajority()) return impl_->joiner.Trouble();
+  if (voters.MeetsOtherCluster()) return voters.Trouble();
   return impl_->joiner.Trouble() + "; " + voters.AdviseStart();
 }
 std::string Membership::LinkTroubles() const {

@@ -116,6 +116,7 @@ void Membership::Impl::OnLost(const Introduction& peer, LinkEnd end) {
 void Membership::Impl::OnDialFailed(const std::string& node, const LinkLoss& loss) {
   if (loss.refused && *loss.refused != wire::Refusal::Reason::WRONG_TARGET) {
     strangers.OnRefusal(node, loss.detail);
+    if (*loss.refused == wire::Refusal::Reason::CLUSTER_ID) self.met_other_cluster = self.Now();
     if (*loss.refused == wire::Refusal::Reason::GENERATION) announcer.OnOutdated(loss.detail);
   }
   const bool lasting = link_keeper.OnDialFailed(node, loss.dial);

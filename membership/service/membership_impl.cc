@@ -55,7 +55,7 @@ Membership::Impl::Impl(Machine& machine, MembershipOptions options, Membership::
       joiner(self, links, gossip, maps, shell, announcer, static_cast<Joiner::Owner&>(*this)),
       coordination(self, links, gossip, maps, shell, evidence),
       confirms(self, maps, shell),
-      leaving(self, gossip, maps, shell, announcer, joiner, coordination, notice),
+      leaving(self, gossip, maps, shell, stranded, announcer, joiner, coordination, notice),
       link_keeper(self, links, gossip, maps, shell),
       strangers(self),
       every_second_(self.host, [this] { EverySecond(); }) {
@@ -64,16 +64,20 @@ Membership::Impl::Impl(Machine& machine, MembershipOptions options, Membership::
 
 // ---- Start
 
-absl::Status Membership::Impl::Start(const std::string& bound, const OpenRedoLog& open_redo_log) {
+absl::Status Membership::Impl::Start(const std::string& bound, const OpenDisk& open_disk) {
   self.address = self.options.advertise.empty() ? bound : self.options.advertise;
   absl::Status status = CheckOptions(self.options, self.address, bound);
   if (status.ok()) status = joiner.Load();
   if (status.ok()) status = shell.voter().Load();
   if (status.ok()) status = record.Load(shell.voter().state());
   if (!status.ok()) return status;
-  const auto redo_log = open_redo_log ? open_redo_log() : Id128();
-  if (!redo_log.ok()) return redo_log.status();
-  self.redo_log = *redo_log;
+  const auto damage = open_disk ? open_disk() : std::string();
+  if (!damage.ok()) return damage.status();
+  self.disk_damage = *damage;
+  // With nobody to ask, this node would wait for ever, or found a new cluster over its files.
+  if (!damage->empty() &&
+      (maps.map() == nullptr || AddressesOfNodes(*maps.map(), self.name()).empty()))
+    return absl::DataLossError(*damage + kDamagedLastCopyAdvice);
   if (maps.map() != nullptr) {
     self.cluster = maps.map()->cluster;
     self.generation = maps.map()->generation;

@@ -43,7 +43,7 @@ struct Membership::Impl final : private ControlLinks::Watcher,
   Impl(Machine& machine, MembershipOptions options, Membership::Watcher& watcher);
 
   // membership.h describes these functions.
-  absl::Status Start(const std::string& bound, const OpenRedoLog& open_redo_log);
+  absl::Status Start(const std::string& bound, const OpenDisk& open_disk);
   void SetAddress(const std::string& address);
   std::optional<RefusalReason> JudgePeer(const Introduction& theirs);
   void OnEvidence(const std::string& node, Boot boot, Evidence seen);

@@ -24,7 +24,7 @@ struct OperatorRequest {
     kDeclareLost,    // Gives up all copies of shards without a primary. The shards become LOST.
     kNewGeneration,  // Recovers the register on the asked node, after most voters were lost.
     kEnd,            // Ends the asked node, as SIGTERM does.
-    kRemoveNode,     // Removes `node`, which is down, from the cluster.
+    kRemoveNode,     // Removes `node`. Aborted means that it still hands over: ask again.
   } kind = Kind::kRecoverShards;
   std::vector<ShardId> shards;
   std::string node = {};

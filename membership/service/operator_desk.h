@@ -63,7 +63,7 @@ class OperatorDesk {
   // Removes a node step by step. `steps` says how many were tried.
   kj::Promise<OperatorReply> Remove(OperatorRequest request, int steps);
   absl::Status CheckRemoval(const NodeEntry& node, bool confirmed) const;
-  bool Runs(const NodeEntry& node) const;  // True if gossip shows this process alive.
+  kj::Promise<OperatorReply> RemoveRunning(const NodeEntry& node, bool confirmed);
   kj::Promise<OperatorReply> FoundGeneration(Asker asker);
   kj::Promise<OperatorReply> Survey(Asker asker);
   kj::Promise<absl::StatusOr<Remains>> AskSurvivor(std::string node, uint64_t generation);

@@ -1,4 +1,4 @@
-// Part of OperatorDesk: removes a node that is excluded for good (docs/protocol.md P2.14).
+// Part of OperatorDesk: removes a node for good (docs/protocol.md P2.14).
 #include <algorithm>
 #include <utility>
 
@@ -8,6 +8,7 @@
 #include "troupe/membership/map/removal.h"
 #include "troupe/membership/service/alarm.h"
 #include "troupe/membership/service/operator_desk.h"
+#include "troupe/membership/service/seen_map.h"
 
 namespace troupe {
 namespace {
@@ -30,26 +31,42 @@ absl::Status NoSuchNode(const ClusterState& map, const std::string& name) {
 
 }  // namespace
 
-bool OperatorDesk::Runs(const NodeEntry& node) const {
-  const auto member = gossip_.swim().Find(node.name);
-  return node.nonce == self_.nonce ||
-         (member && member->id.nonce == node.nonce && member->state == MemberState::kAlive);
+// The node sees in the map that it has to leave, and does the rest itself.
+kj::Promise<OperatorReply> OperatorDesk::RemoveRunning(const NodeEntry& node, bool confirmed) {
+  const ClusterState& map = *maps_.map();
+  const auto has_copy = [&node](const ShardEntry& shard) { return Contains(shard.isr, node.boot); };
+  ClusterState without = map;
+  std::ranges::find(without.nodes, node.name, &NodeEntry::name)->state = NodeState::kLeft;
+  const std::vector<size_t> possible = CopiesWanted(without, Copies(without));
+  for (ShardId id = 0; id < map.shards.size(); ++id) {
+    if (!has_copy(map.shards[id]) || possible[map.RoleOf(id)] > 0) continue;
+    return Refusal(absl::FailedPreconditionError(absl::StrCat(
+        "no other node that is up can take the shards of role ",
+        Describe(map.roles[map.RoleOf(id)]), " from node ", node.name, ": start one first")));
+  }
+  if (CountUp(without) == 0) return Refusal(absl::FailedPreconditionError("no other node is up"));
+  if (!confirmed) {
+    return Refusal(absl::FailedPreconditionError(
+        absl::StrCat("node ", node.name,
+                     " is running: add --yes, and it hands over all that it has and leaves the "
+                     "cluster for good. To restart it, just stop it")));
+  }
+  const OperatorReply under_way = Refusal(absl::AbortedError(
+      absl::StrCat("node ", node.name, " is handing over its vote and its copies")));
+  if (node.leaving()) return OperatorReply(under_way);
+  self_.log().Warning("an operator removes a running node", {{"name", node.name}});
+  return shell_.Execute(Drain{node.name, node.boot}, kRemovalStepLimit)
+      .then(
+          [under_way](absl::Status&& status) { return status.ok() ? under_way : Refusal(status); });
 }
 
 absl::Status OperatorDesk::CheckRemoval(const NodeEntry& node, bool confirmed) const {
-  if (node.state != NodeState::kExcluded || Runs(node)) {
+  if (node.state != NodeState::kExcluded || SeemsToRun(self_, gossip_.swim(), node)) {
     return absl::FailedPreconditionError(absl::StrCat(
-        "node ", node.name,
-        " is not excluded, or still runs: stop it with SIGTERM, and it leaves by itself"));
+        "node ", node.name, " is just ending or coming back: ask again in a few seconds"));
   }
-  // The map may not show yet that the nodes with the other copies have died.
-  ClusterState seen = *maps_.map();
-  for (NodeEntry& other : seen.nodes) {
-    if (other.state != NodeState::kLeft && !Runs(other)) other.state = NodeState::kExcluded;
-  }
-  const Copies copies(seen);
-  const auto last = std::ranges::count_if(
-      seen.shards, [&](const ShardEntry& shard) { return IsLastCopy(shard, copies, node.boot); });
+  const ClusterState seen = SeenMap(self_, gossip_.swim(), *maps_.map());
+  const size_t last = CountLastCopies(seen, node.boot);
   if (last > 0) {
     return absl::FailedPreconditionError(
         absl::StrCat(last, " shards have no copy on a running node, and wait for node ", node.name,
@@ -68,6 +85,8 @@ kj::Promise<OperatorReply> OperatorDesk::Remove(OperatorRequest request, int ste
   const NodeEntry* node = map.FindNode(request.node);
   if (node == nullptr) return Refusal(NoSuchNode(map, request.node));
   if (node->state == NodeState::kLeft) return Done({});
+  if (node->alive() && SeemsToRun(self_, gossip_.swim(), *node))
+    return RemoveRunning(*node, request.confirmed);
   if (absl::Status s = CheckRemoval(*node, request.confirmed); !s.ok()) return Refusal(s);
   auto step = NextStepOf(
       RemoveNode{node->name, node->boot, node->generation, RemoveNode::Grounds::kOperator}, map);

@@ -6,7 +6,9 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/membership/control.codec.h"
 #include "troupe/membership/map/limits.h"
+#include "troupe/membership/map/removal.h"
 #include "troupe/membership/map/stored_types.h"
+#include "troupe/membership/service/seen_map.h"
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/wire_id.h"
 #include "troupe/runtime/backoff.h"
@@ -33,8 +35,10 @@ absl::Status Damaged(const absl::Status& status) {
 
 }  // namespace
 
-Registrar::Registrar(Self& self, MapStore& maps, RegisterShell& shell, Announcer& announcer)
+Registrar::Registrar(Self& self, GossipShell& gossip, MapStore& maps, RegisterShell& shell,
+                     Announcer& announcer)
     : self_(self),
+      gossip_(gossip),
       maps_(maps),
       shell_(shell),
       announcer_(announcer),
@@ -157,7 +161,7 @@ Register Registrar::Command() const {
   command.roles = self_.options.roles;
   command.storage = self_.storage;
   command.types = self_.options.types;
-  command.redo_log = self_.redo_log;
+  command.disk_is_damaged = !self_.disk_damage.empty();
   command.retires = self_.options.retires;
   if (const NodeEntry* entry = maps_.map()->FindNode(self_.name())) {
     command.replaces = entry->boot;
@@ -174,6 +178,7 @@ kj::Promise<void> Registrar::Try() {
     shell_.voter().BecomeNew();
     return WriteUntilDone().then([this] { return Try(); });
   }
+  if (KeepsDamagedFiles()) return TryLater();
   auto command = Command();
   auto tried = shell_.Execute(command, kTryLimit);
   return tried.then([this, command](absl::Status&& status) -> kj::Promise<void> {
@@ -184,9 +189,28 @@ kj::Promise<void> Registrar::Try() {
       return kj::READY_NOW;
     }
     if (!status.ok()) Explain(status, command);
-    wait_ = kRegisterAgain.Next(wait_);
-    return self_.host.timer().afterDelay(KjWait(wait_)).then([this] { return Try(); });
+    return TryLater();
   });
+}
+
+kj::Promise<void> Registrar::TryLater() {
+  wait_ = kRegisterAgain.Next(wait_);
+  return self_.host.timer().afterDelay(KjWait(wait_)).then([this] { return Try(); });
+}
+
+// A node erases its damaged files as soon as it is registered. The voters check that other nodes
+// have the shards, but after a loss of power their map lists nodes that have not come back.
+bool Registrar::KeepsDamagedFiles() {
+  const NodeEntry* entry = maps_.map()->FindNode(self_.name());
+  if (self_.disk_damage.empty() || entry == nullptr) return false;
+  const ClusterState seen = SeenMap(self_, gossip_.swim(), *maps_.map());
+  if (CountLastCopies(seen, entry->boot, Kept::kOnDisk) == 0) return false;
+  trouble_ = self_.disk_damage + kDamagedLastCopyAdvice;
+  if (self_.Now() >= std::max(say_at_, self_.started + kLeftover)) {
+    self_.log().Error("not registered yet", {{"reason", trouble_}});
+    say_at_ = self_.Now() + absl::Seconds(10);
+  }
+  return true;
 }
 
 void Registrar::Explain(const absl::Status& status, const Register& command) {

@@ -15,6 +15,7 @@
 #include "kj/async.h"
 #include "troupe/membership/register/map_store.h"
 #include "troupe/membership/service/announcer.h"
+#include "troupe/membership/service/gossip_shell.h"
 #include "troupe/membership/service/register_shell.h"
 #include "troupe/membership/service/self.h"
 #include "troupe/runtime/tasks.h"
@@ -24,7 +25,8 @@ namespace troupe {
 class Registrar {
  public:
   // If this process can never be a member, tells `announcer` and does not try again.
-  Registrar(Self& self, MapStore& maps, RegisterShell& shell, Announcer& announcer);
+  Registrar(Self& self, GossipShell& gossip, MapStore& maps, RegisterShell& shell,
+            Announcer& announcer);
   KJ_DISALLOW_COPY(Registrar);
 
   // Reads the identity record. If there is none, chooses a random storage id. Errors: DataLoss if
@@ -44,11 +46,14 @@ class Registrar {
   kj::Promise<void> WriteIdentity();
   kj::Promise<void> WriteUntilDone();
   bool StorageIsOurs() const;
+  bool KeepsDamagedFiles();
   kj::Promise<void> Try();
+  kj::Promise<void> TryLater();
   Register Command() const;
   void Explain(const absl::Status& status, const Register& command);
 
   Self& self_;
+  GossipShell& gossip_;
   MapStore& maps_;
   RegisterShell& shell_;
   Announcer& announcer_;

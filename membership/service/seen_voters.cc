@@ -59,6 +59,10 @@ bool SeenVoters::MissesMajority() const {
   return no_majority_since_ != absl::InfiniteFuture() && !IsMajority();
 }
 
+bool SeenVoters::MeetsOtherCluster() const {
+  return self_.Now() < self_.met_other_cluster + kPasses;
+}
+
 std::string SeenVoters::AdviseStart() const {
   VoterSet voters;
   AddVoters(*maps_.value(), voters);
@@ -94,7 +98,14 @@ std::string SeenVoters::Trouble() const {
         self_.address);
   }
   const absl::Duration since = self_.Now() - no_majority_since_;
-  if (since < kPasses || !MissesMajority()) return "";
+  if (!MissesMajority()) return "";
+  if (MeetsOtherCluster()) {
+    return absl::StrCat(
+        "this node belongs to cluster ", self_.cluster.ToString(),
+        ", but nodes of another cluster answer at the addresses that it knows: check "
+        "that each node runs on its own data directory");
+  }
+  if (since < kPasses) return "";
   return absl::StrCat("no majority of the voters is seen for ",
                       absl::FormatDuration(absl::Trunc(since, absl::Seconds(1))), ": ",
                       AdviseStart(),

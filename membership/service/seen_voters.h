@@ -28,7 +28,9 @@ class SeenVoters {
   bool SeesAlive(const VoterId& voter) const;
   // Returns true if this node sees a majority of the voters alive. Suspected voters do not count.
   bool IsMajority() const;
-  bool MissesMajority() const;      // True if it sees none, and saw none at the last Look().
+  bool MissesMajority() const;
+  // Returns true if nodes of another cluster have lately answered in place of this one's.
+  bool MeetsOtherCluster() const;   // True if it sees none, and saw none at the last Look().
   std::string AdviseStart() const;  // Tells the operator which voters to start.
 
   void Look();  // Remembers since when no majority is seen. Call about once a second.

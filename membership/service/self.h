@@ -23,10 +23,10 @@ struct Self {
   const MembershipOptions options;
   const MembershipMutations& mutations = *options.mutations;  // Rules to break, only in tests.
 
-  std::string address;  // The address that others dial.
-  Id128 nonce;          // Random id of this process.
-  Id128 storage;        // Id of the data directory. Zero if there is none.
-  Id128 redo_log;       // Zero if there is none.
+  std::string address;      // The address that others dial.
+  Id128 nonce;              // Random id of this process.
+  Id128 storage;            // Id of the data directory. Zero if there is none.
+  std::string disk_damage;  // What is damaged of the actors in it. Mostly empty.
   // If this node's data directory is a copy, this is the id of the original directory. Otherwise it
   // is zero. It is also reset to zero when this process has registered as a member.
   Id128 copy_of;
@@ -38,6 +38,9 @@ struct Self {
   uint64_t map_version = 0;
   Boot boot = 0;
   bool leaving = false;
+  bool stays_excluded = false;  // It is stopping, and does not ask to come back.
+  // When a node of another cluster last answered at an address of this one.
+  absl::Time met_other_cluster = absl::InfinitePast();
   const absl::Time started = Now();
 
   const std::string& name() const { return options.node; }
@@ -55,8 +58,8 @@ struct Self {
 
   // Returns this process as one of the founders of a cluster.
   Founder AsFounder() const {
-    return {name(),  nonce,         {address},       options.zone, options.roles,
-            storage, options.types, options.retires, redo_log};
+    return {name(),  nonce,         {address},       options.zone,        options.roles,
+            storage, options.types, options.retires, !disk_damage.empty()};
   }
 
   Introduction Introduce() const {

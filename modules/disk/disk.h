@@ -1,5 +1,5 @@
-// Disk: the module that keeps the state of actors in a node's data directory: that of
-// $Troupe.durable types in a RocksDB database, and that of others in a redo log. See
+// Disk: the module that keeps the state of actors in a node's data directory: their newest changes
+// in the files of a write-ahead log, and checkpoints in a RocksDB database. See
 // docs/guide/durable.md.
 #pragma once
 
@@ -13,14 +13,7 @@ namespace troupe {
 
 class Disk final : public Module {
  public:
-  // The redo log is written anew when it is larger than twice the state by this much.
-  explicit Disk(uint64_t redo_slack_bytes = 64 << 20) : redo_slack_bytes_(redo_slack_bytes) {}
-
   absl::Status Configure(const Settings&, ProgramSetup& setup) override;
-  absl::Status OpenRedoLog(NodeSelf& node, std::unique_ptr<RedoLog>& log) const override;
-
- private:
-  const uint64_t redo_slack_bytes_;
 };
 
 // For programs that make their machine themselves:

@@ -1,6 +1,7 @@
 #include "troupe/runtime/os/crc32c.h"
 
 #include <array>
+#include <cstring>
 
 namespace troupe {
 
@@ -22,10 +23,29 @@ constexpr auto kCrcTables = [] {
   return tables;
 }();
 
+#if defined(__x86_64__)
+// Ten times as fast as the tables, which matters because all durable changes are checksummed.
+[[gnu::target("sse4.2")]] uint32_t CrcByProcessor(std::span<const std::byte> bytes, uint64_t crc) {
+  const std::byte* at = bytes.data();
+  const std::byte* const end = at + bytes.size();
+#pragma GCC unroll 4
+  for (uint64_t word; end - at >= 8; at += 8) {
+    std::memcpy(&word, at, 8);
+    crc = __builtin_ia32_crc32di(crc, word);
+  }
+  for (; at < end; ++at)
+    crc = __builtin_ia32_crc32qi(static_cast<uint32_t>(crc), static_cast<uint8_t>(*at));
+  return static_cast<uint32_t>(crc);
+}
+#endif
+
 }  // namespace
 
 uint32_t Crc32c(std::span<const std::byte> bytes, uint32_t seed) {
   uint32_t crc = ~seed;
+#if defined(__x86_64__)
+  if (__builtin_cpu_supports("sse4.2")) return ~CrcByProcessor(bytes, crc);
+#endif
   for (; bytes.size() >= kCrcStepBytes; bytes = bytes.subspan(kCrcStepBytes)) {
     uint32_t next = 0;
 #pragma GCC unroll 16

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 
 #include <algorithm>
 #include <array>
@@ -21,10 +22,14 @@ namespace {
 
 // The digit is the format of the data directory. It rises when the contents of any record
 // change, as does the format of the record store (record_files.cc).
-constexpr std::string_view kMagic = "TROUPER3";
+constexpr std::string_view kMagic = "TROUPER4";
 constexpr size_t kHeaderSize = 8 + 8 + 4;  // Magic, length, checksum. Numbers are little-endian.
 constexpr std::string_view kTemporary = ".tmp";
 constexpr size_t kRecordNameMax = 128;
+// A file that only takes room. It is removed when the disk is full, so that the node can still
+// start and vote.
+constexpr char kBallast[] = ".ballast";
+constexpr uint64_t kBallastBytesMax = 4 << 20;
 
 bool IsName(std::string_view name) {
   return !name.empty() && name.size() <= kRecordNameMax && name[0] != '.' && name != "LOCK" &&
@@ -117,12 +122,14 @@ struct FileDataDirectory::Files {
   void Replace(const std::string& name, std::span<const std::byte> contents) const {
     const std::string temporary = absl::StrCat(name, std::string(kTemporary));
     int error = WriteTemporary(temporary, name, contents);
+    if ((error == ENOSPC || error == EDQUOT) && ::unlinkat(directory.get(), kBallast, 0) == 0)
+      error = WriteTemporary(temporary, name, contents);
     if (error == 0 &&
         ::renameat(directory.get(), temporary.c_str(), directory.get(), name.c_str()) != 0) {
       error = errno;
     }
     if (error == 0 && ::fsync(directory.get()) != 0) error = errno;
-    if (error == 0) return;
+    if (error == 0) return KeepBallast();
     ::unlinkat(directory.get(), temporary.c_str(), 0);
     kj::throwFatalException(SystemFailure(absl::StrCat("write ", path, "/", name), error));
   }
@@ -137,6 +144,18 @@ struct FileDataDirectory::Files {
     if (error == 0 && ::fdatasync(fd.get()) != 0) error = errno;
     if (error == 0 && ::close(fd.release()) != 0) error = errno;
     return error;
+  }
+
+  void KeepBallast() const {
+    struct statvfs disk = {};
+    if (::faccessat(directory.get(), kBallast, F_OK, 0) == 0) return;
+    if (::fstatvfs(directory.get(), &disk) != 0) return;
+    const uint64_t bytes =
+        std::min<uint64_t>(kBallastBytesMax, disk.f_blocks * disk.f_frsize / 100);
+    if (uint64_t{disk.f_bavail} * disk.f_frsize < 4 * bytes) return;
+    const OwnFd fd(::openat(directory.get(), kBallast, O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
+    // Not all file systems can do this. The node then needs room on the disk in order to vote.
+    if (fd) (void)::fallocate(fd.get(), FALLOC_FL_KEEP_SIZE, 0, static_cast<off_t>(bytes));
   }
 
   void RemoveTemporaries() const {

@@ -50,7 +50,8 @@ absl::StatusOr<kj::Own<UvMachine>> UvMachine::Create(UvMachineOptions options) {
     auto opened = FileDataDirectory::Open(disk->path, machine->control_->port());
     if (!opened.ok()) return opened.status();
     machine->data_directory_ = std::move(*opened);
-    if (disk->open_records) machine->record_store_ = disk->open_records(machine->control_->log());
+    if (disk->open_records) machine->record_store_ = disk->open_records();
+    if (disk->open_log) machine->log_files_ = disk->open_log();
     machine->disk_path_ = disk->path;
   }
   if (machine->options_.reports_crashes) {
@@ -76,18 +77,14 @@ UvMachine::~UvMachine() noexcept(false) {
   StopWorkers();
   threads_->Close();
   starting_ = nullptr;
-  // Closes the record store first, while the data directory is still locked.
+  // These two end while the data directory is still locked.
+  if (log_files_ != nullptr) log_files_->Close();
   if (record_store_ != nullptr) record_store_->Close();
   data_directory_ = nullptr;
   control_->Leave();
 }
 
 kj::WaitScope& UvMachine::wait_scope() { return control_->wait_scope(); }
-
-std::unique_ptr<RedoFiles> UvMachine::OpenRedoFiles() {
-  const auto& disk = options_.disk;
-  return disk && disk->open_redo_files ? disk->open_redo_files() : nullptr;
-}
 
 MachineFigures UvMachine::figures() const {
   MachineFigures out = ReadProcessFigures();

@@ -76,7 +76,8 @@ absl::Status Cluster::StartNode(const std::string& name) {
   if (auto roles = options_.roles.find(name); roles != options_.roles.end()) {
     options.membership.roles = roles->second;
   }
-  auto node = std::make_unique<Node>(world_.machine(name), registry, options);
+  auto node = std::make_unique<Node>(world_.machine(name),
+                                     options_.on_disk ? registry : registry.InMemory(), options);
   world_.OnDestroy(name, [this, name] { NodeGone(name); });
   if (auto started = node->Start(); !started.ok()) {
     node = nullptr;
@@ -277,13 +278,19 @@ void Cluster::CorrectAddress(const std::string& name) {
 
 void Cluster::Leave(const std::string& name, absl::Duration limit) {
   KJ_REQUIRE(has(name), "no process is running on this machine", name.c_str());
-  if (leaving(name)) return;
-  auto& node = *nodes_.at(name);
-  // The process ends even if Drain() fails. The node's log says whether Drain() has failed.
-  auto drained = node.Drain(limit).catch_([](kj::Exception&&) {}).then([this, name] {
-    EndSoon(name, &Cluster::EndAfterLeaving);
-  });
-  leaving_.emplace(name, drained.eagerlyEvaluate(nullptr));
+  if (!leaving(name)) EndAfter(node(name).Leave(limit), name, &Cluster::EndAfterLeaving);
+}
+
+void Cluster::Stop(const std::string& name, absl::Duration limit) {
+  KJ_REQUIRE(has(name), "no process is running on this machine", name.c_str());
+  if (!leaving(name)) EndAfter(node(name).Drain(limit), name, &Cluster::EndOfItself);
+}
+
+// The process ends even if `drain` fails. The node's log says whether it has.
+void Cluster::EndAfter(kj::Promise<void> drain, const std::string& name,
+                       void (Cluster::*how)(const std::string&)) {
+  auto ended = drain.catch_([](kj::Exception&&) {}).then([this, name, how] { EndSoon(name, how); });
+  leaving_.emplace(name, ended.eagerlyEvaluate(nullptr));
 }
 
 void Cluster::EndAfterLeaving(const std::string& name) {

@@ -62,6 +62,9 @@ struct ClusterOptions {
   // The roles of each node, such as "gpu". A node runs only actor types that have one of its roles.
   // A node that is not listed runs all actor types of its program.
   std::map<std::string, std::vector<std::string>> roles = {};
+  // If true, all types are durable on nodes with a data directory, as in production. If false,
+  // only those that ask for it are, so that a restart also tests how a copy is fetched anew.
+  bool on_disk = false;
   // Further options for every node. The cluster itself sets the name, address and seeds.
   NodeOptions node = {};
   SimOptions world = {};
@@ -164,10 +167,12 @@ class Cluster {
   // is called.
   void AddMisplaced(const std::string& name);
   void CorrectAddress(const std::string& name);
-  // Tells the node to leave the cluster (Node::Drain). Once the node has left the cluster, its
-  // process ends, and names() no longer has it. While the cluster still needs copies on this node,
-  // the node continues to answer calls, even beyond `limit`. Kill() ends the process at once.
+  // Tells the node to leave the cluster for good (Node::Leave). Once the node has left, its process
+  // ends, and names() no longer has it. While the cluster still needs copies on this node, the node
+  // continues to answer calls, even beyond `limit`. Kill() ends the process at once.
   void Leave(const std::string& name, absl::Duration limit = absl::Seconds(20));
+  // Does what SIGTERM does (Node::Drain). The process ends a little later, and its disk stays.
+  void Stop(const std::string& name, absl::Duration limit = absl::Seconds(20));
   bool leaving(const std::string& name) const { return leaving_.contains(name); }
 
   // ---- Clients, each on a machine of its own
@@ -184,6 +189,8 @@ class Cluster {
   void EndOfItself(const std::string& name) { Kill(name, SimDiskAfter::kKeep); }
   void NodeGone(const std::string& name);
   void EndAfterLeaving(const std::string& name);
+  void EndAfter(kj::Promise<void> drain, const std::string& name,
+                void (Cluster::*how)(const std::string&));
 
   SimWorld world_;
   const Registry& registry_;

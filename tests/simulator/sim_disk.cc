@@ -2,9 +2,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "kj/debug.h"
+#include "troupe/sim/sim_log_files.h"
 #include "troupe/sim/sim_process.h"
 #include "troupe/sim/sim_record_store.h"
-#include "troupe/sim/sim_redo_files.h"
 
 namespace troupe {
 namespace internal {
@@ -66,7 +66,7 @@ SimDisk::SimDisk(std::string name, Random random)
       random_(random),
       birth_(BirthOf(name_)),
       record_store_(std::make_unique<SimRecords>(*this, random.Fork("record store"))),
-      redo_(std::make_unique<SimRedoFolder>(*this, random.Fork("redo"))) {}
+      log_(std::make_unique<SimLogFolder>(*this, random.Fork("log"))) {}
 
 SimDisk::~SimDisk() = default;
 
@@ -105,7 +105,7 @@ void SimDisk::Erase() {
   crash_note.reset();
   records_.clear();
   record_store_->Erase();
-  redo_->Erase();
+  log_->Erase();
 }
 
 std::optional<std::vector<std::byte>> SimDisk::Contents(std::string_view record) const {
@@ -126,7 +126,7 @@ void SimDisk::CopyFrom(const SimDisk& other) {
   }
   CopyDirectory(other);
   record_store_->CopyFrom(*other.record_store_);
-  redo_->CopyFrom(*other.redo_);
+  log_->CopyFrom(*other.log_);
 }
 
 void SimDisk::SetBack(const SimDisk& earlier, SimDiskPart part) {
@@ -134,7 +134,7 @@ void SimDisk::SetBack(const SimDisk& earlier, SimDiskPart part) {
   if (part != SimDiskPart::kRecordStore) CopyDirectory(earlier);
   if (part == SimDiskPart::kDirectory) return;
   record_store_->CopyFrom(*earlier.record_store_);
-  redo_->CopyFrom(*earlier.redo_);
+  log_->CopyFrom(*earlier.log_);
 }
 
 void SimDisk::CopyDirectory(const SimDisk& other) {

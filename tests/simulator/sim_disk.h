@@ -1,6 +1,6 @@
 // SimDisk: simulates the disk of one machine, with named records and with faults. The records that
-// a RecordStore keeps on this disk are in sim_record_store.h, and the files of its redo log in
-// sim_redo_files.h.
+// a RecordStore keeps on this disk are in sim_record_store.h, and the files of its log in
+// sim_log_files.h.
 //
 // A write takes a random time. A crash during the write leaves the old or the new contents, each
 // with the same probability. Only one process at a time can use the disk. The disk remains when its
@@ -28,18 +28,19 @@ namespace troupe {
 
 class RecordStore;
 class SimRecords;
-class SimRedoFolder;
+class SimLogFolder;
 
 enum class SimDiskFault {
   kFail,        // Writes reject and leave the old or the new contents; reads return Unavailable.
-  kFull,        // Writes reject and leave the old contents. But a RecordStore waits for free space.
+  kFull,        // Writes reject and leave the old contents. But actors' changes wait for room.
+  kLow,         // RecordStore::room() says that the disk is nearly full.
   kStall,       // Writes make no progress until the fault is cleared.
   kTorn,        // A crash during a write may leave a damaged record, but not in a RecordStore.
   kSlow,        // Each write takes SimDisk::slow_by longer.
   kReadsStall,  // Host::OffloadRead() makes no progress until the fault is cleared.
 };
 
-// The part of a disk that SimDisk::SetBack() strikes. The redo log goes with the record store.
+// The part of a disk that SimDisk::SetBack() strikes. The log goes with the record store.
 enum class SimDiskPart { kRecordStore, kDirectory, kAll };
 
 namespace internal {
@@ -85,7 +86,7 @@ class SimDisk {
   // The records that a RecordStore keeps on this disk.
   SimRecords& record_store() { return *record_store_; }
 
-  SimRedoFolder& redo() { return *redo_; }
+  SimLogFolder& log() { return *log_; }
 
   // Called when the process ends. Each write under way is either done or lost, and the lock is
   // released.
@@ -100,7 +101,7 @@ class SimDisk {
   friend class internal::SimDirectory;
   friend class internal::SimDiskWrite;
   friend class SimRecords;
-  friend class SimRedoFolder;
+  friend class SimLogFolder;
   struct Record {
     std::optional<std::vector<std::byte>> contents;
     bool damaged = false;
@@ -123,7 +124,7 @@ class SimDisk {
   bool was_set_back_ = false;
   std::map<std::string, Record, std::less<>> records_;
   std::unique_ptr<SimRecords> record_store_;
-  std::unique_ptr<SimRedoFolder> redo_;
+  std::unique_ptr<SimLogFolder> log_;
 };
 
 }  // namespace troupe

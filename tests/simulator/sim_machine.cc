@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "kj/debug.h"
 #include "troupe/sim/sim_fiber.h"
-#include "troupe/sim/sim_redo_files.h"
+#include "troupe/sim/sim_log_files.h"
 
 namespace troupe::internal {
 namespace {
@@ -93,7 +93,8 @@ SimMachine::SimMachine(SimProcess& process, SimFabric& fabric, SimExits& exits, 
       control_own_(MakeHost("control")),
       control_(*control_own_),
       directory_(kj::mv(directory)),
-      records_(kj::mv(records)) {
+      records_(kj::mv(records)),
+      log_files_(records_.get() == nullptr ? nullptr : disk.log().Open(process)) {
   exits_.runs[static_cast<int64_t>(process_.gate_id())].process = &process_;
 }
 
@@ -163,10 +164,6 @@ void SimMachine::Dispose() {
   if (run == exits_.runs.end()) return;
   run->second.process = nullptr;
   for (auto* watcher : run->second.watchers) watcher->Ended();
-}
-
-std::unique_ptr<RedoFiles> SimMachine::OpenRedoFiles() {
-  return directory_.get() == nullptr ? nullptr : disk_.redo().Open(process_);
 }
 
 ProcessIdentity SimMachine::process() const {

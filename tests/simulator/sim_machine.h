@@ -84,7 +84,7 @@ class SimMachine final : public Machine {
                                     kj::Function<void(BlockingThread&)> body) override;
   DataDirectory* data_directory() override { return directory_.get(); }
   RecordStore* record_store() override { return records_.get(); }
-  std::unique_ptr<RedoFiles> OpenRedoFiles() override;
+  LogFiles* log_files() override { return log_files_.get(); }
   ProcessIdentity process() const override;
   uint64_t memory_in_use() const override;
   kj::Promise<std::optional<uint64_t>> ReadMemoryLimit() override;
@@ -119,6 +119,7 @@ class SimMachine final : public Machine {
   SimHost& control_;
   kj::Own<DataDirectory> directory_;
   kj::Own<RecordStore> records_;
+  std::unique_ptr<LogFiles> log_files_;
   kj::Maybe<kj::Function<kj::Own<WorkerBody>(size_t, Host&)>> make_;
   std::vector<kj::Own<SimHost>> workers_;
   std::vector<kj::Own<SimHost>> former_workers_;

@@ -7,7 +7,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "kj/debug.h"
-#include "troupe/runtime/disk_room.h"
 #include "troupe/runtime/host.h"
 #include "troupe/sim/sim_disk.h"
 #include "troupe/sim/sim_process.h"
@@ -20,7 +19,8 @@ class SimRecordWait;
 // A batch of changes to write. The write continues even if the caller has stopped waiting.
 struct SimRecordWrite {
   Host* host;
-  std::vector<RecordChange> changes;
+  enum class Kind { kWrite, kFlush, kClear } kind;
+  std::vector<RecordChange> changes = {};
   SimRecordWait* waiting = nullptr;
 };
 
@@ -37,13 +37,18 @@ class SimRecordWait {
   std::shared_ptr<SimRecordWrite> write_;
 };
 
-class SimRecordStore final : public RecordStore, public DiskRoom {
+class SimRecordStore final : public RecordStore {
  public:
   SimRecordStore(SimRecords& records, SimProcess& process) : records_(records), process_(process) {}
 
   kj::Promise<void> Write(Host& host, std::vector<RecordChange> changes) override {
-    if (process_.dead()) return kj::NEVER_DONE;
-    return records_.Write(process_, host, std::move(changes));
+    return records_.Write(process_, {&host, SimRecordWrite::Kind::kWrite, std::move(changes)});
+  }
+  kj::Promise<void> Flush(Host& host) override {
+    return records_.Write(process_, {&host, SimRecordWrite::Kind::kFlush});
+  }
+  kj::Promise<void> Clear(Host& host) override {
+    return records_.Write(process_, {&host, SimRecordWrite::Kind::kClear});
   }
   absl::Status Scan(std::string_view begin, std::string_view end,
                     const std::function<void(std::string_view key, std::string_view value)>& show,
@@ -51,8 +56,8 @@ class SimRecordStore final : public RecordStore, public DiskRoom {
     return records_.Scan(records_.contents_, begin, end, show, bytes_max);
   }
   std::shared_ptr<RecordReader> Snapshot() override { return std::make_shared<Copy>(records_); }
-  bool IsFull() const override { return records_.IsFull(); }
-  absl::Duration Unfinished() const override { return absl::ZeroDuration(); }
+  DiskRoom room() override { return records_.Room(); }
+  absl::Status damage() const override { return records_.damage_; }
 
  private:
   struct Copy final : RecordReader {
@@ -106,6 +111,7 @@ SimRecords::~SimRecords() = default;
 kj::Own<RecordStore> SimRecords::Open(internal::SimProcess& process) {
   process_ = &process;
   failed_.clear();
+  damage_ = absl::OkStatus();
   return kj::heap<internal::SimRecordStore>(*this, process);
 }
 
@@ -116,6 +122,7 @@ void SimRecords::Damage(std::string_view key) {
 void SimRecords::Erase() {
   contents_.clear();
   damaged_.clear();
+  unflushed_.clear();
 }
 
 void SimRecords::CopyFrom(const SimRecords& other) {
@@ -135,8 +142,8 @@ absl::Status SimRecords::Scan(
   for (auto record = contents.lower_bound(begin); record != contents.end() && record->first < end;
        ++record) {
     if (damaged_.contains(record->first)) {
-      return absl::DataLossError(
-          absl::StrCat("the record store of ", disk_.name_, " is damaged: checksum mismatch"));
+      return damage_ = absl::DataLossError(absl::StrCat("the record store of ", disk_.name_,
+                                                        " is damaged: checksum mismatch"));
     }
     ++scanned_;
     show(record->first, record->second);
@@ -146,12 +153,12 @@ absl::Status SimRecords::Scan(
   return absl::OkStatus();
 }
 
-kj::Promise<void> SimRecords::Write(internal::SimProcess& process, Host& host,
-                                    std::vector<RecordChange> changes) {
+kj::Promise<void> SimRecords::Write(internal::SimProcess& process,
+                                    internal::SimRecordWrite wanted) {
+  if (process.dead()) return kj::NEVER_DONE;
   KJ_REQUIRE(process_ == &process, "the disk belongs to another process");
   if (!failed_.empty()) return DiskFailure(failed_);
-  auto write = std::make_shared<internal::SimRecordWrite>(
-      internal::SimRecordWrite{&host, std::move(changes)});
+  auto write = std::make_shared<internal::SimRecordWrite>(std::move(wanted));
   auto promise = kj::newAdaptedPromise<void, internal::SimRecordWait>(write);
   waiting_.push_back(std::move(write));
   Begin();
@@ -166,16 +173,16 @@ void SimRecords::Begin() {
                                       [this]() { Finish(); });
 }
 
-// Returns true if the store has noticed that the disk is full. Like a RocksRecordStore, it notices
-// this at the next write, or after kRoomLook if nobody writes.
-bool SimRecords::IsFull() {
+// Like a RocksRecordStore, this one notices a full disk at the next write, or else after kRoomLook.
+DiskRoom SimRecords::Room() {
+  const DiskRoom otherwise = disk_.Has(SimDiskFault::kLow) ? DiskRoom::kLow : DiskRoom::kEnough;
   if (!disk_.Has(SimDiskFault::kFull) || process_ == nullptr) {
     full_since_.reset();
-    return false;
+    return otherwise;
   }
   const absl::Time now = process_->schedule().Now();
   if (!full_since_) full_since_ = now;
-  return !under_way_.empty() || now - *full_since_ >= kRoomLook;
+  return !under_way_.empty() || now - *full_since_ >= kRoomLook ? DiskRoom::kFull : otherwise;
 }
 
 void SimRecords::Finish() {
@@ -186,13 +193,12 @@ void SimRecords::Finish() {
   if (disk_.Has(SimDiskFault::kFail)) {
     failed_ =
         absl::StrCat("the record store of ", disk_.name_, " cannot be used: input/output error");
-    DoPrefixes(done);
     std::move(waiting_.begin(), waiting_.end(), std::back_inserter(done));
     waiting_.clear();
   }
   for (auto& write : done) {
     for (const RecordChange& change : write->changes) Mix(process_->schedule(), change);
-    if (failed_.empty()) Do(write->changes);
+    if (failed_.empty()) Do(*write);
     write->host->PostControl([write, failed = failed_]() {
       if (write->waiting == nullptr) return;
       if (failed.empty()) {
@@ -205,50 +211,55 @@ void SimRecords::Finish() {
   Begin();
 }
 
-void SimRecords::DoPrefixes(const Writes& writes) {
-  struct Loop {
-    Host* host;
-    uint64_t writes = 0;
-    uint64_t kept = 0;
+void SimRecords::Do(internal::SimRecordWrite& write) {
+  using enum internal::SimRecordWrite::Kind;
+  if (write.kind == kFlush) return unflushed_.clear();
+  if (write.kind == kClear) {
+    damage_ = absl::OkStatus();
+    ++openings_;
+    return Erase();
+  }
+  auto& before = unflushed_.emplace_back();
+  const auto take_out = [&](auto record) {
+    before.emplace_back(record->first, std::move(record->second));
+    return contents_.erase(record);
   };
-  // The event loops are in the order of their first writes, so that the same seed gives the same
-  // result.
-  std::vector<Loop> loops;
-  auto of = [&](Host* host) -> Loop& {
-    auto loop = std::find_if(loops.begin(), loops.end(), [&](auto& l) { return l.host == host; });
-    return loop != loops.end() ? *loop : loops.emplace_back(Loop{host});
-  };
-  for (auto& write : writes) ++of(write->host).writes;
-  for (Loop& loop : loops) loop.kept = random_.Below(loop.writes + 1);
-  for (auto& write : writes) {
-    if (of(write->host).kept == 0) continue;
-    --of(write->host).kept;
-    Do(write->changes);
+  for (RecordChange& change : write.changes) {
+    if (auto* put = std::get_if<PutRecord>(&change)) {
+      const auto old = contents_.find(put->key);
+      old == contents_.end() ? (void)before.emplace_back(put->key, std::nullopt)
+                             : (void)take_out(old);
+      damaged_.erase(put->key);
+      contents_.emplace(std::move(put->key), std::move(put->value));
+    } else if (auto* erase = std::get_if<EraseRecord>(&change)) {
+      if (const auto old = contents_.find(erase->key); old != contents_.end()) take_out(old);
+    } else {
+      const auto& range = std::get<EraseRecords>(change);
+      auto at = contents_.lower_bound(range.begin);
+      while (at != contents_.end() && at->first < range.end) at = take_out(at);
+    }
   }
 }
 
-void SimRecords::Do(const std::vector<RecordChange>& changes) {
-  for (const RecordChange& change : changes) {
-    if (auto* put = std::get_if<PutRecord>(&change)) {
-      contents_[put->key] = put->value;
-      damaged_.erase(put->key);
-    } else if (auto* erase = std::get_if<EraseRecord>(&change)) {
-      contents_.erase(erase->key);
-    } else {
-      const auto& range = std::get<EraseRecords>(change);
-      if (range.begin >= range.end) continue;
-      contents_.erase(contents_.lower_bound(range.begin), contents_.lower_bound(range.end));
-    }
+void SimRecords::Undo() {
+  for (auto& changed = unflushed_.back(); !changed.empty(); changed.pop_back()) {
+    auto& [key, value] = changed.back();
+    value ? (void)contents_.insert_or_assign(key, *std::move(value)) : (void)contents_.erase(key);
   }
+  unflushed_.pop_back();
 }
 
 void SimRecords::Crash(internal::SimProcess& process) {
   if (process_ != &process) return;
   process.schedule().Cancel(std::exchange(event_, 0));
-  Writes lost = std::exchange(under_way_, {});
-  std::move(waiting_.begin(), waiting_.end(), std::back_inserter(lost));
+  if (!disk_.Has(SimDiskFault::kFull) && random_.Chance(0.5)) {
+    for (auto& write : under_way_) Do(*write);
+  }
+  under_way_.clear();
   waiting_.clear();
-  if (!disk_.Has(SimDiskFault::kFull)) DoPrefixes(lost);
+  for (const uint64_t kept = random_.Below(unflushed_.size() + 1); unflushed_.size() > kept;)
+    Undo();
+  unflushed_.clear();
   process_ = nullptr;
 }
 

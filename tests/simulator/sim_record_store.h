@@ -1,14 +1,12 @@
 // SimRecords: the records that a RecordStore keeps on a simulated disk, and the faults of that
 // disk.
 //
-// Waiting writes are written together. One batch is under way at a time, and takes a random time.
-// If the process crashes, each event loop's unfinished writes are stored up to a random point, and
-// the later ones are lost. Each write is kept as a whole or not at all. Only one process at a time
-// can use the records. The records remain when that process ends.
+// Waiting writes are done together. One batch is under way at a time, and takes a random time. If
+// the process ends, the writes since the last flush are kept up to a random point, and the later
+// ones are lost. Only one process at a time can use the records.
 //
-// Set the faults on the SimDisk. With kFail, some of the oldest writes are kept, as after a crash,
-// and all writes of the process are rejected from then on. With kFull, writes wait until the fault
-// is cleared, and a crash loses all waiting writes.
+// Set the faults on the SimDisk. With kFail, all writes of the process are rejected from then on.
+// With kFull, writes wait until the fault is cleared.
 #pragma once
 
 #include <cstdint>
@@ -68,16 +66,13 @@ class SimRecords {
                     std::string_view begin, std::string_view end,
                     const std::function<void(std::string_view key, std::string_view value)>& show,
                     size_t bytes_max = SIZE_MAX) const;
-  kj::Promise<void> Write(internal::SimProcess& process, Host& host,
-                          std::vector<RecordChange> changes);
-  bool IsFull();
+  kj::Promise<void> Write(internal::SimProcess& process, internal::SimRecordWrite write);
+  DiskRoom Room();
   // Starts to write the waiting changes, unless a write is under way.
   void Begin();
   void Finish();
-  // Stores only a part of the writes, as a crash does: the writes of each event loop up to a random
-  // point, and none after it.
-  void DoPrefixes(const Writes& writes);
-  void Do(const std::vector<RecordChange>& changes);
+  void Do(internal::SimRecordWrite& write);
+  void Undo();  // The newest unflushed write.
 
   SimDisk& disk_;
   Random random_;
@@ -92,7 +87,10 @@ class SimRecords {
   Writes under_way_;
   Writes waiting_;
   uint64_t event_ = 0;                    // The scheduled end of the write under way.
-  std::optional<absl::Time> full_since_;  // When IsFull() first found the disk full.
+  std::optional<absl::Time> full_since_;  // When Room() first found the disk full.
+  // For each write since the last flush, the records that it has changed, as they were before.
+  std::vector<std::vector<std::pair<std::string, std::optional<std::string>>>> unflushed_;
+  mutable absl::Status damage_;
   std::string failed_;  // The error that rejects all writes; empty if writes work.
 };
 

@@ -6,9 +6,9 @@
 #include "absl/strings/str_cat.h"
 #include "kj/debug.h"
 #include "troupe/sim/sim_fabric.h"
+#include "troupe/sim/sim_log_files.h"
 #include "troupe/sim/sim_machine.h"
 #include "troupe/sim/sim_process.h"
-#include "troupe/sim/sim_redo_files.h"
 #include "troupe/sim/sim_schedule.h"
 
 namespace troupe {
@@ -239,7 +239,7 @@ void SimWorld::PowerOff(std::string_view name, SimDiskAfter disk) {
   auto& place = impl_->At(name);
   place.computer->powered = false;
   impl_->End(place, disk);
-  place.disk->redo().LosePower();
+  place.disk->log().LosePower();
 }
 
 Machine& SimWorld::Restart(std::string_view name) {

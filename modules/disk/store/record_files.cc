@@ -13,6 +13,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <chrono>
 #include <cstdarg>
 #include <cstdio>
 #include <filesystem>
@@ -21,10 +22,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/names/big_endian.h"
 #include "troupe/disk/store/free_space.h"
 #include "troupe/runtime/os/posix.h"
 #include "troupe/runtime/os/process_limits.h"
+#include "troupe/runtime/thread_name.h"
 
 namespace troupe {
 namespace {
@@ -32,7 +33,7 @@ namespace {
 // This file names the format of the store. RocksDB ignores the file. The number in kFormat changes
 // when older programs can no longer read the store.
 constexpr const char* kFormatFile = "FORMAT";
-constexpr const char* kFormat = "troupe records 5";
+constexpr const char* kFormat = "troupe records 6";
 
 constexpr size_t kWriteBufferBytes = 16 * 1024 * 1024;
 constexpr size_t kCacheBytes = 64 * 1024 * 1024;
@@ -40,6 +41,16 @@ constexpr size_t kCacheBytes = 64 * 1024 * 1024;
 constexpr uint64_t kMemoryShare = 32;
 constexpr int kFilterBitsPerKey = 10;
 constexpr int kOpenFilesMax = 256;
+constexpr size_t kLongScanBytes =
+    1 << 20;  // Such a scan would only push other blocks from the cache.
+
+// A compaction needs room for its output before it frees its input. That is at most the whole
+// store, and at most twice this size.
+constexpr uint64_t kCompactionBytesMax = 256 << 20;
+// The room for the write-ahead log and for the checkpoint that replaces it.
+constexpr uint64_t kCheckpointRoomBytes = 96 << 20;
+constexpr uint64_t kCheckpointRoomShare = 8;  // Of a small disk.
+constexpr std::chrono::nanoseconds kCompactionPause = std::chrono::seconds(2);
 
 // Drops RocksDB's own log, which nobody would read. RocksDB also returns all important errors as a
 // status.
@@ -51,19 +62,15 @@ class NoLog final : public rocksdb::Logger {
 
 rocksdb::Options MakeOptions(uint64_t memory_bytes, absl::Duration file_age) {
   rocksdb::Options options;
-  // A loss of power can damage only the last write in RocksDB's write-ahead log, and that write was
-  // never acknowledged. This mode drops such a write, and reports any other damage. The default,
-  // kPointInTimeRecovery, would drop everything after any damage, and so silently lose acknowledged
-  // writes.
-  options.wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
   options.paranoid_checks = true;
-  // After an error in the background, RocksDB must not try to recover by itself. The store must be
-  // closed and opened again instead.
+  // After an I/O error in the background, nobody knows what is on the disk.
   options.max_bgerror_resume_count = 0;
   options.info_log = std::make_shared<NoLog>();
   options.stats_dump_period_sec = 0;
   options.stats_persist_period_sec = 0;
   options.max_background_jobs = 2;
+  options.max_compaction_bytes = kCompactionBytesMax;
+  options.manifest_preallocation_size = 64 << 10;
   options.bytes_per_sync = 512 << 10;  // Calls would wait behind the flush of a whole table.
   options.ttl = absl::ToInt64Seconds(file_age);
   options.max_open_files = kOpenFilesMax;
@@ -102,14 +109,13 @@ absl::Status NoRoom(const std::string& path, const std::string& reason) {
 }
 
 absl::Status StoreIsDamaged(const std::string& path, const std::string& how) {
-  return absl::DataLossError(absl::StrCat(
-      "the record store ", path, " is damaged: ", how,
-      "; if the other nodes have copies in sync, start this node on an empty data directory"));
+  return absl::DataLossError(absl::StrCat("the record store ", path, " is damaged: ", how));
 }
 
 absl::Status ToStatus(const rocksdb::Status& status, const std::string& path) {
   if (status.ok()) return absl::OkStatus();
-  if (status.IsNoSpace()) return NoRoom(path, status.ToString());
+  // RocksDB is busy while it tries to recover from a full disk by itself.
+  if (status.IsNoSpace() || status.IsBusy()) return NoRoom(path, status.ToString());
   if (IsDamage(status)) return StoreIsDamaged(path, status.ToString());
   if (status.IsNotSupported()) {
     return absl::FailedPreconditionError(
@@ -155,32 +161,15 @@ rocksdb::Status Add(rocksdb::WriteBatch& batch, const RecordChange& change) {
   return batch.DeleteRange(range.begin, range.end);
 }
 
-// RocksDB takes a damaged end of its manifest for a torn write. It then drops the newest tables,
-// but keeps the later writes in its log, so the copies would look whole (P3.27). Therefore each
-// write erases the *link* of the one before, and adds its own. A hole leaves two links.
-constexpr char kLinks[] = "\xff\xff\xff";
-
-std::string LinkOfWrite(uint64_t number) { return kLinks + ToBigEndian(number); }
-
-absl::StatusOr<uint64_t> FindLastWrite(rocksdb::DB& db, const std::string& path) {
-  std::vector<uint64_t> found;
-  const std::unique_ptr<rocksdb::Iterator> links(db.NewIterator({}));
-  for (links->Seek(kLinks); links->Valid(); links->Next())
-    found.push_back(FromBigEndian(ToView(links->key()).substr(sizeof kLinks - 1)));
-  if (!links->status().ok()) return ToStatus(links->status(), path);
-  if (found.size() > 1) return StoreIsDamaged(path, "it has lost writes, but has later ones");
-  return found.empty() ? 0 : found[0];
+// The node's own write-ahead log has all that is not flushed yet.
+rocksdb::WriteOptions WithoutLog() {
+  rocksdb::WriteOptions options;
+  options.disableWAL = true;
+  return options;
 }
 
-// RocksDB always has a log, but would begin a new one without a word.
-absl::Status CheckHasLog(const std::string& path) {
-  std::error_code error;
-  for (std::filesystem::directory_iterator at(path, error), end; !error && at != end;
-       at.increment(error)) {
-    if (at->path().extension() == ".log") return absl::OkStatus();
-  }
-  if (error) return SystemError(path, "list", error.value());
-  return StoreIsDamaged(path, "its file *.log, which has the latest changes, is missing");
+std::chrono::nanoseconds SteadyTime() {
+  return std::chrono::steady_clock::now().time_since_epoch();
 }
 
 }  // namespace
@@ -193,76 +182,139 @@ RecordFiles::RecordFiles(std::string path, uint64_t memory_bytes, absl::Duration
 RecordFiles::~RecordFiles() { Close(); }
 
 void RecordFiles::Close() {
+  EndCompaction();
   std::unique_lock use(use_);
   {
-    std::lock_guard lock(snapshots_mutex_);
+    std::lock_guard lock(mutex_);
     for (const auto& [number, snapshot] : std::exchange(snapshots_, {}))
       open_db_->ReleaseSnapshot(snapshot);
     open_db_ = nullptr;
   }
   db_ = nullptr;
+  read_only_ = must_resume_ = false;
 }
 
 uint64_t RecordFiles::TakeSnapshot() {
-  std::lock_guard lock(snapshots_mutex_);
+  std::lock_guard lock(mutex_);
   ++last_snapshot_;
   if (open_db_ != nullptr) snapshots_[last_snapshot_] = open_db_->GetSnapshot();
   return last_snapshot_;
 }
 
 void RecordFiles::ReleaseSnapshot(uint64_t number) {
-  std::lock_guard lock(snapshots_mutex_);
+  std::lock_guard lock(mutex_);
   if (const auto entry = snapshots_.extract(number)) open_db_->ReleaseSnapshot(entry.mapped());
 }
 
+absl::Status RecordFiles::damage() const {
+  std::lock_guard lock(mutex_);
+  return damage_;
+}
+
+absl::Status RecordFiles::Noted(absl::Status status) {
+  if (!absl::IsDataLoss(status)) return status;
+  std::lock_guard lock(mutex_);
+  damage_.Update(status);
+  return status;
+}
+
 absl::Status RecordFiles::Write(std::span<const RecordChange> changes) {
-  absl::Status written = CheckRoom();
-  if (!written.ok()) return written;
-  // After the disk was full, RocksDB accepts no writes until it is reopened. The reopened store has
-  // all acknowledged writes, and perhaps also this write. That does no harm, because the caller
-  // repeats this write in any case. Until there is room, the old one serves the reads.
-  if (must_reopen_) Close();
-  written = TryToWrite(changes);
-  must_reopen_ = absl::IsResourceExhausted(written);
-  return written;
+  if (changes.empty()) return absl::OkStatus();
+  rocksdb::WriteBatch batch;
+  for (const RecordChange& change : changes) {
+    if (const auto added = Add(batch, change); !added.ok()) return ToStatus(added, path_);
+    has_erasures_ |= !std::holds_alternative<PutRecord>(change);
+  }
+  return Change([&](rocksdb::DB& db) { return ToStatus(db.Write(WithoutLog(), &batch), path_); });
+}
+
+absl::Status RecordFiles::Flush() {
+  return Change([this](rocksdb::DB& db) { return ToStatus(db.Flush({}), path_); });
+}
+
+// Closing the database would drop the writes that are only in memory, so it is resumed instead.
+absl::Status RecordFiles::Change(const std::function<absl::Status(rocksdb::DB&)>& change) {
+  if (read_only_ && LookAtRoom() != DiskRoom::kFull) Close();
+  std::shared_lock use(use_);
+  const auto db = Open(IfMissing::kMake);
+  if (!db.ok()) return Noted(db.status());
+  if (read_only_) return NoRoom(path_, "the store is open only for reading");
+  absl::Status done = must_resume_ ? ToStatus((*db)->Resume(), path_) : absl::OkStatus();
+  if (done.ok()) done = change(**db);
+  must_resume_ = absl::IsResourceExhausted(done);
+  return Noted(done);
+}
+
+absl::Status RecordFiles::Clear() {
+  Close();
+  std::unique_lock use(use_);
+  // The store vanishes as a whole. Make() removes what a crash leaves of it.
+  const std::string unfinished = absl::StrCat(path_, ".tmp");
+  std::error_code error;
+  std::filesystem::remove_all(unfinished, error);
+  int failed = ::rename(path_.c_str(), unfinished.c_str()) == 0 || errno == ENOENT ? 0 : errno;
+  if (failed == 0) failed = SyncDirectory(std::filesystem::path(path_).parent_path().string());
+  if (failed != 0) return SystemError(path_, "remove", failed);
+  std::filesystem::remove_all(unfinished, error);
+  use.unlock();
+  Close();  // A late scan may have opened the old files again.
+  std::lock_guard lock(mutex_);
+  damage_ = absl::OkStatus();
+  return absl::OkStatus();
 }
 
 // RocksDB looks for old files only when its set of files changes, and flushes only if it has data.
 void RecordFiles::Age() {
   std::shared_lock use(use_);
   const auto db = Open(IfMissing::kLeave);
-  if (!db.ok() || *db == nullptr || !CheckRoom().ok()) return;
+  if (!db.ok() || *db == nullptr || room_ == DiskRoom::kFull) return;
   rocksdb::FlushOptions flush;
   flush.wait = false;
   // The next write meets any error again.
-  if ((*db)->Delete({}, "").ok()) (*db)->Flush(flush).PermitUncheckedError();
+  if ((*db)->Delete(WithoutLog(), "").ok()) (*db)->Flush(flush).PermitUncheckedError();
 }
 
-// Returns an error if too little disk space is left. Some space must stay free for the node's
-// identity, its vote and its cluster map, which are stored in other files on the same disk.
-absl::Status RecordFiles::CheckRoom() const {
+DiskRoom RecordFiles::LookAtRoom() {
   const FreeSpace free = FreeSpaceOf(std::filesystem::path(path_).parent_path().string());
-  if (free.usable_bytes > 0) return absl::OkStatus();
-  return absl::ResourceExhaustedError(
-      absl::StrCat("the disk of ", path_, " is full: ", free.bytes, " bytes are left"));
+  rocksdb::DB* const db = [this] {  // Only this thread closes it.
+    std::lock_guard lock(mutex_);
+    return open_db_;
+  }();
+  uint64_t stored = 0;
+  if (db != nullptr) db->GetIntProperty(rocksdb::DB::Properties::kLiveSstFilesSize, &stored);
+  uint64_t needed = std::min(stored, 2 * kCompactionBytesMax) +
+                    std::min(kCheckpointRoomBytes, free.disk_bytes / kCheckpointRoomShare);
+  // Each checkpoint frees the room of the log, which would otherwise let the answer flap.
+  if (room_ != DiskRoom::kEnough) needed += needed / 4;
+  room_ = free.usable_bytes == 0        ? DiskRoom::kFull
+          : free.usable_bytes <= needed ? DiskRoom::kLow
+                                        : DiskRoom::kEnough;
+  if (room_ != DiskRoom::kEnough && db != nullptr && !read_only_) CompactIfErased(*db);
+  return room_;
 }
 
-absl::Status RecordFiles::TryToWrite(std::span<const RecordChange> changes) {
-  std::shared_lock use(use_);
-  auto db = Open(IfMissing::kMake);
-  if (!db.ok()) return db.status();
-  rocksdb::WriteBatch batch;
-  for (const RecordChange& change : changes) {
-    auto added = Add(batch, change);
-    if (!added.ok()) return ToStatus(added, path_);
-  }
-  rocksdb::WriteOptions options;
-  options.sync = true;
-  rocksdb::Status written = batch.SingleDelete(LinkOfWrite(last_write_));
-  if (written.ok()) written = batch.Put(LinkOfWrite(last_write_ + 1), "");
-  if (written.ok()) written = (*db)->Write(options, &batch);
-  last_write_ += written.ok();
-  return ToStatus(written, path_);
+void RecordFiles::CompactIfErased(rocksdb::DB& db) {
+  if (!has_erasures_ || SteadyTime().count() < next_compaction_) return;
+  EndCompaction();
+  has_erasures_ = false;
+  next_compaction_ = INT64_MAX;
+  compaction_ = std::thread([this, &db] {
+    SetThreadName("compaction");
+    const auto began = SteadyTime();
+    rocksdb::CompactRangeOptions options;
+    options.exclusive_manual_compaction = false;
+    options.canceled = &compaction_ends_;
+    (void)Noted(ToStatus(db.CompactRange(options, nullptr, nullptr), path_));
+    const auto ended = SteadyTime();
+    next_compaction_ = (ended + std::max(kCompactionPause, 2 * (ended - began))).count();
+  });
+}
+
+void RecordFiles::EndCompaction() {
+  if (!compaction_.joinable()) return;
+  compaction_ends_ = true;
+  compaction_.join();
+  compaction_ends_ = false;
 }
 
 absl::Status RecordFiles::Scan(
@@ -274,21 +326,22 @@ absl::Status RecordFiles::Scan(
   if (scans_end_) return ended;
   rocksdb::ReadOptions options;
   if (snapshot != 0) {
-    std::lock_guard lock(snapshots_mutex_);
+    std::lock_guard lock(mutex_);
     if (!snapshots_.contains(snapshot)) return absl::AbortedError("the record store was reopened");
     options.snapshot = snapshots_[snapshot];
   }
   auto db = Open(IfMissing::kLeave);
-  if (!db.ok()) return db.status();
+  if (!db.ok()) return Noted(db.status());
   if (*db == nullptr || begin >= end) return absl::OkStatus();
   if (end.size() == begin.size() + 1 && end.starts_with(begin) && end.back() == '\0') {
     std::string value;  // Only a search for one key can use the Bloom filters.
     const rocksdb::Status found = (*db)->Get(options, ToSlice(begin), &value);
     if (found.ok()) show(begin, value);
-    return found.IsNotFound() ? absl::OkStatus() : ToStatus(found, path_);
+    return found.IsNotFound() ? absl::OkStatus() : Noted(ToStatus(found, path_));
   }
   const rocksdb::Slice bound = ToSlice(end);
   options.iterate_upper_bound = &bound;
+  options.fill_cache = bytes_max < kLongScanBytes || bytes_max == SIZE_MAX;
   std::unique_ptr<rocksdb::Iterator> records((*db)->NewIterator(options));
   for (records->Seek(ToSlice(begin)); records->Valid(); records->Next()) {
     if (scans_end_) return ended;
@@ -296,7 +349,7 @@ absl::Status RecordFiles::Scan(
     if (records->value().size() >= bytes_max) break;
     bytes_max -= records->value().size();
   }
-  return ToStatus(records->status(), path_);
+  return Noted(ToStatus(records->status(), path_));
 }
 
 absl::StatusOr<rocksdb::DB*> RecordFiles::Open(IfMissing if_missing) {
@@ -309,16 +362,15 @@ absl::StatusOr<rocksdb::DB*> RecordFiles::Open(IfMissing if_missing) {
     if (auto made = Make(); !made.ok()) return made;
   }
   if (auto known = CheckFormat(); !known.ok()) return known;
-  if (auto logged = CheckHasLog(path_); !logged.ok()) return logged;
   rocksdb::DB* db = nullptr;
-  auto opened = rocksdb::DB::Open(MakeOptions(memory_bytes_, file_age_), path_, &db);
+  const rocksdb::Options options = MakeOptions(memory_bytes_, file_age_);
+  auto opened = rocksdb::DB::Open(options, path_, &db);
+  const bool full = opened.IsNoSpace();
+  if (full) opened = rocksdb::DB::OpenForReadOnly(options, path_, &db);
   if (!opened.ok()) return ToStatus(opened, path_);
-  std::unique_ptr<rocksdb::DB> owned(db);
-  const auto last_write = FindLastWrite(*db, path_);
-  if (!last_write.ok()) return last_write.status();
-  last_write_ = *last_write;
-  db_ = std::move(owned);
-  std::lock_guard snapshots(snapshots_mutex_);
+  read_only_ = full;
+  db_.reset(db);
+  std::lock_guard snapshots(mutex_);
   return open_db_ = db;
 }
 

@@ -1,7 +1,8 @@
 // RecordFiles: the files of a RocksRecordStore. They are a RocksDB database, which the first write
 // creates.
 //
-// All functions block, except those for snapshots. Threads: any, but only one Write() at a time.
+// All functions block, except damage() and those for snapshots. Threads: any may scan, but only one
+// at a time may call the other functions.
 #pragma once
 
 #include <atomic>
@@ -13,6 +14,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <thread>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -37,11 +39,15 @@ class RecordFiles {
   RecordFiles(const RecordFiles&) = delete;
   RecordFiles& operator=(const RecordFiles&) = delete;
 
-  // Writes all changes or none. The changes are durable when Write() returns. Creates and opens the
-  // store if needed. Errors, also of Scan(): DataLoss for damage; FailedPrecondition for a store of
-  // another format; PermissionDenied and Unavailable for errors of the system; ResourceExhausted if
-  // the disk is full. After ResourceExhausted, the caller may write the same changes again.
+  // Writes all changes or none. They may stay in memory until Flush(). Creates and opens the
+  // store if needed. Errors, also of Flush() and Scan(): DataLoss for damage; FailedPrecondition
+  // for a store of another format; PermissionDenied and Unavailable for errors of the system;
+  // ResourceExhausted if the disk is full. After ResourceExhausted, the caller may write the same
+  // changes again.
   absl::Status Write(std::span<const RecordChange> changes);
+  absl::Status Flush();
+  absl::Status Clear();  // Removes the store.
+  absl::Status damage() const;
   // See RecordStore::Scan(). Returns Cancelled after EndScans(). If the store does not exist yet,
   // Scan() finds no records and does not create the store.
   absl::Status Scan(std::string_view begin, std::string_view end,
@@ -54,8 +60,9 @@ class RecordFiles {
   // record counts from the next call. Call it regularly, on the thread that writes.
   void Age();
 
-  // Returns ResourceExhausted if the disk is full, and otherwise OK. Writes nothing.
-  absl::Status CheckRoom() const;
+  // Returns how much room the disk has. While that is little, begins to compact the store if
+  // records were erased, because only that frees their room. Call it regularly.
+  DiskRoom LookAtRoom();
 
   // Makes running scans stop at their next record.
   void EndScans() { scans_end_ = true; }
@@ -64,7 +71,10 @@ class RecordFiles {
 
  private:
   enum class IfMissing { kMake, kLeave };
-  absl::Status TryToWrite(std::span<const RecordChange> changes);
+  absl::Status Change(const std::function<absl::Status(rocksdb::DB&)>& change);
+  absl::Status Noted(absl::Status status);
+  void CompactIfErased(rocksdb::DB& db);
+  void EndCompaction();
   // Returns null if the store does not exist and `if_missing` is kLeave.
   absl::StatusOr<rocksdb::DB*> Open(IfMissing if_missing);
   absl::StatusOr<bool> Exists() const;
@@ -74,13 +84,20 @@ class RecordFiles {
   const std::string path_;
   const absl::Duration file_age_;
   const uint64_t memory_bytes_;
-  bool must_reopen_ = false;
-  uint64_t last_write_ = 0;  // Counted since the store was made.
+  std::atomic<bool> read_only_ = false;  // The disk was too full to open the store for writing.
+  bool must_resume_ = false;             // RocksDB has stopped for lack of room.
+  DiskRoom room_ = DiskRoom::kEnough;
+  bool has_erasures_ = true;  // Since the last compaction began. An earlier process may have some.
+  std::thread compaction_;
+  std::atomic<bool> compaction_ends_ = false;
+  // When the next compaction may begin, in nanoseconds of the steady clock.
+  std::atomic<int64_t> next_compaction_ = 0;
   std::atomic<bool> scans_end_ = false;
   std::shared_mutex use_;  // Held shared while db_ is used, and exclusively while it is closed.
   std::mutex opening_;     // Held, as well as use_, by the thread that opens db_.
   std::unique_ptr<rocksdb::DB> db_;
-  std::mutex snapshots_mutex_;  // Never held while the disk is used.
+  mutable std::mutex mutex_;  // For all that follows. Never held while the disk is used.
+  absl::Status damage_;
   rocksdb::DB* open_db_ = nullptr;
   std::map<uint64_t, const rocksdb::Snapshot*> snapshots_;
   uint64_t last_snapshot_ = 0;

@@ -1,8 +1,6 @@
 #include "troupe/disk/store/rocks_record_store.h"
 
-#include <algorithm>
 #include <chrono>
-#include <iterator>
 #include <utility>
 
 #include "kj/debug.h"
@@ -16,15 +14,7 @@ namespace troupe {
 namespace {
 
 constexpr std::chrono::hours kAgeEvery(1);
-constexpr int kLooksUntilSaid = 40;
 using Time = std::chrono::steady_clock::time_point;
-
-size_t BytesOf(const RecordChange& change) {
-  if (auto* put = std::get_if<PutRecord>(&change)) return put->key.size() + put->value.size();
-  if (auto* erase = std::get_if<EraseRecord>(&change)) return erase->key.size();
-  const auto& range = std::get<EraseRecords>(change);
-  return range.begin.size() + range.end.size();
-}
 
 class RocksSnapshot final : public RecordReader {
  public:
@@ -44,9 +34,9 @@ class RocksSnapshot final : public RecordReader {
 }  // namespace
 
 struct RocksRecordStore::Job {
+  Kind kind;
   std::vector<RecordChange> changes;
-  size_t bytes = 0;
-  Host* host = nullptr;
+  Host* host;
   Waiter* waiter = nullptr;  // Used only on the Host's loop. Null when nobody waits for the result.
 };
 
@@ -71,10 +61,8 @@ class RocksRecordStore::Waiter {
   const std::shared_ptr<Job> job_;
 };
 
-RocksRecordStore::RocksRecordStore(std::string path, std::function<void()> on_full,
-                                   uint64_t memory_bytes)
-    : files_(std::make_shared<RecordFiles>(std::move(path), memory_bytes)),
-      on_full_(std::move(on_full)) {}
+RocksRecordStore::RocksRecordStore(std::string path, uint64_t memory_bytes)
+    : files_(std::make_shared<RecordFiles>(std::move(path), memory_bytes)) {}
 
 RocksRecordStore::~RocksRecordStore() noexcept(false) { Close(); }
 
@@ -90,15 +78,17 @@ void RocksRecordStore::Close() {
 }
 
 kj::Promise<void> RocksRecordStore::Write(Host& host, std::vector<RecordChange> changes) {
-  auto job = std::make_shared<Job>();
-  for (const RecordChange& change : changes) job->bytes += BytesOf(change);
-  job->changes = std::move(changes);
-  job->host = &host;
+  return Add(host, Kind::kWrite, std::move(changes));
+}
+kj::Promise<void> RocksRecordStore::Flush(Host& host) { return Add(host, Kind::kFlush); }
+kj::Promise<void> RocksRecordStore::Clear(Host& host) { return Add(host, Kind::kClear); }
+
+kj::Promise<void> RocksRecordStore::Add(Host& host, Kind kind, std::vector<RecordChange> changes) {
+  auto job = std::make_shared<Job>(Job{kind, std::move(changes), &host});
   auto promise = kj::newAdaptedPromise<void, Waiter>(job);
   std::lock_guard lock(mutex_);
   if (ended_) return KJ_EXCEPTION(FAILED, "the record store is closed");
   waiting_.push_back(std::move(job));
-  if (!writer_.joinable()) writer_ = std::thread([this] { Run(); });
   changed_.notify_one();
   return promise;
 }
@@ -107,108 +97,65 @@ absl::Status RocksRecordStore::Scan(
     std::string_view begin, std::string_view end,
     const std::function<void(std::string_view key, std::string_view value)>& show,
     size_t bytes_max) {
-  // A scan may have to open the store, which fails while the disk is full. This failure comes
-  // before the first call of `show`, so the scan can be repeated.
-  absl::Status scanned = files_->Scan(begin, end, show, bytes_max);
-  for (int looks = 0; absl::IsResourceExhausted(scanned); ++looks) {
-    if (looks % kLooksUntilSaid == 0) on_full_();
-    if (!WaitForRoom()) break;
-    scanned = files_->Scan(begin, end, show, bytes_max);
-  }
-  return scanned;
+  return files_->Scan(begin, end, show, bytes_max);
 }
 
 std::shared_ptr<RecordReader> RocksRecordStore::Snapshot() {
   return std::make_shared<RocksSnapshot>(files_);
 }
 
-absl::Duration RocksRecordStore::Unfinished() const {
-  const auto since = writes_since_.load();
-  if (full_ || since == Time()) return absl::ZeroDuration();
-  return absl::FromChrono(std::chrono::steady_clock::now() - since);
-}
+absl::Status RocksRecordStore::damage() const { return files_->damage(); }
 
 void RocksRecordStore::Run() {
   SetThreadName("records");
-  for (Jobs jobs = TakeBatch(); !jobs.empty(); jobs = TakeBatch()) {
-    WriteBatch(jobs);
-    AgeFiles();
+  while (const std::shared_ptr<Job> job = TakeJob()) {
+    if (failed_.ok() || job->kind == Kind::kClear) {
+      // While the disk is full, the same job is tried again, before any later one.
+      while (absl::IsResourceExhausted(failed_ = Do(*job))) {
+        room_ = DiskRoom::kFull;
+        if (!WaitForRoom()) break;
+      }
+    }
+    job->changes = {};
+    // PostControl() fails if the Host's loop has stopped. Then nobody waits for the result.
+    job->host->PostControl([job, status = failed_] {
+      if (job->waiter != nullptr) job->waiter->Done(status);
+    });
   }
 }
 
-void RocksRecordStore::AgeFiles() {
-  const Time now = std::chrono::steady_clock::now();
-  if (now < aged_ + kAgeEvery || !failed_.ok()) return;
-  aged_ = now;
-  files_->Age();
+absl::Status RocksRecordStore::Do(const Job& job) {
+  if (job.kind == Kind::kWrite) return files_->Write(job.changes);
+  return job.kind == Kind::kFlush ? files_->Flush() : files_->Clear();
 }
 
-// Waits for writes, and returns a batch of them. Returns an empty batch when the store is being
-// closed. While there are no writes, checks now and then whether the disk is full. Other nodes must
-// know this even if nobody writes here, because this node cannot take over shards from them while
-// its disk is full.
-RocksRecordStore::Jobs RocksRecordStore::TakeBatch() {
-  std::unique_lock lock(mutex_);
-  while (!changed_.wait_for(lock, absl::ToChronoMilliseconds(kRoomLook),
-                            [this] { return ended_ || !waiting_.empty(); })) {
-    lock.unlock();  // A disk that has failed may take long to answer.
-    full_ = absl::IsResourceExhausted(files_->CheckRoom());
-    AgeFiles();
-    lock.lock();
-  }
-  Jobs jobs;
-  size_t bytes = 0;
-  while (!waiting_.empty()) {
-    bytes += waiting_.front()->bytes;
-    if (!jobs.empty() && bytes > kBatchBytesMax) break;
-    jobs.push_back(std::move(waiting_.front()));
+// Waits for the next job. Returns null when the store is being closed. Measures the room even if
+// nobody writes here, because a node whose disk is full cannot take over shards from others.
+std::shared_ptr<RocksRecordStore::Job> RocksRecordStore::TakeJob() {
+  const auto look_every = absl::ToChronoMilliseconds(kRoomLook);
+  for (;;) {
+    const Time now = std::chrono::steady_clock::now();
+    if (now >= looked_ + look_every) {
+      looked_ = now;
+      room_ = files_->LookAtRoom();
+    }
+    if (now >= aged_ + kAgeEvery && failed_.ok()) {
+      aged_ = now;
+      files_->Age();
+    }
+    std::unique_lock lock(mutex_);
+    changed_.wait_until(lock, looked_ + look_every, [this] { return ended_ || !waiting_.empty(); });
+    if (waiting_.empty() && ended_) return nullptr;
+    if (waiting_.empty()) continue;
+    auto job = std::move(waiting_.front());
     waiting_.pop_front();
+    return job;
   }
-  return jobs;
-}
-
-void RocksRecordStore::WriteBatch(const Jobs& jobs) {
-  if (failed_.ok()) {
-    std::vector<RecordChange> changes;
-    for (const auto& job : jobs) {
-      std::move(job->changes.begin(), job->changes.end(), std::back_inserter(changes));
-      job->changes.clear();
-    }
-    writes_since_ = std::chrono::steady_clock::now();
-    failed_ = files_->Write(changes);
-    // While the disk is full, tries to write the same changes again, before any later changes. The
-    // callers keep waiting for the result.
-    while (absl::IsResourceExhausted(failed_) && (full_ = true) && WaitForRoom()) {
-      failed_ = files_->Write(changes);
-    }
-    full_ = false;
-    writes_since_ = Time();
-  }
-  Resolve(jobs, failed_);
 }
 
 bool RocksRecordStore::WaitForRoom() {
   std::unique_lock lock(mutex_);
   return !changed_.wait_for(lock, absl::ToChronoMilliseconds(kRoomLook), [this] { return ended_; });
-}
-
-// Tells the callers the result of their writes, with a single post to each event loop.
-void RocksRecordStore::Resolve(const Jobs& jobs, const absl::Status& status) {
-  std::vector<std::pair<Host*, Jobs>> by_host;
-  for (const auto& job : jobs) {
-    auto of_host = std::find_if(by_host.begin(), by_host.end(),
-                                [&](const auto& entry) { return entry.first == job->host; });
-    if (of_host == by_host.end()) of_host = by_host.insert(by_host.end(), {job->host, {}});
-    of_host->second.push_back(job);
-  }
-  for (auto& [host, done] : by_host) {
-    // PostControl() fails if the Host's loop has stopped. Then nobody waits for the result.
-    host->PostControl([status, done = std::move(done)] {
-      for (const auto& job : done) {
-        if (job->waiter != nullptr) job->waiter->Done(status);
-      }
-    });
-  }
 }
 
 }  // namespace troupe

@@ -65,7 +65,6 @@ Json JsonOf(const HostedType& type) {
                        {"name", type.name},
                        {"role", type.role},
                        {"durable", type.durable},
-                       {"memory_only", type.memory_only},
                        {"starts_empty", type.starts_empty},
                        {"retired", type.retired}});
 }
@@ -75,7 +74,6 @@ Json JsonOf(const RoleEntry& role) {
                        {"shards", role.shards},
                        {"min_isr", role.min_isr},
                        {"durable", role.durable},
-                       {"memory_only", role.memory_only},
                        {"starts_empty", role.starts_empty}});
 }
 

@@ -1,0 +1,252 @@
+#include "troupe/actors/node/node_disk.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/disk.capnp.h"
+#include "troupe/rpc/message_bytes.h"
+#include "troupe/rpc/status.h"
+#include "troupe/runtime/kj_time.h"
+
+namespace troupe {
+namespace {
+
+constexpr uint32_t kDiskFormat = 16;
+
+constexpr char kSealKey[] = "i";  // The keys of shards begin with other letters.
+// This file of the data directory has the id of the log, or kErasing. It is written before the node
+// acknowledges its first change, so without it nothing can have been lost.
+constexpr char kSealFile[] = "records-seal";
+constexpr std::string_view kErasing = "erasing";
+
+// So that erased state leaves the disk, also of a node that has little to do.
+constexpr absl::Duration kCheckpointEvery = absl::Minutes(30);
+constexpr absl::Duration kCheckpointEveryWithoutRoom = absl::Seconds(2);
+
+// A scrub reads 4 MB per second, and then rests for twenty times as long as it has taken.
+constexpr size_t kScrubStepBytes = 1 << 20;
+constexpr absl::Duration kScrubStepPause = absl::Milliseconds(250);
+constexpr int kScrubRests = 20;
+constexpr absl::Duration kScrubRestMax = absl::Hours(24);
+
+absl::StatusOr<std::string> ReadSealFile(DataDirectory& directory) {
+  const auto read = directory.Read(kSealFile);
+  if (!read.ok()) return read.status();
+  if (!read->has_value()) return "";
+  return std::string(reinterpret_cast<const char*>((*read)->data()), (*read)->size());
+}
+
+struct DiskSeal {
+  Id128 cluster;
+  Id128 log;  // Zero if the record store has no seal.
+  uint64_t first_file = 1;
+};
+
+absl::StatusOr<DiskSeal> ReadSeal(RecordReader& records) {
+  std::string bytes;
+  const auto scanned = records.Scan(kSealKey, std::string(kSealKey) + '\0',
+                                    [&](std::string_view, std::string_view is) { bytes = is; });
+  if (!scanned.ok()) return scanned;
+  DiskSeal seal;
+  uint32_t format = kDiskFormat;
+  const auto malformed = kj::runCatchingExceptions([&] {
+    if (bytes.empty()) return;
+    const MessageIn<wire::DiskSeal> in(bytes);
+    format = in->getFormat();
+    seal = {{in->getClusterHi(), in->getClusterLo()},
+            {in->getLogHi(), in->getLogLo()},
+            in->getFirstFile()};
+  });
+  if (malformed != nullptr) return absl::DataLossError("the seal of the record store is malformed");
+  if (format == kDiskFormat) return seal;
+  return absl::FailedPreconditionError(absl::StrCat(
+      "the actors in the data directory have format ", format, ", but this program reads only ",
+      kDiskFormat, ": start the program that wrote them"));
+}
+
+kj::Promise<void> RemoveLogFilesBefore(Machine& machine, uint64_t first) {
+  return machine.Offload([&files = *machine.log_files(), first] {
+    if (const absl::Status done = files.RemoveBefore(first); !done.ok())
+      kj::throwFatalException(Failed(std::string(done.message())));
+  });
+}
+
+// Reads some records from `first` on. Returns the key at which to go on, or nothing at the end.
+std::optional<std::string> ScrubStep(RecordReader& records, const std::string& first) {
+  std::optional<std::string> next;
+  size_t bytes = 0;
+  const auto note = [&](std::string_view key, std::string_view value) {
+    if ((bytes += value.size()) >= kScrubStepBytes) next = std::string(key) + '\0';
+  };
+  // The store remembers damage. Other errors end the node when a call meets them.
+  return records.Scan(first, "\xff", note, kScrubStepBytes).ok() ? next : std::nullopt;
+}
+
+}  // namespace
+
+// ---- The start
+
+absl::Status NodeDisk::CheckUnused(DataDirectory& directory) {
+  const auto seal_file = ReadSealFile(directory);
+  if (!seal_file.ok() || seal_file->empty()) return seal_file.status();
+  return absl::FailedPreconditionError(
+      "the data directory has durable actors, but this program lacks the module for that: link "
+      "troupe::all, or add With<troupe::Disk>(). Or start the node on an empty data directory");
+}
+
+void NodeDisk::Reset() {
+  log_ = std::make_shared<WriteAheadLog>(*machine_.log_files(), host_.RandomId());
+  stored_ = {};
+  cluster_ = {};
+  has_seal_file_ = must_erase_ = false;
+  damage_.clear();
+}
+
+absl::Status NodeDisk::Open() {
+  Reset();
+  absl::Status read = records_.damage();
+  if (read.ok()) read = Read();
+  if (!absl::IsDataLoss(read)) return read;
+  Reset();
+  damage_ = std::string(read.message());
+  must_erase_ = true;
+  return absl::OkStatus();
+}
+
+absl::Status NodeDisk::Read() {
+  const auto seal_file = ReadSealFile(*machine_.data_directory());
+  if (!seal_file.ok()) return seal_file.status();
+  if ((must_erase_ = *seal_file == kErasing)) return absl::OkStatus();
+  has_seal_file_ = !seal_file->empty();
+  const auto seal = ReadSeal(records_);
+  if (!seal.ok()) return seal.status();
+  const bool sealed = !seal->log.IsZero();
+  if (has_seal_file_ && (!sealed || *seal_file != seal->log.ToString())) {
+    return absl::DataLossError(absl::StrCat("the folder \"records\" of the data directory ",
+                                            sealed ? "was replaced" : "is missing or empty"));
+  }
+  cluster_ = seal->cluster;
+  absl::Status read = stored_.ReadCheckpoints(records_);
+  if (!read.ok()) return read;
+  read =
+      log_->Read(seal->first_file, [this](auto entries) { return stored_.TakeEntries(entries); });
+  if (!read.ok()) return read;
+  if (!sealed && stored_.HasData())
+    return absl::DataLossError("the folder \"records\" of the data directory is missing or empty");
+  if (!sealed || (log_->file() != 0 && log_->id() == seal->log)) return absl::OkStatus();
+  return absl::DataLossError(absl::StrCat("file ", seal->first_file,
+                                          " of the write-ahead log (folder \"log\") is missing, or "
+                                          "does not belong to the folder \"records\""));
+}
+
+Task<void> NodeDisk::Prepare(Id128 cluster) {
+  if (must_erase_) co_await Erase();
+  if (cluster_ == cluster && has_seal_file_) co_return;
+  if (cluster_ != cluster && stored_.HasData()) {
+    co_await Fail(Failed(absl::StrCat(
+        "the actors in the data directory belong to cluster ", cluster_.ToString(),
+        ", but this node is in cluster ", cluster.ToString(),
+        ": start the node on its data directory for this cluster, or on an empty one")));
+  }
+  if (cluster_ != cluster) {
+    cluster_ = cluster;
+    if (log_->file() == 0) co_await log_->BeginFile(host_);
+    co_await WriteSeal(log_->file());
+  }
+  const std::string id = log_->id().ToString();
+  co_await WriteSealFile(id);
+  has_seal_file_ = true;
+}
+
+Task<void> NodeDisk::WriteSeal(uint64_t first_file) {
+  MessageOut<wire::DiskSeal> seal;
+  seal->setFormat(kDiskFormat);
+  seal->setClusterHi(cluster_.hi);
+  seal->setClusterLo(cluster_.lo);
+  seal->setLogHi(log_->id().hi);
+  seal->setLogLo(log_->id().lo);
+  seal->setFirstFile(first_file);
+  auto written = records_.Write(host_, {PutRecord{kSealKey, seal.ToBytes()}});
+  co_await written;
+  co_await records_.Flush(host_);
+}
+
+kj::Promise<void> NodeDisk::WriteSealFile(std::string_view text) {
+  const auto bytes = std::as_bytes(std::span(text));
+  return machine_.data_directory()->Write(kSealFile, {bytes.begin(), bytes.end()});
+}
+
+// ---- While the workers run
+
+kj::Promise<void> NodeDisk::Sleep(absl::Duration time) const {
+  return host_.timer().afterDelay(ToKj(time));
+}
+
+// A checkpoint that is smaller than the log which it replaces at most doubles what the disk writes.
+Task<bool> NodeDisk::IsCheckpointDue(NodeWorkers& workers, absl::Duration age) {
+  const uint64_t logged = log_->bytes();
+  const bool has_room = records_.room() == DiskRoom::kEnough;
+  if (age >= (has_room ? kCheckpointEvery : kCheckpointEveryWithoutRoom)) co_return logged > 0;
+  if (logged < options_.log_bytes) co_return false;
+  auto asked = workers.SumOfImageBytes();
+  const uint64_t images = co_await asked;
+  co_return logged >= images;
+}
+
+Task<void> NodeDisk::KeepCheckpointing(NodeWorkers& workers) {
+  for (absl::Time last = host_.clock().Now();;) {
+    co_await Sleep(kRoomLook);
+    auto asked = IsCheckpointDue(workers, host_.clock().Now() - last);
+    const bool due = co_await asked;
+    if (!due) continue;
+    co_await log_->BeginFile(host_);
+    const uint64_t first = log_->file();
+    co_await workers.WriteCheckpoints();
+    co_await WriteSeal(first);
+    co_await RemoveLogFilesBefore(machine_, first);
+    last = host_.clock().Now();
+  }
+}
+
+Task<void> NodeDisk::KeepScrubbing() {
+  for (absl::Duration took;;) {
+    co_await Sleep(std::max(options_.scrub_rest, std::min(kScrubRests * took, kScrubRestMax)));
+    const absl::Time began = host_.clock().Now();
+    for (auto next = std::make_shared<std::optional<std::string>>(""); next->has_value();) {
+      auto step =
+          host_.OffloadRead([next, &records = records_] { *next = ScrubStep(records, **next); });
+      co_await step;
+      co_await Sleep(kScrubStepPause);
+    }
+    took = host_.clock().Now() - began;
+  }
+}
+
+bool NodeDisk::IsFull() const {
+  return records_.room() == DiskRoom::kFull || (log_ != nullptr && log_->lacks_room());
+}
+
+absl::Duration NodeDisk::Unfinished() const {
+  if (log_ == nullptr || IsFull()) return absl::ZeroDuration();
+  return std::max(host_.clock().Now() - log_->waiting_since(), absl::ZeroDuration());
+}
+
+// ---- The end
+
+Task<void> NodeDisk::Close() {
+  co_await log_->Close(host_);
+  auto written = records_.Write(host_, {}).catch_([](kj::Exception&&) {});  // Open() meets it, too.
+  co_await written;
+}
+
+Task<void> NodeDisk::Erase() {
+  co_await WriteSealFile(kErasing);  // A crash must not leave what looks like damage.
+  co_await records_.Clear(host_);
+  co_await RemoveLogFilesBefore(machine_, UINT64_MAX);
+  co_await WriteSealFile("");
+  Reset();
+}
+
+}  // namespace troupe

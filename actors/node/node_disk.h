@@ -1,0 +1,77 @@
+// NodeDisk: the state of durable actors in a node's data directory, as a whole. Opens it, replaces
+// the write-ahead log by checkpoints, and looks for damage (docs/protocol.md P3.28, P3.31).
+//
+// A *seal* ties three things together: the data directory, the record store and the log. A node
+// that comes back with its storage id counts as in sync wherever it was before, so it must notice
+// if one of them was removed or replaced meanwhile.
+//
+// Used on the control loop only. The machine must have a record store. Promises reject if the disk
+// fails, and must be dropped before this object is destroyed.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "absl/status/status.h"
+#include "troupe/actors/node/node_workers.h"
+#include "troupe/actors/replication/shard_journal.h"
+#include "troupe/actors/replication/write_ahead_log.h"
+#include "troupe/runtime/host.h"
+#include "troupe/runtime/task.h"
+
+namespace troupe {
+
+class NodeDisk {
+ public:
+  // Both arguments outlive this object.
+  NodeDisk(Machine& machine, const DiskOptions& options) : machine_(machine), options_(options) {}
+  KJ_DISALLOW_COPY(NodeDisk);
+
+  // Returns FailedPrecondition if a machine without a record store has durable actors on its disk.
+  static absl::Status CheckUnused(DataDirectory& directory);
+
+  // Reads the log, and blocks meanwhile. Needs no room on the disk. Call it before the node
+  // registers. Damage is no error, but sets damage(). Errors: FailedPrecondition for another
+  // format; Unavailable.
+  absl::Status Open();
+  // Says what is damaged, or is empty. The node must then register without its copies.
+  const std::string& damage() const { return damage_; }
+  // Call it when the node has registered, and before its workers start. Erases what is damaged, and
+  // seals a new disk.
+  Task<void> Prepare(Id128 cluster);
+  WriteAheadLog& log() { return *log_; }
+  StoredShards& stored() { return stored_; }  // The workers take their shards out.
+
+  // These two never resolve. Call them while the workers run.
+  Task<void> KeepCheckpointing(NodeWorkers& workers);
+  Task<void> KeepScrubbing();  // RecordStore::damage() has the result.
+
+  // Call it when the workers have ended. Resolves when Open() may be called again.
+  Task<void> Close();
+  Task<void> Erase();  // All state of actors. Only while no worker runs.
+
+  // Returns for how long the oldest change has waited for the log, unless the disk is full.
+  absl::Duration Unfinished() const;
+  bool IsFull() const;
+
+ private:
+  absl::Status Read();
+  void Reset();
+  Task<void> WriteSeal(uint64_t first_file);
+  kj::Promise<void> WriteSealFile(std::string_view text);
+  Task<bool> IsCheckpointDue(NodeWorkers& workers, absl::Duration age);
+  kj::Promise<void> Sleep(absl::Duration time) const;
+
+  Machine& machine_;
+  const DiskOptions& options_;
+  Host& host_ = machine_.control();
+  RecordStore& records_ = *machine_.record_store();
+  std::shared_ptr<WriteAheadLog> log_;
+  StoredShards stored_;
+  Id128 cluster_;  // Zero until the record store has a seal.
+  bool has_seal_file_ = false;
+  bool must_erase_ = false;
+  std::string damage_;
+};
+
+}  // namespace troupe

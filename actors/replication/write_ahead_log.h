@@ -1,0 +1,90 @@
+// WriteAheadLog: the one log of a node, to which all its workers append the changes of durable
+// shards (docs/protocol.md P3.28). It does not know what the bytes mean.
+//
+// All that has arrived while the disk flushed one block becomes the next block (group commit). So
+// the more there is to write, the less each change costs.
+//
+// Threads: any. Promises resolve on the loop of `host`, in the order of the calls, and dropping one
+// cancels nothing. They wait while the disk is full. They reject with FAILED when the disk fails,
+// and so do all later ones, because nobody knows what is on the disk then.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "kj/async.h"
+#include "troupe/runtime/host.h"
+
+namespace troupe {
+
+class WriteAheadLog final : public std::enable_shared_from_this<WriteAheadLog> {
+ public:
+  // `files` outlives all calls. The log gets `new_id` unless Read() finds a file.
+  WriteAheadLog(LogFiles& files, Id128 new_id) : files_(files), id_(new_id) {}
+
+  // Passes all that was appended, from the file `first` on, to `take`. Blocks, and must be the
+  // first call. Errors: those of `take` and of the files; DataLoss for a damaged or missing file.
+  absl::Status Read(uint64_t first, absl::FunctionRef<absl::Status(std::string_view)> take);
+
+  // Resolves when `bytes` would survive a loss of power. Their size is a multiple of 8.
+  kj::Promise<void> Append(Host& host, std::string_view bytes);
+  // Resolves when a new file exists. Does not wait behind appended bytes that lack room.
+  kj::Promise<void> BeginFile(Host& host);
+  // Drops all that waits. Resolves when the files may be read again.
+  kj::Promise<void> Close(Host& host);
+
+  Id128 id() const { return id_; }
+  uint64_t file() const { return file_; }    // Gets all later blocks. 0 if there is no file yet.
+  uint64_t bytes() const { return bytes_; }  // That were read or appended since BeginFile().
+  bool lacks_room() const { return lacks_room_; }
+  // Returns when the oldest unfinished Append() was called, or InfiniteFuture().
+  absl::Time waiting_since() const;
+
+ private:
+  // Only the loop of `host` may touch the fulfiller, which its promise owns.
+  struct Waiter {
+    Host* host;
+    std::weak_ptr<kj::Own<kj::PromiseFulfiller<void>>> fulfiller;
+  };
+  struct Block {
+    std::string bytes = {};  // Empty, or with room for the head.
+    std::vector<Waiter> waiters = {};
+    absl::Time since = absl::InfiniteFuture();
+  };
+
+  static kj::Promise<void> Await(Host& host, std::vector<Waiter>& waiters);
+  static void Resolve(std::vector<Waiter>& waiters, const absl::Status& status);
+  absl::StatusOr<bool> ReadFile(uint64_t file, uint64_t last,
+                                absl::FunctionRef<absl::Status(std::string_view)> take);
+  void Later(void (WriteAheadLog::*step)(), absl::Duration pause = absl::ZeroDuration());
+  void WriteBlock();
+  void FlushBlock();
+  absl::Status CreateFile();
+
+  LogFiles& files_;
+  Id128 id_;
+  std::atomic<uint64_t> file_ = 0;
+  std::atomic<uint64_t> bytes_ = 0;
+  std::atomic<bool> lacks_room_ = false;
+
+  // These belong to the thread of files_.
+  uint64_t offset_ = 0;  // Where the next block goes.
+  Block writing_;        // But mutex_ guards its `since`.
+  std::vector<Waiter> creating_;
+  absl::Status failed_;
+
+  mutable std::mutex mutex_;  // For all that follows. Never held while the disk is used.
+  Block next_;
+  std::vector<Waiter> want_file_;
+  bool running_ = false;  // The thread has a step of this log, and will look for more.
+  bool closed_ = false;
+};
+
+}  // namespace troupe
