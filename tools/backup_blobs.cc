@@ -33,9 +33,30 @@ std::string PathOfBlob(const std::string& directory, const Blob& blob) {
   return absl::StrCat(directory, "/blobs/", blob.id.ToString());
 }
 
-kj::Exception DamagedBlobFile(const std::string& directory, const Blob& blob) {
-  return Failed(absl::StrCat(directory, "/blobs/", ShownBlobId(blob.id),
-                             "* is missing or damaged: the backup lacks this blob"));
+// Where the bytes of a blob are.
+struct BlobPlace {
+  std::string directory;
+  std::shared_ptr<const BackupFile> file = nullptr;  // Null if the blob has a file of its own.
+  uint64_t offset = 0;
+
+  kj::AutoCloseFd Open(const Blob& blob) const {
+    return kj::AutoCloseFd(file != nullptr
+                               ? ::fcntl(file->fd(), F_DUPFD_CLOEXEC, 0)
+                               : ::open(PathOfBlob(directory, blob).c_str(), O_RDONLY | O_CLOEXEC));
+  }
+};
+
+BlobPlace PlaceOfBlob(const BackupOnDisk& stored, size_t index) {
+  const std::vector<uint64_t>& offsets = stored.file->manifest().blobs.offsets;
+  if (offsets.empty()) return {stored.directory};
+  if (index >= offsets.size()) stored.file->ThrowDamaged();
+  return {stored.directory, stored.file, offsets[index]};
+}
+
+[[noreturn]] void ThrowDamagedBlob(const BlobPlace& place, const Blob& blob) {
+  if (place.file != nullptr) place.file->ThrowDamaged();
+  throw Failed(absl::StrCat(place.directory, "/blobs/", ShownBlobId(blob.id),
+                            "* is missing or damaged: the backup lacks this blob"));
 }
 
 kj::Exception CannotWriteBlobs(const std::string& directory) {
@@ -53,45 +74,68 @@ std::vector<BlobInfo> ReadBlobList(std::string_view list) {
   return blobs;
 }
 
-bool HasIntactBlob(const std::string& directory, const Blob& blob) {
-  std::ifstream file(PathOfBlob(directory, blob), std::ios::binary);
-  std::vector<char> buffer(file ? std::min(kBlobStepBytes, blob.size) : 0);
+bool HasIntactBlob(const BlobPlace& place, const Blob& blob) {
+  const kj::AutoCloseFd fd = place.Open(blob);
+  if (fd.get() < 0) return false;
+  std::vector<char> buffer(std::min(kBlobStepBytes, blob.size));
   uint64_t checksum = 0;
-  for (uint64_t at = 0; file && at < blob.size; at += kBlobStepBytes) {
+  for (uint64_t at = 0; at < blob.size; at += kBlobStepBytes) {
     const auto step = std::span(buffer).first(std::min(kBlobStepBytes, blob.size - at));
-    file.read(step.data(), std::ssize(step));
+    if (::pread(fd.get(), step.data(), step.size(), static_cast<off_t>(place.offset + at)) !=
+        std::ssize(step))
+      return false;
     checksum += BlobChecksumOf(blob.id, SumBlobChunks(blob.id, at, std::as_bytes(step)));
   }
-  return file && checksum == blob.checksum && file.peek() == EOF;
+  return checksum == blob.checksum;
 }
 
 // Runs HasIntactBlob() on another thread, because the event loop must go on.
-Task<bool> CheckBlobFile(Host& host, const std::string& directory, const Blob& blob) {
+Task<bool> CheckBlobFile(Host& host, BlobPlace place, const Blob& blob) {
   const auto intact = std::make_shared<bool>();
-  auto checking =
-      host.Offload([intact, directory, blob] { *intact = HasIntactBlob(directory, blob); });
+  auto checking = host.Offload([intact, place, blob] { *intact = HasIntactBlob(place, blob); });
   co_await checking;
   co_return *intact;
 }
 
-Task<void> RunBlobLane(std::span<const BlobInfo>& left, const BlobStep& step) {
+// Shows how many of the blobs are done.
+class BlobCount {
+ public:
+  BlobCount(Progress& progress, const char* step, size_t all) : progress_(progress), all_(all) {
+    if (all > 0) progress.Begin(step, absl::StrCat("0 of ", all));
+  }
+  void Add(const Blob& blob) {
+    progress_.Set(absl::StrCat(++done_, " of ", all_, ", ", Megabytes(bytes_ += blob.size)));
+  }
+
+ private:
+  Progress& progress_;
+  const size_t all_;
+  size_t done_ = 0;
+  uint64_t bytes_ = 0;
+};
+
+Task<void> RunBlobLane(std::span<const BlobInfo>& left, BlobCount& count, const BlobStep& step) {
   while (!left.empty()) {
-    auto stepping = step(std::exchange(left, left.subspan(1)).front());
+    const BlobInfo& info = std::exchange(left, left.subspan(1)).front();
+    auto stepping = step(info);
     auto outcome = co_await Settled(stepping);
-    if (outcome.ok()) continue;
-    left = {};
-    co_await Fail(kj::mv(outcome.exception()));
+    if (!outcome.ok()) {
+      left = {};
+      co_await Fail(kj::mv(outcome.exception()));
+    }
+    count.Add(info.blob);
   }
 }
 
-void ForEachBlob(Connection& connection, std::span<const BlobInfo> left, const BlobStep& step) {
+Task<void> ForEachBlob(std::span<const BlobInfo> left, int at_once, BlobCount& count,
+                       BlobStep step) {
   std::vector<Task<void>> lanes;
-  for (int i = 0; i < kBlobLanes; ++i) lanes.push_back(RunBlobLane(left, step));
-  for (auto& lane : lanes) lane.Wait(connection.wait_scope());
+  for (int i = 0; i < at_once; ++i) lanes.push_back(RunBlobLane(left, count, step));
+  for (auto& lane : lanes) co_await lane;
 }
 
 Task<void> SaveBlob(Host& host, BlobBackup& backup, const std::string& directory, Blob blob) {
-  auto checking = CheckBlobFile(host, directory, blob);
+  auto checking = CheckBlobFile(host, {directory}, blob);
   if (const bool intact = co_await checking; intact) co_return;
   ::mkdir((directory + "/blobs").c_str(), 0700);
   const std::string path = PathOfBlob(directory, blob);
@@ -110,19 +154,21 @@ Task<void> SaveBlob(Host& host, BlobBackup& backup, const std::string& directory
 }
 
 // Maps the file, so that the blob may be larger than the memory.
-SharedBytes MapBlobFile(const std::string& directory, const Blob& blob) {
-  const kj::AutoCloseFd fd(::open(PathOfBlob(directory, blob).c_str(), O_RDONLY | O_CLOEXEC));
-  void* start = ::mmap(nullptr, blob.size, PROT_READ, MAP_SHARED, fd.get(), 0);
-  if (start == MAP_FAILED) throw DamagedBlobFile(directory, blob);
-  return {{static_cast<const std::byte*>(start), blob.size},
-          std::shared_ptr<void>(start, [size = blob.size](void* at) { ::munmap(at, size); })};
+SharedBytes MapBlobFile(const BlobPlace& place, const Blob& blob) {
+  const uint64_t before = place.offset % static_cast<uint64_t>(::sysconf(_SC_PAGESIZE));
+  const uint64_t size = before + blob.size;
+  void* start = ::mmap(nullptr, size, PROT_READ, MAP_SHARED, place.Open(blob).get(),
+                       static_cast<off_t>(place.offset - before));
+  if (start == MAP_FAILED) ThrowDamagedBlob(place, blob);
+  return {{static_cast<const std::byte*>(start) + before, blob.size},
+          std::shared_ptr<void>(start, [size](void* at) { ::munmap(at, size); })};
 }
 
-Task<void> RestoreBlob(BlobAccess& access, const std::string& directory, BlobInfo info) {
-  auto checking = CheckBlobFile(access.host, directory, info.blob);
+Task<void> RestoreBlob(BlobAccess& access, BlobPlace place, BlobInfo info) {
+  auto checking = CheckBlobFile(access.host, place, info.blob);
   const bool intact = co_await checking;
-  if (!intact) co_await Fail(DamagedBlobFile(directory, info.blob));
-  auto restoring = access.Restore(info, MapBlobFile(directory, info.blob));
+  if (!intact) ThrowDamagedBlob(place, info.blob);
+  auto restoring = access.Restore(info, MapBlobFile(place, info.blob));
   if (const bool restored = co_await restoring; restored) co_return;
   std::cerr << "troupe: warning: blob " << ShownBlobId(info.blob.id)
             << " is not restored, because this cluster has erased it" << std::endl;
@@ -130,11 +176,22 @@ Task<void> RestoreBlob(BlobAccess& access, const std::string& directory, BlobInf
 
 }  // namespace
 
-BlobCopier::BlobCopier(Connection& connection, std::string directory)
-    : connection_(connection),
-      directory_(std::move(directory)),
-      backup_(std::make_unique<BlobBackup>(connection.client)) {
-  backup_->Hold().Wait(connection.wait_scope());
+BlobCopier::BlobCopier(Client& client, Progress& progress, std::string directory)
+    : client_(client), progress_(progress), directory_(std::move(directory)) {}
+
+BlobCopier::BlobCopier(Client& client, Progress& progress, BackupStream& stream)
+    : client_(client), progress_(progress), stream_(&stream) {}
+
+BlobCopier::~BlobCopier() = default;
+
+Task<void> BlobCopier::Hold() {
+  if (backup_ != nullptr) {  // Of an attempt that has failed.
+    auto releasing = backup_->Release();
+    co_await releasing;
+  }
+  backup_ = std::make_unique<BlobBackup>(client_);
+  auto holding = backup_->Hold();
+  co_await holding;
   for (const std::string& node : backup_->NodesDown()) {
     std::cerr << "troupe: warning: node " << node
               << " is excluded, so the backup lacks the blobs of which no running node has a copy"
@@ -142,18 +199,45 @@ BlobCopier::BlobCopier(Connection& connection, std::string directory)
   }
 }
 
-BlobCopier::~BlobCopier() = default;
-
-std::string BlobCopier::Copy() {
-  const auto blobs = backup_->List().Wait(connection_.wait_scope());
-  ForEachBlob(connection_, blobs, [this](const BlobInfo& info) {
-    return SaveBlob(connection_.client.host(), *backup_, directory_, info.blob);
+Task<void> BlobCopier::Copy() {
+  auto listing = backup_->List();
+  std::vector<BlobInfo> blobs = co_await listing;
+  // In a stream, nothing may come between the steps of one blob. So large ones go one at a time.
+  const auto large = std::ranges::stable_partition(blobs, [this](const BlobInfo& info) {
+    return stream_ == nullptr || info.blob.size <= kBlobStepBytes;
   });
-  backup_->Release().Wait(connection_.wait_scope());
-  if (blobs.empty()) return "";
+  const BlobStep save = [this](const BlobInfo& info) {
+    if (stream_ != nullptr) return AddToStream(info.blob);
+    return SaveBlob(client_.host(), *backup_, directory_, info.blob);
+  };
+  BlobCount count(progress_, "copying blobs", blobs.size());
+  auto together = ForEachBlob({blobs.begin(), large.begin()}, kBlobLanes, count, save);
+  co_await together;
+  auto alone = ForEachBlob({large.begin(), large.end()}, 1, count, save);
+  co_await alone;
+  auto releasing = backup_->Release();
+  co_await releasing;
+  if (blobs.empty()) co_return;
+  copied_.list.assign(reinterpret_cast<const char*>(blobs.data()), blobs.size() * sizeof(BlobInfo));
+  if (stream_ != nullptr) {
+    for (const BlobInfo& info : blobs) copied_.offsets.push_back(offsets_.at(info.blob.id));
+    co_return;
+  }
   const kj::AutoCloseFd fd(::open((directory_ + "/blobs").c_str(), O_RDONLY | O_CLOEXEC));
   if (fd.get() < 0 || ::syncfs(fd.get()) != 0) throw CannotWriteBlobs(directory_);
-  return {reinterpret_cast<const char*>(blobs.data()), blobs.size() * sizeof(BlobInfo)};
+}
+
+Task<void> BlobCopier::AddToStream(Blob blob) {
+  if (offsets_.contains(blob.id)) co_return;
+  uint64_t offset = 0;
+  for (uint64_t at = 0; at < blob.size; at += kBlobStepBytes) {
+    auto reading = backup_->Read(blob, at, std::min(kBlobStepBytes, blob.size - at));
+    const SharedBytes bytes = co_await reading;
+    offset = stream_->Append(bytes.text()) - at;
+    auto writing = stream_->Written();
+    co_await writing;
+  }
+  offsets_[blob.id] = offset;
 }
 
 BlobSum SumOfBlobs(std::string_view list) {
@@ -162,18 +246,44 @@ BlobSum SumOfBlobs(std::string_view list) {
   return sum;
 }
 
-BlobSum VerifyBlobs(const std::string& directory, std::string_view list) {
-  for (const BlobInfo& info : ReadBlobList(list)) {
-    if (!HasIntactBlob(directory, info.blob)) throw DamagedBlobFile(directory, info.blob);
+BlobSum VerifyBlobs(const BackupOnDisk& stored, Progress& progress) {
+  const std::string& list = stored.file->manifest().blobs.list;
+  const std::vector<BlobInfo> blobs = ReadBlobList(list);
+  BlobCount count(progress, "checking blobs", blobs.size());
+  for (size_t i = 0; i < blobs.size(); ++i) {
+    const BlobPlace place = PlaceOfBlob(stored, i);
+    if (!HasIntactBlob(place, blobs[i].blob)) ThrowDamagedBlob(place, blobs[i].blob);
+    count.Add(blobs[i].blob);
   }
   return SumOfBlobs(list);
 }
 
-void RestoreBlobs(Connection& connection, const std::string& directory, std::string_view list) {
+void RestoreBlobs(Connection& connection, const BackupOnDisk& stored, Progress& progress) {
   BlobAccess access(connection.client);
-  ForEachBlob(connection, ReadBlobList(list), [&access, &directory](const BlobInfo& info) {
-    return RestoreBlob(access, directory, info);
-  });
+  const std::vector<BlobInfo> blobs = ReadBlobList(stored.file->manifest().blobs.list);
+  BlobCount count(progress, "restoring blobs", blobs.size());
+  const BlobStep restore = [&](const BlobInfo& info) {
+    return RestoreBlob(access, PlaceOfBlob(stored, static_cast<size_t>(&info - blobs.data())),
+                       info);
+  };
+  ForEachBlob(blobs, kBlobLanes, count, restore).Wait(connection.wait_scope());
+}
+
+size_t PruneBlobs(const std::string& directory, const std::set<std::string>& lists) {
+  std::set<std::string> needed;
+  for (const std::string& list : lists) {
+    for (const BlobInfo& info : ReadBlobList(list)) needed.insert(info.blob.id.ToString());
+  }
+  size_t deleted = 0;
+  std::error_code error;
+  for (const auto& entry : std::filesystem::directory_iterator(directory + "/blobs", error)) {
+    const std::string name = entry.path().filename();  // An id, or that of a draft.
+    const bool is_ours = name.substr(0, name.find('.')).size() == Id128().ToString().size();
+    if (!is_ours || needed.contains(name)) continue;
+    if (::unlink(entry.path().c_str()) != 0) ThrowUnwritable(entry.path());
+    ++deleted;
+  }
+  return deleted;
 }
 
 }  // namespace troupe

@@ -1,38 +1,54 @@
 // The blobs of `troupe backup` and `troupe restore`, on the disk.
 //
-// The bytes of a blob are the file DIR/blobs/ID. Blobs never change, so all backups in DIR share
-// these files. Each backup has a list of its blobs, which the caller stores. The cluster's side is
-// in modules/compute/blobs/blob_backup.h.
+// In a directory of backups, the bytes of a blob are the file DIR/blobs/ID. Blobs never change, so
+// all backups in DIR share these files. A backup that goes into a pipe has the bytes inside. Each
+// backup has a list of its blobs, which the caller stores. The cluster's side is in
+// modules/compute/blobs/blob_backup.h.
 //
-// All functions block, write warnings to the standard error, and throw kj::Exception.
+// Functions that return no Task block. All write warnings to the standard error, and fail with
+// kj::Exception.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 
 #include "connection.h"
+#include "progress.h"
+#include "troupe/ops/backup/backup_stream.h"
 
 namespace troupe {
 
 class BlobBackup;
+struct Blob;
 
 class BlobCopier {
  public:
-  // Make it before the actors are copied. From then on, the nodes keep the bytes of erased blobs,
-  // as long as the event loop of `connection` runs at least once a minute.
-  BlobCopier(Connection& connection, std::string directory);
+  // The references outlive this object.
+  BlobCopier(Client& client, Progress& progress, std::string directory);
+  BlobCopier(Client& client, Progress& progress, BackupStream& stream);
   ~BlobCopier();
 
-  // Call it once, after the actors are copied. Copies the durable blobs of which the directory has
-  // no intact file, and syncs them. Returns the list, which is empty if there are no blobs.
-  std::string Copy();
+  // Each attempt of a backup calls these two, before and after it copies the actors. In between,
+  // the nodes keep the bytes of erased blobs. Copy() skips the durable blobs that are stored
+  // already.
+  Task<void> Hold();
+  Task<void> Copy();
+  const StoredBlobs& copied() const { return copied_; }
 
  private:
-  Connection& connection_;
+  Task<void> AddToStream(Blob blob);
+
+  Client& client_;
+  Progress& progress_;
   const std::string directory_;
-  const std::unique_ptr<BlobBackup> backup_;
+  BackupStream* const stream_ = nullptr;
+  std::unique_ptr<BlobBackup> backup_;
+  std::map<Id128, uint64_t> offsets_;  // Of the blobs that are in the stream.
+  StoredBlobs copied_;
 };
 
 struct BlobSum {
@@ -42,8 +58,10 @@ struct BlobSum {
 
 BlobSum SumOfBlobs(std::string_view list);
 // Reads and checks all bytes.
-BlobSum VerifyBlobs(const std::string& directory, std::string_view list);
+BlobSum VerifyBlobs(const BackupOnDisk& stored, Progress& progress);
 // Stores the blobs under their old ids. May be repeated. Call it before the actors are restored.
-void RestoreBlobs(Connection& connection, const std::string& directory, std::string_view list);
+void RestoreBlobs(Connection& connection, const BackupOnDisk& stored, Progress& progress);
+// Deletes the files of the blobs that are in none of the lists, and returns their number.
+size_t PruneBlobs(const std::string& directory, const std::set<std::string>& lists);
 
 }  // namespace troupe

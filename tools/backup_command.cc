@@ -1,17 +1,25 @@
 #include "backup_command.h"
 
+#include <fcntl.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <cstdlib>
+#include <cstring>
 #include <filesystem>
 #include <iostream>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
 #include "backup_blobs.h"
 #include "connection.h"
 #include "operator_command.h"
+#include "progress.h"
 #include "troupe/actors/names/actor_name.h"
+#include "troupe/compute/os/child_process.h"
 #include "troupe/ops/backup/backup_directory.h"
+#include "troupe/ops/backup/backup_stream.h"
 #include "troupe/ops/backup/cluster_export.h"
 #include "troupe/ops/backup/cluster_restore.h"
 #include "troupe/rpc/status.h"
@@ -22,36 +30,191 @@ namespace troupe {
 namespace {
 
 constexpr size_t kRefusedShown = 10;
+constexpr const char* kPipePath = "-";
+constexpr auto kLookAtUploadEvery = 50 * kj::MILLISECONDS;
 
-std::string Megabytes(uint64_t bytes) {
-  return absl::StrFormat("%.1f MB", static_cast<double>(bytes) / 1e6);
+// The backup that `restore` or `backup --verify` reads.
+struct BackupSource {
+  std::string path;
+  std::string temp_dir = std::getenv("TMPDIR") != nullptr ? std::getenv("TMPDIR") : "/var/tmp";
+};
+
+struct BackupRequest {
+  ClusterAccess cluster;
+  std::string path;                  // Empty with `pipe_to`.
+  std::vector<std::string> pipe_to;  // A program and its arguments.
+  bool full = false;
+  int keep = 0;  // 0 keeps all.
+  ExportOptions options;
+};
+
+BackupOnDisk OpenBackup(const BackupSource& source, Progress& progress) {
+  if (source.path != kPipePath) return BackupOnDisk::Open(source.path);
+  if (::isatty(STDIN_FILENO) == 1) throw Failed("expected a backup from a pipe, got a terminal");
+  progress.Begin("receiving the backup", Megabytes(0));
+  return ReceiveBackup(STDIN_FILENO, "the standard input", source.temp_dir,
+                       [&progress](uint64_t bytes) { progress.Set(Megabytes(bytes)); });
+}
+
+// Returns the same backup, which shows how far it has been read. Readers take the shards in order.
+StoredBackup WithProgress(const StoredBackup& backup, Progress& progress) {
+  const auto bytes = std::make_shared<uint64_t>();
+  return {backup.info, [&backup, &progress, bytes](ShardId shard) -> StoredBackup::Pages {
+            const auto& shards = backup.info.lineages;
+            const auto done = std::distance(shards.begin(), shards.find(shard));
+            if (done == 0) *bytes = 0;
+            return [&progress, bytes, done, all = shards.size(), next = backup.open(shard)] {
+              auto page = next();
+              if (page) *bytes += page->bytes().size();
+              progress.Set(absl::StrCat(done + !page, " of ", all, " shards, ", Megabytes(*bytes)));
+              return page;
+            };
+          }};
+}
+
+std::string MadeAt(const BackupInfo& info) {
+  return absl::FormatTime("made at %F %T UTC", info.made_at, absl::UTCTimeZone());
 }
 
 // Reads the whole backup, and says what it has.
-int Verify(const std::string& path) {
-  const BackupOnDisk stored = BackupOnDisk::Open(path);
-  const BackupContents contents = BackupContents::Of(stored.backup);
+void Verify(const BackupOnDisk& stored, Progress& progress) {
+  progress.Begin("checking actors");
+  const BackupContents contents = BackupContents::Of(WithProgress(stored.backup, progress));
   const auto calls = std::ranges::count_if(contents.letters, &OpenLetter::is_call);
-  const BlobSum blobs = VerifyBlobs(stored.directory, stored.blobs);
-  std::cout << stored.file << " is whole: " << contents.actors << " actors, " << calls
+  const BlobSum blobs = VerifyBlobs(stored, progress);
+  progress.End();
+  std::cout << stored.file->path() << " is whole: " << contents.actors << " actors, " << calls
             << " calls under way, " << blobs.blobs << " blobs, "
-            << Megabytes(contents.bytes + blobs.bytes) << ", made at "
-            << absl::FormatTime("%F %T UTC", stored.backup.info.made_at, absl::UTCTimeZone())
+            << Megabytes(contents.bytes + blobs.bytes) << ", " << MadeAt(stored.backup.info)
             << std::endl;
+}
+
+// ---- Backing up
+
+struct Exported {
+  BackupInfo info;
+  uint64_t actors = 0;
+};
+
+Exported Export(Connection& connection, ExportOptions options, BackupSink& sink, BlobCopier& blobs,
+                Progress& progress) {
+  Exported out;
+  options.before_cut = [&] {
+    progress.Begin("copying actors");
+    return blobs.Hold().AsPromise();
+  };
+  options.after_actors = [&blobs] { return blobs.Copy().AsPromise(); };
+  options.on_progress = [&](const ExportProgress& now) {
+    out.actors = now.actors;
+    progress.Set(absl::StrCat(now.shards_copied, " of ", now.shards, " shards, ", now.actors,
+                              " actors, ", Megabytes(now.bytes)));
+  };
+  options.on_retry = [&progress](const std::string& why) {
+    progress.Begin("waiting for a calm cluster, to begin again", Printable(why));
+  };
+  ClusterExport exporting(connection.client, sink, std::move(options));
+  out.info = exporting.Run().Wait(connection.wait_scope());
+  progress.End();
+  return out;
+}
+
+// The backup is good even if this fails, so the command still succeeds.
+void RecordBackup(Connection& connection, const BackupInfo& info) {
+  const auto error = kj::runCatchingExceptions([&] {
+    ClusterExport::Record(connection.client, info.made_at).Wait(connection.wait_scope());
+  });
+  KJ_IF_MAYBE (e, error)
+    PrintError("warning: the backup is stored, but the metric of its age does not know: " +
+               Words(*e));
+}
+
+void PruneBackups(BackupWriter& writer, const std::string& directory, size_t keep) {
+  const BackupWriter::Pruned pruned = writer.Prune(keep);
+  const size_t blobs = pruned.blob_lists ? PruneBlobs(directory, *pruned.blob_lists) : 0;
+  std::cout << "deleted " << pruned.deleted << " old backups and " << blobs << " blobs"
+            << std::endl;
+  if (pruned.of_other_clusters == 0) return;
+  std::cout << "kept " << pruned.of_other_clusters
+            << " old backups of another cluster: delete them by hand when they are not needed"
+            << std::endl;
+}
+
+int BackUpToDirectory(const BackupRequest& request) {
+  Connection connection(request.cluster);
+  Progress progress;
+  // The event loop must keep the connections alive while a large backup is read.
+  const auto offload = [&connection](kj::Function<void()> work) {
+    connection.client.host().Offload(kj::mv(work)).wait(connection.wait_scope());
+  };
+  std::optional<BackupWriter> writer;
+  progress.Begin("checking the directory");
+  offload([&, cluster = connection.client.map()->cluster] {
+    using enum BackupWriter::Kind;
+    writer.emplace(request.path, cluster, request.full ? kFull : kChanges);
+  });
+  if (!writer->trouble().empty())
+    PrintError("warning: this backup is a full one, because the last cannot be restored: " +
+               writer->trouble());
+  BlobCopier blobs(connection.client, progress, request.path);
+  const BackupInfo info = Export(connection, request.options, *writer, blobs, progress).info;
+  const std::string file = writer->Finish(info, blobs.copied());
+  std::cout << "wrote " << Megabytes(std::filesystem::file_size(file)) << " of actors" << std::endl;
+  offload([&] { Verify(BackupOnDisk::Open(file), progress); });
+  RecordBackup(connection, info);
+  if (request.keep > 0) PruneBackups(*writer, request.path, static_cast<size_t>(request.keep));
   return 0;
 }
 
-int BackUp(const ClusterAccess& cluster, const std::string& directory, BackupWriter::Kind kind,
-           absl::Duration hold_limit) {
-  Connection connection(cluster);
-  BackupWriter writer(directory, connection.client.map()->cluster, kind);
-  BlobCopier blobs(connection, directory);
-  ClusterExport exporting(connection.client, writer, hold_limit);
-  BackupInfo info = exporting.Run().Wait(connection.wait_scope());
-  const std::string file = writer.Finish(std::move(info), blobs.Copy());
-  std::cout << "wrote " << Megabytes(std::filesystem::file_size(file)) << " of actors" << std::endl;
-  return Verify(file);
+// Starts the program, and returns it with the pipe to its standard input.
+std::unique_ptr<ChildProcess> StartUpload(const std::vector<std::string>& command,
+                                          kj::AutoCloseFd& pipe) {
+  int ends[2];
+  if (::pipe2(ends, O_CLOEXEC) != 0) ThrowUnwritable("a pipe");
+  const kj::AutoCloseFd input(ends[0]);
+  pipe = kj::AutoCloseFd(ends[1]);
+  auto started = ChildProcess::Start({.program = command.front(),
+                                      .arguments = command,
+                                      .channel_variable = "TROUPE_UNUSED_CHANNEL",
+                                      .channel_type = SOCK_STREAM,
+                                      .input = input.get()});
+  if (!started.ok()) throw Failed(std::string(started.status().message()));
+  return *std::move(started);
 }
+
+int BackUpToPipe(const BackupRequest& request) {
+  const bool uploads = !request.pipe_to.empty();
+  if (!uploads && ::isatty(STDOUT_FILENO) == 1)
+    throw Failed("expected a pipe or a file for the backup, got a terminal");
+  Connection connection(request.cluster);
+  Progress progress;
+  std::optional<BackupStream> stream;
+  kj::AutoCloseFd pipe(uploads ? -1 : ::fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0));
+  // If the backup fails, the program is killed before `stream` closes the pipe. Otherwise it would
+  // take the end of its input for the end of the backup, and store half of one.
+  const auto upload = uploads ? StartUpload(request.pipe_to, pipe) : nullptr;
+  const std::string name = uploads ? request.pipe_to.front() : "the standard output";
+  stream.emplace(connection.client.host(), kj::mv(pipe), "to " + name);
+  BlobCopier blobs(connection.client, progress, *stream);
+  const auto [info, actors] = Export(connection, request.options, *stream, blobs, progress);
+  progress.Begin("waiting for " + name);
+  stream->Finish(info, blobs.copied()).wait(connection.wait_scope());
+  if (upload != nullptr) {
+    while (!upload->ended())
+      connection.client.timer().afterDelay(kLookAtUploadEvery).wait(connection.wait_scope());
+    if (const int status = upload->End(); status != 0)
+      throw Failed(
+          absl::StrCat("the backup is not stored, because ", name, " ", HowItEnded(status)));
+  }
+  progress.End();
+  RecordBackup(connection, info);
+  (uploads ? std::cout : std::cerr)
+      << "wrote a full backup to " << name << ": " << actors << " actors, "
+      << SumOfBlobs(blobs.copied().list).blobs << " blobs, " << Megabytes(stream->size()) << ", "
+      << MadeAt(info) << std::endl;
+  return 0;
+}
+
+// ---- Restoring
 
 int GiveUpRestore(const ClusterAccess& cluster) {
   Connection connection(cluster);
@@ -62,24 +225,47 @@ int GiveUpRestore(const ClusterAccess& cluster) {
   return 0;
 }
 
-int Restore(const ClusterAccess& cluster, const std::string& path, RestoreOptions options,
-            const std::string& only) {
-  const BackupOnDisk stored = BackupOnDisk::Open(path);
+void RefuseLiveData(Connection& connection) {
+  const uint64_t actors =
+      ClusterRestore::CountLiveActors(connection.client).Wait(connection.wait_scope());
+  if (actors == 0) return;
+  throw Failed(absl::StrCat(
+      "this cluster is in use: it has ", actors,
+      " actors. A restore stops all calls while it runs, and brings back the actors that were "
+      "erased since the backup, but sets no actor back. Restore into a new cluster, or only one "
+      "actor with --actor, or add --yes to confirm this"));
+}
+
+enum class LiveData : uint8_t { kRefuse, kAllow };
+
+int Restore(const ClusterAccess& cluster, const BackupSource& source, RestoreOptions options,
+            const std::string& only, LiveData live) {
+  Progress progress;
+  if (source.path == kPipePath && live == LiveData::kRefuse) {  // Before hours of download.
+    Connection early(cluster);
+    RefuseLiveData(early);
+  }
+  const BackupOnDisk stored = OpenBackup(source, progress);
   Connection connection(cluster);
   if (!only.empty()) {
     const auto actor = ActorNamed(only, *connection.client.map());
     if (!actor.ok()) return RefuseArguments(actor.status());
     options.only = *actor;
   }
-  ClusterRestore restore(connection.client, stored.backup, std::move(options));
-  if (only.empty()) VerifyBlobs(stored.directory, stored.blobs);
+  if (live == LiveData::kRefuse) RefuseLiveData(connection);
+  const StoredBackup backup = WithProgress(stored.backup, progress);
+  progress.Begin("checking actors");
+  ClusterRestore restore(connection.client, backup, std::move(options));
+  if (only.empty()) VerifyBlobs(stored, progress);
   restore.Close().Wait(connection.wait_scope());
   if (only.empty()) {
     std::cout << "the shards are closed: calls wait until the restore is done" << std::endl;
-    RestoreBlobs(connection, stored.directory, stored.blobs);
+    RestoreBlobs(connection, stored, progress);
   }
+  progress.Begin("restoring actors");
   const auto [actors, calls, refused, left_out, skipped_shards] =
       restore.Run().Wait(connection.wait_scope());
+  progress.End();
   if (skipped_shards > 0) {
     std::cout << "the interrupted run had filled " << skipped_shards
               << " of the shards, and may have refused actors that had another state; those "
@@ -87,7 +273,7 @@ int Restore(const ClusterAccess& cluster, const std::string& path, RestoreOption
               << std::endl;
   }
   std::cout << "restored " << actors - std::min<uint64_t>(actors, refused.size()) << " actors and "
-            << calls << " calls under way from " << stored.file << std::endl;
+            << calls << " calls under way from " << stored.file->path() << std::endl;
   for (const auto& [id, name] : left_out)
     std::cout << "left out the actors of " << name << std::endl;
   if (refused.empty()) return 0;
@@ -99,38 +285,78 @@ int Restore(const ClusterAccess& cluster, const std::string& path, RestoreOption
   return 1;
 }
 
-Flags FlagsWithPath(const std::string& name, ClusterAccess& cluster, std::string& path) {
+Flags FlagsWithPath(const std::string& name, ClusterAccess& cluster, BackupSource& source) {
   Flags flags;
   AddClusterFlags(flags, cluster);
-  flags.Words(absl::StrCat(name, ": expected one directory, got"),
-              [&path](const std::string& word) { return std::exchange(path, word).empty(); });
+  flags.Words(
+      absl::StrCat(name, ": expected one directory, got"),
+      [&source](const std::string& word) { return std::exchange(source.path, word).empty(); });
+  flags.Text("temp-dir", "DIR", source.temp_dir,
+             "Where a backup from the standard input is kept while it is read. Or set TMPDIR.");
   return flags;
 }
 
+absl::Status CheckBackupRequest(const BackupRequest& request, bool verify) {
+  const bool uploads = !request.pipe_to.empty();
+  if (request.path.empty() != uploads) {
+    return absl::InvalidArgumentError(uploads
+                                          ? "backup: expected a directory or --pipe-to, got both"
+                                          : "backup: expected a directory, - or --pipe-to");
+  }
+  if (verify && (uploads || request.keep > 0))
+    return absl::InvalidArgumentError(
+        "backup: --verify only reads, so leave out --keep and --pipe-to");
+  if (request.keep > 0 && (uploads || request.path == kPipePath))
+    return absl::InvalidArgumentError("backup: expected a directory for --keep, got a pipe");
+  return absl::OkStatus();
+}
+
 int RunBackup(const std::vector<std::string>& arguments) {
-  ClusterAccess cluster;
-  std::string path;
-  bool verify = false, full = false;
-  int hold_ms = static_cast<int>(absl::ToInt64Milliseconds(kHoldLimitDefault));
-  Flags flags = FlagsWithPath("backup", cluster, path);
+  BackupRequest request;
+  BackupSource source;
+  bool verify = false;
+  int hold_ms = static_cast<int>(absl::ToInt64Milliseconds(request.options.hold_limit));
+  int patience_seconds = static_cast<int>(absl::ToInt64Seconds(request.options.patience));
+  Flags flags = FlagsWithPath("backup", request.cluster, source);
   flags.Switch("verify", verify, "Reads and checks a backup, and needs no cluster.");
-  flags.Switch("full", full, "Stores everything, and not only what has changed.");
+  flags.Switch("full", request.full, "Stores everything, and not only what has changed.");
+  flags.Number("keep", request.keep, {0, 1'000'000},
+               "Once the new backup is checked, deletes all but so many of the newest, and the "
+               "files that these need. 0 keeps all.");
+  flags.Add({"pipe-to", "COMMAND", "", "a program and its arguments, separated by spaces",
+             "Writes a full backup to the standard input of this program, such as `rclone rcat "
+             "store:bucket/name`. The backup counts only if the program succeeds."},
+            [&request](const std::string& value) {
+              request.pipe_to = absl::StrSplit(value, ' ', absl::SkipEmpty());
+              return !request.pipe_to.empty();
+            });
   flags.Number("hold-ms", hold_ms, {1, static_cast<int>(absl::ToInt64Milliseconds(kHoldLimitMax))},
                "For how long the backup may delay calls.");
+  flags.Number("patience", patience_seconds, {0, 7 * 86400},
+               "For how many seconds the backup begins again while nodes restart or shards move.");
   absl::Status read = flags.Read(arguments);
-  if (read.ok() && path.empty()) read = absl::InvalidArgumentError("backup: expected a directory");
+  request.path = source.path;
+  if (read.ok()) read = CheckBackupRequest(request, verify);
   if (!read.ok()) return RefuseArguments(read);
-  if (verify) return Verify(path);
-  return BackUp(cluster, path, full ? BackupWriter::Kind::kFull : BackupWriter::Kind::kChanges,
-                absl::Milliseconds(hold_ms));
+  if (verify) {
+    Progress progress;
+    Verify(OpenBackup(source, progress), progress);
+    return 0;
+  }
+  request.options.hold_limit = absl::Milliseconds(hold_ms);
+  request.options.patience = absl::Seconds(patience_seconds);
+  const bool pipes = request.path.empty() || request.path == kPipePath;
+  return pipes ? BackUpToPipe(request) : BackUpToDirectory(request);
 }
 
 int RunRestore(const std::vector<std::string>& arguments) {
   ClusterAccess cluster;
-  std::string path, only;
-  bool give_up = false;
+  BackupSource source;
+  std::string only;
+  bool give_up = false, confirmed = false;
   RestoreOptions options;
-  Flags flags = FlagsWithPath("restore", cluster, path);
+  Flags flags = FlagsWithPath("restore", cluster, source);
+  flags.Switch("yes", confirmed, "Restores although the cluster has actors already.");
   flags.Switch("give-up", give_up, "Ends an interrupted restore without the missing actors.");
   flags.Text("actor", "TYPE/KEY", only, "Restores only the state of this actor.");
   flags.Add(
@@ -141,7 +367,7 @@ int RunRestore(const std::vector<std::string>& arguments) {
         return !options.without.empty();
       });
   absl::Status read = flags.Read(arguments);
-  if (read.ok() && path.empty() != give_up) {
+  if (read.ok() && source.path.empty() != give_up) {
     read =
         absl::InvalidArgumentError(give_up ? "restore: expected a directory or --give-up, got both"
                                            : "restore: expected a directory");
@@ -149,7 +375,10 @@ int RunRestore(const std::vector<std::string>& arguments) {
   if (read.ok() && !only.empty() && !options.without.empty())
     read = absl::InvalidArgumentError("restore: expected --actor or --without, got both");
   if (!read.ok()) return RefuseArguments(read);
-  return give_up ? GiveUpRestore(cluster) : Restore(cluster, path, std::move(options), only);
+  if (give_up) return GiveUpRestore(cluster);
+  // Whoever names one actor means a cluster that is in use.
+  const LiveData live = confirmed || !only.empty() ? LiveData::kAllow : LiveData::kRefuse;
+  return Restore(cluster, source, std::move(options), only, live);
 }
 
 }  // namespace

@@ -1,5 +1,5 @@
-// `troupe backup` and `troupe restore`: copy the actors of a running cluster into a directory, and
-// back into a new cluster, which may have another number of nodes and shards.
+// `troupe backup` and `troupe restore`: copy the actors of a running cluster into a directory or a
+// pipe, and back into a new cluster, which may have another number of nodes and shards.
 #pragma once
 
 #include <string>

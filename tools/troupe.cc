@@ -71,7 +71,8 @@ constexpr const char* kCommands = R"(usage: troupe COMMAND [FLAG]...
   actors workflows TYPE[/PREFIX]
                            lists their workflows, with what each waits for
   actors rm TYPE/KEY...    erases actors, also suspended or stuck ones. Their open calls fail
-  backup DIR               copies the running cluster into a directory; --verify checks a backup
+  backup DIR               copies the running cluster into a directory; --verify checks a backup.
+                           Here and in restore, - in place of DIR is a pipe with a full backup
   restore DIR              copies the actors of a backup into a new cluster, which may have another
                            number of nodes. No actor runs until all are in. --without TYPE leaves one out
   restore --give-up        ends an interrupted restore: the actors that are in run without the others

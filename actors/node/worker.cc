@@ -350,6 +350,7 @@ void WorkerStatus::Add(const WorkerStatus& more) {
   slow.insert(more.slow.begin(), more.slow.end());
   paused_runs.Add(more.paused_runs);
   dead_letters.Add(more.dead_letters);
+  last_backup = std::max(last_backup, more.last_backup);
   told_waiting += more.told_waiting;
   told_failures += more.told_failures;
   AddToTop(more.top, top);

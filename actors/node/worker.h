@@ -62,9 +62,10 @@ struct WorkerStatus {
   std::map<std::string, std::string> slow = {};  // Why other nodes are slow, by their names.
   Tally paused_runs = {};
   Tally dead_letters = {};
-  std::set<std::string> awaited = {};  // The nodes for whose copies the `unchecked` wait.
-  uint64_t told_waiting = 0;           // Told calls that wait in the shards of their actors.
-  uint64_t told_failures = 0;          // How many told calls of this worker have failed for good.
+  absl::Time last_backup = absl::UnixEpoch();  // The newest that a copy on this worker knows of.
+  std::set<std::string> awaited = {};          // The nodes for whose copies the `unchecked` wait.
+  uint64_t told_waiting = 0;   // Told calls that wait in the shards of their actors.
+  uint64_t told_failures = 0;  // How many told calls of this worker have failed for good.
 
   void Add(const WorkerStatus& more);
   // Returns what is wrong for callers, each as a sentence without a full stop.

@@ -64,6 +64,10 @@ struct ImportRequest {
                          # program reads the text.
     addOutline @2 :Cluster.Command.AddOutline;
     # The node proposes this command, and answers at once. `readTypes` shows when it is done.
+    countActors @9 :Void;  # Answered with `note` and `actors`.
+    recordBackup @10 :Int64;
+    # From `troupe backup`, when it has stored a backup that was made at this time, in seconds since
+    # 1970. The shard keeps the time for /metrics.
 
     # Only a closed shard takes the rest.
     actors @3 :Data;
@@ -88,6 +92,7 @@ struct ImportAnswer {
   note @0 :Text;  # Empty if the shard is open.
   refused @1 :List(Refusal);
   wasRestored @2 :Bool;
+  actors @3 :UInt64;  # That have a state, except those that a restore replaces.
 
   struct Refusal {
     actor @0 :StoredName;
@@ -96,7 +101,7 @@ struct ImportAnswer {
 }
 
 struct BackupManifest {
-  # The last part of a backup's file: see backup/backup_directory.h.
+  # The last part of a backup's file: see backup/backup_encoder.h.
   id @0 :Wire.Id128;
   base @1 :Wire.Id128;  # The backup whose changes this file has. Zero if it has everything.
   cluster @2 :Wire.Id128;
@@ -104,6 +109,7 @@ struct BackupManifest {
   shards @4 :List(Shard);
   types @5 :List(Cluster.OutlinedType);
   blobs @6 :Data;  # Their list. Only the command `troupe` reads it.
+  blobOffsets @7 :List(UInt64);  # Where each begins in this file. Empty if they have their own files.
 
   struct Shard {
     shard @0 :UInt32;

@@ -10,6 +10,7 @@ troupe_add_test(tools_command_errors_test
 troupe_add_test(tools_embed_test COMMAND ${CMAKE_COMMAND} -S ${here}/embed -B embed -G Ninja)
 troupe_script_test(tools_backup_test backup_test.sh troupe troupe-bank)
 troupe_script_test(tools_backup_blobs_test backup_blobs_test.sh troupe troupe-files-node)
+troupe_script_test(tools_backup_pipe_test backup_pipe_test.sh troupe troupe-files-node)
 troupe_test_node(troupe-savings-later SOURCES schemas/later.cc SCHEMAS schemas/later.capnp DEPENDS troupe::all)
 troupe_script_test(tools_schemas_test schemas_test.sh troupe troupe-savings troupe-savings-later)
 troupe_script_test(tools_quiet_log_test quiet_log_test.sh troupe troupe-counter troupe-savings)

@@ -61,6 +61,13 @@ wait "$writer"
 [[ $(large_blob -printf %i) == "$inode" ]]
 until_true has_copies 6 "$work"/n[123]  # The nodes keep no replaced versions.
 
+# Pruning deletes the blob of the first note, and no other.
+as admin backup "$work/backup" --full --keep 1 >"$work/said"
+grep -q 'deleted 2 old backups and [1-9]' "$work/said"
+has_copies 3 "$work/backup"
+"$command" backup --verify "$work/backup"
+fails_with "needs other files of its directory" "$command" backup --verify - <"$work/backup/000003-full.backup"
+
 mkdir "$work/blocked"
 as admin backup "$work/blocked"
 rm -r "$work/blocked/blobs"
@@ -86,5 +93,5 @@ files get large - | cmp - "$work/large"
 files rm large
 large_is_erased() { [[ -z $(find "$work/n4/blobs" -size +1M) ]]; }
 until_true large_is_erased
-as admin restore "$work/backup" 2>"$work/said" || true
+as admin restore "$work/backup" --yes 2>"$work/said" || true
 says "is not restored, because this cluster has erased it"

@@ -49,6 +49,14 @@ grep -q "Account/3 has another state" "$work/refused"
 "$command" restore "$first" --actor Account/3 --nodes "$seeds" | grep 'restored 1 actors'
 "$command" call Account/3 balance --nodes "$seeds" | grep -w 1000
 
+# A whole restore into the running cluster is refused, and brings back nothing.
+"$command" actors rm Account/4 --nodes "$seeds"
+! "$command" restore "$first" --nodes "$seeds" 2>"$work/refused" || exit 1
+grep -q "this cluster is in use: .* add --yes" "$work/refused"
+[[ $("$command" actors count Account --nodes "$seeds") == $((accounts - 1)) ]]
+"$command" restore "$first" --yes --nodes "$seeds" >/dev/null 2>&1 || true  # Others have changed.
+[[ $("$command" actors count Account --nodes "$seeds") == "$accounts" ]]
+
 # total BACKUP PORT: restores a backup into a new cluster, and sets `sum` to the sum of all accounts.
 # Do not call it in a subshell, or nobody ends the new node.
 total() {
@@ -73,5 +81,12 @@ total "$work/all" $((port + 5))
 printf x | dd of="$first" bs=1 seek=3 conv=notrunc status=none
 ! "$command" backup --verify "$work/all" 2>"$work/damaged" || exit 1
 grep -q "000001-full.backup is damaged" "$work/damaged"
-! "$command" restore "$work/all" --nodes "$seeds" 2>"$work/damaged" || exit 1
+! "$command" restore "$work/all" --yes --nodes "$seeds" 2>"$work/damaged" || exit 1
 grep -q "000001-full.backup is damaged" "$work/damaged"
+
+# A backup does not build on a damaged file.
+"$command" backup "$work/all" --nodes "$seeds" | grep '000003-full.backup is whole'
+printf x | dd of="$work/all/000003-full.backup" bs=1 seek=3 conv=notrunc status=none
+"$command" backup "$work/all" --keep 1 --nodes "$seeds" 2>"$work/damaged"
+grep -q "warning: this backup is a full one, .*000003-full.backup is damaged" "$work/damaged"
+[[ $(ls "$work/all") == 000004-full.backup ]]

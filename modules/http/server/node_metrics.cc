@@ -132,6 +132,10 @@ kj::Promise<std::string> CollectMetrics(NodeSelf& node) {
     out.Add("troupe_dead_letters", "gauge",
             "Failed told calls, reminders and notices that this node keeps for an operator.",
             static_cast<double>(sum.dead_letters.count));
+    out.Add(
+        "troupe_last_backup_timestamp_seconds", "gauge",
+        "When the cluster's last backup was made, as a Unix time. 0 if this node knows of none.",
+        static_cast<double>(absl::ToUnixSeconds(sum.last_backup)));
     out.Add("troupe_told_calls_waiting", "gauge", "Told calls that wait for actors of this node.",
             static_cast<double>(sum.told_waiting));
     out.Add("troupe_told_calls_failed_total", "counter",

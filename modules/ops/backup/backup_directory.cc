@@ -21,10 +21,6 @@ constexpr const char* kUnfinishedFile = "unfinished";
 // A restore reads all files of a chain. So a chain ends with so many, or at twice its first size.
 constexpr size_t kChainFilesMax = 32;
 
-[[noreturn]] void ThrowUnwritable(const std::string& path) {
-  kj::throwFatalException(Failed(absl::StrCat("cannot write ", path, ": ", strerror(errno))));
-}
-
 std::string NameOfBackup(uint64_t number, BackupWriter::Kind kind) {
   return absl::StrFormat("%06d-%s.backup", number,
                          kind == BackupWriter::Kind::kFull ? "full" : "changes");
@@ -60,7 +56,7 @@ BackupChain OpenChain(const fs::path& newest) {
       kj::throwFatalException(
           Failed(absl::StrCat(chain.back()->path(),
                               " has only changes, and the backup before it is missing: put that "
-                              "file beside it, or make a new backup with --full")));
+                              "file beside it")));
     }
     chain.push_back(file);
   }
@@ -97,18 +93,20 @@ BackupOnDisk BackupOnDisk::Open(const std::string& path) {
     if (files.empty()) kj::throwFatalException(Failed(absl::StrCat(path, " has no whole backup")));
     file = files.rbegin()->second;
   }
-  const BackupChain chain = OpenChain(file);
-  const Manifest& manifest = chain.front()->manifest();
-  return {DirectoryOf(file),
-          file,
-          {manifest.info, [chain](ShardId shard) { return PagesOf(chain, shard); }},
-          manifest.blobs};
+  return Of(OpenChain(file));
+}
+
+BackupOnDisk BackupOnDisk::Of(const BackupChain& chain) {
+  return {
+      DirectoryOf(chain.front()->path()),
+      chain.front(),
+      {chain.front()->manifest().info, [chain](ShardId shard) { return PagesOf(chain, shard); }}};
 }
 
 // ---- BackupWriter
 
 BackupWriter::BackupWriter(std::string directory, Id128 cluster, Kind kind)
-    : directory_(std::move(directory)) {
+    : directory_(std::move(directory)), cluster_(cluster) {
   std::error_code error;
   fs::create_directories(directory_, error);
   lock_ = kj::AutoCloseFd(open(directory_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
@@ -128,89 +126,77 @@ BackupWriter::BackupWriter(std::string directory, Id128 cluster, Kind kind)
   if (files.empty()) fs::permissions(directory_, fs::perms::owner_all, error);
   if (files.empty()) return;
   number_ = files.rbegin()->first + 1;
-  if (kind == Kind::kFull) return;
-  base_ = OpenChain(files.rbegin()->second);
-  if (base_.front()->manifest().info.cluster != cluster || !IsWorthContinuing(base_)) base_.clear();
+  if (kind == Kind::kChanges) ChooseBase(files.rbegin()->second);
 }
 
 BackupWriter::~BackupWriter() noexcept { unlinkat(lock_.get(), kUnfinishedFile, 0); }
 
+// One bad file must not spoil all backups that follow it, so this reads the chain to its end.
+void BackupWriter::ChooseBase(const std::string& newest) {
+  const auto error = kj::runCatchingExceptions([&] {
+    BackupChain chain = OpenChain(newest);
+    if (chain.front()->manifest().info.cluster != cluster_ || !IsWorthContinuing(chain)) return;
+    for (const auto& [shard, listed] : chain.front()->manifest().shards) {
+      for (const auto next = PagesOf(chain, shard); next();) {
+      }
+    }
+    base_ = std::move(chain);
+  });
+  KJ_IF_MAYBE (e, error) trouble_ = Words(*e);
+}
+
 void BackupWriter::Begin() {
+  BackupEncoder::Begin();
   file_ = kj::AutoCloseFd(
       openat(lock_.get(), kUnfinishedFile, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
   if (file_.get() < 0) ThrowUnwritable(directory_);
   size_ = 0;
-  open_.clear();
-  manifest_ = {};
 }
 
-void BackupWriter::Take(ShardId id, const Updates& page) {
-  OpenShard& shard = open_.try_emplace(id, base_, id).first->second;
-  uint32_t& crc32c = manifest_.shards[id].crc32c;
-  crc32c = ChecksumOfBytes(page.bytes(), crc32c);
-  for (const ActorUpdate& image : page) {
-    AddTombstones(id, &image.actor);
-    const ActorUpdate* old = shard.base.get();
-    const bool known = old != nullptr && ActorView::Equal()(old->actor, image.actor);
-    if (!known || old->state != image.state || old->books != image.books) Add(id, image);
-    if (known) shard.base.Next();
-  }
-}
-
-void BackupWriter::End(ShardId id) {
-  AddTombstones(id, nullptr);
-  WriteBlock(id);
-  open_.erase(id);
-}
-
-// Notes that the actors of the base are gone, up to `before` or, if that is null, to the end.
-void BackupWriter::AddTombstones(ShardId id, const ActorView* before) {
-  for (MergedShard& base = open_.at(id).base;
-       base.get() != nullptr &&
-       (before == nullptr || ActorView::Less()(base.get()->actor, *before));
-       base.Next())
-    Add(id, {.actor = base.get()->actor, .kind = ActorUpdate::Kind::kTombstone});
-}
-
-void BackupWriter::Add(ShardId id, const ActorUpdate& update) {
-  std::string& block = open_.at(id).block;
-  if (block.size() + update.encoded_bytes() > kChunkBytes) WriteBlock(id);
-  block.reserve(kChunkBytes);
-  update.AppendTo(block);
-}
-
-void BackupWriter::WriteBlock(ShardId id) {
-  std::string& block = open_.at(id).block;
-  if (block.empty()) return;
-  manifest_.shards[id].blocks.push_back(
-      {size_, static_cast<uint32_t>(block.size()), ChecksumOfBytes(block)});
-  Write(block);
-  block.clear();
-}
-
-void BackupWriter::Write(std::string_view bytes) {
-  size_ += bytes.size();
-  for (ssize_t written = 0; !bytes.empty(); bytes.remove_prefix(static_cast<size_t>(written))) {
-    if ((written = write(file_.get(), bytes.data(), bytes.size())) < 0) ThrowUnwritable(directory_);
-  }
+uint64_t BackupWriter::Append(std::string_view bytes) {
+  if (!WriteBackupBytes(file_.get(), bytes)) ThrowUnwritable(directory_);
   // A node may share this disk, and its calls would wait behind one large flush at the end.
   if (sync_file_range(file_.get(), 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE) !=
           0 &&
       (errno == EIO || errno == ENOSPC || errno == EDQUOT))
     ThrowUnwritable(directory_);
+  return std::exchange(size_, size_ + bytes.size());
 }
 
-std::string BackupWriter::Finish(BackupInfo info, std::string blobs) {
-  manifest_.info = std::move(info);
-  manifest_.blobs = std::move(blobs);
-  if (!base_.empty()) manifest_.base = base_.front()->manifest().info.id;
-  Write(manifest_.Encode());
+std::string BackupWriter::Finish(BackupInfo info, StoredBlobs blobs) {
+  AppendManifest(std::move(info), std::move(blobs));
   const std::string name = NameOfBackup(number_, base_.empty() ? Kind::kFull : Kind::kChanges);
   if (fsync(file_.get()) != 0 ||
       renameat(lock_.get(), kUnfinishedFile, lock_.get(), name.c_str()) != 0 ||
       fsync(lock_.get()) != 0)
     ThrowUnwritable(directory_);
   return fs::path(directory_) / name;
+}
+
+// The newest files go first, so that an interruption leaves no file without those that it needs.
+BackupWriter::Pruned BackupWriter::Prune(size_t keep) {
+  Pruned out;
+  const auto files = ListBackups(directory_);
+  bool is_needed = false;  // By the newer file that was seen last.
+  for (auto at = files.rbegin(); at != files.rend(); ++at) {
+    const auto& [number, path] = *at;
+    std::optional<BackupFile> file;
+    const bool readable =
+        kj::runCatchingExceptions([&, &path = path] { file.emplace(path); }) == nullptr;
+    if (keep > 0 || is_needed) {
+      keep -= keep > 0;
+      is_needed = path.filename() == NameOfBackup(number, Kind::kChanges);
+    } else if (readable && file->manifest().info.cluster != cluster_) {
+      ++out.of_other_clusters;
+    } else {
+      if (unlink(path.c_str()) != 0) ThrowUnwritable(path);
+      ++out.deleted;
+      continue;
+    }
+    if (!readable) out.blob_lists.reset();
+    if (out.blob_lists) out.blob_lists->insert(file->manifest().blobs.list);
+  }
+  return out;
 }
 
 }  // namespace troupe

@@ -1,6 +1,7 @@
 #include "troupe/ops/backup/backup_file.h"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -35,7 +36,8 @@ Manifest DecodeManifest(std::string_view bytes) {
   Manifest out{{ReadId(in.getId()), ReadId(in.getCluster()), absl::FromUnixSeconds(in.getMadeAt())},
                ReadId(in.getBase()),
                {},
-               TextOf(in.getBlobs())};
+               {TextOf(in.getBlobs())}};
+  for (const uint64_t offset : in.getBlobOffsets()) out.blobs.offsets.push_back(offset);
   for (const auto type : in.getTypes()) ReadInto(type, out.info.types.emplace_back());
   for (const auto one : in.getShards()) {
     out.info.lineages[one.getShard()] = one.getLineage();
@@ -59,13 +61,31 @@ void RefuseFormat(const std::string& path, const std::string& format) {
                    kBackupFormat, ": restore it with the version of troupe that made it")));
 }
 
+bool WriteBackupBytes(int fd, std::string_view bytes) {
+  while (!bytes.empty()) {
+    if (const ssize_t written = write(fd, bytes.data(), bytes.size()); written >= 0) {
+      bytes.remove_prefix(static_cast<size_t>(written));
+    } else if (pollfd room{fd, POLLOUT, 0}; errno == EAGAIN || errno == EINTR) {
+      poll(&room, 1, -1);
+    } else {
+      return false;
+    }
+  }
+  return true;
+}
+
+void ThrowUnwritable(const std::string& path) {
+  kj::throwFatalException(Failed(absl::StrCat("cannot write ", path, ": ", strerror(errno))));
+}
+
 std::string Manifest::Encode() const {
   MessageOut<wire::BackupManifest> out;
   WriteId(info.id, out->initId());
   WriteId(base, out->initBase());
   WriteId(info.cluster, out->initCluster());
   out->setMadeAt(absl::ToUnixSeconds(info.made_at));
-  out->setBlobs(DataOf(blobs));
+  out->setBlobs(DataOf(blobs.list));
+  out->setBlobOffsets(kj::arrayPtr(blobs.offsets.data(), blobs.offsets.size()));
   auto types = out->initTypes(static_cast<unsigned>(info.types.size()));
   for (unsigned i = 0; i < types.size(); ++i) Write(info.types[i], types[i]);
   auto list = out->initShards(static_cast<unsigned>(shards.size()));
@@ -88,8 +108,11 @@ std::string Manifest::Encode() const {
 
 // ---- BackupFile
 
-BackupFile::BackupFile(std::string path)
-    : path_(std::move(path)), fd_(open(path_.c_str(), O_RDONLY | O_CLOEXEC)) {
+BackupFile::BackupFile(const std::string& path)
+    : BackupFile(path, kj::AutoCloseFd(open(path.c_str(), O_RDONLY | O_CLOEXEC))) {}
+
+BackupFile::BackupFile(std::string path, kj::AutoCloseFd fd)
+    : path_(std::move(path)), fd_(kj::mv(fd)) {
   struct stat status;
   if (fd_.get() < 0 || fstat(fd_.get(), &status) != 0)
     kj::throwFatalException(Failed(absl::StrCat("cannot read ", path_, ": ", strerror(errno))));
@@ -105,7 +128,8 @@ BackupFile::BackupFile(std::string path)
 
 void BackupFile::ThrowDamaged() const {
   kj::throwFatalException(Failed(absl::StrCat(
-      path_, " is damaged: use another copy of it, and make a new backup with --full")));
+      path_,
+      " is damaged or incomplete: restore from another copy of it, or from another backup")));
 }
 
 std::string BackupFile::ReadChecked(uint64_t offset, uint64_t bytes,

@@ -1,6 +1,6 @@
 // BackupFile: reads one file of a directory of backups. MergedShard: reads a shard through several.
 //
-// The format and the errors are those of backup_directory.h.
+// The format is that of backup_encoder.h, and the errors are those of backup_directory.h.
 #pragma once
 
 #include <cstdint>
@@ -18,6 +18,18 @@ namespace troupe {
 
 uint32_t ChecksumOfBytes(std::string_view bytes, uint32_t earlier = 0);
 [[noreturn]] void RefuseFormat(const std::string& path, const std::string& format);
+// Blocks until all bytes are written. Returns false, and sets errno, if they cannot be.
+bool WriteBackupBytes(int fd, std::string_view bytes);
+[[noreturn]] void ThrowUnwritable(const std::string& path);  // With the text for errno.
+
+// The blobs of a backup. Only the command `troupe` knows what they are (tools/backup_blobs.h).
+struct StoredBlobs {
+  std::string list = {};
+  // Where each blob of the list begins in the backup's file. Empty if they have their own files.
+  std::vector<uint64_t> offsets = {};
+
+  bool are_inside() const { return list.empty() || !offsets.empty(); }
+};
 
 struct Manifest {
   struct Block {
@@ -33,15 +45,17 @@ struct Manifest {
   BackupInfo info;
   Id128 base;
   std::map<ShardId, Shard> shards;
-  std::string blobs;
+  StoredBlobs blobs;
 
   std::string Encode() const;  // With the footer.
 };
 
 class BackupFile {
  public:
-  explicit BackupFile(std::string path);
+  explicit BackupFile(const std::string& path);
+  BackupFile(std::string path, kj::AutoCloseFd fd);  // Here, `path` is only for errors.
 
+  int fd() const { return fd_.get(); }
   const std::string& path() const { return path_; }
   uint64_t size() const { return size_; }
   const Manifest& manifest() const { return manifest_; }

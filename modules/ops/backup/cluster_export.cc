@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/names/row_id.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/backoff.h"
 #include "troupe/runtime/kj_time.h"
@@ -17,6 +18,10 @@ constexpr int kExportAttempts = 20;
 constexpr Backoff kExportAgain{absl::Milliseconds(100), absl::Seconds(2)};
 constexpr absl::Duration kRenewCutEvery = absl::Seconds(20);
 constexpr absl::Duration kForgetLimit = absl::Seconds(1);
+constexpr absl::Duration kRecordLimit = absl::Seconds(10);
+constexpr absl::Duration kLookAtMapEvery = absl::Milliseconds(100);
+// Longer than the minute that deploy/kubernetes leaves between the updates of two pods.
+constexpr absl::Duration kQuietMax = absl::Minutes(2);
 
 // Throws if a backup would lack the actors of a type, because no node hosts its shard set.
 void RequireAllTypes(const ClusterState& map, const ShardCalls& calls) {
@@ -28,29 +33,110 @@ void RequireAllTypes(const ClusterState& map, const ShardCalls& calls) {
   }
 }
 
+// Returns true if a node has started or stopped, or a shard has got another primary.
+bool HasChanged(const ClusterState& before, const ClusterState& now) {
+  const auto process = [](const NodeEntry& node) { return std::pair(node.boot, node.state); };
+  return !std::ranges::equal(before.nodes, now.nodes, {}, process, process) ||
+         !std::ranges::equal(before.shards, now.shards, {}, &ShardEntry::epoch, &ShardEntry::epoch);
+}
+
+// Returns true if a node that was running is not up now.
+bool MissesANode(const ClusterState& before, const ClusterState& now) {
+  return std::ranges::any_of(before.nodes, [&now](const NodeEntry& was) {
+    const NodeEntry* is = now.FindNode(was.name);
+    return (was.state == NodeState::kUp || was.state == NodeState::kDraining) &&
+           (is == nullptr || is->state != NodeState::kUp);
+  });
+}
+
 }  // namespace
 
 Task<BackupInfo> ClusterExport::Run() {
-  absl::Duration pause;
-  for (int attempt = 1;; ++attempt) {
-    calls_.emplace(client_);
-    RequireAllTypes(*client_.map(), *calls_);
-    cut_ = client_.host().RandomId().lo;
+  const auto& clock = client_.host().clock();
+  absl::Duration pause, lost;
+  absl::Time late = absl::InfiniteFuture();
+  for (int failures = 0;;) {  // In a row, without a change of the cluster that explains them.
+    const SharedMap before = client_.map();
+    const absl::Time began = clock.Now();
     auto trying = Try();
     auto outcome = co_await Settled(trying);
-    auto forgetting = AskWorkers([](auto request) { request.setForget(); }, kForgetLimit);
-    const Cut forgotten = co_await forgetting;
     if (outcome.ok()) co_return std::move(outcome.value());
-    if (attempt == kExportAttempts ||
-        outcome.exception().getType() != kj::Exception::Type::DISCONNECTED)
-      co_await Fail(kj::mv(outcome.exception()));
-    client_.host().log().Info("the backup begins again", {{"why", Words(outcome.exception())}});
+    lost += clock.Now() - began;
+    late = std::min(late, clock.Now() + options_.patience);
+    auto writing = sink_.Written();  // No further attempt would mend the sink.
+    co_await writing;
+    // The map that explains the failure may still be on its way.
     auto waiting = client_.timer().afterDelay(ToKj(pause = kExportAgain.Next(pause)));
+    co_await waiting;
+    const bool changed = HasChanged(*before, *client_.map());
+    failures = changed ? 0 : failures + 1;
+    if (!changed && (failures == kExportAttempts ||
+                     outcome.exception().getType() != kj::Exception::Type::DISCONNECTED))
+      co_await Fail(kj::mv(outcome.exception()));
+    const std::string why = Words(outcome.exception());
+    if (clock.Now() >= late) {
+      co_await Fail(absl::StrCat("the backup has begun again and again for ",
+                                 absl::FormatDuration(options_.patience),
+                                 " (--patience), the last time because ", why));
+    }
+    options_.on_retry(why);
+    if (!changed) continue;
+    auto calming = AwaitCalm(before, std::min(lost, kQuietMax), late);
+    co_await calming;
+  }
+}
+
+// Waits until the nodes of `before` are back, and nothing has changed for the time `quiet`. That is
+// as long as the failed attempts have taken. So a short backup slips in between two restarts, and a
+// long one soon waits for the last, instead of loading the nodes with attempts that cannot succeed.
+Task<void> ClusterExport::AwaitCalm(SharedMap before, absl::Duration quiet, absl::Time late) {
+  const auto& clock = client_.host().clock();
+  SharedMap seen = client_.map();
+  for (absl::Time since = clock.Now(); clock.Now() < late;) {
+    if (HasChanged(*seen, *client_.map())) since = clock.Now();
+    seen = client_.map();
+    const bool misses = MissesANode(*before, *seen);
+    if (clock.Now() - since >= (misses ? std::max(quiet, options_.node_wait) : quiet)) break;
+    auto waiting = client_.timer().afterDelay(ToKj(kLookAtMapEvery));
     co_await waiting;
   }
 }
 
 Task<BackupInfo> ClusterExport::Try() {
+  calls_.emplace(client_);
+  RequireAllTypes(*client_.map(), *calls_);
+  cut_ = client_.host().RandomId().lo;
+  auto beginning = options_.before_cut();
+  co_await beginning;
+  auto copying = CopyActors();
+  auto outcome = co_await Settled(copying);
+  auto forgetting = AskWorkers([](auto request) { request.setForget(); }, kForgetLimit);
+  const Cut forgotten = co_await forgetting;
+  if (!outcome.ok()) co_await Fail(kj::mv(outcome.exception()));
+  auto ending = options_.after_actors();
+  co_await ending;
+  co_return std::move(outcome.value());
+}
+
+// All shards keep the time, so that it outlives any of them. A shard that takes no changes, as on a
+// full disk, does not matter then.
+Task<void> ClusterExport::Record(Client& client, absl::Time made_at) {
+  ShardCalls calls(client);
+  const std::vector<ShardId> shards = calls.shards();
+  bool recorded = shards.empty();
+  std::string why;
+  auto recording = ForEachShard(shards, shards.size(), [&](ShardId shard) {
+    const auto write = [&](auto request) { request.setRecordBackup(absl::ToUnixSeconds(made_at)); };
+    return calls.Import(shard, write, {.deadline = kRecordLimit})
+        .then([&recorded](Payload&&) { recorded = true; },
+              [&why](kj::Exception&& error) { why = Words(error); });
+  });
+  co_await recording;
+  if (!recorded) co_await Fail(why);
+}
+
+Task<BackupInfo> ClusterExport::CopyActors() {
+  options_.on_progress(progress_ = {.shards = calls_->shards().size()});
   auto preparing = Prepare();
   co_await preparing;
   auto cutting = MakeCut();
@@ -85,11 +171,12 @@ kj::Promise<void> ClusterExport::Prepare() {
 // Each shard was held back from before the first release until its own. So nothing that a shard did
 // after its cut has reached another before that one's cut.
 Task<ClusterExport::Cut> ClusterExport::MakeCut() {
-  const auto hold_ms = static_cast<uint32_t>(absl::ToInt64Milliseconds(hold_limit_));
-  auto holding = AskWorkers([hold_ms](auto request) { request.setHold(hold_ms); }, hold_limit_);
+  const auto hold_ms = static_cast<uint32_t>(absl::ToInt64Milliseconds(options_.hold_limit));
+  auto holding =
+      AskWorkers([hold_ms](auto request) { request.setHold(hold_ms); }, options_.hold_limit);
   const Cut held = co_await holding;
   auto releasing =
-      AskWorkers([](auto request) { request.setRelease(); }, hold_limit_ + kForgetLimit);
+      AskWorkers([](auto request) { request.setRelease(); }, options_.hold_limit + kForgetLimit);
   const Cut released = co_await releasing;
   for (const ShardId shard : calls_->shards()) {
     const auto before = held.shards.find(shard), after = released.shards.find(shard);
@@ -97,7 +184,7 @@ Task<ClusterExport::Cut> ClusterExport::MakeCut() {
       continue;
     co_await Fail(Disconnected(
         absl::StrCat("the nodes have not made a cut for the backup within ",
-                     absl::FormatDuration(hold_limit_), ", for lack of shard ", shard,
+                     absl::FormatDuration(options_.hold_limit), ", for lack of shard ", shard,
                      ": run the command closer to them, or let calls wait longer with --hold-ms")));
   }
   co_return held;
@@ -151,8 +238,14 @@ Task<void> ClusterExport::Copy(ShardId shard, Epoch epoch) {
     sink_.Take(shard, *page);
     first.reset();
     if (in.hasNext()) first = ReadName(in.getNext());
+    if (!first) sink_.End(shard);
+    progress_.shards_copied += !first;
+    progress_.bytes += page->bytes().size();
+    for (const ActorUpdate& image : *page) progress_.actors += image.actor.type != kRowType;
+    options_.on_progress(progress_);
+    auto writing = sink_.Written();
+    co_await writing;
   }
-  sink_.End(shard);
 }
 
 }  // namespace troupe

@@ -6,7 +6,9 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
+#include <string>
 #include <vector>
 
 #include "troupe/actors/client.h"
@@ -20,15 +22,41 @@ namespace troupe {
 inline constexpr absl::Duration kHoldLimitDefault = absl::Milliseconds(80);
 inline constexpr absl::Duration kHoldLimitMax = absl::Seconds(5);
 
+struct ExportProgress {  // Of the present attempt.
+  size_t shards = 0;
+  size_t shards_copied = 0;
+  uint64_t actors = 0;
+  uint64_t bytes = 0;
+};
+
+struct ExportOptions {
+  absl::Duration hold_limit = kHoldLimitDefault;
+  // For how long after its first failure the backup begins again. A rolling restart must fit in.
+  absl::Duration patience = absl::Hours(1);
+  // For how long the next attempt waits for a node that has stopped. The node may have the only
+  // copy of a blob, or be the only one that hosts a type.
+  absl::Duration node_wait = absl::Minutes(2);
+
+  // The first and the last step of each attempt, for what is backed up beside the actors.
+  std::function<kj::Promise<void>()> before_cut = [] { return ReadyNow(); };
+  std::function<kj::Promise<void>()> after_actors = [] { return ReadyNow(); };
+  std::function<void(const ExportProgress&)> on_progress = [](const ExportProgress&) {};
+  std::function<void(const std::string& why)> on_retry = [](const std::string&) {};
+};
+
 class ClusterExport {
  public:
   // `client` must have received a cluster map. It and `sink` outlive this object.
-  ClusterExport(Client& client, BackupSink& sink, absl::Duration hold_limit = kHoldLimitDefault)
-      : client_(client), sink_(sink), hold_limit_(hold_limit) {}
+  ClusterExport(Client& client, BackupSink& sink, ExportOptions options = {})
+      : client_(client), sink_(sink), options_(std::move(options)) {}
 
-  // Begins again if a cut takes too long, or if a shard moves before it is copied. Rejects if that
-  // happens again and again, or if a shard does not answer.
+  // A cut is kept by the primaries that have made it, so an attempt fails if a shard moves before
+  // it is copied. The backup then waits until the cluster is calm, and begins again. Rejects if
+  // that takes longer than its patience, or if attempts fail although the cluster does not change.
   Task<BackupInfo> Run();
+  // Tells the shards that a backup is stored safely, for the metric of its age. Rejects if no shard
+  // takes note of it.
+  static Task<void> Record(Client& client, absl::Time made_at);
 
  private:
   struct Shard {
@@ -41,7 +69,9 @@ class ClusterExport {
     std::pair<uint64_t, ShardId> newest_map;  // Its version, and a shard whose node has it.
   };
 
+  Task<void> AwaitCalm(SharedMap before, absl::Duration quiet, absl::Time late);
   Task<BackupInfo> Try();
+  Task<BackupInfo> CopyActors();
   kj::Promise<void> Prepare();
   Task<Cut> MakeCut();
   kj::Promise<Cut> AskWorkers(ShardCalls::WriteExport write, absl::Duration limit);
@@ -50,7 +80,8 @@ class ClusterExport {
 
   Client& client_;
   BackupSink& sink_;
-  const absl::Duration hold_limit_;
+  const ExportOptions options_;
+  ExportProgress progress_;
   std::optional<ShardCalls> calls_;
   uint64_t cut_ = 0;
   std::map<std::pair<Boot, uint32_t>, ShardId> workers_;  // One shard of each.

@@ -127,6 +127,22 @@ Task<Payload> ClusterRestore::ImportWhenThereIsRoom(ShardId shard, ShardCalls::W
   }
 }
 
+Task<uint64_t> ClusterRestore::CountLiveActors(Client& client) {
+  ShardCalls calls(client);
+  uint64_t actors = 0;
+  bool unfinished = false;
+  auto counting = ForEachShard(calls.shards(), kNotesAtOnce, [&](ShardId shard) {
+    return calls.Import(shard, [](auto request) { request.setCountActors(); })
+        .then([&actors, &unfinished](Payload&& answer) {
+          const MessageIn<wire::ImportAnswer> in(answer.bytes());
+          actors += in->getActors();
+          unfinished |= in->getNote().size() > 0;
+        });
+  });
+  co_await counting;
+  co_return unfinished ? 0 : actors;
+}
+
 kj::Promise<void> ClusterRestore::GiveUp(Client& client) {
   auto calls = kj::heap<ShardCalls>(client);
   return WriteNotes(*calls, calls->shards(), "").attach(kj::mv(calls));

@@ -44,6 +44,9 @@ class ClusterRestore {
   // Closes the shards, unless a schema does not fit or another restore is unfinished.
   Task<void> Close();
   Task<Outcome> Run();  // Begins with Close(), if that was not called.
+  // Returns how many actors with a state a restore would be mixed with, at most. Those that it
+  // replaces do not count. Returns 0 if a restore is unfinished, since that is no live data.
+  static Task<uint64_t> CountLiveActors(Client& client);
   // Ends an interrupted restore: the actors that are in start without the others.
   static kj::Promise<void> GiveUp(Client& client);
 

@@ -49,10 +49,11 @@ kj::Promise<Payload> ShardCalls::Export(ShardId shard, const WriteExport& write)
   return Call(shard, kExportMethod, Payload::Of(message));
 }
 
-kj::Promise<Payload> ShardCalls::Import(ShardId shard, const WriteImport& write) {
+kj::Promise<Payload> ShardCalls::Import(ShardId shard, const WriteImport& write,
+                                        const CallOptions& options) {
   capnp::MallocMessageBuilder message;
   write(message.initRoot<wire::ImportRequest>());
-  return Call(shard, kImportMethod, Payload::Of(message));
+  return Call(shard, kImportMethod, Payload::Of(message), options);
 }
 
 kj::Promise<std::vector<HostedType>> ShardCalls::ReadTypes(ShardId shard) {

@@ -27,7 +27,8 @@ class ShardCalls {
   using WriteExport = std::function<void(wire::ExportRequest::Builder)>;
   using WriteImport = std::function<void(wire::ImportRequest::Builder)>;
   kj::Promise<Payload> Export(ShardId shard, const WriteExport& write);
-  kj::Promise<Payload> Import(ShardId shard, const WriteImport& write);
+  kj::Promise<Payload> Import(ShardId shard, const WriteImport& write,
+                              const CallOptions& options = {});
   kj::Promise<std::vector<HostedType>> ReadTypes(ShardId shard);  // Those in the map of its node.
 
  private:

@@ -9,6 +9,7 @@
 #include "troupe/actors/state/restored_rows.h"
 #include "troupe/membership/cluster.codec.h"
 #include "troupe/ops/backup/shard_calls.h"
+#include "troupe/rpc/flat_bytes.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -112,6 +113,26 @@ void ImportLetters(absl::Time now, LocalShard& shard, wire::ImportRequest::Lette
 
 ActorId RowOfRestore(uint64_t backup) { return RowId{{0, "restored"}, backup}.Encode(); }
 
+std::vector<IdRange> ReplacedActors(const Registry& registry) {
+  std::vector<IdRange> out;
+  for (const auto& [id, type] : registry.types()) {
+    if (type.options.replaced_by_restore) out.push_back({{id, ""}, {id + 1, ""}});
+  }
+  return out;
+}
+
+// May count too many, such as actors that were erased just now, but not too few.
+uint64_t CountLiveActors(const WorkerSelf& self, const LocalShard& shard) {
+  uint64_t count = shard.stored_actors();
+  for (const IdRange& range : ReplacedActors(self.registry)) {
+    shard.replica().store().Scan(range, [&count](const ActorId&, const StoredActor& stored) {
+      count -= count > 0 && !stored.tombstone();
+      return true;
+    });
+  }
+  return count;
+}
+
 // The entries that the request names are in the store.
 void AnswerImport(const WorkerSelf& self, LocalShard& shard, kj::Own<InboundCall>& call) {
   capnp::FlatArrayMessageReader reader(call->params().words());
@@ -129,6 +150,12 @@ void AnswerImport(const WorkerSelf& self, LocalShard& shard, kj::Own<InboundCall
     const StoredActor row{.state = std::make_shared<const std::string>()};
     shard.Store(RowOfRestore(request.getBackup()), &row);
   }
+  if (request.isRecordBackup()) {
+    auto seconds = std::make_shared<std::string>();
+    AppendFlat(request.getRecordBackup(), *seconds);
+    const StoredActor row{.state = std::move(seconds)};
+    shard.Store(RowOfLastBackup(), &row);
+  }
   if (request.isWriteNote() || request.isComplete()) {
     const std::string note =
         (request.isComplete() ? request.getComplete() : request.getWriteNote()).cStr();
@@ -138,6 +165,7 @@ void AnswerImport(const WorkerSelf& self, LocalShard& shard, kj::Own<InboundCall
   auto out = message.initRoot<wire::ImportAnswer>();
   out.setNote(shard.restore_note().c_str());
   out.setWasRestored(shard.replica().store().Has(RowOfRestore(request.getBackup())));
+  if (request.isCountActors()) out.setActors(CountLiveActors(self, shard));
   if (request.isActors() && !ImportActors(self, shard, *call, request, out)) return;
   if (request.isLetters()) ImportLetters(self.Now(), shard, request.getLetters());
   if (request.isAddOutline()) {
@@ -152,8 +180,10 @@ void AnswerImport(const WorkerSelf& self, LocalShard& shard, kj::Own<InboundCall
 
 void Import(const WorkerSelf& self, LocalShard& shard, kj::Own<InboundCall>& call) {
   capnp::FlatArrayMessageReader reader(call->params().words());
-  const Updates images = ImagesOf(reader.getRoot<wire::ImportRequest>()).value_or(Updates());
+  const auto request = reader.getRoot<wire::ImportRequest>();
+  const Updates images = ImagesOf(request).value_or(Updates());
   DiskRead read;
+  if (request.isCountActors()) read = {ReplacedActors(self.registry), kChunkBytes};
   for (const ActorUpdate& image : images) {
     read.ranges.push_back(IdRange::Only(image.actor));
     if (image.actor.type == kRowType) read.ranges.push_back(IdRange::Only(OwnerOf(image.actor)));
@@ -161,6 +191,18 @@ void Import(const WorkerSelf& self, LocalShard& shard, kj::Own<InboundCall>& cal
   shard.Read(std::move(read), [&self, &shard, call = kj::mv(call)](const ActorId&) mutable {
     FailIfMalformed(call, [&] { AnswerImport(self, shard, call); });
   });
+}
+
+const ActorId& RowOfLastBackup() {
+  static const ActorId& row = *new ActorId(RowId{{0, "backup"}, 0}.Encode());
+  return row;
+}
+
+absl::Time LastBackupOf(const ActorStore& store) {
+  const StoredActor* row = store.Find(RowOfLastBackup());
+  std::string_view in = row == nullptr ? std::string_view() : *row->state;
+  int64_t seconds = 0;
+  return TakeFlat(in, seconds) ? absl::FromUnixSeconds(seconds) : absl::UnixEpoch();
 }
 
 }  // namespace troupe

@@ -3,6 +3,7 @@
 // Used on the event loop of its worker. Rules: docs/protocol.md P6.33.
 #pragma once
 
+#include "absl/time/time.h"
 #include "troupe/actors/node/local_shard.h"
 #include "troupe/actors/node/worker_self.h"
 #include "troupe/rpc/status.h"
@@ -10,5 +11,11 @@
 namespace troupe {
 
 void Import(const WorkerSelf& self, LocalShard& shard, kj::Own<InboundCall>& call);
+
+// The row in which each shard keeps when the last backup was made. It is replicated and on disk
+// like an actor, so the time outlives the nodes. Backups leave it out.
+const ActorId& RowOfLastBackup();
+// Returns that time, or the Unix epoch if this copy knows of no backup.
+absl::Time LastBackupOf(const ActorStore& store);
 
 }  // namespace troupe

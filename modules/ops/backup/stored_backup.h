@@ -7,6 +7,7 @@
 #include <optional>
 #include <vector>
 
+#include "kj/async.h"
 #include "troupe/actors/replication/actor_update.h"
 #include "troupe/membership/map/cluster_state.h"
 
@@ -35,6 +36,8 @@ class BackupSink {
   virtual void Begin() = 0;  // Called for each attempt. What came before is void.
   virtual void Take(ShardId shard, const Updates& page) = 0;  // The page is only borrowed.
   virtual void End(ShardId shard) = 0;
+  // Resolves when all that was taken has left the memory. Once it has rejected, it always does.
+  virtual kj::Promise<void> Written() { return kj::READY_NOW; }
 
  protected:
   ~BackupSink() = default;

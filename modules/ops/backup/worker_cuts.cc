@@ -7,6 +7,7 @@
 #include "troupe/membership/cluster.codec.h"
 #include "troupe/ops/backup/cluster_export.h"
 #include "troupe/ops/backup/shard_calls.h"
+#include "troupe/ops/backup/shard_import.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
 
@@ -31,7 +32,9 @@ Payload PageOf(const ActorStore& store, const ActorStore::View& view, ActorId en
   int steps = 0;
   store.Scan(view, [&](const ActorId& actor, const StoredActor* stored) {
     if (actor >= end) return false;
-    const bool wanted = stored != nullptr && !WakeRowId::Decode(actor);  // A restore makes these.
+    // A restore makes the rows for waking itself.
+    const bool wanted =
+        stored != nullptr && !WakeRowId::Decode(actor) && actor != RowOfLastBackup();
     ActorUpdate image{.actor = actor};
     if (wanted) image = {.actor = actor, .state = *stored->state, .books = stored->books};
     if (++steps > kPageStepsMax ||

@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/node/status_of_node.h"
+#include "troupe/actors/node/worker.h"
 #include "troupe/actors/registry.h"
 #include "troupe/ops/backup/shard_import.h"
 #include "troupe/ops/backup/worker_cuts.h"
@@ -47,7 +48,10 @@ class OpsOfNode final : public NodeExtension {
 class OpsOfWorker final : public WorkerExtension {
  public:
   explicit OpsOfWorker(const WorkerParts& parts)
-      : self_(parts.self), cuts_(self_, parts.copies), tracer_(self_.host.clock()) {}
+      : self_(parts.self),
+        copies_(parts.copies),
+        cuts_(self_, parts.copies),
+        tracer_(self_.host.clock()) {}
 
  private:
   void OnShardCall(LocalShard& shard, kj::Own<InboundCall>& offered) override {
@@ -76,8 +80,15 @@ class OpsOfWorker final : public WorkerExtension {
     tracer_.ForgetUnasked();
     if (!tracer_.follows_any()) self_.follower = nullptr;
   }
+  void AddStatus(WorkerStatus& status) const override {
+    for (const auto& copy : copies_.all()) {
+      if (copy == nullptr) continue;
+      status.last_backup = std::max(status.last_backup, LastBackupOf(copy->replica().store()));
+    }
+  }
 
   WorkerSelf& self_;
+  const ShardCopies& copies_;
   WorkerCuts cuts_;
   CallTracer tracer_;
 };

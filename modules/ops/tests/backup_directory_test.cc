@@ -27,6 +27,7 @@ class BackupDirectoryTest : public ::testing::Test {
 
   std::string Write(BackupWriter::Kind kind = BackupWriter::Kind::kChanges) {
     BackupWriter writer(directory_, cluster_, kind);
+    trouble_ = writer.trouble();
     for (int attempt = 0; attempt < 2; ++attempt) {
       writer.Begin();
       std::string bytes;
@@ -36,7 +37,21 @@ class BackupDirectoryTest : public ::testing::Test {
       writer.End(3);
     }
     return writer.Finish({.id = {random_.Next(), 1}, .cluster = cluster_, .lineages = {{3, 1}}},
-                         "");
+                         {blobs_});
+  }
+  BackupWriter::Pruned Prune(size_t keep) {
+    return BackupWriter(directory_, cluster_, BackupWriter::Kind::kFull).Prune(keep);
+  }
+  std::set<int> Numbers() const {
+    std::set<int> out;
+    for (const auto& entry : std::filesystem::directory_iterator(directory_))
+      out.insert(std::stoi(entry.path().filename()));
+    return out;
+  }
+  static void Flip(const std::string& path, size_t at) {
+    std::fstream file(path, std::ios::in | std::ios::out | std::ios::binary);
+    const int byte = file.seekg(static_cast<long>(at)).get();
+    file.seekp(static_cast<long>(at)).put(static_cast<char>(byte ^ 0x10));
   }
   static States Read(const std::string& path) {
     States out;
@@ -53,6 +68,7 @@ class BackupDirectoryTest : public ::testing::Test {
   const std::string directory_ = absl::StrCat(::testing::TempDir(), "troupe-backups-", getpid());
   Id128 cluster_{1, 1};
   States states_;
+  std::string blobs_, trouble_;
   Random random_{1};
 };
 
@@ -90,21 +106,62 @@ TEST_F(BackupDirectoryTest, NoticesEachDamagedByteAndEachMissingFile) {
   const std::string second = Write();
   for (const std::string& path : {first, second}) {
     for (size_t at = 0; at < std::filesystem::file_size(path); ++at) {
-      const auto flip = [&] {
-        std::fstream file(path, std::ios::in | std::ios::out | std::ios::binary);
-        const int byte = file.seekg(static_cast<long>(at)).get();
-        file.seekp(static_cast<long>(at)).put(static_cast<char>(byte ^ 0x10));
-      };
-      flip();
+      Flip(path, at);
       EXPECT_THAT(Trouble([&] { Read(directory_); }), HasSubstr(path + " is ")) << at;
-      flip();
+      Flip(path, at);
     }
   }
   std::filesystem::resize_file(first, 5);
   EXPECT_THAT(Trouble([&] { Read(directory_); }), HasSubstr(first + " is damaged"));
   std::filesystem::remove(first);
-  EXPECT_THAT(Trouble([&] { Write(); }), HasSubstr("the backup before it is missing"));
-  EXPECT_EQ(Read(Write(BackupWriter::Kind::kFull)), states_);
+  EXPECT_THAT(Trouble([&] { Read(directory_); }), HasSubstr("the backup before it is missing"));
+}
+
+TEST_F(BackupDirectoryTest, MakesAFullBackupAndSaysWhyIfAnOlderFileIsDamagedOrMissing) {
+  const std::function<void(const std::string&)> mishaps[] = {
+      [](auto& path) { Flip(path, std::filesystem::file_size(path) / 2); },
+      [](auto& path) { Flip(path, std::filesystem::file_size(path) - 30); },
+      [](auto& path) { std::filesystem::resize_file(path, 0); },
+      [](auto& path) { std::filesystem::remove(path); }};
+  std::string full = Write();
+  for (const auto& mishap : mishaps) {
+    EXPECT_THAT(Write(), HasSubstr("-changes.backup"));
+    EXPECT_EQ(trouble_, "");
+    mishap(full);
+    EXPECT_THAT(full = Write(), HasSubstr("-full.backup"));
+    EXPECT_THAT(trouble_, HasSubstr(directory_));
+    EXPECT_EQ(Read(directory_), states_);
+  }
+}
+
+TEST_F(BackupDirectoryTest, PrunesAllButTheNewestAndWhatTheseNeed) {
+  for (int number = 1; number <= 8; ++number) {
+    blobs_ = absl::StrCat(number);
+    Write(number % 3 == 1 ? BackupWriter::Kind::kFull : BackupWriter::Kind::kChanges);
+  }
+  EXPECT_EQ(Prune(6).deleted, 0u);
+  EXPECT_EQ(Prune(3).deleted, 3u);
+  EXPECT_EQ(Numbers(), (std::set{4, 5, 6, 7, 8}));
+  EXPECT_EQ(Prune(1).blob_lists, (std::set<std::string>{"7", "8"}));
+  EXPECT_EQ(Read(directory_), states_);
+  std::filesystem::resize_file(directory_ + "/000008-changes.backup", 5);
+  Write();
+  EXPECT_EQ(Prune(2).blob_lists, std::nullopt) << "another copy of that file may need any blob";
+  Prune(1);
+  EXPECT_EQ(Numbers(), std::set{9});
+}
+
+TEST_F(BackupDirectoryTest, NeverPrunesTheBackupsOfAnotherCluster) {
+  blobs_ = "lost";
+  Write();
+  Write();
+  ++cluster_.lo;
+  blobs_ = "new";
+  for (int i = 0; i < 3; ++i) Write(BackupWriter::Kind::kFull);
+  const BackupWriter::Pruned pruned = Prune(1);
+  EXPECT_EQ(Numbers(), (std::set{1, 2, 5}));
+  EXPECT_EQ(pruned.of_other_clusters, 2u);
+  EXPECT_EQ(pruned.blob_lists, (std::set<std::string>{"lost", "new"}));
 }
 
 TEST_F(BackupDirectoryTest, TakesOneBackupAtATimeAndNoOtherFiles) {

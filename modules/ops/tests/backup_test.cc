@@ -8,6 +8,7 @@
 #include "seeds.h"
 #include "sluice.h"
 #include "troupe/membership/service/operator_call.h"
+#include "troupe/ops/backup/shard_import.h"
 #include "troupe/queries/repairs.h"
 #include "troupe/transactions/transaction.h"
 
@@ -129,6 +130,19 @@ class BackupTest : public ClusterFixture {
       return AllCoins() != 0;
     }));
   }
+  // Stops and starts the nodes in turn, with 3 s in between.
+  void RestartNodes(int restarts) {
+    for (int i = 0; i < restarts; ++i) {
+      const std::string name(1, static_cast<char>('a' + i % 3));
+      cluster_->Leave(name);
+      ASSERT_TRUE(cluster_->RunUntil([&] { return !cluster_->has(name); }));
+      cluster_->Restart(name);
+      ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
+      cluster_->Run(absl::Seconds(3));
+    }
+  }
+  // After this, a backup with pages of 5 s takes longer than the pause between two restarts.
+  void StartWithManyShards() { StartWith({.seed = GetParam(), .config = {.shards = 24}}); }
 
   Waterworks works_;
   ExportedActors backup_;
@@ -190,6 +204,84 @@ TEST_P(BackupTest, FromFarAwayAsksForMoreTime) {
       ::testing::AllOf(HasSubstr("the nodes have not made a cut for the backup within 80ms"),
                        HasSubstr("let calls wait longer with --hold-ms")));
   EXPECT_EQ(ErrorOf(backup_.Take(*client_, absl::Milliseconds(200))), "no error");
+}
+
+TEST_P(BackupTest, OutlastsARollingRestartWithoutAnAttemptForEachNode) {
+  StartWithManyShards();
+  int retries = 0;
+  const ExportOptions options{.on_retry = [&retries](const std::string&) { ++retries; }};
+  auto taking =
+      backup_.TakeSlowly(*client_, options, absl::Seconds(5)).AsPromise().eagerlyEvaluate(nullptr);
+  for (int round = 0; round < 4; ++round) {
+    for (int i = 1; i < kCoffers; ++i) cluster_->Await(At("0").Give(absl::StrCat(i), 0));
+    RestartNodes(3);
+  }
+  cluster_->Await(kj::mv(taking), absl::Minutes(3));
+  EXPECT_GE(retries, 1);
+  EXPECT_LE(retries, 3);
+  StartAnother();
+  Restore();
+  EXPECT_EQ(Coins("0"), -4 * (kCoffers - 1));
+  EXPECT_EQ(AllCoins(), 0);
+}
+
+TEST_P(BackupTest, EndsWhenTheRestartsOutlastItsPatience) {
+  StartWithManyShards();
+  auto taking = backup_.TakeSlowly(*client_, {.patience = absl::Seconds(10)}, absl::Seconds(5))
+                    .AsPromise()
+                    .eagerlyEvaluate(nullptr);
+  RestartNodes(15);
+  EXPECT_THAT(ErrorOf(kj::mv(taking)), HasSubstr("has begun again and again for 10s (--patience)"));
+}
+
+TEST_P(BackupTest, WaitsForANodeThatHasStoppedButNotForEver) {
+  StartWithManyShards();
+  const absl::Time began = cluster_->world().Now();
+  auto taking = backup_.TakeSlowly(*client_, {.node_wait = absl::Seconds(40)}, absl::Seconds(1))
+                    .AsPromise()
+                    .eagerlyEvaluate(nullptr);
+  cluster_->Run(absl::Milliseconds(500));
+  cluster_->Kill("b");
+  cluster_->Await(kj::mv(taking));
+  EXPECT_GT(cluster_->world().Now() - began, absl::Seconds(40));
+}
+
+TEST_P(BackupTest, IsRememberedWhenAllNodesAreReplacedButNotByItsRestore) {
+  const auto last_backup = [this](const std::string& node) {
+    absl::Time newest = absl::UnixEpoch();
+    cluster_->node(node).ForEachReplica(
+        [&](const ShardReplica& copy) { newest = std::max(newest, LastBackupOf(copy.store())); });
+    return newest;
+  };
+  const absl::Time made_at = absl::FromUnixSeconds(1'800'000'000);
+  BackUp();
+  EXPECT_EQ(last_backup("a"), absl::UnixEpoch()) << "nobody has stored it yet";
+  cluster_->Await(ClusterExport::Record(*client_, made_at));
+  RestartNodes(3);
+  for (const char* node : {"a", "b", "c"}) EXPECT_EQ(last_backup(node), made_at) << node;
+  BackUp();
+  StartAnother();
+  Restore();
+  EXPECT_EQ(last_backup("a"), absl::UnixEpoch());
+}
+
+TEST_P(BackupTest, TellsLiveDataFromANewClusterAndFromAnInterruptedRestore) {
+  const auto live = [this] { return cluster_->Await(ClusterRestore::CountLiveActors(*client_)); };
+  for (int i = 0; i < kCoffers; ++i) cluster_->Await(At(absl::StrCat(i)).Add(1, 0));
+  EXPECT_EQ(live(), uint64_t{kCoffers});
+  BackUp();
+  StartAnother();
+  EXPECT_EQ(Coins("only read"), 0);
+  EXPECT_EQ(live(), 0u);
+  RestoreUntil([this] {
+    size_t actors = 0;
+    cluster_->node("a").ForEachReplica(
+        [&](const ShardReplica& copy) { actors += copy.store().size_without_rows(); });
+    return actors > 0;
+  });
+  EXPECT_EQ(live(), 0u);
+  Restore();
+  EXPECT_EQ(live(), uint64_t{kCoffers});
 }
 
 TEST_P(BackupTest, GetsNoPageOfACutThatTheShardHasNotMade) {

@@ -6,16 +6,24 @@
 
 #include "troupe/ops/backup/cluster_export.h"
 #include "troupe/ops/backup/cluster_restore.h"
+#include "troupe/runtime/kj_time.h"
 #include "troupe/sim/cluster.h"
 
 namespace troupe {
 
 class ExportedActors final : private BackupSink {
  public:
+  // Waits for no node, so that backups are also made in the midst of faults.
   Task<void> Take(Client& client, absl::Duration hold_limit = kHoldLimitDefault) {
+    return TakeSlowly(client, {.hold_limit = hold_limit, .node_wait = {}}, {});
+  }
+  // Each page takes `page_time`, as in a slow pipe.
+  Task<void> TakeSlowly(Client& client, ExportOptions options, absl::Duration page_time) {
     auto connecting = client.Connected(absl::Minutes(1));
     co_await connecting;
-    ClusterExport exporting(client, *this, hold_limit);
+    timer_ = &client.timer();
+    page_time_ = page_time;
+    ClusterExport exporting(client, *this, std::move(options));
     auto running = exporting.Run();
     info_ = co_await running;
   }
@@ -46,7 +54,12 @@ class ExportedActors final : private BackupSink {
   void Begin() override { pages_.clear(); }
   void Take(ShardId shard, const Updates& page) override { pages_[shard].push_back(page.Owned()); }
   void End(ShardId) override {}
+  kj::Promise<void> Written() override {
+    return page_time_ == absl::ZeroDuration() ? ReadyNow() : timer_->afterDelay(ToKj(page_time_));
+  }
 
+  kj::Timer* timer_ = nullptr;
+  absl::Duration page_time_;
   std::map<ShardId, std::vector<Updates>> pages_;
   BackupInfo info_;
 };
