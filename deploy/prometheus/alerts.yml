@@ -71,6 +71,21 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} keeps {{ $value }} dead letters: see `troupe dead-letters`"
 
+      # For a backup each night, which may take some hours. A node without copies knows of no backup.
+      - alert: TroupeBackupOld
+        expr: time() - (max by(cluster) (troupe_last_backup_timestamp_seconds) > 0) > 30 * 3600
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The last backup of cluster {{ $labels.cluster }} is {{ $value | humanizeDuration }} old"
+
+      - alert: TroupeBackupMissing
+        expr: max by(cluster) (troupe_last_backup_timestamp_seconds) == 0
+        for: 30h
+        labels: { severity: warning }
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} has never been backed up"
+
       - alert: TroupeTopicHeldUp
         expr: troupe_topics_held_up > 0
         for: 1m

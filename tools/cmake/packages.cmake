@@ -23,10 +23,11 @@ install(FILES ${made}/troupe.bash DESTINATION share/bash-completion/completions 
   COMPONENT tools EXCLUDE_FROM_ALL)
 install(FILES ${made}/_troupe DESTINATION share/zsh/vendor-completions
   COMPONENT tools EXCLUDE_FROM_ALL)
-install(FILES ${from}/troupe@.service DESTINATION lib/systemd/system COMPONENT node EXCLUDE_FROM_ALL)
+install(FILES ${from}/troupe@.service ${from}/troupe-backup@.service ${from}/troupe-backup@.timer
+  DESTINATION lib/systemd/system COMPONENT node EXCLUDE_FROM_ALL)
 install(FILES ${from}/sysusers.conf DESTINATION lib/sysusers.d RENAME troupe.conf
   COMPONENT node EXCLUDE_FROM_ALL)
-install(FILES ${from}/shop.toml DESTINATION share/doc/troupe-node/examples
+install(FILES ${from}/shop.toml ${from}/shop-backup.env DESTINATION share/doc/troupe-node/examples
   COMPONENT node EXCLUDE_FROM_ALL)
 
 # ---- CPack

@@ -17,6 +17,26 @@ done
 
 promtool check rules "$rules/alerts.yml" >"$folder/check" || { cat "$folder/check"; exit 1; }
 cp "$rules/alerts.yml" "$folder"
+# The alerts for backups take more than a day, so they are tested in promtool's own time. Node b has
+# no copies, and so knows of no backup.
+cat >"$folder/backups.yml" <<'END'
+rule_files: [alerts.yml]
+evaluation_interval: 5m
+tests:
+  - interval: 5m
+    input_series:
+      - {series: 'troupe_last_backup_timestamp_seconds{cluster="shop", instance="a"}', values: 60+0x400}
+      - {series: 'troupe_last_backup_timestamp_seconds{cluster="shop", instance="b"}', values: 0+0x400}
+      - {series: 'troupe_last_backup_timestamp_seconds{cluster="new", instance="c"}', values: 0+0x400}
+    promql_expr_test:
+      - {eval_time: 29h, expr: 'ALERTS{alertstate="firing"}', exp_samples: []}
+      - eval_time: 31h
+        expr: count by(alertname, cluster) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="TroupeBackupOld", cluster="shop"}', value: 1}
+          - {labels: '{alertname="TroupeBackupMissing", cluster="new"}', value: 1}
+END
+promtool test rules "$folder/backups.yml"
 sed -e "s/\"10.0.0.1:7100\".*\]/$(printf '"127.0.0.1:%s", ' "${ports[@]}")]/" -e 's/15s/1s/' \
   "$rules/prometheus.yml" >"$folder/prometheus.yml"
 promtool check config "$folder/prometheus.yml" >/dev/null

@@ -150,7 +150,7 @@ start kubelet --config kubelet.yaml --kubeconfig kubeconfig --node-ip 10.88.0.1 
   --container-runtime-endpoint unix:///run/containerd/containerd.sock
 start coredns -conf Corefile
 
-for volume in volume-{1..5}; do
+for volume in volume-{1..6}; do
   mkdir "$volume"
   cat <<END
 ---

@@ -7,7 +7,7 @@ set -Eeuo pipefail
 here=$(dirname "$(readlink -f "$0")")
 image=$(readlink -f "$1") manifests=$(readlink -f "$2") troupe=$(readlink -f "$3")
 shift 3
-scenes=(kill grow update shrink delete lose forward)
+scenes=(kill grow update shrink delete lose forward backup)
 for scene; do
   [[ " ${scenes[*]} " == *" $scene "* ]] || { echo "no scene \"$scene\"; there are: ${scenes[*]}" >&2; exit 2; }
 done
@@ -124,6 +124,24 @@ scene_forward() {
   for key in {1..20}; do  # Most of these actors are on other nodes.
     [[ $("${laptop[@]}" "$troupe" call "Greeter/laptop-$key" greet "${access[@]}") == *'"times":1}' ]]
   done
+}
+
+# The nightly job makes a backup, and a pipe carries one out and back in. The cluster is in use, so
+# the job that restores must find the backup, and refuse.
+scene_backup() {
+  kubectl create secret generic troupe-backup-certs --from-file=certs/client
+  kubectl apply --warnings-as-errors --kustomize "$manifests/backup"
+  for job in full changes; do
+    kubectl create job "$job" --from cronjob/troupe-backup
+    kubectl wait "job/$job" --for condition=Complete --timeout 4m
+    [[ $(kubectl logs "job/$job") == *"-$job.backup is whole"* ]]
+  done
+  kubectl create job restore --from cronjob/troupe-restore
+  refuses() { [[ $(kubectl logs job/restore) == *"this cluster is in use"* ]]; }
+  await refuses
+  kubectl delete job restore
+  kubectl exec troupe-0 -- troupe backup - >piped.backup 2>logs/piped
+  kubectl exec --stdin troupe-0 -- troupe backup --verify - --temp-dir /data <piped.backup 2>logs/piped
 }
 
 for scene in start "${@:-${scenes[@]}}"; do

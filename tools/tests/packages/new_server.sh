@@ -15,6 +15,10 @@ for _ in {1..50}; do
 done
 [[ $answer == '{"value":5}' ]]
 [[ $(stat --format=%U /var/lib/troupe/shop/identity) == troupe ]]
+echo TROUPE_NODES=127.0.0.1:7100 >/etc/troupe/shop-backup.env
+systemctl enable --now troupe-backup@shop.timer
+systemctl start troupe-backup@shop
+troupe backup --verify /var/lib/troupe-backups/shop
 systemctl stop troupe@shop
 [[ $(systemctl show --value --property=Result troupe@shop) == success ]]
 echo "the service has answered"

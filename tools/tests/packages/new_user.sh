@@ -37,4 +37,4 @@ step "its node" ./shop --help
 cp /root/shop/build/shop /usr/local/bin/
 cp /usr/share/doc/troupe-node/examples/shop.toml /etc/troupe/
 step "settings of a service" runuser -u troupe -- shop --config /etc/troupe/shop.toml --print-config
-step "systemd unit" systemd-analyze --man=no verify troupe@shop.service
+step "systemd unit" systemd-analyze --man=no verify troupe@shop.service troupe-backup@shop.{service,timer}

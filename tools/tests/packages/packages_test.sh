@@ -39,5 +39,6 @@ needs troupe-tools 'g\+\+' cmake make pkgconf capnproto libcapnp-dev libuv1-dev 
 
 package troupe-node
 has lib/systemd/system/troupe@.service lib/sysusers.d/troupe.conf
+has lib/systemd/system/troupe-backup@.service lib/systemd/system/troupe-backup@.timer
 grep -qx ./etc/troupe/ <<<"$files" || fail "troupe-node has no /etc/troupe"
 needs troupe-tools systemd 'librocksdb[0-9.]+(t64)?'
