@@ -79,7 +79,8 @@ Task<BackupInfo> ClusterExport::Run() {
                                  absl::FormatDuration(options_.patience),
                                  " (--patience), the last time because ", why));
     }
-    options_.on_retry(why);
+    // After a change, the error's own advice would mislead.
+    options_.on_retry(changed ? "a node has stopped or started, or shards have moved" : why);
     if (!changed) continue;
     auto calming = AwaitCalm(before, std::min(lost, kQuietMax), late);
     co_await calming;

@@ -141,8 +141,8 @@ class BackupTest : public ClusterFixture {
       cluster_->Run(absl::Seconds(3));
     }
   }
-  // After this, a backup with pages of 5 s takes longer than the pause between two restarts.
-  void StartWithManyShards() { StartWith({.seed = GetParam(), .config = {.shards = 24}}); }
+  // After this, a backup with pages of 1 s takes longer than the pause between two restarts.
+  void StartWithManyShards() { StartWith({.seed = GetParam(), .config = {.shards = 96}}); }
 
   Waterworks works_;
   ExportedActors backup_;
@@ -211,7 +211,7 @@ TEST_P(BackupTest, OutlastsARollingRestartWithoutAnAttemptForEachNode) {
   int retries = 0;
   const ExportOptions options{.on_retry = [&retries](const std::string&) { ++retries; }};
   auto taking =
-      backup_.TakeSlowly(*client_, options, absl::Seconds(5)).AsPromise().eagerlyEvaluate(nullptr);
+      backup_.TakeSlowly(*client_, options, absl::Seconds(1)).AsPromise().eagerlyEvaluate(nullptr);
   for (int round = 0; round < 4; ++round) {
     for (int i = 1; i < kCoffers; ++i) cluster_->Await(At("0").Give(absl::StrCat(i), 0));
     RestartNodes(3);
@@ -227,7 +227,7 @@ TEST_P(BackupTest, OutlastsARollingRestartWithoutAnAttemptForEachNode) {
 
 TEST_P(BackupTest, EndsWhenTheRestartsOutlastItsPatience) {
   StartWithManyShards();
-  auto taking = backup_.TakeSlowly(*client_, {.patience = absl::Seconds(10)}, absl::Seconds(5))
+  auto taking = backup_.TakeSlowly(*client_, {.patience = absl::Seconds(10)}, absl::Seconds(1))
                     .AsPromise()
                     .eagerlyEvaluate(nullptr);
   RestartNodes(15);
