@@ -69,11 +69,10 @@ struct ActorTypeOptions {
   // For types without state, whose objects form a pool: how many objects run at once on each event
   // loop of a node. Further calls wait.
   size_t pool_size = 64;
-  // The version of the state that Save() writes. Raise the version by one whenever the state struct
-  // gets new fields that an older program must not lose. The version is stored with each saved
-  // state. A node that hosts the type with a lower version does not load this state, and refuses
-  // calls to the actor. Otherwise the node would drop the fields that it does not know when it
-  // saves the state.
+  // The version of the state that Save() writes. Raise it if an older program must not run an actor
+  // that this one has saved, for a reason that no schema shows: for example, because a field now
+  // counts cents instead of euros. A node with a lower version lets the actor's calls wait. New
+  // fields need no new version (docs/guide/schemas.md).
   uint32_t state_version = 0;
   // These two do what $Troupe.durable and $Troupe.memoryOnly do, for types whose schema is not
   // yours, such as topics. A durable type does not start empty, whatever its schema says.
@@ -90,6 +89,10 @@ struct ActorTypeOptions {
   // Set this if your nodes call the actor when they start. `troupe restore` then replaces the state
   // that it has got in the new cluster, instead of refusing it.
   bool replaced_by_restore = false;
+  // By default, a program keeps the stored fields that it does not know, or does not run the actor
+  // if it cannot keep them. With this, it runs the actor, and **their values are lost**. The
+  // setting `drop-unknown-fields` does the same for a program that is built already.
+  bool drop_unknown_fields = false;
 };
 
 }  // namespace troupe

@@ -26,6 +26,7 @@ namespace troupe {
 
 class ActorBase;
 class DeepPart;
+class UnknownFields;
 struct ActorType;
 
 class ActorPart {
@@ -58,7 +59,11 @@ class ActorPart {
   // deleted anyway.
   virtual void OnErase() {}
 
-  virtual DeepPart* deep() { return nullptr; }  // For troupe's own modules.
+  // For troupe's own modules.
+  virtual DeepPart* deep() { return nullptr; }
+  // Returns the name of a field that the rows may have, and that the actor's code would drop by
+  // reading and writing them, or "". This program then does not run the actor.
+  virtual std::string FindUnknownField(const UnknownFields&) const { return ""; }
 };
 
 // A turn that no call has started. It succeeds, fails and is supervised like the turn of a timer.

@@ -115,10 +115,17 @@ class Registry {
     static_assert(capnp::kind<Interface>() == capnp::Kind::INTERFACE);
   }
   // Like Host() above, but the function `make` creates the actor objects. Use it for actors that
-  // need other objects of the program. `make` is called on the event loops of the workers.
+  // need other objects of the program. `make` is called on the event loops of the workers, and once
+  // right here if the class has a StateMap (stored_structs.h).
   // If it were a std::function, clang 16 would reject Host<A>({.role = "x"}).
   template <typename ActorClass, std::invocable Factory>
   void Host(Factory make, ActorTypeOptions options = {}) {
+    StoredStructs stored = StoredStructs::Of<ActorClass>(make);
+    HostWrapped<ActorClass>(std::move(make), std::move(options), std::move(stored));
+  }
+  // For test kits, whose `make` returns a wrapper in which the object does not exist yet.
+  template <typename ActorClass, std::invocable Factory>
+  void HostWrapped(Factory make, ActorTypeOptions options, StoredStructs stored) {
     static_assert(InheritsSave<ActorClass> == InheritsLoad<ActorClass>,
                   "override both Save() and Load(), or neither and use state_");
     ActorType type;
@@ -130,7 +137,7 @@ class Registry {
     type.deactivates = HasOwnOnDeactivate<ActorClass>;
     using State = std::remove_pointer_t<decltype(StateOf(static_cast<const ActorClass*>(nullptr)))>;
     if constexpr (!std::is_void_v<State>) type.state = capnp::Schema::from<State>();
-    if constexpr (requires { ActorClass::Declare(type.stored); }) ActorClass::Declare(type.stored);
+    type.stored = std::move(stored);
     if constexpr (requires { ActorClass::ListErrors(type.errors); })
       ActorClass::ListErrors(type.errors);
     Add(capnp::Schema::from<typename ActorClass::ActorInterface>(), std::move(type));
@@ -149,6 +156,9 @@ class Registry {
   // others. With kInnermost, its Before() runs after all others, and its After() before all others.
   enum class Place : uint8_t { kInnermost, kOutermost };
   void Intercept(std::shared_ptr<Interceptor> interceptor, Place place = Place::kInnermost);
+
+  // Sets ActorTypeOptions::drop_unknown_fields. Returns false if no type has this name.
+  bool DropUnknownFields(const std::string& type_name);
 
   // Makes the extensions of `node`, which hosts the types of this registry, and lets the actors of
   // these types reach them.

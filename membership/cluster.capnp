@@ -146,6 +146,9 @@ struct Node $Codec.type("NodeEntry") {
   replaced @10 :Bool;           # The node is excluded, and a new node has joined in its place.
   willReturn @11 :Bool;         # The node is draining or excluded because it was stopped.
   diskIsLow @12 :Bool;          # Its durable copies should not grow, nor become more.
+  schemaRanks @13 :List(UInt64) $Codec.max("kTypesMax");
+  # For each of `types`, a number that is higher if the node can run actors that others cannot
+  # (P6.8). A missing number counts as 0.
 }
 
 enum ShardState { active @0; noPrimary @1; lost @2; }

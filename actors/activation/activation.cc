@@ -140,7 +140,11 @@ bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
   if (!Intercepted(self_, *call)) return true;
 
   // ---- Refusals that say something about the actor, which a forbidden caller must not learn
-  if (self_.suspended()) return refuse(failures_.SuspendedError());
+  if (self_.suspended()) {
+    if (!self_.supervisor->awaits_newer_program()) return refuse(failures_.SuspendedError());
+    call->Finish(failures_.SentBack());
+    return true;
+  }
   if (call->header().claim != nullptr && Parts().RefusesClaim(call)) return true;
   if (auto why = WhyNotAdmitted(*call)) return refuse(*std::move(why));
 

@@ -278,7 +278,7 @@ class Activation final : private ActorTurns,
   const char* NextPlace() const;
   void BeginObject();
   void DropObject();
-  void OnNewerState(uint32_t version);
+  void OnNewerState(const std::string& why);
   void OnFailedCall(const kj::Exception& failure);
   void ReportHalfDone(const InboundCall& call, const kj::Exception& why, const Journal& journal,
                       bool was_replay);

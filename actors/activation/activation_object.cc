@@ -26,15 +26,15 @@ bool Activation::Ready() {
 
 void Activation::BeginObject() {
   if (object_.restarts_due > 0) --object_.restarts_due;
-  uint32_t version = 0;
-  auto failure = object_.Make(context_, origins_.OfTurns(), version);
+  std::string why_too_new;
+  auto failure = object_.Make(context_, origins_.OfTurns(), why_too_new);
   KJ_IF_MAYBE (e, failure) {
     DropObject();
     return OnFailedOwnTurn(
         Failed(absl::StrCat("the snapshot of actor ", self_.Name(), " does not load: ", Words(*e))),
         TurnKind::kActivate);
   }
-  if (object_.IsNewer(version)) return OnNewerState(version);
+  if (!why_too_new.empty()) return OnNewerState(why_too_new);
   if (!self_.type.activates) {
     object_.ready = true;
     if (self_.supervisor) self_.supervisor->OnActivated();
@@ -53,14 +53,15 @@ void Activation::DropObject() {
   object_.Drop();
 }
 
-// Suspends the actor, because its state was saved by a newer program. If this program loaded and
-// saved the state, fields that it does not know would be lost. The actor can continue on a node
-// that runs the newer program.
-void Activation::OnNewerState(uint32_t version) {
-  RefuseWaiting(failures_.Suspend(absl::StrCat(
-      "its state was saved by a newer program, with state_version ", version, "; node ",
-      self_.worker.node(), " hosts ", self_.type.name, " with ", self_.type.options.state_version,
-      " and would lose the newer data: run the newer program on that node")));
+// Suspends the actor, because this program would lose data that a newer one has saved (P6.8). The
+// waiting calls go back to their callers, and a run that was cut short stays as it is. Both go on
+// when the shard has a primary with the newer program.
+void Activation::OnNewerState(const std::string& why) {
+  object_.restarts_due = 0;
+  failures_.AwaitNewerProgram(why);
+  for (auto& entry : mailbox_.TakeAll()) {
+    if (entry.call.get() != nullptr) entry.call->Finish(failures_.SentBack());
+  }
   AnnounceWake();
 }
 

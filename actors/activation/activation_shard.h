@@ -98,6 +98,9 @@ class ActivationShard {
   virtual size_t AllowWakes() = 0;   // Returns how many actors may be woken or nudged now.
   virtual void OnWakeRefused() = 0;  // For lack of memory, or because of a congestion.
   virtual void OnSuspended(const ActorId& actor, bool suspended) = 0;
+  // An actor of this type needs a newer program. For kAwaitsNewerFor, the shard looks for an
+  // in-sync copy that has one, and moves there.
+  virtual void SeekNewerProgram(uint64_t type) = 0;
   virtual void OnErased(const ActorId& actor) = 0;  // Ends its suspension, for whatever reason.
 
   // Returns what the module with this table keeps for the shard, or null.

@@ -9,6 +9,7 @@
 #include "troupe/actors/activation/quarantine.h"
 #include "troupe/actors/activation/suspects.h"
 #include "troupe/actors/activation/turn_slice.h"
+#include "troupe/actors/activation/unknown_fields_cache.h"
 #include "troupe/actors/activation/waiting_runs.h"
 #include "troupe/actors/calls/call_times.h"
 #include "troupe/actors/channels/congestion.h"
@@ -42,6 +43,7 @@ class ActivationWorker {
   const ClusterState& map() const { return *parts_.map; }  // Only when there is a cluster map.
 
   WaitingRuns waiting_runs;
+  UnknownFieldsCache unknown_fields;
 
   virtual const Registry& registry() const = 0;
   virtual Router& router() = 0;

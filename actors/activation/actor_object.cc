@@ -4,8 +4,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/activation/actor_parts.h"
 #include "troupe/actors/activation/ration.h"
 #include "troupe/actors/calls/ref_message.h"
+#include "troupe/actors/schemas/unknown_fields.h"
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/words.h"
 #include "troupe/runtime/destroy_later.h"
@@ -25,7 +27,7 @@ bool AreOfPartAlone(const KeptState& kept) {
 }  // namespace
 
 kj::Maybe<kj::Exception> ActorObject::Make(ActorContext& context, kj::Own<CallOrigin> refs,
-                                           uint32_t& state_version) {
+                                           std::string& why_too_new) {
   const UserCode::Scope scope(self_.CodeFor(place::kLoad));
   return kj::runCatchingExceptions([&] {
     auto fresh = self_.type.make();
@@ -33,20 +35,43 @@ kj::Maybe<kj::Exception> ActorObject::Make(ActorContext& context, kj::Own<CallOr
     if (!kept_.state->empty()) {
       self_.worker.memory().OnTaken(kept_.state->size());
       IncomingMessage state(Payload::Own(CopyWords(*kept_.state)), kj::mv(refs));
-      state_version = state.state_version();
-      if (IsNewer(state_version)) return;
+      const UnknownFields* unknown = self_.worker.unknown_fields.Of(self_.type, self_.worker.map());
+      why_too_new = WhyTooNew(state, unknown);
+      if (!why_too_new.empty()) return;
+      if (unknown != nullptr && !self_.type.options.drop_unknown_fields)
+        kept_fields_ = KeptFields::Take(*unknown, state.Struct());
       fresh->LoadState(state.root());
     }
     actor_ = self_.CodeFor(place::kEnd).Destroys(kj::mv(fresh));
   });
 }
 
-bool ActorObject::IsNewer(uint32_t state_version) const {
-  return state_version > self_.type.options.state_version;
+std::string ActorObject::WhyTooNew(IncomingMessage& state, const UnknownFields* unknown) const {
+  const ActorTypeOptions& options = self_.type.options;
+  if (const uint32_t version = state.state_version(); version > options.state_version) {
+    return absl::StrCat("its state has the state_version ", version, ", and node ",
+                        self_.worker.node(), " has only ", options.state_version);
+  }
+  if (unknown == nullptr) return "";
+  const auto lacks = [this](const std::string& field) {
+    return absl::StrCat(" `", field, "`, which the program on node ", self_.worker.node(),
+                        " lacks");
+  };
+  using enum UnknownFields::Search;
+  if (const auto member = unknown->FindUnkeepable(state.Struct(), kUnionMembers); !member.empty())
+    return "a union in its state has the member" + lacks(member);
+  if (options.drop_unknown_fields) return "";
+  const std::string or_drop = absl::StrCat(" (--drop-unknown-fields ", self_.type.name,
+                                           " would let it run, and lose that field)");
+  if (const auto field = unknown->FindUnkeepable(state.Struct()); !field.empty())
+    return "its state has a value in the field" + lacks(field) + or_drop;
+  const std::string field = self_.parts == nullptr ? "" : self_.parts->FindUnknownField(*unknown);
+  return field.empty() ? "" : "one of its maps was written with the field" + lacks(field) + or_drop;
 }
 
 void ActorObject::Drop() {
   ready = false;
+  kept_fields_ = nullptr;
   DestroyLater(self_.tasks, kj::mv(actor_));
 }
 
@@ -60,7 +85,7 @@ kj::Promise<void> ActorObject::Dispatch(UserCode code, uint64_t interface_id, ui
 
 Payload ActorObject::Encode(OutgoingMessage& message) const {
   const UserCode::Scope scope(kept_.open() ? kept_.turn->code : self_.CodeFor(place::kSave));
-  actor_->SaveState(message);
+  kept_fields_ == nullptr ? actor_->SaveState(message) : kept_fields_->SaveWith(*actor_, message);
   return message.Borrow(self_.type.options.state_version);
 }
 

@@ -12,6 +12,7 @@
 #include "absl/functional/function_ref.h"
 #include "kj/async.h"
 #include "troupe/actors/activation/actor_self.h"
+#include "troupe/actors/activation/kept_fields.h"
 #include "troupe/actors/activation/kept_state.h"
 #include "troupe/actors/actor.h"
 #include "troupe/actors/calls/method_context.h"
@@ -28,11 +29,10 @@ class ActorObject {
   bool ready = false;         // OnActivate() has ended, so other turns may run.
   uint64_t restarts_due = 0;  // How often to try to create a new object, even if no call comes.
 
-  // Creates the object and loads its state. Sets `state_version` to the version of the stored
-  // state. If a newer program has saved that state, creates no object: see IsNewer().
+  // Creates the object and loads its state. If this program would lose data of a newer one, creates
+  // no object, and sets `why_too_new` to a text such as "its state has a value in ...".
   kj::Maybe<kj::Exception> Make(ActorContext& context, kj::Own<CallOrigin> refs,
-                                uint32_t& state_version);
-  bool IsNewer(uint32_t state_version) const;
+                                std::string& why_too_new);
   void Drop();  // Destroys the object later.
 
   // Runs the method that `call` names.
@@ -58,12 +58,14 @@ class ActorObject {
   }
 
  private:
+  std::string WhyTooNew(IncomingMessage& state, const UnknownFields* unknown) const;
   void SaveOrThrow(const std::string& before, Admit admit);
   Payload Encode(OutgoingMessage& message) const;
 
   ActorSelf& self_;
   KeptState& kept_;
   kj::Own<ActorBase> actor_;
+  std::unique_ptr<KeptFields> kept_fields_;  // Null unless the loaded state had unknown fields.
 };
 
 }  // namespace troupe

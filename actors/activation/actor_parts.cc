@@ -108,6 +108,13 @@ bool ActorParts::busy() const {
                              [](const Entry& entry) { return entry.deep && entry.deep->busy(); });
 }
 
+std::string ActorParts::FindUnknownField(const UnknownFields& unknown) const {
+  for (const Entry& entry : parts_) {
+    if (auto field = entry.part->FindUnknownField(unknown); !field.empty()) return field;
+  }
+  return "";
+}
+
 ActorPart& ActorParts::Part(TableId table, std::string_view module, std::string_view called) {
   if (ActorPart* part = Find(table)) return *part;
   kj::throwFatalException(

@@ -70,6 +70,7 @@ class ActorParts final : public ActorAccess {
   // Asks the holder of the call's claim. Returns true if that has answered the call.
   bool RefusesClaim(kj::Own<InboundCall>& call);
   bool busy() const;
+  std::string FindUnknownField(const UnknownFields& unknown) const;  // See ActorPart.
 
   // ---- Calls for parts
   // Queues or answers the call. `no_room` says why the actor must not grow, or is empty.

@@ -35,6 +35,22 @@ kj::Exception Failures::Suspend(const std::string& error) {
   return SuspendedError();
 }
 
+void Failures::AwaitNewerProgram(const std::string& why) {
+  NeedSupervisor(self_).AwaitNewerProgram(self_.Now(), "it waits for a newer program: " + why);
+  if (const auto held_back = self_.worker.retry_warnings().Admit(self_.Now())) {
+    self_.host.log().Warning("an actor waits for a newer program",
+                             {{"actor", self_.Name()}, {"why", why}, {"not_logged", *held_back}});
+  }
+  self_.shard.OnSuspended(self_.id, true);
+  self_.shard.SeekNewerProgram(self_.id.type);
+  WakeAt(self_.supervisor->not_before());
+}
+
+Moved Failures::SentBack() const {
+  return {0,
+          absl::StrCat("actor ", self_.Name(), " is suspended: ", self_.supervisor->last_error())};
+}
+
 void Failures::Pause() {
   constexpr absl::Duration kPause = absl::Milliseconds(250);  // Its calls wait, too.
   NeedSupervisor(self_).PauseUntil(self_.Now() + kPause);
@@ -69,7 +85,10 @@ void Failures::WakeAt(absl::Time when) {
 }
 
 void Failures::Look(absl::Time now) {
-  if (self_.supervisor && self_.supervisor->Forgettable(now)) self_.supervisor = nullptr;
+  if (!self_.supervisor || !self_.supervisor->Forgettable(now)) return;
+  // The alarm for the end of the suspension may come just after this.
+  if (self_.supervisor->awaits_newer_program()) self_.shard.OnSuspended(self_.id, false);
+  self_.supervisor = nullptr;
 }
 
 }  // namespace troupe

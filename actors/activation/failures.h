@@ -24,6 +24,10 @@ class Failures {
   // Suspends the actor at once, even after few failures. Returns the error for waiting calls.
   kj::Exception Suspend(const std::string& error);
   kj::Exception SuspendedError() const;
+  // Suspends the actor, because this program would lose data of a newer one. That is no failure, so
+  // its watchers are not told. Its calls get SentBack(), which makes their callers wait and retry.
+  void AwaitNewerProgram(const std::string& why);
+  Moved SentBack() const;
   // Makes the actor wait a moment after a failure that is not its fault, and does not count.
   void Pause();
   // Ends the suspension, as an operator asked. Returns FailedPrecondition if the actor is not

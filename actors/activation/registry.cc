@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/authorizer.h"
 #include "troupe/actors/calls/part_method.h"
+#include "troupe/membership/map/outline.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -41,6 +42,13 @@ void AddMethods(capnp::InterfaceSchema schema, ActorType& type) {
   for (auto parent : schema.getSuperclasses()) AddMethods(parent, type);
 }
 
+void CountStoredFields(ActorType& type) {
+  if (type.stored.by_name.empty()) return;
+  OutlineParts parts = OutlineParts::Parse(type.outline);
+  for (const auto& [name, schema] : type.stored.by_name)
+    type.stored.field_counts[name] = parts.CountFields({parts.roots[RootOfStored(name)]});
+}
+
 }  // namespace
 
 void Registry::Add(capnp::InterfaceSchema schema, ActorType type) {
@@ -52,7 +60,9 @@ void Registry::Add(capnp::InterfaceSchema schema, ActorType type) {
   type.interceptors = interceptors_;
   AddMethods(schema, type);
   type.interface_outline = OutlineOf(schema);
-  type.outline = OutlineOfType(schema, type.state, type.stored.by_name);
+  type.outline = OutlineOfType(schema, type.state, type.stored.by_name, type.stored.maps,
+                               type.options.state_version);
+  CountStoredFields(type);
   for (auto annotation : schema.getProto().getAnnotations()) {
     if (annotation.getId() != kIdleTimeout) continue;
     const auto duration = annotation.getValue().getStruct().getAs<schema::Duration>();
@@ -89,6 +99,14 @@ void Registry::Add(capnp::InterfaceSchema schema, ActorType type) {
 void Registry::Intercept(std::shared_ptr<Interceptor> interceptor, Place place) {
   const auto at = place == Place::kOutermost ? interceptors_->begin() : interceptors_->end();
   interceptors_->insert(at, std::move(interceptor));
+}
+
+bool Registry::DropUnknownFields(const std::string& type_name) {
+  bool found = false;
+  for (auto& [id, type] : types_) {
+    if (type.name == type_name) found = type.options.drop_unknown_fields = true;
+  }
+  return found;
 }
 
 bool Registry::judges_callers() const { return AuthorizerOf(*this) != nullptr; }

@@ -23,7 +23,14 @@ void Supervisor::Suspend(absl::Time now, const std::string& error) {
   last_error_ = error.substr(0, kErrorBytesMax);
   suspended_until_ = not_before_ = now + rules_.suspended_for;
   on_trial_ = true;
+  awaits_newer_ = false;
   failures_.clear();
+}
+
+void Supervisor::AwaitNewerProgram(absl::Time now, const std::string& why) {
+  last_error_ = why.substr(0, kErrorBytesMax);
+  suspended_until_ = not_before_ = now + kAwaitsNewerFor;
+  awaits_newer_ = true;
 }
 
 void Supervisor::Release() {

@@ -18,6 +18,10 @@
 
 namespace troupe {
 
+// How long an actor that needs a newer program stays suspended, and so in `troupe status`. Unless a
+// call or wake-up then suspends it again, it can leave memory.
+inline constexpr absl::Duration kAwaitsNewerFor = absl::Minutes(1);
+
 class Supervisor {
  public:
   explicit Supervisor(const Supervision& rules) : rules_(rules) {}
@@ -26,6 +30,8 @@ class Supervisor {
   void OnFailure(absl::Time now, Random& random, const std::string& error);
   // Suspends the actor at once, even after few failures.
   void Suspend(absl::Time now, const std::string& error);
+  // Suspends the actor for kAwaitsNewerFor, because only a newer program can run it (P6.8).
+  void AwaitNewerProgram(absl::Time now, const std::string& why);
   // Called when the actor's object has been activated successfully. Between the end of a suspension
   // and this call, a single failure suspends the actor again.
   void OnActivated() { on_trial_ = false; }
@@ -34,6 +40,7 @@ class Supervisor {
   void Release();
 
   bool suspended(absl::Time now) const { return now < suspended_until_; }
+  bool awaits_newer_program() const { return awaits_newer_; }  // Of the last suspension.
   // Until this time, the actor runs nothing, because it has failed.
   absl::Time not_before() const { return not_before_; }
   const std::string& last_error() const { return last_error_; }
@@ -46,6 +53,7 @@ class Supervisor {
   absl::Time not_before_ = absl::InfinitePast();
   absl::Time suspended_until_ = absl::InfinitePast();
   bool on_trial_ = false;  // True from a suspension until the next OnActivated().
+  bool awaits_newer_ = false;
   std::string last_error_;
 };
 

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/late_calls.h"
 #include "troupe/actors/replication/actor_store.h"
+#include "troupe/membership/map/hosted_types.h"
 #include "troupe/membership/map/stored_types.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/work.h"
@@ -118,6 +119,7 @@ void LocalShard::Tick(absl::Time now, absl::Duration stalled) {
   if (wakes_.next() != absl::InfiniteFuture()) WakeDue();
   if (durable_ && !restoring_) TickDisk(now);
   if (channels_ != nullptr) channels_->Tick(now);
+  if (seeks_newer_.next_try <= now) MoveToNewerProgram(now);
   if (deadline_ == absl::InfinitePast()) deadline_ = replica_.NextDeadline();
   if (deadline_ > now) return;
   Do([&](auto& out) { replica_.Tick(now, stalled, out); });
@@ -140,7 +142,7 @@ absl::Time LocalShard::NextWork(absl::Time now) const {
   if (starts_or_moves || waits_to_tidy_ || !parked_.calls.empty()) return now;
   const absl::Time next =
       std::min({deadline_ == absl::InfinitePast() ? replica_.NextDeadline() : deadline_,
-                activations_.NextLook(),
+                activations_.NextLook(), seeks_newer_.next_try,
                 channels_ == nullptr ? absl::InfiniteFuture() : channels_->next_tick()});
   if (wakes_.next() == absl::InfiniteFuture()) return next;
   return std::min(next, now + (wakes_.next() - worker_.WallNow()));
@@ -168,6 +170,28 @@ bool LocalShard::BeginMove(CopyId to) {
   Do([&](auto& out) { begun = replica_.BeginMove(host_.clock().Now(), to, out).ok(); });
   worker_.Touch(shard_);
   return begun;
+}
+
+void LocalShard::SeekNewerProgram(uint64_t type) {
+  const absl::Time now = host_.clock().Now();
+  if (seeks_newer_.until.empty()) seeks_newer_.next_try = now;
+  seeks_newer_.until[type] = now + kAwaitsNewerFor;
+  worker_.MarkDue(shard_);
+}
+
+void LocalShard::MoveToNewerProgram(absl::Time now) {
+  constexpr absl::Duration kLookAgain = absl::Milliseconds(250);
+  // If a move is given up, the other actors of the shard get this long to work undisturbed.
+  constexpr absl::Duration kMoveAgain = absl::Seconds(10);
+  const bool leads = worker_.map().shards[shard_].primary == self_;
+  std::erase_if(seeks_newer_.until, [&](const auto& type) { return !leads || type.second < now; });
+  seeks_newer_.next_try = seeks_newer_.until.empty() ? absl::InfiniteFuture() : now + kLookAgain;
+  for (const auto& [type, until] : seeks_newer_.until) {
+    const CopyId to = FindNewerCopy(worker_.map(), shard_, type);
+    if (to == 0) continue;
+    if (admitting_ && BeginMove(to)) seeks_newer_.next_try = now + kMoveAgain;
+    return;
+  }
 }
 
 void LocalShard::Do(absl::FunctionRef<void(ReplicaEffects&)> step) {

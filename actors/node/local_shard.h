@@ -8,6 +8,7 @@
 #pragma once
 
 #include <deque>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -227,6 +228,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   void OnSuspended(const ActorId& actor, bool suspended) override {
     activations_.SetSuspended(actor, suspended);
   }
+  void SeekNewerProgram(uint64_t type) override;
   void OnErased(const ActorId& actor) override;
   ShardPart* PartOf(TableId table) override;
   void Nudge(const ActorId& actor) override;
@@ -239,6 +241,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   void OnServing(ServingChange change);
   void OnSetBack(CopyId copy);
   void LogMoveGivenUp();
+  void MoveToNewerProgram(absl::Time now);
   void StartServing();
   void StartActors();
   void StartLoaded();
@@ -305,6 +308,10 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   } answers_;
 
   bool lost_calls_ = false;
+  struct {                                 // See SeekNewerProgram().
+    std::map<uint64_t, absl::Time> until;  // By type.
+    absl::Time next_try = absl::InfiniteFuture();
+  } seeks_newer_;
   bool admitting_ = false;  // Calls may run. False while the shard moves.
   // Calls that wait while the shard moves to another primary, and later calls that must not
   // overtake them.

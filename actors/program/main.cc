@@ -184,6 +184,12 @@ int Main::ReadSettingsAndRun() {
     }
     if (setup.instead) return RunInstead(setup, certificates);
   }
+  for (const std::string& type : settings->List("drop-unknown-fields")) {
+    if (registry_.DropUnknownFields(type)) continue;
+    return Refuse(
+        absl::StrCat("this program hosts no actor type ", type, " (setting drop-unknown-fields)"),
+        2);
+  }
   if (node->gossip_key_file) {
     auto keys = ReadGossipKeys(*node->gossip_key_file);
     if (!keys.ok()) {

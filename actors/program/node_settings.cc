@@ -206,6 +206,11 @@ std::vector<SettingInfo> NodeSettingTable(const NodeDefaults& defaults) {
        "Actor types that earlier programs have hosted, and whose actors are not needed any more. "
        "Without --retire, the cluster refuses a node that has lost a type.",
        IsName},
+      {"drop-unknown-fields", kList, "TYPE,...", "", name_shape,
+       "Actor types whose stored fields are erased if this program does not have them, for example "
+       "after a rollback. Without it, an actor whose fields cannot be kept waits for a newer "
+       "program.",
+       IsName},
       {"workers", kNumber, "N", workers, "a number from 1 to 256",
        "The number of threads that run actors. The default is one less than the number of cores, "
        "or than the CPU quota of the container. Nodes with equal numbers replicate fastest.",

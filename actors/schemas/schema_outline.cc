@@ -36,9 +36,17 @@ std::string DefaultOf(capnp::schema::Value::Reader value) {
   return absl::StrCat(absl::Hex(HashOf({words.asChars().begin(), words.asChars().size()})));
 }
 
+std::string Quoted(const std::string& name) {
+  return absl::StrCat("\"", absl::CEscape(name), "\"");
+}
+
 class Writer {
  public:
   void AddRoot(const std::string& use, capnp::Schema schema) { out_.roots[use] = Use(schema); }
+  void AddMap(const std::string& name, const std::string& code) {
+    out_.maps[Quoted(name)] = {code.empty() ? OutlineParts::kAnyCode : code};
+  }
+  void SetVersion(uint32_t version) { out_.version = version; }
   void AddInterface(capnp::InterfaceSchema schema) {
     AddRoot(absl::StrCat("interface ", absl::Hex(schema.getProto().getId())), schema);
     for (auto parent : schema.getSuperclasses()) AddInterface(parent);
@@ -90,8 +98,7 @@ class Writer {
   }
 
   // Fields of groups are numbered together with the struct's own fields. `branch` lists the tags of
-  // the unions around `schema`. A tag of 0 is left out, because a field may become the first of a
-  // new union.
+  // the unions around `schema`.
   void AddFields(capnp::StructSchema schema, const std::string& prefix, const std::string& branch,
                  Declaration& out) {
     for (auto field : schema.getFields()) {
@@ -99,7 +106,7 @@ class Writer {
       const std::string name = absl::StrCat(prefix, proto.getName().cStr());
       std::string tags = branch;
       const uint16_t tag = proto.getDiscriminantValue();
-      if (tag != 0 && tag != capnp::schema::Field::NO_DISCRIMINANT)
+      if (tag != capnp::schema::Field::NO_DISCRIMINANT)
         absl::StrAppend(&tags, "/", schema.getProto().getStruct().getDiscriminantOffset(), "=",
                         tag);
       if (proto.isGroup()) {
@@ -156,13 +163,17 @@ Outlines OutlinesFrom(capnp::InterfaceSchema schema) {
 
 std::string OutlineOfType(capnp::InterfaceSchema interface,
                           std::optional<capnp::StructSchema> state,
-                          const std::map<std::string, capnp::StructSchema>& stored) {
+                          const std::map<std::string, capnp::StructSchema>& stored,
+                          const std::map<std::string, std::string>& maps, uint32_t state_version) {
   Writer writer;
+  writer.SetVersion(state_version);
+  for (const auto& [name, code] : maps) writer.AddMap(name, code);
   writer.AddInterface(interface);
   if (state) writer.AddRoot("state", *state);
-  for (const auto& [name, schema] : stored)
-    writer.AddRoot(absl::StrCat("value of \"", absl::CEscape(name), "\""), schema);
+  for (const auto& [name, schema] : stored) writer.AddRoot(RootOfStored(name), schema);
   return writer.Finish();
 }
+
+std::string RootOfStored(const std::string& name) { return "value of " + Quoted(name); }
 
 }  // namespace troupe

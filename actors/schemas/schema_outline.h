@@ -26,9 +26,14 @@ SchemaOutline OutlineOf(capnp::InterfaceSchema schema);
 Outlines OutlinesFrom(capnp::InterfaceSchema schema);
 
 // Returns the outline of all that a cluster stores for an actor type. That includes the interface,
-// because calls and answers are stored, too.
+// because calls and answers are stored, too. `stored` and `maps` are those of StoredStructs.
 std::string OutlineOfType(capnp::InterfaceSchema interface,
                           std::optional<capnp::StructSchema> state,
-                          const std::map<std::string, capnp::StructSchema>& stored = {});
+                          const std::map<std::string, capnp::StructSchema>& stored = {},
+                          const std::map<std::string, std::string>& maps = {},
+                          uint32_t state_version = 0);
+
+// Returns the root of an outline under which the stored struct of this name is.
+std::string RootOfStored(const std::string& name);
 
 }  // namespace troupe

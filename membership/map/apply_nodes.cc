@@ -134,6 +134,7 @@ Result Change::operator()(const Register& c) {
   node->roles = c.roles;
   node->storage = c.storage;
   node->types = IdsOf(c.types);
+  node->schema_ranks = SchemaRanksOf(c.types);
   TakeTypesAndShardSets(after_, c.types);
   RetireTypes(after_, c);
   if (keeps_copies && current != 0) RenameOnDisk(current, node->boot);

@@ -91,6 +91,7 @@ ClusterState Found(Id128 cluster, ClusterConfig config, std::vector<Founder> fou
     node.roles = std::move(founder.roles);
     node.storage = founder.storage;
     node.types = IdsOf(founder.types);
+    node.schema_ranks = SchemaRanksOf(founder.types);
     state.nodes.push_back(std::move(node));
     TakeTypes(state, founder.types);
   }

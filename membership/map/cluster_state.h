@@ -84,6 +84,8 @@ struct NodeEntry {
   // True if the node is draining or excluded because it was stopped, and is expected back (P2.13).
   bool will_return = false;
   bool disk_is_low = false;  // Its durable copies should not grow, nor become more (P3.32).
+  // For each of `types`, how new the node's schema of its state is: see RankOf() in outline.h.
+  std::vector<uint64_t> schema_ranks = {};
 
   bool stopping() const { return state == NodeState::kDraining && will_return; }
   bool leaving() const { return state == NodeState::kDraining && !will_return; }  // For good.

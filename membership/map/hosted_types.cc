@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <iterator>
 #include <map>
+#include <optional>
 #include <set>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "troupe/membership/map/apply_change.h"
 #include "troupe/membership/map/limits.h"
 #include "troupe/membership/map/outline.h"
 #include "troupe/membership/map/placement.h"
@@ -91,6 +93,14 @@ bool Names(const NodeEntry& node, uint64_t type) {
   return std::binary_search(node.types.begin(), node.types.end(), type);
 }
 
+// Returns nothing if the node does not host the type.
+std::optional<uint64_t> SchemaRankAt(const NodeEntry& node, uint64_t type) {
+  const auto at = std::ranges::lower_bound(node.types, type);
+  if (at == node.types.end() || *at != type) return std::nullopt;
+  const auto index = static_cast<size_t>(at - node.types.begin());
+  return index < node.schema_ranks.size() ? node.schema_ranks[index] : 0;
+}
+
 absl::Status CheckRoomForRoles(const ClusterState& state, std::string_view name,
                                const std::vector<HostedType>& types) {
   std::set<ShardSetKey> fresh;
@@ -112,6 +122,34 @@ std::vector<uint64_t> IdsOf(const std::vector<HostedType>& types) {
   std::vector<uint64_t> ids;
   for (const HostedType& type : types) ids.push_back(type.id);
   return ids;
+}
+
+std::vector<uint64_t> SchemaRanksOf(const std::vector<HostedType>& types) {
+  std::vector<uint64_t> ranks;
+  for (const HostedType& type : types) ranks.push_back(RankOf(type.outline.text()));
+  while (!ranks.empty() && ranks.back() == 0) ranks.pop_back();
+  return ranks;
+}
+
+bool HasOlderSchema(const NodeEntry& node, const NodeEntry& other) {
+  if (node.schema_ranks == other.schema_ranks && node.types == other.types) return false;
+  return std::ranges::any_of(node.types, [&](uint64_t type) {
+    return SchemaRankAt(node, type) < SchemaRankAt(other, type);
+  });
+}
+
+// The copy must be no older in any other type, or two nodes could pass the shard back and forth.
+CopyId FindNewerCopy(const ClusterState& state, ShardId shard, uint64_t type) {
+  const NodeEntry* primary = state.FindBoot(state.shards[shard].primary);
+  if (primary == nullptr) return 0;
+  const NodeEntry* best = primary;
+  for (CopyId copy : state.shards[shard].isr) {
+    const NodeEntry* node = state.FindBoot(copy);
+    if (node == nullptr || node->state != NodeState::kUp || apply::IsBlocked(state, copy)) continue;
+    if (SchemaRankAt(*node, type) > SchemaRankAt(*best, type) && !HasOlderSchema(*node, *primary))
+      best = node;
+  }
+  return best == primary ? 0 : best->boot;
 }
 
 std::vector<HostedType> TypesOf(const ClusterState& state, const NodeEntry& node) {

@@ -19,6 +19,15 @@ namespace troupe {
 
 std::vector<uint64_t> IdsOf(const std::vector<HostedType>& types);
 
+// Returns NodeEntry::schema_ranks for a node that hosts `types`.
+std::vector<uint64_t> SchemaRanksOf(const std::vector<HostedType>& types);
+// Returns true if `node` has an older schema than `other` of some type that both host. It may then
+// be unable to run actors that `other` has saved (P6.8).
+bool HasOlderSchema(const NodeEntry& node, const NodeEntry& other);
+// Returns the in-sync copy that should take over a shard whose primary cannot run an actor of
+// `type`: the one with the newest schema of it. Returns 0 if none is newer than the primary.
+CopyId FindNewerCopy(const ClusterState& state, ShardId shard, uint64_t type);
+
 // Returns true if nodes with these actor types fit into one cluster: in each shard set that
 // occurs in both lists, one list has all types of the other.
 bool Fit(const std::vector<HostedType>& a, const std::vector<HostedType>& b);

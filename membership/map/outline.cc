@@ -1,6 +1,7 @@
 #include "troupe/membership/map/outline.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -13,6 +14,8 @@
 
 // The lines of an outline:
 //
+//   v NUMBER                           the version, unless it is 0
+//   m CODE NAME                        a map. A dropped one has `x` in place of `m`.
 //   r TYPE USE                         a root
 //   s NAME, e NAME, i NAME             a declaration, which its items follow
 //   f NUMBER NAME TYPES PLACE VALUE    an item. A dropped one has `d` in place of `f`.
@@ -26,6 +29,8 @@ class OutlineMerge {
       : older_(OutlineParts::Parse(older)), newer_(OutlineParts::Parse(newer)), sides_(sides) {}
 
   absl::StatusOr<std::string> Run() {
+    merged_.version = std::max(older_.version, newer_.version);
+    if (auto s = MergeMaps(); !s.ok()) return s;
     std::map<std::string, std::pair<std::string, std::string>> roots;
     for (const auto& [use, type] : older_.roots) roots[use].first = type;
     for (const auto& [use, type] : newer_.roots) roots[use].second = type;
@@ -65,20 +70,44 @@ class OutlineMerge {
     return absl::StrCat(" in ", sides_.older, " than in ", sides_.newer);
   }
 
-  // Null also if the declaration was cut off a long outline.
-  static const Declaration* Find(const OutlineParts& in, const std::string& type) {
-    size_t index = 0;
-    const bool found = type.starts_with('#') && absl::SimpleAtoi(type.substr(1), &index);
-    return found && index < in.declarations.size() ? &in.declarations[index] : nullptr;
+  // A program that lacks one map and brings another has probably renamed it, and would find it
+  // empty.
+  absl::Status MergeMaps() {
+    merged_.maps = newer_.maps;
+    const auto fresh = std::ranges::find_if(newer_.maps, [this](const auto& map) {
+      return !map.second.dropped && !older_.maps.contains(map.first);
+    });
+    for (const auto& [name, old] : older_.maps) {
+      const auto [at, is_missing] =
+          merged_.maps.try_emplace(name, OutlineParts::Map{old.code, true});
+      if (is_missing && !old.dropped && fresh != newer_.maps.end()) {
+        return Conflict("the map ", name, " of ", sides_.older, " is missing in ", sides_.newer,
+                        ", which has the new map ", fresh->first,
+                        ". A map is stored under its name, so keep that. To replace a map, add the "
+                        "new one in one update, and remove the old one in the next");
+      }
+      std::string& code = at->second.code;
+      if (code == OutlineParts::kAnyCode) code = old.code;
+      if (code != old.code && old.code != OutlineParts::kAnyCode)
+        return Conflict("the map ", name, " has another class, or other keys or values,", InBoth());
+    }
+    return absl::OkStatus();
   }
+
   static bool IsStruct(const Declaration* one) { return one != nullptr && one->kind == 's'; }
   static bool IsPointer(const OutlineParts& in, const std::string& type) {
-    return IsStruct(Find(in, type)) || type.starts_with('*') || type == kText || type == kData ||
+    return IsStruct(in.Find(type)) || type.starts_with('*') || type == kText || type == kData ||
            type == kCapability || type == kAny;
   }
   static std::string WithGroups(const std::string& name) { return name; }
   static std::string WithoutGroups(const std::string& name) {
     return name.substr(name.rfind('.') + 1);
+  }
+  // A field may become the first member of a new union, whose tag is 0 in old data.
+  static std::string WithoutFirstMembers(const std::string& place) {
+    std::vector<std::string> parts = absl::StrSplit(place, '/');
+    std::erase_if(parts, [](const std::string& part) { return part.ends_with("=0"); });
+    return absl::StrJoin(parts, "/");
   }
   // Obsolete items are often renamed, for example from "deposit" to "obsoleteDeposit".
   static std::string StemOf(const std::string& name) {
@@ -99,7 +128,7 @@ class OutlineMerge {
       return element.empty() ? "" : "*" + element;
     }
     if ((a.empty() || a[0] == '#') && (b.empty() || b[0] == '#')) {
-      const Pair pair{Find(older_, a), Find(newer_, b)};
+      const Pair pair{older_.Find(a), newer_.Find(b)};
       if (pair == Pair()) return "#";
       if (pair.first && pair.second && pair.first->kind != pair.second->kind) return "";
       const auto [at, fresh] = indexes_.emplace(pair, pairs_.size());
@@ -116,8 +145,8 @@ class OutlineMerge {
       if (!IsStruct(one) || type == kBool || !one->items.contains(0)) return false;
       return type.find('#') == type.npos && one->items.at(0).types == std::vector{type};
     };
-    if (wraps(Find(older_, a), b)) return MergeTypes(a, "");
-    return MergeTypes(wraps(Find(newer_, b), a) ? "" : a, b);
+    if (wraps(older_.Find(a), b)) return MergeTypes(a, "");
+    return MergeTypes(wraps(newer_.Find(b), a) ? "" : a, b);
   }
 
   Item CopyItem(Item item, const OutlineParts& from) {
@@ -184,7 +213,11 @@ class OutlineMerge {
       if (item.types[i].empty()) return differs("has another type");
     }
     if (old.value != item.value) return differs("has another default value");
-    if (old.place != item.place) return differs("has another place among the unions");
+    if (WithoutFirstMembers(old.place) != WithoutFirstMembers(item.place))
+      return differs("has another place among the unions");
+    // The longer place also says which union the field has been moved into.
+    if (std::pair(old.place.size(), old.place) > std::pair(item.place.size(), item.place))
+      item.place = old.place;
     return absl::OkStatus();
   }
 
@@ -205,6 +238,10 @@ OutlineParts OutlineParts::Parse(std::string_view text) {
     unsigned number = 0;
     if (words.size() >= 3 && words[0] == "r" && is_type(words[1])) {
       out.roots[absl::StrJoin(words.begin() + 2, words.end(), " ")] = words[1];
+    } else if (words.size() >= 3 && (words[0] == "m" || words[0] == "x")) {
+      out.maps[absl::StrJoin(words.begin() + 2, words.end(), " ")] = {words[1], words[0] == "x"};
+    } else if (words.size() == 2 && words[0] == "v" && absl::SimpleAtoi(words[1], &number)) {
+      out.version = number;
     } else if (words.size() == 2 && (words[0] == "s" || words[0] == "e" || words[0] == "i")) {
       out.declarations.push_back({words[0][0], words[1]});
     } else if (words.size() == 6 && (words[0] == "f" || words[0] == "d") && is_type(words[3]) &&
@@ -218,7 +255,9 @@ OutlineParts OutlineParts::Parse(std::string_view text) {
 }
 
 std::string OutlineParts::ToText() const {
-  std::string out;
+  std::string out = version == 0 ? "" : absl::StrCat("v ", version, "\n");
+  for (const auto& [name, map] : maps)
+    absl::StrAppend(&out, map.dropped ? "x " : "m ", map.code, " ", name, "\n");
   for (const auto& [use, type] : roots) absl::StrAppend(&out, "r ", type, " ", use, "\n");
   for (const Declaration& declaration : declarations) {
     absl::StrAppend(&out, std::string(1, declaration.kind), " ", declaration.name, "\n");
@@ -229,6 +268,45 @@ std::string OutlineParts::ToText() const {
     }
   }
   return out;
+}
+
+const OutlineParts::Declaration* OutlineParts::Find(const std::string& type) const {
+  size_t index = 0;
+  const bool found = type.starts_with('#') && absl::SimpleAtoi(type.substr(1), &index);
+  return found && index < declarations.size() ? &declarations[index] : nullptr;
+}
+
+uint32_t OutlineParts::CountFields(std::vector<std::string> types) const {
+  uint32_t count = 0;
+  for (std::set<const Declaration*> seen; !types.empty();) {
+    std::string type = std::move(types.back());
+    types.pop_back();
+    const Declaration* found = Find(type.erase(0, type.find_first_not_of('*')));
+    if (found == nullptr || found->kind != 's' || !seen.insert(found).second) continue;
+    for (const auto& [number, item] : found->items) {
+      ++count;
+      types.insert(types.end(), item.types.begin(), item.types.end());
+    }
+  }
+  return count;
+}
+
+uint64_t RankOf(std::string_view outline) {
+  const OutlineParts parts = OutlineParts::Parse(outline);
+  uint64_t rank = uint64_t{parts.version} << 32;
+  std::vector<std::string> deeper;
+  for (const auto& [use, type] : parts.roots) {
+    const OutlineParts::Declaration* root = parts.Find(type);
+    if (use != "state" || root == nullptr) {
+      deeper.push_back(type);  // An interface adds nothing.
+      continue;
+    }
+    for (const auto& [number, item] : root->items) {
+      rank += item.place.find('/') != item.place.npos;
+      deeper.insert(deeper.end(), item.types.begin(), item.types.end());
+    }
+  }
+  return rank + parts.CountFields(std::move(deeper));
 }
 
 absl::StatusOr<std::string> MergeOutlines(std::string_view older, std::string_view newer,

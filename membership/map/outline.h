@@ -7,6 +7,7 @@
 // used, not by their names or ids. Every function accepts any text. Rules: docs/protocol.md P1.9.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <string>
 #include <string_view>
@@ -24,7 +25,9 @@ struct OutlineParts {
     // capnp::schema::Type::Which, "#" and the index of a declaration, or "*" and the type of a
     // list's elements.
     std::vector<std::string> types = {};
-    std::string place = "-";  // Where a field is in its struct, and in which branch of a union.
+    // A field's offset in its struct, in multiples of its size. For each union around it, the
+    // outermost first, "/OFFSET=TAG" follows: where the union's tag is, and which one selects it.
+    std::string place = "-";
     std::string value = "-";  // Stands for a field's default value.
     bool dropped = false;     // Only an earlier program had the item.
   };
@@ -34,12 +37,31 @@ struct OutlineParts {
     std::map<unsigned, Item> items = {};
   };
 
+  // The code of a map's types of keys and values, if the program has not named them.
+  static constexpr char kAnyCode[] = "-";
+  struct Map {  // A StateMap or DiskMap.
+    std::string code = kAnyCode;
+    bool dropped = false;
+  };
+
   std::map<std::string, std::string> roots;  // The type of each use, such as "state".
   std::vector<Declaration> declarations;
+  std::map<std::string, Map> maps;  // By their names, in quotes.
+  uint32_t version = 0;             // ActorTypeOptions::state_version.
+
+  // Returns null if `type` is no declaration, or if that was cut off a long outline.
+  const Declaration* Find(const std::string& type) const;
+  // Counts the fields of the structs that the values of these types can contain.
+  uint32_t CountFields(std::vector<std::string> types) const;
 
   static OutlineParts Parse(std::string_view text);  // Skips malformed lines.
   std::string ToText() const;
 };
+
+// Returns a number that rises with each change after which the previous program may be unable to
+// run an actor (P6.8): a higher version, or a new stored field, unless that lies in the state's own
+// struct and in no union.
+uint64_t RankOf(std::string_view outline);
 
 // What error messages call the sources of two outlines.
 struct OutlineSides {

@@ -6,6 +6,7 @@
 #include <string>
 #include <tuple>
 
+#include "troupe/membership/map/hosted_types.h"
 #include "troupe/membership/map/limits.h"
 
 namespace troupe {
@@ -92,6 +93,11 @@ bool Copies::IsAlive(CopyId copy) const {
 bool Copies::LacksRoom(CopyId copy, ShardId shard) const {
   const NodeEntry* node = Node(copy);
   return node != nullptr && node->disk_is_low && state_.IsDurable(shard);
+}
+
+bool Copies::IsOlderThanPrimary(CopyId copy, ShardId shard) const {
+  const NodeEntry *node = Node(copy), *primary = Node(state_.shards[shard].primary);
+  return node != nullptr && primary != nullptr && HasOlderSchema(*node, *primary);
 }
 
 size_t Copies::TypesAt(CopyId copy, ShardId shard) const {

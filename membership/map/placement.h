@@ -40,6 +40,9 @@ class Copies {
   // Returns how many actor types of the shard's set the copy's node hosts. A node that hosts none
   // of them gets no copy of the shard.
   size_t TypesAt(CopyId copy, ShardId shard) const;
+  // Returns true if the copy's node has an older schema than that of the shard's primary. To even
+  // out the load, the shard must not move there, because some of its actors might stop (P6.8).
+  bool IsOlderThanPrimary(CopyId copy, ShardId shard) const;
 
   // Returns the copy to elect as primary among `candidates`; 0 if none is on a live node. Prefers
   // UP nodes to DRAINING ones, then nodes that host more actor types of the shard's set (P3.16),

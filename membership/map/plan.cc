@@ -129,12 +129,13 @@ class Load {
 
   // Returns the copy that should become the shard's new primary; 0 if there is none. This copy is
   // in sync, and on an UP node that hosts at least `types_min` actor types of the shard's set.
-  // Prefers unblocked nodes, then those with the most types, then the fewest primaries (P3.16).
+  // Prefers unblocked nodes, then those with the most types, then those whose schemas are no older
+  // than the primary's, then the fewest primaries (P3.16).
   CopyId Least(ShardId shard, size_t types_min) const {
     CopyId best = 0;
     auto rank = [&](CopyId copy) {
       return std::tuple(apply::IsBlocked(state_, copy), -ptrdiff_t(copies_.TypesAt(copy, shard)),
-                        Of(shard, copy));
+                        copies_.IsOlderThanPrimary(copy, shard), Of(shard, copy));
     };
     for (CopyId copy : state_.shards[shard].isr) {
       if (copy == state_.shards[shard].primary || !copies_.IsUp(copy)) continue;
@@ -214,7 +215,7 @@ std::vector<WantedMove> PlanMoves(const ClusterState& state, size_t limit, CopyI
       if (!shard.learners.empty()) continue;
       CopyId to = load.Least(id, copies.TypesAt(shard.primary, id));
       if (to == 0 || load.Of(id, shard.primary) < load.Of(id, to) + best_gain + 1) continue;
-      if (apply::IsBlocked(state, to)) continue;
+      if (apply::IsBlocked(state, to) || copies.IsOlderThanPrimary(to, id)) continue;
       best = id;
       best_to = to;
       best_gain = load.Of(id, shard.primary) - load.Of(id, to);

@@ -37,7 +37,8 @@ class DiskMap : private StateMap<Key, Value> {
   using Entries = std::vector<Entry>;
 
   // A stored map cannot change between the two classes. Give the new one another name.
-  DiskMap(ActorBase& actor, std::string name) : Base(actor, std::move(name), kDiskMapCode) {}
+  template <std::derived_from<ActorBase> ActorClass>
+  DiskMap(ActorClass& actor, std::string name) : Base(actor, std::move(name), kDiskMapCode) {}
 
   Task<std::optional<ValueOut>> Get(KeyIn key) const {
     auto finding = map_.FetchAndFind(Encode(key));

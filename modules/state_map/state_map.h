@@ -22,7 +22,10 @@
 // Keys are std::string, integers, or a std::pair of keys. They are sorted as in a std::map. Values
 // are std::string, numbers, Cap'n Proto structs, or the generated Value classes of such structs. If
 // the values are Cap'n Proto structs, Put() takes a Reader, and Get() returns a Reader that owns
-// its message. The actor's class must declare the struct of the values (stored_structs.h).
+// its message.
+//
+// Make the map a member of the actor's class, so that Host() finds it, and the cluster can refuse a
+// program that has renamed or changed it. Any other map must be declared (stored_structs.h).
 //
 // Use the map only in the actor's own methods and handlers, and not in its constructor or
 // destructor. Put(), Erase() and Clear() throw FAILED
@@ -33,6 +36,7 @@
 // docs/guide/large-state.md.
 #pragma once
 
+#include <concepts>
 #include <cstddef>
 #include <iterator>
 #include <optional>
@@ -94,7 +98,8 @@ class StateMap {
 
   // `name` identifies the map in the actor's stored state. So each map of an actor needs its own
   // name, and later versions of the program must use the same name.
-  StateMap(ActorBase& actor, std::string name) : StateMap(actor, std::move(name), "") {}
+  template <std::derived_from<ActorBase> ActorClass>
+  StateMap(ActorClass& actor, std::string name) : StateMap(actor, std::move(name), "") {}
 
   std::optional<ValueOut> Get(KeyIn key) const {
     const MapPosition found = map_.Find(Encode(key));
@@ -125,9 +130,13 @@ class StateMap {
 
  private:
   friend class DiskMap<Key, Value>;
-  StateMap(ActorBase& actor, std::string name, const char* code)
+  template <typename ActorClass>
+  StateMap(ActorClass& actor, std::string name, const char* code)
       : map_(actor, std::move(name), code + MapKey<Key>::Code() + MapValue<Value>::kCode,
-             StructOfValues()) {}
+             StructOfValues()) {
+    if constexpr (requires { typename ActorClass::ActorInterface; })
+      (void)&internal::kSetsHasMaps<typename ActorClass::ActorInterface>;
+  }
   static Entry EntryAt(const MapPosition& position, const UntypedStateMap& map) {
     std::string_view key = position.key();
     return {MapKey<Key>::Take(key, &map), MapValue<Value>::Decode(position.value(), map)};

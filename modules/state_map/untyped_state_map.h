@@ -65,8 +65,7 @@ class UntypedStateMap {
   // `types` is a code for the types of the keys and values, which is stored with the entries.
   // `values` is set if the values are structs.
   UntypedStateMap(ActorBase& actor, std::string name, std::string types,
-                  std::optional<capnp::StructSchema> values)
-      : actor_(actor), name_(std::move(name)), types_(std::move(types)), unchecked_(values) {}
+                  std::optional<capnp::StructSchema> values);
   KJ_DISALLOW_COPY(UntypedStateMap);
 
   size_t size() const;
@@ -111,7 +110,9 @@ class UntypedStateMap {
   ActorBase& actor_;
   const std::string name_;
   const std::string types_;
-  mutable std::optional<capnp::StructSchema> unchecked_;  // Until RequireDeclared() has found it.
+  const std::optional<capnp::StructSchema> values_;
+  // How many fields the values have in this program. Set by RequireDeclared().
+  mutable std::optional<uint32_t> value_fields_;
 };
 
 }  // namespace troupe

@@ -93,7 +93,9 @@ class Harness : public Awaiting<Harness> {
     std::optional<capnp::StructSchema> state;
     using State = internal::StateOfClass<ActorClass>;
     if constexpr (!std::is_void_v<State>) state = capnp::Schema::from<State>();
-    registry_.Host<ActorClass>(AddType(schema, state, std::move(make)), options);
+    StoredStructs stored = StoredStructs::Of<ActorClass>(make);
+    registry_.HostWrapped<ActorClass>(AddType(schema, state, std::move(make)), options,
+                                      std::move(stored));
     const std::string_view mangled = typeid(typename ActorClass::ActorInterface).name();
     watch_.types.at(schema.getProto().getId()).of_troupe = mangled.starts_with("N6troupe6schema");
   }
@@ -239,7 +241,7 @@ class Harness : public Awaiting<Harness> {
   void AllowStandIns() {
     if (watch_.types.contains(capnp::typeId<Interface>())) return;
     auto schema = capnp::Schema::from<Interface>();
-    registry_.Host<OnlyStandIns<Interface>>(AddType(schema, std::nullopt, nullptr));
+    registry_.HostWrapped<OnlyStandIns<Interface>>(AddType(schema, std::nullopt, nullptr), {}, {});
   }
   FakeActor& AddFake(ActorId actor);
   void AddStandIn(ActorId actor, ActorBase& object);

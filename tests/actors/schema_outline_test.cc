@@ -1,7 +1,9 @@
 // Tests of SchemaOutline: two versions of a schema fit if programs with one can read messages of
-// the other. Otherwise the error names what differs.
+// the other. Otherwise the error names what differs. Also tests UnknownFields, which reads them.
 #include "troupe/actors/schemas/schema_outline.h"
 
+#include <capnp/dynamic.h>
+#include <capnp/message.h>
 #include <capnp/schema-parser.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -9,6 +11,7 @@
 
 #include <string>
 
+#include "troupe/actors/schemas/unknown_fields.h"
 #include "troupe/membership/map/limits.h"
 #include "troupe/membership/map/outline.h"
 
@@ -19,13 +22,19 @@ using ::testing::AllOf;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
-std::string Outline(const std::string& declarations) {
+capnp::ParsedSchema ParseDeclarations(capnp::SchemaParser& parser,
+                                      const std::string& declarations) {
   static constexpr char kId[] = "@0xd0c1f2b3a4958677;\n";
   auto directory = kj::newInMemoryDirectory(kj::nullClock());
   directory->openFile(kj::Path("a.capnp"), kj::WriteMode::CREATE)
       ->writeAll((kId + declarations).c_str());
+  return parser.parseFromDirectory(*directory, kj::Path("a.capnp"), nullptr);
+}
+
+std::string Outline(const std::string& declarations,
+                    const std::map<std::string, std::string>& maps = {}, uint32_t version = 0) {
   capnp::SchemaParser parser;
-  const auto file = parser.parseFromDirectory(*directory, kj::Path("a.capnp"), nullptr);
+  const auto file = ParseDeclarations(parser, declarations);
   std::map<std::string, capnp::StructSchema> stored;
   std::optional<capnp::StructSchema> state;
   for (auto nested : file.getProto().getNestedNodes()) {
@@ -33,7 +42,7 @@ std::string Outline(const std::string& declarations) {
     if (name == "V") stored["values"] = file.getNested(name).asStruct();
     if (name.startsWith("S")) state = file.getNested(name).asStruct();
   }
-  return OutlineOfType(file.getNested("A").asInterface(), state, stored);
+  return OutlineOfType(file.getNested("A").asInterface(), state, stored, maps, version);
 }
 
 std::string FindConflict(const std::string& older, const std::string& newer) {
@@ -252,6 +261,120 @@ TEST(SchemaOutline, IsBoundedAndNeverTrusted) {
     return text;
   };
   EXPECT_THAT(FindConflict(ring(1000), ring(1001)), HasSubstr("together have an outline of more"));
+}
+
+std::string WithMaps(const std::map<std::string, std::string>& maps) {
+  return Outline("interface A {}", maps);
+}
+
+TEST(SchemaOutline, TellsAMapThatIsRenamedOrHasOtherTypes) {
+  const std::string first = WithMaps({{"scores", "si"}});
+  EXPECT_THAT(FindConflict(first, WithMaps({{"points", "si"}})),
+              HasSubstr("the map \"scores\" of the one is missing in the other, which has the new "
+                        "map \"points\""));
+  EXPECT_THAT(FindConflict(first, WithMaps({{"scores", "Dsi"}})), HasSubstr("another class"));
+  EXPECT_EQ(FindConflict(first, WithMaps({{"scores", ""}})), "");
+}
+
+TEST(SchemaOutline, LetsMapsComeAndGoOneUpdateAfterAnother) {
+  std::string cluster;
+  for (const std::string names : {"a", "ab", "a", "ab", "b", "bc", "a"}) {
+    std::map<std::string, std::string> maps;
+    for (char name : names) maps[{name}] = "ss";
+    ASSERT_EQ(FindConflict(cluster, WithMaps(maps)), "") << names;
+    cluster = MergeOutlines(cluster, WithMaps(maps)).value();
+  }
+}
+
+TEST(SchemaOutline, RanksHigherOnlyWhatAnOlderProgramCannotKeep) {
+  const auto rank = [](const std::string& own, const std::string& inner, uint32_t version = 0) {
+    return RankOf(Outline("interface A {} struct S { a @0 :List(P); " + own +
+                              "} struct P { x @0 :Int8; " + inner + "}",
+                          {}, version));
+  };
+  EXPECT_EQ(rank("b @1 :Text;", ""), rank("", ""));
+  EXPECT_GT(rank("", "y @1 :Text;"), rank("", ""));
+  EXPECT_GT(rank("union { b @1 :Void; c @2 :Void; }", ""), rank("", ""));
+  EXPECT_GT(rank("", "", 1), rank("", "y @1 :Text;"));
+}
+
+// Returns what a program with the schema `older` makes of `value`, a state of the schema `newer`:
+// the field that stops it, or else the fields that it keeps.
+std::string Meet(const std::string& older, const std::string& newer, const std::string& value,
+                 UnknownFields::Search search = UnknownFields::Search::kAll) {
+  const std::string own = Outline("interface A {}" + older);
+  const std::string both = MergeOutlines(Outline("interface A {}" + newer), own).value();
+  const auto unknown = UnknownFields::Compare(own, both);
+  if (unknown == nullptr) return "knows all";
+  capnp::SchemaParser parser;
+  const auto file = ParseDeclarations(parser, newer + "const value :S = " + value + ";");
+  const auto state = file.getNested("value").asConst().getProto().getConst().getValue().getStruct();
+  const auto in = state.getAs<capnp::AnyStruct>();
+  if (auto field = unknown->FindUnkeepable(in, search); !field.empty()) return "stops at " + field;
+  capnp::MallocMessageBuilder message;
+  auto kept = message.getRoot<capnp::AnyPointer>().initAsAnyStruct(
+      static_cast<uint16_t>(in.getDataSection().size() / 8),
+      static_cast<uint16_t>(in.getPointerSection().size()));
+  if (!unknown->CopyKeepable(in, kept)) return "runs";
+  const auto fields = message.getRoot<capnp::DynamicStruct>(file.getNested("S").asStruct());
+  return kj::str("keeps ", fields.asReader()).cStr();
+}
+
+TEST(UnknownFields, AreNoneIfTheProgramIsTheNewestOrLacksOnlyEnumerants) {
+  EXPECT_EQ(Meet("struct S { a @0 :Int8; b @1 :Int8; }", "struct S { a @0 :Int8; }", "(a = 1)"),
+            "knows all");
+  EXPECT_EQ(Meet("struct S { a @0 :E; } enum E { x @0; }",
+                 "struct S { a @0 :E; } enum E { x @0; y @1; }", "(a = y)"),
+            "knows all");
+}
+
+TEST(UnknownFields, OfTheStatesOwnStructAreKeptWithoutTheKnownOnes) {
+  const std::string older = "struct S { a @0 :Bool; t @1 :Text; }";
+  const std::string newer =
+      "struct S { a @0 :Bool; t @1 :Text; b @2 :Bool; c @3 :Int16; d @4 :Float64; e @5 :List(S); }";
+  EXPECT_EQ(Meet(older, newer, "(a = true, t = \"x\")"), "runs");
+  EXPECT_EQ(Meet(older, newer, "(a = true, t = \"x\", b = true, c = -2, d = 1.5, e = [])"),
+            "keeps (a = false, b = true, c = -2, d = 1.5, e = [])");
+  EXPECT_EQ(Meet("struct S { a @0 :Bool; }",
+                 "struct S { a @0 :Bool; union { b @1 :Void; c @2 :Int8; } }", "(c = 3)"),
+            "keeps (a = false, c = 3)");
+}
+
+TEST(UnknownFields, DeeperStopTheActorOnlyIfTheyHaveAValue) {
+  const std::string state = "struct S { p @0 :P; all @1 :List(List(P)); next @2 :S; }";
+  const std::string older = state + "struct P { x @0 :Int8; }";
+  const std::string newer =
+      state + "struct P { x @0 :Int8; y @1 :Bool; t @2 :Text; d @3 :Data; q @4 :P; }";
+  EXPECT_EQ(Meet(older, newer, "(p = (x = 1, t = \"\", q = ()), all = [[], [(x = 1)]])"), "runs");
+  EXPECT_EQ(Meet(older, newer, "(p = (y = true))"), "stops at P.y");
+  EXPECT_EQ(Meet(older, newer, "(all = [[], [(), (t = \"x\")]])"), "stops at P.t");
+  EXPECT_EQ(Meet(older, newer, "(next = (next = (p = (d = 0x\"00\"))))"), "stops at P.d");
+  EXPECT_EQ(Meet(older, newer, "(p = (q = (x = 1)))"), "stops at P.q");
+  EXPECT_EQ(Meet(older, newer, "(p = (y = true))", UnknownFields::Search::kUnionMembers), "runs");
+}
+
+TEST(UnknownFields, AreFoundInAListThatHasBecomeOneOfStructs) {
+  const std::string older = "struct S { a @0 :List(Text); }";
+  const std::string newer = "struct S { a @0 :List(P); } struct P { t @0 :Text; n @1 :Int8; }";
+  EXPECT_EQ(Meet(older, newer, "(a = [(t = \"x\")])"), "runs");
+  EXPECT_EQ(Meet(older, newer, "(a = [(t = \"x\", n = 1)])"), "stops at P.n");
+}
+
+TEST(UnknownFields, InAUnionThatTheProgramWritesStopTheActor) {
+  constexpr auto kMembers = UnknownFields::Search::kUnionMembers;
+  const std::string older = "struct S { union { g :group { a @0 :Int8; } b @1 :Int64; } }";
+  const std::string newer =
+      "struct S { union { g :group { a @0 :Int8; n @2 :Int8; } b @1 :Int64; c @3 :Void; } }";
+  EXPECT_EQ(Meet(older, newer, "(b = -1)"), "runs") << "b shares its bits with n";
+  EXPECT_EQ(Meet(older, newer, "(g = (a = 1))"), "runs");
+  EXPECT_EQ(Meet(older, newer, "(g = (n = 1))"), "stops at S.g.n");
+  EXPECT_EQ(Meet(older, newer, "(g = (n = 1))", kMembers), "runs");
+  EXPECT_EQ(Meet(older, newer, "(c = void)", kMembers), "stops at S.c");
+
+  const std::string plain = "struct S { a @0 :Text; }";
+  const std::string moved = "struct S { union { a @0 :Text; b @1 :Text; } }";
+  EXPECT_EQ(Meet(plain, moved, "(a = \"x\")"), "runs");
+  EXPECT_EQ(Meet(plain, moved, "(b = \"x\")", kMembers), "stops at S.b");
 }
 
 }  // namespace

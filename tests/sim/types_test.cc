@@ -112,7 +112,7 @@ TEST_P(TypesTest, AnOlderStateLoadsIntoANewerProgram) {
   EXPECT_EQ(AddToClerk("k"), 2u);
 }
 
-TEST_P(TypesTest, AnOlderProgramRefusesANewerStateAndLosesNothingOfIt) {
+TEST_P(TypesTest, AnOlderProgramDoesNotRunANewerStateAndLosesNothingOfIt) {
   Registry next;
   HostCountersAndClerks(next, {.state_version = 2});
   auto options = Options();
@@ -121,11 +121,10 @@ TEST_P(TypesTest, AnOlderProgramRefusesANewerStateAndLosesNothingOfIt) {
   EXPECT_EQ(AddToClerk("k"), 1u);
   for (const char* node : {"a", "b", "c"}) Replace(node, newer_);
   const std::string node = PrimaryOfClerk("k");
-  EXPECT_THAT(ErrorOf(AddAtClerk("k")),
-              AllOf(HasSubstr("actor Clerk/k is suspended: "),
-                    HasSubstr("its state was saved by a newer program"),
-                    HasSubstr("with state_version 2; node " + node + " hosts Clerk with 0"),
-                    HasSubstr("run the newer program on that node")));
+  EXPECT_THAT(
+      ErrorOf(AddAtClerk("k")),
+      AllOf(HasSubstr("actor Clerk/k is suspended: "), HasSubstr("it waits for a newer program"),
+            HasSubstr("state_version 2, and node " + node + " has only 0")));
   EXPECT_EQ(AddToClerk("fresh"), 1u);
   for (const char* name : {"a", "b", "c"}) Replace(name, next);
   EXPECT_EQ(AddToClerk("k"), 2u);

@@ -50,7 +50,8 @@ CopySet OtherHostingNodes(const ClusterState& map, CopyId self) {
 bool CanTakeOver(const ClusterState& map, const Copies& copies, ShardId id, CopyId to) {
   const ShardEntry& shard = map.shards[id];
   return to != shard.primary && Contains(shard.isr, to) && copies.IsUp(to) &&
-         shard.learners.empty() && copies.TypesAt(to, id) >= copies.TypesAt(shard.primary, id);
+         shard.learners.empty() && copies.TypesAt(to, id) >= copies.TypesAt(shard.primary, id) &&
+         !copies.IsOlderThanPrimary(to, id);
 }
 
 // Returns true if it is worth moving a shard from a worker with the load `from`, which includes the

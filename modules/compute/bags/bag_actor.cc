@@ -23,7 +23,7 @@ constexpr uint64_t kFailuresLogged = 10;
 template <typename Key, typename Value>
 class SavedBagTable final : public BagTable<Key, Value> {
  public:
-  SavedBagTable(ActorBase& actor, std::string name) : map_(actor, std::move(name)) {}
+  SavedBagTable(auto& actor, std::string name) : map_(actor, std::move(name)) {}
 
   std::optional<Value> Get(const Key& key) const override {
     const auto stored = map_.Get(key);

@@ -28,13 +28,6 @@ absl::Status CheckFilePart(const Blob& part) {
 }
 
 class StoredFilesActor final : public compute::StoredFiles::Actor, public Reminded {
- public:
-  static void Declare(StoredStructs& stored) {
-    stored.Add<compute::StoredFile>("files");
-    stored.Add<schema::Blob>("parts");
-  }
-
- private:
   using PartKey = std::pair<uint64_t, uint64_t>;  // The content, and the index of the part.
   using Parts = std::vector<std::pair<PartKey, Blob>>;
 

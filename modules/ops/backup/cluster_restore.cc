@@ -246,12 +246,15 @@ std::vector<OpenLetter> ClusterRestore::ChooseLetters() {
 // ---- Importing
 
 // Resolves when the map's outlines cover those of the backup. From then on, the cluster refuses
-// every program that would misread it. Adds none unless all fit.
+// every program that would misread it. Adds none unless all fit. Each primary must have that map,
+// because it tells them which fields of the backup their program lacks (P6.8).
 Task<void> ClusterRestore::AddOutlines() {
   if (types_.empty()) co_return;
   const kj::TimePoint late = client_.timer().now() + ToKj(kOutlinesLimit);
+  std::map<CopyId, ShardId> unasked;  // A shard of each primary.
+  for (ShardId shard : shards_) unasked.emplace(map_->shards[shard].primary, shard);
   while (client_.timer().now() < late) {
-    auto asking = calls_.ReadTypes(shards_.front());
+    auto asking = calls_.ReadTypes(unasked.begin()->second);
     std::vector<HostedType> known = co_await asking;
     std::vector<AddOutline> missing;
     for (const HostedType& type : types_) {
@@ -263,7 +266,11 @@ Task<void> ClusterRestore::AddOutlines() {
       }
       missing.push_back({type.id, type.outline});
     }
-    if (missing.empty()) co_return;
+    if (missing.empty()) {
+      unasked.erase(unasked.begin());
+      if (unasked.empty()) co_return;
+      continue;
+    }
     if (auto room = CheckOutlineBytes(known); !room.ok())
       co_await Fail(std::string(room.message()));
     for (const AddOutline& command : missing) {

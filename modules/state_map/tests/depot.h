@@ -18,6 +18,8 @@ class DepotActor final : public Depot::Actor {
   static void Declare(StoredStructs& stored) {
     stored.Add<Crate>("crates");
     stored.Add<Waybill>("waybills");
+    stored.Add("counts");
+    for (const char* name : {"prices", "n", "f"}) stored.Add(name);
   }
 
   using Depot::Actor::context;

@@ -481,7 +481,7 @@ TEST_P(StateMapTest, OfStructsMustBeDeclaredSoThatTheClusterKnowsThem) {
     EXPECT_THAT(ErrorOfChange([name](DepotActor& depot) {
                   StateMap<int, Crate::Value>(depot, name).Put(1, {});
                 }),
-                ::testing::HasSubstr("the struct of its values is not declared"));
+                ::testing::HasSubstr("the map is not declared"));
   }
 }
 

@@ -1,6 +1,7 @@
 #include "troupe/state_map/tree/page_tree.h"
 
 #include <algorithm>
+#include <charconv>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -22,11 +23,17 @@ struct ListedMap {
   explicit ListedMap(std::string_view value)
       : root(FromBigEndian(value.substr(0, 8))),
         size(value.size() < 16 ? 0 : FromBigEndian(value.substr(8, 8))),
-        types(value.size() < 16 ? "" : value.substr(16)) {}
+        types(value.size() < 16 ? "" : value.substr(16)) {
+    const size_t colon = types.find(':');
+    if (colon == types.npos) return;
+    std::from_chars(types.data() + colon + 1, types.data() + types.size(), value_fields);
+    types = types.substr(0, colon);
+  }
 
   uint64_t root;
   size_t size;
   std::string_view types;
+  uint32_t value_fields = 0;
 };
 
 // Returns the index of the first entry that goes into the second page when `entries` are split in
@@ -102,6 +109,15 @@ PageTree::PageTree(Rows pages, std::string_view name, std::string_view types)
   }
   root_ = listed.root;
   size_ = listed.size;
+  value_fields_ = listed.value_fields;
+}
+
+uint32_t PageTree::ValueFieldsOf(Rows pages, std::string_view name) {
+  Row bytes = pages.Read(kHeadRow);
+  if (bytes == nullptr) return 0;
+  const MapPage head(std::move(bytes));
+  const size_t index = head.CountBelow(name);
+  return head.HasAt(index, name) ? ListedMap(head.at(index).value).value_fields : 0;
 }
 
 MapPage PageTree::Read(uint64_t number) {
@@ -164,7 +180,7 @@ MapPosition PageTree::SeekIn(const MapPage& page, std::optional<std::string_view
 
 // ---- New and changed entries
 
-void PageTree::Put(std::string_view key, std::string_view value) {
+void PageTree::Put(std::string_view key, std::string_view value, uint32_t value_fields) {
   if (key.size() > kStateMapKeyBytesMax) {
     throw Error{absl::StrCat("a key of the map would take ", key.size(), " bytes; at most ",
                              kStateMapKeyBytesMax, " are allowed")};
@@ -173,6 +189,7 @@ void PageTree::Put(std::string_view key, std::string_view value) {
     throw Error{absl::StrCat("a value of the map would take ", value.size(), " bytes; at most ",
                              kStateMapValueBytesMax, " are allowed: divide it among several keys")};
   }
+  value_fields_ = std::max(value_fields_, value_fields);
   const Entry entry{key, value};
   if (size_ == 0) {
     const Row head = pages_.Read(kHeadRow);
@@ -330,7 +347,8 @@ void PageTree::WriteHead() {
   const Row head = pages_.Read(kHeadRow);
   std::vector<Entry> entries = head == nullptr ? std::vector<Entry>(1) : MapPage(head).Entries();
   const std::string next = ToBigEndian(next_number_);
-  const std::string listed = ToBigEndian(root_) + ToBigEndian(size_) + std::string(types_);
+  std::string listed = ToBigEndian(root_) + ToBigEndian(size_) + std::string(types_);
+  if (value_fields_ > 0) absl::StrAppend(&listed, ":", value_fields_);
   entries[0].value = next;
   auto at = std::ranges::lower_bound(entries, name_, {}, &Entry::key);
   if (at != entries.end() && at->key == name_) at = entries.erase(at);

@@ -7,8 +7,9 @@
 //
 // The head page is a leaf that lists the maps of the actor which have entries. The key of a map is
 // its name. The value consists of the number of the map's root page, the number of its entries (8
-// bytes each), and the code of its types. The empty key has the number of the next new page. An
-// actor whose maps are all empty has no pages.
+// bytes each), and the code of its types. If its values are structs, a colon and ValueFieldsOf()
+// follow. The empty key has the number of the next new page. An actor whose maps are all empty has
+// no pages.
 //
 // Errors: all functions throw PageTree::Error. Source: Comer, "The Ubiquitous B-Tree" (B+-trees),
 // 1979.
@@ -53,9 +54,13 @@ class PageTree {
   // the lowest entry for an upward search, and the highest entry for a downward search.
   MapPosition Seek(std::optional<std::string_view> key, MapSearch search);
 
-  void Put(std::string_view key, std::string_view value);
+  // If the value is a struct, `value_fields` says how many fields it has in this program.
+  void Put(std::string_view key, std::string_view value, uint32_t value_fields = 0);
   bool Erase(std::string_view key);
   void Clear();
+
+  // Returns the highest `value_fields` since the map was last empty. Never throws.
+  static uint32_t ValueFieldsOf(Rows pages, std::string_view name);
 
   // Deletes all maps of the actor. Never throws, so that a damaged actor can be erased.
   static void ClearAll(Rows pages);
@@ -85,6 +90,7 @@ class PageTree {
   const std::string_view types_;
   uint64_t root_ = 0;  // Has no meaning while the map is empty.
   size_t size_ = 0;
+  uint32_t value_fields_ = 0;
   uint64_t next_number_ = 1;
 };
 

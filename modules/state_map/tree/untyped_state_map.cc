@@ -4,6 +4,7 @@
 #include "troupe/actors/actor.h"
 #include "troupe/actors/calls/ref_message.h"
 #include "troupe/actors/registry.h"
+#include "troupe/actors/schemas/unknown_fields.h"
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/words.h"
 #include "troupe/state_map/tree/page_tree.h"
@@ -16,8 +17,18 @@ constexpr std::string_view kCalled = "a function of a StateMap";
 Rows PagesOf(ActorAccess& actor) { return actor.rows(StateMaps::kTable, MapPage::IsWellFormed); }
 
 struct MapsPart final : ActorPart {
-  explicit MapsPart(ActorAccess& actor) : pages(PagesOf(actor)) {}
+  explicit MapsPart(ActorAccess& actor) : type(actor.type()), pages(PagesOf(actor)) {}
   void OnErase() override { PageTree::ClearAll(pages); }
+  // The values cannot all be read before the actor runs, and a method must not stop halfway. So
+  // this goes by who has written them.
+  std::string FindUnknownField(const UnknownFields& unknown) const override {
+    for (const auto& [name, fields] : type.stored.field_counts) {
+      std::string field = unknown.AnyInStored(name);
+      if (!field.empty() && PageTree::ValueFieldsOf(pages, name) > fields) return field;
+    }
+    return "";
+  }
+  const ActorType& type;
   Rows pages;
 };
 
@@ -30,6 +41,12 @@ std::unique_ptr<ActorPart> StateMaps::MakePart(ActorAccess& actor) const {
 std::string_view MapPosition::key() const { return MapPage(page).at(index).key; }
 std::string_view MapPosition::value() const { return MapPage(page).at(index).value; }
 
+UntypedStateMap::UntypedStateMap(ActorBase& actor, std::string name, std::string types,
+                                 std::optional<capnp::StructSchema> values)
+    : actor_(actor), name_(std::move(name)), types_(std::move(types)), values_(values) {
+  StoredStructs::OnMap(name_, types_, values_);
+}
+
 std::string UntypedStateMap::Describe() const {
   return absl::StrCat("StateMap \"", name_, "\" of actor ",
                       ContextOf(actor_).Access(kCalled).Name(), ": ");
@@ -41,17 +58,22 @@ void UntypedStateMap::ThrowTooWide(const UntypedStateMap* map) {
                                  "wider type that it was stored with"));
 }
 
-// Maps are members of an object, and no object exists when the node tells the cluster its schemas.
+// The cluster can only protect a map that the node has told it about when it started.
 void UntypedStateMap::RequireDeclared(const ActorType& type) const {
-  const auto declared = type.stored.by_name.find(name_);
-  if (declared == type.stored.by_name.end() ||
-      declared->second.getProto().getId() != unchecked_->getProto().getId()) {
+  const StoredStructs& stored = type.stored;
+  const auto declared = stored.by_name.find(name_);
+  const bool is_declared =
+      values_ ? declared != stored.by_name.end() &&
+                    declared->second.getProto().getId() == values_->getProto().getId()
+              : stored.maps.contains(name_);
+  if (!is_declared) {
     kj::throwFatalException(Failed(absl::StrCat(
-        Describe(), "the struct of its values is not declared: give the actor's class the public ",
-        "function `static void Declare(troupe::StoredStructs& stored) { stored.Add<",
-        unchecked_->getShortDisplayName().cStr(), ">(\"", name_, "\"); }`")));
+        Describe(), "the map is not declared: make it a member of the actor's class, or give that ",
+        "the public function `static void Declare(troupe::StoredStructs& stored) { stored.Add",
+        values_ ? absl::StrCat("<", values_->getShortDisplayName().cStr(), ">") : "", "(\"", name_,
+        "\"); }`")));
   }
-  unchecked_.reset();
+  value_fields_ = values_ ? stored.field_counts.at(name_) : 0;
 }
 
 Rows UntypedStateMap::PagesToRead() const {
@@ -62,7 +84,7 @@ Rows UntypedStateMap::PagesToRead() const {
         Describe(), "its type says that it has no state: write $Troupe.actor(state = \"",
         actor.type().name, "State\") in the schema; that struct may be empty")));
   }
-  if (unchecked_) RequireDeclared(actor.type());
+  if (!value_fields_) RequireDeclared(actor.type());
   return static_cast<MapsPart&>(actor.Part(StateMaps::kTable, "troupe::StateMaps", kCalled)).pages;
 }
 
@@ -121,7 +143,7 @@ void UntypedStateMap::Advance(MapPosition& position, MapSearch search) const {
 }
 
 void UntypedStateMap::Put(std::string_view key, std::string_view value) {
-  Run(PagesToChange(), [&](PageTree& tree) { tree.Put(key, value); });
+  Run(PagesToChange(), [&](PageTree& tree) { tree.Put(key, value, *value_fields_); });
 }
 
 bool UntypedStateMap::Erase(std::string_view key) {
