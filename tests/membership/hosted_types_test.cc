@@ -275,5 +275,38 @@ TEST(FullerNodes, TakeTheirShareAndKeepWhatTheyHave) {
   EXPECT_THAT(PlanMoves(state, 100), Each(testing::Field(&WantedMove::from, testing::Ne(fuller))));
 }
 
+// ---- Nodes with a newer schema of a type (P6.8)
+
+HostedType WithStateVersion(HostedType type, int version) {
+  type.outline = SharedOutline("v " + std::to_string(version) + "\n");
+  return type;
+}
+
+TEST(NewerNodes, GetTheShardsThatNeedThemAndLoseNoneToBalancing) {
+  ClusterState state = ClusterOf({{kA}, {kA}, {kA}});
+  Do(state, Restarting(state, "b", {WithStateVersion(kA, 1)}));
+  Repair(state);
+  const Boot newer = state.FindNode("b")->boot;
+  for (ShardId id = 0; id < state.shards.size(); ++id) {
+    ASSERT_EQ(FindNewerCopy(state, id, kA.id), newer);
+    Move(state, {id, state.shards[id].primary, newer});
+    EXPECT_EQ(FindNewerCopy(state, id, kA.id), 0u);
+  }
+  EXPECT_THAT(PlanMoves(state, 100), IsEmpty());
+  Do(state, Restarting(state, "c", {WithStateVersion(kA, 1)}));
+  Repair(state);
+  const auto to_c = testing::Field(&WantedMove::to, state.FindNode("c")->boot);
+  EXPECT_THAT(PlanMoves(state, 100), AllOf(Not(IsEmpty()), Each(to_c)));
+}
+
+TEST(NewerNodes, ThatAreOlderInAnotherTypeGetNoShardBack) {
+  const ClusterState state =
+      ClusterOf({{WithStateVersion(kA, 1), kB}, {kA, WithStateVersion(kB, 1)}});
+  for (ShardId id = 0; id < state.shards.size(); ++id) {
+    EXPECT_EQ(FindNewerCopy(state, id, kA.id), 0u);
+    EXPECT_EQ(FindNewerCopy(state, id, kB.id), 0u);
+  }
+}
+
 }  // namespace
 }  // namespace troupe
