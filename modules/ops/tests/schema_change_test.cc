@@ -401,6 +401,22 @@ TEST_P(SchemaChangeTest, CallsWaitForAndReachTheProgramWithTheHigherStateVersion
   ExpectToWaitForCanary(ProgramWith<PiggyState>({.state_version = 2}), "has the state_version 2");
 }
 
+TEST_P(SchemaChangeTest, TheOnlyNewerNodeGetsAllShardsThatNeedItBeyondItsShare) {
+  const Registry& newer = ProgramOf<PurseActor<PurseOfDated>>();
+  const Registry& older = ProgramOf<PurseActor<Purse>>();
+  StartWith(newer);
+  const auto put_into_all = [this](uint64_t expected) {
+    for (int i = 0; i < 40; ++i)
+      ASSERT_EQ(cluster_->Await(client_->Get<Piggy>(std::to_string(i)).Put(1)), expected) << i;
+  };
+  put_into_all(1);
+  Upgrade(older);
+  Restart("a", newer);
+  put_into_all(2);
+  cluster_->Run(absl::Seconds(30));
+  for (int i = 0; i < 40; ++i) EXPECT_EQ(PrimaryOf(std::to_string(i)), "a") << i;
+}
+
 TEST_P(SchemaChangeTest, AnOlderProgramRunsTheActorsThatHaveNoValueInADeeperField) {
   const Registry& first = ProgramOf<PurseActor<Purse>>();
   StartWith(first);
