@@ -185,9 +185,9 @@ class ActorContext {
   // long as usual, so that retries still get their answers.
   virtual void Erase() = 0;
 
-  // Returns the wall-clock time: this node's, or virtual time in a simulation. Within a method,
-  // reminder or notice, it advances only when an awaited call, request, sleep or offload ends, and
-  // a replay gets the same values. So it may go into calls, unlike the time of absl::Now().
+  // Returns the time of day that most nodes' clocks show, or virtual time in a simulation. Within a
+  // method, reminder or notice, it advances only when an awaited call, request, sleep or offload
+  // ends, and a replay gets the same values. So it may go into calls, unlike that of absl::Now().
   virtual absl::Time Now() const = 0;
   // Returns 64 random bits that outsiders cannot predict. A replay gets the same ones.
   virtual uint64_t Random() = 0;

@@ -80,7 +80,7 @@ class ActorAccess {
   virtual const ActorId& id() const = 0;
   virtual const ActorType& type() const = 0;
   virtual std::string Name() const = 0;  // Such as "Counter/alice".
-  virtual absl::Time WallNow() const = 0;
+  virtual absl::Time WallNow() const = 0;  // The cluster's time (runtime/cluster_clock.h).
   // Returns the number of the running turn, or else a new one. The actor gets none twice.
   virtual uint64_t turn_number() const = 0;
 

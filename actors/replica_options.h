@@ -44,9 +44,6 @@ struct ReplicaOptions {
   // A durable copy up to this size stays in memory. A larger one keeps there only what is in use or
   // has just changed (P3.29).
   size_t resident_bytes = 64 << 10;
-  // If the wall clock jumps, reminders follow the jump only after the clock has kept the new time
-  // for this long.
-  absl::Duration wall_patience = absl::Seconds(30);
   // How often a shard forgets its idle channels, and lets other shards forget theirs (C6).
   absl::Duration floors_every = absl::Seconds(2);
   // If more batches or bytes than this wait for an acknowledgement by the copies of a shard, calls

@@ -1,7 +1,7 @@
 // WakeTime: when an actor wants to run although nobody calls it (docs/protocol.md P6.13).
 //
-// Plain value. Times are wall-clock times, so they mean the same on all nodes, as far as their
-// clocks agree.
+// Plain value. Times are those of the cluster (runtime/cluster_clock.h), so they mean the same on
+// all nodes, to within a few seconds.
 #pragma once
 
 #include <algorithm>

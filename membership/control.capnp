@@ -15,6 +15,7 @@ $Cxx.namespace("troupe::wire::control");
 $Codec.include("troupe/membership/cluster.codec.h");
 $Codec.include("troupe/membership/register/recovery.h");
 $Codec.include("troupe/membership/service/operator_call.h");
+$Codec.include("troupe/membership/service/stored_clock.h");
 $Codec.include("troupe/membership/service/stored_identity.h");
 $Codec.textMax("kTextBytesMax");
 
@@ -50,6 +51,9 @@ interface Peer {
   # The caller wants to recover the register as this new generation, after most voters were lost.
   # It asks all members that seem alive. A node that has agreed to take part refuses the surveys of
   # other nodes for a while.
+
+  clock @7 () -> ClockAnswer;
+  # Asks what time it is. From the answers, the caller finds the cluster's time (P9).
 }
 
 interface Operator {
@@ -73,6 +77,9 @@ interface Operator {
   removeNode @4 (node :Text, confirmed :Bool) -> OperatorAnswer;
   # Removes a node that is down. Unless `confirmed`, is refused if a shard could elect the node's
   # copy. Succeeds also if the node has left already.
+
+  confirmClock @5 () -> OperatorAnswer;
+  # Says that the callee's time is right after a jump, so that actors expire again (P9.5).
 }
 
 struct ExchangeAnswer {
@@ -87,6 +94,17 @@ struct ProbeAnswer {
   reachesAsker @1 :Bool;   # True if the answering node has itself dialed a link to the asking
                            # process. Then both directions work.
   padding @2 :Data;
+}
+
+struct ClockAnswer {
+  # Times are microseconds since 1970.
+  own @0 :Int64;        # The answering node's wall clock.
+  hasTime @1 :Bool;     # False while the node starts, and does not know the cluster's time yet.
+  time @2 :Int64;       # The cluster's time, as this node has it.
+  agreed @3 :Bool;      # A majority of the clocks has shown `time`. Otherwise it is a guess.
+  hasTrusted @4 :Bool;
+  trusted @5 :Int64;    # The last time that the node had no reason to doubt, as in ClockRecord.
+  held @6 :Bool;        # The node holds expiry, because `time` is far from `trusted`.
 }
 
 struct MapNews {
@@ -188,6 +206,14 @@ struct SurveyAnswer $Codec.type("Remains") {
 }
 
 # ---- Records in the data directory.
+
+struct ClockRecord $Codec.type("StoredClock") {
+  # The record "clock", by which a node notices a jump of its clock across a restart. It is written
+  # at each start, once an hour, and when a field jumps.
+  trusted @0 :Int64;  # The cluster's time, in seconds since 1970. While expiry is held, the time
+                      # that it would be without the jump.
+  held @1 :Bool;      # Expiry is held until an operator confirms the time.
+}
 
 struct Identity $Codec.type("StoredIdentity") {
   # The record "identity": says which node the data directory belongs to.

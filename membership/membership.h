@@ -55,6 +55,10 @@ struct MembershipOptions {
   // The flag --rebuild-after: for how long a node must be down until other nodes get new copies in
   // place of its durable ones (P2.15). That is longer than an update or a reboot.
   absl::Duration rebuild_after = absl::Minutes(5);
+  // When the clocks jump, the cluster's time follows only after they have kept the new time for
+  // this long (P9). Zero is for tests that skip time by moving all clocks: each node then uses its
+  // own clock as it is, compares it with no other, and never holds expiry.
+  absl::Duration clock_patience = absl::Seconds(30);
   GossipKeys gossip_keys;  // If empty, gossip is neither encrypted nor authenticated.
   GossipSecrecy gossip_secrecy = GossipSecrecy::kRequired;  // Used only if there are keys.
   // Rules of the protocol that are switched off. Only tests switch rules off.
@@ -126,6 +130,8 @@ class Membership {
     // Called when another node says that it has crashed. A map will say so, too, but only
     // if enough voters are left.
     virtual void OnCrash(const Bug&) {}
+    // Called when the ClusterClock of the control loop has got a new setting.
+    virtual void OnClock() {}
 
    protected:
     ~Watcher() = default;
@@ -174,6 +180,12 @@ class Membership {
   // (P2.7). Resolves once map() shows the command's effect. Rejects with the reason if the command
   // is refused, or after `limit`.
   kj::Promise<void> Submit(Command command, absl::Duration limit = absl::Seconds(10));
+
+  // Resolves once the ClusterClock of the control loop has the cluster's time. Call it once, after
+  // OnRegistered(), and run no actors until then.
+  kj::Promise<void> AwaitClusterTime();
+  // Says that this node's clock is far off, or that expiry is held. Empty if neither is so.
+  std::string ClockTrouble() const;
 
   // If this node's last process has crashed, resolves once map() says so. Otherwise
   // resolves at once. Call it after OnRegistered(), and run no actors until then.

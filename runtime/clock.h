@@ -5,8 +5,8 @@
 // absl::Time with an arbitrary origin, so that callers can calculate with absl::Duration.
 //
 // WallNow() is the time of day (CLOCK_REALTIME). This wall clock differs between nodes and may
-// jump. troupe uses it only for times that must have the same meaning on another node or after a
-// restart, such as when a reminder is due. No safety rule depends on the wall clock.
+// jump, so a node neither stores it nor decides by it. For times that must mean the same on another
+// node or after a restart, such as when a reminder is due, use ClusterClock (cluster_clock.h).
 #pragma once
 
 #include "absl/time/time.h"

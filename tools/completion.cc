@@ -20,7 +20,7 @@ _troupe() {
   word=${all[n - 1]}
   local commands='new run status doctor top call schema state trace backup restore rolling-restart resume
     waits unlock drop-calls recover declare-lost remove-node actors files certs completion help
-    subscribers unsubscribe runs dead-letters'
+    subscribers unsubscribe runs dead-letters confirm-clock'
   if ((n == 2)); then
     COMPREPLY=($(compgen -W "$commands" -- "$word"))
     return

@@ -71,6 +71,15 @@ absl::StatusOr<OperatorCommand> ReadRemoveNode(const std::vector<std::string>& a
   return absl::InvalidArgumentError("remove-node: expected the name of a node that is excluded");
 }
 
+absl::StatusOr<OperatorCommand> ReadConfirmClock(const std::vector<std::string>& arguments) {
+  OperatorCommand command;
+  command.request.kind = OperatorRequest::Kind::kConfirmClock;
+  Flags flags;
+  AddOperatorFlags(flags, command);
+  if (absl::Status read = flags.Read(arguments); !read.ok()) return read;
+  return command;
+}
+
 }  // namespace
 
 void AddClusterFlags(Flags& flags, ClusterAccess& cluster) {
@@ -107,6 +116,7 @@ void AddOperatorFlags(Flags& flags, OperatorCommand& command) {
 absl::StatusOr<OperatorCommand> ReadOperatorCommand(const std::string& name,
                                                     const std::vector<std::string>& arguments) {
   if (name == "remove-node") return ReadRemoveNode(arguments);
+  if (name == "confirm-clock") return ReadConfirmClock(arguments);
   OperatorCommand command;
   const bool recover = name == "recover";
   command.request.kind =
@@ -144,6 +154,9 @@ std::string Consequence(const OperatorRequest& request) {
              "these nodes are down";
     case OperatorRequest::Kind::kEnd:
       return "the node ends";
+    case OperatorRequest::Kind::kConfirmClock:
+      return "the cluster's time counts as right, and all actors that have expired by it are "
+             "erased";
     case OperatorRequest::Kind::kRemoveNode:
       return absl::StrCat("node ", request.node, " is no longer part of the cluster");
   }
@@ -157,6 +170,8 @@ std::string ToText(const OperatorRequest& request, const OperatorReply& reply) {
     absl::StrAppend(&out, "the register continues in generation ", reply.generation);
     absl::StrAppend(&out, "; any changes that only the removed nodes had are lost");
     if (!reply.shards.empty()) absl::StrAppend(&out, "; LOST: shards ", Shown(reply.shards));
+  } else if (request.kind == OperatorRequest::Kind::kConfirmClock) {
+    return "the clock is confirmed, and actors expire again\n";
   } else if (request.kind == OperatorRequest::Kind::kRemoveNode) {
     out = Consequence(request);
   } else {

@@ -1,4 +1,4 @@
-// Operator commands: `troupe recover`, `troupe declare-lost` and `troupe remove-node`.
+// Operator commands: `troupe recover`, `declare-lost`, `remove-node` and `confirm-clock`.
 //
 // The functions read the command's arguments, ask the operator to confirm, send the request to a
 // node, and print the result.
@@ -37,7 +37,7 @@ absl::StatusOr<kj::Own<UvMachine>> MakeMachine(const ClusterAccess& cluster);
 // Adds the flags of AddClusterFlags(), and those that only the operator commands have.
 void AddOperatorFlags(Flags& flags, OperatorCommand& command);
 
-// `name` is "recover", "declare-lost" or "remove-node". Errors: InvalidArgument, with a message
+// `name` is one of the commands above, such as "recover". Errors: InvalidArgument, with a message
 // that says what was expected.
 absl::StatusOr<OperatorCommand> ReadOperatorCommand(const std::string& name,
                                                     const std::vector<std::string>& arguments);

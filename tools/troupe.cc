@@ -114,6 +114,8 @@ constexpr const char* kCommands = R"(usage: troupe COMMAND [FLAG]...
                            can start these shards again
   remove-node NAME         lets the cluster forget a node that is gone for good. The node may still
                            join again
+  confirm-clock            says that the time is right after a large jump of the clock, so that
+                           actors expire again. `status` tells when that is needed; needs --yes
   certs [DIR]              makes an authority and certificates for nodes and for a client, with
                            which they encrypt their connections (nodes: --certs DIR/node)
   certs revoke WHO [DIR]   revokes the certificates of a client, of `node`, or the one in a file
@@ -269,7 +271,7 @@ std::vector<Subcommand> Commands() {
   };
   add({"status", "resume"}, RunStatus);
   add({"call", "schema", "state", "actors"}, CallAndJudge);
-  add({"recover", "declare-lost", "remove-node"}, Operate);
+  add({"recover", "declare-lost", "remove-node", "confirm-clock"}, Operate);
   add({"waits", "unlock", "drop-calls"}, RunWaitsCommand);
   add({"runs", "dead-letters"}, RunRepairCommand);
   add({"subscribers", "unsubscribe"}, RunSubscribersCommand);

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/turn.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/cluster_clock.h"
 
 namespace troupe {
 namespace {
@@ -59,7 +60,8 @@ bool Activation::Erase() {
 // ---- Expiry (P6.31)
 
 absl::Time Activation::LastUse() const {
-  return self_.worker.WallNow() - (self_.used ? absl::ZeroDuration() : self_.Now() - idle_since());
+  const absl::Time now = ClusterClock::Of(self_.host).Latest();
+  return now - (self_.used ? absl::ZeroDuration() : self_.Now() - idle_since());
 }
 
 void Activation::NoteUse() {
@@ -76,7 +78,8 @@ void Activation::NoteUse() {
 
 void Activation::Expire() {
   if (unfit() || self_.worker.quarantine().Concerns(self_.id)) return;
-  if (self_.shard.HasDeadLetters(self_.id)) return;  // They wait for an operator.
+  if (!ClusterClock::Of(self_.host).MayExpire()) return;  // The time may have jumped just now.
+  if (self_.shard.HasDeadLetters(self_.id)) return;       // They wait for an operator.
   {
     const Pace before = std::exchange(pace_, Pace::kBusy);
     KJ_DEFER(pace_ = before);

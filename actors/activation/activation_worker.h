@@ -50,7 +50,7 @@ class ActivationWorker {
   virtual void OnTurn(ShardId shard, const ActorId& actor) = 0;  // A turn begins.
   virtual LogThrottle& retry_warnings() = 0;      // For the warnings about repeated Tell() calls.
   virtual CallTimes& TimesOf(uint64_t type) = 0;  // `type` must be hosted by this node.
-  // Returns the wall-clock time, which decides when actors wake.
+  // Returns the cluster's time (runtime/cluster_clock.h), which decides when actors wake.
   virtual absl::Time WallNow() const = 0;
   virtual std::string NameOf(const ActorId& actor) const = 0;  // For error messages.
   virtual const std::string& node() const = 0;                 // The name of this node, for errors.

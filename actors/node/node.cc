@@ -167,6 +167,7 @@ Task<void> Node::Impl::StartWorkers() {
     if (!disk_->damage().empty()) troubles_.OnRebuild(disk_->damage());
     co_await OrDiskFailure(disk_->Prepare(membership_->map()->cluster));
   }
+  co_await membership_->AwaitClusterTime();
   co_await membership_->ReportLastCrash();
   auto started = workers_.Start(*requests_, disk_.get(), membership_->Introduce());
   co_await started;

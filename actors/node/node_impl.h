@@ -64,6 +64,7 @@ class Node::Impl final : private Membership::Watcher, private NodeSelf {
   void OnOutcast(const Outcast& outcast) override;
   void OnUnfit(const std::string& why) override { outcome_.Fail(why); }
   void OnCrash(const Bug& bug) override { workers_.OnCrash(bug); }
+  void OnClock() override { workers_.OnClock(); }
   // Implements NodeSelf.
   Machine& machine() override { return machine_; }
   const Registry& registry() const override { return registry_; }

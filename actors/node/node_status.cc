@@ -43,6 +43,7 @@ kj::Promise<Payload> Node::Impl::CollectStatus() {
     out.setCoordinator(membership_->coordinator().c_str());
     out.setMapVersion(membership_->map()->version);
     std::vector<std::string> notices{membership_->notice(), membership_->LinkTroubles()};
+    notices.push_back(membership_->ClockTrouble());
     for (std::string& trouble : troubles_.Notices()) notices.push_back(std::move(trouble));
     for (std::string& trouble : sum.Notices()) notices.push_back(std::move(trouble));
     std::erase(notices, "");

@@ -25,8 +25,10 @@ struct ReturningCall {
 
 kj::Promise<void> NodeWorkers::Start(WorkerControl& control, NodeDisk* disk,
                                      const Introduction& introduction) {
-  auto make = [this, &control, disk, introduction](size_t index,
-                                                   Host& host) -> kj::Own<WorkerBody> {
+  const ClockSetting time = ClusterClock::Of(machine_.control()).setting();
+  auto make = [this, &control, disk, introduction, time](size_t index,
+                                                         Host& host) -> kj::Own<WorkerBody> {
+    ClusterClock::Of(host).Set(time);
     WorkerOptions options;
     if (disk != nullptr) {
       options.records = machine_.record_store();
@@ -45,7 +47,10 @@ kj::Promise<void> NodeWorkers::Start(WorkerControl& control, NodeDisk* disk,
     workers_[index] = worker.get();
     return worker;
   };
-  return machine_.StartWorkers(options_.workers, kj::mv(make)).then([this] { running_ = true; });
+  return machine_.StartWorkers(options_.workers, kj::mv(make)).then([this] {
+    running_ = true;
+    OnClock();  // The setting may have changed meanwhile.
+  });
 }
 
 void NodeWorkers::Stop() {
@@ -71,6 +76,13 @@ void NodeWorkers::OnMap(const SharedMap& map, const Introduction& introduction) 
 void NodeWorkers::OnCrash(const Bug& bug) {
   for (size_t i = 0; i < workers_.size() && running_; ++i) {
     Post(i, [bug](Worker& worker) { worker.OnCrash(bug); });
+  }
+}
+
+void NodeWorkers::OnClock() {
+  const ClockSetting time = ClusterClock::Of(machine_.control()).setting();
+  for (size_t i = 0; i < workers_.size() && running_; ++i) {
+    Post(i, [&host = machine_.worker(i), time](Worker&) { ClusterClock::Of(host).Set(time); });
   }
 }
 

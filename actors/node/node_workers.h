@@ -54,6 +54,8 @@ class NodeWorkers {
   void MovePrimaries(const std::vector<WantedMove>& moves);
   kj::Promise<void> WriteCheckpoints();
   kj::Promise<uint64_t> SumOfImageBytes();
+  // Passes the setting of the control loop's ClusterClock on to the workers.
+  void OnClock();
   // See WorkerControl::Forward().
   void Forward(size_t from, size_t to, kj::Own<InboundCall> call);
   void ForwardParcels(size_t to, std::string parcels);

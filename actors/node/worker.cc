@@ -36,7 +36,7 @@ Worker::Worker(Host& host, const Registry& registry, WorkerControl& control, Wor
           {slice_, self_.quarantine, self_.suspects, self_.memory, self_.congestion, self_.map}),
       self_{host, registry, control, options, std::move(introduction), tasks_},
       slice_(host),
-      wall_(options.replica.wall_patience),
+      cluster_clock_(ClusterClock::Of(host)),
       links_(
           host, LinkKind::kData, static_cast<uint16_t>(options.index),
           [this] { return self_.introduction; }, *this, options.replica.times.connect),
@@ -77,7 +77,7 @@ void Worker::OnMap(SharedMap map, Introduction introduction) {
   const SharedMap before = std::exchange(self_.map, map);
   self_.introduction = std::move(introduction);
   const auto blamed = self_.quarantine.OnMap(self_.Now(), map, self_.introduction.boot);
-  self_.suspects.OnMap(self_.Now(), self_.host.clock().WallNow(), map, self_.introduction.boot);
+  self_.suspects.OnMap(self_.Now(), WallNow(), map, self_.introduction.boot);
   Wake();
   self_.memory.SetLowDisks(std::ranges::any_of(map->nodes, &NodeEntry::disk_is_low));
   traffic_.OnMap();
@@ -256,7 +256,6 @@ void Worker::Tick(absl::Time now, absl::Duration late) {
     copies_.OnStalled();
   }
   if (now >= refused_.next) refused_ = {refused_.newer, CountRefused(), now + absl::Seconds(1)};
-  WallNow();  // Lets wall_ notice jumps of the computer's clock at once.
   const bool check = ++ticks_ % kTicksPerDeadlineCheck == 0 || ticker_.resting();
   self_.host.recent_runs().Age(now);
   self_.suspects.Tick(now);

@@ -33,8 +33,8 @@
 #include "troupe/actors/node/worker_self.h"
 #include "troupe/actors/replication/stalled_shard.h"
 #include "troupe/rpc/link_pool.h"
+#include "troupe/runtime/cluster_clock.h"
 #include "troupe/runtime/host.h"
-#include "troupe/runtime/steady_wall.h"
 
 namespace troupe {
 
@@ -173,7 +173,7 @@ class Worker final : public WorkerBody,
     for (const auto& extension : extensions_) extension->OnTurn(shard, actor, slice_.asked());
   }
   LogThrottle& retry_warnings() override { return self_.retry_warnings; }
-  absl::Time WallNow() const override { return wall_.Read(self_.host.clock()); }
+  absl::Time WallNow() const override { return cluster_clock_.Now(); }
   std::string NameOf(const ActorId& actor) const override { return self_.NameOf(actor); }
   const std::string& node() const override { return self_.introduction.node; }
   // Implements Router::Surroundings.
@@ -196,7 +196,7 @@ class Worker final : public WorkerBody,
   // that hold calls, because each call uses its CallTimes until it is answered.
   absl::flat_hash_map<uint64_t, CallTimes> times_;
   TurnSlice slice_;
-  mutable SteadyWall wall_;
+  const ClusterClock& cluster_clock_;
   LinkPool links_;
   Router router_;
   Quotas quotas_{*self_.options.memory};

@@ -125,6 +125,19 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} is nearly full"
           description: "When it is full, calls to durable actors fail. Free some space."
+      - alert: TroupeClockWrong
+        expr: abs(troupe_clock_offset_seconds) > 10
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} off the cluster's time"
+          description: "The node uses the cluster's time instead. Turn on time synchronisation there, such as chrony."
+      - alert: TroupeExpiryHeld
+        expr: troupe_expiry_held == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "No actors expire on {{ $labels.instance }}, because its clock has jumped"
+          description: "Correct the clock or, if it is right, run `troupe confirm-clock`."
       - alert: TroupeCertificateExpires
         expr: troupe_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}

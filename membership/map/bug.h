@@ -34,7 +34,7 @@ struct Bug {
   uint32_t number = 0;       // 0 for its crash. Its blocked workers count from 1.
   uint64_t build = 0;        // Of its program (runtime/program_build.h).
   std::string cause;         // Of a crash, such as "SIGFPE".
-  int64_t unix_seconds = 0;  // Of a crash, by the clock of its node.
+  int64_t unix_seconds = 0;  // Of a crash, by the cluster's time.
 
   // ---- The code that ran. See UserCode.
   CrashBlame blame = CrashBlame::kCertain;

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "troupe/runtime/cluster_clock.h"
 #include "troupe/runtime/hashed_id.h"
 #include "troupe/runtime/kj_time.h"
 
@@ -44,12 +45,12 @@ CrashNote MixWithKeyStream(CrashNote note, const GossipKey& gossip_key) {
   return note;
 }
 
-Bug BugOf(const std::string& node, const CrashNote& note) {
+Bug BugOf(const std::string& node, const CrashNote& note, absl::Time at) {
   return {.node = node,
           .boot = note.boot,
           .build = note.build,
           .cause = note.cause,
-          .unix_seconds = note.unix_seconds,
+          .unix_seconds = absl::ToUnixSeconds(at),
           .blame = note.blame,
           .type = note.type,
           .key = note.key(),
@@ -110,7 +111,8 @@ void CrashReports::OnNote(const CrashNote& note) {
   if (node == nullptr || node->nonce != NonceOf(note.secret)) return;
   const auto plain = Decrypt(note);
   if (!plain || !reporting_.insert(note.boot).second) return;
-  const Bug bug = BugOf(node->name, *plain);
+  // The crash has just happened, whatever the clock of its node shows.
+  const Bug bug = BugOf(node->name, *plain, ClusterClock::Of(self_.host).Now());
   announcer_.TellCrash(bug);
   evidence_.OnCrash(bug);
   tasks_.add(self_.host.timer()
@@ -123,7 +125,12 @@ kj::Promise<void> CrashReports::ReportLastCrash() {
   const auto note = self_.machine.last_crash();
   if (!note) return kj::READY_NOW;
   const auto plain = Decrypt(*note);
-  auto reported = plain ? Report(BugOf(self_.name(), *plain)) : kj::Promise<void>(kj::READY_NOW);
+  // The note has the time of this computer's own clock.
+  const ClusterClock& clock = ClusterClock::Of(self_.host);
+  const absl::Time at =
+      std::min(absl::FromUnixSeconds(note->unix_seconds) - clock.OwnClockAhead(), clock.Now());
+  auto reported =
+      plain ? Report(BugOf(self_.name(), *plain, at)) : kj::Promise<void>(kj::READY_NOW);
   return reported.then([this] { self_.machine.ForgetLastCrash(); });
 }
 

@@ -50,6 +50,9 @@ kj::Promise<void> Membership::Submit(Command command, absl::Duration limit) {
       });
 }
 
+kj::Promise<void> Membership::AwaitClusterTime() { return impl_->clocks.AwaitTime(); }
+std::string Membership::ClockTrouble() const { return impl_->clocks.Trouble(); }
+
 kj::Promise<void> Membership::ReportLastCrash() { return impl_->crashes.ReportLastCrash(); }
 
 kj::Promise<SharedMap> Membership::Confirm() { return impl_->confirms.Confirm(); }

@@ -69,6 +69,10 @@ class Membership::Impl::PeerServer final : public control::Peer::Server {
     node().desk.OnSurvey(peer_, call.getParams().getGeneration(), call.getResults());
     return kj::READY_NOW;
   }
+  kj::Promise<void> clock(ClockContext call) override {
+    node().clocks.Answer(call.getResults());
+    return kj::READY_NOW;
+  }
 
   Impl& node_;
   const LinkNumber link_;
@@ -102,6 +106,7 @@ void Membership::Impl::OnTraffic(const Introduction& peer) {
 void Membership::Impl::OnDialedUp(const std::string& node) {
   spread.OnDialedUp(node);
   link_keeper.OnDialedUp(node);
+  clocks.OnDialedUp();
   joiner.OnNewView();
 }
 

@@ -44,6 +44,7 @@ Membership::Impl::Impl(Machine& machine, MembershipOptions options, Membership::
       record(self, maps),
       announcer(self, maps, watcher),
       links(self, static_cast<ControlLinks::Watcher&>(*this)),
+      clocks(self, links, maps, watcher),
       gossip(self, links, static_cast<GossipShell::Owner&>(*this)),
       shell(self, links, maps, static_cast<RegisterShell::Owner&>(*this)),
       spread(self, links, maps, static_cast<MapSpread::Owner&>(*this)),
@@ -71,6 +72,7 @@ absl::Status Membership::Impl::Start(const std::string& bound, const OpenDisk& o
   if (status.ok()) status = shell.voter().Load();
   if (status.ok()) status = record.Load(shell.voter().state());
   if (!status.ok()) return status;
+  clocks.Load();
   const auto damage = open_disk ? open_disk() : std::string();
   if (!damage.ok()) return damage.status();
   self.disk_damage = *damage;
@@ -105,6 +107,7 @@ void Membership::Impl::OnPrepared() {
 
 void Membership::Impl::EverySecond() {
   link_keeper.Update();
+  clocks.EverySecond();
   coordination.Look();
   desk.LookAfterCopies();
   announcer.TellIfForgotten();
@@ -167,6 +170,7 @@ void Membership::Impl::Taken(const SharedMap& before) {
   evidence.OnNewMap();
   link_keeper.Update();
   if (before != nullptr) links.VoidReplaced(*before, *map);
+  clocks.OnNewMap();
   shell.OnNewMap();
   coordination.OnNewMap();
   joiner.OnNewMap();

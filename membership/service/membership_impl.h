@@ -13,6 +13,7 @@
 #include "troupe/membership/register/map_store.h"
 #include "troupe/membership/service/alarm.h"
 #include "troupe/membership/service/announcer.h"
+#include "troupe/membership/service/clock_keeper.h"
 #include "troupe/membership/service/confirm_rounds.h"
 #include "troupe/membership/service/control_links.h"
 #include "troupe/membership/service/coordination.h"
@@ -56,6 +57,7 @@ struct Membership::Impl final : private ControlLinks::Watcher,
   MapRecord record;
   Announcer announcer;
   ControlLinks links;
+  ClockKeeper clocks;
   GossipShell gossip;
   RegisterShell shell;
   MapSpread spread;
@@ -81,6 +83,7 @@ struct Membership::Impl final : private ControlLinks::Watcher,
   void OnFounded(const ValuePtr& value) override;
   void OnChosen(const ClusterState& chosen) override { TakeChosen(ValueOf(chosen)); }
   void OnRecovered(const ValuePtr& value) override { TakeChosen(value); }
+  kj::Promise<OperatorReply> ConfirmClock() override { return clocks.Confirm(); }
   void TakeNews(uint64_t base, std::span<const std::byte> bytes) override;
   void TakeChosen(const ValuePtr& value);
   void Taken(const SharedMap& before);

@@ -32,6 +32,9 @@ class OperatorServer final : public control::Operator::Server {
   kj::Promise<void> end(EndContext call) override {
     return Perform(Kind::kEnd, {}, call.getResults());
   }
+  kj::Promise<void> confirmClock(ConfirmClockContext call) override {
+    return Perform(Kind::kConfirmClock, {}, call.getResults());
+  }
   kj::Promise<void> removeNode(RemoveNodeContext call) override {
     const auto in = call.getParams();
     if (in.getNode().size() > kTextBytesMax) return Failed("the name of the node is too long");
@@ -66,6 +69,8 @@ capnp::RemotePromise<control::OperatorAnswer> CallOperator(control::Operator::Cl
       return node.newGenerationRequest().send();
     case OperatorRequest::Kind::kEnd:
       return node.endRequest().send();
+    case OperatorRequest::Kind::kConfirmClock:
+      return node.confirmClockRequest().send();
     case OperatorRequest::Kind::kRemoveNode: {
       auto call = node.removeNodeRequest();
       call.setNode(request.node.c_str());

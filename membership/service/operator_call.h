@@ -25,6 +25,7 @@ struct OperatorRequest {
     kNewGeneration,  // Recovers the register on the asked node, after most voters were lost.
     kEnd,            // Ends the asked node, as SIGTERM does.
     kRemoveNode,     // Removes `node`. Aborted means that it still hands over: ask again.
+    kConfirmClock,   // Lets actors expire again after a jump of the clock.
   } kind = Kind::kRecoverShards;
   std::vector<ShardId> shards;
   std::string node = {};

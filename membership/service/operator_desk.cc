@@ -94,6 +94,7 @@ kj::Promise<OperatorReply> OperatorDesk::OnRequest(const Introduction& peer,
 
 kj::Promise<OperatorReply> OperatorDesk::Perform(OperatorRequest request) {
   if (request.kind == OperatorRequest::Kind::kEnd) return End();
+  if (request.kind == OperatorRequest::Kind::kConfirmClock) return owner_.ConfirmClock();
   if (maps_.map() == nullptr) return Refusal("this node has no map: it is in no cluster yet");
   if (request.kind == OperatorRequest::Kind::kNewGeneration)
     return FoundGeneration(Asker::kOperator);

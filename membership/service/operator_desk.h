@@ -31,6 +31,7 @@ class OperatorDesk {
     // Called when this node has recovered the cluster from a lost quorum of the voters. `value` is
     // the first cluster map after the recovery.
     virtual void OnRecovered(const ValuePtr& value) = 0;
+    virtual kj::Promise<OperatorReply> ConfirmClock() = 0;
 
    protected:
     ~Owner() = default;

@@ -59,9 +59,8 @@ sim::Cluster& Harness::cluster() {
   }
   auto options = options_.cluster;
   options.seed = options_.seed;
-  // When a wall clock jumps, reminders follow it only after the time `wall_patience`. With zero,
-  // they follow AdvanceWallClocks() at once.
-  options.node.replica.wall_patience = absl::ZeroDuration();
+  // With zero, the nodes follow AdvanceWallClocks() at once, and never hold expiry after it.
+  options.node.membership.clock_patience = absl::ZeroDuration();
   options.nodes.clear();
   for (size_t i = 0; i < options_.nodes; ++i) {
     options.nodes.emplace_back(1, static_cast<char>('a' + i));

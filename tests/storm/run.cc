@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "kj/debug.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/cluster_clock.h"
 #include "troupe/storm/cells.h"
 #include "troupe/storm/crowd.h"
 #include "troupe/storm/liveness.h"
@@ -28,7 +29,7 @@ constexpr CrowdOptions kCrowd{.clients = 4, .callers = 20, .pause = absl::Millis
 // Number of log lines in the report if the cluster does not recover.
 constexpr size_t kLogLines = 25;
 
-// How long a node distrusts a wall clock that has jumped. With the default of 30 s, the checks at
+// How long the nodes distrust wall clocks that have jumped. With the default of 30 s, the checks at
 // the end of a run would have to wait that long.
 constexpr absl::Duration kWallPatience = absl::Seconds(2);
 
@@ -58,7 +59,7 @@ ClusterOptions DrawCluster(const RunOptions& options, Random& random) {
   if (Random(options.seed).Fork("together").Chance(0.5)) {
     cluster.world.together = absl::Microseconds(100);
   }
-  cluster.node.replica.wall_patience = kWallPatience;
+  cluster.node.membership.clock_patience = kWallPatience;
   // Lets the cluster forget nodes within the time of a fault (P2.14).
   if (Random(options.seed).Fork("forget").Chance(0.5)) {
     cluster.node.membership.forget_after = absl::Seconds(1);
@@ -97,6 +98,7 @@ class StormRun final : public SimRun {
     const auto makers = within ? HostFurtherWorkloads() : std::vector<Workload::Maker>();
     Cells::Register(registry_, planted_);
     StartCluster(DrawCluster(options_, random_));
+    started_at_ = cluster_->world().machine(cluster_->names().front()).control().clock().WallNow();
     StartCheckers(within ? std::optional(LedgerOptions::Light()) : std::nullopt);
     for (const auto& make : makers) further_.push_back(make(*bed_));
     cluster_->OnStep([this] { Step(); });
@@ -179,6 +181,22 @@ class StormRun final : public SimRun {
     next_check_ = now + kCheckEvery;
     invariants_->Step();
     NoteLost();
+    CheckClusterTime();
+  }
+
+  // Only a minority of the clocks is ever off by more than minutes, so no node may follow them.
+  void CheckClusterTime() {
+    if (time_was_wrong_) return;
+    for (const std::string& name : cluster_->names()) {
+      if (!cluster_->has(name)) continue;
+      const ClusterClock& clock = ClusterClock::Of(cluster_->world().machine(name).control());
+      if (!clock.setting().offset) continue;  // The node has no time yet, and runs no actors.
+      const absl::Duration ahead = clock.Now() - started_at_;
+      if (absl::AbsDuration(ahead) < absl::Hours(24)) continue;
+      time_was_wrong_ = true;
+      Note("cluster time", absl::StrCat(name, " has a time that is ", absl::FormatDuration(ahead),
+                                        " off\n", cluster_->Describe()));
+    }
   }
 
   // For the report: notes when a shard first lost its last copy, and the map at that time.
@@ -250,6 +268,8 @@ class StormRun final : public SimRun {
   Liveness* liveness_ = nullptr;
   std::function<void()> watch_;
   absl::Time next_check_;
+  absl::Time started_at_;  // By a wall clock that was still right.
+  bool time_was_wrong_ = false;
   SharedMap seen_;
   std::string first_loss_;
 };

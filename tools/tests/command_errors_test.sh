@@ -79,6 +79,8 @@ refused 1 "is not LOST, it is served by a primary" "$troupe" recover 1 --yes "${
 refused 1 "; only one without a primary can be declared lost" "$troupe" declare-lost 1 --yes "${at[@]}"
 refused 1 "the cluster has no node named" "$troupe" remove-node two "${at[@]}"
 refused 1 "node one is not excluded" "$troupe" remove-node one "${at[@]}"
+refused 2 "are erased; add --yes to confirm this" "$troupe" confirm-clock "${at[@]}" </dev/null
+refused 1 "node one does not hold expiry" "$troupe" confirm-clock --yes "${at[@]}"
 refused 1 "the register needs no recovery" "$troupe" recover --node "$address" --cluster errors --yes
 
 refused 1 "; another program has this port: choose another with --listen" \

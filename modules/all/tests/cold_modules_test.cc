@@ -68,7 +68,7 @@ class ColdModulesTest : public ClusterFixture {
     sim::ClusterOptions options{.seed = GetParam() + shards, .config = {.shards = shards}};
     options.node.replica.resident_bytes = 0;
     options.world.work = work_;
-    options.node.replica.wall_patience = absl::ZeroDuration();
+    options.node.membership.clock_patience = absl::ZeroDuration();
     cluster_ = nullptr;
     Start({"a", "b", "c"}, options);
   }

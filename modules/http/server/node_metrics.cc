@@ -7,6 +7,7 @@
 #include "troupe/http/server/node_pages.h"
 #include "troupe/membership/map/placement.h"
 #include "troupe/metrics/metrics_text.h"
+#include "troupe/runtime/cluster_clock.h"
 #include "troupe/runtime/machine_figures.h"
 
 namespace troupe {
@@ -147,7 +148,14 @@ kj::Promise<std::string> CollectMetrics(NodeSelf& node) {
     out.Add("troupe_blocked_seconds_total", "counter",
             "Time for which event loops were blocked, for example by a method that computes.",
             absl::ToDoubleSeconds(sum.blocked));
-    AddMap(*membership.map(), node.boot(), node.machine().control().clock().WallNow(), out);
+    const ClusterClock& clock = ClusterClock::Of(node.machine().control());
+    AddMap(*membership.map(), node.boot(), clock.Now(), out);
+    out.Add("troupe_clock_offset_seconds", "gauge",
+            "How far this node's own clock is ahead of the cluster's time. Negative if behind.",
+            absl::ToDoubleSeconds(absl::Trunc(clock.OwnClockAhead(), absl::Milliseconds(1))));
+    out.Add("troupe_expiry_held", "gauge",
+            "1 if no actors expire until an operator confirms a jump of the clock, else 0.",
+            clock.setting().before_jump ? 1 : 0);
     out.Begin("troupe_members", "gauge", "Nodes by what this node hears from them.");
     std::map<std::string, int> members = {{"alive", 0}, {"suspect", 0}, {"dead", 0}};
     for (const auto& member : membership.members()) ++members[member.state];

@@ -10,6 +10,7 @@
 
 #include "kj/exception.h"
 #include "troupe/actors/actor.h"
+#include "troupe/runtime/cluster_clock.h"
 #include "troupe/runtime/host.h"
 #include "troupe/runtime/kj_time.h"
 
@@ -40,7 +41,7 @@ class StatelessContext : public ActorContext {
     return send().attach(kj::mv(send));
   }
   void Erase() override { Refuse("Erase()"); }
-  absl::Time Now() const override { return host_.clock().WallNow(); }
+  absl::Time Now() const override { return ClusterClock::Of(host_).Now(); }
   uint64_t Random() override { return host_.RandomId().lo; }
   const Log& log() const override { return host_.log(); }
   NodeParts node() override { return {host_, extensions_}; }

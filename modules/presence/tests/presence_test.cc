@@ -221,6 +221,13 @@ TEST_P(PresenceTest, RestoredUsersLeave) {
 }
 
 TEST_P(PresenceTest, AClockThatIsSetBackKeepsNobody) {
+  // With no patience, each node uses its own clock. So the time goes back when the hall moves.
+  sim::ClusterOptions options{.seed = GetParam(), .config = {.shards = 4}};
+  options.node.membership.clock_patience = absl::ZeroDuration();
+  cluster_ = nullptr;
+  Start({"a", "b", "c"}, options);
+  home_ = cluster_->PrimaryOf(HallId());
+  near_ = home_ == "a" ? "b" : "a";
   cluster_->world().SetWallClock(home_, absl::Hours(5));
   After(70);
   Enter("ann", near_);

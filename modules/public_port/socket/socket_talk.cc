@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "troupe/public_port/worker/public_errors.h"
+#include "troupe/runtime/cluster_clock.h"
 #include "troupe/runtime/json_text.h"
 #include "troupe/runtime/kj_time.h"
 
@@ -131,7 +132,7 @@ Task<void> SocketTalk::Renew(const SocketMessage& message) {
 void SocketTalk::Welcome(SharedUser user) {
   Json welcome = Json::Object({{"type", "welcome"}});
   if (!user->is_visitor()) welcome.Add({{"user", user->name}});
-  const absl::Duration left = user->expires - worker_.host.clock().WallNow();
+  const absl::Duration left = user->expires - ClusterClock::Of(worker_.host).Now();
   if (left != absl::InfiniteDuration()) welcome.Add({{"expires", absl::ToDoubleSeconds(left)}});
   welcome.Add({{"calls", SocketCalls::kOpenMax}, {"bytes", worker_.options.limits.body_bytes}});
   self_.endpoint.Send({welcome.text()});
@@ -141,7 +142,7 @@ void SocketTalk::Welcome(SharedUser user) {
 
 kj::Promise<void> SocketTalk::WatchExpiry() {
   if (self_.CloseIfExpired()) return kj::READY_NOW;
-  const absl::Duration left = self_.user->expires - worker_.host.clock().WallNow();
+  const absl::Duration left = self_.user->expires - ClusterClock::Of(worker_.host).Now();
   const auto pause = std::clamp(left, absl::Milliseconds(1), absl::Minutes(1));  // Clocks jump.
   return timer_.afterDelay(ToKj(pause)).then([this] { return WatchExpiry(); });
 }

@@ -9,6 +9,7 @@
 #include "troupe/actors/who_calls.h"
 #include "troupe/public_port/users/jwt.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/cluster_clock.h"
 #include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/strangers.h"
 
@@ -64,7 +65,7 @@ kj::Promise<SharedUser> Logins::Identify(const std::string& token, const std::st
     return Refuse(absl::StrCat("it has more than ", kUserTokenBytesMax, " bytes"));
   Digest digest;
   SHA256(reinterpret_cast<const unsigned char*>(token.data()), token.size(), digest.data());
-  const absl::Time now = host_.clock().WallNow();
+  const absl::Time now = ClusterClock::Of(host_).Now();
   Remembered entry{nullptr, absl::InfiniteFuture(), node_.keys()};
   for (const auto* table : {&young_, &old_}) {
     const auto known = table->find(digest);
@@ -99,7 +100,7 @@ Task<Logins::Found> Logins::ByKeys(std::string token, std::string address) {
 kj::Promise<Logins::Found> Logins::Verify(const std::string& token, const std::string& address) {
   auto found = std::make_shared<Found>();
   auto check = [found, token, keys = node_.keys(), options = node_.options().jwt,
-                now = host_.clock().WallNow()] {
+                now = ClusterClock::Of(host_).Now()] {
     *found = VerifyJwt(token, *keys, options, now);
     return found->ok();
   };
@@ -127,7 +128,7 @@ kj::Promise<Logins::Found> Logins::ByFunction(const std::string& token) {
 kj::Promise<SharedUser> Logins::Admit(Found found, const Digest& digest, Remembered entry) {
   if (absl::IsUnavailable(found.status())) return Overloaded(kNoLoginNow, ErrorCode::kBusy);
   if (!found.ok()) return Refuse(std::string(found.status().message()));
-  if (found->expires <= host_.clock().WallNow()) return Refuse("it has expired");
+  if (found->expires <= ClusterClock::Of(host_).Now()) return Refuse("it has expired");
   auto unfit = kj::runCatchingExceptions(
       [&] { entry.user = MakeKnown(*std::move(found), node_.options().passed_claims); });
   KJ_IF_MAYBE (e, unfit) return Refuse(Words(*e));

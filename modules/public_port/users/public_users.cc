@@ -9,6 +9,7 @@
 #include "troupe/public_port/users/logins.h"
 #include "troupe/public_port/users/passed_refs.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/cluster_clock.h"
 #include "troupe/runtime/kj_time.h"
 
 namespace troupe {
@@ -68,7 +69,7 @@ kj::Promise<SharedUser> PublicUsers::Identify(const std::string& token,
 }
 
 const char* PublicUsers::WhyVoid(const KnownUser& user) const {
-  if (host_.clock().WallNow() >= user.expires) return "has expired";
+  if (ClusterClock::Of(host_).Now() >= user.expires) return "has expired";
   const auto has_signer = [&user](const JwtKeys& keys) {
     return std::ranges::count(keys, *user.signer, &JwtKey::hash) > 0;
   };
@@ -169,7 +170,7 @@ kj::Promise<void> PublicUsers::WhileAllowed(SharedUser user, Wish wish) {
   if (!verdict.allowed && verdict.questions.empty()) return Refusal(*user, wish);
   const absl::Duration pause =  // The wall clock may jump.
       std::min(verdict.allowed ? absl::Minutes(1) : node_.options().recheck,
-               user->expires - host_.clock().WallNow());
+               user->expires - ClusterClock::Of(host_).Now());
   return changed_.addBranch()
       .exclusiveJoin(host_.timer().afterDelay(ToKj(std::max(pause, absl::Milliseconds(10)))))
       .then([this, user = std::move(user), wish = std::move(wish)] {

@@ -6,6 +6,7 @@
 #include "troupe/queries/shard/shard_scans.h"
 #include "troupe/queries/shard/shard_walk.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/cluster_clock.h"
 
 namespace troupe {
 namespace {
@@ -21,6 +22,14 @@ Expiry::Expiry(WorkerSelf& self, ShardCopies& copies) : self_(self), copies_(cop
 }
 
 void Expiry::Tick(absl::Time now) {
+  if (next_walks_.empty()) return;
+  if (!ClusterClock::Of(self_.host).MayExpire()) {
+    // Each type gets a walk as soon as the time is certain again.
+    for (auto& [type, next] : next_walks_) {
+      if (next != absl::InfiniteFuture()) next = now;
+    }
+    return;
+  }
   for (auto& entry : next_walks_) {
     absl::Time& next = entry.second;
     if (now < next) continue;
@@ -54,7 +63,7 @@ kj::Promise<std::optional<ActorId>> Expiry::Step(const ActorType& type, LocalSha
 // Returns where to go on.
 std::optional<ActorId> Expiry::Expire(const ActorType& type, LocalShard& shard,
                                       const IdRange& range) {
-  if (!shard.MayChange()) return std::nullopt;
+  if (!shard.MayChange() || !ClusterClock::Of(self_.host).MayExpire()) return std::nullopt;
   // The stored time of the last call may be too early by the pause between walks, and a sixteenth.
   const absl::Time too_old = shard.WallNow() - *type.options.expire_after * 9 / 8;
   std::optional<ActorId> next;

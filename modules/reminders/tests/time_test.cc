@@ -30,7 +30,7 @@ class TimeTest : public ClerkFixture {
   // Starts nodes whose reminders follow a jump of the wall clock at once.
   void Start(std::vector<std::string> names) {
     auto options = Options();
-    options.node.replica.wall_patience = absl::ZeroDuration();
+    options.node.membership.clock_patience = absl::ZeroDuration();
     Start(std::move(names), options);
   }
 

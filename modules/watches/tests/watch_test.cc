@@ -587,7 +587,7 @@ TEST_P(WatchTest, ANoticeThatIsDueWhenAnObjectEndsInAMoveRunsIfThatIsGivenUp) {
   strings.on_deactivate = [](ActorContext& actor) { return actor.Sleep(absl::Milliseconds(250)); };
   registry_.Host<WatchingPuppet>([&] { return kj::heap<WatchingPuppet>(strings, noticed); });
   auto options = Options();
-  options.node.replica.wall_patience = absl::ZeroDuration();
+  options.node.membership.clock_patience = absl::ZeroDuration();
   Start({"a", "b", "c"}, options);
   KJ_DEFER(cluster_ = nullptr);
   auto busy = client_->Get<Puppet>("{s}busy").Act();

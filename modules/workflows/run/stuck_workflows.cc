@@ -3,6 +3,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/node/status_of_node.h"
+#include "troupe/runtime/cluster_clock.h"
 #include "troupe/workflows/workflow.h"
 
 namespace troupe::workflows {
@@ -29,7 +30,7 @@ void StuckWorkflows::Remove(const std::string& actor, const std::string& id) {
 }
 
 size_t StuckWorkflows::Count() const {
-  const absl::Time oldest = control_.clock().WallNow() - kAttemptOverdue;
+  const absl::Time oldest = ClusterClock::Of(control_).Now() - kAttemptOverdue;
   std::erase_if(next_attempts_, [oldest](const auto& entry) { return entry.second < oldest; });
   any_ = !next_attempts_.empty();
   return next_attempts_.size();

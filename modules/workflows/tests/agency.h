@@ -44,7 +44,7 @@ class WorkflowFixture : public ClusterFixture {
     StartWithCashier(Options());
   }
   void StartWithCashier(sim::ClusterOptions options) {
-    options.node.replica.wall_patience = absl::ZeroDuration();  // For Pass().
+    options.node.membership.clock_patience = absl::ZeroDuration();  // For Pass().
     Start({"a", "b", "c"}, options);
     cashier_ = std::make_unique<Cashier>(cluster_->world().AddMachine("cashier").control());
     address_ = cluster_->world().Ip("cashier") + ":80";
