@@ -179,9 +179,6 @@ void FindNodes(const StatusReport& report, std::vector<Finding>& out) {
                       down.size() == 1 ? "it" : "one", " is gone for good: `troupe remove-node ",
                       down.size() == 1 ? down.front() : "NAME", "`"),
          Since(report, down.front())});
-  } else if (!copies.empty()) {
-    out.push_back(
-        {Grade::kWarning, absl::StrCat("There are too few nodes: ", copies), "Start more nodes"});
   }
   const std::vector<std::string> leaving = NodesIn(report, "draining");
   if (!leaving.empty()) {
@@ -225,6 +222,16 @@ void FindShards(const StatusReport& report, std::vector<Finding>& out) {
          absl::StrCat("Calls to ", Count(report.stalled.size(), "shard"), " wait", reported),
          reported.empty() && report.unwritable == 0 ? AdviceWithoutCause(report) : ""});
   }
+}
+
+// FindNodes() says this with its cause if nodes are excluded.
+void FindTooFewNodes(const StatusReport& report, std::vector<Finding>& out) {
+  if (report.copies_possible == 0 || report.copies_possible >= report.config.replicas) return;
+  if (!NodesIn(report, "excluded").empty()) return;
+  out.push_back({Grade::kWarning,
+                 absl::StrCat("There are too few nodes: each shard has ", report.copies_possible,
+                              " of ", report.config.replicas, " copies"),
+                 "Start more nodes"});
 }
 
 void FindAbandonedTypes(const StatusReport& report, std::vector<Finding>& out) {
@@ -364,6 +371,7 @@ std::vector<Finding> FindingsOf(const StatusReport& report) {
   FindAbandonedTypes(report, out);
   FindCrashes(report, out);
   FindDeadLetters(report, out);
+  FindTooFewNodes(report, out);  // It is always true of a single node, and must not hide the rest.
   FindStartingShards(report, out);
   std::ranges::stable_sort(out, std::ranges::greater(), &Finding::grade);
   if (out.empty()) {

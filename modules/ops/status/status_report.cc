@@ -131,11 +131,13 @@ void FindGone(const ClusterState& map, StatusReport& report) {
 }
 
 void ListCrashes(const ClusterState& map, StatusReport& report) {
-  absl::Time now = absl::InfinitePast();
+  std::vector<absl::Time> clocks;
   for (const NodeRow& node : report.nodes) {
-    if (node.answer.trouble.empty()) now = std::max(now, node.answer.clock);
+    if (node.answer.trouble.empty()) clocks.push_back(node.answer.clock);
   }
-  if (now == absl::InfinitePast()) return;
+  if (clocks.empty()) return;
+  std::ranges::sort(clocks);
+  const absl::Time now = clocks[clocks.size() / 2];  // One wrong clock must not hide the crashes.
   for (const Bug& bug : map.bugs) {
     if (!bug.IsRecentCrash(now)) continue;
     report.crashes.push_back({bug.node, bug.crashed_at(),

@@ -205,7 +205,8 @@ TEST(Findings, DoNotBlameTheNetworkForANodeThatIsStartedAgain) {
   NodeAnswer a = AnswerWith("a", 1, 0, 0);
   a.members["c"] = "dead";
   a.clock = kNoon;
-  const NodeAnswer b = AnswerWith("b", 2, 0, 0);
+  NodeAnswer b = AnswerWith("b", 2, 0, 0);
+  b.clock = kNoon;
   const auto blames_the_network = ::testing::HasSubstr("hears nothing");
   EXPECT_THAT(WorstOf(ThreeNodes(), {a, b, AnswerWith("c", 0, 0, 0)}),
               ::testing::Not(blames_the_network))
@@ -218,12 +219,14 @@ TEST(Findings, DoNotBlameTheNetworkForANodeThatIsStartedAgain) {
 }
 
 TEST(Findings, CountTheCrashesOfTheLastHour) {
-  NodeAnswer a = AnswerWith("a", 1, 0, 0);
-  a.clock = kNoon;
+  NodeAnswer a = AnswerWith("a", 1, 0, 0), b = AnswerWith("b", 2, 0, 0);
+  NodeAnswer c = AnswerWith("c", 3, 0, 0);
+  a.clock = b.clock = kNoon;
+  c.clock = kNoon + absl::Hours(100);  // One wrong clock changes nothing.
   ClusterState map = ThreeNodes();
   for (const int minutes : {61, 59, 3})
     map.bugs.push_back(CrashOfC(kNoon - absl::Minutes(minutes)));
-  EXPECT_EQ(WorstOf(map, {a, AnswerWith("b", 2, 0, 0), AnswerWith("c", 3, 0, 0)}),
+  EXPECT_EQ(WorstOf(map, {a, b, c}),
             "2 crashes in the last hour. The last, 3 min ago: An unknown fault has crashed node c "
             "(SIGABRT)");
 }
