@@ -339,15 +339,27 @@ Nemesis::End Drift(Arena& arena) {
   };
 }
 
-// Sets the wall clock of one node, or of all nodes, wrong by up to two minutes for a while. A jump
-// of hours would make each diary (diary.h) handle thousands of missed reminders, which takes longer
-// than the rest of the run.
+// Sets the wall clocks of a minority of the nodes wrong by months or years, or those of one node or
+// of all nodes by up to two minutes, for a while. The cluster must not follow a far clock, which
+// the run checks. If it did follow all clocks by hours, each diary (diary.h) would handle thousands
+// of missed reminders, which takes longer than the rest of the run.
 Nemesis::End JumpClock(Arena& arena) {
   const auto one = arena.OneOf(arena.Living());
   if (one.empty()) return {};
-  const Names wrong = arena.random.Chance(0.7) ? Names{one} : arena.cluster.names();
-  const absl::Duration ahead = arena.Within(absl::Minutes(4)) - absl::Minutes(2);
-  for (const auto& name : wrong) arena.cluster.world().SetWallClock(name, ahead);
+  Names wrong;
+  if (const size_t minority = (arena.Living().size() - 1) / 2;
+      minority > 0 && arena.random.Chance(0.5)) {
+    // Each has an error of its own, so that they are no majority when other nodes have left.
+    for (size_t count = 1 + arena.random.Below(minority); count > 0; --count) {
+      wrong.push_back(arena.OneOf(arena.Living()));
+      const absl::Duration far = absl::Hours(24 * 40) + arena.Within(absl::Hours(24 * 1000));
+      arena.cluster.world().SetWallClock(wrong.back(), arena.random.Chance(0.5) ? far : -far);
+    }
+  } else {
+    wrong = arena.random.Chance(0.7) ? Names{one} : arena.cluster.names();
+    const absl::Duration ahead = arena.Within(absl::Minutes(4)) - absl::Minutes(2);
+    for (const auto& name : wrong) arena.cluster.world().SetWallClock(name, ahead);
+  }
   return [&arena, wrong] {
     for (const auto& name : wrong) {
       const absl::Duration ahead = arena.Within(absl::Milliseconds(100)) - absl::Milliseconds(50);
@@ -640,7 +652,7 @@ const std::vector<Nemesis>& AllNemeses() {
       {"leave", "a node leaves in order, for good", LeaveForGood},
       {"drain", "a node leaves in order and comes back", Drain},
       {"forget", "a firewall forgets connections and drops their packets", Forget},
-      {kClocksJump, "the time of day jumps by up to two minutes, and back", JumpClock, 0.2},
+      {kClocksJump, "wall clocks jump by minutes, or by years on a minority", JumpClock, 0.2},
       {"disks-full", "all disks are full at once", AllDisksFull},
       {"rolling-restart", "all nodes leave and come back, one by one", RollingRestart},
       {"restart-all", "all nodes end and come back, where all state is on disk", RestartAll},
