@@ -149,6 +149,7 @@ struct Node $Codec.type("NodeEntry") {
   schemaRanks @13 :List(UInt64) $Codec.max("kTypesMax");
   # For each of `types`, a number that is higher if the node can run actors that others cannot
   # (P6.8). A missing number counts as 0.
+  build @14 :UInt64;            # Tells the program of its process from other builds.
 }
 
 enum ShardState { active @0; noPrimary @1; lost @2; }
@@ -237,6 +238,7 @@ struct Command $Codec.type("Command") {
     # The actor types that the node hosts, sorted by id.
     retires @9 :List(Text) $Codec.max("kTypesMax");  # Names of types that it gives up (P1.12).
     diskIsDamaged @10 :Bool;    # The new process cannot read the old one's copies, and erases them.
+    build @11 :UInt64;
   }
   struct Drain $Codec.type("Drain") {
     node @0 :Text;

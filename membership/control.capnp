@@ -180,6 +180,7 @@ struct Founder $Codec.type("Founder") {
   roles @4 :List(Text) $Codec.max("kRolesMax");
   storage @5 :Wire.Id128;
   types @6 :List(Cluster.OutlinedType) $Codec.max("kTypesMax");
+  build @7 :UInt64;
 }
 
 struct OperatorAnswer $Codec.type("OperatorReply") {

@@ -118,6 +118,7 @@ std::vector<ActorId> Quarantine::Collect(absl::Time now) {
     for (const Known& known : bugs) {
       if (known.bug.forgiven) continue;
       Outbreak& outbreak = outbreaks_[{actor.type, known.bug.place}];
+      outbreak.hit_this_build |= known.bug.build == build_;
       if (outbreak.bugs++ == 0 || known.bug.version > outbreak.newest->bug.version) {
         outbreak.newest = &known;
       }
@@ -147,7 +148,7 @@ std::optional<kj::Exception> Quarantine::Refusal(absl::Time now, const UserCode&
   }
   if (auto suspension = Suspension(actor)) return suspension;
   const Outbreak* outbreak = FindOutbreak(actor.type, call.place);
-  if (outbreak == nullptr || outbreak->bugs < 2) return std::nullopt;
+  if (outbreak == nullptr || !outbreak->refuses()) return std::nullopt;
   return Overloaded(absl::StrCat(
       call.place,
       " is refused until the cluster has all its nodes and copies again, because it has "
@@ -158,7 +159,7 @@ std::optional<kj::Exception> Quarantine::Refusal(absl::Time now, const UserCode&
 bool Quarantine::Holds(absl::Time now, const ActorId& actor, std::string_view place) const {
   const Outbreak* outbreak = FindOutbreak(actor.type, place);
   if (outbreak == nullptr) return false;
-  if (outbreak->bugs >= 2) return true;
+  if (outbreak->refuses()) return true;
   const auto& [bug, since] = *outbreak->newest;
   if (bug.is_crash()) return now < since + WaitForRepair(*map_, self_);
   return bug.key == actor.key && !IsPoolKey(actor.key) && map_->FindBoot(bug.boot) != nullptr;

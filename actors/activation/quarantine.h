@@ -6,7 +6,8 @@
 //   a second bug of one actor    the actor is suspended
 //   a crash                      the same method of other actors waits a moment for the repair
 //   code that still blocks       the same method of that actor waits
-//   two bugs of one method       the method is refused until the cluster is repaired
+//   two bugs of one method       the method is refused until the cluster is repaired, unless only
+//                                other builds have had them
 //
 // Only proven bugs count here. Suspects (suspects.h) deals with the other crashes.
 //
@@ -100,6 +101,10 @@ class Quarantine {
   struct Outbreak {
     int bugs = 0;
     const Known* newest = nullptr;
+    bool hit_this_build = false;
+
+    // If only a bad update has the bug, the nodes with the old build must go on serving.
+    bool refuses() const { return bugs >= 2 && hit_this_build; }
   };
 
   std::vector<ActorId> Collect(absl::Time now);

@@ -129,6 +129,7 @@ Result Change::operator()(const Register& c) {
   node->name = c.node;
   node->boot = before_.version + 1;
   node->nonce = c.nonce;
+  node->build = c.build;
   node->addresses = c.addresses;
   node->zone = c.zone;
   node->roles = c.roles;

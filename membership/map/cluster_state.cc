@@ -86,6 +86,7 @@ ClusterState Found(Id128 cluster, ClusterConfig config, std::vector<Founder> fou
     node.name = std::move(founder.name);
     node.boot = ++boot;
     node.nonce = founder.nonce;
+    node.build = founder.build;
     node.addresses = std::move(founder.addresses);
     node.zone = std::move(founder.zone);
     node.roles = std::move(founder.roles);

@@ -86,6 +86,7 @@ struct NodeEntry {
   bool disk_is_low = false;  // Its durable copies should not grow, nor become more (P3.32).
   // For each of `types`, how new the node's schema of its state is: see RankOf() in outline.h.
   std::vector<uint64_t> schema_ranks = {};
+  uint64_t build = 0;  // Of the program that its process runs (runtime/program_build.h).
 
   bool stopping() const { return state == NodeState::kDraining && will_return; }
   bool leaving() const { return state == NodeState::kDraining && !will_return; }  // For good.
@@ -212,6 +213,7 @@ struct Register {
   std::vector<std::string> retires = {};  // Names of types.
   // The new process cannot read the copies of the old one, and is about to erase them (P3.31).
   bool disk_is_damaged = false;
+  uint64_t build = 0;
   friend bool operator==(const Register&, const Register&) = default;
 };
 struct Exclude {
@@ -372,6 +374,7 @@ struct Founder {
   std::vector<HostedType> types;          // Sorted by id.
   std::vector<std::string> retires = {};  // These two as in Register. Not sent to other founders.
   bool disk_is_damaged = false;
+  uint64_t build = 0;
 };
 // Returns the first map of a new cluster with n founders. The founders get the boot numbers 1 to n
 // in the order given, and the map gets version n. All shards are spread over the founders that host
@@ -396,10 +399,11 @@ struct WantedMove {
   CopyId from;
   CopyId to;
 };
-// Plans moves of primaries: first away from draining nodes; then, if no shard lacks copies, away
-// from nodes with too many primaries. The new primary is an in-sync copy on a node that has fewer
-// primaries and hosts at least as many actor types (P3.16). The present primary proposes the
-// MovePrimary command itself. With a `leaver`, plans only the moves of all that node's primaries.
+// Plans moves of primaries: first away from draining nodes and from builds that keep crashing;
+// then, if no shard lacks copies, away from nodes with too many primaries. The new primary is an
+// in-sync copy on a node that has fewer primaries and hosts at least as many actor types (P3.16).
+// The present primary proposes the MovePrimary command itself. With a `leaver`, plans only the
+// moves of all that node's primaries.
 std::vector<WantedMove> PlanMoves(const ClusterState& state, size_t limit, CopyId leaver = 0);
 
 std::string Describe(const Command& command);

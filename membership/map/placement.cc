@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bitset>
 #include <iterator>
+#include <map>
 #include <string>
 #include <tuple>
 
@@ -42,6 +43,32 @@ bool IsCopySet(const CopySet& set) {
          (set.empty() || set.front() != 0);
 }
 
+namespace {
+
+// Only crashes during the life of the other build's process count. Otherwise two old crashes would
+// move all primaries to the first node of the next update, whose build nobody has tried yet.
+bool BuildKeepsCrashing(const ClusterState& state, const NodeEntry& node) {
+  const auto is_of_build = [&node](const Bug& bug) {
+    return bug.is_crash() && bug.build == node.build;
+  };
+  if (std::ranges::count_if(state.bugs, is_of_build) < 2) return false;
+  Boot other_runs_since = UINT64_MAX;
+  for (const NodeEntry& other : state.nodes) {
+    if (other.state != NodeState::kLeft && other.build != node.build &&
+        std::ranges::find_first_of(other.types, node.types) != other.types.end())
+      other_runs_since = std::min(other_runs_since, other.boot);
+  }
+  const Bug* earlier = nullptr;
+  for (const Bug& bug : state.bugs) {
+    if (!is_of_build(bug) || bug.version <= other_runs_since) continue;
+    if (earlier != nullptr && earlier->IsRecentCrash(bug.crashed_at())) return true;
+    earlier = &bug;
+  }
+  return false;
+}
+
+}  // namespace
+
 Copies::Copies(const ClusterState& state) : state_(state) {
   // For each entry of `state.types`: the index of its shard set, or roles.size() if the map has
   // no such shard set yet.
@@ -52,6 +79,7 @@ Copies::Copies(const ClusterState& state) : state_(state) {
     (type.retired ? retired : in_use).set(std::min(role_of.back(), kRolesMax));
   }
   retired &= ~in_use;
+  std::map<std::pair<uint64_t, size_t>, bool> crashing;  // By build and number of types.
   for (const NodeEntry& node : state.nodes) {
     if (node.state == NodeState::kLeft) continue;
     At at{&node, std::vector<size_t>(state.roles.size())};
@@ -70,6 +98,11 @@ Copies::Copies(const ClusterState& state) : state_(state) {
       };
       if (retired[set] && at.types[set] == 0 && std::ranges::any_of(node.types, is_of_role))
         at.types[set] = !role.durable || !node.storage.IsZero();
+    }
+    if (!state.bugs.empty()) {
+      const auto [known, is_new] = crashing.try_emplace({node.build, node.types.size()});
+      if (is_new) known->second = BuildKeepsCrashing(state, node);
+      at.keeps_crashing = known->second;
     }
     by_boot_.emplace(node.boot, std::move(at));
   }
@@ -100,6 +133,11 @@ bool Copies::IsOlderThanPrimary(CopyId copy, ShardId shard) const {
   return node != nullptr && primary != nullptr && HasOlderSchema(*node, *primary);
 }
 
+bool Copies::KeepsCrashing(CopyId copy) const {
+  const auto found = by_boot_.find(copy);
+  return found != by_boot_.end() && found->second.keeps_crashing;
+}
+
 size_t Copies::TypesAt(CopyId copy, ShardId shard) const {
   auto found = by_boot_.find(copy);
   const size_t role = state_.RoleOf(shard);
@@ -109,10 +147,12 @@ size_t Copies::TypesAt(CopyId copy, ShardId shard) const {
 
 CopyId Copies::Elect(ShardId shard, const CopySet& candidates) const {
   CopyId best = 0;
-  std::tuple<bool, size_t, uint64_t> best_rank;
+  std::tuple<bool, bool, size_t, uint64_t> best_rank;
   for (CopyId copy : candidates) {
     if (!IsAlive(copy)) continue;
-    std::tuple rank(IsUp(copy), TypesAt(copy, shard), PlacementScore(shard, Node(copy)->name));
+    const size_t types = TypesAt(copy, shard);
+    const std::tuple rank(IsUp(copy), types > 0 && !KeepsCrashing(copy), types,
+                          PlacementScore(shard, Node(copy)->name));
     if (best == 0 || rank > best_rank) {
       best = copy;
       best_rank = rank;

@@ -37,6 +37,10 @@ class Copies {
   bool IsAlive(CopyId copy) const;  // True if the node is UP or DRAINING.
   // Returns true if the shard is durable, and the disk of the copy's node is nearly full.
   bool LacksRoom(CopyId copy, ShardId shard) const;
+  // Returns true if the node runs a build that has crashed twice within an hour, while a node with
+  // another build of the same actor types was running. That is what a bad update looks like. Such a
+  // node keeps its copies and its vote, but is a primary only where no other node can be (P8.6).
+  bool KeepsCrashing(CopyId copy) const;
   // Returns how many actor types of the shard's set the copy's node hosts. A node that hosts none
   // of them gets no copy of the shard.
   size_t TypesAt(CopyId copy, ShardId shard) const;
@@ -45,15 +49,16 @@ class Copies {
   bool IsOlderThanPrimary(CopyId copy, ShardId shard) const;
 
   // Returns the copy to elect as primary among `candidates`; 0 if none is on a live node. Prefers
-  // UP nodes to DRAINING ones, then nodes that host more actor types of the shard's set (P3.16),
-  // then the node with the higher PlacementScore(). A primary on a DRAINING node is better than
-  // none.
+  // UP nodes to DRAINING ones, then nodes that host actor types of the shard's set and do not keep
+  // crashing, then those with more of these types (P3.16), then the node with the higher
+  // PlacementScore(). A primary on a DRAINING node is better than none.
   CopyId Elect(ShardId shard, const CopySet& candidates) const;
 
  private:
   struct At {
     const NodeEntry* node;
     std::vector<size_t> types;  // How many actor types of each shard set the node hosts.
+    bool keeps_crashing = false;
   };
   const ClusterState& state_;
   absl::flat_hash_map<CopyId, At> by_boot_;  // Never iterated, because its order is random.

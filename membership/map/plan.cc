@@ -129,13 +129,15 @@ class Load {
 
   // Returns the copy that should become the shard's new primary; 0 if there is none. This copy is
   // in sync, and on an UP node that hosts at least `types_min` actor types of the shard's set.
-  // Prefers unblocked nodes, then those with the most types, then those whose schemas are no older
-  // than the primary's, then the fewest primaries (P3.16).
+  // Prefers unblocked nodes, then those that host types and do not keep crashing, then those with
+  // the most types, then those whose schemas are no older than the primary's, then the fewest
+  // primaries (P3.16).
   CopyId Least(ShardId shard, size_t types_min) const {
     CopyId best = 0;
     auto rank = [&](CopyId copy) {
-      return std::tuple(apply::IsBlocked(state_, copy), -ptrdiff_t(copies_.TypesAt(copy, shard)),
-                        copies_.IsOlderThanPrimary(copy, shard), Of(shard, copy));
+      const auto types = static_cast<ptrdiff_t>(copies_.TypesAt(copy, shard));
+      return std::tuple(apply::IsBlocked(state_, copy), types == 0 || copies_.KeepsCrashing(copy),
+                        -types, copies_.IsOlderThanPrimary(copy, shard), Of(shard, copy));
     };
     for (CopyId copy : state_.shards[shard].isr) {
       if (copy == state_.shards[shard].primary || !copies_.IsUp(copy)) continue;
@@ -200,7 +202,14 @@ std::vector<WantedMove> PlanMoves(const ClusterState& state, size_t limit, CopyI
     if (leaver != 0 ? shard.primary != leaver : !drains) continue;
     if (CopyId to = load.Least(id, 0); to != 0) move(id, to);
   }
-  if (leaver != 0 || !FullyReplicated(state, copies)) return moves;
+  if (leaver != 0) return moves;
+  // So do nodes whose build keeps crashing, if a node with another build can take over.
+  for (ShardId id = 0; id < state.shards.size() && moves.size() < limit; ++id) {
+    if (moved[id] || !copies.KeepsCrashing(state.shards[id].primary)) continue;
+    const CopyId to = load.Least(id, 1);
+    if (to != 0 && !copies.KeepsCrashing(to) && !apply::IsBlocked(state, to)) move(id, to);
+  }
+  if (!FullyReplicated(state, copies)) return moves;
   // First move a primary between the nodes whose numbers of primaries differ most, so that few
   // moves have a large effect. The loop ends, because each move makes these numbers more even.
   while (moves.size() < limit) {
@@ -216,6 +225,7 @@ std::vector<WantedMove> PlanMoves(const ClusterState& state, size_t limit, CopyI
       CopyId to = load.Least(id, copies.TypesAt(shard.primary, id));
       if (to == 0 || load.Of(id, shard.primary) < load.Of(id, to) + best_gain + 1) continue;
       if (apply::IsBlocked(state, to) || copies.IsOlderThanPrimary(to, id)) continue;
+      if (copies.KeepsCrashing(to) && !copies.KeepsCrashing(shard.primary)) continue;
       best = id;
       best_to = to;
       best_gain = load.Of(id, shard.primary) - load.Of(id, to);

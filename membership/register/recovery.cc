@@ -114,7 +114,7 @@ absl::StatusOr<ClusterState> NextGeneration(const ClusterState& newest, uint64_t
                                             std::span<const Remains> survivors) {
   if (generation <= newest.generation) {
     return absl::FailedPreconditionError(
-        absl::StrCat("a survivor is at generation ", newest.generation, " already: ask it"));
+        "another node knows of a later recovery of the cluster: ask the others");
   }
   ClusterState next = newest;
   next.generation = generation;
@@ -140,7 +140,8 @@ absl::StatusOr<ClusterState> NextGeneration(const ClusterState& newest, uint64_t
                      founder.storage,
                      founder.types,
                      founder.retires,
-                     founder.disk_is_damaged};
+                     founder.disk_is_damaged,
+                     founder.build};
     auto registered = Apply(next, command);
     if (!registered.ok()) return registered.status();
     next = std::move(registered->state);

@@ -156,6 +156,7 @@ Register Registrar::Command() const {
   Register command;
   command.node = self_.name();
   command.nonce = self_.nonce;
+  command.build = self_.options.build;
   command.addresses = {self_.address};
   command.zone = self_.options.zone;
   command.roles = self_.options.roles;

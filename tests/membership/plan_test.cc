@@ -228,5 +228,47 @@ TEST(PlanMoves, AvoidANodeWithABlockedWorkerUnlessADrainNeedsIt) {
   EXPECT_EQ(PlanMoves(state, 100, /*leaver=*/1).size(), 30u);
 }
 
+// Records a crash of `build` in the next version of the map.
+void AddCrash(ClusterState& state, uint64_t build, absl::Duration at = {}) {
+  Bug& bug = state.bugs.emplace_back();
+  bug.build = build;
+  bug.unix_seconds = absl::ToInt64Seconds(at);
+  bug.version = ++state.version;
+}
+
+TEST(PlanMoves, TakeAllPrimariesFromABuildThatKeepsCrashing) {
+  ClusterState state = MakeCluster(3, 30);
+  state.nodes[0].build = state.nodes[1].build = 2;
+  AddCrash(state, 2);
+  AddCrash(state, 2, absl::Hours(2));
+  EXPECT_THAT(PlanMoves(state, 100), IsEmpty()) << "they are too far apart";
+  AddCrash(state, 2, absl::Hours(2) + absl::Minutes(1));
+  const std::vector<WantedMove> moves = PlanMoves(state, 100);
+  EXPECT_EQ(std::ranges::count(moves, 3u, &WantedMove::to), 20);
+  for (ShardId id = 0; id < 30; ++id) {
+    state.shards[id].primary = 3;
+    EXPECT_EQ(Copies(state).Elect(id, {1, 2, 3}), 3u);
+    EXPECT_NE(Copies(state).Elect(id, {1, 2}), 0u) << "a bad primary is better than none";
+  }
+  EXPECT_THAT(PlanMoves(state, 100), IsEmpty());
+  EXPECT_EQ(PlanMoves(state, 100, /*leaver=*/3).size(), 30u);
+  state.nodes[0].build = 0;
+  EXPECT_EQ(PlanMoves(state, 100).size(), 15u);
+}
+
+TEST(PlanMoves, DoNotFleeFromOldCrashesToTheFirstNodeOfAnUpdate) {
+  ClusterState state = MakeCluster(3, 30);
+  AddCrash(state, 0);
+  AddCrash(state, 0);
+  EXPECT_FALSE(Copies(state).KeepsCrashing(1)) << "no other build stands by";
+  Register updated = Rejoin("c", 50, 3);
+  updated.build = 2;
+  Do(state, updated);
+  EXPECT_FALSE(Copies(state).KeepsCrashing(1));
+  AddCrash(state, 0);
+  AddCrash(state, 0);
+  EXPECT_TRUE(Copies(state).KeepsCrashing(1));
+}
+
 }  // namespace
 }  // namespace troupe

@@ -51,7 +51,8 @@ bool CanTakeOver(const ClusterState& map, const Copies& copies, ShardId id, Copy
   const ShardEntry& shard = map.shards[id];
   return to != shard.primary && Contains(shard.isr, to) && copies.IsUp(to) &&
          shard.learners.empty() && copies.TypesAt(to, id) >= copies.TypesAt(shard.primary, id) &&
-         !copies.IsOlderThanPrimary(to, id);
+         !copies.IsOlderThanPrimary(to, id) &&
+         (!copies.KeepsCrashing(to) || copies.KeepsCrashing(shard.primary));
 }
 
 // Returns true if it is worth moving a shard from a worker with the load `from`, which includes the
