@@ -99,8 +99,8 @@ std::optional<RefusalReason> Judge(const Introduction& ours, const Introduction&
   }
   if (theirs.role == Role::kNode && theirs.generation != 0 && theirs.generation < ours.generation) {
     return RefusalReason{Reason::GENERATION,
-                         absl::StrCat("the register is at generation ", ours.generation, ", ",
-                                      theirs.node, " knows only ", theirs.generation)};
+                         absl::StrCat("the cluster was recovered by `troupe recover --node`, and ",
+                                      theirs.node, " does not know of that yet")};
   }
   return std::nullopt;
 }

@@ -71,9 +71,9 @@ std::optional<RefusalReason> InboundLinks::Judge(const Introduction& theirs,
   if (!self_.map || theirs.role == Role::kClient) return std::nullopt;
   const auto* node = self_.map->FindNode(theirs.node);
   if (node == nullptr || theirs.boot == 0 || theirs.boot >= node->boot) return std::nullopt;
-  return RefusalReason{wire::Refusal::Reason::STALE,
-                       absl::StrCat("node ", theirs.node, " has been started again as boot ",
-                                    node->boot, "; this is boot ", theirs.boot)};
+  return RefusalReason{
+      wire::Refusal::Reason::STALE,
+      absl::StrCat("node ", theirs.node, " has been started again; this is its former process")};
 }
 
 void InboundLinks::Accept(kj::Own<DetachedStream> stream, std::string peer_address) {

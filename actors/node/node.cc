@@ -152,8 +152,7 @@ size_t Node::Impl::primaries() const {
 
 void Node::Impl::OnRegistered(Boot boot) {
   if (boot_ != 0) {
-    return outcome_.Fail(absl::StrCat("this process was boot ", boot_, " of node ",
-                                      options_.membership.node,
+    return outcome_.Fail(absl::StrCat("this process was node ", options_.membership.node,
                                       " and has been replaced; another process uses its name"));
   }
   boot_ = boot;
@@ -230,8 +229,8 @@ void Node::Impl::OnMap(const SharedMap& map) {
   if (boot_ != 0) {
     const auto* self = map->FindNode(options_.membership.node);
     if (self != nullptr && self->boot > boot_) {
-      outcome_.Fail(absl::StrCat("node ", options_.membership.node, " is registered as boot ",
-                                 self->boot, " by another process; this one was boot ", boot_));
+      outcome_.Fail(absl::StrCat("node ", options_.membership.node,
+                                 " is now run by another process, which has replaced this one"));
     }
   }
   LeaveIfRemoved(*map);

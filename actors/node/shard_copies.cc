@@ -80,7 +80,8 @@ void ShardCopies::CountPrimaries() {
   pace_ = {.may_rest = true, .short_leases = primaries <= kShortLeasePrimariesMax};
   if (primaries <= kManyPrimaries || std::exchange(said_many_, true)) return;
   self_.host.log().Warning(
-      "a worker has very many primaries: if most of them are read, their leases may overload it; "
+      "a worker has very many primaries: if most of them are read, keeping them readable may "
+      "overload it; "
       "use more nodes or workers, or a cluster with fewer --shards",
       {{"worker", self_.options.index}, {"primaries", primaries}});
 }

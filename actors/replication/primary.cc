@@ -162,7 +162,7 @@ absl::Status Primary::Admit(CallKind kind) const {
   }
   if (!serving()) {
     return absl::UnavailableError(
-        absl::StrCat("shard ", copy_.shard, ": epoch ", led_.epoch, " is being taken over",
+        absl::StrCat("shard ", copy_.shard, " is being taken over by a new primary",
                      WhyNoRoom().empty() ? "" : ", and the disks that it is kept on are full"));
   }
   if (absl::Status status = handover_.Admit(kind); !status.ok()) return status;

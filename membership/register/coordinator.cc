@@ -139,7 +139,7 @@ ValuePtr Coordinator::Judge(const ValuePtr& base) {
   std::shared_ptr<const ClusterState> start = StateOfBase(base);
   if (start == nullptr) {
     verdicts_.assign(batch_.size(),
-                     absl::UnavailableError("this program cannot read the register's value"));
+                     absl::UnavailableError("this program cannot read the cluster map"));
     return base;
   }
   ClusterState state = *start;

@@ -227,7 +227,7 @@ RegisterProposer::Effects RegisterProposer::Tick(absl::Time now) {
   Effects out;
   if (!busy()) return out;
   if (now >= deadline_) {
-    Finish(absl::DeadlineExceededError("no quorum of voters answered in time"), out);
+    Finish(absl::DeadlineExceededError("no majority of the voters answered in time"), out);
   } else if (now >= timer_.ends()) {
     if (phase_ != Phase::kBackingOff) OnSilence(now);
     if (now >= timer_.ends()) SendPrepares(now, out);

@@ -24,14 +24,14 @@ void Announcer::TellUnfit(const std::string& why) {
 void Announcer::OnNewGeneration() {
   const ClusterState& map = *maps_.map();
   outdated_since_ = absl::InfiniteFuture();
-  self_.log().Warning("the register goes on in a new generation",
+  self_.log().Warning("the cluster goes on after a recovery",
                       {{"generation", map.generation}, {"version", map.version}});
   if (self_.boot == 0 || self_.leaving) return;  // Not a member yet: continue to register.
   const NodeEntry* entry = map.FindNode(self_.name());
   const bool stays =
       entry != nullptr && entry->boot == self_.boot && entry->state != NodeState::kLeft;
   if (stays) return;
-  CastOut("the register was recovered without this process, which was taken for lost");
+  CastOut("the cluster was recovered without this process, which was taken for lost");
 }
 
 void Announcer::OnOutdated(const std::string& detail) {

@@ -57,7 +57,7 @@ bool Leaving::MayEnd() const {
     return true;
   }
   if (!IsAlone()) return false;
-  self_.log().Info("no other node stays: the register ends, or waits on the disks");
+  self_.log().Info("no other node stays: the cluster ends, or waits on the disks");
   return true;
 }
 

@@ -20,14 +20,14 @@ std::optional<RefusalReason> Membership::Impl::JudgePeer(const Introduction& the
   if (theirs.node == self.name()) {
     return RefusalReason{wire::Refusal::Reason::STALE,
                          absl::StrCat("two nodes with one name: ", self.name(),
-                                      " is in use by boot ", self.boot, " at ", self.address)};
+                                      " is in use by the process at ", self.address)};
   }
   const NodeEntry* entry = maps.map() == nullptr ? nullptr : maps.map()->FindNode(theirs.node);
   if (entry != nullptr && entry->nonce != theirs.nonce && theirs.boot != 0 &&
       theirs.boot < entry->boot) {
-    return RefusalReason{wire::Refusal::Reason::STALE,
-                         absl::StrCat("node ", theirs.node, " is boot ", entry->boot,
-                                      " by now; boot ", theirs.boot, " was replaced")};
+    return RefusalReason{
+        wire::Refusal::Reason::STALE,
+        absl::StrCat("node ", theirs.node, " has been started again; this process was replaced")};
   }
   return std::nullopt;
 }

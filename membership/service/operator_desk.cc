@@ -103,7 +103,7 @@ kj::Promise<OperatorReply> OperatorDesk::Perform(OperatorRequest request) {
                 absl::Status&& read) mutable -> kj::Promise<OperatorReply> {
         if (!read.ok()) {
           return Refusal(absl::UnavailableError(
-              absl::StrCat("no quorum of the voters answers (", std::string(read.message()),
+              absl::StrCat("no majority of the voters answers (", std::string(read.message()),
                            "); if they are lost for good, see `troupe recover --node`")));
         }
         if (request.kind == OperatorRequest::Kind::kDeclareLost) {
@@ -208,8 +208,8 @@ kj::Promise<OperatorReply> OperatorDesk::FoundGeneration(Asker asker) {
         // A quorum of the voters has answered, so there is no lost quorum to recover from.
         if (read.ok() && asker == Asker::kCopies) return Done({});
         if (read.ok()) {
-          return Refusal(absl::StrCat("a quorum of the voters answers, with map version ",
-                                      maps_.version(), ": the register needs no recovery"));
+          return Refusal(absl::StrCat("a majority of the voters answers, with map version ",
+                                      maps_.version(), ": the cluster needs no recovery"));
         }
         return Survey(asker);
       })
@@ -244,7 +244,7 @@ kj::Promise<OperatorReply> OperatorDesk::Survey(Asker asker) {
   const uint64_t generation = std::max(maps_.map()->generation, Tried()) + 1;
   if (!TakePart(self_.name(), generation)) {
     return Refusal(
-        absl::StrCat("node ", takes_part_with_, " founds a new generation: ask that one"));
+        absl::StrCat("node ", takes_part_with_, " is recovering the cluster: ask that one"));
   }
   kj::Vector<kj::Promise<absl::StatusOr<Remains>>> answers;
   for (const Member& member : gossip_.swim().Members()) {
@@ -283,14 +283,13 @@ void OperatorDesk::OnSurvey(const Introduction& peer, uint64_t wanted,
                             control::SurveyAnswer::Builder out) {
   const uint64_t generation = maps_.map() == nullptr ? 0 : maps_.map()->generation;
   if (wanted <= generation) {
-    out.setRefused(absl::StrCat("the register is at generation ", generation, " here").c_str());
+    out.setRefused("the cluster has been recovered already");
   } else if (wanted <= Tried()) {
     out.setTried(Tried());
-    out.setRefused(absl::StrCat("generation ", Tried(), " was tried before: ask again").c_str());
+    out.setRefused("an earlier recovery was interrupted: ask again");
   } else if (!TakePart(peer.node, wanted)) {
     out.setRefused(
-        absl::StrCat("it takes part in a new generation that ", takes_part_with_, " founds")
-            .c_str());
+        absl::StrCat("it takes part in a recovery from node ", takes_part_with_).c_str());
   } else {
     Write(OwnRemains(), out);
     if (maps_.map() != nullptr) out.setMap(codec::AsKj(maps_.value()->contents));
@@ -325,7 +324,7 @@ kj::Promise<OperatorReply> OperatorDesk::Found(const ClusterState& newest,
       .AcceptFounding(BallotAbove(survivors, self_.AsFounder()), value)
       .then([this, value, lost = std::move(lost)](bool accepted) mutable {
         if (!accepted) return Refusal("a vote came in between: ask again");
-        self_.log().Warning("a new generation of the register is founded",
+        self_.log().Warning("the cluster is recovered from this node",
                             {{"version", value->version}, {"lost_shards", lost.size()}});
         owner_.OnRecovered(value);
         return Done(std::move(lost));

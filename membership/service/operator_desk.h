@@ -2,7 +2,7 @@
 // P3.1, P3.13).
 //
 // One such request is to recover from a lost quorum, by starting the register (the consensus state
-// that holds the cluster map) anew. This class does that only if no quorum of the voters answers,
+// that holds the cluster map) anew. This class does that only if no majority of the voters answers,
 // and every node that seems alive has reported what it knows about the cluster.
 //
 // Threads: use it only on the control loop. Every request is done or refused within seconds.

@@ -61,7 +61,8 @@ void OperatorDesk::SayWhatCopiesWaitFor(const std::string& what) {
   if (what == copies_wait_for_) return;
   copies_wait_for_ = what;
   self_.log().Warning(
-      "this node is on a copied data directory and has no quorum: the cluster continues by itself "
+      "this node is on a copied data directory and reaches no majority: the cluster continues by "
+      "itself "
       "as soon as all its nodes are running, and none of the original nodes; if nodes are lost for "
       "good, run `troupe recover --node`",
       {{"now", what}});

@@ -68,8 +68,7 @@ void Stranded::Say(bool stranded) {
   if (std::exchange(said_, stranded) == stranded) return;
   if (stranded) {
     self_.log().Warning(
-        "no majority of the voters answers this node: the network may be cut, or computers too "
-        "busy");
+        "no majority of the voters answers this node: they may be down, too busy, or cut off");
   } else {
     self_.log().Info("a majority of the voters answers again");
   }

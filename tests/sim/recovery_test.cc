@@ -90,7 +90,7 @@ TEST_P(RecoveryTest, IsAdvisedAsSoonAsMostVotesAreLostWithTheirProcesses) {
 TEST_P(RecoveryTest, OfARegisterThatIsWellIsRefused) {
   Start({"a", "b", "c"});
   auto reply = Ask("a", kNewGeneration);
-  EXPECT_THAT(std::string(reply.status.message()), HasSubstr("a quorum of the voters answers"));
+  EXPECT_THAT(std::string(reply.status.message()), HasSubstr("a majority of the voters answers"));
   cluster_->Kill("b");
   cluster_->Run(absl::Seconds(3));
   reply = Ask("a", kNewGeneration);
@@ -216,7 +216,7 @@ TEST_P(RecoveryTest, AShardsCommandSaysThatNoQuorumAnswers) {
   cluster_->Kill("b");
   cluster_->Run(absl::Seconds(5));
   EXPECT_THAT(std::string(Ask("c", kRecoverShards).status.message()),
-              HasSubstr("no quorum of the voters answers"));
+              HasSubstr("no majority of the voters answers"));
 }
 
 TEST_P(RecoveryTest, ALoneFounderThatHasAnsweredNothingJoinsTheClusterThatListsIt) {
