@@ -242,6 +242,7 @@ struct StatusFrame {
     workers @9 :UInt32;
     trust @10 :UInt32;        # A fingerprint of the authorities and revocations in use.
     checksRights @11 :Bool;   # The node has an Authorizer, as by --permissions.
+    steadyMs @12 :UInt64;     # For how long the process has been running without a pause.
   }
 
   struct Event {
@@ -252,7 +253,7 @@ struct StatusFrame {
     isTrouble @3 :Bool;
   }
 
-  callFigures @15 :List(CallFigures);  # The calls to actors on this node, by type.
+  callFigures @15 :List(CallFigures);  # The calls to actors on this node, by method.
   blockedMs @16 :UInt64;     # How long event loops of the node have been blocked since its start.
   longTurns @17 :List(LongTurn);  # Some methods that have been running for long.
   deadLetters @18 :Tally;    # In the shards that the node serves.
@@ -273,15 +274,21 @@ struct StatusFrame {
   }
 
   struct CallFigures {
-    # All numbers count from the start of the node, except `unanswered`.
+    # See MethodCalls in actors/calls/call_times.h. Numbers count from the start of the node, except
+    # `unanswered` and the recent ones.
     type @0 :UInt64;          # Id of the actors' interface.
     took @1 :List(UInt64);    # How many calls were answered within each limit in
-                              # CallTotals::kLimits (actors/calls/call_times.h), but not within a
+                              # Latencies::kLimits (actors/calls/call_times.h), but not within a
                               # lower one. The last entry counts the calls that took longer than
                               # all limits.
-    failed @2 :UInt64;        # Calls that the actor has answered with an error.
-    refused @3 :UInt64;       # Calls that got any other error.
+    failed @2 :UInt64;        # Calls that have failed with an undeclared error.
+    refused @3 :UInt64;       # Calls that troupe has refused, or that have missed their deadlines.
     unanswered @4 :UInt64;    # Calls that are waiting or running now.
+    method @5 :Text;          # Such as "Counter.add". Empty for calls that have not reached one.
+    recentCalls @6 :UInt64;   # These three count the last 30 s.
+    recentFailed @7 :UInt64;
+    recentRefused @8 :UInt64;
+    lastFailure @9 :Text;     # The actor and the error of a recent failure.
   }
 
   struct LongTurn {

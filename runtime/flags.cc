@@ -127,6 +127,7 @@ void Flags::Words(std::string complaint, Parse parse) {
 absl::Status Flags::Read(const std::vector<std::string>& arguments) const {
   for (size_t i = 0; i < arguments.size(); ++i) {
     const std::string& argument = arguments[i];
+    if (argument == "--help") return absl::CancelledError(Help());
     if (!argument.starts_with("--") || argument.size() == 2) {
       if (parse_word_(argument)) continue;
       return absl::InvalidArgumentError(absl::StrCat(word_complaint_, " \"", argument, "\""));

@@ -63,7 +63,8 @@ class Flags {
   // that is not a flag is an error.
   void Words(std::string complaint, Parse parse);
 
-  // Reads the arguments in order, and sets the variables. Stops at the first error.
+  // Reads the arguments in order, and sets the variables. Stops at the first error. If it meets
+  // --help, it returns Cancelled, with Help() as the message.
   absl::Status Read(const std::vector<std::string>& arguments) const;
   // Returns a help text that lists all flags, with their valid values and defaults.
   std::string Help() const;

@@ -18,6 +18,13 @@
 namespace troupe {
 namespace {
 
+struct ListFlags {
+  std::string where;
+  std::string after;
+  uint64_t limit = 0;  // 0: all.
+  bool state = false;
+};
+
 ActorId FindActor(const std::string& name, const ClusterState& map) {
   auto actor = ActorNamed(name, map);
   if (!actor.ok()) throw Unimplemented(std::string(actor.status().message()));
@@ -147,8 +154,6 @@ absl::Status CheckActorsCommand(const std::vector<std::string>& words, const Lis
   return absl::OkStatus();
 }
 
-}  // namespace
-
 void AddListFlags(Flags& flags, ListFlags& list) {
   flags.Text("where", "CONDITION", list.where,
              "With actors: a condition on the state, such as 'total >= 100 and paid = false'.");
@@ -156,6 +161,8 @@ void AddListFlags(Flags& flags, ListFlags& list) {
   flags.Number("limit", list.limit, {}, "With actors ls: how many to show. 0 shows all.");
   flags.Switch("state", list.state, "With actors ls: also shows the states.");
 }
+
+}  // namespace
 
 int RunActorsCommand(const std::vector<std::string>& arguments) {
   CallCommand command;

@@ -8,6 +8,7 @@
 #include "absl/strings/str_split.h"
 #include "certs_directory.h"
 #include "certs_signing.h"
+#include "operator_command.h"
 #include "troupe/actors/names/setting_values.h"
 #include "troupe/runtime/socket_address.h"
 
@@ -18,8 +19,6 @@ bool IsHost(const std::string& host) {
   if (host.starts_with("*.")) return IsName(host.substr(2));
   return IsName(host) || SocketAddress::Parse(absl::StrCat("[", host, "]:1")).ok();
 }
-
-}  // namespace
 
 void AddCertsFlags(Flags& flags, CertsCommand& command) {
   flags.Add({"client", "NAME", command.client, "at most 64 letters, digits, '-', '_' and '.'",
@@ -45,6 +44,8 @@ void AddCertsFlags(Flags& flags, CertsCommand& command) {
                      command.days <= certs::kDaysMax;
             });
 }
+
+}  // namespace
 
 absl::StatusOr<CertsCommand> ReadCertsCommand(const std::vector<std::string>& arguments) {
   CertsCommand command;
@@ -97,13 +98,14 @@ absl::StatusOr<RunCertificates> MakeRunCertificates() {
 
 int RunCertsCommand(const std::vector<std::string>& arguments) {
   auto command = ReadCertsCommand(arguments);
-  auto made = command.ok() ? MakeCertificates(*command) : command.status();
+  if (!command.ok()) return RefuseArguments(command.status());
+  const auto made = MakeCertificates(*command);
   if (made.ok()) {
     std::cout << *made << std::flush;
     return 0;
   }
   std::cerr << "troupe: " << made.status().message() << std::endl;
-  return command.ok() ? 1 : 2;
+  return 1;
 }
 
 }  // namespace troupe

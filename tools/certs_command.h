@@ -22,7 +22,6 @@ struct CertsCommand {
   uint32_t days = 365;
 };
 
-void AddCertsFlags(Flags& flags, CertsCommand& command);
 absl::StatusOr<CertsCommand> ReadCertsCommand(const std::vector<std::string>& arguments);
 
 // Carries the command out (certs_directory.h), and says what was made. Errors name the file.

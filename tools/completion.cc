@@ -47,7 +47,7 @@ _troupe() {
     esac
   done
   if [[ $word == -* ]]; then
-    COMPREPLY=($(compgen -W '--nodes --cluster --certs --json --token --timeout --watch --yes' -- "$word"))
+    COMPREPLY=($(compgen -W "$(troupe help "${all[1]}" 2>/dev/null | sed -n 's/^  \(--[a-z-]*\).*/\1/p')" -- "$word"))
     return
   fi
   case ${all[1]}:${#words[@]} in

@@ -124,11 +124,11 @@ int RemoveFiles(Connection& connection, const FilesCommand& command) {
   return code;
 }
 
-}  // namespace
-
 void AddFilesOnlyFlags(Flags& flags, int& copies) {
   flags.Number("copies", copies, {1, 3}, "With files put: how many nodes store the file.");
 }
+
+}  // namespace
 
 int RunFilesCommand(const std::vector<std::string>& arguments) {
   FilesCommand command;

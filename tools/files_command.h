@@ -4,12 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "troupe/runtime/flags.h"
-
 namespace troupe {
 
-// Adds the flag that only `troupe files` has.
-void AddFilesOnlyFlags(Flags& flags, int& copies);
 // Returns 0, or 2 if the arguments are not valid. Throws kj::Exception if the command fails.
 int RunFilesCommand(const std::vector<std::string>& arguments);
 

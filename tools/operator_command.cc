@@ -83,8 +83,10 @@ absl::StatusOr<OperatorCommand> ReadConfirmClock(const std::vector<std::string>&
 }  // namespace
 
 void AddClusterFlags(Flags& flags, ClusterAccess& cluster) {
+  if (const char* nodes = std::getenv("TROUPE_NODES"); nodes != nullptr && *nodes != 0)
+    cluster.nodes = absl::StrSplit(nodes, ',', absl::SkipEmpty());  // MakeMachine() checks them.
   flags.Add({"nodes", "HOST:PORT,...", absl::StrJoin(cluster.nodes, ","), "host:port",
-             "Nodes to ask. One that answers is enough."},
+             "Nodes to ask. One that answers is enough. Or set TROUPE_NODES."},
             [&cluster](const std::string& value) { return TakeNodes(value, cluster.nodes); });
   // A node reads the same variables, so the command needs no flags in the container of a node.
   if (const char* name = std::getenv("TROUPE_CLUSTER")) cluster.cluster_name = name;
@@ -100,7 +102,7 @@ void AddOperatorFlags(Flags& flags, OperatorCommand& command) {
   AddClusterFlags(flags, command.cluster);
   if (command.request.kind == OperatorRequest::Kind::kRecoverShards) {
     flags.Add({"node", "HOST:PORT", "", "host:port",
-               "With recover: the node from which the cluster continues after most voters were "
+               "The node from which the cluster continues after most voters were "
                "lost for good."},
               [&command](const std::string& value) {
                 command.cluster.nodes = {value};
@@ -109,8 +111,9 @@ void AddOperatorFlags(Flags& flags, OperatorCommand& command) {
               });
   }
   flags.Switch("yes", command.request.confirmed,
-               "With commands that give something up, such as recover: confirms the loss. With "
-               "remove-node: also gives up copies that shards still count on.");
+               command.request.kind == OperatorRequest::Kind::kRemoveNode
+                   ? "Also gives up copies that shards still count on."
+                   : "Confirms the loss without being asked.");
 }
 
 absl::StatusOr<OperatorCommand> ReadOperatorCommand(const std::string& name,
@@ -135,7 +138,8 @@ absl::StatusOr<OperatorCommand> ReadOperatorCommand(const std::string& name,
   }
   if (command.request.kind == OperatorRequest::Kind::kNewGeneration && named) {
     return absl::InvalidArgumentError(
-        "recover --node recovers the register, not single shards: leave out the shard numbers");
+        "recover --node recovers the whole cluster, not single shards: leave out the shard "
+        "numbers");
   }
   return command;
 }
@@ -167,8 +171,9 @@ std::string ToText(const OperatorRequest& request, const OperatorReply& reply) {
   if (!reply.status.ok()) return absl::StrCat(std::string(reply.status.message()), "\n");
   std::string out;
   if (request.kind == OperatorRequest::Kind::kNewGeneration) {
-    absl::StrAppend(&out, "the register continues in generation ", reply.generation);
-    absl::StrAppend(&out, "; any changes that only the removed nodes had are lost");
+    out =
+        "the cluster continues from this node; any changes that only the removed nodes had are "
+        "lost";
     if (!reply.shards.empty()) absl::StrAppend(&out, "; LOST: shards ", Shown(reply.shards));
   } else if (request.kind == OperatorRequest::Kind::kConfirmClock) {
     return "the clock is confirmed, and actors expire again\n";
@@ -203,11 +208,19 @@ void PrintError(const std::string& text) {
 }
 
 int RefuseArguments(const absl::Status& why) {
+  if (absl::IsCancelled(why)) {
+    std::cout << why.message();
+    return 0;
+  }
   std::cerr << "troupe: " << std::string(why.message()) << std::endl;
   return 2;
 }
 
 absl::StatusOr<kj::Own<UvMachine>> MakeMachine(const ClusterAccess& cluster) {
+  if (cluster.nodes.empty() || !std::ranges::all_of(cluster.nodes, IsDialAddress)) {
+    return absl::InvalidArgumentError(absl::StrCat("TROUPE_NODES: expected host:port,..., got \"",
+                                                   absl::StrJoin(cluster.nodes, ","), "\""));
+  }
   SetStandardErrorLogLevel(LogLevel::kError);
   UvMachineOptions options{.node = "troupe"};
   if (!cluster.certs.empty()) {

@@ -30,9 +30,11 @@ struct OperatorCommand {
 
 // Adds the flags of all commands that talk to a cluster, such as --nodes.
 void AddClusterFlags(Flags& flags, ClusterAccess& cluster);
-// Prints why the arguments of a command are wrong. Returns the exit code of the command.
+// Prints why the arguments of a command are wrong, or its flags if Flags::Read() has met --help.
+// Returns the exit code of the command.
 int RefuseArguments(const absl::Status& why);
-// Returns the event loop and the network that a command uses. Errors: as ReadCertificates().
+// Returns the event loop and the network that a command uses. Errors: as ReadCertificates(), and
+// InvalidArgument for a wrong TROUPE_NODES.
 absl::StatusOr<kj::Own<UvMachine>> MakeMachine(const ClusterAccess& cluster);
 // Adds the flags of AddClusterFlags(), and those that only the operator commands have.
 void AddOperatorFlags(Flags& flags, OperatorCommand& command);

@@ -83,14 +83,13 @@ int RunRepairCommand(const std::string& name, const std::vector<std::string>& ar
   bool confirmed = false;
   Flags flags;
   AddClusterFlags(flags, cluster);
-  flags.Switch("yes", confirmed, "");
+  flags.Switch("yes", confirmed, "Confirms accept, end and discard.");
   flags.Words("", [&words](const std::string& word) {
     words.push_back(word);
     return true;
   });
-  absl::Status read = flags.Read(arguments);
-  if (read.ok()) read = ReadRepairWords(words, confirmed, request);
-  if (!read.ok())
+  if (auto read = flags.Read(arguments); !read.ok()) return RefuseArguments(read);
+  if (auto read = ReadRepairWords(words, confirmed, request); !read.ok())
     return RefuseArguments(absl::InvalidArgumentError(absl::StrCat(name, ": ", read.message())));
 
   Connection connection(cluster);

@@ -7,14 +7,18 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "connection.h"
 #include "operator_command.h"
 #include "troupe/membership/service/operator_call.h"
 #include "troupe/ops/status/findings.h"
+#include "troupe/ops/status/rollout_judge.h"
 #include "troupe/ops/status/status_report.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/flags.h"
 #include "troupe/runtime/kj_time.h"
+#include "troupe/runtime/program_build.h"
 
 namespace troupe {
 namespace {
@@ -23,106 +27,223 @@ constexpr absl::Duration kStatusLimit = absl::Seconds(1);
 constexpr absl::Duration kLookEvery = absl::Milliseconds(200);
 constexpr absl::Duration kEndLimit = absl::Seconds(5);
 
+struct RestartOptions {
+  ClusterAccess cluster;
+  int patience_seconds = 120;
+  int watch_seconds = 10;
+  std::vector<std::string> only;  // Empty for all nodes.
+  bool fewer_copies = false;      // Goes on although there are fewer nodes than copies.
+};
+
+// Returns true if each shard has enough in-sync copies on other nodes than `node`.
+bool ShardsCanSpare(const ClusterState& map, Boot node) {
+  for (ShardId id = 0; id < map.shards.size(); ++id) {
+    const auto is_other = [&](CopyId copy) { return copy != node && map.IsUp(copy); };
+    if (std::ranges::count_if(map.shards[id].isr, is_other) < map.min_isr(id)) return false;
+  }
+  return true;
+}
+
+// The functions throw kj::Exception with what the operator should read.
 class RollingRestart {
  public:
-  RollingRestart(const ClusterAccess& cluster, absl::Duration patience, bool fewer_copies)
-      : cluster_(cluster), patience_(patience), fewer_copies_(fewer_copies), connection_(cluster) {}
+  explicit RollingRestart(const RestartOptions& options)
+      : options_(options), connection_(options.cluster), report_(Ask()), judge_(report_) {}
 
-  int Run() {
-    auto report = Await([](const StatusReport& now) { return now.healthy(); });
-    if (!report)
-      return Complain("not every actor has all its copies, so no node can be missed now");
-    const auto copies = report->copies_possible, wanted = uint64_t{report->config.replicas};
-    if (copies < 2 || (copies < wanted && !fewer_copies_)) {
-      std::cerr << "troupe: each actor has only " << copies << " of " << wanted
-                << " copies, because nodes are missing. Start them first"
-                << (copies < 2 ? "" : ", or add --fewer-copies if there are no more nodes")
-                << std::endl;
-      return 1;
+  void Run() {
+    const std::vector<std::string> names = ChooseNodes();
+    for (const std::string& name : names) {
+      AwaitRoomFor(name);
+      const uint64_t old_build = Row(name).build;
+      Restart(name);
+      if (watches()) Watch(name);
+      if (Row(name).build == old_build) unchanged_.push_back(name);
     }
-    std::vector<NodeRow> nodes = report->nodes;
-    std::erase_if(nodes, [](const NodeRow& node) { return node.state != "up"; });
-    // Restarts the coordinator last, so that the nodes have to agree on a new coordinator only
-    // once.
-    std::stable_partition(nodes.begin(), nodes.end(),
-                          [&](const NodeRow& node) { return node.name != report->coordinator; });
-    for (const NodeRow& node : nodes) {
-      if (const int code = Restart(node, nodes.size()); code != 0) return code;
-    }
-    std::cout << "all " << nodes.size() << " nodes were restarted" << std::endl;
-    return 0;
+    std::cout << (options_.only.empty() ? absl::StrCat("all ", names.size(), " nodes")
+                                        : absl::StrJoin(names, ", "))
+              << (options_.only.size() == 1 ? " was" : " were") << " restarted";
+    // Someone may have forgotten to replace the program there.
+    if (!unchanged_.empty() && unchanged_.size() < names.size())
+      std::cout << "; the build has not changed on " << absl::StrJoin(unchanged_, ", ");
+    std::cout << std::endl;
   }
 
  private:
-  int Restart(const NodeRow& node, size_t nodes) {
-    std::cout << node.name << ": ends ... " << std::flush;
-    const absl::Time begun = absl::Now();
-    const Way way = connection_.client.WayTo(node.name).value_or(node.address);
-    const OperatorReply reply = AskNode(connection_.machine->control(), way, cluster_.cluster_name,
-                                        {OperatorRequest::Kind::kEnd, {}}, kEndLimit)
-                                    .wait(connection_.wait_scope());
-    if (!reply.status.ok()) {
-      std::cout << "refused" << std::endl;
-      std::cerr << "troupe: " << std::string(reply.status.message()) << std::endl;
-      return 1;
+  bool watches() const { return options_.watch_seconds > 0; }
+
+  std::vector<std::string> ChooseNodes() const {
+    std::vector<std::string> names = judge_.Order();
+    for (const std::string& name : options_.only) {
+      if (std::ranges::count(names, name) > 0) continue;
+      throw Failed(absl::StrCat("--only: the cluster has no node named \"", name, "\"; it has ",
+                                absl::StrJoin(names, ", ")));
     }
-    const auto back = Await([&](const StatusReport& now) {
-      return now.healthy() && now.nodes_up >= nodes &&
-             std::ranges::any_of(now.nodes, [&](const NodeRow& one) {
-               return one.name == node.name && one.boot > node.boot && one.state == "up";
-             });
+    std::erase_if(names, [this](const std::string& name) {
+      return !options_.only.empty() && std::ranges::count(options_.only, name) == 0;
     });
-    if (!back) {
-      std::cout << "not back" << std::endl;
-      return Complain(absl::StrCat(node.name,
-                                   " is not back with all copies. Start it again, or look why its "
-                                   "supervisor does not; then run this command again"));
+    return names;
+  }
+
+  bool IsWhole() const { return report_.healthy() && report_.nodes_up == report_.nodes.size(); }
+
+  // Waits until the cluster can do without the node. A bad build may keep the cluster from ever
+  // being whole, so for a node that is to be taken back, it is enough that the others are.
+  void AwaitRoomFor(const std::string& name) {
+    const auto is_well = [](const NodeRow& node) {
+      return node.state == "up" && node.answer.trouble.empty();
+    };
+    const auto others_suffice = [&] {
+      const NodeRow& node = Row(name);
+      return (!options_.only.empty() || judge_.IsKnownToBeBad(node)) &&
+             node.answer.trouble.empty() && report_.nodes.size() >= 3 &&
+             std::ranges::all_of(report_.nodes,
+                                 [&](auto& other) { return &other == &node || is_well(other); }) &&
+             ShardsCanSpare(*connection_.client.map(), node.boot);
+    };
+    bool said = false;
+    const bool ready = Await([&] {
+      if (IsWhole() || others_suffice()) return true;
+      if (!std::exchange(said, true))
+        std::cout << name << ": waits for the cluster. " << Summary(report_) << std::endl;
+      return false;
+    });
+    if (!ready)
+      ThrowLate("not all nodes are up with all their copies, so no node can be missed now");
+    const auto copies = report_.copies_possible, wanted = uint64_t{report_.config.replicas};
+    if (IsWhole() && (copies < 2 || (copies < wanted && !options_.fewer_copies))) {
+      throw Failed(
+          absl::StrCat("each actor has only ", copies, " of ", wanted,
+                       " copies, because nodes are missing. Start them first",
+                       copies < 2 ? "" : ", or add --fewer-copies if there are no more nodes"));
     }
-    std::cout << absl::StrFormat("back with all copies after %.1f s\n",
-                                 absl::ToDoubleSeconds(absl::Now() - begun));
-    return 0;
   }
 
-  // Polls the cluster's status until `done` returns true for it, and returns this status. Returns
-  // nullopt if that takes longer than patience_.
-  std::optional<StatusReport> Await(const std::function<bool(const StatusReport&)>& done) {
-    const absl::Time late = absl::Now() + patience_;
-    while (absl::Now() < late) {
-      StatusReport now =
-          AskForStatus(connection_.client, kStatusLimit).wait(connection_.wait_scope());
-      last_ = Summary(now);
-      if (done(now)) return now;
-      connection_.client.timer().afterDelay(ToKj(kLookEvery)).wait(connection_.wait_scope());
+  void Restart(const std::string& name) {
+    const NodeRow old = Row(name);
+    std::cout << name << ": ends" << std::endl;
+    const absl::Time begun = absl::Now();
+    const Way way = connection_.client.WayTo(name).value_or(old.address);
+    const OperatorReply reply =
+        AskNode(connection_.machine->control(), way, options_.cluster.cluster_name,
+                {OperatorRequest::Kind::kEnd, {}}, kEndLimit)
+            .wait(connection_.wait_scope());
+    if (!reply.status.ok()) throw Failed(std::string(reply.status.message()));
+    judge_.OnEnding(old);
+    restarted_.push_back(name);
+    if (!Await([&] { return Row(name).boot > old.boot && IsWhole(); })) {
+      ThrowLate(absl::StrCat(name,
+                             " is not back with all copies. See its log, or why its supervisor "
+                             "does not start it"));
     }
-    return std::nullopt;
+    judge_.OnBack(report_);
+    const uint64_t build = Row(name).build;
+    std::cout << absl::StrFormat("%s: back with all copies after %.1f s, with %s build %s", name,
+                                 absl::ToDoubleSeconds(absl::Now() - begun),
+                                 build == old.build ? "the same" : "the new", NameOfBuild(build))
+              << std::endl;
   }
 
-  int Complain(const std::string& what) const {
-    std::cerr << "troupe: after " << absl::FormatDuration(patience_) << ", " << what
-              << ". The state of the cluster: " << last_ << std::endl;
-    return 1;
+  // A node runs no actor until primaries have moved back to it, which takes some seconds. So the
+  // watch lasts up to twice as long while they are on their way.
+  void Watch(const std::string& name) {
+    const absl::Time begun = absl::Now();
+    const absl::Duration time = absl::Seconds(options_.watch_seconds);
+    const auto arrives = [&name](const MoveRow& move) {
+      return move.to == name && move.what == MoveRow::What::kPrimaries;
+    };
+    do {
+      Look();
+      if (const auto harm = judge_.FindHarm(report_)) ThrowHarm(*harm);
+    } while (absl::Now() < begun + (std::ranges::any_of(report_.moves, arrives) ? 2 : 1) * time);
+    const CallCounts counts = judge_.CallsOfNewProcess(report_);
+    std::cout << absl::StrFormat("%s: watched for %.0f s: ", name,
+                                 absl::ToDoubleSeconds(absl::Now() - begun))
+              << (counts.calls == 0 ? "no crash, but it has had no calls that could show errors"
+                                    : absl::StrCat("no crash, and ", counts.failed + counts.refused,
+                                                   " errors in ", counts.calls, " calls"))
+              << std::endl;
   }
 
-  const ClusterAccess& cluster_;
-  const absl::Duration patience_;
-  const bool fewer_copies_;  // Goes on although there are fewer nodes than copies.
+  StatusReport Ask() {
+    return AskForStatus(connection_.client, kStatusLimit + connection_.link_time)
+        .wait(connection_.wait_scope());
+  }
+
+  // Waits a moment, and renews report_.
+  void Look() {
+    connection_.client.timer().afterDelay(ToKj(kLookEvery)).wait(connection_.wait_scope());
+    report_ = Ask();
+    if (!watches() || restarted_.empty()) return;
+    if (const auto crash = judge_.FindCrash(report_)) ThrowHarm(*crash);
+  }
+
+  // Returns false if `done` does not become true within the patience.
+  bool Await(const std::function<bool()>& done) {
+    const absl::Time late = absl::Now() + absl::Seconds(options_.patience_seconds);
+    while (!done()) {
+      if (absl::Now() >= late) return false;
+      Look();
+    }
+    return true;
+  }
+
+  // A node that has handed over its shards may be missing from a report until it is back.
+  const NodeRow& Row(const std::string& name) const {
+    const auto row = std::ranges::find(report_.nodes, name, &NodeRow::name);
+    return row == report_.nodes.end() ? absent_ : *row;
+  }
+
+  std::string WayBack() const {
+    if (restarted_.empty()) return "";
+    return absl::StrCat(
+        "\nTo go back, install the former program, and run: troupe rolling-restart --only ",
+        absl::StrJoin(restarted_, ","));
+  }
+  [[noreturn]] void ThrowLate(const std::string& what) const {
+    throw Failed(absl::StrCat("after ", options_.patience_seconds, " s, ", what,
+                              ". The state of the cluster: ", Summary(report_), WayBack()));
+  }
+  [[noreturn]] void ThrowHarm(const std::string& what) const {
+    throw Failed(absl::StrCat("stopped after the restart of ", restarted_.back(), ": ", what,
+                              WayBack(), "\nTo go on whatever happens to calls, add --watch 0"));
+  }
+
+  const RestartOptions& options_;
   Connection connection_;
-  std::string last_;  // Summary of the last report.
+  StatusReport report_;  // The newest one.
+  RolloutJudge judge_;
+  std::vector<std::string> restarted_;
+  std::vector<std::string> unchanged_;  // Those that came back with the same build.
+  const NodeRow absent_ = [] {
+    NodeRow row;
+    row.answer.trouble = "it is not in the cluster";
+    return row;
+  }();
 };
 
 }  // namespace
 
 int RunRestartCommand(const std::vector<std::string>& arguments) {
-  ClusterAccess cluster;
-  int seconds = 120;
-  bool fewer_copies = false;
+  RestartOptions options;
   Flags flags;
-  AddClusterFlags(flags, cluster);
-  flags.Number("patience", seconds, {1, 86400}, "Seconds to wait for each node.");
-  flags.Switch("fewer-copies", fewer_copies,
+  flags.Number(
+      "watch", options.watch_seconds, {0, 86400},
+      "Seconds to watch each node when it is back. The command stops at a crash, or if the "
+      "share of errors rises. With 0, it stops at neither.");
+  flags.Add({"only", "NODE,...", "", "names of nodes",
+             "Restarts only these nodes, to try a build or to take it back."},
+            [&options](const std::string& value) {
+              options.only = absl::StrSplit(value, ',', absl::SkipEmpty());
+              return !options.only.empty();
+            });
+  flags.Number("patience", options.patience_seconds, {1, 86400},
+               "Seconds to wait until a node is back.");
+  flags.Switch("fewer-copies", options.fewer_copies,
                "Restarts the nodes although there are fewer nodes than copies of each actor.");
+  AddClusterFlags(flags, options.cluster);
   if (auto read = flags.Read(arguments); !read.ok()) return RefuseArguments(read);
-  return RollingRestart(cluster, absl::Seconds(seconds), fewer_copies).Run();
+  RollingRestart(options).Run();
+  return 0;
 }
 
 }  // namespace troupe

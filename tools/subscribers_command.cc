@@ -59,7 +59,7 @@ int RunSubscribersCommand(const std::string& name, const std::vector<std::string
   bool confirmed = false;
   Flags flags;
   AddClusterFlags(flags, cluster);
-  flags.Switch("yes", confirmed, "");
+  flags.Switch("yes", confirmed, "Confirms `unsubscribe`.");
   flags.Words("", [&words](const std::string& word) {
     words.push_back(word);
     return true;

@@ -12,7 +12,9 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "actors_command.h"
 #include "backup_command.h"
 #include "call_command.h"
@@ -48,8 +50,8 @@ constexpr absl::Duration kAnswerLimit = absl::Seconds(1);
 constexpr absl::Duration kResumeLimit = absl::Seconds(10);
 constexpr auto kWatchPause = 1 * kj::SECONDS;
 
-constexpr const char* kCommands = R"(usage: troupe COMMAND [FLAG]...
-
+// An entry begins with two blanks and the name of its command, by which ShowHelp() finds it.
+constexpr const char* kCommands = R"(
   new DIR                  creates a project: an actor, its node and its test; the name of the
                            program is the last part of DIR
   run [FLAG]... PROGRAM [ARGUMENT]...
@@ -80,7 +82,8 @@ constexpr const char* kCommands = R"(usage: troupe COMMAND [FLAG]...
   files get NAME [PATH]    reads a file of the cluster; - is the standard output
   files ls [PREFIX]        lists the files of the cluster
   files rm NAME...         removes files of the cluster
-  rolling-restart          ends one node after the other, and waits until it is back with all copies.
+  rolling-restart          ends one node after the other, waits until it is back with all copies, and
+                           watches it. Stops at a crash or at rising errors, and says how to go back.
                            systemd, Kubernetes or the like must start the nodes again
   trace TYPE/KEY           shows the calls of an actor as they happen
   resume TYPE/KEY          ends the suspension of an actor, so that it is tried again at once
@@ -92,15 +95,16 @@ constexpr const char* kCommands = R"(usage: troupe COMMAND [FLAG]...
                            differ; needs --yes
   runs end WHICH           ends paused runs, or any run by its id. Their effects stay; needs --yes
   dead-letters [show] [WHICH]
-                           lists the told calls, reminders and notices that have failed
+                           lists the told calls, reminders and notices that have failed. WHICH is an
+                           id, TYPE/KEY, or the beginning of such names and *
   dead-letters retry WHICH
                            tells them again, unless they have had effects
   dead-letters discard WHICH
                            deletes them; needs --yes
-  waits [TYPE/KEY]         lists locked actors, and told calls that wait. Here and in the next two
-                           commands, a name that ends with * stands for all that begin so
-  unlock TYPE/KEY          aborts the transaction that locks an actor, unless it is committed
-  drop-calls TYPE/KEY      lets the told calls that wait for an actor fail; needs --yes
+  waits [TYPE/KEY]         lists locked actors, and told calls that wait. A name that ends with *
+                           stands for all that begin so
+  unlock TYPE/KEY[*]       aborts the transaction that locks an actor, unless it is committed
+  drop-calls TYPE/KEY[*]   lets the told calls that wait for an actor fail; needs --yes
   subscribers Topic/KEY    lists the actors that have subscribed to a topic, the slowest first
   unsubscribe Topic/KEY TYPE/KEY
                            removes a subscriber, such as one that holds the topic up; needs --yes
@@ -121,14 +125,7 @@ constexpr const char* kCommands = R"(usage: troupe COMMAND [FLAG]...
   certs revoke WHO [DIR]   revokes the certificates of a client, of `node`, or the one in a file
   certs rotate [DIR]       takes the next of three steps to a new authority and gossip key
   completion bash|zsh      prints a script that completes commands, types and methods in the shell
-  help                     shows this text
-
-)";
-constexpr const char* kExitCodes = R"(
-Exit codes: 0 the command has succeeded; 1 it has failed or was refused, or a node did not answer;
-2 the command line is not valid. For call, schema, state and actors also: 3 the cluster is overloaded
-or too slow, so try again later; 4 no node can be reached; 5 there is no such type or method.
-For status without --json: 3 something is badly wrong, as when actors cannot be called.
+  help [COMMAND]           shows this text, or one command with its flags; --all shows every command
 )";
 
 struct StatusRequest {
@@ -137,34 +134,14 @@ struct StatusRequest {
   bool watch = false;
 };
 
-void AddWatchFlag(Flags& flags, bool& watch) {
-  flags.Switch("watch", watch, "With status: shows it again every second, until interrupted.");
-}
-
-std::string Usage() {
-  OperatorCommand command;
-  bool watch = false;
-  Flags flags;
-  AddOperatorFlags(flags, command);
-  AddWatchFlag(flags, watch);
-  CertsCommand certs;
-  AddCertsFlags(flags, certs);
-  CallCommand call;
-  AddCallOnlyFlags(flags, call);
-  ListFlags list;
-  AddListFlags(flags, list);
-  int copies = 2;
-  AddFilesOnlyFlags(flags, copies);
-  return absl::StrCat(kCommands, flags.Help(), kExitCodes);
-}
-
 absl::StatusOr<StatusRequest> ReadArguments(const std::string& command,
                                             const std::vector<std::string>& arguments) {
   StatusRequest request;
   const bool resumes = command == "resume";
   Flags flags;
   AddClusterFlags(flags, request.cluster);
-  AddWatchFlag(flags, request.watch);
+  if (!resumes)
+    flags.Switch("watch", request.watch, "Shows it again every second, until interrupted.");
   if (resumes) {
     flags.Words("resume: expected one actor, got", [&request](const std::string& word) {
       return std::exchange(request.actor, word).empty();
@@ -279,27 +256,82 @@ std::vector<Subcommand> Commands() {
   return out;
 }
 
+std::string Overview() {
+  return absl::StrCat(
+      "usage: troupe COMMAND [FLAG]...\n", kCommands,
+      "\n`troupe COMMAND --help` lists the flags and exit codes of a command. Commands find the "
+      "cluster by\n--nodes HOST:PORT,... or the variable TROUPE_NODES.\n");
+}
+
+std::string ExitCodesOf(const std::string& command) {
+  const bool calls =
+      command == "call" || command == "schema" || command == "state" || command == "actors";
+  return absl::StrCat(
+      "Exit codes: 0 the command has succeeded; 1 it has failed or was refused, or a node did not "
+      "answer;\n2 the command line is not valid",
+      calls ? "; 3 the cluster is overloaded or too slow, so try again later;\n4 no node can be "
+              "reached; 5 there is no such type or method"
+      : command == "status"
+          ? "; 3 something is badly wrong, as when actors cannot be called or many\n"
+            "calls fail. With --json, see `grade` instead"
+          : "",
+      ".\n");
+}
+
+// The command itself prints its flags, so the help has exactly those that it reads.
+void ShowHelp(const Subcommand& command) {
+  std::cout << "usage: troupe " << command.name << " ...\n\n";
+  bool is_its_entry = false;
+  for (const absl::string_view line : absl::StrSplit(kCommands, '\n', absl::SkipEmpty())) {
+    if (line[2] != ' ') is_its_entry = absl::StartsWith(line, "  " + command.name + " ");
+    if (is_its_entry) std::cout << line << "\n";
+  }
+  if (command.name != "new" && command.name != "completion") {  // These have no flags.
+    std::cout << "\nFlags:\n";
+    command.run({"--help"});
+  }
+  std::cout << "\n" << ExitCodesOf(command.name);
+}
+
+int RefuseCommand(const std::string& name, const std::vector<Subcommand>& commands) {
+  std::vector<std::string> known = {"run", "help"};
+  for (const Subcommand& command : commands) known.push_back(command.name);
+  std::cerr << "troupe: no command \"" << name << "\"; the nearest known is "
+            << NearestWord(name, known) << ", and `troupe help` lists all\n";
+  return 2;
+}
+
 int Run(const Arguments& arguments) {
-  const std::string name = arguments.empty() ? "" : arguments.front();
+  if (arguments.empty()) {
+    std::cerr << Overview();
+    return 2;
+  }
+  const std::string& name = arguments.front();
+  const Arguments rest(arguments.begin() + 1, arguments.end());
   // A --help after the name of the program is an argument of that program.
-  if (name == "run") return RunLaunchCommand({arguments.begin() + 1, arguments.end()});
+  if (name == "run") return RunLaunchCommand(rest);
   if (name == kKeeperCommand) return RunKeeper();
   if (name == kRunNodeCommand) return RunNodeOfCommand(arguments);
-  const std::vector<Subcommand> commands = Commands();
-  const auto command = std::ranges::find(commands, name, &Subcommand::name);
-  const bool known = command != commands.end();
-  if (name == "help" || name == "--help" || name == "-h" || (known && AsksForHelp(arguments))) {
-    std::cout << Usage();
-    return 0;
-  }
   if (name == "--version") {
     std::cout << "troupe " << kVersion << "\n";
     return 0;
   }
-  if (known) return command->run({arguments.begin() + 1, arguments.end()});
-  if (!name.empty()) std::cerr << "troupe: no command \"" << name << "\"\n";
-  std::cerr << Usage();
-  return 2;
+  const std::vector<Subcommand> commands = Commands();
+  if (name == "help" || name == "--help" || name == "-h") {
+    if (!rest.empty() && !rest[0].starts_with('-')) return Run({rest[0], "--help"});
+    std::cout << Overview();
+    if (rest != Arguments{"--all"}) return 0;
+    for (const Subcommand& command : commands) {
+      std::cout << "\n";
+      ShowHelp(command);
+    }
+    return 0;
+  }
+  const auto command = std::ranges::find(commands, name, &Subcommand::name);
+  if (command == commands.end()) return RefuseCommand(name, commands);
+  if (!AsksForHelp(rest)) return command->run(rest);
+  ShowHelp(*command);
+  return 0;
 }
 
 }  // namespace

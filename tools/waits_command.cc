@@ -48,7 +48,7 @@ int RunWaitsCommand(const std::string& name, const std::vector<std::string>& arg
   bool confirmed = false;
   Flags flags;
   AddClusterFlags(flags, cluster);
-  flags.Switch("yes", confirmed, "");
+  flags.Switch("yes", confirmed, "Confirms `drop-calls`.");
   const std::string expected = name + ": expected one TYPE/KEY, or its beginning and *";
   flags.Words(expected + ", got", [&actors](const std::string& word) {
     return word.find_first_of("/*") != word.npos && std::exchange(actors, word).empty();

@@ -26,7 +26,7 @@ kj::Own<InboundCall>& ActorSelf::OrdinaryOf(DirectCall& call) const {
 
 void ActorSelf::End(DirectCall& call, CallOutcome&& results) const {
   call.results = std::get<Payload>(std::move(results));
-  times.Note(call.began, CallTimes::Outcome::kResults, &call.method);
+  times.Note(call.began, &call.method);
 }
 
 bool ActorSelf::IsRead(const InboundCall& call) const {

@@ -180,17 +180,11 @@ const char* InboundCall::WhyTooLate(absl::Time now) {
 }
 
 void InboundCall::NoteTime(const CallOutcome& outcome) {
-  using Outcome = CallTimes::Outcome;
   times_->OnEnd();
   if (std::holds_alternative<Moved>(outcome)) return;  // The call runs elsewhere or later.
   const auto* error = std::get_if<kj::Exception>(&outcome);
-  const bool failed = error != nullptr && error->getType() == kj::Exception::Type::FAILED &&
-                      ErrorCodeOf(*error) != ErrorCode::kNoSuchModule;
-  const absl::Time now = times_->Note(arrived_,
-                                      error == nullptr ? Outcome::kResults
-                                      : failed         ? Outcome::kFailed
-                                                       : Outcome::kRefused,
-                                      method);
+  const absl::Time now = times_->Note(arrived_, method);
+  if (error != nullptr) times_->NoteError(now, header_, method, *error);
   if (begun_late_ > now) return;
   // The calls that it makes fail somewhat before its own deadline.
   const absl::Duration took = now - begun_late_;

@@ -16,9 +16,15 @@ constexpr char kUnlinked[] =
     "answers small datagrams, but no connection to it carries a full packet, as with a wrong MTU "
     "or a firewall";
 
-void WriteFigures(uint64_t type, const CallTotals& totals,
+void WriteFigures(const CallsByMethod::value_type& entry,
                   wire::StatusFrame::CallFigures::Builder out) {
-  out.setType(type);
+  const auto& [totals, recent, last_failure] = entry.second;
+  out.setType(entry.first.first);
+  out.setMethod(entry.first.second.c_str());
+  out.setRecentCalls(recent.calls);
+  out.setRecentFailed(recent.failed);
+  out.setRecentRefused(recent.refused);
+  out.setLastFailure(last_failure.c_str());
   auto took = out.initTook(static_cast<unsigned>(totals.took.size()));
   for (unsigned i = 0; i < took.size(); ++i) took.set(i, totals.took[i]);
   out.setFailed(totals.failed);
@@ -80,11 +86,11 @@ kj::Promise<Payload> Node::Impl::CollectStatus() {
     }
     checkup.setTrust(TrustFingerprint(machine_.control()));
     checkup.setChecksRights(AuthorizerOf(registry_) != nullptr);
+    checkup.setSteadyMs(static_cast<uint64_t>(absl::ToInt64Milliseconds(troubles_.SteadyFor())));
     checkup.setWorkers(static_cast<uint32_t>(options_.workers));
-    auto by_type = out.initCallFigures(static_cast<unsigned>(sum.calls.size()));
+    auto by_method = out.initCallFigures(static_cast<unsigned>(sum.calls.size()));
     unsigned next_figures = 0;
-    for (const auto& [type, totals] : sum.calls)
-      WriteFigures(type, totals, by_type[next_figures++]);
+    for (const auto& entry : sum.calls) WriteFigures(entry, by_method[next_figures++]);
     out.setBlockedMs(static_cast<uint64_t>(absl::ToInt64Milliseconds(sum.blocked)));
     auto turns = out.initLongTurns(static_cast<unsigned>(sum.long_turns.size()));
     for (unsigned i = 0; i < turns.size(); ++i) {

@@ -54,19 +54,28 @@ std::string Describe(const MemoryBudget& memory, MemoryLevel level) {
 }  // namespace
 
 kj::Promise<void> NodeTroubles::Watch() {
+  steady_since_ = machine_.control().clock().Now();
   return WatchLoop(machine_.control().clock().Now(), machine_.control().thread_time());
 }
 
 kj::Promise<void> NodeTroubles::WatchLoop(absl::Time last, ThreadTime then) {
   auto& host = machine_.control();
+  looked_ = last;
   return host.timer().afterDelay(ToKj(kWatchInterval)).then([this, &host, last, then] {
     const absl::Time now = host.clock().Now();
     const bool late = now - last > 2 * kWatchInterval;
+    if (late) steady_since_ = now;
     if (late) SayIfPaused(now - last - kWatchInterval, then);
     Look(now);
     LookAtMemory(now);
     return WatchLoop(now, host.thread_time());
   });
+}
+
+absl::Duration NodeTroubles::SteadyFor() const {
+  const absl::Time now = machine_.control().clock().Now();
+  // After a pause, a request for the status may come before the next round of WatchLoop().
+  return now - looked_ > 2 * kWatchInterval ? absl::ZeroDuration() : now - steady_since_;
 }
 
 // Called when the control loop was late by `late`. Logs that the process was paused, if the loop's

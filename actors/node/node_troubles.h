@@ -31,6 +31,9 @@ class NodeTroubles {
   std::vector<std::string> Notices() const;
   DiskFigures disk_figures() const;
   void OnRebuild(const std::string& damage);  // Called when the node erases its damaged files.
+  // Returns for how long the control loop has run without a pause. A node that has just started or
+  // stood still has missed messages, so its silence says nothing about the network.
+  absl::Duration SteadyFor() const;
 
  private:
   kj::Promise<void> WatchLoop(absl::Time last, ThreadTime then);
@@ -47,6 +50,8 @@ class NodeTroubles {
   const NodeDisk* const disk_;
   const NodeWorkers& workers_;
   const NodeListener& listener_;
+  absl::Time steady_since_ = absl::InfiniteFuture();
+  absl::Time looked_ = absl::InfinitePast();          // When WatchLoop() has last run.
   absl::Time say_full_again_ = absl::InfinitePast();  // When to log again that the disk is full.
   absl::Time say_damaged_again_ = absl::InfinitePast();
   uint64_t rebuilds_ = 0;

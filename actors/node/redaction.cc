@@ -14,6 +14,7 @@ Payload RedactStatus(const Payload& status) {
   auto suspended = out.getSuspendedActors();
   for (unsigned i = 0; i < suspended.size(); ++i) suspended.set(i, kRedacted);
   for (auto turn : out.getLongTurns()) turn.setText(kRedacted);
+  for (auto figures : out.getCallFigures()) figures.setLastFailure("");
   out.getPausedRuns().initExamples(0);
   out.getDeadLetters().initExamples(0);
   out.initTop(0);

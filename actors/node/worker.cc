@@ -51,7 +51,8 @@ Worker::Worker(Host& host, const Registry& registry, WorkerControl& control, Wor
           host, tasks_, [this](absl::Time now, absl::Duration late) { Tick(now, late); },
           [this](absl::Time now) { return NextWork(now); }),
       tasks_(*this) {
-  for (const auto& [id, type] : registry.types()) times_.emplace(id, CallTimes(host.clock()));
+  for (const auto& [id, type] : registry.types())
+    times_.emplace(id, CallTimes(host.clock(), host.log(), type.name));
   const WorkerParts parts{self_, links_, router_, slice_, copies_, times_};
   for (const auto& module : registry.modules()) {
     if (auto extension = module->StartWorker(parts)) extensions_.push_back(std::move(extension));
@@ -83,11 +84,20 @@ void Worker::OnMap(SharedMap map, Introduction introduction) {
   traffic_.OnMap();
   inbound_.OnMap(before.get());
   copies_.OnMap(before.get());
+  if (before != nullptr) CountFailovers(*before);
   router_.OnMap(std::move(map));
   for (const ActorId& actor : blamed) {
     if (LocalShard* shard = ServingCopyOf(actor)) shard->OnQuarantine(actor);
   }
   inbound_.SendMaps(self_.Now());
+}
+
+void Worker::CountFailovers(const ClusterState& before) {
+  for (ShardId id = 0; id < std::min(before.shards.size(), map().shards.size()); ++id) {
+    const CopyId old = before.shards[id].primary, self = self_.introduction.boot;
+    failovers_ += map().shards[id].primary == self && old != self && old != 0 &&
+                  copies_.Find(id) != nullptr && !map().IsAlive(old);
+  }
 }
 
 void Worker::OnCrash(const Bug& bug) {
@@ -238,9 +248,9 @@ void Worker::CallPool(kj::Own<InboundCall> call) {
   if (admission_ == Admission::kTakesNone) {
     return SendBack(*call, absl::StrCat("node ", node(), " takes no more calls"));
   }
-  if (self_.registry.Find(actor.type) == nullptr) {
-    return call->Finish(Unimplemented(WhyNotHosted(actor, node(), map())));
-  }
+  const ActorType* type = self_.registry.Find(actor.type);
+  if (type == nullptr) return call->Finish(Unimplemented(WhyNotHosted(actor, node(), map())));
+  call->method = type->FindMethod(call->header().interface_id, call->header().method_id);
   for (const auto& extension : extensions_) {
     extension->OnPoolCall(call);
     if (call.get() == nullptr) return;
@@ -255,7 +265,10 @@ void Worker::Tick(absl::Time now, absl::Duration late) {
     self_.stalled += late;
     copies_.OnStalled();
   }
-  if (now >= refused_.next) refused_ = {refused_.newer, CountRefused(), now + absl::Seconds(1)};
+  if (now >= refused_.next) {
+    refused_ = {refused_.newer, CountRefused(), now + absl::Seconds(1)};
+    for (auto& [type, times] : times_) times.Tick(now);
+  }
   const bool check = ++ticks_ % kTicksPerDeadlineCheck == 0 || ticker_.resting();
   self_.host.recent_runs().Age(now);
   self_.suspects.Tick(now);
@@ -288,7 +301,7 @@ void Worker::ForEachReplica(const std::function<void(const ShardReplica&)>& look
 
 uint64_t Worker::CountRefused() const {
   uint64_t count = 0;
-  for (const auto& [type, times] : times_) count += times.totals().refused;
+  for (const auto& [type, times] : times_) count += times.CountRefused();
   return count;
 }
 
@@ -356,7 +369,9 @@ void WorkerStatus::Add(const WorkerStatus& more) {
   for (const LongTurn& turn : more.long_turns) {
     if (long_turns.size() < kLongTurnsShown) long_turns.push_back(turn);
   }
-  for (const auto& [type, totals] : more.calls) calls[type].Add(totals);
+  for (const auto& [method, figures] : more.calls) calls[method].Add(figures);
+  failovers += more.failovers;
+  flushes.Add(more.flushes);
 }
 
 WorkerStatus Worker::status() const {
@@ -366,7 +381,9 @@ WorkerStatus Worker::status() const {
   out.refused_lately = CountRefused() - refused_.older;
   out.slow = traffic_.SlowNodes();
   out.told_failures = told_failures_;
-  for (const auto& [type, times] : times_) out.calls.emplace(type, times.totals());
+  for (const auto& [type, times] : times_) times.AddTo(type, out.calls);
+  out.failovers = failovers_;
+  out.flushes = self_.flushes;
   for (const auto& [actor, why] : self_.quarantine.Suspended()) {
     if (ServingCopyOf(actor) == nullptr || out.suspended++ >= kSuspendedShown) continue;
     out.suspended_actors.push_back(absl::StrCat(NameOf(actor), ": ", why));

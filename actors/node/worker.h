@@ -51,10 +51,10 @@ struct WorkerStatus {
   uint64_t suspended = 0;
   // The first kSuspendedShown suspended actors, each with the reason.
   std::vector<std::string> suspended_actors;
-  std::vector<StalledShard> stalled;          // Shards that have sent no answer for kStalled.
-  absl::Duration blocked;                     // How long the event loop was blocked, in all.
-  std::map<uint64_t, CallTotals> calls = {};  // The calls to actors of each type.
-  std::vector<LongTurn> long_turns = {};      // At most kLongTurnsShown for each worker.
+  std::vector<StalledShard> stalled;  // Shards that have sent no answer for kStalled.
+  absl::Duration blocked;             // How long the event loop was blocked, in all.
+  CallsByMethod calls = {};
+  std::vector<LongTurn> long_turns = {};  // At most kLongTurnsShown for each worker.
   std::vector<TopEntry> top = {};
   LongestWait longest_wait = {};
   std::string stuck_letters = {};  // See ShardChannels::trouble().
@@ -66,6 +66,8 @@ struct WorkerStatus {
   std::set<std::string> awaited = {};          // The nodes for whose copies the `unchecked` wait.
   uint64_t told_waiting = 0;   // Told calls that wait in the shards of their actors.
   uint64_t told_failures = 0;  // How many told calls of this worker have failed for good.
+  uint64_t failovers = 0;      // Shards that the worker has taken over from nodes that have failed.
+  Latencies flushes = {};      // See WorkerSelf::flushes.
 
   void Add(const WorkerStatus& more);
   // Returns what is wrong for callers, each as a sentence without a full stop.
@@ -187,6 +189,7 @@ class Worker final : public WorkerBody,
   void CallPool(kj::Own<InboundCall> call);
   void Deliver(kj::Own<InboundCall> call, std::optional<ShardId> shard);
   uint64_t CountRefused() const;
+  void CountFailovers(const ClusterState& before);
   void Tick(absl::Time now, absl::Duration late);
   absl::Time NextWork(absl::Time now) const;
   void taskFailed(kj::Exception&& exception) override;
@@ -216,6 +219,7 @@ class Worker final : public WorkerBody,
   Ticker ticker_;
   uint64_t ticks_ = 0;
   uint64_t told_failures_ = 0;
+  uint64_t failovers_ = 0;
   kj::TaskSet tasks_;
 };
 

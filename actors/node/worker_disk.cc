@@ -108,7 +108,10 @@ void WorkerDisk::AppendEntries() {
   entries_.clear();
   if (entries_.capacity() > kKeptBytesMax) entries_.shrink_to_fit();
   self_.tasks.add(OrEnd(
-      flushed.then([this, receipts = std::exchange(entry_receipts_, {})] { Report(receipts); })));
+      flushed.then([this, began = self_.Now(), receipts = std::exchange(entry_receipts_, {})] {
+        self_.flushes.Note(self_.Now() - began);
+        Report(receipts);
+      })));
 }
 
 kj::Promise<void> WorkerDisk::WriteCheckpoints() {

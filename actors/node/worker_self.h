@@ -14,6 +14,7 @@
 #include "kj/async.h"
 #include "troupe/actors/activation/quarantine.h"
 #include "troupe/actors/activation/suspects.h"
+#include "troupe/actors/calls/call_times.h"
 #include "troupe/actors/channels/congestion.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/node/call_rights.h"
@@ -43,6 +44,8 @@ struct WorkerSelf {
   SharedMap map = nullptr;  // Null before the first map.
   // Total time for which the event loop was blocked.
   absl::Duration stalled = absl::ZeroDuration();
+  // The times from handing a write to the disk until the disk reports it as flushed.
+  Latencies flushes = {};
   LogThrottle retry_warnings{10, absl::Seconds(10)};
   WorkerMemory memory{*options.memory};
   Congestion congestion = {};

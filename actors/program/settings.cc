@@ -164,7 +164,8 @@ absl::Status Settings::TakeEnvironment(const std::vector<std::string>& environme
     const std::string variable = entry.substr(0, equals);
     const std::string name = NameOfEnvironment(variable);
     Setting* setting = Look(name);
-    if (setting == nullptr && IsServiceLink(variable)) continue;
+    // TROUPE_NODES is for the command `troupe`, which may run in the same shell or container.
+    if (setting == nullptr && (IsServiceLink(variable) || variable == "TROUPE_NODES")) continue;
     if (setting == nullptr || EnvironmentName(name) != variable) {
       return absl::InvalidArgumentError(absl::StrCat("unknown environment variable ", variable,
                                                      "; the nearest known is ",

@@ -40,6 +40,17 @@ groups:
         annotations:
           summary: "{{ $value }} shards of {{ $labels.instance }} keep calls waiting, or are closed for a restore"
 
+      # Each node and method is judged by itself, so that many good ones do not hide a bad one.
+      - alert: TroupeCallsFail
+        expr: |
+          sum without(kind) (rate(troupe_call_errors_total{kind=~"failed|refused"}[2m]))
+            / rate(troupe_call_seconds_count[2m]) >= 0.1
+          and sum without(kind) (increase(troupe_call_errors_total{kind=~"failed|refused"}[2m])) >= 3
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the calls of {{ $labels.type }} {{ $labels.method }} on {{ $labels.instance }} fail or are refused: see `troupe status`"
+
       - alert: TroupeNodesCrash
         expr: max by(cluster) (troupe_cluster_recent_crashes) > 0
         labels: { severity: warning }

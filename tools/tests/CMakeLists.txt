@@ -18,6 +18,12 @@ troupe_script_test(tools_quiet_log_test quiet_log_test.sh troupe troupe-counter 
 set_tests_properties(tools_quiet_log_test PROPERTIES RUN_SERIAL TRUE)
 troupe_script_test(tools_few_files_test few_files_test.sh troupe troupe-hello)
 troupe_script_test(tools_rolling_restart_test rolling_restart_test.sh troupe troupe-counter troupe-count)
+troupe_test_node(troupe-test-faulty-counter SOURCES faulty_counter.cc DEPENDS troupe::all)
+troupe_schema(troupe-test-faulty-counter ${PROJECT_SOURCE_DIR}/samples/counter/counter.capnp)
+troupe_script_test(tools_update_throws_test bad_update_test.sh troupe troupe-counter troupe-test-faulty-counter throw)
+if(NOT TROUPE_SANITIZE)  # A sanitizer ends a crashing process in its own way.
+  troupe_script_test(tools_update_crashes_test bad_update_test.sh troupe troupe-counter troupe-test-faulty-counter crash)
+endif()
 foreach(mode plain certs)
   troupe_script_test(tools_one_address_${mode}_test one_address_test.sh troupe troupe-files-node ${mode})
   set_tests_properties(tools_one_address_${mode}_test PROPERTIES SKIP_RETURN_CODE 77)

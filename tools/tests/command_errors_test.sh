@@ -19,7 +19,18 @@ refused() {
     fail "expected \"$text\" and $code of: $* got $ended and: $said"
 }
 
-refused 2 "no command \"stats\"" "$troupe" stats
+refused 2 "no command \"stats\"; the nearest known is stat" "$troupe" stats
+# Each command has a help with its own entries and flags, and no others.
+for command in $("$troupe" help | grep -oP '^  \K[a-z-]+' | sort -u | grep -vx -e help -e run); do
+  help=$("$troupe" "$command" --help) || fail "troupe $command --help has failed"
+  [[ $(grep -oP '^  \K[a-z][a-z-]*' <<<"$help" | sort -u) == "$command" && $help == *"Exit codes"* ]] ||
+    fail "the help of $command is: $help"
+  [[ $help == "$("$troupe" help "$command")" ]] || fail "troupe help $command differs"
+done
+refused 0 "--hold-ms" "$troupe" backup DIR --help
+refused 0 "--patience" "$troupe" help --all
+[[ $("$troupe" status -h) != *--yes* ]] || fail "status lists a flag of another command"
+TROUPE_NODES=a refused 1 "TROUPE_NODES: expected host:port,..., got \"a\"" "$troupe" status
 refused 2 "unknown flag --node; the nearest known is --nodes" "$troupe" status --node a:1
 refused 2 ": expected host:port, got \"a\"" "$troupe" status --nodes a
 refused 2 "--nodes: expected host:port after it, got nothing" "$troupe" status --nodes
@@ -31,7 +42,7 @@ refused 2 ": expected a shard's number or a flag, got" "$troupe" recover all
 refused 2 "declare-lost: expected the numbers of the lost shards" "$troupe" declare-lost
 refused 2 "remove-node: expected the name of a node that is excluded" "$troupe" remove-node
 refused 2 "remove-node: expected the name of one node, got" "$troupe" remove-node a b
-refused 2 "recover --node recovers the register, not single shards: leave out the shard numbers" "$troupe" recover 1 --node a:1
+refused 2 "recover --node recovers the whole cluster, not single shards: leave out the shard numbers" "$troupe" recover 1 --node a:1
 refused 2 "; add --yes to confirm this" "$troupe" recover
 cp "$troupe" troupe  # Beside this copy there is no script for `troupe new`.
 refused 1 "; it is in the Debian package libtroupe-dev, and in every installed troupe" ./troupe new shop
@@ -72,16 +83,20 @@ refused 1 "is not suspended" "$troupe" resume Greeter/x "${at[@]}"
 # The variables of a node hold for the command, too, unless a flag says otherwise.
 TROUPE_CLUSTER=errors refused 1 "is not suspended" "$troupe" resume Greeter/x --nodes "$address"
 TROUPE_CLUSTER=other refused 1 "is not suspended" "$troupe" resume Greeter/x "${at[@]}"
+TROUPE_NODES=$address refused 1 "is not suspended" "$troupe" resume Greeter/x --cluster errors
+TROUPE_NODES=a refused 1 "is not suspended" "$troupe" resume Greeter/x "${at[@]}"
 TROUPE_CERTS=nowhere refused 1 "nowhere/" "$troupe" status "${at[@]}"
 refused 1 "no shard is LOST: there is nothing to recover" "$troupe" recover --yes "${at[@]}"
 refused 1 "there is no shard 999" "$troupe" recover 999 --yes "${at[@]}"
 refused 1 "is not LOST, it is served by a primary" "$troupe" recover 1 --yes "${at[@]}"
 refused 1 "; only one without a primary can be declared lost" "$troupe" declare-lost 1 --yes "${at[@]}"
 refused 1 "the cluster has no node named" "$troupe" remove-node two "${at[@]}"
+refused 1 "--only: the cluster has no node named" "$troupe" rolling-restart --only two "${at[@]}"
+refused 1 "each actor has only 1 of 3 copies" "$troupe" rolling-restart "${at[@]}"
 refused 1 "node one is not excluded" "$troupe" remove-node one "${at[@]}"
 refused 2 "are erased; add --yes to confirm this" "$troupe" confirm-clock "${at[@]}" </dev/null
 refused 1 "node one does not hold expiry" "$troupe" confirm-clock --yes "${at[@]}"
-refused 1 "the register needs no recovery" "$troupe" recover --node "$address" --cluster errors --yes
+refused 1 "the cluster needs no recovery" "$troupe" recover --node "$address" --cluster errors --yes
 
 refused 1 "; another program has this port: choose another with --listen" \
   "$program" --name two --listen "$address"

@@ -65,7 +65,7 @@ limit=30 behind troupe trace "$actor" >traced 2>&1
 is_traced() { troupe call "$actor" find '{"name": "x"}' >/dev/null && grep -q find traced; }
 until_true is_traced
 troupe backup backup
-troupe rolling-restart
+troupe rolling-restart --watch 0
 says LOST recover --yes
 says primary declare-lost 1 --yes
 

@@ -35,7 +35,7 @@ await_whole
 touch "$work/count"
 { while [[ -e $work/count ]]; do "$caller" ${seeds//,/ }; done; } >"$work/counted" 2>"$work/failed" &
 counting=$!
-timeout 60 "$command" rolling-restart --nodes "$seeds"
+timeout 60 "$command" rolling-restart --nodes "$seeds" --watch 1
 rm "$work/count"
 wait "$counting"
 cat "$work/failed"
@@ -48,8 +48,8 @@ echo "$lines calls, none lost"
 # Without n3, a restart would leave only one copy.
 touch "$work/end3"
 pkill -9 -f "$work/data3"
-! timeout 60 "$command" rolling-restart --nodes "$seeds" 2>"$work/refused" || exit 1
-grep 'only 2 of 3 copies' "$work/refused"
+! timeout 60 "$command" rolling-restart --nodes "$seeds" --patience 3 2>"$work/refused" || exit 1
+grep 'no node can be missed now.*n3' "$work/refused"
 
 status() { "$command" status --nodes "$seeds"; }
 [[ $(status) == *'`troupe remove-node n3`'* ]]

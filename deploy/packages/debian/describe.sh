@@ -16,5 +16,5 @@ troupe \- show, call and repair a cluster of actors
 .SH DESCRIPTION
 .nf
 END
-  "$troupe" help | sed -e 's/\\/\\e/g' -e 's/-/\\-/g' -e "s/^[.']/\\\\\&&/"
+  "$troupe" help --all | sed -e 's/\\/\\e/g' -e 's/-/\\-/g' -e "s/^[.']/\\\\\&&/"
 } >"$to/troupe.1"

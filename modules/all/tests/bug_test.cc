@@ -311,6 +311,49 @@ TEST_P(BugTest, ANewBuildResumesTheActorAndRunsWhatHasWaited) {
   }
 }
 
+TEST_P(BugTest, ANodeWhoseBuildKeepsCrashingGetsNoPrimariesWhileGoodOnesStandBy) {
+  const auto install = [this](const Registry& program) {
+    cluster_->SetProgram("a", program);
+    cluster_->Kill("a", SimDiskAfter::kKeep);
+    Repair();
+    cluster_->Run(absl::Seconds(5));
+  };
+  const auto primaries_of_a = [this] {
+    Client& command = cluster_->AddClient(absl::StrCat("status", ++commands_));
+    cluster_->Await(command.Connected(absl::Seconds(5)));
+    const ClusterState& map = *command.map();
+    return std::ranges::count(map.shards, map.FindNode("a")->boot, &ShardEntry::primary);
+  };
+  Start(mended_);
+  install(plain_);
+  int errors = 0;
+  for (int i = 0; i < 100; ++i) {
+    errors += ErrorOfHit(absl::StrCat("bad", i), "method", "SIGSEGV") != "no error";
+    // After its second crash the node stays away, and the others must serve the method.
+    if (committed_ < 2) Supervise(3);
+  }
+  EXPECT_EQ(errors, 2);
+  Repair();
+  cluster_->Run(absl::Seconds(10));
+  EXPECT_EQ(primaries_of_a(), 0);
+  EXPECT_THAT(Status(),
+              ::testing::StartsWith("Build 00000001 keeps crashing, so a runs actors only"));
+  EXPECT_EQ(committed_, 2);
+  install(mended_);
+  EXPECT_GT(primaries_of_a(), 0);
+}
+
+TEST_P(BugTest, TheStatusNamesAMethodThatThrowsUntilThatIsHalfAMinuteAgo) {
+  Start(plain_);
+  for (int i = 0; i < 30; ++i) (void)ErrorOfHit("bad", "method", "throw");
+  EXPECT_THAT(Status(), AllOf(::testing::StartsWith("30 of 30 calls of Buggy.hit on "),
+                              HasSubstr("For example Buggy/bad: "), HasSubstr("told to throw")));
+  cluster_->Run(absl::Seconds(20));
+  EXPECT_THAT(Status(), Not(HasSubstr("All is well")));
+  cluster_->Run(absl::Seconds(12));
+  EXPECT_THAT(Status(), HasSubstr("All is well"));
+}
+
 TEST_P(BugTest, AToldCallThatHasCrashedFailsWhenAnOperatorResumesItsActor) {
   Start(plain_);
   (void)ErrorOfHit("bad", "told", "SIGSEGV");

@@ -9,31 +9,53 @@
 #include "troupe/metrics/metrics_text.h"
 #include "troupe/runtime/cluster_clock.h"
 #include "troupe/runtime/machine_figures.h"
+#include "troupe/runtime/program_build.h"
+#include "troupe/runtime/version.h"
 
 namespace troupe {
 namespace {
 
 void AddCalls(const WorkerStatus& sum, const Registry& registry, MetricsText& out) {
-  auto for_each_type = [&](auto add) {
-    for (const auto& [id, totals] : sum.calls) {
-      if (const ActorType* type = registry.Find(id)) add(std::string(type->name), totals);
+  auto for_each_method = [&](auto add) {
+    for (const auto& [key, calls] : sum.calls) {
+      const auto& [id, method] = key;
+      if (const ActorType* type = registry.Find(id))
+        add(type->name, method.substr(method.rfind('.') + 1), calls.totals);
     }
   };
+  using Name = const std::string&;
   out.Begin("troupe_call_seconds", "histogram",
-            "Time from the arrival of a call at the node that runs it to its answer.");
-  for_each_type([&](const std::string& type, const CallTotals& totals) {
-    out.Add({{"type", type}}, CallTotals::kLimits, totals.took, absl::ToDoubleSeconds(totals.all));
+            "Time from the arrival of a call at the node that runs it to its answer. The method is "
+            "empty for calls that were refused before they reached one.");
+  for_each_method([&](Name type, Name method, const CallTotals& totals) {
+    out.Add({{"type", type}, {"method", method}}, Latencies::kLimits, totals.took,
+            absl::ToDoubleSeconds(totals.all));
   });
   out.Begin("troupe_call_errors_total", "counter",
-            "Calls that got an error: from the actor (failed), or from troupe (refused).");
-  for_each_type([&](const std::string& type, const CallTotals& totals) {
-    out.Add({{"type", type}, {"kind", "failed"}}, static_cast<double>(totals.failed));
-    out.Add({{"type", type}, {"kind", "refused"}}, static_cast<double>(totals.refused));
+            "Calls that got an error: one that the schema declares (declared), one about the "
+            "caller's rights or idempotency key (denied), any other error of the actor (failed), "
+            "or a refusal or timeout (refused).");
+  for_each_method([&](Name type, Name method, const CallTotals& totals) {
+    for (const auto& [kind, count] :
+         {std::pair("declared", totals.declared), std::pair("denied", totals.denied),
+          std::pair("failed", totals.failed), std::pair("refused", totals.refused)})
+      out.Add({{"type", type}, {"method", method}, {"kind", kind}}, static_cast<double>(count));
   });
   out.Begin("troupe_calls_unanswered", "gauge", "Calls that are waiting or running now.");
-  for_each_type([&](const std::string& type, const CallTotals& totals) {
-    out.Add({{"type", type}}, static_cast<double>(totals.unanswered));
+  for_each_method([&](Name type, Name method, const CallTotals& totals) {
+    if (method.empty()) out.Add({{"type", type}}, static_cast<double>(totals.unanswered));
   });
+}
+
+void AddVoters(const ClusterState& map, MetricsText& out) {
+  const auto up = std::ranges::count_if(map.voters, [&map](const VoterId& voter) {
+    const NodeEntry* node = map.FindNode(voter.node);
+    return node != nullptr && node->alive() && VoterOf(*node) == voter;
+  });
+  out.Begin("troupe_cluster_voters", "gauge",
+            "Nodes that vote on the cluster map. A failover needs more than half of them up.");
+  out.Add({{"state", "up"}}, static_cast<double>(up));
+  out.Add({{"state", "down"}}, static_cast<double>(std::ssize(map.voters) - up));
 }
 
 // Adds the figures that come from this node's newest cluster map.
@@ -156,6 +178,16 @@ kj::Promise<std::string> CollectMetrics(NodeSelf& node) {
     out.Add("troupe_expiry_held", "gauge",
             "1 if no actors expire until an operator confirms a jump of the clock, else 0.",
             clock.setting().before_jump ? 1 : 0);
+    AddVoters(*membership.map(), out);
+    out.Add("troupe_failovers_total", "counter",
+            "Shards that this node has taken over from a node that has failed.",
+            static_cast<double>(sum.failovers));
+    out.Begin("troupe_disk_flush_seconds", "histogram",
+              "Time from handing changes to the disk until it reports them as flushed.");
+    out.Add({}, Latencies::kLimits, sum.flushes.took, absl::ToDoubleSeconds(sum.flushes.all));
+    out.Begin("troupe_build_info", "gauge",
+              "Always 1. The labels name the build of the program and the version of troupe.");
+    out.Add({{"build", NameOfBuild(node.options().membership.build)}, {"version", kVersion}}, 1);
     out.Begin("troupe_members", "gauge", "Nodes by what this node hears from them.");
     std::map<std::string, int> members = {{"alive", 0}, {"suspect", 0}, {"dead", 0}};
     for (const auto& member : membership.members()) ++members[member.state];

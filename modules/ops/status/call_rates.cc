@@ -1,20 +1,14 @@
 #include "troupe/ops/status/call_rates.h"
 
-#include <numeric>
-
 namespace troupe {
 namespace {
 
 constexpr absl::Duration kRateWindow = absl::Seconds(2);
 
-uint64_t CountOf(const CallTotals& calls) {
-  return std::accumulate(calls.took.begin(), calls.took.end(), uint64_t{0});
-}
-
 // Returns a quantile: the time within which the given share of the calls was answered. Assumes that
 // the calls between two limits of the histogram are spread evenly.
 absl::Duration Quantile(const CallTotals& calls, double share) {
-  double left = share * static_cast<double>(CountOf(calls));
+  double left = share * static_cast<double>(calls.Count());
   double lower = 0;
   for (size_t i = 0; i < CallTotals::kLimits.size(); ++i) {
     const auto count = static_cast<double>(calls.took[i]);
@@ -23,7 +17,7 @@ absl::Duration Quantile(const CallTotals& calls, double share) {
     left -= count;
     lower = upper;
   }
-  return CountOf(calls) == 0 ? absl::ZeroDuration() : absl::Seconds(lower);
+  return calls.Count() == 0 ? absl::ZeroDuration() : absl::Seconds(lower);
 }
 
 }  // namespace
@@ -44,7 +38,7 @@ void CallRates::Sum::Add(const CallTotals& first, const CallTotals& last, absl::
     return static_cast<double>(to - from) / seconds;
   };
   for (size_t i = 0; i < calls.took.size(); ++i) calls.took[i] += last.took[i] - first.took[i];
-  calls_rate += per_second(CountOf(first), CountOf(last));
+  calls_rate += per_second(first.Count(), last.Count());
   failed_rate += per_second(first.failed, last.failed);
   refused_rate += per_second(first.refused, last.refused);
 }

@@ -18,8 +18,8 @@ namespace troupe {
 
 struct CallRate {
   double calls = 0;         // Answered per second.
-  double failed = 0;        // Answered with an error of the actor, per second.
-  double refused = 0;       // Answered with any other error, per second.
+  double failed = 0;        // See CallTotals::failed. Per second.
+  double refused = 0;       // See CallTotals::refused. Per second.
   uint64_t unanswered = 0;  // Waiting or running now.
   // Half of the calls took at most `median`, and 99 of 100 calls took at most `p99`. Both are zero
   // if there were no calls.

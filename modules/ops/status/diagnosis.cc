@@ -50,7 +50,13 @@ void CheckNodes(const StatusReport& report, Results& out) {
   // traffic is probably blocked.
   for (const NodeRow* node : Answering(report)) {
     if (node->state != "up" || node->seen == "alive" || node->seen == "unknown") continue;
-    if (report.IsRestarting(*node)) continue;
+    // A node that has just started or stood still misjudges others, and is misjudged.
+    const auto is_evidence = [&](const NodeRow& judge) {
+      const auto seen = judge.answer.members.find(node->name);
+      return seen != judge.answer.members.end() && seen->second == node->seen &&
+             report.RunsSteadily(judge);
+    };
+    if (!report.RunsSteadily(*node) || std::ranges::none_of(report.nodes, is_evidence)) continue;
     out.push_back({Grade::kBad, "ports",
                    absl::StrCat(node->name, " answers here, but seems ", node->seen,
                                 " to other nodes. Check that they can reach ", node->address,

@@ -1,10 +1,12 @@
 #include "troupe/ops/status/findings.h"
 
 #include <algorithm>
+#include <set>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "troupe/runtime/program_build.h"
 
 namespace troupe {
 namespace {
@@ -57,23 +59,31 @@ std::string AdviceWithoutCause(const StatusReport& report) {
 }
 
 // Finds nodes that hear nothing from some other node, although both nodes answer this program. That
-// says nothing about the network if one of them has just been started again.
+// says nothing about the network if one of them has just been started again, or has stood still.
 void FindCuts(const StatusReport& report, std::vector<Finding>& out) {
   for (const NodeRow& node : report.nodes) {
     if (!node.answer.trouble.empty() || report.IsRestarting(node)) continue;
-    std::vector<std::string> unheard;
+    std::vector<std::string> cut_off;
     for (const NodeRow& other : report.nodes) {
       const auto seen = node.answer.members.find(other.name);
       const bool dead = seen != node.answer.members.end() && seen->second == "dead";
-      if (dead && other.answer.trouble.empty() && other.state != "left" &&
-          !report.IsRestarting(other))
-        unheard.push_back(other.name);
+      if (!dead || !other.answer.trouble.empty() || report.IsRestarting(other)) continue;
+      if (report.RunsSteadily(node) && report.RunsSteadily(other)) {
+        cut_off.push_back(other.name);
+        continue;
+      }
+      out.push_back({Grade::kWarning,
+                     absl::StrCat(node.name, " takes ", other.name, " for dead, and ",
+                                  report.RunsSteadily(node) ? other.name : node.name,
+                                  " has just started or stood still"),
+                     "That should pass within seconds"});
     }
-    if (unheard.empty()) continue;
-    out.push_back({Grade::kBad,
-                   absl::StrCat(node.name, " hears nothing from ", JoinNames(unheard),
-                                ", although all of them answer here"),
-                   "If this lasts for more than a few seconds, look at the network between them"});
+    if (cut_off.empty()) continue;
+    out.push_back(
+        {Grade::kBad,
+         absl::StrCat(node.name, " hears nothing from ", JoinNames(cut_off),
+                      ", although all of them answer here"),
+         "None of them has just started or stood still, so look at the network between them"});
   }
 }
 
@@ -312,6 +322,56 @@ void FindOpenNodes(const StatusReport& report, std::vector<Finding>& out) {
        "Start all nodes with --permissions"});
 }
 
+// Returns the build of the nodes `names` if they share one and other nodes have another.
+std::optional<uint64_t> OddBuildOf(const StatusReport& report,
+                                   const std::vector<std::string>& names) {
+  std::set<uint64_t> theirs, all;
+  for (const NodeRow& node : report.nodes) {
+    all.insert(node.build);
+    if (std::ranges::count(names, node.name) > 0) theirs.insert(node.build);
+  }
+  return theirs.size() == 1 && all.size() > 1 ? std::optional(*theirs.begin()) : std::nullopt;
+}
+
+void FindFailingCalls(const StatusReport& report, std::vector<Finding>& out) {
+  if (report.failing.empty()) return;
+  // One bad node of three must count as bad, and a few calls that someone has tried must not.
+  const CallCounts& all = report.recent_calls;
+  const bool bad = all.failed >= 10 && 4 * all.failed >= all.calls;
+  const FailingMethod& worst = report.failing.front();
+  const auto build = OddBuildOf(report, worst.nodes);
+  const size_t more = report.failing.size() - 1;
+  out.push_back(
+      {bad ? Grade::kBad : Grade::kWarning,
+       absl::StrCat(worst.recent.failed, " of ", worst.recent.calls, " calls of ", worst.name,
+                    " on ", JoinNames(worst.nodes),
+                    build ? " (build " + NameOfBuild(*build) + ")" : "",
+                    " have failed in the last ", InWords(kRecentCalls),
+                    more == 0 ? "" : absl::StrCat(", like those of ", Count(more, "other method")),
+                    worst.example.empty() ? "" : ". For example ", worst.example),
+       absl::StrCat("The log of ", worst.nodes.front(), " has such errors. ",
+                    build
+                        ? "If that build is new, go back to the former one"
+                        : "Correct the cause, or declare the errors that are expected outcomes")});
+}
+
+// A build that keeps crashing comes before the exclusions and refusals that it causes.
+void FindCrashingBuilds(const StatusReport& report, std::vector<Finding>& out) {
+  std::map<uint64_t, std::vector<std::string>> nodes;  // By build.
+  for (const NodeRow& node : report.nodes) {
+    if (node.keeps_crashing) nodes[node.build].push_back(node.name);
+  }
+  for (const auto& [build, names] : nodes) {
+    out.push_back(
+        {Grade::kWarning,
+         absl::StrCat("Build ", NameOfBuild(build), " keeps crashing, so ", JoinNames(names),
+                      names.size() == 1 ? " runs" : " run", " actors only where no other node can"),
+         absl::StrCat("Install the former build or a corrected one, and run `troupe "
+                      "rolling-restart --only ",
+                      absl::StrJoin(names, ","), "`")});
+  }
+}
+
 void FindCrashes(const StatusReport& report, std::vector<Finding>& out) {
   if (report.crashes.empty()) return;
   const size_t count = report.crashes.size();
@@ -362,10 +422,12 @@ std::vector<Finding> FindingsOf(const StatusReport& report) {
   std::vector<Finding> out;
   FindSlow(report, out);
   FindUnequalTrust(report, out);  // It may cause the next warnings, some of which last for weeks.
+  FindCrashingBuilds(report, out);
   FindNodes(report, out);
   FindOpenNodes(report, out);
   FindShards(report, out);
   FindPausedRuns(report, out);
+  FindFailingCalls(report, out);
   FindActors(report, out);
   FindMissingCopies(report, out);  // After the notices of the nodes, which may name the cause.
   FindAbandonedTypes(report, out);

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "troupe/ops/status/findings.h"
+#include "troupe/runtime/program_build.h"
 
 namespace troupe {
 namespace {
@@ -32,7 +33,9 @@ Json JsonOf(const NodeRow& row) {
                            {"types", row.types},
                            {"primaries", row.primaries},
                            {"copies", row.copies},
-                           {"learners", row.learners}});
+                           {"learners", row.learners},
+                           {"build", NameOfBuild(row.build)},
+                           {"keeps_crashing", row.keeps_crashing}});
   const auto& answer = row.answer;
   if (!answer.trouble.empty()) {
     return out.Add({{"answered", false}, {"trouble", answer.trouble}});
@@ -94,6 +97,16 @@ Json JsonOf(const PastEvent& event) {
 Json JsonOf(const CrashRow& crash) {
   return Json::Object(
       {{"node", crash.node}, {"at", absl::ToUnixSeconds(crash.at)}, {"text", crash.text}});
+}
+
+Json JsonOf(const CallCounts& counts) {
+  return Json::Object(
+      {{"calls", counts.calls}, {"failed", counts.failed}, {"refused", counts.refused}});
+}
+
+Json JsonOf(const FailingMethod& method) {
+  return JsonOf(method.recent)
+      .Add({{"method", method.name}, {"nodes", method.nodes}, {"example", method.example}});
 }
 
 template <typename Row>
@@ -162,6 +175,8 @@ Json JsonOf(const StatusReport& report) {
                        {"suspended", report.suspended},
                        {"bugs", report.bugs},
                        {"crashes", JsonOfRows(report.crashes)},
+                       {"recent_calls", JsonOf(report.recent_calls)},
+                       {"failing_methods", JsonOfRows(report.failing)},
                        {"config", config},
                        {"shards", JsonOfShards(report)},
                        {"moves", JsonOfRows(report.moves)},

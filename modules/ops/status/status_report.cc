@@ -16,6 +16,12 @@ constexpr const char* kNotAsked = "not asked";
 constexpr size_t kBugsShown = 5;
 // Within this time, a supervisor has started a crashed node again, and gossip has spread the news.
 constexpr absl::Duration kRestartTakes = absl::Seconds(30);
+// Within this time, gossip has corrected the rumour that a node which is back is dead.
+constexpr absl::Duration kGossipHeals = absl::Seconds(10);
+// A method is failing on a node if at least so many, and such a share, of its recent calls have
+// failed there. Each node is judged by itself, so that many good ones do not hide a bad one.
+constexpr uint64_t kFailuresMin = 3;
+constexpr uint64_t kFailingPercent = 10;
 
 int Badness(const std::string& seen) {
   if (seen == "dead" || seen == "starting") return 3;
@@ -60,6 +66,7 @@ NodeRow MakeRow(const NodeEntry& node, const ClusterState& map,
   row.seen = WorstSeen(node.name, answers);
   row.address = node.addresses.empty() ? "" : node.addresses.front();
   row.zone = node.zone;
+  row.build = node.build;
   for (const auto& shard : map.shards) {
     row.primaries += shard.primary == node.boot;
     row.copies += Contains(shard.isr, node.boot);
@@ -142,8 +149,27 @@ void ListCrashes(const ClusterState& map, StatusReport& report) {
     if (!bug.IsRecentCrash(now)) continue;
     report.crashes.push_back({bug.node, bug.crashed_at(),
                               std::max(now - bug.crashed_at(), absl::ZeroDuration()),
-                              Printable(Describe(bug, map))});
+                              Printable(Describe(bug, map)), bug.boot, bug.build});
   }
+}
+
+void ListFailingMethods(StatusReport& report) {
+  for (const NodeRow& node : report.nodes) {
+    for (const auto& [method, calls] : node.answer.methods) {
+      const CallCounts& recent = calls.recent;
+      report.recent_calls += recent;
+      if (recent.failed < kFailuresMin || 100 * recent.failed < kFailingPercent * recent.calls)
+        continue;
+      const std::string name = NameOfMethod(method, report.types);
+      auto row = std::ranges::find(report.failing, name, &FailingMethod::name);
+      if (row == report.failing.end())
+        row = report.failing.insert(row, {name, {}, {}, calls.last_failure});
+      if (row->nodes.empty() || row->nodes.back() != node.name) row->nodes.push_back(node.name);
+      row->recent += recent;
+    }
+  }
+  std::ranges::stable_sort(report.failing, std::ranges::greater(),
+                           [](const FailingMethod& method) { return method.recent.failed; });
 }
 
 // All views of the status get their texts from here. Callers have chosen parts of many.
@@ -177,6 +203,7 @@ NodeAnswer ReadAnswer(const Payload& payload) {
   answer.clock = absl::FromUnixMillis(checkup.getWallClock());
   answer.checks_rights = checkup.getChecksRights();
   answer.trust = checkup.getTrust();
+  answer.steady_for = absl::Milliseconds(checkup.getSteadyMs());
   answer.workers = checkup.getWorkers();
   answer.figures.open_files = checkup.getOpenFiles();
   answer.figures.files_max = checkup.getFilesMax();
@@ -207,7 +234,11 @@ NodeAnswer ReadAnswer(const Payload& payload) {
         {ShownText(turn.getText()), absl::Milliseconds(turn.getMilliseconds())});
   }
   for (auto figures : frame.getCallFigures()) {
-    CallTotals& calls = answer.call_figures[figures.getType()];
+    MethodCalls& method = answer.methods[{figures.getType(), ShownText(figures.getMethod())}];
+    method.recent = {figures.getRecentCalls(), figures.getRecentFailed(),
+                     figures.getRecentRefused()};
+    method.last_failure = ShownText(figures.getLastFailure());
+    CallTotals& calls = method.totals;
     const auto took = figures.getTook();
     for (size_t i = 0; i < std::min<size_t>(took.size(), calls.took.size()); ++i) {
       calls.took[i] = took[static_cast<unsigned>(i)];
@@ -215,6 +246,7 @@ NodeAnswer ReadAnswer(const Payload& payload) {
     calls.failed = figures.getFailed();
     calls.refused = figures.getRefused();
     calls.unanswered = figures.getUnanswered();
+    answer.call_figures[figures.getType()].Add(calls);
   }
   return answer;
 }
@@ -260,6 +292,18 @@ bool StatusReport::IsRestarting(const NodeRow& node) const {
   });
 }
 
+bool StatusReport::RunsSteadily(const NodeRow& node) const {
+  return node.answer.trouble.empty() && !IsRestarting(node) &&
+         node.answer.steady_for >= kGossipHeals;
+}
+
+std::string NameOfMethod(const CallsByMethod::key_type& method,
+                         const std::vector<HostedType>& types) {
+  if (!method.second.empty()) return method.second;
+  const auto type = std::ranges::find(types, method.first, &HostedType::id);
+  return type == types.end() ? "an unknown type" : type->name;
+}
+
 bool StatusReport::blind() const {
   const auto answered = [](const NodeRow& node) { return node.answer.trouble.empty(); };
   return !gone.empty() && std::ranges::none_of(nodes, answered);
@@ -282,6 +326,8 @@ StatusReport MakeStatusReport(const ClusterState& map, const std::vector<NodeAns
   for (const auto& node : map.nodes) {
     if (node.state != NodeState::kLeft) report.nodes.push_back(MakeRow(node, map, answers));
   }
+  const Copies copies(map);
+  for (NodeRow& node : report.nodes) node.keeps_crashing = copies.KeepsCrashing(node.boot);
   report.types = map.types;
   report.roles = map.roles;
   std::set<std::string> hosted;
@@ -292,6 +338,7 @@ StatusReport MakeStatusReport(const ClusterState& map, const std::vector<NodeAns
     if (report.bugs.size() > kBugsShown) report.bugs.erase(report.bugs.begin());
   }
   ListCrashes(map, report);
+  ListFailingMethods(report);
   CountShards(map, report);
   FindMoves(map, report);
   FindGone(map, report);

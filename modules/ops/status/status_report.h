@@ -64,6 +64,9 @@ struct NodeAnswer {
   std::vector<TopEntry> top = {};
   uint32_t trust = 0;  // See TrustFingerprint().
   bool checks_rights = false;
+  CallsByMethod methods = {};  // The same calls as in `call_figures`.
+  // For how long the process has been running without a pause.
+  absl::Duration steady_for = absl::InfiniteDuration();
 };
 
 struct NodeRow {
@@ -82,6 +85,8 @@ struct NodeRow {
   // What has crashed the node's process or blocks it. Empty if nothing is known.
   std::string bug = {};
   bool blocked = false;  // That bug is no crash.
+  uint64_t build = 0;
+  bool keeps_crashing = false;  // See Copies::KeepsCrashing().
 };
 
 // A crash of a node within the last hour, whether or not an actor is to blame.
@@ -90,6 +95,16 @@ struct CrashRow {
   absl::Time at;
   absl::Duration ago;
   std::string text;
+  Boot boot = 0;  // Of the process that has crashed.
+  uint64_t build = 0;
+};
+
+// A method of which a high share of the recent calls has failed with undeclared errors.
+struct FailingMethod {
+  std::string name;
+  std::vector<std::string> nodes;  // Where that share is high.
+  CallCounts recent;               // On these nodes.
+  std::string example;             // An actor and its error. Empty without the right to see them.
 };
 
 // How many shards are moving to one node, and why.
@@ -151,13 +166,18 @@ struct StatusReport {
   std::vector<std::string> bugs;  // The last crashes and endless loops of actors, the oldest first.
   std::vector<CrashRow> crashes;  // The oldest first.
   std::vector<PastEvent> events;  // From the node that remembers the oldest event.
-  Tally paused_runs, dead_letters;  // Of all nodes that answer.
+  Tally paused_runs, dead_letters;     // Of all nodes that answer.
+  CallCounts recent_calls;             // Likewise. See kRecentCalls.
+  std::vector<FailingMethod> failing;  // The one with the most failures is first.
 
   std::vector<TopEntry> TopOf(TopEntry::Kind kind) const;  // Of all nodes, the highest first.
 
   // Returns true if the node has crashed just now, or another process answers for it than the map
   // knows. That explains why other nodes do not hear it.
   bool IsRestarting(const NodeRow& node) const;
+  // Returns true if the node answers here, and has been running without a pause for long enough
+  // that all nodes must have heard from it. Only then is its silence evidence about the network.
+  bool RunsSteadily(const NodeRow& node) const;
   // Returns true if no node has answered. Then the report says nothing about the cluster's health.
   bool blind() const;
 
@@ -172,6 +192,9 @@ struct StatusReport {
   }
 };
 
+// Returns the name of a method for people. `types` are those of the cluster map.
+std::string NameOfMethod(const CallsByMethod::key_type& method,
+                         const std::vector<HostedType>& types);
 // Fills in `moves` and `copies_to_move` of `report`: which copies and primaries are moving to other
 // nodes according to `map`.
 void FindMoves(const ClusterState& map, StatusReport& report);

@@ -7,6 +7,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "troupe/ops/status/findings.h"
+#include "troupe/runtime/program_build.h"
 
 namespace troupe {
 namespace {
@@ -141,7 +142,7 @@ std::string ShardLine(const StatusReport& report, Paint paint) {
     longest = std::max(longest, shard.since);
   }
   list(stalled, "stalled  ",
-       absl::StrFormat("for up to %.1f s: their primaries wait for copies, leases or a restore",
+       absl::StrFormat("for up to %.1f s: their primaries wait for other copies, or for a restore",
                        absl::ToDoubleSeconds(longest)));
   return absl::StrCat(out, "health   ", Painted(troubles, down ? kRed : kYellow, paint), "\n");
 }
@@ -213,6 +214,30 @@ std::string TypesLine(const StatusReport& report) {
   return out + "\n";
 }
 
+// Returns a line like "builds   3fa2c107 on n1; 90be44d2 on n2, n3".
+std::string BuildsLine(const StatusReport& report) {
+  std::map<uint64_t, std::vector<std::string>> nodes;
+  for (const NodeRow& node : report.nodes) nodes[node.build].push_back(node.name);
+  std::vector<std::string> parts;
+  for (const auto& [build, names] : nodes) {
+    parts.push_back(absl::StrCat(NameOfBuild(build), " on ",
+                                 nodes.size() == 1 ? "all nodes" : absl::StrJoin(names, ", ")));
+  }
+  return absl::StrCat("builds   ", absl::StrJoin(parts, "; "), "\n");
+}
+
+std::string FailingLines(const StatusReport& report, Paint paint) {
+  std::string out = absl::StrCat(
+      Painted("failed calls", kRed, paint), " in the last ", absl::ToInt64Seconds(kRecentCalls),
+      " s: ", report.recent_calls.failed, " of ", report.recent_calls.calls, "\n");
+  for (const FailingMethod& method : report.failing) {
+    absl::StrAppend(&out, "  ", method.name, " on ", absl::StrJoin(method.nodes, ", "), ": ",
+                    method.recent.failed, " of ", method.recent.calls,
+                    method.example.empty() ? "" : ", such as ", method.example, "\n");
+  }
+  return out;
+}
+
 std::string SuspendedLines(const StatusReport& report, Paint paint) {
   std::string out = absl::StrCat(
       Painted("suspended", kRed, paint), " actors: ", report.suspended,
@@ -256,7 +281,7 @@ std::string ToTable(const StatusReport& report, Paint paint) {
                                  report.cluster, ", map version ", report.version, "\n");
   absl::StrAppend(&out, "decides  ", report.coordinator.empty() ? "nobody now" : report.coordinator,
                   " coordinates; voters ", absl::StrJoin(report.voters, ", "), "\n");
-  absl::StrAppend(&out, ConfigLines(report), TypesLine(report));
+  absl::StrAppend(&out, ConfigLines(report), TypesLine(report), BuildsLine(report));
   absl::StrAppend(&out, ShardLine(report, paint), MoveLines(report), "\n");
   std::vector<Cells> rows = {{"NODE", "STATE", "SEEN", "ADDRESS", "ZONE", "TYPES", "PRIMARY",
                               "COPIES", "LEARNING", "ACTIVE", "STORED", "CALLS"}};
@@ -271,6 +296,7 @@ std::string ToTable(const StatusReport& report, Paint paint) {
     absl::StrAppend(&out, Painted("notice", kRed, paint), " of ", node.name, ": ",
                     node.answer.notice, "\n");
   }
+  if (!report.failing.empty()) absl::StrAppend(&out, FailingLines(report, paint));
   if (!report.crashes.empty()) absl::StrAppend(&out, CrashLines(report.crashes, paint));
   for (const auto& bug : report.bugs)
     absl::StrAppend(&out, Painted("bug", kRed, paint), ": ", bug, "\n");

@@ -218,6 +218,37 @@ TEST(Findings, DoNotBlameTheNetworkForANodeThatIsStartedAgain) {
   EXPECT_THAT(WorstOf(map, {a, b, AnswerWith("c", 3, 0, 0)}), blames_the_network);
 }
 
+TEST(Findings, BlameTheNetworkOnlyIfBothNodesHaveRunWithoutAPause) {
+  for (const bool judge_has_paused : {false, true}) {
+    NodeAnswer a = AnswerWith("a", 1, 0, 0), c = AnswerWith("c", 3, 0, 0);
+    a.members["c"] = "dead";
+    (judge_has_paused ? a : c).steady_for = absl::Seconds(2);
+    EXPECT_EQ(Summary(MakeStatusReport(ThreeNodes(), {a, AnswerWith("b", 2, 0, 0), c})),
+              std::string("a takes c for dead, and ") + (judge_has_paused ? "a" : "c") +
+                  " has just started or stood still. That should pass within seconds.");
+  }
+}
+
+TEST(Findings, NameAMethodThatFailsOnOneNodeHoweverManyCallsSucceedElsewhere) {
+  NodeAnswer a = AnswerWith("a", 1, 0, 0), b = AnswerWith("b", 2, 0, 0);
+  const auto worst = [&](CallCounts of_a, CallCounts of_b) {
+    a.methods[{7, "Counter.add"}] = {{}, of_a, "Counter/x: no luck"};
+    b.methods[{7, "Counter.add"}].recent = of_b;
+    ClusterState map = ThreeNodes();
+    map.nodes[0].build = 0xbad;
+    return FindingsOf(MakeStatusReport(map, {a, b, AnswerWith("c", 3, 0, 0)})).front();
+  };
+  EXPECT_EQ(worst({100, 9}, {100}).grade, Grade::kGood);
+  EXPECT_EQ(worst({2, 2}, {100}).grade, Grade::kGood);
+  EXPECT_EQ(worst({100, 100}, {100'000}).grade, Grade::kWarning);
+  const Finding finding = worst({100, 100}, {200});
+  EXPECT_EQ(finding.grade, Grade::kBad);
+  EXPECT_EQ(finding.text,
+            "100 of 100 calls of Counter.add on a (build 00000bad) have failed in the last 30 s. "
+            "For example Counter/x: no luck");
+  EXPECT_THAT(finding.advice, ::testing::HasSubstr("go back"));
+}
+
 TEST(Findings, CountTheCrashesOfTheLastHour) {
   NodeAnswer a = AnswerWith("a", 1, 0, 0), b = AnswerWith("b", 2, 0, 0);
   NodeAnswer c = AnswerWith("c", 3, 0, 0);

@@ -123,8 +123,10 @@ TEST(Diagnose, NamesNodesOfAnotherVersion) {
 
 TEST(Diagnose, NamesANodeWhoseGossipDoesNotReachTheOthers) {
   auto report = HealthyReport();
-  report.nodes[1].seen = "suspect";
+  report.nodes[1].seen = report.nodes[0].answer.members["n2"] = "suspect";
   EXPECT_THAT(Wrong(report, Grade::kBad), HasSubstr("can reach 10.0.0.1:7100 by TCP and by UDP"));
+  report.nodes[1].answer.steady_for = absl::Seconds(1);
+  EXPECT_EQ(Wrong(report, Grade::kGood), "none") << "it has just started or stood still";
 }
 
 }  // namespace

@@ -228,7 +228,8 @@ TEST_F(HttpTest, AnErrorNamesTheInputAndWhatWouldBeRight) {
   EXPECT_THAT(Ask(0, Get("/health")), StartsWith("HTTP/1.1 200"));
   EXPECT_THAT(Ask(0, Get("/ready")), StartsWith("HTTP/1.1 200"));
   EXPECT_THAT(Ask(0, Get("/metrics")),
-              AllOf(HasSubstr("troupe_call_errors_total{type=\"Account\",kind=\"failed\"} 2\n"),
+              AllOf(HasSubstr(R"({type="Account",method="transfer",kind="declared"} 1)"),
+                    HasSubstr(R"({type="Account",method="transfer",kind="failed"} 1)"),
                     HasSubstr("troupe_cluster_nodes{state=\"up\"} 1\n")));
   Socket last(nodes_->nodes()[0].address);
   last.Send(Get("/actors", "Connection: close\r\n"));
