@@ -53,9 +53,16 @@ std::string InWords(absl::Duration time) {
 // The advice for a trouble for which no node gives a reason.
 std::string AdviceWithoutCause(const StatusReport& report) {
   const auto restarts = [&report](const NodeRow& node) { return report.IsRestarting(node); };
-  if (report.crashes.empty() || std::ranges::none_of(report.nodes, restarts))
-    return "The cause is unknown here: see the logs of the nodes";
-  return absl::StrCat(report.crashes.back().text, ", ", InWords(report.crashes.back().ago), " ago");
+  if (!report.crashes.empty() && std::ranges::any_of(report.nodes, restarts))
+    return absl::StrCat(report.crashes.back().text, ", ", InWords(report.crashes.back().ago),
+                        " ago");
+  for (const NodeRow& node : report.nodes) {
+    if (node.state == "excluded" && node.answer.trouble.empty() &&
+        node.answer.steady_for < kGossipHeals)
+      return absl::StrCat(node.name,
+                          " has just started or stood still. If this lasts, see its log");
+  }
+  return "The cause is unknown here: see the logs of the nodes";
 }
 
 // Finds nodes that hear nothing from some other node, although both nodes answer this program. That

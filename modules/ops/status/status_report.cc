@@ -16,8 +16,6 @@ constexpr const char* kNotAsked = "not asked";
 constexpr size_t kBugsShown = 5;
 // Within this time, a supervisor has started a crashed node again, and gossip has spread the news.
 constexpr absl::Duration kRestartTakes = absl::Seconds(30);
-// Within this time, gossip has corrected the rumour that a node which is back is dead.
-constexpr absl::Duration kGossipHeals = absl::Seconds(10);
 // A method is failing on a node if at least so many, and such a share, of its recent calls have
 // failed there. Each node is judged by itself, so that many good ones do not hide a bad one.
 constexpr uint64_t kFailuresMin = 3;

@@ -24,6 +24,9 @@
 
 namespace troupe {
 
+// Within this time, gossip has corrected the rumour that a node which is back is dead.
+inline constexpr absl::Duration kGossipHeals = absl::Seconds(10);
+
 // Something that has happened to the cluster: see ClusterEvent in cluster_log.h.
 struct PastEvent {
   absl::Duration ago;

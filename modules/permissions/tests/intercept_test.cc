@@ -314,7 +314,8 @@ TEST_P(InterceptTest, TheStatusShowsAFailedToldCallThoughAllNodesRestartInTurn) 
   }
   for (int i = 0; i < 100; ++i) cluster_->Await(At("x").Inform("z"));
   cluster_->Run(absl::Seconds(1));
-  EXPECT_THAT(status(), ::testing::StartsWith("101 dead letters wait"));
+  EXPECT_THAT(status(), AllOf(::testing::StartsWith("100 of 100 calls of Relay.add on "),
+                              HasSubstr("dead letters: 101")));
 }
 
 // ---- The tracing interceptor

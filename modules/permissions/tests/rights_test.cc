@@ -216,6 +216,12 @@ TEST_P(RightsTest, TheNoteOfACrashShowsItsKeyOnlyToNodes) {
   EXPECT_NE(note.key(), "patient");
 }
 
+TEST(RedactStatus, HidesTheActorAndTheErrorOfAFailedCall) {
+  capnp::MallocMessageBuilder status;
+  status.initRoot<wire::StatusFrame>().initCallFigures(1)[0].setLastFailure("Relay/patient: ill");
+  EXPECT_THAT(std::string(RedactStatus(Payload::Of(status)).bytes()), Not(HasSubstr("patient")));
+}
+
 TEST(ClientIdentity, GivesNoClientTheIdsOfAnother) {
   const Registry registry;
   const auto sender_of = [&registry](const char* certificate) {
