@@ -75,7 +75,7 @@ void CallTimes::NoteError(absl::Time now, const CallHeader& call, const MethodIn
   const std::string actor = absl::StrCat(type_name_, "/", Printable(call.actor.key));
   const std::string words = Words(error);
   if (failed) figures.last_failure = absl::StrCat(actor, ": ", words).substr(0, kFailureBytesMax);
-  if (ToldCall(call.id) != nullptr) return;  // Its retries and its dead letter are logged.
+  if (ToldCall(call.id) != nullptr) return;  // It is logged if it becomes a dead letter.
   if (const auto held_back = figures.warnings.Admit(now)) {
     log_.Warning("a call has failed with an undeclared error",
                  {{"method", method != nullptr ? method->name : "unknown"},
