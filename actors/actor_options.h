@@ -75,7 +75,7 @@ struct ActorTypeOptions {
   // fields need no new version (docs/guide/schemas.md).
   uint32_t state_version = 0;
   // These two do what $Troupe.durable and $Troupe.memoryOnly do, for types whose schema is not
-  // yours, such as topics. A durable type does not start empty, whatever its schema says.
+  // yours, such as topics. With `durable`, a type does not start empty, whatever its schema says.
   bool durable = false;
   bool memory_only = false;
   // How long after its answer a call with the same Idempotency-Key, or CallOptions::id of a client,

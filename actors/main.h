@@ -3,8 +3,8 @@
 //   int main(int argc, char** argv) { return troupe::Main(argc, argv).Host<CounterActor>().Run(); }
 //
 // Reads the settings (--help lists them), starts the node, and runs it until it is told to end.
-// After SIGTERM or SIGINT, the node hands its shards over to other nodes and leaves the cluster. A
-// second signal ends the process at once. On SIGHUP, the node reads its gossip keys and its
+// After SIGTERM or SIGINT, the node hands its shards over to other nodes and ends (Node::Drain()).
+// A second signal ends the process at once. On SIGHUP, the node reads its gossip keys and its
 // certificates again, if it has any.
 //
 // Threads: the thread that calls Run() becomes the control loop. For a program that does more than

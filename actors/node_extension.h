@@ -31,7 +31,7 @@ struct StatusOfNode;
 struct DiskFigures {
   bool refuses_growth = false;  // It is full, or nearly.
   bool is_damaged = false;      // And it keeps its files, because they are the last of some shard.
-  uint64_t rebuilds = 0;        // How often this process has replaced damaged files.
+  bool was_damaged = false;     // It has replaced damaged files within the last hour.
 };
 
 class NodeSelf {

@@ -66,10 +66,10 @@ annotation value @0xb5c91e70d84f2a36 (struct) :Void;
 # without lists, unions and groups.
 
 annotation durable @0xf30a7bd1524e9c68 (interface) :Void;
-# A call to a durable actor is answered once all in-sync copies have flushed the change to their
-# disks, so the change survives even if all computers lose power. Nodes that host a durable type need
-# a data directory (--data-dir). See docs/guide/durable.md, also for the next two annotations. None
-# of the three can be added or removed during the life of a cluster.
+# Nodes that host such a type do not start without a data directory (--data-dir). With one, every
+# type is durable unless it is memoryOnly: a call is answered once all in-sync copies have flushed the
+# change, so the change survives even if all computers lose power. See docs/guide/durable.md, also for
+# the next two annotations. What they decide cannot change during the life of a cluster.
 
 annotation memoryOnly @0x9b5e3c7a1d84f260 (interface) :Void;
 # The state of such an actor is never written to the data directories. It is lost when all nodes

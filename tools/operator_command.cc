@@ -68,7 +68,7 @@ absl::StatusOr<OperatorCommand> ReadRemoveNode(const std::vector<std::string>& a
   });
   if (absl::Status read = flags.Read(arguments); !read.ok()) return read;
   if (!command.request.node.empty()) return command;
-  return absl::InvalidArgumentError("remove-node: expected the name of a node that is excluded");
+  return absl::InvalidArgumentError("remove-node: expected the name of a node");
 }
 
 absl::StatusOr<OperatorCommand> ReadConfirmClock(const std::vector<std::string>& arguments) {
@@ -112,7 +112,7 @@ void AddOperatorFlags(Flags& flags, OperatorCommand& command) {
   }
   flags.Switch("yes", command.request.confirmed,
                command.request.kind == OperatorRequest::Kind::kRemoveNode
-                   ? "Also gives up copies that shards still count on."
+                   ? "Also removes a node that runs, or on whose copies shards still count."
                    : "Confirms the loss without being asked.");
 }
 
@@ -255,11 +255,20 @@ int RunOperatorCommand(const OperatorCommand& command) {
       reply.status = absl::UnavailableError("the name " + node + " has no address");
     addresses.insert(addresses.end(), found.begin(), found.end());
   }
-  for (const auto& node : addresses) {
-    reply =
-        AskNode((*machine)->control(), node, command.cluster.cluster_name, command.request, kLimit)
-            .wait((*machine)->wait_scope());
-    if (!absl::IsUnavailable(reply.status)) break;
+  Host& host = (*machine)->control();
+  for (bool waited = false;; waited = true) {
+    for (const auto& node : addresses) {
+      reply = AskNode(host, node, command.cluster.cluster_name, command.request, kLimit)
+                  .wait((*machine)->wait_scope());
+      if (!absl::IsUnavailable(reply.status)) break;
+    }
+    if (!absl::IsAborted(reply.status)) break;
+    if (!waited) {
+      std::cerr << reply.status.message()
+                << "; `troupe status` shows the progress. It goes on if you end this command"
+                << std::endl;
+    }
+    host.timer().afterDelay(250 * kj::MILLISECONDS).wait((*machine)->wait_scope());
   }
   if (command.cluster.json) {
     std::cout << ToJson(reply) << std::flush;

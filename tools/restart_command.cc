@@ -84,7 +84,7 @@ class RollingRestart {
     return names;
   }
 
-  bool IsWhole() const { return report_.healthy() && report_.nodes_up == report_.nodes.size(); }
+  bool IsWhole() const { return report_.healthy(); }
 
   // Waits until the cluster can do without the node. A bad build may keep the cluster from ever
   // being whole, so for a node that is to be taken back, it is enough that the others are.

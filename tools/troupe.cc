@@ -116,8 +116,8 @@ constexpr const char* kCommands = R"(
                            majority of the voters answers
   declare-lost SHARD...    gives up all copies of shards that have no primary, so that `recover`
                            can start these shards again
-  remove-node NAME         lets the cluster forget a node that is gone for good. The node may still
-                           join again
+  remove-node NAME         makes the cluster smaller. A node that is down is forgotten. One that
+                           runs first hands over all that it has, and then idles; needs --yes
   confirm-clock            says that the time is right after a large jump of the clock, so that
                            actors expire again. `status` tells when that is needed; needs --yes
   certs [DIR]              makes an authority and certificates for nodes and for a client, with

@@ -118,7 +118,7 @@ DiskFigures NodeTroubles::disk_figures() const {
   if (disk_ == nullptr) return {};
   RecordStore& records = *machine_.record_store();
   return {disk_->IsFull() || records.room() != DiskRoom::kEnough, !records.damage().ok(),
-          rebuilds_};
+          machine_.control().clock().Now() < last_rebuild_ + kRebuildCounts};
 }
 
 std::string NodeTroubles::WhyNoRoom() const {
@@ -132,7 +132,6 @@ std::string NodeTroubles::WhyDamaged() const {
 }
 
 void NodeTroubles::OnRebuild(const std::string& damage) {
-  ++rebuilds_;
   last_damage_ = damage;
   last_rebuild_ = machine_.control().clock().Now();
   machine_.control().log().Error(
@@ -178,7 +177,7 @@ std::vector<std::string> NodeTroubles::Notices() const {
   for (std::string why : {WhyNoRoom(), WhyDamaged()}) {
     if (!why.empty()) notices.push_back(std::move(why));
   }
-  if (machine_.control().clock().Now() < last_rebuild_ + kRebuildCounts) {
+  if (disk_figures().was_damaged) {
     notices.push_back(
         absl::StrCat("within the last hour it has replaced damaged files by new "
                      "replicas, so check its disk (",

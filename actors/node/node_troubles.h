@@ -54,7 +54,6 @@ class NodeTroubles {
   absl::Time looked_ = absl::InfinitePast();          // When WatchLoop() has last run.
   absl::Time say_full_again_ = absl::InfinitePast();  // When to log again that the disk is full.
   absl::Time say_damaged_again_ = absl::InfinitePast();
-  uint64_t rebuilds_ = 0;
   std::string last_damage_;
   absl::Time last_rebuild_ = absl::InfinitePast();
   absl::Time say_exhausted_again_ = absl::InfinitePast();

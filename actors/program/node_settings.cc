@@ -277,7 +277,8 @@ std::vector<SettingInfo> NodeSettingTable(const NodeDefaults& defaults) {
        IsSwitch},
       {"drain-limit", kText, "DURATION", "30s", "a time from 0s to 24h, such as 30s or 2m",
        "After SIGTERM or SIGINT, the node hands over its shards before it ends. This is the "
-       "longest time for that, but a node with the last copy of a shard waits longer. A second "
+       "longest time for that, but a node with the last copy of a shard in memory waits longer. A "
+       "second "
        "signal ends the node at once.",
        IsDrainLimit},
       {"log-level", kText, "LEVEL", "info", "debug, info, warning or error",

@@ -8,11 +8,23 @@ groups:
       - record: troupe:newest
         expr: troupe_cluster_map_version == on(cluster) group_left() max by(cluster) (troupe_cluster_map_version)
 
+      # An update or a reboot is over earlier. Use the time of --rebuild-after.
       - alert: TroupeNodeExcluded
         expr: max by(cluster) (troupe_cluster_nodes{state="excluded"} and on(instance) troupe:newest) > 0
+        for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "Cluster {{ $labels.cluster }} has excluded {{ $value }} nodes, because they do not answer"
+          summary: "{{ $value }} nodes of cluster {{ $labels.cluster }} are stopped or do not answer: `troupe status` names them"
+
+      # A node without a data directory leaves the cluster when it is stopped.
+      - alert: TroupeTooFewNodes
+        expr: |
+          max by(cluster) (troupe_cluster_nodes{state="up"} and on(instance) troupe:newest) < 3
+          and max by(cluster) (max_over_time(troupe_cluster_nodes{state="up"}[1d])) >= 3
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} has only {{ $value }} nodes up, and may stop with the next failure"
 
       - alert: TroupeActorsUnreachable
         expr: max by(cluster) (troupe_cluster_shards_without_primary and on(instance) troupe:newest) > 0
@@ -136,6 +148,18 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} is nearly full"
           description: "When it is full, calls to durable actors fail. Free some space."
+      - alert: TroupeDiskFull
+        expr: troupe_disk_refuses_growth == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} has no room for more state"
+          description: "Calls that make actors grow are refused, unless other nodes have room. Erase actors, add nodes, or enlarge the disk."
+      - alert: TroupeDiskDamaged
+        expr: troupe_disk_damaged == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has found damaged files"
+          description: "The node fetches new replicas by itself, if other nodes have them: see `troupe status`. Check its disk."
       - alert: TroupeClockWrong
         expr: abs(troupe_clock_offset_seconds) > 10
         for: 1m

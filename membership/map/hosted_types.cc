@@ -143,9 +143,11 @@ CopyId FindNewerCopy(const ClusterState& state, ShardId shard, uint64_t type) {
   const NodeEntry* primary = state.FindBoot(state.shards[shard].primary);
   if (primary == nullptr) return 0;
   const NodeEntry* best = primary;
+  const Copies copies(state);
   for (CopyId copy : state.shards[shard].isr) {
     const NodeEntry* node = state.FindBoot(copy);
     if (node == nullptr || node->state != NodeState::kUp || apply::IsBlocked(state, copy)) continue;
+    if (copies.KeepsCrashing(copy)) continue;
     if (SchemaRankAt(*node, type) > SchemaRankAt(*best, type) && !HasOlderSchema(*node, *primary))
       best = node;
   }

@@ -59,6 +59,7 @@ sim::Cluster& Harness::cluster() {
   }
   auto options = options_.cluster;
   options.seed = options_.seed;
+  options.on_disk = true;
   // With zero, the nodes follow AdvanceWallClocks() at once, and never hold expiry after it.
   options.node.membership.clock_patience = absl::ZeroDuration();
   options.nodes.clear();

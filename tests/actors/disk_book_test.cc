@@ -10,13 +10,12 @@
 #include "troupe/actors/replication/state_patch.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/random.h"
-#include "troupe/sim/sim_world.h"
 
 namespace troupe {
 namespace {
 
 // A store whose updates go through a real ShardJournal. The fixture is the disk.
-class DiskBookTest : public ::testing::Test, private RecordStore {
+class DiskBookTest : public ::testing::Test, private RecordReader {
  protected:
   void Keep(const ActorUpdate& update) {
     ASSERT_EQ(store_.Apply({}, update), ActorStore::Outcome::kApplied);
@@ -28,8 +27,10 @@ class DiskBookTest : public ::testing::Test, private RecordStore {
     disk_.Take({}, out);
     for (const DiskWrite& write : out.write) {
       std::vector<RecordChange> changes;
-      journal_.Write(write, changes);
-      (void)Write(host_, std::move(changes));
+      write.kind == DiskWrite::Kind::kEntry ? journal_.WriteEntry(++sequence_, write, log_)
+                                            : journal_.WriteCheckpoint(++sequence_, write, changes);
+      Write(changes);
+      last_write_ = write.number;
       if (writes_end_) disk_.OnWritten(write.number);
     }
     for (const DiskRead& read : out.read)
@@ -56,6 +57,14 @@ class DiskBookTest : public ::testing::Test, private RecordStore {
   void Rest() {
     store_.RaiseMark({1, seq_});
     for (int i = 0; i < 2; ++i) disk_.Tidy({}, store_, 1, {1, seq_}, CopyDisk::Memory::kEnough);
+    DoWrite();
+  }
+  void Checkpoint() {
+    disk_.Checkpoint({}, store_, 1, {1, seq_});
+    DoWrite();
+  }
+  void TidyWhileBusy() {
+    disk_.Tidy({}, store_, 1, {1, seq_}, CopyDisk::Memory::kEnough);
     DoWrite();
   }
   void Set(uint64_t key, const std::string& state) {
@@ -85,28 +94,28 @@ class DiskBookTest : public ::testing::Test, private RecordStore {
   }
   // Expects that the disk has what the store has, and goes on from the disk. Returns any error.
   std::string Restart() {
-    std::optional<std::string> error;
-    const auto take = [&](RestoredCopy&& copy) {
+    const auto error = kj::runCatchingExceptions([&] {
+      RestoredCopy copy = journal_.Read({}, *this, Stored(), SIZE_MAX);
       EXPECT_TRUE(Contents(copy.store) == Contents(store_)) << seq_;
       EXPECT_EQ(copy.store.mark(), store_.mark());
       EXPECT_EQ(copy.position, (Version{1, seq_}));
       store_ = std::move(copy.store);
       disk_ = CopyDisk(kResident, std::move(copy.book), copy.position);
-      error = "";
-    };
-    auto loading =
-        journal_.Load(host_, *this, SIZE_MAX).then(take).eagerlyEvaluate([&](kj::Exception&& e) {
-          error = Words(e);
-        });
-    EXPECT_TRUE(world_->RunUntil([&] { return error.has_value(); }, absl::Seconds(10)));
-    return error.value();
+    });
+    KJ_IF_MAYBE (e, error) return Words(*e);
+    return "";
+  }
+  StoredShard Stored() {
+    StoredShards stored;
+    EXPECT_TRUE(stored.ReadCheckpoints(*this).ok() && stored.TakeEntries(log_).ok());
+    return stored.shards()[0];
   }
 
   ~DiskBookTest() noexcept override {}
 
-  std::unique_ptr<SimWorld> world_ = std::make_unique<SimWorld>(1);
-  Host& host_ = world_->AddMachine("a").control();
-  ShardJournal journal_{0, {5, 5}};
+  ShardJournal journal_{0};
+  uint64_t sequence_ = 0, last_write_ = 0;
+  std::string log_;
   ActorStore store_;
   static inline const size_t kResident = ReplicaOptions().resident_bytes;
   CopyDisk disk_{kResident};
@@ -115,11 +124,9 @@ class DiskBookTest : public ::testing::Test, private RecordStore {
   std::string found_;
   uint64_t seq_ = 0;
   std::map<std::string, std::string> records_;
-  size_t written_bytes_ = 0;
+  size_t written_bytes_ = 0;  // Of checkpoints.
 
- private:
-  std::shared_ptr<RecordReader> Snapshot() override { return nullptr; }
-  kj::Promise<void> Write(Host&, std::vector<RecordChange> changes) override {
+  void Write(const std::vector<RecordChange>& changes) {
     for (const RecordChange& change : changes) {
       if (const auto* put = std::get_if<PutRecord>(&change))
         written_bytes_ += (records_[put->key] = put->value).size();
@@ -127,8 +134,9 @@ class DiskBookTest : public ::testing::Test, private RecordStore {
       if (const auto* all = std::get_if<EraseRecords>(&change))
         records_.erase(records_.lower_bound(all->begin), records_.lower_bound(all->end));
     }
-    return kj::READY_NOW;
   }
+
+ private:
   absl::Status Scan(std::string_view begin, std::string_view end,
                     const std::function<void(std::string_view, std::string_view)>& show,
                     size_t) override {
@@ -146,7 +154,8 @@ TEST_F(DiskBookTest, ARestartFindsWhatTheStoreHad) {
     const uint64_t key = 100 + random.Below(20);
     random.Chance(0.2) ? Erase(key, ++seq_)
                        : Set(key, std::string(random.Below(4000), 's') + std::to_string(i));
-    if (random.Chance(0.03)) {
+    if (random.Chance(0.02)) Checkpoint();
+    if (random.Chance(0.02)) {
       ASSERT_EQ(Restart(), "") << i;
     }
   }
@@ -155,27 +164,35 @@ TEST_F(DiskBookTest, ARestartFindsWhatTheStoreHad) {
 TEST_F(DiskBookTest, ARestartAcceptsADroppedTombstoneThatASnapshotBroughtAgain) {
   Set(100, "");
   Erase(101, ++seq_);
-  while (records_.rbegin()->first.back() != 0) Set(100, "");  // Until record 0 has both actors.
+  Checkpoint();
   store_.RaiseMark({1, 2});
   Erase(101, 2);
   EXPECT_EQ(Restart(), "");
 }
 
-TEST_F(DiskBookTest, WritesAboutTwiceTheChangesAndKeepsAboutTwiceTheState) {
-  for (int i = 0; i < 2000; ++i) {
-    Set(100 + i % 100, std::string(1000, 's'));
-    store_.RaiseMark({1, seq_});
-    ASSERT_LE(records_.size(), 210u);
-  }
-  EXPECT_LE(written_bytes_, 2000u * 2200);
-}
-
-TEST_F(DiskBookTest, KeepsFewPatchesOfALargeStateAndSeldomWritesItWhole) {
+TEST_F(DiskBookTest, ALargeStateWithSmallChangesIsSeldomWrittenWhole) {
   for (int i = 1000; i < 1600; ++i) {
     Set(100, std::string(200'000, 's') + std::to_string(i));
-    ASSERT_LE(records_.size(), 258u);
+    TidyWhileBusy();
+    ASSERT_LE(Stored().entries.size(), 260u * 200 + 200'000) << "a restart replays each patch";
   }
-  EXPECT_LE(written_bytes_, 5u * 200'000);
+  EXPECT_LE(written_bytes_, 4u * 200'000);
+}
+
+TEST_F(DiskBookTest, AnErasureCountsIfACrashKeepsOnlyItsEntryOrOnlyItsCheckpoint) {
+  Set(100, "in a checkpoint");
+  Checkpoint();
+  Set(101, "in the log");
+  const size_t before = log_.size();
+  journal_.EraseInLog(++sequence_, log_);
+  EXPECT_EQ(Stored().checkpoint, StoredShard::Checkpoint::kErased);
+  EXPECT_EQ(Stored().entries, "");
+  log_.resize(before);
+  std::vector<RecordChange> changes;
+  journal_.EraseCheckpoint(sequence_, changes);
+  Write(changes);
+  EXPECT_EQ(Stored().checkpoint, StoredShard::Checkpoint::kNone);
+  EXPECT_EQ(Stored().entries, "");
 }
 
 TEST_F(DiskBookTest, ErasedActorsFreeTheDisk) {
@@ -184,13 +201,17 @@ TEST_F(DiskBookTest, ErasedActorsFreeTheDisk) {
   for (uint64_t key = 100; key < 120; ++key) Erase(key, ++seq_);
   Rest();
   for (const auto& [key, value] : records_) EXPECT_LT(value.size(), 1000u);
-  EXPECT_EQ(records_.size(), 2u) << "only the lineage and an empty log are left";
+  EXPECT_EQ(records_.size(), 2u) << "only the head, and no carried actors";
   EXPECT_EQ(Restart(), "");
 }
 
 TEST_F(DiskBookTest, ARestartRefusesAGapInTheLog) {
-  for (uint64_t key = 100; key < 104; ++key) Set(key, "s");
-  records_.erase(std::prev(records_.end(), 2));
+  Set(100, "first");
+  const size_t gap = log_.size();
+  Set(100, "second");
+  const size_t gap_bytes = log_.size() - gap;
+  Set(100, "third");
+  log_.erase(gap, gap_bytes);
   EXPECT_NE(Restart().find("does not follow the one before it"), std::string::npos);
 }
 
@@ -203,7 +224,10 @@ TEST_F(DiskBookTest, AnActorLeavesMemoryOnlyWhenItsImageIsOnTheDisk) {
   Rest();
   Evict();
   EXPECT_EQ(store_.size(), 1u) << "the write is not done";
-  disk_.OnWritten(UINT64_MAX);
+  disk_.OnWritten(last_write_ - 1);
+  Evict();
+  EXPECT_EQ(store_.size(), 1u) << "only the entry of the log is done";
+  disk_.OnWritten(last_write_);
   Evict();
   EXPECT_EQ(store_.size(), 0u);
   const OwnedRead read = Read(100);

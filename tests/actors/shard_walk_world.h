@@ -70,7 +70,7 @@ inline void ShardWalk::Boots(int node, Boot boot) {
 inline void ShardWalk::Disk::Do(const DiskWrite& write) {
   position = write.position;
   lineage = write.lineage;
-  if (write.index == 0) log.clear();
+  if (write.anew || write.kind == DiskWrite::Kind::kCheckpoint) log.clear();
   log.push_back(write);
   if (write.anew) images.clear();
   for (const ActorUpdate& image : write.images) images[ActorId(image.actor)] = UpdatesOf(image);
@@ -84,7 +84,10 @@ inline RestoredCopy ShardWalk::Disk::Read(absl::Time now) const {
   for (const auto& [actor, image] : images) out.store.Fill(now, *image.begin());
   for (const DiskWrite& write : log) {
     out.store.RaiseMark(write.mark);
-    KJ_REQUIRE(out.Take(now, write.index, write.updates));
+    for (const ActorUpdate& update : write.updates)
+      KJ_REQUIRE(out.store.Apply(now, update) != ActorStore::Outcome::kWrongBase);
+    write.kind == DiskWrite::Kind::kEntry ? out.book.OnEntry(write.updates, out.store)
+                                          : out.book.OnCheckpoint(write.updates);
   }
   return out;
 }
@@ -99,6 +102,7 @@ inline void ShardWalk::WriteToDisk(int node, size_t most) {
     Say("node " + std::to_string(node) + " has written " + std::to_string(write.number));
     ReplicaEffects out;
     nodes_[node].replica->OnWritten(Clock(node), write.number, out);
+    if (write.number % 5 == 0) nodes_[node].replica->Checkpoint(Clock(node), out);
     Take(node, out);
   }
 }

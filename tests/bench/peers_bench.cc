@@ -73,7 +73,6 @@ class PeersBench {
     if (Row("redis/pipelined", 0.6)) BesideRedis(kPipelined, kRate);
     if (Row("redis/open_loop", 1)) OpenLoop();
     if (Row("redis/durable", 1.5)) BesideRedis({64, 1, 2}, kRate, {.durable = true});
-    if (Row("redo/64_callers", 0.8)) RedoLog(64);
     if (Row("workers/counting", 1)) SecondWorker(kCounting);
     if (Row("workers/fork_join", 1)) SecondWorker(kForkJoin);
     if (Row("workers/bank", 1)) SecondWorker(kBank);
@@ -139,14 +138,6 @@ class PeersBench {
     Compare({"two workers", RoundOf(two, jobs)}, {"one", RoundOf(one, jobs)});
     two.Check();
     one.Check();
-  }
-
-  void RedoLog(size_t callers) {
-    ClerkCluster logged(settings_, {.data_directories = true}), plain(settings_, {});
-    Compare({"data directories", [&] { return logged.Changes(callers, seconds_); }},
-            {"none", [&] { return plain.Changes(callers, seconds_); }});
-    logged.Check();
-    plain.Check();
   }
 
   void Tls() {

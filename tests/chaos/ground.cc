@@ -20,7 +20,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr int kPort = 7100;  // Each node has its own network namespace, so the port is free.
-constexpr char kDiskSize[] = "size=256m";  // With too little, a node gives up its redo log.
+constexpr char kDiskSize[] = "size=256m";  // With too little, actors may not grow.
 constexpr char kFiller[] = "/filler";      // A file that fills the disk.
 
 void Put(const char* path, const std::string& text) {

@@ -1,26 +1,26 @@
-// Fuzzes the records that a node finds on its disk for one shard. For each record, the input has
-// two length-prefixed strings: the key (without the prefix that the node scans for) and the value.
-// The node must either refuse the records with an error that says why, or load them and then work
-// with them.
+// Fuzzes what a node finds on its disk for one shard. The input has length-prefixed strings: first
+// the entries of the log, then the key and the value of each record. The node must either refuse
+// them with an error, or load them and then work with them.
 #include "fuzz.h"
+#include "troupe/actors/replication/log_format.h"
 #include "troupe/actors/replication/shard_journal.h"
 #include "troupe/actors/replication/shard_replica.h"
-#include "troupe/rpc/status.h"
-#include "troupe/sim/sim_world.h"
 
 namespace troupe {
 namespace {
 
-class GivenRecords final : public RecordStore {
+std::string TextOfPiece(std::span<const std::byte> bytes) {
+  return {reinterpret_cast<const char*>(bytes.data()), bytes.size()};
+}
+
+class GivenRecords final : public RecordReader {
  public:
   explicit GivenRecords(std::span<const std::byte> input) {
     while (!input.empty()) {
       const auto key = fuzz::TakePiece(input), value = fuzz::TakePiece(input);
-      records_[std::string("s\0\0\0\0", 5) + TextOf(key)] = TextOf(value);
+      records_[TextOfPiece(key)] = TextOfPiece(value);
     }
   }
-  std::shared_ptr<RecordReader> Snapshot() override { return nullptr; }
-  kj::Promise<void> Write(Host&, std::vector<RecordChange>) override { return kj::READY_NOW; }
   absl::Status Scan(std::string_view begin, std::string_view end,
                     const std::function<void(std::string_view, std::string_view)>& show,
                     size_t) override {
@@ -31,9 +31,6 @@ class GivenRecords final : public RecordStore {
   }
 
  private:
-  static std::string TextOf(std::span<const std::byte> bytes) {
-    return {reinterpret_cast<const char*>(bytes.data()), bytes.size()};
-  }
   std::map<std::string, std::string> records_;
 };
 
@@ -48,25 +45,26 @@ class NoActors final : public ActorSource {
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace troupe;
-  static auto* world = new SimWorld(1, {.log_level = LogLevel::kError});
-  static Host& host = world->AddMachine("a").control();
-  GivenRecords records(fuzz::AsBytes(data, size));
-  ShardJournal journal(0, Id128{5, 5});
+  auto input = fuzz::AsBytes(data, size);
+  (void)DecodeLogFileHead(1, TextOfPiece(input));
+  (void)ReadLogBlocks({}, 1, TextOfPiece(input), [](std::string_view) { return absl::OkStatus(); });
+  const std::string log = TextOfPiece(fuzz::TakePiece(input));
+  GivenRecords records(input);
+  StoredShards stored;
+  if (!stored.ReadCheckpoints(records).ok() || !stored.TakeEntries(log).ok()) return 0;
   std::optional<RestoredCopy> restored;
-  std::string error;
-  auto loading = journal.Load(host, records, size % 2 == 0 ? 1 : 1 << 16)
-                     .then([&](RestoredCopy&& copy) { restored = std::move(copy); },
-                           [&](kj::Exception&& e) { error = Words(e); })
-                     .eagerlyEvaluate(nullptr);
-  fuzz::Require(world->RunUntil([&] { return restored || !error.empty(); }, absl::Seconds(10)),
-                "the records are read to their end");
+  const absl::Time now = absl::UnixEpoch();
+  (void)kj::runCatchingExceptions([&] {
+    restored = ShardJournal(0).Read(now, records, stored.shards()[0], size % 2 == 0 ? 1 : 1 << 16);
+  });
   if (!restored) return 0;
   NoActors source;
   ReplicaEffects effects;
   ReplicaOptions options;
   options.durable = true;
   ShardReplica replica(0, 1, options, source);
-  replica.Restore(host.clock().Now(), *std::move(restored));
-  replica.Tick(host.clock().Now(), absl::ZeroDuration(), effects);
+  replica.Restore(now, *std::move(restored));
+  replica.Tick(now, absl::ZeroDuration(), effects);
+  replica.Checkpoint(now, effects);
   return 0;
 }

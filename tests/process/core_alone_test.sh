@@ -19,7 +19,6 @@ exec 3<>"/dev/tcp/127.0.0.1/$port"
 printf 'GET /health HTTP/1.1\r\n\r\n' >&3
 grep -q "this program has no module for HTTP" <&3 || fail "it does not say that it lacks HTTP"
 
-"$hello" --name n --listen 127.0.0.1:0 --data-dir "$work/data" 2>"$work/disk.log" &
-pids+=($!)
-until grep -qs ' ready ' "$work/disk.log"; do sleep 0.1; done
-grep -q "the data directory keeps no actors" "$work/disk.log" || fail "it does not say what is lost"
+timeout 20 "$hello" --name n --listen 127.0.0.1:0 --data-dir "$work/data" 2>"$work/disk.log" &&
+  fail "it starts with a data directory that would keep no actors"
+grep -q "this program lacks the module for that" "$work/disk.log" || fail "it does not say what it lacks"

@@ -1,4 +1,4 @@
-// Tests of SimRecords: a completed write survives a crash. Of the unfinished writes, the first
+// Tests of SimRecords: a flushed write survives a crash. Of the later writes, the first
 // few may survive, each as a whole. Also tests the disk's faults.
 #include "troupe/sim/sim_record_store.h"
 
@@ -8,7 +8,6 @@
 #include "gmock/gmock.h"
 #include "kj/vector.h"
 #include "sim_test_util.h"
-#include "troupe/runtime/disk_room.h"
 
 namespace troupe {
 namespace {
@@ -34,18 +33,20 @@ class SimRecordStoreTest : public SimTest {
     });
     return status.ok() ? seen : absl::StatusCodeToString(status.code());
   }
+  void Flush() { Await(store().Flush(host("a"))); }
   void CrashAndRestart() {
     world_.Kill("a", SimDiskAfter::kKeep);
     world_.Restart("a");
   }
 };
 
-TEST_F(SimRecordStoreTest, WrittenRecordsSurviveAKill) {
+TEST_F(SimRecordStoreTest, FlushedRecordsSurviveAKill) {
   EXPECT_EQ(Scan(), "");
   auto start = world_.Now();
   Await(Put("k", "first"));
   EXPECT_GE(world_.Now() - start, world_.disk("a").write_min);
   EXPECT_EQ(Scan(), "k=first");
+  Flush();
   CrashAndRestart();
   EXPECT_EQ(Scan(), "k=first");
   world_.Kill("a", SimDiskAfter::kErase);
@@ -109,89 +110,26 @@ TEST_F(SimRecordStoreTest, PausedProcessLearnsOfItsWriteUponResume) {
   EXPECT_TRUE(write.done());
 }
 
-// Each event loop makes kWrites writes. Write number i puts the two records "<loop><i>a" and
-// "<loop><i>b".
-class SimRecordCrashTest : public SimRecordStoreTest {
- protected:
-  static constexpr int kWrites = 6;
-
-  void WriteFrom(Host& host, const std::string& loop) {
-    for (int i = 0; i < kWrites; ++i) {
-      const std::string key = absl::StrCat(loop, i);
-      auto dropped = store().Write(host, {PutRecord{key + "a", ""}, PutRecord{key + "b", ""}});
-    }
-  }
-  // Returns how many writes of `loop` are on the disk. Checks that these are the loop's first
-  // writes, and that each is complete.
-  int Kept(const std::string& loop) {
-    int kept = 0;
-    while (records().contents().contains(absl::StrCat(loop, kept, "a"))) ++kept;
-    size_t all = 0;
-    for (const auto& [key, value] : records().contents()) all += key.starts_with(loop) ? 1 : 0;
-    for (int i = 0; i < kept; ++i) {
-      EXPECT_TRUE(records().contents().contains(absl::StrCat(loop, i, "b")));
-    }
-    EXPECT_EQ(all, 2u * static_cast<size_t>(kept)) << Scan();
-    return kept;
-  }
-};
-
-TEST_F(SimRecordCrashTest, ACrashLeavesOfEachLoopAPrefixOfWholeWrites) {
-  std::array<int, kWrites + 1> control{}, worker{};
-  bool differ = false;
-  for (int round = 0; round < 200; ++round) {
-    Machine& machine = world_.machine("a");
-    Await(machine.StartWorkers(1, [](size_t, Host&) { return kj::Own<WorkerBody>(); }));
-    // With the fault kTorn, a crash damages unfinished files. It must not damage a record store.
-    if (round % 2 == 1) world_.disk("a").Set(SimDiskFault::kTorn);
-    WriteFrom(machine.control(), "c");
-    WriteFrom(machine.worker(0), "w");
+TEST_F(SimRecordStoreTest, ACrashLeavesAPrefixOfTheWholeWritesSinceTheLastFlush) {
+  std::set<std::string> outcomes;
+  for (int round = 0; round < 100; ++round) {
+    Await(Write({EraseRecords{"", "~"}, PutRecord{"a", "0"}}));
+    Flush();
+    Await(Write({PutRecord{"a", "1"}, PutRecord{"b", "1"}}));
+    Await(Write({EraseRecords{"a", "c"}, PutRecord{"c", "2"}}));
     CrashAndRestart();
-    EXPECT_TRUE(store().Scan("", "~", [](auto, auto) {}).ok());
-    const int c = Kept("c"), w = Kept("w");
-    ++control.at(static_cast<size_t>(c));
-    ++worker.at(static_cast<size_t>(w));
-    differ = differ || c != w;
-    Await(Write({EraseRecords{"", "~"}}));
+    outcomes.insert(Scan());
   }
-  EXPECT_THAT(control, testing::Each(testing::Gt(0)));
-  EXPECT_THAT(worker, testing::Each(testing::Gt(0)));
-  EXPECT_TRUE(differ);
+  EXPECT_THAT(outcomes, ElementsAre("a=0", "a=1 b=1", "c=2"));
 }
 
-TEST_F(SimRecordCrashTest, WhatIsResolvedIsKept) {
-  for (int round = 0; round < 50; ++round) {
-    Pending<void> first(Put("x", absl::StrCat(round)));
-    WriteFrom(host("a"), "c");
-    ASSERT_TRUE(world_.RunUntil([&]() { return first.done(); }, kSoon));
-    CrashAndRestart();
-    EXPECT_EQ(Scan("x", "y"), absl::StrCat("x=", round));
-    Kept("c");
-    Await(Write({EraseRecords{"c", "d"}}));
-  }
-}
-
-TEST_F(SimRecordCrashTest, AFailingDiskLeavesAPrefixAndRejectsForGood) {
-  std::array<int, kWrites + 1> kept{};
-  for (int round = 0; round < 200; ++round) {
-    // This first write keeps the disk busy, so the writes of WriteFrom() queue up behind it. The
-    // disk then writes them as one batch.
-    Pending<void> first(Put("x", ""));
-    WriteFrom(host("a"), "c");
-    ASSERT_TRUE(world_.RunUntil([&]() { return first.done(); }, kSoon));
-    Pending<void> last(Put("z", "never"));
-    world_.disk("a").Set(SimDiskFault::kFail);
-    EXPECT_EQ(Scan(), "UNAVAILABLE");
-    world_.RunFor(kSoon);
-    ASSERT_TRUE(last.failed());
-    world_.disk("a").Clear(SimDiskFault::kFail);
-    EXPECT_THROW(Await(Put("z", "never")), kj::Exception);
-    ++kept.at(static_cast<size_t>(Kept("c")));
-    EXPECT_EQ(Scan("z", "~"), "");
-    CrashAndRestart();
-    Await(Write({EraseRecords{"", "~"}}));
-  }
-  EXPECT_THAT(kept, testing::Each(testing::Gt(0)));
+TEST_F(SimRecordStoreTest, AFailingDiskRejectsForGood) {
+  world_.disk("a").Set(SimDiskFault::kFail);
+  EXPECT_THROW(Await(Put("k", "v")), kj::Exception);
+  world_.disk("a").Clear(SimDiskFault::kFail);
+  EXPECT_THROW(Await(Put("k", "v")), kj::Exception);
+  CrashAndRestart();
+  Await(Put("k", "v"));
 }
 
 TEST_F(SimRecordStoreTest, WritesWaitWhileTheDiskIsFullAndAreGoneWithACrash) {
@@ -200,13 +138,14 @@ TEST_F(SimRecordStoreTest, WritesWaitWhileTheDiskIsFullAndAreGoneWithACrash) {
   Pending<void> first(Put("k", "new")), second(Put("l", "new"));
   world_.RunFor(kSoon);
   EXPECT_FALSE(first.done() || first.failed());
-  EXPECT_TRUE(IsFull(&store()));
+  EXPECT_EQ(store().room(), DiskRoom::kFull);
   EXPECT_EQ(Scan(), "k=old");
   world_.disk("a").Clear(SimDiskFault::kFull);
-  EXPECT_FALSE(IsFull(&store()));
+  EXPECT_EQ(store().room(), DiskRoom::kEnough);
   world_.RunFor(kSoon);
   EXPECT_TRUE(first.done() && second.done());
   EXPECT_EQ(Scan(), "k=new l=new");
+  Flush();
   world_.disk("a").Set(SimDiskFault::kFull);
   Pending<void> lost(Put("k", "newer"));
   world_.RunFor(kSoon);
@@ -236,9 +175,12 @@ TEST_F(SimRecordStoreTest, StalledDiskGoesOnWhenItClears) {
 
 TEST_F(SimRecordStoreTest, ADamagedRecordIsDataLossUntilItIsPutAnewOrErased) {
   Await(Write({PutRecord{"a", "1"}, PutRecord{"b", "2"}, PutRecord{"c", "3"}}));
+  Flush();
   records().Damage("b");
   records().Damage("no such");
+  EXPECT_TRUE(store().damage().ok());
   EXPECT_EQ(Scan(), "DATA_LOSS");
+  EXPECT_FALSE(store().damage().ok());
   EXPECT_EQ(Scan("a", "b"), "a=1");
   EXPECT_EQ(Scan("c", "~"), "c=3");
   CrashAndRestart();

@@ -47,7 +47,7 @@ class ColdTest : public ClusterFixture {
     std::map<ActorId, Version> out;
     RecordStore& records = *cluster_->world().machine(node).record_store();
     for (ShardId shard = 0; shard < cluster_->NewestMap()->shards.size(); ++shard) {
-      const ReadImages read = ShardJournal(shard, {}).Read(records, {{IdRange()}});
+      const ReadImages read = ShardJournal(shard).Read(records, {{IdRange()}});
       for (const ActorUpdate& image : read.images) {
         if (image.actor.type != kRowType) out[ActorId(image.actor)] = image.version;
       }

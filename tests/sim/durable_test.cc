@@ -9,7 +9,6 @@
 #include "mill.h"
 #include "seeds.h"
 #include "transfers.h"
-#include "troupe/sim/sim_record_store.h"
 #include "vault.h"
 
 namespace troupe {
@@ -333,39 +332,6 @@ TEST_P(DiskTest, ThatFillOneAfterTheOtherRefuseChangesAndSayWhy) {
     }
     EXPECT_EQ(cluster_->Await(kj::mv(first)), 11u);
   }
-}
-
-TEST_P(DiskTest, ThatIsDamagedEndsTheNodeThatReadsItWithAdvice) {
-  Start({"a", "b", "c"});
-  EXPECT_EQ(Deposit("x", 1), 1u);
-  cluster_->PowerOff("a", SimDiskAfter::kKeep);
-  auto& records = cluster_->world().disk("a").record_store();
-  ASSERT_FALSE(records.contents().empty());
-  records.Damage(records.contents().rbegin()->first);
-  cluster_->Restart("a");
-  ASSERT_TRUE(cluster_->RunUntil([&] { return !cluster_->WhyEnded("a").empty(); }));
-  EXPECT_THAT(cluster_->WhyEnded("a"), HasSubstr("on disk cannot be used"));
-  EXPECT_EQ(Deposit("x", 1), 2u);
-  cluster_->world().disk("a").Erase();
-  cluster_->Restart("a");
-  ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
-  EXPECT_EQ(Deposit("x", 1), 3u);
-}
-
-// Node a loses its records on disk, but the cluster map still lists its copies as in sync. The
-// cluster must not use these copies.
-TEST_P(DiskTest, OfWhichTheRecordsAreGoneIsNotTakenForInSync) {
-  Start({"a", "b", "c"});
-  EXPECT_EQ(Deposit("x", 1), 1u);
-  for (const auto& name : cluster_->names()) cluster_->PowerOff(name, SimDiskAfter::kKeep);
-  cluster_->world().disk("a").record_store().Lose();
-  const auto started = cluster_->TryRestart("a");
-  EXPECT_THAT(std::string(started.message()),
-              HasSubstr("the folder \"records\" of the data directory is missing"));
-  cluster_->world().disk("a").Erase();
-  for (const auto& name : cluster_->names()) cluster_->Restart(name);
-  ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
-  EXPECT_EQ(Deposit("x", 1), 2u);
 }
 
 TEST_P(DiskTest, IsNeededToHostADurableType) {

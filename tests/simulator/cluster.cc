@@ -68,6 +68,7 @@ absl::Status Cluster::StartNode(const std::string& name) {
     options.membership.expect = static_cast<uint32_t>(founders.size());
   }
   options.membership.config = options_.config;
+  options.membership.rebuild_after = options_.rebuild_after;
   if (auto zone = options_.zones.find(name); zone != options_.zones.end()) {
     options.membership.zone = zone->second;
   }

@@ -65,6 +65,8 @@ struct ClusterOptions {
   // If true, all types are durable on nodes with a data directory, as in production. If false,
   // only those that ask for it are, so that a restart also tests how a copy is fetched anew.
   bool on_disk = false;
+  // Replaces MembershipOptions::rebuild_after, so that a cluster is soon whole without a dead node.
+  absl::Duration rebuild_after = absl::Seconds(2);
   // Further options for every node. The cluster itself sets the name, address and seeds.
   NodeOptions node = {};
   SimOptions world = {};

@@ -5,7 +5,6 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/replication/shard_replica.h"
 #include "troupe/membership/map/placement.h"
-#include "troupe/sim/sim_redo_files.h"
 #include "troupe/storm/nemesis.h"
 
 namespace troupe::sim {
@@ -109,17 +108,10 @@ bool Arena::MayLose(const std::string& name, SimDiskAfter disk) {
   });
 }
 
-bool Arena::MayLoseAll(All what) {
+bool Arena::MayLoseAll() {
   const auto map = Map();
-  if (!map || !erased.empty()) return false;
-  const auto logs = [this](const std::string& name) {
-    SimDisk& disk = cluster.world().disk(name);
-    return !cluster.has(name) || (disk.sound() && disk.redo().IsMarked());
-  };
-  const bool logged = what == All::kProcesses && std::ranges::all_of(cluster.names(), logs);
-  for (const RoleEntry& set : map->roles) {
-    if (!set.durable && !(set.logged() && logged)) return false;
-  }
+  if (!map || !erased.empty() || !std::ranges::all_of(map->roles, &RoleEntry::durable))
+    return false;
   return std::all_of(cluster.names().begin(), cluster.names().end(), [&](const auto& name) {
     return KeepsDisk(name, SimDiskAfter::kKeep) && !unreadable.contains(name) && !IsSetBack(name);
   });
@@ -171,6 +163,12 @@ void Arena::Kill(const std::string& name, SimDiskAfter disk) {
 void Arena::Leave(const std::string& name) {
   NoteLoss(name, SimDiskAfter::kKeep);
   cluster.Leave(name, kLeaveLimit);
+}
+
+void Arena::Stop(const std::string& name) {
+  if (cluster.options().diskless.contains(name)) return Leave(name);
+  NoteLoss(name, SimDiskAfter::kKeep);
+  cluster.Stop(name, kLeaveLimit);
 }
 
 void Arena::PowerOff(const std::string& name, SimDiskAfter disk) {

@@ -37,7 +37,7 @@ std::optional<ActorStore> ReadWhole(Cluster& cluster, const std::string& node,
   });
   if (!replica.store().partial()) return out;
   try {
-    const ReadImages read = ShardJournal(replica.shard(), {})
+    const ReadImages read = ShardJournal(replica.shard())
                                 .Read(*cluster.world().machine(node).record_store(), {{range}});
     for (const ActorUpdate& image : read.images) {
       if (!replica.state().disk->Shadows(image.actor)) out.Fill({}, image);

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "troupe/membership/map/placement.h"
+#include "troupe/membership/map/removal.h"
 
 namespace troupe::sim {
 
@@ -117,12 +118,11 @@ void Invariants::CompareShards(ShardId id, const ClusterState& older, const Clus
 namespace {
 
 // Returns true if, according to the map `newer`, the node has been started again with the disk
-// that has its copy of the shard.
+// that has its copy of the shard. A node with a damaged disk has no electable copy at all.
 bool KeepsCopy(ShardId id, const NodeEntry& node, const ClusterState& newer) {
   const NodeEntry* next = newer.FindNode(node.name);
   return next != nullptr && next->boot != node.boot && !node.storage.IsZero() &&
-         next->storage == node.storage && newer.IsOnDisk(id, node) &&
-         (newer.IsDurable(id) || next->redo_log == node.redo_log);
+         next->storage == node.storage && newer.IsDurable(id) && HasElectableCopy(newer, next->boot);
 }
 
 // Returns shard `id` as the map `older` has it, but with its copies named as in the map `newer`, so

@@ -7,6 +7,8 @@
 #include "troupe/membership/register/register_codec.h"
 #include "troupe/membership/service/operator_call.h"
 #include "troupe/sim/sim_bugs.h"
+#include "troupe/sim/sim_log_files.h"
+#include "troupe/sim/sim_record_store.h"
 #include "troupe/storm/cells.h"
 
 namespace troupe::sim {
@@ -469,6 +471,26 @@ Nemesis::End SetBack(Arena& arena) {
   return {};
 }
 
+// The node keeps its vote, but none of its copies.
+Nemesis::End Damage(Arena& arena) {
+  const auto name = arena.Victim(SimDiskAfter::kErase);
+  if (name.empty() || arena.cluster.options().diskless.contains(name)) return {};
+  arena.Kill(name, SimDiskAfter::kKeep);
+  SimDisk& disk = arena.cluster.world().disk(name);
+  arena.random.Chance(0.5) ? disk.log().Erase() : disk.record_store().Damage("i");
+  arena.set_back.insert(name);
+  return Restarted(arena, name);
+}
+
+Nemesis::End DisksLow(Arena& arena) {
+  Names names = arena.Living();
+  if (!names.empty() && arena.random.Chance(0.7)) names = {arena.OneOf(names)};
+  for (const auto& name : names) arena.cluster.world().disk(name).Set(SimDiskFault::kLow);
+  return [&arena, names] {
+    for (const auto& name : names) arena.cluster.world().disk(name).Clear(SimDiskFault::kLow);
+  };
+}
+
 // ---- What operators do
 
 Nemesis::End Join(Arena& arena) {
@@ -510,6 +532,17 @@ Nemesis::End LeaveForGood(Arena& arena) {
 Nemesis::End Drain(Arena& arena) {
   const auto name = BeginToLeave(arena);
   if (name.empty()) return {};
+  return [&arena, name] {
+    arena.cluster.RunUntil([&] { return !arena.cluster.has(name); }, absl::Seconds(15));
+    arena.Start(name);
+  };
+}
+
+Nemesis::End StopAndReturn(Arena& arena) {
+  const auto name = arena.Victim(SimDiskAfter::kKeep);
+  if (name.empty() || arena.cluster.paused(name) || arena.cluster.options().diskless.contains(name))
+    return {};
+  arena.Stop(name);
   return [&arena, name] {
     arena.cluster.RunUntil([&] { return !arena.cluster.has(name); }, absl::Seconds(15));
     arena.Start(name);
@@ -570,7 +603,7 @@ Nemesis::End RollingRestart(Arena& arena) {
   for (const auto& name : arena.Living()) {
     if (!cluster.has(name) || cluster.paused(name) || cluster.leaving(name)) continue;
     if (!arena.MayLose(name, SimDiskAfter::kKeep)) continue;
-    arena.Leave(name);
+    arena.Stop(name);
     cluster.RunUntil([&] { return !cluster.has(name); }, absl::Seconds(15));
     arena.Start(name);
     // Restarts no more nodes if the cluster does not recover, as a careful operator would.
@@ -582,8 +615,8 @@ Nemesis::End RollingRestart(Arena& arena) {
 // Ends all nodes, by an orderly shutdown, a crash or a power loss. Then starts them one after the
 // other. The last one or two may start much later than the others.
 Nemesis::End RestartAll(Arena& arena) {
-  if (!arena.MayLoseAll(Arena::All::kProcesses)) return {};
-  const bool power = arena.MayLoseAll();
+  if (!arena.MayLoseAll()) return {};
+  const bool power = arena.random.Chance(0.7);
   auto& cluster = arena.cluster;
   const Names names = Shuffled(arena);
   if (names.empty()) return {};
@@ -594,7 +627,7 @@ Nemesis::End RestartAll(Arena& arena) {
     if (!cluster.has(name)) continue;
     if (cluster.paused(name)) cluster.Resume(name);
     if (in_order) {
-      arena.Leave(name);
+      arena.Stop(name);
       stopped.push_back(name);
     } else {
       power ? arena.PowerOff(name, SimDiskAfter::kKeep) : arena.Kill(name, SimDiskAfter::kKeep);
@@ -654,7 +687,7 @@ const std::vector<Nemesis>& AllNemeses() {
       {"forget", "a firewall forgets connections and drops their packets", Forget},
       {kClocksJump, "wall clocks jump by minutes, or by years on a minority", JumpClock, 0.2},
       {"disks-full", "all disks are full at once", AllDisksFull},
-      {"rolling-restart", "all nodes leave and come back, one by one", RollingRestart},
+      {"rolling-restart", "all nodes stop and come back, one by one", RollingRestart},
       {"restart-all", "all nodes end and come back, where all state is on disk", RestartAll},
       {"crash", "a call crashes its node, which comes back with its disk", CrashInActor},
       {"block", "a call blocks its worker for up to 5 s", BlockInActor},
@@ -666,6 +699,9 @@ const std::vector<Nemesis>& AllNemeses() {
       {"remove-node", "an operator removes a node that seems gone, which then returns",
        RemoveByOperator},
       {"reads-stall", "the reads of a disk make no progress, but its writes do", ReadsStall},
+      {"stop", "a node is told to end, and comes back", StopAndReturn},
+      {"disk-low", "the disk of one node, or of all, is nearly full", DisksLow},
+      {"damage", "a node comes back with a damaged log or record store", Damage},
   };
   return all;
 }

@@ -67,15 +67,14 @@ struct Arena {
   // node also loses its disk.
   std::string Victim(SimDiskAfter disk);
   bool MayLose(const std::string& name, SimDiskAfter disk);
-  // Returns true if all nodes may end at once, because every disk keeps its data. With kProcesses,
-  // redo logs count for as long as no further fault begins.
-  enum class All : uint8_t { kPower, kProcesses };
-  bool MayLoseAll(All what = All::kPower);
+  // Returns true if all nodes may end at once, because every disk keeps its data.
+  bool MayLoseAll();
   void NoteLoss(const std::string& name, SimDiskAfter disk);  // Call it before the node ends.
   // Returns true if the node's disk was set back, and its copies may still lack changes.
   bool IsSetBack(const std::string& name);
   void Kill(const std::string& name, SimDiskAfter disk);
   void Leave(const std::string& name);
+  void Stop(const std::string& name);  // Like Leave(), but a node with a disk will be back.
   void PowerOff(const std::string& name, SimDiskAfter disk);
   // Starts a node that is down, even if its disk is damaged. A damaged disk is erased first, as an
   // operator would do. If the disk cannot be read, the node stays down until DiskIsBack().

@@ -340,6 +340,11 @@ void SimRun::StartCluster(ClusterOptions cluster) {
   // In most seeds, the state of durable shards does not fit into memory.
   const size_t resident[] = {0, 0, 600, 4096, ReplicaOptions().resident_bytes};
   cluster.node.replica.resident_bytes = resident[Random(options_.seed).Fork("resident").Below(5)];
+  // So that faults meet checkpoints, scrubs, and both ends of a node's grace.
+  Random of_disks = Random(options_.seed).Fork("disks");
+  cluster.node.disk = {.log_bytes = uint64_t{1024} << of_disks.Below(12),
+                       .scrub_rest = absl::Seconds(5)};
+  cluster.rebuild_after = absl::Milliseconds(500 << of_disks.Below(7));
   DrawPace(options_.seed, options_.work, cluster.world);
   cluster.node.replica.mutations = &options_.replica;
   cluster.node.membership.mutations = &options_.membership;

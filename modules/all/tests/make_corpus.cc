@@ -13,11 +13,11 @@
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/channels/channel_log.h"
 #include "troupe/actors/channels/parcel.h"
-#include "troupe/actors/disk.capnp.h"
 #include "troupe/actors/gateway.capnp.h"
 #include "troupe/actors/names/big_endian.h"
 #include "troupe/actors/replication.capnp.h"
 #include "troupe/actors/replication/replica_message.h"
+#include "troupe/actors/replication/shard_journal.h"
 #include "troupe/actors/replication/state_patch.h"
 #include "troupe/actors/state/actor_books.h"
 #include "troupe/balance/load/load_codec.h"
@@ -295,24 +295,19 @@ void WritePages(Corpus& corpus) {
 // ---- Records on disk, as ShardJournal writes them.
 
 void WriteDisk(Corpus& corpus) {
-  capnp::MallocMessageBuilder meta;
-  auto shard = meta.initRoot<wire::DiskShard>();
-  shard.setFormat(7);
-  shard.setClusterHi(5);
-  shard.setClusterLo(5);
-  shard.setLineage(1);
-  Text logged;
-  AppendFlat(Version{2, 2}, logged);  // The position.
-  AppendFlat(Version{2, 1}, logged);  // The mark.
-  AppendFlat(Version{1, 1}, logged);  // Where the list of changes begins.
-  const Text image = Piece(Text("L\0\0\0\0", 5)) +
-                     Piece(logged + Text(Update(ActorUpdate::Kind::kImage, {2, 1}).bytes()));
-  logged += Update(ActorUpdate::Kind::kDelta).bytes();
-  const Text delta = Piece(Text("L\0\0\0\1", 5)) + Piece(logged);
-  const Text whole = Piece("D") + Piece(Of(meta));
-  corpus.Write("disk", "image", whole + image);
-  corpus.Write("disk", "delta", whole + image + delta);
-  corpus.Write("disk", "no_meta", image);
+  const ShardJournal journal(0);
+  DiskWrite write{.lineage = 1, .position = {2, 1}, .mark = {2, 1}};
+  write.images = Update(ActorUpdate::Kind::kImage, {2, 1});
+  std::vector<RecordChange> changes;
+  journal.WriteCheckpoint(1, write, changes);
+  Text records, log;
+  for (const RecordChange& change : changes)
+    records += Piece(std::get<PutRecord>(change).key) + Piece(std::get<PutRecord>(change).value);
+  write.updates = Update(ActorUpdate::Kind::kDelta);
+  journal.WriteEntry(2, write, log);
+  corpus.Write("disk", "image", Piece("") + records);
+  corpus.Write("disk", "delta", Piece(log) + records);
+  corpus.Write("disk", "no_meta", Piece(log));
 }
 
 // ---- Whole nodes.

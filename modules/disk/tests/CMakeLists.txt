@@ -8,4 +8,3 @@ troupe_process_tests(disk_process PROGRAMS troupe-savings troupe-savings-core tr
                      troupe-hello-core)
 troupe_schema(disk_process_tests ${PROJECT_SOURCE_DIR}/samples/savings/savings.capnp)
 troupe_schema(disk_process_tests ${PROJECT_SOURCE_DIR}/samples/hello/hello.capnp)
-add_subdirectory(sim)

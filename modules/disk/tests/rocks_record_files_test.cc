@@ -10,7 +10,6 @@
 #include <algorithm>
 #include <csignal>
 #include <cstdlib>
-#include <deque>
 #include <filesystem>
 #include <fstream>
 
@@ -46,28 +45,6 @@ class RecordFilesTest : public RocksRecords {
     EXPECT_TRUE(stream.good());
   }
 };
-
-TEST_F(RecordFilesTest, ATornEndOfTheLogIsAWriteThatNobodyWasToldIsDone) {
-  for (int i = 0; i < 10; ++i) Await(Put(absl::StrCat("k", i), std::string(100, 'x')));
-  Close();
-  const std::string log = FileOf(".log");
-  std::filesystem::resize_file(log, std::filesystem::file_size(log) - 50);
-  Reopen();
-  EXPECT_EQ(Scan().size(), 9u);
-}
-
-TEST_F(RecordFilesTest, DamageInTheMiddleOfTheLogIsDataLoss) {
-  for (int i = 0; i < 10; ++i) Await(Put(absl::StrCat("k", i), std::string(100, 'x')));
-  Close();
-  const std::string log = FileOf(".log");
-  FlipByte(log, std::filesystem::file_size(log) / 2);
-  Reopen();
-  const auto error = ScanError();
-  EXPECT_EQ(error.code(), absl::StatusCode::kDataLoss) << error;
-  EXPECT_THAT(std::string(error.message()),
-              HasSubstr("the record store " + records() + " is damaged"));
-  EXPECT_EQ(ErrorOf(Put("k", "v")), std::string(error.message()));
-}
 
 TEST_F(RecordFilesTest, ASnapshotShowsOldRecordsUntilTheStoreIsClosed) {
   Close();
@@ -113,26 +90,26 @@ TEST_F(RecordFilesTest, ErasedBytesLeaveTheDiskOfAnIdleStore) {
   EXPECT_FALSE(on_disk());
 }
 
-TEST_F(RecordFilesTest, DamageInATableIsDataLoss) {
+TEST_F(RecordFilesTest, DamageInATableIsDataLossUntilTheStoreIsCleared) {
   for (int i = 0; i < 10; ++i) Await(Put(absl::StrCat("k", i), std::string(1000, 'x')));
-  Reopen();
-  // Reopen() made RocksDB move the records from its log to a table file. The test now damages this
-  // file.
-  EXPECT_EQ(Scan().size(), 10u);
+  Await(Flush());
   Close();
   FlipByte(FileOf(".sst"), 100);
   Reopen();
   const auto error = ScanError();
   EXPECT_EQ(error.code(), absl::StatusCode::kDataLoss) << error;
   EXPECT_THAT(std::string(error.message()), HasSubstr(records()));
+  EXPECT_EQ(store().damage(), error);
+  Await(store().Clear(machine_->control()));
+  EXPECT_TRUE(store().damage().ok());
+  Await(Put("k", "v"));
+  EXPECT_EQ(Scan(), (Records{{"k", "v"}}));
 }
 
 TEST_F(RecordFilesTest, AMissingFileIsDataLossAndNotAnEmptyStore) {
   Await(Put("k", "v"));
-  Reopen();
-  Await(Put("k", "v"));
   Close();
-  for (const auto& file : {FileOf(".sst"), FileOf(".log"), records() + "/CURRENT"}) {
+  for (const auto& file : {FileOf(".sst"), records() + "/CURRENT"}) {
     std::filesystem::rename(file, path_ + "/aside");
     Reopen();
     EXPECT_EQ(ScanError().code(), absl::StatusCode::kDataLoss) << ScanError();
@@ -142,27 +119,6 @@ TEST_F(RecordFilesTest, AMissingFileIsDataLossAndNotAnEmptyStore) {
   }
   Reopen();
   EXPECT_EQ(Scan(), (Records{{"k", "v"}}));
-}
-
-TEST_F(RecordFilesTest, AManifestThatHasLostATableIsDataLoss) {
-  Await(Put("a", "v"));
-  Close();
-  RecordFiles files(records());
-  ASSERT_TRUE(files.Write({{PutRecord{"b", "v"}}}).ok());
-  std::string manifest;
-  std::ifstream(records() + "/CURRENT") >> manifest;
-  manifest = records() + "/" + manifest;
-  const auto size_without_table = std::filesystem::file_size(manifest);
-  const std::string log = FileOf(".log");
-  files.Age();
-  for (int i = 0; i < 2000 && std::filesystem::exists(log); ++i) ::usleep(10'000);
-  ASSERT_TRUE(files.Write({{PutRecord{"c", "v"}}}).ok());
-  files.Close();
-  std::filesystem::resize_file(manifest, size_without_table);
-  for (int start = 0; start < 2; ++start) {
-    Reopen();
-    EXPECT_THAT(std::string(ScanError().message()), HasSubstr("has lost writes, but has later"));
-  }
 }
 
 TEST_F(RecordFilesTest, AStoreOfAnotherFormatIsRefused) {
@@ -204,22 +160,20 @@ TEST_F(RecordFilesTest, ScansThatRunWhenItClosesAreCutShort) {
 }
 
 // Not a test by itself: the test below runs this code in a child process, with TROUPE_TEST_RECORDS
-// set. The child process writes until it is killed, with up to 50 writes under way at a time. It
-// prints one byte for each completed write.
+// set. The child process writes until it is killed, and flushes after every 100 writes. It
+// prints one byte for each flushed write.
 TEST(RecordFilesVictim, Writes) {
   const char* path = std::getenv("TROUPE_TEST_RECORDS");
   if (path == nullptr) GTEST_SKIP() << "another test starts this one in a process of its own";
   auto machine = MakeMachineOn(path);
-  std::deque<kj::Promise<void>> writes;
   for (int i = 0;; ++i) {
     const std::string number = absl::StrCat(1'000'000 + i);
-    writes.push_back(machine->record_store()->Write(
-        machine->control(), {PutRecord{"a" + number, std::string(50, 'a')},
-                             PutRecord{"b" + number, std::string(50, 'b')}}));
-    if (writes.size() < 50) continue;
-    writes.front().wait(machine->wait_scope());
-    writes.pop_front();
-    KJ_ASSERT(::write(STDOUT_FILENO, ".", 1) == 1);
+    RecordStore& store = *machine->record_store();
+    (void)store.Write(machine->control(), {PutRecord{"a" + number, std::string(50, 'a')},
+                                           PutRecord{"b" + number, std::string(50, 'b')}});
+    if (i % 100 != 99) continue;
+    store.Flush(machine->control()).wait(machine->wait_scope());
+    KJ_ASSERT(::write(STDOUT_FILENO, std::string(100, '.').data(), 100) == 100);
   }
 }
 
@@ -269,8 +223,8 @@ class Victim {
   int out_ = -1;
 };
 
-TEST_F(RecordFilesTest, AKillLosesNothingResolvedAndLeavesWholeWritesInOrder) {
-  for (size_t kill_after : {1u, 300u, 2000u}) {
+TEST_F(RecordFilesTest, AKillLosesNothingFlushedAndLeavesWholeWritesInOrder) {
+  for (size_t kill_after : {1u, 300u, 1000u}) {
     Close();
     std::filesystem::remove_all(records());
     const size_t resolved = Victim(path_).KillAfter(kill_after);

@@ -1,8 +1,7 @@
-// Tests of RocksRecordStore: a completed write is on disk, writes keep their order, files are
+// Tests of RocksRecordStore: only a flush waits for the disk, writes keep their order, files are
 // created only when needed, and after a disk failure every write fails.
 #include "troupe/disk/store/rocks_record_store.h"
 
-#include <sys/resource.h>
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -11,11 +10,8 @@
 #include <atomic>
 #include <chrono>
 #include <condition_variable>
-#include <csignal>
 #include <filesystem>
-#include <fstream>
 #include <mutex>
-#include <set>
 #include <thread>
 
 #include "absl/strings/str_cat.h"
@@ -35,7 +31,7 @@ struct Disk {
   size_t waiting = 0;  // How many calls of fdatasync() wait.
   int error = 0;       // The errno with which fdatasync() fails, or 0.
   size_t calls = 0;
-  std::atomic<bool> full = false;  // While true, statvfs() reports no free space.
+  std::atomic<uint64_t> free_bytes = UINT64_MAX;  // The most that statvfs() reports.
 };
 Disk disk;
 
@@ -63,7 +59,7 @@ extern "C" int statvfs(const char* path, struct statvfs* out) {
   if (::statvfs64(path, &real) != 0) return -1;
   out->f_frsize = real.f_frsize;
   out->f_blocks = real.f_blocks;
-  out->f_bavail = troupe::disk.full ? 0 : real.f_bavail;
+  out->f_bavail = std::min<uint64_t>(troupe::disk.free_bytes / real.f_frsize, real.f_bavail);
   return 0;
 }
 
@@ -76,7 +72,10 @@ using testing::HasSubstr;
 
 class RocksRecordStoreTest : public RocksRecords {
  protected:
-  ~RocksRecordStoreTest() noexcept override { Fail(0); }
+  ~RocksRecordStoreTest() noexcept override {
+    Fail(0);
+    disk.free_bytes = UINT64_MAX;
+  }
 
   void Fail(int error) {
     std::lock_guard lock(disk.mutex);
@@ -92,21 +91,16 @@ class RocksRecordStoreTest : public RocksRecords {
     EXPECT_TRUE(
         disk.changed.wait_for(lock, std::chrono::seconds(20), [] { return disk.waiting > 0; }));
   }
+  bool Becomes(DiskRoom room) {
+    for (int i = 0; i < 1000 && store().room() != room; ++i)
+      std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    return store().room() == room;
+  }
   size_t Syncs() {
     std::lock_guard lock(disk.mutex);
     return disk.calls;
   }
 };
-
-std::set<std::string> Threads() {
-  std::set<std::string> names;
-  for (const auto& task : std::filesystem::directory_iterator("/proc/self/task")) {
-    std::string name;
-    std::getline(std::ifstream(task.path() / "comm") >> std::ws, name);
-    names.insert(name);
-  }
-  return names;
-}
 
 TEST(RocksRecordStore, ANodeThatKeepsNothingOnDiskHasNone) {
   auto machine = UvMachine::Create({.node = "test"});
@@ -116,12 +110,8 @@ TEST(RocksRecordStore, ANodeThatKeepsNothingOnDiskHasNone) {
 TEST_F(RocksRecordStoreTest, NothingIsMadeBeforeTheFirstWrite) {
   EXPECT_THAT(Scan(), ElementsAre());
   EXPECT_FALSE(std::filesystem::exists(records()));
-  EXPECT_FALSE(Threads().contains("records"));
   Await(Put("k", "v"));
   EXPECT_TRUE(std::filesystem::exists(records()));
-  EXPECT_TRUE(Threads().contains("records"));
-  Reopen();
-  EXPECT_FALSE(Threads().contains("records"));
 }
 
 TEST_F(RocksRecordStoreTest, KeepsWhatWasWrittenAcrossReopening) {
@@ -158,46 +148,18 @@ TEST_F(RocksRecordStoreTest, DoesTheChangesOfAWriteInTheirOrder) {
   EXPECT_EQ(Scan(), (Records{{"a", "3"}}));
 }
 
-TEST_F(RocksRecordStoreTest, WritesThatWaitAreWrittenTogetherAndResolveOnceTheyAreOnTheDisk) {
+TEST_F(RocksRecordStoreTest, OnlyAFlushWaitsForTheDisk) {
   Await(Put("k", "0"));  // Creates the store.
   const size_t before = Syncs();
-  Hold(true);
-  std::vector<int> ended;
-  kj::Vector<kj::Promise<void>> writes;
-  auto write = [&](int i) {
-    writes.add(
-        Put("k", absl::StrCat(i)).then([&, i] { ended.push_back(i); }).eagerlyEvaluate(nullptr));
-  };
-  write(0);
-  UntilTheDiskIsAsked();
-  for (int i = 1; i < 100; ++i) write(i);
-  machine_->wait_scope().poll();
-  EXPECT_THAT(ended, ElementsAre());
-  Hold(false);
-  for (auto& each : writes) Await(kj::mv(each));
-  EXPECT_EQ(Syncs() - before, 2u);
-  EXPECT_EQ(ended.size(), 100u);
-  EXPECT_TRUE(std::is_sorted(ended.begin(), ended.end()));
+  for (int i = 1; i < 100; ++i) Await(Put("k", absl::StrCat(i)));
   EXPECT_EQ(Scan(), (Records{{"k", "99"}}));
-}
-
-TEST_F(RocksRecordStoreTest, ABatchHasItsBound) {
-  Await(Put("k", "0"));
-  const size_t before = Syncs();
+  EXPECT_EQ(Syncs(), before);
   Hold(true);
-  kj::Vector<kj::Promise<void>> writes;
-  writes.add(Put("k", "1"));
+  auto flushed = Flush();
   UntilTheDiskIsAsked();
-  for (int i = 0; i < 5; ++i) {
-    writes.add(Put(absl::StrCat("large ", i), std::string(7 * 1024 * 1024, 'x')));
-  }
+  EXPECT_FALSE(flushed.poll(machine_->wait_scope()));
   Hold(false);
-  for (auto& each : writes) Await(kj::mv(each));
-  // One sync for the small write, and three for the five writes of 7 MiB, because one sync covers
-  // at most 16 MiB.
-  EXPECT_GE(Syncs() - before, 4u);
-  Reopen();
-  EXPECT_EQ(Scan("large", "large~").size(), 5u);
+  Await(kj::mv(flushed));
 }
 
 TEST_F(RocksRecordStoreTest, DroppedWritesGoOnAndAreEndedBeforeItCloses) {
@@ -263,8 +225,10 @@ TEST_F(RocksRecordStoreTest, LoopsWriteAtOnceEachInItsOrderAndHearOnTheirOwn) {
 
 TEST_F(RocksRecordStoreTest, OnceTheDiskFailsEveryWriteRejectsUntilItIsOpenedAnew) {
   Await(Put("k", "safe"));
+  Await(Flush());
   Hold(true);
-  auto first = Put("k", "perhaps");
+  Await(Put("k", "perhaps"));
+  auto first = Flush();
   UntilTheDiskIsAsked();
   auto second = Put("l", "never");
   Fail(EIO);
@@ -283,37 +247,38 @@ TEST_F(RocksRecordStoreTest, OnceTheDiskFailsEveryWriteRejectsUntilItIsOpenedAne
   Await(Put("k", "again"));
 }
 
-TEST_F(RocksRecordStoreTest, AFileThatMayNotGrowCutsAWriteAndWhatWasBeforeIsKept) {
-  Await(Put("k0", "v"));
-  rlimit before = {};
-  ASSERT_EQ(::getrlimit(RLIMIT_FSIZE, &before), 0);
-  const rlimit small = {100'000, before.rlim_max};
-  auto* handler = std::signal(SIGXFSZ, SIG_IGN);
-  ASSERT_EQ(::setrlimit(RLIMIT_FSIZE, &small), 0);
-  int written = 1;
-  std::string error = "(none)";
-  for (; written < 100 && error == "(none)"; ++written) {
-    error = ErrorOf(Put(absl::StrCat("k", written), std::string(3000, 'x')));
-  }
-  --written;  // The last write failed.
-  ASSERT_EQ(::setrlimit(RLIMIT_FSIZE, &before), 0);
-  std::signal(SIGXFSZ, handler);
-  EXPECT_GT(written, 20);
-  EXPECT_THAT(error, AllOf(HasSubstr(records()), HasSubstr("File too large")));
-  EXPECT_EQ(ErrorOf(Put("late", "")), error);
-  Reopen();
-  EXPECT_EQ(Scan().size(), static_cast<size_t>(written));
+TEST_F(RocksRecordStoreTest, NoticesThatTheDiskFillsThoughNobodyWrites) {
+  disk.free_bytes = 40 << 20;
+  EXPECT_TRUE(Becomes(DiskRoom::kLow));
+  disk.free_bytes = 0;
+  EXPECT_TRUE(Becomes(DiskRoom::kFull));
+  disk.free_bytes = UINT64_MAX;
+  EXPECT_TRUE(Becomes(DiskRoom::kEnough));
 }
 
-TEST_F(RocksRecordStoreTest, NoticesThatTheDiskIsFullThoughNobodyWrites) {
+TEST_F(RocksRecordStoreTest, AFlushOnAFullDiskWaitsForRoomAndLosesNothing) {
   Await(Put("k", "v"));
-  for (bool full : {true, false}) {
-    disk.full = full;
-    for (int i = 0; i < 1000 && IsFull(&store()) != full; ++i) {
-      std::this_thread::sleep_for(std::chrono::milliseconds(10));
-    }
-    EXPECT_EQ(IsFull(&store()), full);
-  }
+  Fail(ENOSPC);
+  auto flushed = Flush();
+  EXPECT_TRUE(Becomes(DiskRoom::kFull));
+  EXPECT_EQ(Scan(), (Records{{"k", "v"}}));
+  Fail(0);
+  Await(kj::mv(flushed));
+  Reopen();
+  EXPECT_EQ(Scan(), (Records{{"k", "v"}}));
+}
+
+TEST_F(RocksRecordStoreTest, CanBeOpenedAndReadOnAFullDisk) {
+  Await(Put("k", "v"));
+  Close();
+  Fail(ENOSPC);
+  Reopen();
+  EXPECT_EQ(Scan(), (Records{{"k", "v"}}));
+  auto written = Put("l", "w");
+  EXPECT_TRUE(Becomes(DiskRoom::kFull));
+  Fail(0);
+  Await(kj::mv(written));
+  EXPECT_EQ(Scan().size(), 2u);
 }
 
 TEST_F(RocksRecordStoreTest, AStoreThatCannotBeMadeRejects) {

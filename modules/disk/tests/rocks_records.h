@@ -63,6 +63,7 @@ class RocksRecords : public testing::Test {
   kj::Promise<void> Put(std::string key, std::string value) {
     return Write({PutRecord{std::move(key), std::move(value)}});
   }
+  kj::Promise<void> Flush() { return store().Flush(machine_->control()); }
   void Await(kj::Promise<void> promise) { promise.wait(machine_->wait_scope()); }
   // Waits for the promise. Returns its error message, or "(none)".
   std::string ErrorOf(kj::Promise<void> promise) {

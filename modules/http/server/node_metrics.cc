@@ -159,6 +159,13 @@ kj::Promise<std::string> CollectMetrics(NodeSelf& node) {
         "troupe_last_backup_timestamp_seconds", "gauge",
         "When the cluster's last backup was made, as a Unix time. 0 if this node knows of none.",
         static_cast<double>(absl::ToUnixSeconds(sum.last_backup)));
+    const DiskFigures disk = node.disk_figures();
+    out.Add("troupe_disk_refuses_growth", "gauge",
+            "1 if the disk is so full that actors may not grow on this node, else 0.",
+            disk.refuses_growth ? 1 : 0);
+    out.Add("troupe_disk_damaged", "gauge",
+            "1 if this node has damaged files, or has replaced such within an hour, else 0.",
+            disk.is_damaged || disk.was_damaged ? 1 : 0);
     out.Add("troupe_told_calls_waiting", "gauge", "Told calls that wait for actors of this node.",
             static_cast<double>(sum.told_waiting));
     out.Add("troupe_told_calls_failed_total", "counter",

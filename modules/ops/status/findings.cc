@@ -187,10 +187,18 @@ void FindNodes(const StatusReport& report, std::vector<Finding>& out) {
   const bool served = report.serves_all();
   if (!down.empty()) {
     const std::string but = copies.empty() ? "" : absl::StrCat(served ? ", but " : "; ", copies);
+    const bool stopped = std::ranges::all_of(report.nodes, [&down](const NodeRow& node) {
+      return node.stopped || std::ranges::count(down, node.name) == 0;
+    });
+    const std::string waiting =
+        report.awaiting == 0 ? ""
+                             : absl::StrCat("; ", Count(report.awaiting, "shard"),
+                                            " will get new copies when --rebuild-after has passed");
     out.push_back(
         {Grade::kWarning,
-         absl::StrCat(JoinNames(down), down.size() == 1 ? " is" : " are", " excluded",
-                      served ? "; all actors are served" : "", but),
+         absl::StrCat(JoinNames(down), down.size() == 1 ? " is" : " are",
+                      stopped ? " stopped" : " excluded", served ? "; all actors are served" : "",
+                      but, waiting),
          absl::StrCat("Start ", down.size() == 1 ? "it" : "them",
                       " again, on the same or another computer. If ",
                       down.size() == 1 ? "it" : "one", " is gone for good: `troupe remove-node ",
@@ -285,8 +293,9 @@ void FindActors(const StatusReport& report, std::vector<Finding>& out) {
 
 void FindMissingCopies(const StatusReport& report, std::vector<Finding>& out) {
   const auto knows_cause = [](const NodeRow& node) { return !node.answer.troubles.empty(); };
-  if (report.under_replicated > 0 && std::ranges::none_of(report.nodes, knows_cause)) {
-    out.push_back({Grade::kWarning, absl::StrCat(Count(report.under_replicated, "shard"),
+  const uint64_t repaired = report.under_replicated - report.awaiting;
+  if (repaired > 0 && std::ranges::none_of(report.nodes, knows_cause)) {
+    out.push_back({Grade::kWarning, absl::StrCat(Count(repaired, "shard"),
                                                  " have too few copies; new ones are being made")});
   }
 }

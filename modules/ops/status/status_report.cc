@@ -65,9 +65,11 @@ NodeRow MakeRow(const NodeEntry& node, const ClusterState& map,
   row.address = node.addresses.empty() ? "" : node.addresses.front();
   row.zone = node.zone;
   row.build = node.build;
+  row.stopped = node.will_return;
   for (const auto& shard : map.shards) {
     row.primaries += shard.primary == node.boot;
     row.copies += Contains(shard.isr, node.boot);
+    row.reserved += Contains(shard.reserved, node.boot);
     row.learners += Contains(shard.learners, node.boot);
   }
   row.types = NamesOf(node.types, map);
@@ -101,6 +103,8 @@ void CountShards(const ClusterState& map, StatusReport& report) {
     report.no_primary += shard.state == ShardState::kNoPrimary;
     report.lost += shard.state == ShardState::kLost;
     report.under_replicated += shard.isr.size() < wanted[map.RoleOf(id)];
+    report.awaiting += shard.isr.size() < wanted[map.RoleOf(id)] && shard.learners.empty() &&
+                       !shard.reserved.empty();
     report.unwritable +=
         shard.primary != 0 && std::max(shard.isr.size(), wanted[map.RoleOf(id)]) < map.min_isr(id);
     ++report.isr_sizes[shard.isr.size()];

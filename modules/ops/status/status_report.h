@@ -90,6 +90,8 @@ struct NodeRow {
   bool blocked = false;  // That bug is no crash.
   uint64_t build = 0;
   bool keeps_crashing = false;  // See Copies::KeepsCrashing().
+  bool stopped = false;   // It has ended in order, or is about to. See NodeEntry::will_return.
+  uint64_t reserved = 0;  // Shards that keep the place of its copy.
 };
 
 // A crash of a node within the last hour, whether or not an actor is to blame.
@@ -152,6 +154,8 @@ struct StatusReport {
   // Number of shards with fewer in-sync copies than `config.replicas`, although enough nodes for
   // more copies are up.
   uint64_t under_replicated = 0;
+  uint64_t awaiting =
+      0;  // Of these, the shards that make no new copy because they wait for a node.
   std::map<size_t, uint64_t> isr_sizes;  // Number of shards for each number of in-sync copies.
   std::vector<MoveRow> moves;            // Sorted by `what` and `why`.
   // About how many copies must still move until each node has its share, in addition to the copies
@@ -189,10 +193,12 @@ struct StatusReport {
   }
   // Returns true if each shard has a primary that answers, each shard has as many copies as are
   // possible, and no node is in `gone`.
-  bool healthy() const {
+  bool shards_are_whole() const {
     return no_primary == 0 && lost == 0 && unwritable == 0 && under_replicated == 0 &&
            starting == 0 && gone.empty() && stalled.empty();
   }
+  // Returns true if also no node is excluded or draining. Then any one node may be stopped.
+  bool healthy() const { return shards_are_whole() && nodes_up == nodes.size(); }
 };
 
 // Returns the name of a method for people. `types` are those of the cluster map.

@@ -85,7 +85,7 @@ std::string ShardLine(const StatusReport& report, Paint paint) {
   std::string out = absl::StrCat("shards   ", report.shards, "; copies in sync: ", sizes, "\n");
   if (report.blind())
     return absl::StrCat(out, "health   ", Painted("unknown", kYellow, paint), "\n");
-  if (report.healthy()) {
+  if (report.shards_are_whole()) {
     const bool all = report.copies_possible >= report.config.replicas;
     const std::string words =
         all ? "all shards serve with all copies"

@@ -298,7 +298,7 @@ TEST(StatusReport, CountsTheCopiesOfEachRoleByItself) {
   EXPECT_THAT(table, HasSubstr("with 1 of 3 copies: no more nodes that could hold them are up"));
   EXPECT_THAT(ToJson(report),
               HasSubstr("\"roles\":[{\"name\":\"default\",\"shards\":4,\"min_isr\":2,\"durable\":"
-                        "false,\"memory_only\":false,\"starts_empty\":false},"));
+                        "false,\"starts_empty\":false},"));
   map.nodes[1].types = {7, 9};
   EXPECT_FALSE(MakeStatusReport(map, Answers()).healthy());
 }
@@ -310,11 +310,9 @@ TEST(StatusReport, ShowsWhichShardsAreOnDisk) {
   const auto report = MakeStatusReport(map, Answers());
   EXPECT_THAT(ToTable(report, Paint::kPlain),
               HasSubstr("role     default, durable: 4 shards, at least 2 to answer\n"));
-  EXPECT_THAT(
-      ToJson(report),
-      HasSubstr("\"min_isr\":2,\"durable\":true,\"memory_only\":false,\"starts_empty\":false}"));
-  EXPECT_THAT(ToJson(report), HasSubstr("\"role\":\"default\",\"durable\":true,\"memory_only\":"
-                                        "false,\"starts_empty\":false,\"retired\":false}"));
+  EXPECT_THAT(ToJson(report), HasSubstr("\"min_isr\":2,\"durable\":true,\"starts_empty\":false}"));
+  EXPECT_THAT(ToJson(report), HasSubstr("\"role\":\"default\",\"durable\":true,"
+                                        "\"starts_empty\":false,\"retired\":false}"));
 }
 
 // A fourth node has joined. One shard has moved to it, and another one is being copied there.
@@ -355,7 +353,7 @@ TEST(StatusReport, JsonIsOneLineAndPlainTextHasNoColours) {
   EXPECT_THAT(json, HasSubstr("\"coordinator\":\"b\",\"voters\":[\"a\",\"b\",\"c\"],"
                               "\"healthy\":true,\"nodes_up\":3,\"hosts_up\":3,\"types\":[{\"id\":"
                               "\"0x0000000000000007\",\"name\":\"Counter\",\"role\":\"default\","
-                              "\"durable\":false,\"memory_only\":false,\"starts_empty\":false,"
+                              "\"durable\":false,\"starts_empty\":false,"
                               "\"retired\":false}],"
                               "\"actors\":30"));
   EXPECT_THAT(ToTable(report, Paint::kPlain), Not(HasSubstr("\x1b")));

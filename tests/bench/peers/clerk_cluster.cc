@@ -25,7 +25,7 @@ BenchCluster StartClerkNodes(const BenchSettings& settings, const ClerkClusterOp
                    .places = ClusterProcesses::OnLoopback(options.nodes),
                    .arguments = options.flags};
   KJ_REQUIRE(mkdtemp(plan.directory.data()) != nullptr, "cannot make a directory for the nodes");
-  if (options.durable || options.data_directories) {
+  if (options.durable) {
     for (auto& place : plan.places) {
       place.environment = {absl::StrCat("TROUPE_DATA_DIR=", plan.directory, "/", PortOf(place))};
     }

@@ -21,7 +21,6 @@ struct ClerkClusterOptions {
   int nodes = kNodes;
   uint64_t clerks = kClerks;
   std::vector<std::string> flags = {};
-  bool data_directories = false;
   bool durable = false;  // Implies data directories.
   bool encrypted = false;
 };

@@ -6,14 +6,12 @@
 #include "diary.h"
 #include "shops.h"
 #include "traders.h"
-#include "troupe/disk/disk.h"
 #include "troupe/ops/status/status_report.h"
 #include "troupe/storm/liveness.h"
 
 namespace troupe::sim {
 
 std::vector<Workload::Maker> HostWorkloadsOfModules(const WorkloadPlan& plan, Registry& registry) {
-  registry.With<Disk>(uint64_t{1024} << Random(plan.seed).Fork("redo").Below(10));
   std::vector<Workload::Maker> out = {HostTraders(plan, registry)};
   if (plan.one_process &&
       (Random(plan.seed).Fork("operator").Chance(0.3) || plan.choice == WorkloadChoice::kAll))

@@ -118,28 +118,6 @@ TEST_F(DurableProcessTest, DisksThatAreAllFullRefuseChangesAndEndNobody) {
   for (int i = 0; i < 3; ++i) umount2(DataOf(i).c_str(), MNT_DETACH);
 }
 
-TEST_F(DurableProcessTest, ANodeWhoseRecordsWereTakenAwayDoesNotStartAndSaysWhatToDo) {
-  Start(3);
-  EXPECT_EQ(Deposit("x"), 1u);
-  nodes_->Kill(0, SIGKILL);
-  std::filesystem::remove_all(DataOf(0) + "/records");
-  nodes_->Start(0);
-  std::optional<int> status;
-  for (int i = 0; i < 200 && !status.has_value(); ++i) {
-    Wait(absl::Milliseconds(100));
-    status = nodes_->Ended(0);
-  }
-  ASSERT_TRUE(status.has_value());
-  EXPECT_NE(*status, 0);
-  EXPECT_THAT(LogOf(0), HasSubstr("the folder \"records\" of the data directory is missing"));
-  std::filesystem::remove_all(DataOf(0));
-  const size_t before = TimesReady(0);
-  nodes_->Start(0);
-  for (int i = 0; i < 200 && TimesReady(0) == before; ++i) Wait(absl::Milliseconds(100));
-  EXPECT_EQ(TimesReady(0), before + 1);
-  EXPECT_EQ(Deposit("x"), 2u);
-}
-
 // It would count as in sync for all its durable shards, and have nothing of them.
 TEST_F(DurableProcessTest, AProgramWithoutTheModuleDoesNotStartOnDurableActors) {
   Start(1);

@@ -1,0 +1,84 @@
+// A type without any annotation, on real processes with data directories.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <signal.h>
+
+#include <filesystem>
+#include <vector>
+
+#include "disk_process_fixture.h"
+#include "hello.troupe.h"
+
+namespace troupe {
+namespace {
+
+using ::testing::HasSubstr;
+
+class DefaultProcessTest : public DiskProcessFixture {
+ protected:
+  DefaultProcessTest() : DiskProcessFixture(TROUPE_HELLO) {}
+
+  uint64_t Greet(const std::string& key) {
+    return Await(client_->Get<Greeter>(key).WithDeadline(kLimit).Greet("x").AsPromise()).times;
+  }
+  Task<void> KeepGreeting(std::string key) {
+    for (uint64_t times = 1; !stop_; ++times) {
+      auto greeting = client_->Get<Greeter>(key).WithDeadline(kLimit).Greet("x");
+      const auto reply = co_await greeting;
+      EXPECT_EQ(reply.times, times) << key;
+    }
+  }
+  void RestartAll() {
+    for (size_t i = 0; i < 3; ++i) nodes_->Start(i);
+  }
+  void AwaitLogOf(size_t node, const std::string& text) {
+    for (int i = 0; i < 300 && LogOf(node).find(text) == std::string::npos; ++i)
+      Wait(absl::Milliseconds(100));
+    EXPECT_THAT(LogOf(node), HasSubstr(text));
+  }
+};
+
+TEST_F(DefaultProcessTest, NothingIsLostOrDoubledThoughAllNodesAreKilledAtOnce) {
+  Start(3);
+  Greet("idle");
+  std::vector<kj::Promise<void>> callers;
+  for (int i = 0; i < 32; ++i)
+    callers.push_back(KeepGreeting("k" + std::to_string(i)).AsPromise().eagerlyEvaluate(nullptr));
+  for (uint64_t round = 0; round < 3; ++round) {
+    Wait(absl::Milliseconds(700));
+    KillAll(SIGKILL);
+    RestartAll();
+    EXPECT_EQ(Greet("idle"), 2 + round);
+  }
+  stop_ = true;
+  for (auto& caller : callers) Await(kj::mv(caller));
+}
+
+TEST_F(DefaultProcessTest, ANodeWithAFlippedBitInItsLogFetchesNewReplicas) {
+  Start(3);
+  for (int i = 0; i < 50; ++i) Greet("k" + std::to_string(i));
+  nodes_->Kill(0, SIGKILL);
+  std::fstream log(DataOf(0) + "/log/000000000001.log");
+  const int byte = log.seekg(1000).get();
+  ASSERT_TRUE(log.seekp(1000).put(static_cast<char>(byte ^ 1)).flush());
+  nodes_->Start(0);
+  AwaitLogOf(0, "it erases them, and fetches new replicas");
+  nodes_->Kill(1, SIGKILL);
+  for (int i = 0; i < 50; ++i) EXPECT_EQ(Greet("k" + std::to_string(i)), 2u);
+  nodes_->Start(1);
+}
+
+TEST_F(DefaultProcessTest, ANodeThatWasStoppedMakesAMajorityWithAnyOther) {
+  Start(3);
+  EXPECT_EQ(Greet("k"), 1u);
+  nodes_->Kill(0, SIGTERM);
+  AwaitLogOf(0, "the cluster expects this node back");
+  EXPECT_EQ(Greet("k"), 2u);
+  nodes_->Kill(1, SIGKILL);
+  nodes_->Start(0);
+  EXPECT_EQ(Greet("k"), 3u);
+  nodes_->Start(1);
+}
+
+}  // namespace
+}  // namespace troupe

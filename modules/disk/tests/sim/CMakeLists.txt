@@ -1,1 +1,0 @@
-troupe_cluster_tests(disk_sim troupe::disk)
