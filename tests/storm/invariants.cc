@@ -122,7 +122,8 @@ namespace {
 bool KeepsCopy(ShardId id, const NodeEntry& node, const ClusterState& newer) {
   const NodeEntry* next = newer.FindNode(node.name);
   return next != nullptr && next->boot != node.boot && !node.storage.IsZero() &&
-         next->storage == node.storage && newer.IsDurable(id) && HasElectableCopy(newer, next->boot);
+         next->storage == node.storage && newer.IsDurable(id) &&
+         HasElectableCopy(newer, next->boot);
 }
 
 // Returns shard `id` as the map `older` has it, but with its copies named as in the map `newer`, so
