@@ -125,12 +125,12 @@ void Node::Impl::LeaveIfRemoved(const ClusterState& map) {
   const NodeEntry* self = map.FindBoot(boot_);
   if (draining_ || self == nullptr || self->state != NodeState::kDraining) return;
   draining_ = true;
-  machine_.control().log().Warning("an operator removes this node: it hands over all that it has");
+  machine_.control().log().Info("an operator removes this node: it hands over all that it has");
   removal_ = kj::evalLater(
                  [this] { return Depart(Departure::kRemoval, absl::InfiniteFuture()).AsPromise(); })
                  .then([this] {
                    membership_->SetNotice("this node was removed from the cluster: stop it");
-                   machine_.control().log().Warning(membership_->notice());
+                   machine_.control().log().Info(membership_->notice());
                  })
                  .eagerlyEvaluate([this](kj::Exception&& e) {
                    outcome_.Fail(absl::StrCat("leaving the cluster failed: ", Words(e)));

@@ -87,6 +87,8 @@ void CopyDisk::Take(absl::Duration now, ReplicaEffects& out) {
 void CopyDisk::OnWritten(uint64_t number) {
   const bool checkpoint = std::ranges::count(begun_checkpoints_, number, &Begun::number) > 0;
   auto& begun = checkpoint ? begun_checkpoints_ : begun_entries_;
+  // On a busy loop, a later receipt can overtake this one, and has then done its work.
+  if (std::ranges::find(begun, number, &Begun::number) == begun.end()) return;
   for (; !begun.empty() && begun.front().number <= number; begun.pop_front()) {
     if (!checkpoint) written_ = begun.front().position;
     waiting_bytes_ -= begun.front().bytes;

@@ -54,7 +54,7 @@ kj::Promise<OperatorReply> OperatorDesk::RemoveRunning(const NodeEntry& node, bo
   const OperatorReply under_way = Refusal(absl::AbortedError(
       absl::StrCat("node ", node.name, " is handing over its vote and its copies")));
   if (node.leaving()) return OperatorReply(under_way);
-  self_.log().Warning("an operator removes a running node", {{"name", node.name}});
+  self_.log().Info("an operator removes a running node", {{"name", node.name}});
   return shell_.Execute(Drain{node.name, node.boot}, kRemovalStepLimit)
       .then(
           [under_way](absl::Status&& status) { return status.ok() ? under_way : Refusal(status); });
@@ -63,7 +63,9 @@ kj::Promise<OperatorReply> OperatorDesk::RemoveRunning(const NodeEntry& node, bo
 absl::Status OperatorDesk::CheckRemoval(const NodeEntry& node, bool confirmed) const {
   if (node.state != NodeState::kExcluded || SeemsToRun(self_, gossip_.swim(), node)) {
     return absl::FailedPreconditionError(absl::StrCat(
-        "node ", node.name, " is just ending or coming back: ask again in a few seconds"));
+        "node ", node.name,
+        " has no work, but its process still runs: it is ending, starting, or cut off from some "
+        "nodes. Ask again in a few seconds, or stop its process first"));
   }
   const ClusterState seen = SeenMap(self_, gossip_.swim(), *maps_.map());
   const size_t last = CountLastCopies(seen, node.boot);

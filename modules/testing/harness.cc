@@ -80,6 +80,8 @@ sim::Cluster& Harness::cluster() {
   if (!cluster_->AwaitStable()) {
     Refuse(absl::StrCat("the nodes did not found a cluster: ", cluster_->Describe()));
   }
+  // A durable shard serves only after one lease. That time must not count against the first call.
+  cluster_->Run(options.node.replica.lease + absl::Milliseconds(50));
   return *cluster_;
 }
 

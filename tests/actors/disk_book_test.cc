@@ -295,6 +295,18 @@ TEST(CopyDisk, CountsWhatIsWrittenUpToTheNumberThatIsDone) {
   EXPECT_EQ(disk.waiting_since(), std::nullopt);
 }
 
+TEST(CopyDisk, ALateReceiptOfACheckpointSaysNothingOfTheLog) {
+  ActorStore store;
+  CopyDisk disk(1000);
+  disk.Record({}, {}, store, 1, {1, 1});
+  for (int i = 0; i < 2; ++i) disk.Checkpoint({}, store, 1, {1, 1});
+  ReplicaEffects out;
+  disk.Take({}, out);
+  disk.OnWritten(3);
+  disk.OnWritten(2);
+  EXPECT_EQ(disk.written(), Version());
+}
+
 TEST(CopyDisk, OfANewLineageErasesWhatThereIsWithItsFirstWrite) {
   ActorStore store;
   CopyDisk disk(1000);

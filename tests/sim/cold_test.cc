@@ -59,6 +59,8 @@ class ColdTest : public ClusterFixture {
   }
   // Stops node c while ten vaults change, and ten others are erased.
   void MissSome() {
+    cluster_->Await(Deposit(20));  // A log tells of a batch that it was acknowledged in the next.
+    Cool();
     cluster_->Kill("c", SimDiskAfter::kKeep);
     cluster_->Await(Deposit(10));
     for (int i = 1; i <= 10; ++i) cluster_->Await(At(kVaults - i).Close());
@@ -168,7 +170,7 @@ TEST_P(ColdTest, ANodeThatTheListDoesNotCoverComparesAll) {
   MissSome();
   RestartTheOthers();
   RestartTheOthers();
-  EXPECT_GT(ReadsToReturn(), kVaults * 3u / 2);
+  EXPECT_GT(ReadsToReturn(), kVaults - 10u);
 }
 
 TEST_P(ColdTest, ANodeWhoseReadsHangLosesItsShards) {

@@ -98,7 +98,7 @@ TEST_P(ForgetTest, AnExcludedNodeThatRunsIsNeitherForgottenNorRemoved) {
   ASSERT_TRUE(cluster_->RunUntil([&] { return StateOf(excluded()) == NodeState::kExcluded; }));
   const std::string node = excluded();
   EXPECT_FALSE(Becomes(node, NodeState::kLeft));
-  EXPECT_THAT(Remove("a", node), HasSubstr("is not excluded, or still runs: stop it with SIGTERM"));
+  EXPECT_THAT(Remove("a", node), HasSubstr("but its process still runs"));
 }
 
 TEST_P(ForgetTest, AForgottenNodeReturnsWithOrWithoutItsDisk) {
@@ -168,7 +168,7 @@ TEST_P(ForgetTest, AnOperatorMakesTwoOfThreeAndTheThirdMayReturn) {
   Start({"a", "b", "c"});
   Traffic traffic;
   DriveMany(traffic, 10);
-  EXPECT_THAT(Remove("a", "c"), HasSubstr("node c is not excluded"));
+  EXPECT_THAT(Remove("a", "c"), HasSubstr("node c is running: add --yes"));
   Dies("c");
   EXPECT_THAT(Remove("a", "x"), HasSubstr("has no node named \"x\"; nodes that are excluded: c"));
   cluster_->Run(absl::Seconds(2));

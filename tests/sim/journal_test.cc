@@ -30,6 +30,8 @@ TEST_P(JournalTest, ARepeatedMethodSendsNothingTwiceAndLeavesNothingBehind) {
 TEST_P(JournalTest, ARepeatedMethodHearsItsAnswersInTheSameOrder) {
   for (const bool without : MutationOffAndOn()) {
     StartAnew({.replay_unordered = without});
+    for (const char* key : {"slow", "fast"})
+      ValueOf(key);  // Both shards serve, so the race is fair.
     auto racing = Begin(At("racer").Race("slow", "fast", "report"));
     cluster_->Run(absl::Milliseconds(500));
     cluster_->Kill(NodeOf("racer"));

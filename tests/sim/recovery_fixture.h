@@ -26,7 +26,7 @@ class RecoveryFixture : public ClusterFixture {
     options.membership.node = "c";
     options.membership.listen = cluster_->AddressOf("c");
     options.membership.config = {.shards = 16};
-    lone_ = std::make_unique<Node>(cluster_->world().Restart("c"), registry_, options);
+    lone_ = std::make_unique<Node>(cluster_->world().Restart("c"), registry_.InMemory(), options);
     cluster_->world().OnDestroy("c", [this] { lone_ = nullptr; });
     auto started = lone_->Start();
     EXPECT_TRUE(started.ok()) << started;

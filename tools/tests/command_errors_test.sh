@@ -40,7 +40,7 @@ refused 2 "resume: expected one actor, got \"Greeter/b\"" "$troupe" resume Greet
 refused 2 "resume: expected TYPE/KEY, as" "$troupe" resume
 refused 2 ": expected a shard's number or a flag, got" "$troupe" recover all
 refused 2 "declare-lost: expected the numbers of the lost shards" "$troupe" declare-lost
-refused 2 "remove-node: expected the name of a node that is excluded" "$troupe" remove-node
+refused 2 "remove-node: expected the name of a node" "$troupe" remove-node
 refused 2 "remove-node: expected the name of one node, got" "$troupe" remove-node a b
 refused 2 "recover --node recovers the whole cluster, not single shards: leave out the shard numbers" "$troupe" recover 1 --node a:1
 refused 2 "; add --yes to confirm this" "$troupe" recover
@@ -93,7 +93,7 @@ refused 1 "; only one without a primary can be declared lost" "$troupe" declare-
 refused 1 "the cluster has no node named" "$troupe" remove-node two "${at[@]}"
 refused 1 "--only: the cluster has no node named" "$troupe" rolling-restart --only two "${at[@]}"
 refused 1 "each actor has only 1 of 3 copies" "$troupe" rolling-restart "${at[@]}"
-refused 1 "node one is not excluded" "$troupe" remove-node one "${at[@]}"
+refused 1 "from node one: start one first" "$troupe" remove-node one "${at[@]}"
 refused 2 "are erased; add --yes to confirm this" "$troupe" confirm-clock "${at[@]}" </dev/null
 refused 1 "node one does not hold expiry" "$troupe" confirm-clock --yes "${at[@]}"
 refused 1 "the cluster needs no recovery" "$troupe" recover --node "$address" --cluster errors --yes

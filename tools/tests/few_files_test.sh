@@ -53,7 +53,7 @@ open=("/proc/${pids[0]}/fd"/*)
 
 # Another node can still join, and the status names the trouble.
 "$program" --name n2 --listen "127.0.0.1:$((port + 1))" --workers 1 --join "127.0.0.1:$port" \
-  --expect 1 >"$work/n2.log" 2>&1 &
+  --expect 1 --data-dir "$work/n2" >"$work/n2.log" 2>&1 &
 pids+=($!)
 await grep -qs ' ready ' "$work/n2.log"
 "$command" status --nodes "127.0.0.1:$((port + 1))" >"$work/status.log" 2>&1 || true

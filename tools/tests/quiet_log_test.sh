@@ -53,7 +53,9 @@ for program in "$in_memory" "$durable"; do
   was_quiet "three nodes start, seconds apart"
   stop 2; start 2 "${three[@]}"; await_up 3
   was_quiet "one restarts"
-  start 4 --join "$host:7101"; await_up 4; stop 4; await_up 3
+  start 4 --join "$host:7101"; await_up 4
+  "$command" remove-node n4 --yes --nodes "$host:7101" &>/dev/null
+  stop 4; await_up 3
   was_quiet "a fourth joins and leaves"
   stop 1 2 3
   was_quiet "all stop at once"

@@ -95,9 +95,11 @@ TEST(VolunteerSim, AVolunteerWithFewPermissionsHandsItsTaskToAnIdleNodeAtOnce) {
       name = "ann"
       token = "the-secret-token-of-ann"
       allow = ["Jobs.list", "TaskBag.volunteer"])");
-  grid.AddVolunteer("ann", grid.program.task_functions(), "the-secret-token-of-ann");
   grid.Fill({.workers = Workers::kAll, .second_copies = false}, std::vector<Work>(7, {3100}));
-  grid.cluster->Run(absl::Milliseconds(3300));
+  ASSERT_TRUE(grid.cluster->RunUntil([&] { return !grid.starts[5].empty(); }));
+  grid.cluster->Run(absl::Seconds(1));  // The nodes run six tasks, so she gets the last one.
+  grid.AddVolunteer("ann", grid.program.task_functions(), "the-secret-token-of-ann");
+  grid.cluster->Run(absl::Milliseconds(2300));
   ASSERT_EQ(grid.starts[6].size(), 1);
   ASSERT_EQ(grid.starts[6][0].worker, "ann");
   grid.cluster->Await(grid.volunteers["ann"]->Leave());

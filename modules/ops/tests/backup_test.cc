@@ -448,6 +448,7 @@ TEST_P(BackupTest, HasDeadLettersAndPausedRuns) {
 
 TEST_P(BackupTest, LetsNoDeadlinePassWhileItsRestoreIsInterrupted) {
   tasks_.add(At("slow").Add(0, 3000).AsPromise().ignoreResult());
+  cluster_->Run(absl::Milliseconds(100));  // So that the other two have to wait for it.
   tasks_.add(At("giver").Give("slow", 0));
   tasks_.add(At("hoarder").Hoard(0));
   cluster_->Run(absl::Milliseconds(100));

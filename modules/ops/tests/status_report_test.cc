@@ -160,7 +160,8 @@ TEST(StatusReport, TwoNodesCanHaveNoMoreThanTwoCopies) {
     shard.isr = {1, 2};
   }
   auto report = MakeStatusReport(map, Answers());
-  EXPECT_TRUE(report.healthy());
+  EXPECT_TRUE(report.shards_are_whole());
+  EXPECT_FALSE(report.healthy()) << "a node is missing";
   EXPECT_THAT(ToTable(report, Paint::kPlain), HasSubstr("with 2 of 3 copies"));
 }
 

@@ -170,6 +170,7 @@ TEST_P(PresenceTest, AnIdleActorNoticesTheEndOfItsUsersNode) {
 }
 
 TEST_P(PresenceTest, AfterTheEndOfAllNodesOnlyThoseWhoReturnStay) {
+  if (GetParam() % 2 != 0) GTEST_SKIP() << "with this seed, the hall is in memory only";
   for (const char* user : {"ann", "bob"}) Enter(user, near_);
   for (const char* node : {"a", "b", "c"}) Kill(node);
   cluster_->Run(absl::Seconds(30));

@@ -24,6 +24,7 @@ class WrongClockTest : public DocketFixture {
         {.idle_timeout = absl::Seconds(1), .durable = true, .expire_after = kLife});
     sim::ClusterOptions options{.seed = GetParam(), .nodes = names, .workers = 1 + GetParam() % 2};
     options.config.shards = 6;
+    options.on_disk = true;
     options.node.membership.clock_patience = patience;
     cluster_ = std::make_unique<sim::Cluster>(options, registry_);
     SetClock(names.back(), ahead);

@@ -28,7 +28,7 @@ std::string WithAdviceForTests(const std::string& what) {
       {{"run the earlier code, or use Patched()",
         "read clocks, random numbers and state only in flow.Step(), and use only what it returns"},
        {"start the nodes that had copies, or see `troupe recover`",
-        "only $Troupe.durable actors survive .power_cuts"}});
+        "$Troupe.memoryOnly actors do not survive .power_cuts"}});
 }
 
 HarnessOptions OptionsOf(const Plan& plan) {

@@ -264,9 +264,12 @@ TEST_P(TransactionReplayTest, ACommitAfterItsLockHasEndedDoesNotWaitForATurnThat
   };
   auto x = client_->Get<Puppet>("x").Other();
   cluster_->Run(absl::Milliseconds(100));
+  const absl::Time began = cluster_->world().Now();
   auto y = client_->Get<Puppet>("y").Other();
-  EXPECT_EQ(ErrorOf(kj::mv(x)), "no error");
+  // The second run and the turn of y call each other, and either of them may have to give way.
+  EXPECT_THAT(ErrorOf(kj::mv(x)), testing::AnyOf("no error", testing::HasSubstr("call cycle")));
   EXPECT_EQ(ErrorOf(kj::mv(y)), "no error");
+  EXPECT_LT(cluster_->world().Now() - began, absl::Seconds(3));
 }
 
 TEST_P(TransactionReplayTest, AfterAnEffectATransactionWaitsWhileMemoryIsFull) {

@@ -94,14 +94,15 @@ TEST_P(WorkflowFaultsTest, EachStepTakesEffectOnce) {
   for (int round = 0; round < 6; ++round) {
     const std::string victim = cluster_->names()[random_.Below(3)];
     BookSome();
-    const uint64_t fault = random_.Below(5);
+    // Only durable actors outlive all nodes, and Begin() makes them durable for even seeds.
+    const uint64_t fault = random_.Below(GetParam() % 2 == 0 ? 5 : 4);
     if (fault == 0) cluster_->Kill(victim, SimDiskAfter::kKeep);
     if (fault == 1) cluster_->PowerOff(victim, SimDiskAfter::kKeep);
     if (fault == 2) cluster_->Leave(victim);
     if (fault == 2) cluster_->Add(absl::StrCat("n", round));
     for (const auto& name : cluster_->names()) {
       if (fault == 3 && name != victim) cluster_->Cut(victim, name);  // Not from the cashier.
-      if (fault == 4) cluster_->Kill(name, SimDiskAfter::kKeep);
+      if (fault == 4) cluster_->PowerOff(name, SimDiskAfter::kKeep);
     }
     BookSome();
     cluster_->Run(absl::Seconds(2));

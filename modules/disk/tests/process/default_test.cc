@@ -31,6 +31,11 @@ class DefaultProcessTest : public DiskProcessFixture {
   void RestartAll() {
     for (size_t i = 0; i < 3; ++i) nodes_->Start(i);
   }
+  void StartAgain(size_t node) {
+    const size_t before = TimesReady(node);
+    nodes_->Start(node);
+    for (int i = 0; i < 300 && TimesReady(node) == before; ++i) Wait(absl::Milliseconds(100));
+  }
   void AwaitLogOf(size_t node, const std::string& text) {
     for (int i = 0; i < 300 && LogOf(node).find(text) == std::string::npos; ++i)
       Wait(absl::Milliseconds(100));
@@ -65,7 +70,7 @@ TEST_F(DefaultProcessTest, ANodeWithAFlippedBitInItsLogFetchesNewReplicas) {
   AwaitLogOf(0, "it erases them, and fetches new replicas");
   nodes_->Kill(1, SIGKILL);
   for (int i = 0; i < 50; ++i) EXPECT_EQ(Greet("k" + std::to_string(i)), 2u);
-  nodes_->Start(1);
+  StartAgain(1);
 }
 
 TEST_F(DefaultProcessTest, ANodeThatWasStoppedMakesAMajorityWithAnyOther) {
@@ -77,7 +82,7 @@ TEST_F(DefaultProcessTest, ANodeThatWasStoppedMakesAMajorityWithAnyOther) {
   nodes_->Kill(1, SIGKILL);
   nodes_->Start(0);
   EXPECT_EQ(Greet("k"), 3u);
-  nodes_->Start(1);
+  StartAgain(1);
 }
 
 }  // namespace

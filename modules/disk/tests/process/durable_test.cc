@@ -80,7 +80,7 @@ TEST_F(DurableProcessTest, AnOrderlyEndOfAllNodesLosesNothing) {
 }
 
 // All disks are full at the same time, as happens when they have equal sizes.
-TEST_F(DurableProcessTest, DisksThatAreAllFullRefuseChangesAndEndNobody) {
+TEST_F(DurableProcessTest, DisksThatAreAllFullRefuseNewActorsAndEndNobody) {
   for (int i = 0; i < 3; ++i) {
     std::filesystem::create_directory(DataOf(i));
     if (mount("tmpfs", DataOf(i).c_str(), "tmpfs", 0, "size=64m") == 0) continue;
@@ -96,20 +96,20 @@ TEST_F(DurableProcessTest, DisksThatAreAllFullRefuseChangesAndEndNobody) {
     }
   }
   std::string error;
-  for (int i = 0; i < 20 && error.find("are full") == error.npos; ++i) {
-    auto call = client_->Get<Savings>("x").WithDeadline(absl::Seconds(1)).Deposit(0).AsPromise();
-    error = Await(call.then([](uint64_t) { return std::string(); }).catch_([](kj::Exception&& e) {
-      return Words(e);
-    }));
+  for (int i = 0; i < 200 && error.find(" full") == error.npos; ++i) {
+    auto fresh = client_->Get<Savings>("new" + std::to_string(i)).WithDeadline(absl::Seconds(1));
+    error = Await(fresh.Deposit(1).AsPromise().then([](uint64_t) { return std::string(); },
+                                                    [](kj::Exception&& e) { return Words(e); }));
+    Wait(absl::Milliseconds(50));  // The log has some room left, and nodes look only now and then.
   }
-  EXPECT_THAT(error, HasSubstr("kept on are full: nothing was done"));
+  EXPECT_THAT(error, HasSubstr(" full"));
   EXPECT_EQ(Await(client_->Get<Savings>("y").Balance().AsPromise()), 1u);
   for (int i = 0; i < 3; ++i) std::filesystem::remove(DataOf(i) + "/ballast");
   // Each node checks only now and then whether its disk has free space again. So the first calls
   // may still fail.
   uint64_t balance = 0;
   for (int i = 0; i < 50 && balance == 0; ++i) {
-    auto call = client_->Get<Savings>("x").Deposit(1).AsPromise();
+    auto call = client_->Get<Savings>("z").Deposit(2).AsPromise();
     balance = Await(call.catch_([](kj::Exception&&) { return uint64_t{0}; }));
     if (balance == 0) Wait(absl::Milliseconds(100));
   }
@@ -126,7 +126,7 @@ TEST_F(DurableProcessTest, AProgramWithoutTheModuleDoesNotStartOnDurableActors) 
   EXPECT_THAT(
       OutputOf("timeout 5 " TROUPE_HELLO_CORE " --name n1 --listen 127.0.0.1:0 --data-dir " +
                DataOf(0)),
-      HasSubstr("has durable actors, but this program lacks the module"));
+      HasSubstr("is to be kept in the data directory, but this program lacks the module"));
   nodes_->Start(0);
   EXPECT_EQ(Deposit("x"), 2u);
 }

@@ -78,7 +78,7 @@ class FinderTest : public ::testing::Test {
   std::string Search(FinderOptions options = {}) {
     options.loop_limit *= TROUPE_TEST_SLOWDOWN;
     Finder finder(options);
-    finder.Host<Self>();
+    finder.Host<Self>(type_options_);
     finder.Do("act", [](Play& play) -> Task<void> {
       const int64_t n = play.Number(1, 9);
       co_await play.tally().Add(n, play.Any<Suspect>().Act(play.Any<Suspect>(), n));
@@ -105,6 +105,7 @@ class FinderTest : public ::testing::Test {
 
   Self::Code& code = Self::code;
   std::function<void(Finder&)> more;
+  ActorTypeOptions type_options_;
 };
 
 constexpr char kUnsaved[] = "Suspect.act depends on a member that is not saved or not loaded";
@@ -402,7 +403,9 @@ TEST_F(FinderTest, ExplainsALongSleepAndALostState) {
   EXPECT_THAT(Search({.seeds = 1, .steps = 1}),
               AllOf(HasSubstr("AtEnd() still waits"), HasSubstr("in play.Sleep()")));
   more = AddsUp;
-  EXPECT_THAT(Search({.steps = 6, .power_cuts = true}), HasSubstr("only $Troupe.durable actors"));
+  EXPECT_EQ(Search({.seeds = 10, .steps = 6, .power_cuts = true}), "");
+  type_options_.memory_only = true;
+  EXPECT_THAT(Search({.steps = 6, .power_cuts = true}), HasSubstr("$Troupe.memoryOnly actors do"));
 }
 
 TEST_F(FinderTest, ShowsTheFaultsOfALongStoryButNoIdleTimers) {
