@@ -239,6 +239,7 @@ struct Command $Codec.type("Command") {
     retires @9 :List(Text) $Codec.max("kTypesMax");  # Names of types that it gives up (P1.12).
     diskIsDamaged @10 :Bool;    # The new process cannot read the old one's copies, and erases them.
     build @11 :UInt64;
+    timeMs @12 :UInt64;         # Its wall clock, in Unix time. The epochs of its shards leap to it.
   }
   struct Drain $Codec.type("Drain") {
     node @0 :Text;
@@ -309,6 +310,7 @@ struct Command $Codec.type("Command") {
     isrVersion @2 :UInt64;
     from @3 :UInt64;
     to @4 :UInt64;              # 0 means any electable copy except `from`.
+    above @5 :UInt64;           # The new epoch must be higher than this one.
   }
   struct Recover $Codec.type("Recover") {
     shard @0 :UInt32;

@@ -28,7 +28,8 @@ void ShardReplica::Stop(ReplicaEffects& out) {
 void ShardReplica::ResignIfOutdated(ReplicaEffects& out) const {
   const ShardEntry& entry = copy_.view.entry;
   if (!copy_.on_disk() || entry.epoch >= copy_.promised) return;
-  out.propose.push_back(MovePrimary{copy_.shard, entry.epoch, entry.isr_version, copy_.self, 0});
+  out.propose.push_back(
+      MovePrimary{copy_.shard, entry.epoch, entry.isr_version, copy_.self, 0, copy_.promised});
 }
 void ShardReplica::ToDisk(absl::Time now, ReplicaEffects& out) {
   if (copy_.disk.has_value()) copy_.disk->Take(copy_.RunTime(now), out);

@@ -66,7 +66,7 @@ class Change {
   absl::Status CheckLosesNothing(const NodeEntry& node) const;
   absl::Status CheckOthersTakeOver(const Exclude& c) const;
   Result ExcludeForBug(const Exclude& c);
-  void RenameOnDisk(CopyId old, CopyId next);
+  void RenameOnDisk(CopyId old, CopyId next, uint64_t time_ms);
   void ForgetOldestLeft(Boot but);
   void TakePlaces(CopyId old, CopyId next);
 

@@ -138,7 +138,7 @@ Result Change::operator()(const Register& c) {
   node->schema_ranks = SchemaRanksOf(c.types);
   TakeTypesAndShardSets(after_, c.types);
   RetireTypes(after_, c);
-  if (keeps_copies && current != 0) RenameOnDisk(current, node->boot);
+  if (keeps_copies && current != 0) RenameOnDisk(current, node->boot, c.time_ms);
   if (mutations_.entry_by_node && current != 0) TakePlaces(current, node->boot);
   return Outcome::kChanged;
 }
@@ -148,15 +148,21 @@ Result Change::operator()(const Register& c) {
 // wherever the old one was. Requests to the old process may be lost, so a new epoch begins, in
 // which the primary brings all copies to the same state. A copy that was still catching up
 // (a learner) begins again, and only its place is kept.
-void Change::RenameOnDisk(CopyId old, CopyId next) {
+void Change::RenameOnDisk(CopyId old, CopyId next, uint64_t time_ms) {
   const Copies copies(after_);
   for (ShardId id = 0; id < before_.shards.size(); ++id) {
     if (!after_.IsDurable(id)) continue;
     ShardEntry& shard = after_.shards[id];
-    Rename(shard.elr, old, next);
+    const bool electable = Rename(shard.elr, old, next);
     Rename(shard.reserved, old, next);
     if (Contains(shard.learners, old)) Insert(shard.reserved, next);
-    if (!Rename(shard.isr, old, next) || shard.state != ShardState::kActive) continue;
+    const bool in_sync = Rename(shard.isr, old, next);
+    const bool active = shard.state == ShardState::kActive;
+    if ((in_sync || (electable && !active)) && !mutations_.rename_in_epoch) {
+      const Epoch now = shard.epoch / kEpochSpan * kEpochSpan + std::min(time_ms, kEpochSpan / 2);
+      shard.epoch = std::max(shard.epoch, now);
+    }
+    if (!in_sync || !active) continue;
     CopyId primary = shard.primary;
     if (primary == old) {
       primary = copies.TypesAt(next, id) > 0 ? next : copies.Elect(id, shard.isr);

@@ -89,7 +89,9 @@ Result Change::operator()(const MovePrimary& c) {
   absl::StatusOr<ShardEntry*> found = FindShard(c.shard);
   if (!found.ok()) return found.status();
   ShardEntry& shard = **found;
-  bool moved = shard.state == ShardState::kActive && shard.epoch == c.epoch + 1 &&
+  if (c.above > UINT64_MAX / 2) return Invalid("no copy can know the epoch ", c.above);
+  const Epoch known = std::max(c.epoch, c.above);
+  bool moved = shard.state == ShardState::kActive && shard.epoch == known + 1 &&
                shard.no_wait == c.from && shard.primary != c.from &&
                (c.to == 0 || shard.primary == c.to);
   if (moved && c.from != 0) return Outcome::kAlreadySo;
@@ -122,6 +124,7 @@ Result Change::operator()(const MovePrimary& c) {
     shard.elr = Union(shard.isr, shard.elr);
     shard.isr = {to};
   }
+  shard.epoch = std::max(shard.epoch, known);
   Elect(shard, to, c.from);
   return Outcome::kChanged;
 }

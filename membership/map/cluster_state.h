@@ -214,6 +214,8 @@ struct Register {
   // The new process cannot read the copies of the old one, and is about to erase them (P3.31).
   bool disk_is_damaged = false;
   uint64_t build = 0;
+  uint64_t time_ms =
+      0;  // Its wall clock, in Unix time. The epochs of its shards leap to it (P3.27).
   friend bool operator==(const Register&, const Register&) = default;
 };
 struct Exclude {
@@ -259,6 +261,7 @@ struct MovePrimary {
   uint64_t isr_version = 0;
   CopyId from = 0;
   CopyId to = 0;  // 0 means any electable copy but `from`. A primary that resigns sends 0 (P3.10).
+  Epoch above = 0;  // The new epoch must be higher than this one, which some copy knows (P3.27).
   friend bool operator==(const MovePrimary&, const MovePrimary&) = default;
 };
 struct Drain {

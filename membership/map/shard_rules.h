@@ -11,6 +11,11 @@
 
 namespace troupe {
 
+// An epoch is a count of recoveries times this span, plus a number that begins at 1, and leaps to
+// the time in milliseconds when a node restarts. So a cluster that goes on from old disks does not
+// use an epoch again that a newer disk knows, and no two changes get the same version.
+inline constexpr Epoch kEpochSpan = Epoch{1} << 44;
+
 // Makes `copy` the shard's primary, in a new epoch. A new primary normally waits until the read
 // leases (P4) of earlier primaries have expired. `no_wait` is the boot number of a process whose
 // leases it need not wait for, because that process is proven dead or hands the shard over itself.

@@ -15,10 +15,6 @@ namespace {
 // 2^32 above the start of the previous generation. So they are higher than all earlier versions,
 // because no generation makes that many changes.
 constexpr int kGenerationShift = 32;
-// By how much a recovery raises the epochs of shards on disks. A shard copy on a surviving disk may
-// have a higher epoch than the maps of the survivors show, and the new epochs must be higher than
-// that.
-constexpr Epoch kEpochLeap = 1 << 16;
 
 bool Newer(const ClusterState& a, const ClusterState& b) {
   return std::tie(a.generation, a.version) > std::tie(b.generation, b.version);
@@ -149,7 +145,8 @@ absl::StatusOr<ClusterState> NextGeneration(const ClusterState& newest, uint64_t
   for (ShardId id = 0; id < next.shards.size(); ++id) {
     ShardEntry& shard = next.shards[id];
     if (!next.IsDurable(id)) continue;
-    shard.epoch += kEpochLeap;
+    // A surviving disk may know a higher epoch than the maps of the survivors show.
+    shard.epoch += kEpochSpan;
     shard.isr_version += 1;
   }
   RaiseMinIsr(next);

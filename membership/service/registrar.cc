@@ -163,6 +163,7 @@ Register Registrar::Command() const {
   command.storage = self_.storage;
   command.types = self_.options.types;
   command.disk_is_damaged = !self_.disk_damage.empty();
+  command.time_ms = std::max<int64_t>(absl::ToUnixMillis(self_.host.clock().WallNow()), 0);
   command.retires = self_.options.retires;
   if (const NodeEntry* entry = maps_.map()->FindNode(self_.name())) {
     command.replaces = entry->boot;

@@ -157,6 +157,33 @@ TEST_P(SetBackTest, SaysWhatIsLostIfTheOnlyWholeDiskComesTooLate) {
               HasSubstr("answered calls of"));
 }
 
+// Both histories make as many changes, so only their epochs can tell the versions apart.
+TEST_P(SetBackTest, NoCopyKeepsChangesThatTheOthersHaveLost) {
+  Start({"a", "b", "c"});
+  DepositEverywhere();
+  earlier_.CopyFrom(cluster_->world().disk("a"));
+  cluster_->Kill("c", SimDiskAfter::kKeep);
+  const auto restart_and_deposit = [this](const Names& names, uint64_t amount) {
+    PowerOffAll();
+    if (names[1] == "c") SetBack("a");
+    for (const auto& name : names) cluster_->Restart(name);
+    cluster_->Run(absl::Seconds(10));
+    for (int i = 0; i < kVaults; ++i) cluster_->Await(At(i).Deposit(amount));
+    cluster_->Run(absl::Seconds(2));
+  };
+  // The lost history may also have begun epochs by a clock that was wrong.
+  if (GetParam() % 2 == 0) cluster_->world().SetWallClock("b", absl::Hours(24));
+  restart_and_deposit({"a", "b"}, 100);
+  cluster_->world().SetWallClock("b", absl::ZeroDuration());
+  restart_and_deposit({"a", "c"}, 1);
+  ++balance_;
+  cluster_->Restart("b");
+  ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
+  ASSERT_TRUE(cluster_->RunUntil([this] { return cluster_->node("b").primaries() > 2; }));
+  for (int i = 0; i < kVaults; ++i) EXPECT_EQ(cluster_->Await(At(i).Balance()), balance_);
+  ExpectNothingLost();
+}
+
 INSTANTIATE_TEST_SUITE_P(Seeds, SetBackTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(4, 6))));
 
 }  // namespace
