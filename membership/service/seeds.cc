@@ -8,7 +8,8 @@
 namespace troupe {
 namespace {
 
-constexpr Backoff kResolveAgain{absl::Milliseconds(500), absl::Seconds(30)};
+// A DNS cache may give old addresses for a while. A long pause here would add to that wait.
+constexpr Backoff kResolveAgain{absl::Milliseconds(500), absl::Seconds(1)};
 constexpr Backoff kSayAgain{absl::Seconds(2), absl::Minutes(5)};
 constexpr size_t kSeedAddressesMax = 256;
 

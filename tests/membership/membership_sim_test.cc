@@ -921,6 +921,22 @@ TEST_P(MembershipSim, AnUnreachableSeedIsTriedForEver) {
       << world.Log();
 }
 
+// A DNS cache may hide the other nodes for a while. A node must not add a wait of its own to that.
+TEST_P(MembershipSim, ANodeJoinsSoonAfterItsSeedHasGotAnAddress) {
+  MembershipWorld world(seed());
+  FoundThree(world);
+  auto options = world.OptionsOf("d", {});
+  options.seeds = {"cluster.test:7000"};
+  world.AddMachines({"d"});
+  options.listen = world.At("d");
+  world.Start("d", options);
+  world.world().RunFor(absl::Seconds(35));
+  EXPECT_EQ(world["d"].map(), nullptr);
+  world.world().AddName("cluster.test", {"a", "b", "c"});
+  const auto joined = [&] { return world.Formed({"a", "b", "c", "d"}); };
+  EXPECT_TRUE(world.Until(joined, absl::Seconds(3))) << world.Log();
+}
+
 TEST_P(MembershipSim, ANameOfSeveralAddressesIsASeed) {
   MembershipWorld world(seed());
   FoundThree(world);
