@@ -1,5 +1,5 @@
 # `troupe-nodes` stands for the addresses of all nodes, also of those that have not joined yet. Nodes
-# find each other by it. `troupe` stands for the nodes that are ready. Clients use it.
+# find each other by it.
 apiVersion: v1
 kind: Service
 metadata:
@@ -11,12 +11,13 @@ spec:
   ports:
     - {name: troupe, port: 7100, protocol: TCP}
 ---
+# Clients use `troupe`, which leads to any node that is ready. Unlike `troupe-nodes`, it has one address
+# that never changes, so no DNS cache can send a client to a pod that is gone.
 apiVersion: v1
 kind: Service
 metadata:
   name: troupe
 spec:
-  clusterIP: None
   selector: {app.kubernetes.io/component: node}
   ports:
     - {name: troupe, port: 7100, protocol: TCP}

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # lab.sh COMMAND...: runs a command beside a new Kubernetes of one computer: etcd, the API server, the
-# scheduler, the controllers, a kubelet, containerd and CoreDNS. All are in their own namespaces for
-# the network, mounts and processes, and end with the command. Needs root.
+# scheduler, the controllers, a kubelet, kube-proxy, containerd and CoreDNS. All are in their own
+# namespaces for the network, mounts and processes, and end with the command. Needs root.
 #
 # The command starts in the temporary folder $KUBE_LAB. It can use kubectl and ctr, and looks up names
-# as a pod does. There is no registry and no kube-proxy, and nobody enforces network policies.
+# as a pod does. There is no registry, and nobody enforces network policies.
 set -euo pipefail
 
 if [[ -z ${KUBE_LAB:-} ]]; then
@@ -74,7 +74,7 @@ users: [{name: admin, user: {token: "$token"}}]
 END
 cat >cni/lab.conflist <<END
 {"cniVersion": "1.0.0", "name": "lab", "plugins": [{"type": "bridge", "bridge": "cni0", "isGateway": true,
- "ipam": {"type": "host-local", "subnet": "10.88.0.0/24", "routes": [{"dst": "0.0.0.0/0"}]}}]}
+ "hairpinMode": true, "ipam": {"type": "host-local", "subnet": "10.88.0.0/24", "routes": [{"dst": "0.0.0.0/0"}]}}]}
 END
 cat >containerd.toml <<END
 version = 2
@@ -148,9 +148,12 @@ start kube-controller-manager --kubeconfig kubeconfig --leader-elect=false --sec
 start kube-scheduler --kubeconfig kubeconfig --leader-elect=false --secure-port 0
 start kubelet --config kubelet.yaml --kubeconfig kubeconfig --node-ip 10.88.0.1 \
   --container-runtime-endpoint unix:///run/containerd/containerd.sock
+# The zeros keep kube-proxy from changing limits of the whole computer.
+start kube-proxy --kubeconfig kubeconfig --cluster-cidr 10.88.0.0/24 --conntrack-max-per-core 0 \
+  --conntrack-tcp-timeout-established 0 --conntrack-tcp-timeout-close-wait 0 --oom-score-adj 0
 start coredns -conf Corefile
 
-for volume in volume-{1..6}; do
+for volume in volume-{1..8}; do
   mkdir "$volume"
   cat <<END
 ---

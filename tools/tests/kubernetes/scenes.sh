@@ -7,7 +7,7 @@ set -Eeuo pipefail
 here=$(dirname "$(readlink -f "$0")")
 image=$(readlink -f "$1") manifests=$(readlink -f "$2") troupe=$(readlink -f "$3")
 shift 3
-scenes=(kill grow update shrink delete lose forward backup)
+scenes=(kill grow update typo shrink careless delete lose forward backup)
 for scene; do
   [[ " ${scenes[*]} " == *" $scene "* ]] || { echo "no scene \"$scene\"; there are: ${scenes[*]}" >&2; exit 2; }
 done
@@ -15,6 +15,7 @@ done
 
 nodes=(--selector app.kubernetes.io/component=node)
 replicas=3
+exec 3>&1  # For results. What else a scene prints is dropped.
 
 fail() {
   trap - ERR
@@ -46,16 +47,36 @@ kill_nodes() {
 }
 pod_ids() { kubectl get pods "${nodes[@]}" --no-headers --output custom-columns=:.metadata.uid; }
 are_replaced() { [[ $(pod_ids | grep -cvF "$1") == "$replicas" ]]; }
+are_there() { [[ $(pod_ids | wc -l) == "$replicas" ]]; }
+status_says() { [[ $(kubectl exec troupe-0 -- troupe status) == $1 ]]; }
+# Waits until each actor has answered a new call, and prints what the calls have met since last time.
+report() {
+  local calls
+  if ! { [[ -n ${ledger[1]:-} ]] && echo >&"${ledger[1]}" && read -r -t 600 calls <&"${ledger[0]}"; }; then
+    fail "the ledger has ended"
+  fi
+  echo "$scene: $1 after $SECONDS s; $calls" >&3
+}
 # This waits for new ids, because kubectl's own wait can hang if a pod's name comes back at once.
+# Once the new pods run, calls may wait for one DNS cache of 30 s, but not for two in a row.
 delete_pods() {
-  local old
+  local old running
   old=$(pod_ids)
   kubectl delete pods "${nodes[@]}" --wait=false "$@"
   await are_replaced "$old"
+  kubectl wait pods "${nodes[@]}" --for 'jsonpath={.status.phase}=Running' --timeout 4m
+  running=$SECONDS
+  report "calls go on"
+  ((SECONDS - running <= 50)) || fail "calls went on only $((SECONDS - running)) s after the pods had started"
 }
 scale() {
   replicas=$1
   kubectl scale statefulset/troupe --replicas "$replicas"
+  await are_there
+}
+grow() {
+  scale 5
+  await_whole
 }
 
 # Does what the guide says. But the pods ask for less processor time, so that five fit on two cores,
@@ -80,7 +101,7 @@ scene_kill() {
   kubectl wait pod/troupe-1 --for 'jsonpath={.status.containerStatuses[0].restartCount}=1' --timeout 4m
 }
 
-scene_grow() { scale 5; }
+scene_grow() { grow; }
 
 # Each node must hand over and end by itself, before Kubernetes kills it.
 scene_update() {
@@ -92,12 +113,53 @@ scene_update() {
   [[ $(sort -u logs/ends | grep -c ' 0$') == "$replicas" ]] || fail "the exit codes are: $(sort -u logs/ends)"
 }
 
+# An update names an image that does not exist. It must take down one node only, and the disruption
+# budget must protect the others until the operator goes back.
+scene_typo() {
+  local last=troupe-$((replicas - 1)) others
+  others=$(pod_ids | head -n -1)
+  kubectl set image statefulset/troupe node=registry.example/troupe-helo:2
+  cannot_pull() { [[ $(kubectl get pod "$last") == *ImagePullBackOff* ]]; }
+  await cannot_pull
+  await status_says "*$last*stopped*"
+  evicts() {
+    kubectl create --raw /api/v1/namespaces/default/pods/troupe-0/eviction --filename - 2>&1 \
+      <<<'{"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": "troupe-0"}}'
+  }
+  [[ $(evicts) == *"disruption budget"* ]]
+  report "$last is down"
+  kubectl rollout undo statefulset/troupe
+  kubectl rollout status statefulset/troupe --timeout 4m
+  [[ $(pod_ids | head -n -1) == "$others" ]]
+}
+
+# The guide's recipe. But one volume stays, so that the next scene grows on an old one and a new one.
 scene_shrink() {
-  while ((replicas > 3)); do
-    scale $((replicas - 1))
-    kubectl wait "pod/troupe-$replicas" --for delete --timeout 4m
-    await_whole
+  grow
+  for node in troupe-4 troupe-3; do
+    kubectl exec troupe-0 -- troupe remove-node "$node" --yes
+    # Kubernetes would restart a node that fails this probe, and it would join again.
+    kubectl exec "$node" -- /node --probe health
   done
+  scale 3
+  kubectl delete persistentvolumeclaim data-troupe-4
+}
+
+# An operator lowers `replicas` without removing the nodes first. That may stop the cluster, but must
+# lose nothing. In the end, the operator removes the nodes afterwards.
+scene_careless() {
+  grow
+  scale 3
+  await status_says "*troupe-3*troupe-4*"
+  report "3 of 5 nodes serve"
+  scale 1
+  grow
+  report "back from 1 node"
+  scale 0
+  grow
+  report "back from no node"
+  scale 3
+  for node in troupe-4 troupe-3; do kubectl exec troupe-0 -- troupe remove-node "$node" --yes; done
 }
 
 # All nodes are told to end at once, so none can hand over. They come back at other addresses.
@@ -151,9 +213,6 @@ for scene in start "${@:-${scenes[@]}}"; do
     export PYTHONPATH=$here/../../../modules/clients/python/src
     coproc ledger { python3 -B "$here/ledger.py" https://troupe:7100 certs/client; }
   fi
-  if ! { [[ -n ${ledger[1]:-} ]] && echo >&"${ledger[1]}" && read -r -t 600 calls <&"${ledger[0]}"; }; then
-    fail "the ledger has ended"
-  fi
-  echo "$scene: $replicas healthy nodes after $SECONDS s; $calls"
+  report "$replicas healthy nodes"
 done
 echo "all is well"
