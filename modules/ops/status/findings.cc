@@ -148,7 +148,8 @@ void FindNodes(const StatusReport& report, std::vector<Finding>& out) {
                                   : absl::StrCat(cut.front(), " reports that ", notice),
                    Since(report, cut.front())});
   }
-  if (report.stands_still) {
+  // If all missing voters are blocked by an actor, the findings above have named them.
+  if (report.stands_still && down.size() + report.gone.size() > 0) {
     down.insert(down.end(), report.gone.begin(), report.gone.end());
     std::ranges::sort(down);
     // They may only stand still. After a minute, the other nodes advise `recover`.

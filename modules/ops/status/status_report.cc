@@ -136,7 +136,7 @@ void FindGone(const ClusterState& map, StatusReport& report) {
     if (Contains(boots, shard.primary) || few) report.unled.push_back(id);
   }
   report.stands_still =
-      !report.gone.empty() && 2 * (report.voters.size() - voters_gone) <= report.voters.size();
+      voters_gone > 0 && 2 * (report.voters.size() - voters_gone) <= report.voters.size();
 }
 
 void ListCrashes(const ClusterState& map, StatusReport& report) {

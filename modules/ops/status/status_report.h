@@ -167,7 +167,7 @@ struct StatusReport {
   // Shards that cannot answer calls, because their primary or too many of their copies are on nodes
   // in `gone`.
   std::vector<ShardId> unled;
-  // True if so many voters are in `gone` that the cluster cannot change its map.
+  // True if so many voters are gone, excluded or not, that the cluster cannot change its map.
   bool stands_still = false;
   uint64_t suspended = 0;         // Suspended actors on all nodes that answered.
   std::vector<std::string> bugs;  // The last crashes and endless loops of actors, the oldest first.

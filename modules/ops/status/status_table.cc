@@ -119,7 +119,8 @@ std::string ShardLine(const StatusReport& report, Paint paint) {
     // some node reports a notice for the operator.
     const bool passes = std::none_of(report.nodes.begin(), report.nodes.end(),
                                      [](const auto& node) { return !node.answer.notice.empty(); });
-    absl::StrAppend(&troubles, "; without a majority of the voters nothing is decided",
+    absl::StrAppend(&troubles, troubles.empty() ? "" : "; ",
+                    "without a majority of the voters nothing is decided",
                     passes ? " until they are back" : "");
   }
   const bool down = !report.serves_all() || report.stands_still;

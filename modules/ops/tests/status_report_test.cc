@@ -233,6 +233,26 @@ TEST(StatusReport, IsNotHealthyWhenThoseWhoHoldTheCopiesAreGone) {
                         "majority of the voters nothing is decided"));
 }
 
+// Nodes that are told to end at the same time can all have themselves excluded before they do.
+TEST(StatusReport, SaysThatTheMajorityIsGoneAlsoIfItsVotersAreExcluded) {
+  auto map = Cluster();
+  auto answers = Answers();
+  for (size_t i : {1, 2}) {
+    map.nodes[i].state = NodeState::kExcluded;
+    answers[i] = NodeAnswer();
+    answers[i].node = map.nodes[i].name;
+    answers[i].trouble = "connection refused";
+    answers[0].members.erase(map.nodes[i].name);
+  }
+  for (ShardEntry& shard : map.shards) {
+    shard.primary = 1;
+    shard.isr = {1};
+  }
+  EXPECT_EQ(Summary(MakeStatusReport(map, answers)),
+            "b and c do not answer. Too few of the voters a, b and c are left to decide who takes "
+            "over: start them again.");
+}
+
 TEST(StatusReport, DoesNotTakeNodesForDeadThatOnlyThisProgramCannotReach) {
   auto answers = Answers();
   for (NodeAnswer& answer : answers) {
