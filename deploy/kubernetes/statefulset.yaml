@@ -4,9 +4,9 @@ metadata:
   name: troupe
 spec:
   serviceName: troupe-nodes
-  replicas: 3
+  replicas: 3  # Before you lower it, run `troupe remove-node`: see docs/guide/containers.md.
   # The nodes find each other, so none has to wait for another. New versions are installed on one
-  # node at a time, as soon as the node before is ready for a minute.
+  # node at a time, as soon as the node before is ready for a minute, in which its replicas catch up.
   podManagementPolicy: Parallel
   minReadySeconds: 60
   selector:

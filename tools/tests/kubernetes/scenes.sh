@@ -90,7 +90,7 @@ scene_start() {
   kubectl kustomize "$manifests" | sed 's/cpu: .*/cpu: 100m/; s/minReadySeconds: .*/minReadySeconds: 5/' |
     kubectl apply --warnings-as-errors --filename -
   await_whole
-  kubectl exec troupe-0 -- troupe call Greeter/world greet --nodes dns:troupe
+  kubectl exec troupe-0 -- troupe call Greeter/world greet --nodes troupe:7100
   # Other pods of the application, such as its clients, must not count as nodes.
   [[ $(kubectl get services troupe troupe-nodes --output wide | grep -c component=node) == 2 ]]
 }
@@ -137,7 +137,7 @@ scene_typo() {
 scene_shrink() {
   grow
   for node in troupe-4 troupe-3; do
-    kubectl exec troupe-0 -- troupe remove-node "$node" --yes
+    kubectl exec troupe-0 -- troupe remove-node "$node" --yes 2>logs/removal || fail "$(<logs/removal)"
     # Kubernetes would restart a node that fails this probe, and it would join again.
     kubectl exec "$node" -- /node --probe health
   done
@@ -153,6 +153,7 @@ scene_careless() {
   await status_says "*troupe-3*troupe-4*"
   report "3 of 5 nodes serve"
   scale 1
+  await status_says "*Too few of the voters*"
   grow
   report "back from 1 node"
   scale 0
