@@ -48,7 +48,8 @@ kill_nodes() {
 pod_ids() { kubectl get pods "${nodes[@]}" --no-headers --output custom-columns=:.metadata.uid; }
 are_replaced() { [[ $(pod_ids | grep -cvF "$1") == "$replicas" ]]; }
 are_there() { [[ $(pod_ids | wc -l) == "$replicas" ]]; }
-status_says() { [[ $(kubectl exec troupe-0 -- troupe status) == $1 ]]; }
+cannot_pull() { [[ $(kubectl get pod "$1") == *ImagePullBackOff* ]]; }
+status_says() { [[ $(kubectl exec troupe-0 -- troupe status) =~ $1 ]]; }
 # Waits until each actor has answered a new call, and prints what the calls have met since last time.
 report() {
   local calls
@@ -119,9 +120,8 @@ scene_typo() {
   local last=troupe-$((replicas - 1)) others
   others=$(pod_ids | head -n -1)
   kubectl set image statefulset/troupe node=registry.example/troupe-helo:2
-  cannot_pull() { [[ $(kubectl get pod "$last") == *ImagePullBackOff* ]]; }
-  await cannot_pull
-  await status_says "*$last*stopped*"
+  await cannot_pull "$last"
+  await status_says "^$last is stopped; all actors are served"
   evicts() {
     kubectl create --raw /api/v1/namespaces/default/pods/troupe-0/eviction --filename - 2>&1 \
       <<<'{"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": "troupe-0"}}'
@@ -150,10 +150,10 @@ scene_shrink() {
 scene_careless() {
   grow
   scale 3
-  await status_says "*troupe-3*troupe-4*"
+  await status_says "^troupe-3 and troupe-4 are (stopped|excluded); all actors are served"
   report "3 of 5 nodes serve"
   scale 1
-  await status_says "*Too few of the voters*"
+  await status_says "Too few of the voters"
   grow
   report "back from 1 node"
   scale 0
