@@ -266,6 +266,13 @@ int Restore(const ClusterAccess& cluster, const BackupSource& source, RestoreOpt
   const auto [actors, calls, refused, left_out, skipped_shards] =
       restore.Run().Wait(connection.wait_scope());
   progress.End();
+  if (only.empty() && actors + calls + skipped_shards == 0 && left_out.empty() &&
+      source.path != stored.file->path() && source.path != kPipePath &&
+      backup.info.cluster == connection.client.map()->cluster) {
+    throw Failed(absl::StrCat("the newest backup, ", stored.file->path(),
+                              ", has no actors, and this cluster has made it itself. To restore "
+                              "a cluster that was lost, name the last file from before the loss"));
+  }
   if (skipped_shards > 0) {
     std::cout << "the interrupted run had filled " << skipped_shards
               << " of the shards, and may have refused actors that had another state; those "

@@ -197,7 +197,7 @@ class RollingRestart {
     if (restarted_.empty()) return "";
     return absl::StrCat(
         "\nTo go back, install the former program, and run: troupe rolling-restart --only ",
-        absl::StrJoin(restarted_, ","));
+        absl::StrJoin(restarted_, ","), options_.fewer_copies ? " --fewer-copies" : "");
   }
   [[noreturn]] void ThrowLate(const std::string& what) const {
     throw Failed(absl::StrCat("after ", options_.patience_seconds, " s, ", what,

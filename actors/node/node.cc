@@ -178,6 +178,7 @@ Task<void> Node::Impl::StartWorkers() {
   if (disk_ == nullptr) co_return;
   tasks_->add(OrDiskFailure(disk_->KeepCheckpointing(workers_)));
   tasks_->add(disk_->KeepScrubbing());
+  tasks_->add(disk_->KeepWatchingLog());
   tasks_->add(WatchDisk());
 }
 

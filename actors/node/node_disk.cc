@@ -1,7 +1,9 @@
 #include "troupe/actors/node/node_disk.h"
 
 #include <algorithm>
+#include <cstring>
 #include <optional>
+#include <tuple>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -20,6 +22,9 @@ constexpr char kSealKey[] = "i";  // The keys of shards begin with other letters
 // acknowledges its first change, so without it nothing can have been lost.
 constexpr char kSealFile[] = "records-seal";
 constexpr std::string_view kErasing = "erasing";
+// Says how far the log was flushed a moment ago.
+constexpr char kLogEndFile[] = "log-end";
+constexpr absl::Duration kLogLook = absl::Seconds(2);
 
 // So that erased state leaves the disk, also of a node that has little to do.
 constexpr absl::Duration kCheckpointEvery = absl::Minutes(30);
@@ -100,6 +105,9 @@ void NodeDisk::Reset() {
   log_ = std::make_shared<WriteAheadLog>(*machine_.log_files(), host_.RandomId());
   stored_ = {};
   cluster_ = {};
+  first_file_ = 1;
+  deleted_file_ = 0;
+  noted_end_ = {};
   has_seal_file_ = must_erase_ = false;
   damage_.clear();
 }
@@ -128,6 +136,7 @@ absl::Status NodeDisk::Read() {
                                             sealed ? "was replaced" : "is missing or empty"));
   }
   cluster_ = seal->cluster;
+  first_file_ = seal->first_file;
   absl::Status read = stored_.ReadCheckpoints(records_);
   if (!read.ok()) return read;
   read =
@@ -135,10 +144,24 @@ absl::Status NodeDisk::Read() {
   if (!read.ok()) return read;
   if (!sealed && stored_.HasData())
     return absl::DataLossError("the folder \"records\" of the data directory is missing or empty");
-  if (!sealed || (log_->file() != 0 && log_->id() == seal->log)) return absl::OkStatus();
+  if (!sealed || (log_->file() != 0 && log_->id() == seal->log)) return CheckEndOfLog();
   return absl::DataLossError(absl::StrCat("file ", seal->first_file,
                                           " of the write-ahead log (folder \"log\") is missing, or "
                                           "does not belong to the folder \"records\""));
+}
+
+// The note is only a further check, so one that cannot be read is ignored.
+absl::Status NodeDisk::CheckEndOfLog() const {
+  const auto note = machine_.data_directory()->Read(kLogEndFile);
+  LogPlace noted;
+  if (!note.ok() || !note->has_value() || (*note)->size() != sizeof noted) return absl::OkStatus();
+  std::memcpy(&noted, (*note)->data(), sizeof noted);
+  const LogPlace end = log_->flushed();
+  if (noted.log != end.log || std::tie(noted.file, noted.offset) <= std::tie(end.file, end.offset))
+    return absl::OkStatus();
+  return absl::DataLossError(absl::StrCat(
+      "the write-ahead log (folder \"log\") was flushed up to byte ", noted.offset, " of file ",
+      noted.file, ", but can be read only up to byte ", end.offset, " of file ", end.file));
 }
 
 Task<void> NodeDisk::Prepare(Id128 cluster) {
@@ -171,6 +194,7 @@ Task<void> NodeDisk::WriteSeal(uint64_t first_file) {
   auto written = records_.Write(host_, {PutRecord{kSealKey, seal.ToBytes()}});
   co_await written;
   co_await records_.Flush(host_);
+  first_file_ = first_file;
 }
 
 kj::Promise<void> NodeDisk::WriteSealFile(std::string_view text) {
@@ -186,6 +210,7 @@ kj::Promise<void> NodeDisk::Sleep(absl::Duration time) const {
 
 // A checkpoint that is smaller than the log which it replaces at most doubles what the disk writes.
 Task<bool> NodeDisk::IsCheckpointDue(NodeWorkers& workers, absl::Duration age) {
+  if (deleted_file_ >= first_file_) co_return true;
   const uint64_t logged = log_->bytes();
   const bool has_room = records_.room() == DiskRoom::kEnough;
   if (age >= (has_room ? kCheckpointEvery : kCheckpointEveryWithoutRoom)) co_return logged > 0;
@@ -204,7 +229,9 @@ Task<void> NodeDisk::KeepCheckpointing(NodeWorkers& workers) {
     co_await log_->BeginFile(host_);
     const uint64_t first = log_->file();
     co_await workers.WriteCheckpoints();
+    const bool repairs = deleted_file_ >= first_file_ && deleted_file_ < first;
     co_await WriteSeal(first);
+    if (repairs) host_.log().Info("the write-ahead log is whole again");
     co_await RemoveLogFilesBefore(machine_, first);
     last = host_.clock().Now();
   }
@@ -222,6 +249,37 @@ Task<void> NodeDisk::KeepScrubbing() {
     }
     took = host_.clock().Now() - began;
   }
+}
+
+// A cleaner of old files may delete the log. All that it had is still in this process, so a
+// checkpoint repairs that.
+Task<void> NodeDisk::KeepWatchingLog() {
+  for (;;) {
+    co_await Sleep(kLogLook);
+    co_await NoteEndOfLog();
+    const uint64_t last = log_->file();
+    auto listed = std::make_shared<absl::StatusOr<std::vector<uint64_t>>>();
+    auto listing =
+        host_.Offload([listed, &files = *machine_.log_files()] { *listed = files.List(); });
+    co_await listing;
+    for (uint64_t file = std::max(first_file_, deleted_file_ + 1); listed->ok() && file <= last;
+         ++file) {
+      if (std::ranges::binary_search(**listed, file)) continue;
+      host_.log().Error("a file of the write-ahead log was deleted; a checkpoint replaces it now",
+                        {{"file", file}});
+      deleted_file_ = file;
+    }
+  }
+}
+
+Task<void> NodeDisk::NoteEndOfLog() {
+  const LogPlace end = log_->flushed();
+  if (end.file == noted_end_.file && end.offset == noted_end_.offset) co_return;
+  const auto bytes = std::as_bytes(std::span(&end, 1));
+  auto written = machine_.data_directory()->Write(kLogEndFile, {bytes.begin(), bytes.end()});
+  // If the disk is full, the older note stays, and is still true.
+  auto noted = written.then([this, end] { noted_end_ = end; }, [](kj::Exception&&) {});
+  co_await noted;
 }
 
 bool NodeDisk::IsFull() const {

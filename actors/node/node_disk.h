@@ -42,9 +42,12 @@ class NodeDisk {
   WriteAheadLog& log() { return *log_; }
   StoredShards& stored() { return stored_; }  // The workers take their shards out.
 
-  // These two never resolve. Call them while the workers run.
+  // These three never resolve. Call them while the workers run.
   Task<void> KeepCheckpointing(NodeWorkers& workers);
   Task<void> KeepScrubbing();  // RecordStore::damage() has the result.
+  Task<void> KeepWatchingLog();
+  // Notes how far the log is flushed, so that a start can tell damage from a torn write.
+  Task<void> NoteEndOfLog();
 
   // Call it when the workers have ended. Resolves when Open() may be called again.
   Task<void> Close();
@@ -56,6 +59,7 @@ class NodeDisk {
 
  private:
   absl::Status Read();
+  absl::Status CheckEndOfLog() const;
   void Reset();
   Task<void> WriteSeal(uint64_t first_file);
   kj::Promise<void> WriteSealFile(std::string_view text);
@@ -68,7 +72,10 @@ class NodeDisk {
   RecordStore& records_ = *machine_.record_store();
   std::shared_ptr<WriteAheadLog> log_;
   StoredShards stored_;
-  Id128 cluster_;  // Zero until the record store has a seal.
+  Id128 cluster_;            // Zero until the record store has a seal.
+  uint64_t first_file_ = 1;  // Of the log. A start needs it and all later ones.
+  LogPlace noted_end_;
+  uint64_t deleted_file_ = 0;  // The last one that somebody else has deleted.
   bool has_seal_file_ = false;
   bool must_erase_ = false;
   std::string damage_;

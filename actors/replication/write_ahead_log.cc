@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/replication/log_format.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -34,6 +33,7 @@ absl::Status WriteAheadLog::Read(uint64_t first,
     if (!whole.ok()) return whole.status();
     if (*whole) file_ = file;
   }
+  flushed_ = {id_, file_, offset_};
   // A killed process may have left its last block unflushed. It counts from now on.
   return file_ == 0 ? absl::OkStatus() : files_.Flush(file_);
 }
@@ -115,6 +115,11 @@ kj::Promise<void> WriteAheadLog::Close(Host& host) {
   return ended;
 }
 
+LogPlace WriteAheadLog::flushed() const {
+  std::lock_guard lock(mutex_);
+  return flushed_;
+}
+
 absl::Time WriteAheadLog::waiting_since() const {
   std::lock_guard lock(mutex_);
   return std::min(writing_.since, next_.since);
@@ -156,6 +161,7 @@ void WriteAheadLog::FlushBlock() {
   offset_ += writing_.bytes.size();
   writing_.bytes.clear();
   if (writing_.bytes.capacity() > kKeptBlockBytesMax) writing_.bytes.shrink_to_fit();
+  if (std::lock_guard lock(mutex_); failed_.ok()) flushed_ = {id_, file_, offset_};
   Resolve(writing_.waiters, failed_);
   std::lock_guard lock(mutex_);
   writing_.since = absl::InfiniteFuture();

@@ -4,9 +4,9 @@
 // All that has arrived while the disk flushed one block becomes the next block (group commit). So
 // the more there is to write, the less each change costs.
 //
-// Threads: any. Promises resolve on the loop of `host`, in the order of the calls, and dropping one
-// cancels nothing. They wait while the disk is full. They reject with FAILED when the disk fails,
-// and so do all later ones, because nobody knows what is on the disk then.
+// Threads: any. Promises resolve on the loop of `host`, and dropping one cancels nothing. They wait
+// while the disk is full. They reject with FAILED when the disk fails, and so do all later ones,
+// because nobody knows what is on the disk then.
 #pragma once
 
 #include <atomic>
@@ -20,6 +20,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "kj/async.h"
+#include "troupe/actors/replication/log_format.h"
 #include "troupe/runtime/host.h"
 
 namespace troupe {
@@ -43,6 +44,8 @@ class WriteAheadLog final : public std::enable_shared_from_this<WriteAheadLog> {
   Id128 id() const { return id_; }
   uint64_t file() const { return file_; }    // Gets all later blocks. 0 if there is no file yet.
   uint64_t bytes() const { return bytes_; }  // That were read or appended since BeginFile().
+  // Returns the place before which all blocks are flushed.
+  LogPlace flushed() const;
   bool lacks_room() const { return lacks_room_; }
   // Returns when the oldest unfinished Append() was called, or InfiniteFuture().
   absl::Time waiting_since() const;
@@ -81,6 +84,7 @@ class WriteAheadLog final : public std::enable_shared_from_this<WriteAheadLog> {
   absl::Status failed_;
 
   mutable std::mutex mutex_;  // For all that follows. Never held while the disk is used.
+  LogPlace flushed_;
   Block next_;
   std::vector<Waiter> want_file_;
   bool running_ = false;  // The thread has a step of this log, and will look for more.

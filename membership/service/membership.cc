@@ -82,6 +82,8 @@ void Membership::SayStays(const std::string& why) { impl_->leaving.SayStays(why)
 std::string Membership::notice() const {
   if (!impl_->notice.empty()) return impl_->notice;
   const SeenVoters& voters = impl_->coordination.voters();
+  if (impl_->self.boot != 0 && !impl_->shell.voter().can_write())
+    return "it cannot write to its data directory, so it does not vote: see its log";
   if (impl_->self.boot != 0) return voters.Trouble();
   const std::string& copies = impl_->desk.copies_wait_for();
   if (!copies.empty()) return copies;

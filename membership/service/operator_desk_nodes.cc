@@ -45,6 +45,15 @@ kj::Promise<OperatorReply> OperatorDesk::RemoveRunning(const NodeEntry& node, bo
         Describe(map.roles[map.RoleOf(id)]), " from node ", node.name, ": start one first")));
   }
   if (CountUp(without) == 0) return Refusal(absl::FailedPreconditionError("no other node is up"));
+  // With fewer nodes, shards need fewer copies. That must not count on a node that has none in
+  // sync.
+  const auto away = std::ranges::find(map.nodes, NodeState::kExcluded, &NodeEntry::state);
+  for (ShardId id = 0; away != map.nodes.end() && !node.leaving() && id < map.shards.size(); ++id) {
+    if (!has_copy(map.shards[id]) || possible[map.RoleOf(id)] >= map.min_isr(id)) continue;
+    return Refusal(absl::FailedPreconditionError(
+        absl::StrCat("node ", away->name, " is away, so without node ", node.name,
+                     " too few copies would be left: first start that node again, or remove it")));
+  }
   if (!confirmed) {
     return Refusal(absl::FailedPreconditionError(
         absl::StrCat("node ", node.name,

@@ -35,6 +35,7 @@ class StoredVoter {
   // nothing if the voter gives no answer.
   using Reply = std::function<void(std::optional<VoterReply> reply)>;
   void Vote(const VoterRequest& request, Reply reply);
+  bool can_write() const { return votes_; }
   bool IsPrompt() const;  // False if the last write, or the present one, is slow or has failed.
   // See RegisterAcceptor.
   void Enter(uint64_t generation) { acceptor_.Enter(generation); }

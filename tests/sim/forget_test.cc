@@ -101,6 +101,12 @@ TEST_P(ForgetTest, AnExcludedNodeThatRunsIsNeitherForgottenNorRemoved) {
   EXPECT_THAT(Remove("a", node), HasSubstr("but its process still runs"));
 }
 
+TEST_P(ForgetTest, ARunningNodeIsNotRemovedWhileItStandsInForOneThatIsAway) {
+  Start({"a", "b", "c"});
+  Dies("c");
+  EXPECT_THAT(Remove("a", "b"), HasSubstr("node c is away, so without node b too few copies"));
+}
+
 TEST_P(ForgetTest, AForgottenNodeReturnsWithOrWithoutItsDisk) {
   registry_.Host<VaultActor>();
   Start({"a", "b", "c"});

@@ -68,7 +68,8 @@ void PosixLogFiles::Close() {
 }
 
 std::string PosixLogFiles::PathOf(uint64_t file) const {
-  return absl::StrFormat("%s/%012d.log", folder_, file);
+  // Not ".log", which cleaners of old files look for.
+  return absl::StrFormat("%s/%012d.wal", folder_, file);
 }
 
 absl::StatusOr<std::vector<uint64_t>> PosixLogFiles::List() {

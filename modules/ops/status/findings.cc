@@ -221,12 +221,24 @@ void FindShards(const StatusReport& report, std::vector<Finding>& out) {
                                              "recover`")});
   }
   if (report.no_primary > 0) {
-    const std::vector<std::string> down = NodesIn(report, "excluded");
+    std::vector<std::string> down, advice;
+    for (const NodeRow& node : report.nodes) {
+      if (node.state != "excluded") continue;
+      if (node.answer.notice.empty()) {
+        down.push_back(node.name);
+      } else {  // It runs, and knows why it cannot come back.
+        advice.push_back(absl::StrCat(node.name, " reports that ", node.answer.notice));
+      }
+    }
+    if (!down.empty() || advice.empty()) {
+      advice.insert(advice.begin(),
+                    absl::StrCat("start ", down.empty() ? "them" : JoinNames(down), " again"));
+    }
     out.push_back(
         {Grade::kBad, absl::StrCat("The actors of ", Count(report.no_primary, "shard"),
                                    " cannot be called, because their copies are on nodes that are "
-                                   "excluded: start ",
-                                   down.empty() ? "them" : JoinNames(down), " again")});
+                                   "excluded: ",
+                                   absl::StrJoin(advice, "; "))});
   }
   if (report.unwritable > 0) {
     out.push_back(
@@ -279,9 +291,12 @@ void FindActors(const StatusReport& report, std::vector<Finding>& out) {
   }
   const LongTurn* longest = nullptr;
   for (const NodeRow& node : report.nodes) {
-    if (!node.answer.notice.empty()) {
-      out.push_back({Grade::kWarning, absl::StrCat(node.name, ": ", node.answer.notice)});
+    std::vector<std::string> alike;
+    for (const NodeRow& other : report.nodes) {
+      if (other.answer.notice == node.answer.notice) alike.push_back(other.name);
     }
+    if (!node.answer.notice.empty() && alike.front() == node.name)
+      out.push_back({Grade::kWarning, absl::StrCat(JoinNames(alike), ": ", node.answer.notice)});
     for (const LongTurn& turn : node.answer.long_turns) {
       if (longest == nullptr || turn.since > longest->since) longest = &turn;
     }

@@ -63,7 +63,7 @@ TEST_F(DefaultProcessTest, ANodeWithAFlippedBitInItsLogFetchesNewReplicas) {
   Start(3);
   for (int i = 0; i < 50; ++i) Greet("k" + std::to_string(i));
   nodes_->Kill(0, SIGKILL);
-  std::fstream log(DataOf(0) + "/log/000000000001.log");
+  std::fstream log(DataOf(0) + "/log/000000000001.wal");
   const int byte = log.seekg(1000).get();
   ASSERT_TRUE(log.seekp(1000).put(static_cast<char>(byte ^ 1)).flush());
   nodes_->Start(0);
@@ -71,6 +71,34 @@ TEST_F(DefaultProcessTest, ANodeWithAFlippedBitInItsLogFetchesNewReplicas) {
   nodes_->Kill(1, SIGKILL);
   for (int i = 0; i < 50; ++i) EXPECT_EQ(Greet("k" + std::to_string(i)), 2u);
   StartAgain(1);
+}
+
+TEST_F(DefaultProcessTest, ALogThatIsDeletedUnderItsNodeIsReplaced) {
+  Start(1);
+  EXPECT_EQ(Greet("k"), 1u);
+  const std::string folder = DataOf(0) + "/log";
+  std::filesystem::remove_all(folder);
+  EXPECT_EQ(Greet("k"), 2u);
+  AwaitLogOf(0, "a file of the write-ahead log was deleted");
+  AwaitLogOf(0, "the write-ahead log is whole again");
+  nodes_->Kill(0, SIGKILL);
+  StartAgain(0);
+  EXPECT_EQ(Greet("k"), 3u);
+}
+
+TEST_F(DefaultProcessTest, ALoneNodeDoesNotGoOnFromALogThatWasCutShortAfterItsStop) {
+  Start(1);
+  for (int i = 0; i < 50; ++i) Greet("k");
+  nodes_->Kill(0, SIGTERM);
+  const std::string log = DataOf(0) + "/log/000000000001.wal";
+  std::filesystem::copy_file(log, directory_ + "/whole");
+  std::filesystem::resize_file(log, 3000);
+  nodes_->Start(0);
+  AwaitLogOf(0, "but can be read only up to byte");
+  nodes_->Kill(0, SIGKILL);
+  std::filesystem::rename(directory_ + "/whole", log);
+  StartAgain(0);
+  EXPECT_EQ(Greet("k"), 51u);
 }
 
 TEST_F(DefaultProcessTest, ANodeThatWasStoppedMakesAMajorityWithAnyOther) {
