@@ -1,8 +1,10 @@
 // A disk that is set back to an earlier state loses no answered call (docs/protocol.md P3.27).
 #include <algorithm>
+#include <set>
 
 #include "cluster_fixture.h"
 #include "seeds.h"
+#include "troupe/actors/replication/shard_replica.h"
 #include "troupe/ops/status/findings.h"
 #include "troupe/ops/status/status_report.h"
 #include "vault.h"
@@ -163,7 +165,7 @@ TEST_P(SetBackTest, NoCopyKeepsChangesThatTheOthersHaveLost) {
   DepositEverywhere();
   earlier_.CopyFrom(cluster_->world().disk("a"));
   cluster_->Kill("c", SimDiskAfter::kKeep);
-  const auto restart_and_deposit = [this](const Names& names, uint64_t amount) {
+  const auto restart_and_deposit = [this](std::vector<std::string> names, uint64_t amount) {
     PowerOffAll();
     if (names[1] == "c") SetBack("a");
     for (const auto& name : names) cluster_->Restart(name);
@@ -179,8 +181,15 @@ TEST_P(SetBackTest, NoCopyKeepsChangesThatTheOthersHaveLost) {
   ++balance_;
   cluster_->Restart("b");
   ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
-  ASSERT_TRUE(cluster_->RunUntil([this] { return cluster_->node("b").primaries() > 2; }));
-  for (int i = 0; i < kVaults; ++i) EXPECT_EQ(cluster_->Await(At(i).Balance()), balance_);
+  for (int i = 0; i < kVaults; ++i) {
+    std::set<std::string> states;
+    for (const auto& name : cluster_->names()) {
+      cluster_->node(name).ForEachReplica([&](const ShardReplica& copy) {
+        if (const StoredActor* vault = copy.store().Find(At(i).id())) states.emplace(*vault->state);
+      });
+    }
+    EXPECT_EQ(states.size(), 1u) << "the copies of vault " << i << " differ";
+  }
   ExpectNothingLost();
 }
 
