@@ -116,11 +116,12 @@ Task<void> Node::Impl::End(Departure departure, absl::Duration limit) {
     co_await host.timer().afterDelay(ToKj(kMovePoll));
   if (boot_ == 0 || !membership_->map()) co_return;
   if (!departed_) co_await Depart(departure, began + limit);
-  workers_.Stop();
-  if (disk_ == nullptr) co_return;
-  auto noted = disk_->NoteEndOfLog().AsPromise().exclusiveJoin(
-      host.timer().afterDelay(ToKj(kDrainAskLimit)));
-  co_await noted;
+  if (disk_ != nullptr) {
+    auto noted = disk_->NoteEndOfLog().AsPromise().exclusiveJoin(
+        host.timer().afterDelay(ToKj(kDrainAskLimit)));
+    co_await noted;
+  }
+  workers_.Stop();  // Nothing is awaited after this, because the node's tasks use the workers.
 }
 
 // A removed node idles instead of ending, because whoever runs it would start it again, and it

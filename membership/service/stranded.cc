@@ -14,6 +14,15 @@ constexpr absl::Duration kStrandedTick = absl::Milliseconds(100);
 // count this node as gone until their next exchange of views.
 constexpr int kRescueRepeats = 2;
 
+// Returns true if an operator has stopped so many voters that the others are no majority.
+bool MostVotersWereStopped(const ClusterState& map) {
+  const size_t stopped = std::ranges::count_if(map.voters, [&](const VoterId& voter) {
+    const NodeEntry* node = map.FindNode(voter.node);
+    return node != nullptr && node->will_return;
+  });
+  return 2 * stopped >= map.voters.size();
+}
+
 }  // namespace
 
 Stranded::Stranded(Self& self, ControlLinks& links, GossipShell& gossip, MapStore& maps,
@@ -66,7 +75,9 @@ bool Stranded::MayBeCutOff() const {
 
 void Stranded::Say(bool stranded) {
   if (std::exchange(said_, stranded) == stranded) return;
-  if (stranded) {
+  if (stranded && MostVotersWereStopped(*maps_.map())) {
+    self_.log().Info("most voters were stopped: the cluster goes on when they are back");
+  } else if (stranded) {
     self_.log().Warning(
         "no majority of the voters answers this node: they may be down, too busy, or cut off");
   } else {
