@@ -13,6 +13,10 @@
 #include "troupe/membership/map/placement.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
+#include "troupe/actors/call.capnp.h"
+#include "troupe/actors/node/status_of_node.h"
+#include "troupe/runtime/certificate_notices.h"
+#include "troupe/runtime/version.h"
 
 namespace troupe {
 namespace {
@@ -75,6 +79,72 @@ std::string WhyMostShardsFail(const ClusterState& map, const NodeEntry& node) {
     if (set.durable || ++failing == roles.size()) return why;
   }
   return "";
+}
+
+
+constexpr absl::Duration kDrainAskLimit = absl::Seconds(2);
+constexpr absl::Duration kMovePoll = absl::Milliseconds(20);
+// So much of the time of a stop is kept for telling the cluster that the node is down.
+constexpr absl::Duration kLastWords = absl::Seconds(1);
+constexpr absl::Duration kRemovalPatience = absl::Seconds(20);  // For modules and the voters.
+
+// How many shards a draining node still has to hand over. All are 0 if the cluster has no other
+// node.
+struct StillHeld {
+  size_t movable = 0;  // Their primary is on this node, and could move to another one.
+  size_t needed = 0;   // They have too few other copies, and are getting more.
+  size_t last = 0;     // They would be lost without this node.
+};
+
+// How many in-sync copies on other nodes a shard must have before this node goes.
+enum class Others : uint8_t { kAny, kEnoughToAnswer, kWhole };
+
+StillHeld FindStillHeld(const Membership& membership, Boot boot, Others others) {
+  StillHeld held;
+  if (membership.IsAlone()) return held;
+  const SharedMap map = membership.map();
+  const Copies copies(*map);
+  const std::vector<size_t> possible = CopiesWanted(*map, copies);
+  for (ShardId id = 0; id < map->shards.size(); ++id) {
+    const ShardEntry& entry = map->shards[id];
+    const size_t up = std::ranges::count_if(
+        entry.isr, [&](CopyId copy) { return copy != boot && copies.IsUp(copy); });
+    const size_t can_have = possible[map->RoleOf(id)];
+    const size_t due = others == Others::kWhole ? can_have : map->min_isr(id);
+    const bool comes_back = others == Others::kEnoughToAnswer && map->IsDurable(id);
+    held.movable += entry.primary == boot && up > 0;
+    held.needed +=
+        others != Others::kAny && Contains(entry.isr, boot) && up < due && due <= can_have;
+    held.last += !comes_back && IsLastCopy(entry, copies, boot);
+  }
+  return held;
+}
+
+
+constexpr char kUnlinked[] =
+    "answers small datagrams, but no connection to it carries a full packet, as with a wrong MTU "
+    "or a firewall";
+
+void WriteFigures(const CallsByMethod::value_type& entry,
+                  wire::StatusFrame::CallFigures::Builder out) {
+  const auto& [totals, recent, last_failure] = entry.second;
+  out.setType(entry.first.first);
+  out.setMethod(entry.first.second.c_str());
+  out.setRecentCalls(recent.calls);
+  out.setRecentFailed(recent.failed);
+  out.setRecentRefused(recent.refused);
+  out.setLastFailure(last_failure.c_str());
+  auto took = out.initTook(static_cast<unsigned>(totals.took.size()));
+  for (unsigned i = 0; i < took.size(); ++i) took.set(i, totals.took[i]);
+  out.setFailed(totals.failed);
+  out.setRefused(totals.refused);
+  out.setUnanswered(totals.unanswered);
+}
+
+void WriteTally(const Tally& tally, wire::StatusFrame::Tally::Builder out) {
+  out.setCount(tally.count);
+  auto examples = out.initExamples(static_cast<unsigned>(tally.examples.size()));
+  for (unsigned i = 0; i < examples.size(); ++i) examples.set(i, tally.examples[i].c_str());
 }
 
 }  // namespace
@@ -283,5 +353,263 @@ void Node::ForEachReplica(const std::function<void(const ShardReplica&)>& look) 
   impl_->ForEachReplica(look);
 }
 size_t Node::primaries() const { return impl_->primaries(); }
+
+// ---- The orderly shutdown of a node (docs/protocol.md P2.13).
+
+// Waits until other nodes have taken over the shards of this node. After the deadline, continues to
+// wait only if shards would be lost without this node.
+Task<void> Node::Impl::HandOver(Departure departure, absl::Time deadline) {
+  auto& host = machine_.control();
+  const bool stops = departure == Departure::kStop;
+  const Others others = stops                            ? Others::kEnoughToAnswer
+                        : departure == Departure::kLeave ? Others::kAny
+                                                         : Others::kWhole;
+  for (;;) {
+    // An exclusion and a comeback make the node UP again.
+    if (membership_->map()->IsUp(boot_) && !membership_->IsStranded()) {
+      const auto limit = std::clamp(deadline - host.clock().Now(), kMovePoll, kDrainAskLimit);
+      auto asked = membership_->Submit(troupe::Drain{options_.membership.node, boot_, stops}, limit)
+                       .catch_([&host](kj::Exception&& e) {
+                         host.log().Info("drain is not recorded yet", {{"reason", Words(e)}});
+                       });
+      co_await asked;
+    }
+    const StillHeld held = FindStillHeld(*membership_, boot_, others);
+    if (held.last + held.movable + held.needed == 0) co_return;
+    if (host.clock().Now() > deadline || (stops && membership_->IsStranded())) {
+      if (held.last == 0) {
+        host.log().Warning("ending before all shards are handed over",
+                           {{"left", std::max(held.movable, held.needed)}});
+        co_return;
+      }
+      membership_->SayStays(
+          absl::StrCat("no other node has a copy yet of ", held.last, " of its shards"));
+    }
+    mover_.MoveNow();
+    co_await host.timer().afterDelay(ToKj(kMovePoll));
+  }
+}
+
+Task<void> Node::Impl::Depart(Departure departure, absl::Time deadline) {
+  auto& host = machine_.control();
+  const auto time_left = [&] { return std::max(deadline - host.clock().Now(), {}); };
+  const bool stops = departure == Departure::kStop;
+  const absl::Duration kept = stops ? std::min(kLastWords, time_left() / 4) : absl::ZeroDuration();
+  host.log().Info("draining", {{"shards", primaries()}});
+  co_await HandOver(departure, deadline - kept);
+  deadline =
+      std::min(deadline, departure == Departure::kRemoval ? host.clock().Now() + kRemovalPatience
+                                                          : absl::InfiniteFuture());
+  kj::Vector<kj::Promise<void>> drains;
+  for (const auto& extension : extensions_) drains.add(extension->Drain());
+  auto drained =
+      kj::joinPromises(drains.releaseAsArray())
+          .exclusiveJoin(host.timer().afterDelay(ToKj(std::max(time_left() - kept, {}))));
+  co_await drained;
+  auto gone = stops ? membership_->Stop(time_left()) : membership_->Leave(time_left());
+  co_await gone;
+  departed_ = true;
+  host.log().Info(stops ? "stopped: the cluster expects this node back" : "left the cluster");
+}
+
+// A request to register cannot be taken back, and others may need this node's vote in order to end.
+// So a process that is joining tries to finish that first.
+Task<void> Node::Impl::End(Departure departure, absl::Duration limit) {
+  auto& host = machine_.control();
+  draining_ = true;
+  removal_ = nullptr;
+  const absl::Time began = host.clock().Now();
+  while (boot_ == 0 && membership_->map() && host.clock().Now() < began + kDrainAskLimit)
+    co_await host.timer().afterDelay(ToKj(kMovePoll));
+  if (boot_ == 0 || !membership_->map()) co_return;
+  if (!departed_) co_await Depart(departure, began + limit);
+  if (disk_ != nullptr) {
+    auto noted = disk_->NoteEndOfLog().AsPromise().exclusiveJoin(
+        host.timer().afterDelay(ToKj(kDrainAskLimit)));
+    co_await noted;
+  }
+  workers_.Stop();  // Nothing is awaited after this, because the node's tasks use the workers.
+}
+
+// A removed node idles instead of ending, because whoever runs it would start it again, and it
+// would join anew.
+void Node::Impl::LeaveIfRemoved(const ClusterState& map) {
+  const NodeEntry* self = map.FindBoot(boot_);
+  if (draining_ || self == nullptr || self->state != NodeState::kDraining) return;
+  draining_ = true;
+  machine_.control().log().Info("an operator removes this node: it hands over all that it has");
+  removal_ = kj::evalLater(
+                 [this] { return Depart(Departure::kRemoval, absl::InfiniteFuture()).AsPromise(); })
+                 .then([this] {
+                   membership_->SetNotice("this node was removed from the cluster: stop it");
+                   machine_.control().log().Info(membership_->notice());
+                 })
+                 .eagerlyEvaluate([this](kj::Exception&& e) {
+                   outcome_.Fail(absl::StrCat("leaving the cluster failed: ", Words(e)));
+                 });
+}
+
+// ---- Joins a cluster as if this process were new, after the old cluster has excluded or
+// forgotten this node, after the node has given up a cluster that it had founded alone, or after it
+// has found its files damaged (docs/protocol.md P2.11, P2.12, P2.14, P3.31).
+
+// Called by membership_ when this node must leave its cluster and join anew. JoinAnew() destroys
+// membership_, so it must not run within this call, and is deferred to a promise.
+void Node::Impl::OnOutcast(const Outcast& outcast) {
+  if (draining_ || joining_anew_) return;
+  // If the workers do not run yet, do nothing. membership_ calls this function again later.
+  if (outcast.kind != Outcast::Kind::kPutOut && !workers_.running()) return;
+  // A blocked worker cannot be stopped. The watchdog ends the process if it stays blocked.
+  if (outcast.keeps_vote() && workers_.AnyBlocked()) return;
+  joining_anew_ = true;
+  auto& host = machine_.control();
+  auto idle =
+      outcast.kind != Outcast::Kind::kAlone
+          ? kj::evalLater([] { return true; })
+          : workers_.SumOfStatus(Worker::Admission::kTakesNone).then([](WorkerStatus&& sum) {
+              return sum.answered == 0 && sum.activations == 0 && sum.stored_actors == 0 &&
+                     sum.restoring == 0;
+            });
+  rejoin_ = idle.then([this, outcast, &host](bool idle) -> kj::Promise<void> {
+                  if (idle && !draining_) return JoinAnew(outcast).AsPromise();
+                  if (outcast.kind != Outcast::Kind::kAlone) return kj::READY_NOW;
+                  const std::string notice = absl::StrCat(
+                      outcast.why,
+                      "; it has state or has answered calls, so it continues alone. To let it "
+                      "join, end it and start it again with --join ",
+                      outcast.addresses.front(),
+                      machine_.data_directory() == nullptr ? "" : " on an empty data directory");
+                  if (membership_->notice() != notice) host.log().Error(notice);
+                  membership_->SetNotice(notice);
+                  return workers_.SumOfStatus(Worker::Admission::kTakesCalls).ignoreResult();
+                })
+                .then([this] { joining_anew_ = false; })
+                .eagerlyEvaluate([this](kj::Exception&& e) {
+                  outcome_.Fail(absl::StrCat("joining anew failed: ", Words(e)));
+                });
+}
+
+// Joins the cluster like a new process, but keeps the port and the lock of the data directory.
+Task<void> Node::Impl::JoinAnew(Outcast outcast) {
+  machine_.control().log().Warning(
+      "stops serving and joins anew",
+      {{"reason", outcast.why}, {"by", absl::StrJoin(outcast.addresses, ",")}});
+  watchdog_ = nullptr;
+  workers_.Stop();
+  for (const auto& extension : extensions_) extension->Stop();
+  saw_whole_voters_ = false;
+  boot_ = 0;
+  tasks_ = NewTasks();
+  requests_ = nullptr;  // From now on, requests of the old workers are ignored.
+  auto options = options_.membership;
+  options.joins_only = true;
+  options.advertise = membership_->Introduce().address;
+  options.gossip_keys = membership_->gossip_keys();  // They may have changed since the start.
+  options.seeds.insert(options.seeds.end(), outcast.addresses.begin(), outcast.addresses.end());
+  membership_ = nullptr;  // Closes the old membership's socket.
+  membership_ = std::make_unique<Membership>(machine_, std::move(options),
+                                             static_cast<Membership::Watcher&>(*this));
+  if (disk_ != nullptr) {
+    co_await disk_->Close();
+    // The shards of a cluster that is given up must not become copies of another's (P3.19).
+    if (outcast.kind == Outcast::Kind::kAlone) co_await disk_->Erase();
+  }
+  if (!outcast.keeps_vote()) co_await Membership::ForgetCluster(machine_);
+  const absl::Status started = StartMembership();
+  if (!started.ok()) co_await troupe::Fail(troupe::Failed(std::string(started.message())));
+}
+
+// ---- Collects the status of the node for `troupe status`.
+
+kj::Promise<Payload> Node::Impl::CollectStatus() {
+  return workers_.SumOfStatus().then([this](WorkerStatus&& sum) {
+    capnp::MallocMessageBuilder message;
+    auto out = message.initRoot<wire::StatusFrame>();
+    out.setNode(options_.membership.node.c_str());
+    out.setBoot(boot_);
+    out.setCoordinator(membership_->coordinator().c_str());
+    out.setMapVersion(membership_->map()->version);
+    std::vector<std::string> notices{membership_->notice(), membership_->LinkTroubles()};
+    notices.push_back(membership_->ClockTrouble());
+    for (std::string& trouble : troubles_.Notices()) notices.push_back(std::move(trouble));
+    for (std::string& trouble : sum.Notices()) notices.push_back(std::move(trouble));
+    std::erase(notices, "");
+    out.setNotice(absl::StrJoin(notices, ". ").c_str());
+    out.setActors(sum.activations);
+    out.setStoredActors(sum.stored_actors);
+    out.setServing(sum.serving);
+    out.setCalls(sum.answered);
+    out.setSuspended(sum.suspended);
+    auto suspended = out.initSuspendedActors(static_cast<unsigned>(sum.suspended_actors.size()));
+    for (unsigned i = 0; i < suspended.size(); ++i) {
+      suspended.set(i, sum.suspended_actors[i].c_str());
+    }
+    auto stalled = out.initStalled(static_cast<unsigned>(sum.stalled.size()));
+    for (unsigned i = 0; i < stalled.size(); ++i) {
+      stalled[i].setShard(sum.stalled[i].shard);
+      stalled[i].setMilliseconds(
+          static_cast<uint64_t>(absl::ToInt64Milliseconds(sum.stalled[i].since)));
+    }
+    StatusOfNode status{out, machine_.control().clock().Now()};
+    for (const auto& extension : extensions_) extension->AddStatus(status);
+    const MachineFigures figures = machine_.figures();
+    auto checkup = out.initCheckup();
+    checkup.setVersion(kVersion);
+    checkup.setWallClock(absl::ToUnixMillis(machine_.control().clock().WallNow()));
+    checkup.setOpenFiles(figures.open_files);
+    checkup.setFilesMax(figures.files_max);
+    checkup.setMemory(workers_.memory().used_bytes());
+    checkup.setMemoryMax(workers_.memory().limit_bytes());
+    checkup.setDiskFree(figures.disk_free);
+    checkup.setDiskSize(figures.disk_size);
+    if (figures.certificates_end != absl::InfiniteFuture()) {
+      checkup.setCertificatesEnd(absl::ToUnixSeconds(figures.certificates_end));
+    }
+    checkup.setTrust(TrustFingerprint(machine_.control()));
+    checkup.setChecksRights(AuthorizerOf(registry_) != nullptr);
+    checkup.setSteadyMs(static_cast<uint64_t>(absl::ToInt64Milliseconds(troubles_.SteadyFor())));
+    checkup.setWorkers(static_cast<uint32_t>(options_.workers));
+    auto by_method = out.initCallFigures(static_cast<unsigned>(sum.calls.size()));
+    unsigned next_figures = 0;
+    for (const auto& entry : sum.calls) WriteFigures(entry, by_method[next_figures++]);
+    out.setBlockedMs(static_cast<uint64_t>(absl::ToInt64Milliseconds(sum.blocked)));
+    auto turns = out.initLongTurns(static_cast<unsigned>(sum.long_turns.size()));
+    for (unsigned i = 0; i < turns.size(); ++i) {
+      turns[i].setText(sum.long_turns[i].text.c_str());
+      turns[i].setMilliseconds(
+          static_cast<uint64_t>(absl::ToInt64Milliseconds(sum.long_turns[i].since)));
+    }
+    auto top = out.initTop(static_cast<unsigned>(sum.top.size()));
+    for (unsigned i = 0; i < top.size(); ++i) {
+      top[i].setKind(static_cast<uint8_t>(sum.top[i].kind));
+      top[i].setName(sum.top[i].name.c_str());
+      top[i].setValue(sum.top[i].value);
+    }
+    WriteTally(sum.paused_runs, out.initPausedRuns());
+    WriteTally(sum.dead_letters, out.initDeadLetters());
+    auto types = out.initTypes(static_cast<unsigned>(registry_.types().size()));
+    unsigned next_type = 0;
+    for (const auto& [id, type] : registry_.types()) {
+      types[next_type].setId(id);
+      types[next_type++].setName(type.name.c_str());
+    }
+    const auto members = membership_->members();
+    auto list = out.initMembers(static_cast<unsigned>(members.size()));
+    for (unsigned i = 0; i < list.size(); ++i) {
+      list[i].setName(members[i].name.c_str());
+      // A new process that is not registered yet is alive, but does not stand in for the old one.
+      // One that is registered is not dead, though gossip may still know only the old one.
+      const NodeEntry* entry = membership_->map()->FindNode(members[i].name);
+      const Boot boot = members[i].boot;
+      const bool up = entry != nullptr && entry->state == NodeState::kUp;
+      const bool replaced = members[i].state == "alive" ? entry != nullptr && boot == 0
+                                                        : up && boot != 0 && boot < entry->boot;
+      list[i].setState(replaced ? "starting" : members[i].state.c_str());
+      list[i].setAddress(members[i].address.c_str());
+      list[i].setTrouble(members[i].unlinked ? kUnlinked : sum.slow[members[i].name].c_str());
+    }
+    return Payload::Of(message);
+  });
+}
 
 }  // namespace troupe

@@ -9,7 +9,6 @@
 #include "troupe/actors/replication/state_patch.h"
 
 namespace troupe {
-
 namespace {
 // A batch has all changes of the shard (P6.24). Once they reach this size, calls that would change
 // an actor wait until it is made.
@@ -18,6 +17,17 @@ constexpr size_t kChangedBytesMax = 8 << 20;
 constexpr size_t kCopiedStateBytesMax = 256;
 constexpr size_t kResentStateBytesMax = 1 << 10;  // Of a durable actor, even if it is unchanged.
 constexpr absl::Duration kPlanEvery = absl::Milliseconds(20);
+using Scope = ReportRequest::Scope;
+// Limit for the total size of the batches that one call of CollectFor() returns.
+constexpr size_t kCollectBytesMax = 4 << 20;
+// How many bytes of batches a primary whose memory is full keeps for a learner.
+constexpr size_t kLogOfFullNodeBytesMax = 1 << 20;
+
+// A worker compares and sends a small shard in a fraction of a millisecond.
+LearnerSlots::Size SizeForLearner(const ActorStore& store) {
+  const bool small = !store.partial() && store.size() <= 256 && store.bytes() <= 64 << 10;
+  return small ? LearnerSlots::Size::kSmall : LearnerSlots::Size::kLarge;
+}
 }  // namespace
 
 Primary::Primary(CopyState& copy, ActorSource& source, absl::Time now, ReplicaEffects& out)
@@ -348,6 +358,395 @@ void Primary::PlanMove(absl::Time now, ReplicaEffects& out) {
   const bool flushed =
       !source_.Busy() && !dirty_ && !confirmations_.awaited() && led_.complete == led_.log.newest();
   if (flushed && !in_sync_.pending()) handover_.Propose(now, out);
+}
+
+// ---- Sends messages to the other copies, and handles their answers.
+
+// Updates the list of the other copies, and the role of each of them. Uses the newest map and, if
+// this primary has proposed other in-sync copies (AlterIsr), this proposal.
+void Primary::SyncPeers() {
+  CopySet members = entry().isr;
+  if (in_sync_.pending()) members = Union(members, in_sync_.proposed());
+  CopySet wanted = Union(Union(members, entry().elr), entry().learners);
+  wanted = Without(wanted, copy_.self);
+  std::erase_if(peers_, [&](const auto& peer) { return !Contains(wanted, peer.first); });
+  for (CopyId copy : wanted) {
+    Peer& peer = peers_[copy];
+    bool member = Contains(members, copy);
+    bool learner = !member && Contains(entry().learners, copy);
+    // If a copy no longer counts as in sync, forget its progress, because it can come back only as
+    // a learner (P3.9).
+    bool left = peer.in_isr && !member;
+    if (left || (!member && !learner)) peer.Reset();
+    peer.in_isr = Contains(entry().isr, copy);
+    if (member && led_.collecting() && peer.stage == Peer::Stage::kIdle) {
+      peer.BeginReport(++last_request_, Scope::kAboveMark);
+    }
+  }
+  BeginLearners();
+}
+
+// Begins the catch-up of each learner (a copy that is not in sync yet) that has not started: asks
+// it which version of each actor it has. Skips a learner if this worker is already sending data to
+// too many learners on the same node. Ends the snapshot of a learner whose memory is too full.
+void Primary::BeginLearners() {
+  if (led_.collecting()) return;
+  for (CopyId copy : entry().learners) {
+    auto it = peers_.find(copy);
+    if (it == peers_.end()) continue;
+    if (!HasMemoryToLearn(copy)) {
+      if (it->second.stage == Peer::Stage::kSnapshot) it->second.Reset();
+      continue;
+    }
+    if (it->second.stage != Peer::Stage::kIdle) continue;
+    if (in_sync_.pending() && Contains(in_sync_.proposed(), copy)) continue;
+    Peer& peer = it->second;
+    if (auto* slots = copy_.options.learner_slots; slots != nullptr) {
+      using Need = LearnerSlots::Need;
+      const Need need = in_sync_.Enough() ? Need::kToBeWhole : Need::kToAnswer;
+      peer.slot = copy_.view.IsUp(copy)
+                      ? slots->Take(copy, copy_.shard, need, SizeForLearner(copy_.store))
+                      : nullptr;
+      if (peer.slot == nullptr) continue;
+    }
+    peer.BeginReport(++last_request_,
+                     copy_.store.partial() ? Scope::kLearnerAboveMark : Scope::kAll);
+  }
+}
+
+// A node that returns needs as much memory as its peers, which have stopped growing at kFull. So
+// new copies stop only at a higher level. Last of all stop those without which a shard cannot
+// answer, and those that have most of the data: only by catching up do they learn what was erased.
+bool Primary::HasMemoryToLearn(CopyId learner) const {
+  const bool spare = in_sync_.Enough() && peers_.at(learner).began_empty.value_or(false);
+  return copy_.MemoryOf(learner) < (spare ? MemoryLevel::kOverfull : MemoryLevel::kExhausted);
+}
+
+void Primary::OnReport(absl::Time now, CopyId from, const Report& report, ReplicaEffects& out) {
+  auto it = peers_.find(from);
+  if (it == peers_.end()) return;
+  Peer& peer = it->second;
+  peer.unanswered.reset();
+  if (peer.stage != Peer::Stage::kReporting || peer.listing != nullptr) return;
+  peer.report.Take(report);
+  peer.progress = now;
+  if (!peer.report.whole()) return;
+  if (led_.collecting()) {
+    peer.stage = Peer::Stage::kReported;
+    TryReconcile(now, out);
+  } else {
+    // The learner knows of an acknowledged batch that this copy never had (P3.27).
+    const bool lacks = report.mark > led_.began_at && report.mark.epoch < led_.epoch;
+    if (lacks && copy_.on_disk()) out.set_back.push_back(copy_.self);
+    if (!peer.began_empty && peer.scope == Scope::kAll)
+      peer.began_empty = peer.report.report().entries.empty();
+    StartLearner(now, peer);
+  }
+}
+
+// Starts the snapshot for a learner that has reported its versions of the actors (P3.8). The
+// snapshot contains the actors that the learner lacks, as they are after the newest batch. If the
+// learner has a newer version of an actor than this primary, the primary first makes a batch that
+// gives the actor a still newer version.
+void Primary::StartLearner(absl::Time now, Peer& peer) {
+  const auto again = [this, &peer](absl::Time later, auto&&...) { StartLearner(later, peer); };
+  const CopyReport& theirs = peer.report.report();
+  const Version mark = peer.scope == Scope::kAll ? Version() : theirs.mark;
+  if (peer.scope != Scope::kAll) {
+    if (!copy_.disk->changes().Covers(mark, theirs.position))
+      return peer.BeginReport(++last_request_, Scope::kAll);
+    if (peer.listing == nullptr) peer.listing = copy_.disk->ReadChanges(theirs.entries, again);
+  }
+  auto own = copy_.ListAll(peer.listing, again);
+  if (!own) return;
+  LearnerDifference difference = CompareLearner(*std::move(own), theirs.entries, mark);
+  if (!difference.restamp.empty() && !copy_.mutations.no_restamp) {
+    DiskRead read;
+    for (const auto& [actor, version] : difference.restamp) {
+      if (version != Version()) read.ranges.push_back(IdRange::Only(actor));
+    }
+    if ((peer.reading = copy_.ReadIfCold(std::move(read), again))) return;
+    Cut(now, difference.restamp);
+    difference = CompareLearner(*copy_.ListAll(peer.listing, again), theirs.entries, mark);
+  }
+  peer.listing = peer.reading = nullptr;
+  peer.report.Begin(0);
+  peer.feed.emplace(copy_.store, peer.request, copy_.OpenView(), std::move(difference.send));
+  peer.stage = Peer::Stage::kSnapshot;
+  peer.sent = peer.acked = peer.taken = led_.log.newest();
+  peer.progress = now;
+  ReadForLearner(peer);
+}
+
+// Keeps the window of a snapshot filled from the disk.
+void Primary::ReadForLearner(Peer& peer) {
+  if (!peer.feed || !peer.feed->WantsRead() || peer.reading) return;
+  peer.reading = copy_.disk->Read(
+      peer.feed->NextRead(), [this, &peer](absl::Time now, const ReadImages& read, auto&) {
+        peer.reading = nullptr;
+        if (read.snapshot_lost) return peer.Reset();
+        peer.feed->AddChunk(now, ActorStore(now, read.images), copy_.store.mark(),
+                            read.rest.value_or(IdRange().end));
+        ReadForLearner(peer);
+      });
+}
+
+// Records the read lease that another copy grants by `ack`. The lease runs from the time at which
+// this primary sent the acknowledged message. It is ignored if the other copy has a newer cluster
+// map than this primary (P4.1). Once the primary has all leases, waiting reads may be answered
+// (P4.6).
+void Primary::TakeLease(absl::Time now, Peer& peer, const Ack& ack, ReplicaEffects& out) {
+  const ReplicaMutations& mutations = copy_.mutations;
+  const absl::Time asked = absl::FromUnixNanos(ack.echo);
+  const bool granted = !ack.no_lease || mutations.ungranted_lease_counts;
+  const bool newer = ack.map_version > copy_.view.map_version;
+  if (granted && asked <= now && (!newer || mutations.lease_on_old_map)) {
+    const absl::Time from_when = mutations.lease_from_receipt ? now : asked;
+    const bool is_short = ack.short_lease && !mutations.short_lease_counts_long;
+    absl::Duration length = (is_short ? copy_.short_lease : copy_.long_lease).counted;
+    if (mutations.lease_forever) length *= 10;
+    peer.lease_until = std::max(peer.lease_until, from_when + length);
+  }
+  if (confirmations_.awaited() && (MayReadLocally(now) || mutations.first_answer_confirms)) {
+    confirmations_.OnLeased();
+    Progress(now, out);
+  }
+}
+
+// Notes which batches another copy has, before a primary on disk makes its first
+// batch (P3.27). The first batch has only the actors above this copy's mark, so it cannot mend a
+// copy that is below the mark. Such a copy must catch up as a learner.
+void Primary::TakePosition(absl::Time now, CopyId from, Peer& peer, Version position,
+                           ReplicaEffects& out) {
+  if (!led_.collecting() || !copy_.on_disk() || peer.position.has_value()) return;
+  peer.position = position;
+  if (peer.in_isr && position < copy_.store.mark()) {
+    peer.lost = true;
+    out.set_back.push_back(from);
+  }
+  TryReconcile(now, out);
+}
+
+void Primary::OnAck(absl::Time now, CopyId from, const Ack& ack, ReplicaEffects& out) {
+  auto it = peers_.find(from);
+  if (it == peers_.end()) return;
+  Peer& peer = it->second;
+  peer.unanswered.reset();
+  peer.no_room = ack.no_room;
+  const absl::Time asked = absl::FromUnixNanos(ack.echo);
+  if (asked <= now && copy_.options.health != nullptr) {
+    copy_.options.health->OnAnswer(now, from, now - asked);
+  }
+  TakeLease(now, peer, ack, out);
+  TakePosition(now, from, peer, ack.position, out);
+  if (ack.request != peer.request || std::max(ack.seq, ack.taken) > led_.log.newest()) return;
+  if (ack.sync == SyncState::kLost) peer.lost = true;
+  if (peer.stage == Peer::Stage::kSnapshot) {
+    if (peer.feed->Acknowledge(ack.next_chunk)) peer.progress = now;
+    if (ack.sync == SyncState::kSynced) {
+      peer.stage = Peer::Stage::kStreaming;
+      peer.feed.reset();
+      peer.slot = nullptr;
+      peer.reading = nullptr;
+    }
+    ReadForLearner(peer);
+  }
+  if (peer.stage == Peer::Stage::kStreaming)
+    peer.taken = std::max({peer.taken, ack.taken, ack.seq});
+  if (peer.stage == Peer::Stage::kStreaming && ack.sync == SyncState::kSynced &&
+      ack.seq > peer.acked) {
+    peer.acked = ack.seq;
+    peer.sent = std::max(peer.sent, peer.acked);
+    peer.progress = now;
+    peer.owes.reset();
+    if (peer.awaited()) peer.owes = copy_.RunTime(now);
+  }
+  // The disk of the other copy may have been stuck since before this primary began. Count that
+  // time, too.
+  if (peer.awaited() && ack.disk_owes_ms > 0) {
+    const absl::Duration since = copy_.RunTime(now) - absl::Milliseconds(ack.disk_owes_ms);
+    peer.owes = std::min(peer.owes.value_or(since), since);
+  }
+  if (!peer.in_isr) PlanIsr(now, out);  // A learner may have caught up just now.
+  Progress(now, out);
+}
+
+void Primary::OnPeerConnected(CopyId copy) {
+  auto it = peers_.find(copy);
+  if (it == peers_.end()) return;
+  Peer& peer = it->second;
+  peer.sent = std::min(peer.sent, peer.acked);
+  if (peer.feed.has_value()) peer.feed->Rewind();
+  if (peer.stage == Peer::Stage::kReporting) peer.progress = absl::InfinitePast();
+  peer.asked = absl::InfinitePast();
+}
+
+// Called when the node of `copy` has not answered the worker's heartbeats for `silence`. Treats
+// this as if the copy had not answered this primary for so long. If the primary was idle and had
+// stopped its own heartbeats, it sends them again (P3.24).
+void Primary::OnPeerSilent(absl::Time now, CopyId copy, absl::Duration silence) {
+  auto it = peers_.find(copy);
+  if (it == peers_.end() || !it->second.in_isr) return;
+  const absl::Duration since = copy_.RunTime(now) - silence;
+  it->second.unanswered = std::min(it->second.unanswered.value_or(since), since);
+}
+
+// Drops the batches that no copy needs any more. All batches that an in-sync copy lacks are kept. A
+// learner that is too far behind starts again with a new snapshot.
+void Primary::TrimLog() {
+  uint64_t keep = led_.log.newest();
+  const auto needed = in_sync_.Needed();
+  for (CopyId copy : needed) keep = std::min(keep, peers_.at(copy).acked);
+  const bool no_memory = copy_.MemoryOf(copy_.self) >= MemoryLevel::kOverfull;
+  const bool full = led_.log.bytes() >
+                    (no_memory ? kLogOfFullNodeBytesMax : copy_.options.unacknowledged_bytes_max);
+  for (auto& [id, peer] : peers_) {
+    if (peer.in_isr || std::ranges::count(needed, id) > 0) continue;
+    if (peer.stage != Peer::Stage::kStreaming && peer.stage != Peer::Stage::kSnapshot) continue;
+    bool slow = led_.log.newest() - peer.acked > copy_.options.learner_lag_batches_max;
+    bool far = peer.acked + 1 < led_.log.oldest();
+    if (slow || full || far) {
+      peer.Reset();  // The learner will start again, with a new snapshot.
+    } else {
+      keep = std::min(keep, peer.acked);
+    }
+  }
+  for (CopyId copy : entry().isr) {
+    if (copy != copy_.self) keep = std::min(keep, peers_.at(copy).acked);
+  }
+  led_.log.TrimTo(keep);
+}
+
+ReplicaMessage Primary::Make(absl::Time now, CopyId to, ReplicaBody body) const {
+  const bool wants_lease = confirmations_.WantsLeases(now);
+  return {.shard = copy_.shard,
+          .lineage = copy_.lineage,
+          .epoch = led_.epoch,
+          .primary = copy_.self,
+          .target = to,
+          .stamp = absl::ToUnixNanos(now),
+          .mark = copy_.mutations.mark_ahead ? led_.log.newest() : led_.complete,
+          .body = std::move(body),
+          .no_lease = !wants_lease,
+          .short_lease = wants_lease && WantsShortLease(now, to)};
+}
+
+// Returns true if the primary should ask the copy `from` for a short read lease instead of a long
+// one (P4.7). With a slow copy, a short lease would end before it is renewed. So the copy must have
+// answered fast lately, and no recent read may have needed the voters for lack of a lease.
+bool Primary::WantsShortLease(absl::Time now, CopyId from) const {
+  if (!copy_.pace.short_leases || confirmations_.AskedVotersLately(now)) return false;
+  const PeerHealth* times = copy_.options.health;
+  return times == nullptr || times->Slowest(from) <= copy_.short_lease.renewal;
+}
+
+void Primary::Send(absl::Time now, CopyId to, Peer& peer, ReplicaBody body, ReplicaEffects& out) {
+  out.send.push_back({to, Make(now, to, std::move(body))});
+  peer.asked = now;
+  peer.asked_short = out.send.back().message.short_lease;
+  peer.mark = led_.complete;
+  if (!peer.unanswered.has_value()) peer.unanswered = copy_.RunTime(now);
+}
+
+// Returns true if `peer` needs no heartbeats: the copy has everything, the primary needs nothing
+// from it, and Tick() has nothing to decide (P3.24).
+bool Primary::Rests(const Peer& peer) const {
+  const bool answered = peer.asked != absl::InfinitePast() && !peer.unanswered.has_value();
+  if (!copy_.pace.may_rest || !answered || peer.lost || peer.no_room) return false;
+  // Keep sending heartbeats until the last read lease has expired. A read that finds a valid lease
+  // does not restart the heartbeats, so the lease would not be renewed although reads have resumed.
+  if (confirmations_.WantsLeases(peer.asked) || peer.lease_until > peer.asked) return false;
+  const bool replicated = peer.held() == led_.log.newest() && peer.mark == led_.log.newest();
+  return steady() && replicated && !copy_.no_room && !copy_.DiskIsBusy();
+}
+
+absl::Time Primary::NextHeartbeat(CopyId id, const Peer& peer) const {
+  const bool runs = peer.in_isr || copy_.view.IsAlive(id);
+  if (!runs || Rests(peer)) return absl::InfiniteFuture();
+  return peer.NextHeartbeat((peer.asked_short ? copy_.short_lease : copy_.long_lease).renewal);
+}
+
+void Primary::TickPeers(absl::Time now, ReplicaEffects& out) {
+  BeginLearners();
+  for (auto& [id, peer] : peers_) {
+    ReadForLearner(peer);
+    if (peer.listing != nullptr) peer.progress = now;  // Its report is here.
+    const bool waits = peer.stage == Peer::Stage::kReporting || peer.awaited();
+    const bool overdue =
+        waits && now >= peer.progress + copy_.Patience(now, id, copy_.options.resend_after);
+    if (peer.stage == Peer::Stage::kReporting && overdue) {
+      Send(now, id, peer, ReportRequest{peer.scope, peer.request}, out);
+      peer.progress = now;
+      // The copy will answer this request with a report, and a report grants no lease. So also send
+      // a heartbeat now: the answer to a heartbeat can grant a lease.
+      peer.asked = absl::InfinitePast();
+    } else if (peer.awaited() && overdue) {
+      if (peer.stage == Peer::Stage::kStreaming) peer.sent = std::max(peer.acked, peer.taken);
+      if (peer.feed.has_value()) peer.feed->Rewind();
+      peer.progress = now;
+    }
+    if (now >= NextHeartbeat(id, peer)) Send(now, id, peer, Heartbeat{}, out);
+  }
+}
+
+bool Primary::HasUnsent(CopyId copy) const {
+  auto it = peers_.find(copy);
+  if (it == peers_.end()) return false;
+  const Peer& peer = it->second;
+  if (peer.stage != Peer::Stage::kStreaming) return false;
+  return peer.sent < led_.log.newest() || dirty_;
+}
+
+bool Primary::HasUnsentSnapshot(CopyId copy) const {
+  auto it = peers_.find(copy);
+  return it != peers_.end() && it->second.stage == Peer::Stage::kSnapshot &&
+         it->second.feed->HasUnsent() && HasMemoryToLearn(copy);
+}
+
+bool Primary::HasAnythingUnsent() const {
+  return std::ranges::any_of(peers_, [this](const auto& peer) {
+    return HasUnsent(peer.first) || HasUnsentSnapshot(peer.first);
+  });
+}
+
+void Primary::CollectSnapshotFor(absl::Time now, CopyId copy, size_t bytes, ReplicaEffects& out) {
+  if (!HasUnsentSnapshot(copy)) return;
+  Peer& peer = peers_.at(copy);
+  if (!peer.awaited()) peer.progress = now;
+  for (Snapshot& chunk : peer.feed->Collect(now, copy_.store, bytes)) {
+    Send(now, copy, peer, std::move(chunk), out);
+  }
+}
+
+void Primary::CollectFor(absl::Time now, CopyId copy, size_t learner_bytes, ReplicaEffects& out) {
+  auto it = peers_.find(copy);
+  if (it == peers_.end()) return;
+  Peer& peer = it->second;
+  if (peer.stage != Peer::Stage::kStreaming) return;
+  Cut(now);
+  if (!peer.awaited()) peer.progress = now;
+  if (!peer.owes.has_value() && peer.sent < led_.log.newest()) peer.owes = copy_.RunTime(now);
+  const size_t bytes_max =
+      peer.in_isr ? kCollectBytesMax : std::min(kCollectBytesMax, learner_bytes);
+  for (size_t bytes = 0; peer.sent < led_.log.newest() && bytes < bytes_max; ++peer.sent) {
+    uint64_t seq = std::max(peer.sent + 1, led_.log.oldest());
+    Updates updates = led_.log.At(seq);
+    bytes += updates.bytes().size();
+    if (updates.bytes().size() <= kChunkBytes) {
+      Send(now, copy, peer, Batch{seq, 0, 1, std::move(updates)}, out);
+      continue;
+    }
+    const std::vector<Updates> chunks = updates.Split(kChunkBytes);
+    for (uint32_t i = 0; i < chunks.size(); ++i) {
+      Send(now, copy, peer, Batch{seq, i, static_cast<uint32_t>(chunks.size()), chunks[i]}, out);
+    }
+  }
+}
+
+std::vector<CopyId> Primary::Peers() const {
+  std::vector<CopyId> out;
+  for (const auto& [id, peer] : peers_) out.push_back(id);
+  return out;
 }
 
 }  // namespace troupe

@@ -8,6 +8,10 @@
 #include "troupe/membership/register/register_codec.h"
 #include "troupe/membership/service/alarm.h"
 #include "troupe/rpc/status.h"
+#include "absl/strings/str_join.h"
+#include "troupe/membership/map/placement.h"
+#include "troupe/membership/map/removal.h"
+#include "troupe/membership/service/seen_map.h"
 
 namespace troupe {
 namespace {
@@ -63,6 +67,35 @@ absl::StatusOr<Remains> ReadRemains(const std::string& node, control::SurveyAnsw
   if (!stored.ok()) return stored.status();
   remains->acceptor = std::move(stored->state);
   return remains;
+}
+
+
+// A node on a copied data directory waits this long before it first tries to recover the cluster
+// from a lost quorum. The recovery may turn out to be needless: meanwhile the node with the
+// original directory may start, or the other voters may form a quorum.
+constexpr absl::Duration kFirstLook = absl::Seconds(2);
+// Members try to recover the cluster from a lost quorum one after the other, in the order of their
+// names. This is the time between their attempts. If two members tried at once, each would refuse
+// the other's attempt for a while.
+constexpr absl::Duration kApart = absl::Seconds(1);
+constexpr absl::Duration kLookAgain = absl::Seconds(5);
+constexpr absl::Duration kRemainsAskLimit = absl::Seconds(1);
+
+
+// A removal takes at most two changes of the voters, each of two steps, and RemoveNode. The other
+// steps are for commands that the coordinator's own changes have overtaken.
+constexpr int kRemovalStepsMax = 12;
+constexpr absl::Duration kRemovalStepLimit = absl::Seconds(5);
+constexpr absl::Duration kRemovalAgain = absl::Milliseconds(100);
+
+absl::Status NoSuchNode(const ClusterState& map, const std::string& name) {
+  std::vector<std::string> excluded;
+  for (const NodeEntry& node : map.nodes) {
+    if (node.state == NodeState::kExcluded) excluded.push_back(node.name);
+  }
+  return absl::NotFoundError(absl::StrCat(
+      "the cluster has no node named \"", name,
+      "\"; nodes that are excluded: ", excluded.empty() ? "none" : absl::StrJoin(excluded, ", ")));
 }
 
 }  // namespace
@@ -328,6 +361,182 @@ kj::Promise<OperatorReply> OperatorDesk::Found(const ClusterState& newest,
                             {{"version", value->version}, {"lost_shards", lost.size()}});
         owner_.OnRecovered(value);
         return Done(std::move(lost));
+      });
+}
+
+// ---- OperatorDesk, part two: handles clusters whose data directories were all copied or moved.
+//
+// A node on a copied data directory must not vote in place of the original node, so the voters have
+// no quorum. The cluster can continue once every member runs on its copied directory, and no
+// original node answers. Then the copied directories hold all data that exists.
+
+void OperatorDesk::LookAfterCopies() {
+  const bool copy = !self_.copy_of.IsZero() && self_.boot == 0 && !self_.leaving;
+  if (!copy || maps_.map() == nullptr) {
+    copies_wait_for_.clear();
+    return;
+  }
+  const absl::Time now = self_.Now();
+  if (look_after_copies_at_ == absl::InfinitePast()) {
+    const auto& nodes = maps_.map()->nodes;
+    const auto before = std::ranges::count_if(
+        nodes, [&](const NodeEntry& node) { return node.name < self_.name(); });
+    look_after_copies_at_ = now + kFirstLook + kApart * before;
+  }
+  if (now < look_after_copies_at_ || founding_) return;
+  look_after_copies_at_ = now + kLookAgain;
+  std::vector<std::string> missing;
+  const auto seen = gossip_.swim().Members();
+  for (const NodeEntry& node : maps_.map()->nodes) {
+    const bool there = std::ranges::any_of(seen, [&](const Member& member) {
+      return member.id.name == node.name && member.state == MemberState::kAlive;
+    });
+    if (!there && node.state != NodeState::kLeft) missing.push_back(node.name);
+  }
+  if (!missing.empty()) {
+    return SayWhatCopiesWaitFor(absl::StrCat("start ", absl::StrJoin(missing, ", "), " too"));
+  }
+  tasks_.add(FoundGeneration(Asker::kCopies).then([this](OperatorReply&& reply) {
+    if (reply.status.ok() || self_.boot != 0) return;
+    SayWhatCopiesWaitFor(std::string(reply.status.message()));
+  }));
+}
+
+void OperatorDesk::SayWhatCopiesWaitFor(const std::string& what) {
+  if (what == copies_wait_for_) return;
+  copies_wait_for_ = what;
+  self_.log().Warning(
+      "this node is on a copied data directory and reaches no majority: the cluster continues by "
+      "itself "
+      "as soon as all its nodes are running, and none of the original nodes; if nodes are lost for "
+      "good, run `troupe recover --node`",
+      {{"now", what}});
+}
+
+kj::Promise<absl::Status> OperatorDesk::CheckCopies(const ClusterState& newest,
+                                                    const std::vector<Remains>& survivors) {
+  const std::vector<std::string> missing = WithoutDisk(newest, survivors);
+  if (!missing.empty()) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("the data directories of ", absl::StrJoin(missing, ", "),
+                     " are missing, or older than what the others know"));
+  }
+  kj::Vector<kj::Promise<absl::Status>> originals;
+  for (const NodeEntry& node : newest.nodes) {
+    if (node.state == NodeState::kLeft) continue;
+    const Remains& survivor = *std::ranges::find(survivors, node.name, &Remains::node);
+    const auto runs = absl::FailedPreconditionError(
+        absl::StrCat("the original of node ", node.name,
+                     " is running, so the node on the copied data directory does not continue"));
+    if (!node.storage.IsZero() && survivor.storage == node.storage) return runs;
+    originals.add(AnotherRuns(node, survivor.nonce).then([runs](bool another) {
+      return another ? runs : absl::OkStatus();
+    }));
+  }
+  return kj::joinPromises(originals.releaseAsArray()).then([](kj::Array<absl::Status>&& all) {
+    const auto runs = std::ranges::find_if(all, [](auto& one) { return !one.ok(); });
+    return runs == all.end() ? absl::OkStatus() : *runs;
+  });
+}
+
+kj::Promise<bool> OperatorDesk::AnotherRuns(const NodeEntry& node, const Id128& known) {
+  if (node.addresses.empty() || node.addresses.front() == self_.address) return false;
+  return links_.ProbeAddress(node.addresses.front(), kRemainsAskLimit)
+      .then([this, name = node.name, known](Visit&& visit) {
+        // A node refuses a peer that has the same name as itself. So if we dialed a node with our
+        // own name and were refused, another process with that name is running.
+        const bool refuses = visit.refused == wire::Refusal::Reason::STALE;
+        if (name == self_.name() && refuses) return true;
+        return visit.peer.node == name && visit.peer.nonce != known;
+      });
+}
+
+// ---- Part of OperatorDesk: removes a node for good (docs/protocol.md P2.14).
+
+// The node sees in the map that it has to leave, and does the rest itself.
+kj::Promise<OperatorReply> OperatorDesk::RemoveRunning(const NodeEntry& node, bool confirmed) {
+  const ClusterState& map = *maps_.map();
+  const auto has_copy = [&node](const ShardEntry& shard) { return Contains(shard.isr, node.boot); };
+  ClusterState without = map;
+  std::ranges::find(without.nodes, node.name, &NodeEntry::name)->state = NodeState::kLeft;
+  const std::vector<size_t> possible = CopiesWanted(without, Copies(without));
+  for (ShardId id = 0; id < map.shards.size(); ++id) {
+    if (!has_copy(map.shards[id]) || possible[map.RoleOf(id)] > 0) continue;
+    return Refusal(absl::FailedPreconditionError(absl::StrCat(
+        "no other node that is up can take the shards of role ",
+        Describe(map.roles[map.RoleOf(id)]), " from node ", node.name, ": start one first")));
+  }
+  if (CountUp(without) == 0) return Refusal(absl::FailedPreconditionError("no other node is up"));
+  // With fewer nodes, shards need fewer copies. That must not count on a node that has none in
+  // sync.
+  const auto away = std::ranges::find(map.nodes, NodeState::kExcluded, &NodeEntry::state);
+  for (ShardId id = 0; away != map.nodes.end() && !node.leaving() && id < map.shards.size(); ++id) {
+    if (!has_copy(map.shards[id]) || possible[map.RoleOf(id)] >= map.min_isr(id)) continue;
+    return Refusal(absl::FailedPreconditionError(
+        absl::StrCat("node ", away->name, " is away, so without node ", node.name,
+                     " too few copies would be left: first start that node again, or remove it")));
+  }
+  if (!confirmed) {
+    return Refusal(absl::FailedPreconditionError(
+        absl::StrCat("node ", node.name,
+                     " is running: add --yes, and it hands over all that it has and leaves the "
+                     "cluster for good. To restart it, just stop it")));
+  }
+  const OperatorReply under_way = Refusal(absl::AbortedError(
+      absl::StrCat("node ", node.name, " is handing over its vote and its copies")));
+  if (node.leaving()) return OperatorReply(under_way);
+  self_.log().Info("an operator removes a running node", {{"name", node.name}});
+  return shell_.Execute(Drain{node.name, node.boot}, kRemovalStepLimit)
+      .then(
+          [under_way](absl::Status&& status) { return status.ok() ? under_way : Refusal(status); });
+}
+
+absl::Status OperatorDesk::CheckRemoval(const NodeEntry& node, bool confirmed) const {
+  if (node.state != NodeState::kExcluded || SeemsToRun(self_, gossip_.swim(), node)) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "node ", node.name,
+        " has no work, but its process still runs: it is ending, starting, or cut off from some "
+        "nodes. Ask again in a few seconds, or stop its process first"));
+  }
+  const ClusterState seen = SeenMap(self_, gossip_.swim(), *maps_.map());
+  const size_t last = CountLastCopies(seen, node.boot);
+  if (last > 0) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(last, " shards have no copy on a running node, and wait for node ", node.name,
+                     ": start it again, or first give them up with `troupe declare-lost`"));
+  }
+  if (!confirmed && HasElectableCopy(seen, node.boot)) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("some shards have too few copies, and still count on that of node ", node.name,
+                     ": start it again, or add --yes to give up its copies"));
+  }
+  return absl::OkStatus();
+}
+
+kj::Promise<OperatorReply> OperatorDesk::Remove(OperatorRequest request, int steps) {
+  const ClusterState& map = *maps_.map();
+  const NodeEntry* node = map.FindNode(request.node);
+  if (node == nullptr) return Refusal(NoSuchNode(map, request.node));
+  if (node->state == NodeState::kLeft) return Done({});
+  if (node->alive() && SeemsToRun(self_, gossip_.swim(), *node))
+    return RemoveRunning(*node, request.confirmed);
+  if (absl::Status s = CheckRemoval(*node, request.confirmed); !s.ok()) return Refusal(s);
+  auto step = NextStepOf(
+      RemoveNode{node->name, node->boot, node->generation, RemoveNode::Grounds::kOperator}, map);
+  if (!step.ok()) return Refusal(step.status());
+  if (steps >= kRemovalStepsMax) {
+    return Refusal(absl::UnavailableError("the voters keep changing: ask again"));
+  }
+  if (steps == 0) self_.log().Warning("an operator removes a node", {{"name", node->name}});
+  return shell_.Execute(*std::move(step), kRemovalStepLimit)
+      .then([this, request, steps](absl::Status&& status) -> kj::Promise<OperatorReply> {
+        // A new voter may be suspected for a moment.
+        const bool passes = absl::IsFailedPrecondition(status) ||
+                            (absl::IsUnavailable(status) && steps + 1 < kRemovalStepsMax);
+        if (!status.ok() && !passes) return Refusal(status);
+        return self_.host.timer()
+            .afterDelay(KjWait(status.ok() ? absl::ZeroDuration() : kRemovalAgain))
+            .then([this, request, steps] { return Remove(request, steps + 1); });
       });
 }
 

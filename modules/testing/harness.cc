@@ -9,6 +9,13 @@
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/rpc/status.h"
 #include "troupe/testing/watched_actor.h"
+#include "troupe/actors/calls/call.h"
+#include "troupe/actors/replication/actor_store.h"
+#include "troupe/actors/replication/shard_replica.h"
+#include "troupe/watches/protocol/shard_watches.h"
+#include "troupe/watches/protocol/watch_methods.h"
+#include "troupe/watches/watches.h"
+#include "troupe/actors/credentials.h"
 
 namespace troupe::testing {
 namespace {
@@ -25,6 +32,22 @@ constexpr absl::Duration kPatience = absl::Minutes(1);
   kj::throwFatalException(Failed(why));
   KJ_UNREACHABLE;
 }
+
+
+constexpr absl::Duration kNoticeTime = absl::Milliseconds(20);
+
+
+std::string Disguised(const std::string& key) { return "harness-" + key; }
+
+class UserAdmission final : public Interceptor {
+  void Before(CallInfo& call) override {
+    for (const char* key : {kUser, kUserClaims}) {
+      const std::string value(call.metadata.Find(Disguised(key)));
+      if (value.empty()) continue;
+      call.received = call.metadata = call.metadata.With(Disguised(key), "").With(key, value);
+    }
+  }
+};
 
 }  // namespace
 
@@ -308,6 +331,82 @@ void Harness::PrintTurns() {
   std::cerr << "troupe: after each of these turns, the actor got a new object, which loaded what "
                "Save had written. If a value is missing above, Save does not write it."
             << std::endl;
+}
+
+// ---- The functions of Harness that list the watches of an actor and send notices to it.
+
+WatchSnapshot Harness::WatchesOf(const ActorId& actor) {
+  WatchSnapshot out;
+  const auto node = cluster().PrimaryOf(actor);
+  if (!cluster().has(node)) return nullptr;
+  cluster().node(node).ForEachReplica([&](const ShardReplica& replica) {
+    if (replica.serving() && replica.store().Has(actor)) {
+      out = StoredWatches(replica.store(), actor).snapshot();
+    }
+  });
+  return out;
+}
+
+std::vector<std::string> Harness::Watched(const Whom& watcher) {
+  std::vector<std::string> out;
+  const auto lists = WatchesOf(watcher.id);
+  if (lists == nullptr) return out;
+  for (const auto& watch : lists->watched) {
+    out.push_back(watch.is_node() ? absl::StrCat("node ", watch.target.key)
+                                  : watch_.NameOf(watch.target));
+  }
+  std::sort(out.begin(), out.end());
+  return out;
+}
+
+void Harness::Notify(const Whom& watcher, const Whom& who, Notice::Why why, std::string text) {
+  Notify(watcher.id, who.id, why, text);
+}
+
+void Harness::NotifyNode(const Whom& watcher, std::string_view node, std::string text) {
+  Notify(watcher.id, ActorId{0, std::string(node)}, Notice::Why::kNodeGone, text);
+}
+
+// Sends `watcher` the same call that it would get if the watched actor or node really ended.
+void Harness::Notify(const ActorId& watcher, const ActorId& who, Notice::Why why,
+                     const std::string& text) {
+  const auto lists = WatchesOf(watcher);
+  const auto* watch = lists == nullptr ? nullptr : WatchTable(lists).Find(who);
+  if (watch == nullptr) {
+    const auto others = Watched(watcher);
+    kj::throwFatalException(Failed(
+        absl::StrCat("Notify: ", watch_.NameOf(watcher), " does not watch ",
+                     who.type == 0 ? absl::StrCat("node ", who.key) : watch_.NameOf(who),
+                     "; it watches: ", others.empty() ? "nothing" : absl::StrJoin(others, ", "))));
+  }
+  capnp::MallocMessageBuilder message;
+  auto notice = message.initRoot<wire::NoticeParams>();
+  notice.initId().setHi(watch->id.hi);
+  notice.getId().setLo(watch->id.lo);
+  notice.setWhy(static_cast<uint8_t>(why));
+  notice.setText(text.c_str());
+  Await(client()
+            .Origin()
+            ->Call(watcher, kActivationInterface, kNoticeMethod, Payload::Of(message), {})
+            .then([](Payload&&) { return 0; }));
+  cluster().Run(kNoticeTime);
+}
+
+// ---- Calls as a user. Nodes believe no client that names a user, so the name travels under
+// another key, which an interceptor renames.
+
+// Only on demand, because any interceptor turns direct calls off.
+void Harness::AdmitUsers() {
+  if (!std::exchange(admits_users_, true)) registry_.Intercept(std::make_shared<UserAdmission>());
+}
+
+CallOptions Harness::AsUser(std::string_view name, const Claims& claims) {
+  AdmitUsers();
+  CallOptions out;
+  const CallMetadata user = MetadataOfUser(name, claims);
+  for (const auto& [key, value] : user.entries())
+    out.metadata = out.metadata.With(Disguised(key), value);
+  return out;
 }
 
 }  // namespace troupe::testing

@@ -4,14 +4,47 @@
 #include <csignal>
 #include <cstdlib>
 #include <utility>
+#include <numeric>
 
 #include <sys/wait.h>
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
+#include "troupe/compute/node/jobs.h"
 
 namespace troupe {
+namespace {
+
+constexpr auto kStartLookPause = 2 * kj::MILLISECONDS;
+constexpr size_t kRunFoundersMax = 16;  // Further nodes join the cluster of the first ones.
+// If a node is killed while the cluster starts, the launcher starts all nodes again. It gives up
+// after this many attempts: the kills then probably come from a lack of memory, not from a person
+// or a test.
+constexpr int kRunStartsMax = 10;
+// A lost cluster starts again without the computers that take longer. They may join later.
+constexpr absl::Duration kStragglerLimit = absl::Seconds(3);
+
+std::vector<std::string> NamesIn(const RunPlan& plan) {
+  std::vector<std::string> names;
+  for (const PlannedNode& node : plan.nodes) names.push_back(node.name);
+  return names;
+}
+
+std::string WithinStartLimit(const RunOptions& options) {
+  return " within " + absl::FormatDuration(options.start_limit) + " (--start-limit)";
+}
+
+// Returns a text such as "ranks 4-7". The ranks of one node have consecutive numbers.
+std::string RanksOn(const std::string& node, const std::vector<std::string>& nodes_of_ranks) {
+  const auto first = std::ranges::find(nodes_of_ranks, node) - nodes_of_ranks.begin();
+  const auto count = std::ranges::count(nodes_of_ranks, node);
+  if (count == 0) return nodes_of_ranks.empty() ? "ranks by its slots" : "no ranks";
+  return count == 1 ? absl::StrCat("rank ", first)
+                    : absl::StrCat("ranks ", first, "-", first + count - 1);
+}
+
+}  // namespace
 
 RunCluster::RunCluster(Host& host, const RunOptions& options, RunPlan plan, Console& console)
     : host_(host),
@@ -222,6 +255,203 @@ std::string RunCluster::LastDeath() const {
 
 std::string RunCluster::Named(size_t node) const {
   return absl::StrCat("node ", plan_.nodes[node].name, plan_.nodes[node].place);
+}
+
+// ---- How a RunCluster is formed: at first, and again after it was lost.
+
+Task<TeamOptions> RunCluster::Start() {
+  // If one of the first nodes dies while they create the cluster, the others may wait for it for
+  // ever (docs/protocol.md P2.11). The cluster has no state yet, so the launcher then ends all
+  // nodes and tries again.
+  for (int starts = 1;; ++starts) {
+    auto forming = FormCluster();
+    auto formed = co_await Settled(forming);
+    if (last_death_.empty()) {
+      if (formed.ok()) break;
+      co_await Fail(kj::mv(formed.exception()));
+    }
+    if (last_cause_ == Cause::kOwnFault) co_await Fail(last_death_);
+    if (starts == kRunStartsMax) {
+      co_await Fail(absl::StrCat("nodes were killed in each of ", starts,
+                                 " starts (has a computer too little memory?)", LastDeath()));
+    }
+    console_.Say(last_death_ + "; all nodes start again");
+  }
+  if (ComputeNodes(*client_->map()).empty()) {
+    co_await Fail(absl::StrCat(
+        options_.program, " is a node, but runs no teams: its roles must include the default one"));
+  }
+  formed_ = true;
+  deaths_ = 0;
+  ReportNodes();
+  ++clusters_;
+  for (size_t i = 0; i < nodes_.size(); ++i) {
+    if (!nodes_[i].started) StartNode(i);
+  }
+  co_return team_;
+}
+
+void RunCluster::ReportNodes() const {
+  for (size_t i = 0; i < nodes_.size(); ++i) {
+    if (roster_.IsAway(i)) {
+      console_.Say(Named(i) + " does not answer, and may join later");
+    } else if (clusters_ > 0) {
+      console_.Say(absl::StrCat(Named(i), " starts again: pid ", nodes_[i].pid));
+    } else if (!options_.quiet) {
+      console_.Say(absl::StrCat(Named(i), ": pid ", nodes_[i].pid, ", address ", nodes_[i].address,
+                                ", ", RanksOn(plan_.nodes[i].name, team_.nodes)));
+    }
+  }
+}
+
+Task<void> RunCluster::FormCluster() {
+  auto ending = EndNodes();
+  co_await ending;
+  auto gathering = clusters_ == 0 ? GatherFirstKeepers() : GatherSomeKeepers();
+  co_await gathering;
+  const std::vector<size_t> founders = Founders();
+  for (const size_t founder : founders) StartNode(founder);
+  const absl::Time limit = host_.clock().Now() + options_.start_limit;
+  for (const size_t founder : founders) {
+    auto listening = AwaitListening(founder, limit);
+    co_await listening;
+  }
+  client_.emplace(host_, ClientOptions{FounderAddresses(), cluster_name_, "troupe run"});
+  client_->OnMapChange([this](const ClusterState&) { OnMap(); });
+  const std::string complaint =
+      "listens, but has not joined the cluster (can the computers reach each other by TCP and "
+      "UDP?)";
+  const auto has_joined = [this](size_t i) {
+    return !nodes_[i].started || (roster_.IsMember(i) && !nodes_[i].pid.empty());
+  };
+  auto founded = AwaitAll(has_joined, complaint);
+  co_await founded;
+  for (size_t i = founders.back() + 1; i < nodes_.size(); ++i) {
+    if (!roster_.IsAway(i)) StartNode(i);
+  }
+  auto joined = AwaitAll(has_joined, complaint);
+  co_await joined;
+  auto whole = AwaitAll([this](size_t) { return roster_.IsWhole(); },
+                        "is a member, but the cluster has not made all its copies");
+  co_await whole;
+}
+
+// Kills the nodes, and forgets their cluster. The keepers go on, and keep the ports reserved.
+Task<void> RunCluster::EndNodes() {
+  StopRestarts();
+  for (const Node& node : nodes_) {
+    if (node.started) node.link->Send({KeeperMessage::kKill});
+  }
+  auto ended = AwaitAtMost(clusters_ == 0 ? options_.start_limit : kStragglerLimit,
+                           [this] { return std::ranges::none_of(nodes_, &Node::started); });
+  co_await ended;
+  roster_ = Roster(NamesIn(plan_));
+  last_death_.clear();
+  for (size_t i = 0; i < nodes_.size(); ++i) {
+    if (nodes_[i].link == nullptr) StartKeeper(i);
+  }
+}
+
+Task<void> RunCluster::GatherFirstKeepers() {
+  auto ready = AwaitAtMost(options_.start_limit,
+                           [this] { return std::ranges::none_of(nodes_, &Node::awaited); });
+  co_await ready;
+  std::vector<int> cores;
+  for (const Node& node : nodes_) cores.push_back(node.cores);
+  auto team = PlanTeam(options_, plan_, cores);
+  if (!team.ok()) co_await Fail(std::string(team.status().message()));
+  team_ = *std::move(team);
+  if (last_death_.empty() || last_cause_ == Cause::kOwnFault) DoWithoutMissingNodes();
+  if (!last_death_.empty()) co_await Fail(last_death_);
+}
+
+// Clears `last_death_` if the computers that answer have slots for all ranks. The number of ranks
+// never shrinks, because results depend on it.
+void RunCluster::DoWithoutMissingNodes() {
+  std::vector<int> slots(plan_.computers.size());
+  for (size_t i = 0; i < nodes_.size(); ++i) {
+    if (const size_t computer = plan_.computer_of_node[i]; nodes_[i].idle()) {
+      slots[computer] = team_.slots[computer].count;
+    } else {
+      OnDeath(i, "got no answer from its computer" + WithinStartLimit(options_));
+      roster_.SetAway(i);
+    }
+  }
+  if (last_death_.empty() || std::reduce(slots.begin(), slots.end()) < team_.ranks) return;
+  console_.Say(std::exchange(last_death_, "") + "; the other nodes have slots for all ranks");
+  team_.nodes.clear();  // The team places its ranks by the slots.
+}
+
+Task<void> RunCluster::GatherSomeKeepers() {
+  auto first = AwaitAtMost(options_.start_limit,
+                           [this] { return std::ranges::any_of(nodes_, &Node::idle); });
+  co_await first;
+  auto others =
+      AwaitAtMost(kStragglerLimit, [this] { return std::ranges::none_of(nodes_, &Node::awaited); });
+  co_await others;
+  const std::string failure = "no computer answers any more" + LastDeath();
+  last_death_.clear();
+  for (size_t i = 0; i < nodes_.size(); ++i) {
+    if (!nodes_[i].idle()) roster_.SetAway(i);
+  }
+  if (Founders().empty()) co_await Fail(failure);
+  // Nodes of the lost cluster may still run somewhere, and must not meet the new ones.
+  cluster_name_ = absl::StrCat("troupe-", clusters_ + 1);
+}
+
+Task<void> RunCluster::AwaitAtMost(absl::Duration time, std::function<bool()> done) {
+  const absl::Time limit = host_.clock().Now() + time;
+  while (!done() && host_.clock().Now() < limit) co_await host_.timer().afterDelay(kStartLookPause);
+}
+
+// Waits until `done` is true for all nodes that are not away. `complaint` says what is wrong with a
+// slow node.
+Task<void> RunCluster::AwaitAll(std::function<bool(size_t)> done, std::string complaint) {
+  const absl::Time limit = host_.clock().Now() + options_.start_limit;
+  for (size_t i = 0; i < nodes_.size(); ++i) {
+    while (last_death_.empty() && !roster_.IsAway(i) && !done(i)) {
+      if (host_.clock().Now() > limit) {
+        co_await Fail(absl::StrCat(Named(i), " ", complaint, WithinStartLimit(options_)));
+      }
+      co_await host_.timer().afterDelay(kStartLookPause);
+    }
+  }
+  if (!last_death_.empty()) co_await Fail(last_death_);
+}
+
+// A client that finds no node waits a second before it tries again, so the launcher waits until the
+// node listens before it creates its client.
+Task<void> RunCluster::AwaitListening(size_t node, absl::Time limit) {
+  while (last_death_.empty()) {
+    auto dialing = host_.network().Dial(nodes_[node].address, absl::Seconds(1));
+    const Dialed dialed = co_await dialing;
+    nodes_[node].listens = dialed.outcome == DialOutcome::kConnected;
+    if (nodes_[node].listens) co_return;
+    if (host_.clock().Now() > limit) {
+      std::string text = absl::StrCat(Named(node), " does not listen at ", nodes_[node].address,
+                                      WithinStartLimit(options_));
+      if (!plan_.on_loopback) text += "; a firewall may block the port";
+      if (options_.role == ProgramRole::kNode)
+        absl::StrAppend(&text, "; is ", options_.program, " a troupe::Program?");
+      co_await Fail(text);
+    }
+    co_await host_.timer().afterDelay(kStartLookPause);
+  }
+  co_await Fail(last_death_);
+}
+
+std::vector<size_t> RunCluster::Founders() const {
+  std::vector<size_t> founders;
+  for (size_t i = 0; i < nodes_.size() && founders.size() < kRunFoundersMax; ++i) {
+    if (!roster_.IsAway(i)) founders.push_back(i);
+  }
+  return founders;
+}
+
+std::vector<std::string> RunCluster::FounderAddresses() const {
+  std::vector<std::string> addresses;
+  for (const size_t founder : Founders()) addresses.push_back(nodes_[founder].address);
+  return addresses;
 }
 
 }  // namespace troupe
