@@ -1,6 +1,6 @@
 file(GLOB headers CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.h)
 troupe_layer(actors DEPENDS troupe::membership
-  ROOMS names schemas . calls state replication channels activation stateless node program
+  ROOMS names schemas . calls state replication channels activation stateless client shard worker node program
   COLD schemas program
   HEADERS ${headers} gateway.capnp.h troupe.capnp.h
           calls/any_capability.h calls/generated.h  # For generated code.

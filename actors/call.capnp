@@ -267,7 +267,7 @@ struct StatusFrame {
   }
 
   struct TopEntry {
-    # See actors/node/top_entry.h. Entries of unknown kinds are ignored.
+    # See actors/worker/top_entry.h. Entries of unknown kinds are ignored.
     kind @0 :UInt8;
     name @1 :Text;
     value @2 :UInt64;

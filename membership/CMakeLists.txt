@@ -1,3 +1,5 @@
-troupe_layer(membership DEPENDS troupe::rpc ROOMS map gossip register . service COLD gossip register service
+troupe_layer(membership DEPENDS troupe::rpc
+  ROOMS map gossip register . links voting evidence joining service
+  COLD gossip register links voting evidence joining service
   CODECS cluster.capnp control.capnp gossip.capnp register.capnp
   HEADERS membership.h)

@@ -16,7 +16,7 @@ $Codec.include("troupe/membership/cluster.codec.h");
 $Codec.include("troupe/membership/register/recovery.h");
 $Codec.include("troupe/membership/service/operator_call.h");
 $Codec.include("troupe/membership/service/stored_clock.h");
-$Codec.include("troupe/membership/service/stored_identity.h");
+$Codec.include("troupe/membership/joining/stored_identity.h");
 $Codec.textMax("kTextBytesMax");
 
 const kindMapNews :UInt16 = 24;   # The frame's header is a MapNews.
@@ -140,7 +140,7 @@ struct Evidence {
 
 struct Founding {
   # Sent between the nodes that create a cluster together. One of these nodes, the founder, leads.
-  # membership/service/founding.h says who may send what.
+  # membership/joining/founding.h says who may send what.
   expect @0 :UInt32;       # The sender's flag --expect. Only nodes with the same --expect create a
                            # cluster together.
   union {

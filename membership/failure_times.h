@@ -30,7 +30,7 @@ struct FailureTimes {
   // A primary that has had too few copies in sync for this long lets another copy try.
   absl::Duration resign = absl::Seconds(1);
 
-  // ---- Nodes (membership/service/evidence_board.h).
+  // ---- Nodes (membership/evidence/evidence_board.h).
 
   absl::Duration dial = absl::Milliseconds(100);   // To see whether a port refuses connections.
   absl::Duration connect = absl::Seconds(1);       // To open a link, with encryption and hello.

@@ -5,12 +5,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/rpc/full_packet.h"
+#include "troupe/rpc/link_rpc.h"
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/wire_id.h"
 #include "troupe/runtime/certificates.h"
 #include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/wrong_protocol.h"
-#include "troupe/rpc/link_rpc.h"
 
 namespace troupe {
 namespace {
@@ -21,7 +21,6 @@ constexpr size_t kPreambleBytes = sizeof(Preamble);
 kj::StringPtr Ptr(const std::string& s) { return kj::StringPtr(s.c_str(), s.size()); }
 
 std::string Text(capnp::Text::Reader text) { return std::string(text.begin(), text.size()); }
-
 
 // Decides when this side asks for a sign of life, and how long it waits for the answer. The side
 // that accepted the link asks later, so that normally only the dialer asks. A client gets more time

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/activation/activation.h"
 #include "troupe/actors/activation/actor_parts.h"
 #include "troupe/actors/calls/argument_hash.h"
 #include "troupe/actors/calls/call_routes.h"
@@ -16,7 +17,6 @@
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/words.h"
 #include "troupe/runtime/kj_time.h"
-#include "troupe/actors/activation/activation.h"
 
 namespace troupe {
 namespace {

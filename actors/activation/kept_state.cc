@@ -1,13 +1,11 @@
 #include "troupe/actors/activation/kept_state.h"
 
 #include <algorithm>
-#include <utility>
 #include <bit>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/actor_parts.h"
-#include "troupe/rpc/status.h"
-#include "troupe/runtime/work.h"
 #include "troupe/actors/activation/find_congestion.h"
 #include "troupe/actors/calls/limits.h"
 #include "troupe/actors/calls/part_method.h"
@@ -17,6 +15,8 @@
 #include "troupe/actors/names/hash_input.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/rpc/flat_bytes.h"
+#include "troupe/rpc/status.h"
+#include "troupe/runtime/work.h"
 
 namespace troupe {
 namespace {

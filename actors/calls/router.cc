@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/part_method.h"
 #include "troupe/actors/calls/relayed_call.h"
 #include "troupe/actors/calls/wait_method.h"
 #include "troupe/actors/calls/worker_sender.h"
@@ -11,10 +12,9 @@
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/names/shard_of.h"
+#include "troupe/rpc/small_message.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
-#include "troupe/actors/calls/part_method.h"
-#include "troupe/rpc/small_message.h"
 
 namespace troupe {
 namespace {
@@ -25,7 +25,6 @@ constexpr size_t kOutstandingMax = 1 << 16;
 constexpr size_t kOutstandingBytesMax = 256 << 20;
 constexpr absl::Duration kDeadlineCheck = absl::Milliseconds(20);
 constexpr int kQuickRelayedAttempts = 8;
-
 
 constexpr absl::Duration kRetryPause = absl::Milliseconds(5);
 // With many stalled lanes, the pause is longer, so that the attempts leave time for other work.

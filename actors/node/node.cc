@@ -7,15 +7,15 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "troupe/actors/authorizer.h"
+#include "troupe/actors/call.capnp.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/node/empty_starts.h"
 #include "troupe/actors/node/node_impl.h"
+#include "troupe/actors/node/status_of_node.h"
 #include "troupe/membership/map/placement.h"
 #include "troupe/rpc/status.h"
-#include "troupe/runtime/kj_time.h"
-#include "troupe/actors/call.capnp.h"
-#include "troupe/actors/node/status_of_node.h"
 #include "troupe/runtime/certificate_notices.h"
+#include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/version.h"
 
 namespace troupe {
@@ -81,7 +81,6 @@ std::string WhyMostShardsFail(const ClusterState& map, const NodeEntry& node) {
   return "";
 }
 
-
 constexpr absl::Duration kDrainAskLimit = absl::Seconds(2);
 constexpr absl::Duration kMovePoll = absl::Milliseconds(20);
 // So much of the time of a stop is kept for telling the cluster that the node is down.
@@ -119,7 +118,6 @@ StillHeld FindStillHeld(const Membership& membership, Boot boot, Others others) 
   }
   return held;
 }
-
 
 constexpr char kUnlinked[] =
     "answers small datagrams, but no connection to it carries a full packet, as with a wrong MTU "

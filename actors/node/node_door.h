@@ -10,8 +10,8 @@
 #include <optional>
 #include <string>
 
-#include "troupe/actors/node/address_counts.h"
 #include "troupe/actors/node/node_workers.h"
+#include "troupe/actors/worker/address_counts.h"
 #include "troupe/membership/membership.h"
 #include "troupe/rpc/link.h"
 #include "troupe/runtime/task.h"

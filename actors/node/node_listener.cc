@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/node/arrivals.h"
-#include "troupe/actors/node/monitors.h"
 #include "troupe/actors/node/public_files.h"
+#include "troupe/actors/worker/arrivals.h"
+#include "troupe/actors/worker/monitors.h"
 #include "troupe/rpc/send_and_close.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"

@@ -11,10 +11,10 @@
 
 #include "absl/status/status.h"
 #include "kj/async.h"
-#include "troupe/actors/node/new_connections.h"
 #include "troupe/actors/node/node_door.h"
 #include "troupe/actors/node/node_workers.h"
-#include "troupe/actors/node/text_protocol.h"
+#include "troupe/actors/worker/new_connections.h"
+#include "troupe/actors/worker/text_protocol.h"
 #include "troupe/membership/membership.h"
 #include "troupe/rpc/link.h"
 #include "troupe/runtime/host.h"

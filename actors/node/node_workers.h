@@ -15,7 +15,7 @@
 #include "kj/async.h"
 #include "kj/function.h"
 #include "troupe/actors/node.h"
-#include "troupe/actors/node/worker.h"
+#include "troupe/actors/worker/worker.h"
 #include "troupe/runtime/host.h"
 
 namespace troupe {

@@ -9,7 +9,7 @@
 
 #include "kj/function.h"
 #include "troupe/actors/node/node_workers.h"
-#include "troupe/membership/service/alarm.h"
+#include "troupe/membership/links/alarm.h"
 #include "troupe/runtime/host.h"
 
 namespace troupe {

@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <string>
 
-#include "troupe/actors/node/file_budget.h"
+#include "troupe/actors/worker/file_budget.h"
 
 namespace troupe {
 

@@ -14,7 +14,7 @@
 #include "kj/async.h"
 #include "kj/function.h"
 #include "troupe/actors/node/node_workers.h"
-#include "troupe/actors/node/worker_control.h"
+#include "troupe/actors/worker/worker_control.h"
 #include "troupe/membership/membership.h"
 #include "troupe/runtime/host.h"
 

@@ -19,7 +19,6 @@ Member MemberOf(const SwimSelf& self) {
   return member;
 }
 
-
 // When a node joins and learns of more members than this, it does not pass on what it has learned.
 constexpr size_t kToldOnMax = 64;
 
@@ -419,8 +418,8 @@ absl::Time Swim::LastSignOf(std::string_view name, const Id128& nonce) const {
   return record->LastSign();
 }
 
-// ---- Part of Swim: exchanges views (lists of members) with other nodes: answers their requests, and
-// takes over what is new in their views.
+// ---- Part of Swim: exchanges views (lists of members) with other nodes: answers their requests,
+// and takes over what is new in their views.
 
 std::vector<std::byte> Swim::MakePushPull(uint64_t exchange) const {
   return Encode(exchanges_.RequestOf(exchange));

@@ -9,11 +9,11 @@
 #include <string>
 
 #include "kj/async.h"
+#include "troupe/membership/links/control_links.h"
+#include "troupe/membership/links/self.h"
 #include "troupe/membership/register/map_store.h"
 #include "troupe/membership/service/clock_agreement.h"
-#include "troupe/membership/service/control_links.h"
 #include "troupe/membership/service/operator_call.h"
-#include "troupe/membership/service/self.h"
 #include "troupe/runtime/tasks.h"
 
 namespace troupe {

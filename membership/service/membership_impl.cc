@@ -4,11 +4,11 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/membership/service/map_changes.h"
-#include "troupe/runtime/socket_address.h"
 #include "troupe/membership/control.capnp.h"
+#include "troupe/membership/voting/map_changes.h"
 #include "troupe/rpc/codec.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/socket_address.h"
 
 namespace troupe {
 namespace {
@@ -39,7 +39,6 @@ absl::Status CheckOptions(const MembershipOptions& options, const std::string& a
   }
   return absl::OkStatus();
 }
-
 
 namespace control = wire::control;
 

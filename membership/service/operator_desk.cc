@@ -4,14 +4,14 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/membership/control.codec.h"
-#include "troupe/membership/register/register_codec.h"
-#include "troupe/membership/service/alarm.h"
-#include "troupe/rpc/status.h"
 #include "absl/strings/str_join.h"
+#include "troupe/membership/control.codec.h"
+#include "troupe/membership/joining/seen_map.h"
+#include "troupe/membership/links/alarm.h"
 #include "troupe/membership/map/placement.h"
 #include "troupe/membership/map/removal.h"
-#include "troupe/membership/service/seen_map.h"
+#include "troupe/membership/register/register_codec.h"
+#include "troupe/rpc/status.h"
 
 namespace troupe {
 namespace {
@@ -69,7 +69,6 @@ absl::StatusOr<Remains> ReadRemains(const std::string& node, control::SurveyAnsw
   return remains;
 }
 
-
 // A node on a copied data directory waits this long before it first tries to recover the cluster
 // from a lost quorum. The recovery may turn out to be needless: meanwhile the node with the
 // original directory may start, or the other voters may form a quorum.
@@ -80,7 +79,6 @@ constexpr absl::Duration kFirstLook = absl::Seconds(2);
 constexpr absl::Duration kApart = absl::Seconds(1);
 constexpr absl::Duration kLookAgain = absl::Seconds(5);
 constexpr absl::Duration kRemainsAskLimit = absl::Seconds(1);
-
 
 // A removal takes at most two changes of the voters, each of two steps, and RemoveNode. The other
 // steps are for commands that the coordinator's own changes have overtaken.

@@ -13,13 +13,13 @@
 #include <vector>
 
 #include "kj/async.h"
+#include "troupe/membership/links/control_links.h"
+#include "troupe/membership/links/gossip_shell.h"
+#include "troupe/membership/links/self.h"
 #include "troupe/membership/register/map_store.h"
 #include "troupe/membership/register/recovery.h"
-#include "troupe/membership/service/control_links.h"
-#include "troupe/membership/service/gossip_shell.h"
 #include "troupe/membership/service/operator_call.h"
-#include "troupe/membership/service/register_shell.h"
-#include "troupe/membership/service/self.h"
+#include "troupe/membership/voting/register_shell.h"
 #include "troupe/runtime/tasks.h"
 
 namespace troupe {

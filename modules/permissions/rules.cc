@@ -5,6 +5,8 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "absl/strings/str_split.h"
 #include "troupe/actors/names/child_key.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
@@ -12,8 +14,6 @@
 #include "troupe/patterns/group.capnp.h"
 #include "troupe/patterns/topic.capnp.h"
 #include "troupe/patterns/topics/named_key.h"
-#include "absl/strings/str_format.h"
-#include "absl/strings/str_split.h"
 
 namespace troupe {
 namespace {
@@ -39,7 +39,6 @@ std::optional<Verb> VerbOfTopic(std::string_view method) {
   }
   return std::nullopt;
 }
-
 
 // The ids of troupe's own schema files that have interfaces. A test keeps the list complete.
 constexpr uint64_t kOwnSchemaFiles[] = {

@@ -4,7 +4,7 @@
 #include <optional>
 #include <set>
 
-#include "troupe/actors/node/worker_extension.h"
+#include "troupe/actors/worker/worker_extension.h"
 #include "troupe/presence/protocol/visitor.h"
 
 namespace troupe::testing {

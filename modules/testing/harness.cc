@@ -6,16 +6,16 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "troupe/actors/names/pool_key.h"
-#include "troupe/rpc/status.h"
-#include "troupe/testing/watched_actor.h"
 #include "troupe/actors/calls/call.h"
+#include "troupe/actors/credentials.h"
+#include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/replication/shard_replica.h"
+#include "troupe/rpc/status.h"
+#include "troupe/testing/watched_actor.h"
 #include "troupe/watches/protocol/shard_watches.h"
 #include "troupe/watches/protocol/watch_methods.h"
 #include "troupe/watches/watches.h"
-#include "troupe/actors/credentials.h"
 
 namespace troupe::testing {
 namespace {
@@ -33,9 +33,7 @@ constexpr absl::Duration kPatience = absl::Minutes(1);
   KJ_UNREACHABLE;
 }
 
-
 constexpr absl::Duration kNoticeTime = absl::Milliseconds(20);
-
 
 std::string Disguised(const std::string& key) { return "harness-" + key; }
 

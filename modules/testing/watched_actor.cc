@@ -5,13 +5,13 @@
 
 #include "absl/strings/str_cat.h"
 #include "kj/debug.h"
+#include "troupe/actors/calls/method_context.h"
 #include "troupe/actors/calls/ref_message.h"
 #include "troupe/fetch/web_client.h"
 #include "troupe/reminders/reminders.h"
 #include "troupe/rpc/status.h"
 #include "troupe/testing/dynamic_text.h"
 #include "troupe/watches/watches.h"
-#include "troupe/actors/calls/method_context.h"
 
 namespace troupe::testing {
 namespace {

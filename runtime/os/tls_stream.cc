@@ -21,7 +21,6 @@ constexpr size_t kTlsPublicIdleBytes = 512;  // These are many, and their messag
 constexpr size_t kTlsHandshakeBytes = 4 << 10;
 constexpr size_t kTlsOverheadBytes = 512;  // Of the records in a batch, usually.
 
-
 constexpr size_t kHelloRandomAt = 11, kHelloRandomBytes = 32;  // In a ClientHello's record.
 // A handshake takes two steps, or a few more if its bytes arrive in pieces. Later steps line up.
 constexpr int kStepsPreferred = 4;

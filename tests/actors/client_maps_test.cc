@@ -1,6 +1,6 @@
 // Tests of ClientMaps: clients soon get a cluster map with new routes, but get maps with other
 // changes only now and then.
-#include "troupe/actors/node/client_maps.h"
+#include "troupe/actors/worker/client_maps.h"
 
 #include <gtest/gtest.h>
 

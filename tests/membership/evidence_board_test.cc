@@ -1,7 +1,7 @@
 // Tests of EvidenceBoard, which decides whether a node is dead. Reports from two other nodes plus a
 // refused connection are enough, and less is not. The exception is proof of death, such as seeing
 // the process exit: one such report is enough.
-#include "troupe/membership/service/evidence_board.h"
+#include "troupe/membership/evidence/evidence_board.h"
 
 #include <algorithm>
 

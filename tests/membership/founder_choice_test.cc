@@ -1,4 +1,4 @@
-#include "troupe/membership/service/founder_choice.h"
+#include "troupe/membership/joining/founder_choice.h"
 
 #include <string>
 #include <vector>

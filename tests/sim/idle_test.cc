@@ -2,8 +2,8 @@
 #include "cluster_fixture.h"
 #include "mutating.h"
 #include "troupe/actors/names/shard_of.h"
-#include "troupe/actors/node/ticker.h"
 #include "troupe/actors/state/replica_mutations.h"
+#include "troupe/actors/worker/ticker.h"
 
 namespace troupe {
 namespace {

@@ -3,7 +3,7 @@
 
 #include "counter.h"
 #include "gmock/gmock.h"
-#include "troupe/actors/node/worker.h"
+#include "troupe/actors/worker/worker.h"
 #include "troupe/rpc/status.h"
 #include "troupe/sim/sim_world.h"
 

@@ -1,6 +1,6 @@
 // Tests of one Worker, which is one event loop of a node. FakeControl stands in for the rest of the
 // node.
-#include "troupe/actors/node/worker.h"
+#include "troupe/actors/worker/worker.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

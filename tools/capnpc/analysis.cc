@@ -1,13 +1,13 @@
 #include "analysis.h"
 
 #include <algorithm>
-#include <utility>
 #include <map>
+#include <utility>
 
 #include "annotations.h"
+#include "literals.h"
 #include "names.h"
 #include "taken_names.h"
-#include "literals.h"
 
 namespace troupe::capnpc {
 namespace {
@@ -48,7 +48,6 @@ bool IsCapability(Type type) {
   return type.isAnyPointer() && type.getAnyPointer().isUnconstrained() &&
          type.getAnyPointer().getUnconstrained().isCapability();
 }
-
 
 struct TakenName {
   uint64_t id;

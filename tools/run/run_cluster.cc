@@ -3,15 +3,15 @@
 #include <algorithm>
 #include <csignal>
 #include <cstdlib>
-#include <utility>
 #include <numeric>
+#include <utility>
 
 #include <sys/wait.h>
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "troupe/compute/node/jobs.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
-#include "troupe/compute/node/jobs.h"
 
 namespace troupe {
 namespace {

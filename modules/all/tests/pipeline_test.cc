@@ -3,7 +3,7 @@
 #include "cluster_fixture.h"
 #include "kiosk.h"
 #include "troupe/actors/gateway.capnp.h"
-#include "troupe/actors/node/gateway.h"
+#include "troupe/actors/worker/gateway.h"
 
 namespace troupe {
 namespace {

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/node/shard_copies.h"
 #include "troupe/actors/program/settings.h"
+#include "troupe/actors/worker/shard_copies.h"
 #include "troupe/balance/balance.h"
 #include "troupe/balance/load/load_codec.h"
 #include "troupe/rpc/link_pool.h"

@@ -26,7 +26,6 @@ std::string WhyOutOfRange(const char* name, int value, int most) {
   return absl::StrCat("BagOptions::", name, " must be 1 to ", most, ", got ", value);
 }
 
-
 // A worker reports this often if nothing happens. Nodes also get a call when there is news. Nobody
 // can call a volunteer, so it reports more often.
 constexpr absl::Duration kNodeReportsEvery = absl::Seconds(2);

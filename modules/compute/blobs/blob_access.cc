@@ -21,7 +21,6 @@ Task<BlobVerdict> EraseBlobAt(BlobAccess& access, const NodeEntry& node, Blob bl
   return access.store->Erase(blob.id).AsPromise().then([] { return BlobVerdict(); });
 }
 
-
 // Up to this size, the checksums are computed on the calling thread. That is faster than handing
 // the bytes to another thread.
 constexpr size_t kBlobSumInlineBytesMax = 256 << 10;
@@ -35,7 +34,6 @@ Task<std::vector<uint64_t>> SumBlob(Host& host, Id128 id, SharedBytes bytes) {
   co_await summing;
   co_return std::move(*sums);
 }
-
 
 // The reader checks the sums after this many bytes at most, while they are in the processor's
 // cache.
@@ -271,8 +269,8 @@ Task<bool> BlobAccess::Restore(BlobInfo info, SharedBytes bytes) {
   co_return !upload.erased();
 }
 
-// ---- BlobAccess::Get(): asks one node after the other. Each node sends the bytes from the offset at
-// which the previous node stopped.
+// ---- BlobAccess::Get(): asks one node after the other. Each node sends the bytes from the offset
+// at which the previous node stopped.
 
 // Reads the chunks from `begin` to `end` of a blob.
 class BlobDownload {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "troupe/actors/node/address_counts.h"
+#include "troupe/actors/worker/address_counts.h"
 #include "troupe/compute/blob_files.h"
 #include "troupe/rpc/status.h"
 

@@ -1,8 +1,8 @@
 #include "troupe/compute/ranks/collective.h"
 
-#include <cstring>
 #include <algorithm>
 #include <bit>
+#include <cstring>
 
 #include "absl/strings/str_cat.h"
 
@@ -15,7 +15,6 @@ const char* NameOfCollective(uint32_t kind) {
       "AllGather", "Reduce",    "AllReduce", "ReduceScatter", "Scan",     "ExclusiveScan"};
   return kind < std::size(kNames) ? kNames[kind] : "Unknown";
 }
-
 
 // Up to this size, the number of messages matters more than the number of bytes.
 constexpr size_t kFewBytes = 64 << 10;

@@ -38,7 +38,6 @@ class PipeToItself final : public Pipe {
   std::deque<std::byte> bytes_;
 };
 
-
 constexpr int kFramesPerRound = 64;  // Of one pipe, so that no sender keeps the others out.
 
 bool Wants(const Envelope& receive, const auto& frame) {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "troupe/actors/node/new_connections.h"
+#include "troupe/actors/worker/new_connections.h"
 #include "troupe/compute/teams/local_team.h"
 #include "troupe/runtime/kj_time.h"
 

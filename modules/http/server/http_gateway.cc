@@ -1,17 +1,17 @@
 #include "troupe/http/server/http_gateway.h"
 
 #include <algorithm>
-#include <utility>
 #include <string>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "troupe/http/server/http_actors.h"
 #include "troupe/http/server/http_call.h"
+#include "troupe/http/server/http_origins.h"
 #include "troupe/http/server/http_rights.h"
 #include "troupe/http/server/openapi.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/json_text.h"
-#include "troupe/http/server/http_origins.h"
 
 namespace troupe {
 namespace {

@@ -1,8 +1,8 @@
 // Http: connects the HTTP server with the program and with each worker (http.h).
 #include <utility>
 
-#include "troupe/actors/node/text_protocol.h"
 #include "troupe/actors/program/settings.h"
+#include "troupe/actors/worker/text_protocol.h"
 #include "troupe/http/http.h"
 #include "troupe/http/server/http_gateway.h"
 #include "troupe/http/server/http_origins.h"

@@ -1,5 +1,5 @@
 // The rights for HTTP requests that a node answers by itself. The calls that requests cause are
-// judged like all others (actors/node/call_rights.h).
+// judged like all others (actors/shard/call_rights.h).
 #pragma once
 
 #include <optional>

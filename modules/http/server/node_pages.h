@@ -8,7 +8,7 @@
 
 #include "kj/async.h"
 #include "troupe/actors/call_metadata.h"
-#include "troupe/actors/node/worker_self.h"
+#include "troupe/actors/worker/worker_self.h"
 #include "troupe/membership/map/cluster_state.h"
 
 namespace troupe {

@@ -4,8 +4,8 @@
 #pragma once
 
 #include "absl/time/time.h"
-#include "troupe/actors/node/local_shard.h"
-#include "troupe/actors/node/worker_self.h"
+#include "troupe/actors/shard/local_shard.h"
+#include "troupe/actors/worker/worker_self.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {

@@ -6,8 +6,8 @@
 #include <map>
 #include <memory>
 
-#include "troupe/actors/node/shard_copies.h"
-#include "troupe/actors/node/worker_self.h"
+#include "troupe/actors/worker/shard_copies.h"
+#include "troupe/actors/worker/worker_self.h"
 #include "troupe/ops/export.capnp.h"
 
 namespace troupe {

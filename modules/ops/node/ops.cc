@@ -2,8 +2,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/node/status_of_node.h"
-#include "troupe/actors/node/worker.h"
 #include "troupe/actors/registry.h"
+#include "troupe/actors/worker/worker.h"
 #include "troupe/ops/backup/shard_import.h"
 #include "troupe/ops/backup/worker_cuts.h"
 #include "troupe/ops/config/settings_file.h"

@@ -4,7 +4,7 @@
 #include <memory>
 
 #include "troupe/actors/names/actor_name.h"
-#include "troupe/actors/node/local_shard.h"
+#include "troupe/actors/shard/local_shard.h"
 #include "troupe/ops/backup/shard_calls.h"
 #include "troupe/runtime/printable.h"
 

@@ -23,8 +23,8 @@
 #include "troupe/actors/activation/turn_slice.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/calls/router.h"
-#include "troupe/actors/node/worker_extension.h"
 #include "troupe/actors/registry.h"
+#include "troupe/actors/worker/worker_extension.h"
 #include "troupe/runtime/host.h"
 #include "troupe/runtime/tasks.h"
 

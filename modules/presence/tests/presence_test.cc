@@ -10,8 +10,8 @@
 #include "exported_actors.h"
 #include "hall.troupe.h"
 #include "seeds.h"
-#include "troupe/actors/node/worker_extension.h"
-#include "troupe/actors/node/worker_self.h"
+#include "troupe/actors/worker/worker_extension.h"
+#include "troupe/actors/worker/worker_self.h"
 #include "troupe/presence/protocol/seat_method.h"
 #include "troupe/presence/protocol/visitor.h"
 

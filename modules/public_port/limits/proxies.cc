@@ -6,7 +6,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
-#include "troupe/actors/node/address_counts.h"
+#include "troupe/actors/worker/address_counts.h"
 
 namespace troupe {
 namespace {

@@ -15,7 +15,7 @@
 
 #include "absl/time/time.h"
 #include "kj/memory.h"
-#include "troupe/actors/node/address_counts.h"
+#include "troupe/actors/worker/address_counts.h"
 #include "troupe/public_port/limits/rate_table.h"
 #include "troupe/public_port/public_port.h"
 

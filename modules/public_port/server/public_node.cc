@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "troupe/actors/node/arrivals.h"
 #include "troupe/actors/node/node_workers.h"
 #include "troupe/actors/node/public_files.h"
 #include "troupe/actors/program/ready_line.h"
+#include "troupe/actors/worker/arrivals.h"
 #include "troupe/membership/membership.h"
 #include "troupe/public_port/worker/public_errors.h"
 

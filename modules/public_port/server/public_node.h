@@ -6,8 +6,8 @@
 #include <cstddef>
 #include <memory>
 
-#include "troupe/actors/node/new_connections.h"
 #include "troupe/actors/node_extension.h"
+#include "troupe/actors/worker/new_connections.h"
 #include "troupe/metrics/metrics_text.h"
 #include "troupe/public_port/server/public_server.h"
 #include "troupe/public_port/users/node_users.h"

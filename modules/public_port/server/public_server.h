@@ -7,7 +7,7 @@
 #include <memory>
 #include <string>
 
-#include "troupe/actors/node/new_connections.h"
+#include "troupe/actors/worker/new_connections.h"
 #include "troupe/http/server/http_connection.h"
 #include "troupe/public_port/server/public_routes.h"
 #include "troupe/public_port/socket/socket_server.h"

@@ -9,7 +9,7 @@
 #include <optional>
 #include <vector>
 
-#include "troupe/actors/node/address_counts.h"
+#include "troupe/actors/worker/address_counts.h"
 #include "troupe/http/feeds/topic_feeds.h"
 #include "troupe/presence/protocol/visitor.h"
 #include "troupe/public_port/socket/socket_self.h"

@@ -1,7 +1,7 @@
 // The pure parts of the public port's limits.
 #include <gtest/gtest.h>
 
-#include "troupe/actors/node/file_budget.h"
+#include "troupe/actors/worker/file_budget.h"
 #include "troupe/public_port/limits/proxies.h"
 #include "troupe/public_port/limits/public_limits.h"
 

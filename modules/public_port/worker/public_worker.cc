@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "troupe/actors/calls/router.h"
-#include "troupe/actors/node/inbound_links.h"
+#include "troupe/actors/worker/inbound_links.h"
 
 namespace troupe {
 namespace {

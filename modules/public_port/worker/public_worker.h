@@ -7,8 +7,8 @@
 #include <cstddef>
 #include <optional>
 
-#include "troupe/actors/node/worker_extension.h"
-#include "troupe/actors/node/worker_self.h"
+#include "troupe/actors/worker/worker_extension.h"
+#include "troupe/actors/worker/worker_self.h"
 #include "troupe/http/json/json_calls.h"
 #include "troupe/http/server/http_topics.h"
 #include "troupe/http/server/node_pages.h"

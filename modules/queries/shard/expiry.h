@@ -7,8 +7,8 @@
 #include <map>
 #include <optional>
 
-#include "troupe/actors/node/shard_copies.h"
-#include "troupe/actors/node/worker_self.h"
+#include "troupe/actors/worker/shard_copies.h"
+#include "troupe/actors/worker/worker_self.h"
 
 namespace troupe {
 

@@ -1,5 +1,5 @@
 // What the module Queries adds to each worker.
-#include "troupe/actors/node/worker.h"
+#include "troupe/actors/worker/worker.h"
 #include "troupe/queries/queries.h"
 #include "troupe/queries/shard/expiry.h"
 #include "troupe/queries/shard/shard_scans.h"

@@ -7,7 +7,7 @@
 #include <optional>
 #include <utility>
 
-#include "troupe/actors/node/shard_copies.h"
+#include "troupe/actors/worker/shard_copies.h"
 
 namespace troupe {
 

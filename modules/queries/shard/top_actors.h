@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "troupe/actors/node/shard_copies.h"
-#include "troupe/actors/node/top_entry.h"
-#include "troupe/actors/node/worker_extension.h"
+#include "troupe/actors/worker/shard_copies.h"
+#include "troupe/actors/worker/top_entry.h"
+#include "troupe/actors/worker/worker_extension.h"
 
 namespace troupe {
 

@@ -7,9 +7,9 @@
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/calls/ref_message.h"
 #include "troupe/runtime/kj_time.h"
+#include "troupe/testing/search/real_clock.h"
 #include "troupe/testing/search/trial.h"
 #include "troupe/testing/watched_actor.h"
-#include "troupe/testing/search/real_clock.h"
 
 namespace troupe::testing {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/actor_parts.h"
-#include "troupe/actors/node/call_rights.h"
+#include "troupe/actors/shard/call_rights.h"
 #include "troupe/rpc/message_bytes.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/backoff.h"

@@ -3,8 +3,8 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/names/child_key.h"
 #include "troupe/actors/names/observer_key.h"
-#include "troupe/workflows/run/checksums.h"
 #include "troupe/runtime/backoff.h"
+#include "troupe/workflows/run/checksums.h"
 
 namespace troupe::workflows {
 namespace {
@@ -12,7 +12,6 @@ namespace {
 // The copies do not know of attempts. So a workflow with one is due this often, in case it was
 // lost.
 constexpr absl::Duration kAttemptLease = absl::Seconds(2);
-
 
 // Ends a function that is thrown away. It is no error, so that the function does not catch it.
 struct Unwinding {};

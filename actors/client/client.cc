@@ -1,0 +1,361 @@
+#include "troupe/actors/client.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/call.h"
+#include "troupe/actors/calls/schema_links.h"
+#include "troupe/actors/client/client_impl.h"
+#include "troupe/actors/client/client_thread.h"
+#include "troupe/actors/names/setting_values.h"
+#include "troupe/actors/schemas.capnp.h"
+#include "troupe/membership/map/cluster_codec.h"
+#include "troupe/rpc/link_rpc.h"
+#include "troupe/rpc/status.h"
+#include "troupe/runtime/kj_time.h"
+#include "troupe/runtime/work.h"
+
+namespace troupe {
+namespace {
+
+constexpr absl::Duration kAskForMapEvery = absl::Milliseconds(20);
+constexpr absl::Duration kLookForLinkEvery = absl::Milliseconds(5);
+// How many CallScopes of one client may be open at the same time.
+constexpr size_t kScopesMax = 256;
+
+}  // namespace
+
+class Client::Impl::ClientOrigin final : public CallOrigin {
+ public:
+  explicit ClientOrigin(Impl& client) : client_(client) {}
+  kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
+                            Payload params, const CallOptions& options) override {
+    return client_.caller_.Call({target, interface_id, method_id}, std::move(params), options,
+                                client_.options_.metadata, client_.options_.fail_fast);
+  }
+
+ private:
+  Impl& client_;
+};
+
+// Sends the calls of one CallScope at a time, under a caller identity separate from the client's.
+// Calls of one caller run in order, so they could otherwise be stuck behind an ordinary call of the
+// client that waits for the end of their claim.
+class Client::Impl::ScopeCaller final : public kj::Refcounted {
+ public:
+  class Scope;
+  explicit ScopeCaller(Impl& client)
+      : client_(&client), caller_(kj::heap<Router::Caller>(client.router_)) {}
+
+  // Called when the client is destroyed. Later calls of an open scope then fail.
+  void End() {
+    client_ = nullptr;
+    caller_ = nullptr;
+  }
+  bool busy() const { return busy_; }
+
+ private:
+  Impl* client_;
+  kj::Own<Router::Caller> caller_;
+  bool busy_ = false;
+};
+
+class Client::Impl::ScopeCaller::Scope final : public CallScope {
+ public:
+  explicit Scope(kj::Own<ScopeCaller> caller)
+      : caller_(kj::mv(caller)), id_(caller_->client_->host_.RandomId()) {
+    caller_->busy_ = true;
+  }
+  ~Scope() noexcept(false) { caller_->busy_ = false; }
+
+  kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
+                            Payload params, const CallOptions& options) override {
+    if (host() == nullptr) return Disconnected("the client has ended");
+    // Ids are for the journals of actors, and work that has begun is not refused as overload.
+    return caller_->caller_->Call({target, interface_id, method_id}, std::move(params),
+                                  {.deadline = options.TimeLimit(), .metadata = options.metadata},
+                                  caller_->client_->options_.metadata);
+  }
+  Host* host() override { return caller_->client_ == nullptr ? nullptr : &caller_->client_->host_; }
+  Id128 id() const override { return id_; }
+  kj::Promise<void> Sleep(absl::Duration duration) override {
+    return host()->timer().afterDelay(ToKj(duration));
+  }
+  const ActorId& self() const override {
+    static const ActorId kNobody;
+    return kNobody;
+  }
+
+ private:
+  kj::Own<ScopeCaller> caller_;
+  const Id128 id_;
+};
+
+// If possible, reuses a ScopeCaller whose scope has ended.
+kj::Own<CallScope> Client::Impl::BeginScope(std::string_view what) {
+  for (auto& caller : scopes_) {
+    if (!caller->busy()) {
+      return kj::refcounted<ScopeCaller::Scope>(kj::addRef(*caller));
+    }
+  }
+  if (scopes_.size() >= kScopesMax) {
+    kj::throwFatalException(Overloaded(
+        absl::StrCat("this client already has the maximum of ", kScopesMax, " open ",
+                     std::string(what), "; begin another one when one of them has ended")));
+  }
+  scopes_.push_back(kj::refcounted<ScopeCaller>(*this));
+  return kj::refcounted<ScopeCaller::Scope>(kj::addRef(*scopes_.back()));
+}
+
+Client::Impl::Impl(Host& host, ClientOptions options)
+    : host_(host),
+      options_(std::move(options)),
+      nonce_(host.RandomId()),
+      worker_(static_cast<uint16_t>(host.random().Below(256))),
+      links_(
+          host, LinkKind::kData, worker_, [this] { return Introduce(); }, *this),
+      router_(host, links_, *this, 0),
+      caller_(router_),
+      observers_(host, links_, worker_),
+      finder_(host, options_.nodes, links_, router_, troubles_,
+              [this](SharedMap map) { OnChoice(std::move(map)); }) {
+  KJ_REQUIRE(!options_.nodes.empty(),
+             "ClientOptions::nodes is empty: a client needs the host:port of at least one node");
+  for (const auto& node : options_.nodes) {
+    if (IsDialAddress(node)) continue;
+    kj::throwFatalException(Failed(absl::StrCat(
+        "ClientOptions::nodes has \"", node,
+        "\"; expected host:port, such as 10.0.0.1:7100, node1.example:7100 or [::1]:7100")));
+  }
+  KJ_REQUIRE(options_.certs.empty(), "a client with a Host has the certificates of its UvMachine");
+  finder_.Start();
+}
+
+Client::Impl::~Impl() noexcept(false) {
+  for (auto& caller : scopes_) caller->End();
+}
+
+Introduction Client::Impl::Introduce() const {
+  Introduction out;
+  out.cluster_name = options_.cluster_name;
+  out.role = Role::kClient;
+  out.node = options_.name;
+  out.nonce = nonce_;
+  if (map()) out.cluster = map()->cluster;
+  return out;
+}
+
+kj::Own<CallOrigin> Client::Impl::Origin() { return kj::refcounted<ClientOrigin>(*this); }
+
+kj::Promise<void> Client::Impl::Connected(absl::Duration limit) {
+  if (map()) return kj::READY_NOW;
+  if (!router_.refusal().empty()) return Failed(router_.refusal());
+  auto paf = kj::newPromiseAndFulfiller<void>();
+  waiting_.push_back(kj::mv(paf.fulfiller));
+  auto late = host_.timer().afterDelay(ToKj(limit)).then([this, limit]() -> kj::Promise<void> {
+    return Disconnected(absl::StrCat("no node of the cluster answered within ",
+                                     absl::FormatDuration(limit), Troubles()));
+  });
+  return paf.promise.exclusiveJoin(kj::mv(late));
+}
+
+kj::Promise<Payload> Client::Impl::Status(std::string node, absl::Duration limit) {
+  auto late = timer().afterDelay(ToKj(limit)).then([this, node, limit]() -> kj::Promise<Payload> {
+    auto text = absl::StrCat("node ", node, " did not tell its status within ",
+                             absl::FormatDuration(limit));
+    if (troubles_.contains(node)) absl::StrAppend(&text, "; ", troubles_.at(node));
+    return Overloaded(text);
+  });
+  return status_calls_.wrap(AskStatus(node).exclusiveJoin(kj::mv(late)));
+}
+
+// Waits for a link to `node`, and asks again if that link ends.
+kj::Promise<Payload> Client::Impl::AskStatus(const std::string& node) {
+  const auto again = [this, node] {
+    return timer().afterDelay(ToKj(kLookForLinkEvery)).then([this, node] {
+      return AskStatus(node);
+    });
+  };
+  Link* link = links_.Find(node);
+  if (link == nullptr) return again();
+  return link->rpc().Remote<wire::Reporter>().statusRequest().send().then(
+      [](auto&& status) -> kj::Promise<Payload> {
+        capnp::MallocMessageBuilder message;
+        message.setRoot(wire::StatusFrame::Reader(status));
+        return Payload::Of(message);
+      },
+      [again](kj::Exception&& e) -> kj::Promise<Payload> {
+        if (e.getType() == kj::Exception::Type::DISCONNECTED) return again();
+        return kj::mv(e);
+      });
+}
+
+void Client::Impl::OnLinkUp(const std::string& node, Link& link) {
+  troubles_.erase(node);
+  capnp::MallocMessageBuilder message;
+  message.initRoot<wire::MapPull>().setHave(map() ? map()->version : 0);
+  link.stream().Send(wire::KIND_MAP_PULL, message);
+  SendSchemas(link, schemas_);
+  observers_.OnLinkUp(node, link, map());
+  router_.OnLinkUp();
+  finder_.OnLinkUp(node, link);
+}
+
+void Client::Impl::Know(capnp::InterfaceSchema schema) {
+  Outlines fresh = OutlinesFrom(schema);
+  schemas_.insert(fresh.begin(), fresh.end());
+  for (const auto& node : links_.wanted()) {
+    if (Link* link = links_.Find(node)) SendSchemas(*link, fresh);
+  }
+}
+
+void Client::Impl::OnLinkFrame(const std::string& node, Link& link, kj::Own<Frame> frame) {
+  switch (frame->kind()) {
+    case wire::KIND_CALL:
+      return observers_.OnCall(node, kj::mv(frame));
+    case wire::KIND_ANSWER:
+      return router_.OnAnswer(kj::mv(frame));
+    case wire::KIND_MAP:
+      return TakeMap(node, *frame);
+    case wire::KIND_SCHEMAS_PULL:
+      return AnswerSchemasPull(link, schemas_, *frame);
+    case wire::KIND_RPC:
+      return link.rpc().Take(kj::mv(frame));
+    default:
+      return;
+  }
+}
+
+void Client::Impl::TakeMap(const std::string& node, Frame& frame) {
+  // Every node sends each new version of the map. Decode only the copy that arrives first.
+  if (map() && frame.header<wire::MapFrame>().getVersion() <= map()->version) return;
+  capnp::FlatArrayMessageReader reader(frame.payload());
+  auto state = Read(reader.getRoot<wire::ClusterState>());
+  if (!state.ok()) {
+    host_.log().Warning("a map could not be read", {{"error", state.status().ToString()}});
+    return;
+  }
+  Spend(host_.clock(), Work::kShard, state->shards.size());
+  auto fresh = std::make_shared<const ClusterState>(std::move(*state));
+  if (!map()) return finder_.OnOffer(node, std::move(fresh));
+  // The link was opened before the client or the node knew its cluster.
+  if (fresh->cluster != map()->cluster) return links_.Forget(node);
+  if (fresh->version > map()->version) UseMap(fresh);
+}
+
+void Client::Impl::OnChoice(SharedMap map) {
+  if (map) return UseMap(map);
+  for (auto& waiting : std::exchange(waiting_, {})) waiting->reject(Failed(router_.refusal()));
+}
+
+void Client::Impl::UseMap(const SharedMap& fresh) {
+  // Keep a link to every node: if one dies, another one sends the next map.
+  for (const auto& node : fresh->nodes) {
+    if (node.state == NodeState::kLeft || node.addresses.empty()) {
+      links_.Forget(node.name);
+    } else {
+      links_.Want(node.name, node.addresses.front(), node.boot);
+    }
+  }
+  router_.OnMap(fresh);
+  for (auto& waiting : std::exchange(waiting_, {})) waiting->fulfill();
+  on_map_(*fresh);
+}
+
+void Client::Impl::OnLinkDown(const std::string& node, const LinkLoss& loss) {
+  troubles_[node] = loss.detail;
+  finder_.OnLinkDown(node);
+  if (loss.was_up && loss.end == LinkEnd::kSilent) {
+    host_.log().Warning("link replaced", {{"node", node}, {"detail", loss.detail}});
+  }
+  if (loss.was_up) router_.OnLinkDown(node, loss.detail);
+  if (loss.refused == wire::Refusal::Reason::CLUSTER_ID) finder_.OnOtherCluster(node);
+}
+
+std::string Client::Impl::Troubles() const {
+  std::string text;
+  for (const auto& [node, trouble] : troubles_) absl::StrAppend(&text, "; ", node, ": ", trouble);
+  return text;
+}
+
+std::string Client::Impl::TroubleWith(const std::string& node) const {
+  auto it = troubles_.find(node);
+  return it == troubles_.end() ? "" : absl::StrCat(": ", it->second);
+}
+
+void Client::Impl::NeedNewerMap(uint64_t) {
+  // Ask for a newer map, although nodes also send newer maps without being asked: a node may wait a
+  // moment before it does so, or die before that.
+  const absl::Time now = host_.clock().Now();
+  if (now - asked_ < kAskForMapEvery) return;
+  asked_ = now;
+  // Ask only one node for the map, because all nodes know the same map, and each answer contains
+  // the whole map.
+  std::vector<Link*> links;
+  for (const auto& node : links_.wanted()) {
+    if (auto* link = links_.Find(node)) {
+      links.push_back(link);
+    } else {
+      links_.Hurry(node);
+    }
+  }
+  if (links.empty()) return;
+  capnp::MallocMessageBuilder message;
+  message.initRoot<wire::MapPull>().setHave(map() ? map()->version : 0);
+  links[next_asked_++ % links.size()]->stream().Send(wire::KIND_MAP_PULL, message);
+}
+
+kj::Promise<void> Client::Impl::Unsuspend(const ActorId& actor, absl::Duration limit) {
+  CallHeader header{
+      .actor = actor, .interface_id = kActivationInterface, .method_id = kUnsuspendMethod};
+  return caller_.Call(std::move(header), EmptyResults(), host_.clock().Now() + limit)
+      .ignoreResult();
+}
+
+// ---- Client
+
+Client::Client(Host& host, ClientOptions options)
+    : impl_(std::make_unique<Impl>(host, std::move(options))) {}
+Client::Client(ClientOptions options) : thread_(std::make_shared<Thread>(std::move(options))) {}
+Client::~Client() {
+  if (thread_) thread_->Stop();
+}
+
+Client::Impl& Client::impl() const { return thread_ ? thread_->impl() : *impl_; }
+std::thread::id Client::thread_id() const {
+  KJ_REQUIRE(thread_ != nullptr, "a client with a Host needs no Run(): call the function itself");
+  return thread_->id();
+}
+void Client::Post(kj::Function<Task<void>()> work) {
+  KJ_IF_MAYBE (why, thread_->Post(kj::mv(work))) Throw(*why);
+}
+
+kj::Own<CallOrigin> Client::Origin() {
+  return thread_ ? thread_->ShareAcrossThreads() : impl_->Origin();
+}
+kj::Own<CallScope> Client::BeginScope(std::string_view what) { return impl().BeginScope(what); }
+kj::Own<ObserverPlace> Client::Observe(uint64_t type, kj::Own<ActorBase> object) {
+  return impl().Observe(type, kj::mv(object));
+}
+std::optional<Way> Client::WayTo(std::string_view node) const { return impl().WayTo(node); }
+Host& Client::host() { return impl().host(); }
+kj::Timer& Client::timer() { return impl().timer(); }
+kj::Promise<void> Client::Connected(absl::Duration limit) { return impl().Connected(limit); }
+kj::Promise<Payload> Client::Status(std::string node, absl::Duration limit) {
+  return impl().Status(std::move(node), limit);
+}
+kj::Promise<void> Client::Unsuspend(const ActorId& actor, absl::Duration limit) {
+  return impl().Unsuspend(actor, limit);
+}
+const SharedMap& Client::map() const { return impl().map(); }
+void Client::OnMapChange(kj::Function<void(const ClusterState&)> watcher) {
+  impl().OnMapChange(kj::mv(watcher));
+}
+bool Client::Knows(uint64_t type) const {
+  return thread_ ? thread_->Knows(type) : impl_->Knows(type);
+}
+void Client::Know(capnp::InterfaceSchema schema) {
+  thread_ ? thread_->Know(schema) : impl_->Know(schema);
+}
+
+}  // namespace troupe

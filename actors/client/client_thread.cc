@@ -1,0 +1,114 @@
+#include "troupe/actors/client/client_thread.h"
+
+#include "troupe/actors/client/certificate_renewal.h"
+#include "troupe/actors/client/client_impl.h"
+#include "troupe/rpc/status.h"
+#include "troupe/runtime/guest_thread.h"
+#include "troupe/runtime/uv_machine.h"
+
+namespace troupe {
+
+struct Client::Thread::Loop {
+  Loop(Host& host, ClientOptions options)
+      : client(host, std::move(options)), tasks(host.log(), "a task of the client failed") {}
+
+  Impl client;
+  kj::Own<CallOrigin> origin = client.Origin();
+  Tasks tasks;
+};
+
+Client::Thread::Thread(ClientOptions options) {
+  any_thread_ = true;
+  std::future<void> started = started_.get_future();
+  thread_ = StartGuestThread("troupe-client", [this, options = std::move(options)] {
+    KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { Run(options); }))
+      started_.set_exception(std::make_exception_ptr(CallError(kj::mv(*e))));
+  });
+  id_ = thread_.get_id();
+  KJ_ON_SCOPE_FAILURE(thread_.join());
+  started.get();
+}
+
+void Client::Thread::Run(ClientOptions options) {
+  UvMachineOptions wanted{.node = options.name};
+  const std::string certs = std::exchange(options.certs, "");
+  if (!certs.empty()) {
+    auto certificates = ReadCertificates(certs);
+    if (!certificates.ok()) Throw(WithPrefix("certs: ", ToException(certificates.status())));
+    wanted.certificates = *std::move(certificates);
+  }
+  auto machine = UvMachine::Create(wanted).value();  // Only a disk gives an error.
+  Loop loop(machine->control(), std::move(options));
+  if (wanted.certificates) {
+    auto renewal =
+        kj::heap<CertificateRenewal>(*machine, certs, *wanted.certificates, &CheckCertificates);
+    auto renewing = renewal->Run();
+    loop.tasks.add(renewing.attach(kj::mv(renewal)));
+  }
+  loop_ = &loop;
+  started_.set_value();
+  stop_.WhenSet().wait(machine->wait_scope());
+  const std::lock_guard lock(mutex_);
+  loop_ = nullptr;
+}
+
+void Client::Thread::Stop() {
+  stop_.Set();
+  if (std::this_thread::get_id() != id_) return thread_.join();
+  thread_local std::shared_ptr<Thread> until_the_thread_ends;
+  until_the_thread_ends = shared_from_this();
+  thread_.detach();
+}
+
+Client::Impl& Client::Thread::impl() const {
+  if (std::this_thread::get_id() != id_)
+    Throw(Failed("this needs the event loop of the client: do it within Client::Run()"));
+  if (loop_ == nullptr) Throw(Disconnected("the client has ended"));
+  return loop_->client;
+}
+
+kj::Maybe<kj::Exception> Client::Thread::Post(kj::Function<Task<void>()> work) {
+  auto run = [this, work = kj::mv(work)]() mutable {
+    if (loop_ != nullptr) loop_->tasks.add(work());
+  };
+  const std::shared_lock lock(mutex_);
+  if (loop_ == nullptr) return Disconnected("the client has ended");
+  if (loop_->client.host().Post(kj::mv(run))) return nullptr;
+  return Overloaded(
+      "too many calls are unanswered: the client's thread is behind; call again later");
+}
+
+bool Client::Thread::Knows(uint64_t type) {
+  const std::shared_lock lock(mutex_);
+  return known_.contains(type);
+}
+
+// Holds the lock while it posts, so that no other thread's call overtakes the schema.
+void Client::Thread::Know(capnp::InterfaceSchema schema) {
+  const std::lock_guard lock(mutex_);
+  if (loop_ == nullptr || !known_.insert(schema.getProto().getId()).second) return;
+  loop_->client.host().PostControl([this, schema] {
+    if (loop_ != nullptr) loop_->client.Know(schema);
+  });
+}
+
+kj::Own<CallOrigin> Client::Thread::ShareAcrossThreads() {
+  return kj::attachRef<CallOrigin>(*this, shared_from_this());
+}
+
+StartedCall Client::Thread::Start(const ActorId& target, uint64_t interface_id, uint16_t method_id,
+                                  Payload params, const CallOptions& options) {
+  Handoff<Payload> answer(id_);
+  StartedCall call{.later = answer.Receiver(), .completion = answer.completion()};
+  auto send = [this, target, interface_id, method_id, params = std::move(params), options,
+               answer = std::move(answer)]() mutable {
+    return Handoff<Payload>::Forward(std::move(answer), kj::evalNow([&] {
+                                       return loop_->origin->Call(target, interface_id, method_id,
+                                                                  std::move(params), options);
+                                     }));
+  };
+  KJ_IF_MAYBE (why, Post(kj::mv(send))) return StartedCall::Refused(kj::mv(*why));
+  return call;
+}
+
+}  // namespace troupe

@@ -1,0 +1,57 @@
+#include "troupe/actors/shard/cold_actors.h"
+
+#include <kj/debug.h>
+
+#include <utility>
+
+namespace troupe {
+
+void ColdActors::Read(DiskRead read, kj::Function<void(const ActorId& end)> then) {
+  if (!store_.partial() || read.ranges.empty()) return then(IdRange().end);
+  ReadImagesOf(std::move(read), [then = kj::mv(then)](const ReadImages& done) mutable {
+    then(done.rest.value_or(IdRange().end));
+  });
+}
+
+void ColdActors::ReadImagesOf(DiskRead read, kj::Function<void(const ReadImages&)> then) {
+  const auto open = reads_.insert(reads_.end(), {nullptr, kj::mv(then)});
+  open->pending = begin_(std::move(read), [this, open](absl::Time, const ReadImages& done, auto&) {
+    auto go_on = kj::mv(open->then);
+    reads_.erase(open);
+    go_on(done);
+  });
+}
+
+void ColdActors::Load(const ActorId& actor, kj::Function<void()> then) {
+  const auto [load, is_new] = loads_.try_emplace(actor);
+  load->second.push_back(kj::mv(then));
+  if (!is_new) return;
+  if (store_.FindWithTombstones(actor) != nullptr) return LoadRows(actor);
+  Read({{IdRange::Only(actor)}}, [this, actor](const ActorId&) { LoadRows(actor); });
+}
+
+void ColdActors::LoadRows(const ActorId& actor) {
+  const StoredActor* stored = store_.Find(actor);
+  if (stored == nullptr) return EndLoad(actor);
+  Read({index_.RangesOf(actor, stored->books)}, [this, actor](const ActorId&) { EndLoad(actor); });
+}
+
+// A callback may add further ones, or clear all.
+void ColdActors::EndLoad(const ActorId& actor) {
+  KJ_ON_SCOPE_FAILURE(loads_.erase(actor));  // Their calls go back, and come again.
+  for (auto load = loads_.find(actor); load != loads_.end(); load = loads_.find(actor)) {
+    if (load->second.empty()) return (void)loads_.erase(load);
+    auto then = kj::mv(load->second.front());
+    load->second.pop_front();
+    then();
+  }
+}
+
+void ColdActors::Clear() {
+  reads_.clear();
+  for (auto& [actor, waiting] : std::exchange(loads_, {})) {
+    while (!waiting.empty()) waiting.pop_front();  // Their calls go back in order.
+  }
+}
+
+}  // namespace troupe

@@ -1,0 +1,50 @@
+// ColdActors: brings the actors of a durable shard into the memory of its primary, and says which
+// of them must stay there (docs/protocol.md P3.29).
+//
+// Used on one event loop only. A callback runs at once if the store is not partial. All that it has
+// asked for is in the store while it runs. Clear() drops the callbacks that wait.
+#pragma once
+
+#include <list>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "kj/function.h"
+#include "troupe/actors/replication/copy_disk.h"
+#include "troupe/actors/shard/shard_index.h"
+
+namespace troupe {
+
+class ColdActors {
+ public:
+  using BeginRead = kj::Function<OwnedRead(DiskRead read, PendingRead::Then then)>;
+  // The references outlive this object.
+  ColdActors(const ActorStore& store, const ShardIndex& index, BeginRead begin)
+      : store_(store), index_(index), begin_(kj::mv(begin)) {}
+
+  // `then` gets the id before which the read has ended.
+  void Read(DiskRead read, kj::Function<void(const ActorId& end)> then);
+  void ReadImagesOf(DiskRead read, kj::Function<void(const ReadImages&)> then);  // Always waits.
+  // Reads an actor with its rows. The callbacks for one actor run in order.
+  void Load(const ActorId& actor, kj::Function<void()> then);
+  bool IsLoading(ActorView actor) const { return loads_.contains(actor); }
+  size_t loading() const { return loads_.size(); }
+  void Clear();
+
+ private:
+  struct OpenRead {
+    OwnedRead pending;
+    kj::Function<void(const ReadImages&)> then;
+  };
+  void LoadRows(const ActorId& actor);
+  void EndLoad(const ActorId& actor);
+
+  const ActorStore& store_;
+  const ShardIndex& index_;
+  BeginRead begin_;
+  std::list<OpenRead> reads_;
+  std::map<ActorId, std::list<kj::Function<void()>>, ActorView::Less> loads_;
+};
+
+}  // namespace troupe

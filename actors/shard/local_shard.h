@@ -1,0 +1,340 @@
+// LocalShard: one copy of one shard on its worker. Contains the ShardReplica, which keeps the copy
+// in sync with the other copies. While this copy is the primary, also contains the activations of
+// the shard's actors.
+//
+// Used on one event loop only. Passes cluster maps, messages and the time to the ShardReplica, and
+// does what the ShardReplica asks for. Admits calls. Keeps each answer until the ShardReplica says
+// that it may be sent.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "troupe/actors/activation/activation.h"
+#include "troupe/actors/activation/long_turn.h"
+#include "troupe/actors/registry.h"
+#include "troupe/actors/replication/shard_journal.h"
+#include "troupe/actors/replication/shard_replica.h"
+#include "troupe/actors/shard/activations.h"
+#include "troupe/actors/shard/call_rights.h"
+#include "troupe/actors/shard/shard_channels.h"
+#include "troupe/actors/shard/wake_list.h"
+#include "troupe/actors/state/replica_mutations.h"
+#include "troupe/actors/worker/worker_disk.h"
+#include "troupe/actors/worker/worker_extension.h"
+#include "troupe/runtime/host.h"
+#include "troupe/runtime/log_throttle.h"
+
+namespace troupe {
+
+class LocalShard final : private ActorSource, private ShardChannels::Shard {
+ public:
+  // What a copy can ask of its worker. The worker outlives the copy.
+  class Worker : public ActivationWorker, public ShardChannels::Worker {
+   public:
+    using ActivationWorker::ActivationWorker;
+
+    virtual void SendTo(CopyId copy, const ReplicaMessage& message) = 0;
+    // Sends a command that changes the cluster map to the coordinator. The ShardReplica repeats the
+    // command until the cluster map shows the result.
+    virtual void Propose(Command command) = 0;
+    // Checks that this copy is still the primary, by having a majority of the voters confirm the
+    // newest cluster map (P4.2). The worker reports the result by calling the shard's OnConfirmed()
+    // with `id` and the confirmed map.
+    virtual void ConfirmRead(ShardId shard, uint64_t id) = 0;
+    // Makes the worker call EndLoopTurn() at the end of this turn of the event loop.
+    virtual void Touch(ShardId shard) = 0;
+    // Makes an idle worker call Tick() and CheckDeadlines() at the full rate again.
+    virtual void Wake() = 0;
+    // Makes the worker's next tick visit the copy, because NextWork() may have become earlier.
+    virtual void MarkDue(ShardId shard) = 0;
+    virtual void Measure(InboundCall& call, absl::Time now) = 0;
+    OpenWakes open_wakes;
+    virtual WorkerDisk& disk() = 0;
+    virtual const WorkerExtensions& extensions() const = 0;
+    virtual WorkerExtension* FollowerOf(const ActorId& actor) const = 0;  // Mostly null.
+
+   protected:
+    ~Worker() = default;
+  };
+
+  // A durable copy first reads its data from the disk. Until this is done, it ignores messages and
+  // sends none.
+  LocalShard(Host& host, const Registry& registry, Worker& worker, ShardId shard, CopyId self,
+             const ReplicaOptions& options);
+  ~LocalShard() noexcept override;
+
+  // `before` is the previous map if it has the same nodes and shard sets, or else null.
+  void OnMap(const ClusterState& map, const ClusterState* before = nullptr);
+  void OnMessage(absl::Time now, CopyId from, const ReplicaMessage& message);  // Not restoring().
+  void OnConfirmed(uint64_t id, const ClusterState& map);
+  // Called while this copy serves, when the bugs of one of its actors have changed (P8.4).
+  void OnQuarantine(const ActorId& actor);
+  // Tells the replica that `peer` has not answered for the time `silence`. The replica reacts at
+  // the next tick: see ShardReplica::OnPeerSilent().
+  void OnPeerSilent(absl::Time now, CopyId peer, absl::Duration silence);
+  void OnWritten(absl::Time now, uint64_t number);
+  void Checkpoint(absl::Time now);  // Only for a durable copy that is not restoring().
+  // `no_room` is true if the disk of this node is full.
+  void SetNoRoom(absl::Time now, bool no_room);
+  void Tick(absl::Time now, absl::Duration stalled);
+  // Like Tick(), but `replica_` does its regular work even if its next deadline has not passed yet.
+  void TickNow(absl::Time now, absl::Duration stalled);
+  void EndLoopTurn(absl::Time now);
+  void CheckDeadlines(absl::Time now);
+  // Returns the time at which Tick() or CheckDeadlines() next has work. Until then, the worker
+  // calls them only once per second. If earlier work comes up, this object tells the worker by
+  // MarkDue(). It also calls Wake() if that work is due before an idle worker would wake up by
+  // itself (Ticker::kRestMax).
+  absl::Time NextWork(absl::Time now) const;
+
+  // Takes a call to an actor of this shard. The call is answered now or later.
+  void Deliver(kj::Own<InboundCall> call);
+
+  bool runs_actors() const { return runs_actors_; }  // It serves.
+  // Only if runs_actors().
+  ShardChannels& channels() { return channels_ != nullptr ? *channels_ : MakeChannels(); }
+  void DeliverLetters() {
+    if (channels_ != nullptr) channels_->Deliver();
+  }
+  void AddDeadLetters(Tally& out) const {
+    if (channels_ == nullptr) return;
+    const DeadLetters& dead = channels_->dead_letters();
+    out.Add(dead.size(), [&dead] { return dead.DescribeOne(); });
+  }
+  std::string WhyLettersWait() const { return channels_ == nullptr ? "" : channels_->trouble(); }
+  // Begins to hand the shard over to the in-sync copy `to`. Returns false if this is not possible
+  // now.
+  bool BeginMove(CopyId to);
+
+  bool restoring() const { return restoring_; }
+  // True during `troupe restore`. The shard then takes only the calls of that command.
+  bool closed() const { return !restore_note_.empty(); }
+  bool takes_calls() const override { return !closed() && !starting_; }
+  // True if this copy has led although it lacked confirmed changes (P3.27).
+  bool lost_calls() const { return lost_calls_; }
+  ShardReplica& replica() { return replica_; }
+  const ShardReplica& replica() const { return replica_; }
+  // Lets the replica take a step, and does what it asks for.
+  void Do(absl::FunctionRef<void(ReplicaEffects&)> step);
+  size_t stored_actors() const;
+  const Activations& activations() const { return activations_; }
+  // Returns for how long this primary has sent no answer although calls wait, or has not begun to
+  // serve. Returns zero if the primary answers calls normally.
+  absl::Duration StalledFor(absl::Time now) const;
+  // Replaces `longest` if a call to this shard has waited longer. Returns how many told calls wait.
+  size_t NoteWaits(absl::Time now, LongestWait& longest) const;
+
+  // ---- For WorkerExtension::OnShardCall()
+
+  // Closes the shard, or opens it if `note` is empty. Answers `call` when the copies know it.
+  void WriteRestoreNote(std::string note, kj::Own<InboundCall> call);
+  const std::string& restore_note() const { return restore_note_; }
+  std::string WhyClosed() const;
+  bool MayChange() const override;
+  absl::Time WallNow() const { return worker_.WallNow(); }
+  // Calls `then` when the actor is active, perhaps at once. Logs an error instead if its type is
+  // not hosted here.
+  void Activate(const ActorId& actor, kj::Function<void(Activation&)> then);
+  bool IsInUse(ActorView actor) const;    // It is active, or about to be.
+  bool Deactivate(const ActorId& actor);  // Begins to do so. Returns false if it was not in use.
+  void Read(DiskRead read, kj::Function<void(const ActorId& end)> then) override {
+    cold_.Read(std::move(read), kj::mv(then));
+  }
+  void ReadSnapshot(DiskRead read, kj::Function<void(const ReadImages&)> then) {
+    cold_.ReadImagesOf(std::move(read), kj::mv(then));
+  }
+  // Changes an actor that is not active, or a row. Null erases it.
+  void Store(const ActorId& actor, const StoredActor* stored);
+  // Answers `call` when the copies have all changes that the shard has made so far.
+  void AnswerWhenSafe(kj::Own<InboundCall> call, Payload results);
+  // Answers a call that has just read the store, up to the version `newest`, when that is safe.
+  void AnswerRead(kj::Own<InboundCall> call, Payload results, Version newest);
+  void SendBack(InboundCall& call, std::string why);  // The caller sends the call again.
+  std::string WhyNoMemory(MemoryLevel level) const override;
+  void ForgetDeadline();  // Call it when replica() may need its next tick earlier.
+
+ private:
+  // Implements ActorSource.
+  void TakeChanges(uint64_t batch, ActorSource::Take take) override;
+  size_t ChangedBytes() const override {
+    return next_batch.bytes + (channels_ == nullptr ? 0 : channels_->fresh_bytes());
+  }
+  bool Busy() const override;
+  bool HasTurnSince(absl::Time time) const override { return activations_.AnyTurnSince(time); }
+  // Implements ShardChannels::Shard.
+  void OnEarlierTick() override {
+    worker_.MarkDue(shard_);
+    worker_.Wake();
+  }
+  bool AdmitsLetters(LaneKind kind) const override;
+  bool MayTell(ActorView target) const override;
+  bool DeliverLetter(kj::Own<InboundCall>& call) override;
+
+  // Implements Activation::Shard.
+  void Post(Letter letter) override {
+    if (runs_actors_) channels().Post(std::move(letter));
+  }
+  Journals& journals() override { return channels().journals(); }
+  void StoreOutcome(const CallHeader& call, const CallOutcome& outcome,
+                    absl::Duration keys_kept) override {
+    channels().StoreOutcome(call, outcome, keys_kept);
+  }
+  kj::Own<InboundCall> Reopen(const BegunTurn& cut) override { return channels().Reopen(cut); }
+  void KeepDeadLetter(const ActorId& actor, std::string what, const kj::Exception& error,
+                      std::vector<std::string> effects, const InboundCall* call) override {
+    channels().KeepDeadLetter(actor, std::move(what), error, std::move(effects), call);
+  }
+  bool HasDeadLetters(const ActorId& actor) const override {
+    return channels_ != nullptr && channels_->dead_letters().HasAnyOf(actor);
+  }
+  void EraseDeadLetters(const ActorId& actor) override {
+    if (HasDeadLetters(actor)) channels_->EraseDeadLetters(actor);
+  }
+  ActivationWorker& worker() override { return worker_; }
+  ShardId shard_id() const override { return shard_; }
+  uint64_t lineage() const override { return replica_.view().entry.lineage; }
+  Epoch epoch() const override { return replica_.epoch(); }
+  const ActorStore& store() const override { return replica_.store(); }
+  Host& host() override { return host_; }
+  uint64_t AskForBatch() override;
+  bool IsSafe(SafePoint needed) const override { return Safe().Covers(needed); }
+  void Hold(SafePoint needed, HeldAnswers::Done done) override;
+  bool moving() const override { return !admitting_; }
+  bool TurnsNeed(const Mailbox& mailbox) const override;
+  Activation* FindForDirectCall(ActorView actor) override;
+  bool AdmitsDirectCall(absl::Time now, const MethodInfo& method) override;
+  kj::Own<InboundCall> OpenNewestAsk() override { return channels().OpenNewestAsk(); }
+  bool Has(const ActorId& actor) const override;
+  bool IsReadOnly(const CallHeader& header) const override;
+  ReadTicket StartRead() override;
+  const ReplicaMutations& mutations() const override { return mutations_; }
+  std::string WhyNoRoom() const override { return durable_ ? replica_.WhyNoRoom() : std::string(); }
+  void LookAfter(Activation& activation) override {
+    activations_.LookAfter(activation);
+    worker_.MarkDue(shard_);
+    worker_.Wake();
+  }
+  void Retire(Activation& activation) override;
+  void WakeAt(const ActorId& actor, absl::Time due) override {
+    wakes_.Set(actor, due);
+    worker_.MarkDue(shard_);
+  }
+  void OnWakeRefused() override { wake_refused_ = host_.clock().Now(); }
+  void OnSuspended(const ActorId& actor, bool suspended) override {
+    activations_.SetSuspended(actor, suspended);
+  }
+  void SeekNewerProgram(uint64_t type) override;
+  void OnErased(const ActorId& actor) override;
+  ShardPart* PartOf(TableId table) override;
+  void Nudge(const ActorId& actor) override;
+
+  ShardChannels& MakeChannels();
+  void Begin(RestoredCopy restored);
+  std::string WhyDisksAreLow() const;
+  SafePoint Safe() const;
+  bool FindMethod(InboundCall& call, const ActorType* type) const;
+  void OnServing(ServingChange change);
+  void OnSetBack(CopyId copy);
+  void LogMoveGivenUp();
+  void MoveToNewerProgram(absl::Time now);
+  void StartServing();
+  void StartActors();
+  void StartLoaded();
+  void OnRead(uint64_t number, const ReadImages& read);
+  void Release(const ActorId& actor);
+  size_t IdleObjectsMax() const;
+  void Evict();
+  void TickDisk(absl::Time now);
+  void StopServing();
+  void Unpark();
+  std::string WhyParked(const InboundCall& call, absl::Time now) const;
+  void Take(kj::Own<InboundCall> call, const ActorType& type);
+  bool Forbids(kj::Own<InboundCall>& call);
+  bool Awaited(const InboundCall& call) const;
+  bool HoldsUpAMove(const InboundCall& call) const;
+  const ActorType* FindHosted(const ActorId& actor) const;
+  bool IsAtHand(ActorView actor) const {
+    return !store().partial() || (!cold_.IsLoading(actor) && activations_.Find(actor) != nullptr);
+  }
+  Activation& Activate(const ActorId& id, const ActorType& type);  // Its entries must be at hand.
+  void Give(absl::Time now, kj::Own<InboundCall> call, const ActorType& type);
+  void Give(absl::Time now, kj::Own<InboundCall> call, Activation& callee);
+  void GiveToExtension(kj::Own<InboundCall> call);
+  void Unsuspend(kj::Own<InboundCall> call);
+  void LoadRestoreNote();
+  void WakeDue();
+  size_t AllowWakes() override;
+  void BeginWake(const ActorId& actor, OpenWakes::By cause, kj::Function<void(Activation&)> wake);
+  kj::Own<InboundCall> Unwrap(kj::Own<InboundCall> call);
+
+  Host& host_;
+  const Registry& registry_;
+  const CallRights rights_{registry_};
+  Worker& worker_;
+  const ShardId shard_;
+  const CopyId self_;
+  const ReplicaMutations mutations_;
+  ShardReplica replica_;
+  // When `replica_` next needs a Tick(). InfinitePast if this time is not known, and `replica_`
+  // must be asked for it.
+  absl::Time deadline_ = absl::InfinitePast();
+  bool runs_actors_ = false;
+  // Null until the shard has calls. It outlives the members that hold calls.
+  std::unique_ptr<ShardChannels> channels_;
+  Activations activations_;
+  const bool durable_;
+  const ShardIndex index_{registry_};
+  ColdActors cold_;
+  bool starting_ =
+      false;  // It reads the actors that run without a call, and nothing leaves memory.
+  absl::Time next_tidy_ = absl::InfinitePast();
+  bool waits_to_tidy_ = false;
+  const std::shared_ptr<LocalShard*> alive_ =
+      std::make_shared<LocalShard*>(this);  // For its reads.
+
+  // Answers to calls, and calls that actors make. They wait here until all in-sync copies have the
+  // changes on which they depend.
+  struct {
+    HeldAnswers waiting;
+    Epoch epoch = 0;     // In which the shard has begun to serve, or 0.
+    bool leads = false;  // The map says that this copy is the primary.
+    // When this primary last sent an answer, or had none to send. Infinite until the next tick.
+    absl::Time went_on = absl::InfinitePast();
+  } answers_;
+
+  bool lost_calls_ = false;
+  struct {                                 // See SeekNewerProgram().
+    std::map<uint64_t, absl::Time> until;  // By type.
+    absl::Time next_try = absl::InfiniteFuture();
+  } seeks_newer_;
+  bool admitting_ = false;  // Calls may run. False while the shard moves.
+  // Calls that wait while the shard moves to another primary, and later calls that must not
+  // overtake them.
+  struct {
+    std::deque<kj::Own<InboundCall>> calls;
+    absl::Time since = absl::InfiniteFuture();
+    bool emptying = false;
+    std::set<ActorId> due;  // Actors that have ended during the move, but want to wake at once.
+    // The end of a grace period at the start of a move to another node. Until then, calls from
+    // actors still run, while new calls from clients already wait.
+    absl::Time yields_until = absl::InfinitePast();
+    LogThrottle give_ups{1, absl::Seconds(10)};  // For the log line about a move that is given up.
+  } parked_;
+
+  WakeList wakes_;
+  OpenWakes open_wakes_;
+  Tasks wake_ends_{host_.log(), "waking failed"};
+  absl::Time woke_ = absl::InfinitePast(), wake_refused_ = absl::InfinitePast();
+  absl::Duration wall_offset_ = -absl::InfiniteDuration();  // Wall clock minus steady clock.
+  std::string restore_note_;                                // Empty unless closed.
+  std::vector<std::pair<TableId, std::shared_ptr<ShardPart>>> parts_;  // While actors run.
+  bool restoring_ = durable_;
+  kj::Promise<void> restore_ = nullptr;  // Must stay last: it uses the other members.
+};
+
+}  // namespace troupe

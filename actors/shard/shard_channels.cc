@@ -1,0 +1,511 @@
+#include "troupe/actors/shard/shard_channels.h"
+
+#include <algorithm>
+#include <cstring>
+
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/activation/activation.h"
+#include "troupe/actors/calls/part_method.h"
+#include "troupe/actors/names/observer_key.h"
+#include "troupe/actors/names/shard_of.h"
+#include "troupe/actors/registry.h"
+#include "troupe/actors/replication/actor_store.h"
+#include "troupe/actors/state/begun_turn.h"
+#include "troupe/rpc/status.h"
+#include "troupe/runtime/call_error.h"
+
+namespace troupe {
+namespace {
+
+constexpr absl::Duration kChannelsTick = absl::Milliseconds(20);
+// If no other batch tells the copies of discarded letters within this time, one is made for them.
+constexpr absl::Duration kTidyAfter = absl::Milliseconds(500);
+// The bytes of a letter that is gone stay in the log for at most this long (P6.32).
+constexpr absl::Duration kRenewLogEvery = absl::Minutes(5);
+constexpr absl::Duration kChannelStuck = absl::Seconds(2);
+// On full disks, a shard still takes so many bytes, because an urgent letter may be behind them.
+constexpr size_t kHeldBytesWithoutRoom = 16 << 10;
+constexpr size_t kWhyReturnedBytesMax = 1024;
+
+// Returns true if a stranger may have chosen the call's target or method, and it could not run. To
+// keep such calls would let anybody fill the memory.
+bool MayBeMadeUp(const HeldLetter& told, const kj::Exception& failure) {
+  const ErrorCode code = ErrorCodeOf(failure);
+  return ReplyNoteOf(told).lapses != ReplyNote().lapses && !told.has_run &&
+         (failure.getType() == kj::Exception::Type::UNIMPLEMENTED ||
+          code == ErrorCode::kNotAllowed || code == ErrorCode::kNeedsToken);
+}
+
+}  // namespace
+
+ShardChannels::ShardChannels(Host& host, Worker& worker, Shard& shard)
+    : host_(host),
+      worker_(worker),
+      shard_(shard),
+      log_(id_, host.RandomId().lo, mutations_),
+      outbox_(id_, lineage_, last_.epoch, log_, worker.parcels()),
+      journals_(host, log_, *this),
+      clients_(host.clock(), log_, worker.quotas(), *this),
+      deliveries_(host, actors_, *this, mutations_) {
+  last_.seq = log_.sender() / 2;  // Random, because nothing is loaded yet (C2).
+}
+
+// All is safe, because the primary has reconciled its copies (P3.9).
+void ShardChannels::Load(const ChannelLog::Segments& segments) {
+  ChannelLog::Loaded loaded =
+      log_.Load(segments, shard_.store().Find(segments.rbegin()->first)->written);
+  Held safe;
+  for (HeldLetter* letter : loaded.letters) {
+    if (!letter->travels()) {
+      LoadKept(*letter);
+      continue;
+    }
+    const bool fits =
+        (letter->kind() != Letter::Kind::kAnswer || letter->postmark().to != id_) &&
+        std::max(letter->postmark().from, letter->postmark().to) < map().shards.size();
+    fits ? safe.letters.Push(*letter) : log_.Remove(*letter);
+    loaded.malformed |= !fits;
+  }
+  if (loaded.malformed) {
+    host_.log().Error("calls may be lost or run twice: the shard's log of them is malformed",
+                      {{"shard", id_}});
+  }
+  clients_.LoadSenders();
+  has_strays_ = true;
+  Release(safe);
+  TickAt(absl::InfinitePast());
+}
+
+void ShardChannels::Restore(SenderId backup, uint64_t number, HeldLetter letter) {
+  const Letter::Postmark& postmark = letter.postmark();
+  KJ_REQUIRE(!letter.travels() || (postmark.to == id_ && postmark.from < map().shards.size()),
+             "a letter of the backup is for another shard");
+  const LetterNumber taken = log_.TakenFrom(backup);
+  log_.SetTaken(backup, {0, std::max(taken.seq, number)});
+  MarkDirty();
+  shard_.next_batch.number = shard_.AskForBatch();
+  if (number <= taken.seq) return;
+  if (letter.kind() == Letter::Kind::kAnswer) return Take(host_.clock().Now(), {}, letter);
+  HeldLetter& held = log_.Add(letter);
+  held.deadline = letter.deadline;
+  if (held.travels()) return deliveries_.Add(held);
+  LoadKept(held);
+}
+
+void ShardChannels::LoadKept(HeldLetter& letter) {
+  if (letter.kind() == Letter::Kind::kStep) return journals_.Load(letter);
+  letter.kind() == Letter::Kind::kDead ? dead_.Load(letter) : clients_.Load(letter);
+}
+
+// ---- Letters that leave
+
+// The shard of an actor is known only once some node hosts its type. Until then its letters wait
+// here, and so do later ones that would overtake them.
+void ShardChannels::Post(Letter letter) {
+  const ActorView target = letter.target();
+  const HostedType* const type = map().FindType(target.type);
+  const bool known = type != nullptr || actors_.registry().Find(target.type);
+  has_strays_ |= !known;
+  const bool stays =
+      !known || IsOutsideOfShards(target) || (has_strays_ && deliveries_.HasLaneOf(letter));
+  const ShardId to = stays ? id_ : ShardOf(target, type, map());
+  PostTo(to, std::move(letter));
+}
+
+Id128 ShardChannels::PostTo(ShardId to, Letter letter, absl::Time deadline) {
+  ++last_.seq;
+  letter.Stamp({log_.sender(), last_, id_, to});
+  HeldLetter& held = log_.Add(std::move(letter));
+  held.deadline = deadline;
+  MarkDirty();
+  to == id_ && !IsOutsideOfShards(held.target()) ? deliveries_.Add(held) : next_.letters.Push(held);
+  if (held.told() ? mutations_.told_early : mutations_.outgoing_early) {
+    Held early{.letters = std::exchange(next_.letters, {}), .confirmations = {}};
+    Release(early);
+  }
+  return held.id();
+}
+
+void ShardChannels::MarkDirty() {
+  if (std::exchange(dirty_, true)) return;
+  shard_.AskForBatch();
+  TickAt(next_look_);
+}
+
+void ShardChannels::Write(uint64_t batch, ActorSource::Take take) {
+  dirty_ = false;
+  tidy_at_ = absl::InfiniteFuture();
+  journals_.Write();
+  next_.batch = log_.Write(take, log_.has_timed() ? host_.clock().Recent() : absl::Time())
+                    ? batch
+                    : batch - 1;
+  if (!next_.letters.empty() || !next_.confirmations.empty() || next_.floor != LetterNumber())
+    held_.push_back(std::exchange(next_, {}));
+}
+
+void ShardChannels::OnSafe(uint64_t batch) {
+  auto end = held_.begin();
+  for (; end != held_.end() && end->batch <= batch; ++end) Release(*end);
+  held_.erase(held_.begin(), end);
+  if (deliveries_.has_ready()) DeliverSoon();
+}
+
+void ShardChannels::Release(Held& held) {
+  for (const Parcel& confirmation : held.confirmations) worker_.parcels().Send(confirmation);
+  if (held.floor != LetterNumber()) worker_.floors().Raise(id_, log_.sender(), held.floor);
+  if (held.letters.empty()) return;
+  const absl::Time now = host_.clock().Recent();
+  while (!held.letters.empty()) {
+    HeldLetter& letter = held.letters.Pop();
+    letter.postmark().to == id_ ? deliveries_.Add(letter) : outbox_.Add(now, map(), letter);
+  }
+  outbox_.Flush(now);
+  TickAt(now + kChannelsTick);
+}
+
+// ---- Letters that arrive
+
+void ShardChannels::OnParcel(absl::Time now, const Parcel& parcel, std::string_view body) {
+  if (parcel.to_lineage != lineage_ || parcel.from >= map().shards.size()) return;
+  if (parcel.from_lineage != map().shards[parcel.from].lineage) return;
+  if (parcel.kind != Parcel::Kind::kLetters) return outbox_.OnReply(now, parcel);
+  const bool outdated =
+      parcel.from_epoch < map().shards[parcel.from].epoch || parcel.to_epoch != epoch();
+  if (outdated && !mutations_.forgotten_letter_taken) return;
+  if (!AdmitsLetters(LaneKind::kAwaited)) return;  // The sender will probe.
+  LetterNumber before = log_.TakenFrom(parcel.sender);
+  if (before == LetterNumber() && !mutations_.forgotten_letter_taken)
+    before = worker_.floors().Of(parcel.sender);
+  if (parcel.number > before && (!mutations_.gap_ignored || body.empty()))
+    return (void)worker_.parcels().Send(parcel.Reply(Parcel::Kind::kGap));
+  const bool disks_full = !shard_.WhyNoRoom().empty();
+  LetterNumber taken = before;
+  while (!body.empty()) {
+    const Letter letter = Letter::Take(body);
+    if (letter.number() <= taken) continue;
+    if (disks_full && !letter.urgent() &&
+        deliveries_.bytes() + letter.bytes().size() > kHeldBytesWithoutRoom)
+      break;
+    taken = letter.number();
+    Take(now, parcel, letter.Copy());
+  }
+  if (taken > before) log_.SetTaken(parcel.sender, taken);
+  MarkDirty();
+  const bool all_run = parcel.body_bytes == 0 && deliveries_.bytes() == 0;
+  next_.confirmations.push_back(
+      parcel.Reply(all_run ? Parcel::Kind::kAllRun : Parcel::Kind::kConfirmation, taken));
+  if (mutations_.confirmed_early) worker_.parcels().Send(next_.confirmations.back());
+}
+
+void ShardChannels::Take(absl::Time now, const Parcel& parcel, Letter letter) {
+  if (letter.kind() == Letter::Kind::kAnswer)
+    return journals_.Hear(letter.target(), letter.content().caller, letter.note<StepNote>(),
+                          letter.params());
+  if (letter.kind() == Letter::Kind::kAsk) {
+    if (letter.note<AskNote>().lineage != lineage_) return;  // Its sender sees that in the map.
+    HeldLetter& ask = log_.Add(std::move(letter));
+    if (ask.timed()) ask.deadline = DeadlineHere(now, ask.time());
+    return deliveries_.Add(ask);
+  }
+  if (letter.kind() != Letter::Kind::kHasRun) return deliveries_.Add(log_.Add(std::move(letter)));
+  LetterNumber number;
+  const auto params = letter.content().params.asChars();
+  std::string_view in(params.begin(), params.size());
+  if (TakeFlat(in, number)) outbox_.OnHasRun(now, parcel, number);
+}
+
+std::optional<Payload> ShardChannels::RunDirectly(
+    const HeldLetter& letter, absl::FunctionRef<kj::Own<InboundCall>()> make_call) {
+  Letter::Content in = letter.content();
+  const AskNote* const ask = letter.told() ? nullptr : &letter.note<AskNote>();
+  if (ask != nullptr && CallsBack(in, *ask)) return std::nullopt;
+  Activation* const callee = shard_.FindForDirectCall(in.target);
+  const MethodInfo* const method =
+      callee == nullptr ? nullptr : callee->type().FindMethod(in.interface_id, in.method_id);
+  if (method == nullptr || method->read_only) return std::nullopt;
+  const absl::Time now = host_.clock().Recent();
+  if (letter.deadline <= now || !callee->MayRunDirectly(now, *method, in.metadata))
+    return std::nullopt;
+  const Payload params = letter.params();
+  DirectCall call{.began = now,
+                  .interface_id = in.interface_id,
+                  .method_id = in.method_id,
+                  .method = *method,
+                  .params = params,
+                  .occasion = {method->name.c_str(), ask ? HashOfCall(ask->id) : in.descent,
+                               ask ? Caller::kKnown : Caller::kNone},
+                  .make_ordinary = make_call,
+                  .deadline = letter.deadline,
+                  .metadata = std::move(in.metadata),
+                  .unattended = ask == nullptr || ask->unattended,
+                  .local = letter.postmark().from == id_};
+  callee->RunDirectly(call);
+  return std::move(call.results);
+}
+
+void ShardChannels::Deliver(const Letter& letter, kj::Own<InboundCall> call) {
+  if (letter.postmark().from == id_) call->ChangeHeader().local_epoch = last_.epoch;
+  if (shard_.DeliverLetter(call)) return;
+  if (!letter.told()) {
+    return call->Finish(
+        Failed(absl::StrCat(Describe(*call), " did not run: its type has changed its shards")));
+  }
+  PostTo(ShardOf(call->header().actor, map()), letter.Copy());
+  call->Finish(Payload());
+}
+
+std::string ShardChannels::Describe(const InboundCall& call) const {
+  return absl::StrCat(call.method != nullptr ? call.method->name : "a call", " on ",
+                      actors_.NameOf(call.header().actor));
+}
+
+std::string ShardChannels::NameOfCall(const ActorId& callee, uint64_t interface_id,
+                                      uint16_t method_id) const {
+  const ActorType* const type = actors_.registry().Find(callee.type);
+  const MethodInfo* const method = type ? type->FindMethod(interface_id, method_id) : nullptr;
+  std::string name = method != nullptr ? method->name : absl::StrCat("method ", method_id);
+  if (const TableId table = TableOf(CallHeader{{}, interface_id, method_id})) {
+    const Module* const module = actors_.registry().ModuleOf(table);
+    name = module != nullptr ? module->NameOfMethod(method_id) : "a module's method";
+  }
+  return absl::StrCat(name, " on ", actors_.NameOf(callee));
+}
+
+kj::Own<InboundCall> ShardChannels::Reopen(const BegunTurn& cut) {
+  if (cut.kind == BegunTurn::Kind::kLetter) return deliveries_.Reopen(cut.header);
+  const auto journal = journals_.Find(cut.header.actor);
+  const Payload params = journal == nullptr ? Payload() : journal->KeptParams();
+  if (params.empty()) return {};
+  // The answer goes to nobody. The client sends the call again, and gets the stored one.
+  auto call = kj::heap<InboundCall>(cut.header, params, cut.deadline, [](CallOutcome&&) {});
+  if (!clients_.Reopen(*call)) return {};
+  return call;
+}
+
+// ---- Calls that end
+
+void ShardChannels::StoreOutcome(const CallHeader& call, const CallOutcome& outcome,
+                                 absl::Duration keys_kept) {
+  if (IsLetter(call.id)) {
+    std::get<ActorCall>(call.id).letter->has_run = true;
+  } else if (call.local_epoch == 0) {  // Nobody repeats a local call.
+    clients_.Store(call, outcome, keys_kept);
+  }
+  MarkDirty();
+}
+
+void ShardChannels::Answer(const HeldLetter& ask, const CallOutcome& outcome) {
+  const auto& asked = ask.note<AskNote>();
+  const auto* error = std::get_if<kj::Exception>(&outcome);
+  const bool is_refusal =
+      error != nullptr && !ask.has_run && error->getType() != kj::Exception::Type::FAILED;
+  // A read has results, too, but never `has_run`.
+  const StepNote note{.step = asked.step,
+                      .ask = ask.id(),
+                      .outcome = error == nullptr ? Ending::kResults
+                                 : is_refusal     ? Ending::kRefusal
+                                                  : Ending::kError,
+                      .is_effect = error == nullptr ? ask.has_run : HasEffects(ask)};
+  Payload params = EncodeOutcome(outcome);
+  const ActorView caller = ask.content().caller;
+  if (ask.postmark().from == id_)
+    return journals_.Hear(caller, ask.target(), note, std::move(params));
+  PostTo(ask.postmark().from, Letter({.caller = ask.target(),
+                                      .target = caller,
+                                      .params = params.words(),
+                                      .kind = Letter::Kind::kAnswer,
+                                      .note = BytesOfNote(note)}));
+}
+
+void ShardChannels::OnDone(HeldLetter& letter, const CallOutcome& outcome) {
+  const auto* error = std::get_if<kj::Exception>(&outcome);
+  const ReplyNote reply = ReplyNoteOf(letter);
+  if (!letter.told()) {
+    Answer(letter, outcome);
+  } else if (error != nullptr && !reply.takes_errors()) {
+    const bool lapsed = error->getType() == kj::Exception::Type::UNIMPLEMENTED && !reply.optional;
+    if (lapsed || error->getType() == kj::Exception::Type::FAILED) OnFailure(letter, *error);
+  }
+  // The results are empty if Deliver() has passed the letter on.
+  if (reply.wanted() && (error != nullptr || !std::get<Payload>(outcome).empty()))
+    Post(MakeReply(letter.content(), outcome));
+  if (const Letter::Postmark& postmark = letter.postmark();
+      letter.told() && HoldsUntilRun(map(), postmark.from, id_)) {
+    const kj::ArrayPtr<const capnp::word> number(
+        reinterpret_cast<const capnp::word*>(&postmark.number),
+        sizeof postmark.number / sizeof(capnp::word));
+    PostTo(postmark.from, Letter({.params = number, .kind = Letter::Kind::kHasRun}));
+  }
+  log_.Remove(letter);
+  MarkDirty();
+}
+
+void ShardChannels::OnFailure(const HeldLetter& letter, const kj::Exception& failure) {
+  Letter::Content call = letter.content();
+  if (IsObserverKey(call.target.key)) return;  // It may miss calls anyway.
+  if (HasFlag(call, kReturns) && call.kind != Letter::Kind::kReturned) {
+    std::swap(call.caller, call.target);
+    call.kind = Letter::Kind::kReturned;
+    call.metadata = {{kWhyReturned, Words(failure).substr(0, kWhyReturnedBytesMax)}};
+    return Post(Letter(call));
+  }
+  worker_.OnToldCallFailed();
+  const Journal* const journal = journals_.FindWithEffects(letter);
+  DeadLetter dead{.at = actors_.WallNow(),
+                  .what = NameOfCall(ActorId(call.target), call.interface_id, call.method_id),
+                  .error = Words(failure),
+                  .effects = journal ? journal->DescribeEffects() : std::vector<std::string>(),
+                  .actor = {}};
+  if (letter.dropped || IsDeclared(letter, failure))
+    return host_.log().Debug("a told call has failed",
+                             {{"call", dead.what}, {"error", dead.error}});
+  if (!MayBeMadeUp(letter, failure) && !mutations_.dead_letter_dropped)
+    return Keep(letter.postmark(), call, std::move(dead));
+  if (const auto held_back = actors_.retry_warnings().Admit(host_.clock().Now())) {
+    host_.log().Warning("a told call is dropped: its callee does not exist or does not allow it",
+                        {{"call", dead.what}, {"error", dead.error}, {"not_logged", *held_back}});
+  }
+}
+
+bool ShardChannels::IsDeclared(const Letter& told, const kj::Exception& failure) const {
+  const Letter::Content call = told.content();
+  const ActorType* const type = actors_.registry().Find(call.target.type);
+  const auto value = internal::FindValue(failure);
+  return type != nullptr && value &&
+         std::ranges::any_of(type->errors, [&](const MethodError& error) {
+           return error.interface_id == call.interface_id && error.method_id == call.method_id &&
+                  error.known->id == value->id;
+         });
+}
+
+// ---- Dead letters
+
+void ShardChannels::Keep(const Letter::Postmark& postmark, const Letter::Content& call,
+                         DeadLetter dead) {
+  dead_.Add(postmark, call, dead);
+  MarkDirty();
+  if (const auto held_back = actors_.retry_warnings().Admit(host_.clock().Now())) {
+    host_.log().Error("a dead letter is kept: see `troupe dead-letters`",
+                      {{"what", dead.what}, {"error", dead.error}, {"not_logged", *held_back}});
+  }
+}
+
+void ShardChannels::KeepDeadLetter(const ActorId& actor, std::string what,
+                                   const kj::Exception& error, std::vector<std::string> effects,
+                                   const InboundCall* call) {
+  Letter::Content content{.target = actor};
+  if (call != nullptr && call->params().size_bytes() <= kToldCallBytesMax) {
+    content.interface_id = call->header().interface_id;
+    content.method_id = call->header().method_id;
+    content.params = call->params().words();
+  }
+  ++last_.seq;
+  Keep({log_.sender(), last_, id_, id_}, content,
+       {.at = actors_.WallNow(),
+        .what = std::move(what),
+        .error = Words(error),
+        .effects = std::move(effects),
+        .actor = {}});
+}
+
+void ShardChannels::EraseDeadLetters(const ActorId& actor) {
+  host_.log().Warning("dead letters are erased with their actor",
+                      {{"actor", actors_.NameOf(actor)}, {"count", dead_.DiscardAllOf(actor)}});
+  MarkDirty();
+}
+
+void ShardChannels::ForEachDeadLetter(
+    absl::FunctionRef<DeadLetters::Visit(const DeadLetter&)> visit) {
+  const size_t before = dead_.size();
+  for (Letter& retried : dead_.ForEach(visit)) Post(std::move(retried));
+  if (dead_.size() == before) return;
+  MarkDirty();
+  shard_.next_batch.number = shard_.AskForBatch();
+}
+
+// ---- Time
+
+void ShardChannels::TickAt(absl::Time time) {
+  if (time >= next_tick_) return;
+  next_tick_ = time;
+  shard_.OnEarlierTick();
+}
+
+void ShardChannels::OnMap() {
+  const absl::Time now = host_.clock().Now();
+  outbox_.OnMap(now, map());
+  journals_.OnMap(now);
+}
+
+void ShardChannels::Tick(absl::Time now) {
+  if (shard_.takes_calls()) clients_.Expire(now);
+  // The shards of a worker begin together, but must not all write their logs at once.
+  renew_at_ = std::min(renew_at_, now + kRenewLogEvery - absl::Seconds(id_ % 60));
+  if (now >= renew_at_) {
+    log_.Renew();
+    renew_at_ = absl::InfiniteFuture();
+  }
+  if (now >= floors_at_) LookAtFloors(now);
+  const absl::Time deadline = journals_.Tick(now);
+  if (now < next_tick_ && !(log_.IsUntidy() && tidy_at_ == absl::InfiniteFuture())) return;
+  if (now >= next_look_ || !has_letters()) LookForCongestion(now);
+  outbox_.Probe(now);
+  has_strays_ &= deliveries_.bytes() > 0;
+  if (log_.IsUntidy()) tidy_at_ = std::min(tidy_at_, now + kTidyAfter);
+  if (now >= tidy_at_ && AdmitsLetters(LaneKind::kTold)) MarkDirty();
+  next_tick_ = !outbox_.empty()                   ? now + kChannelsTick
+               : has_letters() || log_.IsUntidy() ? next_look_
+                                                  : absl::InfiniteFuture();
+  next_tick_ = std::min(next_tick_, deadline);
+  deliveries_.Tick(now);
+}
+
+// The next batch tells the copies of all letters that the outbox has discarded.
+void ShardChannels::LookAtFloors(absl::Time now) {
+  floors_at_ = now + worker_.floors().every() * (64 + id_ % 17) / 64;  // Not all in one tick.
+  log_.ForgetTaken(worker_.floors());
+  const LetterNumber floor = mutations_.floor_too_high ? last_ : outbox_.Floor();
+  if (floor <= floor_ || !AdmitsLetters(LaneKind::kTold)) return;
+  next_.floor = floor_ = floor;
+  MarkDirty();
+}
+
+void ShardChannels::LookForCongestion(absl::Time now) {
+  next_look_ = now + kCongestionEvery;
+  trouble_.clear();
+  if (!has_letters()) return;
+  Congestion& congestion = actors_.congestion();
+  const bool has_memory = shard_.WhyNoMemory(MemoryLevel::kFull).empty();
+  const size_t limit = has_memory ? kCongestedBytes : kCongestedBytesWithoutMemory;
+  const size_t flood =
+      shard_.WhyNoMemory(MemoryLevel::kLow).empty() ? kFloodedBytes : kCongestedBytes;
+  const auto note = [&](Congestion::Place place, size_t bytes) {
+    congestion.Note(now, place);
+    if (bytes >= flood) congestion.Note(now, Congestion::OfFlood(place));
+  };
+  if (const Letter* refused = deliveries_.FindRefused()) {
+    trouble_ = absl::StrCat("a call to ", actors_.NameOf(ActorId(refused->target())),
+                            " is refused again and again: the log says why");
+  }
+  outbox_.ForEachWaiting([&](const Letter& oldest, size_t bytes, absl::Time progress) {
+    const ShardId to = oldest.postmark().to;
+    if (bytes >= limit) note(Congestion::OfChannel(id_, to), bytes);
+    if (now - progress < kChannelStuck || !trouble_.empty()) return;
+    trouble_ = absl::StrCat("shard ", to, " has taken no calls of shard ", id_, " for ",
+                            absl::ToInt64Seconds(now - progress), " s");
+  });
+  if (!has_memory && deliveries_.bytes() + dead_.bytes() >= limit) {
+    congestion.Note(now, Congestion::OfShard(id_));
+    trouble_ = absl::StrCat("memory is full, so told calls to shard ", id_, " are held back");
+  }
+  const uint64_t memory = actors_.memory().budget().limit_bytes();
+  const size_t lane_bytes = memory == 0 ? 0 : kCongestedBytes * kMemoryPerCaller / memory;
+  for (const auto& [place, backlog] : deliveries_.FindBacklogs(kCongestedBytes, lane_bytes)) {
+    note(place, backlog.second);
+    trouble_ = absl::StrCat(backlog.second >> 20, " MiB of told calls wait for ",
+                            actors_.NameOf(ActorId(backlog.first->target())),
+                            ", so new work that would add to them is refused or slowed down");
+  }
+}
+
+}  // namespace troupe

@@ -1,0 +1,172 @@
+// ShardChannels: the channels of a primary, for one epoch. Numbers the letters that its actors
+// send, takes those of other shards, and lets letters and confirmations leave when they are safe
+// (docs/channels.md C2 to C4, C6).
+//
+// Used on one event loop only. A letter passes through these parts:
+//   ChannelLog      owns it in each of the two shards, and replicates it
+//   Outbox          sends it until it is confirmed
+//   ChannelTraffic  carries it to the worker of its receiver
+//   Deliveries      hands it to its actor
+//   Journals        takes its answer, if its caller waits
+//   DeadLetters     keeps it if it was told, and has failed
+// The calls of clients pass through ClientCalls instead.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/container/inlined_vector.h"
+#include "troupe/actors/activation/activation_shard.h"
+#include "troupe/actors/channels/client_calls.h"
+#include "troupe/actors/channels/dead_letters.h"
+#include "troupe/actors/channels/journals.h"
+#include "troupe/actors/channels/outbox.h"
+#include "troupe/actors/shard/deliveries.h"
+
+namespace troupe {
+
+class ShardChannels final : private Deliveries::Owner,
+                            private Journals::Owner,
+                            private ClientCalls::Owner {
+ public:
+  class Worker {
+   public:
+    virtual ParcelSink& parcels() = 0;
+    virtual Floors& floors() = 0;
+    virtual Quotas& quotas() = 0;
+    virtual void DeliverSoon(ShardId shard) = 0;  // Asks for a call of Deliver().
+    virtual void OnToldCallFailed() = 0;
+
+   protected:
+    ~Worker() = default;
+  };
+  class Shard : public ActivationShard {
+   public:
+    virtual void OnEarlierTick() = 0;      // next_tick() has changed.
+    virtual bool takes_calls() const = 0;  // False during a restore, and while it starts.
+    virtual bool AdmitsLetters(LaneKind kind) const = 0;
+    virtual bool MayTell(ActorView target) const = 0;  // See Deliveries::Owner.
+    // Returns false, and leaves `call` as it is, if its actor belongs to another shard.
+    virtual bool DeliverLetter(kj::Own<InboundCall>& call) = 0;
+
+   protected:
+    ~Shard() = default;
+  };
+
+  // The references outlive this object. It must outlive the calls that it gives to `shard`.
+  ShardChannels(Host& host, Worker& worker, Shard& shard);
+  // Takes over what an earlier primary has left.
+  void Load(const ChannelLog::Segments& segments);
+  // Takes over a letter of a backup, like one that an earlier primary has left, unless it has taken
+  // this `number` of the backup before. Throws FAILED if the letter is for another shard.
+  void Restore(SenderId backup, uint64_t number, HeldLetter letter);
+  void Stop() { deliveries_.Stop(); }
+
+  // ---- For the actors: see ActivationShard.
+
+  void Post(Letter letter);
+  Journals& journals() { return journals_; }
+  ClientCalls& clients() { return clients_; }
+  void StoreOutcome(const CallHeader& call, const CallOutcome& outcome, absl::Duration keys_kept);
+  kj::Own<InboundCall> Reopen(const BegunTurn& cut);
+  bool has_waiting_asks() const { return deliveries_.has_waiting_asks(); }
+  kj::Own<InboundCall> OpenNewestAsk() { return deliveries_.OpenNewest(); }
+
+  void KeepDeadLetter(const ActorId& actor, std::string what, const kj::Exception& error,
+                      std::vector<std::string> effects, const InboundCall* call);
+  void EraseDeadLetters(const ActorId& actor);
+
+  // ---- For operators
+
+  const DeadLetters& dead_letters() const { return dead_; }
+  // As DeadLetters::ForEach(), but also tells the retried calls again, and asks for a batch.
+  void ForEachDeadLetter(absl::FunctionRef<DeadLetters::Visit(const DeadLetter&)> visit);
+
+  // ---- For replication
+
+  void Write(uint64_t batch, ActorSource::Take take);
+  size_t fresh_bytes() const { return log_.fresh_bytes() + journals_.unwritten_bytes(); }
+  // Also called whenever the shard may admit letters again.
+  void OnSafe(uint64_t batch);
+
+  // ---- For the worker
+
+  // The letters in `body` are checked.
+  void OnParcel(absl::Time now, const Parcel& parcel, std::string_view body);
+  void Deliver() { deliveries_.Run(); }
+  Deliveries& deliveries() { return deliveries_; }
+  void OnMap();
+  void Tick(absl::Time now);
+  Epoch epoch() const { return last_.epoch; }
+  absl::Time next_tick() const { return next_tick_; }
+  bool has_letters() const { return log_.has_letters(); }
+  // Says where letters are stuck, as a sentence without a full stop. Empty if none are.
+  const std::string& trouble() const { return trouble_; }
+
+ private:
+  // What may leave when a batch is safe.
+  struct Held {
+    uint64_t batch = 0;
+    LetterQueue letters;
+    absl::InlinedVector<Parcel, 1> confirmations;
+    LetterNumber floor = {};
+  };
+
+  void DeliverSoon() override { worker_.DeliverSoon(id_); }
+  void TickAt(absl::Time time) override;
+  bool AdmitsLetters(LaneKind kind) const override { return shard_.AdmitsLetters(kind); }
+  bool MayTell(ActorView target) const override { return shard_.MayTell(target); }
+  void Deliver(const Letter& letter, kj::Own<InboundCall> call) override;
+  std::optional<Payload> RunDirectly(const HeldLetter& letter,
+                                     absl::FunctionRef<kj::Own<InboundCall>()> make_call) override;
+  bool HasEffects(const Letter& letter) const override {
+    return journals_.FindWithEffects(letter) != nullptr;
+  }
+  void OnDone(HeldLetter& letter, const CallOutcome& outcome) override;
+  const ClusterState& map() const override { return actors_.map(); }
+  void MarkDirty() override;
+  std::string NameOfCall(const ActorId& callee, uint64_t interface_id,
+                         uint16_t method_id) const override;
+  Id128 PostTo(ShardId to, Letter letter, absl::Time deadline = absl::InfiniteFuture()) override;
+  bool serves() const override { return shard_.epoch() == epoch(); }
+  std::string Describe(const InboundCall& call) const override;
+
+  void Answer(const HeldLetter& ask, const CallOutcome& outcome);
+  void Release(Held& held);
+  void Take(absl::Time now, const Parcel& parcel, Letter letter);
+  void OnFailure(const HeldLetter& letter, const kj::Exception& failure);
+  bool IsDeclared(const Letter& told, const kj::Exception& failure) const;
+  void Keep(const Letter::Postmark& postmark, const Letter::Content& call, DeadLetter dead);
+  void LoadKept(HeldLetter& letter);
+  void LookForCongestion(absl::Time now);
+  void LookAtFloors(absl::Time now);
+
+  Host& host_;
+  Worker& worker_;
+  Shard& shard_;
+  ActivationWorker& actors_ = shard_.worker();
+  const ReplicaMutations& mutations_ = shard_.mutations();
+  const ShardId id_ = shard_.shard_id();
+  const uint64_t lineage_ = shard_.lineage();
+  LetterNumber last_{shard_.epoch(), 0};
+  ChannelLog log_;
+  Outbox outbox_;
+  Held next_;  // Waits for the batch that is not made yet.
+  RecycledList<Held> held_;
+  bool dirty_ = false;
+  bool has_strays_ = false;  // Letters may wait here because the shard of their target was unknown.
+  absl::Time next_tick_ = absl::InfiniteFuture();
+  absl::Time next_look_ = absl::InfinitePast();  // For congestion.
+  absl::Time tidy_at_ = absl::InfiniteFuture();
+  absl::Time renew_at_ = absl::InfiniteFuture();
+  absl::Time floors_at_ = absl::InfinitePast();
+  LetterNumber floor_;  // It is safe, or waits in a Held.
+  std::string trouble_;
+  Journals journals_;
+  DeadLetters dead_{log_};
+  ClientCalls clients_;
+  Deliveries deliveries_;
+};
+
+}  // namespace troupe

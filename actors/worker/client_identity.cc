@@ -1,0 +1,85 @@
+#include "troupe/actors/worker/client_identity.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/call_routes.h"
+#include "troupe/actors/calls/part_method.h"
+#include "troupe/actors/calls/wait_method.h"
+#include "troupe/actors/credentials.h"
+#include "troupe/actors/names/actor_name.h"
+#include "troupe/actors/names/pool_key.h"
+#include "troupe/rpc/status.h"
+
+namespace troupe {
+
+ClientIdentity::ClientIdentity(const std::string& certificate, const Registry& registry)
+    : certificate_(certificate), authorizer_(AuthorizerOf(registry)) {
+  if (!certificate.empty()) {
+    known_ = unknown_ = {{kCertificate, certificate}};
+  } else if (authorizer_ != nullptr) {
+    unknown_ = {{kAnonymous, "true"}};
+  }
+}
+
+CallMetadata ClientIdentity::Complete(const CallMetadata& sent) const {
+  CallMetadata out = sent;
+  for (const auto& [key, value] : sent.entries()) {
+    if (key.starts_with(kReservedMetadata)) out = out.With(key, "");
+  }
+  return out.And(out.Find(kAuthorization).empty() ? unknown_ : known_);
+}
+
+std::optional<kj::Exception> ClientIdentity::Adopt(CallHeader& header, const Payload& params,
+                                                   const ClusterState* map) {
+  if (const std::string why = WhyNot(header); !why.empty()) {
+    return Failed(
+        absl::StrCat("a client's call to ", NameOf(header.actor, map), " was refused: ", why));
+  }
+  header.by_actor = false;
+  header.chain.clear();  // No actor waits for a client's call.
+  if (auto why = WhyNotCallable(header, params, map)) return why;
+  header.sending.sender = Bind(header.sending.sender);
+  auto& id = std::get<ClientCall>(header.id);
+  // A shard binds keys to their principal.
+  if (id.sequence != kChosenId || IsPoolKey(header.actor.key)) id.client = Bind(id.client);
+  if (header.metadata.empty() && unknown_.empty()) return std::nullopt;
+  KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { header.metadata = Complete(header.metadata); }))
+    return *e;
+  return std::nullopt;
+}
+
+// Whatever id a client states, it becomes neither that of a node nor that of another certificate.
+Id128 ClientIdentity::Bind(const Id128& id) {
+  if (!bound_ || bound_->first != id) bound_.emplace(id, DerivedId(id, {0, certificate_}, 0, 0, 0));
+  return bound_->second;
+}
+
+std::string ClientIdentity::WhyNoOperator() const {
+  return WhyNotFor(authorizer_, certificate_, {Right::Kind::kOperator});
+}
+
+std::string ClientIdentity::WhyNot(const CallHeader& header) const {
+  if (std::holds_alternative<ActorCall>(header.id)) {
+    return "it carries the id of an actor's call; only nodes send those, and a client gives its "
+           "calls ids of its own";
+  }
+  if (header.interface_id != kActivationInterface || HasFlag(header, kForClients)) return "";
+  switch (header.method_id) {
+    case kSchemaMethod:
+    case kWaitMethod:  // It is judged as the read that it makes.
+    case kScanMethod:
+      return "";
+    case kUnsuspendMethod:
+    case kStateMethod:
+    case kExportMethod:
+    case kImportMethod:
+    case kTraceMethod:
+    case kRepairMethod:
+      return WhyNoOperator();
+    default:
+      return absl::StrCat("only actors send calls of the framework's method ", header.method_id);
+  }
+}
+
+}  // namespace troupe

@@ -1,0 +1,67 @@
+// OwnOrigin: sends calls from a worker for its clients of HTTP and standard Cap'n Proto RPC, and
+// shares the room for unanswered calls among their principals.
+//
+// Used on one event loop only. It and its promises may outlive the worker, but it then takes no
+// call.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <utility>
+
+#include "troupe/actors/call_origin.h"
+#include "troupe/actors/calls/router.h"
+#include "troupe/actors/channels/principal.h"
+#include "troupe/actors/worker/inbound_links.h"
+#include "troupe/actors/worker/worker_self.h"
+#include "troupe/rpc/status.h"
+
+namespace troupe {
+
+class OwnOrigin final : public CallOrigin {
+ public:
+  OwnOrigin(WorkerSelf& self, const Router& router, Router::Caller& caller)
+      : self_(self), router_(router), caller_(caller) {}
+
+  kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
+                            Payload params, const CallOptions& options) override {
+    CallHeader header{target, interface_id, method_id};
+    uint64_t principal = 0;
+    if (self_.rights.authorizer() != nullptr && self_.map) {
+      // The actor's node judges the call. But what is clearly forbidden takes no room here.
+      CallHeader copy = header;
+      copy.metadata = options.metadata;
+      if (auto why = self_.rights.Admit(copy, *self_.map)) return *std::move(why);
+      principal = AccountOf(copy);
+    }
+    self_.memory.OnTaken(params.size_bytes() + kWaitingCallBytes);
+    if (auto why = self_.WhyNoMemoryFor(params.size_bytes(), BytesHeldAgainst(principal)))
+      return Overloaded(*why);
+    const size_t bytes = std::max(params.size_bytes(), kCountedBytesMin);
+    auto answer = caller_.Call(std::move(header), std::move(params), options);
+    if (principal == 0) return answer;
+    bytes_of_[principal] += bytes;
+    return answer.attach(kj::defer([origin = kj::addRef(*this), principal, bytes]() mutable {
+      if ((origin->bytes_of_[principal] -= bytes) == 0) origin->bytes_of_.erase(principal);
+    }));
+  }
+
+ private:
+  // Small calls count as this, because the router also limits the number of calls.
+  static constexpr size_t kCountedBytesMin = 4 << 10;
+
+  // A principal's own calls count three times, so it leaves room for others and for the public.
+  size_t BytesHeldAgainst(uint64_t principal) const {
+    const auto own = bytes_of_.find(principal);
+    return router_.outstanding_bytes() + router_.outstanding() * kWaitingCallBytes +
+           (own == bytes_of_.end() ? 0 : 2 * own->second);
+  }
+
+  WorkerSelf& self_;
+  const Router& router_;
+  Router::Caller& caller_;
+  std::map<uint64_t, size_t> bytes_of_;  // The unanswered calls of each principal.
+};
+
+}  // namespace troupe

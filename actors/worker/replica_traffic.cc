@@ -1,0 +1,443 @@
+#include "troupe/actors/worker/replica_traffic.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "troupe/actors/replication/actor_store.h"
+#include "troupe/actors/state/replica_mutations.h"
+#include "troupe/membership/map/limits.h"
+#include "troupe/runtime/kj_time.h"
+#include "troupe/runtime/work.h"
+
+namespace troupe {
+namespace {
+
+constexpr size_t kReplicaFrameBytes = 4 << 20;
+constexpr size_t kKeptQueueBytesMax = 64 << 10;
+// The size of a frame with snapshots for learners. Only one such frame at a time is under way to a
+// node. The event loops of both nodes need less than a millisecond for this frame, and can send
+// batches, calls and heartbeats before the next one.
+constexpr size_t kSnapshotFrameBytes = 256 << 10;
+// The pause after a frame with snapshots, as a multiple of the time from sending the frame until
+// its acknowledgement.
+constexpr int kPauses = 2;
+// This bit in a frame's number marks the frame as a worker's heartbeat. The other bits hold the
+// time of sending, in nanoseconds. The answer to the heartbeat carries the same number.
+constexpr uint64_t kHeartbeatBit = uint64_t{1} << 63;
+
+// Appends the message. Returns how many bytes before it must now be sent as a frame, or 0. If
+// messages need several frames, the acknowledgement of the last one covers them all.
+size_t Enqueue(const ReplicaMessage& message, std::string& queue) {
+  const size_t before = queue.size();
+  message.AppendTo(queue);
+  return queue.size() > kReplicaFrameBytes ? before : 0;
+}
+
+bool TakesMessages(const LocalShard* copy) { return copy != nullptr && !copy->restoring(); }
+
+void Write(const HealthReport& report, wire::ReplicaFrame::Builder out) {
+  out.setWriteMicros(static_cast<uint32_t>(
+      std::clamp<int64_t>(absl::ToInt64Microseconds(report.write), 0, UINT32_MAX)));
+  out.setLate(report.late);
+  out.setYourDiskIsSlow(report.your_disk);
+  out.setYourNetworkIsSlow(report.your_network);
+}
+
+HealthReport HealthReportOf(wire::ReplicaFrame::Reader in) {
+  return {absl::Microseconds(in.getWriteMicros()), in.getLate(), in.getYourDiskIsSlow(),
+          in.getYourNetworkIsSlow()};
+}
+
+}  // namespace
+
+// ---- Nodes and links
+
+void ReplicaTraffic::OnMap() {
+  auto& health = copies_.health();
+  const NodeEntry* own = self_.map->FindBoot(self_.introduction.boot);
+  const bool excluded = own != nullptr && own->state == NodeState::kExcluded;
+  std::set<std::string> present;
+  for (const auto& node : self_.map->nodes) {
+    if (node.boot == self_.introduction.boot || node.state == NodeState::kLeft) continue;
+    present.insert(node.name);
+    auto& peer = peers_[node.name];
+    if (peer.copy != node.boot) {
+      health.Forget(peer.copy);
+      self_.memory.SetLevelOf(peer.copy, MemoryLevel::kEnough);
+      peer = Peer();
+      peer.copy = node.boot;
+    }
+    if (node.addresses.empty()) continue;
+    links_.Want(node.name, node.addresses.front(), node.boot);
+    // The fault behind an exclusion may have broken the link, which nothing has used since.
+    const bool apart = excluded || node.state == NodeState::kExcluded;
+    if (std::exchange(peer.apart, apart) && !apart)
+      links_.Replace(node.name, "replaced after an exclusion");
+  }
+  for (auto it = peers_.begin(); it != peers_.end();) {
+    if (present.contains(it->first)) {
+      ++it;
+      continue;
+    }
+    links_.Forget(it->first);
+    health.Forget(it->second.copy);
+    self_.memory.SetLevelOf(it->second.copy, MemoryLevel::kEnough);
+    it = peers_.erase(it);
+  }
+}
+
+ReplicaTraffic::Peers::value_type* ReplicaTraffic::PeerOf(CopyId copy) {
+  for (auto& entry : peers_) {
+    if (entry.second.copy == copy) return &entry;
+  }
+  return nullptr;
+}
+
+void ReplicaTraffic::Peer::Disconnect() {
+  in_flight = snapshots_in_flight = 0;
+  queue.clear();
+  queue_has_batch = false;
+  learner_bytes = kLearnerBytesAtFirst;
+  fastest_answer = absl::InfiniteDuration();
+}
+
+void ReplicaTraffic::Peer::OnBatchesAnswered(absl::Duration took) {
+  constexpr absl::Duration kQueueing = absl::Milliseconds(50);  // Beyond the link's own latency.
+  constexpr size_t kLearnerBytesMin = 4 << 10;
+  in_flight = 0;
+  fastest_answer = std::min(fastest_answer, took);
+  const bool had_backlog = std::exchange(has_backlog, false);
+  if (took > 2 * (fastest_answer + kQueueing)) {
+    learner_bytes = std::max(learner_bytes / 2, kLearnerBytesMin);
+  } else if (had_backlog && took < 2 * fastest_answer + kQueueing) {
+    learner_bytes = std::min(2 * learner_bytes, kReplicaFrameBytes);
+  }
+}
+
+void ReplicaTraffic::OnLinkUp(const std::string& node) {
+  auto& peer = peers_[node];
+  peer.Disconnect();
+  AskAgain(peer.copy);
+}
+
+// Makes all shard primaries on this worker send a heartbeat to the node `copy`, and resend whatever
+// that node has not acknowledged.
+void ReplicaTraffic::AskAgain(CopyId copy) {
+  for (const auto& shard_copy : copies_.all()) {
+    if (!shard_copy) continue;
+    shard_copy->replica().OnPeerConnected(copy);
+    Touch(shard_copy->replica().shard());
+  }
+}
+
+Boot ReplicaTraffic::OnLinkDown(const std::string& node) {
+  auto peer = peers_.find(node);
+  if (peer == peers_.end()) return 0;
+  peer->second.Disconnect();
+  return peer->second.copy;
+}
+
+bool ReplicaTraffic::disturbs_rest() const {
+  const ReplicaMutations* mutations = self_.options.replica.mutations;
+  return mutations == nullptr || !mutations->rest_undisturbed;
+}
+
+// Sends this worker's heartbeats when the clock reaches a multiple of their interval. Primaries
+// renew short leases at multiples of 50 ms, so a heartbeat and the renewals can share one frame.
+void ReplicaTraffic::SendHeartbeats(absl::Time now) {
+  if (now < next_heartbeats_ || copies_.partners().empty()) return;
+  const absl::Duration every = self_.options.replica.times.heartbeat;
+  next_heartbeats_ = absl::UnixEpoch() + absl::Floor(now - absl::UnixEpoch(), every) + every;
+  for (auto& [node, peer] : peers_) {
+    if (!copies_.partners().contains(peer.copy)) continue;
+    peer.heartbeat_due = true;
+    LookForSilence(now, node, peer.copy);
+  }
+  end_turn_.RequestLast();
+}
+
+// The primaries need to be told only once, because each of them then sends its own heartbeats to
+// the node until it gets an answer.
+void ReplicaTraffic::LookForSilence(absl::Time now, const std::string& node, CopyId copy) {
+  Link* link = links_.Find(node);
+  const Delivery delivery =
+      link == nullptr ? Delivery() : self_.host.network().DeliveryOf(link->stream().raw());
+  const absl::Duration ran = now - absl::UnixEpoch() - self_.stalled;
+  // A blocked worker's socket fills up. Unlike after a cut, nothing is then sent again.
+  const bool full = copies_.health().StandsStill(copy) && delivery.repeats == 0;
+  const auto silence =
+      copies_.health().OnHeartbeat(now, ran, copy, full ? 0 : delivery.acknowledged);
+  if (!silence) return;
+  using enum Membership::Evidence;
+  self_.control.OnEvidence(node, copy, silence->vanished ? kVanished : kUnheard);
+  if (!disturbs_rest()) return;
+  for (const auto& shard_copy : copies_.all()) {
+    if (shard_copy) shard_copy->OnPeerSilent(now, copy, silence->length);
+  }
+}
+
+void ReplicaTraffic::JudgePeers(absl::Time now, absl::Duration late) {
+  PeerHealth& health = copies_.health();
+  health.OnOwnTick(late);
+  for (CopyId copy : health.Judge(now)) {
+    AskAgain(copy);
+    const NodeEntry* node = self_.map->FindBoot(copy);
+    if (node == nullptr) continue;
+    if (const std::string why = health.WhySlow(copy); why.empty()) {
+      self_.host.log().Info("a slow node is prompt again", {{"name", node->name}});
+    } else {
+      self_.host.log().Warning("shards go on without a slow node, where they can",
+                               {{"reason", absl::StrCat(node->name, " ", why)}});
+    }
+  }
+}
+
+std::map<std::string, std::string> ReplicaTraffic::SlowNodes() const {
+  std::map<std::string, std::string> slow;
+  for (const auto& [node, peer] : peers_) {
+    if (auto why = copies_.health().WhySlow(peer.copy); !why.empty()) slow[node] = std::move(why);
+  }
+  return slow;
+}
+
+absl::Time ReplicaTraffic::NextWork() const {
+  return copies_.partners().empty() ? absl::InfiniteFuture() : next_heartbeats_;
+}
+
+// ---- Messages that this node sends
+
+void ReplicaTraffic::Touch(ShardId shard) {
+  touched_.Insert(shard);
+  end_turn_.RequestLast();
+}
+
+void ReplicaTraffic::SendTo(CopyId copy, const ReplicaMessage& message) {
+  if (asker_.copy != 0 && asker_.copy == copy && message.primary == copy) {
+    if (const size_t full = Enqueue(message, replies_)) Reply(full, 0);
+    return;
+  }
+  auto* const found = PeerOf(copy);
+  if (found == nullptr) return;
+  auto& [node, peer] = *found;
+  peer.queue_has_batch |= std::holds_alternative<Batch>(message.body);
+  if (const size_t full = Enqueue(message, peer.queue)) {
+    Link* const link = links_.Find(node);
+    link == nullptr ? peer.queue.clear() : SendFrame(*link, peer.queue, full, 0);
+  }
+  if (!collecting_) Touch(message.shard);
+}
+
+// Sends the first `bytes` of the replies, and removes them. Without a link, they are dropped, and
+// the primaries ask again.
+void ReplicaTraffic::Reply(size_t bytes, uint64_t acknowledges) {
+  const auto* peer = asker_.link == nullptr ? PeerOf(asker_.copy) : nullptr;
+  if (Link* const link = peer == nullptr ? asker_.link : links_.Find(peer->first))
+    return SendFrame(*link, replies_, bytes, 0, acknowledges);
+  replies_.erase(0, bytes);
+}
+
+void ReplicaTraffic::OnClosed(Link& link) {
+  std::erase_if(early_, [&link](const auto& entry) { return entry.second.from.link == &link; });
+}
+
+// Called at the end of a turn of the event loop. Makes batches for the nodes that are ready for
+// one, and sends each node its messages in one frame.
+void ReplicaTraffic::EndTurn() {
+  const absl::Time now = self_.Recent();
+  collecting_ = true;
+  KJ_DEFER(collecting_ = false);
+  std::swap(touched_, ending_);
+  ending_.EraseIf([&](ShardId shard) {
+    Spend(self_.host.clock(), Work::kShard);
+    if (auto* shard_copy = copies_.Find(shard)) shard_copy->EndLoopTurn(now);
+    if (!early_.empty()) AnswerEarlyRequest(shard);  // Its first map touches a copy.
+    unsent_.Insert(shard);
+    return true;
+  });
+  for (auto& [node, peer] : peers_) {
+    const bool linked = links_.Find(node) != nullptr;
+    if (peer.in_flight == 0 && linked) {
+      for (ShardId shard : unsent_.list()) {
+        auto* shard_copy = copies_.Find(shard);
+        if (shard_copy != nullptr && shard_copy->replica().HasUnsent(peer.copy)) {
+          Spend(self_.host.clock(), Work::kShard);
+          shard_copy->Do([&, &peer = peer](auto& out) {
+            shard_copy->replica().CollectFor(now, peer.copy, out, peer.learner_bytes);
+          });
+          peer.has_backlog |= shard_copy->replica().HasUnsent(peer.copy);
+        }
+      }
+    }
+    Flush(node, peer);
+    if (peer.snapshots_in_flight == 0 && linked) SendSnapshots(now, node, peer);
+  }
+  unsent_.EraseIf([this](ShardId shard) {
+    const auto* shard_copy = copies_.Find(shard);
+    return shard_copy == nullptr || !shard_copy->replica().HasAnythingUnsent();
+  });
+}
+
+void ReplicaTraffic::SendSnapshots(absl::Time now, const std::string& node, Peer& peer) {
+  for (ShardId shard : unsent_.list()) {
+    auto* shard_copy = copies_.Find(shard);
+    if (shard_copy == nullptr || !shard_copy->replica().HasUnsentSnapshot(peer.copy)) continue;
+    shard_copy->Do([&](auto& out) {
+      shard_copy->replica().CollectSnapshotFor(now, peer.copy,
+                                               kSnapshotFrameBytes - peer.queue.size(), out);
+    });
+    if (peer.queue.size() >= kSnapshotFrameBytes) break;
+  }
+  if (peer.queue.empty()) return;
+  peer.snapshots_in_flight = peer.next_number++;
+  peer.snapshots_sent = now;
+  SendFrame(*links_.Find(node), peer.queue, peer.queue.size(), peer.snapshots_in_flight);
+}
+
+void ReplicaTraffic::Flush(const std::string& node, Peer& peer) {
+  const bool heartbeat = std::exchange(peer.heartbeat_due, false);
+  if (peer.queue.empty() && !heartbeat) return;
+  const bool has_batch = std::exchange(peer.queue_has_batch, false);
+  auto* link = links_.Find(node);
+  if (link == nullptr) return peer.queue.clear();  // The copies send these again on a new link.
+  uint64_t number = 0;
+  if (has_batch) {
+    number = peer.in_flight = peer.next_number++;
+    peer.batches_sent = self_.Now();
+  } else if (heartbeat) {
+    number = kHeartbeatBit | static_cast<uint64_t>(absl::ToUnixNanos(self_.Now()));
+  }
+  SendFrame(*link, peer.queue, peer.queue.size(), number);
+}
+
+// Sends the first `bytes` of the queue, and removes them.
+void ReplicaTraffic::SendFrame(Link& link, std::string& queue, size_t bytes, uint64_t number,
+                               uint64_t acknowledges) {
+  frame_.setNumber(number);
+  frame_.setAcknowledges(acknowledges);
+  frame_.setNoRoom(copies_.no_room());
+  Write(copies_.health().ReportFor(link.peer().boot), frame_);
+  frame_.setMemory(static_cast<uint8_t>(self_.memory.level()));
+  frame_.setWorker(static_cast<uint8_t>(self_.options.index));
+  Spend(self_.host.clock(), Work::kState, bytes);
+  link.stream().Send(wire::KIND_REPLICA, header_,
+                     kj::arrayPtr(reinterpret_cast<const capnp::word*>(queue.data()),
+                                  bytes / sizeof(capnp::word)));
+  queue.erase(0, bytes);
+  if (queue.empty() && queue.capacity() > kKeptQueueBytesMax) queue.shrink_to_fit();
+}
+
+// ---- Messages that this node receives
+
+void ReplicaTraffic::OnFrame(Link& link, CopyId from, Frame& frame, bool answer) {
+  auto in = frame.header<wire::ReplicaFrame>();
+  if (answer) asker_ = {from, &link};
+  KJ_DEFER(replies_.clear(); asker_ = {});  // Runs even if a malformed message throws.
+  const auto payload = frame.payload().asChars();
+  HandleMessages({payload.begin(), payload.size()}, from);
+  // The reports of several workers would contradict each other.
+  const bool counterpart = !answer || in.getWorker() == self_.options.index;
+  if (auto* const peer = PeerOf(from)) {
+    const absl::Time now = self_.Now();
+    if (counterpart && copies_.health().OnReport(now, from, HealthReportOf(in))) AskAgain(from);
+    self_.memory.SetLevelOf(from, static_cast<MemoryLevel>(in.getMemory()));
+    if (!answer) OnAnswer(now, peer->second, frame);
+  }
+  const bool expected = !replies_.empty() || in.getNumber() != 0;
+  if (answer && expected) Reply(replies_.size(), in.getNumber());
+}
+
+void ReplicaTraffic::OnForwarded(CopyId from, std::string_view messages) {
+  if (PeerOf(from) == nullptr) return;  // Its links are closed (P1.6), or will come with a map.
+  asker_ = {from};
+  KJ_DEFER(replies_.clear(); asker_ = {});
+  HandleMessages(messages, from);
+  if (!replies_.empty()) Reply(replies_.size(), 0);
+}
+
+// Handles the header of a frame that has come on a link which this worker has opened.
+void ReplicaTraffic::OnAnswer(absl::Time now, Peer& peer, Frame& frame) {
+  auto in = frame.header<wire::ReplicaFrame>();
+  PeerHealth& health = copies_.health();
+  health.OnFrameAnswered(peer.copy, std::nullopt);
+  const bool had_room = !std::exchange(peer.no_room, in.getNoRoom());
+  if (had_room && peer.no_room && disturbs_rest()) AskAgain(peer.copy);
+  const uint64_t number = in.getAcknowledges();
+  if (number == 0) return;
+  if ((number & kHeartbeatBit) != 0) {
+    const absl::Time sent = absl::FromUnixNanos(static_cast<int64_t>(number & ~kHeartbeatBit));
+    if (sent > now) return;
+    health.OnAnswer(now, peer.copy, now - sent);
+    health.OnFrameAnswered(peer.copy, now - sent);
+    return;
+  }
+  if (peer.snapshots_in_flight == number) OnSnapshotsTaken(peer);
+  if (peer.in_flight != number) return;
+  peer.OnBatchesAnswered(now - peer.batches_sent);
+  health.OnBatchesAnswered(peer.copy, now - peer.batches_sent);
+  if (!unsent_.list().empty()) end_turn_.RequestLast();
+}
+
+// Passes each message to this node's copy of its shard.
+void ReplicaTraffic::HandleMessages(std::string_view messages, CopyId from) {
+  const absl::Time arrived = self_.Now();
+  std::map<size_t, std::string> of_others;  // By worker.
+  while (!messages.empty()) {
+    const std::string_view before = messages;
+    const auto message = ReplicaMessage::Take(messages);
+    const size_t bytes = before.size() - messages.size();
+    Spend(self_.host.clock(), Work::kState, bytes);
+    self_.memory.OnTaken(bytes);
+    auto* shard_copy = copies_.Find(message.shard);
+    if (shard_copy == nullptr && self_.WorkerOf(message.shard) != self_.options.index) {
+      of_others[self_.WorkerOf(message.shard)] += before.substr(0, bytes);
+      continue;
+    }
+    if (message.primary == from) copies_.HearFromPrimary(message.shard);
+    if (!TakesMessages(shard_copy)) {  // The sender repeats what is dropped here.
+      const bool may_wait =
+          asker_.copy != 0 && message.primary == from && message.shard < kShardsMax;
+      if (may_wait && std::holds_alternative<ReportRequest>(message.body))
+        early_.insert_or_assign(message.shard, EarlyRequest{asker_, message});
+      continue;
+    }
+    if (!early_.empty()) early_.erase(message.shard);  // It must not follow a newer message.
+    // A lease may be granted from any time after it was asked for, but it is relied on only by the
+    // present time (P4.1).
+    shard_copy->OnMessage(message.primary == from ? arrived : self_.Now(), from, message);
+  }
+  for (auto& [worker, theirs] : of_others)
+    self_.control.ForwardMessages(worker, from, std::move(theirs));
+}
+
+void ReplicaTraffic::AnswerEarlyRequest(ShardId shard) {
+  LocalShard* const shard_copy = copies_.Find(shard);
+  if (!TakesMessages(shard_copy)) return;
+  const auto early = early_.extract(shard);
+  if (early.empty()) return;
+  const auto& [from, message] = early.mapped();
+  if (from.link == nullptr && PeerOf(from.copy) == nullptr) return;
+  asker_ = from;
+  KJ_DEFER(replies_.clear(); asker_ = {});
+  shard_copy->OnMessage(self_.Now(), message.primary, message);
+  if (!replies_.empty()) Reply(replies_.size(), 0);
+}
+
+// Called when a node has acknowledged a frame with snapshots for learners. The next such frame is
+// sent after a pause that is twice as long as the acknowledgement of this frame took (P3.8). So
+// both nodes have two thirds of their time for calls and heartbeats. The pause has a limit, because
+// a frame that took very long has waited for the network or for a stopped node, not caused work.
+void ReplicaTraffic::OnSnapshotsTaken(Peer& peer) {
+  const absl::Duration took = self_.Now() - peer.snapshots_sent;
+  const uint64_t number = peer.snapshots_in_flight;
+  const absl::Duration pause = std::min(kPauses * took, self_.options.replica.times.silence);
+  auto paused = self_.host.timer().afterDelay(ToKj(pause));
+  self_.tasks.add(paused.then([this, copy = peer.copy, number] {
+    auto* const same = PeerOf(copy);
+    if (same == nullptr || same->second.snapshots_in_flight != number) return;
+    same->second.snapshots_in_flight = 0;
+    if (!unsent_.list().empty()) end_turn_.RequestLast();
+  }));
+}
+
+}  // namespace troupe

@@ -1,0 +1,429 @@
+#include "troupe/actors/worker/worker.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "troupe/actors/names/pool_key.h"
+#include "troupe/actors/names/shard_of.h"
+#include "troupe/actors/replication.capnp.h"
+#include "troupe/actors/replication/actor_store.h"
+#include "troupe/actors/schemas/encode_schema.h"
+#include "troupe/actors/worker/own_origin.h"
+#include "troupe/rpc/status.h"
+
+namespace troupe {
+namespace {
+
+// If a tick is late by more than this, the event loop was blocked.
+constexpr absl::Duration kStall = absl::Milliseconds(50);
+// Deadlines are checked every 3 ticks, that is, every 30 ms. That is precise enough, because a node
+// sets its own deadline for a call up to 100 ms earlier than the caller's.
+constexpr uint64_t kTicksPerDeadlineCheck = 3;
+
+Membership::Evidence EvidenceOf(const LinkLoss& loss) {
+  using enum Membership::Evidence;
+  if (!loss.was_up) return loss.dial == DialOutcome::kRefused ? kRefused : kUnreachable;
+  return loss.end == LinkEnd::kSilent ? kSilent : loss.end == LinkEnd::kReset ? kReset : kClosed;
+}
+
+}  // namespace
+
+Worker::Worker(Host& host, const Registry& registry, WorkerControl& control, WorkerOptions options,
+               Introduction introduction)
+    : LocalShard::Worker(
+          {slice_, self_.quarantine, self_.suspects, self_.memory, self_.congestion, self_.map}),
+      self_{host, registry, control, options, std::move(introduction), tasks_},
+      slice_(host),
+      cluster_clock_(ClusterClock::Of(host)),
+      links_(
+          host, LinkKind::kData, static_cast<uint16_t>(options.index),
+          [this] { return self_.introduction; }, *this, options.replica.times.connect),
+      router_(host, links_, *this, self_.introduction.boot),
+      own_caller_(router_),
+      own_origin_(kj::refcounted<OwnOrigin>(self_, router_, own_caller_)),
+      copies_(self_, *this),
+      traffic_(self_, links_, copies_),
+      channels_(self_, links_, copies_),
+      inbound_(self_, *this),
+      ticker_(
+          host, tasks_, [this](absl::Time now, absl::Duration late) { Tick(now, late); },
+          [this](absl::Time now) { return NextWork(now); }),
+      tasks_(*this) {
+  for (const auto& [id, type] : registry.types())
+    times_.emplace(id, CallTimes(host.clock(), host.log(), type.name));
+  const WorkerParts parts{self_, links_, router_, slice_, copies_, times_};
+  for (const auto& module : registry.modules()) {
+    if (auto extension = module->StartWorker(parts)) extensions_.push_back(std::move(extension));
+  }
+  ticker_.Start();
+}
+
+Worker::~Worker() noexcept(false) {
+  // Destroy the copies first. End the observers last, because calls to observers are answered
+  // through the other members.
+  copies_.Clear();
+  self_.follower = nullptr;
+  std::exchange(extensions_, {}).clear();
+  inbound_.observers().CloseAll();
+}
+
+void Worker::taskFailed(kj::Exception&& exception) {
+  self_.host.log().Debug("worker task ended", {{"error", Words(exception)}});
+}
+
+void Worker::OnMap(SharedMap map, Introduction introduction) {
+  if (self_.map && map->version <= self_.map->version) return;
+  const SharedMap before = std::exchange(self_.map, map);
+  self_.introduction = std::move(introduction);
+  const auto blamed = self_.quarantine.OnMap(self_.Now(), map, self_.introduction.boot);
+  self_.suspects.OnMap(self_.Now(), WallNow(), map, self_.introduction.boot);
+  Wake();
+  self_.memory.SetLowDisks(std::ranges::any_of(map->nodes, &NodeEntry::disk_is_low));
+  traffic_.OnMap();
+  inbound_.OnMap(before.get());
+  copies_.OnMap(before.get());
+  if (before != nullptr) CountFailovers(*before);
+  router_.OnMap(std::move(map));
+  for (const ActorId& actor : blamed) {
+    if (LocalShard* shard = ServingCopyOf(actor)) shard->OnQuarantine(actor);
+  }
+  inbound_.SendMaps(self_.Now());
+}
+
+void Worker::CountFailovers(const ClusterState& before) {
+  for (ShardId id = 0; id < std::min(before.shards.size(), map().shards.size()); ++id) {
+    const CopyId old = before.shards[id].primary, self = self_.introduction.boot;
+    failovers_ += map().shards[id].primary == self && old != self && old != 0 &&
+                  copies_.Find(id) != nullptr && !map().IsAlive(old);
+  }
+}
+
+void Worker::OnCrash(const Bug& bug) {
+  self_.quarantine.OnCrash(self_.Now(), bug);
+  self_.suspects.OnCrash(self_.Now(), bug);
+}
+
+LocalShard* Worker::ServingCopyOf(const ActorId& actor) const {
+  LocalShard* shard = IsPoolKey(actor.key) ? nullptr : copies_.Find(ShardOf(actor, *self_.map));
+  return shard != nullptr && shard->replica().serving() ? shard : nullptr;
+}
+
+void Worker::MovePrimaries(std::vector<WantedMove> moves) {
+  if (!self_.map) return;
+  Wake();
+  for (const auto& extension : extensions_) extension->OnPlannedMoves(moves);
+  for (const WantedMove& move : moves) {
+    if (LocalShard* shard = copies_.Find(move.shard)) shard->BeginMove(move.to);
+  }
+}
+
+// ---- Links that this node has opened
+
+void Worker::OnLinkUp(const std::string& node, Link& link) {
+  Wake();
+  traffic_.OnLinkUp(node);
+  self_.control.OnTraffic(node, link.peer().boot);
+  router_.OnLinkUp();
+}
+
+void Worker::OnLinkFrame(const std::string& node, Link& link, kj::Own<Frame> frame) {
+  switch (frame->kind()) {
+    case wire::KIND_ANSWER:
+      return router_.OnAnswer(kj::mv(frame));
+    case wire::KIND_REPLICA:
+      return traffic_.OnOwnFrame(node, link, *frame);
+    default:
+      return OnOtherFrame(link, kj::mv(frame));
+  }
+}
+
+void Worker::OnLinkDown(const std::string& node, const LinkLoss& loss) {
+  const Boot boot = traffic_.OnLinkDown(node);
+  if (loss.was_up && loss.end == LinkEnd::kSilent) {
+    self_.host.log().Warning("link replaced", {{"node", node}, {"detail", loss.detail}});
+  } else if (loss.was_up) {
+    self_.host.log().Info("link lost", {{"node", node}, {"detail", loss.detail}});
+  }
+  if (loss.was_up) router_.OnLinkDown(node, loss.detail);
+  if (!loss.replaced) self_.control.OnEvidence(node, boot, EvidenceOf(loss));
+}
+
+void Worker::OnReplicaFrame(Link& link, Frame& frame) {
+  traffic_.OnFrame(link, link.peer().boot, frame, /*answer=*/true);
+}
+
+void Worker::OnOtherFrame(Link& link, kj::Own<Frame> frame) {
+  for (const auto& extension : extensions_) {
+    if (self_.map && frame.get() != nullptr) extension->OnFrame(link, frame);
+  }
+}
+
+// ---- Calls
+
+// Returns nothing for a call to an observer or a pool, which belong to no shard.
+std::optional<ShardId> Worker::ShardFor(const CallHeader& header) const {
+  if (header.local_epoch != 0) return header.local_shard;
+  if (IsObserverKey(header.actor.key) || IsPoolKey(header.actor.key)) return std::nullopt;
+  return ShardOf(header.actor, *self_.map);
+}
+
+// For an observer, returns the number of the worker to which the observer's client is connected.
+// For a call to a pool, returns the number of the worker that runs the call.
+size_t Worker::OwnerOf(const ActorId& actor) const {
+  const size_t count = self_.options.count;
+  if (auto observer = ObserverKey::Decode(actor.key)) return observer->worker % count;
+  if (auto pooled = NumberOfPoolKey(actor.key)) return *pooled % count;
+  return self_.options.index;  // The key is malformed, and Deliver() says so.
+}
+
+void Worker::DispatchHere(kj::Own<InboundCall> call) {
+  if (!self_.map) return SendBack(*call, "the node has no map yet");
+  const auto shard = ShardFor(call->header());
+  const size_t owner = shard ? self_.WorkerOf(*shard) : OwnerOf(call->header().actor);
+  if (owner == self_.options.index) return Deliver(kj::mv(call), shard);
+  self_.control.Forward(self_.options.index, owner, kj::mv(call));
+}
+
+// The caller sends the call again. But nothing would keep later calls to an observer behind it.
+void Worker::SendBack(InboundCall& call, std::string why) {
+  if (IsObserverKey(call.header().actor.key)) return call.Finish(Disconnected(why));
+  call.Finish(Moved{self_.map_version(), std::move(why)});
+}
+
+void Worker::Deliver(kj::Own<InboundCall> call) {
+  if (!self_.map) return SendBack(*call, "the node has no map yet");
+  const auto shard = ShardFor(call->header());
+  Deliver(kj::mv(call), shard);
+}
+
+void Worker::Deliver(kj::Own<InboundCall> call, std::optional<ShardId> shard) {
+  const ActorId& actor = call->header().actor;
+  const absl::Time now = self_.Now();
+  Wake();
+  if (call->deadline() <= now) return call->Finish(ArrivedLate(NameOf(actor)));
+  const bool asks_schema = call->header().interface_id == kActivationInterface &&
+                           call->header().method_id == kSchemaMethod;
+  if (asks_schema || !shard) {  // A shard judges its own calls.
+    if (auto why = self_.rights.Admit(call->ChangeHeader(), map()))
+      return call->Finish(*std::move(why));
+  }
+  if (asks_schema) return AnswerSchema(*call);
+  if (!shard && IsObserverKey(actor.key)) return inbound_.CallObserver(kj::mv(call));
+  Measure(*call, now);
+  if (!shard) return CallPool(kj::mv(call));
+  auto* shard_copy = copies_.Find(*shard);
+  if (shard_copy == nullptr || admission_ == Admission::kTakesNone) {
+    return SendBack(*call, absl::StrCat("node ", node(), " holds no copy of shard ", *shard));
+  }
+  // Only the sender knows whether the call may have run in a former lineage (C9).
+  if (const uint64_t lineage = call->header().sending.lineage;
+      lineage != 0 && lineage != map().shards[*shard].lineage)
+    return SendBack(*call, absl::StrCat("shard ", *shard, " has begun anew"));
+  shard_copy->Deliver(kj::mv(call));
+}
+
+void Worker::Measure(InboundCall& call, absl::Time now) {
+  const CallHeader& header = call.header();
+  const bool runs_method = header.interface_id != kActivationInterface || HasFlag(header, kWraps);
+  if (!runs_method) return;
+  if (auto it = times_.find(header.actor.type); it != times_.end()) call.Measure(it->second, now);
+}
+
+void Worker::AnswerSchema(InboundCall& call) const {
+  const ActorType* type = self_.registry.Find(call.header().actor.type);
+  if (type == nullptr)
+    return call.Finish(Unimplemented(WhyNotHosted(call.header().actor, node(), map())));
+  call.Finish(EncodeTypeSchema(type->interface, type->state, type->errors));
+}
+
+void Worker::CallPool(kj::Own<InboundCall> call) {
+  const auto& actor = call->header().actor;
+  if (!NumberOfPoolKey(actor.key)) {
+    return call->Finish(
+        Failed(absl::StrCat("the key of ", NameOf(actor),
+                            " begins with bytes that are reserved for pools: use another key")));
+  }
+  if (admission_ == Admission::kTakesNone) {
+    return SendBack(*call, absl::StrCat("node ", node(), " takes no more calls"));
+  }
+  const ActorType* type = self_.registry.Find(actor.type);
+  if (type == nullptr) return call->Finish(Unimplemented(WhyNotHosted(actor, node(), map())));
+  call->method = type->FindMethod(call->header().interface_id, call->header().method_id);
+  for (const auto& extension : extensions_) {
+    extension->OnPoolCall(call);
+    if (call.get() == nullptr) return;
+  }
+  call->Finish(LacksModule(node(), "pools", "troupe::Pools"));
+}
+
+// ---- Time
+
+void Worker::Tick(absl::Time now, absl::Duration late) {
+  if (late > kStall) {
+    self_.stalled += late;
+    copies_.OnStalled();
+  }
+  if (now >= refused_.next) {
+    refused_ = {refused_.newer, CountRefused(), now + absl::Seconds(1)};
+    for (auto& [type, times] : times_) times.Tick(now);
+  }
+  const bool check = ++ticks_ % kTicksPerDeadlineCheck == 0 || ticker_.resting();
+  self_.host.recent_runs().Age(now);
+  self_.suspects.Tick(now);
+  copies_.Look(now);
+  inbound_.SendMaps(now);
+  inbound_.observers().EndLate(now);
+  for (const auto& extension : extensions_) {
+    if (check) extension->Tick(now);
+  }
+  channels_.Tick(now);
+  traffic_.SendHeartbeats(now);
+  traffic_.JudgePeers(now, late);
+  using Deadlines = ShardCopies::Deadlines;
+  copies_.Tick(now, check ? Deadlines::kCheck : Deadlines::kSkip);
+}
+
+// Returns the time by which Tick() must next run. Only time-critical work counts.
+absl::Time Worker::NextWork(absl::Time now) const {
+  if (std::ranges::any_of(extensions_, &WorkerExtension::has_deadlines)) return now;
+  return std::min({traffic_.NextWork(), inbound_.observers().NextDeadline(), copies_.NextWork()});
+}
+
+// ---- Status
+
+void Worker::ForEachReplica(const std::function<void(const ShardReplica&)>& look) const {
+  for (const auto& shard_copy : copies_.all()) {
+    if (shard_copy) look(std::as_const(*shard_copy).replica());
+  }
+}
+
+uint64_t Worker::CountRefused() const {
+  uint64_t count = 0;
+  for (const auto& [type, times] : times_) count += times.CountRefused();
+  return count;
+}
+
+std::vector<std::string> WorkerStatus::Notices() const {
+  std::vector<std::string> notices;
+  if (set_back > 0) {
+    notices.push_back(absl::StrCat(
+        "answered calls of ", set_back,
+        " shards are lost, because they went on from disks that lacked confirmed changes; its log "
+        "names the shards, and its next restart ends this notice"));
+  }
+  if (longest_wait.time >= kLongWait) {
+    notices.push_back(absl::StrCat("a call has waited ",
+                                   absl::ToInt64Milliseconds(longest_wait.time), " ms ",
+                                   longest_wait.where));
+  }
+  if (!stuck_letters.empty()) notices.push_back(stuck_letters);
+  if (refused_lately > 0) {
+    notices.push_back(absl::StrCat(
+        "calls that were refused or missed their deadlines in the last 2 s: ", refused_lately));
+  }
+  if (closed > 0) {
+    notices.push_back(absl::StrCat(
+        closed,
+        " shards are closed until `troupe restore` is done; if it was interrupted, run it again"));
+  }
+  if (unchecked > 0) {
+    notices.push_back(absl::StrCat(
+        unchecked,
+        " shards were read from its disk, and wait to be compared with another copy: start ",
+        absl::StrJoin(awaited, ", "), ", on an empty data directory if the disk is lost"));
+  }
+  if (restoring > 0) {
+    notices.push_back(absl::StrCat("it is still reading ", restoring, " shards from its disk"));
+  }
+  return notices;
+}
+
+void WorkerStatus::Add(const WorkerStatus& more) {
+  if (more.longest_wait.time > longest_wait.time) longest_wait = more.longest_wait;
+  if (stuck_letters.empty()) stuck_letters = more.stuck_letters;
+  refused_lately += more.refused_lately;
+  activations += more.activations;
+  stored_actors += more.stored_actors;
+  serving += more.serving;
+  restoring += more.restoring;
+  closed += more.closed;
+  unchecked += more.unchecked;
+  awaited.insert(more.awaited.begin(), more.awaited.end());
+  set_back += more.set_back;
+  answered += more.answered;
+  suspended += more.suspended;
+  for (const auto& actor : more.suspended_actors) {
+    if (suspended_actors.size() < kSuspendedShown) suspended_actors.push_back(actor);
+  }
+  stalled.insert(stalled.end(), more.stalled.begin(), more.stalled.end());
+  blocked += more.blocked;
+  slow.insert(more.slow.begin(), more.slow.end());
+  paused_runs.Add(more.paused_runs);
+  dead_letters.Add(more.dead_letters);
+  last_backup = std::max(last_backup, more.last_backup);
+  told_waiting += more.told_waiting;
+  told_failures += more.told_failures;
+  AddToTop(more.top, top);
+  for (const LongTurn& turn : more.long_turns) {
+    if (long_turns.size() < kLongTurnsShown) long_turns.push_back(turn);
+  }
+  for (const auto& [method, figures] : more.calls) calls[method].Add(figures);
+  failovers += more.failovers;
+  flushes.Add(more.flushes);
+}
+
+WorkerStatus Worker::status() const {
+  WorkerStatus out;
+  out.answered = inbound_.answered();
+  out.blocked = self_.stalled;
+  out.refused_lately = CountRefused() - refused_.older;
+  out.slow = traffic_.SlowNodes();
+  out.told_failures = told_failures_;
+  for (const auto& [type, times] : times_) times.AddTo(type, out.calls);
+  out.failovers = failovers_;
+  out.flushes = self_.flushes;
+  for (const auto& [actor, why] : self_.quarantine.Suspended()) {
+    if (ServingCopyOf(actor) == nullptr || out.suspended++ >= kSuspendedShown) continue;
+    out.suspended_actors.push_back(absl::StrCat(NameOf(actor), ": ", why));
+  }
+  const absl::Time now = self_.Now();
+  for (const auto& extension : extensions_) extension->AddStatus(out);
+  for (const auto& shard_copy : copies_.all()) {
+    if (!shard_copy) continue;
+    const bool serves = shard_copy->replica().serving();
+    if (const auto since = shard_copy->StalledFor(now);
+        since >= (serves ? kStalled : kStartsSlowly) || shard_copy->closed()) {
+      out.stalled.push_back({shard_copy->replica().shard(), since});
+    }
+    if (out.stuck_letters.empty()) out.stuck_letters = shard_copy->WhyLettersWait();
+    out.told_waiting += shard_copy->NoteWaits(now, out.longest_wait);
+    shard_copy->activations().AddLongTurns(now, out.long_turns, kLongTurnsShown);
+    shard_copy->activations().AddPausedRuns(now, out.paused_runs);
+    shard_copy->AddDeadLetters(out.dead_letters);
+    out.activations += shard_copy->activations().size();
+    out.stored_actors += shard_copy->stored_actors();
+    out.serving += serves;
+    out.restoring += shard_copy->restoring();
+    out.closed += shard_copy->closed();
+    out.set_back += shard_copy->lost_calls();
+    const ShardReplica& replica = shard_copy->replica();
+    const ShardEntry& entry = self_.map->shards[replica.shard()];
+    if (replica.unchecked() && entry.primary == self_.introduction.boot) {
+      CopySet down = Union(entry.isr, entry.elr);
+      std::erase_if(down, [&](CopyId copy) { return self_.map->IsUp(copy); });
+      out.unchecked += !down.empty();
+      for (CopyId copy : down) out.awaited.insert(self_.map->FindBoot(copy)->name);
+    }
+    out.suspended += shard_copy->activations().suspended().size();
+    for (const auto& actor : shard_copy->activations().suspended()) {
+      if (out.suspended_actors.size() >= kSuspendedShown) break;
+      if (auto* active = shard_copy->activations().Find(actor))
+        out.suspended_actors.push_back(active->WhySuspended());
+    }
+  }
+  return out;
+}
+
+}  // namespace troupe

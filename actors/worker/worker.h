@@ -1,0 +1,226 @@
+// Worker: one of a node's event loops that run actors. Has copies of shards, links to clients and
+// other nodes, and the calls that arrive and leave on these links.
+//
+// Everything is used on the worker's own event loop. A shard belongs to the worker with the
+// number `shard % count`. A worker has one link to each other node, to the worker `index % count`
+// there, which passes on what belongs to others. The worker reaches the rest of its own node
+// through WorkerControl.
+//
+// A call passes through these parts:
+//   InboundLinks   reads it from a link, and sends its answer back
+//   Worker         finds the copy of its shard, or forwards it to the worker that owns the shard
+//   LocalShard     admits it if this copy is the primary, and gives it to the actor's Activation
+// The reads of actors are sent by the Router, and their other calls by ShardChannels.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "kj/async.h"
+#include "troupe/actors/calls/router.h"
+#include "troupe/actors/replication/stalled_shard.h"
+#include "troupe/actors/shard/local_shard.h"
+#include "troupe/actors/worker/channel_traffic.h"
+#include "troupe/actors/worker/inbound_links.h"
+#include "troupe/actors/worker/replica_traffic.h"
+#include "troupe/actors/worker/shard_copies.h"
+#include "troupe/actors/worker/ticker.h"
+#include "troupe/actors/worker/top_entry.h"
+#include "troupe/actors/worker/worker_self.h"
+#include "troupe/rpc/link_pool.h"
+#include "troupe/runtime/cluster_clock.h"
+#include "troupe/runtime/host.h"
+
+namespace troupe {
+
+// What one worker counts, for `troupe status`.
+struct WorkerStatus {
+  uint64_t activations = 0;
+  uint64_t stored_actors = 0;
+  uint64_t serving = 0;    // Primaries that have begun to serve.
+  uint64_t restoring = 0;  // Copies whose data on disk is still being read.
+  uint64_t closed = 0;     // See LocalShard::closed().
+  uint64_t unchecked = 0;  // Primaries that wait to be compared with another copy (P3.27).
+  uint64_t set_back = 0;   // See LocalShard::lost_calls().
+  uint64_t answered = 0;
+  uint64_t suspended = 0;
+  // The first kSuspendedShown suspended actors, each with the reason.
+  std::vector<std::string> suspended_actors;
+  std::vector<StalledShard> stalled;  // Shards that have sent no answer for kStalled.
+  absl::Duration blocked;             // How long the event loop was blocked, in all.
+  CallsByMethod calls = {};
+  std::vector<LongTurn> long_turns = {};  // At most kLongTurnsShown for each worker.
+  std::vector<TopEntry> top = {};
+  LongestWait longest_wait = {};
+  std::string stuck_letters = {};  // See ShardChannels::trouble().
+  uint64_t refused_lately = 0;     // Calls that got an error which is not the actor's answer.
+  std::map<std::string, std::string> slow = {};  // Why other nodes are slow, by their names.
+  Tally paused_runs = {};
+  Tally dead_letters = {};
+  absl::Time last_backup = absl::UnixEpoch();  // The newest that a copy on this worker knows of.
+  std::set<std::string> awaited = {};          // The nodes for whose copies the `unchecked` wait.
+  uint64_t told_waiting = 0;   // Told calls that wait in the shards of their actors.
+  uint64_t told_failures = 0;  // How many told calls of this worker have failed for good.
+  uint64_t failovers = 0;      // Shards that the worker has taken over from nodes that have failed.
+  Latencies flushes = {};      // See WorkerSelf::flushes.
+
+  void Add(const WorkerStatus& more);
+  // Returns what is wrong for callers, each as a sentence without a full stop.
+  std::vector<std::string> Notices() const;
+};
+inline constexpr absl::Duration kStalled = absl::Seconds(1);
+// A shard that has not begun to serve calls, for example after a restart, is reported as stalled
+// after this time, which is shorter than kStalled.
+inline constexpr absl::Duration kStartsSlowly = absl::Milliseconds(200);
+inline constexpr size_t kSuspendedShown = 16;
+inline constexpr size_t kLongTurnsShown = 16;
+
+class Worker final : public WorkerBody,
+                     private LinkPool::Watcher,
+                     private InboundLinks::Owner,
+                     private LocalShard::Worker,
+                     private Router::Surroundings,
+                     private kj::TaskSet::ErrorHandler {
+ public:
+  // `registry` and `control` outlive the worker.
+  Worker(Host& host, const Registry& registry, WorkerControl& control, WorkerOptions options,
+         Introduction introduction);
+  ~Worker() noexcept(false) override;
+
+  // Takes a new version of the cluster map. The first version creates the copies of shards.
+  // `introduction` has the boot number of this node and the id of the cluster.
+  void OnMap(SharedMap map, Introduction introduction);
+  void OnCrash(const Bug& bug);
+  // Takes a data connection that the control loop has accepted. Only its preamble has been read.
+  void OnDataStream(kj::Own<DetachedStream> stream, std::string peer_address) {
+    inbound_.Accept(kj::mv(stream), std::move(peer_address));
+  }
+  // Takes a connection that uses HTTP or standard Cap'n Proto RPC instead of troupe's own protocol.
+  void OnOtherStream(kj::Own<DetachedStream> stream, std::string peer_address,
+                     std::string first_bytes) {
+    inbound_.AcceptOther(kj::mv(stream), std::move(peer_address), std::move(first_bytes));
+  }
+  // Takes a call for a shard of this worker. Another worker of this node may have received it.
+  void Deliver(kj::Own<InboundCall> call);
+  // These two take what another worker of this node has forwarded (WorkerControl).
+  void OnForwardedParcels(std::string_view parcels) {
+    if (channels_.Take(ChannelTraffic::From::kThisNode, parcels)) Wake();
+  }
+  void OnForwardedMessages(CopyId from, std::string_view messages) {
+    traffic_.OnForwarded(from, messages);
+  }
+  // Begins to hand over primaries to in-sync copies on other nodes. Ignores moves of other workers'
+  // shards.
+  void MovePrimaries(std::vector<WantedMove> moves);
+
+  // Calls `done` when the record store has a checkpoint of each durable copy, which includes all
+  // that the copy has logged so far.
+  void WriteCheckpoints(kj::Function<void()> done) {
+    tasks_.add(copies_.WriteCheckpoints().AsPromise().then(kj::mv(done)));
+  }
+  uint64_t SumOfImageBytes() const { return copies_.SumOfImageBytes(); }
+
+  WorkerStatus status() const;
+  // Says whether the worker takes calls. If it refuses a call, the caller sends the call to another
+  // node.
+  enum class Admission : uint8_t { kTakesCalls, kTakesNone };
+  void SetAdmission(Admission admission) { admission_ = admission; }
+  // Used by tests and checks: passes every copy on this worker to `look`.
+  void ForEachReplica(const std::function<void(const ShardReplica&)>& look) const;
+  kj::Own<CallOrigin> origin() override { return Share(own_origin_); }  // See own_origin.h.
+
+ private:
+  // Implements LinkPool::Watcher, for links that this node has opened.
+  void OnLinkUp(const std::string& node, Link& link) override;
+  void OnLinkFrame(const std::string& node, Link& link, kj::Own<Frame> frame) override;
+  void OnLinkDown(const std::string& node, const LinkLoss& loss) override;
+  // Implements InboundLinks::Owner.
+  void OnCall(kj::Own<InboundCall> call) override { DispatchHere(kj::mv(call)); }
+  void SendBack(InboundCall& call, std::string why) override;
+  void OnReplicaFrame(Link& link, Frame& frame) override;
+  void OnParcels(std::string_view parcels) override {
+    if (channels_.Take(ChannelTraffic::From::kAnotherNode, parcels)) Wake();
+  }
+  void OnClosed(Link& link) override { traffic_.OnClosed(link); }
+  void OnOtherFrame(Link& link, kj::Own<Frame> frame) override;
+  // Implements LocalShard::Worker.
+  void SendTo(CopyId copy, const ReplicaMessage& message) override {
+    traffic_.SendTo(copy, message);
+  }
+  void Propose(Command command) override { self_.control.Propose(std::move(command)); }
+  void ConfirmRead(ShardId shard, uint64_t id) override { copies_.ConfirmRead(shard, id); }
+  WorkerDisk& disk() override { return copies_.disk(); }
+  void Touch(ShardId shard) override { traffic_.Touch(shard); }
+  void Measure(InboundCall& call, absl::Time now) override;
+  void OnToldCallFailed() override { ++told_failures_; }
+  ParcelSink& parcels() override { return channels_; }
+  Floors& floors() override { return channels_.floors(); }
+  Quotas& quotas() override { return quotas_; }
+  void DeliverSoon(ShardId shard) override { channels_.DeliverSoon(shard); }
+  void Wake() override { ticker_.Wake(); }
+  void MarkDue(ShardId shard) override { copies_.MarkDue(shard); }
+  const Registry& registry() const override { return self_.registry; }
+  Router& router() override { return router_; }
+  CallTimes& TimesOf(uint64_t type) override { return times_.at(type); }
+  const WorkerExtensions& extensions() const override { return extensions_; }
+  WorkerExtension* FollowerOf(const ActorId& actor) const override {
+    return self_.follower != nullptr && self_.follower->Follows(actor) ? self_.follower : nullptr;
+  }
+  void OnTurn(ShardId shard, const ActorId& actor) override {
+    for (const auto& extension : extensions_) extension->OnTurn(shard, actor, slice_.asked());
+  }
+  LogThrottle& retry_warnings() override { return self_.retry_warnings; }
+  absl::Time WallNow() const override { return cluster_clock_.Now(); }
+  std::string NameOf(const ActorId& actor) const override { return self_.NameOf(actor); }
+  const std::string& node() const override { return self_.introduction.node; }
+  // Implements Router::Surroundings.
+  void DispatchHere(kj::Own<InboundCall> call) override;
+  void NeedNewerMap(uint64_t) override {}  // Nothing to do: a worker gets every new map at once.
+
+  std::optional<ShardId> ShardFor(const CallHeader& header) const;
+  size_t OwnerOf(const ActorId& actor) const;
+  LocalShard* ServingCopyOf(const ActorId& actor) const;  // Null unless this worker serves it.
+  void AnswerSchema(InboundCall& call) const;
+  void CallPool(kj::Own<InboundCall> call);
+  void Deliver(kj::Own<InboundCall> call, std::optional<ShardId> shard);
+  uint64_t CountRefused() const;
+  void CountFailovers(const ClusterState& before);
+  void Tick(absl::Time now, absl::Duration late);
+  absl::Time NextWork(absl::Time now) const;
+  void taskFailed(kj::Exception&& exception) override;
+
+  WorkerSelf self_;
+  // Counts and times the calls to each actor type that this node hosts. Declared before the members
+  // that hold calls, because each call uses its CallTimes until it is answered.
+  absl::flat_hash_map<uint64_t, CallTimes> times_;
+  TurnSlice slice_;
+  const ClusterClock& cluster_clock_;
+  LinkPool links_;
+  Router router_;
+  Quotas quotas_{*self_.options.memory};
+  Router::Caller own_caller_;
+  kj::Own<CallOrigin> own_origin_;
+  ShardCopies copies_;
+  ReplicaTraffic traffic_;
+  ChannelTraffic channels_;
+  InboundLinks inbound_;
+  WorkerExtensions extensions_;
+  Admission admission_ = Admission::kTakesCalls;
+  // CountRefused() at the beginnings of the last two seconds.
+  struct {
+    uint64_t older = 0, newer = 0;
+    absl::Time next = absl::InfinitePast();
+  } refused_;
+  Ticker ticker_;
+  uint64_t ticks_ = 0;
+  uint64_t told_failures_ = 0;
+  uint64_t failovers_ = 0;
+  kj::TaskSet tasks_;
+};
+
+}  // namespace troupe

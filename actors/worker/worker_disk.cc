@@ -1,0 +1,176 @@
+#include "troupe/actors/worker/worker_disk.h"
+
+#include "troupe/actors/replication/write_ahead_log.h"
+#include "troupe/runtime/exception_words.h"
+
+namespace troupe {
+
+WorkerDisk::WorkerDisk(WorkerSelf& self, OnWritten written)
+    : self_(self), written_(kj::mv(written)) {
+  if (self.options.stored == nullptr) return;
+  last_sequence_ = self.options.stored->last_sequence();
+  for (auto& [shard, stored] : self.options.stored->shards()) {
+    using enum StoredShard::Checkpoint;
+    if (self.WorkerOf(shard) != self.options.index) continue;
+    if (stored.checkpoint == kErased) {
+      ShardJournal(shard).EraseCheckpoint(stored.sequence, changes_);
+      write_.RequestLast();
+    }
+    if (stored.checkpoint != kValid && stored.entries.empty()) continue;
+    At(shard) = {.exists = true, .logged = !stored.entries.empty()};
+    unclaimed_.emplace(shard, std::move(stored));
+  }
+}
+
+WorkerDisk::Shard& WorkerDisk::At(ShardId shard) {
+  if (shard >= shards_.size()) shards_.resize(shard + 1);
+  return shards_[shard];
+}
+
+std::vector<ShardId> WorkerDisk::Unclaimed() const {
+  std::vector<ShardId> shards;
+  for (const auto& [shard, stored] : unclaimed_) shards.push_back(shard);
+  return shards;
+}
+
+bool WorkerDisk::IsFull() const {
+  const WorkerOptions& options = self_.options;
+  return options.records != nullptr &&
+         (options.records->room() == DiskRoom::kFull || options.log->lacks_room());
+}
+
+kj::Promise<void> WorkerDisk::OrEnd(kj::Promise<void> operation) {
+  return operation.catch_([this](kj::Exception&& e) -> kj::Promise<void> {
+    self_.control.OnDiskFailure(Words(e));
+    return kj::NEVER_DONE;
+  });
+}
+
+kj::Promise<void> WorkerDisk::Restore(ShardId shard, kj::Function<void(RestoredCopy&&)> begin) {
+  auto stored = unclaimed_.extract(shard);
+  if (stored.empty())
+    return OrEnd(kj::evalLater([] { return RestoredCopy(); }).then(kj::mv(begin)));
+  constexpr size_t kRestoredAtOnce = 3;  // A disk serves several reads as fast as one.
+  kj::Promise<void> turn = kj::READY_NOW;
+  if (restores_.size() == kRestoredAtOnce) {
+    turn = kj::mv(restores_.front());
+    restores_.pop_front();
+  }
+  auto ended = kj::newPromiseAndFulfiller<void>();
+  auto read = turn.then([this, shard, stored = std::move(stored.mapped())]() mutable {
+    return ShardJournal(shard).Load(self_.host, *self_.options.records, std::move(stored),
+                                    self_.options.replica.resident_bytes);
+  });
+  restores_.push_back(kj::mv(ended.promise));
+  // Lets the next read begin, even if this one is cancelled.
+  auto next = kj::defer([ended = kj::mv(ended.fulfiller)]() mutable { ended->fulfill(); });
+  return OrEnd(read.then(kj::mv(begin)).attach(kj::mv(next)));
+}
+
+// ---- Writing
+
+void WorkerDisk::Write(ShardId shard, const DiskWrite& write) {
+  if (write.anew) EraseData(shard);
+  Shard& state = At(shard);
+  state.exists = true;
+  state.logged = write.kind == DiskWrite::Kind::kEntry;
+  const Receipt receipt{shard, state.erasures, write.number};
+  if (state.logged) {
+    ShardJournal(shard).WriteEntry(++last_sequence_, write, entries_);
+    entry_receipts_.push_back(receipt);
+  } else {
+    ShardJournal(shard).WriteCheckpoint(++last_sequence_, write, changes_);
+    checkpoint_receipts_.push_back(receipt);
+    unwritten_image_bytes_ += write.images.bytes().size();
+    gathered_image_bytes_ += write.images.bytes().size();
+  }
+  write_.RequestLast();
+}
+
+void WorkerDisk::Erase(ShardId shard) {
+  unclaimed_.erase(shard);
+  ++At(shard).erasures;
+  EraseData(shard);
+}
+
+void WorkerDisk::EraseData(ShardId shard) {
+  Shard& state = At(shard);
+  if (!state.exists) return;
+  state.exists = state.logged = false;
+  ShardJournal(shard).EraseInLog(++last_sequence_, entries_);
+  ShardJournal(shard).EraseCheckpoint(last_sequence_, changes_);
+  write_.RequestLast();
+}
+
+void WorkerDisk::AppendEntries() {
+  constexpr size_t kKeptBytesMax = 256 << 10;
+  auto flushed = self_.options.log->Append(self_.host, entries_);
+  entries_.clear();
+  if (entries_.capacity() > kKeptBytesMax) entries_.shrink_to_fit();
+  self_.tasks.add(OrEnd(
+      flushed.then([this, began = self_.Now(), receipts = std::exchange(entry_receipts_, {})] {
+        self_.flushes.Note(self_.Now() - began);
+        Report(receipts);
+      })));
+}
+
+kj::Promise<void> WorkerDisk::WriteCheckpoints() {
+  auto done = self_.options.records->Write(self_.host, std::exchange(changes_, {}));
+  return OrEnd(done.then([this, receipts = std::exchange(checkpoint_receipts_, {}),
+                          image_bytes = std::exchange(gathered_image_bytes_, 0)] {
+    unwritten_image_bytes_ -= image_bytes;
+    Report(receipts);
+  }));
+}
+
+void WorkerDisk::Report(const std::vector<Receipt>& receipts) {
+  const absl::Time now = self_.Now();
+  for (const auto& [shard, erasures, number] : receipts) {
+    if (shards_[shard].erasures == erasures) written_(now, shard, number);
+  }
+}
+
+// ---- Reading
+
+void WorkerDisk::Read(ShardId shard, DiskRead read, OnRead then) {
+  auto& waiting = (read.bytes_max == SIZE_MAX ? short_reads_ : long_reads_).waiting;
+  const auto place = read.urgent ? waiting.begin() : waiting.end();
+  waiting.insert(place, {shard, std::move(read), kj::mv(then)});
+  ++open_reads_;
+  read_.RequestLast();
+}
+
+void WorkerDisk::BeginReads(ReadQueue& queue) {
+  struct Job {
+    ShardJournal journal;
+    DiskRead read;
+    ReadImages result = {};
+  };
+  for (; queue.free_threads > 0 && !queue.waiting.empty(); --queue.free_threads) {
+    const auto jobs =
+        std::make_shared<std::vector<Job>>();  // The other thread may outlive this one.
+    std::vector<OnRead> callers;
+    for (; !queue.waiting.empty() && jobs->size() < queue.at_once; queue.waiting.pop_front()) {
+      WaitingRead& next = queue.waiting.front();
+      jobs->push_back({ShardJournal(next.shard), std::move(next.read)});
+      callers.push_back(kj::mv(next.then));
+    }
+    auto done = OrEnd(self_.host.OffloadRead([jobs, records = self_.options.records] {
+      for (Job& job : *jobs) job.result = job.journal.Read(*records, job.read);
+    }));
+    const auto began = reads_began_.insert(reads_began_.end(), self_.Now() - self_.stalled);
+    self_.tasks.add(done.then([this, &queue, jobs, began, callers = std::move(callers)]() mutable {
+      reads_began_.erase(began);
+      open_reads_ -= callers.size();
+      ++queue.free_threads;
+      BeginReads(queue);
+      for (size_t i = 0; i < callers.size(); ++i) {
+        KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { callers[i]((*jobs)[i].result); }))
+          self_.host.log().Error("what was read from the disk could not be used",
+                                 {{"error", Words(*e)}});
+      }
+    }));
+  }
+}
+
+}  // namespace troupe

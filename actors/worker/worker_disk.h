@@ -1,0 +1,108 @@
+// WorkerDisk: reads and writes the durable copies of one worker. All that they log in one round of
+// the event loop is one append to the node's write-ahead log.
+//
+// For one event loop only. If an operation fails, the node stops using the disk, because it is not
+// known what is on it. The promise of that operation then never resolves.
+#pragma once
+
+#include <deque>
+#include <list>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "troupe/actors/replication/shard_journal.h"
+#include "troupe/actors/worker/worker_self.h"
+#include "troupe/runtime/deferred.h"
+
+namespace troupe {
+
+class WorkerDisk {
+ public:
+  // Gets DiskWrite::number when that write is done, unless the shard was erased meanwhile.
+  using OnWritten = kj::Function<void(absl::Time now, ShardId shard, uint64_t number)>;
+  // Takes this worker's shards out of WorkerOptions::stored.
+  WorkerDisk(WorkerSelf& self, OnWritten written);
+
+  // Returns the shards that an earlier process has left, and that were neither restored nor erased.
+  std::vector<ShardId> Unclaimed() const;
+  // Reads a few shards at a time, and passes each to its `begin`.
+  kj::Promise<void> Restore(ShardId shard, kj::Function<void(RestoredCopy&&)> begin);
+  void Write(ShardId shard, const DiskWrite& write);
+  using OnRead = kj::Function<void(const ReadImages& read)>;
+  void Read(ShardId shard, DiskRead read, OnRead then);
+  void Erase(ShardId shard);
+
+  size_t shard_count() const { return shards_.size(); }  // The disk has none beyond it.
+  // Returns true if the log has entries of the shard that no checkpoint includes.
+  bool IsLogged(ShardId shard) const { return shard < shards_.size() && shards_[shard].logged; }
+  // Resolves when the record store has all checkpoints that were passed in so far.
+  kj::Promise<void> WriteCheckpoints();
+  // Images that can wait should do so while this is true. On their way to the disk they are copied
+  // three times, and many shards may have them at once.
+  bool WritesManyImages() const { return unwritten_image_bytes_ > 1 << 20; }
+  bool IsFull() const;
+  size_t open_reads() const { return open_reads_; }
+  // Returns for how long the oldest read has been on its thread, while the event loop ran.
+  absl::Duration ReadsOwe(absl::Time now) const {
+    return reads_began_.empty() ? absl::ZeroDuration() : now - self_.stalled - reads_began_.front();
+  }
+
+ private:
+  struct Shard {
+    bool exists = false;  // The disk has data of it.
+    bool logged = false;
+    uint32_t erasures = 0;  // Tells the writes of a copy from those of the copy before it.
+  };
+  struct Receipt {
+    ShardId shard;
+    uint32_t erasures;
+    uint64_t number;
+  };
+  struct WaitingRead {
+    ShardId shard;
+    DiskRead read;
+    OnRead then;
+  };
+  // Calls must not wait behind the long reads of scans and snapshots.
+  struct ReadQueue {
+    std::deque<WaitingRead> waiting = {};
+    size_t at_once;    // So many reads share one trip to another thread.
+    int free_threads;  // Of this worker's share.
+  };
+
+  Shard& At(ShardId shard);
+  void EraseData(ShardId shard);
+  void AppendEntries();
+  void Report(const std::vector<Receipt>& receipts);
+  void BeginReads(ReadQueue& queue);
+  kj::Promise<void> OrEnd(kj::Promise<void> operation);
+
+  WorkerSelf& self_;
+  OnWritten written_;
+  std::map<ShardId, StoredShard> unclaimed_;
+  std::vector<Shard> shards_;
+  uint64_t last_sequence_ = 0;
+  // What this round of the event loop has written, and for whom.
+  std::string entries_;
+  std::vector<Receipt> entry_receipts_;
+  std::vector<RecordChange> changes_;
+  std::vector<Receipt> checkpoint_receipts_;
+  size_t unwritten_image_bytes_ = 0;
+  size_t gathered_image_bytes_ = 0;         // Those in changes_.
+  std::deque<kj::Promise<void>> restores_;  // The ends of the last that were asked for.
+  size_t open_reads_ = 0;
+  std::list<absl::Time> reads_began_;  // Each less WorkerSelf::stalled at that time.
+  ReadQueue short_reads_{.at_once = 32, .free_threads = 2};
+  ReadQueue long_reads_{.at_once = 1, .free_threads = 1};
+  Deferred read_{[this] {
+    BeginReads(short_reads_);
+    BeginReads(long_reads_);
+  }};
+  Deferred write_{[this] {
+    if (!entries_.empty()) AppendEntries();
+    if (!changes_.empty()) self_.tasks.add(WriteCheckpoints());
+  }};
+};
+
+}  // namespace troupe

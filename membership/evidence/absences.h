@@ -1,0 +1,44 @@
+// Absences: knows for how long each excluded node has been away. Plans to give up the places of its
+// copies, and to forget it once the cluster no longer needs it (docs/protocol.md P2.14, P2.15).
+//
+// Every node counts, so that a new coordinator need not begin again. No I/O. Threads: use it only
+// on the control loop.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/time/time.h"
+#include "troupe/membership/links/gossip_shell.h"
+#include "troupe/membership/links/self.h"
+#include "troupe/membership/map/cluster_state.h"
+
+namespace troupe {
+
+class Absences {
+ public:
+  Absences(const Self& self, GossipShell& gossip) : self_(self), gossip_(gossip) {}
+
+  // Notes which excluded nodes gossip takes for dead. Call this at least once a second.
+  void Look(const ClusterState& map);
+  // Appends the commands that give up reserved places, if any are due.
+  void EndGraces(const ClusterState& map, std::vector<Command>& plan) const;
+  // Returns the next command that helps to forget a node, if one is due.
+  std::optional<Command> Plan(const ClusterState& map) const;
+
+ private:
+  void LookAtPlaces(const ClusterState& map);
+
+  using Exclusion = std::pair<Boot, uint64_t>;  // The boot and generation of an excluded node.
+
+  const Self& self_;
+  GossipShell& gossip_;
+  std::map<Exclusion, absl::Time> silent_since_;
+  // By name, and until the node has caught up. A node that keeps crashing thus gets one grace.
+  std::map<std::string, absl::Time> awaited_since_;
+};
+
+}  // namespace troupe

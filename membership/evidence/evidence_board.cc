@@ -1,0 +1,332 @@
+#include "troupe/membership/evidence/evidence_board.h"
+
+#include <algorithm>
+#include <set>
+
+#include "troupe/membership/map/placement.h"
+
+namespace troupe {
+namespace {
+
+const NodeEntry* FindLiving(const ClusterState& map, const std::string& name, Boot boot) {
+  const NodeEntry* node = map.FindNode(name);
+  return node != nullptr && node->boot == boot && node->alive() ? node : nullptr;
+}
+
+// Returns the computer that a node runs on, judging by its address.
+std::string ComputerOf(const NodeEntry& node) {
+  if (node.addresses.empty()) return node.name;
+  const std::string& address = node.addresses.front();
+  return address.substr(0, address.rfind(':'));
+}
+
+// Returns true if most nodes would be left without `node`, and each of its shards would keep an
+// in-sync copy, and could get enough of them again.
+bool CanDoWithout(const ClusterState& map, const NodeEntry& node) {
+  const auto is_member = [](const NodeEntry& one) { return one.state != NodeState::kLeft; };
+  const ptrdiff_t left = std::ranges::count_if(map.nodes, &NodeEntry::alive) - 1;
+  if (2 * left <= std::ranges::count_if(map.nodes, is_member)) return false;
+  ClusterState without = map;
+  std::ranges::find(without.nodes, node.name, &NodeEntry::name)->state = NodeState::kExcluded;
+  const std::vector<size_t> possible = CopiesWanted(without, Copies(without));
+  for (ShardId id = 0; id < map.shards.size(); ++id) {
+    const CopySet& isr = map.shards[id].isr;
+    if (!Contains(isr, node.boot)) continue;
+    if (isr.size() < 2 || possible[map.RoleOf(id)] < map.min_isr(id)) return false;
+  }
+  return true;
+}
+
+}  // namespace
+
+void EvidenceBoard::Add(absl::Time now, const ClusterState& map, const EvidenceReport& report) {
+  if (FindLiving(map, report.subject, report.boot) == nullptr) return;
+  const NodeEntry* observer = map.FindNode(report.observer);
+  if (observer == nullptr || report.observer == report.subject) return;
+  // An excluded observer may itself be cut off. So only its proof of death counts, the subject's
+  // own words, and its report about the last two nodes: nobody else can say which is at fault.
+  const bool sure = report.kind == Sighting::kExited || report.kind == Sighting::kStranded;
+  const bool breaks_tie = report.kind == Sighting::kUnlinked &&
+                          std::ranges::count_if(map.nodes, &NodeEntry::alive) == 2;
+  if (!observer->alive() && !sure && !breaks_tie) return;
+  Subject& subject = subjects_[report.subject];
+  if (subject.boot != report.boot) {
+    subject = Subject{};
+    subject.boot = report.boot;
+  }
+  if (now - subject.last > options_.window) subject.first = now;
+  subject.last = now;
+  switch (report.kind) {
+    case Sighting::kLost:
+      subject.lost[report.observer] = now;
+      break;
+    case Sighting::kRefused:
+      subject.refused[report.observer] = now;
+      break;
+    case Sighting::kVanished:
+      subject.vanished[report.observer] = now;
+      break;
+    case Sighting::kUnlinked:
+      subject.unlinked[report.observer] = now;
+      [[fallthrough]];
+    case Sighting::kCutOff:
+      subject.cut_off[report.observer] = now;
+      break;
+    case Sighting::kExited:
+      subject.exited = true;
+      break;
+    case Sighting::kDead:
+      subject.dead = true;
+      break;
+    case Sighting::kSuspected:
+      subject.suspected = true;
+      if (subject.vanished.empty()) return;  // A suspicion is not enough to exclude a node.
+      break;
+    case Sighting::kStranded:
+      subject.stranded = std::min(subject.stranded, now);
+      wake_ = std::min(wake_, subject.stranded + options_.stranded);
+      return;
+  }
+  // Decide once the time `gather` has passed since the first report, or at once if it has already.
+  wake_ = std::min(wake_, std::max(now, subject.first + options_.gather));
+}
+
+void EvidenceBoard::AddCrash(absl::Time now, const ClusterState& map, const Bug& bug) {
+  if (FindLiving(map, bug.node, bug.boot) == nullptr) return;
+  Subject& subject = subjects_[bug.node];  // OnMap() has dropped the reports about earlier boots.
+  subject.boot = bug.boot;
+  subject.crash = bug;
+  wake_ = std::min(wake_, now + options_.gather);
+}
+
+// Returns true if at least two other nodes have lost their links to the node. One is enough if
+// there is only one other node. Nodes on the same computer count as one, unless all nodes are on
+// that computer.
+bool EvidenceBoard::AgreedByObservers(absl::Time now, const ClusterState& map,
+                                      const std::string& node, const Subject& subject) const {
+  std::set<std::string> all_computers, computers;
+  size_t others = 0, observers = 0;
+  for (const NodeEntry& other : map.nodes) {
+    if (other.state == NodeState::kLeft) continue;
+    all_computers.insert(ComputerOf(other));
+    if (other.name == node || other.state == NodeState::kExcluded) continue;
+    if (subjects_.contains(other.name) && subjects_.at(other.name).exited) continue;
+    ++others;
+    auto at = subject.lost.find(other.name);
+    if (at == subject.lost.end() || now - at->second > options_.window) continue;
+    ++observers;
+    computers.insert(ComputerOf(other));
+  }
+  const size_t counted = all_computers.size() == 1 ? observers : computers.size();
+  return others > 0 && counted >= std::min<size_t>(2, others);
+}
+
+// Returns true if three nodes, or a majority in a smaller cluster, have reported lately, and not
+// before `since`.
+bool EvidenceBoard::ManySay(absl::Time now, const ClusterState& map,
+                            const std::map<std::string, absl::Time>& reports,
+                            absl::Time since) const {
+  if (reports.empty()) return false;
+  const auto observers = std::ranges::count_if(reports, [&](const auto& seen) {
+    return seen.second >= since && now - seen.second <= options_.window;
+  });
+  return observers >=
+         std::min<ptrdiff_t>(3, std::ranges::count_if(map.nodes, &NodeEntry::alive) / 2 + 1);
+}
+
+// Returns true if gossip suspects the node, and its kernel has answered nobody since `sign`, its
+// last message. The node then needs no time to refute the suspicion: a process that is only stopped
+// or throttled has a kernel that answers.
+bool EvidenceBoard::HasVanished(absl::Time now, const ClusterState& map, const Subject& subject,
+                                absl::Time sign) const {
+  return subject.suspected && ManySay(now, map, subject.vanished, sign);
+}
+
+// Returns true if links to most nodes were lost. Then the network or this node is at fault, and not
+// the nodes that seem lost.
+bool EvidenceBoard::MostAreLost(absl::Time now, const ClusterState& map) const {
+  size_t living = 0, lost = 0;
+  for (const NodeEntry& node : map.nodes) {
+    if (!node.alive()) continue;
+    ++living;
+    auto at = subjects_.find(node.name);
+    if (at == subjects_.end() || at->second.boot != node.boot || at->second.exited) continue;
+    lost += std::any_of(at->second.lost.begin(), at->second.lost.end(),
+                        [&](const auto& seen) { return now - seen.second <= options_.window; });
+  }
+  return lost > 1 && 2 * lost > living - 1;
+}
+
+// A node is stranded if no majority of the voters answers it. Returns true if this node or at least
+// half of all nodes are stranded. Then no single node is at fault: the voters answer nobody, or
+// have only just begun to answer again.
+bool EvidenceBoard::MostAreStranded(const ClusterState& map) const {
+  if (stranded_) return true;
+  size_t living = 0, stranded = 0;
+  for (const NodeEntry& node : map.nodes) {
+    if (!node.alive()) continue;
+    ++living;
+    auto at = subjects_.find(node.name);
+    stranded += at != subjects_.end() && at->second.boot == node.boot &&
+                at->second.stranded != absl::InfiniteFuture();
+  }
+  return 2 * stranded >= living;
+}
+
+EvidenceBoard::Verdict EvidenceBoard::Judge(absl::Time now, const ClusterState& map,
+                                            const std::string& node,
+                                            const LastSign& last_sign) const {
+  auto at = subjects_.find(node);
+  if (at == subjects_.end()) return Verdict::kNothing;
+  const Subject& subject = at->second;
+  if (FindLiving(map, node, subject.boot) == nullptr) return Verdict::kNothing;
+  if (subject.exited) return Verdict::kProven;
+  if (subject.dead || subject.crash) return Verdict::kShown;
+  if (now >= subject.stranded + GraceOfStranded() && !MostAreStranded(map)) return Verdict::kShown;
+  if (ManySay(now, map, subject.unlinked, absl::InfinitePast())) return Verdict::kShown;
+  const absl::Time sign = last_sign(node);
+  if (now >= sign + options_.silence && HasVanished(now, map, subject, sign))
+    return Verdict::kShown;
+  bool refused = std::any_of(subject.refused.begin(), subject.refused.end(), [&](const auto& seen) {
+    return seen.second >= sign && now - seen.second <= options_.window;
+  });
+  if (!refused || MostAreLost(now, map)) return Verdict::kNothing;
+  if (!AgreedByObservers(now, map, node, subject)) return Verdict::kNothing;
+  return options_.trust_refused ? Verdict::kProven : Verdict::kShown;
+}
+
+// Returns the kind of evidence against a node: proof of death, silence in gossip, or broken links.
+// The kind decides how long the coordinator waits before it excludes the node. The wait
+// gives it time to detect other nodes that have failed in the same way at the same moment.
+EvidenceBoard::Grounds EvidenceBoard::GroundsOf(Verdict verdict, const Subject& subject) {
+  if (verdict == Verdict::kProven) return Grounds::kProof;
+  return subject.dead ? Grounds::kSilence : Grounds::kLinks;
+}
+
+absl::Duration EvidenceBoard::WaitFor(Grounds grounds) const {
+  switch (grounds) {
+    case Grounds::kProof:
+      return absl::ZeroDuration();
+    case Grounds::kLinks:
+      return options_.wait_links;
+    case Grounds::kSilence:
+      return options_.wait_silent;
+  }
+  return absl::ZeroDuration();
+}
+
+// Returns true if the exclusion of a node should wait, because there is some evidence against
+// another node, but not enough yet. A moment later, both nodes may be excluded together. Ignores
+// old evidence, and nodes that were heard after the evidence against them.
+bool EvidenceBoard::MustWait(absl::Time now, const ClusterState& map, Grounds grounds,
+                             const LastSign& last_sign) const {
+  if (grounds == Grounds::kProof) return false;
+  return std::any_of(subjects_.begin(), subjects_.end(), [&](const auto& entry) {
+    const auto& [name, subject] = entry;
+    if (Judge(now, map, name, last_sign) != Verdict::kNothing) return false;
+    if (FindLiving(map, name, subject.boot) == nullptr) return false;
+    if (grounds == Grounds::kSilence && subject.suspected) return true;
+    const bool reported = !subject.lost.empty() || !subject.vanished.empty();
+    const bool broken = reported && now - subject.last <= options_.window;
+    return broken && now - subject.first < options_.wait_links && last_sign(name) < subject.last;
+  });
+}
+
+std::vector<Command> EvidenceBoard::TakeCut(absl::Time now, const ClusterState& map,
+                                            const LastSign& last_sign) {
+  std::vector<Command> cut;
+  if (now < wake_) return cut;
+  wake_ = absl::InfiniteFuture();
+  // Stores the results of MustWait(), because each call of MustWait() looks at every node.
+  std::map<Grounds, bool> must_wait;
+  for (auto& [name, subject] : subjects_) {
+    const Verdict verdict = Judge(now, map, name, last_sign);
+    if (verdict == Verdict::kNothing) {
+      subject.shown = absl::InfiniteFuture();
+      if (const absl::Time sign = last_sign(name); HasVanished(now, map, subject, sign)) {
+        wake_ = std::min(wake_, std::max(sign + options_.silence, now + options_.gather));
+      }
+      const absl::Time stranded_for_long = subject.stranded + GraceOfStranded();
+      if (stranded_for_long <= now || stranded_for_long == absl::InfiniteFuture()) continue;
+      // Check again soon, because the grace period shrinks when the voters become fast again.
+      wake_ = std::min({wake_, stranded_for_long, now + options_.stranded});
+      continue;
+    }
+    subject.shown = std::min(subject.shown, now);
+    const Grounds grounds = GroundsOf(verdict, subject);
+    const absl::Time limit = subject.shown + WaitFor(grounds);
+    auto [waits, unknown] = must_wait.try_emplace(grounds, false);
+    if (unknown) waits->second = MustWait(now, map, grounds, last_sign);
+    if (now < limit && waits->second) {
+      wake_ = std::min({wake_, limit, now + options_.gather});
+      continue;
+    }
+    cut.push_back(Exclude{
+        name, subject.boot, map.FindNode(name)->generation,
+        grounds == Grounds::kProof ? Exclude::Grounds::kProofOfDeath : Exclude::Grounds::kEvidence,
+        subject.crash});
+  }
+  if (!cut.empty()) wake_ = std::min(wake_, now + options_.again);
+  return cut;
+}
+
+// The node with the most broken links goes first, because its own network is probably at fault.
+std::optional<Exclude> EvidenceBoard::OneOfUnlinkedPair(absl::Time now, const ClusterState& map,
+                                                        const std::string& self) const {
+  std::set<std::pair<std::string, std::string>> reports;  // The observer, and the subject.
+  std::map<std::string, int> broken;
+  for (const auto& [name, subject] : subjects_) {
+    for (const auto& [observer, at] : subject.cut_off) {
+      const NodeEntry* entry = map.FindNode(observer);
+      if (now - at > options_.window || entry == nullptr || !entry->alive()) continue;
+      reports.insert({observer, name});
+      ++broken[observer];
+      ++broken[name];
+    }
+  }
+  const NodeEntry* worst = nullptr;
+  for (const auto& [observer, name] : reports) {
+    // Both ends must say so. But this node gets no reports about itself.
+    if (observer != self && !reports.contains({name, observer})) continue;
+    if (worst != nullptr && broken[name] <= broken[worst->name]) continue;
+    const NodeEntry* node = FindLiving(map, name, subjects_.at(name).boot);
+    if (node != nullptr && CanDoWithout(map, *node)) worst = node;
+  }
+  if (worst == nullptr) return std::nullopt;
+  return Exclude{worst->name, worst->boot, worst->generation, Exclude::Grounds::kEvidence};
+}
+
+void EvidenceBoard::Refute(const std::string& node) {
+  auto at = subjects_.find(node);
+  if (at == subjects_.end() || at->second.exited || at->second.crash) return;
+  if (at->second.stranded == absl::InfiniteFuture()) {
+    subjects_.erase(at);
+    return;
+  }
+  Subject heard;
+  heard.boot = at->second.boot;
+  heard.stranded = at->second.stranded;
+  at->second = heard;
+}
+
+void EvidenceBoard::Rescue(const std::string& node) {
+  auto at = subjects_.find(node);
+  if (at != subjects_.end()) at->second.stranded = absl::InfiniteFuture();
+}
+
+void EvidenceBoard::SetStranded(absl::Time now, bool stranded) {
+  stranded_ = stranded;
+  for (auto& [name, subject] : subjects_) {
+    if (subject.stranded == absl::InfiniteFuture()) continue;
+    subject.stranded = now;
+    wake_ = std::min(wake_, now + options_.stranded);
+  }
+}
+
+void EvidenceBoard::OnMap(const ClusterState& map) {
+  std::erase_if(subjects_, [&](const auto& entry) {
+    return FindLiving(map, entry.first, entry.second.boot) == nullptr;
+  });
+}
+
+}  // namespace troupe
