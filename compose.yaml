@@ -1,10 +1,10 @@
-# Three nodes of a cluster on one computer, for trying it out:
+# Three nodes of a cluster on one machine, for trying it out:
 #
 #   docker compose up     # or: podman-compose
 #   curl -X POST 127.0.0.1:7101/actors/Greeter/world/greet -d '{"name": "reader"}' \
 #     -H 'Content-Type: application/json'
 #
-# Set IMAGE to the name of another image. The nodes trust everybody in their network. For computers
+# Set IMAGE to the name of another image. The nodes trust everybody in their network. For machines
 # that others can reach, use certificates (docs/guide/deployment.md).
 x-node: &node
   image: ${IMAGE:-troupe-hello}

@@ -108,14 +108,14 @@ class ActorContext {
   //   context().Tell(ref).Deposit(5);
   //
   // Calls to an observer, which is an object in a client (observer.h), are an exception. They
-  // are not repeated after an error. docs/semantics.md says when such a call may run twice.
+  // are not retried after an error. docs/semantics.md says when such a call may run twice.
   template <HasRef Interface>
   typename Interface::Tell Tell(std::string_view key) {
-    return typename Interface::Tell(ToldOrigin(), capnp::typeId<Interface>(), CheckUserKey(key));
+    return typename Interface::Tell(OneWayOrigin(), capnp::typeId<Interface>(), CheckUserKey(key));
   }
   template <std::derived_from<AnyRef> Ref>
   typename Ref::Interface::Tell Tell(const Ref& ref) {
-    return typename Ref::Interface::Tell(ToldOrigin(), ref.id().type, ref.key());
+    return typename Ref::Interface::Tell(OneWayOrigin(), ref.id().type, ref.key());
   }
 
   // Starts a timer. When the timer fires, `work` runs as a separate turn, which waits in the
@@ -200,8 +200,8 @@ class ActorContext {
 
   // Returns the actor's rows and parts. Throws FAILED in pools and children, which have none.
   virtual ActorAccess& Access(std::string_view called) = 0;
-  virtual kj::Own<CallOrigin> Origin() = 0;      // Sends calls, as for Get().
-  virtual kj::Own<CallOrigin> ToldOrigin() = 0;  // Sends calls, as for Tell().
+  virtual kj::Own<CallOrigin> Origin() = 0;        // Sends calls, as for Get().
+  virtual kj::Own<CallOrigin> OneWayOrigin() = 0;  // Sends calls, as for Tell().
   // Begins a group of calls of this turn. Throws FAILED where no effect is allowed.
   virtual kj::Own<CallScope> BeginScope(std::string_view called) = 0;
   virtual ParentSide& AsParent() = 0;

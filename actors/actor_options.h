@@ -81,7 +81,7 @@ struct ActorTypeOptions {
   // How long after its answer a call with the same Idempotency-Key, or CallOptions::id of a client,
   // gets that answer instead of running; but at least for a minute after the call's deadline. A key
   // takes about 1 kB of the cluster's memory, and four times its result.
-  absl::Duration keys_kept = absl::Minutes(10);
+  absl::Duration idempotency_ttl = absl::Minutes(10);
   // An actor that has had no call for this long is erased, within a further quarter of that time,
   // unless it still has work such as a reminder. At least 5 s. Also limits `idle_timeout`. Needs
   // the module Queries (docs/guide/queries.md).

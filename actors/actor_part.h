@@ -43,9 +43,9 @@ class ActorPart {
   virtual void Wake(absl::Time /*now*/, std::optional<std::string_view> /*cut*/) {}
   // Called at the end of a turn that this part has started. After kGoOn, write the rows that keep
   // Wake() from starting this turn again: it has succeeded, or has failed after an effect and is
-  // now a dead letter. After kRepeat, it has left no trace. If the rows of a successful turn cannot
+  // now a dead letter. After kRetry, it has left no trace. If the rows of a successful turn cannot
   // be saved, they are undone. So this function may be called more than once for one turn.
-  enum class Next : uint8_t { kGoOn, kRepeat };
+  enum class Next : uint8_t { kGoOn, kRetry };
   virtual void OnTurnEnd(Next) {}
   // Names the turns of this part in errors and logs. Is asked once. Both texts must live as long
   // as the program.
@@ -68,7 +68,7 @@ class ActorPart {
 
 // A turn that no call has started. It succeeds, fails and is supervised like the turn of a timer.
 struct PartTurn {
-  // Names the run, and so its steps. Use the same id whenever the turn is repeated for the same
+  // Names the run, and so its steps. Use the same id whenever the turn is retried for the same
   // reason, and never for another reason.
   Id128 id;
   std::string note;  // At most 768 KiB. See ActorPart::Wake().
@@ -79,7 +79,7 @@ class ActorAccess {
  public:
   virtual const ActorId& id() const = 0;
   virtual const ActorType& type() const = 0;
-  virtual std::string Name() const = 0;  // Such as "Counter/alice".
+  virtual std::string Name() const = 0;    // Such as "Counter/alice".
   virtual absl::Time WallNow() const = 0;  // The cluster's time (runtime/cluster_clock.h).
   // Returns the number of the running turn, or else a new one. The actor gets none twice.
   virtual uint64_t turn_number() const = 0;

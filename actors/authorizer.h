@@ -39,7 +39,7 @@ class Authorizer {
   virtual std::optional<kj::Exception> WhyNot(const CallMetadata& caller,
                                               const Right& right) const = 0;
   // Returns a name for the caller if it may store only as much as a public user, or else "".
-  virtual std::string RationOf(const CallMetadata& /*caller*/) const { return ""; }
+  virtual std::string StorageQuotaOf(const CallMetadata& /*caller*/) const { return ""; }
   // Returns true if actors of this type make calls in the name of their clients, as topics do.
   virtual bool Relays(uint64_t /*type*/) const { return false; }
   // Rises when the rights change. An Authorizer that has 0 when the node starts is never asked.

@@ -1,7 +1,7 @@
 # The messages for calls to actors. They are sent between processes on data links
 # (rpc/wire.capnp defines links and frames).
 #
-# The caller's process sends a call frame to the node that has the primary copy of the actor's
+# The caller's process sends a call frame to the node that has the primary replica of the actor's
 # shard, according to the caller's map. Exactly one answer frame comes back on the same link, unless
 # the link ends. A call to an observer, which is an object in a client (docs/protocol.md P6.14),
 # goes to any node to which this client has a link. The node forwards the call frame on that link,
@@ -52,7 +52,7 @@ struct Chain {
   struct Link {
     actor @0 :ActorName;
     turn @1 :UInt64;      # LinkOf() in actors/calls/call.h, or 0 for a $readOnly method.
-    hasEffects @2 :Bool;  # The turn has other effects than this call, so it cannot begin anew.
+    hasEffects @2 :Bool;  # The turn has other effects than this call, so it cannot begin again.
   }
 }
 
@@ -63,7 +63,7 @@ struct WaitersRequest {
 
   turn @0 :UInt64;
   victim @1 :UInt64;  # If not 0, the waiting call with this id is refused to break a cycle.
-  isFinal @2 :Bool;   # The refusal is an error for the calling method, which cannot begin anew.
+  isFinal @2 :Bool;   # The refusal is an error for the calling method, which cannot begin again.
   cycle @3 :Text;     # The actors of the cycle, for that error.
 }
 
@@ -82,7 +82,7 @@ struct CallFrame {
   # A CallFrame is one call. The receiver must answer by the deadline, with results, a failure or a
   # redirection (`moved`). Changing calls of actors to actors are letters instead (ParcelsFrame).
 
-  number @0 :UInt64;   # Rises with each frame of one sender. The answer repeats it.
+  number @0 :UInt64;   # Rises with each frame of one sender. The answer echoes it.
   actor @1 :ActorName;
   interface @2 :UInt64;
   method @3 :UInt16;
@@ -219,7 +219,7 @@ struct StatusFrame {
   members @4 :List(Member);
   actors @5 :UInt64;         # How many actors are active on this node.
   calls @6 :UInt64;          # How many calls the node has answered since its start.
-  storedActors @7 :UInt64;   # Number of actors of which the node has a copy.
+  storedActors @7 :UInt64;   # Number of actors of which the node has a replica.
   notice @8 :Text;           # A message for the operator, or empty.
   suspended @9 :UInt64;      # How many actors are suspended because they failed too often.
   suspendedActors @10 :List(Text);  # Some suspended actors, as TYPE/KEY with the last error.
@@ -229,7 +229,7 @@ struct StatusFrame {
   checkup @14 :Checkup;      # For `troupe doctor`.
 
   struct Checkup {
-    # What a node knows about its computer and its settings. A number is 0 if it is not known.
+    # What a node knows about its machine and its settings. A number is 0 if it is not known.
     version @0 :Text;         # The version of troupe.
     wallClock @1 :Int64;      # Milliseconds since 1970.
     openFiles @2 :UInt64;
@@ -308,7 +308,7 @@ struct StatusFrame {
 
   struct Member {
     name @0 :Text;
-    state @1 :Text;     # State of the node according to gossip: alive, suspect, dead, left.
+    state @1 :Text;     # State of the node according to gossip: alive, suspect, down, left.
     address @2 :Text;
     trouble @3 :Text;   # Why the member gets no work although it runs, or empty. Follows its name.
   }

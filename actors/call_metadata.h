@@ -3,7 +3,7 @@
 // these calls get the metadata of that call, too.
 //
 // A CallMetadata is immutable, and its copies share their storage. Empty metadata needs no storage.
-// Metadata is not part of a call's id or checksum. So a repeated call counts as the same call
+// Metadata is not part of a call's id or checksum. So a retried call counts as the same call
 // even if its metadata differs. Errors: FAILED, naming the limit that was exceeded.
 #pragma once
 

@@ -30,7 +30,7 @@ struct CallOptions {
   // callee if the method has changed something else, and otherwise refuses the method's own call.
   std::optional<absl::Duration> deadline = std::nullopt;
 
-  // Calls of clients with the same id and credentials take effect once, for `keys_kept`.
+  // Calls of clients with the same id and credentials take effect once, for `idempotency_ttl`.
   std::optional<Id128> id = std::nullopt;
 
   // Metadata for this call. If an actor makes the call while it runs another call, the metadata of
@@ -41,7 +41,7 @@ struct CallOptions {
   // client then sends it again. If it is true, the call fails at once, with ErrorCode::kBusy.
   bool fail_fast = false;
 
-  // For modules whose parameters change if a call is repeated: a hash of what must not change.
+  // For modules whose parameters change if a call is retried: a hash of what must not change.
   std::optional<uint64_t> checksum = std::nullopt;
   // For generated code: $Troupe.deadline and $Troupe.readOnly.
   absl::Duration usual_deadline = kDeadlineDefault;

@@ -4,7 +4,7 @@
 //   auto alice = client.Get<Account>("alice");
 //   uint64_t balance = alice.Deposit(5).Wait();  // Or Then(), or see async.h.
 //
-// The client knows several nodes. It gets the cluster's map, which says where the actors are, from
+// The client knows several nodes. It gets the cluster map, which says where the actors are, from
 // any of them, and sends each call to the node that has the actor. When nodes die or actors move,
 // it sends the call again under the same id, so that no call takes effect twice. If no node
 // answers, the call fails at its deadline. The client keeps a link to every node, by which actors
@@ -38,7 +38,7 @@
 namespace troupe {
 
 class ActorBase;
-struct Way;
+struct Route;
 
 struct ClientOptions {
   // Addresses of nodes, each as "host:port". At least one must be reachable. If a host name has
@@ -99,9 +99,9 @@ class Client final {
 
   // For modules. Throws OVERLOADED if too many scopes are open. `what` names them in that error.
   kj::Own<CallScope> BeginScope(std::string_view what);
-  // For modules that open their own connections (rpc/way.h). Returns the way on which the client
-  // has last reached `node`, or nullopt if it has found none yet.
-  std::optional<Way> WayTo(std::string_view node) const;
+  // For modules that open their own connections (rpc/route.h). Returns the route by which the
+  // client has last reached `node`, or nullopt if it has found none yet.
+  std::optional<Route> RouteTo(std::string_view node) const;
 
   // Creates an observer: an object of this client that actors can call as long as the returned
   // handle exists. The object is a `T` made from `args`. Sends nothing. While this client has no
@@ -124,7 +124,7 @@ class Client final {
   Host& host();
   kj::Timer& timer();
 
-  // Resolves once a node has sent the cluster's map. Rejects after `limit`. The error message then
+  // Resolves once a node has sent the cluster map. Rejects after `limit`. The error message then
   // says for each node what went wrong.
   kj::Promise<void> Connected(absl::Duration limit);
 
@@ -136,9 +136,9 @@ class Client final {
   // once. Rejects with FAILED if the actor is not suspended.
   kj::Promise<void> Unsuspend(const ActorId& actor, absl::Duration limit);
 
-  const SharedMap& map() const;  // The newest map. Null until a node has sent one.
-  // Sets a function that is called on this event loop for every newer map. Replaces the function of
-  // an earlier OnMapChange().
+  const SharedMap& map() const;  // The newest cluster map. Null until a node has sent one.
+  // Sets a function that is called on this event loop for every newer cluster map. Replaces the
+  // function of an earlier OnMapChange().
   void OnMapChange(kj::Function<void(const ClusterState&)> watcher);
 
  private:

@@ -25,15 +25,16 @@ inline constexpr char kAnonymous[] = "troupe-anonymous";
 inline constexpr char kTokenHash[] = "troupe-token-hash";
 // The key of an entry that marks the messages that a client has published to a topic.
 inline constexpr char kPublishedByClient[] = "troupe-published-by-client";
-// The keys of the entries that a public port adds (who_calls.h). kUser is "user:NAME" or "visitor".
+// The keys of the entries that a public port adds (who_calls.h). kUser is "user:NAME" or
+// "anonymous".
 inline constexpr char kUser[] = "troupe-user";
 inline constexpr char kUserClaims[] = "troupe-claims";
-// The key of the entry with the result of Authorizer::RationOf().
-inline constexpr char kRationed[] = "troupe-rationed";
+// The key of the entry with the result of Authorizer::StorageQuotaOf().
+inline constexpr char kStorageQuota[] = "troupe-storage-quota";
 // Only in what ActorContext::Metadata() returns: the user or certificate has made this very call.
 inline constexpr char kDirectCaller[] = "troupe-direct";
-// If a door of the node adds this entry, a repeat under the same key must have the same value
-// (C19), and may have other arguments.
+// If a gateway of the node adds this entry, a retry under the same idempotency key must have the
+// same value (C19), and may have other arguments.
 inline constexpr char kArgumentsHash[] = "troupe-arguments";
 inline constexpr const char* kCredentialKeys[] = {kCertificate, kAnonymous, kTokenHash,
                                                   kPublishedByClient, kUser};

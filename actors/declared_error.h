@@ -3,7 +3,7 @@
 //   throw Overdrawn::Error({.missing = 5});                              // In the method.
 //   catch (const Overdrawn::Error& error) { error.value().missing; }     // In its caller.
 //
-// Otherwise it is a FAILED error like any other: it undoes the turn, and a repeated call gets it
+// Otherwise it is a FAILED error like any other: it undoes the turn, and a retried call gets it
 // again. A plain value.
 #pragma once
 

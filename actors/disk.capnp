@@ -1,5 +1,5 @@
 # What a node keeps in its RecordStore (runtime/record_store.h), beside the checkpoints of its
-# shards. Those are defined in actors/replication/shard_journal.cc.
+# shards. Those are defined in actors/replication/shard_records.cc.
 
 @0xe7c1b4f06a2d9853;
 
@@ -8,7 +8,7 @@ $Cxx.namespace("troupe::wire");
 
 struct DiskSeal {
   # Ties the record store to its cluster and its write-ahead log (docs/protocol.md P3.28). Each
-  # checkpoint of the whole node writes it anew.
+  # checkpoint of the whole node writes it again.
 
   format @0 :UInt32;  # Of the checkpoints and of the log. A program refuses every other one.
   clusterHi @1 :UInt64;

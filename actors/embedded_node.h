@@ -23,7 +23,7 @@ namespace troupe {
 struct EmbeddedNodeOptions {
   // Installs handlers for fatal signals, which tell the cluster whose code has crashed, and then
   // call the earlier handlers. Also ends the process when an actor takes all its memory. Without
-  // this, a call that crashes one node is repeated on the next. For at most one node of a process.
+  // this, a call that crashes one node is retried on the next. For at most one node of a process.
   bool handles_crashes = false;
   // Called on the node's thread if it has ended without Stop(): with OK if an operator has told it
   // to.

@@ -1,8 +1,8 @@
 # The bootstrap capability that each node offers on its port to Cap'n Proto clients in any language.
 #
 # Clients use standard Cap'n Proto RPC over TCP: connect, ask for the bootstrap capability, and cast
-# it to Node. The node forwards each call to the node that has the actor, and repeats the call if
-# needed while the client is connected. If a client loses its connection and repeats a call on
+# it to Node. The node forwards each call to the node that has the actor, and retries the call if
+# needed while the client is connected. If a client loses its connection and retries a call on
 # another connection, that counts as a new call.
 
 @0x9d1cb6f0e2a74835;

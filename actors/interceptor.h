@@ -9,7 +9,7 @@
 //
 // All allowed calls (authorizer.h) to actors and pools are intercepted. There are three exceptions:
 // calls to observers and children, calls of the framework itself (such as `troupe resume`), and
-// repeated calls that get a stored answer. If a node dies while an actor runs a call
+// retried calls that get a stored answer. If a node dies while an actor runs a call
 // and has already called other actors, another node runs the call again. That node does not call
 // Before() again, but uses the metadata that Before() has set on the first node.
 //
@@ -52,7 +52,7 @@ struct CallResult {
   bool moved = false;     // True: the call did not run here. Its caller sends it to another node.
   absl::Duration queued;  // Time until the call began to run, or ended without running.
   absl::Duration ran;     // Time for which the call ran.
-  absl::Duration held;    // Time from the end of the run until the in-sync copies had the changes.
+  absl::Duration held;  // Time from the end of the run until the in-sync replicas had the changes.
 };
 
 class Interceptor {

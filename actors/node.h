@@ -59,10 +59,10 @@ class Node final {
   // use), InvalidArgument, DataLoss. Each error message names the setting or the file.
   absl::Status Start();
 
-  // Resolves once this node is registered and UP, its workers run and have the cluster's map, and
-  // the replicated register that stores the map has all its voters. In a rolling restart, the next
-  // node may be restarted then (P2.6). Rejects if this can never happen, for example because
-  // another process has taken over this node's name.
+  // Resolves once this node has joined and is UP, its workers run and have the cluster map, and
+  // the replicated register that stores the cluster map has all its voters. In a rolling restart,
+  // the next node may be restarted then (P2.6). Rejects if this can never happen, for example
+  // because another process has taken over this node's name.
   kj::Promise<void> Ready();
   // Rejects when the node has to end, because another process has taken over its name, its types do
   // not fit those of the cluster, its disk fails, or an actor keeps a worker blocked.
@@ -73,27 +73,27 @@ class Node final {
   //
   // A node with a data directory will be back. It hands over its primaries, and its vote if another
   // node can take it, and then counts as down. The cluster keeps its places (P2.13). It ends within
-  // `limit`, unless it has the last copy of a memory-only shard. Any other node does Leave().
+  // `limit`, unless it has the last replica of a memory-only shard. Any other node does Leave().
   kj::Promise<void> Drain(absl::Duration limit);
   // Like Drain(), but the node leaves for good, and the cluster shrinks. After `limit`, it leaves
   // even if actors are still running methods. But it stays a member and serves calls as long as it
-  // has the last copy of a shard, or no majority of the voters answers. The log and `troupe status`
-  // then say why.
+  // has the last replica of a shard, or no majority of the voters answers. The log and `troupe
+  // status` then say why.
   kj::Promise<void> Leave(absl::Duration limit);
 
   const std::string& address() const;  // The bound address. Valid after Start().
   Membership& membership();
-  // Returns true if Ready() has resolved and the cluster's map still shows this node as UP. Stays
+  // Returns true if Ready() has resolved and the cluster map still shows this node as UP. Stays
   // true even if the register loses a voter later.
   bool ready() const;
   // Returns true while a worker is blocked. The destructor would wait for it, so end the process
   // without destroying the node.
   bool blocked() const;
-  // Calls `look` for each shard copy of this node. For checks in simulations only (sim::Cluster),
-  // because all event loops must run on one thread.
+  // Calls `look` for each shard replica of this node. For checks in simulations only
+  // (sim::Cluster), because all event loops must run on one thread.
   void ForEachReplica(const std::function<void(const ShardReplica&)>& look) const;
-  // Returns the number of shards for which this node has the primary copy, according to the newest
-  // map.
+  // Returns the number of shards for which this node has the primary replica, according to the
+  // newest map.
   size_t primaries() const;
 
  private:

@@ -40,8 +40,8 @@ class NodeSelf {
   virtual const Registry& registry() const = 0;  // The actor types that this node hosts.
   virtual const NodeOptions& options() const = 0;
   virtual NodeWorkers& workers() = 0;
-  virtual Membership& membership() = 0;  // A node that joins anew gets another one.
-  virtual uint64_t boot() const = 0;     // 0 until the node is registered.
+  virtual Membership& membership() = 0;  // A node that joins again gets another one.
+  virtual uint64_t boot() const = 0;     // 0 until the node has joined.
   // Returns why this node should get no requests now, or an empty text.
   virtual std::string WhyNotReady() const = 0;
   virtual kj::Promise<Payload> CollectStatus() = 0;  // Resolves to the node's wire::StatusFrame.
@@ -64,8 +64,8 @@ class NodeExtension {
   // Called when the node drains. The node stays until the promise resolves, but not longer than its
   // drain limit.
   virtual kj::Promise<void> Drain() { return kj::READY_NOW; }
-  // Called when the node has stopped its workers to join a cluster anew. The extension must stop
-  // all work for the old cluster. The next map belongs to the new membership.
+  // Called when the node has stopped its workers to join a cluster again. The extension must stop
+  // all work for the old cluster. The next cluster map belongs to the new membership.
   virtual void Stop() {}
   virtual void AddStatus(StatusOfNode&) const {}  // See node/status_of_node.h.
 

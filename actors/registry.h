@@ -145,7 +145,7 @@ class Registry {
 
   // Adds an interface that no actor of this program implements. Example: the interface of a topic's
   // subscribers, if all subscribers are clients. Clients that use HTTP can then refer to the
-  // interface by its name. Told calls and watches wait for such a type to start (C22).
+  // interface by its name. One-way calls and watches wait for such a type to start (C22).
   template <typename Interface>
   void Know() {
     languages_.emplace(capnp::typeId<Interface>(), capnp::Schema::from<Interface>());

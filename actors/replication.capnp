@@ -1,4 +1,4 @@
-# The messages between the copies of a shard. The rules are in docs/protocol.md, P3 and P4.
+# The messages between the replicas of a shard. The rules are in docs/protocol.md, P3 and P4.
 #
 # A ReplicaFrame (frame kind 52 on data links) goes from one worker to another node. Each worker
 # has only one frame with batches in flight to a node at a time.
@@ -15,7 +15,7 @@ $Cxx.namespace("troupe::wire");
 const kindReplica :UInt16 = 52;  # A frame whose header is a ReplicaFrame.
 
 struct ReplicaFrame {
-  # A ReplicaFrame has messages from the copies on one worker to the copies on another node. The
+  # A ReplicaFrame has messages from the replicas on one worker to the replicas on another node. The
   # worker of a primary sends the frame on a link that this worker has opened. The other node sends
   # the replies on the same link, also as a ReplicaFrame. The messages are the payload, in the format
   # of replication/replica_message.h. If the nodes have unequal numbers of workers, the receiver passes
@@ -26,7 +26,7 @@ struct ReplicaFrame {
   acknowledges @1 :UInt64;  # In an answer: `number` of the frame that is answered. After this
                             # answer, the next batches may be sent.
   noRoom @2 :Bool;          # In an answer: the sender's disk is full. When this field becomes true,
-                            # resting primaries ask their copies (P3.24).
+                            # resting primaries ask their replicas (P3.24).
 
   # The sender's health, and what it thinks of the receiver's (P3.25).
   writeMicros @3 :UInt32;   # The sender's longest write to disk in its last round, or 0.
@@ -52,7 +52,7 @@ struct Savepoint {
 
 struct BegunTurn {
   # A BegunTurn describes the method that an actor is running. After a failover, the new primary
-  # runs this method first, without waiting until the caller repeats the call.
+  # runs this method first, without waiting until the caller retries the call.
 
   kind @0 :UInt8;           # 0: a client's `call`, whose parameters are in the journal.
                             # 1: a turn of the part with the table `table`.

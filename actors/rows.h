@@ -1,8 +1,8 @@
 // Rows: replicated bytes that a module keeps for one actor, beside the state that Save() writes.
 //
 // A module has one table (Module::table()), whose rows have numbers. Rows change together with the
-// actor: a failed turn undoes its writes, and all copies, the disk and backups get them in the same
-// batch as the turn's other changes. None of these knows what the bytes mean (docs/protocol.md
+// actor: a failed turn undoes its writes, and all replicas, the disk and backups get them in the
+// same batch as the turn's other changes. None of these knows what the bytes mean (docs/protocol.md
 // P6.26).
 //
 // Row kHeadRow says that the actor uses the table, and must lead to all other rows. So write it
@@ -36,10 +36,10 @@ inline constexpr uint64_t kRowNumberMax = (uint64_t{1} << 56) - 1;
 inline constexpr uint64_t kColdRow = uint64_t{1} << 62;
 
 // Limit for the rows that one turn writes without saving them. All these rows go into one batch,
-// and the other actors of the shard wait until the copies have this batch.
+// and the other actors of the shard wait until the replicas have this batch.
 inline constexpr size_t kTurnRowBytesMax = 16 << 20;
 // Limit for the saved rows of one actor that wait for a batch. An actor may run many turns while
-// its shard waits for a slow copy, and the rows of all these turns go into one batch.
+// its shard waits for a slow replica, and the rows of all these turns go into one batch.
 inline constexpr size_t kWaitingRowBytesMax = 64 << 20;
 
 class Rows {

@@ -27,7 +27,7 @@ struct ActorOptions {
   state @0 :Text;
   # `state` is the name of the struct in which the actor's state is saved. The struct must be in the
   # same file. Without `state`, that is, with `$Troupe.actor()`, the actor has no saved state: it
-  # begins anew each time that it has been removed from memory. Only its StateMaps (state_map.h)
+  # begins again each time that it has been removed from memory. Only its StateMaps (state_map.h)
   # are kept.
 }
 
@@ -67,16 +67,16 @@ annotation value @0xb5c91e70d84f2a36 (struct) :Void;
 
 annotation durable @0xf30a7bd1524e9c68 (interface) :Void;
 # Nodes that host such a type do not start without a data directory (--data-dir). With one, every
-# type is durable unless it is memoryOnly: a call is answered once all in-sync copies have flushed the
-# change, so the change survives even if all computers lose power. See docs/guide/durable.md, also for
-# the next two annotations. What they decide cannot change during the life of a cluster.
+# type is durable unless it is memoryOnly: a call is answered once all in-sync replicas have flushed
+# the change, so the change survives even if all machines lose power. See docs/guide/durable.md,
+# also for the next two annotations. What they decide cannot change during the life of a cluster.
 
 annotation memoryOnly @0x9b5e3c7a1d84f260 (interface) :Void;
 # The state of such an actor is never written to the data directories. It is lost when all nodes
-# with a copy have ended.
+# with a replica have ended.
 
 annotation startsEmpty @0xc47d29e6b0a3158f (interface) :Void;
-# If all copies of such an actor are lost, it starts again with empty state. Calls to other actors
+# If all replicas of such an actor are lost, it starts again with empty state. Calls to other actors
 # then fail with StateLost, until an operator runs `troupe recover`.
 
 struct ActorRef {

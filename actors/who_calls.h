@@ -21,10 +21,10 @@ using Claims = std::multimap<std::string, std::string, std::less<>>;
 
 struct CallerInfo {
   bool is_public = false;   // The first call came through a public port.
-  std::string user;         // Of that port. Empty for a visitor without a token.
+  std::string user;         // Of that port. Empty for an anonymous user, who has no token.
   Claims claims;            // Those that the port passes on.
   std::string certificate;  // The name in the certificate of a client of the cluster.
-  // True if that user, visitor or client has made this very call, false if an actor has.
+  // True if that user or client has made this very call, false if an actor has.
   bool is_direct = false;
 
   bool HasClaim(std::string_view name, std::string_view value) const;

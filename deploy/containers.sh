@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # containers.sh BIN STATIC SAMPLE...: runs each sample in three containers, kills the one that runs
 # its actor, and checks that the actor has counted every call. `./dev containers` calls this script
-# with the folders of the programs. The exit code is 77 if this computer cannot run containers.
+# with the folders of the programs. The exit code is 77 if this machine cannot run containers.
 #
 # The containers have a network of their own, which ends with this script. They get no rights, no
 # writable file system apart from /data, and run as an ordinary user. Needs root, podman and runc.
@@ -25,7 +25,7 @@ fail() {
 milliseconds() { echo $(($(date +%s%N) / 1000000)); }
 seconds() { printf '%d.%02d s' $(($1 / 1000)) $(($1 % 1000 / 10)); }
 
-# ---- Three computers that are joined by a switch. This script can reach them from the switch.
+# ---- Three machines that are joined by a switch. This script can reach them from the switch.
 
 make_network() {
   ip netns add "$run"
@@ -75,7 +75,7 @@ start() {
 is_whole() { troupe status --json 2>/dev/null | grep -q '"healthy":true,"nodes_up":3,'; }
 await_whole() {
   for _ in {1..300}; do ! is_whole || return 0; sleep 0.1; done
-  fail "the nodes did not form a cluster with all copies within 30 s"
+  fail "the nodes did not form a cluster with all replicas within 30 s"
 }
 # Prints the name of a node that runs actors.
 busy_node() { troupe status --json | grep -oE '"name":"n[0-9]"[^{}]*"actors":[1-9]' | head -n 1 | cut -d '"' -f 4; }
@@ -92,7 +92,7 @@ restart() {
   podman start "$run-$node" >/dev/null
   start=$(milliseconds)
   await_whole
-  say "  $node is back at another address; all copies are there after $(seconds $(($(milliseconds) - start)))"
+  say "  $node is back at another address; all replicas are there after $(seconds $(($(milliseconds) - start)))"
 }
 
 # ---- What the clients do
@@ -147,7 +147,7 @@ for sample; do
     { [[ $sample == "$1" ]] && ! podman run --rm --pull=never --network none --no-healthcheck \
       "localhost/troupe-$sample" --help >"$work/image.log" 2>&1; }; then
     tail -n 3 "$work/image.log"
-    say "left out: podman cannot make or run containers on this computer"
+    say "left out: podman cannot make or run containers on this machine"
     exit 77
   fi
   say "$sample: an image of $(podman image inspect "localhost/troupe-$sample" --format '{{.Size}}' |

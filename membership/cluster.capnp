@@ -1,10 +1,10 @@
 # The schema of the cluster map, and of the commands that change the map. The cluster map is the
-# value of the replicated register. The map says which nodes are members and which copies each shard
-# has.
+# value of the replicated register. The map says which nodes are members and which replicas each
+# shard has.
 #
 # Rules: docs/protocol.md P1 to P3. C++ types: membership/map/cluster_state.h. Before a receiver
 # uses any part of a map, it checks the whole map: sets must be sorted and without duplicates, each
-# copy of a shard must be named by the current boot number of a node, and counts must be within
+# replica of a shard must be named by the current boot number of a node, and counts must be within
 # membership/map/limits.h.
 
 @0xd3a1c95e0b7f4286;
@@ -87,7 +87,7 @@ struct Role $Codec.type("RoleEntry") {
   name @0 :Text;                # Name of the role, not empty.
   shards @1 :UInt32;            # Number of shards. Their ids follow the ids of the previous set's
                                 # shards.
-  minIsr @2 :UInt32;            # How many copies of a shard must be in sync before the shard
+  minIsr @2 :UInt32;            # How many replicas of a shard must be in sync before the shard
                                 # answers calls.
   durable @3 :Bool;             # These two are those of each HostedType in the set.
   startsEmpty @4 :Bool;
@@ -115,7 +115,7 @@ struct OutlinedType $Codec.type("HostedType") {
 
 struct ClusterConfig $Codec.type("ClusterConfig") {
   replicas @0 :UInt32;
-  minIsrSetting @1 :UInt32;     # The configured minimum of in-sync copies. 0 means that this
+  minIsrSetting @1 :UInt32;     # The configured minimum of in-sync replicas. 0 means that this
                                 # minimum follows from the number of nodes.
   shards @2 :UInt32;            # Number of shards in each shard set. Fixed when the cluster is
                                 # created.
@@ -127,25 +127,26 @@ struct Voter $Codec.type("VoterId") {
                                 # its process.
 }
 
-enum NodeState { up @0; draining @1; excluded @2; left @3; }
+enum NodeState { up @0; draining @1; down @2; left @3; }
 
 struct Node $Codec.type("NodeEntry") {
   name @0 :Text;
-  boot @1 :UInt64;              # The boot number of the node's process: the version of the map that
-                                # registered the process.
+  boot @1 :UInt64;              # The boot number of the node's process: the version of the map in
+                                # which the process joined.
   nonce @2 :Wire.Id128;
-  generation @3 :UInt64;        # Raised by each Readmit command, which lets the node back in after
-                                # it was excluded.
+  readmissions @3 :UInt64;      # Raised by each Readmit command, which lets the node back in after
+                                # it was marked down.
   addresses @4 :List(Text) $Codec.max("kAddressesMax");
   zone @5 :Text;
   roles @6 :List(Text) $Codec.max("kRolesMax");
   storage @7 :Wire.Id128;       # Id of the node's data directory. Zero if it has none.
   state @8 :NodeState;
   types @9 :List(UInt64) $Codec.max("kTypesMax");
-  # Ids of the actor types that the node hosts, sorted. If empty, the node gets no copies of shards.
-  replaced @10 :Bool;           # The node is excluded, and a new node has joined in its place.
-  willReturn @11 :Bool;         # The node is draining or excluded because it was stopped.
-  diskIsLow @12 :Bool;          # Its durable copies should not grow, nor become more.
+  # Ids of the actor types that the node hosts, sorted. If empty, the node gets no replicas of
+  # shards.
+  replaced @10 :Bool;           # The node is marked down, and a new node has joined in its place.
+  willReturn @11 :Bool;         # The node is draining or down because it was stopped.
+  diskIsLow @12 :Bool;          # Its durable replicas should not grow, nor become more.
   schemaRanks @13 :List(UInt64) $Codec.max("kTypesMax");
   # For each of `types`, a number that is higher if the node can run actors that others cannot
   # (P6.8). A missing number counts as 0.
@@ -157,19 +158,19 @@ enum ShardState { active @0; noPrimary @1; lost @2; }
 struct Shard $Codec.type("ShardEntry") {
   lineage @0 :UInt64;
   epoch @1 :UInt64;             # Rises whenever a primary is elected. Never falls.
-  primary @2 :UInt64;           # Boot number of the node with the primary copy. 0 if there is no
+  primary @2 :UInt64;           # Boot number of the node with the primary replica. 0 if there is no
                                 # primary.
   isr @3 :List(UInt64) $Codec.max("kNodesMax");
-  # The in-sync copies, by the boot numbers of their nodes. Sorted, like `elr` and `learners`.
+  # The in-sync replicas, by the boot numbers of their nodes. Sorted, like `elr` and `learners`.
   elr @4 :List(UInt64) $Codec.max("kNodesMax");
-  # Copies that have left `isr`, but can still become the primary.
-  learners @5 :List(UInt64) $Codec.max("kNodesMax");  # Copies that are still receiving the state.
+  # Replicas that have left `isr`, but can still become the primary.
+  learners @5 :List(UInt64) $Codec.max("kNodesMax");  # Replicas that are still receiving the state.
   isrVersion @6 :UInt64;
   noWait @7 :UInt64;            # Boot number of a process whose read leases (P4) are void. The new
                                 # primary need not wait until these leases end. 0 if there is none.
   state @8 :ShardState;
   reserved @9 :List(UInt64) $Codec.max("kReplicasMax");
-  # Durable copies whose nodes are away, and whose places no new copy takes yet. Sorted.
+  # Durable replicas whose nodes are away, and whose places no new replica takes yet. Sorted.
 }
 
 struct ClusterDifference $Codec.type("ClusterDifference") {
@@ -202,8 +203,8 @@ struct Command $Codec.type("Command") {
   # the command again, to the same voter or another.
 
   union {
-    register @0 :Register;
-    exclude @1 :Exclude;
+    join @0 :Join;
+    markDown @1 :MarkDown;
     readmit @2 :Absence;
     alterIsr @3 :AlterIsr;
     addLearner @4 :Learner;
@@ -223,7 +224,7 @@ struct Command $Codec.type("Command") {
     reportDisk @18 :ReportDisk;
   }
 
-  struct Register $Codec.type("Register") {
+  struct Join $Codec.type("Join") {
     node @0 :Text;
     nonce @1 :Wire.Id128;
     replaces @2 :UInt64;        # Boot number of the last process of this node that the new process
@@ -237,7 +238,8 @@ struct Command $Codec.type("Command") {
     types @8 :List(OutlinedType) $Codec.max("kTypesMax");
     # The actor types that the node hosts, sorted by id.
     retires @9 :List(Text) $Codec.max("kTypesMax");  # Names of types that it gives up (P1.12).
-    diskIsDamaged @10 :Bool;    # The new process cannot read the old one's copies, and erases them.
+    diskIsDamaged @10 :Bool;    # The new process cannot read the old one's replicas, and erases
+                                # them.
     build @11 :UInt64;
     timeMs @12 :UInt64;         # Its wall clock, in Unix time. The epochs of its shards leap to it.
   }
@@ -255,10 +257,10 @@ struct Command $Codec.type("Command") {
     boot @1 :UInt64;
     isLow @2 :Bool;
   }
-  struct Exclude $Codec.type("Exclude") {
+  struct MarkDown $Codec.type("MarkDown") {
     node @0 :Text;
     boot @1 :UInt64;
-    generation @2 :UInt64;
+    readmissions @2 :UInt64;
     grounds @3 :Grounds;
     bug @4 :Bug $Codec.optional;  # Absent unless an actor's code is the reason.
 
@@ -271,12 +273,12 @@ struct Command $Codec.type("Command") {
   struct Absence $Codec.type("Readmit") $Codec.type("EndGrace") {
     node @0 :Text;
     boot @1 :UInt64;
-    generation @2 :UInt64;
+    readmissions @2 :UInt64;
   }
   struct RemoveNode $Codec.type("RemoveNode") {
     node @0 :Text;
     boot @1 :UInt64;
-    generation @2 :UInt64;
+    readmissions @2 :UInt64;
     grounds @3 :Grounds;
 
     enum Grounds {
@@ -297,19 +299,19 @@ struct Command $Codec.type("Command") {
     primary @1 :UInt64;
     epoch @2 :UInt64;
     isrVersion @3 :UInt64;
-    isr @4 :List(UInt64) $Codec.max("kCopiesMax");
+    isr @4 :List(UInt64) $Codec.max("kIsrMax");
   }
   struct Learner $Codec.type("AddLearner") $Codec.type("RemoveLearner") {
     shard @0 :UInt32;
     epoch @1 :UInt64;
-    copy @2 :UInt64;
+    replica @2 :UInt64;
   }
   struct MovePrimary $Codec.type("MovePrimary") {
     shard @0 :UInt32;
     epoch @1 :UInt64;
     isrVersion @2 :UInt64;
     from @3 :UInt64;
-    to @4 :UInt64;              # 0 means any electable copy except `from`.
+    to @4 :UInt64;              # 0 means any electable replica except `from`.
     above @5 :UInt64;           # The new epoch must be higher than this one.
   }
   struct Recover $Codec.type("Recover") {

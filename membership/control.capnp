@@ -37,13 +37,14 @@ interface Peer {
   # `reply` is null where register.capnp says that the voter does not answer.
 
   submit @3 (batch :Register.CommandBatch, passOn :Bool, padding :Data) -> Register.CommandReplies;
-  # Returns when all commands are decided or refused. A command that only repeats one of an open
+  # Returns when all commands are decided or refused. A command that only retries one of an open
   # call is answered there, and left out here. `passOn` says that the caller hears nothing from the
   # coordinator. A voter that yields to another proposer then passes the commands on to it (P2.7).
-  # A voter checks the caller's own Register. The caller has checked any other.
+  # A voter checks the caller's own Join. The caller has checked any other.
 
   pullMap @4 (have :UInt64) -> MapNews;
-  # `have` is the version of the caller's map, or 0. The answer has no bytes if no map is newer.
+  # `have` is the version of the caller's cluster map, or 0. The answer has no bytes if no map
+  # is newer.
 
   found @5 Founding -> FoundingAnswer;
 
@@ -61,11 +62,11 @@ interface Operator {
   # done or refused. A request that was carried out before is refused and changes nothing.
 
   recoverShards @0 (shards :List(UInt32)) -> OperatorAnswer;
-  # Starts shards again that have lost all their copies (LOST). Their actors begin without state.
+  # Starts shards again that have lost all their replicas (LOST). Their actors begin without state.
   # An empty list means all LOST shards.
 
   declareLost @1 (shards :List(UInt32)) -> OperatorAnswer;
-  # Gives up all copies of shards that have no primary. The shards become LOST.
+  # Gives up all replicas of shards that have no primary. The shards become LOST.
 
   newGeneration @2 () -> OperatorAnswer;
   # Says that a majority of the voters is lost for good. The callee creates the next generation of
@@ -76,7 +77,7 @@ interface Operator {
 
   removeNode @4 (node :Text, confirmed :Bool) -> OperatorAnswer;
   # Removes a node that is down. Unless `confirmed`, is refused if a shard could elect the node's
-  # copy. Succeeds also if the node has left already.
+  # replica. Succeeds also if the node has left already.
 
   confirmClock @5 () -> OperatorAnswer;
   # Says that the callee's time is right after a jump, so that actors expire again (P9.5).
@@ -130,7 +131,7 @@ struct Evidence {
     lost @0;      # A link between the sender and the reported node has ended.
     refused @1;   # The reported node's port refused a new connection, and the sender has heard
                   # nothing from that node since.
-    exited @2;    # Proof of death: the sender is on the same computer and saw the process of the
+    exited @2;    # Proof of death: the sender is on the same machine and saw the process of the
                   # reported node exit.
     vanished @3;  # The reported node's kernel has acknowledged nothing for two heartbeats.
     unlinked @4;  # Datagrams of the reported node arrive, but dials to it have failed for a second.
@@ -192,7 +193,7 @@ struct OperatorAnswer $Codec.type("OperatorReply") {
   generation @3 :UInt64;
 }
 
-struct SurveyAnswer $Codec.type("Remains") {
+struct SurveyAnswer $Codec.type("SurvivorState") {
   refused @0 :Text $Codec.byHand;
   # Why the answering node refuses to take part in the recovery. Empty if it takes part.
   nonce @1 :Wire.Id128;      # Random id of the answering process.
@@ -221,10 +222,10 @@ struct Identity $Codec.type("StoredIdentity") {
   storage @0 :Wire.Id128;
   node @1 :Text;
   nonces @2 :List(Wire.Id128) $Codec.max("kNoncesMax");
-  # Nonces of all processes that may have registered with this storage id, the oldest first.
+  # Nonces of all processes that may have joined with this storage id, the oldest first.
   birth @3 :UInt64;             # When the data directory was created (runtime/data_directory.h). If
                                 # the directory that holds this record was created at another time,
                                 # it is a copy. 0 if the time is not known.
   copyOf @4 :Wire.Id128;        # If the directory is a copy: the storage id of the original, until
-                                # a process on the copy is registered. Else zero.
+                                # a process on the copy has joined. Else zero.
 }

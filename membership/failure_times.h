@@ -12,29 +12,30 @@
 namespace troupe {
 
 struct FailureTimes {
-  // ---- Copies of shards (actors/replication/peer_health.h).
+  // ---- Replicas of shards (actors/replication/peer_health.h).
 
   // Time between two heartbeats of a worker. After two without an answer, gossip probes the node.
   absl::Duration heartbeat = absl::Milliseconds(100);
-  // A backup leaves the in-sync copies after this much silence. One that was slow lately gets more
-  // time: up to `silence_of_spare` if the shard can do without it, and else up to `silence_max`.
+  // A follower leaves the in-sync replicas after this much silence. One that was slow lately gets
+  // more time: up to `silence_of_spare` if the shard can do without it, and else up to
+  // `silence_max`.
   absl::Duration silence = absl::Milliseconds(300);
   absl::Duration silence_of_spare = absl::Seconds(1);
   absl::Duration silence_max = absl::Seconds(1.5);
-  // A shard goes on without a copy whose disk has not finished a write for this long.
+  // A shard goes on without a replica whose disk has not finished a write for this long.
   absl::Duration disk_hangs = absl::Seconds(1.5);
   // An answer or a write that takes no longer is never slow. A CPU quota stops a process for less.
   absl::Duration prompt = absl::Milliseconds(100);
   // A slow node gets its work back when it has been prompt for this long.
   absl::Duration probation = absl::Seconds(2);
-  // A primary that has had too few copies in sync for this long lets another copy try.
+  // A primary that has had too few replicas in sync for this long lets another replica try.
   absl::Duration resign = absl::Seconds(1);
 
   // ---- Nodes (membership/evidence/evidence_board.h).
 
   absl::Duration dial = absl::Milliseconds(100);   // To see whether a port refuses connections.
   absl::Duration connect = absl::Seconds(1);       // To open a link, with encryption and hello.
-  absl::Duration probe = absl::Milliseconds(200);  // For the last sign of life before an exclusion.
+  absl::Duration probe = absl::Milliseconds(200);  // For the last sign of life before a MarkDown.
   // For any other message between nodes, and for an answer of the voters.
   absl::Duration answer = absl::Milliseconds(500);
   absl::Duration evidence = absl::Seconds(2);  // How long a report about a node counts.

@@ -31,7 +31,7 @@ struct Header $Codec.type("GossipHeader") {
   sender :group $Codec.check("CheckMemberId") {
     name @3 :Text;
     nonce :group { hi @4 :UInt64; lo @5 :UInt64; }
-    boot @6 :UInt64;  # Zero until the process is registered.
+    boot @6 :UInt64;  # Zero until the process has joined.
   }
 
   mapVersion @7 :UInt64;

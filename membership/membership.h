@@ -39,8 +39,8 @@ struct MembershipOptions {
   bool joins_only = false;  // If true, only joins a cluster and never creates one.
   std::string zone;
   std::vector<std::string> roles;
-  // Actor types that this node hosts, sorted by id. A node that hosts no actor types gets no copies
-  // of shards.
+  // Actor types that this node hosts, sorted by id. A node that hosts no actor types gets no
+  // replicas of shards.
   std::vector<HostedType> types;
   // The flag --retire: names of types that this node hosts no more, and whose actors are given up.
   std::vector<std::string> retires;
@@ -52,8 +52,8 @@ struct MembershipOptions {
   // no new node has replaced it (P2.14). That is longer than a reboot, and long enough for an alert
   // to reach somebody. With InfiniteDuration(), only an operator removes nodes.
   absl::Duration forget_after = absl::Minutes(15);
-  // The flag --rebuild-after: for how long a node must be down until other nodes get new copies in
-  // place of its durable ones (P2.15). That is longer than an update or a reboot.
+  // The flag --rebuild-after: for how long a node must be down until other nodes get new replicas
+  // in place of its durable ones (P2.15). That is longer than an update or a reboot.
   absl::Duration rebuild_after = absl::Minutes(5);
   // When the clocks jump, the cluster's time follows only after they have kept the new time for
   // this long (P9). Zero is for tests that skip time by moving all clocks: each node then uses its
@@ -75,8 +75,8 @@ struct MembershipOptions {
   std::function<void()> end = nullptr;
 };
 
-// Follows the description of damage on a disk that has the last copy of a shard.
-inline constexpr char kDamagedLastCopyAdvice[] =
+// Follows the description of damage on a disk that has the last replica of a shard.
+inline constexpr char kDamagedLastReplicaAdvice[] =
     "; this node keeps its files, because no running node has a replica of all of them. Start the "
     "nodes that are down. If there are none, restore a backup into a new cluster, or give up this "
     "node's shards by starting it on an empty data directory";
@@ -85,7 +85,7 @@ inline constexpr char kDamagedLastCopyAdvice[] =
 struct MemberView {
   std::string name;
   Boot boot = 0;
-  std::string state;  // alive, suspect, dead or left.
+  std::string state;  // alive, suspect, down or left.
   std::string address;
   bool unlinked = false;  // The member answers gossip, but no link to it comes up.
 };
@@ -96,12 +96,12 @@ class Membership {
   // control loop, in the order of the events, and must not throw.
   class Watcher {
    public:
-    // Called for each newer cluster map. If the map shows this node as excluded, the node
+    // Called for each newer cluster map. If the map shows this node as down, the node
     // must stop its actors.
     virtual void OnMap(const SharedMap& map) = 0;
     // Called when this process has become a member of the cluster, at most once per Membership
     // object. `boot` is the boot number that the process has got.
-    virtual void OnRegistered(Boot boot) = 0;
+    virtual void OnJoined(Boot boot) = 0;
     // Says why this process must rejoin: it is no longer a member, or it has created a cluster
     // alone although it belongs to another one. The owner ends this Membership, calls
     // ForgetCluster() unless it keeps_vote(), and joins again through `addresses`.
@@ -145,10 +145,10 @@ class Membership {
   // listener is bound; the gossip socket gets the same address and port. Errors: AlreadyExists if
   // the port is in use, InvalidArgument for options that contradict each other, DataLoss for a
   // damaged data directory, FailedPrecondition for the data directory of another node. Joining has
-  // no time limit; OnRegistered() is called when this process has joined.
+  // no time limit; OnJoined() is called when this process is a member.
   // `open_disk` is called once the data directory has proved to be this node's. It returns an error
   // for Start(), or says what is damaged of the actors there, or returns an empty text. A node with
-  // damage registers without its copies, and only once other nodes have all of them (P3.31).
+  // damage joins without its replicas, and only once other nodes have all of them (P3.31).
   using OpenDisk = std::function<absl::StatusOr<std::string>()>;
   absl::Status Start(const std::string& address, const OpenDisk& open_disk = nullptr);
 
@@ -169,7 +169,7 @@ class Membership {
   // Returns true while no majority of the voters answers this node. It takes about a second until
   // this node notices that.
   bool IsStranded() const;
-  Boot boot() const;  // 0 before registration.
+  Boot boot() const;  // 0 until this process has joined.
   std::string coordinator() const;
   // Return the id of this node's voter in the register, and the state of that voter.
   VoterId voter() const;
@@ -182,13 +182,13 @@ class Membership {
   kj::Promise<void> Submit(Command command, absl::Duration limit = absl::Seconds(10));
 
   // Resolves once the ClusterClock of the control loop has the cluster's time. Call it once, after
-  // OnRegistered(), and run no actors until then.
+  // OnJoined(), and run no actors until then.
   kj::Promise<void> AwaitClusterTime();
   // Says that this node's clock is far off, or that expiry is held. Empty if neither is so.
   std::string ClockTrouble() const;
 
   // If this node's last process has crashed, resolves once map() says so. Otherwise
-  // resolves at once. Call it after OnRegistered(), and run no actors until then.
+  // resolves at once. Call it after OnJoined(), and run no actors until then.
   kj::Promise<void> ReportLastCrash();
   // Asks a quorum of the voters to confirm the newest map, in a round that begins after this call
   // (P4.2). Resolves to the confirmed map. Calls that come during a running round share the next
@@ -222,10 +222,12 @@ class Membership {
   // calls. If leaving takes longer than `patience`, the log and notice() say why.
   kj::Promise<void> Leave(absl::Duration patience);
   // For a node that will be back: hands over its vote if another node can take it, and has itself
-  // excluded. Resolves within `limit`, unless this node has the last copy of a memory-only shard.
+  // marked down. Resolves within `limit`, unless this node has the last replica of a memory-only
+  // shard.
   kj::Promise<void> Stop(absl::Duration limit);
-  // Returns true if some shard has no other copy that could be elected and whose node seems to run.
-  bool HasLastCopy() const;
+  // Returns true if some shard has no other replica that could be elected and whose node seems to
+  // run.
+  bool HasLastReplica() const;
   // Returns true if no other node is left that could take over from this one. Call only when there
   // is a map.
   bool IsAlone() const;

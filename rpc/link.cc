@@ -193,9 +193,9 @@ Preamble MakePreamble(LinkKind link_kind, uint16_t worker, bool encrypted) {
   return out;
 }
 
-kj::Promise<DialedLink> DialLink(Host& host, const Way& way, LinkKind link_kind, uint16_t worker,
-                                 Introduction ours, absl::Duration limit) {
-  const std::string& address = way.address;
+kj::Promise<DialedLink> DialLink(Host& host, const Route& route, LinkKind link_kind,
+                                 uint16_t worker, Introduction ours, absl::Duration limit) {
+  const std::string& address = route.address;
   auto deadline = host.timer().afterDelay(ToKj(limit)).then([address, limit] {
     return DialedLink{
         DialOutcome::kTimedOut,
@@ -203,7 +203,7 @@ kj::Promise<DialedLink> DialLink(Host& host, const Way& way, LinkKind link_kind,
         std::nullopt,
         absl::StrCat("no welcome from ", address, " within ", absl::FormatDuration(limit))};
   });
-  return DialWay(host, way, limit)
+  return DialRoute(host, route, limit)
       .then([&host, address, link_kind, worker,
              ours = std::move(ours)](Dialed&& dialed) mutable -> kj::Promise<DialedLink> {
         if (dialed.outcome != DialOutcome::kConnected) {
@@ -409,9 +409,10 @@ std::optional<Link::Ending> Link::Look() {
       return std::nullopt;
     case LinkPulse::Verdict::kBroken:
       host_.network().ResetWhenDropped(stream_->raw());
-      return Ending{LinkEnd::kSilent,
-                    "nothing that is sent arrives any more; the network may be cut, or a firewall "
-                    "or NAT has forgotten the connection"};
+      return Ending{
+          LinkEnd::kSilent,
+          "nothing that is sent arrives any more; the network may be partitioned, or a firewall "
+          "or NAT has forgotten the connection"};
     case LinkPulse::Verdict::kSilent:
       host_.network().ResetWhenDropped(stream_->raw());
       return Ending{LinkEnd::kSilent,

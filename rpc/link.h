@@ -14,7 +14,7 @@
 #include "kj/async.h"
 #include "troupe/rpc/frame_stream.h"
 #include "troupe/rpc/link_pulse.h"
-#include "troupe/rpc/way.h"
+#include "troupe/rpc/route.h"
 #include "troupe/rpc/wire.capnp.h"
 #include "troupe/runtime/host.h"
 
@@ -27,8 +27,9 @@ inline constexpr absl::Duration kHelloLimit = absl::Seconds(5);
 inline constexpr size_t kHelloBytesMax = 64 << 10;  // The largest hello that is accepted.
 
 // A connection of the kind kBulk has no hello and no frames: see
-// modules/compute/bulk/bulk_connection.h. One of the kind kDoor leads to another node: see way.h.
-enum class LinkKind : uint8_t { kControl = 0, kData = 1, kBulk = 2, kDoor = 3 };
+// modules/compute/bulk/bulk_connection.h. One of the kind kRelay leads to another node: see
+// route.h.
+enum class LinkKind : uint8_t { kControl = 0, kData = 1, kBulk = 2, kRelay = 3 };
 enum class Role : uint8_t { kNode, kClient };
 
 // What one side of a link says about itself in the hello.
@@ -137,8 +138,8 @@ struct DialedLink {
 };
 
 // Connects to a node and exchanges hellos, both within `limit`. The promise never rejects.
-kj::Promise<DialedLink> DialLink(Host& host, const Way& way, LinkKind link_kind, uint16_t worker,
-                                 Introduction ours, absl::Duration limit);
+kj::Promise<DialedLink> DialLink(Host& host, const Route& route, LinkKind link_kind,
+                                 uint16_t worker, Introduction ours, absl::Duration limit);
 
 // ---- The accepting side.
 

@@ -12,10 +12,10 @@ namespace {
 
 constexpr Backoff kDialAgain{absl::Milliseconds(10), absl::Seconds(1)};
 constexpr int kHurriedRefusalsMax = 8;
-// How long a node's own address may stay silent before a door is tried, too (RFC 8305).
+// How long a node's own address may stay silent before a relay is tried, too (RFC 8305).
 constexpr absl::Duration kHeadStart = absl::Milliseconds(100);
-// No call waits for the dials beside a link through a door, and mostly none of them ever works.
-constexpr Backoff kDialBesideDoor{absl::Seconds(1), absl::Seconds(30)};
+// No call waits for the dials beside a link through a relay, and mostly none of them ever works.
+constexpr Backoff kDialBesideRelay{absl::Seconds(1), absl::Seconds(30)};
 
 std::string BothTroubles(const std::string& direct, const std::string& detour) {
   return absl::StrCat(direct, direct.empty() || detour.empty() ? "" : "; ", detour);
@@ -46,7 +46,7 @@ void LinkPool::Want(const std::string& node, const std::string& address, Boot bo
     peer->boot = boot;
     return;
   }
-  if (peer->address != address) peer->way.reset();
+  if (peer->address != address) peer->route.reset();
   peer->address = address;
   peer->target = node == address ? "" : node;
   peer->boot = boot;
@@ -59,7 +59,7 @@ void LinkPool::Replace(const std::string& node, const char* why) {
   Retire(peer);
   peer.backoff = absl::ZeroDuration();
   DialAfter(node, absl::ZeroDuration());
-  DetourAfter(node, peer.way ? absl::ZeroDuration() : kHeadStart);
+  DetourAfter(node, peer.route ? absl::ZeroDuration() : kHeadStart);
   if (!was_up) return;
   // Tells the watcher that the old link is down, because nobody will answer the requests that were
   // sent on it.
@@ -108,20 +108,20 @@ Link* LinkPool::Find(std::string_view node) {
   return it == peers_.end() ? nullptr : it->second->link.get();
 }
 
-std::optional<Way> LinkPool::WayTo(std::string_view node) const {
+std::optional<Route> LinkPool::RouteTo(std::string_view node) const {
   auto it = peers_.find(node);
-  return it == peers_.end() ? std::nullopt : it->second->way;
+  return it == peers_.end() ? std::nullopt : it->second->route;
 }
 
 bool LinkPool::HasReachedDirectly(std::string_view node) const {
-  const auto way = WayTo(node);
-  return way && way->is_direct();
+  const auto route = RouteTo(node);
+  return route && route->is_direct();
 }
 
-bool LinkPool::IsDoor(std::string_view address) const {
+bool LinkPool::IsRelay(std::string_view address) const {
   return std::ranges::any_of(peers_, [&](const auto& entry) {
-    const auto& way = entry.second->way;
-    return way && !way->is_direct() && way->address == address;
+    const auto& route = entry.second->route;
+    return route && !route->is_direct() && route->address == address;
   });
 }
 
@@ -167,22 +167,22 @@ void LinkPool::Dialed(const std::string& node, DialedLink&& dialed) {
   peer.trouble = dialed.detail;
   if (!failed) return Use(node, kj::mv(dialed.link), peer.address);
   if (peer.link.get() != nullptr) {
-    peer.backoff = kDialBesideDoor.Next(peer.backoff);
+    peer.backoff = kDialBesideRelay.Next(peer.backoff);
     return DialAfter(node, peer.backoff);
   }
   using Reason = wire::Refusal::Reason;
-  if (dialed.refused == Reason::WRONG_TARGET && HasReachedDirectly(node)) peer.way.reset();
-  if (dialed.refused == Reason::BUSY && !peer.way) {
+  if (dialed.refused == Reason::WRONG_TARGET && HasReachedDirectly(node)) peer.route.reset();
+  if (dialed.refused == Reason::BUSY && !peer.route) {
     EndDetour(peer);  // The node itself has answered.
   } else if (peer.detour.backoff == absl::ZeroDuration()) {
-    DetourAfter(node, absl::ZeroDuration());  // No door has been dialed yet.
+    DetourAfter(node, absl::ZeroDuration());  // No relay has been dialed yet.
   }
   Lost(node, {.dial = dialed.outcome,
               .refused = dialed.refused,
               .detail = BothTroubles(peer.trouble, peer.detour.trouble)});
 }
 
-void LinkPool::Use(const std::string& node, kj::Own<Link> link, Way way) {
+void LinkPool::Use(const std::string& node, kj::Own<Link> link, Route route) {
   if (Find(node) != nullptr) {
     retired_links_.add(kj::mv(peers_.at(node)->link));
     sweep_.Request();
@@ -194,10 +194,10 @@ void LinkPool::Use(const std::string& node, kj::Own<Link> link, Way way) {
   auto& peer = *peers_.at(node);
   EndDetour(peer);
   peer.backoff = absl::ZeroDuration();
-  peer.way = std::move(way);
+  peer.route = std::move(route);
   peer.link = kj::mv(link);
   peer.link->Start(*this);
-  if (peer.target.empty()) {  // This is a new door.
+  if (peer.target.empty()) {  // This is a new relay.
     for (const auto& [name, other] : peers_) {
       if (other->detour.dial == 0) DetourAfter(name, absl::ZeroDuration());
     }
@@ -205,7 +205,7 @@ void LinkPool::Use(const std::string& node, kj::Own<Link> link, Way way) {
   watcher_.OnLinkUp(node, *peer.link);
 }
 
-// Tries a door after `wait`, if `node` needs one. A node that was reached directly needs none. So
+// Tries a relay after `wait`, if `node` needs one. A node that was reached directly needs none. So
 // when it dies, its clients do not burden the nodes that are taking over.
 void LinkPool::DetourAfter(const std::string& node, absl::Duration wait) {
   auto& peer = *peers_.at(node);
@@ -216,31 +216,31 @@ void LinkPool::DetourAfter(const std::string& node, absl::Duration wait) {
   sweep_.Request();
   peer.detour.task = host_.timer()
                          .afterDelay(ToKj(wait))
-                         .then([this, node, dial] { return TryDoor(node, dial); })
+                         .then([this, node, dial] { return TryRelay(node, dial); })
                          .eagerlyEvaluate([this](kj::Exception&& e) {
                            host_.log().Error("dialing failed", {{"error", Words(e)}});
                          });
 }
 
-kj::Promise<void> LinkPool::TryDoor(const std::string& node, uint64_t dial) {
+kj::Promise<void> LinkPool::TryRelay(const std::string& node, uint64_t dial) {
   Peer* peer = OnDetour(node, dial);
   if (peer == nullptr) return kj::READY_NOW;
-  const Peer* door = ChooseDoor(node);
-  if (door == nullptr) {
+  const Peer* relay = ChooseRelay(node);
+  if (relay == nullptr) {
     EndDetour(*peer);
     return kj::READY_NOW;
   }
   peer->detour.backoff = kDialAgain.Next(peer->detour.backoff);
   auto ours = introduce_();
   ours.target = node;
-  const Way way(door->address, ours.cluster, node);
-  // There are two handshakes, and the door dials, too.
-  return DialLink(host_, way, link_kind_, worker_, std::move(ours), 2 * dial_limit_)
-      .then([this, node, dial, way](DialedLink&& dialed) {
+  const Route route(relay->address, ours.cluster, node);
+  // There are two handshakes, and the relay dials, too.
+  return DialLink(host_, route, link_kind_, worker_, std::move(ours), 2 * dial_limit_)
+      .then([this, node, dial, route](DialedLink&& dialed) {
         Peer* peer = OnDetour(node, dial);
         if (peer == nullptr) return;
-        if (dialed.link.get() != nullptr) return Use(node, kj::mv(dialed.link), way);
-        peer->detour.trouble = absl::StrCat("through ", way.address, ": ", dialed.detail);
+        if (dialed.link.get() != nullptr) return Use(node, kj::mv(dialed.link), route);
+        peer->detour.trouble = absl::StrCat("through ", route.address, ": ", dialed.detail);
         DetourAfter(node, peer->detour.backoff);
         watcher_.OnLinkDown(node, {.detail = BothTroubles(peer->trouble, peer->detour.trouble)});
       });
@@ -251,15 +251,15 @@ LinkPool::Peer* LinkPool::OnDetour(const std::string& node, uint64_t dial) {
   return it == peers_.end() || it->second->detour.dial != dial ? nullptr : it->second.get();
 }
 
-// The best door is `node` itself under another address, because it has nothing to pass on.
-const LinkPool::Peer* LinkPool::ChooseDoor(const std::string& node) {
-  std::vector<const Peer*> doors;
+// The best relay is `node` itself under another address, because it has nothing to pass on.
+const LinkPool::Peer* LinkPool::ChooseRelay(const std::string& node) {
+  std::vector<const Peer*> relays;
   for (const auto& [address, peer] : peers_) {
     if (!peer->target.empty() || peer->link.get() == nullptr) continue;
     if (peer->link->peer().node == node) return peer.get();
-    doors.push_back(peer.get());
+    relays.push_back(peer.get());
   }
-  return doors.empty() ? nullptr : doors[host_.random().Below(doors.size())];
+  return relays.empty() ? nullptr : relays[host_.random().Below(relays.size())];
 }
 
 void LinkPool::EndDetour(Peer& peer) {

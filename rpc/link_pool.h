@@ -6,10 +6,10 @@
 // twice as long each time, up to 1 s. The pool reports every failed dial, because it is evidence
 // that the node may be dead.
 //
-// The pool of a client also looks for a way through a door (way.h), as long as a node's own address
-// has never led to that node. Its doors are the peers that it knows only by their addresses. It
-// goes on dialing the node's own address, and changes to it as soon as that works. Nodes use no
-// doors.
+// The pool of a client also looks for a route through a relay (route.h), as long as a node's own
+// address has never led to that node. Its relays are the peers that it knows only by their
+// addresses. It goes on dialing the node's own address, and changes to it as soon as that works.
+// Nodes use no relays.
 #pragma once
 
 #include <map>
@@ -62,7 +62,7 @@ class LinkPool final : private Link::Receiver {
   // current run, or 0 if it is unknown. If you do not know the node's name, pass the address as
   // `node`, too. The pool then accepts whichever node answers at that address.
   void Want(const std::string& node, const std::string& address, Boot boot);
-  void Replace(const std::string& node, const char* why);  // Dials a wanted node anew.
+  void Replace(const std::string& node, const char* why);  // Dials a wanted node again.
   void Forget(const std::string& node);
   // Dials now instead of waiting for the back-off to end. Does nothing if a dial is already under
   // way, or if the node keeps refusing the handshake, which costs both sides much.
@@ -72,13 +72,13 @@ class LinkPool final : private Link::Receiver {
 
   Link* Find(std::string_view node);  // Null while there is no link.
   bool HasLink() const;               // True if there is a link to any node.
-  // Returns the way of the newest link to `node`, even if that link has ended.
-  std::optional<Way> WayTo(std::string_view node) const;
+  // Returns the route of the newest link to `node`, even if that link has ended.
+  std::optional<Route> RouteTo(std::string_view node) const;
   bool HasReachedDirectly(std::string_view node) const;
-  bool IsDoor(std::string_view address) const;  // True if the way to some node leads through it.
+  bool IsRelay(std::string_view address) const;  // True if the route to some node leads through it.
 
  private:
-  // The attempts to reach a node through doors, which run beside the dials of its own address.
+  // The attempts to reach a node through relays, which run beside the dials of its own address.
   struct Detour {
     kj::Promise<void> task = nullptr;
     uint64_t dial = 0;  // As in Peer. 0 while there is no attempt.
@@ -95,7 +95,7 @@ class LinkPool final : private Link::Receiver {
     uint64_t dial = 0;   // Number of the current dial. Results of older dials are ignored.
     bool waits = false;  // True during the wait before the dial.
     int refusals = 0;    // Of handshakes, in a row.
-    std::optional<Way> way;
+    std::optional<Route> route;
     std::string trouble;  // Why the last dial of `address` has failed.
     Detour detour;
   };
@@ -107,11 +107,11 @@ class LinkPool final : private Link::Receiver {
   // that attempt is no longer the current one.
   Peer* Dialing(const std::string& node, uint64_t dial);
   void Dialed(const std::string& node, DialedLink&& dialed);
-  void Use(const std::string& node, kj::Own<Link> link, Way way);
+  void Use(const std::string& node, kj::Own<Link> link, Route route);
   void DetourAfter(const std::string& node, absl::Duration wait);
-  kj::Promise<void> TryDoor(const std::string& node, uint64_t dial);
+  kj::Promise<void> TryRelay(const std::string& node, uint64_t dial);
   Peer* OnDetour(const std::string& node, uint64_t dial);  // Like Dialing().
-  const Peer* ChooseDoor(const std::string& node);
+  const Peer* ChooseRelay(const std::string& node);
   void EndDetour(Peer& peer);
   void Lost(const std::string& node, LinkLoss loss);
   void Retire(Peer& peer);

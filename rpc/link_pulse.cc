@@ -9,7 +9,7 @@ namespace {
 // A link counts as broken when the kernel has retransmitted the same bytes this many times, which
 // takes more than a second. A network that only sometimes loses packets causes fewer
 // retransmissions.
-constexpr int kRepeatsMax = 3;
+constexpr int kRetransmitsMax = 3;
 
 }  // namespace
 
@@ -19,7 +19,7 @@ LinkPulse::Verdict LinkPulse::Look(const Seen& seen) {
     asked_ = false;
     return Verdict::kWell;
   }
-  if (seen.delivery.repeats >= kRepeatsMax) return Verdict::kBroken;
+  if (seen.delivery.retransmits >= kRetransmitsMax) return Verdict::kBroken;
   // If the peer's TCP has acknowledged more bytes since the last check, the link still works, so
   // restart the timeout. Our request for a sign of life may still be queued behind a large frame,
   // so that the peer could not answer it yet.

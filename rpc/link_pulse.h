@@ -25,7 +25,7 @@ inline constexpr absl::Duration kPulseLook = absl::Milliseconds(200);
 struct PulseOptions {
   // The longest time between two requests for a sign of life on a link without other traffic.
   absl::Duration idle = absl::Seconds(4);
-  // How long the peer may take to answer a request for a sign of life, after its computer has
+  // How long the peer may take to answer a request for a sign of life, after its machine has
   // acknowledged the request (TCP). After this time, the link counts as broken: the peer's process
   // may hang, or a proxy in between may have lost its connection to the peer.
   absl::Duration silent = absl::Seconds(5);

@@ -231,8 +231,8 @@ struct VisitedLink final : Link::Receiver {
 
 }  // namespace
 
-kj::Promise<Visit> VisitAddress(Host& host, const Way& way, Introduction ours, absl::Duration limit,
-                                kj::Function<kj::Promise<void>(Link&)> ask) {
+kj::Promise<Visit> VisitAddress(Host& host, const Route& route, Introduction ours,
+                                absl::Duration limit, kj::Function<kj::Promise<void>(Link&)> ask) {
   auto visited = kj::heap<VisitedLink>();
   auto call = [&at = *visited,
                ask = kj::mv(ask)](DialedLink&& dialed) mutable -> kj::Promise<Visit> {
@@ -248,13 +248,14 @@ kj::Promise<Visit> VisitAddress(Host& host, const Way& way, Introduction ours, a
     return Visit{DialOutcome::kConnected, {}, false, {}, at.end.empty() ? Words(e) : at.end};
   };
   // Just after the limit of the dial, whose error says more.
-  auto late =
-      host.timer().afterDelay(ToKj(limit) + kj::MICROSECONDS).then([address = way.address, limit] {
-        auto problem =
-            absl::StrCat("no answer from ", address, " within ", absl::FormatDuration(limit));
-        return Visit{DialOutcome::kTimedOut, {}, false, {}, std::move(problem)};
-      });
-  return DialLink(host, way, LinkKind::kControl, 0, std::move(ours), limit)
+  auto late = host.timer()
+                  .afterDelay(ToKj(limit) + kj::MICROSECONDS)
+                  .then([address = route.address, limit] {
+                    auto problem = absl::StrCat("no answer from ", address, " within ",
+                                                absl::FormatDuration(limit));
+                    return Visit{DialOutcome::kTimedOut, {}, false, {}, std::move(problem)};
+                  });
+  return DialLink(host, route, LinkKind::kControl, 0, std::move(ours), limit)
       .then(kj::mv(call))
       .catch_(kj::mv(failed))
       .exclusiveJoin(kj::mv(late))

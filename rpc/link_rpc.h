@@ -82,9 +82,9 @@ struct Visit {
   Introduction peer;    // Set if `answered`.
   std::string problem;  // Set if not.
 };
-// Opens a control link to whichever process is at the end of `way`, lets `ask` make calls on it,
+// Opens a control link to whichever process is at the end of `route`, lets `ask` make calls on it,
 // and closes it, all within `limit`. Never rejects.
-kj::Promise<Visit> VisitAddress(Host& host, const Way& way, Introduction ours, absl::Duration limit,
-                                kj::Function<kj::Promise<void>(Link&)> ask);
+kj::Promise<Visit> VisitAddress(Host& host, const Route& route, Introduction ours,
+                                absl::Duration limit, kj::Function<kj::Promise<void>(Link&)> ask);
 
 }  // namespace troupe

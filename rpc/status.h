@@ -23,7 +23,7 @@ inline constexpr size_t kFailureTextBytesMax = 4 << 10;
 // numbers do not: they are on the wire and on disks. Modules use numbers from 256 on.
 enum class ErrorCode : uint16_t {
   kNone = 0,               // Any other error, and every error of a called method.
-  kStateLost = 1,          // No copy of the actor's shard is left.
+  kStateLost = 1,          // No replica of the actor's shard is left.
   kResultGone = 2,         // The call has run, but its answer is no longer kept.
   kFailedAfterEffect = 3,  // The method met a temporary error after it had changed something else.
   kTurnLimit = 4,          // The method has not ended in time, and has had no effect.
@@ -32,11 +32,12 @@ enum class ErrorCode : uint16_t {
   kNotAllowed = 7,         // The permissions forbid the call.
   kNeedsToken = 8,         // Like kNotAllowed, but the caller has not said who it is.
   kNoSuchModule = 9,       // The program of the called actor lacks a module that the call needs.
-  kMemoryFull = 10,  // A turn was undone or put off, because a copy has no memory for its changes.
-  kBusy = 11,        // The call did not run, because its worker has more work than it can do.
-  kCallCycle = 12,   // The call would have waited for a method that waits for it.
-  kCongested = 13,   // A method was undone, because too many calls wait for an actor that it tells.
-  kEnded = 14,       // An operator or an erasure has ended the call. Its effects so far stay.
+  kMemoryFull =
+      10,      // A turn was undone or put off, because a replica has no memory for its changes.
+  kBusy = 11,  // The call did not run, because its worker has more work than it can do.
+  kCallCycle = 12,  // The call would have waited for a method that waits for it.
+  kCongested = 13,  // A method was undone, because too many calls wait for an actor that it tells.
+  kEnded = 14,      // An operator or an erasure has ended the call. Its effects so far stay.
 };
 // An error keeps its code when a method passes it on to its own caller.
 ErrorCode ErrorCodeOf(const kj::Exception& error);

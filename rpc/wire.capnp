@@ -19,11 +19,11 @@
 # welcome or a refusal. A frame over the size limit, an unknown kind below 16, or anything that
 # cannot be parsed ends the link. Unknown kinds from 16 on are skipped.
 #
-# After a preamble of the kind `door`, a client names a member: it sends the cluster's id in hex, a
+# After a preamble of the kind `relay`, a client names a member: it sends the cluster's id in hex, a
 # slash and the node's name. The acceptor connects to that member and answers with an empty text, or
 # says why it does not. Each text follows its length (16 bits). With certificates, these two texts
 # have a TLS session of their own, which both sides then drop without closing it. The stream now
-# begins anew with a preamble of another kind, and the acceptor passes all bytes on unchanged.
+# begins again with a preamble of another kind, and the acceptor passes all bytes on unchanged.
 
 @0xb4a1f2d07c3e9a55;
 
@@ -39,7 +39,7 @@ enum LinkKind {
   control @0;  # Small messages about members and the cluster map. They never wait behind bulk data.
   data @1;     # Calls and replication between workers, and all messages of clients.
   bulk @2;     # Raw bytes of blobs and ranks, without frames (modules/compute/bulk/bulk_connection.h).
-  door @3;     # A client asks to be connected to a member that it cannot reach itself.
+  relay @3;    # A client asks to be connected to a member that it cannot reach itself.
 }
 
 # Kinds of frames. rpc/ uses 0 to 16, membership/ 17 to 47, actors/ 48 to 79.
@@ -69,11 +69,11 @@ struct Hello {
   role @4 :Role;
   node @5 :Text;          # The node's name; for a client, any text that describes it in logs.
   nonce @6 :Id128;        # A random number, drawn when the process starts.
-  boot @7 :UInt64;        # Number of this run of the node; zero before the node has registered.
+  boot @7 :UInt64;        # Number of this run of the node; zero before the node has joined.
   address @8 :Text;       # Where this node listens, as host:port; empty for clients.
   target @9 :Text;        # Name of the wanted node; empty if the dialer knows only an address.
 
-  process @10 :Process;   # Lets a node on the same computer observe the end of this process
+  process @10 :Process;   # Lets a node on the same machine observe the end of this process
                           # (docs/protocol.md P5).
   mapVersion @11 :UInt64; # Version of the sender's newest cluster map. The side with the older map
                           # asks for the newer map.

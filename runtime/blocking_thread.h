@@ -5,7 +5,7 @@
 //   });
 //
 // The thread has an event loop of its own, which runs only while the thread waits. In simulation
-// the thread is a fiber, so blocking code runs on virtual time, and a seed repeats it.
+// the thread is a fiber, so blocking code runs on virtual time, and a seed reproduces it.
 //
 // Threads: only the thread itself may use its BlockingThread. Other threads use its ThreadInbox.
 #pragma once

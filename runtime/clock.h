@@ -1,7 +1,7 @@
 // Clock: a monotonic clock, on which all time limits are based, and the wall clock.
 //
 // Now() never goes back, and does not depend on the wall clock. It also counts the time while the
-// computer is suspended (CLOCK_BOOTTIME). Compare values of Now() only within one process. They are
+// machine is suspended (CLOCK_BOOTTIME). Compare values of Now() only within one process. They are
 // absl::Time with an arbitrary origin, so that callers can calculate with absl::Duration.
 //
 // WallNow() is the time of day (CLOCK_REALTIME). This wall clock differs between nodes and may

@@ -3,7 +3,7 @@
 // A node takes every time of day that it stores or decides by from here, and never from
 // Clock::WallNow(). So a node whose own clock is a year ahead runs no reminder early, and erases no
 // actor. Membership finds the cluster's time (docs/protocol.md P9), and the node passes it to the
-// ClusterClock of each of its event loops. On any other loop, this is the computer's own clock.
+// ClusterClock of each of its event loops. On any other loop, this is the machine's own clock.
 //
 // Each event loop has one, which is used only on that loop.
 #pragma once
@@ -20,10 +20,10 @@ namespace troupe {
 inline constexpr absl::Duration kClockJump = absl::Seconds(1);
 
 // Times are kept as offsets from the monotonic Clock::Now(), so that they go on by themselves,
-// whatever happens to the computer's wall clock.
+// whatever happens to the machine's wall clock.
 struct ClockSetting {
-  std::optional<absl::Duration> offset;  // If not set, the computer's wall clock is used as it is.
-  bool is_own = false;                   // The computer's wall clock shows this time, too.
+  std::optional<absl::Duration> offset;  // If not set, the machine's wall clock is used as it is.
+  bool is_own = false;                   // The machine's wall clock shows this time, too.
   // Set while expiry is held after a jump that nobody has confirmed: the offset before the jump.
   std::optional<absl::Duration> before_jump;
   bool will_jump = false;  // The clocks show another time, which is followed if that lasts.
@@ -48,7 +48,7 @@ class ClusterClock {
   }
   // Returns false while the time is too doubtful to erase anything by it.
   bool MayExpire() const { return !setting_.before_jump && !setting_.will_jump; }
-  // Returns how far the computer's wall clock is ahead of Now().
+  // Returns how far the machine's wall clock is ahead of Now().
   absl::Duration OwnClockAhead() const { return clock_.WallNow() - Now(); }
 
   const ClockSetting& setting() const { return setting_; }

@@ -171,7 +171,7 @@ std::string Flags::Help() const {
     if (!flag.fallback.empty()) absl::StrAppend(&right, " [", flag.fallback, "]");
     AppendHelp(out, absl::StrCat("--", flag.name, takes_value ? " " : "", flag.placeholder), right);
   }
-  AppendHelp(out, "--help", "Prints this, then ends.");
+  AppendHelp(out, "--help", "Prints this, then exits.");
   return out;
 }
 

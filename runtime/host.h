@@ -107,13 +107,13 @@ class Host {
 // about 10 MB.
 inline constexpr size_t kInboxBound = 65536;
 
-// Identifies a process, so that a peer on the same computer can notice when the process ends. A
+// Identifies a process, so that a peer on the same machine can notice when the process ends. A
 // field is zero if its value is unknown.
 struct ProcessIdentity {
   int64_t pid = 0;
-  uint64_t start_time = 0;  // In clock ticks since the computer's boot; field 22 of /proc/PID/stat.
+  uint64_t start_time = 0;  // In clock ticks since the machine's boot; field 22 of /proc/PID/stat.
   uint64_t pid_namespace = 0;  // Inode of /proc/self/ns/pid.
-  // Hash of /proc/sys/kernel/random/boot_id, which identifies the computer.
+  // Hash of /proc/sys/kernel/random/boot_id, which identifies the machine.
   uint64_t boot_id_hash = 0;
 };
 
@@ -182,7 +182,7 @@ class Machine {
   virtual kj::Promise<uint64_t> TidyMemory() { return uint64_t{0}; }
   // Returns a promise that resolves when `process` has ended, which proves that the process is
   // dead. Returns nullopt if the process has already ended, or cannot be watched because it runs on
-  // another computer or in another pid namespace.
+  // another machine or in another pid namespace.
   virtual std::optional<kj::Promise<void>> WatchExit(const ProcessIdentity& process) = 0;
 
   // Runs `work`, such as reading a file, outside the event loop. May be called on the control loop

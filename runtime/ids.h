@@ -26,11 +26,11 @@ struct Id128 {
   }
 };
 
-// Number of one run of a node. The node gets the number when it registers in the cluster. A Boot is
-// unique in the cluster, and each new run of a node gets a higher one. 0 means "not registered".
+// Number of one run of a node. The node gets the number when it joins the cluster. A Boot is
+// unique in the cluster, and each new run of a node gets a higher one. 0 means "not joined".
 using Boot = uint64_t;
 
-// A number of each shard that rises by one with each new primary. Copies of the shard refuse
+// A number of each shard that rises by one with each new primary. Replicas of the shard refuse
 // messages with an older epoch.
 using Epoch = uint64_t;
 

@@ -12,7 +12,7 @@ namespace troupe {
 struct MachineFigures {
   double cpu_seconds = 0;       // Processor time used so far.
   uint64_t resident_bytes = 0;  // Memory in use.
-  uint64_t memory_max = 0;      // The container's memory limit, or the computer's whole memory.
+  uint64_t memory_max = 0;      // The container's memory limit, or the machine's whole memory.
   uint64_t open_files = 0;      // Open file descriptors.
   uint64_t files_max = 0;
   uint64_t disk_free = 0;  // Free bytes on the disk of the data directory.

@@ -42,10 +42,10 @@ class DetachedStream {
 // What the kernel reports about the delivery of bytes written to a stream. All fields are zero if
 // the kernel does not report them, as for Unix sockets.
 struct Delivery {
-  uint64_t acknowledged = 0;  // Bytes acknowledged by the other computer so far.
+  uint64_t acknowledged = 0;  // Bytes acknowledged by the other machine so far.
   // How often the kernel has retransmitted the unacknowledged bytes since the last acknowledgement.
   // The pause doubles each time, so the third retransmission comes after more than a second.
-  int repeats = 0;
+  int retransmits = 0;
 };
 
 struct Accepted {

@@ -74,7 +74,7 @@ class RecordStore : public RecordReader {
   //
   // Writes are applied in the order of the calls. After a crash, the store has all writes up to
   // some point and none after it. The store does not limit how many writes wait. Its callers do: a
-  // copy of a shard accepts no more changes while too much of its data waits for the disk.
+  // replica of a shard accepts no more changes while too much of its data waits for the disk.
   //
   // Waits while the disk is full. Rejects with FAILED and the reason when the disk fails, and so
   // does every later write.

@@ -1,7 +1,7 @@
 // ServerTls: TLS for a port at which only the server shows a certificate, as browsers expect.
 //
 // It speaks TLS 1.3, and 1.2 with ECDHE and AEAD, offers http/1.1 by ALPN, and resumes sessions by
-// tickets. Handshakes are computed within the budget for strangers (strangers.h).
+// tickets. Handshakes are computed within the budget for unauthenticated peers (strangers.h).
 //
 // Thread-safe: all loops share one object, which must outlive its promises. Not for the simulator.
 #pragma once
@@ -23,7 +23,7 @@ class ServerTls {
                                                          std::string key_file);
   virtual ~ServerTls() = default;
 
-  // Uses the files anew whenever they change, or logs why it cannot, and lets the node's status
+  // Uses the files again whenever they change, or logs why it cannot, and lets the node's status
   // know when the certificate expires. Run it on one loop. Never resolves.
   virtual kj::Promise<void> Follow(Host& host) = 0;
 

@@ -1,4 +1,5 @@
-// StrangerQueue: decides which work for strangers runs next, and when (strangers.h).
+// StrangerQueue: decides which work for strangers (unauthenticated peers) runs next, and when
+// (strangers.h).
 //
 // - Work takes its processor time from one budget, and gives it back when the stranger proves
 //   itself. So only wasted time is limited.

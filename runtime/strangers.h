@@ -1,4 +1,5 @@
-// What a process does for strangers: peers that have not proved yet who they are.
+// What a process does for *strangers*: unauthenticated peers, which have not proved yet who they
+// are.
 //
 // Whatever a stranger can make expensive, such as a TLS handshake or the check of a signature, runs
 // outside the event loops, within one budget for the whole machine (stranger_queue.h). Call these

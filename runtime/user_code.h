@@ -26,9 +26,9 @@ class Host;
 
 // Who waits for a piece of user code, and so can give it up if it turns out to be fatal.
 enum class Caller : uint8_t {
-  kNone,       // Nobody: a timer, a reminder, a told call, a constructor.
-  kKnown,      // A caller that repeats the call under the same id.
-  kAnonymous,  // A caller whose repeated call may have another id, as reads have.
+  kNone,       // Nobody: a timer, a reminder, a one-way call, a constructor.
+  kKnown,      // A caller that retries the call under the same id.
+  kAnonymous,  // A caller whose retried call may have another id, as reads have.
 };
 
 class UserCode {

@@ -194,7 +194,7 @@ Task<void> BlobCopier::Hold() {
   co_await holding;
   for (const std::string& node : backup_->NodesDown()) {
     std::cerr << "troupe: warning: node " << node
-              << " is excluded, so the backup lacks the blobs of which no running node has a copy"
+              << " is down, so the backup lacks the blobs of which no running node has a replica"
               << std::endl;
   }
 }

@@ -59,7 +59,7 @@ struct BlobSum {
 BlobSum SumOfBlobs(std::string_view list);
 // Reads and checks all bytes.
 BlobSum VerifyBlobs(const BackupOnDisk& stored, Progress& progress);
-// Stores the blobs under their old ids. May be repeated. Call it before the actors are restored.
+// Stores the blobs under their old ids. May be retried. Call it before the actors are restored.
 void RestoreBlobs(Connection& connection, const BackupOnDisk& stored, Progress& progress);
 // Deletes the files of the blobs that are in none of the lists, and returns their number.
 size_t PruneBlobs(const std::string& directory, const std::set<std::string>& lists);

@@ -259,7 +259,7 @@ std::string Renew(const CertsCommand& command) {
   for (const std::string& name : directory.Names()) {
     const X509List issued = directory.IssuedTo(name);
     if (name == "node" || name == command.client || directory.IsRevoked(*issued.back())) continue;
-    absl::StrAppend(&out, directory.Folder(name), ": ends on ", UtcText(EndOf(*issued.back())),
+    absl::StrAppend(&out, directory.Folder(name), ": expires on ", UtcText(EndOf(*issued.back())),
                     ". Renew it with --client ", name, "\n");
   }
   const absl::Time end = EndOf(*authority.certificate);

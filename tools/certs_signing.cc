@@ -19,7 +19,7 @@ namespace troupe::certs {
 namespace {
 
 constexpr const char* kHostsOfAll[] = {kNodeCertificateName, "localhost", "127.0.0.1", "::1"};
-// The validity of a new certificate begins an hour in the past, so that computers whose clocks are
+// The validity of a new certificate begins an hour in the past, so that machines whose clocks are
 // slow accept the certificate at once.
 constexpr long kEarlierSeconds = 3600;
 

@@ -25,7 +25,7 @@ Connection::Connection(const ClusterAccess& cluster, CallMetadata metadata)
                                   .metadata = std::move(metadata)}) {
   const absl::Time begun = client.host().clock().Now();
   client.Connected(kConnectLimit).wait(machine->wait_scope());
-  // A door needs a second handshake. Errors show the limit, so it is a round number.
+  // A relay needs a second handshake. Errors show the limit, so it is a round number.
   link_time = absl::Floor(2 * (client.host().clock().Now() - begun), absl::Milliseconds(100));
 }
 

@@ -31,7 +31,7 @@ const char* WordFor(Grade grade) {
     case Grade::kWarning:
       return "soon";
     case Grade::kBad:
-      return "MEND";
+      return "FIX";
   }
   return "";
 }
@@ -42,7 +42,7 @@ std::string Advice(DialOutcome outcome) {
       return ". Nothing listens there: start the node, or correct the address";
     case DialOutcome::kTimedOut:
     case DialOutcome::kUnreachable:
-      return ". The computer is down, the node stands still, or a firewall drops the packets";
+      return ". The machine is down, the node is paused, or a firewall drops the packets";
     default:
       return "";
   }

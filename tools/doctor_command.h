@@ -1,4 +1,4 @@
-// `troupe doctor`: checks the nodes of a cluster, and says what to mend.
+// `troupe doctor`: checks the nodes of a cluster, and says what to fix.
 #pragma once
 
 #include <string>
@@ -6,7 +6,7 @@
 
 namespace troupe {
 
-// Returns 0 if nothing has to be mended now, 1 if something has, and 2 if the arguments are not
+// Returns 0 if nothing has to be fixed now, 1 if something has, and 2 if the arguments are not
 // valid.
 int RunDoctorCommand(const std::vector<std::string>& arguments);
 

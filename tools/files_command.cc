@@ -124,8 +124,8 @@ int RemoveFiles(Connection& connection, const FilesCommand& command) {
   return code;
 }
 
-void AddFilesOnlyFlags(Flags& flags, int& copies) {
-  flags.Number("copies", copies, {1, 3}, "With files put: how many nodes store the file.");
+void AddFilesOnlyFlags(Flags& flags, int& replicas) {
+  flags.Number("replicas", replicas, {1, 3}, "With files put: how many nodes store the file.");
 }
 
 }  // namespace
@@ -134,7 +134,7 @@ int RunFilesCommand(const std::vector<std::string>& arguments) {
   FilesCommand command;
   Flags flags;
   AddClusterFlags(flags, command.cluster);
-  AddFilesOnlyFlags(flags, command.options.copies);
+  AddFilesOnlyFlags(flags, command.options.replicas);
   flags.Words("", [&command](const std::string& word) {
     (command.verb.empty() ? command.verb : command.words.emplace_back()) = word;
     return true;

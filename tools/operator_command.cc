@@ -112,7 +112,7 @@ void AddOperatorFlags(Flags& flags, OperatorCommand& command) {
   }
   flags.Switch("yes", command.request.confirmed,
                command.request.kind == OperatorRequest::Kind::kRemoveNode
-                   ? "Also removes a node that runs, or on whose copies shards still count."
+                   ? "Also removes a node that runs, or on whose replicas shards still count."
                    : "Confirms the loss without being asked.");
 }
 
@@ -151,13 +151,13 @@ std::string Consequence(const OperatorRequest& request) {
                  ? std::string("all LOST shards start again, empty")
                  : absl::StrCat("shards ", Shown(request.shards), " start again, empty");
     case OperatorRequest::Kind::kDeclareLost:
-      return absl::StrCat("all copies of shards ", Shown(request.shards), " are given up");
+      return absl::StrCat("all replicas of shards ", Shown(request.shards), " are given up");
     case OperatorRequest::Kind::kNewGeneration:
-      return "every node that does not answer is removed from the cluster, with all its copies. "
+      return "every node that does not answer is removed from the cluster, with all its replicas. "
              "What only these have, perhaps all state, is lost even if they return; make sure that "
-             "these nodes are down";
+             "these nodes do not run";
     case OperatorRequest::Kind::kEnd:
-      return "the node ends";
+      return "the node exits";
     case OperatorRequest::Kind::kConfirmClock:
       return "the cluster's time counts as right, and all actors that have expired by it are "
              "erased";
@@ -186,7 +186,7 @@ std::string ToText(const OperatorRequest& request, const OperatorReply& reply) {
                         : "start again, empty: ",
                     Shown(reply.shards));
   }
-  return absl::StrCat(out, "; map version ", reply.version, "\n");
+  return absl::StrCat(out, "; cluster map version ", reply.version, "\n");
 }
 
 std::string ToJson(const OperatorReply& reply) {
@@ -265,7 +265,7 @@ int RunOperatorCommand(const OperatorCommand& command) {
     if (!absl::IsAborted(reply.status)) break;
     if (!waited) {
       std::cerr << reply.status.message()
-                << "; `troupe status` shows the progress. It goes on if you end this command"
+                << "; `troupe status` shows the progress. It goes on if you interrupt this command"
                 << std::endl;
     }
     host.timer().afterDelay(250 * kj::MILLISECONDS).wait((*machine)->wait_scope());

@@ -20,7 +20,7 @@ const char* RiskOf(const RepairRequest& request) {
   if (request.action != RepairAction::kEnd) return nullptr;
   return request.subject == RepairSubject::kRuns
              ? "an ended run is left half done: its own changes are undone, and its effects stay"
-             : "a discarded letter never runs";
+             : "a discarded call never runs";
 }
 
 absl::Status ReadRepairWords(std::vector<std::string> words, bool confirmed, RepairRequest& out) {
@@ -68,7 +68,7 @@ std::string RepairAsText(const RepairRequest& request, const RepairReport& repor
                   ": ", report.count, "\n");
   if (report.skipped == 0) return out;
   return absl::StrCat(out, "left alone: ", report.skipped,
-                      !of_runs ? ", which have had effects that a retry would repeat\n"
+                      !of_runs ? ", which have had effects that a retry would duplicate\n"
                       : request.action == RepairAction::kEnd
                           ? ", which are not paused; to end one all the same, give its id\n"
                           : ", which are not paused\n");

@@ -32,13 +32,13 @@ struct RestartOptions {
   int patience_seconds = 120;
   int watch_seconds = 10;
   std::vector<std::string> only;  // Empty for all nodes.
-  bool fewer_copies = false;      // Goes on although there are fewer nodes than copies.
+  bool fewer_replicas = false;    // Goes on although there are fewer nodes than replicas.
 };
 
-// Returns true if each shard has enough in-sync copies on other nodes than `node`.
+// Returns true if each shard has enough in-sync replicas on other nodes than `node`.
 bool ShardsCanSpare(const ClusterState& map, Boot node) {
   for (ShardId id = 0; id < map.shards.size(); ++id) {
-    const auto is_other = [&](CopyId copy) { return copy != node && map.IsUp(copy); };
+    const auto is_other = [&](ReplicaId replica) { return replica != node && map.IsUp(replica); };
     if (std::ranges::count_if(map.shards[id].isr, is_other) < map.min_isr(id)) return false;
   }
   return true;
@@ -108,23 +108,23 @@ class RollingRestart {
       return false;
     });
     if (!ready)
-      ThrowLate("not all nodes are up with all their copies, so no node can be missed now");
-    const auto copies = report_.copies_possible, wanted = uint64_t{report_.config.replicas};
-    if (IsWhole() && (copies < 2 || (copies < wanted && !options_.fewer_copies))) {
+      ThrowLate("not all nodes are up with all their replicas, so no node can be missed now");
+    const auto replicas = report_.replicas_possible, wanted = uint64_t{report_.config.replicas};
+    if (IsWhole() && (replicas < 2 || (replicas < wanted && !options_.fewer_replicas))) {
       throw Failed(
-          absl::StrCat("each actor has only ", copies, " of ", wanted,
-                       " copies, because nodes are missing. Start them first",
-                       copies < 2 ? "" : ", or add --fewer-copies if there are no more nodes"));
+          absl::StrCat("each actor has only ", replicas, " of ", wanted,
+                       " replicas, because nodes are missing. Start them first",
+                       replicas < 2 ? "" : ", or add --fewer-replicas if there are no more nodes"));
     }
   }
 
   void Restart(const std::string& name) {
     const NodeRow old = Row(name);
-    std::cout << name << ": ends" << std::endl;
+    std::cout << name << ": exits" << std::endl;
     const absl::Time begun = absl::Now();
-    const Way way = connection_.client.WayTo(name).value_or(old.address);
+    const Route route = connection_.client.RouteTo(name).value_or(old.address);
     const OperatorReply reply =
-        AskNode(connection_.machine->control(), way, options_.cluster.cluster_name,
+        AskNode(connection_.machine->control(), route, options_.cluster.cluster_name,
                 {OperatorRequest::Kind::kEnd, {}}, kEndLimit)
             .wait(connection_.wait_scope());
     if (!reply.status.ok()) throw Failed(std::string(reply.status.message()));
@@ -132,12 +132,12 @@ class RollingRestart {
     restarted_.push_back(name);
     if (!Await([&] { return Row(name).boot > old.boot && IsWhole(); })) {
       ThrowLate(absl::StrCat(name,
-                             " is not back with all copies. See its log, or why its supervisor "
+                             " is not back with all replicas. See its log, or why its supervisor "
                              "does not start it"));
     }
     judge_.OnBack(report_);
     const uint64_t build = Row(name).build;
-    std::cout << absl::StrFormat("%s: back with all copies after %.1f s, with %s build %s", name,
+    std::cout << absl::StrFormat("%s: back with all replicas after %.1f s, with %s build %s", name,
                                  absl::ToDoubleSeconds(absl::Now() - begun),
                                  build == old.build ? "the same" : "the new", NameOfBuild(build))
               << std::endl;
@@ -197,7 +197,7 @@ class RollingRestart {
     if (restarted_.empty()) return "";
     return absl::StrCat(
         "\nTo go back, install the former program, and run: troupe rolling-restart --only ",
-        absl::StrJoin(restarted_, ","), options_.fewer_copies ? " --fewer-copies" : "");
+        absl::StrJoin(restarted_, ","), options_.fewer_replicas ? " --fewer-replicas" : "");
   }
   [[noreturn]] void ThrowLate(const std::string& what) const {
     throw Failed(absl::StrCat("after ", options_.patience_seconds, " s, ", what,
@@ -238,8 +238,8 @@ int RunRestartCommand(const std::vector<std::string>& arguments) {
             });
   flags.Number("patience", options.patience_seconds, {1, 86400},
                "Seconds to wait until a node is back.");
-  flags.Switch("fewer-copies", options.fewer_copies,
-               "Restarts the nodes although there are fewer nodes than copies of each actor.");
+  flags.Switch("fewer-replicas", options.fewer_replicas,
+               "Restarts the nodes although there are fewer nodes than replicas of each actor.");
   AddClusterFlags(flags, options.cluster);
   if (auto read = flags.Read(arguments); !read.ok()) return RefuseArguments(read);
   RollingRestart(options).Run();

@@ -55,11 +55,11 @@ constexpr const char* kCommands = R"(
   new DIR                  creates a project: an actor, its node and its test; the name of the
                            program is the last part of DIR
   run [FLAG]... PROGRAM [ARGUMENT]...
-                           runs a parallel program here or on other computers, and prints its
+                           runs a parallel program here or on other machines, and prints its
                            results: `troupe run -n 8 ./heat`. `troupe run --help` lists its flags
   status                   shows the members, the coordinator, the shards and the actors
   doctor                   checks the nodes: ports, clocks, limits, disks, certificates and versions.
-                           Says what to mend. The exit code is 1 if something is wrong now
+                           Says what to fix. The exit code is 1 if something is wrong now
   top                      shows what is wrong, calls per second and how long they take, and what
                            happens, live. Ends with q. Nodes show the same as a web page at /
   call TYPE/KEY METHOD [JSON]
@@ -82,9 +82,9 @@ constexpr const char* kCommands = R"(
   files get NAME [PATH]    reads a file of the cluster; - is the standard output
   files ls [PREFIX]        lists the files of the cluster
   files rm NAME...         removes files of the cluster
-  rolling-restart          ends one node after the other, waits until it is back with all copies, and
-                           watches it. Stops at a crash or at rising errors, and says how to go back.
-                           systemd, Kubernetes or the like must start the nodes again
+  rolling-restart          stops one node after the other, waits until it is back with all replicas,
+                           and watches it. Stops at a crash or at rising errors, and says how to go
+                           back. systemd, Kubernetes or the like must start the nodes again
   trace TYPE/KEY           shows the calls of an actor as they happen
   resume TYPE/KEY          ends the suspension of an actor, so that it is tried again at once
   runs [show] [WHICH]      lists the methods that are paused, or have been running for more than a
@@ -95,16 +95,16 @@ constexpr const char* kCommands = R"(
                            differ; needs --yes
   runs end WHICH           ends paused runs, or any run by its id. Their effects stay; needs --yes
   dead-letters [show] [WHICH]
-                           lists the told calls, reminders and notices that have failed. WHICH is an
-                           id, TYPE/KEY, or the beginning of such names and *
+                           lists the one-way calls, reminders and notices that have failed. WHICH
+                           is an id, TYPE/KEY, or the beginning of such names and *
   dead-letters retry WHICH
                            tells them again, unless they have had effects
   dead-letters discard WHICH
                            deletes them; needs --yes
-  waits [TYPE/KEY]         lists locked actors, and told calls that wait. A name that ends with *
-                           stands for all that begin so
+  waits [TYPE/KEY]         lists locked actors, and one-way calls that wait. A name that ends
+                           with * stands for all that begin so
   unlock TYPE/KEY[*]       aborts the transaction that locks an actor, unless it is committed
-  drop-calls TYPE/KEY[*]   lets the told calls that wait for an actor fail; needs --yes
+  drop-calls TYPE/KEY[*]   lets the one-way calls that wait for an actor fail; needs --yes
   subscribers Topic/KEY    lists the actors that have subscribed to a topic, the slowest first
   unsubscribe Topic/KEY TYPE/KEY
                            removes a subscriber, such as one that holds the topic up; needs --yes
@@ -112,9 +112,9 @@ constexpr const char* kCommands = R"(
   recover --node HOST:PORT
                            lets the cluster continue from this node after a majority of the
                            voters was lost for good. Removes all nodes that do not answer, with
-                           their copies, so make sure that these nodes are down. Is refused while a
-                           majority of the voters answers
-  declare-lost SHARD...    gives up all copies of shards that have no primary, so that `recover`
+                           their replicas, so make sure that these nodes do not run. Is refused
+                           while a majority of the voters answers
+  declare-lost SHARD...    gives up all replicas of shards that have no primary, so that `recover`
                            can start these shards again
   remove-node NAME         makes the cluster smaller. A node that is down is forgotten. One that
                            runs first hands over all that it has, and then idles; needs --yes

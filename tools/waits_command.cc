@@ -21,7 +21,7 @@ std::string WaitsAsText(const ClusterWaits& waits, WaitsAction action) {
   std::string out;
   for (const auto& [actor, calls, detail] : waits.entries) {
     absl::StrAppend(&out, done, actor, " ");
-    if (calls > 0) absl::StrAppend(&out, calls, calls == 1 ? " told call " : " told calls ");
+    if (calls > 0) absl::StrAppend(&out, calls, calls == 1 ? " one-way call " : " one-way calls ");
     absl::StrAppend(&out, detail, "\n");
   }
   if (waits.more > 0) absl::StrAppend(&out, "and ", waits.more, " more\n");
@@ -32,7 +32,7 @@ std::string WaitsAsJson(const ClusterWaits& waits) {
   std::vector<Json> rows;
   for (const auto& [actor, calls, detail] : waits.entries) {
     rows.push_back(Json::Object(
-        {{"actor", actor}, {"locked", calls == 0}, {"told_calls", calls}, {"detail", detail}}));
+        {{"actor", actor}, {"locked", calls == 0}, {"one_way_calls", calls}, {"detail", detail}}));
   }
   return Json::Object({{"waits", rows}, {"more", waits.more}}).text() + "\n";
 }

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/activation/ration.h"
+#include "troupe/actors/activation/storage_quota.h"
 #include "troupe/actors/activation/turn.h"
 #include "troupe/actors/calls/interception.h"
 #include "troupe/rpc/status.h"
@@ -165,7 +165,7 @@ std::optional<kj::Exception> Activation::WhyNotAdmitted(const InboundCall& call)
       return Overloaded(absl::StrCat(self_.Describe(call), ": ", full));
     // What actors do for a call goes on, or a caller could make a method wait halfway.
     if (!from_actor && !call.header().metadata.empty()) {
-      if (auto why = WhyOverRation(self_, call.header().metadata)) return why;
+      if (auto why = WhyOverStorageQuota(self_, call.header().metadata)) return why;
     }
   }
   const size_t waiting = from_actor ? mailbox_.size() : mailbox_.calls_of_clients();
@@ -210,7 +210,7 @@ void Activation::NoteArrival() {
 void Activation::DeliverAskState(kj::Own<InboundCall> call) {
   const auto& state = tentative() ? kept_.savepoint->state : kept_.state;
   Payload out = state->empty() ? EmptyResults() : Payload::Own(CopyWords(*state));
-  // Send the answer only when all in-sync copies have this state. Otherwise a failover could undo
+  // Send the answer only when all in-sync replicas have this state. Otherwise a failover could undo
   // changes that the caller has already seen.
   calls_.FinishWhenSafe(kj::mv(call), std::move(out));
   KeepLooking();

@@ -17,7 +17,7 @@
 //   Turn          runs any other method on the ActorObject; CallOrigins sends the calls it makes
 //   CloseTurn()   saves the changes of the turn in KeptState, or undoes them
 //   CutTurn       is a turn that a failover has interrupted, until it is replayed
-//   CallAnswers   sends the answer when all in-sync copies have these changes
+//   CallAnswers   sends the answer when all in-sync replicas have these changes
 // All that modules add to the actor is behind ActorParts.
 #pragma once
 
@@ -139,7 +139,7 @@ class Activation final : private ActorTurns,
   // suspended.
   absl::Status Unsuspend();
   std::string WhySuspended() const;
-  // For operators: the told calls in the mailbox.
+  // For operators: the one-way calls in the mailbox.
   size_t CountTold() const;
   size_t DropTold(const kj::Exception& why);  // Returns how many have failed.
   // For operators: the run that has begun and not ended, if there is one.
@@ -314,8 +314,8 @@ class Activation final : private ActorTurns,
   struct Retirement {
     enum class Why : uint8_t { kNone, kIdle, kAsked, kForMove } why = Why::kNone;
     bool deactivated = false;    // OnDeactivate() has begun or is not needed. No turn follows.
-    bool awaiting_safe = false;  // The activation ends once all in-sync copies have its changes.
-    uint64_t safe_batch = 1;     // All in-sync copies are known to have it.
+    bool awaiting_safe = false;  // The activation ends once all in-sync replicas have its changes.
+    uint64_t safe_batch = 1;     // All in-sync replicas are known to have it.
     absl::Time active_at;        // When the actor was last found to have work.
   };
 

@@ -43,7 +43,7 @@ bool Activation::Erase() {
   self_.supervisor = nullptr;
   self_.shard.OnErased(self_.id);
   if (cut_ != nullptr) EndCutTurn(IsErased(NameOfRun()));
-  // The errors are stored, so that no call runs on the empty actor when it is repeated.
+  // The errors are stored, so that no call runs on the empty actor when it is retried.
   for (auto& entry : mailbox_.TakeAll()) {
     if (entry.call.get() == nullptr) continue;
     kj::Exception why = IsErased(self_.Describe(*entry.call));

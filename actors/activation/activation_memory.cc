@@ -1,4 +1,4 @@
-// Activation: refuses or delays the turns for which a copy of the shard has no memory (P3.26).
+// Activation: refuses or delays the turns for which a replica of the shard has no memory (P3.26).
 #include <algorithm>
 #include <utility>
 
@@ -11,8 +11,8 @@
 namespace troupe {
 namespace {
 
-// A few told calls are no growth, so that an actor can still tell another one to erase. But letters
-// must not multiply where they already wait.
+// A few one-way calls are no growth, so that an actor can still tell another one to erase. But
+// letters must not multiply where they already wait.
 size_t GrowthByLetters(const KeptState::OpenTurn& turn) {
   constexpr size_t kUncountedBytes = 2 << 10;
   if (turn.met_congestion && turn.letters.size() > 1) return turn.letter_bytes;
@@ -73,7 +73,7 @@ std::unique_ptr<kj::Exception> Activation::WhyPutOff() {
                      : std::make_unique<kj::Exception>(RefuseForMemory(" is put off", why));
 }
 
-// Saves the actor's state for the running turn, unless that needs memory which a copy lacks
+// Saves the actor's state for the running turn, unless that needs memory which a replica lacks
 // (P3.26). A call that has not waited is refused first, because undoing it leaves no trace. Other
 // turns have done more work, or have no caller who could give up.
 kj::Maybe<kj::Exception> Activation::SaveTurn() {
@@ -82,7 +82,7 @@ kj::Maybe<kj::Exception> Activation::SaveTurn() {
     growth_bytes += GrowthByLetters(turn);
     const bool of_a_call = turn.kind == TurnKind::kCall;
     if (IsCongested(self_)) growth_bytes -= turn_->frees_bytes;
-    // A told call that does not grow frees its letter.
+    // A one-way call that does not grow frees its letter.
     if (growth_bytes < 0 || (growth_bytes == 0 && (!of_a_call || turn_->unattended))) return;
     const MemoryLevel level = growth_bytes == 0            ? MemoryLevel::kExhausted
                               : of_a_call && !turn_->waits ? MemoryLevel::kFull

@@ -16,8 +16,8 @@
 namespace troupe {
 namespace {
 
-// A move waits so long for a run that the next primary could replay. A replay repeats open requests
-// to services outside, so it is better if the run ends here.
+// A move waits so long for a run that the next primary could replay. A replay sends open requests
+// again to services outside, so it is better if the run ends here.
 constexpr absl::Duration kMoveWaitsForRun = absl::Seconds(1);
 
 }  // namespace
@@ -101,7 +101,7 @@ bool Activation::StartCutTurn() {
 bool Activation::RefuseCutTurn(const kj::Exception& why) {
   if (cut_->has_effects()) return false;
   if (auto call = kj::mv(cut_->call); call.get() != nullptr)
-    calls_.Answer(kj::mv(call), kj::cp(why), CallAnswers::Repeat::kRunsAgain);
+    calls_.Answer(kj::mv(call), kj::cp(why), CallAnswers::Retry::kRunsAgain);
   DropCutTurn();
   return true;
 }
@@ -206,7 +206,7 @@ void Activation::RewindTurn() {
   cut_->call = kj::mv(turn_->call);
   cut_->journal = turn_->journal;
   if (cut_->call.get() != nullptr) cut_->call->NoteEnd();
-  if (turn_->part != 0) (void)parts_->OnTurnEnd(turn_->part, ActorPart::Next::kRepeat);
+  if (turn_->part != 0) (void)parts_->OnTurnEnd(turn_->part, ActorPart::Next::kRetry);
   auto closed = std::move(turn_);
   kept_.turn = nullptr;
   DropObject();

@@ -47,15 +47,15 @@ class ActivationShard {
   NextBatch next_batch;
   virtual uint64_t AskForBatch() = 0;  // Returns its number.
   virtual bool IsSafe(SafePoint needed) const = 0;
-  // Runs done(true) once `needed` is safe, possibly at once. Runs done(false) instead if this copy
-  // stops serving.
+  // Runs done(true) once `needed` is safe, possibly at once. Runs done(false) instead if this
+  // replica stops serving.
   virtual void Hold(SafePoint needed, HeldAnswers::Done done) = 0;
   // The next three change the shard's channels in the next batch. So the actor must save the change
   // that causes this, before the event loop goes on. The same holds if it finishes a letter.
   virtual void Post(Letter letter) = 0;
   virtual Journals& journals() = 0;  // Not for an activation that has stopped.
   virtual void StoreOutcome(const CallHeader& call, const CallOutcome& outcome,
-                            absl::Duration keys_kept) = 0;  // For a repeat of the call.
+                            absl::Duration idempotency_ttl) = 0;  // For a retry of the call.
   // Returns the call of a run that must be replayed, or null if that is gone or open already.
   virtual kj::Own<InboundCall> Reopen(const BegunTurn& cut) = 0;
   // Keeps the record of a run that has failed after these effects (dead_letters.h). `call` is that
@@ -72,7 +72,8 @@ class ActivationShard {
   virtual const ReplicaMutations& mutations() const = 0;
   // Returns why the disk cannot take changes now. Empty if it can.
   virtual std::string WhyNoRoom() const = 0;
-  // Returns a text that names an in-sync copy whose memory has reached `level`. Empty if none has.
+  // Returns a text that names an in-sync replica whose memory has reached `level`. Empty if none
+  // has.
   virtual std::string WhyNoMemory(MemoryLevel level) const = 0;
 
   virtual bool MayChange() const = 0;  // Returns true if work that nobody waits for may begin now.
@@ -99,7 +100,7 @@ class ActivationShard {
   virtual void OnWakeRefused() = 0;  // For lack of memory, or because of a congestion.
   virtual void OnSuspended(const ActorId& actor, bool suspended) = 0;
   // An actor of this type needs a newer program. For kAwaitsNewerFor, the shard looks for an
-  // in-sync copy that has one, and moves there.
+  // in-sync replica that has one, and moves there.
   virtual void SeekNewerProgram(uint64_t type) = 0;
   virtual void OnErased(const ActorId& actor) = 0;  // Ends its suspension, for whatever reason.
 

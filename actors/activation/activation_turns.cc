@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/activation/ration.h"
+#include "troupe/actors/activation/storage_quota.h"
 #include "troupe/actors/activation/turn.h"
 #include "troupe/actors/channels/held_letter.h"
 #include "troupe/rpc/status.h"
@@ -50,7 +50,7 @@ void Activation::StartMutating(kj::Own<InboundCall> call) {
     if (!tentative() && retirement_.why == Retirement::Why::kForMove) {
       retirement_.why = Retirement::Why::kNone;
     }
-    kept_.Stage();  // The savepoint must not reach the copies before the end of its turn.
+    kept_.Stage();  // The savepoint must not reach the replicas before the end of its turn.
     if (!tentative())
       Parts().claim_waits = {header.chain.empty() ? std::nullopt
                                                   : std::optional(header.chain.back().turn)};
@@ -130,22 +130,22 @@ void Activation::ReportHalfDone(const InboundCall& call, const kj::Exception& wh
 // Answers a call whose turn has ended, and decides what happens if that call arrives again.
 void Activation::Answer(kj::Own<InboundCall> call, CallOutcome&& outcome,
                         kj::Maybe<kj::Exception>& failure, TurnEnd end) {
-  using enum CallAnswers::Repeat;
+  using enum CallAnswers::Retry;
   const CallHeader& header = call->header();
-  auto repeat = kGetsThisAnswer;
+  auto retry = kGetsThisAnswer;
   switch (end) {
     case TurnEnd::kSucceeded:
       break;
     case TurnEnd::kRefused:
-      // The run has given way in a cycle. Nothing else would begin a client's call anew.
+      // The run has given way in a cycle. Nothing else would begin a client's call again.
       if (ErrorCodeOf(KJ_ASSERT_NONNULL(failure)) == ErrorCode::kCallCycle && !IsFromActor(*call))
         return mailbox_.PutBack(kj::mv(call));
-      repeat = kRunsAgain;
+      retry = kRunsAgain;
       break;
     case TurnEnd::kFailed:
       // These callers retry a temporary error under the same id, and would get it for ever.
       if (IsPassing(failure) && (ToldCall(header.id) != nullptr || HasKey(header.id)))
-        repeat = kRunsAgain;
+        retry = kRunsAgain;
       break;
     case TurnEnd::kFailedAfterEffect:
       // A temporary error would invite a retry, which would have the effect a second time.
@@ -159,14 +159,15 @@ void Activation::Answer(kj::Own<InboundCall> call, CallOutcome&& outcome,
   }
   KJ_IF_MAYBE (e, failure) {
     outcome.emplace<kj::Exception>(kj::cp(*e));
-    if (ToldCall(header.id) != nullptr && repeat == kGetsThisAnswer)  // It may be kept.
-      ChargeRation(self_, header.metadata, kNewActorBytes + std::ssize(call->params().bytes()));
+    if (ToldCall(header.id) != nullptr && retry == kGetsThisAnswer)  // It may be kept.
+      ChargeStorageQuota(self_, header.metadata,
+                         kNewActorBytes + std::ssize(call->params().bytes()));
   }
   if (header.claim != nullptr) {  // Even an error goes back as results, which name the lock.
     outcome.emplace<Payload>(parts_->holder()->Wrap(outcome));
-    repeat = kGetsThisAnswer;
+    retry = kGetsThisAnswer;
   }
-  calls_.Answer(kj::mv(call), std::move(outcome), repeat);
+  calls_.Answer(kj::mv(call), std::move(outcome), retry);
   if (end == TurnEnd::kRefused) return;
   KJ_IF_MAYBE (e, failure) OnFailedCall(*e);
 }
@@ -312,7 +313,7 @@ Activation::TurnEnd Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
   if (failure == nullptr) {
     failure = KeepChanges();
   } else if (turn_->part != 0) {
-    KJ_IF_MAYBE (e, parts_->OnTurnEnd(turn_->part, ActorPart::Next::kRepeat)) failure = kj::mv(*e);
+    KJ_IF_MAYBE (e, parts_->OnTurnEnd(turn_->part, ActorPart::Next::kRetry)) failure = kj::mv(*e);
   }
   const TurnEnd end = EndOf(failure);
   auto closed = std::move(turn_);

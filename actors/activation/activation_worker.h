@@ -48,7 +48,7 @@ class ActivationWorker {
   virtual const Registry& registry() const = 0;
   virtual Router& router() = 0;
   virtual void OnTurn(ShardId shard, const ActorId& actor) = 0;  // A turn begins.
-  virtual LogThrottle& retry_warnings() = 0;      // For the warnings about repeated Tell() calls.
+  virtual LogThrottle& retry_warnings() = 0;      // For the warnings about retried one-way calls.
   virtual CallTimes& TimesOf(uint64_t type) = 0;  // `type` must be hosted by this node.
   // Returns the cluster's time (runtime/cluster_clock.h), which decides when actors wake.
   virtual absl::Time WallNow() const = 0;

@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/actor_parts.h"
-#include "troupe/actors/activation/ration.h"
+#include "troupe/actors/activation/storage_quota.h"
 #include "troupe/actors/calls/ref_message.h"
 #include "troupe/actors/schemas/unknown_fields.h"
 #include "troupe/rpc/status.h"
@@ -108,7 +108,7 @@ void ActorObject::SaveOrThrow(const std::string& before, Admit admit) {
   const int64_t growth =
       std::ssize(bytes) - std::ssize(old) + (with_rows ? kept_.rows->UnsavedGrowth() : 0);
   if (memory.MayRefuse(MemoryLevel::kFull)) admit(growth);
-  // The other copies report their memory only when they have the change. Until then, further
+  // The other replicas report their memory only when they have the change. Until then, further
   // turns must not grow without a limit. Growth is in the object, the store and two frames.
   if (growth > 0) memory.WaitToCopy(self_.Now(), 4 * static_cast<size_t>(growth));
   if (bytes.size() > kStateBytesMax) {
@@ -120,7 +120,8 @@ void ActorObject::SaveOrThrow(const std::string& before, Admit admit) {
   // What a tentative turn frees may come back.
   const bool counts = growth > 0 || (growth < 0 && kept_.savepoint == nullptr);
   if (counts && kept_.open() && !kept_.turn->frame.metadata.empty())
-    ChargeRation(self_, kept_.turn->frame.metadata, growth + (old.empty() ? kNewActorBytes : 0));
+    ChargeStorageQuota(self_, kept_.turn->frame.metadata,
+                       growth + (old.empty() ? kNewActorBytes : 0));
   if (bytes == old) return;
   Overwrite(kept_.state, bytes);
   kept_.state_changed = true;

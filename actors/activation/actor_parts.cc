@@ -223,7 +223,7 @@ void ActorParts::RunFirst(Queue& queue) {
     // The caller relies on the changes that the answer reports, so a failover must not undo them.
     return calls.FinishWhenSafe(kj::mv(call), std::move(outcome));
   }
-  using enum CallAnswers::Repeat;
+  using enum CallAnswers::Retry;
   calls.Answer(kj::mv(call), std::move(outcome), IsPassing(failure) ? kRunsAgain : kGetsThisAnswer);
 }
 
@@ -340,7 +340,7 @@ bool ActorParts::UpdateAgenda() {
     agenda.wake.Add(may_ask || table < kFirstOwnTable ? NextWakeOf(table)
                                                       : WakeTime{absl::UnixEpoch()});
   });
-  // Copies get times in nanoseconds, and must have the same agenda.
+  // Replicas get times in nanoseconds, and must have the same agenda.
   for (absl::Time* time : {&agenda.wake.at, &agenda.wake.reckoned}) {
     if (*time == absl::InfinitePast() || *time == absl::InfiniteFuture()) continue;
     *time = absl::FromUnixNanos(std::clamp(absl::ToUnixNanos(*time), INT64_MIN + 1, INT64_MAX - 1));

@@ -53,7 +53,7 @@ struct ActorSelf {
   const uint64_t key_hash = code.owner().hash;  // Tells its calls from those of other actors.
   const ReplicaMutations& mutations = shard.mutations();  // Deliberate errors, only used in tests.
 
-  // True if the activation has ended, or if this copy of the shard serves no more calls.
+  // True if the activation has ended, or if this replica of the shard serves no more calls.
   bool stopped = false;
   bool used = true;  // The actor has had work since the last regular check (Look()).
 

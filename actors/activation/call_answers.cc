@@ -27,9 +27,9 @@ void CallAnswers::EndLateCalls(Mailbox& mailbox, absl::Time now,
   }
 }
 
-void CallAnswers::Answer(kj::Own<InboundCall> call, CallOutcome&& outcome, Repeat repeat) {
-  if (repeat == Repeat::kGetsThisAnswer)
-    self_.shard.StoreOutcome(call->header(), outcome, self_.type.options.keys_kept);
+void CallAnswers::Answer(kj::Own<InboundCall> call, CallOutcome&& outcome, Retry retry) {
+  if (retry == Retry::kGetsThisAnswer)
+    self_.shard.StoreOutcome(call->header(), outcome, self_.type.options.idempotency_ttl);
   if (IsLetter(call->header().id)) return call->Finish(std::move(outcome));  // By a letter, too.
   kept_.MarkDirty();  // The answer waits for the batch that stores it.
   if (call->header().local_epoch != 0 && !kept_.open()) return call->Finish(std::move(outcome));

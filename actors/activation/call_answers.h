@@ -27,11 +27,11 @@ class CallAnswers {
   // error text that says what the calls have waited for.
   void EndLateCalls(Mailbox& mailbox, absl::Time now, kj::Function<std::string()> blocker);
 
-  enum class Repeat : uint8_t { kGetsThisAnswer, kRunsAgain };
+  enum class Retry : uint8_t { kGetsThisAnswer, kRunsAgain };
   // Answers a call that may have changed the actor.
   void Answer(kj::Own<InboundCall> call, CallOutcome&& outcome,
-              Repeat repeat = Repeat::kGetsThisAnswer);
-  // Sends the answer once all in-sync copies have the saved changes.
+              Retry retry = Retry::kGetsThisAnswer);
+  // Sends the answer once all in-sync replicas have the saved changes.
   void FinishWhenSafe(kj::Own<InboundCall> call, CallOutcome outcome, ReadTicket ticket = {});
 
  private:

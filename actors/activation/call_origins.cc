@@ -91,9 +91,9 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
 
 // Makes letters of calls made by Tell(). If that fails, throws the error into the turn that
 // calls Tell().
-class CallOrigins::ToldOrigin final : public CallOrigin {
+class CallOrigins::OneWayOrigin final : public CallOrigin {
  public:
-  explicit ToldOrigin(KeptState& kept) : kept_(kept) { copies_params_ = true; }
+  explicit OneWayOrigin(KeptState& kept) : kept_(kept) { copies_params_ = true; }
 
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                             Payload params, const CallOptions& options) override {
@@ -184,7 +184,7 @@ CallOrigins::CallOrigins(ActorSelf& self, KeptState& kept)
     : self_(self),
       kept_(kept),
       of_turns_(kj::refcounted<TurnOrigin>(*this)),
-      told_(kj::refcounted<ToldOrigin>(kept)) {}
+      told_(kj::refcounted<OneWayOrigin>(kept)) {}
 
 CallOrigins::~CallOrigins() noexcept(false) { Detach(); }
 
@@ -230,7 +230,7 @@ bool CallOrigins::IsRefusedForLoad() {
   if (has_room && !kept_.FeedsCongestion()) return false;
   journal.Refuse(Overloaded(
       absl::StrCat(method, " on ", self_.Name(), " did not run: ",
-                   has_room ? "too many told calls wait for an actor that it tells"
+                   has_room ? "too many one-way calls wait for an actor that it tells"
                             : absl::StrCat("too many methods on node ", self_.worker.node(),
                                            " wait for other actors or services"),
                    "; call again later, and see `troupe status`"),
@@ -326,7 +326,7 @@ kj::Promise<Payload> CallOrigins::CallByLetter(StepKey&& key, CallHeader&& heade
   if (IsRefusedForLoad()) return kj::NEVER_DONE;
   self_.worker.memory().OnTaken(sizeof(Ask) + params.size_bytes());
   kept_.has_local_calls |= ShardOf(header.actor, self_.worker.map()) == self_.shard.shard_id();
-  // Or a stranger could make the actor wait for ever, by passing it a ref to nothing.
+  // Or an untrusted caller could make the actor wait for ever, by passing it a ref to nothing.
   const bool has_own_deadline = options.deadline || kept_.MayBeFalseRef(header);
   return JournalOfRun().Call({.key = std::move(key),
                               .header = std::move(header),
@@ -394,7 +394,7 @@ kj::Promise<Payload> CallOrigins::CallWithoutTurn(CallHeader header, Payload par
 kj::Own<CallScope> CallOrigins::BeginScope(std::string_view called) {
   kept_.RequireRun(called);
   if (self_.stopped) kj::throwFatalException(Deactivated());
-  // A told call that is retried has the same name, but its scopes must be new ones.
+  // A one-way call that is retried has the same name, but its scopes must be new ones.
   const Id128 name = kept_.Frame().TakeId(self_.id, kActivationInterface, 0);
   const uint64_t fresh = self_.host.RandomId().lo;
   const Id128 id{name.hi, JournalOfRun().RecallOrNote(name, fresh).value_or(fresh)};

@@ -1,5 +1,5 @@
 // CallOrigins: sends the calls that an actor makes, each in the first way that fits.
-//   a told call                    as a letter, if the turn succeeds (docs/channels.md C2)
+//   a one-way call                    as a letter, if the turn succeeds (docs/channels.md C2)
 //   to a free actor of this shard  directly, as a C++ call (C12)
 //   a change, made by a run        as a letter, by the run's Journal (C9)
 //   most reads, and all others     as a client's call, by the Router (C7)
@@ -54,7 +54,7 @@ class CallOrigins {
 
  private:
   class TurnOrigin;
-  class ToldOrigin;
+  class OneWayOrigin;
   class TurnScope;
 
   static kj::Exception Deactivated();

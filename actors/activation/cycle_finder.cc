@@ -99,7 +99,7 @@ Task<void> CycleFinder::Search(uint64_t turn) {
   }
 }
 
-// All actors of a cycle choose the same call: one whose callers can begin anew, if there is any.
+// All actors of a cycle choose the same call: one whose callers can begin again, if there is any.
 kj::Promise<Payload> CycleFinder::Break(const std::vector<WaitingTurn>& turns,
                                         const WaitingTurn& last) {
   const WaitingTurn* victim = &last;

@@ -22,7 +22,7 @@ class DeepPart : public ActorPart {
   DeepPart* deep() final { return this; }
 
   // Runs a call of one of the module's methods (calls/part_method.h), between turns and without the
-  // actor's object. Rows that it writes are committed, and the answer waits for the copies.
+  // actor's object. Rows that it writes are committed, and the answer waits for the replicas.
   virtual Payload Handle(InboundCall& call) = 0;
   virtual bool Has(uint16_t method) const = 0;  // Each of its methods is kRecorded or kUrgent.
   virtual const char* NameOfCalls() const = 0;  // For errors, such as "a watch".

@@ -1,4 +1,5 @@
-// FindCongestion: the congested place, if any, that a told call would meet (docs/channels.md C5).
+// FindCongestion: the congested place, if any, that a one-way call would meet (docs/channels.md
+// C5).
 #pragma once
 
 #include <optional>

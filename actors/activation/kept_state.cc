@@ -55,7 +55,8 @@ bool MayBeChosenByClient(const Letter::Content& call, const ReplyNote& note) {
 
 bool IsDoubtful(const ActivationWorker& worker, const Letter::Content& call,
                 const ReplyNote& note) {
-  // An honest call looks the same if its type starts late, so it is at stake only for strangers.
+  // An honest call looks the same if its type starts late, so it is at stake only for untrusted
+  // callers.
   return MayBeChosenByClient(call, note) && SeemsMadeUp(worker, call) &&
          (!call.metadata.Find(kUser).empty() || worker.registry().judges_callers());
 }
@@ -199,7 +200,7 @@ Id128 KeptState::OwnTurnId() const {
                    self_.shard.next_turn);
 }
 
-// ---- Changes that go to the copies
+// ---- Changes that go to the replicas
 
 void KeptState::MarkDirty() {
   constexpr size_t kUpdateBytes = 256;  // Without the state and the rows.
@@ -273,11 +274,11 @@ void KeptState::Tell(const ActorId& target, uint64_t interface_id, uint16_t meth
   const auto limit = [this](const char* what, size_t bytes, size_t most) {
     if (bytes <= most) return;
     kj::throwFatalException(
-        Failed(absl::StrCat("actor ", self_.Name(), " cannot make this told call: ", what,
+        Failed(absl::StrCat("actor ", self_.Name(), " cannot make this one-way call: ", what,
                             " would take ", bytes, " bytes; at most ", most, " are allowed")));
   };
   limit("the key of the called actor", target.key.size(), kKeyBytesMax);
-  limit("its parameters", params.size_bytes(), kToldCallBytesMax);
+  limit("its parameters", params.size_bytes(), kOneWayCallBytesMax);
   if (!self_.worker.congestion().empty() && pacing == Pacing::kByCongestion)
     CheckCongestion(target, method_id);
   const uint64_t call = turn->code.occasion().call;
@@ -287,9 +288,9 @@ void KeptState::Tell(const ActorId& target, uint64_t interface_id, uint16_t meth
       self_.worker, {self_.id, target, interface_id, method_id, params.words(),
                      turn->frame.metadata.And(metadata), Letter::Kind::kCall, descent, reply_note});
   const size_t bytes = turn->letter_bytes + letter.bytes().size();
-  limit("the told calls of this turn", bytes, kToldBytesMax);
+  limit("the one-way calls of this turn", bytes, kOneWayBytesMax);
   if (savepoint != nullptr)
-    limit("the told calls that can still be undone", bytes + SizeOfRow(savepoint->letters),
+    limit("the one-way calls that can still be undone", bytes + SizeOfRow(savepoint->letters),
           kSavepointLetterBytesMax);
   AddToTurn(std::move(letter));
 }
@@ -314,9 +315,9 @@ void KeptState::CheckCongestion(const ActorId& target, uint16_t method_id) {
   }
   RefuseTurn();
   kj::throwFatalException(Overloaded(
-      absl::StrCat("actor ", self_.Name(), " cannot make another told call now: too many wait for ",
-                   self_.worker.NameOf(target),
-                   ", or for an actor that it tells; call again later"),
+      absl::StrCat(
+          "actor ", self_.Name(), " cannot make another one-way call now: too many wait for ",
+          self_.worker.NameOf(target), ", or for an actor that it tells; call again later"),
       ErrorCode::kCongested));
 }
 

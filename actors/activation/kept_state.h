@@ -1,8 +1,8 @@
-// KeptState: the data of an actor that are replicated to the copies of its shard, and the turn that
-// is changing these data now.
+// KeptState: the data of an actor that are replicated to the replicas of its shard, and the turn
+// that is changing these data now.
 //
 // Used on one event loop only. Turns change these data directly. If a turn succeeds, its changes go
-// to the copies with the next batch. If it fails, its changes are undone (docs/protocol.md P6.8).
+// to the replicas with the next batch. If it fails, its changes are undone (docs/protocol.md P6.8).
 #pragma once
 
 #include <cstdint>
@@ -82,7 +82,7 @@ class KeptState {
   // Saves the rows that the running turn has written. Throws FAILED if the savepoint has no room.
   void SaveRows();
   // Called when the changes of `saved` stay. Posts its letters, or holds them back in the
-  // savepoint. Returns true if it has told calls or changed rows.
+  // savepoint. Returns true if it has made one-way calls or changed rows.
   bool NoteMoved(OpenTurn& saved);
 
   // A running turn that may change the actor. An actor has at most one such turn.
@@ -99,7 +99,7 @@ class KeptState {
     const CallHeader* unread_call = nullptr;
     // Set instead of `unread_call` for a direct call, until its method returns or waits.
     DirectCall* direct = nullptr;
-    absl::InlinedVector<Letter, 1> letters;  // What the turn has told.
+    absl::InlinedVector<Letter, 1> letters;  // The turn's one-way calls.
     size_t letter_bytes = 0;
     std::shared_ptr<Journal> journal;  // Null until a run has a step.
     bool unattended = false;           // No client waits for the turn.
@@ -119,8 +119,8 @@ class KeptState {
   // are first needed, because most turns make no calls.
   TurnFrame& Frame();
   size_t reads = 0;  // How many $readOnly methods run now.
-  // Returns true in a call, told call, reminder or notice, which a failover would replay. Only such
-  // a turn may have effects.
+  // Returns true in a call, one-way call, reminder or notice, which a failover would replay. Only
+  // such a turn may have effects.
   bool in_run() const {
     return open() && !turn->tentative &&
            (turn->kind == TurnKind::kCall || turn->kind == TurnKind::kPart);
@@ -156,7 +156,8 @@ class KeptState {
   // Returns true if earlier runs of this turn's method have told a congested actor after an effect,
   // and if the turn is one that Tell() would refuse for that.
   bool FeedsCongestion() const;
-  // Returns true if a stranger may have chosen the callee, and it seems to lack the method.
+  // Returns true if an untrusted caller may have chosen the callee, and it seems to lack the
+  // method.
   bool MayBeFalseRef(const CallHeader& call) const;
   // Returns an id for a turn that no call has started. The id differs from the ids of all calls and
   // of all earlier turns.

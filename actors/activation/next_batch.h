@@ -1,7 +1,7 @@
 // NextBatch: the actors of a shard that have changed since its last batch.
 //
-// Used on one event loop only. A batch has what all turns have saved until it is made, so no copy
-// gets an effect without its cause (docs/protocol.md P6.24).
+// Used on one event loop only. A batch has what all turns have saved until it is made, so no
+// replica gets an effect without its cause (docs/protocol.md P6.24).
 #pragma once
 
 #include <map>

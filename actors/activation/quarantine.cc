@@ -12,9 +12,9 @@ namespace troupe {
 
 namespace {
 
-// A repeated call without a lasting id cannot be told from a new one. So all calls of that method
-// to that actor fail for this time, within which callers repeat theirs after a failover.
-constexpr absl::Duration kAnonymousRepeats = absl::Seconds(5);
+// A retried call without a lasting id cannot be told from a new one. So all calls of that method
+// to that actor fail for this time, within which callers retry theirs after a failover.
+constexpr absl::Duration kAnonymousRetries = absl::Seconds(5);
 
 // After a crash, the same method waits for the cluster to be repaired. If the node stays away, the
 // others try the method again one after the other. So if it kills the next one, the rest hear of
@@ -57,7 +57,7 @@ UserCode::Occasion OccasionOf(const CallHeader& call, const MethodInfo& method) 
   const auto* of_client = std::get_if<ClientCall>(&call.id);
   const Id128 id = of_client != nullptr ? of_client->client : std::get<ActorCall>(call.id).id;
   const uint64_t hash = HashOfCall(id) + (of_client ? of_client->sequence : 0);
-  // A pool cannot be suspended, so its told calls fail like others.
+  // A pool cannot be suspended, so its one-way calls fail like others.
   const ActorCall* letter = ToldCall(call.id);
   const bool told = letter != nullptr && !IsPoolKey(call.actor.key);
   const bool anonymous = method.read_only || (of_client != nullptr && call.by_actor);
@@ -83,7 +83,7 @@ void Quarantine::OnCrash(absl::Time now, Bug bug) {
   Collect(now);
 }
 
-// Builds by_actor_ and outbreaks_ anew. Returns the actors whose bugs have changed.
+// Rebuilds by_actor_ and outbreaks_. Returns the actors whose bugs have changed.
 std::vector<ActorId> Quarantine::Collect(absl::Time now) {
   std::vector<Bug> all = map_->bugs;
   std::erase_if(heard_, [&all](const Bug& heard) {
@@ -138,11 +138,11 @@ std::optional<kj::Exception> Quarantine::Refusal(absl::Time now, const UserCode&
   const UserCode::Occasion& call = code.occasion();
   if (const auto bugs = by_actor_.find(actor); bugs != by_actor_.end()) {
     for (const auto& [bug, since] : bugs->second) {
-      // A told call waits while its actor is suspended, so that a new build can run it. If it has
-      // only blocked, and then ended, it runs again with more patience (Watchdog).
+      // A one-way call waits while its actor is suspended, so that a new build can run it. If it
+      // has only blocked, and then ended, it runs again with more patience (Watchdog).
       if (bug.caller == Caller::kNone && !(bug.forgiven && !bug.cause.empty())) continue;
       const bool alike = bug.caller == Caller::kAnonymous && bug.place == AsInBug(call.place) &&
-                         now < since + kAnonymousRepeats;
+                         now < since + kAnonymousRetries;
       if (alike || (bug.call != 0 && bug.call == call.call)) return GivenUp(bug, *map_);
     }
   }
@@ -151,7 +151,7 @@ std::optional<kj::Exception> Quarantine::Refusal(absl::Time now, const UserCode&
   if (outbreak == nullptr || !outbreak->refuses()) return std::nullopt;
   return Overloaded(absl::StrCat(
       call.place,
-      " is refused until the cluster has all its nodes and copies again, because it has "
+      " is refused until the cluster has all its nodes and replicas again, because it has "
       "cost ",
       outbreak->bugs, " nodes; `troupe status` names the actors"));
 }
@@ -167,7 +167,7 @@ bool Quarantine::Holds(absl::Time now, const ActorId& actor, std::string_view pl
 
 absl::Duration WaitForRepair(const ClusterState& map, Boot self) {
   const auto& nodes = map.nodes;
-  if (std::ranges::count(nodes, NodeState::kExcluded, &NodeEntry::state) == 0) {
+  if (std::ranges::count(nodes, NodeState::kDown, &NodeEntry::state) == 0) {
     return kWaitWhileRepairing;
   }
   const int before = std::ranges::count_if(nodes, [self](const NodeEntry& node) {

@@ -50,7 +50,7 @@ inline uint64_t HashOfCall(const Id128& id) {
 }
 
 // Returns false if the process `self`, which runs `build`, has started after the bug with another
-// program. That is a new build, in which the bug may be mended.
+// program. That is a new build, in which the bug may be fixed.
 inline bool MayHaveBug(const Bug& bug, uint64_t build, Boot self) {
   return bug.build == build || self <= bug.version;
 }

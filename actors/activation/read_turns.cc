@@ -99,7 +99,7 @@ void ReadTurns::End(Read& read, kj::Maybe<kj::Exception> failure) {
   }
   CallOutcome outcome = read.context->Outcome(failure, [&] { return self_.Describe(*read.call); });
   // Answer a caller in the same shard at once. The exception is a read that began without a read
-  // lease: it must first wait for a confirmation that this copy is still the primary.
+  // lease: it must first wait for a confirmation that this replica is still the primary.
   if (read.call->header().local_epoch != 0 && read.ticket.confirmation == 0) {
     auto call = kj::mv(read.call);
     return call->Finish(std::move(outcome));

@@ -35,7 +35,7 @@ class ReadTurns {
   // error for its caller.
   void EndOverdue(absl::Time now, absl::Duration limit,
                   kj::Function<kj::Exception(const std::string&)> error);
-  // Drops all calls. Their callers send the calls again, to another copy of the shard.
+  // Drops all calls. Their callers send the calls again, to another replica of the shard.
   void Abandon();
 
   std::string Oldest() const;  // Name of the method that began first. Empty if none runs.

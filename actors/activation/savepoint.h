@@ -1,5 +1,5 @@
 // Savepoint: what an actor goes back to if a module undoes its tentative calls (see Claim in
-// calls/call.h): its state, its rows and its told calls.
+// calls/call.h): its state, its rows and its one-way calls.
 //
 // Not thread-safe. The savepoint is kept in rows of the actor, so the next primary has it, too
 // (docs/protocol.md P6.15). It copies a row when a tentative turn first changes it.
@@ -34,7 +34,7 @@ struct Savepoint {
   Row state;
   std::set<uint64_t> changed = {};  // The ids of the rows that tentative turns have changed.
   size_t bytes = 0;                 // The size of their old values.
-  Row letters = nullptr;            // What tentative turns have told.
+  Row letters = nullptr;            // The one-way calls of tentative turns.
 
   // Returns null if the actor has no savepoint. Throws kj::Exception if it is malformed.
   static std::unique_ptr<Savepoint> Load(ActorRows& rows);

@@ -35,7 +35,7 @@ class TurnContext final : public ActorContext, private ParentSide {
   uint64_t Random() override { return origins_.Random(); }
   std::string KeyBeside(std::string_view name) const override;
   kj::Own<CallOrigin> Origin() override { return origins_.OfTurns(); }
-  kj::Own<CallOrigin> ToldOrigin() override { return origins_.Told(); }
+  kj::Own<CallOrigin> OneWayOrigin() override { return origins_.Told(); }
   kj::Own<CallScope> BeginScope(std::string_view called) override {
     return origins_.BeginScope(called);
   }

@@ -1,7 +1,7 @@
 // TurnSlice: limits how long a worker runs turns before its event loop reads its sockets again.
 //
 // Without this limit, the worker would first run all calls of a full mailbox. Meanwhile it would
-// send no answer, and read no acknowledgements from the copies of its shards. So all calls could
+// send no answer, and read no acknowledgements from the replicas of its shards. So all calls could
 // miss their deadlines, although most of them had run. All actors of a worker, also its pools and
 // children, share one TurnSlice, on the worker's event loop.
 //

@@ -19,8 +19,8 @@ class UnknownFieldsCache {
  public:
   // Returns null if this program has all fields. The result is valid until the next call.
   //
-  // A primary's map is new enough for this. Whoever has saved one of its actors had registered
-  // before the map that made this copy the primary.
+  // A primary's map is new enough for this. Whoever has saved one of its actors had joined
+  // before the map that made this replica the primary.
   const UnknownFields* Of(const ActorType& type, const ClusterState& map);
 
  private:

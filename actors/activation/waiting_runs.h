@@ -33,7 +33,7 @@ class WaitingRuns {
   // All runs may take an eighth of the memory. One method may take three quarters of that, so that
   // the others go on while it is stuck.
   bool HasRoomFor(Method method, const MemoryBudget& budget) const {
-    const size_t of_all = budget.QuotaBytes() / 2, of_one = of_all / 4 * 3;
+    const size_t of_all = budget.AnswerQuotaBytes() / 2, of_one = of_all / 4 * 3;
     if (bytes_ < of_one) return true;
     const auto own = by_method_.find(method);
     return bytes_ < of_all && (own == by_method_.end() || own->second < of_one);

@@ -250,7 +250,7 @@ Id128 InboundId(const CallHeader& call) {
   // An actor's id for a call is unique only with its caller and its callee.
   if (const auto* by = std::get_if<ActorCall>(&call.id)) {
     ActorView callee = call.actor;
-    if (IsPoolKey(callee.key)) callee.key = {};  // A repeat may go to another of its objects.
+    if (IsPoolKey(callee.key)) callee.key = {};  // A retry may go to another of its objects.
     return HashOfId(by->id).Add(by->caller).Hash128(callee);
   }
   const auto& client = std::get<ClientCall>(call.id);

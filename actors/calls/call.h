@@ -38,7 +38,7 @@ struct MethodInfo;
 struct ChainLink {
   ActorId actor;
   uint64_t turn = 0;         // Which of its turns waits (see LinkOf()). 0 for a $readOnly method.
-  bool has_effects = false;  // That turn has other effects, so it cannot begin anew.
+  bool has_effects = false;  // That turn has other effects, so it cannot begin again.
 };
 using CallChain = RecycledVector<ChainLink>;
 
@@ -262,7 +262,7 @@ void SendAnswer(FrameStream& stream, uint64_t number, CallOutcome&& outcome, uin
 // Decodes an answer frame.
 CallOutcome ReadAnswer(kj::Own<Frame> frame);
 
-// Returns an id that is the same when the run `inbound` is repeated, such as that of a transaction.
+// Returns an id that is the same when the run `inbound` is retried, such as that of a transaction.
 Id128 DerivedId(const Id128& inbound, const ActorId& callee, uint64_t interface_id,
                 uint16_t method_id, uint64_t ordinal);
 // Returns the name of the run that a call begins, whether a client or an actor has made it.

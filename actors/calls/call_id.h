@@ -26,11 +26,11 @@ struct ActorCall {
   ActorId caller;
   Id128 id = {};
   bool told = false;        // No user's code sees its error.
-  bool unattended = false;  // A told call or a module's turn has caused it, so no client waits.
-  // An observer recognizes repeats of told calls by this pair, which never falls.
+  bool unattended = false;  // A one-way call or a module's turn has caused it, so no client waits.
+  // An observer recognizes retries of one-way calls by this pair, which never falls.
   uint64_t era = 0;
   uint64_t number = 0;
-  // If the turn of a told letter waits for this call: Congestion::OfMethod() of that letter.
+  // If the turn of a one-way letter waits for this call: Congestion::OfMethod() of that letter.
   uint64_t relay = 0;
 
   // The shard that holds the call as a letter sets the rest, which is never sent.

@@ -72,11 +72,11 @@ std::optional<kj::Exception> WhyNotCallable(const CallHeader& header, const Payl
 kj::Exception StateLost(ShardId shard, const ClusterState& map) {
   return Overloaded(
       map.shards[shard].state == ShardState::kLost
-          ? absl::StrCat("StateLost: no copy of shard ", shard,
-                         " is left: start the nodes that had copies, or see `troupe recover`")
+          ? absl::StrCat("StateLost: no replica of shard ", shard,
+                         " is left: start the nodes that had replicas, or see `troupe recover`")
           : absl::StrCat(
                 "StateLost: shard ", shard,
-                " has begun anew during the call, so it is not known whether the call ran"),
+                " has restarted empty during the call, so it is not known whether the call ran"),
       ErrorCode::kStateLost);
 }
 
@@ -92,7 +92,8 @@ void CallRoutes::SetMap(SharedMap map) {
   map_ = std::move(map);
 }
 
-CallRoutes::Route CallRoutes::Find(const ActorId& actor, const std::string& before, int attempts) {
+CallRoutes::Destination CallRoutes::Find(const ActorId& actor, const std::string& before,
+                                         int attempts) {
   if (IsObserverKey(actor.key)) return FindObserver(actor, before);
   if (!map_) {
     return {Place::kNowhere, "",
@@ -101,14 +102,14 @@ CallRoutes::Route CallRoutes::Find(const ActorId& actor, const std::string& befo
   return IsPoolKey(actor.key) ? FindPool(actor, attempts) : FindPrimary(actor);
 }
 
-CallRoutes::Route CallRoutes::FindPrimary(const ActorId& actor) {
+CallRoutes::Destination CallRoutes::FindPrimary(const ActorId& actor) {
   const ShardId shard = ShardOf(actor, *map_);
   const auto& entry = map_->shards[shard];
   if (entry.state == ShardState::kLost) return {Place::kLost, "", Words(StateLost(shard, *map_))};
   const NodeEntry* primary = entry.primary == 0 ? nullptr : map_->FindBoot(entry.primary);
   if (primary == nullptr) {
     return {Place::kNowhere, "",
-            absl::StrCat("shard ", shard, " has no primary in map ", map_->version)};
+            absl::StrCat("shard ", shard, " has no primary in cluster map ", map_->version)};
   }
   if (primary->boot == self_) return {.place = Place::kHere, .shard = shard};
   const std::string& node = primary->name;
@@ -120,10 +121,10 @@ CallRoutes::Route CallRoutes::FindPrimary(const ActorId& actor) {
   return {.place = Place::kNode, .node = node, .shard = shard};
 }
 
-// Finds the route to an observer, which is an object in a client. If this process is a node, it
-// forwards the call to the observer's client. If it is another client, it sends the call to any
-// node to which it has a link.
-CallRoutes::Route CallRoutes::FindObserver(const ActorId& actor, const std::string& before) {
+// Finds the destination of a call to an observer, which is an object in a client. If this process
+// is a node, it forwards the call to the observer's client. If it is another client, it sends the
+// call to any node to which it has a link.
+CallRoutes::Destination CallRoutes::FindObserver(const ActorId& actor, const std::string& before) {
   if (self_ != 0 || surroundings_.HasObserver(actor)) return {Place::kHere};
   if (map_) {
     if (map_->FindNode(before) != nullptr && links_.Find(before) != nullptr) {
@@ -152,7 +153,7 @@ const std::vector<const NodeEntry*>& CallRoutes::NodesHosting(uint64_t type) {
 
 // Chooses the node for a call to a pool (P6.18). The first choice is this node, if it hosts the
 // type. Each time that the call has to be sent again, chooses the next node that hosts the type.
-CallRoutes::Route CallRoutes::FindPool(const ActorId& actor, int attempts) {
+CallRoutes::Destination CallRoutes::FindPool(const ActorId& actor, int attempts) {
   const auto& nodes = NodesHosting(actor.type);
   if (nodes.empty()) {
     const bool may_come = std::ranges::any_of(map_->nodes, [&](const auto& node) {
@@ -160,7 +161,7 @@ CallRoutes::Route CallRoutes::FindPool(const ActorId& actor, int attempts) {
     });
     if (!may_come) return {Place::kLost, "", WhyNotHosted(actor, "", *map_)};
     return {Place::kNowhere, "",
-            absl::StrCat("no node that is up hosts the type, in map ", map_->version)};
+            absl::StrCat("no node that is up hosts the type, in cluster map ", map_->version)};
   }
   const size_t tries = static_cast<size_t>(attempts);
   const size_t first = Spread(*NumberOfPoolKey(actor.key), nodes.size()) + tries;

@@ -16,7 +16,8 @@
 
 namespace troupe {
 
-// A call waits so long for a lost shard, which begins anew if none of its types has state (P3.21).
+// A call waits so long for a lost shard, which restarts empty if none of its types has state
+// (P3.21).
 inline constexpr absl::Duration kBeginsAnew = absl::Seconds(1);
 
 // The errors of calls that do not reach their actors. A `map` that is a pointer may be null.
@@ -33,11 +34,11 @@ class CallRoutes {
   CallRoutes(LinkPool& links, const RouterSurroundings& surroundings, Boot self)
       : links_(links), surroundings_(surroundings), self_(self) {}
 
-  // Where to send a call. kHere: to this process. kNode: to the node in `Route::node`. kNowhere:
-  // the call cannot be sent now, but perhaps later. kLost: the call cannot be sent at all, unless
-  // somebody repairs the cluster.
+  // Where to send a call. kHere: to this process. kNode: to the node in `Destination::node`.
+  // kNowhere: the call cannot be sent now, but perhaps later. kLost: the call cannot be sent at
+  // all, unless somebody repairs the cluster.
   enum class Place { kHere, kNode, kNowhere, kLost };
-  struct Route {
+  struct Destination {
     Place place;
     std::string node = {};
     std::string why = {};  // For kNowhere and kLost: the reason, for error texts.
@@ -45,16 +46,16 @@ class CallRoutes {
   };
   // `before` is the node to which the caller's last call to this actor went. `attempts` says how
   // often this call has been sent.
-  Route Find(const ActorId& actor, const std::string& before, int attempts);
+  Destination Find(const ActorId& actor, const std::string& before, int attempts);
 
   const SharedMap& map() const { return map_; }  // Null until SetMap().
   Boot self() const { return self_; }
   void SetMap(SharedMap map);
 
  private:
-  Route FindPrimary(const ActorId& actor);
-  Route FindObserver(const ActorId& actor, const std::string& before);
-  Route FindPool(const ActorId& actor, int attempts);
+  Destination FindPrimary(const ActorId& actor);
+  Destination FindObserver(const ActorId& actor, const std::string& before);
+  Destination FindPool(const ActorId& actor, int attempts);
   const std::vector<const NodeEntry*>& NodesHosting(uint64_t type);
 
   LinkPool& links_;

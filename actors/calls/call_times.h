@@ -65,7 +65,7 @@ struct CallTotals : Latencies {
   // caller had no right to make, or made with a used idempotency key.
   uint64_t declared = 0;
   uint64_t denied = 0;
-  uint64_t failed = 0;      // Any other error that a retry would not mend, such as an exception.
+  uint64_t failed = 0;      // Any other error that a retry would not fix, such as an exception.
   uint64_t refused = 0;     // Any other error, for example because of the call's deadline.
   uint64_t unanswered = 0;  // Calls that are waiting or running now.
 

@@ -1,4 +1,4 @@
-// Limits for the size of a call, and for the size of the data that the copies of a shard keep for
+// Limits for the size of a call, and for the size of the data that the replicas of a shard keep for
 // one actor. Data that is sent together must fit into one frame (rpc/limits.h).
 //
 // To allow larger results of calls, raise kCallBytesMax, which also limits the parameters. To allow
@@ -21,11 +21,11 @@ namespace troupe {
 inline constexpr size_t kChainMax = 64;           // Depth of nested calls. More must be a mistake.
 inline constexpr size_t kCallBytesMax = 8 << 20;  // Limit for the parameters, and for the results.
 
-// Limits for the parameters of one told call, and for all told calls of one turn.
-inline constexpr size_t kToldCallBytesMax = 4 << 20;
-inline constexpr size_t kToldBytesMax = 64 << 20;
+// Limits for the parameters of one one-way call, and for all one-way calls of one turn.
+inline constexpr size_t kOneWayCallBytesMax = 4 << 20;
+inline constexpr size_t kOneWayBytesMax = 64 << 20;
 
-// Larger results are not stored for a client's repeat: one result, and all of one client in a
+// Larger results are not stored for a client's retry: one result, and all of one client in a
 // shard.
 inline constexpr size_t kStoredResultBytesMax = 64 << 10;
 inline constexpr size_t kStoredResultsBytesMax = 4 << 20;
@@ -34,7 +34,8 @@ inline constexpr size_t kStoredResultsBytesMax = 4 << 20;
 inline constexpr size_t kStepsMax = 1 << 18;
 inline constexpr size_t kJournalBytesMax = 64 << 20;
 
-// ---- Limits for the data that the copies keep for one actor. A new copy gets it in one frame.
+// ---- Limits for the data that the replicas keep for one actor. A new replica gets it in one
+// frame.
 
 // Limit for the state of an actor, and for each of its rows.
 inline constexpr size_t kStateBytesMax = 8 << 20;

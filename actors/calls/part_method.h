@@ -12,12 +12,12 @@
 namespace troupe {
 
 enum PartMethodFlags : uint8_t {
-  // If the call is told and fails, it goes back to the part that has told it.
+  // If the call is one-way and fails, it goes back to the part that has told it.
   kReturns = 1 << 3,
-  // The call runs once, even if a client repeats it.
+  // The call runs once, even if a client retries it.
   kRecorded = 1 << 4,
   // The call ends a claim. It runs while the actor has a savepoint, needs no room, and if it is
-  // told, overtakes other told calls.
+  // one-way, overtakes other one-way calls.
   kUrgent = 1 << 5,
   kForClients = 1 << 6,  // Not only actors may make the call.
   kWraps = 1 << 7,       // The call contains one of the actor's own methods: see Module::Unwrap().

@@ -1,4 +1,4 @@
-// Relay(): makes a Router send a call for a sender outside this process, which may repeat the call
+// Relay(): makes a Router send a call for a sender outside this process, which may retry the call
 // through another node (docs/channels.md C7).
 //
 // Pure. Each such sender needs a lane of its own, in which the sequences rise.
@@ -18,7 +18,7 @@ struct RelayedCall {
   // From 1 to kRelaysMax. A shard that has seen a sender's later relay refuses the earlier ones.
   uint64_t relay = 1;
   uint64_t sequence = 0;
-  uint64_t first_open = 0;    // The sender repeats no call with a lower sequence.
+  uint64_t first_open = 0;    // The sender retries no call with a lower sequence.
   bool may_have_run = false;  // It was given to an earlier relay.
 };
 

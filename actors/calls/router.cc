@@ -323,7 +323,7 @@ bool Router::SendNext(Lane& lane) {
   }
   const CallHeader& header = call.header;
   const auto [place, node, why, shard] =
-      header.local_epoch != 0 ? CallRoutes::Route{.place = kHere, .shard = header.local_shard}
+      header.local_epoch != 0 ? CallRoutes::Destination{.place = kHere, .shard = header.local_shard}
                               : routes_.Find(header.actor, lane.node, call.attempts);
   const Boot boot = place == kNode ? map()->FindNode(node)->boot : 0;
   if (!lane.sent.empty() && (boot != lane.boot || place > kNode)) return false;
@@ -338,7 +338,8 @@ bool Router::SendNext(Lane& lane) {
     Complete(call, pooled ? Unimplemented(why) : Overloaded(why, ErrorCode::kStateLost));
   } else if (std::exchange(call.lineage, lineage) != lineage && call.may_have_run &&
              call.attempts > 0) {
-    // A shard that has begun anew does not know the call, nor the calls that its method has made.
+    // A shard that has restarted empty does not know the call, nor the calls that its method has
+    // made.
     Complete(call, StateLost(*shard, *map()));
   } else {
     call.shard = shard;

@@ -46,7 +46,7 @@ CallerInfo WhoCalls(const ActorContext& context) {
 }
 
 CallMetadata MetadataOfUser(std::string_view name, const Claims& claims) {
-  if (name.empty()) return {{kUser, "visitor"}};
+  if (name.empty()) return {{kUser, "anonymous"}};
   std::string lines;
   for (const auto& [claim, value] : claims)
     absl::StrAppend(&lines, absl::Utf8SafeCEscape(claim), "\n", absl::Utf8SafeCEscape(value), "\n");

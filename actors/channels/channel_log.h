@@ -2,7 +2,7 @@
 // them journals and stored answers, and the last number that it has taken from each sender
 // (docs/channels.md C1).
 //
-// Does no I/O and reads no clock. The copies keep a log of the changes, in rows that belong to no
+// Does no I/O and reads no clock. The replicas keep a log of the changes, in rows that belong to no
 // actor, the *segments*. A batch appends to the newest one. A letter that comes and goes between
 // two batches is never written. If more than half of the log is outdated, the oldest segment is
 // deleted, and what still counts in it is appended again. Source: Rosenblum and Ousterhout, "The
@@ -63,7 +63,7 @@ class ChannelLog {
 
   // Gives `take` the changes of the segments for one batch. Returns false if there are none.
   bool Write(ActorSource::Take take, absl::Time now = {});
-  // Returns true if the copies keep letters that are gone, or too much of the log.
+  // Returns true if the replicas keep letters that are gone, or too much of the log.
   bool IsUntidy() const { return unwritten_ || !removed_.empty() || MustDropOldest(); }
   // Lets the next batches replace all segments, if they may have the bytes of a letter that is
   // gone.

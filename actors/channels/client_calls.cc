@@ -20,7 +20,7 @@ constexpr size_t kSpareSlots = 8;      // They stay charged, so that most calls 
 constexpr size_t kSmallResultBytes = 256;  // Such a result is stored even beyond the quota.
 constexpr size_t kKeysExpiredAtOnce = 1 << 16;
 
-// What the primary and the logs of three copies need.
+// What the primary and the logs of three replicas need.
 size_t CostOf(size_t answers, size_t result_bytes) { return 1024 * answers + 4 * result_bytes; }
 
 // Like slots.find(), but quick for the newest slot and beyond, which most calls ask for.
@@ -62,12 +62,13 @@ kj::Exception ResultGone(const std::string& call) {
 
 ClientCalls::~ClientCalls() noexcept {
   for (auto& [id, sender] : senders_) {
-    quotas_.Charge({Quotas::Use::kAnswers, sender.principal}, sender.charged, 0);
+    quotas_.Charge({AnswerQuotas::Use::kAnswers, sender.principal}, sender.charged, 0);
     for (auto& [sequence, slot] : sender.slots) {
       if (slot.open != nullptr) slot.open->watcher = nullptr;
     }
   }
-  for (auto& [id, key] : keys_) quotas_.Charge({Quotas::Use::kKeys, key.principal}, key.charged, 0);
+  for (auto& [id, key] : keys_)
+    quotas_.Charge({AnswerQuotas::Use::kKeys, key.principal}, key.charged, 0);
 }
 
 ClientCalls::Sender& ClientCalls::SenderOf(const Id128& id) {
@@ -83,7 +84,7 @@ ClientCalls::Sender* ClientCalls::SenderFor(const CallHeader& call) {
   if (known != senders_.end() && known->second.charged > 0) return &known->second;
   const uint64_t principal = id.hi == kWorkerSender ? kWorkerSender : AccountOf(call);
   if (known == senders_.end() && principal != kWorkerSender && !call.sending.taken &&
-      quotas_.IsUsedUp({Quotas::Use::kAnswers, principal}))
+      quotas_.IsUsedUp({AnswerQuotas::Use::kAnswers, principal}))
     return nullptr;
   Sender& sender = SenderOf(id);
   sender.principal = principal;
@@ -151,7 +152,8 @@ bool ClientCalls::Admit(kj::Own<InboundCall>& call, Effect effect) {
   Sending& sending = header.sending;
   Sender* const known_sender = SenderFor(header);
   if (known_sender == nullptr)
-    return TurnAway(*call, RefusalOf(header.patience, OverQuota(*call, Quotas::Use::kAnswers)));
+    return TurnAway(*call,
+                    RefusalOf(header.patience, OverQuota(*call, AnswerQuotas::Use::kAnswers)));
   Sender& sender = *known_sender;
   const auto out_of_order = [&call] {
     return TurnAway(*call, Moved{0, "an earlier call of its caller was sent back"});
@@ -180,16 +182,16 @@ bool ClientCalls::Admit(kj::Own<InboundCall>& call, Effect effect) {
     if (key != nullptr && key->checksum != ChecksumOf(*call))
       return TurnAway(*call, RetryMismatch(owner_.Describe(*call)));
     Known& known = key != nullptr ? static_cast<Known&>(*key) : slot;
-    if (mutations_.repeat_answered_early && Answer(*call, known)) return false;
+    if (mutations_.retry_answered_early && Answer(*call, known)) return false;
     if (known.open != nullptr || slot.open != nullptr) {
       Known& first = known.open != nullptr ? known : slot;
       first.open->ExtendDeadline(call->deadline());  // Its place in the mailbox serves both.
       // A run may wait for days, while its caller retries again and again.
-      const auto late = TakeLateCalls(first.repeats, clock_.Now());
-      first.repeats.push_back(kj::mv(call));
+      const auto late = TakeLateCalls(first.retries, clock_.Now());
+      first.retries.push_back(kj::mv(call));
       return false;
     }
-    if (!mutations_.repeat_runs_again && Answer(*call, known)) return false;
+    if (!mutations_.retry_runs_again && Answer(*call, known)) return false;
     if (known.stored == nullptr && !MayBegin(*call, sender)) return false;
   }
   if (slot.open != nullptr) return true;  // A read may run beside its first arrival.
@@ -217,7 +219,7 @@ bool ClientCalls::HasRoom(Sender& sender, const Sending& sending) {
   const size_t cost = CostOf(slots + 1, sender.result_bytes);
   if (cost <= sender.charged || FindSlot(sender.slots, sending.sequence) != sender.slots.end())
     return true;
-  const Quotas::Account account{Quotas::Use::kAnswers, sender.principal};
+  const AnswerQuotas::Account account{AnswerQuotas::Use::kAnswers, sender.principal};
   if (slots < kFewSlots ? sender.principal != kWorkerSender && quotas_.IsOverdrawn(account)
                         : slots >= kSlotsMax || quotas_.IsUsedUp(account))
     return false;
@@ -253,11 +255,11 @@ bool ClientCalls::MayBegin(InboundCall& call, Sender& sender) {
                               " was refused before, or out of time, and a later call of its caller "
                               "has begun; this one did not run, call again")));
   }
-  using enum Quotas::Use;
+  using enum AnswerQuotas::Use;
   if (KeyIn(header) != nullptr) {
     return !quotas_.IsUsedUp({kKeys, AccountOf(header)}) || TurnAway(call, OverQuota(call, kKeys));
   }
-  const Quotas::Account account{kAnswers, sender.principal};
+  const AnswerQuotas::Account account{kAnswers, sender.principal};
   if (!quotas_.IsUsedUp(account)) return true;
   // A client with few answers goes on, although others of its principal have stored many.
   Charge(sender);
@@ -266,19 +268,19 @@ bool ClientCalls::MayBegin(InboundCall& call, Sender& sender) {
          TurnAway(call, OverQuota(call, kAnswers));
 }
 
-kj::Exception ClientCalls::OverQuota(const InboundCall& call, Quotas::Use use) const {
-  return Overloaded(absl::StrCat(owner_.Describe(call), " did not run: the ",
-                                 use == Quotas::Use::kKeys ? "idempotency keys" : "stored answers",
-                                 " of callers with these credentials have used up their quota of ",
-                                 quotas_.BytesMax(use),
-                                 " bytes; call again when some have expired"));
+kj::Exception ClientCalls::OverQuota(const InboundCall& call, AnswerQuotas::Use use) const {
+  return Overloaded(
+      absl::StrCat(owner_.Describe(call), " did not run: the ",
+                   use == AnswerQuotas::Use::kKeys ? "idempotency keys" : "stored answers",
+                   " of callers with these credentials have used up their answer quota of ",
+                   quotas_.BytesMax(use), " bytes; call again when some have expired"));
 }
 
-bool ClientCalls::Answer(InboundCall& repeat, const Known& known) {
+bool ClientCalls::Answer(InboundCall& retry, const Known& known) {
   if (known.stored == nullptr) return false;
   const Ending outcome = known.stored->note<StoredNote>().outcome;
-  if (outcome == Ending::kGone) repeat.Finish(ResultGone(owner_.Describe(repeat)));
-  if (!repeat.answered()) repeat.Finish(DecodeOutcome(outcome, known.stored->params()));
+  if (outcome == Ending::kGone) retry.Finish(ResultGone(owner_.Describe(retry)));
+  if (!retry.answered()) retry.Finish(DecodeOutcome(outcome, known.stored->params()));
   return true;
 }
 
@@ -294,7 +296,7 @@ void ClientCalls::Open(InboundCall& call, Sender& sender, Slot& slot) {
     key.checksum = ChecksumOf(call);
     if (is_new) {
       key.principal = AccountOf(call.header());
-      quotas_.Charge({Quotas::Use::kKeys, key.principal}, key.charged, CostOf(1, 0));
+      quotas_.Charge({AnswerQuotas::Use::kKeys, key.principal}, key.charged, CostOf(1, 0));
     }
   }
 }
@@ -302,7 +304,7 @@ void ClientCalls::Open(InboundCall& call, Sender& sender, Slot& slot) {
 // ---- Calls that end
 
 void ClientCalls::Store(const CallHeader& call, const CallOutcome& outcome,
-                        absl::Duration keys_kept) {
+                        absl::Duration idempotency_ttl) {
   Sender& sender = SenderOf(call.sending.sender);
   Key* const key = KeyOf(call);
   Payload params = EncodeOutcome(outcome);
@@ -313,7 +315,8 @@ void ClientCalls::Store(const CallHeader& call, const CallOutcome& outcome,
   note.outcome = std::holds_alternative<Payload>(outcome) ? Ending::kResults : Ending::kError;
   // The size of a result was not known when its call was admitted.
   const auto fits = [&, bytes = params.size_bytes()] {
-    const Quotas::Use use = key != nullptr ? Quotas::Use::kKeys : Quotas::Use::kAnswers;
+    const AnswerQuotas::Use use =
+        key != nullptr ? AnswerQuotas::Use::kKeys : AnswerQuotas::Use::kAnswers;
     if (key == nullptr && sender.result_bytes >= kStoredResultsBytesMax) return false;
     return bytes <= kSmallResultBytes ||
            (bytes <= kStoredResultBytesMax && !quotas_.IsOverdrawn({use, note.principal}));
@@ -332,8 +335,8 @@ void ClientCalls::Store(const CallHeader& call, const CallOutcome& outcome,
     if (CostOf(sender.slots.size(), sender.result_bytes) > sender.charged) Charge(sender);
     return;
   }
-  stored.deadline = clock_.Now() + keys_kept;
-  // The key also stands in for the answer, as long as this sender may repeat the call.
+  stored.deadline = clock_.Now() + idempotency_ttl;
+  // The key also stands in for the answer, as long as this sender may retry the call.
   if (key->open != nullptr)
     stored.deadline = std::max(stored.deadline, key->open->deadline() + kSenderKeptBeyondDeadline);
   Keep(note.call.client, *key, &stored);
@@ -353,12 +356,12 @@ void ClientCalls::Keep(const Id128& id, Key& key, HeldLetter* stored) {
     log_.Remove(*before);
   }
   if (stored != nullptr) expiries_.emplace(stored->deadline, id);
-  quotas_.Charge({Quotas::Use::kKeys, key.principal}, key.charged,
+  quotas_.Charge({AnswerQuotas::Use::kKeys, key.principal}, key.charged,
                  stored == nullptr ? 0 : CostOf(1, stored->params_bytes()));
 }
 
 void ClientCalls::Charge(Sender& sender) {
-  quotas_.Charge({Quotas::Use::kAnswers, sender.principal}, sender.charged,
+  quotas_.Charge({AnswerQuotas::Use::kAnswers, sender.principal}, sender.charged,
                  CostOf(std::max<size_t>(sender.slots.size(), 1), sender.result_bytes));
 }
 
@@ -370,14 +373,14 @@ void ClientCalls::OnClosed(InboundCall& call) {
   Known& known = key != nullptr ? static_cast<Known&>(*key) : slot;
   slot.open = known.open = nullptr;
   slot.admitted &= !call.sent_back();
-  // An answer may cause the next call at once, so the repeats end last. Dropping sends them back.
-  const auto strays = key != nullptr ? std::move(slot.repeats) : decltype(slot.repeats)();
-  auto repeats = std::move(known.repeats);
+  // An answer may cause the next call at once, so the retries end last. Dropping sends them back.
+  const auto strays = key != nullptr ? std::move(slot.retries) : decltype(slot.retries)();
+  auto retries = std::move(known.retries);
   std::optional<HeldLetter> answer;
-  if (!repeats.empty() && known.stored != nullptr && owner_.serves()) answer.emplace(*known.stored);
+  if (!retries.empty() && known.stored != nullptr && owner_.serves()) answer.emplace(*known.stored);
   if (key != nullptr && key->stored == nullptr) Forget(keys_.find(*KeyIn(call.header())));
   if (slot.ended) End(sender, at);
-  for (auto& repeat : repeats) Answer(*repeat, {nullptr, answer ? &*answer : nullptr, {}});
+  for (auto& retry : retries) Answer(*retry, {nullptr, answer ? &*answer : nullptr, {}});
 }
 
 absl::Time ClientCalls::EndLateRetries(InboundCall& call,
@@ -386,11 +389,11 @@ absl::Time ClientCalls::EndLateRetries(InboundCall& call,
   Slot& slot = FindSlot(sender.slots, call.header().sending.sequence)->second;
   Key* const key = slot.changes ? KeyOf(call.header()) : nullptr;
   Known& known = key != nullptr ? static_cast<Known&>(*key) : slot;
-  if (known.repeats.empty()) return absl::InfiniteFuture();
-  auto late = TakeLateCalls(known.repeats, clock_.Now());
+  if (known.retries.empty()) return absl::InfiniteFuture();
+  auto late = TakeLateCalls(known.retries, clock_.Now());
   absl::Time next = absl::InfiniteFuture();
-  for (const auto& repeat : known.repeats) next = std::min(next, repeat->deadline());
-  for (auto& repeat : late) repeat->Finish(error());
+  for (const auto& retry : known.retries) next = std::min(next, retry->deadline());
+  for (auto& retry : late) retry->Finish(error());
   return next;
 }
 
@@ -444,7 +447,7 @@ void ClientCalls::Expire(absl::Time now) {
     if (has_called || now < sender.deadline + kSenderKeptBeyondDeadline) continue;
     if (std::ranges::any_of(sender.slots, [](auto& slot) { return slot.second.open; })) continue;
     for (auto& [sequence, slot] : sender.slots) Keep(sender, slot, nullptr);
-    quotas_.Charge({Quotas::Use::kAnswers, sender.principal}, sender.charged, 0);
+    quotas_.Charge({AnswerQuotas::Use::kAnswers, sender.principal}, sender.charged, 0);
     log_.ForgetTaken(sender.id.lo);
     senders_.erase(std::prev(at));
   }

@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "absl/container/btree_set.h"
+#include "troupe/actors/channels/answer_quotas.h"
 #include "troupe/actors/channels/channel_log.h"
 #include "troupe/actors/channels/notes.h"
-#include "troupe/actors/channels/quotas.h"
 #include "troupe/runtime/clock.h"
 
 namespace troupe {
@@ -21,7 +21,7 @@ namespace troupe {
 struct KnownCall {
   InboundCall* open = nullptr;  // It waits or runs, or its answer is not safe yet.
   HeldLetter* stored = nullptr;
-  std::vector<kj::Own<InboundCall>> repeats;
+  std::vector<kj::Own<InboundCall>> retries;
 };
 // One call of a sender.
 struct CallSlot : KnownCall {
@@ -45,7 +45,7 @@ class ClientCalls final : private InboundCall::Watcher {
   };
 
   // All arguments outlive this object.
-  ClientCalls(Clock& clock, ChannelLog& log, Quotas& quotas, Owner& owner)
+  ClientCalls(Clock& clock, ChannelLog& log, AnswerQuotas& quotas, Owner& owner)
       : clock_(clock), log_(log), quotas_(quotas), owner_(owner) {}
   ~ClientCalls() noexcept;
   KJ_DISALLOW_COPY(ClientCalls);
@@ -59,11 +59,11 @@ class ClientCalls final : private InboundCall::Watcher {
   bool Admit(kj::Own<InboundCall>& call, Effect effect);
   // Ends a call that may not run. That takes no room unless its sender has made an allowed call.
   void Refuse(kj::Own<InboundCall> call, kj::Exception why);
-  // Admits a call whose turn a failover has cut short. Returns false if a repeat of it is open,
+  // Admits a call whose turn a failover has cut short. Returns false if a retry of it is open,
   // which then runs in its place.
   [[nodiscard]] bool Reopen(InboundCall& cut);
   // Adds the outcome of an admitted call to the next batch.
-  void Store(const CallHeader& call, const CallOutcome& outcome, absl::Duration keys_kept);
+  void Store(const CallHeader& call, const CallOutcome& outcome, absl::Duration idempotency_ttl);
   void Expire(absl::Time now);  // Must be called about once a second.
 
  private:
@@ -101,9 +101,9 @@ class ClientCalls final : private InboundCall::Watcher {
   bool IsNext(const Sender& sender, const Sending& sending) const;
   bool IsOvertaken(Sender& sender, const Sending& sending) const;
   bool HasRoom(Sender& sender, const Sending& sending);
-  kj::Exception OverQuota(const InboundCall& call, Quotas::Use use) const;
+  kj::Exception OverQuota(const InboundCall& call, AnswerQuotas::Use use) const;
   bool MayBegin(InboundCall& call, Sender& sender);
-  bool Answer(InboundCall& repeat, const Known& known);
+  bool Answer(InboundCall& retry, const Known& known);
   void Open(InboundCall& call, Sender& sender, Slot& slot);
   void Release(Sender& sender, const Sending& sending);
   Slots::iterator End(Sender& sender, Slots::iterator slot);
@@ -114,7 +114,7 @@ class ClientCalls final : private InboundCall::Watcher {
 
   Clock& clock_;
   ChannelLog& log_;
-  Quotas& quotas_;
+  AnswerQuotas& quotas_;
   Owner& owner_;
   const ReplicaMutations& mutations_ = log_.mutations();
   std::map<SenderId, Sender> senders_;

@@ -21,7 +21,7 @@ inline constexpr size_t kCongestedBytes = 4 << 20;
 // Each caller whose letters wait takes about 1 KiB more. So an actor is also congested by one
 // caller for each so many bytes of its node's memory.
 inline constexpr uint64_t kMemoryPerCaller = 32 << 10;
-// A whole shard is congested by so many while the memory of one of its copies is full.
+// A whole shard is congested by so many while the memory of one of its replicas is full.
 inline constexpr size_t kCongestedBytesWithoutMemory = 16 << 10;
 // An actor or a channel is flooded by so many, or by kCongestedBytes if memory is low.
 inline constexpr size_t kFloodedBytes = 64 << 20;

@@ -1,6 +1,6 @@
 // DeadLetters: the work of one shard's actors that has failed while nobody waited for it, kept
-// until an operator retries or discards it (docs/channels.md R7). It is a told call that has thrown
-// an undeclared error or was refused for a week, or a run that has thrown after an effect: a
+// until an operator retries or discards it (docs/channels.md R7). It is a one-way call that has
+// thrown an undeclared error or was refused for a week, or a run that has thrown after an effect: a
 // reminder, a notice, or a call whose client may not have heard of it.
 //
 // Dead letters are in the shard's log, so they are replicated, on disk and in backups like the
@@ -25,7 +25,7 @@ struct DeadLetter {
   std::string error;
   // What its run has changed elsewhere before it failed. A retry would do that a second time.
   std::vector<std::string> effects = {};
-  // The told call. For a reminder or notice, only the target is set.
+  // The one-way call. For a reminder or notice, only the target is set.
   ActorId actor, caller = {};
   uint64_t interface_id = 0;
   uint16_t method_id = 0;

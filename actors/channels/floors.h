@@ -19,7 +19,7 @@ class Floors {
   explicit Floors(absl::Duration every) : every_(every) {}
   absl::Duration every() const { return every_; }  // See ReplicaOptions::floors_every.
 
-  // For a shard of this worker: none of its copies has a letter up to `number`.
+  // For a shard of this worker: none of its replicas has a letter up to `number`.
   void Raise(ShardId shard, SenderId sender, LetterNumber number) {
     raised_[shard] = {shard, sender, number};
   }

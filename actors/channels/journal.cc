@@ -689,7 +689,7 @@ std::string Journal::WhyPaused(absl::Time now) const {
   return absl::StrCat("its replay ", held_back_,
                       held_back_.ends_with(" " + recorded)
                           ? " with other arguments than its first execution"
-                          : absl::StrCat(", but has not repeated its effect ", recorded));
+                          : absl::StrCat(", but has not replayed its effect ", recorded));
 }
 
 std::vector<std::string> Journal::DescribeEffects() const {

@@ -1,9 +1,9 @@
 // Journal: the record of one run, from which another primary can replay it (docs/channels.md, R1 to
 // R6). It also sends the run's awaited calls, and hands all outcomes to the run one at a time.
 //
-// A *run* is a call, told call, reminder or notice, through all failovers. Each time that its code
-// starts is an *execution*. Whatever an execution waits for or draws at random is a *step*. A step
-// that may change something outside the actor is an *effect*; the others are *queries*.
+// A *run* is a call, one-way call, reminder or notice, through all failovers. Each time that its
+// code starts is an *execution*. Whatever an execution waits for or draws at random is a *step*. A
+// step that may change something outside the actor is an *effect*; the others are *queries*.
 //
 // The journal stays in this process until the run's first letter or request leaves. From then on it
 // is *shared*: its steps are in the shard's log, and so on all replicas. A replay gets the recorded
@@ -57,7 +57,7 @@ struct Query {
   // Does the work. Empty results cannot be recorded, so a replay does the work again.
   RecycledFunction<kj::Promise<Payload>()> attempt;
   // Returns true if troupe has declined to do the work. The method never hears such an error: the
-  // attempt is repeated if the run has an effect, and otherwise the whole run is refused.
+  // attempt is retried if the run has an effect, and otherwise the whole run is refused.
   bool (*is_refusal)(const kj::Exception& error) = nullptr;
   enum class Kind : uint8_t {
     kOther,

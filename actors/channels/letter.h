@@ -1,5 +1,5 @@
 // Letter: a call or an answer as bytes, which are the same in memory, on the wire and on the
-// copies.
+// replicas.
 //
 // A plain value. Copies share the bytes. Rules: docs/channels.md.
 #pragma once
@@ -25,7 +25,7 @@ inline constexpr SenderId kClientBit = SenderId{1} << 63;  // Is set in the ids 
 class Letter {
  public:
   enum class Kind : uint8_t {
-    kCall,      // A told call.
+    kCall,      // A one-way call.
     kReturned,  // A call of a part that has failed, on its way back. See kWhyReturned.
     kHasRun,    // For a shard, not an actor. Its parameters are the number of a letter (C18).
     // The others always have a note (notes.h).
@@ -86,7 +86,7 @@ class Letter {
   bool timed() const {
     return kind() == Kind::kKey || (kind() == Kind::kAsk && note<int64_t>() != INT64_MAX);
   }
-  // True for an awaited call without a deadline. Its shard retries it like a told call.
+  // True for an awaited call without a deadline. Its shard retries it like a one-way call.
   bool patient() const { return kind() == Kind::kAsk && !timed(); }
   absl::Duration time() const { return absl::Milliseconds(note<int64_t>()); }
   void SetTimeInCopy(absl::Duration time, std::span<char> ends_with_copy) const;
@@ -97,7 +97,7 @@ class Letter {
   Content content() const;  // Borrows from this letter.
   Payload params() const { return {owner_, words()}; }
   // Letters run in order if these bytes are equal: they have one caller, target and urgency, and
-  // are all told or all awaited.
+  // are all one-way or all awaited.
   std::string_view lane() const;
 
  private:

@@ -9,7 +9,7 @@
 
 namespace troupe {
 
-// An operator has so long to mend what keeps a told call from running. Then it is a dead letter.
+// An operator has so long to fix what keeps a one-way call from running. Then it is a dead letter.
 inline constexpr absl::Duration kRefusedCallWaits = absl::Hours(7 * 24);
 
 // Says what the parameters of an answer are.
@@ -21,8 +21,8 @@ enum class Ending : uint8_t {
   kGone,     // Nothing: the results are too large to keep.
 };
 
-// Of a told call whose outcome is told back to a part of its caller, and of that reply (C21). What
-// follows is the part's own.
+// Of a one-way call whose outcome is told back to a part of its caller, and of that reply (C21).
+// What follows is the part's own.
 struct ReplyNote {
   uint16_t method = 0;             // Of the part.
   Ending outcome = Ending::kOpen;  // Is set in the reply. kGone in a call that wants none.
@@ -31,7 +31,7 @@ struct ReplyNote {
   uint8_t optional = false;
   uint32_t lapses = UINT32_MAX;
   // If set, the reply is a *receipt*: a call of `method` without the outcome, so an error is
-  // treated like that of any told call. Its parameters follow.
+  // treated like that of any one-way call. Its parameters follow.
   uint64_t receipt = false;
 
   bool wanted() const { return outcome == Ending::kOpen; }

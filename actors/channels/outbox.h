@@ -19,7 +19,7 @@ namespace troupe {
 // How many bytes a channel sends without a confirmation. One letter may go beyond that.
 inline constexpr size_t kChannelWindowBytes = 256 << 10;
 
-// Returns true if the sender holds its told calls until they have run, not only until they are
+// Returns true if the sender holds its one-way calls until they have run, not only until they are
 // taken. It does so if its own state survives more than that of the receiver (C18).
 inline bool HoldsUntilRun(const ClusterState& map, ShardId from, ShardId to) {
   if (std::max(from, to) < map.roles[0].shards) return false;
@@ -58,7 +58,7 @@ class Outbox {
  private:
   struct Channel {
     ShardId to = 0;
-    uint16_t attempt = 0;  // Changes whenever the letters are sent anew.
+    uint16_t attempt = 0;  // Changes whenever the letters are sent again.
     bool holds_until_run = false;
     uint64_t lineage = 0;  // Of the receiver, like the epoch.
     Epoch epoch = 0;

@@ -1,6 +1,6 @@
 // Parcel: one message on a channel. This struct is its head as it is sent, and a body follows.
 //
-// Parcels may be lost or repeated. Rules: docs/channels.md C3 to C6.
+// Parcels may be lost or duplicated. Rules: docs/channels.md C3 to C6.
 #pragma once
 
 #include <kj/debug.h>
@@ -60,7 +60,7 @@ void ForEachParcel(std::string_view in, Visit visit) {
   for (std::string_view body; !in.empty(); visit(parcel, body)) {
     KJ_REQUIRE(TakeFlat(in, parcel) && parcel.body_bytes % sizeof(capnp::word) == 0 &&
                    TakeBytes(in, parcel.body_bytes, body),
-               "a parcel is cut short");
+               "a batch of messages is cut short");
   }
 }
 

@@ -3,7 +3,7 @@
 #include <charconv>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/channels/visitor_group.h"
+#include "troupe/actors/channels/anonymous_group.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/runtime/hashed_id.h"
 
@@ -22,7 +22,7 @@ Id128 PrincipalOf(const CallHeader& call) {
 
 uint64_t AccountOf(const CallHeader& call) {
   uint64_t group = 0;
-  const std::string_view text = call.metadata.Find(kVisitorGroup);
+  const std::string_view text = call.metadata.Find(kAnonymousGroup);
   if (!text.empty()) std::from_chars(text.data(), text.data() + text.size(), group);
   return PrincipalOf(call).lo + group;
 }

@@ -232,7 +232,7 @@ void Client::Impl::TakeMap(const std::string& node, Frame& frame) {
   capnp::FlatArrayMessageReader reader(frame.payload());
   auto state = Read(reader.getRoot<wire::ClusterState>());
   if (!state.ok()) {
-    host_.log().Warning("a map could not be read", {{"error", state.status().ToString()}});
+    host_.log().Warning("a cluster map could not be read", {{"error", state.status().ToString()}});
     return;
   }
   Spend(host_.clock(), Work::kShard, state->shards.size());
@@ -337,7 +337,7 @@ kj::Own<CallScope> Client::BeginScope(std::string_view what) { return impl().Beg
 kj::Own<ObserverPlace> Client::Observe(uint64_t type, kj::Own<ActorBase> object) {
   return impl().Observe(type, kj::mv(object));
 }
-std::optional<Way> Client::WayTo(std::string_view node) const { return impl().WayTo(node); }
+std::optional<Route> Client::RouteTo(std::string_view node) const { return impl().RouteTo(node); }
 Host& Client::host() { return impl().host(); }
 kj::Timer& Client::timer() { return impl().timer(); }
 kj::Promise<void> Client::Connected(absl::Duration limit) { return impl().Connected(limit); }

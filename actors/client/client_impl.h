@@ -39,7 +39,7 @@ class Client::Impl final : private LinkPool::Watcher, private Router::Surroundin
   kj::Promise<void> Unsuspend(const ActorId& actor, absl::Duration limit);
   const SharedMap& map() const { return router_.map(); }
   void OnMapChange(kj::Function<void(const ClusterState&)> watcher) { on_map_ = kj::mv(watcher); }
-  std::optional<Way> WayTo(std::string_view node) const { return links_.WayTo(node); }
+  std::optional<Route> RouteTo(std::string_view node) const { return links_.RouteTo(node); }
   Host& host() { return host_; }
   kj::Timer& timer() { return host_.timer(); }
   bool Knows(uint64_t type) const { return schemas_.contains(type); }

@@ -156,7 +156,7 @@ void ClusterFinder::OnOtherCluster(const std::string& node) {
     // From here, the node's address may always have led to another cluster.
     if (!links_.HasReachedDirectly(node)) return;
     estranged_.insert(node);
-  } else if (links_.HasLink() && !ListsAddress(*map(), node) && !links_.IsDoor(node)) {
+  } else if (links_.HasLink() && !ListsAddress(*map(), node) && !links_.IsRelay(node)) {
     host_.log().Warning("a node of another cluster is ignored",
                         {{"node", node}, {"cluster", map()->cluster.ToString()}});
     foreign_.insert(node);
@@ -181,7 +181,8 @@ void ClusterFinder::BeginAnew() {
   host_.log().Warning("the client goes on with another cluster", {{"reason", why}});
   std::vector<std::string> addresses;
   for (const NodeEntry& node : map()->nodes) {
-    if (links_.HasReachedDirectly(node.name)) addresses.push_back(links_.WayTo(node.name)->address);
+    if (links_.HasReachedDirectly(node.name))
+      addresses.push_back(links_.RouteTo(node.name)->address);
   }
   for (const auto& node : links_.wanted()) links_.Forget(node);
   estranged_.clear();

@@ -14,8 +14,7 @@ std::map<ShardId, ActorId> ShardAddresses(const ClusterState& map) {
   std::set<uint64_t> running, down;
   for (const NodeEntry& node : map.nodes) {
     if (node.state == NodeState::kLeft) continue;
-    (node.state == NodeState::kExcluded ? down : running)
-        .insert(node.types.begin(), node.types.end());
+    (node.state == NodeState::kDown ? down : running).insert(node.types.begin(), node.types.end());
   }
   for (const uint64_t type : running) {
     const size_t set = map.RoleOfType(type);
@@ -26,7 +25,7 @@ std::map<ShardId, ActorId> ShardAddresses(const ClusterState& map) {
     if (IsRetired(map, type) || out.contains(map.FirstShardOf(map.RoleOfType(type)))) continue;
     kj::throwFatalException(
         Failed(absl::StrCat("no running node hosts the actors ", NameOf({type, "*"}, &map),
-                            ": start the nodes that are excluded first")));
+                            ": start the nodes that are down first")));
   }
   return out;
 }

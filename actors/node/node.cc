@@ -75,7 +75,7 @@ std::string WhyMostShardsFail(const ClusterState& map, const NodeEntry& node) {
     }
     if (2 * (lost + waiting) < set.shards) continue;
     why = absl::StrCat("of the ", set.shards, " shards of role ", Describe(set), ", ", lost,
-                       " are lost and ", waiting, " wait for copies: see `troupe status`");
+                       " are lost and ", waiting, " wait for replicas: see `troupe status`");
     if (set.durable || ++failing == roles.size()) return why;
   }
   return "";
@@ -91,30 +91,31 @@ constexpr absl::Duration kRemovalPatience = absl::Seconds(20);  // For modules a
 // node.
 struct StillHeld {
   size_t movable = 0;  // Their primary is on this node, and could move to another one.
-  size_t needed = 0;   // They have too few other copies, and are getting more.
+  size_t needed = 0;   // They have too few other replicas, and are getting more.
   size_t last = 0;     // They would be lost without this node.
 };
 
-// How many in-sync copies on other nodes a shard must have before this node goes.
+// How many in-sync replicas on other nodes a shard must have before this node goes.
 enum class Others : uint8_t { kAny, kEnoughToAnswer, kWhole };
 
 StillHeld FindStillHeld(const Membership& membership, Boot boot, Others others) {
   StillHeld held;
   if (membership.IsAlone()) return held;
   const SharedMap map = membership.map();
-  const Copies copies(*map);
-  const std::vector<size_t> possible = CopiesWanted(*map, copies);
+  const ReplicaNodes replica_nodes(*map);
+  const std::vector<size_t> possible = ReplicasWanted(*map, replica_nodes);
   for (ShardId id = 0; id < map->shards.size(); ++id) {
     const ShardEntry& entry = map->shards[id];
-    const size_t up = std::ranges::count_if(
-        entry.isr, [&](CopyId copy) { return copy != boot && copies.IsUp(copy); });
+    const size_t up = std::ranges::count_if(entry.isr, [&](ReplicaId replica) {
+      return replica != boot && replica_nodes.IsUp(replica);
+    });
     const size_t can_have = possible[map->RoleOf(id)];
     const size_t due = others == Others::kWhole ? can_have : map->min_isr(id);
     const bool comes_back = others == Others::kEnoughToAnswer && map->IsDurable(id);
     held.movable += entry.primary == boot && up > 0;
     held.needed +=
         others != Others::kAny && Contains(entry.isr, boot) && up < due && due <= can_have;
-    held.last += !comes_back && IsLastCopy(entry, copies, boot);
+    held.last += !comes_back && IsLastReplica(entry, replica_nodes, boot);
   }
   return held;
 }
@@ -205,7 +206,7 @@ std::string Node::Impl::WhyNotReady() const {
   if (node == nullptr || node->boot != boot_) return "the cluster does not know this node yet";
   if (node->state == NodeState::kDraining) return "this node is draining";
   if (node->state == NodeState::kLeft) return "this node has left the cluster";
-  if (node->state != NodeState::kUp) return "the cluster has excluded this node";
+  if (node->state != NodeState::kUp) return "the cluster has marked this node down";
   if (membership_->IsStranded()) return "no majority of the voters answers this node";
   return WhyMostShardsFail(*map, *node);
 }
@@ -218,7 +219,7 @@ size_t Node::Impl::primaries() const {
 
 // ---- Membership
 
-void Node::Impl::OnRegistered(Boot boot) {
+void Node::Impl::OnJoined(Boot boot) {
   if (boot_ != 0) {
     return outcome_.Fail(absl::StrCat("this process was node ", options_.membership.node,
                                       " and has been replaced; another process uses its name"));
@@ -262,14 +263,15 @@ kj::Promise<void> Node::Impl::OrDiskFailure(kj::Promise<void> work) {
 // The shards of a node that ends go on from their replicas on other nodes.
 void Node::Impl::OnDiskFailure(std::string_view why) {
   if (ReplaceDamagedFiles()) return;
-  outcome_.Fail(absl::StrCat("the state of durable types cannot be saved: ", std::string(why),
-                             machine_.record_store()->damage().ok() ? "" : kDamagedLastCopyAdvice));
+  outcome_.Fail(
+      absl::StrCat("the state of durable types cannot be saved: ", std::string(why),
+                   machine_.record_store()->damage().ok() ? "" : kDamagedLastReplicaAdvice));
 }
 
 // Returns true if the record store is damaged, and the node is about to join again without it.
 bool Node::Impl::ReplaceDamagedFiles() {
   const absl::Status damage = machine_.record_store()->damage();
-  if (damage.ok() || membership_->HasLastCopy()) return false;
+  if (damage.ok() || membership_->HasLastReplica()) return false;
   OnOutcast({Outcast::Kind::kDamaged, std::string(damage.message()),
              AddressesOfNodes(*membership_->map(), options_.membership.node)});
   return joining_anew_;
@@ -363,7 +365,7 @@ Task<void> Node::Impl::HandOver(Departure departure, absl::Time deadline) {
                         : departure == Departure::kLeave ? Others::kAny
                                                          : Others::kWhole;
   for (;;) {
-    // An exclusion and a comeback make the node UP again.
+    // A node that is marked down and readmitted is UP again.
     if (membership_->map()->IsUp(boot_) && !membership_->IsStranded()) {
       const auto limit = std::clamp(deadline - host.clock().Now(), kMovePoll, kDrainAskLimit);
       auto asked = membership_->Submit(troupe::Drain{options_.membership.node, boot_, stops}, limit)
@@ -376,12 +378,12 @@ Task<void> Node::Impl::HandOver(Departure departure, absl::Time deadline) {
     if (held.last + held.movable + held.needed == 0) co_return;
     if (host.clock().Now() > deadline || (stops && membership_->IsStranded())) {
       if (held.last == 0) {
-        host.log().Warning("ending before all shards are handed over",
+        host.log().Warning("exiting before all shards are handed over",
                            {{"left", std::max(held.movable, held.needed)}});
         co_return;
       }
       membership_->SayStays(
-          absl::StrCat("no other node has a copy yet of ", held.last, " of its shards"));
+          absl::StrCat("no other node has a replica yet of ", held.last, " of its shards"));
     }
     mover_.MoveNow();
     co_await host.timer().afterDelay(ToKj(kMovePoll));
@@ -410,7 +412,7 @@ Task<void> Node::Impl::Depart(Departure departure, absl::Time deadline) {
   host.log().Info(stops ? "stopped: the cluster expects this node back" : "left the cluster");
 }
 
-// A request to register cannot be taken back, and others may need this node's vote in order to end.
+// A request to join cannot be taken back, and others may need this node's vote in order to end.
 // So a process that is joining tries to finish that first.
 Task<void> Node::Impl::End(Departure departure, absl::Duration limit) {
   auto& host = machine_.control();
@@ -430,7 +432,7 @@ Task<void> Node::Impl::End(Departure departure, absl::Duration limit) {
 }
 
 // A removed node idles instead of ending, because whoever runs it would start it again, and it
-// would join anew.
+// would join again.
 void Node::Impl::LeaveIfRemoved(const ClusterState& map) {
   const NodeEntry* self = map.FindBoot(boot_);
   if (draining_ || self == nullptr || self->state != NodeState::kDraining) return;
@@ -447,11 +449,11 @@ void Node::Impl::LeaveIfRemoved(const ClusterState& map) {
                  });
 }
 
-// ---- Joins a cluster as if this process were new, after the old cluster has excluded or
-// forgotten this node, after the node has given up a cluster that it had founded alone, or after it
-// has found its files damaged (docs/protocol.md P2.11, P2.12, P2.14, P3.31).
+// ---- Joins a cluster as if this process were new, after the old cluster has marked this
+// node down or forgotten it, after the node has given up a cluster that it had founded alone, or
+// after it has found its files damaged (docs/protocol.md P2.11, P2.12, P2.14, P3.31).
 
-// Called by membership_ when this node must leave its cluster and join anew. JoinAnew() destroys
+// Called by membership_ when this node must leave its cluster and join again. JoinAnew() destroys
 // membership_, so it must not run within this call, and is deferred to a promise.
 void Node::Impl::OnOutcast(const Outcast& outcast) {
   if (draining_ || joining_anew_) return;
@@ -474,7 +476,7 @@ void Node::Impl::OnOutcast(const Outcast& outcast) {
                   const std::string notice = absl::StrCat(
                       outcast.why,
                       "; it has state or has answered calls, so it continues alone. To let it "
-                      "join, end it and start it again with --join ",
+                      "join, stop it and start it again with --join ",
                       outcast.addresses.front(),
                       machine_.data_directory() == nullptr ? "" : " on an empty data directory");
                   if (membership_->notice() != notice) host.log().Error(notice);
@@ -483,14 +485,14 @@ void Node::Impl::OnOutcast(const Outcast& outcast) {
                 })
                 .then([this] { joining_anew_ = false; })
                 .eagerlyEvaluate([this](kj::Exception&& e) {
-                  outcome_.Fail(absl::StrCat("joining anew failed: ", Words(e)));
+                  outcome_.Fail(absl::StrCat("joining again failed: ", Words(e)));
                 });
 }
 
 // Joins the cluster like a new process, but keeps the port and the lock of the data directory.
 Task<void> Node::Impl::JoinAnew(Outcast outcast) {
   machine_.control().log().Warning(
-      "stops serving and joins anew",
+      "stops serving and joins again",
       {{"reason", outcast.why}, {"by", absl::StrJoin(outcast.addresses, ",")}});
   watchdog_ = nullptr;
   workers_.Stop();
@@ -509,7 +511,7 @@ Task<void> Node::Impl::JoinAnew(Outcast outcast) {
                                              static_cast<Membership::Watcher&>(*this));
   if (disk_ != nullptr) {
     co_await disk_->Close();
-    // The shards of a cluster that is given up must not become copies of another's (P3.19).
+    // The shards of a cluster that is given up must not become replicas of another's (P3.19).
     if (outcast.kind == Outcast::Kind::kAlone) co_await disk_->Erase();
   }
   if (!outcast.keeps_vote()) co_await Membership::ForgetCluster(machine_);
@@ -595,8 +597,8 @@ kj::Promise<Payload> Node::Impl::CollectStatus() {
     auto list = out.initMembers(static_cast<unsigned>(members.size()));
     for (unsigned i = 0; i < list.size(); ++i) {
       list[i].setName(members[i].name.c_str());
-      // A new process that is not registered yet is alive, but does not stand in for the old one.
-      // One that is registered is not dead, though gossip may still know only the old one.
+      // A new process that has not joined yet is alive, but does not stand in for the old one.
+      // One that has joined is not dead, though gossip may still know only the old one.
       const NodeEntry* entry = membership_->map()->FindNode(members[i].name);
       const Boot boot = members[i].boot;
       const bool up = entry != nullptr && entry->state == NodeState::kUp;

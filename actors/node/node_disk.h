@@ -14,7 +14,7 @@
 
 #include "absl/status/status.h"
 #include "troupe/actors/node/node_workers.h"
-#include "troupe/actors/replication/shard_journal.h"
+#include "troupe/actors/replication/shard_records.h"
 #include "troupe/actors/replication/write_ahead_log.h"
 #include "troupe/runtime/host.h"
 #include "troupe/runtime/task.h"
@@ -31,12 +31,12 @@ class NodeDisk {
   static absl::Status CheckUnused(DataDirectory& directory);
 
   // Reads the log, and blocks meanwhile. Needs no room on the disk. Call it before the node
-  // registers. Damage is no error, but sets damage(). Errors: FailedPrecondition for another
+  // joins. Damage is no error, but sets damage(). Errors: FailedPrecondition for another
   // format; Unavailable.
   absl::Status Open();
-  // Says what is damaged, or is empty. The node must then register without its copies.
+  // Says what is damaged, or is empty. The node must then join without its replicas.
   const std::string& damage() const { return damage_; }
-  // Call it when the node has registered, and before its workers start. Erases what is damaged, and
+  // Call it when the node has joined, and before its workers start. Erases what is damaged, and
   // seals a new disk.
   Task<void> Prepare(Id128 cluster);
   WriteAheadLog& log() { return *log_; }

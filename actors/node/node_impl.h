@@ -60,7 +60,7 @@ class Node::Impl final : private Membership::Watcher, private NodeSelf {
  private:
   // Implements Membership::Watcher.
   void OnMap(const SharedMap& map) override;
-  void OnRegistered(Boot boot) override;
+  void OnJoined(Boot boot) override;
   void OnOutcast(const Outcast& outcast) override;
   void OnUnfit(const std::string& why) override { outcome_.Fail(why); }
   void OnCrash(const Bug& bug) override { workers_.OnCrash(bug); }
@@ -100,7 +100,7 @@ class Node::Impl final : private Membership::Watcher, private NodeSelf {
   NodeWorkers workers_;
   NodeListener listener_;
   std::unique_ptr<Membership> membership_;
-  std::unique_ptr<WorkerRequests> requests_;  // Null before this process is registered.
+  std::unique_ptr<WorkerRequests> requests_;  // Null before this process has joined.
   NodeTroubles troubles_;
   // True if this process has received a map in which no voter was missing, since it joined the
   // cluster.

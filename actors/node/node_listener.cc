@@ -99,9 +99,10 @@ Task<void> NodeListener::Greet(Accepted accepted, Membership& membership, kj::Ta
   auto reading = ReadGreeting(host_, *accepted.stream);
   std::optional<Greeting> greeting = co_await reading;
   // HandOver() refuses a peer whose encryption does not fit.
-  if (greeting->link_kind == LinkKind::kDoor && greeting->encrypted == host_.network().encrypts()) {
+  if (greeting->link_kind == LinkKind::kRelay &&
+      greeting->encrypted == host_.network().encrypts()) {
     auto answering = host_.timer().timeoutAfter(
-        ToKj(kHelloLimit), door_.Answer(accepted, membership, tasks).AsPromise());
+        ToKj(kHelloLimit), relay_.Answer(accepted, membership, tasks).AsPromise());
     greeting = co_await answering;
     if (!greeting) co_return;
   }
@@ -132,7 +133,7 @@ kj::Promise<void> NodeListener::HandOver(kj::Own<kj::AsyncIoStream> stream, cons
   if (greeting.kind == Greeting::Kind::kTroupe && greeting.link_kind == LinkKind::kBulk) {
     const auto taker = std::ranges::find_if(extensions_, &NodeExtension::takes_bulk);
     if (taker == extensions_.end()) return Failed("this node has no blobs and no ranks");
-    // The peer may be a client or a stranger. If it is a node, it tries again.
+    // The peer may be a client, or not authenticated at all. If it is a node, it tries again.
     if (workers_.files().IsOwn(FileBudget::DescriptorOf(*stream))) {
       return Failed("this node has no file descriptors left for blobs and ranks");
     }

@@ -1,5 +1,5 @@
 // NodeListener: accepts the connections to a node. Reads the first bytes of each connection, and
-// then hands the connection to the membership, a worker, an extension or the door of the node.
+// then hands the connection to the membership, a worker, an extension or the relay of the node.
 //
 // Used on the control loop only.
 #pragma once
@@ -11,7 +11,7 @@
 
 #include "absl/status/status.h"
 #include "kj/async.h"
-#include "troupe/actors/node/node_door.h"
+#include "troupe/actors/node/connection_relay.h"
 #include "troupe/actors/node/node_workers.h"
 #include "troupe/actors/worker/new_connections.h"
 #include "troupe/actors/worker/text_protocol.h"
@@ -37,7 +37,7 @@ class NodeListener {
         extensions_(extensions),
         strangers_max_(workers.files().Strangers(kNewConnectionsMax)),
         newcomers_(strangers_max_),
-        door_(host_, workers),
+        relay_(host_, workers),
         buffers_(host_.timer(), workers.memory().buffers()) {}
   KJ_DISALLOW_COPY(NodeListener);
 
@@ -75,7 +75,7 @@ class NodeListener {
   NewConnections newcomers_;  // Connections whose protocol is not known yet.
   // How many connections were given to a worker that has not taken them yet.
   std::shared_ptr<std::atomic<size_t>> handed_over_ = std::make_shared<std::atomic<size_t>>(0);
-  NodeDoor door_;
+  ConnectionRelay relay_;
   PeerBuffers buffers_;  // Of clients' links to the membership.
 };
 

@@ -35,14 +35,14 @@ constexpr char kShortOfFiles[] =
 std::string Describe(absl::Duration stall) {
   return absl::StrCat("the disk of this node has not finished a write for ",
                       absl::FormatDuration(absl::Trunc(stall, absl::Seconds(1))),
-                      ": changes of durable actors wait for it, or go on without its copies");
+                      ": changes of durable actors wait for it, or go on without its replicas");
 }
 
 std::string Describe(const MemoryBudget& memory, MemoryLevel level) {
   const char* const effect =
       level == MemoryLevel::kLow        ? "idle objects are dropped early"
       : level == MemoryLevel::kFull     ? "calls that make actors grow are refused"
-      : level == MemoryLevel::kOverfull ? "all growth is refused, and so are new copies of shards"
+      : level == MemoryLevel::kOverfull ? "all growth is refused, and so are new replicas of shards"
                                         : "only reads, and calls that free memory, are answered";
   return absl::StrCat(level == MemoryLevel::kLow ? "the memory of this node is nearly full ("
                                                  : "the memory of this node is full (",
@@ -86,7 +86,7 @@ void NodeTroubles::SayIfPaused(absl::Duration late, ThreadTime then) const {
   if (now.ran == absl::ZeroDuration()) return;  // This system does not measure running times.
   if (now.ran - then.ran + now.waited - then.waited > late / 2) return;
   machine_.control().log().Warning(
-      "this process was paused, or its computer: no method is to blame for the delay",
+      "this process was paused, or its machine: no method is to blame for the delay",
       {{"ms", absl::ToInt64Milliseconds(late)}});
 }
 
@@ -128,7 +128,7 @@ std::string NodeTroubles::WhyNoRoom() const {
 
 std::string NodeTroubles::WhyDamaged() const {
   if (!disk_figures().is_damaged) return "";
-  return absl::StrCat(machine_.record_store()->damage().message(), kDamagedLastCopyAdvice);
+  return absl::StrCat(machine_.record_store()->damage().message(), kDamagedLastReplicaAdvice);
 }
 
 void NodeTroubles::OnRebuild(const std::string& damage) {

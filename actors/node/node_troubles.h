@@ -32,7 +32,7 @@ class NodeTroubles {
   DiskFigures disk_figures() const;
   void OnRebuild(const std::string& damage);  // Called when the node erases its damaged files.
   // Returns for how long the control loop has run without a pause. A node that has just started or
-  // stood still has missed messages, so its silence says nothing about the network.
+  // was paused has missed messages, so its silence says nothing about the network.
   absl::Duration SteadyFor() const;
 
  private:

@@ -120,7 +120,7 @@ void NodeWorkers::ForwardParcels(size_t to, std::string parcels) {
   });
 }
 
-void NodeWorkers::ForwardMessages(size_t to, CopyId from, std::string messages) {
+void NodeWorkers::ForwardMessages(size_t to, ReplicaId from, std::string messages) {
   // Their frame is acknowledged already, so nothing else slows down the sender.
   constexpr size_t kForwardedBytesMax = 16 << 20;
   std::atomic<size_t>& waiting = (*forwarded_bytes_)[to];

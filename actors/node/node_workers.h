@@ -59,7 +59,7 @@ class NodeWorkers {
   // See WorkerControl::Forward().
   void Forward(size_t from, size_t to, kj::Own<InboundCall> call);
   void ForwardParcels(size_t to, std::string parcels);
-  void ForwardMessages(size_t to, CopyId from, std::string messages);
+  void ForwardMessages(size_t to, ReplicaId from, std::string messages);
 
   // Returns the sum of the status of all workers. If `admission` is given, each worker first starts
   // or stops taking calls, as `admission` says. Otherwise, blocked workers are left out.
@@ -68,7 +68,7 @@ class NodeWorkers {
   const std::vector<std::string>& blocked() const { return blocked_; }
   void SetBlocked(size_t index, std::string why) { blocked_[index] = std::move(why); }
   bool AnyBlocked() const;
-  // Calls `look` for each copy of a shard on this node. Only for checks in simulations.
+  // Calls `look` for each replica of a shard on this node. Only for checks in simulations.
   void ForEachReplica(const std::function<void(const ShardReplica&)>& look) const;
 
  private:

@@ -17,7 +17,7 @@ namespace troupe {
 class PrimaryMover {
  public:
   struct NodeNow {
-    SharedMap map;  // Null if the node has no map.
+    SharedMap map;  // Null if the node has no cluster map.
     Boot boot = 0;
     bool draining = false;
   };

@@ -51,7 +51,7 @@ void Watchdog::Look(size_t worker, absl::Duration elapsed) {
   const absl::Duration waited = sample.waited - std::exchange(blockage.waited, sample.waited);
   if (waited > kLookEvery && starved_lines_.Admit(now)) {
     host_.log().Warning(
-        "an event loop got no processor time: the computer is busy, or a limit was reached",
+        "an event loop got no processor time: the machine is busy, or a limit was reached",
         {{"ms", absl::ToInt64Milliseconds(waited)}});
   }
   if (sample.pauses != blockage.pauses) {
@@ -66,7 +66,7 @@ void Watchdog::Look(size_t worker, absl::Duration elapsed) {
     if (sample.code) blockage.suspects.push_back({std::move(sample.code)});
     return workers_.SetBlocked(worker, "");
   }
-  // If this look comes late, the process may have stood still. The kernel reports a wait for a
+  // If this look comes late, the process may have been paused. The kernel reports a wait for a
   // processor when the wait is over, so `ran` is negative if it began before the last look.
   const absl::Duration ran = std::min(elapsed - waited, 1.2 * kLookEvery);
   const bool seen = static_cast<bool>(sample.code);
@@ -147,11 +147,11 @@ void Watchdog::Judge(size_t worker, Suspect& suspect) {
     return known.boot == bug.boot && known.number == bug.number;
   });
   const bool ends = stuck && MayEnd();
-  const bool excluded = self->state == NodeState::kExcluded;
-  // A node that the shards have called back (Comeback) stays, unless this worker leads again.
-  if (!recorded || (!excluded && (ends || Leads(worker, *map)))) {
-    const auto grounds = ends ? Exclude::Grounds::kStuck : Exclude::Grounds::kEvidence;
-    Submit(Exclude{self->name, self->boot, self->generation, grounds, bug});
+  const bool down = self->state == NodeState::kDown;
+  // A node that the shards have called back (Readmission) stays, unless this worker leads again.
+  if (!recorded || (!down && (ends || Leads(worker, *map)))) {
+    const auto grounds = ends ? MarkDown::Grounds::kStuck : MarkDown::Grounds::kEvidence;
+    Submit(MarkDown{self->name, self->boot, self->readmissions, grounds, bug});
   } else if (ends) {
     end_(absl::StrCat(Describe(bug, *map), " for ", absl::ToInt64Seconds(suspect.time),
                       " s, and only a restart can stop it"));
@@ -177,7 +177,7 @@ bool Watchdog::MayEnd() const {
   return machine_.data_directory() != nullptr || 2 * others > voters.size();
 }
 
-// The node asks to come back only when its bugs are forgiven (Comeback).
+// The node asks to come back only when its bugs are forgiven (Readmission).
 void Watchdog::ForgiveWhatHasEnded() {
   const SharedMap map = membership_.map();
   for (const Bug& bug : map->bugs) {

@@ -3,7 +3,7 @@
 // last ends the node (docs/protocol.md P8.3).
 //
 // Looks at each worker ten times a second, so calls pay nothing for it. Time in which the worker
-// waits for a processor, or in which the whole process stands still, does not count.
+// waits for a processor, or in which the whole process is paused, does not count.
 //
 // Used on the control loop only.
 #pragma once

@@ -31,8 +31,8 @@ void WorkerRequests::ToControl(kj::Function<void(WorkerRequests&)> work) {
   });
 }
 
-// Sends a command to the coordinator, unless the same command is already under way. The copies of
-// shards repeat their commands until the cluster map shows the result.
+// Sends a command to the coordinator, unless the same command is already under way. The replicas of
+// shards retry their commands until the cluster map shows the result.
 void WorkerRequests::Propose(Command command) {
   ToControl([command = std::move(command)](WorkerRequests& self) mutable {
     auto description = Describe(command);
@@ -85,7 +85,7 @@ void WorkerRequests::ForwardParcels(size_t to, std::string parcels) {
   workers_.ForwardParcels(to, std::move(parcels));
 }
 
-void WorkerRequests::ForwardMessages(size_t to, CopyId from, std::string messages) {
+void WorkerRequests::ForwardMessages(size_t to, ReplicaId from, std::string messages) {
   workers_.ForwardMessages(to, from, std::move(messages));
 }
 

@@ -37,7 +37,7 @@ class WorkerRequests final : public WorkerControl {
   void OnDiskFailure(std::string why) override;
   void Forward(size_t from, size_t to, kj::Own<InboundCall> call) override;
   void ForwardParcels(size_t to, std::string parcels) override;
-  void ForwardMessages(size_t to, CopyId from, std::string messages) override;
+  void ForwardMessages(size_t to, ReplicaId from, std::string messages) override;
   void Status(size_t worker, kj::Function<void(Payload)> done) override;
   void OnNode(size_t worker, kj::Function<kj::Promise<void>(NodeSelf&)> work,
               kj::Function<void()> done) override;

@@ -63,11 +63,11 @@ absl::StatusOr<std::string> ChooseOwnAddress(const std::vector<std::string>& our
   }
   if (ours.empty()) {
     return absl::FailedPreconditionError(
-        "this computer has no address that other computers can reach: set --advertise, or "
+        "this machine has no address that other machines can reach: set --advertise, or "
         "--listen to a loopback address");
   }
   return absl::FailedPreconditionError(
-      absl::StrCat("this computer has several addresses (", absl::StrJoin(ours, ", "),
+      absl::StrCat("this machine has several addresses (", absl::StrJoin(ours, ", "),
                    "): set --advertise to the one at which other nodes reach this node"));
 }
 

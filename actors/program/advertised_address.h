@@ -1,8 +1,8 @@
 // FindAdvertised: finds the numeric address at which other nodes reach this node.
 //
 // Nodes, gossip and clients dial only numeric addresses. So a host name in --advertise is looked up
-// before the node starts. The lookup is repeated until the node is a member, because after a move
-// to another computer, the name may still have the old address for a while. For one event loop
+// before the node starts. The lookup is retried until the node is a member, because after a move
+// to another machine, the name may still have the old address for a while. For one event loop
 // only.
 #pragma once
 
@@ -23,14 +23,14 @@ class Node;
 // this node.
 kj::Promise<std::string> FindAdvertised(Host& host, std::string name, std::string listen);
 
-// Chooses the address that a node advertises if it listens on all addresses of its computer, and
-// --advertise is not set. `ours` are the addresses of the computer, and `named` are the addresses
+// Chooses the address that a node advertises if it listens on all addresses of its machine, and
+// --advertise is not set. `ours` are the addresses of the machine, and `named` are the addresses
 // to which its host name resolves, all without a port. Returns FailedPrecondition if the choice is
 // not clear.
 absl::StatusOr<std::string> ChooseOwnAddress(const std::vector<std::string>& ours,
                                              const std::vector<std::string>& named);
 
-// Resolves to the address that ChooseOwnAddress() chooses for this computer, with the port of
+// Resolves to the address that ChooseOwnAddress() chooses for this machine, with the port of
 // `listen`. Rejects with FAILED if there is no clear choice.
 kj::Promise<std::string> FindOwnAddress(Host& host, std::string listen);
 

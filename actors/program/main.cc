@@ -270,7 +270,7 @@ int Main::RunOn(UvMachine& machine, const NodeSettings& settings, CertificateRen
     return 1;
   };
   auto cut = owner_->AskedToEndAtOnce().then([&] {
-    return fail("this node has to end", "it could not leave within the limit of Stop()");
+    return fail("this node has to exit", "it could not leave within the limit of Stop()");
   });
   auto ended = signalled
                    .then([&](const std::string& by) {
@@ -279,7 +279,7 @@ int Main::RunOn(UvMachine& machine, const NodeSettings& settings, CertificateRen
                    })
                    .then([] { return 0; });
   auto failed = node.Failed().then(
-      [] { return 1; }, [&](kj::Exception&& e) { return fail("this node has to end", Words(e)); });
+      [] { return 1; }, [&](kj::Exception&& e) { return fail("this node has to exit", Words(e)); });
   auto ready = node.Ready().then(
       [&]() -> kj::Promise<int> {
         auto& line = machine.control().services().Get<ReadyLine>(machine.control());

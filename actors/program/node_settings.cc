@@ -88,7 +88,7 @@ absl::Status JudgeAddresses(const Settings& settings) {
   if (!local && !encrypted && !settings.On("insecure")) {
     return BadSetting(
         listen, absl::StrCat(listen.value,
-                             " can be reached from other computers: set certs to a directory with "
+                             " can be reached from other machines: set certs to a directory with "
                              "certificates, which `troupe certs` makes, or add the switch "
                              "--insecure if you trust everyone in the network"));
   }
@@ -104,7 +104,7 @@ absl::Status JudgeAddresses(const Settings& settings) {
     return BadSetting(
         settings.Find("join"),
         absl::StrCat("the node at ", seed, " cannot connect to this node at ", listen.value,
-                     ": set listen to an address of this computer that the other node can reach"));
+                     ": set listen to an address of this machine that the other node can reach"));
   }
   return absl::OkStatus();
 }
@@ -176,7 +176,7 @@ std::vector<SettingInfo> NodeSettingTable(const NodeDefaults& defaults) {
        IsListenAddress},
       {"advertise", kText, "HOST:PORT", "", kDialAddressShape,
        "The address at which other nodes and clients reach this node, if it is not the address in "
-       "--listen. If the node listens on all addresses (0.0.0.0), the default is the computer's "
+       "--listen. If the node listens on all addresses (0.0.0.0), the default is the machine's "
        "address.",
        IsDialAddressOrEmpty},
       {"join", kList, "HOST:PORT,...", "", kDialAddressShape,
@@ -195,7 +195,7 @@ std::vector<SettingInfo> NodeSettingTable(const NodeDefaults& defaults) {
        "keeps everything in memory.",
        nullptr},
       {"zone", kText, "NAME", "", name_shape,
-       "The zone of this node, such as its rack. The copies of an actor are placed in different "
+       "The zone of this node, such as its rack. The replicas of an actor are placed in different "
        "zones if possible.",
        IsNameOrEmpty},
       {"roles", kList, "NAME,...", "", name_shape,
@@ -218,15 +218,16 @@ std::vector<SettingInfo> NodeSettingTable(const NodeDefaults& defaults) {
       {"memory", kText, "SIZE", "", "a size of at least 32M, such as 512M or 4G",
        "The memory that this node may use. At three quarters of it, the node refuses calls that "
        "make actors grow. The default, and the most, is the limit of the container or the "
-       "computer.",
+       "machine.",
        [](const std::string& v) { return ToMemoryBytes(v).has_value(); }},
       {"replicas", kNumber, "N", "3", "a number from 1 to 16",
-       "The number of copies of each actor's state, each on another node. Used only when a new "
+       "The number of replicas of each actor's state, each on another node. Used only when a new "
        "cluster starts.",
        [](const std::string& v) { return CountWithin(v, 1, kReplicasMax); }},
       {"min-isr", kNumber, "N", "0", "a number from 0 to replicas",
-       "The number of copies that must have a change before the caller gets its answer. 0 means 2 "
-       "copies, or 1 copy while the cluster has only one or two nodes. Used only when a new "
+       "The number of replicas that must have a change before the caller gets its answer. 0 means "
+       "2 "
+       "replicas, or 1 replica while the cluster has only one or two nodes. Used only when a new "
        "cluster starts.",
        [](const std::string& v) { return CountWithin(v, 0, kReplicasMax); }},
       {"shards", kNumber, "N", "256", "a number from 1 to 65536",
@@ -234,8 +235,8 @@ std::vector<SettingInfo> NodeSettingTable(const NodeDefaults& defaults) {
        "whole. Used only when a new cluster starts, and cannot be changed later.",
        [](const std::string& v) { return CountWithin(v, 1, kShardsMax); }},
       {"profile", kText, "NAME", "lan-fast", "lan-fast, lan, wan or ci",
-       "How fast the cluster detects a failed or slow node. A process that stands still is "
-       "excluded after about 1 s (lan-fast), 6 s (lan), 35 s (wan) "
+       "How fast the cluster detects a failed or slow node. A process that is paused is "
+       "marked down after about 1 s (lan-fast), 6 s (lan), 35 s (wan) "
        "or 5 s (ci, for slow machines). Set the same profile on all nodes.",
        [](const std::string& v) { return SwimProfile(v).ok(); }},
       {"scale", kNumber, "FACTOR", "1", "a number from 0.1 to 100",
@@ -245,7 +246,7 @@ std::vector<SettingInfo> NodeSettingTable(const NodeDefaults& defaults) {
        "other device between the nodes can refuse connections.",
        IsSwitch},
       {"forget-after", kText, "DURATION", "15m", "a time of at least 1s, such as 15m, or never",
-       "The cluster forgets a node that has been excluded for this long, if it is whole without "
+       "The cluster forgets a node that has been down for this long, if it is whole without "
        "the "
        "node. A node that a new one has replaced is forgotten within seconds, unless this is "
        "never. Set the same time on all nodes.",
@@ -273,13 +274,14 @@ std::vector<SettingInfo> NodeSettingTable(const NodeDefaults& defaults) {
        "cluster, set accept on all nodes, then send on all nodes, then required.",
        [](const std::string& v) { return ToGossipSecrecy(v).has_value(); }},
       {"insecure", kSwitch, "", "false", "true or false",
-       "Listens on addresses that other computers can reach, without encryption or authentication.",
+       "Listens on addresses that other machines can reach, without encryption or authentication.",
        IsSwitch},
       {"drain-limit", kText, "DURATION", "30s", "a time from 0s to 24h, such as 30s or 2m",
-       "After SIGTERM or SIGINT, the node hands over its shards before it ends. This is the "
-       "longest time for that, but a node with the last copy of a shard in memory waits longer. A "
+       "After SIGTERM or SIGINT, the node hands over its shards before it exits. This is the "
+       "longest time for that, but a node with the last replica of a shard in memory waits longer. "
+       "A "
        "second "
-       "signal ends the node at once.",
+       "signal stops the node at once.",
        IsDrainLimit},
       {"log-level", kText, "LEVEL", "info", "debug, info, warning or error",
        "The node logs messages of this level and of more important levels to standard error.",

@@ -37,15 +37,15 @@ struct NodeSettings {
 };
 
 // Converts settings that were read with NodeSettingTable(). Returns an error if settings contradict
-// each other, or if other computers could reach the node although it has neither certificates nor
+// each other, or if other machines could reach the node although it has neither certificates nor
 // --insecure.
 absl::StatusOr<NodeSettings> ToNodeSettings(const Settings& settings);
 
-// Returns true for 0.0.0.0 and [::], which stand for all addresses of the computer.
+// Returns true for 0.0.0.0 and [::], which stand for all addresses of the machine.
 bool ListensOnAllAddresses(const std::string& listen);
 
 // Returns true if a numeric address, host:port or [host]:port, can be reached only from this
-// computer.
+// machine.
 bool IsLoopback(const std::string& address);
 
 }  // namespace troupe

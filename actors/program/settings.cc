@@ -83,8 +83,8 @@ Flags FlagsOf(const std::vector<Setting>& settings,
     flags.Add({info.name, info.placeholder, info.fallback, info.expected, info.help},
               [take, name = info.name](const std::string& value) { return take(name, value); });
   }
-  flags.Switch("print-config", print, "Prints every setting and where it comes from, then ends.");
-  flags.Switch("version", print, "Prints the version of troupe, then ends.");
+  flags.Switch("print-config", print, "Prints every setting and where it comes from, then exits.");
+  flags.Switch("version", print, "Prints the version of troupe, then exits.");
   flags.Words("expected a flag such as --listen, got", [](const std::string&) { return false; });
   return flags;
 }

@@ -248,7 +248,7 @@ void ActorStore::Scan(const View& view,
 // ---- The mark
 
 void ActorStore::RaiseMark(Version mark) {
-  // A mark names a batch that all copies have confirmed, or P3.27 would take whole disks for
+  // A mark names a batch that all replicas have confirmed, or P3.27 would take whole disks for
   // faulty.
   if (mark <= mark_ || mark.seq == 0) return;
   mark_ = mark;

@@ -1,18 +1,18 @@
-// ActorStore: the actors of one shard, as one copy (replica) of the shard has them. The primary
+// ActorStore: the actors of one shard, as one replica of the shard has them. The primary
 // sends changes in numbered batches, and the store has each actor as it was after the last batch
-// that changed it. The store also keeps the mark, the number of a batch: all in-sync copies are
+// that changed it. The store also keeps the mark, the number of a batch: all in-sync replicas are
 // known to have every change up to this batch.
 //
 // Does no I/O and reads no clock. Not thread-safe. The primary has a store, too, and applies the
-// same updates to it that it sends to the other copies. If another copy needs the whole state of an
-// actor, the primary takes the state from its store, because the actor's object in memory may be in
-// the middle of a method (docs/protocol.md P3.9).
+// same updates to it that it sends to the other replicas. If another replica needs the whole state
+// of an actor, the primary takes the state from its store, because the actor's object in memory may
+// be in the middle of a method (docs/protocol.md P3.9).
 //
 // The store also has the rows of the actors. It treats each row like an actor whose state is the
 // row (names/row_id.h, P6.26).
 //
-// The store of a durable copy may be *partial*: it then lacks entries that only the disk has. Its
-// user must have read an entry from there before it concludes that there is none (P3.29).
+// The store of a durable replica may be *partial*: it then lacks entries that only the disk has.
+// Its user must have read an entry from there before it concludes that there is none (P3.29).
 #pragma once
 
 #include <cstddef>
@@ -77,7 +77,7 @@ class ActorStore {
   using Entry = std::pair<const ActorId, StoredActor>;
   Entry* EntryOf(ActorView actor);
   Outcome ApplyTo(Entry* found, absl::Time now, const ActorUpdate& update, Row state);
-  // For an image that all in-sync copies have, and that no new primary needs to hear of.
+  // For an image that all in-sync replicas have, and that no new primary needs to hear of.
   Outcome ApplyAcknowledged(absl::Time now, const ActorUpdate& image);
   // Applies all updates, or none if one does not fit or has another version (P3.3).
   bool ApplyBatch(absl::Time now, Version version, const Updates& updates);
@@ -89,7 +89,7 @@ class ActorStore {
   void Fill(absl::Time now, const ActorUpdate& image);  // From the disk, unless the store has it.
   void Evict(const ActorId& actor);                     // It must not be in ListAboveMark().
 
-  // ListAboveMark() returns the actors with changes that some in-sync copy may lack. ListAll()
+  // ListAboveMark() returns the actors with changes that some in-sync replica may lack. ListAll()
   // returns all actors. Both lists include tombstones and are sorted by actor.
   std::vector<Report::Entry> ListAboveMark() const;
   std::vector<Report::Entry> ListAll() const;
@@ -143,7 +143,7 @@ class ActorStore {
   void Scan(const View& view,
             absl::FunctionRef<bool(const ActorId&, const StoredActor*)> visit) const;
 
-  // Notes that all in-sync copies have every change up to the version `mark`, unless the stored
+  // Notes that all in-sync replicas have every change up to the version `mark`, unless the stored
   // mark is higher. Tombstones up to this version are no longer needed.
   void RaiseMark(Version mark);
   Version mark() const { return mark_; }

@@ -1,9 +1,9 @@
 // ActorUpdate: the change of one actor in one batch. Updates: any number of them, as bytes.
 //
-// The primary encodes a batch once. The same bytes go to each copy and to each disk, and the copies
-// apply them where they lie. To replication, an actor is two strings whose meaning it does not
-// know: the *state*, which is replaced or patched, and the *books*, which are replaced or appended
-// to.
+// The primary encodes a batch once. The same bytes go to each replica and to each disk, and the
+// replicas apply them where they lie. To replication, an actor is two strings whose meaning it does
+// not know: the *state*, which is replaced or patched, and the *books*, which are replaced or
+// appended to.
 #pragma once
 
 #include <cstdint>
@@ -21,7 +21,7 @@
 namespace troupe {
 
 // The number of a batch. The version of an actor is the number of the batch that last changed the
-// actor. The position of a copy is the number of its last batch. Versions are ordered by epoch,
+// actor. The position of a replica is the number of its last batch. Versions are ordered by epoch,
 // then by seq. (0, 0) stands for no batch.
 struct Version {
   Epoch epoch = 0;

@@ -1,8 +1,8 @@
-// BatchLog: the batches of one epoch that some copy may still need.
+// BatchLog: the batches of one epoch that some replica may still need.
 //
 // Does no I/O and reads no clock. A batch never changes once it is in the log, so the messages to
-// all copies can share its updates. Batches are numbered without gaps. Batch 1 of an epoch has the
-// changes with which the new primary brings all copies to the same state.
+// all replicas can share its updates. Batches are numbered without gaps. Batch 1 of an epoch has
+// the changes with which the new primary brings all replicas to the same state.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,5 @@
-// ChangeList: says how far back a durable copy knows which actors have changed, so that a copy that
-// returns need not compare the others (docs/protocol.md P3.30). Part of CopyDisk.
+// ChangeList: says how far back a durable replica knows which actors have changed, so that a
+// replica that returns need not compare the others (docs/protocol.md P3.30). Part of ReplicaDisk.
 //
 // Does no I/O and reads no clock. The list itself is on the disk (disk_write.h).
 #pragma once
@@ -15,12 +15,12 @@ namespace troupe {
 class ChangeList {
  public:
   ChangeList() = default;
-  // For a copy that was read from the disk, where it had the batches up to `position`.
+  // For a replica that was read from the disk, where it had the batches up to `position`.
   ChangeList(Version since, bool has_entries, Version position)
       : since_(since), restored_(position), entries_(has_entries ? 1 : 0) {}
 
   void SetWanted(bool wanted) { wanted_ = wanted; }
-  // Called with the first batch that the copy has after it was compared with another (P3.27).
+  // Called with the first batch that the replica has after it was compared with another (P3.27).
   void OnChecked(Version batch) { checked_ = batch; }
   // A snapshot does not name the actors that came and went before it.
   void OnSnapshot(Version batch) { since_ = batch; }
@@ -42,9 +42,9 @@ class ChangeList {
     return entries_ > 0 && (!wanted_ || entries_ > kEntriesMax || now - began_ > kAgeMax);
   }
 
-  // Returns true if the list and the log name all that a copy with this mark and position lacks.
+  // Returns true if the list and the log name all that a replica with this mark and position lacks.
   bool Covers(Version mark, Version position) const {
-    // Such a copy has acknowledged batches that this disk has lost.
+    // Such a replica has acknowledged batches that this disk has lost.
     const bool ahead = mark > restored_ && mark < checked_;
     return mark != Version() && position >= since_ && !ahead;
   }

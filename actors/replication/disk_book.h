@@ -1,5 +1,5 @@
-// DiskBook: knows which actors of a durable copy have changed since its last checkpoint, and makes
-// the next checkpoint from them (disk_write.h).
+// DiskBook: knows which actors of a durable replica have changed since its last checkpoint, and
+// makes the next checkpoint from them (disk_write.h).
 //
 // Does no I/O and reads no clock.
 #pragma once

@@ -1,11 +1,11 @@
-// DiskWrite, DiskRead: what a copy of a durable shard asks of its disk (docs/protocol.md P3.19,
+// DiskWrite, DiskRead: what a replica of a durable shard asks of its disk (docs/protocol.md P3.19,
 // P3.29).
 //
 // ShardReplica asks for them (shard_replica.h), and the owner of the disk performs them. Each batch
 // is an *entry* of the node's write-ahead log. Now and then a *checkpoint* makes the entries
 // needless. It has *images* of the acknowledged actors that have changed, and *carries* those that
-// are not acknowledged yet. While the shard lacks a copy, the disk also has a *list* of the images
-// that change.
+// are not acknowledged yet. While the shard lacks a replica, the disk also has a *list* of the
+// images that change.
 #pragma once
 
 #include <cstdint>
@@ -25,10 +25,10 @@ class RecordReader;
 struct DiskWrite {
   enum class Kind : uint8_t { kEntry, kCheckpoint } kind = Kind::kEntry;
   bool anew = false;    // First delete the shard's old data on disk: the shard starts again empty.
-  uint64_t number = 0;  // Number of this write, counted from 1 by each copy.
+  uint64_t number = 0;  // Number of this write, counted from 1 by each replica.
   uint64_t lineage = 0;
-  Version position;      // The last batch that the copy has after this write.
-  Version mark;          // All in-sync copies have the batches up to this one.
+  Version position;      // The last batch that the replica has after this write.
+  Version mark;          // All in-sync replicas have the batches up to this one.
   Version listed_since;  // See ChangeList.
   // The batch, or the carried actors. May borrow from the message that has caused the write.
   Updates updates;

@@ -11,7 +11,7 @@ namespace {
 // Time limits for moving a shard to another primary. In step 1, the present primary still accepts
 // calls, and waits for a moment in which no actor of the shard runs a method. It waits up to
 // kMoveWait, or usually up to kMoveWaitOfDrain if its node is leaving the cluster. In step 2, it
-// refuses new calls until all in-sync copies have all changes. A move that only balances the load
+// refuses new calls until all in-sync replicas have all changes. A move that only balances the load
 // is given up if methods still run after kMoveClosed in step 2.
 constexpr absl::Duration kMoveWait = absl::Milliseconds(500);
 constexpr absl::Duration kMoveWaitOfDrain = absl::Milliseconds(50);
@@ -21,7 +21,7 @@ constexpr Backoff kDrainClosed{absl::Milliseconds(300), absl::Seconds(1)};
 // and blocks longer with each attempt. This is the range of that time if the methods are merely
 // slow. If one method seems never to end, the shorter range kDrainClosed applies.
 constexpr Backoff kDrainClosedOfSlow{kDrainClosed.min, absl::Milliseconds(1500)};
-// If no method runs any more, the shard stays closed for up to this time, so that busy copies can
+// If no method runs any more, the shard stays closed for up to this time, so that busy replicas can
 // confirm the last changes.
 constexpr absl::Duration kMoveFlush = absl::Seconds(1);
 constexpr absl::Duration kMoveFlushMin = absl::Milliseconds(200);  // After the limit for methods.
@@ -33,18 +33,18 @@ constexpr absl::Duration kMoveLook = absl::Milliseconds(20);
 
 }  // namespace
 
-absl::Status Handover::Begin(absl::Time now, CopyId to) {
+absl::Status Handover::Begin(absl::Time now, ReplicaId to) {
   if (!led_.serving() || under_way()) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("shard ", copy_.shard, under_way() ? " is moving already" : " is not served"));
+    return absl::FailedPreconditionError(absl::StrCat(
+        "shard ", replica_.shard, under_way() ? " is moving already" : " is not served"));
   }
-  if (to == copy_.self || !Contains(entry().isr, to) || !copy_.view.IsUp(to)) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("shard ", copy_.shard, ": copy ", to, " is not another in-sync copy"));
+  if (to == replica_.self || !Contains(entry().isr, to) || !replica_.view.IsUp(to)) {
+    return absl::FailedPreconditionError(absl::StrCat("shard ", replica_.shard, ": replica ", to,
+                                                      " is not another in-sync replica"));
   }
-  if (now < (copy_.view.IsUp(copy_.self) ? next_move_ : next_drain_)) {
+  if (now < (replica_.view.IsUp(replica_.self) ? next_move_ : next_drain_)) {
     return absl::FailedPreconditionError(
-        absl::StrCat("shard ", copy_.shard,
+        absl::StrCat("shard ", replica_.shard,
                      " could not move, because its actors always had unfinished turns; the move is "
                      "tried again later"));
   }
@@ -52,27 +52,27 @@ absl::Status Handover::Begin(absl::Time now, CopyId to) {
   return absl::OkStatus();
 }
 
-MovePrimary Handover::CommandFor(CopyId to) const {
-  return {copy_.shard, led_.epoch, entry().isr_version, copy_.self, to};
+MovePrimary Handover::CommandFor(ReplicaId to) const {
+  return {replica_.shard, led_.epoch, entry().isr_version, replica_.self, to};
 }
 
 void Handover::Proceed(absl::Time now, ReplicaEffects& out) {
   if (!under_way()) return;
   if (proposed()) {
-    if (now >= move_->sent + copy_.options.repeat_after) SendProposal(now, out);
+    if (now >= move_->sent + replica_.options.retry_after) SendProposal(now, out);
     // The outcome of the proposed move is still unknown, perhaps because the proposal was lost. To
     // force a decision, also propose a change that only raises isr_version. This invalidates the
-    // move if it has not happened yet, because the move names the old isr_version. This copy admits
-    // no calls until the cluster map shows which of the two has won.
-    if (now >= move_->since + copy_.options.times.answer && now == move_->sent) {
-      out.propose.push_back(Withdrawal(copy_, led_.epoch));
+    // move if it has not happened yet, because the move names the old isr_version. This replica
+    // admits no calls until the cluster map shows which of the two has won.
+    if (now >= move_->since + replica_.options.times.answer && now == move_->sent) {
+      out.propose.push_back(Withdrawal(replica_, led_.epoch));
     }
     return;
   }
-  const CopyId to = move_->command.to;
+  const ReplicaId to = move_->command.to;
   // True if the move only evens out the load, false if this node is draining.
-  const bool leisurely = copy_.view.IsUp(copy_.self);
-  const bool possible = Contains(entry().isr, to) && copy_.view.IsUp(to);
+  const bool leisurely = replica_.view.IsUp(replica_.self);
+  const bool possible = Contains(entry().isr, to) && replica_.view.IsUp(to);
   if (!possible) return GiveUp(out);
   if (move_->stage == Move::Stage::kWaiting) {
     const absl::Duration wait = leisurely ? kMoveWait : kMoveWaitOfDrain;
@@ -82,7 +82,7 @@ void Handover::Proceed(absl::Time now, ReplicaEffects& out) {
     // without a long-running method.
     move_->endless_turn =
         !leisurely && source_.HasTurnSince(std::min(move_->since, now - kDelaysMove));
-    if (move_->endless_turn && now < move_->since + copy_.options.move_limit) return;
+    if (move_->endless_turn && now < move_->since + replica_.options.move_limit) return;
     if (move_->endless_turn) {
       drain_closed_ = std::min(drain_closed_, kDrainClosed.max);
     } else if (!leisurely) {
@@ -108,7 +108,7 @@ void Handover::Proceed(absl::Time now, ReplicaEffects& out) {
   GiveUp(out);
 }
 
-// Ends a move that has not been proposed yet. This copy stays the primary.
+// Ends a move that has not been proposed yet. This replica stays the primary.
 void Handover::GiveUp(ReplicaEffects& out) {
   const bool closed = draining();
   move_.reset();
@@ -121,7 +121,7 @@ void Handover::Propose(absl::Time now, ReplicaEffects& out) {
   SendProposal(now, out);
 }
 
-void Handover::Resign(absl::Time now, CopyId to, ReplicaEffects& out) {
+void Handover::Resign(absl::Time now, ReplicaId to, ReplicaEffects& out) {
   const bool open = led_.serving() && !draining();
   move_ = Move{Move::Stage::kProposed, CommandFor(to), now, now};
   if (open) out.serving.push_back(ServingChange::kStopAdmit);
@@ -132,7 +132,7 @@ void Handover::SendProposal(absl::Time now, ReplicaEffects& out) {
   move_->stage = Move::Stage::kProposed;
   move_->sent = now;
   out.propose.push_back(move_->command);
-  if (!copy_.mutations.move_while_serving) return;
+  if (!replica_.mutations.move_while_serving) return;
   move_.reset();
   out.serving.push_back(ServingChange::kAdmit);
 }
@@ -146,14 +146,14 @@ void Handover::OnMap(ReplicaEffects& out) {
 
 absl::Time Handover::NextDeadline() const {
   if (!under_way()) return absl::InfiniteFuture();
-  return move_->sent + (proposed() ? copy_.options.repeat_after : kMoveLook);
+  return move_->sent + (proposed() ? replica_.options.retry_after : kMoveLook);
 }
 
 absl::Status Handover::Admit(CallKind kind) const {
   const bool closed = proposed() || (draining() && kind != CallKind::kAwaited);
   if (!closed) return absl::OkStatus();
   return absl::UnavailableError(
-      absl::StrCat("shard ", copy_.shard, " is moving to copy ", move_->command.to));
+      absl::StrCat("shard ", replica_.shard, " is moving to replica ", move_->command.to));
 }
 
 }  // namespace troupe

@@ -1,10 +1,10 @@
-// Handover: moves the role of primary from this copy of a shard to another copy (docs/protocol.md
-// P3.14). Part of Primary.
+// Handover: moves the role of primary from this replica of a shard to another replica
+// (docs/protocol.md P3.14). Part of Primary.
 //
 // Does no I/O and reads no clock. A move first waits a short time for a moment in which no actor of
 // the shard runs a method. Meanwhile, new calls still run. Then the move closes the shard for new
-// calls. When all in-sync copies have all changes, Primary calls Propose(). If this takes too long,
-// the move is given up, and the next move may begin only after a pause.
+// calls. When all in-sync replicas have all changes, Primary calls Propose(). If this takes too
+// long, the move is given up, and the next move may begin only after a pause.
 #pragma once
 
 #include <cstdint>
@@ -13,8 +13,8 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "troupe/actors/replication/actor_source.h"
-#include "troupe/actors/replication/copy_state.h"
 #include "troupe/actors/replication/led_epoch.h"
+#include "troupe/actors/replication/replica_state.h"
 
 namespace troupe {
 
@@ -24,20 +24,20 @@ enum class CallKind : uint8_t { kMutating, kReadOnly, kAwaited };
 
 class Handover {
  public:
-  Handover(const CopyState& copy, const LedEpoch& led, const ActorSource& source)
-      : copy_(copy), led_(led), source_(source) {}
+  Handover(const ReplicaState& replica, const LedEpoch& led, const ActorSource& source)
+      : replica_(replica), led_(led), source_(source) {}
 
-  // Begins a move to the copy `to`, which Proceed() then continues. Returns FailedPrecondition if
-  // no move to that copy may begin now.
-  absl::Status Begin(absl::Time now, CopyId to);
-  // Does what is due: closes the shard, gives the move up, or repeats the proposal.
+  // Begins a move to the replica `to`, which Proceed() then continues. Returns FailedPrecondition
+  // if no move to that replica may begin now.
+  absl::Status Begin(absl::Time now, ReplicaId to);
+  // Does what is due: closes the shard, gives the move up, or retries the proposal.
   void Proceed(absl::Time now, ReplicaEffects& out);
   // Proposes the move to the coordinator. Must only be called while draining() is true.
   void Propose(absl::Time now, ReplicaEffects& out);
-  // Proposes at once that the copy `to` becomes primary, without waiting for running methods. If
-  // `to` is 0, the coordinator chooses the copy. Replaces a move that is not proposed yet.
-  void Resign(absl::Time now, CopyId to, ReplicaEffects& out);
-  // Called when copy.view has changed to a newer map.
+  // Proposes at once that the replica `to` becomes primary, without waiting for running methods. If
+  // `to` is 0, the coordinator chooses the replica. Replaces a move that is not proposed yet.
+  void Resign(absl::Time now, ReplicaId to, ReplicaEffects& out);
+  // Called when replica.view has changed to a newer map.
   void OnMap(ReplicaEffects& out);
   absl::Time NextDeadline() const;
 
@@ -63,12 +63,12 @@ class Handover {
     bool endless_turn = false;  // A method that ran before the move began has not ended in time.
   };
 
-  const ShardEntry& entry() const { return copy_.view.entry; }
-  MovePrimary CommandFor(CopyId to) const;
+  const ShardEntry& entry() const { return replica_.view.entry; }
+  MovePrimary CommandFor(ReplicaId to) const;
   void SendProposal(absl::Time now, ReplicaEffects& out);
   void GiveUp(ReplicaEffects& out);
 
-  const CopyState& copy_;
+  const ReplicaState& replica_;
   const LedEpoch& led_;
   const ActorSource& source_;
   std::optional<Move> move_;

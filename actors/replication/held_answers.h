@@ -12,14 +12,14 @@ namespace troupe {
 
 // What one read must wait for, decided when the read starts.
 struct ReadTicket {
-  // The voters or new leases must confirm that this copy is still the primary. This is the number
-  // of the confirmation, or 0 if the present leases are enough.
+  // The voters or new leases must confirm that this replica is still the primary. This is the
+  // number of the confirmation, or 0 if the present leases are enough.
   uint64_t confirmation = 0;
 };
 
 // How far a primary has come in its epoch, or must have come for an answer.
 struct SafePoint {
-  uint64_t batch = 0;  // All in-sync copies have it.
+  uint64_t batch = 0;  // All in-sync replicas have it.
   uint64_t confirmation = 0;
 
   bool Covers(SafePoint needed) const {

@@ -3,7 +3,7 @@
 // Not thread-safe; one per worker. A node that comes back has a learner of every shard. If the
 // worker sent data to all these learners at once, calls, leases and heartbeats would be delayed the
 // whole time. But a small shard costs mostly round trips, so more of these go at once, and then
-// share a new map. Shards that cannot answer calls without another copy come first.
+// share a new map. Shards that cannot answer calls without another replica come first.
 #pragma once
 
 #include <functional>
@@ -22,8 +22,8 @@ class LearnerSlots {
   // The value says how much of a node's room a slot takes.
   enum class Size : uint8_t { kSmall = 1, kLarge = 8 };
 
-  // Why a shard needs the learner. kToAnswer: the shard cannot answer calls without another copy.
-  // kToBeWhole: the shard only lacks a spare copy.
+  // Why a shard needs the learner. kToAnswer: the shard cannot answer calls without another
+  // replica. kToBeWhole: the shard only lacks a spare replica.
   enum class Need : uint8_t { kToAnswer, kToBeWhole };
   // Called when a slot is free again. `shard` is a shard that was refused a slot earlier. Its
   // primary should now call Take() again.
@@ -44,7 +44,7 @@ class LearnerSlots {
   // taken. When a slot is free again, `on_free`, the callback of the constructor, is called for one
   // of the waiting shards. If that waiting shard has lost interest, no other one is told. So the
   // waiting shards should also call Take() again from time to time.
-  Slot Take(CopyId node, ShardId shard, Need need, Size size = Size::kLarge) {
+  Slot Take(ReplicaId node, ShardId shard, Need need, Size size = Size::kLarge) {
     Node& at = state_->nodes[node];
     if (at.taken >= kPerNode * static_cast<int>(Size::kLarge)) {
       at.waiting.emplace(need, shard);
@@ -64,11 +64,11 @@ class LearnerSlots {
   };
   struct State {
     explicit State(OnFree told) : on_free(std::move(told)) {}
-    std::map<CopyId, Node> nodes;  // Only nodes with taken slots.
+    std::map<ReplicaId, Node> nodes;  // Only nodes with taken slots.
     OnFree on_free;
   };
 
-  static void Free(State& state, CopyId node, Size size) {
+  static void Free(State& state, ReplicaId node, Size size) {
     auto at = state.nodes.find(node);
     at->second.taken -= static_cast<int>(size);
     if (!at->second.waiting.empty()) {

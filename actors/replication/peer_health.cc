@@ -22,7 +22,7 @@ constexpr int kSlowScore = 5;
 
 // ---- Silence
 
-void PeerHealth::OnAnswer(absl::Time now, CopyId from, absl::Duration took) {
+void PeerHealth::OnAnswer(absl::Time now, ReplicaId from, absl::Duration took) {
   Peer& peer = peers_[from];
   if (peer.given_up) {
     peer.given_up = false;
@@ -39,14 +39,14 @@ void PeerHealth::OnAnswer(absl::Time now, CopyId from, absl::Duration took) {
   peer.slowest = std::max(peer.slowest, took);
 }
 
-absl::Duration PeerHealth::Slowest(CopyId copy) const {
-  const auto found = peers_.find(copy);
+absl::Duration PeerHealth::Slowest(ReplicaId replica) const {
+  const auto found = peers_.find(replica);
   if (found == peers_.end()) return absl::ZeroDuration();
   return std::max(found->second.slowest, found->second.slowest_before);
 }
 
-absl::Duration PeerHealth::Limit(absl::Time now, CopyId copy, absl::Duration least) const {
-  const auto found = peers_.find(copy);
+absl::Duration PeerHealth::Limit(absl::Time now, ReplicaId replica, absl::Duration least) const {
+  const auto found = peers_.find(replica);
   if (found == peers_.end()) return least;
   const Peer& peer = found->second;
   absl::Duration limit = std::max(least, kMuchLonger * std::max(peer.slowest, peer.slowest_before));
@@ -55,8 +55,9 @@ absl::Duration PeerHealth::Limit(absl::Time now, CopyId copy, absl::Duration lea
 }
 
 std::optional<PeerHealth::Silence> PeerHealth::OnHeartbeat(absl::Time now, absl::Duration ran,
-                                                           CopyId copy, uint64_t acknowledged) {
-  Peer& peer = peers_[copy];
+                                                           ReplicaId replica,
+                                                           uint64_t acknowledged) {
+  Peer& peer = peers_[replica];
   const bool moved = std::exchange(peer.acknowledged, acknowledged) != acknowledged;
   if (moved || acknowledged == 0 || !peer.unanswered) peer.delivered = ran;
   if (!peer.unanswered) peer.unanswered = ran;
@@ -64,18 +65,18 @@ std::optional<PeerHealth::Silence> PeerHealth::OnHeartbeat(absl::Time now, absl:
   const Silence silence{ran - *peer.unanswered, ran - peer.delivered > two_beats};
   if (moved && acknowledged != 0 && silence.length > 2 * two_beats) peer.stands_still = true;
   if (silence.vanished) peer.stands_still = false;
-  const absl::Duration limit = std::min(Limit(now, copy, two_beats), times_.silence_of_spare);
+  const absl::Duration limit = std::min(Limit(now, replica, two_beats), times_.silence_of_spare);
   if (!silence.vanished && silence.length <= limit) return std::nullopt;
   if (peer.told && (peer.told->vanished || !silence.vanished)) return std::nullopt;
   return peer.told = silence;
 }
 
-bool PeerHealth::StandsStill(CopyId copy) const {
-  const auto found = peers_.find(copy);
+bool PeerHealth::StandsStill(ReplicaId replica) const {
+  const auto found = peers_.find(replica);
   return found != peers_.end() && found->second.stands_still;
 }
 
-void PeerHealth::OnFrameAnswered(CopyId from, std::optional<absl::Duration> took) {
+void PeerHealth::OnFrameAnswered(ReplicaId from, std::optional<absl::Duration> took) {
   Peer& peer = peers_[from];
   peer.unanswered.reset();
   peer.told.reset();
@@ -83,7 +84,7 @@ void PeerHealth::OnFrameAnswered(CopyId from, std::optional<absl::Duration> took
   if (took) peer.answers.Add(*took);
 }
 
-void PeerHealth::OnBatchesAnswered(CopyId from, absl::Duration took) {
+void PeerHealth::OnBatchesAnswered(ReplicaId from, absl::Duration took) {
   OnFrameAnswered(from, took);
   peers_[from].busy = round_began_;
 }
@@ -105,10 +106,10 @@ std::optional<absl::Duration> PeerHealth::Recent(const Gauge& gauge) const {
 // Returns the median wait of the other nodes that answer, without the node `but`. Returns nothing
 // if there is no such node. Idle nodes count only if none is busy: where all links lose packets, a
 // busy link has a long wait in each round, and an idle one hardly ever.
-std::optional<absl::Duration> PeerHealth::Usual(Gauge Peer::*gauge, CopyId but) const {
+std::optional<absl::Duration> PeerHealth::Usual(Gauge Peer::*gauge, ReplicaId but) const {
   std::vector<absl::Duration> of_busy, of_idle;
-  for (const auto& [copy, peer] : peers_) {
-    if (copy == but || !Recent(peer.answers)) continue;
+  for (const auto& [replica, peer] : peers_) {
+    if (replica == but || !Recent(peer.answers)) continue;
     (peer.busy > round_began_ - times_.probation ? of_busy : of_idle)
         .push_back(Recent(peer.*gauge).value_or(absl::ZeroDuration()));
   }
@@ -119,25 +120,26 @@ std::optional<absl::Duration> PeerHealth::Usual(Gauge Peer::*gauge, CopyId but) 
 }
 
 // Scores the round that has just ended. Returns true if the verdict has changed.
-bool PeerHealth::Weigh(CopyId copy, Gauge Peer::*gauge, const Gauge& own, Verdict& verdict) {
+bool PeerHealth::Weigh(ReplicaId replica, Gauge Peer::*gauge, const Gauge& own, Verdict& verdict) {
   const absl::Time now = round_began_;
   const bool was_slow = verdict.slow;
-  const std::optional<absl::Duration> wait = (peers_.at(copy).*gauge).last;
+  const std::optional<absl::Duration> wait = (peers_.at(replica).*gauge).last;
   const auto is_much_above = [&](std::optional<absl::Duration> other) {
     return other && *wait > kMuchLonger * *other;
   };
   // Where all links lose packets, each has runs of bad luck. So the network of one node is not to
   // blame for a wait like those that most others have had lately.
   const auto is_common = [&] {
-    if (gauge != &Peer::answers || now < peers_.at(copy).said_late + times_.probation) return false;
+    if (gauge != &Peer::answers || now < peers_.at(replica).said_late + times_.probation)
+      return false;
     int votes = 0;
     for (const auto& [other, peer] : peers_) {
-      if (other != copy && Recent(peer.answers))
+      if (other != replica && Recent(peer.answers))
         votes += Slowest(other) > std::max(times_.prompt, *wait / 2) ? 1 : -1;
     }
     return votes > 0;
   };
-  if (wait > times_.prompt && is_much_above(Recent(own)) && is_much_above(Usual(gauge, copy)) &&
+  if (wait > times_.prompt && is_much_above(Recent(own)) && is_much_above(Usual(gauge, replica)) &&
       !is_common()) {
     verdict.score = std::min(verdict.score + (*wait >= 4 * times_.heartbeat ? 2 : 1), kSlowScore);
     verdict.wait = *wait;
@@ -153,26 +155,26 @@ bool PeerHealth::Weigh(CopyId copy, Gauge Peer::*gauge, const Gauge& own, Verdic
   return verdict.slow != was_slow;
 }
 
-std::vector<CopyId> PeerHealth::Judge(absl::Time now) {
-  std::vector<CopyId> changed;
+std::vector<ReplicaId> PeerHealth::Judge(absl::Time now) {
+  std::vector<ReplicaId> changed;
   if (now < round_began_ + 2 * times_.heartbeat) return changed;
   round_began_ = now;
   own_loop_.EndRound(now);
   own_disk_.EndRound(now);
-  for (auto& [copy, peer] : peers_) {
+  for (auto& [replica, peer] : peers_) {
     peer.answers.EndRound(now);
     peer.disk.EndRound(now);
   }
-  for (auto& [copy, peer] : peers_) {
-    const bool answers = Weigh(copy, &Peer::answers, own_loop_, peer.of_answers);
-    const bool disk = Weigh(copy, &Peer::disk, own_disk_, peer.of_disk);
+  for (auto& [replica, peer] : peers_) {
+    const bool answers = Weigh(replica, &Peer::answers, own_loop_, peer.of_answers);
+    const bool disk = Weigh(replica, &Peer::disk, own_disk_, peer.of_disk);
     if (peer.of_answers.last == now) peer.loop_is_cause = now < peer.said_late + times_.probation;
-    if (answers || disk) changed.push_back(copy);
+    if (answers || disk) changed.push_back(replica);
   }
   return changed;
 }
 
-HealthReport PeerHealth::ReportFor(CopyId to) const {
+HealthReport PeerHealth::ReportFor(ReplicaId to) const {
   HealthReport report{.write = own_disk_.last.value_or(absl::ZeroDuration()),
                       .late = std::max(own_loop_.open, Recent(own_loop_)) > times_.prompt / 2};
   if (const auto found = peers_.find(to); found != peers_.end()) {
@@ -182,7 +184,7 @@ HealthReport PeerHealth::ReportFor(CopyId to) const {
   return report;
 }
 
-bool PeerHealth::OnReport(absl::Time now, CopyId from, const HealthReport& report) {
+bool PeerHealth::OnReport(absl::Time now, ReplicaId from, const HealthReport& report) {
   Peer& peer = peers_[from];
   if (report.write > absl::ZeroDuration()) peer.disk.Add(report.write);
   if (report.late) peer.said_late = now;
@@ -190,22 +192,22 @@ bool PeerHealth::OnReport(absl::Time now, CopyId from, const HealthReport& repor
   return (report.your_disk && !old.your_disk) || (report.your_network && !old.your_network);
 }
 
-bool PeerHealth::IsSlow(CopyId copy, Kept kept) const {
-  const auto found = peers_.find(copy);
+bool PeerHealth::IsSlow(ReplicaId replica, Kept kept) const {
+  const auto found = peers_.find(replica);
   if (found == peers_.end()) return false;
   return found->second.of_answers.slow || (kept == Kept::kOnDisk && found->second.of_disk.slow);
 }
 
-bool PeerHealth::FindsUsSlow(CopyId copy, Kept kept) const {
-  const auto found = peers_.find(copy);
+bool PeerHealth::FindsUsSlow(ReplicaId replica, Kept kept) const {
+  const auto found = peers_.find(replica);
   if (found == peers_.end()) return false;
   const HealthReport& report = found->second.report;
   return report.your_network || (kept == Kept::kOnDisk && report.your_disk);
 }
 
-std::string PeerHealth::WhySlow(CopyId copy) const {
-  if (!IsSlow(copy, Kept::kOnDisk)) return "";
-  const Peer& peer = peers_.at(copy);
+std::string PeerHealth::WhySlow(ReplicaId replica) const {
+  if (!IsSlow(replica, Kept::kOnDisk)) return "";
+  const Peer& peer = peers_.at(replica);
   const Verdict& verdict = peer.of_disk.slow ? peer.of_disk : peer.of_answers;
   const char* what = peer.of_disk.slow ? "its disk takes "
                      : peer.loop_is_cause
@@ -216,10 +218,10 @@ std::string PeerHealth::WhySlow(CopyId copy) const {
                       absl::ToInt64Milliseconds(verdict.wait), " ms");
 }
 
-absl::Duration PeerHealth::DiskLimit(CopyId copy) const {
+absl::Duration PeerHealth::DiskLimit(ReplicaId replica) const {
   // The lower of the two, so that one disk that has just hung does not excuse the next one.
   const absl::Duration usual =
-      std::min(Usual(&Peer::disk, copy), Recent(own_disk_)).value_or(absl::ZeroDuration());
+      std::min(Usual(&Peer::disk, replica), Recent(own_disk_)).value_or(absl::ZeroDuration());
   return std::max(times_.disk_hangs, kMuchLonger * usual);
 }
 

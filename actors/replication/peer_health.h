@@ -5,9 +5,9 @@
 // all of them know what one shard learns. It describes the one linked worker of each node.
 //
 // A node is *silent* if it does not answer at all. The time limit follows its recent answers,
-// because a busy node that lost its copies would have to get them again, and be even busier. A node
-// is *slow* if it does answer, but again and again much later than the other nodes. If all nodes
-// are late, none is slow. Rules: docs/protocol.md P3.10, P3.24 and P3.25.
+// because a busy node that lost its replicas would have to get them again, and be even busier. A
+// node is *slow* if it does answer, but again and again much later than the other nodes. If all
+// nodes are late, none is slow. Rules: docs/protocol.md P3.10, P3.24 and P3.25.
 #pragma once
 
 #include <algorithm>
@@ -36,54 +36,54 @@ class PeerHealth {
  public:
   explicit PeerHealth(FailureTimes times = {}) : times_(times) {}
 
-  // Must be called when the copy no longer exists.
-  void Forget(CopyId copy) { peers_.erase(copy); }
+  // Must be called when the replica no longer exists.
+  void Forget(ReplicaId replica) { peers_.erase(replica); }
 
   // ---- Silence.
-  // Notes that a copy on the node `from` has answered a message, and how long that took.
-  void OnAnswer(absl::Time now, CopyId from, absl::Duration took);
-  // Notes that `copy` was treated as silent. If it answers after all, that was a false alarm, and
-  // the next limit is twice as long.
-  void OnGivenUp(CopyId copy) { peers_[copy].given_up = true; }
-  // Returns how long to wait for an answer of `copy`: `least`, or longer if it has been late.
-  absl::Duration Limit(absl::Time now, CopyId copy, absl::Duration least) const;
-  // Returns how long the slowest answer of `copy` in the last 5 to 10 s has taken.
-  absl::Duration Slowest(CopyId copy) const;
+  // Notes that a replica on the node `from` has answered a message, and how long that took.
+  void OnAnswer(absl::Time now, ReplicaId from, absl::Duration took);
+  // Notes that `replica` was treated as silent. If it answers after all, that was a false alarm,
+  // and the next limit is twice as long.
+  void OnGivenUp(ReplicaId replica) { peers_[replica].given_up = true; }
+  // Returns how long to wait for an answer of `replica`: `least`, or longer if it has been late.
+  absl::Duration Limit(absl::Time now, ReplicaId replica, absl::Duration least) const;
+  // Returns how long the slowest answer of `replica` in the last 5 to 10 s has taken.
+  absl::Duration Slowest(ReplicaId replica) const;
 
   struct Silence {
     absl::Duration length;
     bool vanished = false;  // Not even the node's kernel acknowledges what is sent.
   };
-  // Called before each heartbeat to `copy`. `ran` is a clock that stops while this worker is
+  // Called before each heartbeat to `replica`. `ran` is a clock that stops while this worker is
   // blocked. `acknowledged` is Delivery::acknowledged of the link, or 0. Returns a silence once
   // when it is found, and once more if the node then vanishes.
-  std::optional<Silence> OnHeartbeat(absl::Time now, absl::Duration ran, CopyId copy,
+  std::optional<Silence> OnHeartbeat(absl::Time now, absl::Duration ran, ReplicaId replica,
                                      uint64_t acknowledged);
-  // Returns true if the worker of `copy` is silent, although its kernel gets what is sent.
-  bool StandsStill(CopyId copy) const;
+  // Returns true if the worker of `replica` is silent, although its kernel gets what is sent.
+  bool StandsStill(ReplicaId replica) const;
   // Called for each frame in which `from` answers. `took` is set if the frame was timed.
-  void OnFrameAnswered(CopyId from, std::optional<absl::Duration> took);
-  void OnBatchesAnswered(CopyId from, absl::Duration took);
+  void OnFrameAnswered(ReplicaId from, std::optional<absl::Duration> took);
+  void OnBatchesAnswered(ReplicaId from, absl::Duration took);
 
   // ---- Slowness.
   void OnOwnDisk(absl::Duration took) { own_disk_.Add(took); }
   void OnOwnTick(absl::Duration late) { own_loop_.Add(late); }
-  HealthReport ReportFor(CopyId to) const;
+  HealthReport ReportFor(ReplicaId to) const;
   // Returns true if the node has just begun to find this one slow.
-  bool OnReport(absl::Time now, CopyId from, const HealthReport& report);
+  bool OnReport(absl::Time now, ReplicaId from, const HealthReport& report);
   // Call this at least once a heartbeat. Returns the nodes that have become slow, or prompt again.
-  std::vector<CopyId> Judge(absl::Time now);
+  std::vector<ReplicaId> Judge(absl::Time now);
 
-  // A slow disk matters only to the copies that are on it.
+  // A slow disk matters only to the replicas that are on it.
   enum class Kept : uint8_t { kInMemory, kOnDisk };
-  bool IsSlow(CopyId copy, Kept kept) const;
-  // Returns true if `copy` finds this node slow, for a reason that would not move with a shard.
-  bool FindsUsSlow(CopyId copy, Kept kept) const;
-  // Says what is slow about `copy`, in words that follow its name. Empty if nothing is.
-  std::string WhySlow(CopyId copy) const;
-  // Returns how long a write to the disk of `copy`, which may be this node, can take before the
+  bool IsSlow(ReplicaId replica, Kept kept) const;
+  // Returns true if `replica` finds this node slow, for a reason that would not move with a shard.
+  bool FindsUsSlow(ReplicaId replica, Kept kept) const;
+  // Says what is slow about `replica`, in words that follow its name. Empty if nothing is.
+  std::string WhySlow(ReplicaId replica) const;
+  // Returns how long a write to the disk of `replica`, which may be this node, can take before the
   // disk counts as hanging. That is longer while the other disks are slow, too.
-  absl::Duration DiskLimit(CopyId copy) const;
+  absl::Duration DiskLimit(ReplicaId replica) const;
 
  private:
   // Measures one kind of wait in rounds of two heartbeats. Only the longest wait of a round counts.
@@ -128,11 +128,11 @@ class PeerHealth {
 
   // Returns nothing if the gauge has measured nothing lately.
   std::optional<absl::Duration> Recent(const Gauge& gauge) const;
-  std::optional<absl::Duration> Usual(Gauge Peer::*gauge, CopyId but) const;
-  bool Weigh(CopyId copy, Gauge Peer::*gauge, const Gauge& own, Verdict& verdict);
+  std::optional<absl::Duration> Usual(Gauge Peer::*gauge, ReplicaId but) const;
+  bool Weigh(ReplicaId replica, Gauge Peer::*gauge, const Gauge& own, Verdict& verdict);
 
   const FailureTimes times_;
-  std::map<CopyId, Peer> peers_;
+  std::map<ReplicaId, Peer> peers_;
   Gauge own_loop_, own_disk_;
   absl::Time round_began_ = absl::InfinitePast();
 };

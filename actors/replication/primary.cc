@@ -30,17 +30,18 @@ LearnerSlots::Size SizeForLearner(const ActorStore& store) {
 }
 }  // namespace
 
-Primary::Primary(CopyState& copy, ActorSource& source, absl::Time now, ReplicaEffects& out)
-    : copy_(copy),
+Primary::Primary(ReplicaState& replica, ActorSource& source, absl::Time now, ReplicaEffects& out)
+    : replica_(replica),
       source_(source),
-      led_{copy.view.entry.epoch,
-           std::max(copy.not_before, copy.mutations.no_lease_wait
-                                         ? absl::InfinitePast()
-                                         : copy.grants.WaitUntil(copy.self, copy.mutations)),
-           copy.position},
-      in_sync_(copy, led_, peers_),
-      handover_(copy, led_, source),
-      confirmations_(copy) {
+      led_{replica.view.entry.epoch,
+           std::max(replica.not_before,
+                    replica.mutations.no_lease_wait
+                        ? absl::InfinitePast()
+                        : replica.grants.WaitUntil(replica.self, replica.mutations)),
+           replica.position},
+      in_sync_(replica, led_, peers_),
+      handover_(replica, led_, source),
+      confirmations_(replica) {
   OnMap(now, out);
 }
 
@@ -53,23 +54,23 @@ void Primary::OnMap(absl::Time now, ReplicaEffects& out) {
   Progress(now, out);
 }
 
-// Once every in-sync copy has reported its version of each actor, makes the new primary's first
-// batch, which brings all copies to the state of this copy (P3.9). The batch is built from the
+// Once every in-sync replica has reported its version of each actor, makes the new primary's first
+// batch, which brings all replicas to the state of this replica (P3.9). The batch is built from the
 // store, so it never contains changes of a method that is still running.
 void Primary::TryReconcile(absl::Time now, ReplicaEffects& out) {
   if (!led_.collecting() || !in_sync_.PositionsAllowFirstBatch()) return;
-  std::vector<CopyReport> reports;
-  for (CopyId copy : entry().isr) {
-    if (copy == copy_.self) continue;
-    Peer& peer = peers_.at(copy);
+  std::vector<ReplicaReport> reports;
+  for (ReplicaId replica : entry().isr) {
+    if (replica == replica_.self) continue;
+    Peer& peer = peers_.at(replica);
     if (peer.stage != Peer::Stage::kReported) return;
-    if (copy_.mutations.no_collection) peer.report.Begin(0);
+    if (replica_.mutations.no_collection) peer.report.Begin(0);
     reports.push_back(peer.report.report());
   }
   if (ReadReported(reports)) return;
   RecycledString& batch = led_.log.Begin();
-  for (const ActorId& actor : DifferingActors(copy_.store, reports)) {
-    copy_.store.Restamp(actor, NextVersion()).Whole(now, actor).AppendTo(batch);
+  for (const ActorId& actor : DifferingActors(replica_.store, reports)) {
+    replica_.store.Restamp(actor, NextVersion()).Whole(now, actor).AppendTo(batch);
   }
   EndBatch(now);
   led_.phase = LedEpoch::Phase::kReconciling;
@@ -81,15 +82,15 @@ void Primary::TryReconcile(absl::Time now, ReplicaEffects& out) {
 }
 
 // Returns true while the disk reads them. Otherwise a cold actor would count as erased (P3.29).
-bool Primary::ReadReported(const std::vector<CopyReport>& reports) {
-  if (!copy_.store.partial() || copy_.mutations.cold_taken_for_absent) return false;
+bool Primary::ReadReported(const std::vector<ReplicaReport>& reports) {
+  if (!replica_.store.partial() || replica_.mutations.cold_taken_for_absent) return false;
   if (reading_ != nullptr) return !reading_->done;
   DiskRead read{.urgent = true};
-  for (const CopyReport& report : reports) {
+  for (const ReplicaReport& report : reports) {
     for (const Report::Entry& entry : report.entries)
       read.ranges.push_back(IdRange::Only(entry.actor));
   }
-  reading_ = copy_.ReadIfCold(
+  reading_ = replica_.ReadIfCold(
       std::move(read), [this, isr = entry().isr](absl::Time now, auto&&, ReplicaEffects& out) {
         if (entry().isr != isr) reading_ = nullptr;
         TryReconcile(now, out);
@@ -101,26 +102,26 @@ bool Primary::ReadReported(const std::vector<CopyReport>& reports) {
 // Updates which batches count as complete. Called after every event that may change this.
 void Primary::Progress(absl::Time now, ReplicaEffects& out) {
   if (led_.collecting()) return;
-  uint64_t acked = copy_.Kept(led_.epoch, led_.log.newest());
+  uint64_t acked = replica_.Kept(led_.epoch, led_.log.newest());
   const bool needs_all_peers = peers_.empty() || steady();
   if (needs_all_peers) {
     for (const auto& [id, peer] : peers_) acked = std::min(acked, peer.held());
     if (acked <= led_.complete && !peers_.empty()) return;
   } else {
-    for (CopyId copy : in_sync_.Needed()) acked = std::min(acked, peers_.at(copy).held());
+    for (ReplicaId replica : in_sync_.Needed()) acked = std::min(acked, peers_.at(replica).held());
   }
   led_.acked_by_all = std::max(led_.acked_by_all, acked);
   if (!needs_all_peers) acked = std::min(acked, in_sync_.PaceOfLearner());
-  // A batch is complete when all needed copies have it and enough copies are in sync. Both
+  // A batch is complete when all needed replicas have it and enough replicas are in sync. Both
   // conditions must hold in the same map (P3.5).
-  if (copy_.mutations.answer_early) acked = led_.log.newest();
-  if (in_sync_.Enough() || copy_.mutations.min_isr_at_admission) {
+  if (replica_.mutations.answer_early) acked = led_.log.newest();
+  if (in_sync_.Enough() || replica_.mutations.min_isr_at_admission) {
     led_.complete = std::max(led_.complete, std::min(acked, led_.held_after));
   }
-  if (copy_.mutations.answer_before_reconciled)
+  if (replica_.mutations.answer_before_reconciled)
     led_.complete = std::max<uint64_t>(led_.complete, 1);
-  copy_.store.RaiseMark(
-      {led_.epoch, copy_.mutations.mark_ahead ? led_.log.newest() : led_.complete});
+  replica_.store.RaiseMark(
+      {led_.epoch, replica_.mutations.mark_ahead ? led_.log.newest() : led_.complete});
   needs_all_peers ? led_.log.TrimTo(acked) : TrimLog();
 
   if (led_.phase == LedEpoch::Phase::kReconciling && led_.complete >= 1 && now >= led_.wait_until) {
@@ -130,8 +131,8 @@ void Primary::Progress(absl::Time now, ReplicaEffects& out) {
 }
 
 std::shared_ptr<ActorStore::View> Primary::HoldBack() {
-  if (!copy_.mutations.cut_not_held) led_.held_after = led_.log.newest();
-  return copy_.OpenView();
+  if (!replica_.mutations.cut_not_held) led_.held_after = led_.log.newest();
+  return replica_.OpenView();
 }
 
 void Primary::EndHold(absl::Time now, ReplicaEffects& out) {
@@ -142,21 +143,21 @@ void Primary::EndHold(absl::Time now, ReplicaEffects& out) {
 bool Primary::steady() const {
   return serving() && !peers_.empty() && peers_.size() + 1 == entry().isr.size() &&
          in_sync_.Enough() && !in_sync_.pending() && !handover_.under_way() &&
-         !copy_.mutations.answer_early && !copy_.mutations.mark_ahead;
+         !replica_.mutations.answer_early && !replica_.mutations.mark_ahead;
 }
 
-// Returns true if this primary has a read lease from every copy that could be elected (P4.2).
+// Returns true if this primary has a read lease from every replica that could be elected (P4.2).
 bool Primary::Leased(absl::Time now) const {
   size_t held = 0, missing = 0;
-  const auto count = [&](const CopySet& electable) {
-    for (CopyId copy : electable) {
-      if (copy != copy_.self) ++(peers_.at(copy).lease_until > now ? held : missing);
+  const auto count = [&](const ReplicaSet& electable) {
+    for (ReplicaId replica : electable) {
+      if (replica != replica_.self) ++(peers_.at(replica).lease_until > now ? held : missing);
     }
   };
   count(entry().isr);
   count(entry().elr);
-  if (in_sync_.pending() && !copy_.mutations.pending_not_electable) count(in_sync_.proposed());
-  return missing == 0 || (held > 0 && copy_.mutations.leased_by_one);
+  if (in_sync_.pending() && !replica_.mutations.pending_not_electable) count(in_sync_.proposed());
+  return missing == 0 || (held > 0 && replica_.mutations.leased_by_one);
 }
 
 void Primary::OnReadConfirmed(absl::Time now, uint64_t id, ReplicaEffects& out) {
@@ -166,55 +167,56 @@ void Primary::OnReadConfirmed(absl::Time now, uint64_t id, ReplicaEffects& out) 
 absl::Status Primary::Admit(CallKind kind) const {
   if (in_sync_.LacksWitness()) {
     return absl::UnavailableError(absl::StrCat(
-        "the primary of shard ", copy_.shard,
-        " was read from a disk, and waits to be compared with another copy: start the nodes that "
+        "the primary of shard ", replica_.shard,
+        " was read from a disk, and waits to be compared with another replica: start the nodes "
+        "that "
         "are down; start one whose disk is lost under its old name, on an empty data directory"));
   }
   if (!serving()) {
     return absl::UnavailableError(
-        absl::StrCat("shard ", copy_.shard, " is being taken over by a new primary",
+        absl::StrCat("shard ", replica_.shard, " is being taken over by a new primary",
                      WhyNoRoom().empty() ? "" : ", and the disks that it is kept on are full"));
   }
   if (absl::Status status = handover_.Admit(kind); !status.ok()) return status;
   if (kind == CallKind::kReadOnly) return absl::OkStatus();
-  if (copy_.no_room && in_sync_.EnoughHaveRoom()) {
-    return absl::UnavailableError(
-        absl::StrCat("shard ", copy_.shard, ": the disk here is full, another copy takes over"));
+  if (replica_.no_room && in_sync_.EnoughHaveRoom()) {
+    return absl::UnavailableError(absl::StrCat(
+        "shard ", replica_.shard, ": the disk here is full, another replica takes over"));
   }
   if (!in_sync_.Enough()) {
     return absl::FailedPreconditionError(
-        absl::StrCat("NotEnoughCopies: shard ", copy_.shard, " has ", entry().isr.size(),
-                     " copies in sync, needs ", copy_.view.min_isr));
+        absl::StrCat("NotEnoughReplicas: shard ", replica_.shard, " has ", entry().isr.size(),
+                     " replicas in sync, needs ", replica_.view.min_isr));
   }
   if (dirty_ && source_.ChangedBytes() >= kChangedBytesMax) {
     return absl::ResourceExhaustedError(
-        absl::StrCat("the next batch of shard ", copy_.shard, " is full"));
+        absl::StrCat("the next batch of shard ", replica_.shard, " is full"));
   }
   uint64_t behind = led_.log.newest() - led_.complete;
-  if (behind >= copy_.options.unacknowledged_batches_max ||
-      led_.log.bytes() >= copy_.options.unacknowledged_bytes_max) {
+  if (behind >= replica_.options.unacknowledged_batches_max ||
+      led_.log.bytes() >= replica_.options.unacknowledged_bytes_max) {
     return absl::ResourceExhaustedError(
-        absl::StrCat("shard ", copy_.shard, " has ", behind, " batches unacknowledged"));
+        absl::StrCat("shard ", replica_.shard, " has ", behind, " batches unacknowledged"));
   }
   return absl::OkStatus();
 }
 
 std::string Primary::WhyNoRoom() const {
-  if (!copy_.disk.has_value() || in_sync_.EnoughHaveRoom()) return "";
-  return absl::StrCat("the disks that shard ", copy_.shard,
+  if (!replica_.disk.has_value() || in_sync_.EnoughHaveRoom()) return "";
+  return absl::StrCat("the disks that shard ", replica_.shard,
                       " is kept on are full: nothing was done; call again when there is room");
 }
 
 bool Primary::MayReadLocally(absl::Time now) const {
-  if (copy_.mutations.reads_without_lease) return true;
-  // If this primary has proposed to move the shard, another copy may already be the primary. Its
+  if (replica_.mutations.reads_without_lease) return true;
+  // If this primary has proposed to move the shard, another replica may already be the primary. Its
   // read leases would then be void, so it must not rely on them (P3.14).
   return Leased(now) && !handover_.proposed();
 }
 
 ReadTicket Primary::StartRead(absl::Time now, ReplicaEffects& out) {
   if (StartLocalRead(now)) return {};
-  if (confirmations_.AskCopiesFirst(now)) {
+  if (confirmations_.AskReplicasFirst(now)) {
     for (auto& [id, peer] : peers_) peer.asked = absl::InfinitePast();
     TickPeers(now, out);
   }
@@ -223,20 +225,20 @@ ReadTicket Primary::StartRead(absl::Time now, ReplicaEffects& out) {
 
 // ---- Batches.
 
-// Applies a change to the store, and appends it to `batch` if a copy or a disk will need that.
+// Applies a change to the store, and appends it to `batch` if a replica or a disk will need that.
 void Primary::Write(absl::Time now, const ActorId& actor, ActorChange&& change,
                     RecycledString& batch) {
   using StateForm = ActorUpdate::StateForm;
-  const bool needed = !peers_.empty() || copy_.on_disk();
+  const bool needed = !peers_.empty() || replica_.on_disk();
   const bool appends = !change.appended.empty();
-  ActorStore::Entry* const found = copy_.store.EntryOf(actor);
+  ActorStore::Entry* const found = replica_.store.EntryOf(actor);
   const StoredActor* const held = found && !found->second.tombstone() ? &found->second : nullptr;
   ActorUpdate update{
       .actor = actor, .version = NextVersion(), .books = appends ? change.appended : change.books};
   if (change.state != nullptr) update.state = *change.state;
   std::optional<std::string> patch;
   if (change.removed) {
-    if (held == nullptr && !(copy_.store.partial() && IsColdRow(actor))) return;
+    if (held == nullptr && !(replica_.store.partial() && IsColdRow(actor))) return;
     update = {.actor = actor, .kind = ActorUpdate::Kind::kTombstone, .version = update.version};
   } else if (held != nullptr) {
     update.kind = ActorUpdate::Kind::kDelta;
@@ -249,12 +251,12 @@ void Primary::Write(absl::Time now, const ActorId& actor, ActorChange&& change,
                                        : StateForm::kSame;
   }
   const bool shares = actor.type == kRowType || SizeOfRow(change.state) > kCopiedStateBytesMax;
-  copy_.store.ApplyTo(found, now, update, shares ? change.state : nullptr);
-  // A backup would have to read the base of a delta from its disk.
-  if (copy_.disk && update.kind == ActorUpdate::Kind::kDelta && !appends &&
+  replica_.store.ApplyTo(found, now, update, shares ? change.state : nullptr);
+  // A follower would have to read the base of a delta from its disk.
+  if (replica_.disk && update.kind == ActorUpdate::Kind::kDelta && !appends &&
       (update.state_form == StateForm::kWhole || held->state->size() < kResentStateBytesMax))
     update = held->Whole(now, actor);
-  if (copy_.mutations.record_outside_batch) update.books = {};
+  if (replica_.mutations.record_outside_batch) update.books = {};
   if (needed) update.AppendTo(batch);
 }
 
@@ -273,21 +275,21 @@ void Primary::Cut(absl::Time now, const std::vector<Report::Entry>& restamp) {
     changed = true;
   });
   for (const auto& [actor, old] : restamp) {
-    if (copy_.store.VersionOf(actor) == version) continue;
-    copy_.store.Restamp(actor, version).Whole(now, actor).AppendTo(batch);
+    if (replica_.store.VersionOf(actor) == version) continue;
+    replica_.store.Restamp(actor, version).Whole(now, actor).AppendTo(batch);
   }
   if (changed) EndBatch(now);
 }
 
 void Primary::EndBatch(absl::Time now) {
-  copy_.MoveTo(NextVersion());
+  replica_.MoveTo(NextVersion());
   led_.log.Append();
-  if (copy_.on_disk()) copy_.Keep(now, led_.log.At(led_.log.newest()));
+  if (replica_.on_disk()) replica_.Keep(now, led_.log.At(led_.log.newest()));
 }
 
 void Primary::EndLoopTurn(absl::Time now, ReplicaEffects& out) {
-  // Usually the next batch is made when another copy, or else the disk, has taken the last one.
-  if ((peers_.empty() || in_sync_.Needed().empty()) && !copy_.DiskIsBusy()) Cut(now);
+  // Usually the next batch is made when another replica, or else the disk, has taken the last one.
+  if ((peers_.empty() || in_sync_.Needed().empty()) && !replica_.DiskIsBusy()) Cut(now);
   Progress(now, out);
   PlanMove(now, out);
 }
@@ -297,11 +299,11 @@ void Primary::EndLoopTurn(absl::Time now, ReplicaEffects& out) {
 void Primary::Tick(absl::Time now, ReplicaEffects& out) {
   TickPeers(now, out);
   confirmations_.Tick(now, out);
-  in_sync_.Repeat(now, out);
+  in_sync_.Retry(now, out);
   PlanIsr(now, out);
   PlanMove(now, out);
   if (!handover_.proposed()) {
-    if (std::optional<CopyId> next = in_sync_.Successor(now)) handover_.Resign(now, *next, out);
+    if (std::optional<ReplicaId> next = in_sync_.Successor(now)) handover_.Resign(now, *next, out);
   }
   Progress(now, out);
 }
@@ -311,9 +313,9 @@ absl::Time Primary::NextDeadline() const {
       std::min({in_sync_.NextDeadline(), handover_.NextDeadline(), confirmations_.NextDeadline()});
   for (const auto& [id, peer] : peers_) {
     next = std::min(next, NextHeartbeat(id, peer));
-    // Tick() checks whether a learner can now become an in-sync copy or get its snapshot. So while
-    // there is such a learner, call Tick() at least every kPlanEvery. The heartbeats are not enough
-    // for this, because none is due while batches are being sent.
+    // Tick() checks whether a learner can now become an in-sync replica or get its snapshot. So
+    // while there is such a learner, call Tick() at least every kPlanEvery. The heartbeats are not
+    // enough for this, because none is due while batches are being sent.
     const bool learns = peer.stage == Peer::Stage::kStreaming || peer.stage == Peer::Stage::kIdle;
     if (!peer.in_isr && learns && !in_sync_.pending() && Contains(entry().learners, id) &&
         !in_sync_.DoesWithout(id)) {
@@ -321,8 +323,8 @@ absl::Time Primary::NextDeadline() const {
     }
     bool waits = peer.awaited() || peer.stage == Peer::Stage::kReporting;
     if (waits) {
-      next =
-          std::min(next, peer.progress + copy_.Patience(planned_, id, copy_.options.resend_after));
+      next = std::min(
+          next, peer.progress + replica_.Patience(planned_, id, replica_.options.resend_after));
     }
   }
   if (in_sync_.HasSlowOne()) next = std::min(next, planned_ + kPlanEvery);
@@ -334,21 +336,21 @@ absl::Time Primary::NextDeadline() const {
 
 void Primary::PlanIsr(absl::Time now, ReplicaEffects& out) {
   planned_ = now;
-  if (handover_.proposed()) return;  // The in-sync copies must not change during a move (P3.14).
+  if (handover_.proposed()) return;  // The in-sync replicas must not change during a move (P3.14).
   if (std::optional<AlterIsr> change = in_sync_.Plan(now)) {
     SyncPeers();
     out.propose.push_back(*std::move(change));
   }
 }
 
-absl::Status Primary::BeginMove(absl::Time now, CopyId to, ReplicaEffects& out) {
+absl::Status Primary::BeginMove(absl::Time now, ReplicaId to, ReplicaEffects& out) {
   absl::Status begun = handover_.Begin(now, to);
   if (begun.ok()) PlanMove(now, out);
   return begun;
 }
 
-// Continues the move of the shard, if there is one. Proposes the move once all in-sync copies have
-// all changes.
+// Continues the move of the shard, if there is one. Proposes the move once all in-sync replicas
+// have all changes.
 void Primary::PlanMove(absl::Time now, ReplicaEffects& out) {
   // Proceed() may close the shard for new calls, and the actors react by saving their last changes.
   // To include these changes, propose the move only if the shard was closed before Proceed().
@@ -360,25 +362,25 @@ void Primary::PlanMove(absl::Time now, ReplicaEffects& out) {
   if (flushed && !in_sync_.pending()) handover_.Propose(now, out);
 }
 
-// ---- Sends messages to the other copies, and handles their answers.
+// ---- Sends messages to the other replicas, and handles their answers.
 
-// Updates the list of the other copies, and the role of each of them. Uses the newest map and, if
-// this primary has proposed other in-sync copies (AlterIsr), this proposal.
+// Updates the list of the other replicas, and the role of each of them. Uses the newest map and, if
+// this primary has proposed other in-sync replicas (AlterIsr), this proposal.
 void Primary::SyncPeers() {
-  CopySet members = entry().isr;
+  ReplicaSet members = entry().isr;
   if (in_sync_.pending()) members = Union(members, in_sync_.proposed());
-  CopySet wanted = Union(Union(members, entry().elr), entry().learners);
-  wanted = Without(wanted, copy_.self);
+  ReplicaSet wanted = Union(Union(members, entry().elr), entry().learners);
+  wanted = Without(wanted, replica_.self);
   std::erase_if(peers_, [&](const auto& peer) { return !Contains(wanted, peer.first); });
-  for (CopyId copy : wanted) {
-    Peer& peer = peers_[copy];
-    bool member = Contains(members, copy);
-    bool learner = !member && Contains(entry().learners, copy);
-    // If a copy no longer counts as in sync, forget its progress, because it can come back only as
-    // a learner (P3.9).
+  for (ReplicaId replica : wanted) {
+    Peer& peer = peers_[replica];
+    bool member = Contains(members, replica);
+    bool learner = !member && Contains(entry().learners, replica);
+    // If a replica no longer counts as in sync, forget its progress, because it can come back only
+    // as a learner (P3.9).
     bool left = peer.in_isr && !member;
     if (left || (!member && !learner)) peer.Reset();
-    peer.in_isr = Contains(entry().isr, copy);
+    peer.in_isr = Contains(entry().isr, replica);
     if (member && led_.collecting() && peer.stage == Peer::Stage::kIdle) {
       peer.BeginReport(++last_request_, Scope::kAboveMark);
     }
@@ -386,43 +388,44 @@ void Primary::SyncPeers() {
   BeginLearners();
 }
 
-// Begins the catch-up of each learner (a copy that is not in sync yet) that has not started: asks
-// it which version of each actor it has. Skips a learner if this worker is already sending data to
-// too many learners on the same node. Ends the snapshot of a learner whose memory is too full.
+// Begins the catch-up of each learner (a replica that is not in sync yet) that has not started:
+// asks it which version of each actor it has. Skips a learner if this worker is already sending
+// data to too many learners on the same node. Ends the snapshot of a learner whose memory is too
+// full.
 void Primary::BeginLearners() {
   if (led_.collecting()) return;
-  for (CopyId copy : entry().learners) {
-    auto it = peers_.find(copy);
+  for (ReplicaId replica : entry().learners) {
+    auto it = peers_.find(replica);
     if (it == peers_.end()) continue;
-    if (!HasMemoryToLearn(copy)) {
+    if (!HasMemoryToLearn(replica)) {
       if (it->second.stage == Peer::Stage::kSnapshot) it->second.Reset();
       continue;
     }
     if (it->second.stage != Peer::Stage::kIdle) continue;
-    if (in_sync_.pending() && Contains(in_sync_.proposed(), copy)) continue;
+    if (in_sync_.pending() && Contains(in_sync_.proposed(), replica)) continue;
     Peer& peer = it->second;
-    if (auto* slots = copy_.options.learner_slots; slots != nullptr) {
+    if (auto* slots = replica_.options.learner_slots; slots != nullptr) {
       using Need = LearnerSlots::Need;
       const Need need = in_sync_.Enough() ? Need::kToBeWhole : Need::kToAnswer;
-      peer.slot = copy_.view.IsUp(copy)
-                      ? slots->Take(copy, copy_.shard, need, SizeForLearner(copy_.store))
+      peer.slot = replica_.view.IsUp(replica)
+                      ? slots->Take(replica, replica_.shard, need, SizeForLearner(replica_.store))
                       : nullptr;
       if (peer.slot == nullptr) continue;
     }
     peer.BeginReport(++last_request_,
-                     copy_.store.partial() ? Scope::kLearnerAboveMark : Scope::kAll);
+                     replica_.store.partial() ? Scope::kLearnerAboveMark : Scope::kAll);
   }
 }
 
 // A node that returns needs as much memory as its peers, which have stopped growing at kFull. So
-// new copies stop only at a higher level. Last of all stop those without which a shard cannot
+// new replicas stop only at a higher level. Last of all stop those without which a shard cannot
 // answer, and those that have most of the data: only by catching up do they learn what was erased.
-bool Primary::HasMemoryToLearn(CopyId learner) const {
+bool Primary::HasMemoryToLearn(ReplicaId learner) const {
   const bool spare = in_sync_.Enough() && peers_.at(learner).began_empty.value_or(false);
-  return copy_.MemoryOf(learner) < (spare ? MemoryLevel::kOverfull : MemoryLevel::kExhausted);
+  return replica_.MemoryOf(learner) < (spare ? MemoryLevel::kOverfull : MemoryLevel::kExhausted);
 }
 
-void Primary::OnReport(absl::Time now, CopyId from, const Report& report, ReplicaEffects& out) {
+void Primary::OnReport(absl::Time now, ReplicaId from, const Report& report, ReplicaEffects& out) {
   auto it = peers_.find(from);
   if (it == peers_.end()) return;
   Peer& peer = it->second;
@@ -435,9 +438,9 @@ void Primary::OnReport(absl::Time now, CopyId from, const Report& report, Replic
     peer.stage = Peer::Stage::kReported;
     TryReconcile(now, out);
   } else {
-    // The learner knows of an acknowledged batch that this copy never had (P3.27).
+    // The learner knows of an acknowledged batch that this replica never had (P3.27).
     const bool lacks = report.mark > led_.began_at && report.mark.epoch < led_.epoch;
-    if (lacks && copy_.on_disk()) out.set_back.push_back(copy_.self);
+    if (lacks && replica_.on_disk()) out.set_back.push_back(replica_.self);
     if (!peer.began_empty && peer.scope == Scope::kAll)
       peer.began_empty = peer.report.report().entries.empty();
     StartLearner(now, peer);
@@ -450,28 +453,28 @@ void Primary::OnReport(absl::Time now, CopyId from, const Report& report, Replic
 // gives the actor a still newer version.
 void Primary::StartLearner(absl::Time now, Peer& peer) {
   const auto again = [this, &peer](absl::Time later, auto&&...) { StartLearner(later, peer); };
-  const CopyReport& theirs = peer.report.report();
+  const ReplicaReport& theirs = peer.report.report();
   const Version mark = peer.scope == Scope::kAll ? Version() : theirs.mark;
   if (peer.scope != Scope::kAll) {
-    if (!copy_.disk->changes().Covers(mark, theirs.position))
+    if (!replica_.disk->changes().Covers(mark, theirs.position))
       return peer.BeginReport(++last_request_, Scope::kAll);
-    if (peer.listing == nullptr) peer.listing = copy_.disk->ReadChanges(theirs.entries, again);
+    if (peer.listing == nullptr) peer.listing = replica_.disk->ReadChanges(theirs.entries, again);
   }
-  auto own = copy_.ListAll(peer.listing, again);
+  auto own = replica_.ListAll(peer.listing, again);
   if (!own) return;
   LearnerDifference difference = CompareLearner(*std::move(own), theirs.entries, mark);
-  if (!difference.restamp.empty() && !copy_.mutations.no_restamp) {
+  if (!difference.restamp.empty() && !replica_.mutations.no_restamp) {
     DiskRead read;
     for (const auto& [actor, version] : difference.restamp) {
       if (version != Version()) read.ranges.push_back(IdRange::Only(actor));
     }
-    if ((peer.reading = copy_.ReadIfCold(std::move(read), again))) return;
+    if ((peer.reading = replica_.ReadIfCold(std::move(read), again))) return;
     Cut(now, difference.restamp);
-    difference = CompareLearner(*copy_.ListAll(peer.listing, again), theirs.entries, mark);
+    difference = CompareLearner(*replica_.ListAll(peer.listing, again), theirs.entries, mark);
   }
   peer.listing = peer.reading = nullptr;
   peer.report.Begin(0);
-  peer.feed.emplace(copy_.store, peer.request, copy_.OpenView(), std::move(difference.send));
+  peer.feed.emplace(replica_.store, peer.request, replica_.OpenView(), std::move(difference.send));
   peer.stage = Peer::Stage::kSnapshot;
   peer.sent = peer.acked = peer.taken = led_.log.newest();
   peer.progress = now;
@@ -481,29 +484,29 @@ void Primary::StartLearner(absl::Time now, Peer& peer) {
 // Keeps the window of a snapshot filled from the disk.
 void Primary::ReadForLearner(Peer& peer) {
   if (!peer.feed || !peer.feed->WantsRead() || peer.reading) return;
-  peer.reading = copy_.disk->Read(
+  peer.reading = replica_.disk->Read(
       peer.feed->NextRead(), [this, &peer](absl::Time now, const ReadImages& read, auto&) {
         peer.reading = nullptr;
         if (read.snapshot_lost) return peer.Reset();
-        peer.feed->AddChunk(now, ActorStore(now, read.images), copy_.store.mark(),
+        peer.feed->AddChunk(now, ActorStore(now, read.images), replica_.store.mark(),
                             read.rest.value_or(IdRange().end));
         ReadForLearner(peer);
       });
 }
 
-// Records the read lease that another copy grants by `ack`. The lease runs from the time at which
-// this primary sent the acknowledged message. It is ignored if the other copy has a newer cluster
-// map than this primary (P4.1). Once the primary has all leases, waiting reads may be answered
-// (P4.6).
+// Records the read lease that another replica grants by `ack`. The lease runs from the time at
+// which this primary sent the acknowledged message. It is ignored if the other replica has a newer
+// cluster map than this primary (P4.1). Once the primary has all leases, waiting reads may be
+// answered (P4.6).
 void Primary::TakeLease(absl::Time now, Peer& peer, const Ack& ack, ReplicaEffects& out) {
-  const ReplicaMutations& mutations = copy_.mutations;
+  const ReplicaMutations& mutations = replica_.mutations;
   const absl::Time asked = absl::FromUnixNanos(ack.echo);
   const bool granted = !ack.no_lease || mutations.ungranted_lease_counts;
-  const bool newer = ack.map_version > copy_.view.map_version;
+  const bool newer = ack.map_version > replica_.view.map_version;
   if (granted && asked <= now && (!newer || mutations.lease_on_old_map)) {
     const absl::Time from_when = mutations.lease_from_receipt ? now : asked;
     const bool is_short = ack.short_lease && !mutations.short_lease_counts_long;
-    absl::Duration length = (is_short ? copy_.short_lease : copy_.long_lease).counted;
+    absl::Duration length = (is_short ? replica_.short_lease : replica_.long_lease).counted;
     if (mutations.lease_forever) length *= 10;
     peer.lease_until = std::max(peer.lease_until, from_when + length);
   }
@@ -513,29 +516,29 @@ void Primary::TakeLease(absl::Time now, Peer& peer, const Ack& ack, ReplicaEffec
   }
 }
 
-// Notes which batches another copy has, before a primary on disk makes its first
-// batch (P3.27). The first batch has only the actors above this copy's mark, so it cannot mend a
-// copy that is below the mark. Such a copy must catch up as a learner.
-void Primary::TakePosition(absl::Time now, CopyId from, Peer& peer, Version position,
+// Notes which batches another replica has, before a primary on disk makes its first
+// batch (P3.27). The first batch has only the actors above this replica's mark, so it cannot repair
+// a replica that is below the mark. Such a replica must catch up as a learner.
+void Primary::TakePosition(absl::Time now, ReplicaId from, Peer& peer, Version position,
                            ReplicaEffects& out) {
-  if (!led_.collecting() || !copy_.on_disk() || peer.position.has_value()) return;
+  if (!led_.collecting() || !replica_.on_disk() || peer.position.has_value()) return;
   peer.position = position;
-  if (peer.in_isr && position < copy_.store.mark()) {
+  if (peer.in_isr && position < replica_.store.mark()) {
     peer.lost = true;
     out.set_back.push_back(from);
   }
   TryReconcile(now, out);
 }
 
-void Primary::OnAck(absl::Time now, CopyId from, const Ack& ack, ReplicaEffects& out) {
+void Primary::OnAck(absl::Time now, ReplicaId from, const Ack& ack, ReplicaEffects& out) {
   auto it = peers_.find(from);
   if (it == peers_.end()) return;
   Peer& peer = it->second;
   peer.unanswered.reset();
   peer.no_room = ack.no_room;
   const absl::Time asked = absl::FromUnixNanos(ack.echo);
-  if (asked <= now && copy_.options.health != nullptr) {
-    copy_.options.health->OnAnswer(now, from, now - asked);
+  if (asked <= now && replica_.options.health != nullptr) {
+    replica_.options.health->OnAnswer(now, from, now - asked);
   }
   TakeLease(now, peer, ack, out);
   TakePosition(now, from, peer, ack.position, out);
@@ -559,20 +562,20 @@ void Primary::OnAck(absl::Time now, CopyId from, const Ack& ack, ReplicaEffects&
     peer.sent = std::max(peer.sent, peer.acked);
     peer.progress = now;
     peer.owes.reset();
-    if (peer.awaited()) peer.owes = copy_.RunTime(now);
+    if (peer.awaited()) peer.owes = replica_.RunTime(now);
   }
-  // The disk of the other copy may have been stuck since before this primary began. Count that
+  // The disk of the other replica may have been stuck since before this primary began. Count that
   // time, too.
   if (peer.awaited() && ack.disk_owes_ms > 0) {
-    const absl::Duration since = copy_.RunTime(now) - absl::Milliseconds(ack.disk_owes_ms);
+    const absl::Duration since = replica_.RunTime(now) - absl::Milliseconds(ack.disk_owes_ms);
     peer.owes = std::min(peer.owes.value_or(since), since);
   }
   if (!peer.in_isr) PlanIsr(now, out);  // A learner may have caught up just now.
   Progress(now, out);
 }
 
-void Primary::OnPeerConnected(CopyId copy) {
-  auto it = peers_.find(copy);
+void Primary::OnPeerConnected(ReplicaId replica) {
+  auto it = peers_.find(replica);
   if (it == peers_.end()) return;
   Peer& peer = it->second;
   peer.sent = std::min(peer.sent, peer.acked);
@@ -581,29 +584,29 @@ void Primary::OnPeerConnected(CopyId copy) {
   peer.asked = absl::InfinitePast();
 }
 
-// Called when the node of `copy` has not answered the worker's heartbeats for `silence`. Treats
-// this as if the copy had not answered this primary for so long. If the primary was idle and had
+// Called when the node of `replica` has not answered the worker's heartbeats for `silence`. Treats
+// this as if the replica had not answered this primary for so long. If the primary was idle and had
 // stopped its own heartbeats, it sends them again (P3.24).
-void Primary::OnPeerSilent(absl::Time now, CopyId copy, absl::Duration silence) {
-  auto it = peers_.find(copy);
+void Primary::OnPeerSilent(absl::Time now, ReplicaId replica, absl::Duration silence) {
+  auto it = peers_.find(replica);
   if (it == peers_.end() || !it->second.in_isr) return;
-  const absl::Duration since = copy_.RunTime(now) - silence;
+  const absl::Duration since = replica_.RunTime(now) - silence;
   it->second.unanswered = std::min(it->second.unanswered.value_or(since), since);
 }
 
-// Drops the batches that no copy needs any more. All batches that an in-sync copy lacks are kept. A
-// learner that is too far behind starts again with a new snapshot.
+// Drops the batches that no replica needs any more. All batches that an in-sync replica lacks are
+// kept. A learner that is too far behind starts again with a new snapshot.
 void Primary::TrimLog() {
   uint64_t keep = led_.log.newest();
   const auto needed = in_sync_.Needed();
-  for (CopyId copy : needed) keep = std::min(keep, peers_.at(copy).acked);
-  const bool no_memory = copy_.MemoryOf(copy_.self) >= MemoryLevel::kOverfull;
-  const bool full = led_.log.bytes() >
-                    (no_memory ? kLogOfFullNodeBytesMax : copy_.options.unacknowledged_bytes_max);
+  for (ReplicaId replica : needed) keep = std::min(keep, peers_.at(replica).acked);
+  const bool no_memory = replica_.MemoryOf(replica_.self) >= MemoryLevel::kOverfull;
+  const bool full = led_.log.bytes() > (no_memory ? kLogOfFullNodeBytesMax
+                                                  : replica_.options.unacknowledged_bytes_max);
   for (auto& [id, peer] : peers_) {
     if (peer.in_isr || std::ranges::count(needed, id) > 0) continue;
     if (peer.stage != Peer::Stage::kStreaming && peer.stage != Peer::Stage::kSnapshot) continue;
-    bool slow = led_.log.newest() - peer.acked > copy_.options.learner_lag_batches_max;
+    bool slow = led_.log.newest() - peer.acked > replica_.options.learner_lag_batches_max;
     bool far = peer.acked + 1 < led_.log.oldest();
     if (slow || full || far) {
       peer.Reset();  // The learner will start again, with a new snapshot.
@@ -611,59 +614,62 @@ void Primary::TrimLog() {
       keep = std::min(keep, peer.acked);
     }
   }
-  for (CopyId copy : entry().isr) {
-    if (copy != copy_.self) keep = std::min(keep, peers_.at(copy).acked);
+  for (ReplicaId replica : entry().isr) {
+    if (replica != replica_.self) keep = std::min(keep, peers_.at(replica).acked);
   }
   led_.log.TrimTo(keep);
 }
 
-ReplicaMessage Primary::Make(absl::Time now, CopyId to, ReplicaBody body) const {
+ReplicaMessage Primary::Make(absl::Time now, ReplicaId to, ReplicaBody body) const {
   const bool wants_lease = confirmations_.WantsLeases(now);
-  return {.shard = copy_.shard,
-          .lineage = copy_.lineage,
+  return {.shard = replica_.shard,
+          .lineage = replica_.lineage,
           .epoch = led_.epoch,
-          .primary = copy_.self,
+          .primary = replica_.self,
           .target = to,
           .stamp = absl::ToUnixNanos(now),
-          .mark = copy_.mutations.mark_ahead ? led_.log.newest() : led_.complete,
+          .mark = replica_.mutations.mark_ahead ? led_.log.newest() : led_.complete,
           .body = std::move(body),
           .no_lease = !wants_lease,
           .short_lease = wants_lease && WantsShortLease(now, to)};
 }
 
-// Returns true if the primary should ask the copy `from` for a short read lease instead of a long
-// one (P4.7). With a slow copy, a short lease would end before it is renewed. So the copy must have
-// answered fast lately, and no recent read may have needed the voters for lack of a lease.
-bool Primary::WantsShortLease(absl::Time now, CopyId from) const {
-  if (!copy_.pace.short_leases || confirmations_.AskedVotersLately(now)) return false;
-  const PeerHealth* times = copy_.options.health;
-  return times == nullptr || times->Slowest(from) <= copy_.short_lease.renewal;
+// Returns true if the primary should ask the replica `from` for a short read lease instead of a
+// long one (P4.7). With a slow replica, a short lease would end before it is renewed. So the
+// replica must have answered fast lately, and no recent read may have needed the voters for lack of
+// a lease.
+bool Primary::WantsShortLease(absl::Time now, ReplicaId from) const {
+  if (!replica_.pace.short_leases || confirmations_.AskedVotersLately(now)) return false;
+  const PeerHealth* times = replica_.options.health;
+  return times == nullptr || times->Slowest(from) <= replica_.short_lease.renewal;
 }
 
-void Primary::Send(absl::Time now, CopyId to, Peer& peer, ReplicaBody body, ReplicaEffects& out) {
+void Primary::Send(absl::Time now, ReplicaId to, Peer& peer, ReplicaBody body,
+                   ReplicaEffects& out) {
   out.send.push_back({to, Make(now, to, std::move(body))});
   peer.asked = now;
   peer.asked_short = out.send.back().message.short_lease;
   peer.mark = led_.complete;
-  if (!peer.unanswered.has_value()) peer.unanswered = copy_.RunTime(now);
+  if (!peer.unanswered.has_value()) peer.unanswered = replica_.RunTime(now);
 }
 
-// Returns true if `peer` needs no heartbeats: the copy has everything, the primary needs nothing
+// Returns true if `peer` needs no heartbeats: the replica has everything, the primary needs nothing
 // from it, and Tick() has nothing to decide (P3.24).
 bool Primary::Rests(const Peer& peer) const {
   const bool answered = peer.asked != absl::InfinitePast() && !peer.unanswered.has_value();
-  if (!copy_.pace.may_rest || !answered || peer.lost || peer.no_room) return false;
+  if (!replica_.pace.may_rest || !answered || peer.lost || peer.no_room) return false;
   // Keep sending heartbeats until the last read lease has expired. A read that finds a valid lease
   // does not restart the heartbeats, so the lease would not be renewed although reads have resumed.
   if (confirmations_.WantsLeases(peer.asked) || peer.lease_until > peer.asked) return false;
   const bool replicated = peer.held() == led_.log.newest() && peer.mark == led_.log.newest();
-  return steady() && replicated && !copy_.no_room && !copy_.DiskIsBusy();
+  return steady() && replicated && !replica_.no_room && !replica_.DiskIsBusy();
 }
 
-absl::Time Primary::NextHeartbeat(CopyId id, const Peer& peer) const {
-  const bool runs = peer.in_isr || copy_.view.IsAlive(id);
+absl::Time Primary::NextHeartbeat(ReplicaId id, const Peer& peer) const {
+  const bool runs = peer.in_isr || replica_.view.IsAlive(id);
   if (!runs || Rests(peer)) return absl::InfiniteFuture();
-  return peer.NextHeartbeat((peer.asked_short ? copy_.short_lease : copy_.long_lease).renewal);
+  return peer.NextHeartbeat(
+      (peer.asked_short ? replica_.short_lease : replica_.long_lease).renewal);
 }
 
 void Primary::TickPeers(absl::Time now, ReplicaEffects& out) {
@@ -673,12 +679,12 @@ void Primary::TickPeers(absl::Time now, ReplicaEffects& out) {
     if (peer.listing != nullptr) peer.progress = now;  // Its report is here.
     const bool waits = peer.stage == Peer::Stage::kReporting || peer.awaited();
     const bool overdue =
-        waits && now >= peer.progress + copy_.Patience(now, id, copy_.options.resend_after);
+        waits && now >= peer.progress + replica_.Patience(now, id, replica_.options.resend_after);
     if (peer.stage == Peer::Stage::kReporting && overdue) {
       Send(now, id, peer, ReportRequest{peer.scope, peer.request}, out);
       peer.progress = now;
-      // The copy will answer this request with a report, and a report grants no lease. So also send
-      // a heartbeat now: the answer to a heartbeat can grant a lease.
+      // The replica will answer this request with a report, and a report grants no lease. So also
+      // send a heartbeat now: the answer to a heartbeat can grant a lease.
       peer.asked = absl::InfinitePast();
     } else if (peer.awaited() && overdue) {
       if (peer.stage == Peer::Stage::kStreaming) peer.sent = std::max(peer.acked, peer.taken);
@@ -689,18 +695,18 @@ void Primary::TickPeers(absl::Time now, ReplicaEffects& out) {
   }
 }
 
-bool Primary::HasUnsent(CopyId copy) const {
-  auto it = peers_.find(copy);
+bool Primary::HasUnsent(ReplicaId replica) const {
+  auto it = peers_.find(replica);
   if (it == peers_.end()) return false;
   const Peer& peer = it->second;
   if (peer.stage != Peer::Stage::kStreaming) return false;
   return peer.sent < led_.log.newest() || dirty_;
 }
 
-bool Primary::HasUnsentSnapshot(CopyId copy) const {
-  auto it = peers_.find(copy);
+bool Primary::HasUnsentSnapshot(ReplicaId replica) const {
+  auto it = peers_.find(replica);
   return it != peers_.end() && it->second.stage == Peer::Stage::kSnapshot &&
-         it->second.feed->HasUnsent() && HasMemoryToLearn(copy);
+         it->second.feed->HasUnsent() && HasMemoryToLearn(replica);
 }
 
 bool Primary::HasAnythingUnsent() const {
@@ -709,23 +715,25 @@ bool Primary::HasAnythingUnsent() const {
   });
 }
 
-void Primary::CollectSnapshotFor(absl::Time now, CopyId copy, size_t bytes, ReplicaEffects& out) {
-  if (!HasUnsentSnapshot(copy)) return;
-  Peer& peer = peers_.at(copy);
+void Primary::CollectSnapshotFor(absl::Time now, ReplicaId replica, size_t bytes,
+                                 ReplicaEffects& out) {
+  if (!HasUnsentSnapshot(replica)) return;
+  Peer& peer = peers_.at(replica);
   if (!peer.awaited()) peer.progress = now;
-  for (Snapshot& chunk : peer.feed->Collect(now, copy_.store, bytes)) {
-    Send(now, copy, peer, std::move(chunk), out);
+  for (Snapshot& chunk : peer.feed->Collect(now, replica_.store, bytes)) {
+    Send(now, replica, peer, std::move(chunk), out);
   }
 }
 
-void Primary::CollectFor(absl::Time now, CopyId copy, size_t learner_bytes, ReplicaEffects& out) {
-  auto it = peers_.find(copy);
+void Primary::CollectFor(absl::Time now, ReplicaId replica, size_t learner_bytes,
+                         ReplicaEffects& out) {
+  auto it = peers_.find(replica);
   if (it == peers_.end()) return;
   Peer& peer = it->second;
   if (peer.stage != Peer::Stage::kStreaming) return;
   Cut(now);
   if (!peer.awaited()) peer.progress = now;
-  if (!peer.owes.has_value() && peer.sent < led_.log.newest()) peer.owes = copy_.RunTime(now);
+  if (!peer.owes.has_value() && peer.sent < led_.log.newest()) peer.owes = replica_.RunTime(now);
   const size_t bytes_max =
       peer.in_isr ? kCollectBytesMax : std::min(kCollectBytesMax, learner_bytes);
   for (size_t bytes = 0; peer.sent < led_.log.newest() && bytes < bytes_max; ++peer.sent) {
@@ -733,18 +741,18 @@ void Primary::CollectFor(absl::Time now, CopyId copy, size_t learner_bytes, Repl
     Updates updates = led_.log.At(seq);
     bytes += updates.bytes().size();
     if (updates.bytes().size() <= kChunkBytes) {
-      Send(now, copy, peer, Batch{seq, 0, 1, std::move(updates)}, out);
+      Send(now, replica, peer, Batch{seq, 0, 1, std::move(updates)}, out);
       continue;
     }
     const std::vector<Updates> chunks = updates.Split(kChunkBytes);
     for (uint32_t i = 0; i < chunks.size(); ++i) {
-      Send(now, copy, peer, Batch{seq, i, static_cast<uint32_t>(chunks.size()), chunks[i]}, out);
+      Send(now, replica, peer, Batch{seq, i, static_cast<uint32_t>(chunks.size()), chunks[i]}, out);
     }
   }
 }
 
-std::vector<CopyId> Primary::Peers() const {
-  std::vector<CopyId> out;
+std::vector<ReplicaId> Primary::Peers() const {
+  std::vector<ReplicaId> out;
   for (const auto& [id, peer] : peers_) out.push_back(id);
   return out;
 }

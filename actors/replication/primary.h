@@ -1,19 +1,19 @@
-// Primary: a copy of a shard that is the primary during one epoch. Part of ShardReplica.
+// Primary: a replica of a shard that is the primary during one epoch. Part of ShardReplica.
 //
-// Does no I/O and reads no clock. Created anew for each epoch (docs/protocol.md P3.9). First the
-// primary asks the in-sync copies (the ISR) for their versions of the actors (kCollecting). Then it
-// brings all these copies to the same state, and waits until old read leases have ended
-// (kReconciling). Then it serves calls (kServing).
+// Does no I/O and reads no clock. A new one is created for each epoch (docs/protocol.md P3.9).
+// First the primary asks the in-sync replicas (the ISR) for their versions of the actors
+// (kCollecting). Then it brings all these replicas to the same state, and waits until old read
+// leases have ended (kReconciling). Then it serves calls (kServing).
 //
 // An answer is sent when two conditions hold in the newest map at that moment (P3.5). First, all
-// in-sync copies have the batch with the changes of the call, and so have all copies that a pending
-// AlterIsr command would add. Second, at least min_isr copies are in sync.
+// in-sync replicas have the batch with the changes of the call, and so have all replicas that a
+// pending AlterIsr command would add. Second, at least min_isr replicas are in sync.
 //
-// Primary makes the batches, sends them to the other copies, and says which are safe. Its parts do
-// the rest:
-//   InSyncCopies       decides which copies should be in sync
-//   Handover           moves the role of primary to another copy
-//   ReadConfirmations  asks the voters whether this copy is still the primary
+// Primary makes the batches, sends them to the other replicas, and says which are safe. Its parts
+// do the rest:
+//   InSyncReplicas       decides which replicas should be in sync
+//   Handover           moves the role of primary to another replica
+//   ReadConfirmations  asks the voters whether this replica is still the primary
 #pragma once
 
 #include <cstdint>
@@ -25,32 +25,32 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "troupe/actors/replication/copy_state.h"
 #include "troupe/actors/replication/handover.h"
 #include "troupe/actors/replication/held_answers.h"
-#include "troupe/actors/replication/in_sync_copies.h"
+#include "troupe/actors/replication/in_sync_replicas.h"
 #include "troupe/actors/replication/led_epoch.h"
 #include "troupe/actors/replication/peer.h"
 #include "troupe/actors/replication/read_confirmations.h"
+#include "troupe/actors/replication/replica_state.h"
 
 namespace troupe {
 
 class Primary {
  public:
-  // Begins the newest epoch of the shard, in which copy.view shows this copy as the primary.
-  Primary(CopyState& copy, ActorSource& source, absl::Time now, ReplicaEffects& out);
+  // Begins the newest epoch of the shard, in which replica.view shows this replica as the primary.
+  Primary(ReplicaState& replica, ActorSource& source, absl::Time now, ReplicaEffects& out);
   Primary(const Primary&) = delete;
   Primary& operator=(const Primary&) = delete;
 
-  // Called when copy.view has changed to a newer map, which still names this copy as the primary of
-  // this epoch.
+  // Called when replica.view has changed to a newer map, which still names this replica as the
+  // primary of this epoch.
   void OnMap(absl::Time now, ReplicaEffects& out);
-  void OnAck(absl::Time now, CopyId from, const Ack& ack, ReplicaEffects& out);
-  void OnReport(absl::Time now, CopyId from, const Report& report, ReplicaEffects& out);
+  void OnAck(absl::Time now, ReplicaId from, const Ack& ack, ReplicaEffects& out);
+  void OnReport(absl::Time now, ReplicaId from, const Report& report, ReplicaEffects& out);
   void OnReadConfirmed(absl::Time now, uint64_t id, ReplicaEffects& out);
   void OnWritten(absl::Time now, ReplicaEffects& out) { Progress(now, out); }
-  void OnPeerConnected(CopyId peer);
-  void OnPeerSilent(absl::Time now, CopyId peer, absl::Duration silence);
+  void OnPeerConnected(ReplicaId peer);
+  void OnPeerSilent(absl::Time now, ReplicaId peer, absl::Duration silence);
   void Tick(absl::Time now, ReplicaEffects& out);
   absl::Time NextDeadline() const;
 
@@ -73,33 +73,33 @@ class Primary {
   }
   std::shared_ptr<ActorStore::View> HoldBack();
   void EndHold(absl::Time now, ReplicaEffects& out);
-  absl::Status BeginMove(absl::Time now, CopyId to, ReplicaEffects& out);
+  absl::Status BeginMove(absl::Time now, ReplicaId to, ReplicaEffects& out);
 
   void EndLoopTurn(absl::Time now, ReplicaEffects& out);
-  bool HasUnsent(CopyId peer) const;
+  bool HasUnsent(ReplicaId peer) const;
   bool HasAnythingUnsent() const;
-  void CollectFor(absl::Time now, CopyId peer, size_t learner_bytes, ReplicaEffects& out);
-  bool HasUnsentSnapshot(CopyId peer) const;
-  void CollectSnapshotFor(absl::Time now, CopyId peer, size_t bytes, ReplicaEffects& out);
-  std::vector<CopyId> Peers() const;
+  void CollectFor(absl::Time now, ReplicaId peer, size_t learner_bytes, ReplicaEffects& out);
+  bool HasUnsentSnapshot(ReplicaId peer) const;
+  void CollectSnapshotFor(absl::Time now, ReplicaId peer, size_t bytes, ReplicaEffects& out);
+  std::vector<ReplicaId> Peers() const;
 
   Epoch epoch() const { return led_.epoch; }
   bool serving() const { return led_.serving(); }
   bool steady() const;  // See ShardReplica::steady().
-  // Returns the last batch that all in-sync copies have. Answers may depend on the changes up to
+  // Returns the last batch that all in-sync replicas have. Answers may depend on the changes up to
   // this batch. `seq` is 0 if there is no such batch yet.
   Version complete() const { return {led_.epoch, led_.complete}; }
   // Returns true if a read that starts now can be answered without asking the voters whether this
-  // copy is still the primary (P4.2, P3.14).
+  // replica is still the primary (P4.2, P3.14).
   bool MayReadLocally(absl::Time now) const;
 
  private:
-  const ShardEntry& entry() const { return copy_.view.entry; }
+  const ShardEntry& entry() const { return replica_.view.entry; }
 
   // ---- primary.cc: epochs, completion, answers, batches
   void Progress(absl::Time now, ReplicaEffects& out);
   void TryReconcile(absl::Time now, ReplicaEffects& out);
-  bool ReadReported(const std::vector<CopyReport>& reports);
+  bool ReadReported(const std::vector<ReplicaReport>& reports);
   bool Leased(absl::Time now) const;
   void Cut(absl::Time now, const std::vector<Report::Entry>& restamp = {});
   Version NextVersion() const { return {led_.epoch, led_.log.newest() + 1}; }
@@ -108,30 +108,31 @@ class Primary {
   void PlanIsr(absl::Time now, ReplicaEffects& out);
   void PlanMove(absl::Time now, ReplicaEffects& out);
 
-  // ---- primary_peers.cc: messages to the other copies
+  // ---- primary_peers.cc: messages to the other replicas
   void SyncPeers();
   void BeginLearners();
-  bool HasMemoryToLearn(CopyId learner) const;
+  bool HasMemoryToLearn(ReplicaId learner) const;
   void StartLearner(absl::Time now, Peer& peer);
   void ReadForLearner(Peer& peer);
-  void TakePosition(absl::Time now, CopyId from, Peer& peer, Version position, ReplicaEffects& out);
+  void TakePosition(absl::Time now, ReplicaId from, Peer& peer, Version position,
+                    ReplicaEffects& out);
   void TrimLog();
-  ReplicaMessage Make(absl::Time now, CopyId to, ReplicaBody body) const;
-  void Send(absl::Time now, CopyId to, Peer& peer, ReplicaBody body, ReplicaEffects& out);
-  bool WantsShortLease(absl::Time now, CopyId from) const;
+  ReplicaMessage Make(absl::Time now, ReplicaId to, ReplicaBody body) const;
+  void Send(absl::Time now, ReplicaId to, Peer& peer, ReplicaBody body, ReplicaEffects& out);
+  bool WantsShortLease(absl::Time now, ReplicaId from) const;
   bool Rests(const Peer& peer) const;
-  absl::Time NextHeartbeat(CopyId id, const Peer& peer) const;
+  absl::Time NextHeartbeat(ReplicaId id, const Peer& peer) const;
   void TickPeers(absl::Time now, ReplicaEffects& out);
   void TakeLease(absl::Time now, Peer& peer, const Ack& ack, ReplicaEffects& out);
 
-  CopyState& copy_;
+  ReplicaState& replica_;
   ActorSource& source_;
   LedEpoch led_;
-  std::map<CopyId, Peer> peers_;
+  std::map<ReplicaId, Peer> peers_;
   uint64_t last_request_ = 0;
   bool dirty_ = false;  // The source may have changes that are in no batch.
-  OwnedRead reading_;   // Of the actors that the in-sync copies have reported.
-  InSyncCopies in_sync_;
+  OwnedRead reading_;   // Of the actors that the in-sync replicas have reported.
+  InSyncReplicas in_sync_;
   Handover handover_;
   ReadConfirmations confirmations_;
   absl::Time planned_ = absl::InfinitePast();  // When PlanIsr() last ran.

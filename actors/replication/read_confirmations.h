@@ -1,64 +1,66 @@
-// ReadConfirmations: finds out for reads without leases whether this copy is still the primary of
-// its shard, and decides whether the primary asks for leases. Part of Primary.
+// ReadConfirmations: finds out for reads without leases whether this replica is still the primary
+// of its shard, and decides whether the primary asks for leases. Part of Primary.
 //
 // Does no I/O and reads no clock. A read that is not covered by leases waits for a confirmation
 // that began after the read arrived (docs/protocol.md P4.2). A majority of the voters gives this
 // confirmation. Leases that arrive later count as a confirmation, too (P4.6). A primary that is the
-// only in-sync copy needs a recent confirmation by the voters for every answer (P3.13).
+// only in-sync replica needs a recent confirmation by the voters for every answer (P3.13).
 #pragma once
 
 #include <cstdint>
 
 #include "absl/time/time.h"
-#include "troupe/actors/replication/copy_state.h"
+#include "troupe/actors/replication/replica_state.h"
 
 namespace troupe {
 
 class ReadConfirmations {
  public:
-  explicit ReadConfirmations(CopyState& copy) : copy_(copy) {}
+  explicit ReadConfirmations(ReplicaState& replica) : replica_(replica) {}
 
   // Called at the start of each read.
   void NoteRead(absl::Time now) {
-    if (!WantsLeases(now)) copies_first_until_ = now + copy_.options.lease;
+    if (!WantsLeases(now)) replicas_first_until_ = now + replica_.options.lease;
     last_read_ = now;
   }
   bool WantsLeases(absl::Time now) const {
-    return now - last_read_ <= copy_.options.leases_after_read;
+    return now - last_read_ <= replica_.options.leases_after_read;
   }
   // Returns true if a read has had to wait for the voters within the last second.
   bool AskedVotersLately(absl::Time now) const { return now < voters_asked_ + absl::Seconds(1); }
   // Called for a read that lacks read leases. Returns true if they are missing only because the
-  // primary has not asked the other copies for them. The primary must then ask the copies at once.
-  // The voters are asked to confirm the read only if the leases do not arrive soon.
-  bool AskCopiesFirst(absl::Time now);
+  // primary has not asked the other replicas for them. The primary must then ask the replicas at
+  // once. The voters are asked to confirm the read only if the leases do not arrive soon.
+  bool AskReplicasFirst(absl::Time now);
   // Returns the number of the confirmation that a read must wait for if it arrives now.
   uint64_t ForNewRead(absl::Time now, ReplicaEffects& out);
-  // Returns true if some read is still waiting for the confirmation that this copy is the primary.
+  // Returns true if some read is still waiting for the confirmation that this replica is the
+  // primary.
   bool awaited() const { return awaited_ > confirmed_; }
-  // Called when the primary has read leases from all copies that could replace it. That proves that
-  // it is still the primary, so all waiting reads count as confirmed.
+  // Called when the primary has read leases from all replicas that could replace it. That proves
+  // that it is still the primary, so all waiting reads count as confirmed.
   void OnLeased();
   // Called when a majority of the voters has confirmed the request with the number `id`. Returns
-  // false if this copy has never made this request.
+  // false if this replica has never made this request.
   bool OnConfirmed(absl::Time now, uint64_t id, ReplicaEffects& out);
   void Tick(absl::Time now, ReplicaEffects& out);
   absl::Time NextDeadline() const;
 
   // Returns the number of the newest request that was confirmed, or 0.
   uint64_t confirmed() const { return confirmed_; }
-  // Returns true if this primary may send answers. If it is the only in-sync copy and cannot reach
-  // the other nodes, an operator may have declared the shard lost. So such a primary sends answers
-  // only for a short time after the voters have confirmed that it is still the primary (P3.13).
+  // Returns true if this primary may send answers. If it is the only in-sync replica and cannot
+  // reach the other nodes, an operator may have declared the shard lost. So such a primary sends
+  // answers only for a short time after the voters have confirmed that it is still the primary
+  // (P3.13).
   bool MayAnswer(absl::Time now) const;
-  // Returns true if this primary is the only in-sync copy, in a cluster of several nodes.
-  bool IsSole() const { return copy_.view.entry.isr.size() == 1 && copy_.view.nodes > 1; }
+  // Returns true if this primary is the only in-sync replica, in a cluster of several nodes.
+  bool IsSole() const { return replica_.view.entry.isr.size() == 1 && replica_.view.nodes > 1; }
 
  private:
   uint64_t AskVoters(absl::Time now, ReplicaEffects& out);
   void Begin(absl::Time now, ReplicaEffects& out);
 
-  CopyState& copy_;
+  ReplicaState& replica_;
   uint64_t confirming_ = 0;  // Number of the unanswered request to the voters, or 0.
   bool again_ = false;       // Send another request when request confirming_ is answered.
   absl::Time confirming_since_ = absl::InfinitePast();
@@ -69,8 +71,9 @@ class ReadConfirmations {
   absl::Time voters_asked_ = absl::InfinitePast();  // When a read last needed the voters.
   absl::Time last_read_ = absl::InfinitePast();
   // An idle primary holds no read leases, so the first read after a pause finds none. If a read
-  // finds no leases before this time, that is expected and does not suggest that a copy has failed.
-  absl::Time copies_first_until_ = absl::InfinitePast();
+  // finds no leases before this time, that is expected and does not suggest that a replica has
+  // failed.
+  absl::Time replicas_first_until_ = absl::InfinitePast();
   // When the primary stops waiting for leases alone, and asks the voters to confirm that it is
   // still the primary. Infinite if no read waits for leases.
   absl::Time ask_voters_at_ = absl::InfiniteFuture();

@@ -22,7 +22,7 @@ void ReportAssembly::Take(const Report& chunk) {
 }
 
 std::vector<ActorId> DifferingActors(const ActorStore& own,
-                                     const std::vector<CopyReport>& reports) {
+                                     const std::vector<ReplicaReport>& reports) {
   std::set<ActorId> candidates;
   for (const Report::Entry& entry : own.ListAboveMark()) candidates.insert(entry.actor);
   std::vector<std::map<ActorId, Version>> reported(reports.size());

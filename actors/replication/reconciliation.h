@@ -1,4 +1,4 @@
-// Reconciliation: finds the actors on which two copies of a shard differ. For this, it compares
+// Reconciliation: finds the actors on which two replicas of a shard differ. For this, it compares
 // lists of (actor, version).
 //
 // Does no I/O and reads no clock. Equal versions mean equal contents, because each epoch has only
@@ -15,42 +15,44 @@
 
 namespace troupe {
 
-// The report of a copy: a list of its actors, each with its version. Has either all actors, or only
-// those that have changed after the version `mark`, up to which all in-sync copies are equal.
-struct CopyReport {
+// The report of a replica: a list of its actors, each with its version. Has either all actors, or
+// only those that have changed after the version `mark`, up to which all in-sync replicas are
+// equal.
+struct ReplicaReport {
   Version mark;
   std::vector<Report::Entry> entries;
   Version position = {};
 };
 
-// How many actors a copy may list in one report. A report with so many actors has about 1 GiB.
+// How many actors a replica may list in one report. A report with so many actors has about 1 GiB.
 inline constexpr size_t kReportEntriesMax = 16 << 20;
 
 // Puts the chunks of one report together. Drops chunks that are out of order or belong to another
-// request. The primary repeats its request until the report is complete.
+// request. The primary retries its request until the report is complete.
 class ReportAssembly {
  public:
   void Begin(uint64_t request);
   void Take(const Report& chunk);
   bool whole() const { return whole_; }
   uint64_t request() const { return request_; }
-  CopyReport& report() { return report_; }
+  ReplicaReport& report() { return report_; }
 
  private:
   uint64_t request_ = 0;
   uint32_t next_chunk_ = 0;
   bool whole_ = false;
-  CopyReport report_;
+  ReplicaReport report_;
 };
 
-// Returns the actors of which at least one in-sync copy has another version than the new primary.
-// Sorted.
+// Returns the actors of which at least one in-sync replica has another version than the new
+// primary. Sorted.
 //
-// Each copy has a mark: a version up to which all in-sync copies have every change. In its report,
-// a copy lists only the actors that have changed after its mark. If an actor is not in the report,
-// the copy has not changed it since the mark. So the primary and the copy differ on this actor
-// exactly if the primary's version of the actor is above the mark.
-std::vector<ActorId> DifferingActors(const ActorStore& own, const std::vector<CopyReport>& reports);
+// Each replica has a mark: a version up to which all in-sync replicas have every change. In its
+// report, a replica lists only the actors that have changed after its mark. If an actor is not in
+// the report, the replica has not changed it since the mark. So the primary and the replica differ
+// on this actor exactly if the primary's version of the actor is above the mark.
+std::vector<ActorId> DifferingActors(const ActorStore& own,
+                                     const std::vector<ReplicaReport>& reports);
 
 // The actors that must be sent to bring a learner to the primary's state.
 struct LearnerDifference {
@@ -58,7 +60,7 @@ struct LearnerDifference {
   std::vector<Report::Entry> send;
   // Actors of which the learner has a newer version than the primary, or which only the learner
   // has. These changes were never confirmed to a caller, so they can be overwritten: the next batch
-  // sends the primary's data to all copies under a still higher version number.
+  // sends the primary's data to all replicas under a still higher version number.
   // Each has the version of the primary.
   std::vector<Report::Entry> restamp;
 };
@@ -67,9 +69,9 @@ struct LearnerDifference {
 LearnerDifference CompareLearner(std::vector<Report::Entry> own,
                                  const std::vector<Report::Entry>& theirs, Version mark = {});
 
-// Splits the report of a copy, which lists its actors and their versions, into messages of limited
-// size. `request` is the number of the ReportRequest that the report answers. `mark` is the version
-// up to which all in-sync copies have every change.
+// Splits the report of a replica, which lists its actors and their versions, into messages of
+// limited size. `request` is the number of the ReportRequest that the report answers. `mark` is the
+// version up to which all in-sync replicas have every change.
 std::vector<Report> ReportInChunks(uint64_t request, Version mark,
                                    const std::vector<Report::Entry>& entries);
 

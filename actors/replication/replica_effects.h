@@ -20,7 +20,7 @@ enum class ServingChange : uint8_t {
 // What the caller must do. `serving` comes last, because it may call the replica again.
 struct ReplicaEffects {
   struct Outgoing {
-    CopyId to;
+    ReplicaId to;
     ReplicaMessage message;
   };
   absl::InlinedVector<Outgoing, 1> send;
@@ -28,16 +28,16 @@ struct ReplicaEffects {
   std::vector<DiskWrite> write;
   std::vector<DiskRead> read;  // Call OnRead() with the result of each.
   std::vector<ServingChange> serving;
-  // Send these to the coordinator. The replica repeats them until their outcome is known.
+  // Send these to the coordinator. The replica retries them until their outcome is known.
   std::vector<Command> propose;
-  // Ask a majority of the voters for the newest cluster map, which shows whether this copy is still
-  // the primary (P4.2). Then call OnReadConfirmed() with this number. Later requests have higher
-  // numbers, and a confirmation also counts for all earlier requests of the shard. The caller may
-  // combine the requests of many shards.
+  // Ask a majority of the voters for the newest cluster map, which shows whether this replica is
+  // still the primary (P4.2). Then call OnReadConfirmed() with this number. Later requests have
+  // higher numbers, and a confirmation also counts for all earlier requests of the shard. The
+  // caller may combine the requests of many shards.
   std::optional<uint64_t> confirm_read;
-  // Log that the disks of these copies have lost acknowledged batches (P3.27). This copy itself is
-  // listed only if it found out too late, when it already served without the batches.
-  std::vector<CopyId> set_back;
+  // Log that the disks of these replicas have lost acknowledged batches (P3.27). This replica
+  // itself is listed only if it found out too late, when it already served without the batches.
+  std::vector<ReplicaId> set_back;
 };
 
 }  // namespace troupe

@@ -1,9 +1,9 @@
-// ReplicaMessage: the messages between the copies of a shard (docs/protocol.md P3 and P4).
+// ReplicaMessage: the messages between the replicas of a shard (docs/protocol.md P3 and P4).
 //
 // A message is sent as the fields of its head, the index of its body, and the fields of that.
 // Numbers are little-endian, lists and bytes follow their count, and zeros fill the last word. A
-// copy that knows a higher epoch answers with a Reject. Otherwise it rejects lower epochs from now
-// on.
+// replica that knows a higher epoch answers with a Reject. Otherwise it rejects lower epochs from
+// now on.
 #pragma once
 
 #include <compare>
@@ -23,35 +23,35 @@
 
 namespace troupe {
 
-// The approximate size limit for one message between copies. An actor that is larger gets a message
-// of its own.
+// The approximate size limit for one message between replicas. An actor that is larger gets a
+// message of its own.
 inline constexpr size_t kChunkBytes = 256 << 10;
 
 // ---- Messages from the primary.
 
 struct Heartbeat {};  // Asks for an Ack, which may grant a read lease.
 
-// For in-sync copies, and for learners that have their snapshot. A copy applies batches in order,
-// each in one step when it has all chunks, and answers with an Ack.
+// For in-sync replicas, and for learners that have their snapshot. A replica applies batches in
+// order, each in one step when it has all chunks, and answers with an Ack.
 struct Batch {
-  // Batch 1 is the reconciliation, which brings all copies to the same state (P3.9). Later batches
-  // have the changes that the actors' methods have made.
+  // Batch 1 is the reconciliation, which brings all replicas to the same state (P3.9). Later
+  // batches have the changes that the actors' methods have made.
   uint64_t seq = 0;
   uint32_t chunk = 0;
   uint32_t chunks = 1;
   Updates updates;
 };
 
-// Asks for a Report, at the start of an epoch. With the other scopes, the copy becomes a learner
-// instead, which gets no batches before its snapshot. The primary repeats the request until the
+// Asks for a Report, at the start of an epoch. With the other scopes, the replica becomes a learner
+// instead, which gets no batches before its snapshot. The primary retries the request until the
 // report is whole.
 struct ReportRequest {
   enum class Scope : uint8_t { kAboveMark, kAll, kLearnerAboveMark } scope = Scope::kAboveMark;
   uint64_t request = 0;  // A request with a higher number replaces earlier requests.
 };
 
-// One chunk of the data that a primary sends to a learner (a copy that is catching up): the actors
-// that the learner lacks or has in an older version (P3.8).
+// One chunk of the data that a primary sends to a learner (a replica that is catching up): the
+// actors that the learner lacks or has in an older version (P3.8).
 struct Snapshot {
   uint64_t request = 0;  // Number of the ReportRequest that began this snapshot.
   uint64_t seq = 0;      // The snapshot shows the state after this batch of the message's epoch.
@@ -66,25 +66,25 @@ struct Snapshot {
 enum class SyncState : uint8_t { kNone, kSynced, kLost };
 
 struct Ack {
-  // kSynced means that this copy has all batches of the epoch up to `seq`.
+  // kSynced means that this replica has all batches of the epoch up to `seq`.
   SyncState sync = SyncState::kNone;
   uint64_t seq = 0;
-  // The copy has the batches up to this one in memory, though perhaps not on disk. The primary must
-  // not send them again.
+  // The replica has the batches up to this one in memory, though perhaps not on disk. The primary
+  // must not send them again.
   uint64_t taken = 0;
-  // Number of the last ReportRequest that the copy got, and of the snapshot chunk that it needs
+  // Number of the last ReportRequest that the replica got, and of the snapshot chunk that it needs
   // next.
   uint64_t request = 0;
   uint32_t next_chunk = 0;
   int64_t echo = 0;          // ReplicaMessage::stamp of the message that this Ack answers.
   uint64_t map_version = 0;  // Version of the map that the sender of this Ack has.
-  // This copy's disk is full. The copy acknowledges further batches once there is room.
+  // This replica's disk is full. The replica acknowledges further batches once there is room.
   bool no_room = false;
-  // How long this copy's oldest unfinished disk write has taken so far.
+  // How long this replica's oldest unfinished disk write has taken so far.
   int64_t disk_owes_ms = 0;
   bool no_lease = false;     // This Ack grants no read lease (P4.6).
   bool short_lease = false;  // The lease that this Ack grants is short (P4.7).
-  Version position = {};     // The last batch that the copy has, of whichever epoch (P3.27).
+  Version position = {};     // The last batch that the replica has, of whichever epoch (P3.27).
 };
 
 struct Reject {
@@ -110,11 +110,12 @@ using ReplicaBody = std::variant<Heartbeat, Batch, ReportRequest, Snapshot, Ack,
 struct ReplicaMessage {
   ShardId shard = 0;
   uint64_t lineage = 0;
-  Epoch epoch = 0;     // Epoch of the primary that sends or receives the message.
-  CopyId primary = 0;  // Boot number of the primary, also in messages to the primary.
-  CopyId target = 0;   // Boot number of the receiver. Any other copy drops the message.
-  int64_t stamp = 0;   // When the primary sent the message, by its clock in nanoseconds.
-  // In messages from the primary: every in-sync copy has all batches of the epoch up to this one.
+  Epoch epoch = 0;        // Epoch of the primary that sends or receives the message.
+  ReplicaId primary = 0;  // Boot number of the primary, also in messages to the primary.
+  ReplicaId target = 0;   // Boot number of the receiver. Any other replica drops the message.
+  int64_t stamp = 0;      // When the primary sent the message, by its clock in nanoseconds.
+  // In messages from the primary: every in-sync replica has all batches of the epoch up to this
+  // one.
   uint64_t mark = 0;
   ReplicaBody body;
   bool no_lease = false;     // In messages from the primary: it needs no read lease (P4.6).

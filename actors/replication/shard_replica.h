@@ -1,8 +1,8 @@
-// ShardReplica: one copy of one shard. The cluster map says whether the copy is the primary, a
-// backup or a learner.
+// ShardReplica: one replica of one shard. The cluster map says whether the replica is the primary,
+// a follower or a learner.
 //
 // Pure: no I/O, no clock, no randomness. Used only by the worker that owns the shard. The worker
-// passes in cluster maps, messages of other copies, the time, and changes of the shard's actors.
+// passes in cluster maps, messages of other replicas, the time, and changes of the shard's actors.
 // ShardReplica adds the work that the worker must do to a ReplicaEffects. The rules are
 // docs/protocol.md P3, P4 and P6.2 to P6.8; docs/architecture.md explains the terms.
 //
@@ -21,44 +21,44 @@
 #include <string>
 #include <vector>
 
-#include "troupe/actors/replication/backup.h"
+#include "troupe/actors/replication/follower.h"
 #include "troupe/actors/replication/primary.h"
 
 namespace troupe {
 
-struct RestoredCopy;
+struct RestoredReplica;
 
 class ShardReplica {
  public:
   // `self` is the boot number of this process: its id in the cluster, which changes with each
   // restart. `source` must outlive the replica.
-  ShardReplica(ShardId shard, CopyId self, ReplicaOptions options, ActorSource& source)
-      : copy_(shard, self, options), source_(source) {}
+  ShardReplica(ShardId shard, ReplicaId self, ReplicaOptions options, ActorSource& source)
+      : replica_(shard, self, options), source_(source) {}
   ShardReplica(const ShardReplica&) = delete;
   ShardReplica& operator=(const ShardReplica&) = delete;
 
   // ---- The disk.
   // Takes over the data that an earlier process of this node has left on disk. Must be called
   // before all other functions.
-  void Restore(absl::Time now, RestoredCopy restored);
+  void Restore(absl::Time now, RestoredReplica restored);
   // Called when the write `number` is done (DiskWrite).
   void OnWritten(absl::Time now, uint64_t number, ReplicaEffects& out);
   void OnRead(absl::Time now, uint64_t number, const ReadImages& read, ReplicaEffects& out);
-  // Only for a partial store. See CopyDisk.
+  // Only for a partial store. See ReplicaDisk.
   [[nodiscard]] OwnedRead Read(absl::Time now, DiskRead read, PendingRead::Then then,
                                ReplicaEffects& out);
-  // Only for a durable copy. Tidy() must be called about once a second, and Evict() after writes,
-  // reads and Release(), when nobody has a pointer into the store.
+  // Only for a durable replica. Tidy() must be called about once a second, and Evict() after
+  // writes, reads and Release(), when nobody has a pointer into the store.
   void Tidy(absl::Time now, ReplicaEffects& out);
   void Checkpoint(absl::Time now, ReplicaEffects& out);
-  void Release(const IdRange& range) { copy_.disk->Release(range, copy_.store); }
+  void Release(const IdRange& range) { replica_.disk->Release(range, replica_.store); }
   void Evict(absl::FunctionRef<bool(ActorView owner)> in_use) {
-    copy_.disk->Evict(copy_.store, in_use);
+    replica_.disk->Evict(replica_.store, in_use);
   }
   // `no_room` is true if the disk is full and writes wait for room.
   void SetNoRoom(absl::Time now, bool no_room);
-  // If this copy is the primary and full disks prevent changes from being acknowledged, returns an
-  // error message about this. Otherwise returns an empty string.
+  // If this replica is the primary and full disks prevent changes from being acknowledged, returns
+  // an error message about this. Otherwise returns an empty string.
   std::string WhyNoRoom() const { return primary_ ? primary_->WhyNoRoom() : ""; }
 
   // ---- Maps, messages, time. A map that is older than the newest one seen is ignored.
@@ -66,30 +66,31 @@ class ShardReplica {
   // A cheaper OnMap(), for a map that gives the same view as version `before`. Returns false if
   // OnMap() must be called after all.
   bool OnSameView(uint64_t before, uint64_t map_version);
-  void OnMessage(absl::Time now, CopyId from, const ReplicaMessage& message, ReplicaEffects& out);
+  void OnMessage(absl::Time now, ReplicaId from, const ReplicaMessage& message,
+                 ReplicaEffects& out);
   // `stalled` is the total time for which the event loop has been blocked since the start. Only
-  // blocks of more than 50 ms count. This time does not count as silence of other copies (P3.10).
+  // blocks of more than 50 ms count. This time does not count as silence of other replicas (P3.10).
   // After such a block, call OnStalled() before you pass in anything else.
-  void OnStalled(absl::Duration stalled) { copy_.stalled = std::max(copy_.stalled, stalled); }
+  void OnStalled(absl::Duration stalled) { replica_.stalled = std::max(replica_.stalled, stalled); }
   void Tick(absl::Time now, absl::Duration stalled, ReplicaEffects& out);
   absl::Time NextDeadline() const {
     return primary_ ? primary_->NextDeadline() : absl::InfiniteFuture();
   }
-  void SetPace(HeartbeatPace pace) { copy_.pace = pace; }
+  void SetPace(HeartbeatPace pace) { replica_.pace = pace; }
   // Called when there is a new link to `peer`, or when its health has changed. Sends `peer` a
   // heartbeat, and all messages again that it has not acknowledged.
-  void OnPeerConnected(CopyId peer);
+  void OnPeerConnected(ReplicaId peer);
   // Called when the node of `peer` has left the worker's heartbeats unanswered for `silence`. Time
   // in which the event loop was blocked must not be included.
-  void OnPeerSilent(absl::Time now, CopyId peer, absl::Duration silence);
+  void OnPeerSilent(absl::Time now, ReplicaId peer, absl::Duration silence);
   // Called with the answer to the request `id` (ReplicaEffects::confirm_read). `view` shows the
   // shard in the cluster map that a majority of the voters has confirmed.
   void OnReadConfirmed(absl::Time now, uint64_t id, const ShardView& view, ReplicaEffects& out);
 
-  // ---- Calls by the actor layer. Only while this copy serves.
+  // ---- Calls by the actor layer. Only while this replica serves.
   // Returns OK, or why the call may not run now: Unavailable (not the primary, not serving yet,
-  // moving), FailedPrecondition (NotEnoughCopies), ResourceExhausted (too much is unacknowledged).
-  // After each of these errors, the call can be retried, because it has not run.
+  // moving), FailedPrecondition (NotEnoughReplicas), ResourceExhausted (too much is
+  // unacknowledged). After each of these errors, the call can be retried, because it has not run.
   absl::Status Admit(CallKind kind) const;
   ReadTicket StartRead(absl::Time now, ReplicaEffects& out) {
     return primary_ ? primary_->StartRead(now, out) : ReadTicket();
@@ -100,62 +101,64 @@ class ShardReplica {
   // Asks for a batch, and returns its number.
   uint64_t MarkDirty() { return serving() ? primary_->MarkDirty() : UINT64_MAX; }
   // Returns the batch that makes this version of an actor safe. For one of an earlier epoch, that
-  // is the first, which brings all copies to the same state.
+  // is the first, which brings all replicas to the same state.
   uint64_t BatchOf(Version version) const { return version.epoch == epoch() ? version.seq : 1; }
   // Says which answers may leave. Seldom asks for the time.
   SafePoint Safe(absl::FunctionRef<absl::Time()> now) const {
     return serving() ? primary_->Safe(now) : SafePoint();
   }
-  // Returns a view of the last batch. No later batch becomes safe until EndHold(), as if a copy
+  // Returns a view of the last batch. No later batch becomes safe until EndHold(), as if a replica
   // were slow. So nothing leaves the shard that the view does not explain (P6.23).
   std::shared_ptr<ActorStore::View> HoldBack() { return primary_->HoldBack(); }
   void EndHold(absl::Time now, ReplicaEffects& out) { primary_->EndHold(now, out); }
-  // Begins to hand the shard over to the in-sync copy `to`. The shard stops admitting calls
-  // (kStopAdmit), all changes go to the copies, the command MovePrimary is proposed, and this copy
-  // stops serving (kStop). Returns FailedPrecondition if this copy does not serve, if a move is
-  // under way or has just failed, or if `to` is not in sync.
-  absl::Status BeginMove(absl::Time now, CopyId to, ReplicaEffects& out);
+  // Begins to hand the shard over to the in-sync replica `to`. The shard stops admitting calls
+  // (kStopAdmit), all changes go to the replicas, the command MovePrimary is proposed, and this
+  // replica stops serving (kStop). Returns FailedPrecondition if this replica does not serve, if a
+  // move is under way or has just failed, or if `to` is not in sync.
+  absl::Status BeginMove(absl::Time now, ReplicaId to, ReplicaEffects& out);
 
   // ---- Calls by the worker.
   // Must be called at the end of each turn of the event loop. Makes a batch if there is no other
-  // copy to wait for.
+  // replica to wait for.
   void EndLoopTurn(absl::Time now, ReplicaEffects& out);
-  bool HasUnsent(CopyId peer) const { return primary_ && primary_->HasUnsent(peer); }
-  // A batch or a part of a snapshot, for any copy.
+  bool HasUnsent(ReplicaId peer) const { return primary_ && primary_->HasUnsent(peer); }
+  // A batch or a part of a snapshot, for any replica.
   bool HasAnythingUnsent() const { return primary_ && primary_->HasAnythingUnsent(); }
   // Makes a batch if anything has changed, and appends all batches that were not sent to `peer`
   // yet. A learner, which may be far behind, gets only about `learner_bytes` of them.
-  void CollectFor(absl::Time now, CopyId peer, ReplicaEffects& out,
+  void CollectFor(absl::Time now, ReplicaId peer, ReplicaEffects& out,
                   size_t learner_bytes = SIZE_MAX);
   // HasUnsentSnapshot() returns true if `peer` is a learner that can be sent more of its snapshot
   // now. CollectSnapshotFor() appends about `bytes` of this snapshot to `out`.
-  bool HasUnsentSnapshot(CopyId peer) const {
+  bool HasUnsentSnapshot(ReplicaId peer) const {
     return primary_ && primary_->HasUnsentSnapshot(peer);
   }
-  void CollectSnapshotFor(absl::Time now, CopyId peer, size_t bytes, ReplicaEffects& out);
-  // The copies to which this primary sends messages.
-  std::vector<CopyId> Peers() const { return primary_ ? primary_->Peers() : std::vector<CopyId>(); }
+  void CollectSnapshotFor(absl::Time now, ReplicaId peer, size_t bytes, ReplicaEffects& out);
+  // The replicas to which this primary sends messages.
+  std::vector<ReplicaId> Peers() const {
+    return primary_ ? primary_->Peers() : std::vector<ReplicaId>();
+  }
 
   // ---- Getters.
   bool serving() const { return primary_ && primary_->serving(); }
-  // True for a primary with enough other copies, all of which are in sync and stay so. Only their
+  // True for a primary with enough other replicas, all of which are in sync and stay so. Only their
   // acknowledgements make it go on, so it needs no EndLoopTurn().
   bool steady() const { return serving() && primary_->steady(); }
-  ShardId shard() const { return copy_.shard; }
-  CopyId self() const { return copy_.self; }
-  Epoch promised() const { return copy_.promised; }
-  // The epoch in which this copy is the primary, or 0.
+  ShardId shard() const { return replica_.shard; }
+  ReplicaId self() const { return replica_.self; }
+  Epoch promised() const { return replica_.promised; }
+  // The epoch in which this replica is the primary, or 0.
   Epoch epoch() const { return primary_ ? primary_->epoch() : 0; }
-  const CopyState& state() const { return copy_; }
-  const ShardView& view() const { return copy_.view; }
+  const ReplicaState& state() const { return replica_; }
+  const ShardView& view() const { return replica_.view; }
   // The actors as they were after the last batch.
-  const ActorStore& store() const { return copy_.store; }
-  Version position() const { return copy_.position; }
-  // True from Restore() until this copy has been compared with another copy (P3.27).
-  bool unchecked() const { return copy_.unchecked; }
+  const ActorStore& store() const { return replica_.store; }
+  Version position() const { return replica_.position; }
+  // True from Restore() until this replica has been compared with another replica (P3.27).
+  bool unchecked() const { return replica_.unchecked; }
   // Only for the primary. complete() returns the last committed batch: callers may get answers that
   // depend on the changes up to this batch. MayReadLocally() returns true if a read that starts now
-  // can be answered without asking the voters whether this copy is still the primary.
+  // can be answered without asking the voters whether this replica is still the primary.
   Version complete() const { return primary_ ? primary_->complete() : Version(); }
   bool MayReadLocally(absl::Time now) const { return serving() && primary_->MayReadLocally(now); }
 
@@ -163,15 +166,17 @@ class ShardReplica {
   void Stop(ReplicaEffects& out);
   void ResignIfOutdated(ReplicaEffects& out) const;
   void TakeView(absl::Time now, const ShardView& view, ReplicaEffects& out);
-  void FromPrimary(absl::Time now, CopyId from, const ReplicaMessage& message, ReplicaEffects& out);
-  void ToPrimary(absl::Time now, CopyId from, const ReplicaMessage& message, ReplicaEffects& out);
+  void FromPrimary(absl::Time now, ReplicaId from, const ReplicaMessage& message,
+                   ReplicaEffects& out);
+  void ToPrimary(absl::Time now, ReplicaId from, const ReplicaMessage& message,
+                 ReplicaEffects& out);
   void ToDisk(absl::Time now, ReplicaEffects& out);  // Moves the prepared writes to `out`.
 
-  CopyState copy_;
+  ReplicaState replica_;
   ActorSource& source_;
-  Backup backup_{copy_};
+  Follower follower_{replica_};
   std::optional<Primary> primary_;
-  Epoch last_led_ = 0;  // This copy never begins the same epoch twice.
+  Epoch last_led_ = 0;  // This replica never begins the same epoch twice.
 };
 
 }  // namespace troupe

@@ -4,16 +4,16 @@
 
 namespace troupe {
 
-CopySet Without(const CopySet& set, CopyId copy) {
-  CopySet out = set;
-  std::erase(out, copy);
+ReplicaSet Without(const ReplicaSet& set, ReplicaId replica) {
+  ReplicaSet out = set;
+  std::erase(out, replica);
   return out;
 }
 
-bool ShardView::IsUp(CopyId copy) const { return Contains(up, copy); }
-bool ShardView::IsAlive(CopyId copy) const { return Contains(alive, copy); }
+bool ShardView::IsUp(ReplicaId replica) const { return Contains(up, replica); }
+bool ShardView::IsAlive(ReplicaId replica) const { return Contains(alive, replica); }
 
-ShardView ViewOf(const ClusterState& state, ShardId shard, CopyId self) {
+ShardView ViewOf(const ClusterState& state, ShardId shard, ReplicaId self) {
   ShardView view;
   view.map_version = state.version;
   view.entry = state.shards[shard];
@@ -22,12 +22,13 @@ ShardView ViewOf(const ClusterState& state, ShardId shard, CopyId self) {
       std::count_if(state.nodes.begin(), state.nodes.end(),
                     [](const NodeEntry& node) { return node.state != NodeState::kLeft; }));
   const ShardEntry& entry = view.entry;
-  for (CopyId copy : Union(Union(entry.isr, entry.elr), entry.learners)) {
-    if (state.IsUp(copy)) view.up.push_back(copy);
-    if (state.IsAlive(copy)) view.alive.push_back(copy);
+  for (ReplicaId replica : Union(Union(entry.isr, entry.elr), entry.learners)) {
+    if (state.IsUp(replica)) view.up.push_back(replica);
+    if (state.IsAlive(replica)) view.alive.push_back(replica);
   }
-  view.lacks_copy = (Contains(entry.isr, self) || Contains(entry.elr, self)) &&
-                    entry.isr.size() < std::min<size_t>(state.config.replicas, state.nodes.size());
+  view.lacks_replica =
+      (Contains(entry.isr, self) || Contains(entry.elr, self)) &&
+      entry.isr.size() < std::min<size_t>(state.config.replicas, state.nodes.size());
   view.self_up = state.IsAlive(self);
   return view;
 }

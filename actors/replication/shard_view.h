@@ -1,4 +1,4 @@
-// ShardView: the parts of the cluster map that one copy of a shard needs.
+// ShardView: the parts of the cluster map that one replica of a shard needs.
 //
 // All values come from one ClusterState, and so from the same version of the map (P3.5).
 #pragma once
@@ -15,25 +15,25 @@ struct ShardView {
   uint64_t map_version = 0;
   ShardEntry entry;
   uint32_t min_isr = 1;
-  // How many nodes are members. If there are several, a primary without other in-sync copies may
+  // How many nodes are members. If there are several, a primary without other in-sync replicas may
   // answer only if the voters have lately confirmed that it is still the primary (P3.13).
   uint32_t nodes = 1;
-  CopySet up;               // Copies of this shard whose node is in state kUp.
-  CopySet alive;            // Copies of this shard whose node is up or draining.
-  bool lacks_copy = false;  // This copy can be elected, and another one may return (P3.30).
-  bool self_up = false;     // The node of this process is up or draining.
+  ReplicaSet up;               // Replicas of this shard whose node is in state kUp.
+  ReplicaSet alive;            // Replicas of this shard whose node is up or draining.
+  bool lacks_replica = false;  // This replica can be elected, and another one may return (P3.30).
+  bool self_up = false;        // The node of this process is up or draining.
 
-  // True if the copy may become an in-sync copy, or primary by a move, because its node is in state
-  // kUp.
-  bool IsUp(CopyId copy) const;
-  // True if the copy may be elected as primary, because its node is up or draining.
-  bool IsAlive(CopyId copy) const;
+  // True if the replica may become an in-sync replica, or primary by a move, because its node is in
+  // state kUp.
+  bool IsUp(ReplicaId replica) const;
+  // True if the replica may be elected as primary, because its node is up or draining.
+  bool IsAlive(ReplicaId replica) const;
 };
 
-// Returns what the cluster map `state` says about `shard`, for the copy `self`. `shard` must be
+// Returns what the cluster map `state` says about `shard`, for the replica `self`. `shard` must be
 // less than state.shards.size().
-ShardView ViewOf(const ClusterState& state, ShardId shard, CopyId self);
+ShardView ViewOf(const ClusterState& state, ShardId shard, ReplicaId self);
 
-CopySet Without(const CopySet& set, CopyId copy);
+ReplicaSet Without(const ReplicaSet& set, ReplicaId replica);
 
 }  // namespace troupe

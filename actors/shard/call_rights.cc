@@ -27,8 +27,8 @@ std::optional<kj::Exception> CallRights::AdmitOfClient(CallHeader& call,
                                                        const ClusterState& map) const {
   CallMetadata& caller = call.metadata;
   if (auto why = WhyNot(caller, call, map)) return why;
-  if (const auto name = authorizer_->RationOf(caller); !name.empty())
-    caller = caller.With(kRationed, name);
+  if (const auto name = authorizer_->StorageQuotaOf(caller); !name.empty())
+    caller = caller.With(kStorageQuota, name);
   if (authorizer_->Relays(call.actor.type)) caller = caller.With(kPublishedByClient, "true");
   return std::nullopt;
 }

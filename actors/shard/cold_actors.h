@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "kj/function.h"
-#include "troupe/actors/replication/copy_disk.h"
+#include "troupe/actors/replication/replica_disk.h"
 #include "troupe/actors/shard/shard_index.h"
 
 namespace troupe {

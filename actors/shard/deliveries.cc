@@ -12,7 +12,7 @@ namespace troupe {
 namespace {
 
 constexpr Backoff kTellAgain{absl::Milliseconds(20), absl::Seconds(2)};
-// Calls to an observer are never repeated, so several can be under way and stay in order (P6.14).
+// Calls to an observer are never retried, so several can be under way and stay in order (P6.14).
 constexpr uint8_t kToldToObserverMax = 16;
 constexpr uint16_t kAwaitedAtOnceMax = 256;
 constexpr Backoff kHandOverAgain{absl::Milliseconds(5), absl::Milliseconds(40)};
@@ -50,7 +50,7 @@ Deliveries::Deliveries(Host& host, ActivationWorker& worker, Owner& owner,
       worker_(worker),
       owner_(owner),
       mutations_(mutations),
-      tasks_(host.log(), "told calls could not be delivered") {}
+      tasks_(host.log(), "one-way calls could not be delivered") {}
 
 void Deliveries::Stop() { stopped_ = true; }
 
@@ -134,7 +134,7 @@ void Deliveries::Run() {
   bool interrupted = false;
   KJ_DEFER(running_ = interrupted);
   TurnSlice& slice = worker_.slice();
-  // In a mailbox, a told letter would wait just as long as here, and then cost much more.
+  // In a mailbox, a one-way letter would wait just as long as here, and then cost much more.
   const bool told_wait = slice.used_up();
   bool goes_on = true;
   for (int count = 1; goes_on && !stopped_; ++count) {
@@ -308,7 +308,7 @@ void Deliveries::End(Lane& lane, HeldLetter& letter, const CallOutcome& outcome)
   --lane.open;
   if (!letter.told()) open_awaited_bytes_ -= letter.bytes().size();
   if (moved != nullptr || again) {
-    mutations_.repeat_overtaken ? lane.waiting.Push(letter) : lane.waiting.Insert(letter);
+    mutations_.retry_overtaken ? lane.waiting.Push(letter) : lane.waiting.Insert(letter);
     lane.trouble = moved != nullptr ? moved->text : Words(*error).substr(0, kLaneTroubleBytesMax);
     // Without a reason, it is only the activation that has ended.
     return moved != nullptr && moved->text.empty() ? GoOn(lane) : Pause(lane, error);
@@ -396,7 +396,7 @@ size_t Deliveries::NoteWaits(LongestWait& longest) const {
     const HeldLetter& oldest = lane->waiting.front();
     const absl::Duration time = absl::Milliseconds(Milliseconds() - oldest.waits_since);
     if (time <= longest.time || !lane->trouble.empty()) continue;
-    longest = {time, absl::StrCat("with ", lane->waiting.size() - 1, " more told calls of ",
+    longest = {time, absl::StrCat("with ", lane->waiting.size() - 1, " more one-way calls of ",
                                   worker_.NameOf(ActorId(oldest.content().caller)), " to ",
                                   worker_.NameOf(ActorId(oldest.target())))};
   }

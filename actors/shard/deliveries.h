@@ -2,9 +2,9 @@
 // them over in order, and again after a pause if they are refused (docs/channels.md C5, C9, R1).
 //
 // Used on one event loop only. Most letters run at once, as direct calls (C12). Those of one caller
-// that must wait for one target form a *lane*. Only the first told letter of a lane is in the
+// that must wait for one target form a *lane*. Only the first one-way letter of a lane is in the
 // actor's mailbox, so a flood keeps no other caller waiting. The same holds for awaited letters
-// without a deadline: they are retried like told ones, and must not be overtaken meanwhile.
+// without a deadline: they are retried like one-way letters, and must not be overtaken meanwhile.
 #pragma once
 
 #include <map>
@@ -57,7 +57,7 @@ class Deliveries final : private TurnSlice::Waiter {
   bool has_ready() const {
     return !running_ && (!pressing_.empty() || !arrived_.empty() || has_ready_lane());
   }
-  size_t bytes() const { return bytes_; }  // Of the told letters.
+  size_t bytes() const { return bytes_; }  // Of the one-way letters.
 
   bool has_waiting_asks() const { return awaited_bytes_ > open_awaited_bytes_; }
   // Returns the call of the awaited letter that was just added, if no other one waits.
@@ -74,7 +74,7 @@ class Deliveries final : private TurnSlice::Waiter {
   std::map<Congestion::Place, std::pair<const Letter*, size_t>> FindBacklogs(size_t bytes,
                                                                              size_t lane_bytes);
 
-  // Returns how many told letters wait. Those that are refused do not count for `longest`.
+  // Returns how many one-way letters wait. Those that are refused do not count for `longest`.
   size_t NoteWaits(LongestWait& longest) const;
 
   // ---- For operators: the letters of one lane that are not handed over, and have no deadline.

@@ -19,11 +19,11 @@ constexpr absl::Duration kYield = absl::Milliseconds(500);
 
 }  // namespace
 
-LocalShard::LocalShard(Host& host, const Registry& registry, Worker& worker, ShardId shard,
-                       CopyId self, const ReplicaOptions& options)
+LocalShard::LocalShard(Host& host, const Registry& registry, Owner& owner, ShardId shard,
+                       ReplicaId self, const ReplicaOptions& options)
     : host_(host),
       registry_(registry),
-      worker_(worker),
+      owner_(owner),
       shard_(shard),
       self_(self),
       mutations_(options.mutations == nullptr ? kNoMutations : *options.mutations),
@@ -39,8 +39,8 @@ LocalShard::LocalShard(Host& host, const Registry& registry, Worker& worker, Sha
             }),
       wakes_(replica_.store(), durable_ ? &cold_ : nullptr, [this] { OnEarlierTick(); }) {
   if (!durable_) return;
-  auto begin = [this](RestoredCopy&& restored) { Begin(std::move(restored)); };
-  restore_ = worker.disk().Restore(shard, kj::mv(begin)).eagerlyEvaluate(nullptr);
+  auto begin = [this](RestoredReplica&& restored) { Begin(std::move(restored)); };
+  restore_ = owner.disk().Restore(shard, kj::mv(begin)).eagerlyEvaluate(nullptr);
 }
 
 LocalShard::~LocalShard() noexcept {
@@ -49,7 +49,7 @@ LocalShard::~LocalShard() noexcept {
 }
 
 ShardChannels& LocalShard::MakeChannels() {
-  channels_ = std::make_unique<ShardChannels>(host_, worker_, static_cast<Shard&>(*this));
+  channels_ = std::make_unique<ShardChannels>(host_, owner_, static_cast<Shard&>(*this));
   return *channels_;
 }
 
@@ -62,15 +62,15 @@ void LocalShard::OnMap(const ClusterState& map, const ClusterState* before) {
   const bool same = before != nullptr && before->shards[shard_] == map.shards[shard_];
   if (!same || !replica_.OnSameView(before->version, map.version)) {
     Do([&](auto& out) { replica_.OnMap(host_.clock().Now(), ViewOf(map, shard_, self_), out); });
-    worker_.Touch(shard_);
+    owner_.Touch(shard_);
   }
   if (channels_ != nullptr) channels_->OnMap();
   for (const auto& [table, part] : std::vector(parts_)) part->OnMap();
 }
 
-void LocalShard::OnMessage(absl::Time now, CopyId from, const ReplicaMessage& message) {
+void LocalShard::OnMessage(absl::Time now, ReplicaId from, const ReplicaMessage& message) {
   Do([&](auto& out) { replica_.OnMessage(now, from, message, out); });
-  if (replica_.epoch() != 0 && !replica_.steady()) worker_.Touch(shard_);
+  if (replica_.epoch() != 0 && !replica_.steady()) owner_.Touch(shard_);
 }
 
 void LocalShard::OnConfirmed(uint64_t id, const ClusterState& map) {
@@ -84,7 +84,7 @@ void LocalShard::OnQuarantine(const ActorId& actor) {
     Activate(actor, [](Activation& activation) { activation.OnQuarantine(); });
 }
 
-void LocalShard::OnPeerSilent(absl::Time now, CopyId peer, absl::Duration silence) {
+void LocalShard::OnPeerSilent(absl::Time now, ReplicaId peer, absl::Duration silence) {
   replica_.OnPeerSilent(now, peer, silence);
   ForgetDeadline();
 }
@@ -96,11 +96,11 @@ void LocalShard::SetNoRoom(absl::Time now, bool no_room) {
 }
 
 std::string LocalShard::WhyNoMemory(MemoryLevel level) const {
-  const WorkerMemory& memory = worker_.memory();
+  const WorkerMemory& memory = owner_.memory();
   if (!memory.MayRefuse(level)) return "";
-  for (const CopyId copy : replica_.view().entry.isr) {
-    if ((copy == self_ ? memory.level() : memory.LevelOf(copy)) < level) continue;
-    const NodeEntry* node = worker_.map().FindBoot(copy);
+  for (const ReplicaId replica : replica_.view().entry.isr) {
+    if ((replica == self_ ? memory.level() : memory.LevelOf(replica)) < level) continue;
+    const NodeEntry* node = owner_.map().FindBoot(replica);
     if (node == nullptr) continue;
     return absl::StrCat("the memory of node ", node->name,
                         " is full, so actors cannot grow; erase actors, add nodes, or give the "
@@ -111,7 +111,7 @@ std::string LocalShard::WhyNoMemory(MemoryLevel level) const {
 
 void LocalShard::ForgetDeadline() {
   deadline_ = absl::InfinitePast();
-  worker_.MarkDue(shard_);
+  owner_.MarkDue(shard_);
 }
 
 void LocalShard::Tick(absl::Time now, absl::Duration stalled) {
@@ -123,7 +123,7 @@ void LocalShard::Tick(absl::Time now, absl::Duration stalled) {
   if (deadline_ == absl::InfinitePast()) deadline_ = replica_.NextDeadline();
   if (deadline_ > now) return;
   Do([&](auto& out) { replica_.Tick(now, stalled, out); });
-  worker_.Touch(shard_);
+  owner_.Touch(shard_);
 }
 
 void LocalShard::TickNow(absl::Time now, absl::Duration stalled) {
@@ -132,7 +132,7 @@ void LocalShard::TickNow(absl::Time now, absl::Duration stalled) {
 }
 
 void LocalShard::CheckDeadlines(absl::Time now) {
-  activations_.Look(now, worker_.memory().budget().IdleTimeMax(), IdleObjectsMax());
+  activations_.Look(now, owner_.memory().budget().IdleTimeMax(), IdleObjectsMax());
   for (auto& call : TakeLateCalls(parked_.calls, now))
     call->Finish(Overloaded(WhyParked(*call, now)));
 }
@@ -145,14 +145,14 @@ absl::Time LocalShard::NextWork(absl::Time now) const {
                 activations_.NextLook(), seeks_newer_.next_try,
                 channels_ == nullptr ? absl::InfiniteFuture() : channels_->next_tick()});
   if (wakes_.next() == absl::InfiniteFuture()) return next;
-  return std::min(next, now + (wakes_.next() - worker_.WallNow()));
+  return std::min(next, now + (wakes_.next() - owner_.WallNow()));
 }
 
 // Returns the error message for a call that has waited for the move of this shard until the
 // deadline of the call.
 std::string LocalShard::WhyParked(const InboundCall& call, absl::Time now) const {
   if (closed()) return WhyClosed();
-  return absl::StrCat("no answer to a call to ", worker_.NameOf(call.header().actor),
+  return absl::StrCat("no answer to a call to ", owner_.NameOf(call.header().actor),
                       " before its deadline: shard ", shard_, " is moving to another node, for ",
                       absl::FormatDuration(absl::Trunc(now - parked_.since, absl::Milliseconds(1))),
                       ", and ",
@@ -165,10 +165,10 @@ void LocalShard::EndLoopTurn(absl::Time now) {
   Do([&](auto& out) { replica_.EndLoopTurn(now, out); });
 }
 
-bool LocalShard::BeginMove(CopyId to) {
+bool LocalShard::BeginMove(ReplicaId to) {
   bool begun = false;
   Do([&](auto& out) { begun = replica_.BeginMove(host_.clock().Now(), to, out).ok(); });
-  worker_.Touch(shard_);
+  owner_.Touch(shard_);
   return begun;
 }
 
@@ -176,18 +176,18 @@ void LocalShard::SeekNewerProgram(uint64_t type) {
   const absl::Time now = host_.clock().Now();
   if (seeks_newer_.until.empty()) seeks_newer_.next_try = now;
   seeks_newer_.until[type] = now + kAwaitsNewerFor;
-  worker_.MarkDue(shard_);
+  owner_.MarkDue(shard_);
 }
 
 void LocalShard::MoveToNewerProgram(absl::Time now) {
   constexpr absl::Duration kLookAgain = absl::Milliseconds(250);
   // If a move is given up, the other actors of the shard get this long to work undisturbed.
   constexpr absl::Duration kMoveAgain = absl::Seconds(10);
-  const bool leads = worker_.map().shards[shard_].primary == self_;
+  const bool leads = owner_.map().shards[shard_].primary == self_;
   std::erase_if(seeks_newer_.until, [&](const auto& type) { return !leads || type.second < now; });
   seeks_newer_.next_try = seeks_newer_.until.empty() ? absl::InfiniteFuture() : now + kLookAgain;
   for (const auto& [type, until] : seeks_newer_.until) {
-    const CopyId to = FindNewerCopy(worker_.map(), shard_, type);
+    const ReplicaId to = FindNewerReplica(owner_.map(), shard_, type);
     if (to == 0) continue;
     if (admitting_ && BeginMove(to)) seeks_newer_.next_try = now + kMoveAgain;
     return;
@@ -197,19 +197,19 @@ void LocalShard::MoveToNewerProgram(absl::Time now) {
 void LocalShard::Do(absl::FunctionRef<void(ReplicaEffects&)> step) {
   ReplicaEffects effects;
   step(effects);
-  if (answers_.leads) ForgetDeadline();  // Other copies have none.
-  for (const auto& write : effects.write) worker_.disk().Write(shard_, write);
+  if (answers_.leads) ForgetDeadline();  // Other replicas have none.
+  for (const auto& write : effects.write) owner_.disk().Write(shard_, write);
   for (DiskRead& read : effects.read) {
     auto then = [shard = std::weak_ptr(alive_), number = read.number](const ReadImages& done) {
       if (const auto alive = shard.lock()) (*alive)->OnRead(number, done);
     };
-    worker_.disk().Read(shard_, std::move(read), kj::mv(then));
+    owner_.disk().Read(shard_, std::move(read), kj::mv(then));
   }
-  if (!effects.write.empty()) worker_.Wake();  // The next tick notices if the disk is full.
-  for (auto& out : effects.send) worker_.SendTo(out.to, out.message);
-  for (auto& command : effects.propose) worker_.Propose(std::move(command));
-  for (CopyId copy : effects.set_back) OnSetBack(copy);
-  if (effects.confirm_read) worker_.ConfirmRead(shard_, *effects.confirm_read);
+  if (!effects.write.empty()) owner_.Wake();  // The next tick notices if the disk is full.
+  for (auto& out : effects.send) owner_.SendTo(out.to, out.message);
+  for (auto& command : effects.propose) owner_.Propose(std::move(command));
+  for (ReplicaId replica : effects.set_back) OnSetBack(replica);
+  if (effects.confirm_read) owner_.ConfirmRead(shard_, *effects.confirm_read);
   for (const auto& change : effects.serving) OnServing(change);
   if (answers_.epoch == 0) return;
   const SafePoint safe = Safe();
@@ -229,7 +229,7 @@ void LocalShard::OnServing(ServingChange change) {
       parked_.yields_until =
           parked_.calls.empty() ? host_.clock().Now() + kYield : absl::InfinitePast();
       for (auto* activation : activations_.List()) activation->RetireForMove();
-      return worker_.Touch(shard_);  // Lets the move continue at the end of this loop turn.
+      return owner_.Touch(shard_);  // Lets the move continue at the end of this loop turn.
     }
     case ServingChange::kAdmit: {
       admitting_ = true;
@@ -242,12 +242,12 @@ void LocalShard::OnServing(ServingChange change) {
   }
 }
 
-void LocalShard::OnSetBack(CopyId copy) {
-  lost_calls_ |= copy == self_;
-  const NodeEntry* node = worker_.map().FindBoot(copy);
+void LocalShard::OnSetBack(ReplicaId replica) {
+  lost_calls_ |= replica == self_;
+  const NodeEntry* node = owner_.map().FindBoot(replica);
   host_.log().Error(
-      copy == self_
-          ? "answered calls are lost: the shard went on from a copy that lacks confirmed changes"
+      replica == self_
+          ? "answered calls are lost: the shard went on from a replica that lacks confirmed changes"
           : "a disk has lost confirmed changes, and gets them again from this node: check the disk",
       {{"shard", shard_}, {"disk_of", node == nullptr ? "" : node->name}});
 }
@@ -266,7 +266,7 @@ void LocalShard::StartServing() {
   answers_.epoch = epoch();
   next_turn = host_.RandomId().lo / 2 + 1;
   runs_actors_ = true;
-  if (epoch() > 1) worker_.slice().overload().OnTakeover(host_.clock().Now());
+  if (epoch() > 1) owner_.slice().overload().OnTakeover(host_.clock().Now());
   LoadRestoreNote();
   if (const auto log = ChannelLog::Find(store()); !log.empty()) channels().Load(log);
   if (!closed()) StartActors();
@@ -276,7 +276,7 @@ void LocalShard::StartServing() {
 void LocalShard::StartLoaded() {
   starting_ = false;
   if (closed()) return;
-  wakes_.List(worker_.WallNow());
+  wakes_.List(owner_.WallNow());
   parts_.clear();
   for (const auto& module : registry_.modules()) {
     if (auto part = module->StartShard(*this))
@@ -292,7 +292,7 @@ void LocalShard::StartLoaded() {
   }
   if (durable_) replica_.Release({});
   Unpark();
-  if (channels_ != nullptr) worker_.DeliverSoon(shard_);
+  if (channels_ != nullptr) owner_.DeliverSoon(shard_);
 }
 
 void LocalShard::StopServing() {
@@ -315,8 +315,8 @@ void LocalShard::StopServing() {
 
 Activation& LocalShard::Activate(const ActorId& id, const ActorType& type) {
   if (auto* activation = activations_.Find(id)) return *activation;
-  worker_.MarkDue(shard_);
-  worker_.memory().OnTaken(sizeof(Activation));
+  owner_.MarkDue(shard_);
+  owner_.memory().OnTaken(sizeof(Activation));
   auto& activation = activations_.Add(
       kj::heap<Activation>(host_, static_cast<Activation::Shard&>(*this), id, type));
   activation.Load(replica_.store().Find(id));
@@ -325,9 +325,9 @@ Activation& LocalShard::Activate(const ActorId& id, const ActorType& type) {
 
 const ActorType* LocalShard::FindHosted(const ActorId& actor) const {
   const ActorType* type = registry_.Find(actor.type);
-  if (type == nullptr && !IsRetired(worker_.map(), actor.type)) {
+  if (type == nullptr && !IsRetired(owner_.map(), actor.type)) {
     host_.log().Error("an actor has work to do, but its type is not hosted here",
-                      {{"actor", worker_.NameOf(actor)}});
+                      {{"actor", owner_.NameOf(actor)}});
   }
   return type;
 }
@@ -370,7 +370,7 @@ void LocalShard::Retire(Activation& activation) {
   if (!waiting) return;
   // If the shard must move to another primary, it may have waited only for the end of this
   // activation. Touch() lets it continue the move.
-  worker_.Touch(shard_);
+  owner_.Touch(shard_);
   for (auto call = waiting->rbegin(); call != waiting->rend(); ++call) {
     // During a move, later calls of actors may pass those that are parked.
     if (IsLetter((*call)->header().id) || (!admitting_ && IsFromActor(**call)))
@@ -384,7 +384,7 @@ void LocalShard::Retire(Activation& activation) {
   const WakeTime wake =
       stored == nullptr ? WakeTime() : BooksSummary::Of(stored->books).agenda.wake;
   if (durable_) {
-    wakes_.OnRetired(worker_.WallNow(), actor, wake);
+    wakes_.OnRetired(owner_.WallNow(), actor, wake);
     Release(actor);
   }
   Unpark();
@@ -402,14 +402,14 @@ absl::Duration LocalShard::StalledFor(absl::Time now) const {
 size_t LocalShard::NoteWaits(absl::Time now, LongestWait& longest) const {
   activations_.NoteWaits(now, longest);
   if (!answers_.waiting.empty() && now - answers_.went_on > longest.time) {
-    longest = {now - answers_.went_on,
-               absl::StrCat("for the copies of shard ", shard_, durable_ ? " or their disks" : "")};
+    longest = {now - answers_.went_on, absl::StrCat("for the replicas of shard ", shard_,
+                                                    durable_ ? " or their disks" : "")};
   }
   return runs_actors_ && channels_ != nullptr ? channels_->deliveries().NoteWaits(longest) : 0;
 }
 
 uint64_t LocalShard::AskForBatch() {
-  worker_.Touch(shard_);
+  owner_.Touch(shard_);
   return replica_.MarkDirty();
 }
 

@@ -1,6 +1,6 @@
-// LocalShard: one copy of one shard on its worker. Contains the ShardReplica, which keeps the copy
-// in sync with the other copies. While this copy is the primary, also contains the activations of
-// the shard's actors.
+// LocalShard: one replica of one shard on its worker. Contains the ShardReplica, which keeps the
+// replica in sync with the other replicas. While this replica is the primary, also contains the
+// activations of the shard's actors.
 //
 // Used on one event loop only. Passes cluster maps, messages and the time to the ShardReplica, and
 // does what the ShardReplica asks for. Admits calls. Keeps each answer until the ShardReplica says
@@ -17,7 +17,7 @@
 #include "troupe/actors/activation/activation.h"
 #include "troupe/actors/activation/long_turn.h"
 #include "troupe/actors/registry.h"
-#include "troupe/actors/replication/shard_journal.h"
+#include "troupe/actors/replication/shard_records.h"
 #include "troupe/actors/replication/shard_replica.h"
 #include "troupe/actors/shard/activations.h"
 #include "troupe/actors/shard/call_rights.h"
@@ -33,16 +33,16 @@ namespace troupe {
 
 class LocalShard final : private ActorSource, private ShardChannels::Shard {
  public:
-  // What a copy can ask of its worker. The worker outlives the copy.
-  class Worker : public ActivationWorker, public ShardChannels::Worker {
+  // What a replica can ask of its worker. The worker outlives the replica.
+  class Owner : public ActivationWorker, public ShardChannels::Owner {
    public:
     using ActivationWorker::ActivationWorker;
 
-    virtual void SendTo(CopyId copy, const ReplicaMessage& message) = 0;
-    // Sends a command that changes the cluster map to the coordinator. The ShardReplica repeats the
+    virtual void SendTo(ReplicaId id, const ReplicaMessage& message) = 0;
+    // Sends a command that changes the cluster map to the coordinator. The ShardReplica retries the
     // command until the cluster map shows the result.
     virtual void Propose(Command command) = 0;
-    // Checks that this copy is still the primary, by having a majority of the voters confirm the
+    // Checks that this replica is still the primary, by having a majority of the voters confirm the
     // newest cluster map (P4.2). The worker reports the result by calling the shard's OnConfirmed()
     // with `id` and the confirmed map.
     virtual void ConfirmRead(ShardId shard, uint64_t id) = 0;
@@ -50,35 +50,36 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
     virtual void Touch(ShardId shard) = 0;
     // Makes an idle worker call Tick() and CheckDeadlines() at the full rate again.
     virtual void Wake() = 0;
-    // Makes the worker's next tick visit the copy, because NextWork() may have become earlier.
+    // Makes the worker's next tick visit the replica, because NextWork() may have become earlier.
     virtual void MarkDue(ShardId shard) = 0;
     virtual void Measure(InboundCall& call, absl::Time now) = 0;
     OpenWakes open_wakes;
     virtual WorkerDisk& disk() = 0;
     virtual const WorkerExtensions& extensions() const = 0;
-    virtual WorkerExtension* FollowerOf(const ActorId& actor) const = 0;  // Mostly null.
+    virtual WorkerExtension* TracerOf(const ActorId& actor) const = 0;  // Mostly null.
 
    protected:
-    ~Worker() = default;
+    ~Owner() = default;
   };
 
-  // A durable copy first reads its data from the disk. Until this is done, it ignores messages and
-  // sends none.
-  LocalShard(Host& host, const Registry& registry, Worker& worker, ShardId shard, CopyId self,
+  // A durable replica first reads its data from the disk. Until this is done, it ignores messages
+  // and sends none.
+  LocalShard(Host& host, const Registry& registry, Owner& owner, ShardId shard, ReplicaId self,
              const ReplicaOptions& options);
   ~LocalShard() noexcept override;
 
   // `before` is the previous map if it has the same nodes and shard sets, or else null.
   void OnMap(const ClusterState& map, const ClusterState* before = nullptr);
-  void OnMessage(absl::Time now, CopyId from, const ReplicaMessage& message);  // Not restoring().
+  void OnMessage(absl::Time now, ReplicaId from,
+                 const ReplicaMessage& message);  // Not restoring().
   void OnConfirmed(uint64_t id, const ClusterState& map);
-  // Called while this copy serves, when the bugs of one of its actors have changed (P8.4).
+  // Called while this replica serves, when the bugs of one of its actors have changed (P8.4).
   void OnQuarantine(const ActorId& actor);
   // Tells the replica that `peer` has not answered for the time `silence`. The replica reacts at
   // the next tick: see ShardReplica::OnPeerSilent().
-  void OnPeerSilent(absl::Time now, CopyId peer, absl::Duration silence);
+  void OnPeerSilent(absl::Time now, ReplicaId peer, absl::Duration silence);
   void OnWritten(absl::Time now, uint64_t number);
-  void Checkpoint(absl::Time now);  // Only for a durable copy that is not restoring().
+  void Checkpoint(absl::Time now);  // Only for a durable replica that is not restoring().
   // `no_room` is true if the disk of this node is full.
   void SetNoRoom(absl::Time now, bool no_room);
   void Tick(absl::Time now, absl::Duration stalled);
@@ -107,15 +108,15 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
     out.Add(dead.size(), [&dead] { return dead.DescribeOne(); });
   }
   std::string WhyLettersWait() const { return channels_ == nullptr ? "" : channels_->trouble(); }
-  // Begins to hand the shard over to the in-sync copy `to`. Returns false if this is not possible
-  // now.
-  bool BeginMove(CopyId to);
+  // Begins to hand the shard over to the in-sync replica `to`. Returns false if this is not
+  // possible now.
+  bool BeginMove(ReplicaId to);
 
   bool restoring() const { return restoring_; }
   // True during `troupe restore`. The shard then takes only the calls of that command.
   bool closed() const { return !restore_note_.empty(); }
   bool takes_calls() const override { return !closed() && !starting_; }
-  // True if this copy has led although it lacked confirmed changes (P3.27).
+  // True if this replica has led although it lacked confirmed changes (P3.27).
   bool lost_calls() const { return lost_calls_; }
   ShardReplica& replica() { return replica_; }
   const ShardReplica& replica() const { return replica_; }
@@ -126,17 +127,18 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   // Returns for how long this primary has sent no answer although calls wait, or has not begun to
   // serve. Returns zero if the primary answers calls normally.
   absl::Duration StalledFor(absl::Time now) const;
-  // Replaces `longest` if a call to this shard has waited longer. Returns how many told calls wait.
+  // Replaces `longest` if a call to this shard has waited longer. Returns how many one-way calls
+  // wait.
   size_t NoteWaits(absl::Time now, LongestWait& longest) const;
 
   // ---- For WorkerExtension::OnShardCall()
 
-  // Closes the shard, or opens it if `note` is empty. Answers `call` when the copies know it.
+  // Closes the shard, or opens it if `note` is empty. Answers `call` when the replicas know it.
   void WriteRestoreNote(std::string note, kj::Own<InboundCall> call);
   const std::string& restore_note() const { return restore_note_; }
   std::string WhyClosed() const;
   bool MayChange() const override;
-  absl::Time WallNow() const { return worker_.WallNow(); }
+  absl::Time WallNow() const { return owner_.WallNow(); }
   // Calls `then` when the actor is active, perhaps at once. Logs an error instead if its type is
   // not hosted here.
   void Activate(const ActorId& actor, kj::Function<void(Activation&)> then);
@@ -150,7 +152,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   }
   // Changes an actor that is not active, or a row. Null erases it.
   void Store(const ActorId& actor, const StoredActor* stored);
-  // Answers `call` when the copies have all changes that the shard has made so far.
+  // Answers `call` when the replicas have all changes that the shard has made so far.
   void AnswerWhenSafe(kj::Own<InboundCall> call, Payload results);
   // Answers a call that has just read the store, up to the version `newest`, when that is safe.
   void AnswerRead(kj::Own<InboundCall> call, Payload results, Version newest);
@@ -168,8 +170,8 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   bool HasTurnSince(absl::Time time) const override { return activations_.AnyTurnSince(time); }
   // Implements ShardChannels::Shard.
   void OnEarlierTick() override {
-    worker_.MarkDue(shard_);
-    worker_.Wake();
+    owner_.MarkDue(shard_);
+    owner_.Wake();
   }
   bool AdmitsLetters(LaneKind kind) const override;
   bool MayTell(ActorView target) const override;
@@ -181,8 +183,8 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   }
   Journals& journals() override { return channels().journals(); }
   void StoreOutcome(const CallHeader& call, const CallOutcome& outcome,
-                    absl::Duration keys_kept) override {
-    channels().StoreOutcome(call, outcome, keys_kept);
+                    absl::Duration idempotency_ttl) override {
+    channels().StoreOutcome(call, outcome, idempotency_ttl);
   }
   kj::Own<InboundCall> Reopen(const BegunTurn& cut) override { return channels().Reopen(cut); }
   void KeepDeadLetter(const ActorId& actor, std::string what, const kj::Exception& error,
@@ -195,7 +197,7 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   void EraseDeadLetters(const ActorId& actor) override {
     if (HasDeadLetters(actor)) channels_->EraseDeadLetters(actor);
   }
-  ActivationWorker& worker() override { return worker_; }
+  ActivationWorker& worker() override { return owner_; }
   ShardId shard_id() const override { return shard_; }
   uint64_t lineage() const override { return replica_.view().entry.lineage; }
   Epoch epoch() const override { return replica_.epoch(); }
@@ -216,13 +218,13 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   std::string WhyNoRoom() const override { return durable_ ? replica_.WhyNoRoom() : std::string(); }
   void LookAfter(Activation& activation) override {
     activations_.LookAfter(activation);
-    worker_.MarkDue(shard_);
-    worker_.Wake();
+    owner_.MarkDue(shard_);
+    owner_.Wake();
   }
   void Retire(Activation& activation) override;
   void WakeAt(const ActorId& actor, absl::Time due) override {
     wakes_.Set(actor, due);
-    worker_.MarkDue(shard_);
+    owner_.MarkDue(shard_);
   }
   void OnWakeRefused() override { wake_refused_ = host_.clock().Now(); }
   void OnSuspended(const ActorId& actor, bool suspended) override {
@@ -234,12 +236,12 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   void Nudge(const ActorId& actor) override;
 
   ShardChannels& MakeChannels();
-  void Begin(RestoredCopy restored);
+  void Begin(RestoredReplica restored);
   std::string WhyDisksAreLow() const;
   SafePoint Safe() const;
   bool FindMethod(InboundCall& call, const ActorType* type) const;
   void OnServing(ServingChange change);
-  void OnSetBack(CopyId copy);
+  void OnSetBack(ReplicaId id);
   void LogMoveGivenUp();
   void MoveToNewerProgram(absl::Time now);
   void StartServing();
@@ -275,9 +277,9 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   Host& host_;
   const Registry& registry_;
   const CallRights rights_{registry_};
-  Worker& worker_;
+  Owner& owner_;
   const ShardId shard_;
-  const CopyId self_;
+  const ReplicaId self_;
   const ReplicaMutations mutations_;
   ShardReplica replica_;
   // When `replica_` next needs a Tick(). InfinitePast if this time is not known, and `replica_`
@@ -297,12 +299,12 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   const std::shared_ptr<LocalShard*> alive_ =
       std::make_shared<LocalShard*>(this);  // For its reads.
 
-  // Answers to calls, and calls that actors make. They wait here until all in-sync copies have the
-  // changes on which they depend.
+  // Answers to calls, and calls that actors make. They wait here until all in-sync replicas have
+  // the changes on which they depend.
   struct {
     HeldAnswers waiting;
     Epoch epoch = 0;     // In which the shard has begun to serve, or 0.
-    bool leads = false;  // The map says that this copy is the primary.
+    bool leads = false;  // The map says that this replica is the primary.
     // When this primary last sent an answer, or had none to send. Infinite until the next tick.
     absl::Time went_on = absl::InfinitePast();
   } answers_;

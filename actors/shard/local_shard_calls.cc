@@ -66,7 +66,7 @@ bool LocalShard::IsReadOnly(const CallHeader& header) const {
 
 Activation* LocalShard::FindForDirectCall(ActorView actor) {
   Activation* const activation = admitting_ ? activations_.Find(actor) : nullptr;
-  return activation == nullptr || worker_.FollowerOf(activation->id()) ? nullptr : activation;
+  return activation == nullptr || owner_.TracerOf(activation->id()) ? nullptr : activation;
 }
 
 bool LocalShard::AdmitsDirectCall(absl::Time now, const MethodInfo& method) {
@@ -77,7 +77,7 @@ bool LocalShard::AdmitsDirectCall(absl::Time now, const MethodInfo& method) {
 bool LocalShard::Has(const ActorId& actor) const {
   if (activations_.Find(actor) != nullptr) return true;
   if (IsObserverKey(actor.key) || IsPoolKey(actor.key) || IsChildKey(actor.key)) return false;
-  return ShardOf(actor, worker_.map()) == shard_;
+  return ShardOf(actor, owner_.map()) == shard_;
 }
 
 // Returns false, and answers the call, if this node lacks its type or its method.
@@ -86,18 +86,18 @@ bool LocalShard::FindMethod(InboundCall& call, const ActorType* type) const {
   const auto refuse = [&](auto why) {
     call.Finish(RefusalOf(header.patience, Unimplemented(why)));
   };
-  if (type == nullptr && IsRetired(worker_.map(), header.actor.type)) {
-    // FAILED is final, so a told call does not wait for a host.
-    call.Finish(Failed(WhyNotHosted(header.actor, worker_.node(), worker_.map())));
+  if (type == nullptr && IsRetired(owner_.map(), header.actor.type)) {
+    // FAILED is final, so a one-way call does not wait for a host.
+    call.Finish(Failed(WhyNotHosted(header.actor, owner_.node(), owner_.map())));
   } else if (type == nullptr) {
-    refuse(WhyNotHosted(header.actor, worker_.node(), worker_.map()));
+    refuse(WhyNotHosted(header.actor, owner_.node(), owner_.map()));
   } else if (const MethodInfo* method = type->FindMethod(header.interface_id, header.method_id)) {
     call.method = method;
     if (header.only_reads && !method->read_only) {
       const auto caller =
-          header.chain.empty() ? "an actor" : worker_.NameOf(header.chain.back().actor);
+          header.chain.empty() ? "an actor" : owner_.NameOf(header.chain.back().actor);
       call.Finish(Failed(absl::StrCat(caller, " has called ", method->name, " on ",
-                                      worker_.NameOf(header.actor), kWhereNoEffectIsAllowed)));
+                                      owner_.NameOf(header.actor), kWhereNoEffectIsAllowed)));
     }
   } else if (!IsForActivation(header)) {
     refuse(absl::StrCat("actor type ", type->name, " has no interface ",
@@ -119,10 +119,10 @@ bool LocalShard::DeliverLetter(kj::Own<InboundCall>& call) {
   const ActorId& actor = call->header().actor;
   Activation* const active = activations_.Find(actor);
   const ActorType* type = active != nullptr ? &active->type() : registry_.Find(actor.type);
-  const bool known = type != nullptr || worker_.map().FindType(actor.type) != nullptr;
-  if (known && active == nullptr && ShardOf(actor, worker_.map()) != shard_) return false;
+  const bool known = type != nullptr || owner_.map().FindType(actor.type) != nullptr;
+  if (known && active == nullptr && ShardOf(actor, owner_.map()) != shard_) return false;
   const absl::Time now = host_.clock().Now();
-  worker_.Measure(*call, now);
+  owner_.Measure(*call, now);
   if (HasFlag(call->header(), kWraps)) call = Unwrap(kj::mv(call));
   if (call.get() == nullptr || !FindMethod(*call, type)) return true;
   if (rights_.authorizer() != nullptr && Forbids(call)) return true;
@@ -162,7 +162,7 @@ void LocalShard::Deliver(kj::Own<InboundCall> call) {
 // Returns true, and answers the call, if its caller lacks the right.
 bool LocalShard::Forbids(kj::Own<InboundCall>& call) {
   CallHeader& header = call->ChangeHeader();
-  auto refusal = rights_.Admit(header, worker_.map());
+  auto refusal = rights_.Admit(header, owner_.map());
   if (!refusal) return false;
   // Whether the call would now go to ClientCalls, and not wait or be sent back.
   const bool counts = !IsLetter(header.id) && IsOrdered(header) && takes_calls() && admitting_ &&
@@ -177,7 +177,7 @@ kj::Own<InboundCall> LocalShard::Unwrap(kj::Own<InboundCall> call) {
   const Module* module = registry_.ModuleOf(TableOf(call->header()));
   if (module == nullptr) return call;  // The activation says that the module is missing.
   std::string why_later;
-  call = module->Unwrap(kj::mv(call), worker_.map(), why_later);
+  call = module->Unwrap(kj::mv(call), owner_.map(), why_later);
   if (why_later.empty()) return call;
   SendBack(*call, std::move(why_later));
   return {};
@@ -225,13 +225,13 @@ void LocalShard::Take(kj::Own<InboundCall> call, const ActorType& type) {
   }
   if (header.method_id == kRepairMethod) {
     return FailIfMalformed(call, [&] {
-      Payload results = AnswerRepair(*this, worker_.map(), host_.clock().Now(), call->params());
+      Payload results = AnswerRepair(*this, owner_.map(), host_.clock().Now(), call->params());
       AnswerWhenSafe(kj::mv(call), std::move(results));
     });
   }
   if (IsWait(header)) {
     if (auto* part = static_cast<WaitingPart*>(PartOf(kWaitTable))) return part->Take(kj::mv(call));
-    return call->Finish(LacksModule(worker_.node(), "topics", "troupe::Topics"));
+    return call->Finish(LacksModule(owner_.node(), "topics", "troupe::Topics"));
   }
   if (IsForExtension(header)) return GiveToExtension(kj::mv(call));
   const ActorId actor = header.actor;
@@ -255,7 +255,7 @@ bool LocalShard::Awaited(const InboundCall& call) const {
 
 // Returns true if this shard, or a shard of a draining node, cannot move until `call` is answered.
 bool LocalShard::HoldsUpAMove(const InboundCall& call) const {
-  return Awaited(call) || DelaysDrain(call.header(), worker_.map());
+  return Awaited(call) || DelaysDrain(call.header(), owner_.map());
 }
 
 bool LocalShard::TurnsNeed(const Mailbox& mailbox) const {
@@ -282,18 +282,18 @@ void LocalShard::Give(absl::Time now, kj::Own<InboundCall> call, const ActorType
 }
 
 void LocalShard::Give(absl::Time now, kj::Own<InboundCall> call, Activation& callee) {
-  if (auto* follower = worker_.FollowerOf(call->header().actor)) follower->Follow(call);
+  if (auto* tracer = owner_.TracerOf(call->header().actor)) tracer->Trace(call);
   if (!callee.Deliver(now, call)) SendBack(*call, kHeldForRepair);
 }
 
 void LocalShard::GiveToExtension(kj::Own<InboundCall> call) {
-  for (const auto& extension : worker_.extensions()) {
+  for (const auto& extension : owner_.extensions()) {
     extension->OnShardCall(*this, call);
     if (call.get() == nullptr) return;
   }
   call->Finish(call->header().method_id == kScanMethod
-                   ? LacksModule(worker_.node(), "queries", "troupe::Queries")
-                   : LacksModule(worker_.node(), "backups and traces", "troupe::Ops"));
+                   ? LacksModule(owner_.node(), "queries", "troupe::Queries")
+                   : LacksModule(owner_.node(), "backups and traces", "troupe::Ops"));
 }
 
 void LocalShard::AnswerRead(kj::Own<InboundCall> call, Payload results, Version newest) {
@@ -305,28 +305,28 @@ void LocalShard::AnswerRead(kj::Own<InboundCall> call, Payload results, Version 
 }
 
 void LocalShard::SendBack(InboundCall& call, std::string why) {
-  call.Finish(Moved{worker_.map().version, std::move(why)});
+  call.Finish(Moved{owner_.map().version, std::move(why)});
 }
 
 // The bugs are forgiven only when the erasure is safe, or the state that caused them could run
 // again.
 void LocalShard::OnErased(const ActorId& actor) {
   activations_.SetSuspended(actor, false);
-  const auto commands = worker_.quarantine().Resume(actor);
-  if (!commands || worker_.quarantine().WhyNotResume(host_.clock().Now(), actor)) return;
+  const auto commands = owner_.quarantine().Resume(actor);
+  if (!commands || owner_.quarantine().WhyNotResume(host_.clock().Now(), actor)) return;
   Hold({next_batch.number}, [this, commands](bool ok) {
     if (!ok) return;
-    for (const Forgive& command : *commands) worker_.Propose(command);
+    for (const Forgive& command : *commands) owner_.Propose(command);
   });
 }
 
 void LocalShard::Unsuspend(kj::Own<InboundCall> call) {
-  if (auto why = worker_.quarantine().WhyNotResume(host_.clock().Now(), call->header().actor))
+  if (auto why = owner_.quarantine().WhyNotResume(host_.clock().Now(), call->header().actor))
     return call->Finish(kj::mv(*why));
   // The caller sends the call again until the map shows that the actor's bugs are forgiven.
-  const auto commands = worker_.quarantine().Resume(call->header().actor);
+  const auto commands = owner_.quarantine().Resume(call->header().actor);
   if (commands && !commands->empty()) {
-    for (const Forgive& command : *commands) worker_.Propose(command);
+    for (const Forgive& command : *commands) owner_.Propose(command);
     return SendBack(*call, "the voters have not agreed yet");
   }
   auto* activation = activations_.Find(call->header().actor);

@@ -1,4 +1,5 @@
-// LocalShard: reads a durable copy from its disk, and lets what is not in use leave memory (P3.29).
+// LocalShard: reads a durable replica from its disk, and lets what is not in use leave memory
+// (P3.29).
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -16,20 +17,20 @@ constexpr uint64_t kMemoryPerIdleObject = 32 << 10;
 
 }  // namespace
 
-void LocalShard::Begin(RestoredCopy restored) {
-  // The shard has lost its state since these data were written, and has started anew (P3.1).
-  if (restored.lineage != 0 && restored.lineage != worker_.map().shards[shard_].lineage) {
-    worker_.disk().Erase(shard_);
+void LocalShard::Begin(RestoredReplica restored) {
+  // The shard has lost its state since these data were written, and has restarted empty (P3.1).
+  if (restored.lineage != 0 && restored.lineage != owner_.map().shards[shard_].lineage) {
+    owner_.disk().Erase(shard_);
     restored = {};
   }
   restoring_ = false;
   replica_.Restore(host_.clock().Now(), std::move(restored));
-  OnMap(worker_.map());
+  OnMap(owner_.map());
 }
 
 void LocalShard::OnWritten(absl::Time now, uint64_t number) {
   Do([&](auto& out) { replica_.OnWritten(now, number, out); });
-  if (!replica_.steady()) worker_.Touch(shard_);
+  if (!replica_.steady()) owner_.Touch(shard_);
   Evict();
 }
 
@@ -37,12 +38,12 @@ void LocalShard::Checkpoint(absl::Time now) {
   Do([&](auto& out) { replica_.Checkpoint(now, out); });
 }
 
-// A shard that has enough copies with room goes on without the others when their disks are full.
+// A shard that has enough replicas with room goes on without the others when their disks are full.
 std::string LocalShard::WhyDisksAreLow() const {
   const ShardView& view = replica_.view();
   std::vector<std::string> low;
-  for (const CopyId copy : view.entry.isr) {
-    const NodeEntry* node = worker_.map().FindBoot(copy);
+  for (const ReplicaId replica : view.entry.isr) {
+    const NodeEntry* node = owner_.map().FindBoot(replica);
     if (node != nullptr && node->disk_is_low) low.push_back(node->name);
   }
   if (low.empty() || view.entry.isr.size() - low.size() >= view.min_isr) return "";
@@ -52,13 +53,13 @@ std::string LocalShard::WhyDisksAreLow() const {
 
 void LocalShard::OnRead(uint64_t number, const ReadImages& read) {
   Do([&](auto& out) { replica_.OnRead(host_.clock().Now(), number, read, out); });
-  if (!replica_.steady()) worker_.Touch(shard_);
+  if (!replica_.steady()) owner_.Touch(shard_);
   Evict();
 }
 
 void LocalShard::TickDisk(absl::Time now) {
   Evict();
-  waits_to_tidy_ = now >= next_tidy_ && worker_.disk().WritesManyImages();
+  waits_to_tidy_ = now >= next_tidy_ && owner_.disk().WritesManyImages();
   if (now < next_tidy_ || waits_to_tidy_) return;
   next_tidy_ = now + kTidyEvery;
   Do([&](auto& out) { replica_.Tidy(now, out); });
@@ -75,9 +76,9 @@ bool LocalShard::IsInUse(ActorView actor) const {
 }
 
 size_t LocalShard::IdleObjectsMax() const {
-  const uint64_t memory = worker_.memory().budget().limit_bytes();
+  const uint64_t memory = owner_.memory().budget().limit_bytes();
   if (!durable_ || memory == 0) return SIZE_MAX;
-  const ClusterState& map = worker_.map();
+  const ClusterState& map = owner_.map();
   return memory / kMemoryPerIdleObject / map.roles[map.RoleOf(shard_)].shards;
 }
 
@@ -86,7 +87,7 @@ void LocalShard::Release(const ActorId& actor) {
   if (stored == nullptr) return;
   replica_.Release(IdRange::Only(actor));
   for (const IdRange& range : index_.RangesOf(actor, stored->books)) replica_.Release(range);
-  worker_.MarkDue(shard_);
+  owner_.MarkDue(shard_);
 }
 
 void LocalShard::Evict() {

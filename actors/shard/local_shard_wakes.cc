@@ -1,4 +1,4 @@
-// LocalShard: wakes the actors whose time has come, and cold ones for told calls, no faster than
+// LocalShard: wakes the actors whose time has come, and cold ones for one-way calls, no faster than
 // the node can take them (P6.13).
 #include <algorithm>
 #include <utility>
@@ -34,13 +34,13 @@ size_t LocalShard::AllowWakes() {
     most = std::min(most, room - std::min(room, used));
   };
   limit(store().partial() ? kOpenWakesFromDiskMax : kOpenWakesMax,
-        worker_.open_wakes.count(OpenWakes::kShard));
+        owner_.open_wakes.count(OpenWakes::kShard));
   if (open_wakes_.count(OpenWakes::kShard) == 0)
     most = std::max<size_t>(most, 1);  // No shard waits for another.
-  if (store().partial() && worker_.memory().level() >= MemoryLevel::kLow)
+  if (store().partial() && owner_.memory().level() >= MemoryLevel::kLow)
     limit(kBusyWhileMemoryIsLow, cold_.loading() + activations_.looked_after());
   if (now < wake_refused_ + kRefusalCounts)
-    limit(kShortQueue, worker_.slice().waiting() + worker_.disk().open_reads());
+    limit(kShortQueue, owner_.slice().waiting() + owner_.disk().open_reads());
   if (most == 0 && now < woke_ + kOneAtLeastEvery) return 0;
   woke_ = now;
   return std::max<size_t>(most, 1);
@@ -48,30 +48,30 @@ size_t LocalShard::AllowWakes() {
 
 bool LocalShard::MayTell(ActorView target) const {
   if (open_wakes_.count(OpenWakes::kLetter) == 0) return true;
-  const size_t most = kOpenWakesByLettersMax >> static_cast<int>(worker_.memory().level());
-  return worker_.open_wakes.count(OpenWakes::kLetter) < most || IsInUse(target);
+  const size_t most = kOpenWakesByLettersMax >> static_cast<int>(owner_.memory().level());
+  return owner_.open_wakes.count(OpenWakes::kLetter) < most || IsInUse(target);
 }
 
-// A wake is under way until the actor is read, has had its slice, and the copies have its change.
+// A wake is under way until the actor is read, has had its slice, and the replicas have its change.
 // It does not wait for the end of a turn that waits.
 void LocalShard::BeginWake(const ActorId& actor, OpenWakes::By cause,
                            kj::Function<void(Activation&)> wake) {
-  const std::pair counted(open_wakes_.Add(cause), worker_.open_wakes.Add(cause));
+  const std::pair counted(open_wakes_.Add(cause), owner_.open_wakes.Add(cause));
   Activate(actor, [this, wake = kj::mv(wake), counted](Activation& woken) mutable {
     wake(woken);
-    auto has_run = kj::evalLater([&slice = worker_.slice()]() -> kj::Promise<void> {
+    auto has_run = kj::evalLater([&slice = owner_.slice()]() -> kj::Promise<void> {
       return slice.saturated() ? slice.NextLook(TurnSlice::Actor::kHasRun) : kj::READY_NOW;
     });
     wake_ends_.add(has_run.then([this, counted] {
       Hold({next_batch.number}, [this, counted](bool safe) {
-        if (safe && channels_ != nullptr) worker_.DeliverSoon(shard_);
+        if (safe && channels_ != nullptr) owner_.DeliverSoon(shard_);
       });
     }));
   });
 }
 
 void LocalShard::WakeDue() {
-  const absl::Time now = worker_.WallNow();
+  const absl::Time now = owner_.WallNow();
   // If the wall clock was set back, it may have been ahead when due times were calculated. So
   // calculate all due times again.
   const absl::Duration offset = now - host_.clock().Now();

@@ -18,7 +18,7 @@ namespace troupe {
 namespace {
 
 constexpr absl::Duration kChannelsTick = absl::Milliseconds(20);
-// If no other batch tells the copies of discarded letters within this time, one is made for them.
+// If no other batch tells the replicas of discarded letters within this time, one is made for them.
 constexpr absl::Duration kTidyAfter = absl::Milliseconds(500);
 // The bytes of a letter that is gone stay in the log for at most this long (P6.32).
 constexpr absl::Duration kRenewLogEvery = absl::Minutes(5);
@@ -27,8 +27,8 @@ constexpr absl::Duration kChannelStuck = absl::Seconds(2);
 constexpr size_t kHeldBytesWithoutRoom = 16 << 10;
 constexpr size_t kWhyReturnedBytesMax = 1024;
 
-// Returns true if a stranger may have chosen the call's target or method, and it could not run. To
-// keep such calls would let anybody fill the memory.
+// Returns true if an untrusted caller may have chosen the call's target or method, and it could not
+// run. To keep such calls would let anybody fill the memory.
 bool MayBeMadeUp(const HeldLetter& told, const kj::Exception& failure) {
   const ErrorCode code = ErrorCodeOf(failure);
   return ReplyNoteOf(told).lapses != ReplyNote().lapses && !told.has_run &&
@@ -38,19 +38,19 @@ bool MayBeMadeUp(const HeldLetter& told, const kj::Exception& failure) {
 
 }  // namespace
 
-ShardChannels::ShardChannels(Host& host, Worker& worker, Shard& shard)
+ShardChannels::ShardChannels(Host& host, Owner& owner, Shard& shard)
     : host_(host),
-      worker_(worker),
+      owner_(owner),
       shard_(shard),
       log_(id_, host.RandomId().lo, mutations_),
-      outbox_(id_, lineage_, last_.epoch, log_, worker.parcels()),
+      outbox_(id_, lineage_, last_.epoch, log_, owner.parcels()),
       journals_(host, log_, *this),
-      clients_(host.clock(), log_, worker.quotas(), *this),
+      clients_(host.clock(), log_, owner.quotas(), *this),
       deliveries_(host, actors_, *this, mutations_) {
   last_.seq = log_.sender() / 2;  // Random, because nothing is loaded yet (C2).
 }
 
-// All is safe, because the primary has reconciled its copies (P3.9).
+// All is safe, because the primary has reconciled its replicas (P3.9).
 void ShardChannels::Load(const ChannelLog::Segments& segments) {
   ChannelLog::Loaded loaded =
       log_.Load(segments, shard_.store().Find(segments.rbegin()->first)->written);
@@ -79,7 +79,7 @@ void ShardChannels::Load(const ChannelLog::Segments& segments) {
 void ShardChannels::Restore(SenderId backup, uint64_t number, HeldLetter letter) {
   const Letter::Postmark& postmark = letter.postmark();
   KJ_REQUIRE(!letter.travels() || (postmark.to == id_ && postmark.from < map().shards.size()),
-             "a letter of the backup is for another shard");
+             "a message of the backup is for another shard");
   const LetterNumber taken = log_.TakenFrom(backup);
   log_.SetTaken(backup, {0, std::max(taken.seq, number)});
   MarkDirty();
@@ -151,8 +151,8 @@ void ShardChannels::OnSafe(uint64_t batch) {
 }
 
 void ShardChannels::Release(Held& held) {
-  for (const Parcel& confirmation : held.confirmations) worker_.parcels().Send(confirmation);
-  if (held.floor != LetterNumber()) worker_.floors().Raise(id_, log_.sender(), held.floor);
+  for (const Parcel& confirmation : held.confirmations) owner_.parcels().Send(confirmation);
+  if (held.floor != LetterNumber()) owner_.floors().Raise(id_, log_.sender(), held.floor);
   if (held.letters.empty()) return;
   const absl::Time now = host_.clock().Recent();
   while (!held.letters.empty()) {
@@ -175,9 +175,9 @@ void ShardChannels::OnParcel(absl::Time now, const Parcel& parcel, std::string_v
   if (!AdmitsLetters(LaneKind::kAwaited)) return;  // The sender will probe.
   LetterNumber before = log_.TakenFrom(parcel.sender);
   if (before == LetterNumber() && !mutations_.forgotten_letter_taken)
-    before = worker_.floors().Of(parcel.sender);
+    before = owner_.floors().Of(parcel.sender);
   if (parcel.number > before && (!mutations_.gap_ignored || body.empty()))
-    return (void)worker_.parcels().Send(parcel.Reply(Parcel::Kind::kGap));
+    return (void)owner_.parcels().Send(parcel.Reply(Parcel::Kind::kGap));
   const bool disks_full = !shard_.WhyNoRoom().empty();
   LetterNumber taken = before;
   while (!body.empty()) {
@@ -194,7 +194,7 @@ void ShardChannels::OnParcel(absl::Time now, const Parcel& parcel, std::string_v
   const bool all_run = parcel.body_bytes == 0 && deliveries_.bytes() == 0;
   next_.confirmations.push_back(
       parcel.Reply(all_run ? Parcel::Kind::kAllRun : Parcel::Kind::kConfirmation, taken));
-  if (mutations_.confirmed_early) worker_.parcels().Send(next_.confirmations.back());
+  if (mutations_.confirmed_early) owner_.parcels().Send(next_.confirmations.back());
 }
 
 void ShardChannels::Take(absl::Time now, const Parcel& parcel, Letter letter) {
@@ -285,11 +285,11 @@ kj::Own<InboundCall> ShardChannels::Reopen(const BegunTurn& cut) {
 // ---- Calls that end
 
 void ShardChannels::StoreOutcome(const CallHeader& call, const CallOutcome& outcome,
-                                 absl::Duration keys_kept) {
+                                 absl::Duration idempotency_ttl) {
   if (IsLetter(call.id)) {
     std::get<ActorCall>(call.id).letter->has_run = true;
-  } else if (call.local_epoch == 0) {  // Nobody repeats a local call.
-    clients_.Store(call, outcome, keys_kept);
+  } else if (call.local_epoch == 0) {  // Nobody retries a local call.
+    clients_.Store(call, outcome, idempotency_ttl);
   }
   MarkDirty();
 }
@@ -349,7 +349,7 @@ void ShardChannels::OnFailure(const HeldLetter& letter, const kj::Exception& fai
     call.metadata = {{kWhyReturned, Words(failure).substr(0, kWhyReturnedBytesMax)}};
     return Post(Letter(call));
   }
-  worker_.OnToldCallFailed();
+  owner_.OnToldCallFailed();
   const Journal* const journal = journals_.FindWithEffects(letter);
   DeadLetter dead{.at = actors_.WallNow(),
                   .what = NameOfCall(ActorId(call.target), call.interface_id, call.method_id),
@@ -357,12 +357,12 @@ void ShardChannels::OnFailure(const HeldLetter& letter, const kj::Exception& fai
                   .effects = journal ? journal->DescribeEffects() : std::vector<std::string>(),
                   .actor = {}};
   if (letter.dropped || IsDeclared(letter, failure))
-    return host_.log().Debug("a told call has failed",
+    return host_.log().Debug("a one-way call has failed",
                              {{"call", dead.what}, {"error", dead.error}});
   if (!MayBeMadeUp(letter, failure) && !mutations_.dead_letter_dropped)
     return Keep(letter.postmark(), call, std::move(dead));
   if (const auto held_back = actors_.retry_warnings().Admit(host_.clock().Now())) {
-    host_.log().Warning("a told call is dropped: its callee does not exist or does not allow it",
+    host_.log().Warning("a one-way call is dropped: its callee does not exist or does not allow it",
                         {{"call", dead.what}, {"error", dead.error}, {"not_logged", *held_back}});
   }
 }
@@ -394,7 +394,7 @@ void ShardChannels::KeepDeadLetter(const ActorId& actor, std::string what,
                                    const kj::Exception& error, std::vector<std::string> effects,
                                    const InboundCall* call) {
   Letter::Content content{.target = actor};
-  if (call != nullptr && call->params().size_bytes() <= kToldCallBytesMax) {
+  if (call != nullptr && call->params().size_bytes() <= kOneWayCallBytesMax) {
     content.interface_id = call->header().interface_id;
     content.method_id = call->header().method_id;
     content.params = call->params().words();
@@ -460,10 +460,10 @@ void ShardChannels::Tick(absl::Time now) {
   deliveries_.Tick(now);
 }
 
-// The next batch tells the copies of all letters that the outbox has discarded.
+// The next batch tells the replicas of all letters that the outbox has discarded.
 void ShardChannels::LookAtFloors(absl::Time now) {
-  floors_at_ = now + worker_.floors().every() * (64 + id_ % 17) / 64;  // Not all in one tick.
-  log_.ForgetTaken(worker_.floors());
+  floors_at_ = now + owner_.floors().every() * (64 + id_ % 17) / 64;  // Not all in one tick.
+  log_.ForgetTaken(owner_.floors());
   const LetterNumber floor = mutations_.floor_too_high ? last_ : outbox_.Floor();
   if (floor <= floor_ || !AdmitsLetters(LaneKind::kTold)) return;
   next_.floor = floor_ = floor;
@@ -496,13 +496,13 @@ void ShardChannels::LookForCongestion(absl::Time now) {
   });
   if (!has_memory && deliveries_.bytes() + dead_.bytes() >= limit) {
     congestion.Note(now, Congestion::OfShard(id_));
-    trouble_ = absl::StrCat("memory is full, so told calls to shard ", id_, " are held back");
+    trouble_ = absl::StrCat("memory is full, so one-way calls to shard ", id_, " are held back");
   }
   const uint64_t memory = actors_.memory().budget().limit_bytes();
   const size_t lane_bytes = memory == 0 ? 0 : kCongestedBytes * kMemoryPerCaller / memory;
   for (const auto& [place, backlog] : deliveries_.FindBacklogs(kCongestedBytes, lane_bytes)) {
     note(place, backlog.second);
-    trouble_ = absl::StrCat(backlog.second >> 20, " MiB of told calls wait for ",
+    trouble_ = absl::StrCat(backlog.second >> 20, " MiB of one-way calls wait for ",
                             actors_.NameOf(ActorId(backlog.first->target())),
                             ", so new work that would add to them is refused or slowed down");
   }

@@ -8,7 +8,7 @@
 //   ChannelTraffic  carries it to the worker of its receiver
 //   Deliveries      hands it to its actor
 //   Journals        takes its answer, if its caller waits
-//   DeadLetters     keeps it if it was told, and has failed
+//   DeadLetters     keeps it if it is one-way, and has failed
 // The calls of clients pass through ClientCalls instead.
 #pragma once
 
@@ -30,16 +30,16 @@ class ShardChannels final : private Deliveries::Owner,
                             private Journals::Owner,
                             private ClientCalls::Owner {
  public:
-  class Worker {
+  class Owner {
    public:
     virtual ParcelSink& parcels() = 0;
     virtual Floors& floors() = 0;
-    virtual Quotas& quotas() = 0;
+    virtual AnswerQuotas& quotas() = 0;
     virtual void DeliverSoon(ShardId shard) = 0;  // Asks for a call of Deliver().
     virtual void OnToldCallFailed() = 0;
 
    protected:
-    ~Worker() = default;
+    ~Owner() = default;
   };
   class Shard : public ActivationShard {
    public:
@@ -55,7 +55,7 @@ class ShardChannels final : private Deliveries::Owner,
   };
 
   // The references outlive this object. It must outlive the calls that it gives to `shard`.
-  ShardChannels(Host& host, Worker& worker, Shard& shard);
+  ShardChannels(Host& host, Owner& owner, Shard& shard);
   // Takes over what an earlier primary has left.
   void Load(const ChannelLog::Segments& segments);
   // Takes over a letter of a backup, like one that an earlier primary has left, unless it has taken
@@ -68,7 +68,8 @@ class ShardChannels final : private Deliveries::Owner,
   void Post(Letter letter);
   Journals& journals() { return journals_; }
   ClientCalls& clients() { return clients_; }
-  void StoreOutcome(const CallHeader& call, const CallOutcome& outcome, absl::Duration keys_kept);
+  void StoreOutcome(const CallHeader& call, const CallOutcome& outcome,
+                    absl::Duration idempotency_ttl);
   kj::Own<InboundCall> Reopen(const BegunTurn& cut);
   bool has_waiting_asks() const { return deliveries_.has_waiting_asks(); }
   kj::Own<InboundCall> OpenNewestAsk() { return deliveries_.OpenNewest(); }
@@ -113,7 +114,7 @@ class ShardChannels final : private Deliveries::Owner,
     LetterNumber floor = {};
   };
 
-  void DeliverSoon() override { worker_.DeliverSoon(id_); }
+  void DeliverSoon() override { owner_.DeliverSoon(id_); }
   void TickAt(absl::Time time) override;
   bool AdmitsLetters(LaneKind kind) const override { return shard_.AdmitsLetters(kind); }
   bool MayTell(ActorView target) const override { return shard_.MayTell(target); }
@@ -143,7 +144,7 @@ class ShardChannels final : private Deliveries::Owner,
   void LookAtFloors(absl::Time now);
 
   Host& host_;
-  Worker& worker_;
+  Owner& owner_;
   Shard& shard_;
   ActivationWorker& actors_ = shard_.worker();
   const ReplicaMutations& mutations_ = shard_.mutations();

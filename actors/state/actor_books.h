@@ -1,4 +1,4 @@
-// ActorBooks: what troupe itself keeps for an actor, beside its state and its rows. The copies of
+// ActorBooks: what troupe itself keeps for an actor, beside its state and its rows. The replicas of
 // the shard store these bytes unread.
 //
 // Does no I/O and reads no clock.

@@ -17,7 +17,7 @@ constexpr uint64_t kResidentPercent = 88;
 constexpr uint64_t kReusablePercent = 5;
 
 // As long as a topic keeps its messages. Not while memory is low, or a patient payer could fill it.
-constexpr absl::Duration kHalveRationsEvery = absl::Hours(24);
+constexpr absl::Duration kHalveStorageUseEvery = absl::Hours(24);
 constexpr absl::Duration kReadLimitEvery = absl::Seconds(1);
 // The pause after tidying the heap, as a multiple of the time that it took. Workers may have to
 // wait during that time.
@@ -75,8 +75,8 @@ void MemoryBudget::Measure() {
 kj::Promise<void> MemoryBudget::Look() {
   Clock& clock = machine_->control().clock();
   if (clock.Now() >= next_halving_ && level() == MemoryLevel::kEnough) {
-    next_halving_ = clock.Now() + kHalveRationsEvery;
-    rations_.Halve();
+    next_halving_ = clock.Now() + kHalveStorageUseEvery;
+    storage_quotas_.Halve();
   }
   if (clock.Now() >= next_limit_) {
     next_limit_ = clock.Now() + kReadLimitEvery;

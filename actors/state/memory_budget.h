@@ -16,7 +16,7 @@
 
 #include "absl/time/time.h"
 #include "kj/async.h"
-#include "troupe/actors/state/rations.h"
+#include "troupe/actors/state/storage_quotas.h"
 #include "troupe/rpc/peer_buffers.h"
 #include "troupe/runtime/host.h"
 #include "troupe/runtime/ids.h"
@@ -28,7 +28,7 @@ enum class MemoryLevel : uint8_t {
   kEnough,
   kLow,   // The node warns, and drops idle objects.
   kFull,  // New actors are refused, and so are calls that grow and can be undone without a trace.
-  kOverfull,   // Every turn that grows is refused. The node takes no spare copies of shards.
+  kOverfull,   // Every turn that grows is refused. The node takes no spare replicas of shards.
   kExhausted,  // Every call that does not shrink is refused, because its answer needs memory.
 };
 
@@ -61,10 +61,11 @@ class MemoryBudget {
   // Returns how many bytes of unanswered calls a worker may hold before it refuses a call of
   // `call_bytes`, at the present level.
   size_t HeldCallBytesMax(size_t call_bytes) const;
-  // Returns the limit for each account in the Quotas of a worker: its part of a quarter of all.
-  size_t QuotaBytes() const { return limit_ == 0 ? SIZE_MAX : limit_ / 4 / workers_; }
+  // Returns the limit for each account in the AnswerQuotas of a worker: its part of a quarter of
+  // all.
+  size_t AnswerQuotaBytes() const { return limit_ == 0 ? SIZE_MAX : limit_ / 4 / workers_; }
   PeerBuffers::Room& buffers() { return buffers_; }
-  Rations& rations() { return rations_; }
+  StorageQuotas& storage_quotas() { return storage_quotas_; }
 
  private:
   void SetLimit(uint64_t of_machine);
@@ -81,7 +82,7 @@ class MemoryBudget {
   absl::Time next_tidying_ = absl::InfinitePast();
   absl::Time next_halving_ = absl::InfinitePast();
   PeerBuffers::Room buffers_;
-  Rations rations_;
+  StorageQuotas storage_quotas_;
 };
 
 // Used on one event loop only.

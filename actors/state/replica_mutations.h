@@ -10,31 +10,31 @@
 namespace troupe {
 
 struct ReplicaMutations {
-  // ---- Rules of copies and leases (P3, P4)
+  // ---- Rules of replicas and leases (P3, P4)
 
-  // If true, a copy accepts messages from the primary of an older epoch. This breaks rule P3.2.
+  // If true, a replica accepts messages from the primary of an older epoch. This breaks rule P3.2.
   Mutation accept_old_epochs = false;
   // If true, the primary counts a lease from the arrival of the answer that grants the lease, not
   // from the moment when it asked for the lease. This breaks rule P4.1.
   Mutation lease_from_receipt = false;
   // If true, a learner joins the in-sync set before it has all data. This breaks rule P3.8.
   Mutation grow_before_tail = false;
-  // If true, a new primary adds copies to the in-sync set before the leases of earlier primaries
+  // If true, a new primary adds replicas to the in-sync set before the leases of earlier primaries
   // have ended. This breaks rule P3.9.
   Mutation grow_in_lease_wait = false;
-  // If true, the copies get the states of actors, but no books and no log of letters. This breaks
+  // If true, the replicas get the states of actors, but no books and no log of letters. This breaks
   // rule C1.
   Mutation record_outside_batch = false;
-  // If true, answers do not wait for copies that are being added to the in-sync set. This breaks
+  // If true, answers do not wait for replicas that are being added to the in-sync set. This breaks
   // rule P3.5.
   Mutation no_union = false;
-  // If true, answers no longer wait for a copy as soon as its removal from the in-sync set is
+  // If true, answers no longer wait for a replica as soon as its removal from the in-sync set is
   // proposed. This breaks rule P3.5.
   Mutation released_by_shrink = false;
   // If true, the primary checks only when a call arrives, not before it answers, that at least
-  // min_isr copies are in sync. This breaks rule P3.5.
+  // min_isr replicas are in sync. This breaks rule P3.5.
   Mutation min_isr_at_admission = false;
-  // If true, a new primary sends answers before all in-sync copies have the same data as the
+  // If true, a new primary sends answers before all in-sync replicas have the same data as the
   // primary. This breaks rule P3.9.
   Mutation answer_before_reconciled = false;
   // If true, a new primary does not wait until the leases of earlier primaries have ended. This
@@ -43,53 +43,53 @@ struct ReplicaMutations {
   // If true, a primary still serves calls after it has proposed to move the shard to another
   // primary. This breaks rule P3.14.
   Mutation move_while_serving = false;
-  // If true, the primary answers reads although it has no lease from copies that are being added to
-  // the in-sync set. This breaks rule P4.2.
+  // If true, the primary answers reads although it has no lease from replicas that are being added
+  // to the in-sync set. This breaks rule P4.2.
   Mutation pending_not_electable = false;
-  // If true, the primary tells the copies too early that all in-sync copies have a batch. This
+  // If true, the primary tells the replicas too early that all in-sync replicas have a batch. This
   // breaks rule P3.4.
   Mutation mark_ahead = false;
   // If true, a learner keeps actor states that are newer than those of the primary. This breaks
   // rule P3.8.
   Mutation no_restamp = false;
-  // If true, a copy applies a batch although it lacks an earlier one. This breaks rule P3.3.
+  // If true, a replica applies a batch although it lacks an earlier one. This breaks rule P3.3.
   Mutation gap_accepted = false;
-  // If true, a copy applies a delta to any version of an actor, not only to the version from which
-  // the delta was made. This breaks rule P3.3.
+  // If true, a replica applies a delta to any version of an actor, not only to the version from
+  // which the delta was made. This breaks rule P3.3.
   Mutation no_base_check = false;
-  // If true, a primary continues to serve after a copy has rejected its epoch as too old. This
+  // If true, a primary continues to serve after a replica has rejected its epoch as too old. This
   // breaks rule P3.2.
   Mutation rejected_goes_on = false;
-  // If true, a copy accepts messages that were meant for an earlier process of its node. This
+  // If true, a replica accepts messages that were meant for an earlier process of its node. This
   // breaks rule P3.2.
   Mutation any_target = false;
-  // If true, the primary answers calls before the in-sync copies have the changes. This breaks rule
-  // P3.5.
+  // If true, the primary answers calls before the in-sync replicas have the changes. This breaks
+  // rule P3.5.
   Mutation answer_early = false;
   // If true, a primary that has proposed a change of the in-sync set forgets this change if it gets
   // no answer for a while. This breaks rule P3.6.
   Mutation pending_times_out = false;
   // If true, a primary that is elected again, for a new epoch, does not compare its data with the
-  // other copies. This breaks rule P3.9.
+  // other replicas. This breaks rule P3.9.
   Mutation same_epoch_goes_on = false;
-  // If true, a new primary does not ask the other copies which data they have. This breaks rule
+  // If true, a new primary does not ask the other replicas which data they have. This breaks rule
   // P3.9.
   Mutation no_collection = false;
-  // If true, a copy treats one chunk of a batch as the whole batch. This breaks rule P3.9.
+  // If true, a replica treats one chunk of a batch as the whole batch. This breaks rule P3.9.
   Mutation part_of_batch = false;
-  // If true, the primary counts a lease even if the copy that grants it has a newer cluster map.
+  // If true, the primary counts a lease even if the replica that grants it has a newer cluster map.
   // This breaks rule P4.1.
   Mutation lease_on_old_map = false;
   // If true, the primary counts a lease for ten times its length. This breaks rule P4.1.
   Mutation lease_forever = false;
-  // If true, the primary answers reads with a lease from one copy, not from every copy that could
-  // be elected. This breaks rule P4.2.
+  // If true, the primary answers reads with a lease from one replica, not from every replica that
+  // could be elected. This breaks rule P4.2.
   Mutation leased_by_one = false;
   // If true, the primary answers reads without a lease, and without asking the voters whether it is
   // still the primary. This breaks rule P4.2.
   Mutation reads_without_lease = false;
-  // If true, the primary assumes a read lease even if the copy's Ack says `no_lease`. This breaks
-  // rule P4.6.
+  // If true, the primary assumes a read lease even if the replica's Ack says `no_lease`. This
+  // breaks rule P4.6.
   Mutation ungranted_lease_counts = false;
   // If true, the primary relies on a short lease for as long as on a long one. This breaks rule
   // P4.7.
@@ -97,31 +97,31 @@ struct ReplicaMutations {
   // If true, a worker does not tell idle primaries, which send no heartbeats, that another node is
   // silent or has a full disk. This breaks rule P3.24.
   Mutation rest_undisturbed = false;
-  // If true, a read that waits for leases is answered as soon as any copy answers. This breaks rule
-  // P4.6.
+  // If true, a read that waits for leases is answered as soon as any replica answers. This breaks
+  // rule P4.6.
   Mutation first_answer_confirms = false;
   // If true, the primary answers a read when the voters have confirmed that it is still the
   // primary, even if it had asked them before the read arrived. This breaks rule P4.2.
   Mutation confirmation_shared = false;
-  // If true, when a process is proven dead, a copy forgets all leases that it has granted, not only
-  // those of the dead process. This breaks rule P4.3.
+  // If true, when a process is proven dead, a replica forgets all leases that it has granted, not
+  // only those of the dead process. This breaks rule P4.3.
   Mutation wait_voided_by_any = false;
-  // If true, when a primary has handed over its shard or died, a copy forgets all leases that it
+  // If true, when a primary has handed over its shard or died, a replica forgets all leases that it
   // has granted to the primary's process, even those for later epochs. This breaks rule P4.3.
   Mutation later_grants_void = false;
   // If true, a new primary waits for the end of only one lease, not of all leases that it has
   // granted. This breaks rule P4.3.
   Mutation wait_for_last_only = false;
-  // If true, a copy accepts data although its cluster map does not show its own process yet. This
-  // breaks rule P4.4.
+  // If true, a replica accepts data although its cluster map does not show its own process yet.
+  // This breaks rule P4.4.
   Mutation early_for_own_map = false;
-  // If true, a restarted copy becomes primary before the leases that it had granted have ended.
+  // If true, a restarted replica becomes primary before the leases that it had granted have ended.
   // This breaks rule P4.4.
   Mutation leads_at_once = false;
-  // If true, a durable copy acknowledges a batch before the batch is on its disk. This breaks rule
-  // P3.19.
+  // If true, a durable replica acknowledges a batch before the batch is on its disk. This breaks
+  // rule P3.19.
   Mutation acknowledged_unwritten = false;
-  // If true, a durable copy says that it is in sync before its data is on its disk. This breaks
+  // If true, a durable replica says that it is in sync before its data is on its disk. This breaks
   // rule P3.19.
   Mutation synced_unwritten = false;
 
@@ -129,9 +129,9 @@ struct ReplicaMutations {
 
   // If true, a client's call that arrives again runs again, or gets an answer that is not safe yet.
   // Each breaks rule C7.
-  Mutation repeat_runs_again = false;
-  Mutation repeat_answered_early = false;
-  // If true, the copies do not get the answers for clients and their keys. This breaks rule C7.
+  Mutation retry_runs_again = false;
+  Mutation retry_answered_early = false;
+  // If true, the replicas do not get the answers for clients and their keys. This breaks rule C7.
   Mutation answer_outside_batch = false;
   // If true, a shard takes a sending after a later one, or drops answers that their client lacks.
   // Each breaks rule C7.
@@ -143,8 +143,8 @@ struct ReplicaMutations {
   Mutation retried_after_effect = false;    // R4: a temporary error after an effect is not final.
   Mutation clock_not_recorded = false;      // R5: a replay reads the clock again.
   Mutation divergence_ignored = false;      // R6: a replay that differs goes on.
-  Mutation dead_letter_dropped = false;     // R7: a told call that throws is dropped.
-  // If true, the copies do not get the journals. This breaks rule C9.
+  Mutation dead_letter_dropped = false;     // R7: a one-way call that throws is dropped.
+  // If true, the replicas do not get the journals. This breaks rule C9.
   Mutation journal_outside_batch = false;
   // If true, a method that runs again hears its answers in another order. This breaks rule C10.
   Mutation replay_unordered = false;
@@ -157,21 +157,21 @@ struct ReplicaMutations {
   Mutation wait_forgotten = false;
   // If true, a method that runs again does not recognize its steps. This breaks rule C11.
   Mutation ordinal_forgotten = false;
-  // If true, an actor's call is sent before all in-sync copies have the changes of the actor's
+  // If true, an actor's call is sent before all in-sync replicas have the changes of the actor's
   // earlier turns. This breaks rule P6.6.
   Mutation outgoing_early = false;
-  // If true, the copies do not learn which turn an actor is running. This breaks rule P6.21.
+  // If true, the replicas do not learn which turn an actor is running. This breaks rule P6.21.
   Mutation begun_outside_batch = false;
-  // If true, a letter leaves before all in-sync copies have it. This breaks rule C2.
+  // If true, a letter leaves before all in-sync replicas have it. This breaks rule C2.
   Mutation told_early = false;
-  // If true, the copies do not get the letters for other shards, those that wait for their actors,
-  // or the numbers that the shard has taken. Each breaks rule C1.
+  // If true, the replicas do not get the letters for other shards, those that wait for their
+  // actors, or the numbers that the shard has taken. Each breaks rule C1.
   Mutation told_outside_batch = false;
   Mutation mailbox_outside_batch = false;
   Mutation taken_outside_batch = false;
   // If true, a shard takes letters although it lacks an earlier one. This breaks rule C3.
   Mutation gap_ignored = false;
-  // If true, a shard confirms letters before all in-sync copies have them. This breaks rule C4.
+  // If true, a shard confirms letters before all in-sync replicas have them. This breaks rule C4.
   Mutation confirmed_early = false;
   // If true, a floor covers letters that their sender still holds, or a shard takes a letter again
   // whose number it has forgotten. Each breaks rule C6.
@@ -181,21 +181,21 @@ struct ReplicaMutations {
   Mutation cancel_ends_turn = false;
   // If true, the changes of a failed turn are kept. This breaks rule P6.7.
   Mutation failure_keeps_state = false;
-  // If true, the copies get the state of an actor in the middle of a turn. This breaks rule P6.8.
+  // If true, the replicas get the state of an actor in the middle of a turn. This breaks rule P6.8.
   Mutation open_turn_saved = false;
   // If true, after a call was refused, the actor runs later calls of the same caller before this
-  // call is repeated. This breaks rule P6.9.
+  // call is retried. This breaks rule P6.9.
   Mutation overtaking = false;
-  // If true, a call that was refused and is then repeated may run, although later calls of the same
+  // If true, a call that was refused and is then retried may run, although later calls of the same
   // client have already run. This breaks rule P6.9.
   Mutation overtaken_runs = false;
   // If true, $readOnly methods run while a turn is running that may change the actor. This breaks
   // rule P6.9.
   Mutation reads_inside_turns = false;
-  // If true, an actor's object is destroyed before all in-sync copies have its changes. This breaks
-  // rule P6.10.
+  // If true, an actor's object is destroyed before all in-sync replicas have its changes. This
+  // breaks rule P6.10.
   Mutation passivated_early = false;
-  // If true, the changed rows of an actor go to the copies one batch later than the other
+  // If true, the changed rows of an actor go to the replicas one batch later than the other
   // changes of their turn. This breaks rule P6.26.
   Mutation rows_outside_batch = false;
   // If true, a reminder gets its next due time before the turn that runs OnReminder() has ended.
@@ -207,7 +207,7 @@ struct ReplicaMutations {
   // If true, a notice that belongs to an earlier watch ends the present watch of the same actor.
   // This breaks rule P6.16.
   Mutation any_watch_ends = false;
-  // If true, the copies do not get the savepoint of an actor. This breaks rule P6.15.
+  // If true, the replicas do not get the savepoint of an actor. This breaks rule P6.15.
   Mutation savepoint_outside_batch = false;
   // If true, an actor does not notice that the lock on which a transaction's call relies has ended.
   // This breaks rule P6.15.
@@ -234,9 +234,9 @@ struct ReplicaMutations {
   // If true, a learner applies each chunk of a snapshot at once, also the changes that are not
   // acknowledged yet. This breaks rule P6.24.
   Mutation snapshot_in_parts = false;
-  // If true, a Tell() call runs although the Tell() call before it has failed and will be repeated.
+  // If true, a Tell() call runs although the Tell() call before it has failed and will be retried.
   // This breaks rule C5.
-  Mutation repeat_overtaken = false;
+  Mutation retry_overtaken = false;
   // If true, a shard that has made its cut for a backup goes on at once. This breaks rule P6.23.
   Mutation cut_not_held = false;
   // If true, a new primary does not read the reported actors from its disk. This breaks rule P3.29.

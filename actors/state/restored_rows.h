@@ -10,7 +10,7 @@ namespace troupe {
 class RestoredRows {
  public:
   // Returns the head row that an actor gets in place of the one in the backup. Must be pure,
-  // because a restore may be repeated. Throws if the row is malformed.
+  // because a restore may be retried. Throws if the row is malformed.
   virtual std::string RestoredHead(std::string_view row) const = 0;
 
  protected:

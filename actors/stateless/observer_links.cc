@@ -40,7 +40,7 @@ void ObserverLinks::Claim(uint64_t session, Link& link, const Id128& secret) {
 }
 
 // Forgets a link. If its client has another link, calls to the client's observers go by that one
-// from now on. A client can have two links for a while after it has connected anew.
+// from now on. A client can have two links for a while after it has connected again.
 void ObserverLinks::Close(uint64_t session) {
   auto it = links_.find(session);
   if (it == links_.end()) return;

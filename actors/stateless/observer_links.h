@@ -6,7 +6,7 @@
 //
 // If a client does not answer a one-way call (made with Tell()) within kToldPatience, ObserverLinks
 // answers the call in place of the client. While the client is so slow, further one-way calls to it
-// are answered as soon as they are sent. So a slow client causes no backlog of told calls.
+// are answered as soon as they are sent. So a slow client causes no backlog of one-way calls.
 //
 // The number and size of unanswered calls are limited, for each link and in total. Above these
 // limits, calls fail with OVERLOADED. While more than half of the total limit is in use, the limits

@@ -2,7 +2,7 @@
 // client program that actors can call. The class Observers has all observers of one client.
 //
 // Internal to Client and Observer. Used on one event loop only. An observer runs one call at a
-// time, in order of arrival (ObjectMailbox). If a call made with Tell() is repeated, it does not
+// time, in order of arrival (ObjectMailbox). If a call made with Tell() is retried, it does not
 // run again (see ToldSeen).
 #pragma once
 

@@ -1,9 +1,9 @@
 // ToldSeen: remembers which calls made with Tell() an observer, that is, an object in a client
 // program, has received (docs/protocol.md P6.14). After a failover, the new primary of the calling
-// actor may repeat such a call, but the observer must not run the call again.
+// actor may retry such a call, but the observer must not run the call again.
 //
 // Does no I/O and reads no clock. Not thread-safe. The letters of one actor arrive in order, also
-// when it repeats them, because it then begins with the oldest unanswered one. So the number of its
+// when it retries them, because it then begins with the oldest unanswered one. So the number of its
 // last letter is enough. Numbers count only under one sender id (docs/channels.md C2): in a new
 // cluster, the same actor has lower ones.
 #pragma once
@@ -18,7 +18,7 @@
 namespace troupe {
 
 // How many calling actors are remembered for each observer. If there are more, the actor that has
-// been silent longest is forgotten. If this actor then repeats a call, the call runs again.
+// been silent longest is forgotten. If this actor then retries a call, the call runs again.
 inline constexpr size_t kToldSeenMax = 4096;
 
 class ToldSeen {

@@ -1,4 +1,4 @@
-// AddressCounts: counts the connections from each address, so that one computer cannot use all
+// AddressCounts: counts the connections from each address, so that one machine cannot use all
 // connections that a node allows. For one event loop only.
 #pragma once
 

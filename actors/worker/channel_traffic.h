@@ -14,7 +14,7 @@
 #include "troupe/actors/channels/congestion.h"
 #include "troupe/actors/channels/floors.h"
 #include "troupe/actors/channels/parcel.h"
-#include "troupe/actors/worker/shard_copies.h"
+#include "troupe/actors/worker/local_shards.h"
 #include "troupe/actors/worker/shard_list.h"
 #include "troupe/rpc/link_pool.h"
 #include "troupe/runtime/deferred.h"
@@ -23,8 +23,8 @@ namespace troupe {
 
 class ChannelTraffic final : public ParcelSink {
  public:
-  ChannelTraffic(WorkerSelf& self, LinkPool& links, ShardCopies& copies)
-      : self_(self), links_(links), copies_(copies) {}
+  ChannelTraffic(WorkerSelf& self, LinkPool& links, LocalShards& local_shards)
+      : self_(self), links_(links), local_shards_(local_shards) {}
   KJ_DISALLOW_COPY(ChannelTraffic);
 
   std::string* Send(const Parcel& parcel) override;
@@ -57,7 +57,7 @@ class ChannelTraffic final : public ParcelSink {
 
   WorkerSelf& self_;
   LinkPool& links_;
-  ShardCopies& copies_;
+  LocalShards& local_shards_;
   std::map<Address, Bundle> bundles_;  // They stay until a tick finds them empty.
   std::vector<Bundle*> due_;
   std::string leaving_;

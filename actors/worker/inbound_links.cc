@@ -213,7 +213,7 @@ void InboundLinks::CollectStatus() {
 
 // ---- Calls
 
-// Throws if a letter is malformed.
+// Throws if a message between shards is malformed.
 void InboundLinks::OnParcels(Frame& frame) {
   const auto all = frame.payload().asChars();
   std::string parcels;
@@ -225,7 +225,7 @@ void InboundLinks::OnParcels(Frame& frame) {
       letter.Check();
       KJ_REQUIRE(letter.travels() && parcel.sender < kClientBit &&
                      letter.postmark().from == parcel.from && letter.postmark().to == parcel.to,
-                 "a letter is on the wrong channel");
+                 "a message is on the wrong channel");
       parcels += letter.bytes();
       if (letter.timed()) letter.SetTimeInCopy(letter.time() - frame.transit(), parcels);
     }

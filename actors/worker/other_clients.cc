@@ -35,7 +35,7 @@ void OtherClients::Accept(kj::Own<DetachedStream> stream, std::string peer_addre
                       }));
 }
 
-// A peer without a certificate stays a stranger until its connection ends.
+// A peer without a certificate stays unauthenticated until its connection ends.
 Task<void> OtherClients::Identify(kj::Own<kj::AsyncIoStream> stream, char first,
                                   std::string peer_address) {
   const uint64_t file = FileBudget::DescriptorOf(*stream);

@@ -34,7 +34,9 @@ size_t Enqueue(const ReplicaMessage& message, std::string& queue) {
   return queue.size() > kReplicaFrameBytes ? before : 0;
 }
 
-bool TakesMessages(const LocalShard* copy) { return copy != nullptr && !copy->restoring(); }
+bool TakesMessages(const LocalShard* local_shard) {
+  return local_shard != nullptr && !local_shard->restoring();
+}
 
 void Write(const HealthReport& report, wire::ReplicaFrame::Builder out) {
   out.setWriteMicros(static_cast<uint32_t>(
@@ -54,26 +56,27 @@ HealthReport HealthReportOf(wire::ReplicaFrame::Reader in) {
 // ---- Nodes and links
 
 void ReplicaTraffic::OnMap() {
-  auto& health = copies_.health();
+  auto& health = local_shards_.health();
   const NodeEntry* own = self_.map->FindBoot(self_.introduction.boot);
-  const bool excluded = own != nullptr && own->state == NodeState::kExcluded;
+  const bool down = own != nullptr && own->state == NodeState::kDown;
   std::set<std::string> present;
   for (const auto& node : self_.map->nodes) {
     if (node.boot == self_.introduction.boot || node.state == NodeState::kLeft) continue;
     present.insert(node.name);
     auto& peer = peers_[node.name];
-    if (peer.copy != node.boot) {
-      health.Forget(peer.copy);
-      self_.memory.SetLevelOf(peer.copy, MemoryLevel::kEnough);
+    if (peer.replica != node.boot) {
+      health.Forget(peer.replica);
+      self_.memory.SetLevelOf(peer.replica, MemoryLevel::kEnough);
       peer = Peer();
-      peer.copy = node.boot;
+      peer.replica = node.boot;
     }
     if (node.addresses.empty()) continue;
     links_.Want(node.name, node.addresses.front(), node.boot);
-    // The fault behind an exclusion may have broken the link, which nothing has used since.
-    const bool apart = excluded || node.state == NodeState::kExcluded;
+    // The fault for which a node was marked down may have broken the link, which nothing has used
+    // since.
+    const bool apart = down || node.state == NodeState::kDown;
     if (std::exchange(peer.apart, apart) && !apart)
-      links_.Replace(node.name, "replaced after an exclusion");
+      links_.Replace(node.name, "replaced after a node was down");
   }
   for (auto it = peers_.begin(); it != peers_.end();) {
     if (present.contains(it->first)) {
@@ -81,15 +84,15 @@ void ReplicaTraffic::OnMap() {
       continue;
     }
     links_.Forget(it->first);
-    health.Forget(it->second.copy);
-    self_.memory.SetLevelOf(it->second.copy, MemoryLevel::kEnough);
+    health.Forget(it->second.replica);
+    self_.memory.SetLevelOf(it->second.replica, MemoryLevel::kEnough);
     it = peers_.erase(it);
   }
 }
 
-ReplicaTraffic::Peers::value_type* ReplicaTraffic::PeerOf(CopyId copy) {
+ReplicaTraffic::Peers::value_type* ReplicaTraffic::PeerOf(ReplicaId replica) {
   for (auto& entry : peers_) {
-    if (entry.second.copy == copy) return &entry;
+    if (entry.second.replica == replica) return &entry;
   }
   return nullptr;
 }
@@ -118,16 +121,16 @@ void ReplicaTraffic::Peer::OnBatchesAnswered(absl::Duration took) {
 void ReplicaTraffic::OnLinkUp(const std::string& node) {
   auto& peer = peers_[node];
   peer.Disconnect();
-  AskAgain(peer.copy);
+  AskAgain(peer.replica);
 }
 
-// Makes all shard primaries on this worker send a heartbeat to the node `copy`, and resend whatever
-// that node has not acknowledged.
-void ReplicaTraffic::AskAgain(CopyId copy) {
-  for (const auto& shard_copy : copies_.all()) {
-    if (!shard_copy) continue;
-    shard_copy->replica().OnPeerConnected(copy);
-    Touch(shard_copy->replica().shard());
+// Makes all shard primaries on this worker send a heartbeat to the node `replica`, and resend
+// whatever that node has not acknowledged.
+void ReplicaTraffic::AskAgain(ReplicaId replica) {
+  for (const auto& local_shard : local_shards_.all()) {
+    if (!local_shard) continue;
+    local_shard->replica().OnPeerConnected(replica);
+    Touch(local_shard->replica().shard());
   }
 }
 
@@ -135,7 +138,7 @@ Boot ReplicaTraffic::OnLinkDown(const std::string& node) {
   auto peer = peers_.find(node);
   if (peer == peers_.end()) return 0;
   peer->second.Disconnect();
-  return peer->second.copy;
+  return peer->second.replica;
 }
 
 bool ReplicaTraffic::disturbs_rest() const {
@@ -146,45 +149,45 @@ bool ReplicaTraffic::disturbs_rest() const {
 // Sends this worker's heartbeats when the clock reaches a multiple of their interval. Primaries
 // renew short leases at multiples of 50 ms, so a heartbeat and the renewals can share one frame.
 void ReplicaTraffic::SendHeartbeats(absl::Time now) {
-  if (now < next_heartbeats_ || copies_.partners().empty()) return;
+  if (now < next_heartbeats_ || local_shards_.partners().empty()) return;
   const absl::Duration every = self_.options.replica.times.heartbeat;
   next_heartbeats_ = absl::UnixEpoch() + absl::Floor(now - absl::UnixEpoch(), every) + every;
   for (auto& [node, peer] : peers_) {
-    if (!copies_.partners().contains(peer.copy)) continue;
+    if (!local_shards_.partners().contains(peer.replica)) continue;
     peer.heartbeat_due = true;
-    LookForSilence(now, node, peer.copy);
+    LookForSilence(now, node, peer.replica);
   }
   end_turn_.RequestLast();
 }
 
 // The primaries need to be told only once, because each of them then sends its own heartbeats to
 // the node until it gets an answer.
-void ReplicaTraffic::LookForSilence(absl::Time now, const std::string& node, CopyId copy) {
+void ReplicaTraffic::LookForSilence(absl::Time now, const std::string& node, ReplicaId replica) {
   Link* link = links_.Find(node);
   const Delivery delivery =
       link == nullptr ? Delivery() : self_.host.network().DeliveryOf(link->stream().raw());
   const absl::Duration ran = now - absl::UnixEpoch() - self_.stalled;
-  // A blocked worker's socket fills up. Unlike after a cut, nothing is then sent again.
-  const bool full = copies_.health().StandsStill(copy) && delivery.repeats == 0;
+  // A blocked worker's socket fills up. Unlike in a network partition, nothing is then sent again.
+  const bool full = local_shards_.health().StandsStill(replica) && delivery.retransmits == 0;
   const auto silence =
-      copies_.health().OnHeartbeat(now, ran, copy, full ? 0 : delivery.acknowledged);
+      local_shards_.health().OnHeartbeat(now, ran, replica, full ? 0 : delivery.acknowledged);
   if (!silence) return;
   using enum Membership::Evidence;
-  self_.control.OnEvidence(node, copy, silence->vanished ? kVanished : kUnheard);
+  self_.control.OnEvidence(node, replica, silence->vanished ? kVanished : kUnheard);
   if (!disturbs_rest()) return;
-  for (const auto& shard_copy : copies_.all()) {
-    if (shard_copy) shard_copy->OnPeerSilent(now, copy, silence->length);
+  for (const auto& local_shard : local_shards_.all()) {
+    if (local_shard) local_shard->OnPeerSilent(now, replica, silence->length);
   }
 }
 
 void ReplicaTraffic::JudgePeers(absl::Time now, absl::Duration late) {
-  PeerHealth& health = copies_.health();
+  PeerHealth& health = local_shards_.health();
   health.OnOwnTick(late);
-  for (CopyId copy : health.Judge(now)) {
-    AskAgain(copy);
-    const NodeEntry* node = self_.map->FindBoot(copy);
+  for (ReplicaId replica : health.Judge(now)) {
+    AskAgain(replica);
+    const NodeEntry* node = self_.map->FindBoot(replica);
     if (node == nullptr) continue;
-    if (const std::string why = health.WhySlow(copy); why.empty()) {
+    if (const std::string why = health.WhySlow(replica); why.empty()) {
       self_.host.log().Info("a slow node is prompt again", {{"name", node->name}});
     } else {
       self_.host.log().Warning("shards go on without a slow node, where they can",
@@ -196,13 +199,14 @@ void ReplicaTraffic::JudgePeers(absl::Time now, absl::Duration late) {
 std::map<std::string, std::string> ReplicaTraffic::SlowNodes() const {
   std::map<std::string, std::string> slow;
   for (const auto& [node, peer] : peers_) {
-    if (auto why = copies_.health().WhySlow(peer.copy); !why.empty()) slow[node] = std::move(why);
+    if (auto why = local_shards_.health().WhySlow(peer.replica); !why.empty())
+      slow[node] = std::move(why);
   }
   return slow;
 }
 
 absl::Time ReplicaTraffic::NextWork() const {
-  return copies_.partners().empty() ? absl::InfiniteFuture() : next_heartbeats_;
+  return local_shards_.partners().empty() ? absl::InfiniteFuture() : next_heartbeats_;
 }
 
 // ---- Messages that this node sends
@@ -212,12 +216,12 @@ void ReplicaTraffic::Touch(ShardId shard) {
   end_turn_.RequestLast();
 }
 
-void ReplicaTraffic::SendTo(CopyId copy, const ReplicaMessage& message) {
-  if (asker_.copy != 0 && asker_.copy == copy && message.primary == copy) {
+void ReplicaTraffic::SendTo(ReplicaId replica, const ReplicaMessage& message) {
+  if (asker_.replica != 0 && asker_.replica == replica && message.primary == replica) {
     if (const size_t full = Enqueue(message, replies_)) Reply(full, 0);
     return;
   }
-  auto* const found = PeerOf(copy);
+  auto* const found = PeerOf(replica);
   if (found == nullptr) return;
   auto& [node, peer] = *found;
   peer.queue_has_batch |= std::holds_alternative<Batch>(message.body);
@@ -231,7 +235,7 @@ void ReplicaTraffic::SendTo(CopyId copy, const ReplicaMessage& message) {
 // Sends the first `bytes` of the replies, and removes them. Without a link, they are dropped, and
 // the primaries ask again.
 void ReplicaTraffic::Reply(size_t bytes, uint64_t acknowledges) {
-  const auto* peer = asker_.link == nullptr ? PeerOf(asker_.copy) : nullptr;
+  const auto* peer = asker_.link == nullptr ? PeerOf(asker_.replica) : nullptr;
   if (Link* const link = peer == nullptr ? asker_.link : links_.Find(peer->first))
     return SendFrame(*link, replies_, bytes, 0, acknowledges);
   replies_.erase(0, bytes);
@@ -250,8 +254,8 @@ void ReplicaTraffic::EndTurn() {
   std::swap(touched_, ending_);
   ending_.EraseIf([&](ShardId shard) {
     Spend(self_.host.clock(), Work::kShard);
-    if (auto* shard_copy = copies_.Find(shard)) shard_copy->EndLoopTurn(now);
-    if (!early_.empty()) AnswerEarlyRequest(shard);  // Its first map touches a copy.
+    if (auto* local_shard = local_shards_.Find(shard)) local_shard->EndLoopTurn(now);
+    if (!early_.empty()) AnswerEarlyRequest(shard);  // Its first map touches a replica.
     unsent_.Insert(shard);
     return true;
   });
@@ -259,13 +263,13 @@ void ReplicaTraffic::EndTurn() {
     const bool linked = links_.Find(node) != nullptr;
     if (peer.in_flight == 0 && linked) {
       for (ShardId shard : unsent_.list()) {
-        auto* shard_copy = copies_.Find(shard);
-        if (shard_copy != nullptr && shard_copy->replica().HasUnsent(peer.copy)) {
+        auto* local_shard = local_shards_.Find(shard);
+        if (local_shard != nullptr && local_shard->replica().HasUnsent(peer.replica)) {
           Spend(self_.host.clock(), Work::kShard);
-          shard_copy->Do([&, &peer = peer](auto& out) {
-            shard_copy->replica().CollectFor(now, peer.copy, out, peer.learner_bytes);
+          local_shard->Do([&, &peer = peer](auto& out) {
+            local_shard->replica().CollectFor(now, peer.replica, out, peer.learner_bytes);
           });
-          peer.has_backlog |= shard_copy->replica().HasUnsent(peer.copy);
+          peer.has_backlog |= local_shard->replica().HasUnsent(peer.replica);
         }
       }
     }
@@ -273,18 +277,18 @@ void ReplicaTraffic::EndTurn() {
     if (peer.snapshots_in_flight == 0 && linked) SendSnapshots(now, node, peer);
   }
   unsent_.EraseIf([this](ShardId shard) {
-    const auto* shard_copy = copies_.Find(shard);
-    return shard_copy == nullptr || !shard_copy->replica().HasAnythingUnsent();
+    const auto* local_shard = local_shards_.Find(shard);
+    return local_shard == nullptr || !local_shard->replica().HasAnythingUnsent();
   });
 }
 
 void ReplicaTraffic::SendSnapshots(absl::Time now, const std::string& node, Peer& peer) {
   for (ShardId shard : unsent_.list()) {
-    auto* shard_copy = copies_.Find(shard);
-    if (shard_copy == nullptr || !shard_copy->replica().HasUnsentSnapshot(peer.copy)) continue;
-    shard_copy->Do([&](auto& out) {
-      shard_copy->replica().CollectSnapshotFor(now, peer.copy,
-                                               kSnapshotFrameBytes - peer.queue.size(), out);
+    auto* local_shard = local_shards_.Find(shard);
+    if (local_shard == nullptr || !local_shard->replica().HasUnsentSnapshot(peer.replica)) continue;
+    local_shard->Do([&](auto& out) {
+      local_shard->replica().CollectSnapshotFor(now, peer.replica,
+                                                kSnapshotFrameBytes - peer.queue.size(), out);
     });
     if (peer.queue.size() >= kSnapshotFrameBytes) break;
   }
@@ -299,7 +303,7 @@ void ReplicaTraffic::Flush(const std::string& node, Peer& peer) {
   if (peer.queue.empty() && !heartbeat) return;
   const bool has_batch = std::exchange(peer.queue_has_batch, false);
   auto* link = links_.Find(node);
-  if (link == nullptr) return peer.queue.clear();  // The copies send these again on a new link.
+  if (link == nullptr) return peer.queue.clear();  // The replicas send these again on a new link.
   uint64_t number = 0;
   if (has_batch) {
     number = peer.in_flight = peer.next_number++;
@@ -315,8 +319,8 @@ void ReplicaTraffic::SendFrame(Link& link, std::string& queue, size_t bytes, uin
                                uint64_t acknowledges) {
   frame_.setNumber(number);
   frame_.setAcknowledges(acknowledges);
-  frame_.setNoRoom(copies_.no_room());
-  Write(copies_.health().ReportFor(link.peer().boot), frame_);
+  frame_.setNoRoom(local_shards_.no_room());
+  Write(local_shards_.health().ReportFor(link.peer().boot), frame_);
   frame_.setMemory(static_cast<uint8_t>(self_.memory.level()));
   frame_.setWorker(static_cast<uint8_t>(self_.options.index));
   Spend(self_.host.clock(), Work::kState, bytes);
@@ -329,7 +333,7 @@ void ReplicaTraffic::SendFrame(Link& link, std::string& queue, size_t bytes, uin
 
 // ---- Messages that this node receives
 
-void ReplicaTraffic::OnFrame(Link& link, CopyId from, Frame& frame, bool answer) {
+void ReplicaTraffic::OnFrame(Link& link, ReplicaId from, Frame& frame, bool answer) {
   auto in = frame.header<wire::ReplicaFrame>();
   if (answer) asker_ = {from, &link};
   KJ_DEFER(replies_.clear(); asker_ = {});  // Runs even if a malformed message throws.
@@ -339,7 +343,8 @@ void ReplicaTraffic::OnFrame(Link& link, CopyId from, Frame& frame, bool answer)
   const bool counterpart = !answer || in.getWorker() == self_.options.index;
   if (auto* const peer = PeerOf(from)) {
     const absl::Time now = self_.Now();
-    if (counterpart && copies_.health().OnReport(now, from, HealthReportOf(in))) AskAgain(from);
+    if (counterpart && local_shards_.health().OnReport(now, from, HealthReportOf(in)))
+      AskAgain(from);
     self_.memory.SetLevelOf(from, static_cast<MemoryLevel>(in.getMemory()));
     if (!answer) OnAnswer(now, peer->second, frame);
   }
@@ -347,7 +352,7 @@ void ReplicaTraffic::OnFrame(Link& link, CopyId from, Frame& frame, bool answer)
   if (answer && expected) Reply(replies_.size(), in.getNumber());
 }
 
-void ReplicaTraffic::OnForwarded(CopyId from, std::string_view messages) {
+void ReplicaTraffic::OnForwarded(ReplicaId from, std::string_view messages) {
   if (PeerOf(from) == nullptr) return;  // Its links are closed (P1.6), or will come with a map.
   asker_ = {from};
   KJ_DEFER(replies_.clear(); asker_ = {});
@@ -358,28 +363,28 @@ void ReplicaTraffic::OnForwarded(CopyId from, std::string_view messages) {
 // Handles the header of a frame that has come on a link which this worker has opened.
 void ReplicaTraffic::OnAnswer(absl::Time now, Peer& peer, Frame& frame) {
   auto in = frame.header<wire::ReplicaFrame>();
-  PeerHealth& health = copies_.health();
-  health.OnFrameAnswered(peer.copy, std::nullopt);
+  PeerHealth& health = local_shards_.health();
+  health.OnFrameAnswered(peer.replica, std::nullopt);
   const bool had_room = !std::exchange(peer.no_room, in.getNoRoom());
-  if (had_room && peer.no_room && disturbs_rest()) AskAgain(peer.copy);
+  if (had_room && peer.no_room && disturbs_rest()) AskAgain(peer.replica);
   const uint64_t number = in.getAcknowledges();
   if (number == 0) return;
   if ((number & kHeartbeatBit) != 0) {
     const absl::Time sent = absl::FromUnixNanos(static_cast<int64_t>(number & ~kHeartbeatBit));
     if (sent > now) return;
-    health.OnAnswer(now, peer.copy, now - sent);
-    health.OnFrameAnswered(peer.copy, now - sent);
+    health.OnAnswer(now, peer.replica, now - sent);
+    health.OnFrameAnswered(peer.replica, now - sent);
     return;
   }
   if (peer.snapshots_in_flight == number) OnSnapshotsTaken(peer);
   if (peer.in_flight != number) return;
   peer.OnBatchesAnswered(now - peer.batches_sent);
-  health.OnBatchesAnswered(peer.copy, now - peer.batches_sent);
+  health.OnBatchesAnswered(peer.replica, now - peer.batches_sent);
   if (!unsent_.list().empty()) end_turn_.RequestLast();
 }
 
-// Passes each message to this node's copy of its shard.
-void ReplicaTraffic::HandleMessages(std::string_view messages, CopyId from) {
+// Passes each message to this node's replica of its shard.
+void ReplicaTraffic::HandleMessages(std::string_view messages, ReplicaId from) {
   const absl::Time arrived = self_.Now();
   std::map<size_t, std::string> of_others;  // By worker.
   while (!messages.empty()) {
@@ -388,15 +393,15 @@ void ReplicaTraffic::HandleMessages(std::string_view messages, CopyId from) {
     const size_t bytes = before.size() - messages.size();
     Spend(self_.host.clock(), Work::kState, bytes);
     self_.memory.OnTaken(bytes);
-    auto* shard_copy = copies_.Find(message.shard);
-    if (shard_copy == nullptr && self_.WorkerOf(message.shard) != self_.options.index) {
+    auto* local_shard = local_shards_.Find(message.shard);
+    if (local_shard == nullptr && self_.WorkerOf(message.shard) != self_.options.index) {
       of_others[self_.WorkerOf(message.shard)] += before.substr(0, bytes);
       continue;
     }
-    if (message.primary == from) copies_.HearFromPrimary(message.shard);
-    if (!TakesMessages(shard_copy)) {  // The sender repeats what is dropped here.
+    if (message.primary == from) local_shards_.HearFromPrimary(message.shard);
+    if (!TakesMessages(local_shard)) {  // The sender resends what is dropped here.
       const bool may_wait =
-          asker_.copy != 0 && message.primary == from && message.shard < kShardsMax;
+          asker_.replica != 0 && message.primary == from && message.shard < kShardsMax;
       if (may_wait && std::holds_alternative<ReportRequest>(message.body))
         early_.insert_or_assign(message.shard, EarlyRequest{asker_, message});
       continue;
@@ -404,22 +409,22 @@ void ReplicaTraffic::HandleMessages(std::string_view messages, CopyId from) {
     if (!early_.empty()) early_.erase(message.shard);  // It must not follow a newer message.
     // A lease may be granted from any time after it was asked for, but it is relied on only by the
     // present time (P4.1).
-    shard_copy->OnMessage(message.primary == from ? arrived : self_.Now(), from, message);
+    local_shard->OnMessage(message.primary == from ? arrived : self_.Now(), from, message);
   }
   for (auto& [worker, theirs] : of_others)
     self_.control.ForwardMessages(worker, from, std::move(theirs));
 }
 
 void ReplicaTraffic::AnswerEarlyRequest(ShardId shard) {
-  LocalShard* const shard_copy = copies_.Find(shard);
-  if (!TakesMessages(shard_copy)) return;
+  LocalShard* const local_shard = local_shards_.Find(shard);
+  if (!TakesMessages(local_shard)) return;
   const auto early = early_.extract(shard);
   if (early.empty()) return;
   const auto& [from, message] = early.mapped();
-  if (from.link == nullptr && PeerOf(from.copy) == nullptr) return;
+  if (from.link == nullptr && PeerOf(from.replica) == nullptr) return;
   asker_ = from;
   KJ_DEFER(replies_.clear(); asker_ = {});
-  shard_copy->OnMessage(self_.Now(), message.primary, message);
+  local_shard->OnMessage(self_.Now(), message.primary, message);
   if (!replies_.empty()) Reply(replies_.size(), 0);
 }
 
@@ -432,8 +437,8 @@ void ReplicaTraffic::OnSnapshotsTaken(Peer& peer) {
   const uint64_t number = peer.snapshots_in_flight;
   const absl::Duration pause = std::min(kPauses * took, self_.options.replica.times.silence);
   auto paused = self_.host.timer().afterDelay(ToKj(pause));
-  self_.tasks.add(paused.then([this, copy = peer.copy, number] {
-    auto* const same = PeerOf(copy);
+  self_.tasks.add(paused.then([this, replica = peer.replica, number] {
+    auto* const same = PeerOf(replica);
     if (same == nullptr || same->second.snapshots_in_flight != number) return;
     same->second.snapshots_in_flight = 0;
     if (!unsent_.list().empty()) end_turn_.RequestLast();

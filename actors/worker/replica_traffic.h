@@ -1,5 +1,5 @@
-// ReplicaTraffic: sends and receives messages between the copies of shards on this worker and the
-// copies of the same shards on other nodes.
+// ReplicaTraffic: sends and receives messages between the replicas of shards on this worker and the
+// replicas of the same shards on other nodes.
 //
 // Used on one event loop only. All messages to one node from the same turn of the event loop go
 // into one frame. A node gets new batches of changes only when it has acknowledged the previous
@@ -9,7 +9,7 @@
 // passed on, and those workers reply on their own links.
 //
 // Primaries that have nothing to do send no heartbeats. Instead, the worker sends one heartbeat for
-// all of them to each node that has a copy, and tells them if this node does not answer
+// all of them to each node that has a replica, and tells them if this node does not answer
 // (docs/protocol.md P3.24).
 #pragma once
 
@@ -22,7 +22,7 @@
 #include "absl/time/time.h"
 #include "troupe/actors/replication.capnp.h"
 #include "troupe/actors/replication/replica_message.h"
-#include "troupe/actors/worker/shard_copies.h"
+#include "troupe/actors/worker/local_shards.h"
 #include "troupe/actors/worker/shard_list.h"
 #include "troupe/actors/worker/worker_self.h"
 #include "troupe/rpc/link_pool.h"
@@ -33,25 +33,25 @@ namespace troupe {
 
 class ReplicaTraffic {
  public:
-  ReplicaTraffic(WorkerSelf& self, LinkPool& links, ShardCopies& copies)
-      : self_(self), links_(links), copies_(copies) {}
+  ReplicaTraffic(WorkerSelf& self, LinkPool& links, LocalShards& local_shards)
+      : self_(self), links_(links), local_shards_(local_shards) {}
   KJ_DISALLOW_COPY(ReplicaTraffic);
 
   // Keeps a link to each node in the newest cluster map.
   void OnMap();
-  // Notes that the copy of `shard` may have messages to send. They are sent at the end of this turn
-  // of the event loop.
+  // Notes that the replica of `shard` may have messages to send. They are sent at the end of this
+  // turn of the event loop.
   void Touch(ShardId shard);
-  void SendTo(CopyId copy, const ReplicaMessage& message);
+  void SendTo(ReplicaId replica, const ReplicaMessage& message);
 
-  // Handles a frame of messages between copies. `answer` is true if the other node has opened the
+  // Handles a frame of messages between replicas. `answer` is true if the other node has opened the
   // link. The replies then go back on the same link.
-  void OnFrame(Link& link, CopyId from, Frame& frame, bool answer);
+  void OnFrame(Link& link, ReplicaId from, Frame& frame, bool answer);
   // Handles a frame on a link that this node has opened to `node`.
   void OnOwnFrame(const std::string& node, Link& link, Frame& frame) {
-    OnFrame(link, peers_[node].copy, frame, /*answer=*/false);
+    OnFrame(link, peers_[node].replica, frame, /*answer=*/false);
   }
-  void OnForwarded(CopyId from, std::string_view messages);  // By another worker.
+  void OnForwarded(ReplicaId from, std::string_view messages);  // By another worker.
   void OnClosed(Link& link);  // For a link that another node has opened.
   void OnLinkUp(const std::string& node);
   Boot OnLinkDown(const std::string& node);  // Returns the node's boot number, or 0 if unknown.
@@ -69,7 +69,7 @@ class ReplicaTraffic {
   static constexpr size_t kLearnerBytesAtFirst = 16 << 10;
 
   struct Peer {
-    CopyId copy = 0;
+    ReplicaId replica = 0;
     std::string queue;
     bool queue_has_batch = false;
     uint64_t next_number = 1;
@@ -79,7 +79,7 @@ class ReplicaTraffic {
     absl::Time snapshots_sent;
     absl::Time batches_sent;
     bool heartbeat_due = false;  // The next frame is a heartbeat of the worker.
-    bool apart = false;          // That node or this one is excluded.
+    bool apart = false;          // That node or this one is marked down.
     bool no_room = false;        // The node's last answer said that its disk is full.
     // How many bytes of batches each learner gets in one frame. It follows what the link carries,
     // so that a backlog holds up neither heartbeats nor the batches of other shards.
@@ -93,11 +93,11 @@ class ReplicaTraffic {
   using Peers = std::map<std::string, Peer>;  // By node name.
 
   struct Asker {
-    CopyId copy = 0;       // 0 if nobody expects replies.
-    Link* link = nullptr;  // Which that node has opened. Null if its messages were forwarded.
+    ReplicaId replica = 0;  // 0 if nobody expects replies.
+    Link* link = nullptr;   // Which that node has opened. Null if its messages were forwarded.
   };
 
-  // A primary may ask a new copy before this node has made it, or has read it from the disk. The
+  // A primary may ask a new replica before this node has made it, or has read it from the disk. The
   // request then waits, because it would be repeated only after `resend_after`.
   struct EarlyRequest {
     Asker from;
@@ -105,23 +105,23 @@ class ReplicaTraffic {
   };
 
   void EndTurn();
-  void AskAgain(CopyId copy);
-  void LookForSilence(absl::Time now, const std::string& node, CopyId copy);
+  void AskAgain(ReplicaId replica);
+  void LookForSilence(absl::Time now, const std::string& node, ReplicaId replica);
   void OnAnswer(absl::Time now, Peer& peer, Frame& frame);
   bool disturbs_rest() const;
   void Flush(const std::string& node, Peer& peer);
   void SendSnapshots(absl::Time now, const std::string& node, Peer& peer);
-  Peers::value_type* PeerOf(CopyId copy);  // Null unless it is a peer's present process.
+  Peers::value_type* PeerOf(ReplicaId replica);  // Null unless it is a peer's present process.
   void Reply(size_t bytes, uint64_t acknowledges);
   void SendFrame(Link& link, std::string& queue, size_t bytes, uint64_t number,
                  uint64_t acknowledges = 0);
-  void HandleMessages(std::string_view messages, CopyId from);
+  void HandleMessages(std::string_view messages, ReplicaId from);
   void AnswerEarlyRequest(ShardId shard);
   void OnSnapshotsTaken(Peer& peer);
 
   WorkerSelf& self_;
   LinkPool& links_;
-  ShardCopies& copies_;
+  LocalShards& local_shards_;
   Peers peers_;
   Asker asker_;  // While this worker handles its messages.
   std::string replies_;

@@ -20,8 +20,8 @@ class Ticker {
   // The longest time between two ticks. Work that is due later than this needs no Wake().
   static constexpr absl::Duration kRestMax = absl::Milliseconds(100);
   // After Wake(), the ticker runs at its full rate (every kTick) for this many ticks, that is, for
-  // one second. It does not consult `next_work` during that time. (A shard copy must still report
-  // when its work is due, because each tick skips the copies that are not due.)
+  // one second. It does not consult `next_work` during that time. (A shard replica must still
+  // report when its work is due, because each tick skips the replicas that are not due.)
   static constexpr int kTicksAwake = 100;
 
   // `tick` does the regular work. `late` says how much later than planned the tick comes.

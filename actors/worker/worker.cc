@@ -32,7 +32,7 @@ Membership::Evidence EvidenceOf(const LinkLoss& loss) {
 
 Worker::Worker(Host& host, const Registry& registry, WorkerControl& control, WorkerOptions options,
                Introduction introduction)
-    : LocalShard::Worker(
+    : LocalShard::Owner(
           {slice_, self_.quarantine, self_.suspects, self_.memory, self_.congestion, self_.map}),
       self_{host, registry, control, options, std::move(introduction), tasks_},
       slice_(host),
@@ -43,9 +43,9 @@ Worker::Worker(Host& host, const Registry& registry, WorkerControl& control, Wor
       router_(host, links_, *this, self_.introduction.boot),
       own_caller_(router_),
       own_origin_(kj::refcounted<OwnOrigin>(self_, router_, own_caller_)),
-      copies_(self_, *this),
-      traffic_(self_, links_, copies_),
-      channels_(self_, links_, copies_),
+      local_shards_(self_, *this),
+      traffic_(self_, links_, local_shards_),
+      channels_(self_, links_, local_shards_),
       inbound_(self_, *this),
       ticker_(
           host, tasks_, [this](absl::Time now, absl::Duration late) { Tick(now, late); },
@@ -53,7 +53,7 @@ Worker::Worker(Host& host, const Registry& registry, WorkerControl& control, Wor
       tasks_(*this) {
   for (const auto& [id, type] : registry.types())
     times_.emplace(id, CallTimes(host.clock(), host.log(), type.name));
-  const WorkerParts parts{self_, links_, router_, slice_, copies_, times_};
+  const WorkerParts parts{self_, links_, router_, slice_, local_shards_, times_};
   for (const auto& module : registry.modules()) {
     if (auto extension = module->StartWorker(parts)) extensions_.push_back(std::move(extension));
   }
@@ -61,10 +61,10 @@ Worker::Worker(Host& host, const Registry& registry, WorkerControl& control, Wor
 }
 
 Worker::~Worker() noexcept(false) {
-  // Destroy the copies first. End the observers last, because calls to observers are answered
+  // Destroy the replicas first. End the observers last, because calls to observers are answered
   // through the other members.
-  copies_.Clear();
-  self_.follower = nullptr;
+  local_shards_.Clear();
+  self_.tracer = nullptr;
   std::exchange(extensions_, {}).clear();
   inbound_.observers().CloseAll();
 }
@@ -83,20 +83,20 @@ void Worker::OnMap(SharedMap map, Introduction introduction) {
   self_.memory.SetLowDisks(std::ranges::any_of(map->nodes, &NodeEntry::disk_is_low));
   traffic_.OnMap();
   inbound_.OnMap(before.get());
-  copies_.OnMap(before.get());
+  local_shards_.OnMap(before.get());
   if (before != nullptr) CountFailovers(*before);
   router_.OnMap(std::move(map));
   for (const ActorId& actor : blamed) {
-    if (LocalShard* shard = ServingCopyOf(actor)) shard->OnQuarantine(actor);
+    if (LocalShard* shard = ServingReplicaOf(actor)) shard->OnQuarantine(actor);
   }
   inbound_.SendMaps(self_.Now());
 }
 
 void Worker::CountFailovers(const ClusterState& before) {
   for (ShardId id = 0; id < std::min(before.shards.size(), map().shards.size()); ++id) {
-    const CopyId old = before.shards[id].primary, self = self_.introduction.boot;
+    const ReplicaId old = before.shards[id].primary, self = self_.introduction.boot;
     failovers_ += map().shards[id].primary == self && old != self && old != 0 &&
-                  copies_.Find(id) != nullptr && !map().IsAlive(old);
+                  local_shards_.Find(id) != nullptr && !map().IsAlive(old);
   }
 }
 
@@ -105,8 +105,9 @@ void Worker::OnCrash(const Bug& bug) {
   self_.suspects.OnCrash(self_.Now(), bug);
 }
 
-LocalShard* Worker::ServingCopyOf(const ActorId& actor) const {
-  LocalShard* shard = IsPoolKey(actor.key) ? nullptr : copies_.Find(ShardOf(actor, *self_.map));
+LocalShard* Worker::ServingReplicaOf(const ActorId& actor) const {
+  LocalShard* shard =
+      IsPoolKey(actor.key) ? nullptr : local_shards_.Find(ShardOf(actor, *self_.map));
   return shard != nullptr && shard->replica().serving() ? shard : nullptr;
 }
 
@@ -115,7 +116,7 @@ void Worker::MovePrimaries(std::vector<WantedMove> moves) {
   Wake();
   for (const auto& extension : extensions_) extension->OnPlannedMoves(moves);
   for (const WantedMove& move : moves) {
-    if (LocalShard* shard = copies_.Find(move.shard)) shard->BeginMove(move.to);
+    if (LocalShard* shard = local_shards_.Find(move.shard)) shard->BeginMove(move.to);
   }
 }
 
@@ -179,7 +180,7 @@ size_t Worker::OwnerOf(const ActorId& actor) const {
 }
 
 void Worker::DispatchHere(kj::Own<InboundCall> call) {
-  if (!self_.map) return SendBack(*call, "the node has no map yet");
+  if (!self_.map) return SendBack(*call, "the node has no cluster map yet");
   const auto shard = ShardFor(call->header());
   const size_t owner = shard ? self_.WorkerOf(*shard) : OwnerOf(call->header().actor);
   if (owner == self_.options.index) return Deliver(kj::mv(call), shard);
@@ -193,7 +194,7 @@ void Worker::SendBack(InboundCall& call, std::string why) {
 }
 
 void Worker::Deliver(kj::Own<InboundCall> call) {
-  if (!self_.map) return SendBack(*call, "the node has no map yet");
+  if (!self_.map) return SendBack(*call, "the node has no cluster map yet");
   const auto shard = ShardFor(call->header());
   Deliver(kj::mv(call), shard);
 }
@@ -213,15 +214,15 @@ void Worker::Deliver(kj::Own<InboundCall> call, std::optional<ShardId> shard) {
   if (!shard && IsObserverKey(actor.key)) return inbound_.CallObserver(kj::mv(call));
   Measure(*call, now);
   if (!shard) return CallPool(kj::mv(call));
-  auto* shard_copy = copies_.Find(*shard);
-  if (shard_copy == nullptr || admission_ == Admission::kTakesNone) {
-    return SendBack(*call, absl::StrCat("node ", node(), " holds no copy of shard ", *shard));
+  auto* local_shard = local_shards_.Find(*shard);
+  if (local_shard == nullptr || admission_ == Admission::kTakesNone) {
+    return SendBack(*call, absl::StrCat("node ", node(), " holds no replica of shard ", *shard));
   }
   // Only the sender knows whether the call may have run in a former lineage (C9).
   if (const uint64_t lineage = call->header().sending.lineage;
       lineage != 0 && lineage != map().shards[*shard].lineage)
-    return SendBack(*call, absl::StrCat("shard ", *shard, " has begun anew"));
-  shard_copy->Deliver(kj::mv(call));
+    return SendBack(*call, absl::StrCat("shard ", *shard, " has restarted empty"));
+  local_shard->Deliver(kj::mv(call));
 }
 
 void Worker::Measure(InboundCall& call, absl::Time now) {
@@ -263,7 +264,7 @@ void Worker::CallPool(kj::Own<InboundCall> call) {
 void Worker::Tick(absl::Time now, absl::Duration late) {
   if (late > kStall) {
     self_.stalled += late;
-    copies_.OnStalled();
+    local_shards_.OnStalled();
   }
   if (now >= refused_.next) {
     refused_ = {refused_.newer, CountRefused(), now + absl::Seconds(1)};
@@ -272,7 +273,7 @@ void Worker::Tick(absl::Time now, absl::Duration late) {
   const bool check = ++ticks_ % kTicksPerDeadlineCheck == 0 || ticker_.resting();
   self_.host.recent_runs().Age(now);
   self_.suspects.Tick(now);
-  copies_.Look(now);
+  local_shards_.Look(now);
   inbound_.SendMaps(now);
   inbound_.observers().EndLate(now);
   for (const auto& extension : extensions_) {
@@ -281,21 +282,22 @@ void Worker::Tick(absl::Time now, absl::Duration late) {
   channels_.Tick(now);
   traffic_.SendHeartbeats(now);
   traffic_.JudgePeers(now, late);
-  using Deadlines = ShardCopies::Deadlines;
-  copies_.Tick(now, check ? Deadlines::kCheck : Deadlines::kSkip);
+  using Deadlines = LocalShards::Deadlines;
+  local_shards_.Tick(now, check ? Deadlines::kCheck : Deadlines::kSkip);
 }
 
 // Returns the time by which Tick() must next run. Only time-critical work counts.
 absl::Time Worker::NextWork(absl::Time now) const {
   if (std::ranges::any_of(extensions_, &WorkerExtension::has_deadlines)) return now;
-  return std::min({traffic_.NextWork(), inbound_.observers().NextDeadline(), copies_.NextWork()});
+  return std::min(
+      {traffic_.NextWork(), inbound_.observers().NextDeadline(), local_shards_.NextWork()});
 }
 
 // ---- Status
 
 void Worker::ForEachReplica(const std::function<void(const ShardReplica&)>& look) const {
-  for (const auto& shard_copy : copies_.all()) {
-    if (shard_copy) look(std::as_const(*shard_copy).replica());
+  for (const auto& local_shard : local_shards_.all()) {
+    if (local_shard) look(std::as_const(*local_shard).replica());
   }
 }
 
@@ -331,7 +333,7 @@ std::vector<std::string> WorkerStatus::Notices() const {
   if (unchecked > 0) {
     notices.push_back(absl::StrCat(
         unchecked,
-        " shards were read from its disk, and wait to be compared with another copy: start ",
+        " shards were read from its disk, and wait to be compared with another replica: start ",
         absl::StrJoin(awaited, ", "), ", on an empty data directory if the disk is lost"));
   }
   if (restoring > 0) {
@@ -385,41 +387,41 @@ WorkerStatus Worker::status() const {
   out.failovers = failovers_;
   out.flushes = self_.flushes;
   for (const auto& [actor, why] : self_.quarantine.Suspended()) {
-    if (ServingCopyOf(actor) == nullptr || out.suspended++ >= kSuspendedShown) continue;
+    if (ServingReplicaOf(actor) == nullptr || out.suspended++ >= kSuspendedShown) continue;
     out.suspended_actors.push_back(absl::StrCat(NameOf(actor), ": ", why));
   }
   const absl::Time now = self_.Now();
   for (const auto& extension : extensions_) extension->AddStatus(out);
-  for (const auto& shard_copy : copies_.all()) {
-    if (!shard_copy) continue;
-    const bool serves = shard_copy->replica().serving();
-    if (const auto since = shard_copy->StalledFor(now);
-        since >= (serves ? kStalled : kStartsSlowly) || shard_copy->closed()) {
-      out.stalled.push_back({shard_copy->replica().shard(), since});
+  for (const auto& local_shard : local_shards_.all()) {
+    if (!local_shard) continue;
+    const bool serves = local_shard->replica().serving();
+    if (const auto since = local_shard->StalledFor(now);
+        since >= (serves ? kStalled : kStartsSlowly) || local_shard->closed()) {
+      out.stalled.push_back({local_shard->replica().shard(), since});
     }
-    if (out.stuck_letters.empty()) out.stuck_letters = shard_copy->WhyLettersWait();
-    out.told_waiting += shard_copy->NoteWaits(now, out.longest_wait);
-    shard_copy->activations().AddLongTurns(now, out.long_turns, kLongTurnsShown);
-    shard_copy->activations().AddPausedRuns(now, out.paused_runs);
-    shard_copy->AddDeadLetters(out.dead_letters);
-    out.activations += shard_copy->activations().size();
-    out.stored_actors += shard_copy->stored_actors();
+    if (out.stuck_letters.empty()) out.stuck_letters = local_shard->WhyLettersWait();
+    out.told_waiting += local_shard->NoteWaits(now, out.longest_wait);
+    local_shard->activations().AddLongTurns(now, out.long_turns, kLongTurnsShown);
+    local_shard->activations().AddPausedRuns(now, out.paused_runs);
+    local_shard->AddDeadLetters(out.dead_letters);
+    out.activations += local_shard->activations().size();
+    out.stored_actors += local_shard->stored_actors();
     out.serving += serves;
-    out.restoring += shard_copy->restoring();
-    out.closed += shard_copy->closed();
-    out.set_back += shard_copy->lost_calls();
-    const ShardReplica& replica = shard_copy->replica();
+    out.restoring += local_shard->restoring();
+    out.closed += local_shard->closed();
+    out.set_back += local_shard->lost_calls();
+    const ShardReplica& replica = local_shard->replica();
     const ShardEntry& entry = self_.map->shards[replica.shard()];
     if (replica.unchecked() && entry.primary == self_.introduction.boot) {
-      CopySet down = Union(entry.isr, entry.elr);
-      std::erase_if(down, [&](CopyId copy) { return self_.map->IsUp(copy); });
+      ReplicaSet down = Union(entry.isr, entry.elr);
+      std::erase_if(down, [&](ReplicaId id) { return self_.map->IsUp(id); });
       out.unchecked += !down.empty();
-      for (CopyId copy : down) out.awaited.insert(self_.map->FindBoot(copy)->name);
+      for (ReplicaId id : down) out.awaited.insert(self_.map->FindBoot(id)->name);
     }
-    out.suspended += shard_copy->activations().suspended().size();
-    for (const auto& actor : shard_copy->activations().suspended()) {
+    out.suspended += local_shard->activations().suspended().size();
+    for (const auto& actor : local_shard->activations().suspended()) {
       if (out.suspended_actors.size() >= kSuspendedShown) break;
-      if (auto* active = shard_copy->activations().Find(actor))
+      if (auto* active = local_shard->activations().Find(actor))
         out.suspended_actors.push_back(active->WhySuspended());
     }
   }

@@ -1,4 +1,4 @@
-// Worker: one of a node's event loops that run actors. Has copies of shards, links to clients and
+// Worker: one of a node's event loops that run actors. Has replicas of shards, links to clients and
 // other nodes, and the calls that arrive and leave on these links.
 //
 // Everything is used on the worker's own event loop. A shard belongs to the worker with the
@@ -8,8 +8,8 @@
 //
 // A call passes through these parts:
 //   InboundLinks   reads it from a link, and sends its answer back
-//   Worker         finds the copy of its shard, or forwards it to the worker that owns the shard
-//   LocalShard     admits it if this copy is the primary, and gives it to the actor's Activation
+//   Worker         finds the replica of its shard, or forwards it to the worker that owns the shard
+//   LocalShard     admits it if this replica is the primary, and gives it to the actor's Activation
 // The reads of actors are sent by the Router, and their other calls by ShardChannels.
 #pragma once
 
@@ -27,8 +27,8 @@
 #include "troupe/actors/shard/local_shard.h"
 #include "troupe/actors/worker/channel_traffic.h"
 #include "troupe/actors/worker/inbound_links.h"
+#include "troupe/actors/worker/local_shards.h"
 #include "troupe/actors/worker/replica_traffic.h"
-#include "troupe/actors/worker/shard_copies.h"
 #include "troupe/actors/worker/ticker.h"
 #include "troupe/actors/worker/top_entry.h"
 #include "troupe/actors/worker/worker_self.h"
@@ -43,9 +43,9 @@ struct WorkerStatus {
   uint64_t activations = 0;
   uint64_t stored_actors = 0;
   uint64_t serving = 0;    // Primaries that have begun to serve.
-  uint64_t restoring = 0;  // Copies whose data on disk is still being read.
+  uint64_t restoring = 0;  // Replicas whose data on disk is still being read.
   uint64_t closed = 0;     // See LocalShard::closed().
-  uint64_t unchecked = 0;  // Primaries that wait to be compared with another copy (P3.27).
+  uint64_t unchecked = 0;  // Primaries that wait to be compared with another replica (P3.27).
   uint64_t set_back = 0;   // See LocalShard::lost_calls().
   uint64_t answered = 0;
   uint64_t suspended = 0;
@@ -62,10 +62,10 @@ struct WorkerStatus {
   std::map<std::string, std::string> slow = {};  // Why other nodes are slow, by their names.
   Tally paused_runs = {};
   Tally dead_letters = {};
-  absl::Time last_backup = absl::UnixEpoch();  // The newest that a copy on this worker knows of.
-  std::set<std::string> awaited = {};          // The nodes for whose copies the `unchecked` wait.
-  uint64_t told_waiting = 0;   // Told calls that wait in the shards of their actors.
-  uint64_t told_failures = 0;  // How many told calls of this worker have failed for good.
+  absl::Time last_backup = absl::UnixEpoch();  // The newest that a replica on this worker knows of.
+  std::set<std::string> awaited = {};          // The nodes for whose replicas the `unchecked` wait.
+  uint64_t told_waiting = 0;   // One-way calls that wait in the shards of their actors.
+  uint64_t told_failures = 0;  // How many one-way calls of this worker have failed for good.
   uint64_t failovers = 0;      // Shards that the worker has taken over from nodes that have failed.
   Latencies flushes = {};      // See WorkerSelf::flushes.
 
@@ -83,7 +83,7 @@ inline constexpr size_t kLongTurnsShown = 16;
 class Worker final : public WorkerBody,
                      private LinkPool::Watcher,
                      private InboundLinks::Owner,
-                     private LocalShard::Worker,
+                     private LocalShard::Owner,
                      private Router::Surroundings,
                      private kj::TaskSet::ErrorHandler {
  public:
@@ -92,7 +92,7 @@ class Worker final : public WorkerBody,
          Introduction introduction);
   ~Worker() noexcept(false) override;
 
-  // Takes a new version of the cluster map. The first version creates the copies of shards.
+  // Takes a new version of the cluster map. The first version creates the replicas of shards.
   // `introduction` has the boot number of this node and the id of the cluster.
   void OnMap(SharedMap map, Introduction introduction);
   void OnCrash(const Bug& bug);
@@ -111,26 +111,26 @@ class Worker final : public WorkerBody,
   void OnForwardedParcels(std::string_view parcels) {
     if (channels_.Take(ChannelTraffic::From::kThisNode, parcels)) Wake();
   }
-  void OnForwardedMessages(CopyId from, std::string_view messages) {
+  void OnForwardedMessages(ReplicaId from, std::string_view messages) {
     traffic_.OnForwarded(from, messages);
   }
-  // Begins to hand over primaries to in-sync copies on other nodes. Ignores moves of other workers'
-  // shards.
+  // Begins to hand over primaries to in-sync replicas on other nodes. Ignores moves of other
+  // workers' shards.
   void MovePrimaries(std::vector<WantedMove> moves);
 
-  // Calls `done` when the record store has a checkpoint of each durable copy, which includes all
-  // that the copy has logged so far.
+  // Calls `done` when the record store has a checkpoint of each durable replica, which includes all
+  // that the replica has logged so far.
   void WriteCheckpoints(kj::Function<void()> done) {
-    tasks_.add(copies_.WriteCheckpoints().AsPromise().then(kj::mv(done)));
+    tasks_.add(local_shards_.WriteCheckpoints().AsPromise().then(kj::mv(done)));
   }
-  uint64_t SumOfImageBytes() const { return copies_.SumOfImageBytes(); }
+  uint64_t SumOfImageBytes() const { return local_shards_.SumOfImageBytes(); }
 
   WorkerStatus status() const;
   // Says whether the worker takes calls. If it refuses a call, the caller sends the call to another
   // node.
   enum class Admission : uint8_t { kTakesCalls, kTakesNone };
   void SetAdmission(Admission admission) { admission_ = admission; }
-  // Used by tests and checks: passes every copy on this worker to `look`.
+  // Used by tests and checks: passes every replica on this worker to `look`.
   void ForEachReplica(const std::function<void(const ShardReplica&)>& look) const;
   kj::Own<CallOrigin> origin() override { return Share(own_origin_); }  // See own_origin.h.
 
@@ -148,28 +148,28 @@ class Worker final : public WorkerBody,
   }
   void OnClosed(Link& link) override { traffic_.OnClosed(link); }
   void OnOtherFrame(Link& link, kj::Own<Frame> frame) override;
-  // Implements LocalShard::Worker.
-  void SendTo(CopyId copy, const ReplicaMessage& message) override {
-    traffic_.SendTo(copy, message);
+  // Implements LocalShard::Owner.
+  void SendTo(ReplicaId replica, const ReplicaMessage& message) override {
+    traffic_.SendTo(replica, message);
   }
   void Propose(Command command) override { self_.control.Propose(std::move(command)); }
-  void ConfirmRead(ShardId shard, uint64_t id) override { copies_.ConfirmRead(shard, id); }
-  WorkerDisk& disk() override { return copies_.disk(); }
+  void ConfirmRead(ShardId shard, uint64_t id) override { local_shards_.ConfirmRead(shard, id); }
+  WorkerDisk& disk() override { return local_shards_.disk(); }
   void Touch(ShardId shard) override { traffic_.Touch(shard); }
   void Measure(InboundCall& call, absl::Time now) override;
   void OnToldCallFailed() override { ++told_failures_; }
   ParcelSink& parcels() override { return channels_; }
   Floors& floors() override { return channels_.floors(); }
-  Quotas& quotas() override { return quotas_; }
+  AnswerQuotas& quotas() override { return quotas_; }
   void DeliverSoon(ShardId shard) override { channels_.DeliverSoon(shard); }
   void Wake() override { ticker_.Wake(); }
-  void MarkDue(ShardId shard) override { copies_.MarkDue(shard); }
+  void MarkDue(ShardId shard) override { local_shards_.MarkDue(shard); }
   const Registry& registry() const override { return self_.registry; }
   Router& router() override { return router_; }
   CallTimes& TimesOf(uint64_t type) override { return times_.at(type); }
   const WorkerExtensions& extensions() const override { return extensions_; }
-  WorkerExtension* FollowerOf(const ActorId& actor) const override {
-    return self_.follower != nullptr && self_.follower->Follows(actor) ? self_.follower : nullptr;
+  WorkerExtension* TracerOf(const ActorId& actor) const override {
+    return self_.tracer != nullptr && self_.tracer->Traces(actor) ? self_.tracer : nullptr;
   }
   void OnTurn(ShardId shard, const ActorId& actor) override {
     for (const auto& extension : extensions_) extension->OnTurn(shard, actor, slice_.asked());
@@ -184,7 +184,7 @@ class Worker final : public WorkerBody,
 
   std::optional<ShardId> ShardFor(const CallHeader& header) const;
   size_t OwnerOf(const ActorId& actor) const;
-  LocalShard* ServingCopyOf(const ActorId& actor) const;  // Null unless this worker serves it.
+  LocalShard* ServingReplicaOf(const ActorId& actor) const;  // Null unless this worker serves it.
   void AnswerSchema(InboundCall& call) const;
   void CallPool(kj::Own<InboundCall> call);
   void Deliver(kj::Own<InboundCall> call, std::optional<ShardId> shard);
@@ -202,10 +202,10 @@ class Worker final : public WorkerBody,
   const ClusterClock& cluster_clock_;
   LinkPool links_;
   Router router_;
-  Quotas quotas_{*self_.options.memory};
+  AnswerQuotas quotas_{*self_.options.memory};
   Router::Caller own_caller_;
   kj::Own<CallOrigin> own_origin_;
-  ShardCopies copies_;
+  LocalShards local_shards_;
   ReplicaTraffic traffic_;
   ChannelTraffic channels_;
   InboundLinks inbound_;

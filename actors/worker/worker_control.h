@@ -32,7 +32,7 @@ class WorkerControl {
   // Passes parcels to the worker that has their shards. They are lost if its inbox is full.
   virtual void ForwardParcels(size_t to, std::string parcels) = 0;
   // Likewise for the encoded ReplicaMessages of the node `from`. They are also lost if many wait.
-  virtual void ForwardMessages(size_t to, CopyId from, std::string messages) = 0;
+  virtual void ForwardMessages(size_t to, ReplicaId from, std::string messages) = 0;
   // Passes the encoded StatusFrame of the whole node to `done`.
   virtual void Status(size_t worker, kj::Function<void(Payload)> done) = 0;
   // Runs `work` on the control loop, and `done` when its promise has resolved.

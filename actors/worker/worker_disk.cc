@@ -13,7 +13,7 @@ WorkerDisk::WorkerDisk(WorkerSelf& self, OnWritten written)
     using enum StoredShard::Checkpoint;
     if (self.WorkerOf(shard) != self.options.index) continue;
     if (stored.checkpoint == kErased) {
-      ShardJournal(shard).EraseCheckpoint(stored.sequence, changes_);
+      ShardRecords(shard).EraseCheckpoint(stored.sequence, changes_);
       write_.RequestLast();
     }
     if (stored.checkpoint != kValid && stored.entries.empty()) continue;
@@ -46,10 +46,10 @@ kj::Promise<void> WorkerDisk::OrEnd(kj::Promise<void> operation) {
   });
 }
 
-kj::Promise<void> WorkerDisk::Restore(ShardId shard, kj::Function<void(RestoredCopy&&)> begin) {
+kj::Promise<void> WorkerDisk::Restore(ShardId shard, kj::Function<void(RestoredReplica&&)> begin) {
   auto stored = unclaimed_.extract(shard);
   if (stored.empty())
-    return OrEnd(kj::evalLater([] { return RestoredCopy(); }).then(kj::mv(begin)));
+    return OrEnd(kj::evalLater([] { return RestoredReplica(); }).then(kj::mv(begin)));
   constexpr size_t kRestoredAtOnce = 3;  // A disk serves several reads as fast as one.
   kj::Promise<void> turn = kj::READY_NOW;
   if (restores_.size() == kRestoredAtOnce) {
@@ -58,7 +58,7 @@ kj::Promise<void> WorkerDisk::Restore(ShardId shard, kj::Function<void(RestoredC
   }
   auto ended = kj::newPromiseAndFulfiller<void>();
   auto read = turn.then([this, shard, stored = std::move(stored.mapped())]() mutable {
-    return ShardJournal(shard).Load(self_.host, *self_.options.records, std::move(stored),
+    return ShardRecords(shard).Load(self_.host, *self_.options.records, std::move(stored),
                                     self_.options.replica.resident_bytes);
   });
   restores_.push_back(kj::mv(ended.promise));
@@ -76,10 +76,10 @@ void WorkerDisk::Write(ShardId shard, const DiskWrite& write) {
   state.logged = write.kind == DiskWrite::Kind::kEntry;
   const Receipt receipt{shard, state.erasures, write.number};
   if (state.logged) {
-    ShardJournal(shard).WriteEntry(++last_sequence_, write, entries_);
+    ShardRecords(shard).WriteEntry(++last_sequence_, write, entries_);
     entry_receipts_.push_back(receipt);
   } else {
-    ShardJournal(shard).WriteCheckpoint(++last_sequence_, write, changes_);
+    ShardRecords(shard).WriteCheckpoint(++last_sequence_, write, changes_);
     checkpoint_receipts_.push_back(receipt);
     unwritten_image_bytes_ += write.images.bytes().size();
     gathered_image_bytes_ += write.images.bytes().size();
@@ -97,8 +97,8 @@ void WorkerDisk::EraseData(ShardId shard) {
   Shard& state = At(shard);
   if (!state.exists) return;
   state.exists = state.logged = false;
-  ShardJournal(shard).EraseInLog(++last_sequence_, entries_);
-  ShardJournal(shard).EraseCheckpoint(last_sequence_, changes_);
+  ShardRecords(shard).EraseInLog(++last_sequence_, entries_);
+  ShardRecords(shard).EraseCheckpoint(last_sequence_, changes_);
   write_.RequestLast();
 }
 
@@ -142,7 +142,7 @@ void WorkerDisk::Read(ShardId shard, DiskRead read, OnRead then) {
 
 void WorkerDisk::BeginReads(ReadQueue& queue) {
   struct Job {
-    ShardJournal journal;
+    ShardRecords shard_records;
     DiskRead read;
     ReadImages result = {};
   };
@@ -152,11 +152,11 @@ void WorkerDisk::BeginReads(ReadQueue& queue) {
     std::vector<OnRead> callers;
     for (; !queue.waiting.empty() && jobs->size() < queue.at_once; queue.waiting.pop_front()) {
       WaitingRead& next = queue.waiting.front();
-      jobs->push_back({ShardJournal(next.shard), std::move(next.read)});
+      jobs->push_back({ShardRecords(next.shard), std::move(next.read)});
       callers.push_back(kj::mv(next.then));
     }
     auto done = OrEnd(self_.host.OffloadRead([jobs, records = self_.options.records] {
-      for (Job& job : *jobs) job.result = job.journal.Read(*records, job.read);
+      for (Job& job : *jobs) job.result = job.shard_records.Read(*records, job.read);
     }));
     const auto began = reads_began_.insert(reads_began_.end(), self_.Now() - self_.stalled);
     self_.tasks.add(done.then([this, &queue, jobs, began, callers = std::move(callers)]() mutable {

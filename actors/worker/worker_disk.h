@@ -1,5 +1,5 @@
-// WorkerDisk: reads and writes the durable copies of one worker. All that they log in one round of
-// the event loop is one append to the node's write-ahead log.
+// WorkerDisk: reads and writes the durable replicas of one worker. All that they log in one round
+// of the event loop is one append to the node's write-ahead log.
 //
 // For one event loop only. If an operation fails, the node stops using the disk, because it is not
 // known what is on it. The promise of that operation then never resolves.
@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "troupe/actors/replication/shard_journal.h"
+#include "troupe/actors/replication/shard_records.h"
 #include "troupe/actors/worker/worker_self.h"
 #include "troupe/runtime/deferred.h"
 
@@ -27,7 +27,7 @@ class WorkerDisk {
   // Returns the shards that an earlier process has left, and that were neither restored nor erased.
   std::vector<ShardId> Unclaimed() const;
   // Reads a few shards at a time, and passes each to its `begin`.
-  kj::Promise<void> Restore(ShardId shard, kj::Function<void(RestoredCopy&&)> begin);
+  kj::Promise<void> Restore(ShardId shard, kj::Function<void(RestoredReplica&&)> begin);
   void Write(ShardId shard, const DiskWrite& write);
   using OnRead = kj::Function<void(const ReadImages& read)>;
   void Read(ShardId shard, DiskRead read, OnRead then);
@@ -52,7 +52,7 @@ class WorkerDisk {
   struct Shard {
     bool exists = false;  // The disk has data of it.
     bool logged = false;
-    uint32_t erasures = 0;  // Tells the writes of a copy from those of the copy before it.
+    uint32_t erasures = 0;  // Tells the writes of a replica from those of the replica before it.
   };
   struct Receipt {
     ShardId shard;

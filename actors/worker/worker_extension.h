@@ -19,7 +19,7 @@ class Link;
 class LinkPool;
 class LocalShard;
 class Router;
-class ShardCopies;
+class LocalShards;
 class TurnSlice;
 struct WorkerSelf;
 struct WorkerStatus;
@@ -30,7 +30,7 @@ struct WorkerParts {
   LinkPool& links;
   Router& router;
   TurnSlice& slice;
-  ShardCopies& copies;
+  LocalShards& local_shards;
   absl::flat_hash_map<uint64_t, CallTimes>& times;  // By type.
 };
 
@@ -50,10 +50,10 @@ class WorkerExtension {
   // ---- Looking on
 
   virtual void OnTurn(ShardId, const ActorId&, absl::Time /*now*/) {}  // A turn begins.
-  // Called only for WorkerSelf::follower. If Follows() returns true, the actor's calls pass through
-  // Follow(), which may wrap them.
-  virtual bool Follows(const ActorId&) const { return false; }
-  virtual void Follow(kj::Own<InboundCall>&) {}
+  // Called only for WorkerSelf::tracer. If Traces() returns true, the actor's calls pass through
+  // Trace(), which may wrap them.
+  virtual bool Traces(const ActorId&) const { return false; }
+  virtual void Trace(kj::Own<InboundCall>&) {}
 
   // ---- Time and status
 

@@ -50,7 +50,7 @@ struct WorkerSelf {
   WorkerMemory memory{*options.memory};
   Congestion congestion = {};
   PeerBuffers buffers{host.timer(), options.memory->buffers()};  // Of the worker's clients.
-  WorkerExtension* follower = nullptr;  // Set by an extension while it follows the calls of actors.
+  WorkerExtension* tracer = nullptr;  // Set by an extension while it traces the calls of actors.
 
   absl::Time Now() const { return host.clock().Now(); }
   absl::Time Recent() const { return host.clock().Recent(); }

@@ -1,4 +1,4 @@
-# Kubernetes takes down only one node at a time, for example when it empties a computer.
+# Kubernetes takes down only one node at a time, for example when it empties a machine.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

@@ -26,7 +26,7 @@ spec:
       # Without this, Kubernetes would set variables such as TROUPE_PORT for a service called troupe.
       enableServiceLinks: false
       automountServiceAccountToken: false  # A node never talks to Kubernetes.
-      # Not two nodes on one computer, if possible.
+      # Not two nodes on one machine, if possible.
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:

@@ -9,8 +9,8 @@ groups:
         expr: troupe_cluster_map_version == on(cluster) group_left() max by(cluster) (troupe_cluster_map_version)
 
       # An update or a reboot is over earlier. Use the time of --rebuild-after.
-      - alert: TroupeNodeExcluded
-        expr: max by(cluster) (troupe_cluster_nodes{state="excluded"} and on(instance) troupe:newest) > 0
+      - alert: TroupeNodeDown
+        expr: max by(cluster) (troupe_cluster_nodes{state="down"} and on(instance) troupe:newest) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -36,14 +36,14 @@ groups:
         expr: max by(cluster) (troupe_cluster_shards_lost and on(instance) troupe:newest) > 0
         labels: { severity: critical }
         annotations:
-          summary: "{{ $value }} shards of cluster {{ $labels.cluster }} have lost all their copies"
+          summary: "{{ $value }} shards of cluster {{ $labels.cluster }} have lost all their replicas"
 
-      - alert: TroupeCopiesMissing
+      - alert: TroupeReplicasMissing
         expr: max by(cluster) (troupe_cluster_shards_incomplete and on(instance) troupe:newest) > 0
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $value }} shards of cluster {{ $labels.cluster }} have had too few copies for 15 minutes"
+          summary: "{{ $value }} shards of cluster {{ $labels.cluster }} have had too few replicas for 15 minutes"
 
       - alert: TroupeShardsStalled
         expr: troupe_shards_stalled > 0
@@ -94,7 +94,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} keeps {{ $value }} dead letters: see `troupe dead-letters`"
 
-      # For a backup each night, which may take some hours. A node without copies knows of no backup.
+      # For a backup each night, which may take some hours. A node without replicas knows of no backup.
       - alert: TroupeBackupOld
         expr: time() - (max by(cluster) (troupe_last_backup_timestamp_seconds) > 0) > 30 * 3600
         for: 5m
@@ -185,4 +185,4 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "No majority of the voters answers {{ $labels.instance }}"
-          description: "Without it, no other node can take over. Start the nodes that are down, or mend the network."
+          description: "Without it, no other node can take over. Start the nodes that are down, or fix the network."

@@ -8,7 +8,7 @@
 namespace troupe {
 
 void Absences::LookAtPlaces(const ClusterState& map) {
-  std::set<CopyId> reserved, learning;
+  std::set<ReplicaId> reserved, learning;
   for (const ShardEntry& shard : map.shards) {
     reserved.insert(shard.reserved.begin(), shard.reserved.end());
     if (!awaited_since_.empty()) learning.insert(shard.learners.begin(), shard.learners.end());
@@ -25,10 +25,11 @@ void Absences::EndGraces(const ClusterState& map, std::vector<Command>& plan) co
   const MembershipOptions& options = self_.options;
   for (const auto& [name, since] : awaited_since_) {
     const NodeEntry* node = map.FindNode(name);
-    if (node == nullptr || node->state != NodeState::kExcluded) continue;
+    if (node == nullptr || node->state != NodeState::kDown) continue;
     absl::Duration grace = std::min(options.rebuild_after, options.forget_after);
     if (node->replaced) grace = std::min(grace, options.times.replaced);
-    if (self_.Now() - since >= grace) plan.push_back(EndGrace{name, node->boot, node->generation});
+    if (self_.Now() - since >= grace)
+      plan.push_back(EndGrace{name, node->boot, node->readmissions});
   }
 }
 
@@ -36,26 +37,26 @@ void Absences::Look(const ClusterState& map) {
   LookAtPlaces(map);
   const auto before = std::exchange(silent_since_, {});
   for (const NodeEntry& node : map.nodes) {
-    if (node.state != NodeState::kExcluded || node.name == self_.name()) continue;
+    if (node.state != NodeState::kDown || node.name == self_.name()) continue;
     const auto member = gossip_.swim().Find(node.name);
     if (member && member->id.nonce == node.nonce && member->IsHere()) continue;
-    const Exclusion exclusion{node.boot, node.generation};
-    const auto known = before.find(exclusion);
-    silent_since_[exclusion] = known == before.end() ? self_.Now() : known->second;
+    const Absence absence{node.boot, node.readmissions};
+    const auto known = before.find(absence);
+    silent_since_[absence] = known == before.end() ? self_.Now() : known->second;
   }
 }
 
 std::optional<Command> Absences::Plan(const ClusterState& map) const {
   const absl::Duration longest = self_.options.forget_after;
   if (longest == absl::InfiniteDuration()) return std::nullopt;
-  for (const auto& [exclusion, since] : silent_since_) {
-    const NodeEntry* node = map.FindBoot(exclusion.first);
+  for (const auto& [absence, since] : silent_since_) {
+    const NodeEntry* node = map.FindBoot(absence.first);
     if (node == nullptr) continue;
     const absl::Duration wait = node->replaced ? self_.options.times.replaced : longest;
     if (self_.Now() - since < std::min(wait, longest)) continue;
     // NextStepOf() checks this, too, but copies the map for it.
     if (!CheckUnneeded(map, *node).ok()) continue;
-    auto step = NextStepOf(RemoveNode{node->name, node->boot, exclusion.second}, map);
+    auto step = NextStepOf(RemoveNode{node->name, node->boot, absence.second}, map);
     if (step.ok()) return *std::move(step);
   }
   return std::nullopt;

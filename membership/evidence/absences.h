@@ -1,5 +1,5 @@
-// Absences: knows for how long each excluded node has been away. Plans to give up the places of its
-// copies, and to forget it once the cluster no longer needs it (docs/protocol.md P2.14, P2.15).
+// Absences: knows for how long each down node has been away. Plans to give up the places of its
+// replicas, and to forget it once the cluster no longer needs it (docs/protocol.md P2.14, P2.15).
 //
 // Every node counts, so that a new coordinator need not begin again. No I/O. Threads: use it only
 // on the control loop.
@@ -22,7 +22,7 @@ class Absences {
  public:
   Absences(const Self& self, GossipShell& gossip) : self_(self), gossip_(gossip) {}
 
-  // Notes which excluded nodes gossip takes for dead. Call this at least once a second.
+  // Notes which down nodes gossip takes for dead. Call this at least once a second.
   void Look(const ClusterState& map);
   // Appends the commands that give up reserved places, if any are due.
   void EndGraces(const ClusterState& map, std::vector<Command>& plan) const;
@@ -32,11 +32,11 @@ class Absences {
  private:
   void LookAtPlaces(const ClusterState& map);
 
-  using Exclusion = std::pair<Boot, uint64_t>;  // The boot and generation of an excluded node.
+  using Absence = std::pair<Boot, uint64_t>;  // The boot and readmission count of a down node.
 
   const Self& self_;
   GossipShell& gossip_;
-  std::map<Exclusion, absl::Time> silent_since_;
+  std::map<Absence, absl::Time> silent_since_;
   // By name, and until the node has caught up. A node that keeps crashing thus gets one grace.
   std::map<std::string, absl::Time> awaited_since_;
 };

@@ -11,18 +11,19 @@
 namespace troupe {
 namespace {
 
-// How long to wait after a new map before looking for missing copies of shards, because maps change
-// in bursts.
+// How long to wait after a new map before looking for missing replicas of shards, because maps
+// change in bursts.
 constexpr absl::Duration kRepairDelay = absl::Milliseconds(20);
-// How often to look again for missing copies of shards, and to retry refused commands.
+// How often to look again for missing replicas of shards, and to retry refused commands.
 constexpr absl::Duration kRepairAgain = absl::Milliseconds(500);
 constexpr size_t kRepairsAtOnce = 256;
-// How many copies a node may receive or send at once. Copying data slows down calls.
-constexpr size_t kCopiesMovedAtOnce = 4;
+// How many replicas a node may receive or send at once. Copying data slows down calls.
+constexpr size_t kReplicasMovedAtOnce = 4;
 // The pause before the first of them. Nodes often start together, which is work enough.
 constexpr absl::Duration kMoreNodesMayJoin = absl::Seconds(1);
 constexpr int kBalancePauses = 8;  // Later pauses, as a multiple of the time that a step has taken.
-// How long the voters do not become fewer while an excluded one lives, and may be back soon (P2.6).
+// How long the voters do not become fewer while one that is marked down lives, and may be back soon
+// (P2.6).
 constexpr absl::Duration kVoterMayReturn = absl::Seconds(5);
 // The same while a node drains. If all are told to end, their signals do not come at quite the same
 // time, and the cluster must not come to depend on the last of them (P2.13).
@@ -71,13 +72,13 @@ std::string Coordination::CoordinatorName() const {
 
 // The coordinator acts only while it sees a majority of the voters. Without a majority, no change
 // of the map takes effect now. But a command that is proposed now could take effect later, when the
-// voters are back, and exclude nodes that were never dead.
+// voters are back, and mark down nodes that were never dead.
 bool Coordination::Coordinates() {
   UpdateOrder();
   return shell_.IsFirst() && !self_.leaving && voters_.IsMajority();
 }
 
-// Links are the first to show a killed process, and gossip a computer without power.
+// Links are the first to show a killed process, and gossip a machine without power.
 bool Coordination::Reaches(const VoterId& voter) const {
   const NodeEntry* node = maps_.map()->FindNode(voter.node);
   if (node == nullptr || !voters_.SeesAlive(voter)) return false;
@@ -100,7 +101,7 @@ void Coordination::Repair() {
   if (VotersAreWhole(*maps_.map())) {
     if (auto step = absences_.Plan(*maps_.map())) plan.push_back(*std::move(step));
   }
-  Balance balance = PlanBalance(*maps_.map(), kCopiesMovedAtOnce);
+  Balance balance = PlanBalance(*maps_.map(), kReplicasMovedAtOnce);
   LogBalance(balance);
   if (!balancing_) balanced_ = next_balance_ = absl::InfiniteFuture();
   if (!balance.commands.empty() && TakeTurnToBalance())
@@ -125,7 +126,7 @@ bool Coordination::TakeTurnToBalance() {
   return true;
 }
 
-// The plan knows only the map, which does not say which of the excluded voters live.
+// The plan knows only the map, which does not say which of the voters that are marked down live.
 void Coordination::KeepLiveVoters(std::vector<Command>& plan) {
   const absl::Time since =
       std::min(std::exchange(voters_kept_since_, absl::InfiniteFuture()), self_.Now());
@@ -134,7 +135,7 @@ void Coordination::KeepLiveVoters(std::vector<Command>& plan) {
   AvoidOwnSlowDisk(*change);
   const auto may_return = [this](const VoterId& voter) {
     const NodeEntry* node = maps_.map()->FindNode(voter.node);
-    return node != nullptr && node->state == NodeState::kExcluded && voters_.SeesAlive(voter);
+    return node != nullptr && node->state == NodeState::kDown && voters_.SeesAlive(voter);
   };
   const auto unlinked = [this](const VoterId& voter) {
     return voter.node != self_.name() && links_.PeerOf(voter.node) == nullptr;
@@ -143,7 +144,7 @@ void Coordination::KeepLiveVoters(std::vector<Command>& plan) {
   for (const VoterId& voter : from) {
     if (!may_return(voter) || unlinked(voter) || std::ranges::count(to, voter) > 0) continue;
     // A new process of that name may have lost the disk, and the vote with it.
-    if (!voters_.ViewOf(voter).registered) continue;
+    if (!voters_.ViewOf(voter).joined) continue;
     if (const auto worse = std::ranges::find_if(to, unlinked); worse != to.end()) *worse = voter;
   }
   std::ranges::sort(to);
@@ -159,7 +160,7 @@ void Coordination::KeepLiveVoters(std::vector<Command>& plan) {
 }
 
 // Returns how long the voters must not become fewer. A draining process that has ended, as after a
-// stop of all nodes, will not leave: its node either registers again or is excluded.
+// stop of all nodes, will not leave: its node either joins again or is marked down.
 absl::Duration Coordination::WaitForDrainingNodes() const {
   absl::Duration wait;
   for (const NodeEntry& node : maps_.map()->nodes) {
@@ -182,8 +183,8 @@ void Coordination::AvoidOwnSlowDisk(SetPendingVoters& change) const {
   }
 }
 
-// Looks at the shards whose primary is on this node. If this node cannot reach enough copies of
-// such a shard, asks the coordinator for new copies (learners) on nodes that this node can reach.
+// Looks at the shards whose primary is on this node. If this node cannot reach enough replicas of
+// such a shard, asks the coordinator for new replicas (learners) on nodes that this node can reach.
 void Coordination::AskForLearners() {
   if (self_.boot == 0) return;
   const auto reaches = [this](const NodeEntry& node) {
@@ -198,8 +199,8 @@ void Coordination::AskForLearners() {
 void Coordination::LogBalance(const Balance& balance) {
   const bool moves = !balance.under_way.empty() || !balance.commands.empty();
   if (moves == std::exchange(balancing_, moves)) return;
-  if (moves) self_.log().Info("copies of shards move, so that each node has its share of them");
-  if (!moves) self_.log().Info("each node has its share of the copies");
+  if (moves) self_.log().Info("replicas of shards move, so that each node has its share of them");
+  if (!moves) self_.log().Info("each node has its share of the replicas");
 }
 
 }  // namespace troupe

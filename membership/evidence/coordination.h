@@ -1,12 +1,12 @@
 // Coordination: finds out which voter is the coordinator. If this node is the coordinator, proposes
-// to replace missing copies of shards, to spread all copies evenly over the nodes, and to forget
-// nodes that have gone.
+// to replace missing replicas of shards, to spread all replicas evenly over the nodes, and to
+// forget nodes that have gone.
 //
-// PlanRepairs() and PlanBalance() decide which commands to propose. A new copy of a shard is a
+// PlanRepairs() and PlanBalance() decide which commands to propose. A new replica of a shard is a
 // learner until it has caught up. If the coordinator has put a learner on a node that the shard's
 // primary cannot reach, the primary's node asks for a learner on a node that it can reach.
 //
-// Threads: use it only on the control loop. Call Coordinates() only when there is a map.
+// Threads: use it only on the control loop. Call Coordinates() only when there is a cluster map.
 #pragma once
 
 #include <string>
@@ -69,8 +69,8 @@ class Coordination {
   std::string logged_coordinator_;
   absl::Time balanced_ = absl::InfiniteFuture();      // When the last step was proposed.
   absl::Time next_balance_ = absl::InfiniteFuture();  // Until that step has made room for more.
-  bool balancing_ = false;  // True if copies moved at the last look. Only changes are logged.
-  Alarm alarm_;             // Rings when it is time to look for missing copies of shards.
+  bool balancing_ = false;  // True if replicas moved at the last look. Only changes are logged.
+  Alarm alarm_;             // Rings when it is time to look for missing replicas of shards.
   Tasks tasks_;
 };
 

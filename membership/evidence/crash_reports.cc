@@ -14,7 +14,7 @@ namespace troupe {
 
 namespace {
 
-// Usually the coordinator puts a bug into the map, with the exclusion. If that has not happened
+// Usually the coordinator puts a bug into the map, with the MarkDown. If that has not happened
 // after this time, each voter that knows of the bug reports it.
 constexpr absl::Duration kReportCrashAfter = absl::Milliseconds(100);
 constexpr absl::Duration kReportCrashLimit = absl::Seconds(2);
@@ -125,7 +125,7 @@ kj::Promise<void> CrashReports::ReportLastCrash() {
   const auto note = self_.machine.last_crash();
   if (!note) return kj::READY_NOW;
   const auto plain = Decrypt(*note);
-  // The note has the time of this computer's own clock.
+  // The note has the time of this machine's own clock.
   const ClusterClock& clock = ClusterClock::Of(self_.host);
   const absl::Time at =
       std::min(absl::FromUnixSeconds(note->unix_seconds) - clock.OwnClockAhead(), clock.Now());
@@ -138,7 +138,7 @@ kj::Promise<void> CrashReports::ReportLastCrash() {
 kj::Promise<void> CrashReports::Report(Bug bug) {
   const auto same = [&bug](const Bug& known) { return known.boot == bug.boot && known.is_crash(); };
   if (std::ranges::any_of(maps_.map()->bugs, same)) return kj::READY_NOW;
-  return shell_.Execute(Exclude{.node = bug.node, .boot = bug.boot, .bug = bug}, kReportCrashLimit)
+  return shell_.Execute(MarkDown{.node = bug.node, .boot = bug.boot, .bug = bug}, kReportCrashLimit)
       .then([this](absl::Status&& status) {
         return self_.host.timer().afterDelay(status.ok() ? 0 * kj::SECONDS
                                                          : ToKj(kReportCrashAfter));

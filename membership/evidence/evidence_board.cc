@@ -13,24 +13,24 @@ const NodeEntry* FindLiving(const ClusterState& map, const std::string& name, Bo
   return node != nullptr && node->boot == boot && node->alive() ? node : nullptr;
 }
 
-// Returns the computer that a node runs on, judging by its address.
-std::string ComputerOf(const NodeEntry& node) {
+// Returns the machine that a node runs on, judging by its address.
+std::string MachineOf(const NodeEntry& node) {
   if (node.addresses.empty()) return node.name;
   const std::string& address = node.addresses.front();
   return address.substr(0, address.rfind(':'));
 }
 
 // Returns true if most nodes would be left without `node`, and each of its shards would keep an
-// in-sync copy, and could get enough of them again.
+// in-sync replica, and could get enough of them again.
 bool CanDoWithout(const ClusterState& map, const NodeEntry& node) {
   const auto is_member = [](const NodeEntry& one) { return one.state != NodeState::kLeft; };
   const ptrdiff_t left = std::ranges::count_if(map.nodes, &NodeEntry::alive) - 1;
   if (2 * left <= std::ranges::count_if(map.nodes, is_member)) return false;
   ClusterState without = map;
-  std::ranges::find(without.nodes, node.name, &NodeEntry::name)->state = NodeState::kExcluded;
-  const std::vector<size_t> possible = CopiesWanted(without, Copies(without));
+  std::ranges::find(without.nodes, node.name, &NodeEntry::name)->state = NodeState::kDown;
+  const std::vector<size_t> possible = ReplicasWanted(without, ReplicaNodes(without));
   for (ShardId id = 0; id < map.shards.size(); ++id) {
-    const CopySet& isr = map.shards[id].isr;
+    const ReplicaSet& isr = map.shards[id].isr;
     if (!Contains(isr, node.boot)) continue;
     if (isr.size() < 2 || possible[map.RoleOf(id)] < map.min_isr(id)) return false;
   }
@@ -41,14 +41,15 @@ bool CanDoWithout(const ClusterState& map, const NodeEntry& node) {
 
 void EvidenceBoard::Add(absl::Time now, const ClusterState& map, const EvidenceReport& report) {
   if (FindLiving(map, report.subject, report.boot) == nullptr) return;
-  const NodeEntry* observer = map.FindNode(report.observer);
-  if (observer == nullptr || report.observer == report.subject) return;
-  // An excluded observer may itself be cut off. So only its proof of death counts, the subject's
-  // own words, and its report about the last two nodes: nobody else can say which is at fault.
+  const NodeEntry* reporter = map.FindNode(report.reporter);
+  if (reporter == nullptr || report.reporter == report.subject) return;
+  // A reporter that is marked down may itself be cut off. So only its proof of death counts, the
+  // subject's own words, and its report about the last two nodes: nobody else can say which is at
+  // fault.
   const bool sure = report.kind == Sighting::kExited || report.kind == Sighting::kStranded;
   const bool breaks_tie = report.kind == Sighting::kUnlinked &&
                           std::ranges::count_if(map.nodes, &NodeEntry::alive) == 2;
-  if (!observer->alive() && !sure && !breaks_tie) return;
+  if (!reporter->alive() && !sure && !breaks_tie) return;
   Subject& subject = subjects_[report.subject];
   if (subject.boot != report.boot) {
     subject = Subject{};
@@ -58,19 +59,19 @@ void EvidenceBoard::Add(absl::Time now, const ClusterState& map, const EvidenceR
   subject.last = now;
   switch (report.kind) {
     case Sighting::kLost:
-      subject.lost[report.observer] = now;
+      subject.lost[report.reporter] = now;
       break;
     case Sighting::kRefused:
-      subject.refused[report.observer] = now;
+      subject.refused[report.reporter] = now;
       break;
     case Sighting::kVanished:
-      subject.vanished[report.observer] = now;
+      subject.vanished[report.reporter] = now;
       break;
     case Sighting::kUnlinked:
-      subject.unlinked[report.observer] = now;
+      subject.unlinked[report.reporter] = now;
       [[fallthrough]];
     case Sighting::kCutOff:
-      subject.cut_off[report.observer] = now;
+      subject.cut_off[report.reporter] = now;
       break;
     case Sighting::kExited:
       subject.exited = true;
@@ -80,7 +81,7 @@ void EvidenceBoard::Add(absl::Time now, const ClusterState& map, const EvidenceR
       break;
     case Sighting::kSuspected:
       subject.suspected = true;
-      if (subject.vanished.empty()) return;  // A suspicion is not enough to exclude a node.
+      if (subject.vanished.empty()) return;  // A suspicion is not enough to mark a node down.
       break;
     case Sighting::kStranded:
       subject.stranded = std::min(subject.stranded, now);
@@ -100,24 +101,24 @@ void EvidenceBoard::AddCrash(absl::Time now, const ClusterState& map, const Bug&
 }
 
 // Returns true if at least two other nodes have lost their links to the node. One is enough if
-// there is only one other node. Nodes on the same computer count as one, unless all nodes are on
-// that computer.
-bool EvidenceBoard::AgreedByObservers(absl::Time now, const ClusterState& map,
+// there is only one other node. Nodes on the same machine count as one, unless all nodes are on
+// that machine.
+bool EvidenceBoard::AgreedByReporters(absl::Time now, const ClusterState& map,
                                       const std::string& node, const Subject& subject) const {
-  std::set<std::string> all_computers, computers;
-  size_t others = 0, observers = 0;
+  std::set<std::string> all_machines, machines;
+  size_t others = 0, reporters = 0;
   for (const NodeEntry& other : map.nodes) {
     if (other.state == NodeState::kLeft) continue;
-    all_computers.insert(ComputerOf(other));
-    if (other.name == node || other.state == NodeState::kExcluded) continue;
+    all_machines.insert(MachineOf(other));
+    if (other.name == node || other.state == NodeState::kDown) continue;
     if (subjects_.contains(other.name) && subjects_.at(other.name).exited) continue;
     ++others;
     auto at = subject.lost.find(other.name);
     if (at == subject.lost.end() || now - at->second > options_.window) continue;
-    ++observers;
-    computers.insert(ComputerOf(other));
+    ++reporters;
+    machines.insert(MachineOf(other));
   }
-  const size_t counted = all_computers.size() == 1 ? observers : computers.size();
+  const size_t counted = all_machines.size() == 1 ? reporters : machines.size();
   return others > 0 && counted >= std::min<size_t>(2, others);
 }
 
@@ -127,10 +128,10 @@ bool EvidenceBoard::ManySay(absl::Time now, const ClusterState& map,
                             const std::map<std::string, absl::Time>& reports,
                             absl::Time since) const {
   if (reports.empty()) return false;
-  const auto observers = std::ranges::count_if(reports, [&](const auto& seen) {
+  const auto reporters = std::ranges::count_if(reports, [&](const auto& seen) {
     return seen.second >= since && now - seen.second <= options_.window;
   });
-  return observers >=
+  return reporters >=
          std::min<ptrdiff_t>(3, std::ranges::count_if(map.nodes, &NodeEntry::alive) / 2 + 1);
 }
 
@@ -191,12 +192,12 @@ EvidenceBoard::Verdict EvidenceBoard::Judge(absl::Time now, const ClusterState& 
     return seen.second >= sign && now - seen.second <= options_.window;
   });
   if (!refused || MostAreLost(now, map)) return Verdict::kNothing;
-  if (!AgreedByObservers(now, map, node, subject)) return Verdict::kNothing;
+  if (!AgreedByReporters(now, map, node, subject)) return Verdict::kNothing;
   return options_.trust_refused ? Verdict::kProven : Verdict::kShown;
 }
 
 // Returns the kind of evidence against a node: proof of death, silence in gossip, or broken links.
-// The kind decides how long the coordinator waits before it excludes the node. The wait
+// The kind decides how long the coordinator waits before it marks the node down. The wait
 // gives it time to detect other nodes that have failed in the same way at the same moment.
 EvidenceBoard::Grounds EvidenceBoard::GroundsOf(Verdict verdict, const Subject& subject) {
   if (verdict == Verdict::kProven) return Grounds::kProof;
@@ -215,8 +216,8 @@ absl::Duration EvidenceBoard::WaitFor(Grounds grounds) const {
   return absl::ZeroDuration();
 }
 
-// Returns true if the exclusion of a node should wait, because there is some evidence against
-// another node, but not enough yet. A moment later, both nodes may be excluded together. Ignores
+// Returns true if marking a node down should wait, because there is some evidence against
+// another node, but not enough yet. A moment later, both nodes may be marked down together. Ignores
 // old evidence, and nodes that were heard after the evidence against them.
 bool EvidenceBoard::MustWait(absl::Time now, const ClusterState& map, Grounds grounds,
                              const LastSign& last_sign) const {
@@ -261,39 +262,39 @@ std::vector<Command> EvidenceBoard::TakeCut(absl::Time now, const ClusterState& 
       wake_ = std::min({wake_, limit, now + options_.gather});
       continue;
     }
-    cut.push_back(Exclude{
-        name, subject.boot, map.FindNode(name)->generation,
-        grounds == Grounds::kProof ? Exclude::Grounds::kProofOfDeath : Exclude::Grounds::kEvidence,
-        subject.crash});
+    cut.push_back(MarkDown{name, subject.boot, map.FindNode(name)->readmissions,
+                           grounds == Grounds::kProof ? MarkDown::Grounds::kProofOfDeath
+                                                      : MarkDown::Grounds::kEvidence,
+                           subject.crash});
   }
   if (!cut.empty()) wake_ = std::min(wake_, now + options_.again);
   return cut;
 }
 
 // The node with the most broken links goes first, because its own network is probably at fault.
-std::optional<Exclude> EvidenceBoard::OneOfUnlinkedPair(absl::Time now, const ClusterState& map,
-                                                        const std::string& self) const {
-  std::set<std::pair<std::string, std::string>> reports;  // The observer, and the subject.
+std::optional<MarkDown> EvidenceBoard::OneOfUnlinkedPair(absl::Time now, const ClusterState& map,
+                                                         const std::string& self) const {
+  std::set<std::pair<std::string, std::string>> reports;  // The reporter, and the subject.
   std::map<std::string, int> broken;
   for (const auto& [name, subject] : subjects_) {
-    for (const auto& [observer, at] : subject.cut_off) {
-      const NodeEntry* entry = map.FindNode(observer);
+    for (const auto& [reporter, at] : subject.cut_off) {
+      const NodeEntry* entry = map.FindNode(reporter);
       if (now - at > options_.window || entry == nullptr || !entry->alive()) continue;
-      reports.insert({observer, name});
-      ++broken[observer];
+      reports.insert({reporter, name});
+      ++broken[reporter];
       ++broken[name];
     }
   }
   const NodeEntry* worst = nullptr;
-  for (const auto& [observer, name] : reports) {
+  for (const auto& [reporter, name] : reports) {
     // Both ends must say so. But this node gets no reports about itself.
-    if (observer != self && !reports.contains({name, observer})) continue;
+    if (reporter != self && !reports.contains({name, reporter})) continue;
     if (worst != nullptr && broken[name] <= broken[worst->name]) continue;
     const NodeEntry* node = FindLiving(map, name, subjects_.at(name).boot);
     if (node != nullptr && CanDoWithout(map, *node)) worst = node;
   }
   if (worst == nullptr) return std::nullopt;
-  return Exclude{worst->name, worst->boot, worst->generation, Exclude::Grounds::kEvidence};
+  return MarkDown{worst->name, worst->boot, worst->readmissions, MarkDown::Grounds::kEvidence};
 }
 
 void EvidenceBoard::Refute(const std::string& node) {

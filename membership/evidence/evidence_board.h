@@ -1,12 +1,12 @@
 // EvidenceBoard: collects reports about nodes that seem dead, and decides which of these nodes to
-// exclude.
+// mark down.
 //
 // No I/O; not thread-safe. Every voter has an EvidenceBoard. The board gathers reports for a moment
-// before it decides. If other nodes are under suspicion, the exclusion of a dead node waits a
-// little longer. So if a whole rack fails, all its nodes are excluded in one change of the map. A
-// link that breaks only now and then does not change the map. Source: docs/protocol.md P5; after
-// Suresh et al., "Stable and Consistent Membership at Scale with Rapid", 2018. Rapid's low and high
-// watermarks are 1 and 2 here.
+// before it decides. If other nodes are under suspicion, the MarkDown of a dead node waits a
+// little longer. So if a whole rack fails, all its nodes are marked down in one change of the
+// cluster map. A link that breaks only now and then does not change the map. Source:
+// docs/protocol.md P5; after Suresh et al., "Stable and Consistent Membership at Scale with Rapid",
+// 2018. Rapid's low and high watermarks are 1 and 2 here.
 #pragma once
 
 #include <algorithm>
@@ -23,21 +23,21 @@
 namespace troupe {
 
 enum class Sighting : uint8_t {
-  kLost,      // The observer's link to the node has ended.
-  kRefused,   // The node's port refused a new connection of the observer.
-  kVanished,  // The node's kernel acknowledges nothing that the observer sends.
-  kUnlinked,  // The node's datagrams reach the observer, but the observer cannot open a link to it.
-  kCutOff,    // Nothing passes between the node and the observer, but other nodes hear the node.
+  kLost,      // The reporter's link to the node has ended.
+  kRefused,   // The node's port refused a new connection of the reporter.
+  kVanished,  // The node's kernel acknowledges nothing that the reporter sends.
+  kUnlinked,  // The node's datagrams reach the reporter, but the reporter cannot open a link to it.
+  kCutOff,    // Nothing passes between the node and the reporter, but other nodes hear the node.
   kExited,    // Proof of death: the node's process was seen to exit.
   kDead,      // Gossip declared the node dead.
-  // Gossip suspects the node. That alone is no evidence, but the exclusion of other nodes may wait
+  // Gossip suspects the node. That alone is no evidence, but the MarkDown of other nodes may wait
   // until the suspicion is refuted or confirmed.
   kSuspected,
   kStranded,  // The node says itself that no majority of the voters answers it.
 };
 
 struct EvidenceReport {
-  std::string observer;
+  std::string reporter;
   std::string subject;
   Boot boot = 0;  // Boot number of `subject`, the node that the report is about.
   Sighting kind = Sighting::kLost;
@@ -47,17 +47,17 @@ struct EvidenceOptions {
   // How long to gather reports after the first one.
   absl::Duration gather = absl::Milliseconds(10);
   absl::Duration window = absl::Seconds(2);  // Reports older than this do not count.
-  // How long to wait before an Exclude is proposed again, if it was
+  // How long to wait before a MarkDown is proposed again, if it was
   // not chosen.
   absl::Duration again = absl::Milliseconds(200);
-  // How long the exclusion of a node with broken links waits for other nodes whose links broke too,
-  // so that all are excluded together. An observer needs this time to dial the other nodes again.
+  // How long the MarkDown of a node with broken links waits for other nodes whose links broke too,
+  // so that all are marked down together. A reporter needs this time to dial the other nodes again.
   absl::Duration wait_links = absl::Milliseconds(100);
-  // How long the exclusion of a node that gossip declared dead waits for other suspects. This is
+  // How long the MarkDown of a node that gossip declared dead waits for other suspects. This is
   // the shortest time from a suspicion until gossip declares the suspect dead.
   absl::Duration wait_silent = absl::Milliseconds(600);
   // How long a node must say that it is stranded (no majority of the voters answers it) before it
-  // is excluded. The network may work again before this time is over.
+  // is marked down. The network may work again before this time is over.
   absl::Duration stranded = absl::Milliseconds(300);
   // How long this node itself must have heard nothing from a node that others report as vanished.
   absl::Duration silence = absl::Milliseconds(300);
@@ -80,32 +80,32 @@ class EvidenceBoard {
   // the subject is UP or DRAINING.
   void Add(absl::Time now, const ClusterState& map, const EvidenceReport& report);
 
-  // What the reports say about a node. kShown: there is enough evidence to exclude the node.
+  // What the reports say about a node. kShown: there is enough evidence to mark the node down.
   // kProven: there is proof of death.
   enum class Verdict : uint8_t { kNothing, kShown, kProven };
   Verdict Judge(absl::Time now, const ClusterState& map, const std::string& node,
                 const LastSign& last_sign) const;
 
-  // Adds the note of a crashed process. It is enough to exclude the process, but no proof of death,
-  // because the process still runs its handler.
+  // Adds the note of a crashed process. It is enough to mark the process down, but no proof of
+  // death, because the process still runs its handler.
   void AddCrash(absl::Time now, const ClusterState& map, const Bug& bug);
 
-  // Returns the Exclude commands to propose now. Returns none while reports are being gathered, or
-  // while the exclusion of a node waits for other suspected nodes. An Exclude with proof of death
-  // does not wait for other nodes. If the map does not show an Exclude after a while, returns the
-  // same Exclude again.
+  // Returns the MarkDown commands to propose now. Returns none while reports are being gathered, or
+  // while the MarkDown of a node waits for other suspected nodes. A MarkDown with proof of death
+  // does not wait for other nodes. If the map does not show a MarkDown after a while, returns the
+  // same MarkDown again.
   std::vector<Command> TakeCut(absl::Time now, const ClusterState& map, const LastSign& last_sign);
-  // Returns the Exclude of one of two nodes that cannot link to each other, if there are such nodes
-  // and the cluster can do without one. `self` is this node, which is never chosen.
-  std::optional<Exclude> OneOfUnlinkedPair(absl::Time now, const ClusterState& map,
-                                           const std::string& self) const;
+  // Returns the MarkDown of one of two nodes that cannot link to each other, if there are such
+  // nodes and the cluster can do without one. `self` is this node, which is never chosen.
+  std::optional<MarkDown> OneOfUnlinkedPair(absl::Time now, const ClusterState& map,
+                                            const std::string& self) const;
   // Returns the time at which TakeCut() must be called next. Before that, it returns no commands.
   absl::Time wake() const { return wake_; }
   // Makes wake() return `at` or an earlier time. Call this if a command that TakeCut() has returned
   // was not proposed yet.
   void Again(absl::Time at) { wake_ = std::min(wake_, at); }
 
-  // Drops reports about nodes that the map shows as excluded, gone or replaced.
+  // Drops reports about nodes that the map shows as down, gone or replaced.
   void OnMap(const ClusterState& map);
   // Call this when `node` was heard after all. Drops all reports about the node except two kinds:
   // proof of death, and the node's own report that no majority of the voters answers it.
@@ -113,7 +113,7 @@ class EvidenceBoard {
   // Call this when `node` says that a majority of the voters answers it again.
   void Rescue(const std::string& node);
   // Call this when this node loses contact with the majority of the voters (`stranded` is true), or
-  // regains it. Any other node that reports such a loss is excluded after a grace period.
+  // regains it. Any other node that reports such a loss is marked down after a grace period.
   // This call restarts those grace periods, because a node that is cut off cannot judge others.
   void SetStranded(absl::Time now, bool stranded);
 
@@ -123,14 +123,14 @@ class EvidenceBoard {
     // When the first report of the present series came. After the time `window` without reports, a
     // new series begins.
     absl::Time first = absl::InfinitePast();
-    std::map<std::string, absl::Time> lost;  // When each observer lost its link to the node.
+    std::map<std::string, absl::Time> lost;  // When each reporter lost its link to the node.
     std::map<std::string, absl::Time> refused;
     std::map<std::string, absl::Time> vanished;
     std::map<std::string, absl::Time> unlinked;
     std::map<std::string, absl::Time> cut_off;  // Includes `unlinked`.
     // When the last report came.
     absl::Time last = absl::InfinitePast();
-    // The time since which there has been enough evidence to exclude the node.
+    // The time since which there has been enough evidence to mark the node down.
     absl::Time shown = absl::InfiniteFuture();
     // The time since which the node has been reporting that no majority of the voters answers it.
     absl::Time stranded = absl::InfiniteFuture();
@@ -139,7 +139,7 @@ class EvidenceBoard {
     bool dead = false;
     bool suspected = false;
   };
-  // The kind of evidence against a node. It decides how long the exclusion of the node waits for
+  // The kind of evidence against a node. It decides how long the MarkDown of the node waits for
   // other suspected nodes.
   enum class Grounds : uint8_t { kProof, kLinks, kSilence };
   static Grounds GroundsOf(Verdict verdict, const Subject& subject);
@@ -148,7 +148,7 @@ class EvidenceBoard {
   bool MustWait(absl::Time now, const ClusterState& map, Grounds grounds,
                 const LastSign& last_sign) const;
 
-  bool AgreedByObservers(absl::Time now, const ClusterState& map, const std::string& node,
+  bool AgreedByReporters(absl::Time now, const ClusterState& map, const std::string& node,
                          const Subject& subject) const;
   bool HasVanished(absl::Time now, const ClusterState& map, const Subject& subject,
                    absl::Time sign) const;

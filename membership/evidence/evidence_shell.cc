@@ -10,10 +10,11 @@ namespace {
 
 namespace control = wire::control;
 
-constexpr int kFailedDialsOfUnlinked = 2;  // The first may have begun in a cut that has just ended.
+constexpr int kFailedDialsOfUnlinked =
+    2;  // The first may have begun in a partition that has just ended.
 constexpr absl::Duration kReportAgain = absl::Milliseconds(50);
-// If a node on this computer seems dead, the coordinator waits this long for proof that the node's
-// process has exited, before it proposes to exclude the node. With proof, no new primary
+// If a node on this machine seems dead, the coordinator waits this long for proof that the node's
+// process has exited, before it proposes to mark the node down. With proof, no new primary
 // has to wait until the read leases (P4) of the dead node end.
 constexpr absl::Duration kProofWait = absl::Milliseconds(20);
 // If this node's health score is above this limit (0 is the best score), its own network is
@@ -78,7 +79,7 @@ const char* Name(Sighting kind) {
     case Sighting::kCutOff:
       return "cut off";
     case Sighting::kExited:
-      return "process ended";
+      return "process exited";
     case Sighting::kDead:
       return "silent";
     case Sighting::kSuspected:
@@ -97,8 +98,8 @@ EvidenceOptions OptionsOf(const Self& self) {
   options.wait_links = self.options.times.dial;
   options.wait_silent = self.options.swim.suspicion_mult * self.options.swim.probe_interval;
   // `stranded` is how long a node may be out of contact with a majority of the voters before it is
-  // excluded. Let this time grow with the gossip timeouts: long timeouts are chosen for busy
-  // computers, on which the voters answer late. With them, the node has also waited longer before
+  // marked down. Let this time grow with the gossip timeouts: long timeouts are chosen for busy
+  // machines, on which the voters answer late. With them, the node has also waited longer before
   // it says so.
   const absl::Duration waited = self.options.times.answer - FailureTimes().answer;
   options.stranded = std::max(options.stranded, options.wait_silent - options.stranded - waited);
@@ -255,7 +256,7 @@ void EvidenceShell::OnSuspected(const std::string& node, const Id128& nonce) {
 }
 
 // Probes members that were not heard lately, without waiting for their turn. These members may have
-// failed together with the suspect. Then all should be excluded in the same change of the map.
+// failed together with the suspect. Then all should be marked down in the same change of the map.
 void EvidenceShell::LookAround(const std::string& suspect) {
   const absl::Time now = self_.Now();
   const absl::Duration interval = self_.options.swim.probe_interval;
@@ -323,8 +324,8 @@ void EvidenceShell::OnReport(const Introduction& peer, Frame& frame) {
   auto kind = DecodeKind(in.getKind());
   if (!kind) return;
   if (frame.transit() > self_.options.times.answer) return;  // The report is out of date.
-  const NodeEntry* observer = maps_.FindProcess(peer.node, peer.nonce);
-  if (observer == nullptr) return;
+  const NodeEntry* reporter = maps_.FindProcess(peer.node, peer.nonce);
+  if (reporter == nullptr) return;
   const std::string subject(in.getSubject().cStr());
   if (subject == self_.name()) return;  // This node knows that it is alive.
   board_.Add(self_.Now(), *maps_.map(), {peer.node, subject, in.getBoot(), *kind});
@@ -345,9 +346,9 @@ bool EvidenceShell::IsGone(const std::string& node) const {
 
 void EvidenceShell::OnNewMap() {
   board_.OnMap(*maps_.map());
-  // Until it is registered, the voters have not answered this process either.
-  const bool registered = maps_.FindProcess(self_.name(), self_.nonce) != nullptr;
-  if (self_.boot == 0) board_.SetStranded(self_.Now(), !registered);
+  // Until it has joined, the voters have not answered this process either.
+  const bool joined = maps_.FindProcess(self_.name(), self_.nonce) != nullptr;
+  if (self_.boot == 0) board_.SetStranded(self_.Now(), !joined);
   std::erase_if(
       said_, [this](const auto& entry) { return maps_.map()->FindNode(entry.first) == nullptr; });
   std::erase_if(shown_since_, [this](const auto& entry) {
@@ -363,17 +364,17 @@ void EvidenceShell::Cut() {
   if (maps_.map() == nullptr) return;
   auto cut = board_.TakeCut(self_.Now(), *maps_.map(), Signs());
   alarm_.SetNoLaterThan(board_.wake());
-  const char* event = "excluding a dead node";
+  const char* event = "marking a dead node down";
   if (cut.empty() && gossip_.swim().health() <= kHealthMax) {
     const auto one = board_.OneOfUnlinkedPair(self_.Now(), *maps_.map(), self_.name());
     if (one) cut.push_back(*one);
-    event = "excluding one of two nodes that cannot reach each other";
+    event = "marking down one of two nodes that cannot reach each other";
   }
   if (cut.empty() || !owner_.Coordinates()) return;
-  std::erase_if(cut,
-                [this](const Command& command) { return AwaitsProof(std::get<Exclude>(command)); });
+  std::erase_if(
+      cut, [this](const Command& command) { return AwaitsProof(std::get<MarkDown>(command)); });
   for (const Command& command : cut) {
-    const std::string& node = std::get<Exclude>(command).node;
+    const std::string& node = std::get<MarkDown>(command).node;
     auto& said = said_[node];
     if (said == Describe(command)) continue;
     said = Describe(command);
@@ -388,14 +389,14 @@ void EvidenceShell::Cut() {
   shell_.Propose(std::move(cut));
 }
 
-bool EvidenceShell::AwaitsProof(const Exclude& exclude) {
-  const NodeEntry* node = maps_.map()->FindNode(exclude.node);
+bool EvidenceShell::AwaitsProof(const MarkDown& mark_down) {
+  const NodeEntry* node = maps_.map()->FindNode(mark_down.node);
   const bool watched = node != nullptr && watched_.contains({node->name, node->nonce});
-  if (exclude.grounds == Exclude::Grounds::kProofOfDeath || !watched) return false;
+  if (mark_down.grounds == MarkDown::Grounds::kProofOfDeath || !watched) return false;
   const absl::Time now = self_.Now();
-  auto& [boot, since] = shown_since_[exclude.node];
-  if (boot != exclude.boot) {
-    boot = exclude.boot;
+  auto& [boot, since] = shown_since_[mark_down.node];
+  if (boot != mark_down.boot) {
+    boot = mark_down.boot;
     since = now;
   }
   if (now - since >= kProofWait) return false;
@@ -407,7 +408,7 @@ bool EvidenceShell::AwaitsProof(const Exclude& exclude) {
 // Finds nodes that are UP in the map but unknown to gossip. This happens if the whole cluster is
 // restarted without one node. Gossip does not probe nodes that it does not know. So a node that
 // stays unknown for as long as a suspicion lasts is reported as dead. If the node's process is
-// started later, it registers as a new process.
+// started later, it joins as a new process.
 void EvidenceShell::LookForAbsent() {
   const absl::Time now = self_.Now();
   absence_alarm_.Set(now + kAbsenceLook);
@@ -426,13 +427,13 @@ void EvidenceShell::LookForAbsent() {
 
 // ---- Processes that want a name which is in use.
 
-kj::Promise<std::vector<Command>> EvidenceShell::ExcludeIfDead(const NodeEntry& node) {
-  const Exclude exclude{node.name, node.boot, node.generation, Exclude::Grounds::kEvidence};
-  std::vector<Command> dead{exclude};
+kj::Promise<std::vector<Command>> EvidenceShell::MarkDownIfDead(const NodeEntry& node) {
+  const MarkDown mark_down{node.name, node.boot, node.readmissions, MarkDown::Grounds::kEvidence};
+  std::vector<Command> dead{mark_down};
   if (Current(node.name, node.boot) == 0) return std::vector<Command>();
   auto verdict = board_.Judge(self_.Now(), *maps_.map(), node.name, Signs());
   if (verdict == EvidenceBoard::Verdict::kProven) {
-    std::get<Exclude>(dead.front()).grounds = Exclude::Grounds::kProofOfDeath;
+    std::get<MarkDown>(dead.front()).grounds = MarkDown::Grounds::kProofOfDeath;
   }
   auto member = gossip_.swim().Find(node.name);
   const bool died = member && member->id.nonce == node.nonce && !member->IsHere();

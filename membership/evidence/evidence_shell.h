@@ -1,9 +1,9 @@
 // EvidenceShell: reports signs that other nodes are dead. If this node is the coordinator, also
-// proposes to exclude dead nodes from the cluster.
+// proposes to mark dead nodes down.
 //
 // When a link ends, this node dials the other node again, to see whether that
 // node's port refuses connections. This node also notices when another node's process on the same
-// computer exits. This node reports such signs to every voter. The coordinator proposes an Exclude
+// machine exits. This node reports such signs to every voter. The coordinator proposes a MarkDown
 // for each node that is dead according to the EvidenceBoard.
 //
 // Threads: use it only on the control loop. Rules: docs/protocol.md P5.
@@ -64,10 +64,10 @@ class EvidenceShell {
   void OnNewMap();
   void OnNewOrder() { alarm_.SetNoLaterThan(board_.wake()); }
   bool IsGone(const std::string& node) const;
-  // Resolves to the command that excludes `node` if that node is dead. Resolves to nothing if the
+  // Resolves to the command that marks `node` down if that node is dead. Resolves to nothing if the
   // node is alive or cannot be judged. Probes the node if the present evidence is not enough
   // (P1.2).
-  kj::Promise<std::vector<Command>> ExcludeIfDead(const NodeEntry& node);
+  kj::Promise<std::vector<Command>> MarkDownIfDead(const NodeEntry& node);
 
  private:
   // Returns `boot` if it is the node's current boot number and the node is UP or DRAINING in the
@@ -80,7 +80,7 @@ class EvidenceShell {
   void DialAgain(const NodeEntry& node);
   void CheckLinks(const std::string& node, Boot boot, int dials);
   void Cut();
-  bool AwaitsProof(const Exclude& exclude);
+  bool AwaitsProof(const MarkDown& mark_down);
   void LookForAbsent();
   void LookAround(const std::string& suspect);
   absl::Time LastSign(const std::string& node) const;
@@ -100,7 +100,7 @@ class EvidenceShell {
   std::map<std::string, absl::Time> absent_since_;
   std::map<std::pair<std::string, Sighting>, std::pair<Boot, absl::Time>> reported_;
   std::map<std::string, std::pair<Boot, absl::Time>> shown_since_;
-  std::map<std::string, std::string> said_;  // For each node, the last Exclude logged.
+  std::map<std::string, std::string> said_;  // For each node, the last MarkDown logged.
   absl::Time looked_around_ = absl::InfinitePast();
   Alarm alarm_;
   Alarm absence_alarm_;

@@ -61,8 +61,8 @@ void LinkKeeper::OnDialedUp(const std::string& node) {
   }));
 }
 
-// One dial is no evidence: it may have begun during a cut that has just ended. And the port of a
-// process that has just died refuses many dials before gossip suspects it.
+// One dial is no evidence: it may have begun during a partition that has just ended. And the port
+// of a process that has just died refuses many dials before gossip suspects it.
 bool LinkKeeper::OnDialFailed(const std::string& node, DialOutcome outcome) {
   const auto member = gossip_.swim().Find(node);
   const bool network = outcome != DialOutcome::kConnected && outcome != DialOutcome::kLocalFailure;
@@ -86,7 +86,7 @@ bool LinkKeeper::OnDialFailed(const std::string& node, DialOutcome outcome) {
 
 bool LinkKeeper::IsUnlinked(const std::string& node) const {
   const auto dials = failed_.find(node);
-  // One such dial may have begun in a cut that has ended since.
+  // One such dial may have begun in a partition that has ended since.
   return dials != failed_.end() && dials->second.heard > 1 && dials->second.lasting;
 }
 
@@ -110,10 +110,10 @@ void LinkKeeper::OnProbe(const Introduction& peer, control::ProbeAnswer::Builder
 }
 
 void LinkKeeper::OnSilent(const std::string& node) {
-  // If one end is excluded, the map already says what is wrong.
+  // If one end is marked down, the map already says what is wrong.
   for (const std::string& end : {node, self_.name()}) {
     const NodeEntry* entry = maps_.map() == nullptr ? nullptr : maps_.map()->FindNode(end);
-    if (entry != nullptr && entry->state == NodeState::kExcluded) return;
+    if (entry != nullptr && entry->state == NodeState::kDown) return;
   }
   silent_.Add(self_.Now(), node);
 }

@@ -25,7 +25,7 @@ class LinkKeeper {
   KJ_DISALLOW_COPY(LinkKeeper);
 
   // Call when gossip or the map has changed. Keeps links to all members that gossip sees and to all
-  // nodes of the map. Excluded nodes get links, too, because they may come back.
+  // nodes of the map. Nodes that are down get links, too, because they may come back.
   void Update();
   // Call this when this node has dialed `node` and the link is established.
   void OnDialedUp(const std::string& node);

@@ -19,7 +19,7 @@ constexpr absl::Duration kPasses = absl::Minutes(1);
 VoterView SeenVoters::ViewOf(const VoterId& voter) const {
   VoterView view{voter};
   if (voter.node == self_.name()) {
-    view.registered = maps_.FindProcess(voter.node, self_.nonce) != nullptr;
+    view.joined = maps_.FindProcess(voter.node, self_.nonce) != nullptr;
     if (voter != self_.voter() || self_.leaving) view.health = VoterView::Health::kGone;
     return view;
   }
@@ -30,8 +30,8 @@ VoterView SeenVoters::ViewOf(const VoterId& voter) const {
   const bool in_memory = entry == nullptr || entry->storage != voter.id;
   const bool replaced = in_memory && entry != nullptr && entry->nonce != voter.id;
   const bool here = member && member->IsHere() && (!in_memory || member->id.nonce == voter.id);
-  view.registered = entry != nullptr && member && entry->nonce == member->id.nonce;
-  const bool gone = view.registered && evidence_.IsGone(voter.node);
+  view.joined = entry != nullptr && member && entry->nonce == member->id.nonce;
+  const bool gone = view.joined && evidence_.IsGone(voter.node);
   if (!here || gone || replaced) view.health = VoterView::Health::kGone;
   return view;
 }

@@ -1,8 +1,8 @@
 // SeenVoters: finds out which voters seem to be alive, and whether these are a majority of the
 // voters.
 //
-// No I/O. Threads: use it only on the control loop. Call the methods only when there is a map,
-// except for Look(), MissesMajority() and Trouble().
+// No I/O. Threads: use it only on the control loop. Call the methods only when there is a cluster
+// map, except for Look(), MissesMajority() and Trouble().
 #pragma once
 
 #include <string>

@@ -56,10 +56,11 @@ void Stranded::Tick() {
   if (said_ || (member && MayBeCutOff())) Ask();
 }
 
-// A node may have no command of its own by which it would notice a cut. So it asks if it misses a
-// map. A voter also asks while another one is in trouble: if both are on the smaller side of a cut,
-// it would otherwise find that out only after it has become the coordinator. But not if nobody can
-// dial it: the others would yield to its proposals, and so stay in trouble (P2.7).
+// A node may have no command of its own by which it would notice a partition. So it asks if it
+// misses a map. A voter also asks while another one is in trouble: if both are on the smaller side
+// of a partition, it would otherwise find that out only after it has become the coordinator. But
+// not if nobody can dial it: the others would yield to its proposals, and so stay in trouble
+// (P2.7).
 bool Stranded::MayBeCutOff() const {
   const std::vector<VoterId>& voters = maps_.map()->voters;
   const bool watches = std::ranges::binary_search(voters, self_.voter()) && links_.IsDialed();

@@ -1,11 +1,11 @@
-// Stranded: makes sure that this node is excluded if it is alive but
+// Stranded: makes sure that this node is marked down if it is alive but
 // reaches no majority of the voters.
 //
 // Such a node may still reach some other nodes, so gossip takes it for alive. But its primaries can
-// get stuck: when a backup stops answering, the primary cannot answer calls until the voters remove
-// that backup from the in-sync set, and this node cannot ask them to. So the node says through
-// gossip that it is stranded, and other nodes pass this on. The coordinator then treats the node
-// like a dead one (docs/protocol.md P5).
+// get stuck: when a follower stops answering, the primary cannot answer calls until the voters
+// remove that follower from the in-sync set, and this node cannot ask them to. So the node says
+// through gossip that it is stranded, and other nodes pass this on. The coordinator then treats the
+// node like a dead one (docs/protocol.md P5).
 //
 // Threads: use it only on the control loop.
 // Source: Alfatafta et al., "Toward a Generic Fault Tolerance Technique for Partial Network

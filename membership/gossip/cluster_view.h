@@ -30,7 +30,7 @@ class ClusterView {
 
   Member self;    // This node.
   Id128 cluster;  // Zero until this node knows its cluster.
-  // True once another process has registered under this node's name, and has replaced this process.
+  // True once another process has joined under this node's name, and has replaced this process.
   // From then on, this node no longer tells others about `self`.
   bool superseded = false;
 

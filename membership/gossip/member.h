@@ -5,7 +5,7 @@
 //
 // A node name has at most one current process. Rumours about one process are ranked by (boot,
 // incarnation). Processes of the same name are ranked by boot, because the register gives each new
-// process a higher boot number. A process has boot 0 until it is registered. Until then, it can
+// process a higher boot number. A process has boot 0 until it has joined. Until then, it can
 // take over a name only from a process that is dead or has left.
 #pragma once
 
@@ -31,7 +31,7 @@ inline bool IsHere(MemberState state) {
 struct MemberId {
   std::string name;
   Id128 nonce;    // Random id of the process, chosen when it starts.
-  Boot boot = 0;  // 0 until the process is registered.
+  Boot boot = 0;  // 0 until the process has joined.
 
   friend bool operator==(const MemberId&, const MemberId&) = default;
 };

@@ -46,7 +46,7 @@ enum class Change {
   kConfirmed,  // One more member accuses a suspect.
   kDied,
   kLeft,
-  kConflict,     // An unregistered process claims a live process's name. Reported once.
+  kConflict,     // A process that has not joined claims a live process's name. Reported once.
   kImplausible,  // Ignored: the incarnation is far too high, or there are too many members.
 };
 

@@ -103,7 +103,7 @@ void Prober::AskHelpersFor(SwimTurn& turn, Probe& probe) {
   const MemberRecord* target = view_.Find(probe.target.name, probe.target.nonce);
   if (target == nullptr) return;
   std::vector<const MemberRecord*> helpers = view_.MembersThatAre(MemberState::kAlive);
-  // A process that is not registered may have announced an address at which nobody reaches it.
+  // A process that has not joined may have announced an address at which nobody reaches it.
   std::erase_if(helpers, [&](const MemberRecord* helper) {
     return helper->name() == probe.target.name ||
            (helper->id().boot == 0 && view_.self.id.boot != 0);

@@ -68,7 +68,7 @@ class Prober {
   int health() const { return awareness_.score(); }  // 0 is healthy.
   // Makes the health score worse. Call this if this node or its network may be at fault.
   void DoubtOwnHealth() { awareness_.Apply(1); }
-  // Call this if the process stood still for the time `stalled`. The silence of others then proves
+  // Call this if the process was paused for the time `stalled`. The silence of others then proves
   // nothing, so probes get more time.
   void OnStall(absl::Duration stalled);
 

@@ -29,7 +29,7 @@ class Suspicion {
   absl::Time deadline() const;
   int accusers() const { return static_cast<int>(accusers_.size()); }
 
-  // Moves the deadline by `by`. Time in which this process itself stood still must not count
+  // Moves the deadline by `by`. Time in which this process itself was paused must not count
   // against the suspect.
   void Postpone(absl::Duration by) { start_ += by; }
 

@@ -69,9 +69,9 @@ void Swim::OnTimer(absl::Time now, SwimActions& actions) {
   FinishLeaving(turn);
 }
 
-// Begins the handling of an event. If this process itself stood still before, the silence of others
+// Begins the handling of an event. If this process itself was paused before, the silence of others
 // proves nothing. Then all deadlines of probes and suspicions move by the time that the process
-// stood still, and this node's health score gets worse.
+// was paused, and this node's health score gets worse.
 SwimTurn Swim::Begin(absl::Time now, SwimActions& actions) {
   absl::Duration stalled = now - std::max(NextDeadline(), last_event_);
   last_event_ = now;

@@ -138,7 +138,7 @@ class Swim {
   // as there are members.
   enum class MapNews { kAnnounce, kInHeaders };
   void SetMapVersion(absl::Time now, uint64_t map_version, MapNews news);
-  void SetBoot(absl::Time now, Boot boot);  // Call when this process is registered.
+  void SetBoot(absl::Time now, Boot boot);  // Call when this process has joined.
   void SetCluster(const Id128& cluster);    // Forgets all members if the cluster has changed.
 
   // ---- The view. Members() is sorted by name and includes this node.

@@ -39,10 +39,10 @@ struct SwimNotice {
     kNoDatagrams,  // The member answers on its link, but datagrams do not get through.
     // Notices about this node itself.
     kAccused,  // `member.accuser` says that this node is suspect or dead. This node refutes that.
-    // `member` is another process with this node's name. To register, this node must replace that
+    // `member` is another process with this node's name. To join, this node must replace that
     // process.
     kNameHeld,
-    // Another process, `member`, has registered under this node's name. This process must stop.
+    // Another process, `member`, has joined under this node's name. This process must stop.
     kSuperseded,
     // This node has exchanged views (lists of members) with another node for the first time.
     // `address` is that node's address.

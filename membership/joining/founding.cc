@@ -468,7 +468,7 @@ void Founding::GiveUpAs(const std::string& unfit, const std::string& why) {
 }
 
 // Offers the founding value (the proposed first map) to all nodes that have not accepted it yet.
-// Tick() repeats the offer until every node has answered, because the nodes that have accepted the
+// Tick() retries the offer until every node has answered, because the nodes that have accepted the
 // value may take part in no other founding meanwhile.
 void Founding::Offer() {
   for (const std::string& node : attempt_->others) {
@@ -484,7 +484,7 @@ void Founding::Offer() {
 
 void Founding::OnOffered(uint64_t attempt, const std::string& node, const Said& said) {
   if (!attempt_ || attempt_->number != attempt || attempt_->counts) return;
-  if (said.kind == Said::Kind::kNothing) return;  // No answer came: Tick() repeats the offer.
+  if (said.kind == Said::Kind::kNothing) return;  // No answer came: Tick() retries the offer.
   if (said.kind != Said::Kind::kAccepted) return GiveUp(absl::StrCat(node, ": ", said.text));
   auto& agreed = attempt_->agreed;
   auto at = std::lower_bound(agreed.begin(), agreed.end(), node);

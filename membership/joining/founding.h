@@ -64,7 +64,7 @@ class Founding {
 
   void Start();
   void OnNewView() { alarm_.SetNoLaterThan(self_.Now()); }
-  // Says why this node has no map yet, and what to do.
+  // Says why this node has no cluster map yet, and what to do.
   std::string Trouble() const;
   bool bound() const { return bound_.has_value(); }
   bool IsBoundTo(const Id128& cluster) const { return bound_ && bound_->cluster == cluster; }

@@ -11,9 +11,9 @@ Joiner::Joiner(Self& self, ControlLinks& links, GossipShell& gossip, MapStore& m
       maps_(maps),
       announcer_(announcer),
       owner_(owner),
-      registrar_(self, gossip, maps, shell, announcer),
+      requester_(self, gossip, maps, shell, announcer),
       founding_(self, links, maps, shell, static_cast<Founding::Owner&>(*this)),
-      comeback_(self, links, gossip, maps, shell, announcer),
+      readmission_(self, links, gossip, maps, shell, announcer),
       seeds_(self,
              [this](std::vector<std::string> addresses) {
                gossip_.Tell([&](Swim& swim, absl::Time now, SwimActions&) {
@@ -25,7 +25,7 @@ Joiner::Joiner(Self& self, ControlLinks& links, GossipShell& gossip, MapStore& m
       tasks_(self.log(), "membership task failed") {}
 
 void Joiner::Start() {
-  tasks_.add(registrar_.Prepare().then([this] { Begin(); }));
+  tasks_.add(requester_.Prepare().then([this] { Begin(); }));
 }
 
 void Joiner::Begin() {
@@ -42,7 +42,7 @@ void Joiner::Begin() {
 
 std::string Joiner::Trouble() const {
   if (maps_.map() == nullptr) return founding_.Trouble();
-  return registrar_.trouble().empty() ? "registering" : registrar_.trouble();
+  return requester_.trouble().empty() ? "joining" : requester_.trouble();
 }
 
 // A node that has agreed to help create a new cluster accepts only a first map of that cluster. If
@@ -54,13 +54,13 @@ bool Joiner::MayTake(std::span<const std::byte> first_map) const {
 }
 
 void Joiner::OnNewMap() {
-  if (registrar_.OnNewMap()) {
+  if (requester_.OnNewMap()) {
     seeds_.Stop();
     gossip_.Tell(
         [this](Swim& swim, absl::Time now, SwimActions&) { swim.SetBoot(now, self_.boot); });
-    announcer_.TellRegistered();
+    announcer_.TellJoined();
   }
-  comeback_.OnNewMap();  // Even the first map may show this process as excluded.
+  readmission_.OnNewMap();  // Even the first map may show this process as down.
 }
 
 void Joiner::OnSeedProblem(const std::string& address, const Visit& visit) {

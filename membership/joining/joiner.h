@@ -1,10 +1,10 @@
-// Joiner: makes this process a member of a cluster, and brings it back if it was excluded.
+// Joiner: makes this process a member of a cluster, and brings it back if it was marked down.
 //
 //   Seeds         finds the addresses of other nodes
 //   Founding      creates a cluster with these nodes if there is none
 //   LoneFounder   notices if this node created a cluster alone, but belongs to another one
-//   Registrar     registers this process
-//   Comeback      asks the voters to let this node back in after it was excluded
+//   JoinRequester asks the voters to make this process a member
+//   Readmission   asks the voters to let this node back in after it was marked down
 //
 // Threads: use it only on the control loop. Joining has no time limit.
 #pragma once
@@ -15,10 +15,10 @@
 
 #include "absl/status/status.h"
 #include "kj/async.h"
-#include "troupe/membership/evidence/comeback.h"
+#include "troupe/membership/evidence/readmission.h"
 #include "troupe/membership/joining/founding.h"
+#include "troupe/membership/joining/join_requester.h"
 #include "troupe/membership/joining/lone_founder.h"
-#include "troupe/membership/joining/registrar.h"
 #include "troupe/membership/joining/seeds.h"
 #include "troupe/membership/links/control_links.h"
 #include "troupe/membership/links/gossip_shell.h"
@@ -37,7 +37,7 @@ class Joiner final : private Founding::Owner {
     // Called when the identity of this process is on disk. From now on the process may become a
     // member.
     virtual void OnPrepared() = 0;
-    // Called when a cluster was created. `value` is the first map of that cluster.
+    // Called when a cluster was created. `value` is the first cluster map of that cluster.
     virtual void OnFounded(const ValuePtr& value) = 0;
 
    protected:
@@ -48,11 +48,11 @@ class Joiner final : private Founding::Owner {
          Announcer& announcer, Owner& owner);
   KJ_DISALLOW_COPY(Joiner);
 
-  // Reads the identity of this node. Errors: as Registrar::Load().
-  absl::Status Load() { return registrar_.Load(); }
+  // Reads the identity of this node. Errors: as JoinRequester::Load().
+  absl::Status Load() { return requester_.Load(); }
   void Start();                          // Begins to join. Call when gossip has started.
   void StopLooking() { seeds_.Stop(); }  // Stops the search for nodes, because this node leaves.
-  // Says why this process is not registered yet.
+  // Says why this process has not joined yet.
   std::string Trouble() const;
 
   // Returns true if `first_map`, which another node has sent, may become this node's first map. If
@@ -89,9 +89,9 @@ class Joiner final : private Founding::Owner {
   MapStore& maps_;
   Announcer& announcer_;
   Owner& owner_;
-  Registrar registrar_;
+  JoinRequester requester_;
   Founding founding_;
-  Comeback comeback_;
+  Readmission readmission_;
   Seeds seeds_;
   LoneFounder lone_;
   Tasks tasks_;

@@ -18,9 +18,9 @@ constexpr absl::Duration kLeaveAskLimit = absl::Seconds(2);
 constexpr absl::Duration kGossipLimit = absl::Seconds(2);
 constexpr absl::Duration kSayLeavingAgain = absl::Seconds(10);
 // If all nodes are told to stop, their signals do not come at quite the same time. None of them
-// should be excluded then, so that any majority of them can start the cluster again.
+// should be marked down then, so that any majority of them can start the cluster again.
 constexpr absl::Duration kOthersMayStop = absl::Milliseconds(300);
-constexpr absl::Duration kVoteMoves = absl::Seconds(2);  // Otherwise it moves after the exclusion.
+constexpr absl::Duration kVoteMoves = absl::Seconds(2);  // Otherwise it moves after the MarkDown.
 
 }  // namespace
 
@@ -57,12 +57,12 @@ bool Leaving::MayEnd() const {
     return true;
   }
   if (!IsAlone()) return false;
-  self_.log().Info("no other node stays: the cluster ends, or waits on the disks");
+  self_.log().Info("no other node stays: the cluster stops, or waits on the disks");
   return true;
 }
 
-bool Leaving::HasLastCopy(Kept kept) const {
-  return CountLastCopies(SeenMap(self_, gossip_.swim(), *maps_.map()), self_.boot, kept) > 0;
+bool Leaving::HasLastReplica(Kept kept) const {
+  return CountLastReplicas(SeenMap(self_, gossip_.swim(), *maps_.map()), self_.boot, kept) > 0;
 }
 
 // Asks the voters again and again, until they let this node leave.
@@ -72,12 +72,12 @@ kj::Promise<void> Leaving::LeaveRegister(absl::Time patience) {
   std::optional<Command> command;
   if (entry.state == NodeState::kUp || entry.stopping()) {
     command = Drain{entry.name, entry.boot};
-  } else if (!Votes(*maps_.map(), self_.name()) && !HasLastCopy(Kept::kAnyhow)) {
+  } else if (!Votes(*maps_.map(), self_.name()) && !HasLastReplica(Kept::kAnyhow)) {
     command = troupe::Leave{entry.name, entry.boot};
   }
   const std::string waits = Votes(*maps_.map(), self_.name())
                                 ? "another voter has to take its place"
-                                : "no other node that lives has a copy of some shards";
+                                : "no other node that lives has a replica of some shards";
   kj::Promise<absl::Status> asked = command
                                         ? shell_.Execute(*std::move(command), kLeaveAskLimit)
                                         : kj::Promise<absl::Status>(absl::UnavailableError(waits));
@@ -91,7 +91,7 @@ kj::Promise<void> Leaving::LeaveRegister(absl::Time patience) {
 
 void Leaving::SayStays(const std::string& why) {
   notice_ = absl::StrCat("this node was told to end, but it may not leave yet: ", why,
-                         ". It continues to serve; a second signal ends it at once");
+                         ". It continues to serve; a second signal stops it at once");
   if (self_.Now() < say_stays_again_) return;
   say_stays_again_ = self_.Now() + kSayLeavingAgain;
   self_.log().Warning(notice_);
@@ -130,19 +130,19 @@ Task<void> Leaving::Stop(absl::Duration limit) {
     const NodeEntry entry = *maps_.map()->FindNode(self_.name());
     const absl::Time now = self_.Now();
     const absl::Duration wait = std::min(HandsOverVote() ? kVoteMoves : kOthersMayStop, limit / 2);
-    const bool holds = HasLastCopy(Kept::kInMemory);
-    self_.stays_excluded = !holds;
+    const bool holds = HasLastReplica(Kept::kInMemory);
+    self_.stays_down = !holds;
     std::optional<Command> command;
     if (holds) {
       if (now >= deadline)
-        SayStays("no other node that lives has a copy of some memory-only shards");
+        SayStays("no other node that lives has a replica of some memory-only shards");
       if (entry.state == NodeState::kUp) command = Drain{entry.name, entry.boot, true};
-    } else if (entry.state == NodeState::kExcluded) {
+    } else if (entry.state == NodeState::kDown) {
       break;
     } else if (now >= deadline || stranded_.now()) {
       co_return;
     } else if (now >= began + wait) {
-      command = Exclude{entry.name, entry.boot, entry.generation};
+      command = MarkDown{entry.name, entry.boot, entry.readmissions};
     }
     if (command) {
       auto asked = shell_.Execute(*std::move(command),

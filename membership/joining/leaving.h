@@ -1,6 +1,6 @@
 // Leaving: ends this node's part in the cluster (docs/protocol.md P2.13). A node that leaves goes
-// out of the voters first, then out of the map, then out of gossip. One that will be back has
-// itself excluded instead, and keeps its places.
+// out of the voters first, then out of the cluster map, then out of gossip. One that will be back
+// has itself marked down instead, and keeps its places.
 //
 // Threads: use it only on the control loop. Leaving has no time limit: this class asks again and
 // again until the voters agree. Only an operator can end the node earlier, with a second signal.
@@ -33,7 +33,7 @@ class Leaving {
   // membership.h describes these functions.
   kj::Promise<void> Leave(absl::Duration patience);
   Task<void> Stop(absl::Duration limit);
-  bool HasLastCopy(Kept kept) const;
+  bool HasLastReplica(Kept kept) const;
   bool IsAlone() const;
   void SayStays(const std::string& why);
 

@@ -1,10 +1,10 @@
 // LoneFounder: notices when this node has created a cluster alone, but belongs to another one.
 //
 // A node creates a cluster alone if it is started without seeds, or if its seeds named no other
-// node yet. If a member of another cluster then dials this node, this node reads the map of that
-// cluster. The cluster with more nodes is the right one. If both have one node, the cluster with
-// the lower id is the right one. A node in the wrong cluster should stop and join the other cluster
-// (P2.11).
+// node yet. If a member of another cluster then dials this node, this node reads the cluster map of
+// that cluster. The cluster with more nodes is the right one. If both have one node, the cluster
+// with the lower id is the right one. A node in the wrong cluster should stop and join the other
+// cluster (P2.11).
 //
 // Threads: use it only on the control loop.
 #pragma once

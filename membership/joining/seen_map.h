@@ -1,5 +1,5 @@
 // The cluster map as gossip shows it. The map itself may not say yet that a node has died or was
-// started anew, so nothing that gives up a copy of a shard may rely on it alone.
+// restarted, so nothing that gives up a replica of a shard may rely on it alone.
 #pragma once
 
 #include "troupe/membership/gossip/swim.h"
@@ -15,11 +15,11 @@ inline bool SeemsToRun(const Self& self, const Swim& swim, const NodeEntry& node
          (member && member->id.nonce == node.nonce && member->state == MemberState::kAlive);
 }
 
-// Returns `map` with all other processes excluded. Its shards stay as they are.
+// Returns `map` with all other processes marked down. Its shards stay as they are.
 inline ClusterState SeenMap(const Self& self, const Swim& swim, ClusterState map) {
   for (NodeEntry& node : map.nodes) {
     if (node.state != NodeState::kLeft && !SeemsToRun(self, swim, node))
-      node.state = NodeState::kExcluded;
+      node.state = NodeState::kDown;
   }
   return map;
 }

@@ -122,7 +122,7 @@ std::string GossipShell::Trouble() const {
   if (now - dropped_at_ < kDropTold) return drop_;
   std::vector<std::string> deaf;
   for (const auto& [node, times] : deaf_) {
-    // Only report losses that last for some time, because a busy computer loses some datagrams,
+    // Only report losses that last for some time, because a busy machine loses some datagrams,
     // too.
     const bool long_since = times.second - times.first > kNoDatagramsLong;
     if (long_since && now - times.second < kNoDatagramsTold) deaf.push_back(node);

@@ -28,9 +28,9 @@ struct Self {
   Id128 storage;            // Id of the data directory. Zero if there is none.
   std::string disk_damage;  // What is damaged of the actors in it. Mostly empty.
   // If this node's data directory is a copy, this is the id of the original directory. Otherwise it
-  // is zero. It is also reset to zero when this process has registered as a member.
+  // is zero. It is also reset to zero when this process has joined as a member.
   Id128 copy_of;
-  // Nonces of the processes that may have registered with the data directory, the oldest first. The
+  // Nonces of the processes that may have joined with the data directory, the oldest first. The
   // nonce of this process is the last.
   std::vector<Id128> nonces;
   Id128 cluster;  // Id of the cluster. Zero until it is known.
@@ -38,7 +38,7 @@ struct Self {
   uint64_t map_version = 0;
   Boot boot = 0;
   bool leaving = false;
-  bool stays_excluded = false;  // It is stopping, and does not ask to come back.
+  bool stays_down = false;  // It is stopping, and does not ask to come back.
   // When a node of another cluster last answered at an address of this one.
   absl::Time met_other_cluster = absl::InfinitePast();
   const absl::Time started = Now();

@@ -31,7 +31,7 @@ std::string SilentLinks::Tell(absl::Time now) const {
   if (!text.empty()) {
     absl::StrAppend(
         &text,
-        "; either a process has stood still, or a firewall or NAT between the nodes forgets them");
+        "; either a process was paused, or a firewall or NAT between the nodes forgets them");
   }
   return text;
 }

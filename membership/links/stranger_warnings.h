@@ -1,4 +1,5 @@
-// StrangerWarnings: warns in the log about nodes with which this one cannot form a cluster.
+// StrangerWarnings: warns in the log about *strangers*, which here are nodes with which this one
+// cannot form a cluster.
 //
 // Such nodes try again and again, so each warning is logged at most once a minute. Threads: use it
 // only on the control loop.

@@ -54,8 +54,8 @@ Result Change::operator()(const SetConfig& c) {
   }
   if (wanted == after_.config) return Outcome::kAlreadySo;
   after_.config = wanted;
-  // A lower minimum of in-sync copies (min_isr) takes effect at once, a higher one only when enough
-  // copies are in sync.
+  // A lower minimum of in-sync replicas (min_isr) takes effect at once, a higher one only when
+  // enough replicas are in sync.
   LowerMinIsr(after_);
   return Outcome::kChanged;
 }
@@ -97,8 +97,9 @@ apply::Result ChangeShard(ClusterState& state, ShardId id, const Command& comman
   return outcome;
 }
 
-// A copy that an earlier command has removed still has all answered calls, because no primary has
-// seen that map (P3.7). UpdateShards() removes it again, unless the shard now has too few others.
+// A replica that an earlier command has removed still has all answered calls, because no primary
+// has seen that map (P3.7). UpdateShards() removes it again, unless the shard now has too few
+// others.
 void KeepElectable(const ClusterState& base, ClusterState& state) {
   for (ShardId id = 0; id < base.shards.size(); ++id) {
     const ShardEntry& was = base.shards[id];

@@ -1,4 +1,4 @@
-// ApplyInPlace(): Apply() for a caller that has many commands for one map.
+// ApplyInPlace(): Apply() for a caller that has many commands for one cluster map.
 #pragma once
 
 #include "troupe/membership/map/cluster_state.h"

@@ -1,4 +1,4 @@
-// The commands about bugs of actors: an Exclude that carries a Bug, and Forgive (docs/protocol.md
+// The commands about bugs of actors: a MarkDown that carries a Bug, and Forgive (docs/protocol.md
 // P8).
 #include <algorithm>
 #include <utility>
@@ -16,18 +16,18 @@ Bug* FindBug(ClusterState& state, Boot boot, uint32_t number) {
   return found == state.bugs.end() ? nullptr : &*found;
 }
 
-// Returns true if the nodes that bugs have cost are back or removed, and each shard has the copies
-// that it would have if no node were down.
+// Returns true if the nodes that bugs have cost are back or removed, and each shard has the
+// replicas that it would have if no node were down.
 bool IsWhole(const ClusterState& state) {
   for (const Bug& bug : state.bugs) {
     const NodeEntry* node = bug.repaired ? nullptr : state.FindNode(bug.node);
-    if (node != nullptr && node->state == NodeState::kExcluded) return false;
+    if (node != nullptr && node->state == NodeState::kDown) return false;
   }
-  const Copies copies(state);
+  const ReplicaNodes replica_nodes(state);
   for (size_t role = 0; role < state.roles.size(); ++role) {
     const ShardId first = state.FirstShardOf(role);
     const size_t hosts = std::ranges::count_if(state.nodes, [&](const NodeEntry& node) {
-      return node.state != NodeState::kLeft && copies.TypesAt(node.boot, first) > 0;
+      return node.state != NodeState::kLeft && replica_nodes.TypesAt(node.boot, first) > 0;
     });
     for (const ShardEntry& shard :
          std::span(state.shards).subspan(first, state.roles[role].shards)) {
@@ -67,31 +67,31 @@ void DropOldBugs(std::vector<Bug>& bugs) {
 }  // namespace
 
 // A node with a blocked worker still lives, and its other workers may serve. So it gives up its
-// shards only if they can go on without it: each has another copy that can lead, and enough other
-// nodes are up for the copies that it needs. If the node is stuck, it is enough that they lose
-// nothing.
-absl::Status Change::CheckOthersTakeOver(const Exclude& c) const {
-  const Copies copies(after_);
+// shards only if they can go on without it: each has another replica that can lead, and enough
+// other nodes are up for the replicas that it needs. If the node is stuck, it is enough that they
+// lose nothing.
+absl::Status Change::CheckOthersTakeOver(const MarkDown& c) const {
+  const ReplicaNodes replica_nodes(after_);
   for (ShardId id = 0; id < after_.shards.size(); ++id) {
     const ShardEntry& shard = after_.shards[id];
     if (!Contains(shard.isr, c.boot)) continue;
     const size_t others = shard.isr.size() - 1;
     const size_t hosts = std::ranges::count_if(after_.nodes, [&](const NodeEntry& node) {
       return node.boot != c.boot && node.state == NodeState::kUp &&
-             copies.TypesAt(node.boot, id) > 0;
+             replica_nodes.TypesAt(node.boot, id) > 0;
     });
-    const bool heir = others > 0 || std::ranges::any_of(shard.elr, [&](CopyId copy) {
-                        return copies.IsUp(copy) && !IsBlocked(after_, copy);
+    const bool heir = others > 0 || std::ranges::any_of(shard.elr, [&](ReplicaId replica) {
+                        return replica_nodes.IsUp(replica) && !IsBlocked(after_, replica);
                       });
-    const bool fine = c.grounds == Exclude::Grounds::kStuck
-                          ? !IsLastCopy(shard, copies, c.boot) || after_.IsDurable(id)
+    const bool fine = c.grounds == MarkDown::Grounds::kStuck
+                          ? !IsLastReplica(shard, replica_nodes, c.boot) || after_.IsDurable(id)
                           : heir && std::max(others, hosts) >= after_.min_isr(id);
     if (!fine) return Refused("shard ", id, " cannot go on without this node");
   }
   return absl::OkStatus();
 }
 
-Result Change::ExcludeForBug(const Exclude& c) {
+Result Change::MarkDownForBug(const MarkDown& c) {
   const Bug& bug = *c.bug;
   if (bug.node != c.node || bug.boot != c.boot) return Invalid("the bug is of another process");
   NodeEntry* node = Find(c.node);
@@ -99,19 +99,19 @@ Result Change::ExcludeForBug(const Exclude& c) {
   const bool lives = current && node->alive();
   // The report of a crash is true however late it comes. That of a blocked worker may be outdated.
   if (!bug.is_crash()) {
-    if (!current || node->generation != c.generation) {
+    if (!current || node->readmissions != c.readmissions) {
       return Refused("node ", c.node, " has been restarted or let back in since");
     }
-    // Shards that need the node must not keep the others there. So it is excluded once anyway, and
-    // these shards call it back (Comeback).
-    const bool once = c.grounds != Exclude::Grounds::kStuck && HoldsUpAShard(after_, c.boot) &&
+    // Shards that need the node must not keep the others there. So it is marked down once anyway,
+    // and these shards call it back (Readmission).
+    const bool once = c.grounds != MarkDown::Grounds::kStuck && HoldsUpAShard(after_, c.boot) &&
                       FindBug(after_, bug.boot, bug.number) == nullptr;
     if (absl::Status s = lives && !once ? CheckOthersTakeOver(c) : absl::OkStatus(); !s.ok()) {
       return s;
     }
   }
-  if (lives) node->state = NodeState::kExcluded;
-  if (lives && c.grounds == Exclude::Grounds::kProofOfDeath) no_wait_ = c.boot;
+  if (lives) node->state = NodeState::kDown;
+  if (lives && c.grounds == MarkDown::Grounds::kProofOfDeath) no_wait_ = c.boot;
   if (FindBug(after_, bug.boot, bug.number) != nullptr) {
     return lives ? Outcome::kChanged : Outcome::kAlreadySo;
   }

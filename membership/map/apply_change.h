@@ -32,8 +32,8 @@ class Change {
   Change(const ClusterState& before, ClusterState& after, const MembershipMutations& mutations)
       : before_(before), after_(after), mutations_(mutations) {}
 
-  Result operator()(const Register& c);
-  Result operator()(const Exclude& c);
+  Result operator()(const Join& c);
+  Result operator()(const MarkDown& c);
   Result operator()(const Readmit& c);
   Result operator()(const AlterIsr& c);
   Result operator()(const AddLearner& c);
@@ -58,17 +58,17 @@ class Change {
   NodeEntry* Find(const std::string& name);
   // Returns the node's entry if `boot` is the node's current boot number, else an error.
   absl::StatusOr<NodeEntry*> FindCurrent(const std::string& name, Boot boot);
-  // Likewise, if the node is excluded in this generation.
-  absl::StatusOr<NodeEntry*> FindExcluded(const std::string& name, Boot boot, uint64_t generation);
+  // Likewise, if the node is marked down and has this readmission count.
+  absl::StatusOr<NodeEntry*> FindDown(const std::string& name, Boot boot, uint64_t readmissions);
   // Returns the shard if it exists, is in `epoch` and has a primary, else an error.
   absl::StatusOr<ShardEntry*> FindActive(ShardId id, Epoch epoch);
   absl::StatusOr<ShardEntry*> FindShard(ShardId id);
   absl::Status CheckLosesNothing(const NodeEntry& node) const;
-  absl::Status CheckOthersTakeOver(const Exclude& c) const;
-  Result ExcludeForBug(const Exclude& c);
-  void RenameOnDisk(CopyId old, CopyId next, uint64_t time_ms);
+  absl::Status CheckOthersTakeOver(const MarkDown& c) const;
+  Result MarkDownForBug(const MarkDown& c);
+  void RenameOnDisk(ReplicaId old, ReplicaId next, uint64_t time_ms);
   void ForgetOldestLeft(Boot but);
-  void TakePlaces(CopyId old, CopyId next);
+  void TakePlaces(ReplicaId old, ReplicaId next);
 
   const ClusterState& before_;
   ClusterState& after_;
@@ -76,7 +76,7 @@ class Change {
   Boot no_wait_ = 0;
 };
 
-// Sets Bug::repaired if the cluster has all its copies and voters.
+// Sets Bug::repaired if the cluster has all its replicas and voters.
 void NoteRepairs(ClusterState& state);
 // Returns true if an actor still blocks a worker of this process, as far as the map knows.
 bool IsBlocked(const ClusterState& state, Boot boot);

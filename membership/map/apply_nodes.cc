@@ -1,4 +1,4 @@
-// The commands about nodes: Register, Exclude, Readmit, Drain, Leave and the like.
+// The commands about nodes: Join, MarkDown, Readmit, Drain, Leave and the like.
 #include <algorithm>
 
 #include "troupe/membership/map/apply_change.h"
@@ -18,7 +18,7 @@ bool TextsFit(const std::vector<std::string>& texts, size_t count_max) {
                      [](const std::string& t) { return t.size() <= kTextBytesMax; });
 }
 
-absl::Status CheckSizes(const Register& c) {
+absl::Status CheckSizes(const Join& c) {
   if (c.node.empty() || c.node.size() > kTextBytesMax || c.zone.size() > kTextBytesMax) {
     return Invalid("a node name has 1..", kTextBytesMax, " bytes and a zone at most that, got ",
                    c.node.size(), " and ", c.zone.size());
@@ -29,15 +29,15 @@ absl::Status CheckSizes(const Register& c) {
   }
   if (!TextsFit(c.retires, kTypesMax))
     return Invalid("a node retires at most ", kTypesMax, " types");
-  if (c.nonce.IsZero()) return Invalid("node ", c.node, " registers without a nonce");
+  if (c.nonce.IsZero()) return Invalid("node ", c.node, " joins without a nonce");
   if (absl::Status s = CheckTypes(c.node, c.types); !s.ok()) return s;
   return CheckStorage(c.node, c.types, c.storage);
 }
 
-// Checks that a new process may register in place of the old process that `node` describes. The new
+// Checks that a new process may join in place of the old process that `node` describes. The new
 // process must hold the lock of the node's data directory in two cases: if the old process is still
-// UP or DRAINING, and if it is excluded and the new one claims its storage.
-absl::Status CheckReplaces(const Register& c, const NodeEntry& node, bool keeps_storage) {
+// UP or DRAINING, and if it is marked down and the new one claims its storage.
+absl::Status CheckReplaces(const Join& c, const NodeEntry& node, bool keeps_storage) {
   if (c.holds_data_lock) return absl::OkStatus();
   if (node.alive()) {
     return absl::PermissionDeniedError(absl::StrCat("node ", c.node, " boot ", node.boot, " is ",
@@ -45,9 +45,9 @@ absl::Status CheckReplaces(const Register& c, const NodeEntry& node, bool keeps_
                                                     "; without its data lock it is not replaced"));
   }
   // The new process has the same storage id as the old one, but not the lock of the data directory.
-  // So it runs on a copy of this directory. If it registered, the cluster would take the copied
-  // directory for the node's storage, and would ignore the shard copies in the original one.
-  if (keeps_storage && node.state == NodeState::kExcluded) {
+  // So it runs on a copy of this directory. If it joined, the cluster would take the copied
+  // directory for the node's storage, and would ignore the shard replicas in the original one.
+  if (keeps_storage && node.state == NodeState::kDown) {
     return absl::PermissionDeniedError(
         absl::StrCat("node ", c.node, " boot ", node.boot, " has storage ", c.storage.ToString(),
                      "; without its data lock that is not taken over"));
@@ -55,7 +55,7 @@ absl::Status CheckReplaces(const Register& c, const NodeEntry& node, bool keeps_
   return absl::OkStatus();
 }
 
-bool Rename(CopySet& set, CopyId old, CopyId next) {
+bool Rename(ReplicaSet& set, ReplicaId old, ReplicaId next) {
   if (!Contains(set, old)) return false;
   Erase(set, old);
   Insert(set, next);
@@ -77,23 +77,23 @@ absl::StatusOr<NodeEntry*> Change::FindCurrent(const std::string& name, Boot boo
   return node;
 }
 
-absl::StatusOr<NodeEntry*> Change::FindExcluded(const std::string& name, Boot boot,
-                                                uint64_t generation) {
+absl::StatusOr<NodeEntry*> Change::FindDown(const std::string& name, Boot boot,
+                                            uint64_t readmissions) {
   absl::StatusOr<NodeEntry*> found = FindCurrent(name, boot);
   if (!found.ok()) return found;
   const NodeEntry& node = **found;
-  if (node.state == NodeState::kExcluded && node.generation == generation) return found;
-  return Refused("node ", name, " is ", Name(node.state), " in generation ", node.generation,
-                 ", expected excluded in ", generation);
+  if (node.state == NodeState::kDown && node.readmissions == readmissions) return found;
+  return Refused("node ", name, " is ", Name(node.state), " with the readmission count ",
+                 node.readmissions, ", expected marked down with ", readmissions);
 }
 
-Result Change::operator()(const Register& c) {
+Result Change::operator()(const Join& c) {
   if (absl::Status s = CheckSizes(c); !s.ok()) return s;
   NodeEntry* node = Find(c.node);
   if (node != nullptr && node->nonce == c.nonce) return Outcome::kAlreadySo;
   Boot current = node == nullptr ? 0 : node->boot;
   if (current != c.replaces && !mutations_.replaces_any_boot) {
-    return Refused("node ", c.node, " has boot ", current, ", the registrant replaces ",
+    return Refused("node ", c.node, " has boot ", current, ", the new process replaces ",
                    c.replaces);
   }
   const bool same_storage = node != nullptr && !c.storage.IsZero() && node->storage == c.storage;
@@ -107,8 +107,8 @@ Result Change::operator()(const Register& c) {
       return Refused("storage ", c.storage.ToString(), " is in use by node ", other.name);
     }
   }
-  if (c.disk_is_damaged && CountLastCopies(after_, current, Kept::kOnDisk) > 0)
-    return Refused("the damaged disk of node ", c.node, " has the last copy of some shards");
+  if (c.disk_is_damaged && CountLastReplicas(after_, current, Kept::kOnDisk) > 0)
+    return Refused("the damaged disk of node ", c.node, " has the last replica of some shards");
   if (absl::Status s = CheckAbandonsNone(after_, c); !s.ok()) return s;
   if (absl::Status s = CheckFits(after_, c.node, c.types); !s.ok()) return s;
   if (node == nullptr) {
@@ -123,8 +123,9 @@ Result Change::operator()(const Register& c) {
   // If the new process holds the lock of the old process's data directory, the old process is dead.
   // Then no new primary has to wait until the read leases (P4) of the old process end.
   if (c.holds_data_lock) no_wait_ = current;
-  const bool keeps_copies = !c.disk_is_damaged && (same_storage || mutations_.rename_any_storage) &&
-                            (c.holds_data_lock || mutations_.rename_without_lock);
+  const bool keeps_replicas = !c.disk_is_damaged &&
+                              (same_storage || mutations_.rename_any_storage) &&
+                              (c.holds_data_lock || mutations_.rename_without_lock);
   *node = NodeEntry{};
   node->name = c.node;
   node->boot = before_.version + 1;
@@ -138,18 +139,18 @@ Result Change::operator()(const Register& c) {
   node->schema_ranks = SchemaRanksOf(c.types);
   TakeTypesAndShardSets(after_, c.types);
   RetireTypes(after_, c);
-  if (keeps_copies && current != 0) RenameOnDisk(current, node->boot, c.time_ms);
+  if (keeps_replicas && current != 0) RenameOnDisk(current, node->boot, c.time_ms);
   if (mutations_.entry_by_node && current != 0) TakePlaces(current, node->boot);
   return Outcome::kChanged;
 }
 
-// Gives the old process's copies of shards that are on disk to the node's new process
+// Gives the old process's replicas of shards that are on disk to the node's new process
 // (P3.18). The disk has everything that the old process acknowledged. So the new process is in sync
 // wherever the old one was. Requests to the old process may be lost, so a new epoch begins, in
-// which the primary brings all copies to the same state. A copy that was still catching up
+// which the primary brings all replicas to the same state. A replica that was still catching up
 // (a learner) begins again, and only its place is kept.
-void Change::RenameOnDisk(CopyId old, CopyId next, uint64_t time_ms) {
-  const Copies copies(after_);
+void Change::RenameOnDisk(ReplicaId old, ReplicaId next, uint64_t time_ms) {
+  const ReplicaNodes replica_nodes(after_);
   for (ShardId id = 0; id < before_.shards.size(); ++id) {
     if (!after_.IsDurable(id)) continue;
     ShardEntry& shard = after_.shards[id];
@@ -163,9 +164,9 @@ void Change::RenameOnDisk(CopyId old, CopyId next, uint64_t time_ms) {
       shard.epoch = std::max(shard.epoch, now);
     }
     if (!in_sync || !active) continue;
-    CopyId primary = shard.primary;
+    ReplicaId primary = shard.primary;
     if (primary == old) {
-      primary = copies.TypesAt(next, id) > 0 ? next : copies.Elect(id, shard.isr);
+      primary = replica_nodes.TypesAt(next, id) > 0 ? next : replica_nodes.Elect(id, shard.isr);
     }
     if (mutations_.rename_in_epoch) {
       shard.primary = primary;
@@ -175,27 +176,27 @@ void Change::RenameOnDisk(CopyId old, CopyId next, uint64_t time_ms) {
   }
 }
 
-// Breaks rule P1.3 on purpose, for tests: the node's new process counts as having all shard copies
-// of the old process, even those that were in memory and are lost.
-void Change::TakePlaces(CopyId old, CopyId next) {
+// Breaks rule P1.3 on purpose, for tests: the node's new process counts as having all shard
+// replicas of the old process, even those that were in memory and are lost.
+void Change::TakePlaces(ReplicaId old, ReplicaId next) {
   for (ShardEntry& shard : after_.shards) {
-    for (CopySet* set : {&shard.isr, &shard.elr, &shard.learners}) Rename(*set, old, next);
+    for (ReplicaSet* set : {&shard.isr, &shard.elr, &shard.learners}) Rename(*set, old, next);
   }
 }
 
-Result Change::operator()(const Exclude& c) {
-  if (c.bug) return ExcludeForBug(c);
+Result Change::operator()(const MarkDown& c) {
+  if (c.bug) return MarkDownForBug(c);
   absl::StatusOr<NodeEntry*> found = FindCurrent(c.node, c.boot);
   if (!found.ok()) return found.status();
   NodeEntry& node = **found;
-  if (node.generation != c.generation && !mutations_.exclude_any_generation) {
-    return Refused("node ", c.node, " is of generation ", node.generation, ", expected ",
-                   c.generation);
+  if (node.readmissions != c.readmissions && !mutations_.mark_down_ignores_readmissions) {
+    return Refused("node ", c.node, " has the readmission count ", node.readmissions, ", expected ",
+                   c.readmissions);
   }
-  if (node.state == NodeState::kExcluded) return Outcome::kAlreadySo;
+  if (node.state == NodeState::kDown) return Outcome::kAlreadySo;
   if (node.state == NodeState::kLeft) return Refused("node ", c.node, " has left");
-  node.state = NodeState::kExcluded;
-  if (c.grounds == Exclude::Grounds::kProofOfDeath || mutations_.no_wait_on_suspicion) {
+  node.state = NodeState::kDown;
+  if (c.grounds == MarkDown::Grounds::kProofOfDeath || mutations_.no_wait_on_suspicion) {
     no_wait_ = c.boot;
   }
   if (mutations_.min_isr_falls) {
@@ -208,17 +209,18 @@ Result Change::operator()(const Readmit& c) {
   absl::StatusOr<NodeEntry*> found = FindCurrent(c.node, c.boot);
   if (!found.ok()) return found.status();
   NodeEntry& node = **found;
-  bool excluded = node.state == NodeState::kExcluded;
-  if (!excluded && node.state != NodeState::kLeft && node.generation == c.generation + 1) {
+  bool down = node.state == NodeState::kDown;
+  if (!down && node.state != NodeState::kLeft && node.readmissions == c.readmissions + 1) {
     return Outcome::kAlreadySo;
   }
-  if (!excluded || (node.generation != c.generation && !mutations_.exclude_any_generation)) {
-    return Refused("node ", c.node, " is ", Name(node.state), " in generation ", node.generation,
-                   ", expected excluded in ", c.generation);
+  if (!down ||
+      (node.readmissions != c.readmissions && !mutations_.mark_down_ignores_readmissions)) {
+    return Refused("node ", c.node, " is ", Name(node.state), " with the readmission count ",
+                   node.readmissions, ", expected marked down with ", c.readmissions);
   }
   if (absl::Status s = CheckFits(after_, node); !s.ok()) return s;
   node.state = NodeState::kUp;
-  node.generation += 1;
+  node.readmissions += 1;
   node.replaced = node.will_return = false;
   return Outcome::kChanged;
 }
@@ -237,8 +239,8 @@ Result Change::operator()(const Drain& c) {
 }
 
 Result Change::operator()(const EndGrace& c) {
-  if (auto found = FindExcluded(c.node, c.boot, c.generation); !found.ok()) return found.status();
-  if (!HasReservedCopy(after_, c.boot)) return Outcome::kAlreadySo;
+  if (auto found = FindDown(c.node, c.boot, c.readmissions); !found.ok()) return found.status();
+  if (!HasReservedReplica(after_, c.boot)) return Outcome::kAlreadySo;
   for (ShardEntry& shard : after_.shards) Erase(shard.reserved, c.boot);
   return Outcome::kChanged;
 }
@@ -250,12 +252,12 @@ Result Change::operator()(const ReportDisk& c) {
                                                                     : Outcome::kChanged;
 }
 
-// Returns an error if the node has the last copy of a shard, because then it must not leave.
+// Returns an error if the node has the last replica of a shard, because then it must not leave.
 absl::Status Change::CheckLosesNothing(const NodeEntry& node) const {
-  const Copies copies(after_);
+  const ReplicaNodes replica_nodes(after_);
   for (ShardId id = 0; id < after_.shards.size(); ++id) {
-    if (IsLastCopy(after_.shards[id], copies, node.boot)) {
-      return Refused("node ", node.name, " holds the last copy of shard ", id);
+    if (IsLastReplica(after_.shards[id], replica_nodes, node.boot)) {
+      return Refused("node ", node.name, " holds the last replica of shard ", id);
     }
   }
   return absl::OkStatus();
@@ -293,7 +295,7 @@ Result Change::operator()(const RemoveNode& c) {
   if (!found.ok()) return found.status();
   const NodeEntry& node = **found;
   if (node.state == NodeState::kLeft) return Outcome::kAlreadySo;
-  if (found = FindExcluded(c.node, c.boot, c.generation); !found.ok()) return found.status();
+  if (found = FindDown(c.node, c.boot, c.readmissions); !found.ok()) return found.status();
   if (c.grounds == RemoveNode::Grounds::kUnneeded) {
     if (absl::Status s = CheckUnneeded(after_, node); !s.ok()) return s;
   }

@@ -1,4 +1,4 @@
-// The commands about shards: their copies, their primaries, and lost shards.
+// The commands about shards: their replicas, their primaries, and lost shards.
 
 #include "troupe/membership/map/apply_change.h"
 #include "troupe/membership/map/limits.h"
@@ -24,9 +24,9 @@ absl::StatusOr<ShardEntry*> Change::FindActive(ShardId id, Epoch epoch) {
 }
 
 Result Change::operator()(const AlterIsr& c) {
-  if (c.isr.size() > kCopiesMax || !IsCopySet(c.isr)) {
+  if (c.isr.size() > kIsrMax || !IsReplicaSet(c.isr)) {
     return Invalid("the isr wanted for shard ", c.shard, " is not a sorted set of at most ",
-                   kCopiesMax, " copies");
+                   kIsrMax, " replicas");
   }
   absl::StatusOr<ShardEntry*> found = FindActive(c.shard, c.epoch);
   if (!found.ok()) return found.status();
@@ -46,10 +46,10 @@ Result Change::operator()(const AlterIsr& c) {
   if (!Contains(c.isr, c.primary)) {
     return Invalid("the isr wanted for shard ", c.shard, " lacks its primary ", c.primary);
   }
-  for (CopyId copy : Difference(c.isr, shard.isr)) {
+  for (ReplicaId replica : Difference(c.isr, shard.isr)) {
     if (mutations_.isr_takes_anyone) continue;
-    if (!Contains(shard.learners, copy) || !before_.IsUp(copy)) {
-      return Refused("copy ", copy, " of shard ", c.shard,
+    if (!Contains(shard.learners, replica) || !before_.IsUp(replica)) {
+      return Refused("replica ", replica, " of shard ", c.shard,
                      " is not a learner on a node that is up");
     }
   }
@@ -61,18 +61,20 @@ Result Change::operator()(const AddLearner& c) {
   absl::StatusOr<ShardEntry*> found = FindActive(c.shard, c.epoch);
   if (!found.ok()) return found.status();
   ShardEntry& shard = **found;
-  if (Contains(shard.isr, c.copy) || Contains(shard.learners, c.copy)) return Outcome::kAlreadySo;
-  const Copies copies(before_);
-  if (!copies.IsUp(c.copy)) return Refused("copy ", c.copy, " is on no node that is up");
-  if (copies.TypesAt(c.copy, c.shard) == 0) {
-    return Refused("node ", copies.Node(c.copy)->name, " hosts no types of role ",
-                   Describe(before_.roles[before_.RoleOf(c.shard)]), ": it takes no copy of shard ",
-                   c.shard);
+  if (Contains(shard.isr, c.replica) || Contains(shard.learners, c.replica))
+    return Outcome::kAlreadySo;
+  const ReplicaNodes replica_nodes(before_);
+  if (!replica_nodes.IsUp(c.replica))
+    return Refused("replica ", c.replica, " is on no node that is up");
+  if (replica_nodes.TypesAt(c.replica, c.shard) == 0) {
+    return Refused("node ", replica_nodes.Node(c.replica)->name, " hosts no types of role ",
+                   Describe(before_.roles[before_.RoleOf(c.shard)]),
+                   ": it takes no replica of shard ", c.shard);
   }
   if (shard.learners.size() >= kReplicasMax) {
     return Refused("shard ", c.shard, " has ", kReplicasMax, " learners already");
   }
-  Insert(shard.learners, c.copy);
+  Insert(shard.learners, c.replica);
   return Outcome::kChanged;
 }
 
@@ -80,8 +82,8 @@ Result Change::operator()(const RemoveLearner& c) {
   absl::StatusOr<ShardEntry*> found = FindActive(c.shard, c.epoch);
   if (!found.ok()) return found.status();
   ShardEntry& shard = **found;
-  if (!Contains(shard.learners, c.copy)) return Outcome::kAlreadySo;
-  Erase(shard.learners, c.copy);
+  if (!Contains(shard.learners, c.replica)) return Outcome::kAlreadySo;
+  Erase(shard.learners, c.replica);
   return Outcome::kChanged;
 }
 
@@ -89,7 +91,7 @@ Result Change::operator()(const MovePrimary& c) {
   absl::StatusOr<ShardEntry*> found = FindShard(c.shard);
   if (!found.ok()) return found.status();
   ShardEntry& shard = **found;
-  if (c.above > UINT64_MAX / 2) return Invalid("no copy can know the epoch ", c.above);
+  if (c.above > UINT64_MAX / 2) return Invalid("no replica can know the epoch ", c.above);
   const Epoch known = std::max(c.epoch, c.above);
   bool moved = shard.state == ShardState::kActive && shard.epoch == known + 1 &&
                shard.no_wait == c.from && shard.primary != c.from &&
@@ -103,24 +105,25 @@ Result Change::operator()(const MovePrimary& c) {
                    shard.isr_version, ", expected ", c.from, " at ", c.isr_version);
   }
   if (c.to == c.from) return Invalid("the primary of shard ", c.shard, " moves to itself");
-  Copies copies(before_);
-  CopyId to = c.to;
+  ReplicaNodes replica_nodes(before_);
+  ReplicaId to = c.to;
   if (to == 0) {
-    CopySet others = shard.isr;
+    ReplicaSet others = shard.isr;
     Erase(others, c.from);
-    to = copies.Elect(c.shard, others);
-    if (!copies.IsUp(to)) to = copies.Elect(c.shard, shard.elr);
+    to = replica_nodes.Elect(c.shard, others);
+    if (!replica_nodes.IsUp(to)) to = replica_nodes.Elect(c.shard, shard.elr);
   }
   // The disk of a draining node may be the only one with all acknowledged batches (P3.27).
-  const bool needed = c.to != 0 && copies.IsAlive(to) && before_.IsDurable(c.shard);
-  if (!(copies.IsUp(to) || needed) || !(Contains(shard.isr, to) || Contains(shard.elr, to))) {
-    return Refused("shard ", c.shard, " has no electable copy ", c.to, " on a node that is up");
+  const bool needed = c.to != 0 && replica_nodes.IsAlive(to) && before_.IsDurable(c.shard);
+  if (!(replica_nodes.IsUp(to) || needed) ||
+      !(Contains(shard.isr, to) || Contains(shard.elr, to))) {
+    return Refused("shard ", c.shard, " has no electable replica ", c.to, " on a node that is up");
   }
   if (!Contains(shard.isr, to)) {
-    if (IsBlocked(before_, to)) return Refused("copy ", to, " is blocked");
-    // The new primary comes from `elr`: the copies that have left the in-sync set `isr`, but can
-    // still be elected. It is now the only copy in `isr`. The copies that were there move to `elr`,
-    // so that they can be elected later.
+    if (IsBlocked(before_, to)) return Refused("replica ", to, " is blocked");
+    // The new primary comes from `elr`: the replicas that have left the in-sync set `isr`, but can
+    // still be elected. It is now the only replica in `isr`. The replicas that were there move to
+    // `elr`, so that they can be elected later.
     shard.elr = Union(shard.isr, shard.elr);
     shard.isr = {to};
   }
@@ -139,7 +142,8 @@ Result Change::operator()(const Recover& c) {
                    shard.state == ShardState::kLost ? "lost" : "not lost", ", expected lost in ",
                    c.lineage);
   }
-  std::vector<CopyId> chosen = ChooseNodesForCopies(before_, Copies(before_), c.shard, {}, 1);
+  std::vector<ReplicaId> chosen =
+      ChooseNodesForReplicas(before_, ReplicaNodes(before_), c.shard, {}, 1);
   if (chosen.empty())
     return Refused("no node that is up hosts types of role ",
                    Describe(before_.roles[before_.RoleOf(c.shard)]), " to hold shard ", c.shard);

@@ -14,84 +14,86 @@
 namespace troupe {
 namespace {
 
-// To even out the load, copies move only if the numbers of copies on two nodes differ by more than
-// a tenth of a node's share. Smaller differences are not worth the cost of copying.
+// To even out the load, replicas move only if the numbers of replicas on two nodes differ by more
+// than a tenth of a node's share. Smaller differences are not worth the cost of copying.
 constexpr size_t kToleratedPart = 10;
 
-// How many copies of the shards of one shard set a node holds. Moves that are under way or planned
-// count as done.
+// How many replicas of the shards of one shard set a node holds. Moves that are under way or
+// planned count as done.
 struct Holder {
   const NodeEntry* node = nullptr;
-  size_t types = 0;  // How many actor types of the set the node hosts. If 0, it gets no copies.
-  size_t copies = 0;
-  bool full = false;  // True if no shard is left whose copy could usefully move to this node.
+  size_t types = 0;  // How many actor types of the set the node hosts. If 0, it gets no replicas.
+  size_t replicas = 0;
+  bool full = false;  // True if no shard is left whose replica could usefully move to this node.
   bool lacks_room = false;
 };
 
-// How many copies of shards a node receives now, and how many it sends to other nodes. A copy is
-// sent by the shard's primary.
+// How many replicas of shards a node receives now, and how many it sends to other nodes. A replica
+// is sent by the shard's primary.
 struct Transfers {
   size_t in = 0;
   size_t out = 0;
 };
-using TransfersByNode = std::map<CopyId, Transfers>;
+using TransfersByNode = std::map<ReplicaId, Transfers>;
 
-// Plans the moves of copies within one shard set, whose shards are [first_, end_).
+// Plans the moves of replicas within one shard set, whose shards are [first_, end_).
 class ShardSetBalance {
  public:
-  ShardSetBalance(const ClusterState& state, const Copies& copies, size_t role, size_t at_once,
-                  TransfersByNode& transfers, Balance& out)
+  ShardSetBalance(const ClusterState& state, const ReplicaNodes& replica_nodes, size_t role,
+                  size_t at_once, TransfersByNode& transfers, Balance& out)
       : state_(state),
-        copies_(copies),
+        replica_nodes_(replica_nodes),
         first_(state.FirstShardOf(role)),
         end_(first_ + state.roles[role].shards),
-        wanted_(std::min<size_t>(state.config.replicas, CountHostingNodes(state, copies, role))),
+        wanted_(
+            std::min<size_t>(state.config.replicas, CountHostingNodes(state, replica_nodes, role))),
         at_once_(at_once),
         transfers_(transfers),
         out_(out) {}
 
   void Plan() {
-    CountCopies();
+    CountReplicas();
     FinishMoves();
     if (AwaitsANode()) return;
     while (BeginMove()) {
     }
-    for (const auto& [copy, holder] : holders_) {
+    for (const auto& [replica, holder] : holders_) {
       const size_t due = share_ - std::min(share_, tolerated_ / 2);
-      if (holder.types > 0 && !holder.lacks_room && holder.copies < due)
-        out_.missing += due - holder.copies;
+      if (holder.types > 0 && !holder.lacks_room && holder.replicas < due)
+        out_.missing += due - holder.replicas;
     }
   }
 
  private:
-  Holder* Find(CopyId copy) {
-    auto at = holders_.find(copy);
+  Holder* Find(ReplicaId replica) {
+    auto at = holders_.find(replica);
     return at == holders_.end() ? nullptr : &at->second;
   }
 
-  // Returns the copies of a set that are on UP nodes.
-  CopySet Up(const CopySet& set) const {
-    CopySet up;
-    for (CopyId copy : set) {
-      if (copies_.IsUp(copy)) up.push_back(copy);
+  // Returns the replicas of a set that are on UP nodes.
+  ReplicaSet Up(const ReplicaSet& set) const {
+    ReplicaSet up;
+    for (ReplicaId replica : set) {
+      if (replica_nodes_.IsUp(replica)) up.push_back(replica);
     }
     return up;
   }
 
-  // Returns true if the numbers of copies are about to change, because a node is away for a while.
+  // Returns true if the numbers of replicas are about to change, because a node is away for a
+  // while.
   bool AwaitsANode() const {
     const auto shards = std::span(state_.shards).subspan(first_, end_ - first_);
     return std::ranges::any_of(state_.nodes, &NodeEntry::stopping) ||
            std::ranges::any_of(shards, [](const auto& shard) { return !shard.reserved.empty(); });
   }
 
-  void CountCopies() {
+  void CountReplicas() {
     for (const NodeEntry& node : state_.nodes) {
       if (node.state != NodeState::kUp) continue;
       Holder holder;
       holder.node = &node;
-      holder.types = copies_.TypesAt(node.boot, first_);
-      holder.full = holder.lacks_room = copies_.LacksRoom(node.boot, first_);
+      holder.types = replica_nodes_.TypesAt(node.boot, first_);
+      holder.full = holder.lacks_room = replica_nodes_.LacksRoom(node.boot, first_);
       holders_.emplace(node.boot, holder);
       if (holder.types > 0 && !node.zone.empty()) zones_.insert(node.zone);
     }
@@ -101,8 +103,8 @@ class ShardSetBalance {
       stable_.push_back(shard.state == ShardState::kActive && shard.learners.empty() &&
                         shard.isr.size() == wanted_ && Up(shard.isr).size() == wanted_);
       if (shard.state != ShardState::kActive) continue;
-      for (CopyId copy : Union(shard.isr, shard.learners)) {
-        if (Holder* holder = Find(copy)) ++holder->copies, ++total;
+      for (ReplicaId replica : Union(shard.isr, shard.learners)) {
+        if (Holder* holder = Find(replica)) ++holder->replicas, ++total;
       }
     }
     const size_t hosting_nodes = std::count_if(
@@ -111,16 +113,16 @@ class ShardSetBalance {
     tolerated_ = std::max<size_t>(1, share_ / kToleratedPart);
   }
 
-  // Returns in how many zones the copies in `set` would be, with `added` and without `removed`. A
+  // Returns in how many zones the replicas in `set` would be, with `added` and without `removed`. A
   // node without a zone counts as a zone of its own. Returns 0 if the nodes are in fewer than two
   // zones.
-  size_t Spread(const CopySet& set, CopyId added, CopyId removed) const {
+  size_t Spread(const ReplicaSet& set, ReplicaId added, ReplicaId removed) const {
     if (zones_.size() < 2) return 0;
     std::set<std::string_view> zones;
     size_t without = 0;
-    auto count = [&](CopyId copy) {
-      if (copy == 0 || copy == removed) return;
-      const std::string& zone = copies_.Node(copy)->zone;
+    auto count = [&](ReplicaId replica) {
+      if (replica == 0 || replica == removed) return;
+      const std::string& zone = replica_nodes_.Node(replica)->zone;
       if (zone.empty()) ++without;
       if (!zone.empty()) zones.insert(zone);
     };
@@ -129,45 +131,46 @@ class ShardSetBalance {
     return zones.size() + without;
   }
 
-  // Chooses the copy to remove from a shard that has one copy too many. Returns 0 if none should be
-  // removed now. Never chooses the primary, because its removal would interrupt calls. Prefers a
-  // copy on a disk that is nearly full, then a copy in a zone that has another copy of the shard,
-  // then a copy on a node that hosts fewer actor types, then a copy on the fullest node.
-  CopyId Leaver(const ShardEntry& shard, const CopySet& present) {
-    CopyId best = 0;
+  // Chooses the replica to remove from a shard that has one replica too many. Returns 0 if none
+  // should be removed now. Never chooses the primary, because its removal would interrupt calls.
+  // Prefers a replica on a disk that is nearly full, then a replica in a zone that has another
+  // replica of the shard, then a replica on a node that hosts fewer actor types, then a replica on
+  // the fullest node.
+  ReplicaId Leaver(const ShardEntry& shard, const ReplicaSet& present) {
+    ReplicaId best = 0;
     std::tuple<bool, size_t, size_t, size_t> best_rank;
-    for (CopyId copy : shard.isr) {
-      const Holder* holder = Find(copy);
-      if (holder == nullptr || copy == shard.primary) continue;
-      const std::tuple rank(holder->lacks_room, Spread(present, 0, copy), SIZE_MAX - holder->types,
-                            holder->copies);
+    for (ReplicaId replica : shard.isr) {
+      const Holder* holder = Find(replica);
+      if (holder == nullptr || replica == shard.primary) continue;
+      const std::tuple rank(holder->lacks_room, Spread(present, 0, replica),
+                            SIZE_MAX - holder->types, holder->replicas);
       if (best != 0 && rank <= best_rank) continue;
-      best = copy;
+      best = replica;
       best_rank = rank;
     }
-    // With one copy per shard, the copy to remove is the one on the fuller node. That may be the
-    // primary, which must not be removed. In that case remove nothing yet, and wait until the other
-    // copy has become the primary.
+    // With one replica per shard, the replica to remove is the one on the fuller node. That may be
+    // the primary, which must not be removed. In that case remove nothing yet, and wait until the
+    // other replica has become the primary.
     const bool waits = wanted_ == 1 && best != 0 && Find(shard.primary) != nullptr &&
-                       Find(best)->copies < Find(shard.primary)->copies;
-    // A primary without room must not push out the copies that let the shard grow.
+                       Find(best)->replicas < Find(shard.primary)->replicas;
+    // A primary without room must not push out the replicas that let the shard grow.
     const bool needed = best != 0 && !Find(best)->lacks_room &&
-                        copies_.LacksRoom(shard.primary, first_) &&
+                        replica_nodes_.LacksRoom(shard.primary, first_) &&
                         present.size() - 2 < state_.min_isr(first_);
     return waits || needed ? 0 : best;
   }
 
-  // Finishes the moves that are under way. While a copy of a shard moves, the shard has more copies
-  // than wanted. Removes one of them once enough other copies are in sync.
+  // Finishes the moves that are under way. While a replica of a shard moves, the shard has more
+  // replicas than wanted. Removes one of them once enough other replicas are in sync.
   void FinishMoves() {
     for (ShardId id = first_; id < end_; ++id) {
       const ShardEntry& shard = state_.shards[id];
       if (shard.state != ShardState::kActive) continue;
-      const CopySet present = Up(Union(shard.isr, shard.learners));
+      const ReplicaSet present = Up(Union(shard.isr, shard.learners));
       if (present.size() <= wanted_) continue;
-      const CopyId leaver = Leaver(shard, present);
+      const ReplicaId leaver = Leaver(shard, present);
       if (leaver == 0) continue;
-      --Find(leaver)->copies;
+      --Find(leaver)->replicas;
       const bool in_sync = Up(shard.isr).size() > wanted_;
       out_.under_way.push_back({id, leaver, in_sync ? 0 : shard.learners.front()});
       if (!in_sync) continue;
@@ -176,23 +179,23 @@ class ShardSetBalance {
     }
   }
 
-  // Plans one more copy of a shard for the node that has the fewest copies and can take one.
+  // Plans one more replica of a shard for the node that has the fewest replicas and can take one.
   // Returns false if there is no such node.
   bool BeginMove() {
     Holder* taker = nullptr;
-    for (auto& [copy, holder] : holders_) {
-      const bool takes = holder.types > 0 && !holder.full && transfers_[copy].in < at_once_;
-      if (takes && (taker == nullptr || holder.copies < taker->copies)) taker = &holder;
+    for (auto& [replica, holder] : holders_) {
+      const bool takes = holder.types > 0 && !holder.full && transfers_[replica].in < at_once_;
+      if (takes && (taker == nullptr || holder.replicas < taker->replicas)) taker = &holder;
     }
     if (taker == nullptr) return false;
-    const std::optional<CopyMove> move = BestFor(*taker);
+    const std::optional<ReplicaMove> move = BestFor(*taker);
     if (!move.has_value()) {
       taker->full = true;
       return true;
     }
     const ShardEntry& shard = state_.shards[move->shard];
-    --Find(move->from)->copies;
-    ++taker->copies;
+    --Find(move->from)->replicas;
+    ++taker->replicas;
     ++transfers_[move->to].in;
     ++transfers_[shard.primary].out;
     stable_[move->shard - first_] = false;
@@ -200,32 +203,33 @@ class ShardSetBalance {
     return true;
   }
 
-  // Returns true if a copy should move from one node to the other: for a better spread over zones,
-  // because `from` hosts no actor types of the set, or to even out the numbers of copies. A copy
-  // never moves to a node that hosts fewer actor types.
+  // Returns true if a replica should move from one node to the other: for a better spread over
+  // zones, because `from` hosts no actor types of the set, or to even out the numbers of replicas.
+  // A replica never moves to a node that hosts fewer actor types.
   bool Helps(const Holder& from, const Holder& to, size_t spread_before,
              size_t spread_after) const {
     if (to.types < from.types || spread_after < spread_before) return false;
-    return spread_after > spread_before || from.types == 0 || from.copies > to.copies + tolerated_;
+    return spread_after > spread_before || from.types == 0 ||
+           from.replicas > to.replicas + tolerated_;
   }
 
-  std::optional<CopyMove> BestFor(const Holder& taker) {
-    const CopyId to = taker.node->boot;
-    std::optional<CopyMove> best;
+  std::optional<ReplicaMove> BestFor(const Holder& taker) {
+    const ReplicaId to = taker.node->boot;
+    std::optional<ReplicaMove> best;
     std::tuple<size_t, size_t, uint64_t> best_rank;
     for (ShardId id = first_; id < end_; ++id) {
       const ShardEntry& shard = state_.shards[id];
       if (!stable_[id - first_] || Contains(shard.isr, to)) continue;
       if (transfers_[shard.primary].out >= at_once_) continue;
       const size_t before = Spread(shard.isr, 0, 0);
-      for (CopyId copy : shard.isr) {
-        const Holder& from = *Find(copy);
-        const size_t after = Spread(shard.isr, to, copy);
-        if (copy == shard.primary && wanted_ > 1) continue;
+      for (ReplicaId replica : shard.isr) {
+        const Holder& from = *Find(replica);
+        const size_t after = Spread(shard.isr, to, replica);
+        if (replica == shard.primary && wanted_ > 1) continue;
         if (!Helps(from, taker, before, after)) continue;
-        const std::tuple rank(after - before, from.copies, PlacementScore(id, taker.node->name));
+        const std::tuple rank(after - before, from.replicas, PlacementScore(id, taker.node->name));
         if (best.has_value() && rank <= best_rank) continue;
-        best = CopyMove{id, copy, to};
+        best = ReplicaMove{id, replica, to};
         best_rank = rank;
       }
     }
@@ -233,18 +237,18 @@ class ShardSetBalance {
   }
 
   const ClusterState& state_;
-  const Copies& copies_;
+  const ReplicaNodes& replica_nodes_;
   const ShardId first_;
   const ShardId end_;
-  const size_t wanted_;  // How many copies each shard should have.
+  const size_t wanted_;  // How many replicas each shard should have.
   const size_t at_once_;
   TransfersByNode& transfers_;  // Shared by the plans of all shard sets.
   Balance& out_;
-  std::map<CopyId, Holder> holders_;
+  std::map<ReplicaId, Holder> holders_;
   std::set<std::string> zones_;
-  // For each shard of the set: true if all its copies are there and in sync, and none is moving.
+  // For each shard of the set: true if all its replicas are there and in sync, and none is moving.
   std::vector<bool> stable_;
-  size_t share_ = 0;  // Copies per node if all nodes had the same number.
+  size_t share_ = 0;  // Replicas per node if all nodes had the same number.
   size_t tolerated_ = 1;
 };
 
@@ -252,16 +256,16 @@ class ShardSetBalance {
 
 Balance PlanBalance(const ClusterState& state, size_t at_once) {
   Balance balance;
-  const Copies copies(state);
+  const ReplicaNodes replica_nodes(state);
   TransfersByNode transfers;
   for (const ShardEntry& shard : state.shards) {
-    for (CopyId copy : shard.learners) {
-      ++transfers[copy].in;
+    for (ReplicaId replica : shard.learners) {
+      ++transfers[replica].in;
       ++transfers[shard.primary].out;
     }
   }
   for (size_t role = 0; role < state.roles.size(); ++role) {
-    ShardSetBalance(state, copies, role, at_once, transfers, balance).Plan();
+    ShardSetBalance(state, replica_nodes, role, at_once, transfers, balance).Plan();
   }
   return balance;
 }

@@ -47,7 +47,7 @@ struct Bug {
 
   // ---- Set by Apply()
   uint64_t version = 0;   // The first map with this record.
-  bool repaired = false;  // Since then, the cluster has once had all its copies and voters.
+  bool repaired = false;  // Since then, the cluster has once had all its replicas and voters.
   bool forgiven = false;  // An operator has resumed the actor, or the blocking code has ended.
 
   bool is_crash() const { return number == 0; }

@@ -42,7 +42,7 @@ void Put(std::vector<NodeEntry>& nodes, NodeEntry node) {
 
 absl::Status CheckClusterFormat(uint32_t format) {
   if (format == kClusterFormat) return absl::OkStatus();
-  return absl::UnimplementedError(absl::StrCat("the map has format ", format,
+  return absl::UnimplementedError(absl::StrCat("the cluster map has format ", format,
                                                ", but this program knows only ", kClusterFormat));
 }
 

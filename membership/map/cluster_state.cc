@@ -111,20 +111,20 @@ ClusterState Found(Id128 cluster, ClusterConfig config, std::vector<Founder> fou
 
 namespace {
 
-std::string Join(const std::vector<VoterId>& voters) {
+std::string ListVoters(const std::vector<VoterId>& voters) {
   return absl::StrJoin(voters, ",",
                        [](std::string* out, const VoterId& v) { absl::StrAppend(out, v.node); });
 }
 
 struct Describer {
-  std::string operator()(const Register& c) const {
-    return absl::StrCat("Register ", c.node, " nonce ", c.nonce.ToString(), " replaces boot ",
+  std::string operator()(const Join& c) const {
+    return absl::StrCat("Join ", c.node, " nonce ", c.nonce.ToString(), " replaces boot ",
                         c.replaces);
   }
-  std::string operator()(const Exclude& c) const {
-    const char* grounds = c.grounds == Exclude::Grounds::kProofOfDeath ? "proof" : "evidence";
-    return absl::StrCat("Exclude ", c.node, " boot ", c.boot, " generation ", c.generation, " by ",
-                        grounds, c.bug ? absl::StrCat(" for a bug in ", c.bug->place) : "");
+  std::string operator()(const MarkDown& c) const {
+    const char* grounds = c.grounds == MarkDown::Grounds::kProofOfDeath ? "proof" : "evidence";
+    return absl::StrCat("MarkDown ", c.node, " boot ", c.boot, " readmissions ", c.readmissions,
+                        " by ", grounds, c.bug ? absl::StrCat(" for a bug in ", c.bug->place) : "");
   }
   std::string operator()(const Forgive& c) const {
     return absl::StrCat("Forgive bug ", c.number, " of boot ", c.boot);
@@ -133,17 +133,18 @@ struct Describer {
     return absl::StrCat("AddOutline of type ", absl::Hex(c.type));
   }
   std::string operator()(const Readmit& c) const {
-    return absl::StrCat("Readmit ", c.node, " boot ", c.boot, " generation ", c.generation);
+    return absl::StrCat("Readmit ", c.node, " boot ", c.boot, " readmissions ", c.readmissions);
   }
   std::string operator()(const AlterIsr& c) const {
     return absl::StrCat("AlterIsr shard ", c.shard, " epoch ", c.epoch, " isr_version ",
                         c.isr_version, " to {", absl::StrJoin(c.isr, ","), "}");
   }
   std::string operator()(const AddLearner& c) const {
-    return absl::StrCat("AddLearner shard ", c.shard, " epoch ", c.epoch, " copy ", c.copy);
+    return absl::StrCat("AddLearner shard ", c.shard, " epoch ", c.epoch, " replica ", c.replica);
   }
   std::string operator()(const RemoveLearner& c) const {
-    return absl::StrCat("RemoveLearner shard ", c.shard, " epoch ", c.epoch, " copy ", c.copy);
+    return absl::StrCat("RemoveLearner shard ", c.shard, " epoch ", c.epoch, " replica ",
+                        c.replica);
   }
   std::string operator()(const MovePrimary& c) const {
     return absl::StrCat("MovePrimary shard ", c.shard, " epoch ", c.epoch, " from ", c.from, " to ",
@@ -153,7 +154,7 @@ struct Describer {
     return absl::StrCat("Drain ", c.node, " boot ", c.boot, c.will_return ? " for a while" : "");
   }
   std::string operator()(const EndGrace& c) const {
-    return absl::StrCat("EndGrace ", c.node, " boot ", c.boot, " generation ", c.generation);
+    return absl::StrCat("EndGrace ", c.node, " boot ", c.boot, " readmissions ", c.readmissions);
   }
   std::string operator()(const ReportDisk& c) const {
     return absl::StrCat("ReportDisk ", c.node, " boot ", c.boot, c.is_low ? " low" : " has room");
@@ -162,7 +163,7 @@ struct Describer {
     return absl::StrCat("Leave ", c.node, " boot ", c.boot);
   }
   std::string operator()(const RemoveNode& c) const {
-    return absl::StrCat("RemoveNode ", c.node, " boot ", c.boot, " generation ", c.generation,
+    return absl::StrCat("RemoveNode ", c.node, " boot ", c.boot, " readmissions ", c.readmissions,
                         c.grounds == RemoveNode::Grounds::kOperator ? " by an operator" : "");
   }
   std::string operator()(const Recover& c) const {
@@ -172,10 +173,10 @@ struct Describer {
     return absl::StrCat("DeclareLost shard ", c.shard, " lineage ", c.lineage, " epoch ", c.epoch);
   }
   std::string operator()(const SetPendingVoters& c) const {
-    return absl::StrCat("SetPendingVoters ", Join(c.from), " to ", Join(c.to));
+    return absl::StrCat("SetPendingVoters ", ListVoters(c.from), " to ", ListVoters(c.to));
   }
   std::string operator()(const AdoptPendingVoters& c) const {
-    return absl::StrCat("AdoptPendingVoters ", Join(c.pending));
+    return absl::StrCat("AdoptPendingVoters ", ListVoters(c.pending));
   }
   std::string operator()(const SetConfig& c) const {
     return absl::StrCat("SetConfig replicas ", c.replicas, " min_isr ", c.min_isr_setting);
@@ -209,8 +210,8 @@ const char* Name(NodeState state) {
       return "up";
     case NodeState::kDraining:
       return "draining";
-    case NodeState::kExcluded:
-      return "excluded";
+    case NodeState::kDown:
+      return "down";
     case NodeState::kLeft:
       return "left";
   }

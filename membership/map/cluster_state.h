@@ -1,4 +1,4 @@
-// ClusterState: the cluster map. The map says which nodes are members and which copies each shard
+// ClusterState: the cluster map. The map says which nodes are members and which replicas each shard
 // has.
 //
 // Plain data and pure functions: no I/O, no clock, no randomness. The map is the value of the
@@ -25,12 +25,12 @@
 
 namespace troupe {
 
-enum class NodeState : uint8_t { kUp, kDraining, kExcluded, kLeft };
+enum class NodeState : uint8_t { kUp, kDraining, kDown, kLeft };
 
-// Names a node's copy of a shard by the boot number of the node's current process. Boot numbers are
-// unique in the cluster. If the copy is on disk, the next process on the same storage takes it
-// over, under a new boot number (P3.18). Any other copy ends with the process.
-using CopyId = Boot;
+// Names a node's replica of a shard by the boot number of the node's current process. Boot numbers
+// are unique in the cluster. If the replica is on disk, the next process on the same storage takes
+// it over, under a new boot number (P3.18). Any other replica ends with the process.
+using ReplicaId = Boot;
 
 inline constexpr char kDefaultRole[] = "default";  // The role of actor types that name no role.
 
@@ -70,8 +70,8 @@ struct HostedType {
 struct NodeEntry {
   std::string name;
   Boot boot = 0;
-  Id128 nonce;              // Random id of the process that registered.
-  uint64_t generation = 0;  // Rises each time the node is let back in after an exclusion.
+  Id128 nonce;                // Random id of the process that joined.
+  uint64_t readmissions = 0;  // Rises each time the node is let back in after it was down.
   std::vector<std::string> addresses;
   std::string zone;
   std::vector<std::string> roles;
@@ -79,11 +79,11 @@ struct NodeEntry {
   NodeState state = NodeState::kUp;
   // Ids of the actor types that the node hosts, sorted. ClusterState::types has their names.
   std::vector<uint64_t> types;
-  // True if the node is excluded, and a node with a new name has joined in its place (P2.14).
+  // True if the node is marked down, and a node with a new name has joined in its place (P2.14).
   bool replaced = false;
-  // True if the node is draining or excluded because it was stopped, and is expected back (P2.13).
+  // True if the node is draining or down because it was stopped, and is expected back (P2.13).
   bool will_return = false;
-  bool disk_is_low = false;  // Its durable copies should not grow, nor become more (P3.32).
+  bool disk_is_low = false;  // Its durable replicas should not grow, nor become more (P3.32).
   // For each of `types`, how new the node's schema of its state is: see RankOf() in outline.h.
   std::vector<uint64_t> schema_ranks = {};
   uint64_t build = 0;  // Of the program that its process runs (runtime/program_build.h).
@@ -91,7 +91,7 @@ struct NodeEntry {
   bool stopping() const { return state == NodeState::kDraining && will_return; }
   bool leaving() const { return state == NodeState::kDraining && !will_return; }  // For good.
   bool alive() const { return state == NodeState::kUp || state == NodeState::kDraining; }
-  // A node that hosts no actor types gets no copies of shards.
+  // A node that hosts no actor types gets no replicas of shards.
   bool hosts() const { return !types.empty(); }
 
   friend bool operator==(const NodeEntry&, const NodeEntry&) = default;
@@ -107,32 +107,33 @@ struct VoterId {
 
 enum class ShardState : uint8_t {
   kActive,     // The shard has a primary.
-  kNoPrimary,  // Copies exist, but none of them can be the primary now.
-  kLost,       // No copy is left. Only the command Recover starts the shard again, empty.
+  kNoPrimary,  // Replicas exist, but none of them can be the primary now.
+  kLost,       // No replica is left. Only the command Recover starts the shard again, empty.
 };
 
 struct ShardEntry {
   uint64_t lineage = 1;
   Epoch epoch = 1;
-  CopyId primary = 0;       // 0 if the shard has no primary.
-  std::vector<CopyId> isr;  // In-sync copies, sorted. Each has the changes of all answered calls.
-  // Copies that left the in-sync set `isr` while it had fewer than min_isr copies, sorted. These
-  // copies can still be elected as primary.
-  std::vector<CopyId> elr;
-  std::vector<CopyId> learners;  // Copies that are still catching up, sorted.
-  uint64_t isr_version = 1;      // Rises with every change of `isr`. Used for compare-and-set.
-  Boot no_wait = 0;              // Boot number of a process whose read leases (P4) are void, or 0.
+  ReplicaId primary = 0;  // 0 if the shard has no primary.
+  std::vector<ReplicaId>
+      isr;  // In-sync replicas, sorted. Each has the changes of all answered calls.
+  // Replicas that left the in-sync set `isr` while it had fewer than min_isr replicas, sorted.
+  // These replicas can still be elected as primary.
+  std::vector<ReplicaId> elr;
+  std::vector<ReplicaId> learners;  // Replicas that are still catching up, sorted.
+  uint64_t isr_version = 1;         // Rises with every change of `isr`. Used for compare-and-set.
+  Boot no_wait = 0;  // Boot number of a process whose read leases (P4) are void, or 0.
   ShardState state = ShardState::kActive;
-  // Durable copies that have left `isr` and `learners`, but whose nodes are expected back, sorted.
-  // No new copy takes their places until the command EndGrace (P2.15).
-  std::vector<CopyId> reserved = {};
+  // Durable replicas that have left `isr` and `learners`, but whose nodes are expected back,
+  // sorted. No new replica takes their places until the command EndGrace (P2.15).
+  std::vector<ReplicaId> reserved = {};
 
   friend bool operator==(const ShardEntry&, const ShardEntry&) = default;
 };
 
 struct ClusterConfig {
   uint32_t replicas = 3;
-  // The configured minimum of in-sync copies (min_isr). 0 means that the minimum follows from the
+  // The configured minimum of in-sync replicas (min_isr). 0 means that the minimum follows from the
   // number of nodes (P3.12).
   uint32_t min_isr_setting = 0;
   uint32_t shards = 256;  // Number of shards in each shard set.
@@ -145,7 +146,7 @@ struct ClusterConfig {
 struct RoleEntry {
   std::string name;
   uint32_t shards = 0;   // Number of shards. Their ids follow those of the previous shard set.
-  uint32_t min_isr = 1;  // How many copies must now be in sync for a shard to answer calls.
+  uint32_t min_isr = 1;  // How many replicas must now be in sync for a shard to answer calls.
   bool durable = false;  // These two are those of each HostedType in the set.
   bool starts_empty = false;
 
@@ -199,7 +200,7 @@ using SharedMap = std::shared_ptr<const ClusterState>;
 // but SetConfig are compare-and-set: the command is refused if the map is not as the command
 // expects.
 
-struct Register {
+struct Join {
   std::string node;
   Id128 nonce;
   // The boot number of the node's previous process, if the new process knows of one; else 0.
@@ -211,57 +212,58 @@ struct Register {
   Id128 storage;
   std::vector<HostedType> types;          // Sorted by id.
   std::vector<std::string> retires = {};  // Names of types.
-  // The new process cannot read the copies of the old one, and is about to erase them (P3.31).
+  // The new process cannot read the replicas of the old one, and is about to erase them (P3.31).
   bool disk_is_damaged = false;
   uint64_t build = 0;
   uint64_t time_ms =
       0;  // Its wall clock, in Unix time. The epochs of its shards leap to it (P3.27).
-  friend bool operator==(const Register&, const Register&) = default;
+  friend bool operator==(const Join&, const Join&) = default;
 };
-struct Exclude {
+struct MarkDown {
   std::string node;
   Boot boot = 0;
-  uint64_t generation = 0;
+  uint64_t readmissions = 0;
   // With kStuck, the node itself says that a worker will stay blocked (P8.3).
   enum class Grounds : uint8_t { kEvidence, kProofOfDeath, kStuck } grounds = Grounds::kEvidence;
   // The crash of the process, or the actor's code that blocks a worker. A crash is recorded even if
-  // the process is excluded or replaced already.
+  // the process is marked down or replaced already.
   std::optional<Bug> bug = std::nullopt;
-  friend bool operator==(const Exclude&, const Exclude&) = default;
+  friend bool operator==(const MarkDown&, const MarkDown&) = default;
 };
 struct Readmit {
   std::string node;
   Boot boot = 0;
-  uint64_t generation = 0;
+  uint64_t readmissions = 0;
   friend bool operator==(const Readmit&, const Readmit&) = default;
 };
 struct AlterIsr {
   ShardId shard = 0;
-  CopyId primary = 0;
+  ReplicaId primary = 0;
   Epoch epoch = 0;
   uint64_t isr_version = 0;
-  std::vector<CopyId> isr;  // The wanted in-sync copies, sorted.
+  std::vector<ReplicaId> isr;  // The wanted in-sync replicas, sorted.
   friend bool operator==(const AlterIsr&, const AlterIsr&) = default;
 };
 struct AddLearner {
   ShardId shard = 0;
   Epoch epoch = 0;
-  CopyId copy = 0;
+  ReplicaId replica = 0;
   friend bool operator==(const AddLearner&, const AddLearner&) = default;
 };
 struct RemoveLearner {
   ShardId shard = 0;
   Epoch epoch = 0;
-  CopyId copy = 0;
+  ReplicaId replica = 0;
   friend bool operator==(const RemoveLearner&, const RemoveLearner&) = default;
 };
 struct MovePrimary {
   ShardId shard = 0;
   Epoch epoch = 0;
   uint64_t isr_version = 0;
-  CopyId from = 0;
-  CopyId to = 0;  // 0 means any electable copy but `from`. A primary that resigns sends 0 (P3.10).
-  Epoch above = 0;  // The new epoch must be higher than this one, which some copy knows (P3.27).
+  ReplicaId from = 0;
+  ReplicaId to =
+      0;  // 0 means any electable replica but `from`. A primary that resigns sends 0 (P3.10).
+  Epoch above = 0;  // The new epoch must be higher than this one, which some replica knows (P3.27).
   friend bool operator==(const MovePrimary&, const MovePrimary&) = default;
 };
 struct Drain {
@@ -270,14 +272,15 @@ struct Drain {
   bool will_return = false;  // False makes a node that is stopping leave for good.
   friend bool operator==(const Drain&, const Drain&) = default;
 };
-// Gives up the places that shards have reserved for an excluded node, so that they get new copies.
+// Gives up the places that shards have reserved for a node that is down, so that they get new
+// replicas.
 struct EndGrace {
   std::string node;
   Boot boot = 0;
-  uint64_t generation = 0;
+  uint64_t readmissions = 0;
   friend bool operator==(const EndGrace&, const EndGrace&) = default;
 };
-// Sets NodeEntry::disk_is_low. The node repeats it until the map is right.
+// Sets NodeEntry::disk_is_low. The node retries it until the map is right.
 struct ReportDisk {
   std::string node;
   Boot boot = 0;
@@ -289,23 +292,23 @@ struct Leave {
   Boot boot = 0;
   friend bool operator==(const Leave&, const Leave&) = default;
 };
-// Like Leave, for an excluded node that is down and so cannot ask itself (P2.14).
+// Like Leave, for a node that is down and does not run, and so cannot ask itself (P2.14).
 struct RemoveNode {
   std::string node;
   Boot boot = 0;
-  uint64_t generation = 0;
+  uint64_t readmissions = 0;
   // With kUnneeded, the command is refused unless the cluster is whole without the node.
   enum class Grounds : uint8_t { kUnneeded, kOperator } grounds = Grounds::kUnneeded;
   friend bool operator==(const RemoveNode&, const RemoveNode&) = default;
 };
-// Starts a shard again, without state, after all its copies were lost. Raises the shard's lineage,
-// which counts these new starts.
+// Starts a shard again, without state, after all its replicas were lost. Raises the shard's
+// lineage, which counts these new starts.
 struct Recover {
   ShardId shard = 0;
   uint64_t lineage = 0;
   friend bool operator==(const Recover&, const Recover&) = default;
 };
-// Gives up all copies of a shard that has no primary. Sent when an operator asks for that.
+// Gives up all replicas of a shard that has no primary. Sent when an operator asks for that.
 struct DeclareLost {
   ShardId shard = 0;
   uint64_t lineage = 0;
@@ -347,9 +350,9 @@ struct AddOutline {
 };
 
 using Command =
-    std::variant<Register, Exclude, Readmit, AlterIsr, AddLearner, RemoveLearner, MovePrimary,
-                 Drain, Leave, Recover, DeclareLost, SetPendingVoters, AdoptPendingVoters,
-                 SetConfig, Forgive, RemoveNode, AddOutline, EndGrace, ReportDisk>;
+    std::variant<Join, MarkDown, Readmit, AlterIsr, AddLearner, RemoveLearner, MovePrimary, Drain,
+                 Leave, Recover, DeclareLost, SetPendingVoters, AdoptPendingVoters, SetConfig,
+                 Forgive, RemoveNode, AddOutline, EndGrace, ReportDisk>;
 
 // The result of a command that is not refused. If `changed` is true, `state` is the new map, one
 // version higher. Otherwise the old map already showed the command's effect, and `state` is the old
@@ -360,8 +363,8 @@ struct Applied {
 };
 // Applies a command to `state`. Errors: FailedPrecondition if the map is not as the command expects
 // (the error message says what was found and what was expected); NotFound; PermissionDenied for a
-// Register that would replace a live node or take its storage; InvalidArgument for a command that
-// can never succeed. An example is the Register of a node whose types do not fit those of other
+// Join that would replace a live node or take its storage; InvalidArgument for a command that
+// can never succeed. An example is the Join of a node whose types do not fit those of other
 // nodes, or of a node with durable types but no storage (P1.7).
 absl::StatusOr<Applied> Apply(const ClusterState& state, const Command& command,
                               const MembershipMutations& mutations = kNoMembershipMutations);
@@ -375,7 +378,7 @@ struct Founder {
   std::vector<std::string> roles;
   Id128 storage;
   std::vector<HostedType> types;          // Sorted by id.
-  std::vector<std::string> retires = {};  // These two as in Register. Not sent to other founders.
+  std::vector<std::string> retires = {};  // These two as in Join. Not sent to other founders.
   bool disk_is_damaged = false;
   uint64_t build = 0;
 };
@@ -393,21 +396,21 @@ uint64_t PlacementScore(ShardId shard, std::string_view node);
 
 // Plans at most `limit` repairs for the coordinator, the most urgent first. First comes the next
 // step towards the right number of voters (1, 3 or 5), if one is due. Then come an AddLearner for
-// each missing copy of a shard, if a node can take this copy, and a RemoveLearner for each learner
-// whose node is not UP, or lacks room and is not needed. A reserved copy is not missing.
+// each missing replica of a shard, if a node can take this replica, and a RemoveLearner for each
+// learner whose node is not UP, or lacks room and is not needed. A reserved replica is not missing.
 std::vector<Command> PlanRepairs(const ClusterState& state, size_t limit);
 // A planned move of a shard's primary from one node to another.
 struct WantedMove {
   ShardId shard;
-  CopyId from;
-  CopyId to;
+  ReplicaId from;
+  ReplicaId to;
 };
 // Plans moves of primaries: first away from draining nodes and from builds that keep crashing;
-// then, if no shard lacks copies, away from nodes with too many primaries. The new primary is an
-// in-sync copy on a node that has fewer primaries and hosts at least as many actor types (P3.16).
-// The present primary proposes the MovePrimary command itself. With a `leaver`, plans only the
-// moves of all that node's primaries.
-std::vector<WantedMove> PlanMoves(const ClusterState& state, size_t limit, CopyId leaver = 0);
+// then, if no shard lacks replicas, away from nodes with too many primaries. The new primary is an
+// in-sync replica on a node that has fewer primaries and hosts at least as many actor types
+// (P3.16). The present primary proposes the MovePrimary command itself. With a `leaver`, plans only
+// the moves of all that node's primaries.
+std::vector<WantedMove> PlanMoves(const ClusterState& state, size_t limit, ReplicaId leaver = 0);
 
 std::string Describe(const Command& command);
 const char* Name(NodeState state);

@@ -138,16 +138,17 @@ bool HasOlderSchema(const NodeEntry& node, const NodeEntry& other) {
   });
 }
 
-// The copy must be no older in any other type, or two nodes could pass the shard back and forth.
-CopyId FindNewerCopy(const ClusterState& state, ShardId shard, uint64_t type) {
+// The replica must be no older in any other type, or two nodes could pass the shard back and forth.
+ReplicaId FindNewerReplica(const ClusterState& state, ShardId shard, uint64_t type) {
   const NodeEntry* primary = state.FindBoot(state.shards[shard].primary);
   if (primary == nullptr) return 0;
   const NodeEntry* best = primary;
-  const Copies copies(state);
-  for (CopyId copy : state.shards[shard].isr) {
-    const NodeEntry* node = state.FindBoot(copy);
-    if (node == nullptr || node->state != NodeState::kUp || apply::IsBlocked(state, copy)) continue;
-    if (copies.KeepsCrashing(copy)) continue;
+  const ReplicaNodes replica_nodes(state);
+  for (ReplicaId replica : state.shards[shard].isr) {
+    const NodeEntry* node = state.FindBoot(replica);
+    if (node == nullptr || node->state != NodeState::kUp || apply::IsBlocked(state, replica))
+      continue;
+    if (replica_nodes.KeepsCrashing(replica)) continue;
     if (SchemaRankAt(*node, type) > SchemaRankAt(*best, type) && !HasOlderSchema(*node, *primary))
       best = node;
   }

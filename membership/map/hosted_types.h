@@ -24,9 +24,9 @@ std::vector<uint64_t> SchemaRanksOf(const std::vector<HostedType>& types);
 // Returns true if `node` has an older schema than `other` of some type that both host. It may then
 // be unable to run actors that `other` has saved (P6.8).
 bool HasOlderSchema(const NodeEntry& node, const NodeEntry& other);
-// Returns the in-sync copy that should take over a shard whose primary cannot run an actor of
+// Returns the in-sync replica that should take over a shard whose primary cannot run an actor of
 // `type`: the one with the newest schema of it. Returns 0 if none is newer than the primary.
-CopyId FindNewerCopy(const ClusterState& state, ShardId shard, uint64_t type);
+ReplicaId FindNewerReplica(const ClusterState& state, ShardId shard, uint64_t type);
 
 // Returns true if nodes with these actor types fit into one cluster: in each shard set that
 // occurs in both lists, one list has all types of the other.
@@ -43,8 +43,8 @@ absl::Status CheckStorage(std::string_view node, const std::vector<HostedType>& 
                           const Id128& storage);
 
 // Checks that `types`, the actor types of node `name`, fit those of the other nodes in `state` that
-// are UP or DRAINING (see Fit()), and the outlines in the map. Errors: InvalidArgument, which says
-// what differs and how to fix the problem.
+// are UP or DRAINING (see Fit()), and the outlines in the cluster map. Errors: InvalidArgument,
+// which says what differs and how to fix the problem.
 absl::Status CheckFits(const ClusterState& state, std::string_view name,
                        const std::vector<HostedType>& types);
 // Checks that the actor types of `node`, which is in `state` already, fit those of the other nodes.

@@ -24,7 +24,7 @@ inline constexpr size_t kAddressesMax = 16;
 inline constexpr size_t kRolesMax = 32;       // Roles of one node, and shard sets of the cluster.
 inline constexpr size_t kTypesMax = 512;      // Actor types in the whole cluster.
 inline constexpr size_t kTextBytesMax = 255;  // Length of a name, zone, role or address.
-inline constexpr size_t kCopiesMax = 64;      // In-sync copies in one AlterIsr command.
+inline constexpr size_t kIsrMax = 64;         // In-sync replicas in one AlterIsr command.
 inline constexpr size_t kCommandsMax = 4096;  // Commands or answers in one message.
 // The outline (outline.h) of one actor type, and those of all. A field takes about 25 bytes.
 inline constexpr size_t kOutlineBytesMax = 256 << 10;

@@ -55,34 +55,34 @@ struct MembershipMutations {
 
   // ---- Rules of the commands that change the map (P1, P3, P4)
 
-  // If true, a node's new process can replace the node's registered process without naming that
+  // If true, a node's new process can replace the node's current process without naming that
   // process's boot number. This breaks rule P1.2.
   Mutation replaces_any_boot = false;
   // If true, a process becomes a member although no other node can connect to it. This breaks rule
   // P1.10.
-  Mutation undialed_registers = false;
-  // If true, a node's new process counts as having all shard copies of the old process. This breaks
-  // rule P1.3.
+  Mutation undialed_joins = false;
+  // If true, a node's new process counts as having all shard replicas of the old process. This
+  // breaks rule P1.3.
   Mutation entry_by_node = false;
-  // If true, when a node is excluded, even the last in-sync copy of a shard is removed.
+  // If true, when a node is marked down, even the last in-sync replica of a shard is removed.
   // This breaks rule P1.3.
-  Mutation exclude_removes_last = false;
-  // If true, the commands Exclude and Readmit do not check the node's generation. This breaks rule
-  // P1.4.
-  Mutation exclude_any_generation = false;
+  Mutation mark_down_removes_last = false;
+  // If true, the commands MarkDown and Readmit do not check the node's readmission count. This
+  // breaks rule P1.4.
+  Mutation mark_down_ignores_readmissions = false;
   // If true, AlterIsr, the command that changes the in-sync set, does not check isr_version. This
   // breaks rule P3.15.
   Mutation alter_without_compare = false;
   // If true, the command MovePrimary checks neither the epoch nor isr_version. This breaks rule
   // P3.15.
   Mutation move_without_compare = false;
-  // If true, copies that leave the in-sync set can never be elected as primary. This breaks rule
+  // If true, replicas that leave the in-sync set can never be elected as primary. This breaks rule
   // P3.7.
   Mutation elr_never_filled = false;
-  // If true, copies can be elected as primary although they have missed changes. This breaks rule
+  // If true, replicas can be elected as primary although they have missed changes. This breaks rule
   // P3.7.
   Mutation elr_never_emptied = false;
-  // If true, any copy can join the in-sync set, not only learners on UP nodes. This breaks rule
+  // If true, any replica can join the in-sync set, not only learners on UP nodes. This breaks rule
   // P3.7.
   Mutation isr_takes_anyone = false;
   // If true, isr_version rises only when the in-sync set grows, not with every change. This breaks
@@ -91,19 +91,19 @@ struct MembershipMutations {
   // If true, the election of a primary does not raise the epoch of the shard. This breaks rule
   // P3.2.
   Mutation epoch_stays = false;
-  // If true, when a node is excluded, the minimum of in-sync copies falls to 1. This breaks
+  // If true, when a node is marked down, the minimum of in-sync replicas falls to 1. This breaks
   // rule P3.12.
   Mutation min_isr_falls = false;
   // If true, a node's read leases become void although the node is not proven dead. This breaks
   // rule P4.3.
   Mutation no_wait_on_suspicion = false;
-  // If true, a node's new process takes over copies on disk without holding the lock of the data
+  // If true, a node's new process takes over replicas on disk without holding the lock of the data
   // directory. This breaks rule P3.18.
   Mutation rename_without_lock = false;
-  // If true, a node's new process takes over copies although it has another data directory. This
+  // If true, a node's new process takes over replicas although it has another data directory. This
   // breaks rule P3.18.
   Mutation rename_any_storage = false;
-  // If true, a node's new process takes over the old process's copies of shards, but no new epoch
+  // If true, a node's new process takes over the old process's replicas of shards, but no new epoch
   // of these shards begins. This breaks rule P3.18.
   Mutation rename_in_epoch = false;
 };

@@ -12,33 +12,33 @@
 
 namespace troupe {
 
-bool Contains(const CopySet& set, CopyId copy) {
-  return std::binary_search(set.begin(), set.end(), copy);
+bool Contains(const ReplicaSet& set, ReplicaId replica) {
+  return std::binary_search(set.begin(), set.end(), replica);
 }
 
-void Insert(CopySet& set, CopyId copy) {
-  auto at = std::lower_bound(set.begin(), set.end(), copy);
-  if (at == set.end() || *at != copy) set.insert(at, copy);
+void Insert(ReplicaSet& set, ReplicaId replica) {
+  auto at = std::lower_bound(set.begin(), set.end(), replica);
+  if (at == set.end() || *at != replica) set.insert(at, replica);
 }
 
-void Erase(CopySet& set, CopyId copy) {
-  auto at = std::lower_bound(set.begin(), set.end(), copy);
-  if (at != set.end() && *at == copy) set.erase(at);
+void Erase(ReplicaSet& set, ReplicaId replica) {
+  auto at = std::lower_bound(set.begin(), set.end(), replica);
+  if (at != set.end() && *at == replica) set.erase(at);
 }
 
-CopySet Union(const CopySet& a, const CopySet& b) {
-  CopySet out;
+ReplicaSet Union(const ReplicaSet& a, const ReplicaSet& b) {
+  ReplicaSet out;
   std::set_union(a.begin(), a.end(), b.begin(), b.end(), std::back_inserter(out));
   return out;
 }
 
-CopySet Difference(const CopySet& a, const CopySet& b) {
-  CopySet out;
+ReplicaSet Difference(const ReplicaSet& a, const ReplicaSet& b) {
+  ReplicaSet out;
   std::set_difference(a.begin(), a.end(), b.begin(), b.end(), std::back_inserter(out));
   return out;
 }
 
-bool IsCopySet(const CopySet& set) {
+bool IsReplicaSet(const ReplicaSet& set) {
   return std::adjacent_find(set.begin(), set.end(), std::greater_equal<>()) == set.end() &&
          (set.empty() || set.front() != 0);
 }
@@ -69,7 +69,7 @@ bool BuildKeepsCrashing(const ClusterState& state, const NodeEntry& node) {
 
 }  // namespace
 
-Copies::Copies(const ClusterState& state) : state_(state) {
+ReplicaNodes::ReplicaNodes(const ClusterState& state) : state_(state) {
   // For each entry of `state.types`: the index of its shard set, or roles.size() if the map has
   // no such shard set yet.
   std::vector<size_t> role_of;
@@ -108,63 +108,63 @@ Copies::Copies(const ClusterState& state) : state_(state) {
   }
 }
 
-const NodeEntry* Copies::Node(CopyId copy) const {
-  auto found = by_boot_.find(copy);
+const NodeEntry* ReplicaNodes::Node(ReplicaId replica) const {
+  auto found = by_boot_.find(replica);
   return found == by_boot_.end() ? nullptr : found->second.node;
 }
 
-bool Copies::IsUp(CopyId copy) const {
-  const NodeEntry* node = Node(copy);
+bool ReplicaNodes::IsUp(ReplicaId replica) const {
+  const NodeEntry* node = Node(replica);
   return node != nullptr && node->state == NodeState::kUp;
 }
 
-bool Copies::IsAlive(CopyId copy) const {
-  const NodeEntry* node = Node(copy);
+bool ReplicaNodes::IsAlive(ReplicaId replica) const {
+  const NodeEntry* node = Node(replica);
   return node != nullptr && node->alive();
 }
 
-bool Copies::LacksRoom(CopyId copy, ShardId shard) const {
-  const NodeEntry* node = Node(copy);
+bool ReplicaNodes::LacksRoom(ReplicaId replica, ShardId shard) const {
+  const NodeEntry* node = Node(replica);
   return node != nullptr && node->disk_is_low && state_.IsDurable(shard);
 }
 
-bool Copies::IsOlderThanPrimary(CopyId copy, ShardId shard) const {
-  const NodeEntry *node = Node(copy), *primary = Node(state_.shards[shard].primary);
+bool ReplicaNodes::IsOlderThanPrimary(ReplicaId replica, ShardId shard) const {
+  const NodeEntry *node = Node(replica), *primary = Node(state_.shards[shard].primary);
   return node != nullptr && primary != nullptr && HasOlderSchema(*node, *primary);
 }
 
-bool Copies::KeepsCrashing(CopyId copy) const {
-  const auto found = by_boot_.find(copy);
+bool ReplicaNodes::KeepsCrashing(ReplicaId replica) const {
+  const auto found = by_boot_.find(replica);
   return found != by_boot_.end() && found->second.keeps_crashing;
 }
 
-size_t Copies::TypesAt(CopyId copy, ShardId shard) const {
-  auto found = by_boot_.find(copy);
+size_t ReplicaNodes::TypesAt(ReplicaId replica, ShardId shard) const {
+  auto found = by_boot_.find(replica);
   const size_t role = state_.RoleOf(shard);
   const bool known = found != by_boot_.end() && role < found->second.types.size();
   return known ? found->second.types[role] : 0;
 }
 
-CopyId Copies::Elect(ShardId shard, const CopySet& candidates) const {
-  CopyId best = 0;
+ReplicaId ReplicaNodes::Elect(ShardId shard, const ReplicaSet& candidates) const {
+  ReplicaId best = 0;
   std::tuple<bool, bool, size_t, uint64_t> best_rank;
-  for (CopyId copy : candidates) {
-    if (!IsAlive(copy)) continue;
-    const size_t types = TypesAt(copy, shard);
-    const std::tuple rank(IsUp(copy), types > 0 && !KeepsCrashing(copy), types,
-                          PlacementScore(shard, Node(copy)->name));
+  for (ReplicaId replica : candidates) {
+    if (!IsAlive(replica)) continue;
+    const size_t types = TypesAt(replica, shard);
+    const std::tuple rank(IsUp(replica), types > 0 && !KeepsCrashing(replica), types,
+                          PlacementScore(shard, Node(replica)->name));
     if (best == 0 || rank > best_rank) {
-      best = copy;
+      best = replica;
       best_rank = rank;
     }
   }
   return best;
 }
 
-bool IsLastCopy(const ShardEntry& shard, const Copies& copies, CopyId copy) {
-  const CopySet holders = Union(shard.isr, shard.elr);
-  return Contains(holders, copy) && std::ranges::none_of(holders, [&](CopyId other) {
-           return other != copy && copies.IsAlive(other);
+bool IsLastReplica(const ShardEntry& shard, const ReplicaNodes& replica_nodes, ReplicaId replica) {
+  const ReplicaSet holders = Union(shard.isr, shard.elr);
+  return Contains(holders, replica) && std::ranges::none_of(holders, [&](ReplicaId other) {
+           return other != replica && replica_nodes.IsAlive(other);
          });
 }
 
@@ -178,8 +178,9 @@ uint64_t PlacementScore(ShardId shard, std::string_view node) {
   return hash ^ (hash >> 31);
 }
 
-std::vector<CopyId> ChooseNodesForCopies(const ClusterState& state, const Copies& copies,
-                                         ShardId shard, const CopySet& present, size_t count) {
+std::vector<ReplicaId> ChooseNodesForReplicas(const ClusterState& state,
+                                              const ReplicaNodes& replica_nodes, ShardId shard,
+                                              const ReplicaSet& present, size_t count) {
   struct Candidate {
     uint64_t score;
     const NodeEntry* node;
@@ -187,20 +188,20 @@ std::vector<CopyId> ChooseNodesForCopies(const ClusterState& state, const Copies
   std::vector<Candidate> candidates;
   for (const NodeEntry& node : state.nodes) {
     if (node.state != NodeState::kUp || Contains(present, node.boot)) continue;
-    if (copies.TypesAt(node.boot, shard) == 0) continue;
+    if (replica_nodes.TypesAt(node.boot, shard) == 0) continue;
     candidates.push_back({PlacementScore(shard, node.name), &node});
   }
   std::ranges::stable_sort(candidates, std::greater<>(), &Candidate::score);
   std::vector<std::string> zones;
-  for (CopyId copy : present) {
-    if (const NodeEntry* node = copies.Node(copy)) zones.push_back(node->zone);
+  for (ReplicaId replica : present) {
+    if (const NodeEntry* node = replica_nodes.Node(replica)) zones.push_back(node->zone);
   }
-  std::vector<CopyId> chosen;
+  std::vector<ReplicaId> chosen;
   auto take = [&](bool only_with_room, bool only_new_zones) {
     for (Candidate& candidate : candidates) {
       if (chosen.size() == count) return;
       if (candidate.node == nullptr) continue;
-      if (only_with_room && copies.LacksRoom(candidate.node->boot, shard)) continue;
+      if (only_with_room && replica_nodes.LacksRoom(candidate.node->boot, shard)) continue;
       const std::string& zone = candidate.node->zone;
       bool is_new = zone.empty() || std::find(zones.begin(), zones.end(), zone) == zones.end();
       if (only_new_zones && !is_new) continue;
@@ -215,18 +216,19 @@ std::vector<CopyId> ChooseNodesForCopies(const ClusterState& state, const Copies
   return chosen;
 }
 
-size_t CountHostingNodes(const ClusterState& state, const Copies& copies, size_t role) {
+size_t CountHostingNodes(const ClusterState& state, const ReplicaNodes& replica_nodes,
+                         size_t role) {
   const ShardId shard = state.FirstShardOf(role);
   return static_cast<size_t>(std::ranges::count_if(state.nodes, [&](const NodeEntry& node) {
-    return node.state == NodeState::kUp && copies.TypesAt(node.boot, shard) > 0;
+    return node.state == NodeState::kUp && replica_nodes.TypesAt(node.boot, shard) > 0;
   }));
 }
 
-std::vector<size_t> CopiesWanted(const ClusterState& state, const Copies& copies) {
+std::vector<size_t> ReplicasWanted(const ClusterState& state, const ReplicaNodes& replica_nodes) {
   std::vector<size_t> wanted;
   for (size_t role = 0; role < state.roles.size(); ++role) {
     wanted.push_back(
-        std::min<size_t>(state.config.replicas, CountHostingNodes(state, copies, role)));
+        std::min<size_t>(state.config.replicas, CountHostingNodes(state, replica_nodes, role)));
   }
   return wanted;
 }
@@ -238,25 +240,26 @@ void AddRole(ClusterState& state, RoleEntry set) {
   if (state.FindRole(set.key()) < state.roles.size()) return;
   set.shards = state.config.shards;
   state.roles.push_back(std::move(set));
-  const Copies copies(state);
+  const ReplicaNodes replica_nodes(state);
   const size_t hosting_nodes =
-      std::max<size_t>(1, CountHostingNodes(state, copies, state.roles.size() - 1));
+      std::max<size_t>(1, CountHostingNodes(state, replica_nodes, state.roles.size() - 1));
   const size_t ceiling = (state.config.shards + hosting_nodes - 1) / hosting_nodes;
-  absl::flat_hash_map<CopyId, size_t> dealt;
+  absl::flat_hash_map<ReplicaId, size_t> dealt;
   for (uint32_t i = 0; i < state.config.shards; ++i) {
     const auto id = static_cast<ShardId>(state.shards.size());
     ShardEntry& shard = state.shards.emplace_back();
-    shard.isr = ChooseNodesForCopies(state, copies, id, {}, state.config.replicas);
+    shard.isr = ChooseNodesForReplicas(state, replica_nodes, id, {}, state.config.replicas);
     if (shard.isr.empty()) {
       shard.state = ShardState::kLost;
       continue;
     }
     size_t most = 0;
-    for (CopyId copy : shard.isr) most = std::max(most, copies.TypesAt(copy, id));
-    CopySet fullest = shard.isr;
-    std::erase_if(fullest, [&](CopyId copy) { return copies.TypesAt(copy, id) < most; });
+    for (ReplicaId replica : shard.isr) most = std::max(most, replica_nodes.TypesAt(replica, id));
+    ReplicaSet fullest = shard.isr;
+    std::erase_if(fullest,
+                  [&](ReplicaId replica) { return replica_nodes.TypesAt(replica, id) < most; });
     const auto free =
-        std::ranges::find_if(fullest, [&](CopyId copy) { return dealt[copy] < ceiling; });
+        std::ranges::find_if(fullest, [&](ReplicaId replica) { return dealt[replica] < ceiling; });
     shard.primary = free == fullest.end() ? fullest.front() : *free;
     ++dealt[shard.primary];
     std::sort(shard.isr.begin(), shard.isr.end());
@@ -294,7 +297,7 @@ std::vector<VoterId> OnTheWayTo(const VoterId& last, const ClusterState& state) 
 }  // namespace
 
 std::vector<VoterId> WantedVoters(const ClusterState& state) {
-  std::vector<VoterId> kept, fresh, stopping, excluded;
+  std::vector<VoterId> kept, fresh, stopping, down;
   size_t members = 0;  // The number of nodes that may vote: neither leaving nor gone.
   size_t up = 0;       // Of these, those that run. So a stop never makes the voters fewer.
   const bool on_disk = state.IsOnDisk();
@@ -307,24 +310,24 @@ std::vector<VoterId> WantedVoters(const ClusterState& state) {
     bool votes = std::binary_search(state.voters.begin(), state.voters.end(), id);
     if (node.state == NodeState::kUp) (votes ? kept : fresh).push_back(id);
     if (node.stopping() && votes) stopping.push_back(id);
-    if (node.state == NodeState::kExcluded && votes) excluded.push_back(id);
+    if (node.state == NodeState::kDown && votes) down.push_back(id);
   }
-  // Voters whose process was replaced by a newer one come last, together with the excluded
+  // Voters whose process was replaced by a newer one come last, together with the down
   // voters. They stay voters only if there are too few others.
   for (const VoterId& voter : state.voters) {
     const NodeEntry* node = state.FindNode(voter.node);
     if (node != nullptr && !node->leaving() && node->state != NodeState::kLeft &&
         VoterOf(*node) != voter) {
-      excluded.push_back(voter);
+      down.push_back(voter);
     }
   }
   // Choose five voters only if at least four nodes are UP. With only three UP, five voters would
   // survive no further failure, whereas three live voters survive one.
   size_t size = members >= 5 && up >= 4 ? 5 : members >= 3 ? 3 : 1;
-  // Nodes that leave must not hand the majority to excluded ones.
+  // Nodes that leave must not hand the majority to those that are down.
   if (up == 1 && std::ranges::any_of(state.nodes, &NodeEntry::leaving)) size = 1;
   std::vector<VoterId> wanted;
-  for (const auto* candidates : {&kept, &fresh, &stopping, &excluded}) {
+  for (const auto* candidates : {&kept, &fresh, &stopping, &down}) {
     for (const VoterId& voter : *candidates) {
       if (wanted.size() < size) wanted.push_back(voter);
     }

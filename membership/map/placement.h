@@ -1,8 +1,8 @@
-// Copy sets and placement: sorted sets of copies, and the choice of nodes for copies, primaries and
-// voters.
+// Replica sets and placement: sorted sets of replicas, and the choice of nodes for replicas,
+// primaries and voters.
 //
 // Pure functions. Nodes are ranked by a rendezvous hash. So all nodes make the same choice, shards
-// are spread evenly, and few copies move when nodes come and go (docs/protocol.md P2.9).
+// are spread evenly, and few replicas move when nodes come and go (docs/protocol.md P2.9).
 #pragma once
 
 #include <cstddef>
@@ -13,46 +13,46 @@
 
 namespace troupe {
 
-using CopySet = std::vector<CopyId>;  // Sorted, no duplicates.
+using ReplicaSet = std::vector<ReplicaId>;  // Sorted, no duplicates.
 
-bool Contains(const CopySet& set, CopyId copy);
-void Insert(CopySet& set, CopyId copy);
-void Erase(CopySet& set, CopyId copy);
-CopySet Union(const CopySet& a, const CopySet& b);
-CopySet Difference(const CopySet& a, const CopySet& b);
+bool Contains(const ReplicaSet& set, ReplicaId replica);
+void Insert(ReplicaSet& set, ReplicaId replica);
+void Erase(ReplicaSet& set, ReplicaId replica);
+ReplicaSet Union(const ReplicaSet& a, const ReplicaSet& b);
+ReplicaSet Difference(const ReplicaSet& a, const ReplicaSet& b);
 // Returns true if `set` is sorted, without duplicates and without 0.
-bool IsCopySet(const CopySet& set);
+bool IsReplicaSet(const ReplicaSet& set);
 
-// Finds the node of a shard copy in one ClusterState, by boot number. The ClusterState must outlive
-// this object and must not change meanwhile.
-class Copies {
+// Finds the node of a shard replica in one ClusterState, by boot number. The ClusterState must
+// outlive this object and must not change meanwhile.
+class ReplicaNodes {
  public:
-  explicit Copies(const ClusterState& state);
+  explicit ReplicaNodes(const ClusterState& state);
 
-  // Returns the node of a copy. A copy is identified by the boot number of its node. Returns null
-  // if no node has this boot number now, or if the node has left.
-  const NodeEntry* Node(CopyId copy) const;
-  bool Exists(CopyId copy) const { return Node(copy) != nullptr; }
-  bool IsUp(CopyId copy) const;
-  bool IsAlive(CopyId copy) const;  // True if the node is UP or DRAINING.
-  // Returns true if the shard is durable, and the disk of the copy's node is nearly full.
-  bool LacksRoom(CopyId copy, ShardId shard) const;
+  // Returns the node of a replica. A replica is identified by the boot number of its node. Returns
+  // null if no node has this boot number now, or if the node has left.
+  const NodeEntry* Node(ReplicaId replica) const;
+  bool Exists(ReplicaId replica) const { return Node(replica) != nullptr; }
+  bool IsUp(ReplicaId replica) const;
+  bool IsAlive(ReplicaId replica) const;  // True if the node is UP or DRAINING.
+  // Returns true if the shard is durable, and the disk of the replica's node is nearly full.
+  bool LacksRoom(ReplicaId replica, ShardId shard) const;
   // Returns true if the node runs a build that has crashed twice within an hour, while a node with
   // another build of the same actor types was running. That is what a bad update looks like. Such a
-  // node keeps its copies and its vote, but is a primary only where no other node can be (P8.6).
-  bool KeepsCrashing(CopyId copy) const;
-  // Returns how many actor types of the shard's set the copy's node hosts. A node that hosts none
-  // of them gets no copy of the shard.
-  size_t TypesAt(CopyId copy, ShardId shard) const;
-  // Returns true if the copy's node has an older schema than that of the shard's primary. To even
-  // out the load, the shard must not move there, because some of its actors might stop (P6.8).
-  bool IsOlderThanPrimary(CopyId copy, ShardId shard) const;
+  // node keeps its replicas and its vote, but is a primary only where no other node can be (P8.6).
+  bool KeepsCrashing(ReplicaId replica) const;
+  // Returns how many actor types of the shard's set the replica's node hosts. A node that hosts
+  // none of them gets no replica of the shard.
+  size_t TypesAt(ReplicaId replica, ShardId shard) const;
+  // Returns true if the replica's node has an older schema than that of the shard's primary. To
+  // even out the load, the shard must not move there, because some of its actors might stop (P6.8).
+  bool IsOlderThanPrimary(ReplicaId replica, ShardId shard) const;
 
-  // Returns the copy to elect as primary among `candidates`; 0 if none is on a live node. Prefers
-  // UP nodes to DRAINING ones, then nodes that host actor types of the shard's set and do not keep
-  // crashing, then those with more of these types (P3.16), then the node with the higher
+  // Returns the replica to elect as primary among `candidates`; 0 if none is on a live node.
+  // Prefers UP nodes to DRAINING ones, then nodes that host actor types of the shard's set and do
+  // not keep crashing, then those with more of these types (P3.16), then the node with the higher
   // PlacementScore(). A primary on a DRAINING node is better than none.
-  CopyId Elect(ShardId shard, const CopySet& candidates) const;
+  ReplicaId Elect(ShardId shard, const ReplicaSet& candidates) const;
 
  private:
   struct At {
@@ -61,24 +61,25 @@ class Copies {
     bool keeps_crashing = false;
   };
   const ClusterState& state_;
-  absl::flat_hash_map<CopyId, At> by_boot_;  // Never iterated, because its order is random.
+  absl::flat_hash_map<ReplicaId, At> by_boot_;  // Never iterated, because its order is random.
 };
 
-// Returns true if the shard could have no primary without `copy`: no other copy in `isr` or `elr`
-// is on a live node.
-bool IsLastCopy(const ShardEntry& shard, const Copies& copies, CopyId copy);
+// Returns true if the shard could have no primary without `replica`: no other replica in `isr` or
+// `elr` is on a live node.
+bool IsLastReplica(const ShardEntry& shard, const ReplicaNodes& replica_nodes, ReplicaId replica);
 
-// Returns up to `count` UP nodes that host actor types of the shard's set and have no copy in
-// `present`. Nodes with room come first, then those in zones without a copy, then those with the
+// Returns up to `count` UP nodes that host actor types of the shard's set and have no replica in
+// `present`. Nodes with room come first, then those in zones without a replica, then those with the
 // higher PlacementScore().
-std::vector<CopyId> ChooseNodesForCopies(const ClusterState& state, const Copies& copies,
-                                         ShardId shard, const CopySet& present, size_t count);
+std::vector<ReplicaId> ChooseNodesForReplicas(const ClusterState& state,
+                                              const ReplicaNodes& replica_nodes, ShardId shard,
+                                              const ReplicaSet& present, size_t count);
 
-// Returns how many nodes can hold copies of a set's shards now: nodes that are UP and host actor
+// Returns how many nodes can hold replicas of a set's shards now: nodes that are UP and host actor
 // types of the set.
-size_t CountHostingNodes(const ClusterState& state, const Copies& copies, size_t role);
-// Returns, for each shard set, how many copies each shard of the set should have.
-std::vector<size_t> CopiesWanted(const ClusterState& state, const Copies& copies);
+size_t CountHostingNodes(const ClusterState& state, const ReplicaNodes& replica_nodes, size_t role);
+// Returns, for each shard set, how many replicas each shard of the set should have.
+std::vector<size_t> ReplicasWanted(const ClusterState& state, const ReplicaNodes& replica_nodes);
 
 // Appends a shard set and spreads its shards over the nodes that host its actor types. Without
 // such nodes the shards are LOST.

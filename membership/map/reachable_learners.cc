@@ -7,26 +7,27 @@
 namespace troupe {
 
 std::vector<Command> PlanReachableLearners(
-    const ClusterState& state, CopyId self,
+    const ClusterState& state, ReplicaId self,
     const std::function<bool(const NodeEntry& node)>& reaches) {
   std::vector<Command> plan;
-  const Copies copies(state);
-  const auto reached = [&](CopyId copy) {
-    return copy == self || (copies.IsUp(copy) && reaches(*copies.Node(copy)));
+  const ReplicaNodes replica_nodes(state);
+  const auto reached = [&](ReplicaId replica) {
+    return replica == self ||
+           (replica_nodes.IsUp(replica) && reaches(*replica_nodes.Node(replica)));
   };
   for (ShardId id = 0; id < state.shards.size(); ++id) {
     const ShardEntry& shard = state.shards[id];
     const size_t needed = state.min_isr(id);
     if (shard.primary != self || shard.isr.size() >= needed) continue;
     if (shard.learners.empty()) continue;  // The coordinator adds the first learners.
-    const CopySet present = Union(shard.isr, shard.learners);
+    const ReplicaSet present = Union(shard.isr, shard.learners);
     const auto have = static_cast<size_t>(std::count_if(present.begin(), present.end(), reached));
     if (have >= needed) continue;
-    std::vector<CopyId> learners =
-        ChooseNodesForCopies(state, copies, id, present, state.nodes.size());
-    std::erase_if(learners, [&](CopyId learner) { return !reached(learner); });
+    std::vector<ReplicaId> learners =
+        ChooseNodesForReplicas(state, replica_nodes, id, present, state.nodes.size());
+    std::erase_if(learners, [&](ReplicaId learner) { return !reached(learner); });
     learners.resize(std::min(learners.size(), needed - have));
-    for (CopyId learner : learners) plan.push_back(AddLearner{id, shard.epoch, learner});
+    for (ReplicaId learner : learners) plan.push_back(AddLearner{id, shard.epoch, learner});
   }
   return plan;
 }

@@ -13,13 +13,13 @@ namespace {
 
 using apply::Refused;
 
-// Returns true if `node` would let the shards of a set have their copies in more zones. A node
-// without a zone counts as a zone of its own, as in ChooseNodesForCopies().
-bool AddsZone(const ClusterState& state, const Copies& copies, const NodeEntry& node,
+// Returns true if `node` would let the shards of a set have their replicas in more zones. A node
+// without a zone counts as a zone of its own, as in ChooseNodesForReplicas().
+bool AddsZone(const ClusterState& state, const ReplicaNodes& replica_nodes, const NodeEntry& node,
               ShardId shard) {
   std::multiset<std::string_view> zones;
   for (const NodeEntry& other : state.nodes) {
-    if (other.state != NodeState::kUp || copies.TypesAt(other.boot, shard) == 0) continue;
+    if (other.state != NodeState::kUp || replica_nodes.TypesAt(other.boot, shard) == 0) continue;
     if (other.zone.empty() || !zones.contains(other.zone)) zones.insert(other.zone);
   }
   return zones.size() < state.config.replicas && (node.zone.empty() || !zones.contains(node.zone));
@@ -45,34 +45,34 @@ bool Votes(const ClusterState& state, const std::string& node) {
          std::ranges::count(state.pending, node, &VoterId::node) > 0;
 }
 
-bool HasElectableCopy(const ClusterState& state, Boot boot) {
+bool HasElectableReplica(const ClusterState& state, Boot boot) {
   return std::ranges::any_of(state.shards, [boot](const ShardEntry& shard) {
     return Contains(shard.isr, boot) || Contains(shard.elr, boot);
   });
 }
 
-bool HasReservedCopy(const ClusterState& state, Boot boot) {
+bool HasReservedReplica(const ClusterState& state, Boot boot) {
   return std::ranges::any_of(
       state.shards, [boot](const ShardEntry& shard) { return Contains(shard.reserved, boot); });
 }
 
-size_t CountLastCopies(const ClusterState& state, Boot boot, Kept kept) {
-  const Copies copies(state);
+size_t CountLastReplicas(const ClusterState& state, Boot boot, Kept kept) {
+  const ReplicaNodes replica_nodes(state);
   size_t count = 0;
   for (ShardId id = 0; id < state.shards.size(); ++id) {
     if (kept == Kept::kAnyhow || state.IsDurable(id) == (kept == Kept::kOnDisk))
-      count += IsLastCopy(state.shards[id], copies, boot);
+      count += IsLastReplica(state.shards[id], replica_nodes, boot);
   }
   return count;
 }
 
-void NoteReplacement(ClusterState& state, const Register& newcomer) {
+void NoteReplacement(ClusterState& state, const Join& newcomer) {
   NodeEntry* replaced = nullptr;
   const auto rank = [&](const NodeEntry& node) {
     return std::pair(node.zone != newcomer.zone, node.boot);
   };
   for (NodeEntry& node : state.nodes) {
-    if (node.state != NodeState::kExcluded || node.replaced) continue;
+    if (node.state != NodeState::kDown || node.replaced) continue;
     if (!std::ranges::is_permutation(node.roles, newcomer.roles)) continue;
     if (replaced == nullptr || rank(node) < rank(*replaced)) replaced = &node;
   }
@@ -80,21 +80,22 @@ void NoteReplacement(ClusterState& state, const Register& newcomer) {
 }
 
 absl::Status CheckUnneeded(const ClusterState& state, const NodeEntry& node) {
-  if (HasElectableCopy(state, node.boot)) return Refused("a shard could elect its copy");
-  const Copies copies(state);
-  const std::vector<size_t> possible = CopiesWanted(state, copies);
+  if (HasElectableReplica(state, node.boot)) return Refused("a shard could elect its replica");
+  const ReplicaNodes replica_nodes(state);
+  const std::vector<size_t> possible = ReplicasWanted(state, replica_nodes);
   for (size_t role = 0; role < state.roles.size(); ++role) {
     const ShardId first = state.FirstShardOf(role);
-    if (copies.TypesAt(node.boot, first) == 0) continue;
+    if (replica_nodes.TypesAt(node.boot, first) == 0) continue;
     // A cluster whose node was replaced is as large as before, even if that is too small.
     const size_t wanted = node.replaced ? possible[role] : state.config.replicas;
     for (const ShardEntry& shard :
          std::span(state.shards).subspan(first, state.roles[role].shards)) {
-      const size_t up = std::ranges::count_if(shard.isr, [&](CopyId c) { return copies.IsUp(c); });
-      if (shard.primary == 0 || up < wanted) return Refused("a shard lacks copies");
+      const size_t up =
+          std::ranges::count_if(shard.isr, [&](ReplicaId c) { return replica_nodes.IsUp(c); });
+      if (shard.primary == 0 || up < wanted) return Refused("a shard lacks replicas");
     }
-    if (!node.replaced && AddsZone(state, copies, node, first)) {
-      return Refused("the copies of a shard lack its zone");
+    if (!node.replaced && AddsZone(state, replica_nodes, node, first)) {
+      return Refused("the replicas of a shard lack its zone");
     }
   }
   const auto hosted = [&state](uint64_t type) { return IsHosted(state, type); };

@@ -1,7 +1,7 @@
 // Removal: decides whether the cluster can forget a node that is down (docs/protocol.md P2.14).
 //
-// Pure functions. The map does not say for how long a node has been down. The coordinator knows
-// that (service/absences.h).
+// Pure functions. The cluster map does not say for how long a node has been down. The coordinator
+// knows that (service/absences.h).
 #pragma once
 
 #include "absl/status/status.h"
@@ -12,20 +12,20 @@ namespace troupe {
 
 // Returns true if `node` is among the voters of `state`, or among the next voters.
 bool Votes(const ClusterState& state, const std::string& node);
-// Returns true if some shard could elect the copy of this process.
-bool HasElectableCopy(const ClusterState& state, Boot boot);
-// Returns true if some shard keeps a place for the copy of this process (ShardEntry::reserved).
-bool HasReservedCopy(const ClusterState& state, Boot boot);
+// Returns true if some shard could elect the replica of this process.
+bool HasElectableReplica(const ClusterState& state, Boot boot);
+// Returns true if some shard keeps a place for the replica of this process (ShardEntry::reserved).
+bool HasReservedReplica(const ClusterState& state, Boot boot);
 // Returns how many shards that are kept in this way could have no primary without this process.
 enum class Kept : uint8_t { kOnDisk, kInMemory, kAnyhow };
-size_t CountLastCopies(const ClusterState& state, Boot boot, Kept kept = Kept::kAnyhow);
+size_t CountLastReplicas(const ClusterState& state, Boot boot, Kept kept = Kept::kAnyhow);
 
-// Call this when `newcomer` registers under a name that the map does not have. Sets
-// NodeEntry::replaced of one excluded node with the same roles, if there is one.
-void NoteReplacement(ClusterState& state, const Register& newcomer);
+// Call this when `newcomer` joins under a name that the map does not have. Sets
+// NodeEntry::replaced of one down node with the same roles, if there is one.
+void NoteReplacement(ClusterState& state, const Join& newcomer);
 
-// Returns FailedPrecondition, with the reason, if the shards need the excluded `node`, or would be
-// safer if it came back.
+// Returns FailedPrecondition, with the reason, if the shards need `node`, which is down, or would
+// be safer if it came back.
 absl::Status CheckUnneeded(const ClusterState& state, const NodeEntry& node);
 
 // Returns the next command on the way to `removal`: a step of the change that takes the node's vote

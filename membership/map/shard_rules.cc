@@ -10,21 +10,21 @@
 namespace troupe {
 namespace {
 
-void KeepExisting(CopySet& set, const Copies& copies) {
-  std::erase_if(set, [&](CopyId copy) { return !copies.Exists(copy); });
+void KeepExisting(ReplicaSet& set, const ReplicaNodes& replica_nodes) {
+  std::erase_if(set, [&](ReplicaId replica) { return !replica_nodes.Exists(replica); });
 }
 
-CopySet Alive(const CopySet& set, const Copies& copies) {
-  CopySet alive;
-  for (CopyId copy : set) {
-    if (copies.IsAlive(copy)) alive.push_back(copy);
+ReplicaSet Alive(const ReplicaSet& set, const ReplicaNodes& replica_nodes) {
+  ReplicaSet alive;
+  for (ReplicaId replica : set) {
+    if (replica_nodes.IsAlive(replica)) alive.push_back(replica);
   }
   return alive;
 }
 
-// Leaves the shard without a primary until a node with one of its copies comes back. The shard
-// waits for the copies in the in-sync set `isr`. If that set is empty, it is refilled from `elr`:
-// former in-sync copies that still have all acknowledged changes. If both are empty, the shard is
+// Leaves the shard without a primary until a node with one of its replicas comes back. The shard
+// waits for the replicas in the in-sync set `isr`. If that set is empty, it is refilled from `elr`:
+// former in-sync replicas that still have all acknowledged changes. If both are empty, the shard is
 // LOST.
 void Wait(ShardEntry& shard) {
   shard.primary = 0;
@@ -36,62 +36,63 @@ void Wait(ShardEntry& shard) {
   shard.learners.clear();
 }
 
-void UpdatePrimary(ShardId id, ShardEntry& shard, const Copies& copies, Boot no_wait,
+void UpdatePrimary(ShardId id, ShardEntry& shard, const ReplicaNodes& replica_nodes, Boot no_wait,
                    const MembershipMutations& mutations) {
-  CopySet alive = Alive(shard.isr, copies);
+  ReplicaSet alive = Alive(shard.isr, replica_nodes);
   if (!alive.empty()) {
     shard.isr = std::move(alive);
     if (!Contains(shard.isr, shard.primary)) {
-      Elect(shard, copies.Elect(id, shard.isr), no_wait);
+      Elect(shard, replica_nodes.Elect(id, shard.isr), no_wait);
     }
     return;
   }
-  if (mutations.exclude_removes_last && shard.isr.size() == 1) shard.isr.clear();
-  CopyId heir = copies.Elect(id, shard.elr);
-  if (mutations.exclude_removes_last && heir == 0) heir = copies.Elect(id, shard.learners);
+  if (mutations.mark_down_removes_last && shard.isr.size() == 1) shard.isr.clear();
+  ReplicaId heir = replica_nodes.Elect(id, shard.elr);
+  if (mutations.mark_down_removes_last && heir == 0) heir = replica_nodes.Elect(id, shard.learners);
   if (heir == 0) return Wait(shard);
   shard.elr = Union(shard.isr, shard.elr);
   shard.isr = {heir};
   Elect(shard, heir, no_wait);
 }
 
-// Turns former in-sync copies (`elr`) on UP nodes into learners, which catch up with the primary.
+// Turns former in-sync replicas (`elr`) on UP nodes into learners, which catch up with the primary.
 // They are the best candidates, because they lack the fewest changes. This happens only when the
-// copy enters `elr`, its node comes UP, or a new epoch begins. If it happened after every command,
-// the coordinator could never remove such a learner.
-void LearnAgain(ShardId id, const ShardEntry& before, const Copies& copies_before,
-                ShardEntry& shard, const Copies& copies) {
-  for (CopyId copy : shard.elr) {
+// replica enters `elr`, its node comes UP, or a new epoch begins. If it happened after every
+// command, the coordinator could never remove such a learner.
+void LearnAgain(ShardId id, const ShardEntry& before, const ReplicaNodes& nodes_before,
+                ShardEntry& shard, const ReplicaNodes& replica_nodes) {
+  for (ReplicaId replica : shard.elr) {
     if (shard.learners.size() >= kReplicasMax) return;
-    const bool was_there = Contains(before.elr, copy) && copies_before.IsUp(copy);
+    const bool was_there = Contains(before.elr, replica) && nodes_before.IsUp(replica);
     if (was_there && shard.epoch == before.epoch) continue;
-    if (copies.IsUp(copy) && copies.TypesAt(copy, id) > 0 && !Contains(shard.learners, copy)) {
-      shard.learners = Union(shard.learners, {copy});
+    if (replica_nodes.IsUp(replica) && replica_nodes.TypesAt(replica, id) > 0 &&
+        !Contains(shard.learners, replica)) {
+      shard.learners = Union(shard.learners, {replica});
     }
   }
 }
 
-void UpdateShard(ShardId id, const ShardEntry& before, const Copies& copies_before,
-                 ShardEntry& shard, const Copies& copies, uint32_t min_isr, Boot no_wait,
-                 const MembershipMutations& mutations) {
+void UpdateShard(ShardId id, const ShardEntry& before, const ReplicaNodes& nodes_before,
+                 ShardEntry& shard, const ReplicaNodes& replica_nodes, uint32_t min_isr,
+                 Boot no_wait, const MembershipMutations& mutations) {
   if (shard.state == ShardState::kLost) return;
-  KeepExisting(shard.isr, copies);
-  KeepExisting(shard.elr, copies);
-  std::erase_if(shard.learners, [&](CopyId copy) { return !copies.IsAlive(copy); });
+  KeepExisting(shard.isr, replica_nodes);
+  KeepExisting(shard.elr, replica_nodes);
+  std::erase_if(shard.learners, [&](ReplicaId replica) { return !replica_nodes.IsAlive(replica); });
 
-  UpdatePrimary(id, shard, copies, no_wait, mutations);
+  UpdatePrimary(id, shard, replica_nodes, no_wait, mutations);
   if (mutations.epoch_stays && before.epoch > 1) shard.epoch = before.epoch;
 
   if (shard.isr.size() < min_isr) {
     if (!mutations.elr_never_filled)
       shard.elr = Union(shard.elr, Difference(before.isr, shard.isr));
-    KeepExisting(shard.elr, copies);
+    KeepExisting(shard.elr, replica_nodes);
   } else if (shard.primary != 0 && !mutations.elr_never_emptied) {
     shard.elr.clear();
   }
   shard.elr = Difference(shard.elr, shard.isr);
   shard.learners = Difference(shard.learners, shard.isr);
-  if (shard.primary != 0) LearnAgain(id, before, copies_before, shard, copies);
+  if (shard.primary != 0) LearnAgain(id, before, nodes_before, shard, replica_nodes);
   // Raise isr_version also when a learner is removed, because the learner may come back without its
   // data. An AlterIsr command from before the removal, which would add the learner to `isr`, then
   // fails, because it names the old isr_version.
@@ -104,30 +105,31 @@ void UpdateShard(ShardId id, const ShardEntry& before, const Copies& copies_befo
   }
 }
 
-// Keeps the places of durable copies that may come back, which then need only what they missed.
-void KeepPlaces(ShardId id, const ShardEntry& before, ClusterState& state, const Copies& copies) {
+// Keeps the places of durable replicas that may come back, which then need only what they missed.
+void KeepPlaces(ShardId id, const ShardEntry& before, ClusterState& state,
+                const ReplicaNodes& replica_nodes) {
   ShardEntry& shard = state.shards[id];
   if (shard.reserved.empty() && shard.isr == before.isr && shard.learners == before.learners)
     return;
-  const CopySet earlier = std::exchange(shard.reserved, {});
+  const ReplicaSet earlier = std::exchange(shard.reserved, {});
   if (shard.state == ShardState::kLost || !state.IsDurable(id)) return;
-  const auto stays = [&](CopyId copy) {
-    return copies.TypesAt(copy, id) > 0 && !copies.Node(copy)->leaving();
+  const auto stays = [&](ReplicaId replica) {
+    return replica_nodes.TypesAt(replica, id) > 0 && !replica_nodes.Node(replica)->leaving();
   };
-  const CopySet present = Union(shard.isr, shard.learners);
+  const ReplicaSet present = Union(shard.isr, shard.learners);
   const auto staying = static_cast<size_t>(std::ranges::count_if(present, stays));
-  for (const CopySet* set : {&before.isr, &earlier, &before.learners}) {
-    for (const CopyId copy : Difference(*set, present)) {
-      if (stays(copy) && staying + shard.reserved.size() < state.config.replicas)
-        Insert(shard.reserved, copy);
+  for (const ReplicaSet* set : {&before.isr, &earlier, &before.learners}) {
+    for (const ReplicaId replica : Difference(*set, present)) {
+      if (stays(replica) && staying + shard.reserved.size() < state.config.replicas)
+        Insert(shard.reserved, replica);
     }
   }
 }
 
 }  // namespace
 
-void Elect(ShardEntry& shard, CopyId copy, Boot no_wait) {
-  shard.primary = copy;
+void Elect(ShardEntry& shard, ReplicaId replica, Boot no_wait) {
+  shard.primary = replica;
   shard.epoch += 1;
   shard.no_wait = no_wait;
   shard.state = ShardState::kActive;
@@ -135,35 +137,36 @@ void Elect(ShardEntry& shard, CopyId copy, Boot no_wait) {
 
 void UpdateShards(const ClusterState& before, ClusterState& after, Boot no_wait,
                   const MembershipMutations& mutations) {
-  const Copies copies_before(before);
-  const Copies copies(after);
+  const ReplicaNodes nodes_before(before);
+  const ReplicaNodes replica_nodes(after);
   for (ShardId id = 0; id < after.shards.size(); ++id) {
-    if (id >= before.shards.size()) continue;  // A new shard, which has its copies already.
-    UpdateShard(id, before.shards[id], copies_before, after.shards[id], copies, after.min_isr(id),
-                no_wait, mutations);
-    KeepPlaces(id, before.shards[id], after, copies);
+    if (id >= before.shards.size()) continue;  // A new shard, which has its replicas already.
+    UpdateShard(id, before.shards[id], nodes_before, after.shards[id], replica_nodes,
+                after.min_isr(id), no_wait, mutations);
+    KeepPlaces(id, before.shards[id], after, replica_nodes);
   }
 }
 
 void UpdateShard(ShardId id, const ShardEntry& before, ClusterState& after,
                  const MembershipMutations& mutations) {
-  const Copies copies(after);
-  UpdateShard(id, before, copies, after.shards[id], copies, after.min_isr(id), 0, mutations);
-  KeepPlaces(id, before, after, copies);
+  const ReplicaNodes replica_nodes(after);
+  UpdateShard(id, before, replica_nodes, after.shards[id], replica_nodes, after.min_isr(id), 0,
+              mutations);
+  KeepPlaces(id, before, after, replica_nodes);
 }
 
 namespace {
 
-// excluded nodes keep min_isr from falling, but do not raise it: they may have been replaced.
+// down nodes keep min_isr from falling, but do not raise it: they may have been replaced.
 enum class Counted { kMembers, kLiving };
 
-uint32_t WantedMinIsr(const ClusterState& state, const Copies& copies, size_t role,
+uint32_t WantedMinIsr(const ClusterState& state, const ReplicaNodes& replica_nodes, size_t role,
                       Counted counted) {
   const ShardId shard = state.FirstShardOf(role);
   auto hosting_nodes = static_cast<uint32_t>(
       std::count_if(state.nodes.begin(), state.nodes.end(), [&](const NodeEntry& node) {
-        return copies.TypesAt(node.boot, shard) > 0 &&
-               (counted == Counted::kMembers || copies.IsAlive(node.boot));
+        return replica_nodes.TypesAt(node.boot, shard) > 0 &&
+               (counted == Counted::kMembers || replica_nodes.IsAlive(node.boot));
       }));
   uint32_t setting = state.config.min_isr_setting;
   uint32_t wanted = setting != 0 ? std::min(setting, hosting_nodes) : hosting_nodes >= 3 ? 2 : 1;
@@ -173,18 +176,18 @@ uint32_t WantedMinIsr(const ClusterState& state, const Copies& copies, size_t ro
 }  // namespace
 
 void LowerMinIsr(ClusterState& state) {
-  const Copies copies(state);
+  const ReplicaNodes replica_nodes(state);
   for (size_t role = 0; role < state.roles.size(); ++role) {
     uint32_t& min_isr = state.roles[role].min_isr;
-    min_isr = std::min(min_isr, WantedMinIsr(state, copies, role, Counted::kMembers));
+    min_isr = std::min(min_isr, WantedMinIsr(state, replica_nodes, role, Counted::kMembers));
   }
 }
 
 void RaiseMinIsr(ClusterState& state) {
-  const Copies copies(state);
+  const ReplicaNodes replica_nodes(state);
   for (size_t role = 0; role < state.roles.size(); ++role) {
     uint32_t& min_isr = state.roles[role].min_isr;
-    size_t smallest = WantedMinIsr(state, copies, role, Counted::kLiving);
+    size_t smallest = WantedMinIsr(state, replica_nodes, role, Counted::kLiving);
     const ShardId first = state.FirstShardOf(role);
     for (uint32_t i = 0; i < state.roles[role].shards && smallest > min_isr; ++i) {
       smallest = std::min(smallest, state.shards[first + i].isr.size());
@@ -199,47 +202,50 @@ absl::Status Wrong(ShardId id, const char* what) {
   return absl::InvalidArgumentError(absl::StrCat("shard ", id, ": ", what));
 }
 
-absl::Status ValidateShard(ShardId id, const ShardEntry& shard, const Copies& copies,
+absl::Status ValidateShard(ShardId id, const ShardEntry& shard, const ReplicaNodes& replica_nodes,
                            uint32_t min_isr) {
-  for (const CopySet* set : {&shard.isr, &shard.elr, &shard.learners, &shard.reserved}) {
-    if (!IsCopySet(*set)) return Wrong(id, "a copy set is not sorted or has duplicates");
-    for (CopyId copy : *set) {
-      if (!copies.Exists(copy))
-        return Wrong(id, "a copy does not belong to the current boot of any node");
+  for (const ReplicaSet* set : {&shard.isr, &shard.elr, &shard.learners, &shard.reserved}) {
+    if (!IsReplicaSet(*set)) return Wrong(id, "a replica set is not sorted or has duplicates");
+    for (ReplicaId replica : *set) {
+      if (!replica_nodes.Exists(replica))
+        return Wrong(id, "a replica does not belong to the current boot of any node");
     }
   }
   if (shard.epoch == 0 || shard.lineage == 0 || shard.isr_version == 0) {
     return Wrong(id, "epoch, lineage and isr_version start at 1");
   }
-  if (Difference(shard.elr, shard.isr) != shard.elr) return Wrong(id, "a copy is in isr and elr");
+  if (Difference(shard.elr, shard.isr) != shard.elr)
+    return Wrong(id, "a replica is in isr and elr");
   if (Difference(shard.learners, shard.isr) != shard.learners) {
-    return Wrong(id, "a copy is in isr and learners");
+    return Wrong(id, "a replica is in isr and learners");
   }
   if (Difference(Difference(shard.reserved, shard.isr), shard.learners) != shard.reserved)
-    return Wrong(id, "a place is reserved for a copy that is there");
+    return Wrong(id, "a place is reserved for a replica that is there");
   switch (shard.state) {
     case ShardState::kActive:
       if (!Contains(shard.isr, shard.primary)) return Wrong(id, "the primary is not in isr");
-      for (CopyId copy : shard.isr) {
-        if (!copies.IsAlive(copy)) return Wrong(id, "isr of an active shard holds a dead copy");
+      for (ReplicaId replica : shard.isr) {
+        if (!replica_nodes.IsAlive(replica))
+          return Wrong(id, "isr of an active shard holds a dead replica");
       }
       if (shard.isr.size() >= min_isr && !shard.elr.empty()) {
-        return Wrong(id, "elr is not empty though isr has min_isr copies");
+        return Wrong(id, "elr is not empty though isr has min_isr replicas");
       }
       return absl::OkStatus();
     case ShardState::kNoPrimary:
       if (shard.primary != 0) return Wrong(id, "has a primary though its state says none");
       if (shard.isr.empty()) return Wrong(id, "isr is empty though the shard is not lost");
-      for (const CopySet* set : {&shard.isr, &shard.elr}) {
-        for (CopyId copy : *set) {
-          if (copies.IsAlive(copy)) return Wrong(id, "waits though an electable copy is alive");
+      for (const ReplicaSet* set : {&shard.isr, &shard.elr}) {
+        for (ReplicaId replica : *set) {
+          if (replica_nodes.IsAlive(replica))
+            return Wrong(id, "waits though an electable replica is alive");
         }
       }
       return absl::OkStatus();
     case ShardState::kLost:
       if (shard.primary != 0 || !shard.isr.empty() || !shard.elr.empty() ||
           !shard.learners.empty()) {
-        return Wrong(id, "is lost and has copies");
+        return Wrong(id, "is lost and has replicas");
       }
       return absl::OkStatus();
   }
@@ -315,9 +321,9 @@ absl::Status Validate(const ClusterState& state) {
   if (absl::Status s = ValidateVoters(state.pending, "pending voters"); !s.ok()) return s;
   if (absl::Status s = ValidateNodes(state); !s.ok()) return s;
   if (absl::Status s = ValidateTypes(state); !s.ok()) return s;
-  Copies copies(state);
+  ReplicaNodes replica_nodes(state);
   for (ShardId id = 0; id < state.shards.size(); ++id) {
-    absl::Status s = ValidateShard(id, state.shards[id], copies, state.min_isr(id));
+    absl::Status s = ValidateShard(id, state.shards[id], replica_nodes, state.min_isr(id));
     if (!s.ok()) return s;
   }
   return absl::OkStatus();

@@ -20,7 +20,7 @@ bool HasType(const std::vector<HostedType>& types, uint64_t id) {
   return std::ranges::binary_search(types, id, {}, &HostedType::id);
 }
 
-bool Retires(const Register& command, const HostedType& type) {
+bool Retires(const Join& command, const HostedType& type) {
   return !HasType(command.types, type.id) && std::ranges::count(command.retires, type.name) > 0;
 }
 
@@ -70,7 +70,7 @@ absl::StatusOr<SharedOutline> OutlineAfterRestore(const HostedType& known,
 }
 
 // A node may give up a whole role, as long as another node has it.
-absl::Status CheckAbandonsNone(const ClusterState& state, const Register& command) {
+absl::Status CheckAbandonsNone(const ClusterState& state, const Join& command) {
   const NodeEntry* last = state.FindNode(command.node);
   if (last == nullptr) return absl::OkStatus();
   for (const uint64_t id : last->types) {
@@ -91,7 +91,7 @@ absl::Status CheckAbandonsNone(const ClusterState& state, const Register& comman
   return absl::OkStatus();
 }
 
-void RetireTypes(ClusterState& state, const Register& command) {
+void RetireTypes(ClusterState& state, const Join& command) {
   for (HostedType& type : state.types) type.retired |= Retires(command, type);
 }
 

@@ -13,7 +13,7 @@
 
 namespace troupe {
 
-// Checks that the outlines of `types`, which node `name` hosts, fit those in the map.
+// Checks that the outlines of `types`, which node `name` hosts, fit those in the cluster map.
 absl::Status CheckOutlines(const ClusterState& state, std::string_view name,
                            const std::vector<HostedType>& types);
 // Returns what the map's outline of a type must become before a backup with this one is restored.
@@ -22,9 +22,9 @@ absl::StatusOr<SharedOutline> OutlineAfterRestore(const HostedType& known,
 absl::Status CheckOutlineBytes(const std::vector<HostedType>& types);
 
 // Checks that the node still hosts the types of its last process, unless they are retired.
-absl::Status CheckAbandonsNone(const ClusterState& state, const Register& command);
+absl::Status CheckAbandonsNone(const ClusterState& state, const Join& command);
 // Marks the types that the node retires.
-void RetireTypes(ClusterState& state, const Register& command);
+void RetireTypes(ClusterState& state, const Join& command);
 // Returns true if an operator has retired the type, and no running node hosts it any more.
 bool IsRetired(const ClusterState& state, uint64_t type);
 

@@ -31,7 +31,7 @@ void AttemptTimer::Restart(absl::Time now) {
 }
 
 // Silence alone does not make the waits longer, because the network may be cut. The proposer then
-// keeps asking at short intervals, and so succeeds soon after the cut has ended.
+// keeps asking at short intervals, and so succeeds soon after the partition has ended.
 void AttemptTimer::OnSilence(uint64_t round, size_t missing) {
   if (given_up_.size() >= kGivenUpMax) given_up_.erase(given_up_.begin());
   given_up_[round] = {asked_, missing};

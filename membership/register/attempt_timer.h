@@ -61,11 +61,11 @@ class AttemptTimer {
   void OnLoss(absl::Time now);
 
   // Call this when a request of this attempt will get no answer. However slow the voters have been,
-  // it is repeated soon, because its link or voter may work again at any moment.
+  // it is retried soon, because its link or voter may work again at any moment.
   void OnDropped(absl::Time now) { repeats_ = std::min(repeats_, now + timings_.attempt); }
   void OnRepeated() { repeats_ = absl::InfiniteFuture(); }
 
-  absl::Time repeats() const { return repeats_; }  // When to repeat the dropped requests.
+  absl::Time repeats() const { return repeats_; }  // When to retry the dropped requests.
   absl::Time ends() const { return ends_; }
   // How often another proposer has won during this proposal.
   int losses() const { return losses_; }

@@ -1,5 +1,5 @@
 // CommandDispatcher: sends this node's commands, which change the cluster map, to the coordinator,
-// and repeats each command until it is answered.
+// and retries each command until it is answered.
 //
 // No I/O; not thread-safe. If a command is unanswered after `retry_min`, it also goes to the next
 // voter, and so on. Commands are idempotent, so it is harmless if several voters carry out the same

@@ -7,15 +7,15 @@ namespace troupe {
 namespace {
 
 bool IsUrgent(const CommandItem& item) {
-  return item.command && (std::holds_alternative<Exclude>(*item.command) ||
-                          std::holds_alternative<Register>(*item.command) ||
+  return item.command && (std::holds_alternative<MarkDown>(*item.command) ||
+                          std::holds_alternative<Join>(*item.command) ||
                           std::holds_alternative<Readmit>(*item.command));
 }
 
 }  // namespace
 
-// The coordinator plans its own commands anew after each change of the map, so they are compared by
-// their contents. All other senders repeat a request under its id.
+// The coordinator plans its own commands again after each change of the map, so they are compared
+// by their contents. All other senders retry a request under its id.
 bool CommandQueue::Waiting::IsRepeatedBy(const Waiting& other) const {
   if (asker != other.asker) return false;
   return asker == kNobody ? item.command == other.item.command : item.id == other.item.id;

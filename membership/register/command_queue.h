@@ -1,7 +1,7 @@
 // CommandQueue: the commands that wait for a voter to propose them. Decides which come first.
 //
-// No I/O; not thread-safe. Exclude, Register and Readmit, which exclude nodes or let them in, go
-// first: after a failure, they must not wait behind hundreds of commands about copies of shards.
+// No I/O; not thread-safe. MarkDown, Join and Readmit, which mark nodes down or let them in, go
+// first: after a failure, they must not wait behind hundreds of commands about replicas of shards.
 // For all other commands, the senders take turns. So a node with few commands does not wait behind
 // another node's long queue, and does not conclude that it is cut off (docs/protocol.md P2.7, P5).
 #pragma once
@@ -16,8 +16,8 @@
 
 namespace troupe {
 
-// One request of a node. A request without a command only asks a quorum to confirm the map (a
-// read).
+// One request of a node. A request without a command only asks a quorum to confirm the cluster map
+// (a read).
 struct CommandItem {
   uint64_t id = 0;  // Chosen by the sender. The answer carries the same id.
   std::optional<Command> command;
@@ -35,12 +35,12 @@ class CommandQueue {
   struct Waiting {
     AskerId asker;
     CommandItem item;
-    // Returns true if `other` only repeats this request.
+    // Returns true if `other` only retries this request.
     bool IsRepeatedBy(const Waiting& other) const;
   };
 
   void Add(Waiting waiting);
-  // Returns true if `waiting` only repeats a request in the queue.
+  // Returns true if `waiting` only retries a request in the queue.
   bool Has(const Waiting& waiting) const;
   // Removes and returns the next `count` requests, or all if there are fewer.
   std::vector<Waiting> Take(size_t count);
@@ -48,7 +48,7 @@ class CommandQueue {
   void PutBack(Waiting waiting);
   void Forget(AskerId asker);  // Drops all requests of this sender.
 
-  // If `item` is urgent (Exclude, Register or Readmit), returns how many urgent requests wait.
+  // If `item` is urgent (MarkDown, Join or Readmit), returns how many urgent requests wait.
   // Otherwise returns how many other requests wait.
   size_t CountLike(const CommandItem& item) const;
   size_t size() const { return size_; }

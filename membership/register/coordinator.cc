@@ -21,9 +21,9 @@ constexpr int kExchangesMax = 4;
 // After a write, a busy proposer begins its next one within two round trips and this time.
 constexpr absl::Duration kNextWriteMargin = absl::Milliseconds(10);
 
-// Returns true if the command changes the copies of a shard whose calls do not wait for that. Only
-// the coordinator itself removes a copy that answers.
-bool IsAboutSpareCopies(const CommandQueue::Waiting& waiting, const ClusterState& map) {
+// Returns true if the command changes the replicas of a shard whose calls do not wait for that.
+// Only the coordinator itself removes a replica that answers.
+bool IsAboutSpareReplicas(const CommandQueue::Waiting& waiting, const ClusterState& map) {
   if (!waiting.item.command) return false;
   const auto has_enough = [&map](ShardId shard) {
     return shard < map.shards.size() && map.shards[shard].isr.size() >= map.min_isr(shard);
@@ -38,7 +38,9 @@ bool IsAboutSpareCopies(const CommandQueue::Waiting& waiting, const ClusterState
 }
 
 absl::Status Drains() { return absl::UnavailableError("this node drains: ask another voter"); }
-absl::Status Yields() { return absl::UnavailableError("another voter is changing the map"); }
+absl::Status Yields() {
+  return absl::UnavailableError("another voter is changing the cluster map");
+}
 
 }  // namespace
 
@@ -81,7 +83,7 @@ Coordinator::Effects Coordinator::OnCommands(absl::Time now, AskerId asker,
     Waiting waiting{asker, std::move(item)};
     if (IsRepeated(waiting)) continue;  // One answer is enough.
     if (const absl::Status admitted = Admit(now, waiting.item); admitted.ok()) {
-      pressing_ |= map_ == nullptr || !IsAboutSpareCopies(waiting, *map_);
+      pressing_ |= map_ == nullptr || !IsAboutSpareReplicas(waiting, *map_);
       queue_.Add(std::move(waiting));
     } else {
       Refuse({std::move(waiting)}, admitted, out);
@@ -172,7 +174,7 @@ Coordinator::Effects Coordinator::OnReply(absl::Time now, const VoterId& from,
 }
 
 // This voter yields to another proposer's accept requests, but not to its prepare requests. A
-// proposer that reaches no quorum repeats its prepares for ever, and must not block the others.
+// proposer that reaches no quorum retries its prepares for ever, and must not block the others.
 Coordinator::Effects Coordinator::Overhear(absl::Time now, const VoterRequest& request) {
   Effects out;
   const auto* chosen = std::get_if<ChosenNotice>(&request);
@@ -230,7 +232,7 @@ void Coordinator::EndBatch(const absl::StatusOr<ValuePtr>& outcome, Effects& out
   std::vector<Waiting> batch = std::exchange(batch_, {});
   if (!outcome.ok()) {
     // Refuse the queue, too. Otherwise it would fill up with commands for which nobody waits any
-    // more. Senders repeat the commands that they still need.
+    // more. Senders retry the commands that they still need.
     const absl::Status unknown = absl::UnavailableError(outcome.status().message());
     Refuse(batch, unknown, out);
     return RefuseQueue(unknown, out);
@@ -271,9 +273,9 @@ std::vector<VoterId> CoordinatorOrder(const ClusterState& map, std::span<const V
     const auto view = std::ranges::find(views, id, &VoterView::id);
     const NodeEntry* node = map.FindNode(id.node);
     bool gone = view == views.end() || view->health == VoterView::Health::kGone;
-    bool excluded = node == nullptr || !node->alive();
+    bool down = node == nullptr || !node->alive();
     bool draining = node != nullptr && node->state == NodeState::kDraining;
-    return std::tuple(gone, !gone && !view->registered, excluded, draining, id);
+    return std::tuple(gone, !gone && !view->joined, down, draining, id);
   };
   std::vector<VoterId> order = map.voters;
   std::ranges::sort(order, {}, rank);

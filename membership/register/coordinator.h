@@ -24,7 +24,7 @@
 namespace troupe {
 
 struct CoordinatorOptions {
-  // Commands that only add or remove spare copies wait this long after the last proposal, because
+  // Commands that only add or remove spare replicas wait this long after the last proposal, because
   // each new map is work for all nodes. It is well below the time after which their senders ask
   // elsewhere.
   absl::Duration gather = absl::Milliseconds(50);
@@ -156,11 +156,11 @@ struct VoterView {
     kAlive,  // Alive, or only suspected by gossip.
     kGone,   // Dead or left according to gossip, or dead according to strong evidence (P5).
   } health = Health::kAlive;
-  bool registered = true;  // False if the voter was restarted, and the map has its old process.
+  bool joined = true;  // False if the voter was restarted, and the map has its old process.
 };
 
 // Returns all voters in the order in which to ask them. The first one is the coordinator. The order
-// is: UP voters, draining voters, excluded voters, voters that are not registered yet, and voters
+// is: UP voters, draining voters, down voters, voters that have not joined yet, and voters
 // that are gone. Within each of these classes, voters are sorted by id.
 std::vector<VoterId> CoordinatorOrder(const ClusterState& map, std::span<const VoterView> views);
 

@@ -54,13 +54,15 @@ absl::StatusOr<bool> MapStore::Adopt(SharedMap map, ValuePtr value) {
   const bool leaps = map_ == nullptr ? LeapsTooFar(*map, 0, 0)
                                      : LeapsTooFar(*map, map_->version, map_->generation);
   if (leaps) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        "a map with the impossible version ", map->version, " of generation ", map->generation));
+    return absl::InvalidArgumentError(absl::StrCat("a cluster map with the impossible version ",
+                                                   map->version, " of generation ",
+                                                   map->generation));
   }
   if (map_ != nullptr) {
     if (map->cluster != map_->cluster) {
-      return absl::FailedPreconditionError(absl::StrCat(
-          "a map of cluster ", map->cluster.ToString(), ", ours is ", map_->cluster.ToString()));
+      return absl::FailedPreconditionError(absl::StrCat("a cluster map of cluster ",
+                                                        map->cluster.ToString(), ", ours is ",
+                                                        map_->cluster.ToString()));
     }
     if (std::tie(map->generation, map->version) <= std::tie(map_->generation, map_->version)) {
       return false;

@@ -23,16 +23,16 @@ bool Newer(const ClusterState& a, const ClusterState& b) {
 // Returns true if each shard that could elect `node` from its disk can also elect a survivor that
 // runs on its original data directory.
 bool OriginalsReplace(const NodeEntry& node, const ClusterState& map,
-                      std::span<const Remains> survivors) {
-  const auto is_original = [&](CopyId copy) {
-    const NodeEntry* holder = map.FindBoot(copy);
+                      std::span<const SurvivorState> survivors) {
+  const auto is_original = [&](ReplicaId replica) {
+    const NodeEntry* holder = map.FindBoot(replica);
     return holder != nullptr && !holder->storage.IsZero() &&
-           std::ranges::any_of(survivors, [&](const Remains& one) {
+           std::ranges::any_of(survivors, [&](const SurvivorState& one) {
              return one.node == holder->name && one.storage == holder->storage;
            });
   };
   for (ShardId id = 0; id < map.shards.size(); ++id) {
-    const CopySet electable = Union(map.shards[id].isr, map.shards[id].elr);
+    const ReplicaSet electable = Union(map.shards[id].isr, map.shards[id].elr);
     if (!map.IsDurable(id) || !Contains(electable, node.boot)) continue;
     if (std::ranges::none_of(electable, is_original)) return false;
   }
@@ -40,11 +40,11 @@ bool OriginalsReplace(const NodeEntry& node, const ClusterState& map,
 }
 
 // Sets the state of `node` in the first map after the recovery. If the node's process survived,
-// nothing changes. If only its disk or a copy of the disk survived, the node becomes excluded until
-// it registers again and keeps the copies on its disk. Otherwise the node counts as having left. So
+// nothing changes. If only its disk or a copy of the disk survived, the node is down until
+// it joins again and keeps the replicas on its disk. Otherwise the node counts as having left. So
 // does a copied disk that no shard needs, because it may be old.
-void Outlive(NodeEntry& node, const ClusterState& map, std::span<const Remains> survivors) {
-  const auto survivor = std::ranges::find(survivors, node.name, &Remains::node);
+void Outlive(NodeEntry& node, const ClusterState& map, std::span<const SurvivorState> survivors) {
+  const auto survivor = std::ranges::find(survivors, node.name, &SurvivorState::node);
   const bool there = survivor != survivors.end();
   if (there && survivor->nonce == node.nonce) return;
   const bool kept = there && HasDiskOf(*survivor, node) &&
@@ -53,24 +53,26 @@ void Outlive(NodeEntry& node, const ClusterState& map, std::span<const Remains> 
     node.state = NodeState::kLeft;
     return;
   }
-  node.state = NodeState::kExcluded;
+  node.state = NodeState::kDown;
   node.storage = survivor->storage;
 }
 
 }  // namespace
 
-bool HasDiskOf(const Remains& survivor, const NodeEntry& node) {
+bool HasDiskOf(const SurvivorState& survivor, const NodeEntry& node) {
   if (survivor.node != node.name || node.storage.IsZero()) return false;
   if (survivor.storage == node.storage) return true;
   return survivor.copy_of == node.storage && std::ranges::count(survivor.nonces, node.nonce) > 0;
 }
 
-std::vector<std::string> WithoutDisk(const ClusterState& map, std::span<const Remains> survivors) {
+std::vector<std::string> WithoutDisk(const ClusterState& map,
+                                     std::span<const SurvivorState> survivors) {
   std::vector<std::string> missing;
   for (const NodeEntry& node : map.nodes) {
-    const bool there = std::any_of(survivors.begin(), survivors.end(), [&](const Remains& one) {
-      return HasDiskOf(one, node) || (one.node == node.name && node.storage.IsZero());
-    });
+    const bool there =
+        std::any_of(survivors.begin(), survivors.end(), [&](const SurvivorState& one) {
+          return HasDiskOf(one, node) || (one.node == node.name && node.storage.IsZero());
+        });
     if (!there && node.state != NodeState::kLeft) missing.push_back(node.name);
   }
   return missing;
@@ -80,10 +82,10 @@ std::vector<std::string> WithoutDisk(const ClusterState& map, std::span<const Re
 // have been chosen although no survivor has learned of it. So the function also looks at the values
 // that the survivors accepted as voters. The value with the highest ballot includes all changes
 // that were chosen before.
-absl::StatusOr<ClusterState> NewestOf(std::span<const Remains> remains) {
+absl::StatusOr<ClusterState> NewestOf(std::span<const SurvivorState> survivors) {
   SharedMap newest;
   const AcceptorState* last = nullptr;
-  for (const Remains& one : remains) {
+  for (const SurvivorState& one : survivors) {
     if (one.map != nullptr) {
       if (newest != nullptr && newest->cluster != one.map->cluster) {
         return absl::FailedPreconditionError(absl::StrCat(
@@ -95,7 +97,7 @@ absl::StatusOr<ClusterState> NewestOf(std::span<const Remains> remains) {
     if (acceptor.value == nullptr) continue;
     if (last == nullptr || acceptor.accepted > last->accepted) last = &acceptor;
   }
-  if (newest == nullptr) return absl::NotFoundError("no survivor has a map");
+  if (newest == nullptr) return absl::NotFoundError("no survivor has a cluster map");
   if (last != nullptr) {
     auto accepted = StateOf(*last->value);
     const bool follows = accepted.ok() && accepted->cluster == newest->cluster &&
@@ -107,7 +109,7 @@ absl::StatusOr<ClusterState> NewestOf(std::span<const Remains> remains) {
 
 absl::StatusOr<ClusterState> NextGeneration(const ClusterState& newest, uint64_t generation,
                                             const Founder& founder,
-                                            std::span<const Remains> survivors) {
+                                            std::span<const SurvivorState> survivors) {
   if (generation <= newest.generation) {
     return absl::FailedPreconditionError(
         "another node knows of a later recovery of the cluster: ask the others");
@@ -123,24 +125,24 @@ absl::StatusOr<ClusterState> NextGeneration(const ClusterState& newest, uint64_t
   const NodeEntry* entry = next.FindNode(founder.name);
   if (entry == nullptr || entry->nonce != founder.nonce) {
     // True if the founder runs on the data directory of the process that it replaces. In this case,
-    // Outlive() has set the founder's node to excluded, because the node's disk survived.
-    const bool lock = entry != nullptr && entry->state == NodeState::kExcluded &&
+    // Outlive() has set the founder's node to down, because the node's disk survived.
+    const bool lock = entry != nullptr && entry->state == NodeState::kDown &&
                       !founder.storage.IsZero() && entry->storage == founder.storage;
-    Register command{founder.name,
-                     founder.nonce,
-                     entry == nullptr ? 0 : entry->boot,
-                     lock,
-                     founder.addresses,
-                     founder.zone,
-                     founder.roles,
-                     founder.storage,
-                     founder.types,
-                     founder.retires,
-                     founder.disk_is_damaged,
-                     founder.build};
-    auto registered = Apply(next, command);
-    if (!registered.ok()) return registered.status();
-    next = std::move(registered->state);
+    Join command{founder.name,
+                 founder.nonce,
+                 entry == nullptr ? 0 : entry->boot,
+                 lock,
+                 founder.addresses,
+                 founder.zone,
+                 founder.roles,
+                 founder.storage,
+                 founder.types,
+                 founder.retires,
+                 founder.disk_is_damaged,
+                 founder.build};
+    auto joined = Apply(next, command);
+    if (!joined.ok()) return joined.status();
+    next = std::move(joined->state);
   }
   for (ShardId id = 0; id < next.shards.size(); ++id) {
     ShardEntry& shard = next.shards[id];
@@ -154,9 +156,9 @@ absl::StatusOr<ClusterState> NextGeneration(const ClusterState& newest, uint64_t
   return next;
 }
 
-Ballot BallotAbove(std::span<const Remains> remains, const Founder& founder) {
+Ballot BallotAbove(std::span<const SurvivorState> survivors, const Founder& founder) {
   uint64_t round = 0;
-  for (const Remains& one : remains) {
+  for (const SurvivorState& one : survivors) {
     round = std::max({round, one.acceptor.promised.round, one.acceptor.accepted.round});
   }
   return {round + 1, founder.name, founder.nonce};

@@ -42,7 +42,8 @@ class RegisterAcceptor {
   struct Effects {
     Persist persist = Persist::kNothing;
     std::optional<VoterReply> reply = std::nullopt;
-    bool ignored = false;  // The request was ignored: its round or map version is impossibly high.
+    bool ignored =
+        false;  // The request was ignored: its round or cluster map version is impossibly high.
   };
   Effects Step(const VoterRequest& request);
 

@@ -236,7 +236,7 @@ RegisterProposer::Effects RegisterProposer::Tick(absl::Time now) {
   return out;
 }
 
-// The requests stay exactly as they were, so a repeat is as harmless as a late message.
+// The requests stay exactly as they were, so a retry is as harmless as a late message.
 void RegisterProposer::RepeatDropped(Effects& out) {
   timer_.OnRepeated();
   if (phase_ != Phase::kPreparing && !writes()) return;

@@ -144,7 +144,7 @@ bool ClockAgreement::MayGuess(absl::Time now) {
     const bool heard = witness.name == self_ || HasReadingOf(witness.name);
     voters += witness.votes;
     voters_heard += witness.votes && heard;
-    awaited += !heard && !witness.excluded;
+    awaited += !heard && !witness.down;
   }
   if (2 * voters_heard <= voters && TimesOfOthers(Times::kAll).empty()) return false;
   guess_at_ = std::min(guess_at_, now + start_wait_);

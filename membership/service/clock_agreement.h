@@ -42,7 +42,7 @@ struct ClockReading {
 struct ClockWitness {
   std::string name;
   bool votes = false;
-  bool excluded = false;
+  bool down = false;
 };
 
 class ClockAgreement {
@@ -60,8 +60,8 @@ class ClockAgreement {
   void OnNoReading(const std::string& node) { readings_.erase(node); }
   bool HasReadingOf(const std::string& node) const { return readings_.contains(node); }
 
-  // Decides anew. `now` is the monotonic time, and `own` this node's wall clock. Call it after each
-  // of the functions above, and about once a second.
+  // Decides again. `now` is the monotonic time, and `own` this node's wall clock. Call it after
+  // each of the functions above, and about once a second.
   void Step(absl::Time now, absl::Duration own);
   // An operator says that the present time is right. Returns false if expiry was not held.
   bool Confirm();

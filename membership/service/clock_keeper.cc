@@ -29,7 +29,7 @@ constexpr absl::Duration kStoreClockAgainAfter = absl::Minutes(1);  // After a f
 constexpr absl::Duration kLogClockEvery = absl::Seconds(10);        // At most.
 
 // All nodes with the same map choose the same witnesses. The voters are among them, because a node
-// that can register can reach most voters.
+// that can join can reach most voters.
 std::vector<ClockWitness> ClockWitnessesOf(const ClusterState& map) {
   std::vector<ClockWitness> out;
   for (const bool voters : {true, false}) {
@@ -37,7 +37,7 @@ std::vector<ClockWitness> ClockWitnessesOf(const ClusterState& map) {
       if (out.size() == kClockWitnessesMax) break;
       const bool votes = std::ranges::count(map.voters, node.name, &VoterId::node) > 0;
       if (node.state != NodeState::kLeft && votes == voters)
-        out.push_back({node.name, votes, node.state == NodeState::kExcluded});
+        out.push_back({node.name, votes, node.state == NodeState::kDown});
     }
   }
   return out;
@@ -180,7 +180,8 @@ void ClockKeeper::Decide() {
   const ClockReading& mine = agreement_.mine();
   const absl::Duration moved = absl::AbsDuration(self_.Now() + *mine.trusted - stored_time_);
   const bool outdated = mine.held != stored_held_ || moved > kStoreClockEvery;
-  // Only a registered node writes the record, because only then is the directory surely its own.
+  // Only a node that has joined writes the record, because only then is the directory surely its
+  // own.
   if (outdated && self_.boot != 0 && !storing_ && self_.Now() >= store_not_before_)
     tasks_.add(Store().ignoreResult());
 }

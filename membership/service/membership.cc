@@ -36,8 +36,11 @@ const AcceptorState& Membership::acceptor() const { return impl_->shell.voter().
 std::vector<MemberView> Membership::members() const {
   std::vector<MemberView> out;
   for (const Member& member : impl_->gossip.swim().Members()) {
-    out.push_back({member.id.name, member.id.boot, std::string(ToString(member.state)),
-                   member.rpc_address, impl_->link_keeper.IsUnlinked(member.id.name)});
+    // Users know one word for a node that has stopped answering.
+    const std::string_view state =
+        member.state == MemberState::kDead ? std::string_view("down") : ToString(member.state);
+    out.push_back({member.id.name, member.id.boot, std::string(state), member.rpc_address,
+                   impl_->link_keeper.IsUnlinked(member.id.name)});
   }
   return out;
 }
@@ -75,7 +78,7 @@ kj::Promise<void> Membership::Leave(absl::Duration patience) {
   return impl_->leaving.Leave(patience);
 }
 kj::Promise<void> Membership::Stop(absl::Duration limit) { return impl_->leaving.Stop(limit); }
-bool Membership::HasLastCopy() const { return impl_->leaving.HasLastCopy(Kept::kAnyhow); }
+bool Membership::HasLastReplica() const { return impl_->leaving.HasLastReplica(Kept::kAnyhow); }
 bool Membership::IsAlone() const { return impl_->leaving.IsAlone(); }
 void Membership::SayStays(const std::string& why) { impl_->leaving.SayStays(why); }
 
@@ -85,7 +88,7 @@ std::string Membership::notice() const {
   if (impl_->self.boot != 0 && !impl_->shell.voter().can_write())
     return "it cannot write to its data directory, so it does not vote: see its log";
   if (impl_->self.boot != 0) return voters.Trouble();
-  const std::string& copies = impl_->desk.copies_wait_for();
+  const std::string& copies = impl_->operator_service.copies_wait_for();
   if (!copies.empty()) return copies;
   if (!voters.MissesMajority()) return impl_->joiner.Trouble();
   if (voters.MeetsOtherCluster()) return voters.Trouble();

@@ -55,9 +55,10 @@ Membership::Impl::Impl(Machine& machine, MembershipOptions options, Membership::
       spread(self, links, maps, static_cast<MapSpread::Owner&>(*this)),
       evidence(self, links, gossip, maps, shell, static_cast<EvidenceShell::Owner&>(*this)),
       crashes(self, maps, shell, evidence, announcer),
-      guard(self, links, maps, evidence),
+      join_check(self, links, maps, evidence),
       stranded(self, links, gossip, maps, shell, evidence),
-      desk(self, links, gossip, maps, shell, static_cast<OperatorDesk::Owner&>(*this)),
+      operator_service(self, links, gossip, maps, shell,
+                       static_cast<OperatorService::Owner&>(*this)),
       joiner(self, links, gossip, maps, shell, announcer, static_cast<Joiner::Owner&>(*this)),
       coordination(self, links, gossip, maps, shell, evidence),
       confirms(self, maps, shell),
@@ -84,7 +85,7 @@ absl::Status Membership::Impl::Start(const std::string& bound, const OpenDisk& o
   // With nobody to ask, this node would wait for ever, or found a new cluster over its files.
   if (!damage->empty() &&
       (maps.map() == nullptr || AddressesOfNodes(*maps.map(), self.name()).empty()))
-    return absl::DataLossError(*damage + kDamagedLastCopyAdvice);
+    return absl::DataLossError(*damage + kDamagedLastReplicaAdvice);
   if (maps.map() != nullptr) {
     self.cluster = maps.map()->cluster;
     self.generation = maps.map()->generation;
@@ -114,7 +115,7 @@ void Membership::Impl::EverySecond() {
   link_keeper.Update();
   clocks.EverySecond();
   coordination.Look();
-  desk.LookAfterCopies();
+  operator_service.LookAfterCopies();
   announcer.TellIfForgotten();
   every_second_.Set(self.Now() + absl::Seconds(1));
 }
@@ -146,7 +147,8 @@ void Membership::Impl::TakeNews(uint64_t base, std::span<const std::byte> bytes)
   if (before == nullptr && !joiner.MayTake(bytes)) return;
   auto adopted = maps.Adopt(base, bytes);
   if (!adopted.ok()) {
-    self.log().Warning("map not taken", {{"reason", std::string(adopted.status().message())}});
+    self.log().Warning("cluster map not taken",
+                       {{"reason", std::string(adopted.status().message())}});
     // Voters whose disks were set back may have given this node's version to another map (P3.27).
     if (base != 0) spread.WantWhole();
   } else if (*adopted) {
@@ -240,7 +242,7 @@ class Membership::Impl::PeerServer final : public control::Peer::Server {
     return node().joiner.OnFounding(peer_, call.getParams(), call.getResults());
   }
   kj::Promise<void> survey(SurveyContext call) override {
-    node().desk.OnSurvey(peer_, call.getParams().getGeneration(), call.getResults());
+    node().operator_service.OnSurvey(peer_, call.getParams().getGeneration(), call.getResults());
     return kj::READY_NOW;
   }
   kj::Promise<void> clock(ClockContext call) override {
@@ -256,8 +258,9 @@ class Membership::Impl::PeerServer final : public control::Peer::Server {
 kj::Own<capnp::Capability::Server> Membership::Impl::ServerFor(LinkNumber from,
                                                                const Introduction& peer) {
   if (peer.role == Role::kNode) return kj::heap<PeerServer>(*this, from, peer);
-  return ServeOperator(
-      [this, &peer](OperatorRequest request) { return desk.OnRequest(peer, std::move(request)); });
+  return ServeOperator([this, &peer](OperatorRequest request) {
+    return operator_service.OnRequest(peer, std::move(request));
+  });
 }
 
 void Membership::Impl::OnNotice(const Introduction& peer, Frame& frame) {

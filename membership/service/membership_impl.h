@@ -14,9 +14,9 @@
 #include "troupe/membership/evidence/evidence_shell.h"
 #include "troupe/membership/evidence/link_keeper.h"
 #include "troupe/membership/evidence/stranded.h"
+#include "troupe/membership/joining/join_check.h"
 #include "troupe/membership/joining/joiner.h"
 #include "troupe/membership/joining/leaving.h"
-#include "troupe/membership/joining/register_guard.h"
 #include "troupe/membership/links/alarm.h"
 #include "troupe/membership/links/control_links.h"
 #include "troupe/membership/links/gossip_shell.h"
@@ -25,7 +25,7 @@
 #include "troupe/membership/membership.h"
 #include "troupe/membership/register/map_store.h"
 #include "troupe/membership/service/clock_keeper.h"
-#include "troupe/membership/service/operator_desk.h"
+#include "troupe/membership/service/operator_service.h"
 #include "troupe/membership/voting/announcer.h"
 #include "troupe/membership/voting/confirm_rounds.h"
 #include "troupe/membership/voting/map_record.h"
@@ -39,7 +39,7 @@ struct Membership::Impl final : private ControlLinks::Watcher,
                                 private RegisterShell::Owner,
                                 private EvidenceShell::Owner,
                                 private MapSpread::Owner,
-                                private OperatorDesk::Owner,
+                                private OperatorService::Owner,
                                 private Joiner::Owner {
   Impl(Machine& machine, MembershipOptions options, Membership::Watcher& watcher);
 
@@ -63,9 +63,9 @@ struct Membership::Impl final : private ControlLinks::Watcher,
   MapSpread spread;
   EvidenceShell evidence;
   CrashReports crashes;
-  RegisterGuard guard;
+  JoinCheck join_check;
   Stranded stranded;
-  OperatorDesk desk;
+  OperatorService operator_service;
   Joiner joiner;
   Coordination coordination;
   ConfirmRounds confirms;
@@ -108,8 +108,8 @@ struct Membership::Impl final : private ControlLinks::Watcher,
     joiner.OnSeedProblem(address, visit);
   }
   // Overrides of RegisterShell::Owner.
-  kj::Promise<RegisterShell::Judgement> JudgeRegister(const Register& command) override {
-    return guard.Judge(command);
+  kj::Promise<RegisterShell::Judgement> JudgeJoin(const Join& command) override {
+    return join_check.Judge(command);
   }
   void NeedMap(const std::string& node, uint64_t version) override {
     spread.Heard(node, version, MapSpread::Patience::kAMoment);

@@ -93,7 +93,7 @@ kj::Own<capnp::Capability::Server> ServeOperator(PerformRequest perform) {
   return kj::heap<OperatorServer>(kj::mv(perform));
 }
 
-kj::Promise<OperatorReply> AskNode(Host& host, const Way& way, std::string cluster_name,
+kj::Promise<OperatorReply> AskNode(Host& host, const Route& route, std::string cluster_name,
                                    OperatorRequest request, absl::Duration limit) {
   Introduction ours;
   ours.cluster_name = std::move(cluster_name);
@@ -109,8 +109,8 @@ kj::Promise<OperatorReply> AskNode(Host& host, const Way& way, std::string clust
           *reply = read.ok() ? *read : Refusal(read.status());
         });
   };
-  auto visited = VisitAddress(host, way, std::move(ours), limit, kj::mv(ask));
-  return visited.then([reply, address = way.address](Visit&& visit) {
+  auto visited = VisitAddress(host, route, std::move(ours), limit, kj::mv(ask));
+  return visited.then([reply, address = route.address](Visit&& visit) {
     if (visit.answered) return **reply;
     if (!*reply) visit.problem = absl::StrCat("no node answers at ", address, ": ", visit.problem);
     if (!*reply || visit.outcome != DialOutcome::kTimedOut)

@@ -13,7 +13,7 @@
 #include "kj/async.h"
 #include "troupe/membership/control.capnp.h"
 #include "troupe/membership/map/cluster_state.h"
-#include "troupe/rpc/way.h"
+#include "troupe/rpc/route.h"
 #include "troupe/runtime/host.h"
 
 namespace troupe {
@@ -21,7 +21,7 @@ namespace troupe {
 struct OperatorRequest {
   enum class Kind : uint8_t {
     kRecoverShards,  // Starts LOST shards again, without state. If `shards` is empty: all.
-    kDeclareLost,    // Gives up all copies of shards without a primary. The shards become LOST.
+    kDeclareLost,    // Gives up all replicas of shards without a primary. The shards become LOST.
     kNewGeneration,  // Recovers the register on the asked node, after most voters were lost.
     kEnd,            // Ends the asked node, as SIGTERM does.
     kRemoveNode,     // Removes `node`. Aborted means that it still hands over: ask again.
@@ -47,7 +47,7 @@ kj::Own<capnp::Capability::Server> ServeOperator(PerformRequest perform);
 
 // Sends a request to a node. Never rejects. Errors in the reply: Unavailable if no
 // node answers, DeadlineExceeded after `limit`.
-kj::Promise<OperatorReply> AskNode(Host& host, const Way& way, std::string cluster_name,
+kj::Promise<OperatorReply> AskNode(Host& host, const Route& route, std::string cluster_name,
                                    OperatorRequest request, absl::Duration limit);
 
 }  // namespace troupe

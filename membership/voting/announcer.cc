@@ -6,7 +6,7 @@ namespace troupe {
 namespace {
 
 // After a recovery of the cluster, other nodes refuse a process that still has a cluster map from
-// before the recovery. If the process has not got the new map within this time, it joins anew.
+// before the recovery. If the process has not got the new map within this time, it joins again.
 constexpr absl::Duration kOutdatedPatience = absl::Seconds(5);
 
 }  // namespace
@@ -26,7 +26,7 @@ void Announcer::OnNewGeneration() {
   outdated_since_ = absl::InfiniteFuture();
   self_.log().Warning("the cluster goes on after a recovery",
                       {{"generation", map.generation}, {"version", map.version}});
-  if (self_.boot == 0 || self_.leaving) return;  // Not a member yet: continue to register.
+  if (self_.boot == 0 || self_.leaving) return;  // Not a member yet: continue to join.
   const NodeEntry* entry = map.FindNode(self_.name());
   const bool stays =
       entry != nullptr && entry->boot == self_.boot && entry->state != NodeState::kLeft;
@@ -44,7 +44,7 @@ void Announcer::OnOutdated(const std::string& detail) {
 void Announcer::CastOut(const std::string& why) {
   if (cast_out_) return;
   cast_out_ = true;
-  self_.log().Error("this process has to join anew", {{"reason", why}});
+  self_.log().Error("this process has to join again", {{"reason", why}});
   watcher_.OnOutcast({Membership::Watcher::Outcast::Kind::kPutOut, why,
                       AddressesOfNodes(*maps_.map(), self_.name())});
 }
@@ -54,7 +54,7 @@ void Announcer::TellIfForgotten() {
   const NodeEntry* entry = maps_.map()->FindNode(self_.name());
   if (entry != nullptr && (entry->boot != self_.boot || entry->state != NodeState::kLeft)) return;
   watcher_.OnOutcast({Membership::Watcher::Outcast::Kind::kForgotten,
-                      "the cluster has forgotten this node, which was excluded",
+                      "the cluster has forgotten this node, which was marked down",
                       AddressesOfNodes(*maps_.map(), self_.name())});
 }
 

@@ -1,9 +1,10 @@
 // Announcer: tells the Membership::Watcher about each new cluster map. Also tells it when this
-// process is registered as a member, when it has to join anew, or when it can never be a member.
+// process has joined as a member, when it has to join again, or when it can never be a member.
 //
-// A process has to join anew if the cluster was recovered without it, after a majority of the
-// voters was lost (docs/protocol.md P2.12). A process also has to join anew if it created a cluster
-// alone, but belongs to another cluster (P2.11), or if the cluster has forgotten it (P2.14).
+// A process has to join again if the cluster was recovered without it, after a majority of the
+// voters was lost (docs/protocol.md P2.12). A process also has to join again if it created a
+// cluster alone, but belongs to another cluster (P2.11), or if the cluster has forgotten it
+// (P2.14).
 //
 // Threads: use it only on the control loop.
 #pragma once
@@ -27,7 +28,7 @@ class Announcer {
   // Tells the watcher about a new map. Does nothing if the watcher knows `map` already, or if there
   // is a newer map by now.
   void TellMap(const SharedMap& map);
-  void TellRegistered() { watcher_.OnRegistered(self_.boot); }
+  void TellJoined() { watcher_.OnJoined(self_.boot); }
   void TellCrash(const Bug& bug) { watcher_.OnCrash(bug); }
   // Tells the watcher that this process can never be a member.
   void TellUnfit(const std::string& why);

@@ -27,8 +27,8 @@ void LogMapChanges(const Log& log, const SharedMap& before, const ClusterState& 
   const auto lost = CountLost(map);
   if (lost > (before == nullptr ? 0 : CountLost(*before))) {
     log.Warning(
-        "shards are LOST: every node that had a copy in memory was started anew or is gone; their "
-        "actors begin anew after `troupe recover`",
+        "shards are LOST: every node that had a replica in memory was restarted or is gone; their "
+        "actors start empty after `troupe recover`",
         {{"shards", lost}});
   }
   if (CountUp(map) == 2 && (before == nullptr || CountUp(*before) == 1)) {

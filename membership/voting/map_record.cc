@@ -49,17 +49,18 @@ void MapRecord::Store() {
   store_again_ = storing_;
   if (storing_) return;
   storing_ = true;
-  tasks_.add(directory->Write(kMapRecord, maps_.value()->contents)
-                 .then([this] { fails_ = false; },
-                       [this](kj::Exception&& e) {
-                         if (!std::exchange(fails_, true)) {
-                           self_.log().Warning("the map is not on disk", {{"error", Words(e)}});
-                         }
-                       })
-                 .then([this] {
-                   storing_ = false;
-                   if (store_again_) Store();
-                 }));
+  tasks_.add(
+      directory->Write(kMapRecord, maps_.value()->contents)
+          .then([this] { fails_ = false; },
+                [this](kj::Exception&& e) {
+                  if (!std::exchange(fails_, true)) {
+                    self_.log().Warning("the cluster map is not on disk", {{"error", Words(e)}});
+                  }
+                })
+          .then([this] {
+            storing_ = false;
+            if (store_again_) Store();
+          }));
 }
 
 }  // namespace troupe

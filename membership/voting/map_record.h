@@ -1,5 +1,5 @@
-// MapRecord: keeps the newest map on disk, so that this node knows its cluster when it is started
-// again.
+// MapRecord: keeps the newest cluster map on disk, so that this node knows its cluster when it is
+// started again.
 //
 // Threads: use it only on the control loop. Without a data directory, this class does nothing.
 #pragma once

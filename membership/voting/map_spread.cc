@@ -27,7 +27,7 @@ MapSpread::MapSpread(Self& self, ControlLinks& links, MapStore& maps, Owner& own
       maps_(maps),
       owner_(owner),
       alarm_(self.host, [this] { Pull(); }),
-      tasks_(self.log(), "spreading the map failed") {}
+      tasks_(self.log(), "spreading the cluster map failed") {}
 
 void MapSpread::TellAll() {
   capnp::MallocMessageBuilder message;
@@ -102,7 +102,7 @@ void MapSpread::Pull() {
                    owner_.TakeNews(in.getBase(), codec::AsStd(in.getBytes()));
                  })
                  .catch_([this](kj::Exception&& e) {
-                   self_.log().Debug("map not pulled", {{"reason", Words(e)}});
+                   self_.log().Debug("cluster map not pulled", {{"reason", Words(e)}});
                  })
                  .then([this, node = *from, version = best, had = maps_.version()] {
                    asked_.erase(node);

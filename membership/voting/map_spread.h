@@ -1,4 +1,5 @@
-// MapSpread: sends newly chosen maps to all nodes, and fetches maps that this node has missed.
+// MapSpread: sends newly chosen cluster maps to all nodes, and fetches maps that this node has
+// missed.
 //
 // If a node's proposal is chosen, the node sends the change of the map to all nodes to which it has
 // a link. A node that hears of a newer map than its own asks for that map. Before it asks, it waits

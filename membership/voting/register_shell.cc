@@ -14,7 +14,7 @@ namespace {
 
 namespace control = wire::control;
 
-constexpr size_t kJudgingMax = 256;  // How many Register commands may be checked at once.
+constexpr size_t kJudgingMax = 256;  // How many Join commands may be checked at once.
 // If this node cannot get a command accepted by a quorum itself, it passes the command on to other
 // voters. This is the time limit for that.
 constexpr absl::Duration kPassOnLimit = absl::Seconds(1);
@@ -34,9 +34,9 @@ constexpr absl::Duration kLateAnswerLimit = absl::Seconds(30);
 // A call is answered as a whole, so its commands should fit into one proposal beside others.
 constexpr size_t kCommandsPerCall = 16;
 
-// Returns true for the sender's own Register. A voter passes on only those that it has judged.
+// Returns true for the sender's own Join. A voter passes on only those that it has judged.
 bool IsUnjudged(const CommandItem& item, Id128 sender) {
-  const auto* command = item.command ? std::get_if<Register>(&*item.command) : nullptr;
+  const auto* command = item.command ? std::get_if<Join>(&*item.command) : nullptr;
   return command != nullptr && command->nonce == sender;
 }
 
@@ -231,7 +231,7 @@ kj::Promise<RegisterShell::Answers> RegisterShell::Decide(LinkNumber from, Id128
 }
 
 // Sends the commands of a node that does not reach the coordinator to the proposer to which this
-// voter yields, if there is one (P2.7). Commands are relayed only once. A Register is judged here
+// voter yields, if there is one (P2.7). Commands are relayed only once. A Join is judged here
 // first, because the proposer could not dial its node.
 kj::Promise<RegisterShell::Answers> RegisterShell::Relay(LinkNumber from, Id128 sender,
                                                          std::vector<CommandItem> items) {
@@ -244,7 +244,7 @@ kj::Promise<RegisterShell::Answers> RegisterShell::Relay(LinkNumber from, Id128 
     return Decide(from, sender, std::move(items));
   }
   for (CommandItem& item : items) item.id |= kRelayed | from << kRelayedIdBits;
-  return RunIn(tasks_, Submit(proposer, items, Route::kDirect)).then([](Answers&& answers) {
+  return RunIn(tasks_, Submit(proposer, items, Forwarding::kDirect)).then([](Answers&& answers) {
     for (CommandAnswer& answer : answers) answer.id &= kRelayedIdMax;
     return std::move(answers);
   });
@@ -253,13 +253,13 @@ kj::Promise<RegisterShell::Answers> RegisterShell::Relay(LinkNumber from, Id128 
 void RegisterShell::TakeCommands(Coordinator::AskerId asker, Id128 sender,
                                  std::vector<CommandItem> items) {
   if (!coordinator_) {
-    for (const auto& item : items) Refuse(asker, item.id, "this node has no map yet");
+    for (const auto& item : items) Refuse(asker, item.id, "this node has no cluster map yet");
     return;
   }
   std::vector<CommandItem> ready;
   for (CommandItem& item : items) {
     if (IsUnjudged(item, sender)) {
-      TakeRegister(asker, std::move(item));
+      TakeJoin(asker, std::move(item));
     } else {
       ready.push_back(std::move(item));
     }
@@ -267,20 +267,20 @@ void RegisterShell::TakeCommands(Coordinator::AskerId asker, Id128 sender,
   if (!ready.empty()) Do(coordinator_->OnCommands(self_.Now(), asker, std::move(ready)));
 }
 
-// Checks the Register command of a process that wants to become a member. The process repeats the
+// Checks the Join command of a process that wants to become a member. The process retries the
 // command while it waits. This function drops the repetitions while the first command is being
 // checked.
-void RegisterShell::TakeRegister(Coordinator::AskerId asker, CommandItem item) {
-  const auto& command = std::get<Register>(*item.command);
+void RegisterShell::TakeJoin(Coordinator::AskerId asker, CommandItem item) {
+  const auto& command = std::get<Join>(*item.command);
   if (judging_.size() >= kJudgingMax) {
-    return Refuse(asker, item.id, "too many nodes register at once");
+    return Refuse(asker, item.id, "too many nodes join at once");
   }
   const Id128 nonce = command.nonce;
   if (!judging_.insert(nonce).second) {
     if (auto waiting = undecided_.extract({asker, item.id})) waiting.mapped()->fulfill({});
     return;
   }
-  auto judging = owner_.JudgeRegister(command).catch_([](kj::Exception&& e) {
+  auto judging = owner_.JudgeJoin(command).catch_([](kj::Exception&& e) {
     return Judgement{{}, {}, Words(e)};
   });
   auto judged = judging.then([this, asker, id = item.id](auto&& judgement) {
@@ -311,7 +311,7 @@ void RegisterShell::Propose(std::vector<Command> commands) {
 }
 
 // Sends `command` to the voters, unless an equal command still waits for their answer. Its
-// author repeats it until the cluster map shows its effect.
+// author retries it until the cluster map shows its effect.
 void RegisterShell::PassOn(Command command) {
   if (std::ranges::find(passed_on_, command) != passed_on_.end()) return;
   const auto entry = passed_on_.insert(passed_on_.end(), command);
@@ -374,10 +374,10 @@ void RegisterShell::OnVoterLost(const std::string& node) {
 // If the call fails, there are no answers, and the commands soon go to the next voter.
 kj::Promise<RegisterShell::Answers> RegisterShell::Submit(const std::string& node,
                                                           std::span<const CommandItem> items,
-                                                          Route route) {
+                                                          Forwarding forwarding) {
   auto request = links_.To(node).submitRequest();
   Write(items, request.initBatch());
-  request.setPassOn(route == Route::kMayBePassedOn);
+  request.setPassOn(forwarding == Forwarding::kMayBePassedOn);
   // A request without a command shows that the voters can be reached, also with a full packet.
   if (!items.empty() && !items.front().command) request.initPadding(kFullPacketBytes);
   auto take = [this, node](auto&& replies) {
@@ -403,10 +403,10 @@ void RegisterShell::Do(CommandDispatcher::Effects effects) {
       continue;
     }
     const bool unheard = !IsFirst() && self_.Now() - heard_first_ >= DispatcherOptions().retry_min;
-    const Route route = unheard ? Route::kMayBePassedOn : Route::kDirect;
+    const Forwarding forwarding = unheard ? Forwarding::kMayBePassedOn : Forwarding::kDirect;
     for (std::span rest(send.items); !rest.empty();) {
       const size_t count = std::min(rest.size(), kCommandsPerCall);
-      tasks_.add(Submit(send.to.node, rest.first(count), route).ignoreResult());
+      tasks_.add(Submit(send.to.node, rest.first(count), forwarding).ignoreResult());
       rest = rest.subspan(count);
     }
   }
@@ -439,7 +439,8 @@ void RegisterShell::ResolveWaiters() {
     const bool shown =
         waiter.version != 0 && (waiter.version <= maps_.version() || !waiter.status.ok());
     if (!shown && waiter.version != 0 && waiter.deadline <= now) {
-      waiter.status = absl::DeadlineExceededError("done, but its map did not arrive in time");
+      waiter.status =
+          absl::DeadlineExceededError("done, but its cluster map did not arrive in time");
     } else if (!shown) {
       ++it;
       continue;

@@ -38,7 +38,7 @@ class RegisterShell {
   struct Judgement {
     // The command to propose. Its holds_data_lock is true only if the new process really holds the
     // lock of the replaced process's data directory.
-    Register command;
+    Join command;
     std::vector<Command> first;  // Commands to propose before `command`.
     // Set if this voter does not propose the command. Gives the reason; an empty text means that
     // another voter must decide.
@@ -49,9 +49,9 @@ class RegisterShell {
     // Called when the voters have agreed on a cluster map that is newer than the one in the
     // MapStore. The owner must put the new map into the MapStore.
     virtual void OnChosen(const ClusterState& chosen) = 0;
-    // Decides whether the Register command of a new process may be proposed, and which other
+    // Decides whether the Join command of a new process may be proposed, and which other
     // commands must be proposed before it.
-    virtual kj::Promise<Judgement> JudgeRegister(const Register& command) = 0;
+    virtual kj::Promise<Judgement> JudgeJoin(const Join& command) = 0;
     // Called when this node needs a map of at least this version. `node` has such a map.
     virtual void NeedMap(const std::string& node, uint64_t version) = 0;
     virtual bool Reaches(const VoterId& voter) const = 0;
@@ -99,7 +99,7 @@ class RegisterShell {
 
  private:
   using Answers = std::vector<CommandAnswer>;
-  enum class Route { kDirect, kMayBePassedOn };
+  enum class Forwarding { kDirect, kMayBePassedOn };
   struct Waiter {
     kj::Own<kj::PromiseFulfiller<absl::Status>> fulfiller;
     uint64_t version = 0;  // Set once there is an answer: the map version to wait for.
@@ -114,12 +114,12 @@ class RegisterShell {
   void AnswerAll(std::vector<Coordinator::Answer> answers);
   void Refuse(Coordinator::AskerId asker, uint64_t id, const std::string& why);
   void TakeCommands(Coordinator::AskerId asker, Id128 sender, std::vector<CommandItem> items);
-  void TakeRegister(Coordinator::AskerId asker, CommandItem item);
+  void TakeJoin(Coordinator::AskerId asker, CommandItem item);
   void PassOn(Command command);
   kj::Promise<Answers> Decide(LinkNumber from, Id128 sender, std::vector<CommandItem> items);
   kj::Promise<Answers> Relay(LinkNumber from, Id128 sender, std::vector<CommandItem> items);
   kj::Promise<Answers> Submit(const std::string& node, std::span<const CommandItem> items,
-                              Route route);
+                              Forwarding forwarding);
   void Later(kj::Function<void()> work);
   void Do(Coordinator::Effects effects);
   void Do(CommandDispatcher::Effects effects);
@@ -142,7 +142,7 @@ class RegisterShell {
   // The commands of other nodes that are being judged or are with the Coordinator, by link and id.
   std::map<std::pair<LinkNumber, uint64_t>, kj::Own<kj::PromiseFulfiller<Answers>>> undecided_;
   std::list<Command> passed_on_;  // Commands of PassOn() that wait for other voters' answers.
-  std::set<Id128> judging_;       // Nonces of processes whose Register command is being checked.
+  std::set<Id128> judging_;       // Nonces of processes whose Join command is being checked.
   // Messages from this node to itself that wait until the handling of the previous one is over.
   std::deque<kj::Function<void()>> later_;
   bool draining_later_ = false;

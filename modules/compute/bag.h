@@ -5,7 +5,7 @@
 //   std::vector<uint64_t> counts = co_await bag.Map<uint64_t>(ranges);
 //
 // A Bag is only a handle. The bag itself is an actor, so it survives the death of any node and of
-// this client. Every function may be repeated without harm. So a program that drives a bag needs
+// this client. Every function may be retried without harm. So a program that drives a bag needs
 // no code for recovery: after a death, it simply runs again from its start. The function of the
 // tasks must be registered with Program::Tasks() (program.h). See docs/guide/bags.md.
 //

@@ -15,5 +15,5 @@ struct Blob {
   idLo @1 :UInt64;
   size @2 :UInt64;      # In bytes.
   checksum @3 :UInt64;  # Equal bytes have equal checksums.
-  home @4 :UInt64;      # The boot number of the node that got the first copy, or zero.
+  home @4 :UInt64;      # The boot number of the node that got the first replica, or zero.
 }

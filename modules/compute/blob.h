@@ -24,7 +24,7 @@ struct Blob {
   Id128 id;               // Random. Zero if this value names no blob.
   uint64_t size = 0;      // In bytes.
   uint64_t checksum = 0;  // Equal bytes have equal checksums.
-  Boot home = 0;          // The node that got the first copy (PutOptions::here), or zero.
+  Boot home = 0;          // The node that got the first replica (PutOptions::here), or zero.
 
   static Blob Read(schema::Blob::Reader in) {
     return {{in.getIdHi(), in.getIdLo()}, in.getSize(), in.getChecksum(), in.getHome()};

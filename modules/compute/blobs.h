@@ -5,8 +5,8 @@
 //   troupe::SharedBytes pixels = co_await blobs.Get(photo);
 //
 // The bytes travel on connections of their own, and never enter the state of an actor. Nodes keep
-// them in files. If a node dies, readers use another copy, and the cluster makes a new copy. The
-// nodes must run a troupe::Program (program.h). See docs/guide/blobs.md.
+// them in files. If a node dies, readers use another replica, and the cluster makes a new replica.
+// The nodes must run a troupe::Program (program.h). See docs/guide/blobs.md.
 //
 // Threads: use a Blobs object, and its copies, only on the thread that made it.
 #pragma once
@@ -27,11 +27,12 @@ class Client;
 
 struct PutOptions {
   // On how many nodes the blob is stored: 1 to 3. A smaller cluster stores it on all its nodes.
-  int copies = 2;
-  // If true, the node of the caller gets the first copy. Has no effect in a client.
+  int replicas = 2;
+  // If true, the node of the caller gets the first replica. Has no effect in a client.
   bool here = false;
-  // If true, Put() answers only when the disks have the copies. Otherwise it answers when the
-  // copies are in the page caches of the nodes. Only nodes with a data directory get durable blobs.
+  // If true, Put() answers only when the disks have the replicas. Otherwise it answers when the
+  // replicas are in the page caches of the nodes. Only nodes with a data directory get durable
+  // blobs.
   bool durable = false;
   // The nodes erase the blob when nobody has read it for this long, or up to a quarter longer.
   absl::Duration keep_unread = absl::InfiniteDuration();
@@ -55,25 +56,25 @@ class Blobs {
   explicit Blobs(ActorContext& context);
   explicit Blobs(std::shared_ptr<BlobBackend> backend) : backend_(std::move(backend)) {}
 
-  // Stores the bytes, and resolves when all copies exist. The blob stays until Erase(), unless
+  // Stores the bytes, and resolves when all replicas exist. The blob stays until Erase(), unless
   // `options.keep_unread` is set. Rejects with OVERLOADED if too few nodes answer or have room.
   Task<Blob> Put(SharedBytes bytes, PutOptions options = {}) const;
   // Returns the bytes of the blob, or `size` of them from `offset` on, and checks their checksums.
-  // A copy on the caller's own node is mapped into memory, and not copied. Rejects with an error
+  // A replica on the caller's own node is mapped into memory, and not copied. Rejects with an error
   // for which IsBlobLost() is true if no node has the blob, and with OVERLOADED if a node that may
   // have it does not answer.
   Task<SharedBytes> Get(const Blob& blob) const { return Get(blob, 0, blob.size); }
   Task<SharedBytes> Get(const Blob& blob, uint64_t offset, uint64_t size) const;
-  // Erases all copies. Does nothing if the blob does not exist. Bytes that Get() has returned stay
-  // valid. Rejects with OVERLOADED if a node that is up does not answer, or if no node is up.
+  // Erases all replicas. Does nothing if the blob does not exist. Bytes that Get() has returned
+  // stay valid. Rejects with OVERLOADED if a node that is up does not answer, or if no node is up.
   Task<void> Erase(const Blob& blob) const;
 
  private:
   std::shared_ptr<BlobBackend> backend_;
 };
 
-// Returns true if Blobs::Get() failed because the blob was erased, or all its copies are lost. Also
-// works for an error that has passed through calls to actors.
+// Returns true if Blobs::Get() failed because the blob was erased, or all its replicas are lost.
+// Also works for an error that has passed through calls to actors.
 bool IsBlobLost(const kj::Exception& error);
 
 }  // namespace troupe

@@ -28,7 +28,7 @@ inline constexpr uint64_t kFilePartBytesMax = 64 << 20;
 inline constexpr uint32_t kFilePartsMax = 32768;  // So a file has at most 2 TiB.
 
 struct FileOptions {
-  int copies = 2;  // On how many nodes each part of the file is stored: 1 to 3.
+  int replicas = 2;  // On how many nodes each part of the file is stored: 1 to 3.
 };
 
 struct FileInfo {

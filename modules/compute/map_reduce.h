@@ -68,7 +68,7 @@ struct MapReduceOptions {
   // If true, the tasks run in child processes, so that a crash in Map() or Reduce() kills no node.
   // False saves two copies of the pairs. See BagOptions::isolate.
   bool isolate = true;
-  // Called when tasks have ended. May differ when Run() is repeated.
+  // Called when tasks have ended. May differ when Run() is called again.
   std::function<void(const MapReduceProgress&)> on_progress = nullptr;
 };
 
@@ -78,7 +78,7 @@ struct MapReduceResult {
   uint64_t input_bytes = 0;
   uint64_t shuffled_bytes = 0;  // The size of the outputs of all map tasks.
   uint32_t maps = 0;            // The number of map tasks.
-  uint32_t maps_repeated = 0;   // How often a map task ran again because its output was lost.
+  uint32_t maps_rerun = 0;      // How often a map task ran again because its output was lost.
 };
 
 namespace internal {

@@ -171,8 +171,8 @@ class Rank {
   // that has finished, and `troupe run` prints them. So a result appears once, even after a
   // restart.
   void SetResult(std::string text);
-  // Return a client and blobs for this thread. After a restart, the rank repeats its calls to
-  // actors, and the actors run them again.
+  // Return a client and blobs for this thread. After a restart, the rank makes the same calls again
+  // to actors, and the actors run them again.
   Client& client();
   Blobs blobs();
   // Waits for a task, such as a call to an actor, and returns its value or throws its error.

@@ -1,5 +1,5 @@
 // SharedDirs: the directories whose files a caller may name, for example as the input of a
-// MapReduce job. All other files of the computer are out of a caller's reach.
+// MapReduce job. All other files of the machine are out of a caller's reach.
 //
 // The list belongs to the process, as its view of the file system does, and is empty at first. A
 // node takes it from its setting shared-dirs. Thread-safe. The functions block.

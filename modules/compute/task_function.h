@@ -4,7 +4,7 @@
 //   troupe::Program().Tasks("count", CountPrimes)
 //
 // The function takes one input and returns one result. Before the input, it may take a
-// TaskContext&. A task may run more than once, so it must do no harm if it is repeated.
+// TaskContext&. A task may run more than once, so it must do no harm if it runs again.
 //
 // Threads: several threads call the function at the same time. Each has its own TaskContext.
 #pragma once

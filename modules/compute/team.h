@@ -26,9 +26,9 @@ class Client;
 inline constexpr int kRanksMax = 1024;
 inline constexpr size_t kRankResultBytesMax = 4096;
 
-// One computer, and how many ranks it has room for.
+// One machine, and how many ranks it has room for.
 struct TeamSlots {
-  std::vector<std::string> nodes;  // The names of the computer's nodes. They need not be up.
+  std::vector<std::string> nodes;  // The names of the machine's nodes. They need not be up.
   int count = 1;
 };
 
@@ -37,7 +37,7 @@ struct TeamOptions {
   std::string function = "";
   int ranks = 1;
   std::vector<std::string> arguments = {};  // For Rank::arguments(). At most 64 KiB in all.
-  // The name of the node on which each rank starts. If empty, the computers get ranks in proportion
+  // The name of the node on which each rank starts. If empty, the machines get ranks in proportion
   // to their slots, and neighbouring ranks share a node.
   std::vector<std::string> nodes = {};
   // A rank that waits this long for another rank fails, and names the other rank.
@@ -45,11 +45,11 @@ struct TeamOptions {
   // The team fails if it has to start again more often than this without progress: a saved step, or
   // a run of over a minute that was longer than all earlier ones together.
   int restarts_max = 32;
-  // On how many nodes the data of a saved step is stored: 2 or 3. With 3 copies and five nodes, the
-  // team survives two deaths at once.
-  int copies = 2;
-  // The ranks of a node that is gone go to the computers with the fewest ranks per slot. When there
-  // is room again, they leave an overfull computer after the next saved step. A node that is not
+  // On how many nodes the data of a saved step is stored: 2 or 3. With 3 replicas and five nodes,
+  // the team survives two deaths at once.
+  int replicas = 2;
+  // The ranks of a node that is gone go to the machines with the fewest ranks per slot. When there
+  // is room again, they leave an overfull machine after the next saved step. A node that is not
   // listed gets ranks only if no listed node is up. If empty, all nodes count alike, and ranks
   // leave only nodes that are gone.
   std::vector<TeamSlots> slots = {};

@@ -19,7 +19,7 @@ class Disk final : public Module {
 // For programs that make their machine themselves:
 //
 //   auto machine = UvMachine::Create({.node = "n1", .disk = DiskAt("/var/lib/shop")});
-// Its caches take a share of `memory_bytes`, or with 0 of the memory of the container or computer.
+// Its caches take a share of `memory_bytes`, or with 0 of the memory of the container or machine.
 MachineDisk DiskAt(std::string directory, uint64_t memory_bytes = 0);
 
 }  // namespace troupe

@@ -35,11 +35,11 @@ void AddKey(ActorContext& context, const OutsideRequest& outside, WebRequest& re
   const bool is_idempotent = request.method == "PUT" || request.method == "DELETE";
   // An actor's code that is not replayed gets a better error from Request().
   if (!outside.has_effect || is_idempotent || !IsChildKey(context.id().key)) return;
-  kj::throwFatalException(
-      Failed(absl::StrCat("Fetch(): this ", outside.target,
-                          " needs a header Idempotency-Key that names the work, such as the number "
-                          "of an order, because "
-                          "in a child troupe has no key that would be the same in a retry")));
+  kj::throwFatalException(Failed(
+      absl::StrCat("Fetch(): this ", outside.target,
+                   " needs a header Idempotency-Key that names the work, such as the number "
+                   "of an order, because "
+                   "in a child troupe has no idempotency key that would be the same in a retry")));
 }
 
 kj::Promise<Payload> Send(ActorContext& context, WebRequest request) {

@@ -16,9 +16,10 @@ namespace troupe {
 
 // Resolves to the answer, whatever its status is. Rejects as WebClient::Send() does (web_client.h).
 //
-// It retries as WebRequest::repeats says, until `timeout` is over. If the method has an effect,
-// counting this request, and no client waits for it, it retries for a day: in told calls, reminders
-// and notices, and in the calls that they await. WebRequest::give_up_after sets another limit.
+// It retries as WebRequest::may_retry says, until `timeout` is over. If the method has an effect,
+// counting this request, and no client waits for it, it retries for a day: in one-way calls,
+// reminders and notices, and in the calls that they await. WebRequest::give_up_after sets another
+// limit.
 //
 // Throws FAILED in a call that is part of a transaction. Timers, OnActivate(), OnDeactivate() and
 // $readOnly methods may only send reads.

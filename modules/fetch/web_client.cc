@@ -93,11 +93,11 @@ WebClient::WebClient(Host& host) : host_(host) {}
 WebClient::~WebClient() noexcept(false) = default;
 
 kj::Promise<WebAnswer> WebClient::Send(WebRequest request) {
-  return Repeat(std::move(request)).AsPromise();
+  return SendWithRetries(std::move(request)).AsPromise();
 }
 
 // Sends the request until it is answered, or until there is no time for another attempt.
-Task<WebAnswer> WebClient::Repeat(WebRequest request) {
+Task<WebAnswer> WebClient::SendWithRetries(WebRequest request) {
   const absl::Time deadline = host_.clock().Now() + request.give_up_after.value_or(request.timeout);
   const Place place = Place::Of(request.url);
   absl::Duration pause = absl::ZeroDuration();
@@ -107,7 +107,7 @@ Task<WebAnswer> WebClient::Repeat(WebRequest request) {
     auto outcome = co_await Settled(tried);
     const bool failed = !outcome.ok();
     const bool malformed = failed && IsOwn(outcome.exception());
-    const bool again = (request.repeats || !attempt.has_begun) && !malformed &&
+    const bool again = (request.may_retry || !attempt.has_begun) && !malformed &&
                        (failed || SaysTryLater(outcome.value()));
     // A connection that was kept from an earlier request has failed. Most likely the service had
     // closed it and has not seen this request. So try again at once.
@@ -194,10 +194,10 @@ Task<kj::Own<WebClient::Connection>> WebClient::Connect(const Place& place) {
 }
 
 Task<WebAnswer> WebClient::Try(const Place& place, const WebRequest& request, bool& reused) {
-  // Only a request that may be repeated uses an idle connection from an earlier request. If such a
+  // Only a request that may be retried uses an idle connection from an earlier request. If such a
   // connection fails, nobody knows whether the service has seen the new request.
   kj::Own<Connection> connection;
-  if (request.repeats) connection = TakeIdle(place);
+  if (request.may_retry) connection = TakeIdle(place);
   reused = connection.get() != nullptr;
   if (!reused) {
     auto connecting = Connect(place);

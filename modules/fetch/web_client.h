@@ -46,7 +46,7 @@ class WebClient {
     bool reused = false;  // It has taken an idle connection.
     bool is_late = false;
   };
-  Task<WebAnswer> Repeat(WebRequest request);
+  Task<WebAnswer> SendWithRetries(WebRequest request);
   kj::Promise<WebAnswer> TryInTime(const Place& place, const WebRequest& request, Attempt& attempt);
   Task<WebAnswer> Try(const Place& place, const WebRequest& request, bool& reused);
   Task<kj::Own<Connection>> Connect(const Place& place);

@@ -25,10 +25,10 @@ struct WebRequest {
   WebHeaders headers = {};
   absl::Duration timeout = absl::Seconds(10);  // For each attempt.
   // Whether to retry if the connection fails, if an attempt times out, or if the service answers
-  // 408, 429 or 5xx. Set this to false if a repeated request would make the service do its work
+  // 408, 429 or 5xx. Set this to false if a retried request would make the service do its work
   // twice. A service that supports the header Idempotency-Key (an IETF draft) does the work only
   // once if `headers` has this header.
-  bool repeats = true;
+  bool may_retry = true;
   // The time limit for all attempts together. If not set: `timeout`, but see Fetch().
   std::optional<absl::Duration> give_up_after = std::nullopt;
   // Says that the request changes nothing although its method is not GET, HEAD or OPTIONS, such as

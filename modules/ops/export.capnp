@@ -57,7 +57,7 @@ struct ExportAnswer {
 }
 
 struct ImportRequest {
-  # Answered when all in-sync copies have the change. A request may arrive twice.
+  # Answered when all in-sync replicas have the change. A request may arrive twice.
   union {
     readNote @0 :Void;   # Answered with `note` and `wasRestored`.
     writeNote @1 :Text;  # Closes the shard or, if the text is empty, opens it. Only the operator's

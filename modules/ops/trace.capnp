@@ -18,7 +18,7 @@ struct WaitsRequest {
   enum Action {
     list @0;
     unlock @1;     # Each lock acts as at its time limit.
-    dropCalls @2;  # Told calls that are not in a mailbox fail.
+    dropCalls @2;  # One-way calls that are not in a mailbox fail.
   }
 }
 
@@ -27,7 +27,7 @@ struct WaitsAnswer {
   more @1 :UInt64;          # So many entries are left out.
   struct Entry {
     actor @0 :Text;
-    toldCalls @1 :UInt64;   # Of one caller. 0: the entry is a lock.
+    oneWayCalls @1 :UInt64;   # Of one caller. 0: the entry is a lock.
     detail @2 :Text;
   }
 }

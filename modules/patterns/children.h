@@ -21,7 +21,7 @@
 // strategy, its siblings are restarted, too. Open calls to the restarted children fail with
 // DISCONNECTED. If there are more than `restarts_max` failures within `window`, the parent's object
 // fails, as if one of its timers had thrown (see Supervision in actor_options.h). The children are
-// then started anew by the next OnActivate() of the parent.
+// then started again by the next OnActivate() of the parent.
 //
 // A child must not use pointers into its parent, because the child may be destroyed one iteration
 // of the event loop later than the parent. Pass the data that a child needs as arguments. A child

@@ -139,9 +139,9 @@ class ActorTopic : public TopicOf<Language> {
     AnyTopic::Tell(*recorder);
   }
 
-  // Like Subscribe() and Unsubscribe(), but as told calls: they take effect after the turn, only if
-  // it succeeds, and in order with this actor's Tell(). So they also work in OnActivate() and
-  // timers. If the topic has no room for the subscriber, the call fails like any told call.
+  // Like Subscribe() and Unsubscribe(), but as one-way calls: they take effect after the turn, only
+  // if it succeeds, and in order with this actor's Tell(). So they also work in OnActivate() and
+  // timers. If the topic has no room for the subscriber, the call fails like any one-way call.
   void TellSubscribe(const typename Language::Ref& subscriber,
                      const SubscribeOptions& options = {}) const {
     AnyTopic::TellSubscribe(subscriber.id(), options.from);

@@ -34,8 +34,8 @@ namespace troupe {
 // These options must be the same on every node that hosts topics.
 struct TopicOptions {
   // The topic keeps each message until it has sent it to all subscribed actors. While one of them
-  // is this far behind, the topic slows its publishers, like an actor for which too many told calls
-  // wait. Each message counts as at least 512 bytes.
+  // is this far behind, the topic slows its publishers, like an actor for which too many one-way
+  // calls wait. Each message counts as at least 512 bytes.
   size_t backlog_bytes = 4 << 20;
   // Returns true for the names of topics that never slow their publishers. Their subscribed actors
   // miss the messages that leave the log, and each gap is counted and reported. For example:
@@ -76,7 +76,7 @@ struct TopicMessage {
 class TopicPart;
 struct ListCaller;
 
-class Topic final : public Actor<schema::Topic, schema::TopicState>, public Reminded {
+class Topic final : public Actor<schema::Topic, schema::TopicState>, public WithReminders {
  public:
   explicit Topic(TopicOptions options = {});
 

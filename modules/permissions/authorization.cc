@@ -81,8 +81,9 @@ absl::Status CheckKeys(const toml::table& table, const std::string& path,
     return Bad(
         Place(path, node),
         absl::StrCat("unknown key \"", std::string(key.str()), "\" of permissions, expected ",
-                     known.size() == 2 ? "anonymous or [[principal]]"
-                                       : "name, token, certificate, operator, rationed or allow"));
+                     known.size() == 2
+                         ? "anonymous or [[principal]]"
+                         : "name, token, certificate, operator, storage_quota or allow"));
   }
   return absl::OkStatus();
 }
@@ -129,22 +130,23 @@ absl::StatusOr<Permissions> Permissions::Parse(const std::string& text, const st
   }
   for (const auto& item : *list->as_array()) {
     const toml::table& table = *item.as_table();
-    const auto known =
-        CheckKeys(table, path, {"name", "token", "certificate", "operator", "rationed", "allow"});
+    const auto known = CheckKeys(
+        table, path, {"name", "token", "certificate", "operator", "storage_quota", "allow"});
     if (!known.ok()) return known;
     Entry entry;
     entry.place = Place(path, table);
     std::optional<std::string> name;
-    std::optional<bool> is_operator, rationed;
+    std::optional<bool> is_operator, storage_quota;
     for (const absl::Status& read :
          {Read(table, path, "name", name), Read(table, path, "token", entry.token),
           Read(table, path, "certificate", entry.certificate),
-          Read(table, path, "operator", is_operator), Read(table, path, "rationed", rationed)}) {
+          Read(table, path, "operator", is_operator),
+          Read(table, path, "storage_quota", storage_quota)}) {
       if (!read.ok()) return read;
     }
     entry.name = name.value_or("");
     entry.is_operator = is_operator.value_or(false);
-    entry.rationed = rationed.value_or(false);
+    entry.storage_quota = storage_quota.value_or(false);
     if (const auto* allow = table.get("allow")) {
       auto rules = RulesIn(*allow, path, names, out.unknown_);
       if (!rules.ok()) return rules.status();
@@ -156,7 +158,7 @@ absl::StatusOr<Permissions> Permissions::Parse(const std::string& text, const st
 }
 
 absl::Status Permissions::Add(Entry entry) {
-  const auto& [place, name, token, certificate, is_operator, rationed, allow] = entry;
+  const auto& [place, name, token, certificate, is_operator, storage_quota, allow] = entry;
   if (name.empty()) return Bad(place, "a principal needs a name");
   if (certificate && (token || certificate->empty())) {
     return Bad(place, absl::StrCat("principal ", name,
@@ -175,8 +177,8 @@ absl::Status Permissions::Add(Entry entry) {
   if (!allow) {
     return Bad(place, absl::StrCat("principal ", name, " is allowed nothing: add allow"));
   }
-  Principal principal{name, *allow, is_operator, rationed};
-  any_rationed_ |= rationed;
+  Principal principal{name, *allow, is_operator, storage_quota};
+  any_storage_quota_ |= storage_quota;
   const bool added = certificate
                          ? by_certificate_.emplace(*certificate, std::move(principal)).second
                          : by_token_.emplace(DigestOf(*token), std::move(principal)).second;
@@ -239,9 +241,9 @@ std::string Permissions::WhyNot(const Proof& proof, const Right& right) const {
                       kAuthorization, "\"");
 }
 
-std::string Permissions::RationOf(const Proof& proof) const {
+std::string Permissions::StorageQuotaOf(const Proof& proof) const {
   const Principal* principal = Find(proof);
-  return principal != nullptr && principal->rationed ? "principal " + principal->name : "";
+  return principal != nullptr && principal->storage_quota ? "principal " + principal->name : "";
 }
 
 std::string Permissions::WhyNoOperator(std::string_view certificate) const {
@@ -252,13 +254,13 @@ std::string Permissions::WhyNoOperator(std::string_view certificate) const {
 }
 
 void Authorization::Replace(Permissions permissions) const {
-  rations_ = permissions.any_rationed();
+  has_storage_quotas_ = permissions.any_storage_quota();
   permissions_.Set(std::move(permissions));
   ++version_;
 }
 
-std::string Authorization::RationOf(const CallMetadata& caller) const {
-  return rations_ ? permissions_.Get()->RationOf(ProofIn(caller)) : "";
+std::string Authorization::StorageQuotaOf(const CallMetadata& caller) const {
+  return has_storage_quotas_ ? permissions_.Get()->StorageQuotaOf(ProofIn(caller)) : "";
 }
 
 bool Authorization::Relays(uint64_t type) const { return type == capnp::typeId<schema::Topic>(); }

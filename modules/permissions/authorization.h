@@ -41,7 +41,7 @@ inline constexpr size_t kPrincipalsMax = 1024;
 //   [[principal]]
 //   name = "shop"
 //   token = "1b9d6bcd-bbfd-4b2d-9b5d-ab8dfbbd4bed"
-//   rationed = true                     # May store only as much as a public user.
+//   storage_quota = true                # May store only as much as a public user.
 //   allow = ["Order", "Stock.look"]     # A type, a method, or "*" for all.
 //   [[principal]]
 //   name = "billing"
@@ -74,8 +74,8 @@ class Permissions {
     return WhyNot(proof, {Right::Kind::kMethod, type_id, type, {}, method});
   }
 
-  std::string RationOf(const Proof& proof) const;  // See Authorizer.
-  bool any_rationed() const { return any_rationed_; }
+  std::string StorageQuotaOf(const Proof& proof) const;  // See Authorizer.
+  bool any_storage_quota() const { return any_storage_quota_; }
 
   const std::vector<std::string>& unknown() const { return unknown_; }  // See Rules::unknown().
 
@@ -85,7 +85,7 @@ class Permissions {
     std::string name;
     Rules allow;
     bool is_operator = false;
-    bool rationed = false;
+    bool storage_quota = false;
   };
   struct Entry {
     std::string place;  // Where the file has this principal, for error messages.
@@ -93,7 +93,7 @@ class Permissions {
     std::optional<std::string> token;
     std::optional<std::string> certificate;
     bool is_operator = false;
-    bool rationed = false;
+    bool storage_quota = false;
     std::optional<Rules> allow = std::nullopt;
   };
   absl::Status Add(Entry entry);
@@ -103,7 +103,7 @@ class Permissions {
   std::string WhyNoOperator(std::string_view certificate) const;
 
   Rules anonymous_;
-  bool any_rationed_ = false;
+  bool any_storage_quota_ = false;
   std::vector<std::string> unknown_;
   std::map<Digest, Principal> by_token_;
   std::map<std::string, Principal, std::less<>> by_certificate_;
@@ -121,7 +121,7 @@ class Authorization : public Module, public Authorizer {
 
   std::optional<kj::Exception> WhyNot(const CallMetadata& caller,
                                       const Right& right) const override;
-  std::string RationOf(const CallMetadata& caller) const override;
+  std::string StorageQuotaOf(const CallMetadata& caller) const override;
   bool Relays(uint64_t type) const override;
   uint64_t version() const override { return version_; }
 
@@ -131,7 +131,8 @@ class Authorization : public Module, public Authorizer {
   Operators operators_ = Operators::kAll;
   mutable Newest<Permissions> permissions_;
   mutable std::atomic<uint64_t> version_ = 0;
-  mutable std::atomic<bool> rations_ = false;  // Saves most programs a second search per call.
+  mutable std::atomic<bool> has_storage_quotas_ =
+      false;  // Saves most programs a second search per call.
 };
 
 // Adds the setting `permissions`, and judges by the newest valid text of the file that it names.

@@ -94,7 +94,7 @@ class RuleReader {
 
  private:
   static constexpr char kForm[] =
-      "expected [read|publish|attend|pass] TYPE[.METHOD][/KEY] [if CONDITION]";
+      "expected [read|publish|join|pass] TYPE[.METHOD][/KEY] [if CONDITION]";
 
   struct Target {
     std::string type_name, method_name;
@@ -112,7 +112,7 @@ class RuleReader {
   bool ReadVerb(const std::string& word) {
     const std::map<std::string, Verb> verbs = {{"read", Verb::kRead},
                                                {"publish", Verb::kPublish},
-                                               {"attend", Verb::kAttend},
+                                               {"join", Verb::kJoin},
                                                {"pass", Verb::kPass}};
     if (verbs.contains(word)) rule.verb = verbs.at(word);
     return rule.verb != Verb::kCall;
@@ -151,9 +151,9 @@ class RuleReader {
   }
 
   void CheckForCluster() {
-    Expect(rule.verb != Verb::kAttend && rule.verb != Verb::kPass && !rule.question &&
+    Expect(rule.verb != Verb::kJoin && rule.verb != Verb::kPass && !rule.question &&
                rule.needs.empty() && (rule.verb != Verb::kPublish || rule.method.empty()),
-           "only public rules have attend, pass, if, and publish with a method");
+           "only public rules have join, pass, if, and publish with a method");
     if (!rule.key) return;
     for (const std::string& claim : rule.key->claims())
       Expect(claim == "user", "a principal has no claims but {user}, which is its name");

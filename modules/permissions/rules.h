@@ -1,7 +1,7 @@
 // Rules: what one kind of caller may do. The permissions of a cluster and the rules of a public
 // port are written in this language, which README.md describes.
 //
-//   [read|publish|attend|pass] TYPE[.METHOD][/KEY] [if CONDITION [and CONDITION]...]
+//   [read|publish|join|pass] TYPE[.METHOD][/KEY] [if CONDITION [and CONDITION]...]
 //
 // Pure and immutable. Errors: InvalidArgument, quoting the rule.
 #pragma once
@@ -25,7 +25,7 @@ enum class Verb : uint8_t {
   kCall,
   kRead,     // A topic. The type is its language, and the key its name.
   kPublish,  // Likewise.
-  kAttend,   // To be present at an actor.
+  kJoin,     // To be present at an actor.
   kPass,     // To name an actor by a ref in parameters.
 };
 

@@ -30,7 +30,7 @@ struct SeatReport $Codec.type("presence::Report") {
 struct SeatAnswer {
   union {
     done @0 :Void;
-    again @1 :Void;  # The worker must repeat its report.
+    again @1 :Void;  # The worker must retry its report.
     refused @2 :Wire.Failure;
   }
 }

@@ -1,6 +1,6 @@
-// Presence: tells an actor when a user has entered it through a socket, and when the user has gone.
+// Presence: tells an actor when a user has joined it through a socket, and when the user has gone.
 //
-//   class RoomActor final : public Room::Actor, public troupe::Visited {
+//   class RoomActor final : public Room::Actor, public troupe::WithPresence {
 //     Task<void> OnJoin(std::string user) override { ... }
 //     Task<void> OnLeave(std::string user) override { ... }
 //   };
@@ -19,8 +19,8 @@
 
 namespace troupe {
 
-// A second base class for actors that users may enter. Both functions run as turns.
-class Visited {
+// A second base class for actors that users may join. Both functions run as turns.
+class WithPresence {
  public:
   // Throw to refuse the user, who reads only declared errors. The turn is undone then.
   virtual Task<void> OnJoin(std::string /*user*/) { return kj::READY_NOW; }
@@ -32,7 +32,7 @@ class Visited {
   static kj::Promise<void> Leave(ActorBase& object, const std::string& user);
 
  protected:
-  ~Visited() = default;
+  ~WithPresence() = default;
 };
 
 // Returns the users who are present, without copying them. A user is among them from the start of

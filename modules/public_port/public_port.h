@@ -33,7 +33,7 @@ struct PublicPortOptions {
   // The PEM files of the server's certificate, with its chain, and of its key.
   std::string cert = {};
   std::string key = {};
-  bool plain = false;  // Allows a port without TLS that other computers can reach.
+  bool plain = false;  // Allows a port without TLS that other machines can reach.
   // Addresses or networks, such as "10.0.0.0/8", whose header X-Forwarded-For is believed.
   std::vector<std::string> proxies = {};
   // Other web sites whose scripts may use the port, such as "https://shop.example". "*" allows all.

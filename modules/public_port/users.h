@@ -26,7 +26,7 @@ inline constexpr size_t kUserNameBytesMax = 255;       // As in OpenID Connect.
 inline constexpr size_t kUserTokenBytesMax = 8 << 10;  // What proxies allow for a header.
 
 struct User {
-  std::string name;  // Empty for a visitor without a token.
+  std::string name;  // Empty for an anonymous user, who has no token.
   Claims claims = {};
   absl::Time expires = absl::InfiniteFuture();  // By the wall clock.
 };
@@ -37,7 +37,7 @@ struct LoginAttempt {
   Host& host;
   kj::Own<CallOrigin> origin;
 
-  // No rule judges the calls by this ref. Their methods see a visitor.
+  // No rule judges the calls by this ref. Their methods see an anonymous user.
   template <typename Interface>
   RefOf<Interface> Get(std::string_view key) const {
     return Refer<Interface>(Share(origin), key, {.metadata = MetadataOfUser("")});
@@ -71,7 +71,7 @@ struct UsersOptions {
 
   std::vector<std::string> passed_claims = {};  // The claims that methods see. 2 KiB in all.
   // How long an answer of `authenticate` is kept, and how often a rule asks its actor again while a
-  // user reads or attends.
+  // user reads or is present.
   absl::Duration recheck = absl::Seconds(10);
 };
 

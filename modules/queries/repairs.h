@@ -57,11 +57,11 @@ struct RepairEntry {
   std::string id;
   std::string actor;
   std::string what;       // Such as "Account.pay on Account/ann" or "a reminder of Shop/s".
-  absl::Time since;       // When the run began on its present node, or when the letter failed.
-  std::string trouble;    // The error of a letter, or why a run is paused. Empty if it is not.
+  absl::Time since;       // When the run began on its present node, or when the call failed.
+  std::string trouble;    // The error of a dead letter, or why a run is paused. Empty if it is not.
   std::string waits_for;  // Of a run, if troupe knows it.
   std::vector<std::string> effects;  // What it has changed elsewhere: the first 16, and a count.
-  std::string caller;                // Of a dead letter that is a told call.
+  std::string caller;                // Of a dead letter that is a one-way call.
   uint64_t type = 0, interface_id = 0;
   uint16_t method_id = 0;
   std::string params;  // A Cap'n Proto message, for kShow. Empty beyond 4 MiB for each shard.

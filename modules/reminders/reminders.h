@@ -1,6 +1,6 @@
 // Reminders: wake an actor at a wall-clock time, even if its object or its node is gone by then.
 //
-//   class OrderActor final : public Order::Actor, public troupe::Reminded {
+//   class OrderActor final : public Order::Actor, public troupe::WithReminders {
 //     Task<void> Place() override { SetReminder(context(), "pay", {.after = absl::Hours(1)}); ... }
 //     Task<void> OnReminder(const troupe::DueReminder& reminder) override { ... }
 //   };
@@ -68,7 +68,7 @@ void SetReminder(ActorContext& context, std::string_view name, const ReminderOpt
 bool CancelReminder(ActorContext& context, std::string_view name);  // False if it did not exist.
 
 // A second base class for actors that set reminders.
-class Reminded {
+class WithReminders {
  public:
   // Runs as a turn when a reminder is due. `reminder` is valid until the turn ends. If the turn
   // succeeds, the reminder gets its next due time, or is removed if it has no period. This is
@@ -80,7 +80,7 @@ class Reminded {
   static kj::Promise<void> Remind(ActorBase& object, const DueReminder& reminder);
 
  protected:
-  ~Reminded() = default;
+  ~WithReminders() = default;
 };
 
 class Reminders final : public Module {

@@ -5,5 +5,5 @@ if(NOT TARGET troupe_sim)
   add_subdirectory(${PROJECT_SOURCE_DIR}/tests/storm ${PROJECT_BINARY_DIR}/tests/storm)
 endif()
 troupe_module(testing MODULES disk fetch presence reminders watches DEPENDS troupe::sim ${CMAKE_DL_LIBS}
-  HEADERS fake_sockets.h finder.h harness.h local_node.h)
+  HEADERS fake_sockets.h fuzzer.h harness.h local_node.h)
 target_link_libraries(troupe_testing PRIVATE $<BUILD_INTERFACE:GTest::gtest>)

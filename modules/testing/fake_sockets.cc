@@ -20,7 +20,7 @@ struct FakeSockets::Sessions {
     Session& session = of_user[user];
     if (session.connection) return *session.connection;
     session.connection.emplace(*workers.front(), user, "", ++connections);
-    for (const ActorId& actor : session.actors) (void)session.connection->Enter(actor);
+    for (const ActorId& actor : session.actors) (void)session.connection->Join(actor);
     return *session.connection;
   }
 
@@ -65,9 +65,9 @@ FakeSockets::FakeSockets(Harness& harness)
   harness_.With<InProgram>(sessions_);
 }
 
-kj::Promise<void> FakeSockets::Enter(const std::string& user, const Whom& actor) {
+kj::Promise<void> FakeSockets::Join(const std::string& user, const Whom& actor) {
   harness_.cluster();
-  return sessions_->Connect(user).Enter(actor.id).then(
+  return sessions_->Connect(user).Join(actor.id).then(
       [sessions = sessions_, user, actor] { sessions->of_user[user].actors.insert(actor.id); });
 }
 

@@ -1,8 +1,8 @@
-// FakeSockets: lets users enter and leave the actors of a Harness (presence/presence.h).
+// FakeSockets: lets users join and leave the actors of a Harness (presence/presence.h).
 //
 //   troupe::testing::FakeSockets sockets(harness);  // Before the first Get().
 //   auto room = harness.Get<Room>("lobby");
-//   harness.Await(sockets.Enter("ann", room));
+//   harness.Await(sockets.Join("ann", room));
 //   sockets.Vanish("ann");
 //   harness.Advance(absl::Seconds(10));             // OnLeave("ann") runs.
 //
@@ -22,10 +22,10 @@ class FakeSockets {
   explicit FakeSockets(Harness& harness);
 
   // Rejects with the error of OnJoin().
-  kj::Promise<void> Enter(const std::string& user, const Whom& actor);
+  kj::Promise<void> Join(const std::string& user, const Whom& actor);
   // These two let a moment pass, in which the actors hear of it.
   void Leave(const std::string& user, const Whom& actor);
-  void Vanish(const std::string& user);  // The user loses the connection, until the next Enter().
+  void Vanish(const std::string& user);  // The user loses the connection, until the next Join().
 
  private:
   struct Sessions;

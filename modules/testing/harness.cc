@@ -251,7 +251,7 @@ std::string Harness::KillNodeOf(const ActorId& actor) {
 }
 
 // Kills the actor's node, but first waits until all other nodes are back, because two nodes
-// together may have the only copies of a shard.
+// together may have the only replicas of a shard.
 void Harness::KillNodeWhenWhole(const ActorId& actor) {
   if (cluster_->stable()) {
     KillNodeOf(actor);
@@ -268,7 +268,7 @@ void Harness::CutCallers(const ActorId& actor) {
   std::erase(callers, name);
   callers.push_back(kClient);
   for (const auto& caller : callers) {
-    world_->Cut(caller, name);
+    world_->Partition(caller, name);
     world_->ResetConnections(caller, name);
   }
   world_->After(2 * options_.cluster.world.link.latency_max, [this, name, callers] {

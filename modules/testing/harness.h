@@ -142,8 +142,8 @@ class Harness : public Awaiting<Harness> {
     RequireHosted(capnp::Schema::from<Interface>());
     return client().Pool<Interface>(options);
   }
-  // Returns options for calls as a user of a public port, or as a visitor if `name` is empty:
-  // Get<Cart>("ann", AsUser("ann")). Methods see the user in WhoCalls(). No rules apply.
+  // Returns options for calls as a user of a public port, or as an anonymous user if `name` is
+  // empty: Get<Cart>("ann", AsUser("ann")). Methods see the user in WhoCalls(). No rules apply.
   CallOptions AsUser(std::string_view name, const Claims& claims = {});
   // Creates an object that actors can call; see Client::Observe().
   template <typename T, typename... Args>

@@ -1,4 +1,4 @@
-// Probe: notes all that actors and clients do in one run of a Finder, so that two runs can be
+// Probe: notes all that actors and clients do in one run of a Fuzzer, so that two runs can be
 // compared. It reports calls that cannot succeed to Watch::report.
 //
 // Single-threaded. It must outlive the nodes and clients.

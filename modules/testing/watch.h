@@ -81,7 +81,7 @@ struct Watch {
   TurnLog log;
   CallFaults faults;
   uint64_t objects_made = 0;
-  Probe* probe = nullptr;                           // Only a Finder has one.
+  Probe* probe = nullptr;                           // Only a Fuzzer has one.
   std::function<WebAnswer(const WebRequest&)> web;  // See Harness::FakeWeb().
 
   // ---- Set by the harness

@@ -61,8 +61,8 @@ class WatchedActor::Context final : public ActorContext {
   NodeParts node() override { return real_.node(); }
   ActorAccess& Access(std::string_view called) override { return real_.Access(called); }
   kj::Own<CallOrigin> Origin() override { return owner_.Tap(real_.Origin()); }
-  kj::Own<CallOrigin> ToldOrigin() override {
-    return owner_.Tap(real_.ToldOrigin(), Deed::Kind::kTells);
+  kj::Own<CallOrigin> OneWayOrigin() override {
+    return owner_.Tap(real_.OneWayOrigin(), Deed::Kind::kTells);
   }
   kj::Own<CallScope> BeginScope(std::string_view called) override {
     auto scope = real_.BeginScope(called);
@@ -372,9 +372,10 @@ Task<void> WatchedActor::OnDeactivate() {
 
 Task<void> WatchedActor::OnReminder(const DueReminder& reminder) {
   if (object() == nullptr) return kj::READY_NOW;
-  return RunOwn(
-      absl::StrCat("reminder \"", reminder.name, "\""), AndThen::kAnew,
-      [this, &reminder]() -> kj::Promise<void> { return Reminded::Remind(*object_, reminder); });
+  return RunOwn(absl::StrCat("reminder \"", reminder.name, "\""), AndThen::kAnew,
+                [this, &reminder]() -> kj::Promise<void> {
+                  return WithReminders::Remind(*object_, reminder);
+                });
 }
 
 Task<void> WatchedActor::OnNotice(const Notice& notice) {
@@ -383,17 +384,19 @@ Task<void> WatchedActor::OnNotice(const Notice& notice) {
   const auto who = notice.who ? watch_.NameOf(notice.who.id()) : absl::StrCat("node ", notice.node);
   return RunOwn(
       absl::StrCat("notice: ", who, " ", troupe::Name(notice.why)), AndThen::kAnew,
-      [this, &notice]() -> kj::Promise<void> { return Watching::Notify(*object_, notice); });
+      [this, &notice]() -> kj::Promise<void> { return WithWatches::Notify(*object_, notice); });
 }
 
 Task<void> WatchedActor::OnJoin(std::string user) {
   if (object() == nullptr) return kj::READY_NOW;
-  return RunOwn("join: " + user, AndThen::kAnew, [&] { return Visited::Join(*object_, user); });
+  return RunOwn("join: " + user, AndThen::kAnew,
+                [&] { return WithPresence::Join(*object_, user); });
 }
 
 Task<void> WatchedActor::OnLeave(std::string user) {
   if (object() == nullptr) return kj::READY_NOW;
-  return RunOwn("leave: " + user, AndThen::kAnew, [&] { return Visited::Leave(*object_, user); });
+  return RunOwn("leave: " + user, AndThen::kAnew,
+                [&] { return WithPresence::Leave(*object_, user); });
 }
 
 kj::Promise<void> WatchedActor::RunTimer(Timer& timer, bool once) {
@@ -406,7 +409,7 @@ kj::Promise<void> WatchedActor::RunTimer(Timer& timer, bool once) {
   });
 }
 
-// ---- What it does only for the Probe of a Finder.
+// ---- What it does only for the Probe of a Fuzzer.
 
 void WatchedActor::Note(Deed::Kind kind, std::string text) const {
   if (probe_) probe_->Note(IsUsers() ? kind : Deed::Kind::kOther, *doer_, std::move(text));

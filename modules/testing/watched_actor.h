@@ -25,9 +25,9 @@
 namespace troupe::testing {
 
 class WatchedActor final : public ActorBase,
-                           public Reminded,
-                           public Watching,
-                           public Visited,
+                           public WithReminders,
+                           public WithWatches,
+                           public WithPresence,
                            private capnp::Capability::Server {
  public:
   // `watch` must outlive this object.

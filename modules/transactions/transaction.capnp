@@ -53,10 +53,10 @@ struct TransactedCall {
 
 struct TransactedAnswer {
   # A TransactedAnswer is the answer to a TransactedCall. It is kept like any answer, so that a
-  # repeated call gets the same answer.
+  # retried call gets the same answer.
   union {
     done :group {
-      # `done` says that the turn has run. All in-sync copies have the actor's new state, and also
+      # `done` says that the turn has run. All in-sync replicas have the actor's new state, and also
       # its old state, in case the transaction does not commit.
       grant @0 :Grant;
       union {

@@ -8,7 +8,7 @@
 //
 // The body may run several times: if another transaction has locked an actor that the body needs,
 // the body starts again. So the body must do nothing but make calls through `tx`, and must set its
-// results anew in each run. If the body throws, no actor is changed, and Transact() rejects with
+// results again in each run. If the body throws, no actor is changed, and Transact() rejects with
 // the same error. Otherwise, Transact() resolves to the result of the body.
 //
 // The transaction locks each actor that it calls, from the first call until the end of the

@@ -1,6 +1,6 @@
 // Watches: tell an actor, once, that another actor or a node has ended.
 //
-//   class DeskActor final : public Desk::Actor, public troupe::Watching {
+//   class DeskActor final : public Desk::Actor, public troupe::WithWatches {
 //     Task<void> Assign(Worker::Ref to) override { WatchActor(context(), to); ... }
 //     Task<void> OnNotice(const troupe::Notice& notice) override { ... }
 //   };
@@ -29,7 +29,7 @@ struct Notice {
     kErased,     // The actor called Erase().
     kStopped,    // A turn failed, and Supervision says kStop. The next call starts the actor again.
     kSuspended,  // The actor failed too often, and refuses calls for now.
-    kStateLost,  // All copies of the actor's shard are gone, and its state with them.
+    kStateLost,  // All replicas of the actor's shard are gone, and its state with them.
     kNodeGone,   // The node's process was declared dead or has left, or there was no such node.
     kRefused,    // The watch was refused, for example because the actor has too many watchers.
   };
@@ -56,7 +56,7 @@ void WatchNode(ActorContext& context, std::string_view node);
 bool UnwatchNode(ActorContext& context, std::string_view node);
 
 // A second base class for actors that watch.
-class Watching {
+class WithWatches {
  public:
   // Runs as a turn. `notice` is valid until the turn ends. If the turn succeeds, the watch ends,
   // and this is replicated together with the turn's other changes. If the turn fails, OnNotice()
@@ -67,7 +67,7 @@ class Watching {
   static kj::Promise<void> Notify(ActorBase& object, const Notice& notice);
 
  protected:
-  ~Watching() = default;
+  ~WithWatches() = default;
 };
 
 class Watches final : public Module {

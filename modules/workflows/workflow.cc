@@ -15,7 +15,7 @@ std::string SayAnswer(const std::string& url, const WebAnswer& answer) {
 kj::Promise<std::string> SendOnce(Host& host, WebRequest request, std::string key) {
   constexpr char kHeader[] = "Idempotency-Key";
   if (FindHeader(request.headers, kHeader).empty()) request.headers.emplace_back(kHeader, key);
-  request.repeats = false;
+  request.may_retry = false;
   auto judge = [url = request.url](WebAnswer&& answer) -> kj::Promise<std::string> {
     if (SaysTryLater(answer)) return Overloaded(SayAnswer(url, answer));
     return EncodeAnswer(answer);
@@ -26,7 +26,7 @@ kj::Promise<std::string> SendOnce(Host& host, WebRequest request, std::string ke
 }  // namespace
 
 NamedTask<WebAnswer> AnyWorkflow::Fetch(WebRequest request, RetryPolicy policy) {
-  if (!request.repeats) policy.attempts_max = 1;
+  if (!request.may_retry) policy.attempts_max = 1;
   // Hosts and headers are settings, which may change while a workflow waits.
   const std::string url = WithoutSecrets(request.url);
   const std::string path = request.url.substr(

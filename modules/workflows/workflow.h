@@ -40,7 +40,7 @@ inline constexpr size_t kWorkflowNameBytesMax = 256;         // Of an id.
 
 inline constexpr ErrorCode kWorkflowCancelled{257};
 
-// Says how an effect outside the cluster is repeated. An attempt that is cut short, as by a
+// Says how an effect outside the cluster is retried. An attempt that is cut short, as by a
 // failover, does not count.
 struct RetryPolicy {
   absl::Duration pause_min = absl::Milliseconds(100);  // Doubles with each failure.
@@ -68,7 +68,7 @@ class AnyWorkflow {
     // Without a signal, the result is empty.
     virtual kj::Promise<std::string> Wait(std::optional<std::string_view> signal, std::string tag,
                                           absl::Duration limit) = 0;
-    // `what` must be the same in a replay. Only an attempt that has FAILED is not repeated.
+    // `what` must be the same in a replay. Only an attempt that has FAILED is not retried.
     virtual kj::Promise<std::string> Perform(std::string name, std::string_view what,
                                              RetryPolicy policy, Attempt attempt) = 0;
     virtual bool Patched(std::string_view change) = 0;
@@ -83,13 +83,13 @@ class AnyWorkflow {
   const std::string& key() const { return steps_.actor().key; }  // Of its actor.
 
   // Calls by this ref, and by all refs that the workflow gets, take effect once. They ignore
-  // deadlines: each is repeated until it has results, or a FAILED error.
+  // deadlines: each is retried until it has results, or a FAILED error.
   template <HasRef Interface>
   RefOf<Interface> Get(std::string_view key) {
     return Refer<Interface>(steps_.Origin(), key);
   }
 
-  // Sends an HTTP request, with the same Idempotency-Key in each attempt. Repeats it if there is no
+  // Sends an HTTP request, with the same Idempotency-Key in each attempt. Retries it if there is no
   // answer, or the status is 408, 429 or from 500 on.
   NamedTask<WebAnswer> Fetch(WebRequest request, RetryPolicy policy = {});
 

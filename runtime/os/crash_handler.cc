@@ -211,7 +211,7 @@ void SendNote(const CrashFacts& facts) {
     ::sendto(to.family() == AF_INET6 ? prepared->socket6 : prepared->socket4, bytes.data(),
              bytes.size(), MSG_DONTWAIT, to.data(), to.size());
   }
-  // The computer goes on, so the file needs no flush.
+  // The machine goes on, so the file needs no flush.
   if (::ftruncate(prepared->file, 0) == 0)
     (void)!::pwrite(prepared->file, bytes.data(), bytes.size(), 0);
 }

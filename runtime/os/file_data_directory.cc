@@ -47,7 +47,8 @@ absl::Status FileFailure(const std::string& doing, int error) {
 
 absl::Status RecordIsDamaged(const std::string& how) {
   return absl::DataLossError(
-      how + "; if the other nodes have copies in sync, start this node on an empty data directory");
+      how +
+      "; if the other nodes have replicas in sync, start this node on an empty data directory");
 }
 
 void PutNumber(std::byte* out, uint64_t value, size_t size) {
@@ -183,7 +184,7 @@ absl::StatusOr<kj::Own<FileDataDirectory>> FileDataDirectory::Open(std::string p
     if (errno != EWOULDBLOCK) return FileFailure(absl::StrCat("lock ", path, "/LOCK"), errno);
     return absl::FailedPreconditionError(
         absl::StrCat("data directory ", path, " is in use by another process", HolderOf(lock),
-                     ": end it, or give this node a directory of its own"));
+                     ": stop it, or give this node a directory of its own"));
   }
   std::string pid = absl::StrCat(::getpid(), "\n");
   // The pid in the file LOCK is only for people to read. Only the lock itself keeps other processes

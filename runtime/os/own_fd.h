@@ -14,7 +14,7 @@ inline const char* ErrnoText(int error) {
   return text == nullptr ? "unknown error" : text;
 }
 
-// Calls `call`, and repeats it as long as a signal interrupts it (EINTR).
+// Calls `call`, and retries it as long as a signal interrupts it (EINTR).
 template <typename Call>
 auto Retrying(Call&& call) {
   decltype(call()) result;

@@ -21,7 +21,7 @@ struct CgroupFiles {
 std::optional<uint64_t> CgroupMemoryBytes(const CgroupFiles& files = {});
 std::optional<double> CgroupCores(const CgroupFiles& files = {});
 
-// Returns the least of the computer's memory, the limit of the control group, and `ulimit -m`.
+// Returns the least of the machine's memory, the limit of the control group, and `ulimit -m`.
 uint64_t MemoryLimit();
 // Returns the resident bytes that the kernel cannot take back, which excludes pages of files.
 // `statm` is an open descriptor of /proc/self/statm. Returns 0 if that cannot be read.

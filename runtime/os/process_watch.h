@@ -1,4 +1,4 @@
-// Identifies this process, and notices when another process on the same computer ends. Uses a
+// Identifies this process, and notices when another process on the same machine ends. Uses a
 // pidfd.
 //
 // Source: pidfd_open(2), proc_pid_stat(5).

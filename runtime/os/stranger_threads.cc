@@ -42,7 +42,8 @@ class StrangerThreads::Waiter {
     if (owner.threads_.empty()) owner.Start();
     number_ = owner.queue_->Add(job_->work);
     if (!number_) {
-      result.reject(KJ_EXCEPTION(OVERLOADED, "too many strangers wait for this node; try again"));
+      result.reject(
+          KJ_EXCEPTION(OVERLOADED, "too many unauthenticated peers wait for this node; try again"));
       return;
     }
     job_->result = &result;
@@ -88,7 +89,7 @@ void StrangerThreads::Start() {
   const size_t cores = std::clamp<size_t>(UsableCores(), 1, kStrangerCoresMax);
   queue_.emplace(static_cast<double>(cores) / 4);
   while (2 * threads_.size() < cores) {
-    threads_.push_back(StartGuestThread("strangers", [this] { Serve(); }));
+    threads_.push_back(StartGuestThread("unauthenticated", [this] { Serve(); }));
   }
 }
 

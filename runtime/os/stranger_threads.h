@@ -1,4 +1,5 @@
-// StrangerThreads: the threads that work for strangers, in the order of a StrangerQueue.
+// StrangerThreads: the threads that work for strangers (unauthenticated peers), in the order of a
+// StrangerQueue.
 //
 // There is one for every two cores, from the first work on, and strangers may waste half of their
 // time. Thread-safe. Must outlive its promises.

@@ -12,7 +12,8 @@
 namespace troupe {
 namespace {
 
-// Room for eight large certificates. Each one that a stranger shows takes time to read.
+// Room for eight large certificates. Each one that an unauthenticated peer shows takes time to
+// read.
 constexpr long kPeerChainBytesMax = 16 << 10;
 
 absl::Status BadPem(const std::string& file, const std::string& why) {

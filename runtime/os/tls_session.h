@@ -20,7 +20,8 @@ class TlsSession {
 
   // Takes the handshake as far as `unread` allows. Sets `error` if it fails.
   void Step();
-  // Null before the first step, so that a stranger who waits for it takes little memory.
+  // Null before the first step, so that an unauthenticated peer that waits for it takes little
+  // memory.
   SSL* ssl() { return ssl_.get(); }
   bool agreed() const { return agreed_; }
   kj::Exception TakeError();  // Says why the last function of OpenSSL has failed.

@@ -31,7 +31,8 @@ constexpr int kReadsOfPlainHttpMax = 256;
 TlsStream::TlsStream(SharedTlsContext context, TlsRole role, kj::Own<kj::AsyncIoStream> socket)
     : socket_(kj::mv(socket)), session_(std::make_shared<TlsSession>(std::move(context), role)) {}
 
-// Only bytes that have arrived get a large buffer, so no read waits with one. Strangers get none.
+// Only bytes that have arrived get a large buffer, so no read waits with one. Unauthenticated peers
+// get none.
 kj::Promise<void> TlsStream::Receive(size_t min_bytes) {
   int waiting = 0;
   if (flowing_ && session_->agreed()) {

@@ -23,7 +23,7 @@ class TlsStream final : public kj::AsyncIoStream {
 
   SSL* ssl() { return session_->ssl(); }
   // Must succeed before anything is read or written. The accepting side computes on the threads
-  // for strangers. `security` must outlive the stream.
+  // for unauthenticated peers. `security` must outlive the stream.
   kj::Promise<void> Handshake(Security& security);
 
   kj::Promise<size_t> tryRead(void* buffer, size_t min_bytes, size_t max_bytes) override;

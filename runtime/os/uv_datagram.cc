@@ -91,7 +91,7 @@ SendOutcome UvDatagramSocket::Send(std::string_view to, std::span<const std::byt
     });
     if (n >= 0) return SendOutcome::kSent;
     error = errno;
-    // EPERM: a firewall on this computer has dropped the datagram. It counts as sent, like a
+    // EPERM: a firewall on this machine has dropped the datagram. It counts as sent, like a
     // datagram that is dropped somewhere on its way.
     if (error == EPERM) return SendOutcome::kSent;
     error_seen_ = true;
@@ -131,7 +131,7 @@ std::optional<DatagramEvent> UvDatagramSocket::Next() {
   }
 }
 
-// Looks in the socket's error queue for the next datagram that the other computer has refused.
+// Looks in the socket's error queue for the next datagram that the other machine has refused.
 // Drops entries about other errors. Returns nullopt if there is no refused datagram.
 std::optional<DatagramEvent> UvDatagramSocket::NextError() {
   while (true) {

@@ -75,7 +75,7 @@ kj::Own<kj::AsyncIoStream> UvNetwork::Attach(kj::Own<DetachedStream> stream) {
   return kj::heap<UvStream>(port_, std::move(ours->fd));
 }
 
-// Returns what the kernel knows about the delivery of the stream's bytes. `repeats` counts
+// Returns what the kernel knows about the delivery of the stream's bytes. `retransmits` counts
 // retransmissions, and also unanswered TCP zero-window probes. A slow reader does not raise that
 // count, because a live peer answers the probes even while it reads nothing.
 Delivery UvNetwork::DeliveryOf(kj::AsyncIoStream& stream) {

@@ -24,7 +24,7 @@ class UvNetwork final : public Network {
 
   // The outcome tells whether the dial was refused, could not reach the address, or timed out.
   // kLocalFailure means that this side lacks something (descriptors, ports, memory, permission). If
-  // the dialed port is on this computer and nobody listens there, the kernel may give the same port
+  // the dialed port is on this machine and nobody listens there, the kernel may give the same port
   // to the dialing socket. The socket then connects to itself, which counts as refused.
   kj::Promise<Dialed> Dial(std::string_view address, absl::Duration limit) override;
   // If `address` is an old Unix socket file on which nobody listens any more, replaces the file.

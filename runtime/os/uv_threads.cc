@@ -122,7 +122,7 @@ kj::Own<ThreadHandle> UvThreads::Start(ThreadOptions options, ThreadBody body) {
   auto error = entered.get_future();
   {
     const std::lock_guard lock(shared_->mutex);
-    KJ_REQUIRE(!shared_->closed, "no thread can start, because the node ends");
+    KJ_REQUIRE(!shared_->closed, "no thread can start, because the node exits");
     std::thread(&Thread::Run, thread, std::move(options), std::move(entered)).detach();
     ++shared_->running;
   }

@@ -9,7 +9,7 @@
 int main(int argc, char** argv) {
   troupe::PublicPortOptions port;
   port.users.anonymous = {"Login.signIn"};
-  port.users.allow = {"Room/*", "attend Room/*", "read RoomEvents/*"};
+  port.users.allow = {"Room/*", "join Room/*", "read RoomEvents/*"};
   if (const char* secret = std::getenv("CHAT_SECRET")) port.users.jwt.secret = secret;
   port.origins = {"*"};  // A page may use every node. No cookie lets other sites act for a user.
   port.pages = {

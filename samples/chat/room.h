@@ -8,7 +8,7 @@
 #include "troupe/patterns/topic.h"
 #include "troupe/presence/presence.h"
 
-class RoomActor final : public Room::Actor, public troupe::Visited {
+class RoomActor final : public Room::Actor, public troupe::WithPresence {
   static constexpr size_t kPostsKept = 100;
 
   Task<void> Say(std::string text) override {

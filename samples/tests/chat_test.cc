@@ -1,13 +1,13 @@
 // Searches for bugs in the chat sample.
 #include "troupe/patterns/topic.h"
 #include "troupe/testing/fake_sockets.h"
-#include "troupe/testing/finder.h"
+#include "troupe/testing/fuzzer.h"
 
 #include "../chat/room.h"
 
 using troupe::Task;
-using troupe::testing::Finder;
-using troupe::testing::Play;
+using troupe::testing::Fuzzer;
+using troupe::testing::Scenario;
 
 TEST(ChatSample, KnowsWhoIsInARoom) {
   troupe::testing::Harness harness({.nodes = 3});
@@ -15,7 +15,7 @@ TEST(ChatSample, KnowsWhoIsInARoom) {
   harness.Host<troupe::Topic>();
   troupe::testing::FakeSockets sockets(harness);
   auto lobby = harness.Get<Room>("lobby");
-  for (auto user : {"ann", "bob", "cleo"}) harness.Await(sockets.Enter(user, lobby));
+  for (auto user : {"ann", "bob", "cleo"}) harness.Await(sockets.Join(user, lobby));
   sockets.Leave("bob", lobby);
   sockets.Vanish("cleo");
   EXPECT_EQ(harness.Await(lobby.Look()).users.size(), 2u);
@@ -34,28 +34,29 @@ TEST(ChatSample, ShowsEachLineOnceAndInOneOrder) {
     std::vector<troupe::Observer<Screen>> screens;
     std::vector<troupe::Subscription> subscriptions;
   };
-  Finder finder({.seeds = 50});
-  finder.Host<troupe::Topic>();
-  finder.AtStart([](Play& play) -> Task<void> {
-    auto& room = play.model<Audience>();
-    const auto lobby = GetTopic<Guest>(play.client(), "lobby");
+  Fuzzer fuzzer({.seeds = 50});
+  fuzzer.Host<troupe::Topic>();
+  fuzzer.AtStart([](Scenario& scenario) -> Task<void> {
+    auto& room = scenario.model<Audience>();
+    const auto lobby = GetTopic<Guest>(scenario.client(), "lobby");
     while (room.screens.size() < 2) {
-      auto joining = lobby.Subscribe(room.screens.emplace_back(play.client().Observe<Screen>()));
+      auto joining =
+          lobby.Subscribe(room.screens.emplace_back(scenario.client().Observe<Screen>()));
       room.subscriptions.push_back(co_await joining);
     }
   });
-  finder.Do("say", [](Play& play) -> Task<void> {
-    const auto lobby = GetTopic<Guest>(play.client(), "lobby");
-    return play.tally()
-        .Add(1, lobby.Publish([&](auto& all) { all.Said("ann", play.NewId()); }))
+  fuzzer.Do("say", [](Scenario& scenario) -> Task<void> {
+    const auto lobby = GetTopic<Guest>(scenario.client(), "lobby");
+    return scenario.bounds()
+        .Add(1, lobby.Publish([&](auto& all) { all.Said("ann", scenario.NewId()); }))
         .AsPromise()
         .ignoreResult();
   });
-  finder.AtEnd([](Play& play) -> Task<void> {
-    auto& screens = play.model<Audience>().screens;
+  fuzzer.AtEnd([](Scenario& scenario) -> Task<void> {
+    auto& screens = scenario.model<Audience>().screens;
     EXPECT_EQ(screens[0]->lines, screens[1]->lines);
-    EXPECT_TRUE(play.tally().Allows(screens[0]->lines.size()));
+    EXPECT_TRUE(scenario.bounds().Allows(screens[0]->lines.size()));
     co_return;
   });
-  finder.Run();
+  fuzzer.Run();
 }

@@ -1,13 +1,13 @@
 // Searches for bugs in the order sample.
-#include "troupe/testing/finder.h"
+#include "troupe/testing/fuzzer.h"
 
 #define main OrderMain  // The sample is a single file.
 #include "../order/node.cc"
 #undef main
 
 using troupe::Task;
-using troupe::testing::Finder;
-using troupe::testing::Play;
+using troupe::testing::Fuzzer;
+using troupe::testing::Scenario;
 
 TEST(OrderSample, KeepsOnlyTheMoneyOfWhatIsApprovedAndDelivered) {
   struct Orders {
@@ -15,36 +15,37 @@ TEST(OrderSample, KeepsOnlyTheMoneyOfWhatIsApprovedAndDelivered) {
     std::map<std::string, uint64_t> prices;
     std::set<std::string> approved;
   };
-  Finder finder({.keys = 1, .jump = absl::Hours(73), .power_cuts = true});
-  finder.Host<CustomerActor>();
-  finder.Host<WalletActor>();
-  finder.AtStart([](Play& play) -> Task<void> { co_await play.Any<Wallet>().Deposit(500); });
-  finder.Do("order", [](Play& play) -> Task<void> {
-    auto& orders = play.model<Orders>();
-    const std::string id = orders.ids.emplace_back(play.NewId());
-    orders.prices[id] = play.Number(1, 100);
-    co_await play.Any<Customer>().Order(id, play.Any<Wallet>(), id, orders.prices[id]);
+  Fuzzer fuzzer({.keys = 1, .jump = absl::Hours(73), .power_cuts = true});
+  fuzzer.Host<CustomerActor>();
+  fuzzer.Host<WalletActor>();
+  fuzzer.AtStart(
+      [](Scenario& scenario) -> Task<void> { co_await scenario.Any<Wallet>().Deposit(500); });
+  fuzzer.Do("order", [](Scenario& scenario) -> Task<void> {
+    auto& orders = scenario.model<Orders>();
+    const std::string id = orders.ids.emplace_back(scenario.NewId());
+    orders.prices[id] = scenario.Number(1, 100);
+    co_await scenario.Any<Customer>().Order(id, scenario.Any<Wallet>(), id, orders.prices[id]);
   });
-  finder.Do("decide", [](Play& play) -> Task<void> {
-    auto& orders = play.model<Orders>();
+  fuzzer.Do("decide", [](Scenario& scenario) -> Task<void> {
+    auto& orders = scenario.model<Orders>();
     if (orders.ids.empty()) co_return;
-    const std::string id = play.OneOf(orders.ids);
-    const bool approved = play.Number(0, 1);
+    const std::string id = scenario.OneOf(orders.ids);
+    const bool approved = scenario.Number(0, 1);
     if (approved) orders.approved.insert(id);
-    co_await play.Any<Customer>().Decide(id, approved);
+    co_await scenario.Any<Customer>().Decide(id, approved);
   });
-  finder.Always<WalletState>([](auto state) { EXPECT_LE(state.getBalance(), 500u); });
-  finder.AtEnd([](Play& play) -> Task<void> {
-    auto& orders = play.model<Orders>();
-    uint64_t money = co_await play.Any<Wallet>().Deposit(0);
-    const auto customer = co_await play.Saved<CustomerState>(play.Any<Customer>());
+  fuzzer.Always<WalletState>([](auto state) { EXPECT_LE(state.getBalance(), 500u); });
+  fuzzer.AtEnd([](Scenario& scenario) -> Task<void> {
+    auto& orders = scenario.model<Orders>();
+    uint64_t money = co_await scenario.Any<Wallet>().Deposit(0);
+    const auto customer = co_await scenario.Saved<CustomerState>(scenario.Any<Customer>());
     for (auto item : customer.getBought()) {
       EXPECT_EQ(orders.approved.erase(item), 1u) << item.cStr();
       money += orders.prices[item];
     }
     EXPECT_EQ(money, 500u);
   });
-  finder.Run();
+  fuzzer.Run();
 }
 
 TEST(OrderSample, TakesAnApprovalForThreeDays) {

@@ -1,38 +1,38 @@
 // Searches for bugs in the savings sample.
-#include "troupe/testing/finder.h"
+#include "troupe/testing/fuzzer.h"
 
 #define main SavingsMain  // The sample is a single file.
 #include "../savings/node.cc"
 #undef main
 
 using troupe::Task;
-using troupe::testing::Finder;
-using troupe::testing::Play;
+using troupe::testing::Fuzzer;
+using troupe::testing::Scenario;
 
 TEST(SavingsSample, LosesNoMoneyWhenThePowerFails) {
-  Finder finder({.power_cuts = true});
-  finder.Host<SavingsActor>();
-  finder.Do("deposit", [](Play& play) -> Task<void> {
-    const auto account = play.Any<Savings>();
-    const int64_t amount = play.Number(0, 1000);
-    co_await play.tally(account.key()).Add(amount, account.Deposit(amount));
+  Fuzzer fuzzer({.power_cuts = true});
+  fuzzer.Host<SavingsActor>();
+  fuzzer.Do("deposit", [](Scenario& scenario) -> Task<void> {
+    const auto account = scenario.Any<Savings>();
+    const int64_t amount = scenario.Number(0, 1000);
+    co_await scenario.bounds(account.key()).Add(amount, account.Deposit(amount));
   });
-  finder.Do("withdraw", [](Play& play) -> Task<void> {
-    const auto account = play.Any<Savings>();
-    const int64_t amount = play.Number(0, 1000);
-    co_await play.tally(account.key()).Add(-amount, account.Withdraw(amount));
+  fuzzer.Do("withdraw", [](Scenario& scenario) -> Task<void> {
+    const auto account = scenario.Any<Savings>();
+    const int64_t amount = scenario.Number(0, 1000);
+    co_await scenario.bounds(account.key()).Add(-amount, account.Withdraw(amount));
   });
-  finder.Always([](Play& play) -> Task<void> {
-    const int64_t balance = co_await play.Any<Savings>().Balance();
+  fuzzer.Always([](Scenario& scenario) -> Task<void> {
+    const int64_t balance = co_await scenario.Any<Savings>().Balance();
     EXPECT_GE(balance, 0);
   });
-  finder.AtEnd([](Play& play) -> Task<void> {
-    for (auto account : play.All<Savings>()) {
+  fuzzer.AtEnd([](Scenario& scenario) -> Task<void> {
+    for (auto account : scenario.All<Savings>()) {
       const uint64_t balance = co_await account.Balance();
-      EXPECT_TRUE(play.tally(account.key()).Allows(balance));
+      EXPECT_TRUE(scenario.bounds(account.key()).Allows(balance));
       const uint64_t left = co_await account.Withdraw(balance);
       EXPECT_EQ(left, 0u);
     }
   });
-  finder.Run();
+  fuzzer.Run();
 }

@@ -132,7 +132,7 @@ void ClusterProcesses::Start(size_t index) {
   // With CLONE_VFORK, this call returns only when the child runs the node's program. Until then,
   // the child shares the memory of this process, so a measurement of the node's memory would be
   // wrong. CLONE_NEWPID gives the node its own pid namespace. So the other nodes cannot watch its
-  // process, just as if they ran on other computers.
+  // process, just as if they ran on other machines.
   const unsigned long flags =
       SIGCHLD | CLONE_VFORK | (node.place.network_namespace >= 0 ? CLONE_NEWPID : 0);
   const auto pid = static_cast<pid_t>(syscall(SYS_clone, flags, 0, 0, 0, 0));

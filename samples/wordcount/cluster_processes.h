@@ -18,7 +18,7 @@ struct NodePlace {
   std::string dialed = {};
   // The file descriptor of the network namespace in which the node runs, or -1 for the namespace of
   // this process. With a namespace the node also gets its own pid namespace, as if it ran on
-  // another computer.
+  // another machine.
   int network_namespace = -1;
   int cpu = -1;  // The processor that the node is pinned to, or -1 for any.
   // Flags for this node only. On the command line, they follow the flags for all nodes.

@@ -12,13 +12,13 @@ Coverage Cover(const troupe::ClusterState& map) {
     out.primaries[node.name] = 0;
   }
   out.shards = map.shards.size();
-  out.wanted_copies =
-      std::min<size_t>(map.config.replicas, troupe::CountHostingNodes(map, troupe::Copies(map), 0));
-  out.fewest_copies = out.wanted_copies;
+  out.wanted_replicas = std::min<size_t>(
+      map.config.replicas, troupe::CountHostingNodes(map, troupe::ReplicaNodes(map), 0));
+  out.fewest_replicas = out.wanted_replicas;
   for (const auto& shard : map.shards) {
     size_t live = 0;
-    for (auto copy : shard.isr) live += map.IsUp(copy);
-    out.fewest_copies = std::min(out.fewest_copies, live);
+    for (auto replica : shard.isr) live += map.IsUp(replica);
+    out.fewest_replicas = std::min(out.fewest_replicas, live);
     const auto* primary = map.FindBoot(shard.primary);
     if (shard.state != troupe::ShardState::kActive || primary == nullptr) continue;
     ++out.serving;

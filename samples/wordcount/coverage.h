@@ -1,4 +1,4 @@
-// Coverage: how many copies the shards of a cluster have, according to one version of the cluster
+// Coverage: how many replicas the shards of a cluster have, according to one version of the cluster
 // map.
 #pragma once
 
@@ -11,14 +11,16 @@
 struct Coverage {
   size_t serving = 0;  // Number of shards that have a primary.
   size_t shards = 0;
-  // The smallest number of in-sync copies on live nodes that any shard has.
-  size_t fewest_copies = 0;
-  // The number of copies that each shard should have: the cluster's setting `replicas`, or the
-  // number of nodes that can hold copies, whichever is smaller.
-  size_t wanted_copies = 0;
+  // The smallest number of in-sync replicas on live nodes that any shard has.
+  size_t fewest_replicas = 0;
+  // The number of replicas that each shard should have: the cluster's setting `replicas`, or the
+  // number of nodes that can hold replicas, whichever is smaller.
+  size_t wanted_replicas = 0;
   size_t up = 0;
-  std::map<std::string, size_t> primaries;  // Number of primary copies on each live node.
-  bool full() const { return shards > 0 && serving == shards && fewest_copies >= wanted_copies; }
+  std::map<std::string, size_t> primaries;  // Number of primary replicas on each live node.
+  bool full() const {
+    return shards > 0 && serving == shards && fewest_replicas >= wanted_replicas;
+  }
 };
 
 Coverage Cover(const troupe::ClusterState& map);

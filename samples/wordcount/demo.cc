@@ -56,7 +56,7 @@ std::optional<int> ReadOptions(int argc, char** argv, Options& options) {
   troupe::Flags flags;
   flags.Number("kills", options.kills, {0}, "Nodes to kill with SIGKILL, one after the other.");
   flags.Add({"by", "WORD", "kill", "kill or crash",
-             "With crash, a call to an actor with a bug ends the nodes, and not SIGKILL."},
+             "With crash, a call to an actor with a bug crashes the nodes, and not SIGKILL."},
             [&options](const std::string& word) {
               options.by = word == "crash" ? KillRun::By::kCrash : KillRun::By::kKill;
               return word == "crash" || word == "kill";
@@ -115,7 +115,7 @@ class Display {
 
  private:
   std::string Members() const {
-    if (!client_.map()) return "no map yet";
+    if (!client_.map()) return "no cluster map yet";
     const auto cover = Cover(*client_.map());
     std::vector<std::string> parts;
     for (const auto& node : client_.map()->nodes) {
@@ -123,8 +123,8 @@ class Display {
           absl::StrCat(node.name, " ", troupe::Name(node.state), " ",
                        cover.primaries.count(node.name) ? cover.primaries.at(node.name) : 0));
     }
-    return absl::StrCat("[", absl::StrJoin(parts, ", "), " shards; copies ", cover.fewest_copies,
-                        "/", client_.map()->config.replicas, "]");
+    return absl::StrCat("[", absl::StrJoin(parts, ", "), " shards; replicas ",
+                        cover.fewest_replicas, "/", client_.map()->config.replicas, "]");
   }
   void Clear() {
     if (dirty_) std::printf("\r\033[K");

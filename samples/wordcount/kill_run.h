@@ -25,7 +25,7 @@ struct KillReport {
   std::string node;
   bool coordinator = false;
   double gap_ms = 0;        // The longest time that any call waited for its answer after the kill.
-  double redundant_ms = 0;  // How long it took until every shard had all its copies again.
+  double redundant_ms = 0;  // How long it took until every shard had all its replicas again.
 };
 
 // How the actors' counts differ from the expected counts: the sum of what is missing (`lost`), and
@@ -43,9 +43,9 @@ class KillRun {
 
   // Starts the processes and waits until all nodes are in the cluster. Makes no calls yet.
   troupe::Task<void> Found();
-  // Kills a node with SIGKILL, and waits until every shard has all its copies. Then starts the node
-  // again, and waits until its copies are in sync. Call load().Start() before.
-  // With kCrash, a call to one of the node's actors crashes it instead.
+  // Kills a node with SIGKILL, and waits until every shard has all its replicas. Then starts the
+  // node again, and waits until its replicas are in sync. Call load().Start() before. With kCrash,
+  // a call to one of the node's actors crashes it instead.
   enum class By { kKill, kCrash };
   troupe::Task<KillReport> Kill(size_t victim, By by = By::kKill);
   // Reads the count of every word. The purpose is to make each primary ask for read leases, which

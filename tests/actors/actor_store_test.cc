@@ -1,5 +1,5 @@
-// Tests of ActorStore: a new primary, or a new copy that catches up, gets all data that is stored
-// for an actor.
+// Tests of ActorStore: a new primary, or a new replica that catches up, gets all data that is
+// stored for an actor.
 #include "troupe/actors/replication/actor_store.h"
 
 #include <gtest/gtest.h>

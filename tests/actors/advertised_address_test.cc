@@ -29,9 +29,9 @@ TEST(FindAdvertised, TakesTheAddressOfTheFamilyThatIsListenedOn) {
   EXPECT_EQ(Find("localhost:7105", "127.0.0.1:7100"), "127.0.0.1:7105");
 }
 
-// A host name may stand for an address that other computers cannot reach. For example, many hosts
-// files map the computer's own name to 127.0.1.1.
-TEST(FindAdvertised, RefusesANameThatStandsForThisComputerAlone) {
+// A host name may stand for an address that other machines cannot reach. For example, many hosts
+// files map the machine's own name to 127.0.1.1.
+TEST(FindAdvertised, RefusesANameThatStandsForThisMachineAlone) {
   EXPECT_THAT(Find("localhost:7100", "0.0.0.0:7100"),
               HasSubstr("and none of these addresses reaches a node that listens on"));
 }
@@ -44,9 +44,9 @@ TEST(ChooseOwnAddress, TakesTheOnlyAddressOrTheOneOfTheHostName) {
 
 TEST(ChooseOwnAddress, RefusesToGuess) {
   EXPECT_THAT(std::string(ChooseOwnAddress({}, {"127.0.1.1"}).status().message()),
-              HasSubstr("this computer has no address that other computers can reach"));
+              HasSubstr("this machine has no address that other machines can reach"));
   EXPECT_THAT(std::string(ChooseOwnAddress({"10.0.0.1", "10.8.0.1"}, {}).status().message()),
-              HasSubstr("this computer has several addresses (10.0.0.1, 10.8.0.1)"));
+              HasSubstr("this machine has several addresses (10.0.0.1, 10.8.0.1)"));
 }
 
 TEST(FindAdvertised, WaitsForANameThatIsNotKnownYet) {

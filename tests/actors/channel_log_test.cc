@@ -13,8 +13,8 @@ Letter LetterFor(const std::string& key, CallMetadata metadata = {}) {
   return Letter({{5, "caller"}, {6, key}, 7, 8, EmptyResults().words(), std::move(metadata)});
 }
 
-// A log, and what its copies store.
-struct LogWithCopy {
+// A log, and what its replicas store.
+struct LogWithReplica {
   size_t Write() {
     size_t bytes = 0;
     log->Write([&](const ActorId& row, ActorChange&& change) {
@@ -54,7 +54,7 @@ TEST(ChannelLog, GivesTheNextPrimaryItsLettersInOrderAndItsNumbers) {
     return out;
   };
   Random random(1);
-  LogWithCopy shard;
+  LogWithReplica shard;
   std::vector<HeldLetter*> held;
   std::map<SenderId, LetterNumber> taken;
   for (uint64_t i = 1; i < 20'000; ++i) {
@@ -79,13 +79,13 @@ TEST(ChannelLog, GivesTheNextPrimaryItsLettersInOrderAndItsNumbers) {
 }
 
 TEST(ChannelLog, WritesNoLetterThatIsGoneBeforeTheBatch) {
-  LogWithCopy shard;
+  LogWithReplica shard;
   shard.log->Remove(shard.log->Add(LetterFor("brief")));
   EXPECT_EQ(shard.Write(), 0u);
 }
 
 TEST(ChannelLog, LettersThatStayPinNoOthersAndCostInProportion) {
-  LogWithCopy shard;
+  LogWithReplica shard;
   constexpr size_t kLetters = 50'000, kOneStaysOf = 50;
   size_t written = 0;
   for (size_t i = 0; i < kLetters; ++i) {
@@ -99,7 +99,7 @@ TEST(ChannelLog, LettersThatStayPinNoOthersAndCostInProportion) {
 }
 
 TEST(ChannelLog, ThatIsMalformedSaysSoAndKeepsLaterLetters) {
-  LogWithCopy shard;
+  LogWithReplica shard;
   shard.log->Add(LetterFor("before"));
   shard.Write();
   shard.rows.begin()->second += "junk";

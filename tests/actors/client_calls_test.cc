@@ -6,7 +6,7 @@
 #include "mutating.h"
 #include "troupe/actors/calls/relayed_call.h"
 #include "troupe/actors/calls/worker_sender.h"
-#include "troupe/actors/channels/visitor_group.h"
+#include "troupe/actors/channels/anonymous_group.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/rpc/status.h"
 #include "troupe/sim/sim_world.h"
@@ -59,7 +59,7 @@ class ClientCallsTest : public ::testing::Test, private ClientCalls::Owner, priv
       return out;
     }
     CallOutcome results = EmptyResults();
-    calls_->Store(call->header(), results, keys_kept_);
+    calls_->Store(call->header(), results, idempotency_ttl_);
     call->Finish(std::move(results));
     return "ran";
   }
@@ -78,7 +78,7 @@ class ClientCallsTest : public ::testing::Test, private ClientCalls::Owner, priv
   }
 
   ReplicaMutations mutations_;
-  absl::Duration keys_kept_ = absl::Hours(1);
+  absl::Duration idempotency_ttl_ = absl::Hours(1);
   bool sends_next_back_ = false;     // After it was admitted.
   std::vector<HeldLetter*> stored_;  // At the last failover.
   bool keeps_open_ = false;
@@ -87,7 +87,7 @@ class ClientCallsTest : public ::testing::Test, private ClientCalls::Owner, priv
   uint64_t sendings_ = 100;
   SimWorld world_{1};
   MemoryBudget budget_{world_.AddMachine("a"), 256 << 20, 1};
-  Quotas quotas_{budget_};
+  AnswerQuotas quotas_{budget_};
   std::map<ActorId, std::string> rows_;
   std::optional<ChannelLog> log_;
   std::optional<ClientCalls> calls_;
@@ -164,7 +164,7 @@ TEST_F(ClientCallsTest, AKeyLastsItsTimeThroughFailovers) {
 }
 
 TEST_F(ClientCallsTest, AShortLivedKeyStaysWhileItsCallMayArriveAgain) {
-  keys_kept_ = absl::Seconds(5);
+  idempotency_ttl_ = absl::Seconds(5);
   for (const bool relayed : {false, true}) {
     const Id128 client{1, relayed};
     const uint64_t step = relayed ? uint64_t{1} << kRelayShift : 1;
@@ -188,7 +188,7 @@ TEST_F(ClientCallsTest, APrincipalBeyondItsQuotaKeepsItsKeysAndGetsNoNewOnes) {
   while (keys < 100'000 && SendKey(keys) == "ran") ++keys;
   EXPECT_GT(keys, 50'000u);
   FailOver();
-  EXPECT_THAT(SendKey(keys), ::testing::HasSubstr("have used up their quota"));
+  EXPECT_THAT(SendKey(keys), ::testing::HasSubstr("have used up their answer quota"));
   EXPECT_EQ(SendKey(0), "stored");
   EXPECT_EQ(SendKey(keys, "bob"), "ran");
   Pass(absl::Minutes(61));
@@ -215,7 +215,7 @@ TEST_F(ClientCallsTest, LargeResultsOfManyOpenCallsLeaveRoomForOthers) {
     }
   }
   const CallOutcome results = Payload::Own(CopyWords(std::string(60'000, '\0')));
-  for (const auto& call : open_) calls_->Store(call->header(), results, keys_kept_);
+  for (const auto& call : open_) calls_->Store(call->header(), results, idempotency_ttl_);
   EXPECT_EQ(Send({.sender = {9, 9}, .sequence = 1}), "open");
   EXPECT_EQ(
       Send({.sender = {9, 9}, .sequence = 2}, {.actor = {}, .id = ClientCall{{1, 1}, kChosenId}}),
@@ -224,7 +224,7 @@ TEST_F(ClientCallsTest, LargeResultsOfManyOpenCallsLeaveRoomForOthers) {
 
 TEST_F(ClientCallsTest, WhatOnePrincipalHasStoredElsewhereLeavesRoomForOthers) {
   size_t inherited = 0;
-  quotas_.Charge({Quotas::Use::kKeys, 7}, inherited, 3 * budget_.QuotaBytes());
+  quotas_.Charge({AnswerQuotas::Use::kKeys, 7}, inherited, 3 * budget_.AnswerQuotaBytes());
   for (uint64_t key = 0; key < 5000; ++key) ASSERT_EQ(SendKey(key), "ran");
 }
 
@@ -238,7 +238,7 @@ TEST_F(ClientCallsTest, AHundredGreedyPrincipalsLeaveRoomAndAllTogetherAreBounde
   EXPECT_EQ(Send({.sender = {9, 9}, .sequence = 1}), "ran");
 }
 
-TEST_F(ClientCallsTest, VisitorsPayByAddressAndLeaveRoomForUsers) {
+TEST_F(ClientCallsTest, AnonymousUsersPayByAddressAndLeaveRoomForUsers) {
   uint64_t keys = 0, sequence = 0;
   const auto send = [&](uint64_t key, size_t group) {
     ++sequence;
@@ -247,13 +247,13 @@ TEST_F(ClientCallsTest, VisitorsPayByAddressAndLeaveRoomForUsers) {
         {.actor = {},
          .id = ClientCall{{key, key}, kChosenId},
          .metadata =
-             CallMetadata().With(kUser, "visitor").With(kVisitorGroup, std::to_string(group))});
+             CallMetadata().With(kUser, "anonymous").With(kAnonymousGroup, std::to_string(group))});
   };
-  for (size_t group = 0; group < kVisitorGroups; ++group) {
+  for (size_t group = 0; group < kAnonymousGroups; ++group) {
     ASSERT_EQ(send(keys++, group), "ran");
     while (send(keys, group) == "ran") ASSERT_LT(++keys, 100'000u);
   }
-  EXPECT_EQ(send(0, 1), "stored") << "a repeat from another address";
+  EXPECT_EQ(send(0, 1), "stored") << "a retry from another address";
   for (int user = 0; user < 5000; ++user)
     ASSERT_EQ(SendKey(0, std::to_string(user).c_str()), "ran");
 }

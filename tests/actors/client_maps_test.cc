@@ -38,13 +38,13 @@ TEST(ClientMaps, SendHundredsOfVersionsThatChangeNoRouteAsAFew) {
   for (int ms = 0; ms < 12'000; ++ms) {
     auto next = before;
     ++next.version;
-    next.shards[0].isr = {1, static_cast<CopyId>(2 + ms)};
+    next.shards[0].isr = {1, static_cast<ReplicaId>(2 + ms)};
     maps.OnMap(&before, next);
     before = next;
     sent += maps.TakeDue(kStart + absl::Milliseconds(ms)) ? 1 : 0;
   }
   EXPECT_LE(sent, 5);
-  EXPECT_GE(sent, 3) << "clients also need maps in which only the copies have changed";
+  EXPECT_GE(sent, 3) << "clients also need maps in which only the replicas have changed";
 }
 
 TEST(ClientMaps, SendAHandoverWhenTheChangesPauseButAFailoverSoon) {

@@ -1,12 +1,12 @@
-// Tests of DiskBook and CopyDisk: what a copy of a shard writes to its disk, and what counts as
-// written.
+// Tests of DiskBook and ReplicaDisk: what a replica of a shard writes to its disk, and what counts
+// as written.
 #include "troupe/actors/replication/disk_book.h"
 
 #include "gtest/gtest.h"
 #include "some_updates.h"
 #include "troupe/actors/replica_options.h"
-#include "troupe/actors/replication/copy_disk.h"
-#include "troupe/actors/replication/shard_journal.h"
+#include "troupe/actors/replication/replica_disk.h"
+#include "troupe/actors/replication/shard_records.h"
 #include "troupe/actors/replication/state_patch.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/random.h"
@@ -14,7 +14,7 @@
 namespace troupe {
 namespace {
 
-// A store whose updates go through a real ShardJournal. The fixture is the disk.
+// A store whose updates go through a real ShardRecords. The fixture is the disk.
 class DiskBookTest : public ::testing::Test, private RecordReader {
  protected:
   void Keep(const ActorUpdate& update) {
@@ -27,14 +27,15 @@ class DiskBookTest : public ::testing::Test, private RecordReader {
     disk_.Take({}, out);
     for (const DiskWrite& write : out.write) {
       std::vector<RecordChange> changes;
-      write.kind == DiskWrite::Kind::kEntry ? journal_.WriteEntry(++sequence_, write, log_)
-                                            : journal_.WriteCheckpoint(++sequence_, write, changes);
+      write.kind == DiskWrite::Kind::kEntry
+          ? shard_records_.WriteEntry(++sequence_, write, log_)
+          : shard_records_.WriteCheckpoint(++sequence_, write, changes);
       Write(changes);
       last_write_ = write.number;
       if (writes_end_) disk_.OnWritten(write.number);
     }
     for (const DiskRead& read : out.read)
-      reads_.emplace_back(read.number, journal_.Read(*this, read));
+      reads_.emplace_back(read.number, shard_records_.Read(*this, read));
   }
   void EndReads() {
     ReplicaEffects out;
@@ -56,7 +57,7 @@ class DiskBookTest : public ::testing::Test, private RecordReader {
   // Acknowledges all changes, and lets them reach the images.
   void Rest() {
     store_.RaiseMark({1, seq_});
-    for (int i = 0; i < 2; ++i) disk_.Tidy({}, store_, 1, {1, seq_}, CopyDisk::Memory::kEnough);
+    for (int i = 0; i < 2; ++i) disk_.Tidy({}, store_, 1, {1, seq_}, ReplicaDisk::Memory::kEnough);
     DoWrite();
   }
   void Checkpoint() {
@@ -64,7 +65,7 @@ class DiskBookTest : public ::testing::Test, private RecordReader {
     DoWrite();
   }
   void TidyWhileBusy() {
-    disk_.Tidy({}, store_, 1, {1, seq_}, CopyDisk::Memory::kEnough);
+    disk_.Tidy({}, store_, 1, {1, seq_}, ReplicaDisk::Memory::kEnough);
     DoWrite();
   }
   void Set(uint64_t key, const std::string& state) {
@@ -95,12 +96,12 @@ class DiskBookTest : public ::testing::Test, private RecordReader {
   // Expects that the disk has what the store has, and goes on from the disk. Returns any error.
   std::string Restart() {
     const auto error = kj::runCatchingExceptions([&] {
-      RestoredCopy copy = journal_.Read({}, *this, Stored(), SIZE_MAX);
-      EXPECT_TRUE(Contents(copy.store) == Contents(store_)) << seq_;
-      EXPECT_EQ(copy.store.mark(), store_.mark());
-      EXPECT_EQ(copy.position, (Version{1, seq_}));
-      store_ = std::move(copy.store);
-      disk_ = CopyDisk(kResident, std::move(copy.book), copy.position);
+      RestoredReplica replica = shard_records_.Read({}, *this, Stored(), SIZE_MAX);
+      EXPECT_TRUE(Contents(replica.store) == Contents(store_)) << seq_;
+      EXPECT_EQ(replica.store.mark(), store_.mark());
+      EXPECT_EQ(replica.position, (Version{1, seq_}));
+      store_ = std::move(replica.store);
+      disk_ = ReplicaDisk(kResident, std::move(replica.book), replica.position);
     });
     KJ_IF_MAYBE (e, error) return Words(*e);
     return "";
@@ -113,12 +114,12 @@ class DiskBookTest : public ::testing::Test, private RecordReader {
 
   ~DiskBookTest() noexcept override {}
 
-  ShardJournal journal_{0};
+  ShardRecords shard_records_{0};
   uint64_t sequence_ = 0, last_write_ = 0;
   std::string log_;
   ActorStore store_;
   static inline const size_t kResident = ReplicaOptions().resident_bytes;
-  CopyDisk disk_{kResident};
+  ReplicaDisk disk_{kResident};
   bool writes_end_ = true;
   std::vector<std::pair<uint64_t, ReadImages>> reads_;
   std::string found_;
@@ -184,12 +185,12 @@ TEST_F(DiskBookTest, AnErasureCountsIfACrashKeepsOnlyItsEntryOrOnlyItsCheckpoint
   Checkpoint();
   Set(101, "in the log");
   const size_t before = log_.size();
-  journal_.EraseInLog(++sequence_, log_);
+  shard_records_.EraseInLog(++sequence_, log_);
   EXPECT_EQ(Stored().checkpoint, StoredShard::Checkpoint::kErased);
   EXPECT_EQ(Stored().entries, "");
   log_.resize(before);
   std::vector<RecordChange> changes;
-  journal_.EraseCheckpoint(sequence_, changes);
+  shard_records_.EraseCheckpoint(sequence_, changes);
   Write(changes);
   EXPECT_EQ(Stored().checkpoint, StoredShard::Checkpoint::kNone);
   EXPECT_EQ(Stored().entries, "");
@@ -216,7 +217,7 @@ TEST_F(DiskBookTest, ARestartRefusesAGapInTheLog) {
 }
 
 TEST_F(DiskBookTest, AnActorLeavesMemoryOnlyWhenItsImageIsOnTheDisk) {
-  disk_ = CopyDisk(0);
+  disk_ = ReplicaDisk(0);
   Set(100, "one");
   Evict();
   EXPECT_EQ(store_.size(), 1u) << "it is not acknowledged";
@@ -236,7 +237,7 @@ TEST_F(DiskBookTest, AnActorLeavesMemoryOnlyWhenItsImageIsOnTheDisk) {
 }
 
 TEST_F(DiskBookTest, ASlowReadBringsBackNeitherAnOldStateNorAnErasedActor) {
-  disk_ = CopyDisk(0);
+  disk_ = ReplicaDisk(0);
   for (const bool erased : {false, true}) {
     Set(100, "old");
     Set(101, "other");
@@ -253,7 +254,7 @@ TEST_F(DiskBookTest, ASlowReadBringsBackNeitherAnOldStateNorAnErasedActor) {
   }
 }
 
-TEST(ChangeList, CoversNoCopyThatLeftBeforeItBegan) {
+TEST(ChangeList, CoversNoReplicaThatLeftBeforeItBegan) {
   ChangeList list;
   DiskWrite write;
   write.mark = {1, 10};
@@ -271,7 +272,7 @@ TEST(ChangeList, CoversNoCopyThatLeftBeforeItBegan) {
   EXPECT_FALSE(list.Covers({1, 25}, {1, 25}));
 }
 
-TEST(ChangeList, CoversNoCopyThatHasWhatThisDiskLost) {
+TEST(ChangeList, CoversNoReplicaThatHasWhatThisDiskLost) {
   ChangeList list({1, 5}, true, {1, 10});
   list.OnChecked({3, 1});
   EXPECT_TRUE(list.Covers({1, 10}, {1, 11}));
@@ -279,9 +280,9 @@ TEST(ChangeList, CoversNoCopyThatHasWhatThisDiskLost) {
   EXPECT_TRUE(list.Covers({3, 1}, {3, 1}));
 }
 
-TEST(CopyDisk, CountsWhatIsWrittenUpToTheNumberThatIsDone) {
+TEST(ReplicaDisk, CountsWhatIsWrittenUpToTheNumberThatIsDone) {
   ActorStore store;
-  CopyDisk disk(1000);
+  ReplicaDisk disk(1000);
   for (uint64_t seq = 1; seq <= 3; ++seq) disk.Record({}, {}, store, 1, {1, seq});
   ReplicaEffects out;
   disk.Take(absl::Seconds(5), out);
@@ -295,9 +296,9 @@ TEST(CopyDisk, CountsWhatIsWrittenUpToTheNumberThatIsDone) {
   EXPECT_EQ(disk.waiting_since(), std::nullopt);
 }
 
-TEST(CopyDisk, ALateReceiptOfACheckpointSaysNothingOfTheLog) {
+TEST(ReplicaDisk, ALateReceiptOfACheckpointSaysNothingOfTheLog) {
   ActorStore store;
-  CopyDisk disk(1000);
+  ReplicaDisk disk(1000);
   disk.Record({}, {}, store, 1, {1, 1});
   for (int i = 0; i < 2; ++i) disk.Checkpoint({}, store, 1, {1, 1});
   ReplicaEffects out;
@@ -307,9 +308,9 @@ TEST(CopyDisk, ALateReceiptOfACheckpointSaysNothingOfTheLog) {
   EXPECT_EQ(disk.written(), Version());
 }
 
-TEST(CopyDisk, OfANewLineageErasesWhatThereIsWithItsFirstWrite) {
+TEST(ReplicaDisk, OfANewLineageErasesWhatThereIsWithItsFirstWrite) {
   ActorStore store;
-  CopyDisk disk(1000);
+  ReplicaDisk disk(1000);
   disk.Record({}, {}, store, 1, {1, 1});
   disk.BeginAnew();
   disk.Record({}, {}, store, 2, {2, 1});

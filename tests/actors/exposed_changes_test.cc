@@ -1,5 +1,5 @@
-// Tests that no copy of a shard gets an effect without its cause, although actors of one shard call
-// each other before their changes are acknowledged (docs/protocol.md P6.24).
+// Tests that no replica of a shard gets an effect without its cause, although actors of one shard
+// call each other before their changes are acknowledged (docs/protocol.md P6.24).
 #include <gtest/gtest.h>
 
 #include <string>
@@ -11,17 +11,17 @@
 namespace troupe {
 namespace {
 
-// Returns true if a copy that is catching up, and could be elected primary, ever has only one of
+// Returns true if a replica that is catching up, and could be elected primary, ever has only one of
 // two changes that were made together. Each change fills a chunk of the snapshot.
 bool LearnerHasAHalf(const ReplicaMutations& mutations) {
   ReplicaCluster cluster(3, 3, {.mutations = &mutations});
-  const CopyId primary = cluster.primary();
-  cluster.cut_off = {cluster.Backup(0), cluster.Backup(1)};
+  const ReplicaId primary = cluster.primary();
+  cluster.cut_off = {cluster.Follower(0), cluster.Follower(1)};
   cluster.Write(primary, "cause", std::string(kChunkBytes, 'x'), 1);
   cluster.Write(primary, "effect", std::string(kChunkBytes, 'x'), 2);
   for (int i = 0; i < 200 && cluster.entry().elr.empty(); ++i)
     cluster.Advance(absl::Milliseconds(25));
-  const CopyId learner = cluster.entry().elr.at(0);
+  const ReplicaId learner = cluster.entry().elr.at(0);
   cluster.cut_off.erase(learner);
   bool half = false;
   for (int i = 0; i < 200 && !Contains(cluster.entry().isr, learner); ++i) {

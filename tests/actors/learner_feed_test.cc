@@ -58,7 +58,7 @@ TEST(LearnerFeed, SendsTheSameChunksAgainAfterALostLink) {
 
 using Need = LearnerSlots::Need;
 
-std::vector<LearnerSlots::Slot> TakeAll(LearnerSlots& slots, CopyId node) {
+std::vector<LearnerSlots::Slot> TakeAll(LearnerSlots& slots, ReplicaId node) {
   std::vector<LearnerSlots::Slot> taken;
   for (ShardId shard = 0; shard < LearnerSlots::kPerNode; ++shard) {
     taken.push_back(slots.Take(node, shard, Need::kToBeWhole));

@@ -9,7 +9,7 @@ namespace troupe {
 namespace {
 
 const absl::Time kLater = kStart + absl::Seconds(1);
-constexpr CopyId kSelf = 9;
+constexpr ReplicaId kSelf = 9;
 
 TEST(GrantsGiven, AreWaitedForButNotOnesOwn) {
   GrantsGiven grants;
@@ -41,7 +41,7 @@ TEST(GrantsGiven, ToWhoIsDeadOrHandedOverAreVoid) {
   EXPECT_EQ(grants.WaitUntil(kSelf) == kLater, !kHasMutations);
 }
 
-// Copy 1 was the primary until epoch 6, and got a new lease as the primary of epoch 8. A late
+// Replica 1 was the primary until epoch 6, and got a new lease as the primary of epoch 8. A late
 // Void() cancels its leases up to epoch 6. The lease of epoch 8 must stay valid.
 TEST(GrantsGiven, ToWhomLedAgainSinceCount) {
   GrantsGiven grants;

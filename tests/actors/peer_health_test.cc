@@ -10,61 +10,61 @@ namespace troupe {
 namespace {
 
 constexpr absl::Duration kLeast = absl::Milliseconds(300);
-constexpr CopyId kCopy = 7;
+constexpr ReplicaId kReplica = 7;
 
-TEST(PeerHealth, WaitNoLessThanAskedForAQuickCopy) {
+TEST(PeerHealth, WaitNoLessThanAskedForAQuickReplica) {
   PeerHealth times;
-  EXPECT_EQ(times.Limit(kStart, kCopy, kLeast), kLeast);
-  times.OnAnswer(kStart, kCopy, absl::Milliseconds(1));
-  EXPECT_EQ(times.Limit(kStart, kCopy, kLeast), kLeast);
+  EXPECT_EQ(times.Limit(kStart, kReplica, kLeast), kLeast);
+  times.OnAnswer(kStart, kReplica, absl::Milliseconds(1));
+  EXPECT_EQ(times.Limit(kStart, kReplica, kLeast), kLeast);
 }
 
-TEST(PeerHealth, WaitLongerForACopyThatWasSlowLatelyAndForgetIt) {
+TEST(PeerHealth, WaitLongerForAReplicaThatWasSlowLatelyAndForgetIt) {
   PeerHealth times;
-  times.OnAnswer(kStart, kCopy, absl::Milliseconds(200));
-  times.OnAnswer(kStart + absl::Seconds(1), kCopy, absl::Milliseconds(1));
-  EXPECT_EQ(times.Limit(kStart + absl::Seconds(1), kCopy, kLeast), absl::Milliseconds(800));
-  EXPECT_EQ(times.Limit(kStart, kCopy + 1, kLeast), kLeast)
+  times.OnAnswer(kStart, kReplica, absl::Milliseconds(200));
+  times.OnAnswer(kStart + absl::Seconds(1), kReplica, absl::Milliseconds(1));
+  EXPECT_EQ(times.Limit(kStart + absl::Seconds(1), kReplica, kLeast), absl::Milliseconds(800));
+  EXPECT_EQ(times.Limit(kStart, kReplica + 1, kLeast), kLeast)
       << "only the slow node gets a longer limit";
   for (int second = 6; second < 20; second += 6) {
-    times.OnAnswer(kStart + absl::Seconds(second), kCopy, absl::Milliseconds(1));
+    times.OnAnswer(kStart + absl::Seconds(second), kReplica, absl::Milliseconds(1));
   }
-  EXPECT_EQ(times.Limit(kStart + absl::Seconds(20), kCopy, kLeast), kLeast);
+  EXPECT_EQ(times.Limit(kStart + absl::Seconds(20), kReplica, kLeast), kLeast);
 }
 
-TEST(PeerHealth, DoubleTheLimitEachTimeACopyWasGivenUpAndAnsweredAfterAll) {
+TEST(PeerHealth, DoubleTheLimitEachTimeAReplicaWasGivenUpAndAnsweredAfterAll) {
   PeerHealth times;
-  times.OnGivenUp(kCopy);
+  times.OnGivenUp(kReplica);
   // Two shards give up waiting for the same node. When the node answers after all, its time limit
   // must be doubled once, not once for each shard.
-  times.OnGivenUp(kCopy);
-  EXPECT_EQ(times.Limit(kStart, kCopy, kLeast), kLeast)
+  times.OnGivenUp(kReplica);
+  EXPECT_EQ(times.Limit(kStart, kReplica, kLeast), kLeast)
       << "the node may be dead, so its limit must not grow";
-  times.OnAnswer(kStart, kCopy, absl::Milliseconds(1));
-  EXPECT_EQ(times.Limit(kStart, kCopy, kLeast), 2 * kLeast);
-  times.OnGivenUp(kCopy);
-  times.OnAnswer(kStart, kCopy, absl::Milliseconds(1));
-  EXPECT_EQ(times.Limit(kStart, kCopy, kLeast), 4 * kLeast);
-  EXPECT_EQ(times.Limit(kStart + absl::Minutes(2), kCopy, kLeast), kLeast);
+  times.OnAnswer(kStart, kReplica, absl::Milliseconds(1));
+  EXPECT_EQ(times.Limit(kStart, kReplica, kLeast), 2 * kLeast);
+  times.OnGivenUp(kReplica);
+  times.OnAnswer(kStart, kReplica, absl::Milliseconds(1));
+  EXPECT_EQ(times.Limit(kStart, kReplica, kLeast), 4 * kLeast);
+  EXPECT_EQ(times.Limit(kStart + absl::Minutes(2), kReplica, kLeast), kLeast);
 }
 
 TEST(PeerHealth, NeverWaitForLongerThanGossipNeedsToFindADeath) {
   PeerHealth times;
-  times.OnAnswer(kStart, kCopy, absl::Seconds(20));
-  EXPECT_EQ(times.Limit(kStart, kCopy, kLeast), absl::Seconds(1.5));
-  EXPECT_EQ(times.Limit(kStart, kCopy, absl::Seconds(5)), absl::Seconds(5));
+  times.OnAnswer(kStart, kReplica, absl::Seconds(20));
+  EXPECT_EQ(times.Limit(kStart, kReplica, kLeast), absl::Seconds(1.5));
+  EXPECT_EQ(times.Limit(kStart, kReplica, absl::Seconds(5)), absl::Seconds(5));
 }
 
-// Plays rounds in which kCopy and a third node need these times for their answers. Returns whether
-// kCopy is slow afterwards.
+// Plays rounds in which kReplica and a third node need these times for their answers. Returns
+// whether kReplica is slow afterwards.
 bool IsSlowAfter(PeerHealth& health, absl::Time& now, int rounds, int ms, int ms_of_third = 1) {
   for (int i = 0; i < rounds; ++i) {
     health.OnOwnTick(absl::ZeroDuration());
-    health.OnFrameAnswered(kCopy, absl::Milliseconds(ms));
-    health.OnFrameAnswered(kCopy + 1, absl::Milliseconds(ms_of_third));
+    health.OnFrameAnswered(kReplica, absl::Milliseconds(ms));
+    health.OnFrameAnswered(kReplica + 1, absl::Milliseconds(ms_of_third));
     health.Judge(now += absl::Milliseconds(200));
   }
-  return health.IsSlow(kCopy, PeerHealth::Kept::kInMemory);
+  return health.IsSlow(kReplica, PeerHealth::Kept::kInMemory);
 }
 
 TEST(PeerHealth, FindsANodeSlowOnlyIfItIsMuchWorseThanTheOthersForAWhile) {
@@ -81,7 +81,7 @@ TEST(PeerHealth, ComparesABusyNodeWithOtherBusyOnes) {
   absl::Time now = kStart;
   const auto is_slow_beside = [&](int ms_of_busy) {
     for (int i = 0; i < 20; ++i) {
-      health.OnBatchesAnswered(kCopy + 2, absl::Milliseconds(ms_of_busy));
+      health.OnBatchesAnswered(kReplica + 2, absl::Milliseconds(ms_of_busy));
       if (IsSlowAfter(health, now, 1, 200)) return true;
     }
     return false;

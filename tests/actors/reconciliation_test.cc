@@ -1,4 +1,4 @@
-// Tests of reconciliation: a new primary compares the reports of all copies, and finds the actors
+// Tests of reconciliation: a new primary compares the reports of all replicas, and finds the actors
 // whose states differ.
 #include "troupe/actors/replication/reconciliation.h"
 
@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "some_updates.h"
-#include "troupe/actors/replication/backup.h"
+#include "troupe/actors/replication/follower.h"
 
 namespace troupe {
 namespace {
@@ -19,8 +19,8 @@ void Put(ActorStore& store, const std::string& key, Version version,
             ActorStore::Outcome::kApplied);
 }
 
-// Returns the report that a copy with this store sends to a new primary.
-CopyReport ReportOf(const ActorStore& store) { return {store.mark(), store.ListAboveMark()}; }
+// Returns the report that a replica with this store sends to a new primary.
+ReplicaReport ReportOf(const ActorStore& store) { return {store.mark(), store.ListAboveMark()}; }
 
 std::vector<ActorId> Differing(const ActorStore& own, const ActorStore& other) {
   return DifferingActors(own, {ReportOf(other)});
@@ -28,8 +28,8 @@ std::vector<ActorId> Differing(const ActorStore& own, const ActorStore& other) {
 
 class Reconciliation : public testing::Test {
  protected:
-  // Gives both copies the same version of the actor "old". Both copies know that all in-sync
-  // copies have this version.
+  // Gives both replicas the same version of the actor "old". Both replicas know that all in-sync
+  // replicas have this version.
   Reconciliation() {
     for (ActorStore* store : {&own_, &other_}) {
       Put(*store, "old", {1, 5});
@@ -51,7 +51,7 @@ TEST_F(Reconciliation, FindsWhatOnlyThePrimaryHas) {
   EXPECT_EQ(Differing(own_, other_), (std::vector{Named("a"), Named("old")}));
 }
 
-TEST_F(Reconciliation, FindsWhatOnlyAnotherCopyHas) {
+TEST_F(Reconciliation, FindsWhatOnlyAnotherReplicaHas) {
   Put(other_, "a", {1, 6});
   Put(other_, "old", {1, 7});
   EXPECT_EQ(Differing(own_, other_), (std::vector{Named("a"), Named("old")}));
@@ -95,24 +95,24 @@ TEST(ReportAssembly, IsWholeWithAllChunksInOrderAndWithNothingElse) {
 }
 
 // A new primary's first batch can be huge, because it has the whole state of each actor on which
-// the replicas differ. A backup must apply nothing until all chunks of the batch have arrived.
-TEST_F(Reconciliation, ACopyTakesABatchWithAnyNumberOfChunksOnlyAsAWhole) {
-  CopyState copy(0, 2, {});
-  Backup backup(copy);
+// the replicas differ. A follower must apply nothing until all chunks of the batch have arrived.
+TEST_F(Reconciliation, AReplicaTakesABatchWithAnyNumberOfChunksOnlyAsAWhole) {
+  ReplicaState replica(0, 2, {});
+  Follower follower(replica);
   const auto send = [&](ReplicaBody body) {
     ReplicaEffects out;
-    backup.OnMessage(absl::UnixEpoch(),
-                     {.epoch = 1, .primary = 1, .target = 2, .body = std::move(body)}, out);
+    follower.OnMessage(absl::UnixEpoch(),
+                       {.epoch = 1, .primary = 1, .target = 2, .body = std::move(body)}, out);
   };
   send(ReportRequest{.request = 1});
   constexpr uint32_t kChunks = 5000;
   for (uint32_t chunk = 0; chunk < kChunks; ++chunk) {
-    ASSERT_EQ(copy.store.size(), 0u);
+    ASSERT_EQ(replica.store.size(), 0u);
     const Updates update = UpdatesOf({.actor = Named(std::to_string(chunk)), .version = {1, 1}});
     send(Batch{1, chunk, kChunks, update});
-    send(Batch{1, chunk, kChunks, update});  // A repeated chunk does not count twice.
+    send(Batch{1, chunk, kChunks, update});  // A duplicate chunk does not count twice.
   }
-  EXPECT_EQ(copy.store.size(), kChunks);
+  EXPECT_EQ(replica.store.size(), kChunks);
 }
 
 }  // namespace

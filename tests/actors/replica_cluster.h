@@ -1,5 +1,5 @@
-// ReplicaCluster: all copies of one shard, for unit tests. The test itself delivers the messages
-// between the copies, and applies the copies' commands to the register, which holds the cluster
+// ReplicaCluster: all replicas of one shard, for unit tests. The test itself delivers the messages
+// between the replicas, and applies the replicas' commands to the register, which holds the cluster
 // map.
 //
 // The test also advances the time. Messages are encoded and decoded as in production. The state of
@@ -22,7 +22,7 @@
 
 namespace troupe {
 
-// The actors that one copy has in memory while it is the primary. The state of each actor is a
+// The actors that one replica has in memory while it is the primary. The state of each actor is a
 // text.
 class WordActors : public ActorSource {
  public:
@@ -60,7 +60,7 @@ class WordActors : public ActorSource {
 
 class ReplicaCluster {
  public:
-  struct Copy {
+  struct Member {
     std::unique_ptr<WordActors> actors = std::make_unique<WordActors>();
     std::unique_ptr<ShardReplica> replica;
     HeldTokens tokens;
@@ -83,26 +83,26 @@ class ReplicaCluster {
     config.shards = 1;
     config.replicas = replicas;
     state = Found({1, 1}, config, founders);
-    for (CopyId i = 1; i <= static_cast<CopyId>(nodes); ++i) AddCopy(i);
+    for (ReplicaId i = 1; i <= static_cast<ReplicaId>(nodes); ++i) AddReplica(i);
     ShowMap();
     Run();
   }
 
-  void AddCopy(CopyId id) {
-    Copy& copy = copies[id];
-    copy.replica = std::make_unique<ShardReplica>(0, id, options_, *copy.actors);
+  void AddReplica(ReplicaId id) {
+    Member& member = members[id];
+    member.replica = std::make_unique<ShardReplica>(0, id, options_, *member.actors);
   }
 
   void SetPace(HeartbeatPace pace) {
-    for (auto& [id, copy] : copies) copy.replica->SetPace(pace);
+    for (auto& [id, member] : members) member.replica->SetPace(pace);
   }
 
   const ShardEntry& entry() const { return state.shards[0]; }
-  CopyId primary() const { return entry().primary; }
-  Copy& Leader() { return copies.at(primary()); }
-  // Returns an in-sync copy that is not the primary. `which` counts these copies from 0.
-  CopyId Backup(int which = 0) const {
-    for (CopyId id : entry().isr) {
+  ReplicaId primary() const { return entry().primary; }
+  Member& Leader() { return members.at(primary()); }
+  // Returns an in-sync replica that is not the primary. `which` counts these replicas from 0.
+  ReplicaId Follower(int which = 0) const {
+    for (ReplicaId id : entry().isr) {
       if (id != primary() && which-- == 0) return id;
     }
     return 0;
@@ -114,19 +114,19 @@ class ReplicaCluster {
     state = applied->state;
     return true;
   }
-  void ExcludeCopy(CopyId id, Exclude::Grounds grounds = Exclude::Grounds::kEvidence) {
+  void MarkNodeDown(ReplicaId id, MarkDown::Grounds grounds = MarkDown::Grounds::kEvidence) {
     const NodeEntry& node = *state.FindBoot(id);
-    ASSERT_TRUE(Do(Exclude{node.name, node.boot, node.generation, grounds}));
+    ASSERT_TRUE(Do(MarkDown{node.name, node.boot, node.readmissions, grounds}));
   }
 
   void ShowMap() {
-    for (auto& [id, copy] : copies) {
+    for (auto& [id, member] : members) {
       if (!cut_off.contains(id)) ShowMapTo(id);
     }
   }
-  void ShowMapTo(CopyId id) {
+  void ShowMapTo(ReplicaId id) {
     ReplicaEffects out;
-    copies.at(id).replica->OnMap(now, ViewOf(state, 0, id), out);
+    members.at(id).replica->OnMap(now, ViewOf(state, 0, id), out);
     Take(id, out);
   }
 
@@ -138,30 +138,30 @@ class ReplicaCluster {
       while (!network.empty()) DeliverOne();
       if (!register_down) ApplyProposed();
     }
-    FAIL() << "the copies still send messages after many rounds";
+    FAIL() << "the replicas still send messages after many rounds";
   }
   void ApplyProposed() {
     for (Command& command : std::exchange(proposed, {})) Do(command);
     ShowMap();
   }
   void Collect() {
-    for (auto& [id, copy] : copies) {
+    for (auto& [id, member] : members) {
       ReplicaEffects out;
-      copy.replica->EndLoopTurn(now, out);
-      for (CopyId peer : copy.replica->Peers()) {
-        if (copy.replica->HasUnsent(peer)) copy.replica->CollectFor(now, peer, out);
-        copy.replica->CollectSnapshotFor(now, peer, kChunkBytes, out);
+      member.replica->EndLoopTurn(now, out);
+      for (ReplicaId peer : member.replica->Peers()) {
+        if (member.replica->HasUnsent(peer)) member.replica->CollectFor(now, peer, out);
+        member.replica->CollectSnapshotFor(now, peer, kChunkBytes, out);
       }
       Take(id, out);
     }
   }
   bool Confirm() {
     bool any = false;
-    for (auto& [id, copy] : copies) {
-      if (!copy.confirm.has_value() || register_down || cut_off.contains(id)) continue;
+    for (auto& [id, member] : members) {
+      if (!member.confirm.has_value() || register_down || cut_off.contains(id)) continue;
       ReplicaEffects out;
-      copy.replica->OnReadConfirmed(now, *std::exchange(copy.confirm, std::nullopt),
-                                    ViewOf(state, 0, id), out);
+      member.replica->OnReadConfirmed(now, *std::exchange(member.confirm, std::nullopt),
+                                      ViewOf(state, 0, id), out);
       Take(id, out);
       any = true;
     }
@@ -170,9 +170,9 @@ class ReplicaCluster {
   void Advance(absl::Duration by, absl::Duration step = absl::Milliseconds(25)) {
     for (absl::Time end = now + by; now < end;) {
       now += step;
-      for (auto& [id, copy] : copies) {
+      for (auto& [id, member] : members) {
         ReplicaEffects out;
-        copy.replica->Tick(now, absl::ZeroDuration(), out);
+        member.replica->Tick(now, absl::ZeroDuration(), out);
         Take(id, out);
       }
       Run();
@@ -182,80 +182,82 @@ class ReplicaCluster {
   void DeliverOne() {
     auto [from, to, message] = std::move(network.front());
     network.pop_front();
-    if (cut_off.contains(from) || cut_off.contains(to) || !copies.contains(to)) return;
+    if (cut_off.contains(from) || cut_off.contains(to) || !members.contains(to)) return;
     ++delivered;
     std::string bytes;
     message.AppendTo(bytes);
     std::string_view in = bytes;
     ReplicaEffects out;
-    copies.at(to).replica->OnMessage(now, from, ReplicaMessage::Take(in), out);
+    members.at(to).replica->OnMessage(now, from, ReplicaMessage::Take(in), out);
     Take(to, out);
   }
 
-  // ---- Calls at one copy. Write() and Read() return a token of the call. With this token,
+  // ---- Calls at one replica. Write() and Read() return a token of the call. With this token,
   // Starts a call that appends `word` to the actor `key` on the replica `at`. Pass the returned
   // token to Released() to find out whether the call has been answered.
-  HoldToken Write(CopyId at, const std::string& key, const std::string& word, uint64_t sequence) {
-    Copy& copy = copies.at(at);
-    EXPECT_TRUE(copy.replica->Admit(CallKind::kMutating).ok());
+  HoldToken Write(ReplicaId at, const std::string& key, const std::string& word,
+                  uint64_t sequence) {
+    Member& member = members.at(at);
+    EXPECT_TRUE(member.replica->Admit(CallKind::kMutating).ok());
     ActorId id{7, key};
-    auto& actor = copy.actors->Get(*copy.replica, id);
+    auto& actor = member.actors->Get(*member.replica, id);
     if (!actor.answers.Find(sequence)) {
       actor.words += word;
       actor.answers.Add(sequence, "done");
-      copy.actors->Change(*copy.replica, id);
+      member.actors->Change(*member.replica, id);
     }
     return Hold(at, id, {});
   }
-  HoldToken Read(CopyId at, const std::string& key) {
+  HoldToken Read(ReplicaId at, const std::string& key) {
     ReplicaEffects out;
-    ReadTicket ticket = copies.at(at).replica->StartRead(now, out);
+    ReadTicket ticket = members.at(at).replica->StartRead(now, out);
     Take(at, out);
     return Hold(at, {7, key}, ticket);
   }
-  HoldToken Hold(CopyId at, const ActorId& id, ReadTicket ticket) {
+  HoldToken Hold(ReplicaId at, const ActorId& id, ReadTicket ticket) {
     ReplicaEffects out;
     HoldToken token = ++last_token_;
-    Copy& copy = copies.at(at);
-    copy.tokens.Hold(*copy.replica, token, id,
-                     copy.replica->serving() && copy.actors->Get(*copy.replica, id).dirty, ticket);
+    Member& member = members.at(at);
+    member.tokens.Hold(*member.replica, token, id,
+                       member.replica->serving() && member.actors->Get(*member.replica, id).dirty,
+                       ticket);
     Take(at, out);
     return token;
   }
-  bool Released(CopyId at, HoldToken token) const {
-    const auto& released = copies.at(at).tokens.released;
+  bool Released(ReplicaId at, HoldToken token) const {
+    const auto& released = members.at(at).tokens.released;
     return std::find(released.begin(), released.end(), token) != released.end();
   }
-  std::string Words(CopyId at, const std::string& key) const {
-    const StoredActor* actor = copies.at(at).replica->store().Find({7, key});
+  std::string Words(ReplicaId at, const std::string& key) const {
+    const StoredActor* actor = members.at(at).replica->store().Find({7, key});
     return actor == nullptr ? "-" : *actor->state;
   }
 
-  void Take(CopyId from, ReplicaEffects& out) {
-    Copy& copy = copies.at(from);
+  void Take(ReplicaId from, ReplicaEffects& out) {
+    Member& member = members.at(from);
     for (auto& sent : out.send) network.push_back({from, sent.to, std::move(sent.message)});
-    copy.tokens.AfterStep(*copy.replica, now, out);
+    member.tokens.AfterStep(*member.replica, now, out);
     for (ServingChange change : out.serving) {
-      if (change == ServingChange::kStop) copy.actors->Drop();
-      copy.serving.push_back(change);
+      if (change == ServingChange::kStop) member.actors->Drop();
+      member.serving.push_back(change);
     }
     if (!cut_off.contains(from)) {
       proposed.insert(proposed.end(), out.propose.begin(), out.propose.end());
     }
-    if (out.confirm_read.has_value()) copy.confirm = out.confirm_read;
+    if (out.confirm_read.has_value()) member.confirm = out.confirm_read;
   }
 
   struct Sent {
-    CopyId from;
-    CopyId to;
+    ReplicaId from;
+    ReplicaId to;
     ReplicaMessage message;
   };
   absl::Time now = absl::UnixEpoch() + absl::Hours(1);
   ClusterState state;
-  std::map<CopyId, Copy> copies;
+  std::map<ReplicaId, Member> members;
   std::deque<Sent> network;
   std::vector<Command> proposed;
-  std::set<CopyId> cut_off;
+  std::set<ReplicaId> cut_off;
   size_t delivered = 0;  // How many messages have arrived.
   bool register_down = false;
 

@@ -1,4 +1,4 @@
-// Describes the messages between copies, for the output of tests.
+// Describes the messages between replicas, for the output of tests.
 #pragma once
 
 #include "absl/strings/str_cat.h"

@@ -148,7 +148,7 @@ TEST_F(RouterTest, IsAtRestWhenAllThatWaitedHasEnded) {
 // A shard is lost when all its replicas are gone. If its actor types keep no state, the cluster
 // recreates the shard at once (P3.21). So a call to a lost shard must wait a little before it
 // fails.
-TEST_F(RouterTest, WaitsForALostShardThatBeginsAnew) {
+TEST_F(RouterTest, WaitsForALostShardThatBeginsAgain) {
   SetShards(ShardState::kLost, 0);
   Call(absl::Seconds(30));
   world_.RunFor(absl::Milliseconds(500));

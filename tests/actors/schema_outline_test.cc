@@ -86,7 +86,7 @@ TEST(SchemaOutline, OfAVersionWithMoreFits) {
               IsEmpty());
 }
 
-TEST(SchemaOutline, MayNameFieldsAnewAndWhatIsNoLongerUsed) {
+TEST(SchemaOutline, MayNameFieldsAgainAndWhatIsNoLongerUsed) {
   EXPECT_THAT(Conflict(kFirst, R"(
     interface A {
       deposit @0 (units :UInt64, by :Text) -> (balance :UInt64);

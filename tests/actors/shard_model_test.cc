@@ -1,9 +1,9 @@
-// Tests the copies of one shard by long sequences of random steps, called walks. All rules of the
+// Tests the replicas of one shard by long sequences of random steps, called walks. All rules of the
 // protocol must hold in every walk. If a test switches off one rule, a walk must find an error.
 //
 // Half of the walks begin with a prepared situation, because purely random walks rarely find errors
-// in leases. Examples of such situations: the primary has leases, and is cut off and excluded; a
-// learner is about to become an in-sync copy; a shard is being handed over; one backup is two
+// in leases. Examples of such situations: the primary has leases, and is cut off and marked down; a
+// learner is about to become an in-sync replica; a shard is being handed over; one follower is two
 // batches ahead of the others; the primary hears of a lease late. TROUPE_WALK_STEPS sets the number
 // of steps, TROUPE_WALK_SEED the seed.
 #include <chrono>
@@ -79,7 +79,7 @@ std::vector<Step> Prefix(Random& random, int which) {
   };
   auto write = [&](uint32_t actor) { add(Act::kCall, 1, 129 + 2 * actor, 1 | (1 << 12)); };
   switch (which) {
-    case 0:  // The primary has leases, and is cut off and excluded.
+    case 0:  // The primary has leases, and is cut off and marked down.
       write(0), work(false), work(false);
       add(Act::kIsolate, 0, 1, 1 | Draw(random));
       break;
@@ -89,13 +89,13 @@ std::vector<Step> Prefix(Random& random, int which) {
       add(Act::kIsolate, 0, 1, Draw(random));
       work(false), work(false);
       break;
-    case 2:  // The primary is excluded, and the next epoch gets learners at once.
+    case 2:  // The primary is marked down, and the next epoch gets learners at once.
       add(Act::kIsolate, 0, 1, 1);
       work(true);
       for (uint32_t i = 0; i < 5; ++i) add(Act::kAddLearner, i, 1);
       work(true), work(false), work(false);
       break;
-    // The primary begins to hand the shard over to another copy. In some walks, that copy has
+    // The primary begins to hand the shard over to another replica. In some walks, that replica has
     // already become the primary, and the old primary does not know it.
     case 3:
       add(Act::kMove, 0, Draw(random));
@@ -109,7 +109,7 @@ std::vector<Step> Prefix(Random& random, int which) {
         add(Act::kApply, 0, 0, 1);
       }
       break;
-    case 4:  // One backup has two batches that another backup does not have.
+    case 4:  // One follower has two batches that another follower does not have.
       write(0), add(Act::kCollect, 0, 0, 0), add(Act::kPump, 3);
       write(1), add(Act::kCollect, 0, 0, 0), add(Act::kPump, 3);
       add(Act::kIsolate, 0, 1, 1);
@@ -127,7 +127,7 @@ std::vector<Step> Prefix(Random& random, int which) {
       write(0), work(false), work(false);
       add(Act::kReadAtOld, 0, 0, 1);
       break;
-    case 6: {  // The preferred primary comes back, and is about to become an in-sync copy.
+    case 6: {  // The preferred primary comes back, and is about to become an in-sync replica.
       uint32_t node = rejoin();
       work(false), add(Act::kTick, 0), add(Act::kTick, 1), add(Act::kTick, 2);
       if (random.Below(2)) add(Act::kApply, 0, 1, 1);
@@ -137,7 +137,7 @@ std::vector<Step> Prefix(Random& random, int which) {
       if (random.Below(2)) add(Act::kIsolate, 0, 1, 1), add(Act::kPartition, node, 0, ~0u);
       break;
     }
-    // The node that should normally be the shard's primary rejoins as a backup, and grants a read
+    // The node that should normally be the shard's primary rejoins as a follower, and grants a read
     // lease to the current primary. The lease expires before the rejoined node is elected.
     case 7: {
       uint32_t node = rejoin();
@@ -151,8 +151,8 @@ std::vector<Step> Prefix(Random& random, int which) {
       add(Act::kReadAtOld, 0, 0, 1);
       break;
     }
-    // Only one backup has the newest batch. This backup becomes the primary, but does not send the
-    // batch to the other copies yet.
+    // Only one follower has the newest batch. This follower becomes the primary, but does not send
+    // the batch to the other replicas yet.
     case 8:
       write(0), add(Act::kCollect, 0, Draw(random), 0), add(Act::kPump, 1);
       add(Act::kIsolate, 0, 1, 1);
@@ -162,14 +162,14 @@ std::vector<Step> Prefix(Random& random, int which) {
       for (int i = 0; i < 2; ++i) {
         add(Act::kCall, 1, 128, 1 | (1 << 12));
         for (uint32_t node = 0; node < 5; ++node) add(Act::kConfirm, node, 1);
-        add(Act::kExclude, 0, 1, 1), show();
+        add(Act::kMarkDown, 0, 1, 1), show();
         for (int k = 0; k < 4; ++k) work(false), add(Act::kTime, 4, 1);
       }
       add(Act::kCall, 1, 128, 1 | (1 << 12));
       break;
-    case 10: {  // A copy gets in sync before its disk has the data. Then only this disk is left.
+    case 10: {  // A replica gets in sync before its disk has the data. Then only this disk is left.
       uint32_t node = Draw(random) % 5;
-      add(Act::kExclude, node, 0, 1), show(), work(true);
+      add(Act::kMarkDown, node, 0, 1), show(), work(true);
       write(0), work(false), work(false);
       add(Act::kRejoin, node), work(true);
       add(Act::kAddLearner, node, 1), show();
@@ -182,7 +182,7 @@ std::vector<Step> Prefix(Random& random, int which) {
       add(Act::kCrash, node, 1, kNothingWritten), add(Act::kRejoin, node);
       for (int i = 0; i < 3; ++i) work(true);
       for (int i = 0; i < 2; ++i) {
-        add(Act::kCrash, 0, 0, kNothingWritten | 3), add(Act::kExclude, 0, 1, 1), show();
+        add(Act::kCrash, 0, 0, kNothingWritten | 3), add(Act::kMarkDown, 0, 1, 1), show();
         for (int k = 0; k < 4; ++k) work(true), add(Act::kTime, 4, 1);
       }
       add(Act::kCall, 1, 128, 1 | (1 << 12));
@@ -210,14 +210,14 @@ std::vector<Step> Prefix(Random& random, int which) {
       add(Act::kReadAtOld, 0, 0, 1);
       add(Act::kHeal), add(Act::kPump, 20);
       break;
-    // The next primary waits for the end of leases. Meanwhile other copies join, and later one of
+    // The next primary waits for the end of leases. Meanwhile other replicas join, and later one of
     // them becomes the primary.
     default: {
       add(Act::kIsolate, 0, 1, 1), show(), work(false);
       rejoin();
       for (uint32_t i = 0; i < 5; ++i) add(Act::kAddLearner, i, 1);
       work(true), work(false), work(true), work(true);
-      add(Act::kCrash, 0, 3, 3), add(Act::kExclude, 0, 1, 1);
+      add(Act::kCrash, 0, 3, 3), add(Act::kMarkDown, 0, 1, 1);
       show(), work(false), work(false), work(false);
       write(0), work(false), work(false);
       add(Act::kReadAtOld, 0, 0, 1);
@@ -335,7 +335,7 @@ void ExpectHolds(bool durable) {
 }
 
 TEST(ShardModel, HoldsUnderRandomWalks) { ExpectHolds(false); }
-TEST(ShardModel, HoldsUnderRandomWalksWhenCopiesAreOnDisk) { ExpectHolds(true); }
+TEST(ShardModel, HoldsUnderRandomWalksWhenReplicasAreOnDisk) { ExpectHolds(true); }
 
 struct BrokenRule {
   const char* name;

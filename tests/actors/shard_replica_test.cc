@@ -1,4 +1,4 @@
-// Tests of ShardReplica: an answer is sent only when no failover can undo it, and only one copy
+// Tests of ShardReplica: an answer is sent only when no failover can undo it, and only one replica
 // answers.
 #include "troupe/actors/replication/shard_replica.h"
 
@@ -10,14 +10,14 @@
 namespace troupe {
 namespace {
 
-bool Serves(const ReplicaCluster& cluster, CopyId id) {
-  return cluster.copies.at(id).replica->serving();
+bool Serves(const ReplicaCluster& cluster, ReplicaId id) {
+  return cluster.members.at(id).replica->serving();
 }
-bool Failed(const ReplicaCluster& cluster, CopyId at, HoldToken token) {
-  return std::ranges::count(cluster.copies.at(at).tokens.failed, token) > 0;
+bool Failed(const ReplicaCluster& cluster, ReplicaId at, HoldToken token) {
+  return std::ranges::count(cluster.members.at(at).tokens.failed, token) > 0;
 }
-CopyId NotInSync(const ReplicaCluster& cluster) {
-  for (const auto& [id, copy] : cluster.copies) {
+ReplicaId NotInSync(const ReplicaCluster& cluster) {
+  for (const auto& [id, member] : cluster.members) {
     if (!Contains(cluster.entry().isr, id)) return id;
   }
   return 0;
@@ -26,16 +26,16 @@ CopyId NotInSync(const ReplicaCluster& cluster) {
 TEST(ShardReplica, ServesAfterFounding) {
   ReplicaCluster cluster(3);
   EXPECT_TRUE(Serves(cluster, cluster.primary()));
-  EXPECT_FALSE(Serves(cluster, cluster.Backup()));
+  EXPECT_FALSE(Serves(cluster, cluster.Follower()));
 }
 
-TEST(ShardReplica, AnswersWhenAllInSyncCopiesHaveIt) {
+TEST(ShardReplica, AnswersWhenAllInSyncReplicasHaveIt) {
   ReplicaCluster cluster(3);
   HoldToken token = cluster.Write(cluster.primary(), "a", "x", 1);
   EXPECT_FALSE(cluster.Released(cluster.primary(), token));
   cluster.Run();
   EXPECT_TRUE(cluster.Released(cluster.primary(), token));
-  for (CopyId id : cluster.entry().isr) EXPECT_EQ(cluster.Words(id, "a"), "x");
+  for (ReplicaId id : cluster.entry().isr) EXPECT_EQ(cluster.Words(id, "a"), "x");
 }
 
 TEST(ShardReplica, AloneAnswersAtOnce) {
@@ -47,19 +47,19 @@ TEST(ShardReplica, AloneAnswersAtOnce) {
 
 TEST(ShardReplica, HoldsAnswersBelowMinIsrUntilALearnerHasJoined) {
   ReplicaCluster cluster(4);
-  CopyId first = cluster.Backup(0), second = cluster.Backup(1), learner = NotInSync(cluster);
-  CopyId primary = cluster.primary();
+  ReplicaId first = cluster.Follower(0), second = cluster.Follower(1), learner = NotInSync(cluster);
+  ReplicaId primary = cluster.primary();
   HoldToken token = cluster.Write(primary, "a", "x", 1);
-  for (CopyId gone : {first, second}) cluster.cut_off.insert(gone);
-  cluster.ExcludeCopy(first);
-  cluster.ExcludeCopy(second);
+  for (ReplicaId gone : {first, second}) cluster.cut_off.insert(gone);
+  cluster.MarkNodeDown(first);
+  cluster.MarkNodeDown(second);
   cluster.ShowMap();
   cluster.Run();
-  EXPECT_EQ(cluster.entry().isr, CopySet{primary});
-  EXPECT_FALSE(cluster.Released(primary, token)) << "only one copy has the change";
-  EXPECT_EQ(cluster.copies.at(primary).replica->Admit(CallKind::kMutating).code(),
+  EXPECT_EQ(cluster.entry().isr, ReplicaSet{primary});
+  EXPECT_FALSE(cluster.Released(primary, token)) << "only one replica has the change";
+  EXPECT_EQ(cluster.members.at(primary).replica->Admit(CallKind::kMutating).code(),
             absl::StatusCode::kFailedPrecondition);
-  EXPECT_TRUE(cluster.copies.at(primary).replica->Admit(CallKind::kReadOnly).ok());
+  EXPECT_TRUE(cluster.members.at(primary).replica->Admit(CallKind::kReadOnly).ok());
   ASSERT_TRUE(cluster.Do(AddLearner{0, cluster.entry().epoch, learner}));
   cluster.ShowMap();
   cluster.Advance(absl::Milliseconds(200));
@@ -70,26 +70,26 @@ TEST(ShardReplica, HoldsAnswersBelowMinIsrUntilALearnerHasJoined) {
 
 TEST(ShardReplica, CarriesAnsweredWritesAndTheirRecordsOverAFailover) {
   ReplicaCluster cluster(3);
-  CopyId old = cluster.primary();
+  ReplicaId old = cluster.primary();
   cluster.Write(old, "a", "x", 1);
   cluster.Run();
   cluster.cut_off.insert(old);
-  cluster.ExcludeCopy(old);
+  cluster.MarkNodeDown(old);
   cluster.ShowMap();
   cluster.Advance(absl::Milliseconds(300));
-  CopyId next = cluster.primary();
+  ReplicaId next = cluster.primary();
   ASSERT_NE(next, old);
   ASSERT_TRUE(Serves(cluster, next));
   EXPECT_EQ(cluster.Words(next, "a"), "x");
   HoldToken retry = cluster.Write(next, "a", "x", 1);
   cluster.Run();
   EXPECT_TRUE(cluster.Released(next, retry));
-  EXPECT_EQ(cluster.Words(next, "a"), "x") << "the repeated call must not change the state again";
+  EXPECT_EQ(cluster.Words(next, "a"), "x") << "the retried call must not change the state again";
 }
 
-TEST(ShardReplica, BringsAllCopiesToTheNewPrimarysState) {
+TEST(ShardReplica, BringsAllReplicasToTheNewPrimarysState) {
   ReplicaCluster cluster(3);
-  CopyId old = cluster.primary(), a = cluster.Backup(0), b = cluster.Backup(1);
+  ReplicaId old = cluster.primary(), a = cluster.Follower(0), b = cluster.Follower(1);
   cluster.Write(old, "both", "x", 1);
   cluster.Run();
   cluster.cut_off.insert(b);
@@ -99,7 +99,7 @@ TEST(ShardReplica, BringsAllCopiesToTheNewPrimarysState) {
   EXPECT_EQ(cluster.Words(a, "one"), "y");
   EXPECT_EQ(cluster.Words(b, "one"), "-");
   cluster.cut_off = {old};
-  cluster.ExcludeCopy(old);
+  cluster.MarkNodeDown(old);
   cluster.ShowMap();
   cluster.Advance(absl::Milliseconds(300));
   EXPECT_TRUE(Serves(cluster, cluster.primary()));
@@ -107,13 +107,13 @@ TEST(ShardReplica, BringsAllCopiesToTheNewPrimarysState) {
   EXPECT_EQ(cluster.Words(a, "both"), "x");
 }
 
-// Makes one backup differ from the new primary, and returns this backup. To do so, excludes the old
-// primary from the cluster without telling it, lets it write to `key`, and delivers the write only
-// to backup number `which` (counted from 0).
-CopyId WritesToOneBackup(ReplicaCluster& cluster, const std::string& key, int which) {
-  const CopyId old = cluster.primary();
-  cluster.ExcludeCopy(old);
-  const CopyId one = cluster.Backup(which);
+// Makes one follower differ from the new primary, and returns this follower. To do so, marks the
+// old primary down without telling it, lets it write to `key`, and delivers the write only to
+// follower number `which` (counted from 0).
+ReplicaId WritesToOneFollower(ReplicaCluster& cluster, const std::string& key, int which) {
+  const ReplicaId old = cluster.primary();
+  cluster.MarkNodeDown(old);
+  const ReplicaId one = cluster.Follower(which);
   cluster.Write(old, key, "x", 1);
   cluster.Collect();
   std::erase_if(cluster.network, [&](const auto& sent) { return sent.to != one; });
@@ -123,15 +123,15 @@ CopyId WritesToOneBackup(ReplicaCluster& cluster, const std::string& key, int wh
   return one;
 }
 
-TEST(ShardReplica, ComparesItselfWithEveryCopyInSync) {
+TEST(ShardReplica, ComparesItselfWithEveryReplicaInSync) {
   for (int which : {0, 1}) {
     ReplicaCluster cluster(4, 4);
-    const CopyId one = WritesToOneBackup(cluster, "a", which);
+    const ReplicaId one = WritesToOneFollower(cluster, "a", which);
     cluster.ShowMap();
     cluster.Advance(absl::Milliseconds(300));
     ASSERT_TRUE(Serves(cluster, cluster.primary()));
     EXPECT_TRUE(Contains(cluster.entry().isr, one));
-    EXPECT_EQ(cluster.Words(one, "a"), "-") << "backup " << which;
+    EXPECT_EQ(cluster.Words(one, "a"), "-") << "follower " << which;
   }
 }
 
@@ -148,13 +148,13 @@ TEST(ShardReplica, TakesAnActorOverWithAllThatIsKnownOfIt) {
   live.answers =
       SomeAnswers(ActorBooks{{.agenda = {SetOf(kSavepointTable)}}, begun}.Encode(cluster.now));
   cluster.Run();
-  // Makes the copies differ, so that the new primary must send the whole actor.
-  WritesToOneBackup(cluster, actor.key, 0);
+  // Makes the replicas differ, so that the new primary must send the whole actor.
+  WritesToOneFollower(cluster, actor.key, 0);
   cluster.ShowMap();
   cluster.Advance(absl::Milliseconds(300));
   ASSERT_EQ(cluster.entry().isr.size(), 3u);
-  for (CopyId copy : cluster.entry().isr) {
-    const StoredActor& held = *cluster.copies.at(copy).replica->store().Find(actor);
+  for (ReplicaId member : cluster.entry().isr) {
+    const StoredActor& held = *cluster.members.at(member).replica->store().Find(actor);
     EXPECT_EQ(*held.state, "w");
     const ActorBooks books = ActorBooks::Read(held.books, held.written);
     EXPECT_TRUE(books.summary.agenda.has_savepoint() && books.begun);
@@ -162,20 +162,20 @@ TEST(ShardReplica, TakesAnActorOverWithAllThatIsKnownOfIt) {
 }
 
 // A new primary asks the other replicas which actor versions they have. One replica answers, is
-// excluded from the cluster, and returns as a learner (a replica that must catch up). The primary
+// marked down, and returns as a learner (a replica that must catch up). The primary
 // sees only the final cluster map. It must not trust the old answer, and must compare the replica's
 // actors again.
-TEST(ShardReplica, ComparesACopyAnewThatLeftWhileItCollected) {
+TEST(ShardReplica, ComparesAReplicaAgainThatLeftWhileItCollected) {
   ReplicaCluster cluster(4, 4);
-  const CopyId left = WritesToOneBackup(cluster, "a", 0);
-  const CopyId primary = cluster.primary(), late = cluster.Backup(1);
+  const ReplicaId left = WritesToOneFollower(cluster, "a", 0);
+  const ReplicaId primary = cluster.primary(), late = cluster.Follower(1);
   cluster.cut_off.insert(late);
   cluster.ShowMap();
-  cluster.Run();  // The copy `left` has sent its report, `late` has not.
+  cluster.Run();  // The replica `left` has sent its report, `late` has not.
   ASSERT_FALSE(Serves(cluster, primary));
-  cluster.ExcludeCopy(left);
+  cluster.MarkNodeDown(left);
   const NodeEntry node = *cluster.state.FindBoot(left);
-  ASSERT_TRUE(cluster.Do(Readmit{node.name, node.boot, node.generation}));
+  ASSERT_TRUE(cluster.Do(Readmit{node.name, node.boot, node.readmissions}));
   ASSERT_TRUE(cluster.Do(AddLearner{0, cluster.entry().epoch, left}));
   cluster.cut_off.erase(late);
   cluster.ShowMap();
@@ -185,13 +185,13 @@ TEST(ShardReplica, ComparesACopyAnewThatLeftWhileItCollected) {
   EXPECT_EQ(cluster.Words(left, "a"), "-");
 }
 
-// A new primary repeats its request for a copy's report until the report arrives. So the copy may
-// get a repeated request late, when the primary already serves calls. The copy must then stay in
-// sync.
-TEST(ShardReplica, AReportThatIsAskedForAgainLeavesACopyInSync) {
+// A new primary retries its request for a replica's report until the report arrives. So the replica
+// may get a retried request late, when the primary already serves calls. The replica must then stay
+// in sync.
+TEST(ShardReplica, AReportThatIsAskedForAgainLeavesAReplicaInSync) {
   ReplicaCluster cluster(3);
   cluster.cut_off = {cluster.primary()};
-  cluster.ExcludeCopy(cluster.primary());
+  cluster.MarkNodeDown(cluster.primary());
   cluster.ShowMap();
   std::vector<ReplicaCluster::Sent> requests;
   for (const auto& sent : cluster.network) {
@@ -199,7 +199,7 @@ TEST(ShardReplica, AReportThatIsAskedForAgainLeavesACopyInSync) {
   }
   ASSERT_FALSE(requests.empty());
   cluster.Advance(absl::Milliseconds(300));
-  const CopyId primary = cluster.primary();
+  const ReplicaId primary = cluster.primary();
   ASSERT_TRUE(Serves(cluster, primary));
   cluster.network.insert(cluster.network.end(), requests.begin(), requests.end());
   cluster.Run();
@@ -210,21 +210,21 @@ TEST(ShardReplica, AReportThatIsAskedForAgainLeavesACopyInSync) {
 
 TEST(ShardReplica, FailsWhatItHeldWhenAnotherLeads) {
   ReplicaCluster cluster(3);
-  CopyId old = cluster.primary();
+  ReplicaId old = cluster.primary();
   HoldToken token = cluster.Write(old, "a", "x", 1);
-  cluster.ExcludeCopy(old);
+  cluster.MarkNodeDown(old);
   cluster.ShowMapTo(old);
   EXPECT_TRUE(Failed(cluster, old, token));
-  EXPECT_EQ(cluster.copies.at(old).serving.back(), ServingChange::kStop);
-  EXPECT_FALSE(cluster.copies.at(old).replica->Admit(CallKind::kReadOnly).ok());
+  EXPECT_EQ(cluster.members.at(old).serving.back(), ServingChange::kStop);
+  EXPECT_FALSE(cluster.members.at(old).replica->Admit(CallKind::kReadOnly).ok());
 }
 
 TEST(ShardReplica, StopsWhenItIsRejected) {
   ReplicaCluster cluster(3);
-  CopyId old = cluster.primary(), backup = cluster.Backup();
-  cluster.ExcludeCopy(old);
-  // The backup promises to follow the new epoch. The old primary does not know that epoch yet.
-  cluster.ShowMapTo(backup);
+  ReplicaId old = cluster.primary(), follower = cluster.Follower();
+  cluster.MarkNodeDown(old);
+  // The follower promises to follow the new epoch. The old primary does not know that epoch yet.
+  cluster.ShowMapTo(follower);
   HoldToken token = cluster.Write(old, "a", "x", 1);
   cluster.Collect();
   while (!cluster.network.empty()) cluster.DeliverOne();
@@ -235,22 +235,22 @@ TEST(ShardReplica, StopsWhenItIsRejected) {
 
 TEST(ShardReplica, RefusesWhatIsMeantForAnotherProcess) {
   ReplicaCluster cluster(3);
-  CopyId primary = cluster.primary(), backup = cluster.Backup();
+  ReplicaId primary = cluster.primary(), follower = cluster.Follower();
   cluster.Write(primary, "a", "x", 1);
   cluster.Collect();
   for (auto& sent : cluster.network) {
-    if (sent.to != backup) continue;
+    if (sent.to != follower) continue;
     sent.message.target = 99;  // The boot number of an earlier process of this node.
     ReplicaEffects out;
-    cluster.copies.at(backup).replica->OnMessage(cluster.now, primary, sent.message, out);
+    cluster.members.at(follower).replica->OnMessage(cluster.now, primary, sent.message, out);
     EXPECT_TRUE(out.send.empty());
   }
-  EXPECT_EQ(cluster.Words(backup, "a"), "-");
+  EXPECT_EQ(cluster.Words(follower, "a"), "-");
 }
 
 TEST(ShardReplica, RemovesASilentMemberAndOnlyThenAnswers) {
   ReplicaCluster cluster(3);
-  CopyId primary = cluster.primary(), silent = cluster.Backup();
+  ReplicaId primary = cluster.primary(), silent = cluster.Follower();
   cluster.cut_off.insert(silent);
   HoldToken token = cluster.Write(primary, "a", "x", 1);
   cluster.Advance(absl::Milliseconds(250));
@@ -262,19 +262,19 @@ TEST(ShardReplica, RemovesASilentMemberAndOnlyThenAnswers) {
 
 TEST(ShardReplica, DoesNotTakeItsOwnStallForSilence) {
   ReplicaCluster cluster(3);
-  CopyId primary = cluster.primary();
+  ReplicaId primary = cluster.primary();
   cluster.now += absl::Seconds(10);
   ReplicaEffects out;
-  cluster.copies.at(primary).replica->Tick(cluster.now, absl::Seconds(10), out);
+  cluster.members.at(primary).replica->Tick(cluster.now, absl::Seconds(10), out);
   EXPECT_TRUE(out.propose.empty());
 }
 
 TEST(ShardReplica, SeesSilenceThatBeganAfterAStallOfItsOwn) {
   ReplicaCluster cluster(3);
-  CopyId primary = cluster.primary(), silent = cluster.Backup();
+  ReplicaId primary = cluster.primary(), silent = cluster.Follower();
   cluster.now += absl::Seconds(10);
   // Tells the primary that its own process was paused for 10 s.
-  cluster.copies.at(primary).replica->OnStalled(absl::Seconds(10));
+  cluster.members.at(primary).replica->OnStalled(absl::Seconds(10));
   cluster.cut_off.insert(silent);
   HoldToken token = cluster.Write(primary, "a", "x", 1);
   cluster.Advance(absl::Milliseconds(400));
@@ -282,10 +282,10 @@ TEST(ShardReplica, SeesSilenceThatBeganAfterAStallOfItsOwn) {
 }
 
 // Lets 25 ms pass at the primary. Its commands stay in `cluster.proposed`.
-void TickWithoutVoters(ReplicaCluster& cluster, CopyId primary) {
+void TickWithoutVoters(ReplicaCluster& cluster, ReplicaId primary) {
   cluster.now += absl::Milliseconds(25);
   ReplicaEffects out;
-  cluster.copies.at(primary).replica->Tick(cluster.now, absl::ZeroDuration(), out);
+  cluster.members.at(primary).replica->Tick(cluster.now, absl::ZeroDuration(), out);
   cluster.Take(primary, out);
   cluster.Collect();
   while (!cluster.network.empty()) cluster.DeliverOne();
@@ -293,13 +293,13 @@ void TickWithoutVoters(ReplicaCluster& cluster, CopyId primary) {
 
 TEST(ShardReplica, CountsThePendingIsrUntilAMapShowsItsOutcome) {
   ReplicaCluster cluster(3);
-  CopyId primary = cluster.primary(), silent = cluster.Backup();
+  ReplicaId primary = cluster.primary(), silent = cluster.Follower();
   cluster.cut_off.insert(silent);
   cluster.register_down = true;
   HoldToken token = cluster.Write(primary, "a", "x", 1);
   for (int i = 0; i < 30; ++i) TickWithoutVoters(cluster, primary);
   ASSERT_GE(cluster.proposed.size(), 2u)
-      << "the primary must repeat its proposal until it knows the outcome";
+      << "the primary must retry its proposal until it knows the outcome";
   EXPECT_EQ(Describe(cluster.proposed.front()), Describe(cluster.proposed.back()));
   EXPECT_FALSE(cluster.Released(primary, token));
   cluster.register_down = false;
@@ -307,10 +307,10 @@ TEST(ShardReplica, CountsThePendingIsrUntilAMapShowsItsOutcome) {
   EXPECT_TRUE(cluster.Released(primary, token));
 }
 
-// Adds a learner (a copy that catches up) and brings it up to date. The command that would make it
-// an in-sync copy is lost.
-void ProposeALearner(ReplicaCluster& cluster, CopyId& learner) {
-  const CopyId primary = cluster.primary();
+// Adds a learner (a replica that catches up) and brings it up to date. The command that would make
+// it an in-sync replica is lost.
+void ProposeALearner(ReplicaCluster& cluster, ReplicaId& learner) {
+  const ReplicaId primary = cluster.primary();
   learner = NotInSync(cluster);
   ASSERT_TRUE(cluster.Do(AddLearner{0, 1, learner}));
   cluster.register_down = true;
@@ -322,9 +322,9 @@ void ProposeALearner(ReplicaCluster& cluster, CopyId& learner) {
   cluster.register_down = false;
 }
 
-TEST(ShardReplica, WithdrawsACopyThatFellSilentBeforeItJoined) {
+TEST(ShardReplica, WithdrawsAReplicaThatFellSilentBeforeItJoined) {
   ReplicaCluster cluster(4);
-  CopyId primary = cluster.primary(), learner = 0;
+  ReplicaId primary = cluster.primary(), learner = 0;
   ASSERT_NO_FATAL_FAILURE(ProposeALearner(cluster, learner));
   cluster.ShowMap();
   HoldToken token = cluster.Write(primary, "a", "x", 1);
@@ -337,37 +337,37 @@ TEST(ShardReplica, WithdrawsACopyThatFellSilentBeforeItJoined) {
   EXPECT_TRUE(cluster.Released(primary, token));
 }
 
-TEST(ShardReplica, NeedsAProposedCopyHoweverLongTheVotersAreSilent) {
+TEST(ShardReplica, NeedsAProposedReplicaHoweverLongTheVotersAreSilent) {
   for (const bool gives_up : MutationOffAndOn()) {
     ReplicaMutations mutations;
     mutations.pending_times_out = gives_up;
     ReplicaOptions options;
     options.mutations = &mutations;
     ReplicaCluster cluster(4, 3, options);
-    CopyId primary = cluster.primary(), learner = 0;
+    ReplicaId primary = cluster.primary(), learner = 0;
     ASSERT_NO_FATAL_FAILURE(ProposeALearner(cluster, learner));
     cluster.register_down = true;
     HoldToken token = cluster.Write(primary, "a", "x", 1);
-    // A backup is silent for a while, so that the primary has something else to propose.
-    const CopyId backup = cluster.Backup();
-    cluster.cut_off.insert(backup);
+    // A follower is silent for a while, so that the primary has something else to propose.
+    const ReplicaId follower = cluster.Follower();
+    cluster.cut_off.insert(follower);
     for (int i = 0; i < 40; ++i) TickWithoutVoters(cluster, primary);
-    cluster.cut_off.erase(backup);
-    cluster.copies.at(primary).replica->OnPeerConnected(backup);
+    cluster.cut_off.erase(follower);
+    cluster.members.at(primary).replica->OnPeerConnected(follower);
     for (int i = 0; i < 40; ++i) TickWithoutVoters(cluster, primary);
     EXPECT_EQ(cluster.Released(primary, token), gives_up);
   }
 }
 
-TEST(ShardReplica, WaitsNoMoreForACopyThatDiedBeforeItJoined) {
+TEST(ShardReplica, WaitsNoMoreForAReplicaThatDiedBeforeItJoined) {
   ReplicaCluster cluster(4);
-  CopyId primary = cluster.primary(), learner = 0;
+  ReplicaId primary = cluster.primary(), learner = 0;
   ASSERT_NO_FATAL_FAILURE(ProposeALearner(cluster, learner));
   HoldToken token = cluster.Write(primary, "a", "x", 1);
   cluster.Run();
   EXPECT_FALSE(cluster.Released(primary, token))
       << "the learner may be in sync by now, so its acknowledgement is needed";
-  cluster.ExcludeCopy(learner);
+  cluster.MarkNodeDown(learner);
   cluster.ShowMap();
   cluster.Run();
   EXPECT_TRUE(cluster.Released(primary, token));
@@ -377,11 +377,11 @@ TEST(ShardReplica, BeginsANewLineageEmpty) {
   ReplicaCluster cluster(2, 2);
   cluster.Write(cluster.primary(), "a", "x", 1);
   cluster.Run();
-  for (CopyId id : {1, 2}) cluster.ExcludeCopy(id);
+  for (ReplicaId id : {1, 2}) cluster.MarkNodeDown(id);
   ASSERT_TRUE(cluster.Do(DeclareLost{0, 1, cluster.entry().epoch}));
-  for (CopyId id : {1, 2}) {
+  for (ReplicaId id : {1, 2}) {
     const NodeEntry node = *cluster.state.FindBoot(id);
-    ASSERT_TRUE(cluster.Do(Readmit{node.name, node.boot, node.generation}));
+    ASSERT_TRUE(cluster.Do(Readmit{node.name, node.boot, node.readmissions}));
   }
   cluster.ShowMap();
   ASSERT_TRUE(cluster.Do(Recover{0, 1}));
@@ -390,7 +390,7 @@ TEST(ShardReplica, BeginsANewLineageEmpty) {
   ASSERT_TRUE(Serves(cluster, cluster.primary()));
   EXPECT_EQ(cluster.Words(cluster.primary(), "a"), "-");
   cluster.Write(cluster.primary(), "a", "y", 2);
-  CopyId other = 3 - cluster.primary();
+  ReplicaId other = 3 - cluster.primary();
   ASSERT_TRUE(cluster.Do(AddLearner{0, cluster.entry().epoch, other}));
   cluster.ShowMap();
   cluster.Advance(absl::Milliseconds(300));
@@ -412,19 +412,19 @@ TEST(ShardReplica, SendsHeartbeatsAtTheSameMomentsWheneverItsLastBatchWas) {
 
 // ---- Reads and leases
 
-// Makes one read at the primary. A primary asks its backups for read leases only after it has had a
-// read.
+// Makes one read at the primary. A primary asks its followers for read leases only after it has had
+// a read.
 void BeginToRead(ReplicaCluster& cluster) {
   const HoldToken token = cluster.Read(cluster.primary(), "a");
   cluster.Run();
   ASSERT_TRUE(cluster.Released(cluster.primary(), token));
 }
 
-// Cuts the primary off and excludes it from the cluster, without proof that its process is dead.
+// Cuts the primary off and marks it down, without proof that its process is dead.
 // Returns true if the next primary serves at once, without waiting for old leases to expire.
 bool FailsOverAtOnce(ReplicaCluster& cluster) {
   cluster.cut_off.insert(cluster.primary());
-  cluster.ExcludeCopy(cluster.primary());
+  cluster.MarkNodeDown(cluster.primary());
   cluster.ShowMap();
   cluster.Run();
   return Serves(cluster, cluster.primary());
@@ -432,7 +432,7 @@ bool FailsOverAtOnce(ReplicaCluster& cluster) {
 
 TEST(ShardReplica, DoesNotWaitIfNobodyHasRead) {
   ReplicaCluster cluster(3);
-  const CopyId old = cluster.primary();
+  const ReplicaId old = cluster.primary();
   cluster.Write(old, "a", "x", 1);
   cluster.Advance(absl::Milliseconds(100));
   EXPECT_TRUE(FailsOverAtOnce(cluster));
@@ -441,12 +441,12 @@ TEST(ShardReplica, DoesNotWaitIfNobodyHasRead) {
   EXPECT_FALSE(cluster.Released(old, stale));
 }
 
-TEST(ShardReplica, AnswersAFirstReadWhenAllCopiesHaveGranted) {
+TEST(ShardReplica, AnswersAFirstReadWhenAllReplicasHaveGranted) {
   ReplicaCluster cluster(3);
   cluster.register_down = true;
   const HoldToken first = cluster.Read(cluster.primary(), "a");
   const HoldToken second = cluster.Read(cluster.primary(), "b");
-  ASSERT_EQ(cluster.network.size(), 2u) << "one heartbeat for each backup";
+  ASSERT_EQ(cluster.network.size(), 2u) << "one heartbeat for each follower";
   for (int i = 0; i < 3; ++i) cluster.DeliverOne();
   EXPECT_FALSE(cluster.Released(cluster.primary(), first));
   cluster.DeliverOne();
@@ -456,9 +456,9 @@ TEST(ShardReplica, AnswersAFirstReadWhenAllCopiesHaveGranted) {
   EXPECT_FALSE(cluster.Leader().confirm.has_value()) << "the voters are not asked";
 }
 
-TEST(ShardReplica, AsksTheVotersIfACopyDoesNotGrantForAFirstRead) {
+TEST(ShardReplica, AsksTheVotersIfAReplicaDoesNotGrantForAFirstRead) {
   ReplicaCluster cluster(3);
-  cluster.cut_off.insert(cluster.Backup());
+  cluster.cut_off.insert(cluster.Follower());
   const HoldToken token = cluster.Read(cluster.primary(), "a");
   cluster.Run();
   EXPECT_FALSE(cluster.Released(cluster.primary(), token));
@@ -480,7 +480,7 @@ TEST(ShardReplica, StopsAskingForLeasesWhenReadsHaveStopped) {
   EXPECT_TRUE(FailsOverAtOnce(cluster));
 }
 
-// Lets the primary renew its read leases, then cuts it off and excludes it from the cluster.
+// Lets the primary renew its read leases, then cuts it off and marks it down.
 // Returns how long the next primary waits before it serves. Checks that the old primary's leases
 // have expired by then.
 absl::Duration WaitForLeases(ReplicaCluster& cluster) {
@@ -507,11 +507,11 @@ TEST(ShardReplica, KeepsShortLeasesWithoutAGapAndWaitsOnlyForThem) {
   EXPECT_LE(WaitForLeases(cluster), absl::Milliseconds(125));
 }
 
-TEST(ShardReplica, AsksSlowCopiesForLongLeases) {
+TEST(ShardReplica, AsksSlowReplicasForLongLeases) {
   PeerHealth times;
   ReplicaCluster cluster(3, 3, {.health = &times});
   cluster.SetPace({.short_leases = true});
-  for (int i : {0, 1}) times.OnAnswer(cluster.now, cluster.Backup(i), absl::Milliseconds(60));
+  for (int i : {0, 1}) times.OnAnswer(cluster.now, cluster.Follower(i), absl::Milliseconds(60));
   BeginToRead(cluster);
   EXPECT_GT(WaitForLeases(cluster), absl::Milliseconds(150));
 }
@@ -531,7 +531,7 @@ TEST(ShardReplica, AnswersAReadAfterItsShortLeasesHaveEndedAndThenAsksForLongOne
   EXPECT_GT(WaitForLeases(cluster), absl::Milliseconds(150));
 }
 
-// Returns how many messages the copies exchange in a second, after they have had a second to come
+// Returns how many messages the replicas exchange in a second, after they have had a second to come
 // to rest.
 size_t MessagesPerSecond(ReplicaCluster& cluster) {
   cluster.Advance(absl::Seconds(1));
@@ -540,14 +540,14 @@ size_t MessagesPerSecond(ReplicaCluster& cluster) {
   return cluster.delivered - before;
 }
 
-TEST(ShardReplica, RestsOnceTheCopiesKnowThatAllHaveTheLastChange) {
+TEST(ShardReplica, RestsOnceTheReplicasKnowThatAllHaveTheLastChange) {
   ReplicaCluster cluster(3);
   cluster.SetPace({.may_rest = true});
   cluster.Write(cluster.primary(), "a", "x", 1);
   cluster.Run();
   EXPECT_EQ(MessagesPerSecond(cluster), 0u);
-  for (auto& [id, copy] : cluster.copies) {
-    EXPECT_EQ(copy.replica->store().mark(), cluster.Leader().replica->position());
+  for (auto& [id, member] : cluster.members) {
+    EXPECT_EQ(member.replica->store().mark(), cluster.Leader().replica->position());
   }
 }
 
@@ -561,11 +561,11 @@ TEST(ShardReplica, DoesNotRestWhileItNeedsLeases) {
   EXPECT_EQ(MessagesPerSecond(cluster), 0u);
 }
 
-TEST(ShardReplica, AtRestRemovesACopyWhoseNodeIsSilent) {
+TEST(ShardReplica, AtRestRemovesAReplicaWhoseNodeIsSilent) {
   ReplicaCluster cluster(3);
   cluster.SetPace({.may_rest = true});
   cluster.Advance(absl::Seconds(1));
-  const CopyId silent = cluster.Backup();
+  const ReplicaId silent = cluster.Follower();
   cluster.cut_off.insert(silent);
   cluster.Leader().replica->OnPeerSilent(cluster.now, silent, absl::Milliseconds(300));
   cluster.Advance(absl::Milliseconds(25));
@@ -584,7 +584,7 @@ TEST(ShardReplica, ReadsUnderLeaseWithoutAskingAnyone) {
 // `token` stands for an answer that the primary holds back. Expects that the primary releases the
 // answer only after it can reach the register (the store of the cluster map) again.
 void ExpectHeldUntilTheRegisterAnswers(ReplicaCluster& cluster, HoldToken token) {
-  const CopyId primary = cluster.primary();
+  const ReplicaId primary = cluster.primary();
   cluster.Run();
   EXPECT_FALSE(cluster.Released(primary, token));
   cluster.register_down = false;
@@ -592,25 +592,25 @@ void ExpectHeldUntilTheRegisterAnswers(ReplicaCluster& cluster, HoldToken token)
   EXPECT_TRUE(cluster.Released(primary, token));
 }
 
-TEST(ShardReplica, ConfirmsReadsWhenOneElectableCopyHasNotGranted) {
+TEST(ShardReplica, ConfirmsReadsWhenOneElectableReplicaHasNotGranted) {
   ReplicaCluster cluster(3);
   BeginToRead(cluster);
-  CopyId primary = cluster.primary();
-  cluster.cut_off.insert(cluster.Backup());
+  ReplicaId primary = cluster.primary();
+  cluster.cut_off.insert(cluster.Follower());
   cluster.Advance(absl::Milliseconds(250));
   cluster.register_down = true;
   HoldToken token = cluster.Read(primary, "a");
   ExpectHeldUntilTheRegisterAnswers(cluster, token);
 }
 
-TEST(ShardReplica, CountsNoLeaseOfACopyWithANewerMap) {
+TEST(ShardReplica, CountsNoLeaseOfAReplicaWithANewerMap) {
   for (const bool broken : MutationOffAndOn()) {
     const ReplicaMutations mutations{.lease_on_old_map = broken};
     ReplicaCluster cluster(3, 3, {.mutations = &mutations});
     BeginToRead(cluster);
     cluster.register_down = true;
     ++cluster.state.version;
-    cluster.ShowMapTo(cluster.Backup());
+    cluster.ShowMapTo(cluster.Follower());
     cluster.Advance(absl::Milliseconds(500));
     EXPECT_EQ(cluster.Released(cluster.primary(), cluster.Read(cluster.primary(), "a")), broken);
   }
@@ -621,7 +621,7 @@ TEST(ShardReplica, AConfirmationServesNoReadThatCameAfterItsRequest) {
     const ReplicaMutations mutations{.confirmation_shared = broken};
     ReplicaCluster cluster(3, 3, {.mutations = &mutations});
     BeginToRead(cluster);
-    cluster.cut_off.insert(cluster.Backup());
+    cluster.cut_off.insert(cluster.Follower());
     cluster.Advance(absl::Milliseconds(250));
     const HoldToken first = cluster.Read(cluster.primary(), "a");
     const HoldToken second = cluster.Read(cluster.primary(), "a");
@@ -637,10 +637,10 @@ TEST(ShardReplica, AppliesNoPartOfABatch) {
     ReplicaCluster cluster(3, 3, {.mutations = &mutations});
     cluster.Write(cluster.primary(), "a", "half", 1);
     cluster.Collect();
-    const CopyId backup = cluster.network.at(0).to;
+    const ReplicaId follower = cluster.network.at(0).to;
     std::get<Batch>(cluster.network.at(0).message.body).chunks = 2;
     cluster.DeliverOne();
-    EXPECT_EQ(cluster.Words(backup, "a"), broken ? "half" : "-");
+    EXPECT_EQ(cluster.Words(follower, "a"), broken ? "half" : "-");
   }
 }
 
@@ -651,7 +651,7 @@ TEST(ShardReplica, AnswersNoPrimaryBeforeItsMapListsItsProcess) {
     cluster.Write(cluster.primary(), "a", "word", 1);
     cluster.Collect();
     cluster.network.resize(1);
-    cluster.AddCopy(cluster.network.front().to);  // It has seen no map.
+    cluster.AddReplica(cluster.network.front().to);  // It has seen no map.
     cluster.DeliverOne();
     EXPECT_EQ(cluster.network.empty(), !broken);
   }
@@ -660,7 +660,7 @@ TEST(ShardReplica, AnswersNoPrimaryBeforeItsMapListsItsProcess) {
 TEST(ShardReplica, LetsAReadWaitForTheStateItSaw) {
   ReplicaCluster cluster(3);
   BeginToRead(cluster);
-  CopyId primary = cluster.primary();
+  ReplicaId primary = cluster.primary();
   cluster.Advance(absl::Milliseconds(100));
   cluster.Write(primary, "a", "x", 1);
   HoldToken dirty = cluster.Read(primary, "a");
@@ -674,10 +674,10 @@ TEST(ShardReplica, LetsAReadWaitForTheStateItSaw) {
 TEST(ShardReplica, WaitsOutTheLeaseItGranted) {
   ReplicaCluster cluster(3);
   BeginToRead(cluster);
-  CopyId old = cluster.primary();
+  ReplicaId old = cluster.primary();
   cluster.Advance(absl::Milliseconds(100));
   cluster.cut_off.insert(old);
-  cluster.ExcludeCopy(old);
+  cluster.MarkNodeDown(old);
   cluster.ShowMap();
   cluster.Run();
   cluster.Advance(absl::Milliseconds(125));
@@ -689,10 +689,10 @@ TEST(ShardReplica, WaitsOutTheLeaseItGranted) {
 TEST(ShardReplica, DoesNotWaitForTheLeaseOfTheProvenDead) {
   ReplicaCluster cluster(3);
   BeginToRead(cluster);
-  CopyId old = cluster.primary();
+  ReplicaId old = cluster.primary();
   cluster.Advance(absl::Milliseconds(100));
   cluster.cut_off.insert(old);
-  cluster.ExcludeCopy(old, Exclude::Grounds::kProofOfDeath);
+  cluster.MarkNodeDown(old, MarkDown::Grounds::kProofOfDeath);
   cluster.ShowMap();
   cluster.Run();
   EXPECT_TRUE(Serves(cluster, cluster.primary()));
@@ -700,16 +700,17 @@ TEST(ShardReplica, DoesNotWaitForTheLeaseOfTheProvenDead) {
 
 TEST(ShardReplica, DoesNotWaitForWhoHandedOverBeforeTheLastPrimaryDied) {
   ReplicaCluster cluster(3, 3, {.leases_after_read = absl::InfiniteDuration()});
-  const CopyId first = cluster.primary();
+  const ReplicaId first = cluster.primary();
   cluster.Advance(absl::Milliseconds(100));
   ReplicaEffects out;
-  ASSERT_TRUE(cluster.copies.at(first).replica->BeginMove(cluster.now, cluster.Backup(), out).ok());
+  ASSERT_TRUE(
+      cluster.members.at(first).replica->BeginMove(cluster.now, cluster.Follower(), out).ok());
   cluster.Take(first, out);
   cluster.Run();
-  const CopyId second = cluster.primary();
+  const ReplicaId second = cluster.primary();
   ASSERT_NE(second, first);
   cluster.cut_off.insert(second);
-  cluster.ExcludeCopy(second, Exclude::Grounds::kProofOfDeath);
+  cluster.MarkNodeDown(second, MarkDown::Grounds::kProofOfDeath);
   cluster.ShowMap();
   cluster.Run();
   EXPECT_TRUE(Serves(cluster, cluster.primary()));
@@ -718,9 +719,9 @@ TEST(ShardReplica, DoesNotWaitForWhoHandedOverBeforeTheLastPrimaryDied) {
 TEST(ShardReplica, AloneAnswersOnlyNearAConfirmation) {
   ReplicaOptions options;
   ReplicaCluster cluster(2, 2, options);
-  CopyId primary = cluster.primary(), other = cluster.Backup();
+  ReplicaId primary = cluster.primary(), other = cluster.Follower();
   cluster.cut_off.insert(other);
-  cluster.ExcludeCopy(other);
+  cluster.MarkNodeDown(other);
   cluster.ShowMap();
   cluster.Advance(absl::Seconds(1));
   HoldToken sure = cluster.Write(primary, "a", "x", 1);
@@ -737,35 +738,35 @@ TEST(ShardReplica, AloneAnswersOnlyNearAConfirmation) {
 }
 
 // The primary asks the register, which holds the cluster map, whether it is still the primary.
-// Before the answer arrives, the same copy is elected again, in a later epoch.
+// Before the answer arrives, the same replica is elected again, in a later epoch.
 TEST(ShardReplica, AConfirmationOfAnEarlierEpochDoesNotCount) {
   ReplicaCluster cluster(2, 1);
-  const CopyId primary = cluster.primary();
+  const ReplicaId primary = cluster.primary();
   cluster.register_down = true;
   cluster.Advance(absl::Milliseconds(25));
   const auto earlier = std::exchange(cluster.Leader().confirm, std::nullopt);
   ASSERT_TRUE(earlier.has_value());
-  cluster.ExcludeCopy(primary);
+  cluster.MarkNodeDown(primary);
   const NodeEntry node = *cluster.state.FindBoot(primary);
-  ASSERT_TRUE(cluster.Do(Readmit{node.name, node.boot, node.generation}));
+  ASSERT_TRUE(cluster.Do(Readmit{node.name, node.boot, node.readmissions}));
   cluster.ShowMap();
   cluster.Advance(absl::Milliseconds(25));
   ASSERT_TRUE(Serves(cluster, primary));
   const HoldToken token = cluster.Write(primary, "a", "x", 1);
   ReplicaEffects out;
   const ShardView view = ViewOf(cluster.state, 0, primary);
-  cluster.copies.at(primary).replica->OnReadConfirmed(cluster.now, *earlier, view, out);
+  cluster.members.at(primary).replica->OnReadConfirmed(cluster.now, *earlier, view, out);
   cluster.Take(primary, out);
   ExpectHeldUntilTheRegisterAnswers(cluster, token);
 }
 
-// ---- Learners, which are copies that still catch up
+// ---- Learners, which are replicas that still catch up
 
 // A learner (a replica that is catching up) may have been a replica of this shard once before. A
 // delayed ack from that earlier time must not make the primary think that it has caught up.
 TEST(ShardReplica, AnAckOfAnEarlierRequestDoesNotBringALearnerIn) {
   ReplicaCluster cluster(4);
-  const CopyId primary = cluster.primary(), learner = NotInSync(cluster);
+  const ReplicaId primary = cluster.primary(), learner = NotInSync(cluster);
   cluster.Write(primary, "a", "x", 1);
   cluster.Run();
   ASSERT_TRUE(cluster.Do(AddLearner{0, 1, learner}));
@@ -773,7 +774,7 @@ TEST(ShardReplica, AnAckOfAnEarlierRequestDoesNotBringALearnerIn) {
   // Delivers all messages. Then the learner has sent its report, but the primary has not sent a
   // snapshot yet.
   while (!cluster.network.empty()) cluster.DeliverOne();
-  const ShardReplica& replica = *cluster.copies.at(primary).replica;
+  const ShardReplica& replica = *cluster.members.at(primary).replica;
   Ack ack;
   ack.sync = SyncState::kSynced;
   ack.seq = replica.position().seq;
@@ -786,7 +787,7 @@ TEST(ShardReplica, AnAckOfAnEarlierRequestDoesNotBringALearnerIn) {
                                .mark = 0,
                                .body = ack};
   ReplicaEffects out;
-  cluster.copies.at(primary).replica->OnMessage(cluster.now, learner, earlier, out);
+  cluster.members.at(primary).replica->OnMessage(cluster.now, learner, earlier, out);
   cluster.Take(primary, out);
   EXPECT_TRUE(cluster.proposed.empty());
   cluster.Advance(absl::Milliseconds(200));
@@ -796,7 +797,7 @@ TEST(ShardReplica, AnAckOfAnEarlierRequestDoesNotBringALearnerIn) {
 
 TEST(ShardReplica, BringsALearnerUpWhileWritesGoOn) {
   ReplicaCluster cluster(4);
-  CopyId primary = cluster.primary(), learner = NotInSync(cluster);
+  ReplicaId primary = cluster.primary(), learner = NotInSync(cluster);
   std::string large(3000, 'w');
   for (uint64_t i = 1; i <= 400; ++i) cluster.Write(primary, "k" + std::to_string(i), large, i);
   cluster.Run();
@@ -809,7 +810,7 @@ TEST(ShardReplica, BringsALearnerUpWhileWritesGoOn) {
     for (int k = 0; k < 5 && !cluster.network.empty(); ++k) cluster.DeliverOne();
     ReplicaEffects out;
     cluster.now += absl::Milliseconds(5);
-    cluster.copies.at(primary).replica->Tick(cluster.now, absl::ZeroDuration(), out);
+    cluster.members.at(primary).replica->Tick(cluster.now, absl::ZeroDuration(), out);
     cluster.Take(primary, out);
   }
   cluster.Advance(absl::Milliseconds(200));
@@ -821,11 +822,11 @@ TEST(ShardReplica, BringsALearnerUpWhileWritesGoOn) {
 }
 
 // Each message takes four steps to arrive, and the primary makes a write in each step. So the
-// learner (the copy that catches up) is always a few writes behind. It must still become an in-sync
-// copy (P3.8).
+// learner (the replica that catches up) is always a few writes behind. It must still become an
+// in-sync replica (P3.8).
 TEST(ShardReplica, LetsALearnerInThatIsAlwaysBehindByWhatIsUnderWay) {
   ReplicaCluster cluster(2, 1);
-  const CopyId primary = cluster.primary(), learner = NotInSync(cluster);
+  const ReplicaId primary = cluster.primary(), learner = NotInSync(cluster);
   ASSERT_TRUE(cluster.Do(AddLearner{0, 1, learner}));
   cluster.ShowMap();
   std::deque<std::pair<int, ReplicaCluster::Sent>> late;
@@ -833,9 +834,9 @@ TEST(ShardReplica, LetsALearnerInThatIsAlwaysBehindByWhatIsUnderWay) {
   for (; step < 400 && !Contains(cluster.entry().isr, learner); ++step) {
     cluster.now += absl::Milliseconds(1);
     cluster.Write(primary, "a", "x", static_cast<uint64_t>(step) + 1);
-    for (CopyId id : {primary, learner}) {
+    for (ReplicaId id : {primary, learner}) {
       ReplicaEffects out;
-      cluster.copies.at(id).replica->Tick(cluster.now, absl::ZeroDuration(), out);
+      cluster.members.at(id).replica->Tick(cluster.now, absl::ZeroDuration(), out);
       cluster.Take(id, out);
     }
     cluster.Collect();
@@ -856,23 +857,23 @@ TEST(ShardReplica, LetsALearnerInThatIsAlwaysBehindByWhatIsUnderWay) {
 
 TEST(ShardReplica, ReplacesWhatALearnerHoldsBeyondThePrimary) {
   ReplicaCluster cluster(3);
-  CopyId old = cluster.primary();
+  ReplicaId old = cluster.primary();
   cluster.Write(old, "a", "x", 1);
   cluster.Run();
-  for (CopyId id : {cluster.Backup(0), cluster.Backup(1)}) cluster.cut_off.insert(id);
-  cluster.Write(old, "a", "y", 2);  // No other copy gets this write.
+  for (ReplicaId id : {cluster.Follower(0), cluster.Follower(1)}) cluster.cut_off.insert(id);
+  cluster.Write(old, "a", "y", 2);  // No other replica gets this write.
   cluster.Write(old, "only", "z", 3);
   cluster.Collect();
   cluster.network.clear();
   EXPECT_EQ(cluster.Words(old, "a"), "xy");
   cluster.cut_off = {old};
-  cluster.ExcludeCopy(old);
+  cluster.MarkNodeDown(old);
   cluster.ShowMap();
   cluster.Advance(absl::Milliseconds(300));
   ASSERT_TRUE(Serves(cluster, cluster.primary()));
   cluster.cut_off.clear();
   const NodeEntry node = *cluster.state.FindBoot(old);
-  ASSERT_TRUE(cluster.Do(Readmit{node.name, node.boot, node.generation}));
+  ASSERT_TRUE(cluster.Do(Readmit{node.name, node.boot, node.readmissions}));
   ASSERT_TRUE(cluster.Do(AddLearner{0, cluster.entry().epoch, old}));
   cluster.ShowMap();
   cluster.Advance(absl::Milliseconds(300));
@@ -886,18 +887,18 @@ TEST(ShardReplica, ReplacesWhatALearnerHoldsBeyondThePrimary) {
 // as in sync before it gets any later changes.
 TEST(ShardReplica, ReplacesWhatALearnerHoldsBeyondByTheSnapshotAlone) {
   ReplicaCluster cluster(3);
-  const CopyId old = cluster.primary();
-  for (CopyId id : {cluster.Backup(0), cluster.Backup(1)}) cluster.cut_off.insert(id);
+  const ReplicaId old = cluster.primary();
+  for (ReplicaId id : {cluster.Follower(0), cluster.Follower(1)}) cluster.cut_off.insert(id);
   cluster.Write(old, "a", "x", 1);
   cluster.Collect();
   cluster.network.clear();
   cluster.cut_off = {old};
-  cluster.ExcludeCopy(old);
+  cluster.MarkNodeDown(old);
   cluster.ShowMap();
   cluster.Advance(absl::Milliseconds(300));
   cluster.cut_off.clear();
   const NodeEntry node = *cluster.state.FindBoot(old);
-  ASSERT_TRUE(cluster.Do(Readmit{node.name, node.boot, node.generation}));
+  ASSERT_TRUE(cluster.Do(Readmit{node.name, node.boot, node.readmissions}));
   ASSERT_TRUE(cluster.Do(AddLearner{0, cluster.entry().epoch, old}));
   cluster.ShowMap();
   // All messages arrive, except those with new changes.
@@ -924,7 +925,7 @@ TEST(ShardReplica, ReplacesWhatALearnerHoldsBeyondByTheSnapshotAlone) {
 // in OnDeactivate(). The new primary must get these last changes.
 TEST(ShardReplica, ProposesAMoveOnlyWithTheChangesThatItsBeginningCauses) {
   ReplicaCluster cluster(3);
-  const CopyId old = cluster.primary(), next = cluster.Backup();
+  const ReplicaId old = cluster.primary(), next = cluster.Follower();
   ReplicaEffects out;
   ASSERT_TRUE(cluster.Leader().replica->BeginMove(cluster.now, next, out).ok());
   ASSERT_EQ(out.serving.at(0), ServingChange::kStopAdmit);
@@ -938,18 +939,18 @@ TEST(ShardReplica, ProposesAMoveOnlyWithTheChangesThatItsBeginningCauses) {
 
 TEST(ShardReplica, ForgetsARemovedActorEverywhere) {
   ReplicaCluster cluster(3);
-  CopyId primary = cluster.primary(), backup = cluster.Backup();
+  ReplicaId primary = cluster.primary(), follower = cluster.Follower();
   cluster.Write(primary, "a", "x", 1);
   cluster.Run();
-  auto& copy = cluster.copies.at(primary);
-  copy.actors->Change(*copy.replica, {7, "a"}).gone = true;
+  auto& member = cluster.members.at(primary);
+  member.actors->Change(*member.replica, {7, "a"}).gone = true;
   cluster.Run();
-  EXPECT_EQ(cluster.Words(backup, "a"), "-");
-  // The store of each copy still has a tombstone for the removed actor. With a heartbeat, the
-  // backups learn that all in-sync copies have the tombstone, so they delete it.
+  EXPECT_EQ(cluster.Words(follower, "a"), "-");
+  // The store of each replica still has a tombstone for the removed actor. With a heartbeat, the
+  // followers learn that all in-sync replicas have the tombstone, so they delete it.
   cluster.Advance(absl::Milliseconds(200));
-  for (CopyId id : cluster.entry().isr) {
-    EXPECT_EQ(cluster.copies.at(id).replica->store().size(), 0u) << "tombstone kept by " << id;
+  for (ReplicaId id : cluster.entry().isr) {
+    EXPECT_EQ(cluster.members.at(id).replica->store().size(), 0u) << "tombstone kept by " << id;
   }
 }
 
@@ -968,7 +969,7 @@ TEST(ShardReplica, AloneAnswersTheLastOfSeveralTurnsToo) {
 
 TEST(ShardReplica, SendsTheTurnsOfOneActorInOneBatch) {
   ReplicaCluster cluster(3);
-  CopyId primary = cluster.primary();
+  ReplicaId primary = cluster.primary();
   HoldToken first = cluster.Write(primary, "a", "x", 1);
   HoldToken last = cluster.Write(primary, "a", "y", 2);
   cluster.Collect();
@@ -977,75 +978,76 @@ TEST(ShardReplica, SendsTheTurnsOfOneActorInOneBatch) {
   while (!cluster.network.empty()) cluster.DeliverOne();
   EXPECT_TRUE(cluster.Released(primary, first));
   EXPECT_TRUE(cluster.Released(primary, last));
-  for (CopyId id : cluster.entry().isr) EXPECT_EQ(cluster.Words(id, "a"), "xy");
+  for (ReplicaId id : cluster.entry().isr) EXPECT_EQ(cluster.Words(id, "a"), "xy");
 }
 
 // ---- Moving a shard to another primary
 
 TEST(ShardReplica, HandsOverWithoutAWait) {
   ReplicaCluster cluster(3);
-  CopyId old = cluster.primary(), to = cluster.Backup();
+  ReplicaId old = cluster.primary(), to = cluster.Follower();
   cluster.Advance(absl::Milliseconds(100));
   HoldToken token = cluster.Write(old, "a", "x", 1);
   ReplicaEffects out;
-  ASSERT_TRUE(cluster.copies.at(old).replica->BeginMove(cluster.now, to, out).ok());
+  ASSERT_TRUE(cluster.members.at(old).replica->BeginMove(cluster.now, to, out).ok());
   EXPECT_EQ(out.serving.back(), ServingChange::kStopAdmit);
   EXPECT_TRUE(out.propose.empty()) << "the move must not be proposed while an answer is held";
   cluster.Take(old, out);
-  EXPECT_FALSE(cluster.copies.at(old).replica->Admit(CallKind::kReadOnly).ok());
+  EXPECT_FALSE(cluster.members.at(old).replica->Admit(CallKind::kReadOnly).ok());
   cluster.Run();
   EXPECT_TRUE(cluster.Released(old, token));
   EXPECT_EQ(cluster.primary(), to);
   EXPECT_TRUE(Serves(cluster, to));
-  EXPECT_EQ(cluster.copies.at(old).serving.back(), ServingChange::kStop);
+  EXPECT_EQ(cluster.members.at(old).serving.back(), ServingChange::kStop);
   EXPECT_EQ(cluster.Words(to, "a"), "x");
 }
 
 TEST(ShardReplica, RepeatsAProposedMoveAndServesNothingMeanwhile) {
   ReplicaCluster cluster(3);
-  CopyId old = cluster.primary(), to = cluster.Backup();
+  ReplicaId old = cluster.primary(), to = cluster.Follower();
   cluster.register_down = true;
   ReplicaEffects out;
-  ASSERT_TRUE(cluster.copies.at(old).replica->BeginMove(cluster.now, to, out).ok());
-  cluster.copies.at(old).replica->EndLoopTurn(cluster.now, out);
+  ASSERT_TRUE(cluster.members.at(old).replica->BeginMove(cluster.now, to, out).ok());
+  cluster.members.at(old).replica->EndLoopTurn(cluster.now, out);
   ASSERT_EQ(out.propose.size(), 1u);
   ReplicaEffects later;
-  cluster.copies.at(old).replica->Tick(cluster.now + absl::Milliseconds(200), absl::ZeroDuration(),
-                                       later);
+  cluster.members.at(old).replica->Tick(cluster.now + absl::Milliseconds(200), absl::ZeroDuration(),
+                                        later);
   ASSERT_EQ(later.propose.size(), 1u);
   EXPECT_EQ(Describe(later.propose[0]), Describe(out.propose[0]));
-  EXPECT_FALSE(cluster.copies.at(old).replica->Admit(CallKind::kReadOnly).ok());
+  EXPECT_FALSE(cluster.members.at(old).replica->Admit(CallKind::kReadOnly).ok());
 }
 
 TEST(ShardReplica, WithdrawsAProposedMoveThatIsRefused) {
   ReplicaCluster cluster(3);
-  CopyId old = cluster.primary(), to = cluster.Backup();
+  ReplicaId old = cluster.primary(), to = cluster.Follower();
   cluster.register_down = true;
   ReplicaEffects out;
-  ASSERT_TRUE(cluster.copies.at(old).replica->BeginMove(cluster.now, to, out).ok());
+  ASSERT_TRUE(cluster.members.at(old).replica->BeginMove(cluster.now, to, out).ok());
   cluster.Take(old, out);
   const NodeEntry node = *cluster.state.FindBoot(to);
   ASSERT_TRUE(cluster.Do(Drain{node.name, node.boot}));
   cluster.register_down = false;
   cluster.Advance(absl::Milliseconds(400));
-  EXPECT_FALSE(cluster.copies.at(old).replica->Admit(CallKind::kReadOnly).ok());
+  EXPECT_FALSE(cluster.members.at(old).replica->Admit(CallKind::kReadOnly).ok());
   cluster.Advance(absl::Milliseconds(400));
   EXPECT_EQ(cluster.primary(), old);
-  EXPECT_EQ(cluster.copies.at(old).serving.back(), ServingChange::kAdmit);
-  EXPECT_TRUE(cluster.copies.at(old).replica->Admit(CallKind::kMutating).ok());
+  EXPECT_EQ(cluster.members.at(old).serving.back(), ServingChange::kAdmit);
+  EXPECT_TRUE(cluster.members.at(old).replica->Admit(CallKind::kMutating).ok());
 }
 
 TEST(ShardReplica, GivesUpAMoveThatCannotDrain) {
   ReplicaCluster cluster(3);
-  CopyId old = cluster.primary();
-  cluster.copies.at(old).actors->busy = true;
+  ReplicaId old = cluster.primary();
+  cluster.members.at(old).actors->busy = true;
   ReplicaEffects out;
-  ASSERT_TRUE(cluster.copies.at(old).replica->BeginMove(cluster.now, cluster.Backup(), out).ok());
+  ASSERT_TRUE(
+      cluster.members.at(old).replica->BeginMove(cluster.now, cluster.Follower(), out).ok());
   cluster.Take(old, out);
   cluster.Advance(absl::Seconds(6));
   EXPECT_EQ(cluster.primary(), old);
-  EXPECT_EQ(cluster.copies.at(old).serving.back(), ServingChange::kAdmit);
-  EXPECT_TRUE(cluster.copies.at(old).replica->Admit(CallKind::kMutating).ok());
+  EXPECT_EQ(cluster.members.at(old).serving.back(), ServingChange::kAdmit);
+  EXPECT_TRUE(cluster.members.at(old).replica->Admit(CallKind::kMutating).ok());
 }
 
 }  // namespace

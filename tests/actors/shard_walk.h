@@ -1,15 +1,15 @@
-// ShardWalk: runs the real code of a shard's copies through random steps and faults, and checks the
-// answers.
+// ShardWalk: runs the real code of a shard's replicas through random steps and faults, and checks
+// the answers.
 //
 // The register, which holds the cluster map, is atomic and applies real commands. Nodes get new
 // maps late, and miss some of them. Messages are lost, duplicated and reordered. Nodes crash, come
-// back empty, pause, are cut off, or are excluded although they live. Clocks differ by 1 %.
+// back empty, pause, are cut off, or are marked down although they live. Clocks differ by 1 %.
 //
 // The state of an actor is the list of calls applied to it, so any two answers can be compared. All
 // answers of an actor must be prefixes of one history. No answer may be older than an answer that
 // was given before its call began, and no call may be in the history twice.
 //
-// The copies of a durable shard have disks, which write late. After a crash the disk has only the
+// The replicas of a durable shard have disks, which write late. After a crash the disk has only the
 // first few of the waiting writes. The node comes back with this disk, or now and then with an
 // empty one.
 #pragma once
@@ -26,7 +26,7 @@
 #include "replica_words.h"
 #include "some_updates.h"
 #include "troupe/actors/replication/actor_store.h"
-#include "troupe/actors/replication/restored_copy.h"
+#include "troupe/actors/replication/restored_replica.h"
 #include "troupe/actors/replication/shard_replica.h"
 #include "troupe/actors/state/replica_mutations.h"
 
@@ -47,7 +47,7 @@ enum class Act : uint8_t {
   kMove,
   kRejoin,
   kConfirm,
-  kExclude,
+  kMarkDown,
   kCrash,
   kRestart,
   kPause,
@@ -108,7 +108,7 @@ class ShardWalk {
     int call = 0;
   };
   struct Sent {
-    CopyId from = 0;
+    ReplicaId from = 0;
     ReplicaMessage message;
     std::optional<Request> request;
   };
@@ -127,12 +127,12 @@ class ShardWalk {
     std::deque<DiskWrite> waiting;
 
     void Do(const DiskWrite& write);
-    RestoredCopy Read(absl::Time now) const;
+    RestoredReplica Read(absl::Time now) const;
   };
   struct Node {
     bool up = true;
     bool paused = false;
-    bool serving = false;  // True if the node's copy serves calls, according to its last report.
+    bool serving = false;  // True if the node's replica serves calls, according to its last report.
     Boot boot = 0;
     uint64_t nonce = 1;
     int drift = 0;
@@ -156,8 +156,8 @@ class ShardWalk {
   // ---- Simulated nodes, register and network
   absl::Time Clock(int node) const;
   bool Runs(int node) const { return nodes_[node].up && !nodes_[node].paused; }
-  int NodeOf(CopyId copy) const;  // The node that runs the copy now, or -1.
-  int OwnerOf(CopyId copy) const { return owner_.at(copy); }
+  int NodeOf(ReplicaId replica) const;  // The node that runs the replica now, or -1.
+  int OwnerOf(ReplicaId replica) const { return owner_.at(replica); }
   bool Change(const Command& command);
   void Show(int node, uint64_t version);
   void Boots(int node, Boot boot);
@@ -172,9 +172,11 @@ class ShardWalk {
   bool Deliverable(const Sent& sent, bool* dead) const;
   void Isolate(int node);
   const ShardEntry& shard() const { return register_->shards[0]; }
-  CopyId Pick(const std::vector<CopyId>& set, uint32_t r) const { return set[r % set.size()]; }
+  ReplicaId Pick(const std::vector<ReplicaId>& set, uint32_t r) const {
+    return set[r % set.size()];
+  }
   int ActingPrimary(bool old) const;
-  void ExcludeNode(int node, uint32_t r, bool at_once);
+  void MarkNodeDown(int node, uint32_t r, bool at_once);
 
   void Heal();
 
@@ -187,7 +189,7 @@ class ShardWalk {
   void Hold(int node, int call, ReadTicket ticket, std::string result);
   void Answer(int node, const Held& held);
 
-  // ---- Checks of answers and copies
+  // ---- Checks of answers and replicas
   void Fail(const std::string& what);
   void CheckStore(int node);
   void CheckSynced(int node, const ReplicaMessage& ack);
@@ -203,7 +205,7 @@ class ShardWalk {
   std::shared_ptr<const ClusterState> register_;
   std::vector<std::shared_ptr<const ClusterState>> history_;
   std::vector<Node> nodes_;
-  std::map<CopyId, int> owner_;
+  std::map<ReplicaId, int> owner_;
   std::vector<Sent> network_;
   std::vector<Command> commands_;
   std::vector<Confirmation> confirmations_;
@@ -212,7 +214,7 @@ class ShardWalk {
   // The state of a test actor is a string with one byte for each write applied to it. For each of
   // the two actors, this is the longest state that any answer has returned so far.
   std::string answered_[2];
-  std::map<Epoch, CopyId> answered_by_;
+  std::map<Epoch, ReplicaId> answered_by_;
   std::map<std::pair<ActorId, Version>, std::string> contents_;
   HoldToken last_token_ = 0;
   int temps_ = 0;

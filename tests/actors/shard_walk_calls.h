@@ -10,7 +10,7 @@
 
 namespace troupe {
 
-// The actors that a copy of the shard has in memory while it is the primary.
+// The actors that a replica of the shard has in memory while it is the primary.
 class ShardWalk::Actors final : public ActorSource {
  public:
   enum class Turn : uint8_t { kNone, kReading, kWriting };
@@ -98,7 +98,7 @@ inline void ShardWalk::Serve(int node, const Request& request, bool waits) {
   const Call& call = calls_[request.call];
   CallKind kind = call.write ? CallKind::kMutating : CallKind::kReadOnly;
   if (!n.replica->Admit(kind).ok()) return;
-  if (!n.serving) return Fail("admitted by a copy that was told to stop");
+  if (!n.serving) return Fail("admitted by a replica that was told to stop");
   for (const auto& [token, held] : n.held) {
     if (held.call == request.call) return;  // The call has run, and its answer is on its way.
   }
@@ -140,7 +140,7 @@ inline void ShardWalk::FinishTurn(int node, int which) {
   Hold(node, actor.request.call, {}, actor.calls);
 }
 
-// Writes to an actor that is created and removed again and again. The walk compares the copies of
+// Writes to an actor that is created and removed again and again. The walk compares the replicas of
 // this actor, but does not check its answers.
 inline void ShardWalk::TouchTemp(int node) {
   Node& n = nodes_[node];
@@ -165,7 +165,7 @@ inline void ShardWalk::Hold(int node, int call, ReadTicket ticket, std::string r
   Take(node, out);
 }
 
-// ---- Checks of answers and copies
+// ---- Checks of answers and replicas
 
 inline void ShardWalk::Answer(int node, const Held& held) {
   Call& call = calls_[held.call];
@@ -178,7 +178,7 @@ inline void ShardWalk::Answer(int node, const Held& held) {
       std::to_string(held.call) + " length " + std::to_string(result.size()));
   if (epoch != 0) {
     auto [by, first] = answered_by_.try_emplace(epoch, nodes_[node].boot);
-    if (by->second != nodes_[node].boot) return Fail("two copies answer in one epoch");
+    if (by->second != nodes_[node].boot) return Fail("two replicas answer in one epoch");
   }
   size_t common = std::min(result.size(), history.size());
   if (result.compare(0, common, history, 0, common) != 0) {
@@ -203,7 +203,7 @@ inline void ShardWalk::Fail(const std::string& what) {
   if (violation_.empty()) violation_ = what;
 }
 
-// Copies with equal versions of an actor must have equal contents.
+// Replicas with equal versions of an actor must have equal contents.
 inline void ShardWalk::CheckStore(int node) {
   const ActorStore& store = nodes_[node].replica->store();
   for (const Report::Entry& entry : store.ListAll()) {
@@ -229,11 +229,11 @@ inline void ShardWalk::CheckSynced(int node, const ReplicaMessage& message) {
   auto check = [&](const ActorId& id) {
     bool neither = ours.Find(id) == nullptr && primary.store().Find(id) == nullptr;
     if (!neither && ours.VersionOf(id) != primary.store().VersionOf(id)) {
-      // A learner (a copy that catches up) may have versions that the next batch of changes
-      // replaces. So it is checked only after it has become an in-sync copy.
+      // A learner (a replica that catches up) may have versions that the next batch of changes
+      // replaces. So it is checked only after it has become an in-sync replica.
       bool member = std::binary_search(shard().isr.begin(), shard().isr.end(), nodes_[node].boot);
       if (member && primary.view().entry.epoch == shard().epoch) {
-        Fail("a copy in sync differs from its primary");
+        Fail("a replica in sync differs from its primary");
       }
     }
   };

@@ -18,7 +18,7 @@ inline ShardWalk::ShardWalk(uint32_t setup, const ReplicaMutations& mutations, b
   static constexpr int kSilenceMs[] = {20, 60, 300};
   options_.times.silence = absl::Milliseconds(kSilenceMs[setup / 12 % 3]);
   options_.resend_after = absl::Milliseconds(3);
-  options_.repeat_after = absl::Milliseconds(10);
+  options_.retry_after = absl::Milliseconds(10);
   options_.times.resign = absl::Milliseconds(400);
   // In half of the random runs, primaries ask for read leases all the time, because most lease bugs
   // show only then. In the other runs, they stop asking this long after the last read.
@@ -77,8 +77,8 @@ inline void ShardWalk::Disk::Do(const DiskWrite& write) {
   for (const ActorId& gone : write.erased) images.erase(gone);
 }
 
-inline RestoredCopy ShardWalk::Disk::Read(absl::Time now) const {
-  RestoredCopy out;
+inline RestoredReplica ShardWalk::Disk::Read(absl::Time now) const {
+  RestoredReplica out;
   out.lineage = lineage;
   out.position = position;
   for (const auto& [actor, image] : images) out.store.Fill(now, *image.begin());
@@ -115,10 +115,10 @@ inline absl::Time ShardWalk::Clock(int node) const {
   return absl::FromUnixMicros(time_us_ * (100 + nodes_[node].drift) / 100);
 }
 
-inline int ShardWalk::NodeOf(CopyId copy) const {
-  auto it = owner_.find(copy);
+inline int ShardWalk::NodeOf(ReplicaId replica) const {
+  auto it = owner_.find(replica);
   if (it == owner_.end()) return -1;
-  return nodes_[it->second].boot == copy && nodes_[it->second].up ? it->second : -1;
+  return nodes_[it->second].boot == replica && nodes_[it->second].up ? it->second : -1;
 }
 
 // ---- The register and its cluster maps
@@ -140,7 +140,7 @@ inline bool ShardWalk::Change(const Command& command) {
     for (auto [name, set] : {std::pair{" isr", &shard().isr}, std::pair{" elr", &shard().elr},
                              std::pair{" learners", &shard().learners}}) {
       text += name;
-      for (CopyId copy : *set) text += " " + std::to_string(copy);
+      for (ReplicaId replica : *set) text += " " + std::to_string(replica);
     }
     Say(text);
   }
@@ -164,16 +164,17 @@ inline void ShardWalk::Show(int node, uint64_t version) {
   Take(node, out);
 }
 
-inline void ShardWalk::ExcludeNode(int node, uint32_t r, bool at_once) {
+inline void ShardWalk::MarkNodeDown(int node, uint32_t r, bool at_once) {
   const NodeEntry& entry = *register_->FindNode("n" + std::to_string(node));
-  // An Exclude command may be based on proof of death only if the process is really dead.
+  // A MarkDown command may be based on proof of death only if the process is really dead.
   bool dead = NodeOf(entry.boot) < 0;
-  Exclude exclude{entry.name, entry.boot, entry.generation,
-                  dead && r % 2 ? Exclude::Grounds::kProofOfDeath : Exclude::Grounds::kEvidence};
+  MarkDown mark_down{
+      entry.name, entry.boot, entry.readmissions,
+      dead && r % 2 ? MarkDown::Grounds::kProofOfDeath : MarkDown::Grounds::kEvidence};
   if (at_once) {
-    Change(exclude);
+    Change(mark_down);
   } else {
-    commands_.push_back(exclude);
+    commands_.push_back(mark_down);
   }
 }
 
@@ -254,10 +255,10 @@ inline void ShardWalk::Take(int node, ReplicaEffects& out) {
   for (auto& sent : out.send) {
     if (const auto* ack = std::get_if<Ack>(&sent.message.body)) {
       CheckSynced(node, sent.message);
-      // Checks P3.19 itself. Callers seldom see a breach, because P3.27 mends a single disk.
+      // Checks P3.19 itself. Callers seldom see a breach, because P3.27 repairs a single disk.
       const bool written = disks_[node].position >= Version{sent.message.epoch, ack->seq};
       if (durable_ && ack->sync == SyncState::kSynced && !written) {
-        return Fail("a copy acknowledges a batch that is not on its disk");
+        return Fail("a replica acknowledges a batch that is not on its disk");
       }
     }
     if (!owner_.contains(sent.to)) continue;
@@ -279,7 +280,7 @@ inline void ShardWalk::Take(int node, ReplicaEffects& out) {
     if (change == ServingChange::kStop) {
       n.serving = false;
       n.actors->all().clear();
-      if (!n.held.empty()) Fail("answers are held by a copy that does not serve");
+      if (!n.held.empty()) Fail("answers are held by a replica that does not serve");
     }
   }
   for (const Command& command : out.propose) {
@@ -307,7 +308,7 @@ inline void ShardWalk::CollectAll(int node) {
   Node& n = nodes_[node];
   if (!Runs(node) || n.replica == nullptr) return;
   ReplicaEffects out;
-  for (CopyId peer : n.replica->Peers()) {
+  for (ReplicaId peer : n.replica->Peers()) {
     n.replica->CollectFor(Clock(node), peer, out);
     n.replica->CollectSnapshotFor(Clock(node), peer, kChunkBytes, out);
   }
@@ -316,7 +317,7 @@ inline void ShardWalk::CollectAll(int node) {
   CheckStore(node);
 }
 
-// Asks the register, which holds the cluster map, whether the node's copy is still the primary.
+// Asks the register, which holds the cluster map, whether the node's replica is still the primary.
 // Some reads must wait for the answer. The answer is the cluster map of some moment after the
 // request, and may arrive late.
 inline void ShardWalk::Confirm(int node, bool at_once) {
@@ -357,7 +358,7 @@ inline void ShardWalk::Heal() {
     for (int i = 0; i < 5; ++i) Do({Act::kPump, 23, 0, 0});
     int primary = ActingPrimary(false);
     if (primary < 0 || !nodes_[primary].replica->Admit(CallKind::kMutating).ok()) continue;
-    // Writes to a temporary actor, so that the primary sends changes to the other copies. After
+    // Writes to a temporary actor, so that the primary sends changes to the other replicas. After
     // that, the primary must answer a read.
     TouchTemp(primary);
     if (calls_.size() < kCallsMax + 5 && round % 20 == 0) {
@@ -442,8 +443,8 @@ inline void ShardWalk::Do(const Step& step) {
       return TickNode(node);
     case Act::kAddLearner: {
       Command change = AddLearner{0, shard().epoch, boots(node)};
-      // The coordinator may remove a copy without asking the primary (P3.20).
-      const CopySet others = Without(shard().isr, shard().primary);
+      // The coordinator may remove a replica without asking the primary (P3.20).
+      const ReplicaSet others = Without(shard().isr, shard().primary);
       if (c % 8 == 5 && shard().primary != 0 && !others.empty()) {
         change = AlterIsr{0, shard().primary, shard().epoch, shard().isr_version,
                           Without(shard().isr, Pick(others, a))};
@@ -467,7 +468,7 @@ inline void ShardWalk::Do(const Step& step) {
       if (!Runs(node)) return;
       const NodeEntry& entry = *register_->FindNode("n" + std::to_string(node));
       if (n.boot == 0) {
-        Register command;
+        Join command;
         command.node = entry.name;
         command.nonce = {static_cast<uint64_t>(node) + 1, n.nonce};
         command.replaces = entry.boot;
@@ -477,21 +478,21 @@ inline void ShardWalk::Do(const Step& step) {
         // lists an earlier process of this node. The lock proves that the earlier process is dead.
         command.holds_data_lock = entry.nonce != command.nonce;
         commands_.push_back(command);
-      } else if (entry.boot == n.boot && entry.state == NodeState::kExcluded) {
-        commands_.push_back(Readmit{entry.name, entry.boot, entry.generation});
+      } else if (entry.boot == n.boot && entry.state == NodeState::kDown) {
+        commands_.push_back(Readmit{entry.name, entry.boot, entry.readmissions});
       }
       return;
     }
     case Act::kConfirm:
       return Confirm(node, b % 2);
-    case Act::kExclude: {
+    case Act::kMarkDown: {
       if (c % 64 == 7 && node == 0) {
         const NodeEntry& entry = *register_->FindNode("n0");
         Change(Drain{entry.name, entry.boot});
         return;
       }
       int whom = b % 2 && shard().primary != 0 ? OwnerOf(shard().primary) : node;
-      return ExcludeNode(whom, c, c % 3);
+      return MarkNodeDown(whom, c, c % 3);
     }
     case Act::kCrash:
       if (c % 4 == 3 && shard().primary != 0) node = OwnerOf(shard().primary);
@@ -554,7 +555,7 @@ inline void ShardWalk::Do(const Step& step) {
     case Act::kIsolate: {
       int whom = b % 4 && shard().primary != 0 ? OwnerOf(shard().primary) : node;
       Isolate(whom);
-      if (c % 2) ExcludeNode(whom, c >> 1, true);
+      if (c % 2) MarkNodeDown(whom, c >> 1, true);
       return;
     }
     case Act::kMend:
@@ -580,7 +581,7 @@ inline void ShardWalk::Do(const Step& step) {
       return;
     case Act::kReconnect:
       if (Runs(node) && n.replica != nullptr) {
-        for (CopyId peer : n.replica->Peers()) n.replica->OnPeerConnected(peer);
+        for (ReplicaId peer : n.replica->Peers()) n.replica->OnPeerConnected(peer);
       }
       return;
     case Act::kPassivate:

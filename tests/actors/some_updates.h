@@ -1,4 +1,4 @@
-// Helpers that make the bytes which the copies of a shard store and exchange.
+// Helpers that make the bytes which the replicas of a shard store and exchange.
 #pragma once
 
 #include <bit>

@@ -66,7 +66,7 @@ TEST(StatePatch, CannotAddMoreBytesThanItHas) {
   EXPECT_EQ(ApplyPatch(before, *patch), after);
 }
 
-TEST(StatePatch, GoesToTheCopiesInPlaceOfTheState) {
+TEST(StatePatch, GoesToTheReplicasInPlaceOfTheState) {
   ReplicaCluster cluster(3);
   cluster.Write(cluster.primary(), "a", std::string(100'000, 'x'), 1);
   cluster.Run();
@@ -76,7 +76,7 @@ TEST(StatePatch, GoesToTheCopiesInPlaceOfTheState) {
   cluster.network.front().message.AppendTo(bytes);
   EXPECT_LT(bytes.size(), 1000u);
   cluster.Run();
-  EXPECT_EQ(cluster.Words(cluster.Backup(), "a"), std::string(100'000, 'x') + "y");
+  EXPECT_EQ(cluster.Words(cluster.Follower(), "a"), std::string(100'000, 'x') + "y");
 }
 
 }  // namespace

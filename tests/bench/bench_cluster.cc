@@ -39,7 +39,7 @@ std::vector<NodePlace> PinnedPlaces(int count) {
   if (cpus.size() < 2) return places;
   places[0].cpu = ServerCpu();
   std::erase(cpus, ServerCpu());
-  // Moves the client's own processor to the end of the list, so that a backup uses this processor
+  // Moves the client's own processor to the end of the list, so that a follower uses this processor
   // only if there is no other one.
   std::rotate(cpus.begin(), cpus.begin() + 1, cpus.end());
   for (size_t i = 1; i < places.size(); ++i) places[i].cpu = cpus[(i - 1) % cpus.size()];

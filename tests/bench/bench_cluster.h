@@ -1,4 +1,4 @@
-// BenchCluster: node processes on this computer, and a client that is connected to them.
+// BenchCluster: node processes on this machine, and a client that is connected to them.
 //
 // A BenchCluster has an event loop, so a thread can have only one connected BenchCluster at a time.
 // Errors are thrown.
@@ -14,8 +14,8 @@
 #include "troupe/runtime/uv_machine.h"
 
 // Return the processors for the client, and for the server or the primary. They differ, so that
-// each message goes from one processor to another, as it would between computers. Both are -1 (any)
-// if this computer has only one processor.
+// each message goes from one processor to another, as it would between machines. Both are -1 (any)
+// if this machine has only one processor.
 int ClientCpu();
 int ServerCpu();
 
@@ -24,7 +24,7 @@ std::vector<NodePlace> PinnedPlaces(int count);
 
 class BenchCluster {
  public:
-  // Starts the nodes, and waits until every shard has all its copies. The nodes have one worker,
+  // Starts the nodes, and waits until every shard has all its replicas. The nodes have one worker,
   // unless `arguments` say otherwise. Without `binary`, the nodes run troupe-bench-node.
   BenchCluster(const BenchSettings& settings, std::vector<NodePlace> places,
                std::vector<std::string> arguments = {}, std::string binary = {});
@@ -41,7 +41,7 @@ class BenchCluster {
   const std::vector<NodeProcess>& nodes() const { return processes_.nodes(); }
 
   ClusterProcesses& processes() { return processes_; }
-  // Replaces the client by a new one, and waits until every shard has all its copies.
+  // Replaces the client by a new one, and waits until every shard has all its replicas.
   void Connect();
   void Disconnect();  // Also ends the event loop.
 

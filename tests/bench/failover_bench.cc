@@ -117,7 +117,7 @@ class FailoverBench {
 void RunFailoverBench(const BenchSettings& settings, Report& report) {
   FailoverBench bench(settings, report);
   report.Begin(absl::StrFormat(
-      "failover, one computer: kill -9 of random nodes of %d under %d open calls to %d actors, "
+      "failover, one machine: kill -9 of random nodes of %d under %d open calls to %d actors, "
       "default settings; gap: the longest that a call open at the kill or begun later waited",
       kNodes, kCallsInFlight, kWords));
   bench.Run("one_host", ClusterProcesses::OnLoopback(kNodes), {}, 50);
@@ -130,7 +130,7 @@ void RunFailoverBench(const BenchSettings& settings, Report& report) {
   }
   report.Begin(
       "failover, each node and the client in a network namespace of its own: no proof of "
-      "death from the same computer");
+      "death from the same machine");
   std::vector<NodePlace> places;
   for (size_t i = 0; i < kNodes; ++i) {
     places.push_back({.address = absl::StrCat(NetworkLab::AddressOf(i), ":", kPort),

@@ -13,9 +13,9 @@ interface Bell $Troupe.actor() {
 interface Target $Troupe.actor(state = "TargetState") {
   add @0 (by :UInt64) -> (value :UInt64);
   look @1 () -> (value :UInt64) $Troupe.readOnly;
-  take @2 (by :UInt64) -> ();         # Like add, but for told calls and topics.
+  take @2 (by :UInt64) -> ();         # Like add, but for one-way calls and topics.
   write @3 (data :Data) -> stream;    # Adds the size of the data to the value.
-  ring @4 (bell :Bell) -> ();         # Rings the bell by a told call.
+  ring @4 (bell :Bell) -> ();         # Rings the bell by a one-way call.
   hold @5 (bell :Bell) -> ();         # Rings the bell, and runs nothing else until it answers.
   erase @6 () -> ();
   mark @7 () -> () $Troupe.readOnly;  # Makes callgrind write its counts to a file.
@@ -27,7 +27,8 @@ interface Driver $Troupe.actor(state = "DriverState") {
   adds @1 (target :Target, count :UInt64, width :UInt64) -> ();  # Keeps `width` calls open.
 
   tells @2 (target :Target, count :UInt64, bell :Bell) -> ();
-  # tells() makes `count` told calls. Unless `bell` is empty, the target rings it after the last one.
+  # tells() makes `count` one-way calls. Unless `bell` is empty, the target rings it after the
+  # last one.
 
   raise @3 (children :UInt64) -> ();  # Starts children, calls each of them once, and ends them.
 

@@ -48,7 +48,7 @@ class BellChild final : public Bell::Actor {
   Task<void> Ring() override { co_return; }
 };
 
-class DriverActor final : public Driver::Actor, public troupe::Watching {
+class DriverActor final : public Driver::Actor, public troupe::WithWatches {
   Task<void> Looks(Target::Ref target, uint64_t count) override {
     for (uint64_t i = 0; i < count; ++i) co_await target.Look();
   }

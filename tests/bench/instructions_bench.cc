@@ -91,7 +91,7 @@ class CountedCluster {
                 Distance distance = Distance::kSameShard) {
     Counted counted;
     for (int i = 0; i < kCountedRounds; ++i) {
-      // Connect anew for each round. The node's clock is slowed down (slow_clock.cc), so it falls
+      // Connect again for each round. The node's clock is slowed down (slow_clock.cc), so it falls
       // behind the client's. On an old connection, calls would then seem too late and be dropped.
       cluster_.Connect();
       ActorPair pair(cluster_, distance);
@@ -163,7 +163,7 @@ troupe::Task<void> TellInCrowds(ActorPair& pair) {
   return RunJobs(pair.client(), "fork", kCrowdOfJobs);
 }
 
-// Each transfer is two told calls and an awaited one.
+// Each transfer is two one-way calls and an awaited one.
 troupe::Task<void> TransferOneByOne(ActorPair& pair) {
   return RunJobs(
       pair.client(), "bank",
@@ -207,15 +207,15 @@ void RunInstructionsBench(const BenchSettings& settings, Report& report) {
     add("read_in_shard", one.Count(kCallsPerTurn, look));
     add("change_in_shard",
         one.Count(kCallsPerTurn, [](auto& pair) { return pair.Adds(kCallsPerTurn); }));
-    add("told_in_shard",
+    add("one_way_in_shard",
         one.Count(kCallsPerTurn, [](auto& pair) { return pair.Tells(kCallsPerTurn); }));
     add("remote_read", one.Count(kBursts * kBurstCalls, ReadBursts));
-    add("told_hashed", one.Count(kCallsPerTurn, TellAroundRing));
-    add("told_in_crowds", one.Count(kCrowdOfJobs.all_calls(), TellInCrowds));
+    add("one_way_hashed", one.Count(kCallsPerTurn, TellAroundRing));
+    add("one_way_in_crowds", one.Count(kCrowdOfJobs.all_calls(), TellInCrowds));
     add("transfer_hashed", one.Count(kCallsPerTurn, TransferOneByOne));
     add("read_hashed", one.Count(kCallsPerTurn, look, Distance::kOtherShard));
   }
-  // Use only one backup, so that the count is stable. With two backups, the primary would run a
+  // Use only one follower, so that the count is stable. With two followers, the primary would run a
   // tenth fewer instructions whenever their answers happen to arrive together.
   CountedCluster two(settings, 2);
   add("replicated_change", two.Count(kSingleCalls, AddOneByOne));

@@ -54,8 +54,8 @@ class ReplicatedBench {
         "of %g s",
         kNodes, rounds, seconds));
     report_.Say(
-        "Client and primary are on a processor each, the backups not on the primary's: every");
-    report_.Say("  message goes from one processor to another, as it would between computers.");
+        "Client and primary are on a processor each, the followers not on the primary's: every");
+    report_.Say("  message goes from one processor to another, as it would between machines.");
     report_.Say(
         "Latency is that of one call in a closed loop of N callers, each with one call open.");
     report_.Say("round_trips: p50 of an add over twice the p50 of a 16 B echo (read-only, not");
@@ -65,7 +65,7 @@ class ReplicatedBench {
         "sequential_round_trips: the same over twice the echo of a single caller. With many");
     report_.Say(
         "  callers this counts the wait in the queue of the one actor, which one call a time");
-    report_.Say("  serves; adds of a loop turn share one batch to the backups.");
+    report_.Say("  serves; adds of a loop turn share one batch to the followers.");
   }
 
   void Measure(Echo::Client& echo, Counter::Client& counter, size_t width, double seconds) {

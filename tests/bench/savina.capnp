@@ -3,7 +3,7 @@
 #
 # A Boss hands out jobs to numbered Clerks, and starts a new job whenever one is finished. Savina
 # sends all messages at once, which would measure how queues grow. All calls between actors are
-# told, except for add(). Each call adds 1 to the count of its Clerk, so the sum checks the work.
+# one-way, except for add(). Each call adds 1 to the count of its Clerk, so the sum checks the work.
 # A Boss has any key, and its Clerks have the keys NUMBER/KEY.
 #
 # Source: Imam & Sarkar, "Savina - An Actor Benchmark Suite", 2014.

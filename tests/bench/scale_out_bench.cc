@@ -36,26 +36,26 @@ constexpr double kUnevenAtMost = 0.2;
 constexpr double kThreeOverSix = 1 / 1.7;
 constexpr double kShareOfCpu = 0.11;
 
-// Returns the largest deviation of any node's number of copies or primaries from an equal share.
+// Returns the largest deviation of any node's number of replicas or primaries from an equal share.
 // 0.2 means a deviation of 20 %.
 double Unevenness(const troupe::ClusterState& map) {
-  std::map<troupe::CopyId, double> copies, primaries;
-  double all_copies = 0;
+  std::map<troupe::ReplicaId, double> replicas, primaries;
+  double all_replicas = 0;
   for (const auto& node : map.nodes) {
-    if (node.state == troupe::NodeState::kUp) copies[node.boot] = primaries[node.boot] = 0;
+    if (node.state == troupe::NodeState::kUp) replicas[node.boot] = primaries[node.boot] = 0;
   }
   for (const auto& shard : map.shards) {
     if (primaries.contains(shard.primary)) ++primaries[shard.primary];
-    for (troupe::CopyId copy : shard.isr) {
-      if (copies.contains(copy)) ++copies[copy], ++all_copies;
+    for (troupe::ReplicaId replica : shard.isr) {
+      if (replicas.contains(replica)) ++replicas[replica], ++all_replicas;
     }
   }
   double most = 0;
-  const auto nodes = static_cast<double>(copies.size());
-  for (const auto& [copy, count] : copies) {
-    most = std::max(most, std::abs(count / (all_copies / nodes) - 1));
+  const auto nodes = static_cast<double>(replicas.size());
+  for (const auto& [replica, count] : replicas) {
+    most = std::max(most, std::abs(count / (all_replicas / nodes) - 1));
   }
-  for (const auto& [copy, count] : primaries) {
+  for (const auto& [replica, count] : primaries) {
     most = std::max(most, std::abs(count / (static_cast<double>(map.shards.size()) / nodes) - 1));
   }
   return most;
@@ -153,7 +153,7 @@ void MeasureScaleOut(const BenchSettings& settings, Report& report) {
         [&](const troupe::ClusterState& map) { return IsEven(map, nodes); }, kGrowLimit, latencies);
     const double seconds = absl::ToDoubleSeconds(machine->control().clock().Now() - began);
     report.Add({absl::StrCat("scale-out/", name, "/even_after"), last ? seconds : 2 * kGrowLimit,
-                "s", kGrowLimit, "copies and primaries of each node within 20 % of its share"});
+                "s", kGrowLimit, "replicas and primaries of each node within 20 % of its share"});
     report.Add(
         {absl::StrCat("scale-out/", name, "/p99"), Quantile(latencies, 0.99) / before, "x",
          kLongerAtMost,

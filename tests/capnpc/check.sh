@@ -5,7 +5,7 @@
 #
 # golden: generates the code of the schemas in this folder, and compares it with the files in
 # golden/. The file x.declared.golden has the lines that capnpc-troupe adds to x.capnp.h.
-# update: writes the files in golden/ anew (CMake target update-golden).
+# update: writes the files in golden/ again (CMake target update-golden).
 # refused: each schema in refused/ must be refused with exactly the errors that its comments name.
 # If a line ends in "# error: TEXT", the error for this line must contain TEXT.
 set -euo pipefail

@@ -35,9 +35,9 @@ constexpr auto kPollPause = 5 * kj::MILLISECONDS;
 
 // If a node logs one of these texts, its program has an error, whatever faults have struck the
 // node.
-constexpr const char* kBroken[] = {"terminate called",     "*** Fatal",         "Assertion",
-                                   "this node has to end", "task failed",       "tick failed",
-                                   "dialing failed",       "bookkeeping failed"};
+constexpr const char* kBroken[] = {"terminate called",      "*** Fatal",         "Assertion",
+                                   "this node has to exit", "task failed",       "tick failed",
+                                   "dialing failed",        "bookkeeping failed"};
 
 std::string TextFrom(const std::string& path, size_t begin) {
   std::ifstream file(path, std::ios::binary);
@@ -67,7 +67,7 @@ ChaosCluster::ChaosCluster(UvMachine& machine, Ground& ground, std::string binar
   plan.places = ground.places();
   for (auto& place : plan.places)
     place.environment.push_back(absl::StrCat(kSeedVariable, "=", seed));
-  for (size_t i = 0; seed % 2 == 1 && i < plan.places.size(); ++i)  // Computers of two sizes.
+  for (size_t i = 0; seed % 2 == 1 && i < plan.places.size(); ++i)  // Machines of two sizes.
     plan.places[i].arguments.push_back(absl::StrCat("--workers=", 1 + i % 2));
   plan.arguments = {"--drain-limit", "5s"};
   processes_ = std::make_unique<ClusterProcesses>(std::move(plan));
@@ -200,7 +200,7 @@ std::string ChaosCluster::LogTrouble(size_t node) {
     if (IsSanitizerReport(line)) return absl::StrCat(name(node), " says: ", line);
     for (const char* broken : kBroken) {
       if (line.find(broken) == line.npos) continue;
-      if (may_end_[node] && line.find("this node has to end") != line.npos) continue;
+      if (may_end_[node] && line.find("this node has to exit") != line.npos) continue;
       return absl::StrCat(name(node), " says: ", line);
     }
   }
@@ -218,7 +218,7 @@ std::string ChaosCluster::ShardTrouble() const {
   if (cover.up != size()) return absl::StrCat(cover.up, " of ", size(), " nodes are up");
   if (cover.full()) return "";
   return absl::StrCat(cover.serving, " of ", cover.shards, " shards serve, some with ",
-                      cover.fewest_copies, " of ", cover.wanted_copies, " copies");
+                      cover.fewest_replicas, " of ", cover.wanted_replicas, " replicas");
 }
 
 Task<std::string> ChaosCluster::Trouble() {

@@ -69,7 +69,7 @@ class ChaosCluster final : public sim::Testbed {
   void AllowEnd(size_t node, bool allowed) { may_end_[node] = allowed; }
 
   // Returns the first problem found in the cluster's health. Returns "" if all nodes run, are ready
-  // and see each other alive, and every shard has all its copies.
+  // and see each other alive, and every shard has all its replicas.
   Task<std::string> Trouble();
   // Waits until the cluster is healthy, and returns "". If that takes longer than `limit`, returns
   // the last problem.

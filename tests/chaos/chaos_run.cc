@@ -128,7 +128,7 @@ Task<void> ChaosRun::Listen() {
     co_await pause;
     const absl::Time now = host_.clock().Now();
     // If the sleep took far too long, this test process was stalled, and its clients could not
-    // receive answers. That is not the cluster's fault, so the time without answers starts anew.
+    // receive answers. That is not the cluster's fault, so the time without answers starts again.
     if (now - before > 4 * kListen) answered = now;
     if (std::exchange(answers, races_->answered()) != races_->answered()) {
       answered = now;

@@ -74,8 +74,8 @@ const std::vector<FaultKind>& FaultKinds() {
       {"reorder", Harm::kNetwork, "10 to 40 % of all frames come up to 30 ms late, some twice"},
       {"partition", Harm::kNetwork, "a minority of the nodes on one side", "split"},
       {"one-way", Harm::kNetwork, "nothing passes from some nodes to the others, or to them"},
-      {"cut-clients", Harm::kNetwork, "the clients do not reach some nodes, or not hear them",
-       "cut-client"},
+      {"isolate-clients", Harm::kNetwork, "the clients do not reach some nodes, or not hear them",
+       "isolate-client"},
       {"mtu", Harm::kNetwork, "frames of more than 1,400 bytes from and to one node are lost"},
       {"disk-full", Harm::kNode, "not a byte fits into a node's data directory"},
       {"disk-slow", Harm::kNode, "each flush of a node's disk takes 0.1 to 2 s longer"},
@@ -164,7 +164,7 @@ Fault FaultDeck::Make(const std::string& kind, size_t node) {
   if (kind == "partition") out = Partition();
   if (kind == "one-way") out = OneWay();
   if (kind == "mtu") out = WrongMtu(node);
-  if (kind == "cut-clients") out = ClientsCutOff();
+  if (kind == "isolate-clients") out = ClientsCutOff();
   if (kind == "delay" || kind == "loss" || kind == "reorder") out = Weather(kind, 1);
   out.kind = kind;
   // Assumes that a fault which is not confined to one node may cut the clients off from a majority
@@ -371,11 +371,11 @@ FaultDeck::Nodes FaultDeck::ShuffledNodes() {
   return out;
 }
 
-std::string FaultDeck::Names(const Nodes& computers) const {
+std::string FaultDeck::Names(const Nodes& machines) const {
   std::string out;
-  for (size_t computer : computers) {
+  for (size_t machine : machines) {
     absl::StrAppend(&out, out.empty() ? "" : " ",
-                    computer == cluster_.size() ? "clients" : cluster_.name(computer));
+                    machine == cluster_.size() ? "clients" : cluster_.name(machine));
   }
   return out;
 }

@@ -31,7 +31,7 @@ struct Fault {
 enum class Harm : uint8_t {
   kNode,     // A node is stopped for a while, or ends and loses its memory.
   kNetwork,  // Some or all network links.
-  kMachine,  // The whole computer, which all nodes share.
+  kMachine,  // The whole machine, which all nodes share.
 };
 
 // A fault that the simulator has, too, can be chosen by the same name (storm/nemesis.cc).
@@ -78,8 +78,8 @@ class FaultDeck {
   void CutBetween(const Nodes& from, const Nodes& to);
   absl::Duration Between(double least_seconds, double most_seconds);
   Nodes ShuffledNodes();
-  std::string Names(const Nodes& computers) const;
-  // Returns the index of the computer on which the clients run. The nodes have the indexes 0 to
+  std::string Names(const Nodes& machines) const;
+  // Returns the index of the machine on which the clients run. The nodes have the indexes 0 to
   // size() - 1, and the clients have the next one.
   size_t clients() const { return cluster_.size(); }
   bool Has(const char* kind) const;

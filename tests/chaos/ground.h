@@ -34,8 +34,8 @@ class Ground {
 
   GroundKind kind() const { return lab_ ? GroundKind::kNamespaces : GroundKind::kLoopback; }
   const std::string& complaint() const { return complaint_; }
-  // The rules of the network links between computers. Computer number i is node i, and the last
-  // computer is that of the clients.
+  // The rules of the network links between machines. Machine number i is node i, and the last
+  // machine is that of the clients.
   LinkRules& rules() { return *rules_; }
   std::vector<NodePlace> places() const { return places_; }
   RunDirectory& directory() { return directory_; }

@@ -51,7 +51,7 @@ std::string Text(const sockaddr_in& address) {
   return host + (":" + std::to_string(ntohs(address.sin_port)));
 }
 
-// Closes the socket so that the peer sees a reset, as if a computer had refused the connection.
+// Closes the socket so that the peer sees a reset, as if a machine had refused the connection.
 void Reset(int fd) {
   if (fd < 0) return;
   const linger at_once{1, 0};
@@ -114,7 +114,7 @@ std::string LoopbackProxy::SourceOf(size_t node) {
   return text.substr(0, text.find(':'));
 }
 
-size_t LoopbackProxy::ComputerOf(const sockaddr_in& source) const {
+size_t LoopbackProxy::MachineOf(const sockaddr_in& source) const {
   const uint32_t number = ntohl(source.sin_addr.s_addr) - kInner;
   return number < nodes_ ? number : nodes_;
 }
@@ -171,7 +171,7 @@ void LoopbackProxy::Accept(size_t node) {
   if (fd < 0) return;
   if (connections_.size() >= kConnectionsMax) return Reset(fd);
   auto& connection = connections_.emplace_back();
-  connection.there.from = connection.back.to = ComputerOf(source);
+  connection.there.from = connection.back.to = MachineOf(source);
   connection.there.to = connection.back.from = node;
   connection.there.in = connection.back.out = fd;
 }
@@ -263,7 +263,7 @@ void LoopbackProxy::TakeDatagrams(size_t node) {
     // we keep reading.
     if (size < 0 && errno == ECONNREFUSED) continue;
     if (size < 0) return;
-    const size_t from = ComputerOf(source);
+    const size_t from = MachineOf(source);
     const LinkRule& rule = RuleOf(from, node);
     if (from == nodes_ || rule.cut || Chance(rule.loss)) continue;
     absl::Duration delay = rule.delay;

@@ -30,12 +30,12 @@ inline constexpr char kSourceVariable[] = "CHAOS_SOURCE";
 
 class LoopbackProxy final : public LinkRules {
  public:
-  // Computer number i is node i, and the last computer is that of the clients. Throws
+  // Machine number i is node i, and the last machine is that of the clients. Throws
   // std::runtime_error.
   LoopbackProxy(size_t nodes, uint64_t seed);
   ~LoopbackProxy() override;
 
-  size_t computers() const override { return nodes_ + 1; }
+  size_t machines() const override { return nodes_ + 1; }
   void SetRule(size_t from, size_t to, LinkRule rule) override;
 
   std::string InnerAddress(size_t node) const;
@@ -49,7 +49,7 @@ class LoopbackProxy final : public LinkRules {
   };
   // One direction of a connection.
   struct Direction {
-    size_t from, to;  // Numbers of computers.
+    size_t from, to;  // Numbers of machines.
     int in = -1, out = -1;
     std::deque<Chunk> chunks;
     size_t bytes = 0;
@@ -80,8 +80,8 @@ class LoopbackProxy final : public LinkRules {
   void GiveDatagrams();
   absl::Duration Pause();
   bool Chance(double share);
-  size_t ComputerOf(const sockaddr_in& source) const;
-  LinkRule& RuleOf(size_t from, size_t to) { return rules_[from * computers() + to]; }
+  size_t MachineOf(const sockaddr_in& source) const;
+  LinkRule& RuleOf(size_t from, size_t to) { return rules_[from * machines() + to]; }
 
   const size_t nodes_;
   std::vector<int> listeners_, sockets_;  // TCP and UDP sockets, by node.

@@ -158,7 +158,7 @@ void TellGround(Command& command, const Ground& ground) {
   if (ground.kind() == GroundKind::kLoopback) {
     std::printf(
         "chaos: WARNING: a proxy stands in for the network: no frames, but streams and datagrams "
-        "are delayed, held up and cut; nobody is seen to refuse\n");
+        "are delayed, held up and partitioned; nobody is seen to refuse\n");
   }
   if (!ground.has_small_disks() && std::erase(options.kinds, "disk-full") > 0) {
     std::printf("chaos: WARNING: no fault disk-full: it needs a tmpfs of its own\n");

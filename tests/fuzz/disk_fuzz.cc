@@ -3,7 +3,7 @@
 // them with an error, or load them and then work with them.
 #include "fuzz.h"
 #include "troupe/actors/replication/log_format.h"
-#include "troupe/actors/replication/shard_journal.h"
+#include "troupe/actors/replication/shard_records.h"
 #include "troupe/actors/replication/shard_replica.h"
 
 namespace troupe {
@@ -52,10 +52,10 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   GivenRecords records(input);
   StoredShards stored;
   if (!stored.ReadCheckpoints(records).ok() || !stored.TakeEntries(log).ok()) return 0;
-  std::optional<RestoredCopy> restored;
+  std::optional<RestoredReplica> restored;
   const absl::Time now = absl::UnixEpoch();
   (void)kj::runCatchingExceptions([&] {
-    restored = ShardJournal(0).Read(now, records, stored.shards()[0], size % 2 == 0 ? 1 : 1 << 16);
+    restored = ShardRecords(0).Read(now, records, stored.shards()[0], size % 2 == 0 ? 1 : 1 << 16);
   });
   if (!restored) return 0;
   NoActors source;

@@ -1,6 +1,6 @@
-// Fuzzes the snapshots, batches and reports that the copies of a shard send each other. A backup
-// and a primary must survive these messages, and must be able to encode again whatever they have
-// stored. A batch may have patches in place of states.
+// Fuzzes the snapshots, batches and reports that the replicas of a shard send each other. A
+// follower and a primary must survive these messages, and must be able to encode again whatever
+// they have stored. A batch may have patches in place of states.
 #include "capnp/serialize.h"
 #include "fuzz.h"
 #include "three_nodes.h"
@@ -70,18 +70,19 @@ void Store(ActorStore& store, const Updates& updates) {
   }
 }
 
-// Three copies of one shard on nodes with the boot numbers 1 to 3. `primary` is the boot number of
-// the primary.
-struct ThreeCopies {
-  explicit ThreeCopies(absl::Time now) : map(fuzz::ThreeNodes(1)), primary(map.shards[0].primary) {
-    for (CopyId copy = 1; copy <= 3; ++copy) {
-      replicas.push_back(std::make_unique<ShardReplica>(0, copy, ReplicaOptions(), source));
-      replicas.back()->OnMap(now, ViewOf(map, 0, copy), effects);
+// Three replicas of one shard on nodes with the boot numbers 1 to 3. `primary` is the boot number
+// of the primary.
+struct ThreeReplicas {
+  explicit ThreeReplicas(absl::Time now)
+      : map(fuzz::ThreeNodes(1)), primary(map.shards[0].primary) {
+    for (ReplicaId replica = 1; replica <= 3; ++replica) {
+      replicas.push_back(std::make_unique<ShardReplica>(0, replica, ReplicaOptions(), source));
+      replicas.back()->OnMap(now, ViewOf(map, 0, replica), effects);
     }
   }
   NoActors source;
   ClusterState map;
-  CopyId primary;
+  ReplicaId primary;
   ReplicaEffects effects;
   std::vector<std::unique_ptr<ShardReplica>> replicas;
 };
@@ -93,7 +94,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace troupe;
   auto input = fuzz::AsBytes(data, size);
   absl::Time now = absl::FromUnixSeconds(1000);
-  ThreeCopies copies(now);
+  ThreeReplicas three(now);
   ActorStore store;
   while (!input.empty()) {
     const auto message = Read(fuzz::TakePiece(input));
@@ -102,16 +103,16 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
       EncodeAgain(*message);
       if (auto* batch = std::get_if<Batch>(&message->body)) Store(store, batch->updates);
       if (auto* part = std::get_if<Snapshot>(&message->body)) Store(store, part->updates);
-      for (CopyId to = 1; to <= 3; ++to) {
-        const CopyId from = to == copies.primary ? to % 3 + 1 : copies.primary;
-        copies.replicas[to - 1]->OnMessage(now, from, *message, copies.effects);
+      for (ReplicaId to = 1; to <= 3; ++to) {
+        const ReplicaId from = to == three.primary ? to % 3 + 1 : three.primary;
+        three.replicas[to - 1]->OnMessage(now, from, *message, three.effects);
       }
     }
-    for (auto& replica : copies.replicas) {
-      replica->Tick(now, absl::ZeroDuration(), copies.effects);
-      replica->EndLoopTurn(now, copies.effects);
+    for (auto& replica : three.replicas) {
+      replica->Tick(now, absl::ZeroDuration(), three.effects);
+      replica->EndLoopTurn(now, three.effects);
     }
-    copies.effects = {};
+    three.effects = {};
   }
   return 0;
 }

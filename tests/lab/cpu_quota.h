@@ -1,4 +1,4 @@
-// CpuQuota: limits processes to a share of one processor, as on a smaller computer.
+// CpuQuota: limits processes to a share of one processor, as on a smaller machine.
 //
 // Each process gets its own control group, which exists as long as this object. Needs the right to
 // make control groups with the cpu controller, version 1 or 2.

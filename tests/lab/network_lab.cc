@@ -48,10 +48,10 @@ absl::Status Ip(int descriptor, const std::string& arguments) {
   return absl::UnavailableError(absl::StrCat("ip ", arguments, ": ", said));
 }
 
-// Makes the network device eth0 in the namespace `computer`, and returns a descriptor. Reading from
+// Makes the network device eth0 in the namespace `machine`, and returns a descriptor. Reading from
 // the descriptor gives the frames that eth0 sends, and writing to it lets eth0 receive frames.
-absl::StatusOr<int> NewTap(int computer) {
-  const InNamespace inside(computer);
+absl::StatusOr<int> NewTap(int machine) {
+  const InNamespace inside(machine);
   const int tap = open("/dev/net/tun", O_RDWR | O_CLOEXEC | O_NONBLOCK);
   if (tap < 0) {
     return absl::PermissionDeniedError(
@@ -67,46 +67,44 @@ absl::StatusOr<int> NewTap(int computer) {
       absl::StrCat("cannot make a TAP device: ", std::strerror(error)));
 }
 
-std::string MacOf(int computer) { return absl::StrFormat("02:00:00:00:00:%02x", computer + 1); }
+std::string MacOf(int machine) { return absl::StrFormat("02:00:00:00:00:%02x", machine + 1); }
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<NetworkLab>> NetworkLab::Make(int computers, Joint joint) {
+absl::StatusOr<std::unique_ptr<NetworkLab>> NetworkLab::Make(int machines, Joint joint) {
   std::unique_ptr<NetworkLab> lab(new NetworkLab);
-  auto built = joint == Joint::kBridge ? lab->BuildBridge(computers) : lab->BuildTaps(computers);
+  auto built = joint == Joint::kBridge ? lab->BuildBridge(machines) : lab->BuildTaps(machines);
   if (!built.ok()) return built;
   return lab;
 }
 
 NetworkLab::~NetworkLab() {
   for (int tap : taps_) close(tap);
-  for (int computer : computers_) close(computer);
+  for (int machine : machines_) close(machine);
   if (switch_ >= 0) close(switch_);
 }
 
-std::string NetworkLab::AddressOf(size_t computer) {
-  return absl::StrCat("10.77.0.", computer + 1);
-}
+std::string NetworkLab::AddressOf(size_t machine) { return absl::StrCat("10.77.0.", machine + 1); }
 
-absl::Status NetworkLab::BuildBridge(int computers) {
+absl::Status NetworkLab::BuildBridge(int machines) {
   auto made = NewNamespace();
   if (!made.ok()) return made.status();
   switch_ = *made;
   std::vector<std::pair<int, std::string>> steps = {{switch_, "link add br0 type bridge"},
                                                     {switch_, "link set br0 up"}};
-  for (int i = 0; i < computers; ++i) {
-    auto computer = NewNamespace();
-    if (!computer.ok()) return computer.status();
-    computers_.push_back(*computer);
+  for (int i = 0; i < machines; ++i) {
+    auto machine = NewNamespace();
+    if (!machine.ok()) return machine.status();
+    machines_.push_back(*machine);
     const std::string port = absl::StrCat("p", i);
-    const std::string place = absl::StrCat("/proc/", getpid(), "/fd/", *computer);
+    const std::string place = absl::StrCat("/proc/", getpid(), "/fd/", *machine);
     steps.emplace_back(switch_,
                        absl::StrCat("link add ", port, " type veth peer name eth0 netns ", place));
     steps.emplace_back(switch_, absl::StrCat("link set ", port, " master br0 up"));
     steps.emplace_back(
-        *computer, absl::StrCat("addr add ", AddressOf(static_cast<size_t>(i)), "/24 dev eth0"));
-    steps.emplace_back(*computer, "link set eth0 up");
-    steps.emplace_back(*computer, "link set lo up");
+        *machine, absl::StrCat("addr add ", AddressOf(static_cast<size_t>(i)), "/24 dev eth0"));
+    steps.emplace_back(*machine, "link set eth0 up");
+    steps.emplace_back(*machine, "link set lo up");
   }
   for (const auto& [place, arguments] : steps) {
     if (auto done = Ip(place, arguments); !done.ok()) return done;
@@ -114,28 +112,28 @@ absl::Status NetworkLab::BuildBridge(int computers) {
   return absl::OkStatus();
 }
 
-// Tells each namespace beforehand which Ethernet address each computer has. Otherwise the kernel
+// Tells each namespace beforehand which Ethernet address each machine has. Otherwise the kernel
 // would have to ask for the addresses. A lossy network may lose these requests, and the kernel
-// repeats them only once a second.
-absl::Status NetworkLab::BuildTaps(int computers) {
-  for (int i = 0; i < computers; ++i) {
-    auto computer = NewNamespace();
-    if (!computer.ok()) return computer.status();
-    computers_.push_back(*computer);
-    auto tap = NewTap(*computer);
+// retransmits them only once a second.
+absl::Status NetworkLab::BuildTaps(int machines) {
+  for (int i = 0; i < machines; ++i) {
+    auto machine = NewNamespace();
+    if (!machine.ok()) return machine.status();
+    machines_.push_back(*machine);
+    auto tap = NewTap(*machine);
     if (!tap.ok()) return tap.status();
     taps_.push_back(*tap);
     std::vector<std::string> steps = {
         absl::StrCat("link set eth0 address ", MacOf(i)),
         absl::StrCat("addr add ", AddressOf(static_cast<size_t>(i)), "/24 dev eth0"),
         "link set eth0 up", "link set lo up"};
-    for (int other = 0; other < computers; ++other) {
+    for (int other = 0; other < machines; ++other) {
       if (other == i) continue;
       steps.push_back(absl::StrCat("neigh add ", AddressOf(static_cast<size_t>(other)), " lladdr ",
                                    MacOf(other), " nud permanent dev eth0"));
     }
     for (const auto& step : steps) {
-      if (auto done = Ip(*computer, step); !done.ok()) return done;
+      if (auto done = Ip(*machine, step); !done.ok()) return done;
     }
   }
   return absl::OkStatus();

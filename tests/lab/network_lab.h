@@ -1,4 +1,4 @@
-// NetworkLab: several network namespaces that are connected, as if each was another computer.
+// NetworkLab: several network namespaces that are connected, as if each was another machine.
 //
 // The namespaces have no names. Each namespace exists only as long as this object or a process in
 // the namespace. So nothing is left behind, however the program ends. Needs iproute2, and the right
@@ -24,27 +24,27 @@ class NetworkLab {
  public:
   // Errors: PermissionDenied or Unavailable if the system does not allow such a network. The error
   // message says what is missing.
-  static absl::StatusOr<std::unique_ptr<NetworkLab>> Make(int computers,
+  static absl::StatusOr<std::unique_ptr<NetworkLab>> Make(int machines,
                                                           Joint joint = Joint::kBridge);
   ~NetworkLab();
   NetworkLab(const NetworkLab&) = delete;
   NetworkLab& operator=(const NetworkLab&) = delete;
 
-  size_t size() const { return computers_.size(); }
-  int descriptor(size_t computer) const { return computers_[computer]; }
-  // For Joint::kTaps: the descriptors of the computers' network devices. Each read or write is one
-  // Ethernet frame. The sixth byte of a computer's Ethernet address is the computer's number,
+  size_t size() const { return machines_.size(); }
+  int descriptor(size_t machine) const { return machines_[machine]; }
+  // For Joint::kTaps: the descriptors of the machines' network devices. Each read or write is one
+  // Ethernet frame. The sixth byte of a machine's Ethernet address is the machine's number,
   // from 1.
   const std::vector<int>& taps() const { return taps_; }
-  static std::string AddressOf(size_t computer);  // IPv4, without a port.
+  static std::string AddressOf(size_t machine);  // IPv4, without a port.
 
  private:
   NetworkLab() = default;
-  absl::Status BuildBridge(int computers);
-  absl::Status BuildTaps(int computers);
+  absl::Status BuildBridge(int machines);
+  absl::Status BuildTaps(int machines);
 
   int switch_ = -1;
-  std::vector<int> computers_;
+  std::vector<int> machines_;
   std::vector<int> taps_;
 };
 

@@ -10,7 +10,7 @@
 namespace {
 
 constexpr size_t kFrameMax = 2048;  // More than an Ethernet frame of 1,500 bytes.
-// Maximum number of frames that are read from one computer before it is the next computer's turn.
+// Maximum number of frames that are read from one machine before it is the next machine's turn.
 constexpr int kFramesAtOnce = 64;
 constexpr int kLookAroundMs = 50;  // How often Run() checks whether it has to end.
 
@@ -24,8 +24,8 @@ absl::Time Now() {
 }  // namespace
 
 void LinkRules::SetAll(LinkRule rule) {
-  for (size_t from = 0; from < computers(); ++from) {
-    for (size_t to = 0; to < computers(); ++to) SetRule(from, to, rule);
+  for (size_t from = 0; from < machines(); ++from) {
+    for (size_t to = 0; to < machines(); ++to) SetRule(from, to, rule);
   }
 }
 
@@ -69,8 +69,8 @@ void TapSwitch::Take(size_t from) {
   for (int i = 0; i < kFramesAtOnce; ++i) {
     const ssize_t size = read(taps_[from], frame, sizeof frame);
     if (size < 14) return;
-    // The sixth byte of the destination address is the number of the receiving computer. Bit 0 of
-    // the first byte marks a frame for several computers.
+    // The sixth byte of the destination address is the number of the receiving machine. Bit 0 of
+    // the first byte marks a frame for several machines.
     if ((frame[0] & 1) != 0) {
       for (size_t to = 0; to < taps_.size(); ++to) {
         if (to != from) Carry(from, to, frame, static_cast<size_t>(size));

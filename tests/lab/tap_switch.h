@@ -17,7 +17,7 @@
 
 #include "absl/time/time.h"
 
-// What happens to the frames from one computer to another.
+// What happens to the frames from one machine to another.
 struct LinkRule {
   bool cut = false;
   absl::Duration delay = absl::ZeroDuration();
@@ -36,7 +36,7 @@ struct LinkRule {
 class LinkRules {
  public:
   virtual ~LinkRules() = default;
-  virtual size_t computers() const = 0;
+  virtual size_t machines() const = 0;
   virtual void SetRule(size_t from, size_t to, LinkRule rule) = 0;
   void SetAll(LinkRule rule);
 };
@@ -51,7 +51,7 @@ class TapSwitch final : public LinkRules {
   TapSwitch(const TapSwitch&) = delete;
   TapSwitch& operator=(const TapSwitch&) = delete;
 
-  size_t computers() const override { return taps_.size(); }
+  size_t machines() const override { return taps_.size(); }
   void SetRule(size_t from, size_t to, LinkRule rule) override;
 
  private:

@@ -1,4 +1,4 @@
-// Tests of balancing: nodes that join get their share of copies and primaries, and after that
+// Tests of balancing: nodes that join get their share of replicas and primaries, and after that
 // nothing moves.
 #include "troupe/membership/map/balance.h"
 
@@ -18,11 +18,11 @@ using ::testing::SizeIs;
 constexpr size_t kAtOnce = 4;
 
 struct Share {
-  size_t copies = 0;
+  size_t replicas = 0;
   size_t primaries = 0;
 };
 
-// Returns how many copies and primaries each live node has. Counts only the shards of one role:
+// Returns how many replicas and primaries each live node has. Counts only the shards of one role:
 // `role` is its index in state.roles.
 std::map<std::string, Share> SharesOf(const ClusterState& state, size_t role = 0) {
   std::map<std::string, Share> shares;
@@ -32,7 +32,7 @@ std::map<std::string, Share> SharesOf(const ClusterState& state, size_t role = 0
   for (ShardId id = 0; id < state.shards.size(); ++id) {
     if (state.RoleOf(id) != role) continue;
     const ShardEntry& shard = state.shards[id];
-    for (CopyId copy : shard.isr) ++shares[state.FindBoot(copy)->name].copies;
+    for (ReplicaId replica : shard.isr) ++shares[state.FindBoot(replica)->name].replicas;
     if (shard.primary != 0) ++shares[state.FindBoot(shard.primary)->name].primaries;
   }
   return shares;
@@ -60,7 +60,7 @@ class Mover {
     const Balance balance = PlanBalance(state_, kAtOnce);
     plan.insert(plan.end(), balance.commands.begin(), balance.commands.end());
     for (const Command& command : plan) {
-      copies_moved += std::holds_alternative<AddLearner>(command) && Do(state_, command);
+      replicas_moved += std::holds_alternative<AddLearner>(command) && Do(state_, command);
       if (!std::holds_alternative<AddLearner>(command)) Do(state_, command);
     }
     CheckCopies();
@@ -80,23 +80,23 @@ class Mover {
     return learning || !plan.empty() || !moves.empty();
   }
 
-  size_t copies_moved = 0;
+  size_t replicas_moved = 0;
   size_t primaries_moved = 0;
-  size_t least_in_sync = 3;  // The test fails if a shard has fewer in-sync copies.
+  size_t least_in_sync = 3;  // The test fails if a shard has fewer in-sync replicas.
 
  private:
   void CheckCopies() {
-    std::map<CopyId, size_t> in, out;
+    std::map<ReplicaId, size_t> in, out;
     for (ShardId id = 0; id < state_.shards.size(); ++id) {
       const ShardEntry& shard = state_.shards[id];
       EXPECT_GE(shard.isr.size(), least_in_sync) << "shard " << id;
-      for (CopyId copy : shard.learners) ++in[copy], ++out[shard.primary];
+      for (ReplicaId replica : shard.learners) ++in[replica], ++out[shard.primary];
     }
     // When a node was removed, repairs may copy more than kAtOnce shards at once. Tests that remove
     // nodes set least_in_sync to 0, which skips the checks below.
     if (least_in_sync == 0) return;
-    for (const auto& [copy, count] : in) EXPECT_LE(count, kAtOnce) << "into " << copy;
-    for (const auto& [copy, count] : out) EXPECT_LE(count, kAtOnce) << "out of " << copy;
+    for (const auto& [replica, count] : in) EXPECT_LE(count, kAtOnce) << "into " << replica;
+    for (const auto& [replica, count] : out) EXPECT_LE(count, kAtOnce) << "out of " << replica;
   }
 
   ClusterState& state_;
@@ -105,20 +105,20 @@ class Mover {
 
 void ExpectEven(const ClusterState& state, const char* why, size_t role = 0) {
   const auto shares = SharesOf(state, role);
-  double copies = 0, primaries = 0;
-  for (const auto& [name, share] : shares) copies += share.copies, primaries += share.primaries;
-  copies /= shares.size();
+  double replicas = 0, primaries = 0;
+  for (const auto& [name, share] : shares) replicas += share.replicas, primaries += share.primaries;
+  replicas /= shares.size();
   primaries /= shares.size();
   for (const auto& [name, share] : shares) {
-    EXPECT_NEAR(share.copies, copies, std::max(1.0, copies * 0.2)) << why << ": " << name;
+    EXPECT_NEAR(share.replicas, replicas, std::max(1.0, replicas * 0.2)) << why << ": " << name;
     EXPECT_NEAR(share.primaries, primaries, std::max(1.0, primaries * 0.2)) << why << ": " << name;
   }
 }
 
 std::string Named(size_t i) { return std::string(1, static_cast<char>('a' + i)); }
 
-void Join(ClusterState& state, size_t number, const std::string& zone = "") {
-  Register command = Rejoin(Named(number), 50 + number, 0);
+void AddNode(ClusterState& state, size_t number, const std::string& zone = "") {
+  Join command = Rejoin(Named(number), 50 + number, 0);
   command.zone = zone;
   ASSERT_TRUE(Do(state, command));
 }
@@ -129,25 +129,25 @@ TEST(Balance, HasNothingToDoInAClusterThatWasFoundedTogether) {
     Mover mover(state);
     mover.least_in_sync = std::min<size_t>(3, nodes);
     mover.Run();
-    EXPECT_LT(mover.copies_moved, 256 / 5) << nodes << " nodes";
+    EXPECT_LT(mover.replicas_moved, 256 / 5) << nodes << " nodes";
     ExpectEven(state, "founded");
   }
 }
 
 TEST(Balance, GivesNodesThatJoinTheirShare) {
   struct Row {
-    // `least` is the new nodes' share of all copies: 3 * shards * joining / (before + joining).
+    // `least` is the new nodes' share of all replicas: 3 * shards * joining / (before + joining).
     size_t before, joining, shards, least;
   };
   for (const Row& row : {Row{3, 3, 256, 384}, Row{3, 1, 256, 192}, Row{4, 1, 256, 153},
                          Row{5, 5, 512, 768}, Row{3, 3, 24, 36}, Row{6, 1, 64, 27}}) {
     SCOPED_TRACE(testing::Message() << row.before << "+" << row.joining << ", " << row.shards);
     ClusterState state = MakeCluster(row.before, row.shards);
-    for (size_t i = 0; i < row.joining; ++i) Join(state, row.before + i);
+    for (size_t i = 0; i < row.joining; ++i) AddNode(state, row.before + i);
     Mover mover(state);
     mover.Run();
     ExpectEven(state, "grown");
-    EXPECT_LE(mover.copies_moved, row.least + row.shards / 8) << "too many copies were moved";
+    EXPECT_LE(mover.replicas_moved, row.least + row.shards / 8) << "too many replicas were moved";
     for (const ShardEntry& shard : state.shards) EXPECT_THAT(shard.isr, SizeIs(3));
     EXPECT_THAT(PlanBalance(state, kAtOnce).commands, IsEmpty())
         << "a balanced cluster needs no further moves";
@@ -158,7 +158,7 @@ TEST(Balance, WorksWithAnyNumberOfReplicas) {
   for (uint32_t replicas : {1, 2, 4, 5}) {
     SCOPED_TRACE(replicas);
     ClusterState state = MakeCluster(5, 100, replicas);
-    for (size_t i = 5; i < 10; ++i) Join(state, i);
+    for (size_t i = 5; i < 10; ++i) AddNode(state, i);
     Mover mover(state);
     mover.least_in_sync = replicas;
     mover.Run();
@@ -171,7 +171,7 @@ TEST(Balance, OfNodesThatJoinOneAfterTheOtherEndsToo) {
   ClusterState state = MakeCluster(3, 256);
   Mover mover(state);
   for (size_t i = 3; i < 6; ++i) {
-    Join(state, i);
+    AddNode(state, i);
     for (int step = 0; step < 7; ++step) mover.Step();
   }
   mover.Run();
@@ -181,13 +181,13 @@ TEST(Balance, OfNodesThatJoinOneAfterTheOtherEndsToo) {
 TEST(Balance, LosesNothingWhenNodesDieMeanwhile) {
   for (size_t steps : {1, 5, 20, 40}) {
     ClusterState state = MakeCluster(3, 64);
-    for (size_t i = 3; i < 6; ++i) Join(state, i);
+    for (size_t i = 3; i < 6; ++i) AddNode(state, i);
     Mover mover(state);
     for (size_t i = 0; i < steps; ++i) mover.Step();
     mover.least_in_sync = 0;
-    Do(state, ExcludeOf(state, "b"));
+    Do(state, MarkDownOf(state, "b"));
     for (size_t i = 0; i < 3; ++i) mover.Step();
-    Do(state, ExcludeOf(state, "e"));
+    Do(state, MarkDownOf(state, "e"));
     mover.Run();
     ExpectEven(state, "two dead");
     for (const ShardEntry& shard : state.shards) EXPECT_THAT(shard.isr, SizeIs(3));
@@ -211,11 +211,11 @@ TEST(Balance, OfSixThatBecomeThreeByDrain) {
   for (const ShardEntry& shard : state.shards) EXPECT_THAT(shard.isr, SizeIs(3));
 }
 
-TEST(Balance, TakesTheOldCopyOnlyWhenTheNewOneIsInSync) {
+TEST(Balance, TakesTheOldReplicaOnlyWhenTheNewOneIsInSync) {
   ClusterState state = MakeCluster(3, 1);
-  Join(state, 3);
-  // One of the shard's three copies is moving to the fourth node. The new copy is still a learner:
-  // it catches up.
+  AddNode(state, 3);
+  // One of the shard's three replicas is moving to the fourth node. The new replica is still a
+  // learner: it catches up.
   state.shards[0].learners = {4};
   Balance balance = PlanBalance(state, kAtOnce);
   EXPECT_THAT(balance.commands, IsEmpty());
@@ -229,9 +229,9 @@ TEST(Balance, TakesTheOldCopyOnlyWhenTheNewOneIsInSync) {
   EXPECT_TRUE(Contains(leaves.isr, state.shards[0].primary));
 }
 
-// Each shard keeps one copy in each of the three zones. In zone z2, three nodes share the zone's
-// copies.
-TEST(Balance, KeepsCopiesInDifferentZones) {
+// Each shard keeps one replica in each of the three zones. In zone z2, three nodes share the zone's
+// replicas.
+TEST(Balance, KeepsReplicasInDifferentZones) {
   std::vector<Founder> founders;
   for (size_t i = 0; i < 3; ++i) {
     founders.push_back(MakeFounder(Named(i), i + 1));
@@ -240,17 +240,17 @@ TEST(Balance, KeepsCopiesInDifferentZones) {
   ClusterConfig config;
   config.shards = 60;
   ClusterState state = Found(Id128{7, 7}, config, founders);
-  Join(state, 3, "z2");
-  Join(state, 4, "z2");
+  AddNode(state, 3, "z2");
+  AddNode(state, 4, "z2");
   Mover mover(state);
   mover.Run();
   const auto shares = SharesOf(state);
-  EXPECT_EQ(shares.at("a").copies, 60u);
-  EXPECT_EQ(shares.at("b").copies, 60u);
-  for (const char* name : {"c", "d", "e"}) EXPECT_NEAR(shares.at(name).copies, 20, 3) << name;
+  EXPECT_EQ(shares.at("a").replicas, 60u);
+  EXPECT_EQ(shares.at("b").replicas, 60u);
+  for (const char* name : {"c", "d", "e"}) EXPECT_NEAR(shares.at(name).replicas, 20, 3) << name;
 }
 
-TEST(Balance, SpreadsCopiesOverAZoneThatIsNew) {
+TEST(Balance, SpreadsReplicasOverAZoneThatIsNew) {
   std::vector<Founder> founders;
   for (size_t i = 0; i < 4; ++i) {
     founders.push_back(MakeFounder(Named(i), i + 1));
@@ -259,12 +259,12 @@ TEST(Balance, SpreadsCopiesOverAZoneThatIsNew) {
   ClusterConfig config;
   config.shards = 40;
   ClusterState state = Found(Id128{7, 7}, config, founders);
-  Join(state, 4, "new");
+  AddNode(state, 4, "new");
   Mover(state).Run();
-  const Copies copies(state);
+  const ReplicaNodes replica_nodes(state);
   for (const ShardEntry& shard : state.shards) {
     std::set<std::string> zones;
-    for (CopyId copy : shard.isr) zones.insert(copies.Node(copy)->zone);
+    for (ReplicaId replica : shard.isr) zones.insert(replica_nodes.Node(replica)->zone);
     EXPECT_THAT(zones, SizeIs(3));
   }
 }
@@ -278,11 +278,11 @@ TEST(Balance, IsOfEachShardSetByItself) {
   const auto of_a = SharesOf(state, state.FindRole(RoleEntry{"default"}.key()));
   const auto of_t = SharesOf(state, state.FindRole(RoleEntry{"gpu"}.key()));
   for (const char* name : {"a", "b", "c", "g"}) {
-    EXPECT_NEAR(of_a.at(name).copies, 45, 5) << name;
-    EXPECT_EQ(of_t.at(name).copies, 0u) << name;
+    EXPECT_NEAR(of_a.at(name).replicas, 45, 5) << name;
+    EXPECT_EQ(of_t.at(name).replicas, 0u) << name;
   }
   for (const char* name : {"d", "e", "f", "h"}) {
-    EXPECT_NEAR(of_t.at(name).copies, 45, 5) << name;
+    EXPECT_NEAR(of_t.at(name).replicas, 45, 5) << name;
     EXPECT_NEAR(of_t.at(name).primaries, 15, 1) << name;
   }
 }
@@ -295,15 +295,15 @@ TEST(Balance, MovesNothingToANodeThatHostsFewerTypes) {
   EXPECT_THAT(PlanBalance(state, kAtOnce).commands, IsEmpty());
   Do(state, Joining("e", {a, b}));
   Mover(state).Run();
-  EXPECT_EQ(SharesOf(state).at("d").copies, 0u);
-  EXPECT_GT(SharesOf(state).at("e").copies, 12u);
+  EXPECT_EQ(SharesOf(state).at("d").replicas, 0u);
+  EXPECT_GT(SharesOf(state).at("e").replicas, 12u);
 }
 
 TEST(Balance, GoesOnBesideAShardThatIsLost) {
   ClusterState state = MakeCluster(3, 64);
   state.shards[5] = ShardEntry{};
   state.shards[5].state = ShardState::kLost;
-  for (size_t i = 3; i < 6; ++i) Join(state, i);
+  for (size_t i = 3; i < 6; ++i) AddNode(state, i);
   Mover mover(state);
   mover.least_in_sync = 0;
   mover.Run();

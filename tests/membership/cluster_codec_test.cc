@@ -112,9 +112,9 @@ TEST(ClusterCodec, SurvivesDamage) {
   Random random(1);
   ClusterState state = MakeCluster(3);
   ClusterState next = state;
-  Do(next, ExcludeOf(next, "a"));
+  Do(next, MarkDownOf(next, "a"));
   std::vector<Bytes> good = {Encode(state), Diff(state, next),
-                             Encode(Command(ExcludeOf(state, "a")))};
+                             Encode(Command(MarkDownOf(state, "a")))};
   for (int i = 0; i < 6000; ++i) {
     Bytes bytes = good[i % good.size()];
     for (uint64_t n = 1 + random.Below(3); n > 0; --n) {
@@ -145,15 +145,15 @@ TEST(ClusterDiff, CarriesTheTypesOnlyWhenTheyChange) {
   std::vector<Founder> founders = {MakeFounder("a", 1)};
   founders.front().types = types;
   const ClusterState from = Found(Id128{7, 7}, ClusterConfig{}, founders);
-  ClusterState excluded = from, upgraded = from;
-  Do(excluded, ExcludeOf(excluded, "a"));
+  ClusterState down = from, upgraded = from;
+  Do(down, MarkDownOf(down, "a"));
   types.push_back({1000, "Another"});
-  Register command = Rejoin("a", 40, 1);
+  Join command = Rejoin("a", 40, 1);
   command.types = types;
   Do(upgraded, command);
-  const Bytes without = Diff(from, excluded), with = Diff(from, upgraded);
+  const Bytes without = Diff(from, down), with = Diff(from, upgraded);
   EXPECT_LT(without.size() + 200 * 24, with.size());
-  for (const auto& [diff, to] : {std::pair(without, excluded), std::pair(with, upgraded)}) {
+  for (const auto& [diff, to] : {std::pair(without, down), std::pair(with, upgraded)}) {
     absl::StatusOr<ClusterState> patched = ApplyDiff(from, diff);
     ASSERT_TRUE(patched.ok()) << patched.status();
     EXPECT_EQ(*patched, to);
@@ -163,7 +163,7 @@ TEST(ClusterDiff, CarriesTheTypesOnlyWhenTheyChange) {
 TEST(ClusterDiff, CarriesANewRoleWithItsShards) {
   const ClusterState from = MakeCluster(3, 12);
   ClusterState to = from;
-  Register command = Rejoin("g", 40, 0);
+  Join command = Rejoin("g", 40, 0);
   command.types.push_back({100, "Trainer", "gpu"});
   Do(to, command);
   ASSERT_EQ(to.shards.size(), 24u);
@@ -177,7 +177,7 @@ TEST(ClusterDiff, CarriesANewRoleWithItsShards) {
 
 TEST(ClusterDiff, AppliesOnlyToItsBase) {
   ClusterState from = MakeCluster(3), to = from;
-  Do(to, ExcludeOf(to, "a"));
+  Do(to, MarkDownOf(to, "a"));
   Bytes diff = Diff(from, to);
   EXPECT_EQ(ApplyDiff(to, diff).status().code(), absl::StatusCode::kFailedPrecondition);
   ClusterState foreign = from;

@@ -64,8 +64,8 @@ inline absl::StatusCode CodeOf(const ClusterState& state, const Command& command
   return Apply(state, command).status().code();
 }
 
-inline Register Rejoin(const std::string& node, uint64_t nonce, Boot replaces) {
-  Register c;
+inline Join Rejoin(const std::string& node, uint64_t nonce, Boot replaces) {
+  Join c;
   c.node = node;
   c.nonce = Id128{1, nonce};
   c.replaces = replaces;
@@ -75,16 +75,16 @@ inline Register Rejoin(const std::string& node, uint64_t nonce, Boot replaces) {
   return c;
 }
 
-inline Exclude ExcludeOf(const ClusterState& state, const std::string& node,
-                         Exclude::Grounds grounds = Exclude::Grounds::kEvidence) {
+inline MarkDown MarkDownOf(const ClusterState& state, const std::string& node,
+                           MarkDown::Grounds grounds = MarkDown::Grounds::kEvidence) {
   const NodeEntry* entry = state.FindNode(node);
-  return {node, entry->boot, entry->generation, grounds};
+  return {node, entry->boot, entry->readmissions, grounds};
 }
 inline Readmit ReadmitOf(const ClusterState& state, const std::string& node) {
   const NodeEntry* entry = state.FindNode(node);
-  return {node, entry->boot, entry->generation};
+  return {node, entry->boot, entry->readmissions};
 }
-inline AlterIsr AlterOf(const ClusterState& state, ShardId shard, std::vector<CopyId> isr) {
+inline AlterIsr AlterOf(const ClusterState& state, ShardId shard, std::vector<ReplicaId> isr) {
   const ShardEntry& entry = state.shards[shard];
   return {shard, entry.primary, entry.epoch, entry.isr_version, std::move(isr)};
 }

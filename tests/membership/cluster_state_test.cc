@@ -16,11 +16,11 @@ namespace {
 
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
-using Grounds = Exclude::Grounds;
+using Grounds = MarkDown::Grounds;
 
-// Returns a cluster with one shard on nodes a, b and c (copies 1, 2 and 3). Copy `primary` is the
-// primary.
-ClusterState OneShard(CopyId primary, size_t nodes = 3) {
+// Returns a cluster with one shard on nodes a, b and c (replicas 1, 2 and 3). Replica `primary` is
+// the primary.
+ClusterState OneShard(ReplicaId primary, size_t nodes = 3) {
   ClusterState state = MakeCluster(nodes, 1);
   state.shards[0].isr = {1, 2, 3};
   state.shards[0].primary = primary;
@@ -44,12 +44,12 @@ TEST(Found, SpreadsShardsEvenlyOverThreeNodes) {
   EXPECT_EQ(state.version, 3u);
   EXPECT_EQ(state.roles[0].min_isr, 2u);
   EXPECT_EQ(state.voters.size(), 3u);
-  std::map<CopyId, int> primaries;
+  std::map<ReplicaId, int> primaries;
   for (const ShardEntry& shard : state.shards) {
     EXPECT_THAT(shard.isr, ElementsAre(1, 2, 3));
     ++primaries[shard.primary];
   }
-  for (auto [copy, count] : primaries) EXPECT_LE(count, 86) << copy;
+  for (auto [replica, count] : primaries) EXPECT_LE(count, 86) << replica;
 }
 
 TEST(Found, OneAndTwoNodesHaveOneVoterAndMinIsrOne) {
@@ -62,7 +62,7 @@ TEST(Found, OneAndTwoNodesHaveOneVoterAndMinIsrOne) {
   EXPECT_EQ(MakeCluster(5).voters.size(), 5u);
 }
 
-TEST(Found, SpreadsCopiesOverZones) {
+TEST(Found, SpreadsReplicasOverZones) {
   std::vector<Founder> founders;
   for (int i = 0; i < 6; ++i) {
     founders.push_back(MakeFounder(std::string(1, static_cast<char>('a' + i)), i + 1));
@@ -75,9 +75,9 @@ TEST(Found, SpreadsCopiesOverZones) {
   }
 }
 
-TEST(Register, GivesTheNextVersionAsBootAndTheSameAnswerAgain) {
+TEST(Join, GivesTheNextVersionAsBootAndTheSameAnswerAgain) {
   ClusterState state = MakeCluster(3);
-  Register command = Rejoin("d", 40, 0);
+  Join command = Rejoin("d", 40, 0);
   EXPECT_TRUE(Do(state, command));
   EXPECT_EQ(state.version, 4u);
   EXPECT_EQ(state.FindNode("d")->boot, 4u);
@@ -86,31 +86,31 @@ TEST(Register, GivesTheNextVersionAsBootAndTheSameAnswerAgain) {
   EXPECT_EQ(again, state);
 }
 
-TEST(Register, IsRefusedWhenItReplacesAnotherBootThanTheCurrent) {
+TEST(Join, IsRefusedWhenItReplacesAnotherBootThanTheCurrent) {
   ClusterState state = MakeCluster(3);
   EXPECT_EQ(CodeOf(state, Rejoin("a", 40, 0)), kRefused);
   ExpectRefusedBy(&MembershipMutations::replaces_any_boot, state, Rejoin("a", 40, 2));
   EXPECT_EQ(CodeOf(state, Rejoin("new", 40, 9)), kRefused);
 }
 
-TEST(Register, DoesNotReplaceALiveNodeWithoutItsDataLock) {
+TEST(Join, DoesNotReplaceALiveNodeWithoutItsDataLock) {
   ClusterState state = MakeCluster(3);
-  Register command = Rejoin("a", 40, 1);
+  Join command = Rejoin("a", 40, 1);
   command.holds_data_lock = false;
   EXPECT_EQ(CodeOf(state, command), absl::StatusCode::kPermissionDenied);
-  Do(state, ExcludeOf(state, "a"));
+  Do(state, MarkDownOf(state, "a"));
   EXPECT_TRUE(Do(state, command));
 }
 
-TEST(Register, RefusesStorageThatALiveNodeOfAnotherNameUses) {
+TEST(Join, RefusesStorageThatALiveNodeOfAnotherNameUses) {
   ClusterState state = MakeCluster(3);
-  Register d = Rejoin("d", 40, 0), e = Rejoin("e", 41, 0);
+  Join d = Rejoin("d", 40, 0), e = Rejoin("e", 41, 0);
   d.storage = e.storage = Id128{5, 5};
   Do(state, d);
   EXPECT_EQ(CodeOf(state, e), kRefused);
 }
 
-TEST(Register, EvictsCopiesThatNoLongerExistAndNamesTheDeadBoot) {
+TEST(Join, EvictsReplicasThatNoLongerExistAndNamesTheDeadBoot) {
   ClusterState state = OneShard(1);
   Do(state, Rejoin("a", 40, 1));
   const ShardEntry& shard = state.shards[0];
@@ -121,7 +121,7 @@ TEST(Register, EvictsCopiesThatNoLongerExistAndNamesTheDeadBoot) {
   EXPECT_EQ(shard.no_wait, 1u);
 }
 
-TEST(Register, OfALastCopyMakesTheShardLost) {
+TEST(Join, OfALastReplicaMakesTheShardLost) {
   ClusterState state = OneShard(1);
   Do(state, Rejoin("b", 50, 2));
   Do(state, Rejoin("c", 51, 3));
@@ -134,11 +134,11 @@ TEST(Register, OfALastCopyMakesTheShardLost) {
   EXPECT_TRUE(Validate(state).ok());
 }
 
-TEST(Exclude, ElectsFromTheIsrAndOnlyTouchesThatNodesShards) {
+TEST(MarkDown, ElectsFromTheIsrAndOnlyTouchesThatNodesShards) {
   ClusterState state = MakeCluster(5, 64);
   ClusterState before = state;
-  Do(state, ExcludeOf(state, "a"));
-  std::map<CopyId, int> heirs;
+  Do(state, MarkDownOf(state, "a"));
+  std::map<ReplicaId, int> heirs;
   for (ShardId id = 0; id < 64; ++id) {
     const ShardEntry &old = before.shards[id], &now = state.shards[id];
     if (std::count(old.isr.begin(), old.isr.end(), 1u) == 0) {
@@ -154,46 +154,47 @@ TEST(Exclude, ElectsFromTheIsrAndOnlyTouchesThatNodesShards) {
   EXPECT_GE(heirs.size(), 3u) << "the new primaries are on too few nodes";
 }
 
-TEST(Exclude, OfAStaleBootOrGenerationIsRefused) {
+TEST(MarkDown, OfAStaleBootOrReadmissionCountIsRefused) {
   ClusterState state = MakeCluster(3);
-  EXPECT_EQ(CodeOf(state, Exclude{"a", 2, 0}), kRefused);
-  EXPECT_EQ(CodeOf(state, Exclude{"x", 2, 0}), absl::StatusCode::kNotFound);
-  Exclude delayed = ExcludeOf(state, "a");
+  EXPECT_EQ(CodeOf(state, MarkDown{"a", 2, 0}), kRefused);
+  EXPECT_EQ(CodeOf(state, MarkDown{"x", 2, 0}), absl::StatusCode::kNotFound);
+  MarkDown delayed = MarkDownOf(state, "a");
   Do(state, delayed);
   EXPECT_FALSE(Do(state, delayed));
   Do(state, ReadmitOf(state, "a"));
-  EXPECT_EQ(state.FindNode("a")->generation, 1u);
-  ExpectRefusedBy(&MembershipMutations::exclude_any_generation, state, delayed);
+  EXPECT_EQ(state.FindNode("a")->readmissions, 1u);
+  ExpectRefusedBy(&MembershipMutations::mark_down_ignores_readmissions, state, delayed);
 }
 
-TEST(Exclude, ByProofNamesTheBootForThatEpochAlone) {
+TEST(MarkDown, ByProofNamesTheBootForThatEpochAlone) {
   ClusterState state = OneShard(1);
-  Do(state, ExcludeOf(state, "a", Grounds::kProofOfDeath));
+  Do(state, MarkDownOf(state, "a", Grounds::kProofOfDeath));
   EXPECT_EQ(state.shards[0].no_wait, 1u);
-  CopyId heir = state.shards[0].primary;
-  Do(state, ExcludeOf(state, state.FindBoot(heir)->name));
+  ReplicaId heir = state.shards[0].primary;
+  Do(state, MarkDownOf(state, state.FindBoot(heir)->name));
   EXPECT_EQ(state.shards[0].epoch, 3u);
   EXPECT_EQ(state.shards[0].no_wait, 0u);
 }
 
-TEST(Exclude, OfABlockedNodeFreesItsOtherShardsOnceIfOneNeedsIt) {
+TEST(MarkDown, OfABlockedNodeFreesItsOtherShardsOnceIfOneNeedsIt) {
   ClusterState state = MakeCluster(3);
   const Boot boot = state.shards[0].primary;
   ASSERT_TRUE(Do(state, AlterOf(state, 0, {boot})));
   state.shards[0].elr.clear();
   const std::string node = state.FindBoot(boot)->name;
-  const auto blocked = [&](Exclude::Grounds grounds) {
-    Exclude exclude = ExcludeOf(state, node);
-    exclude.grounds = grounds;
-    exclude.bug = Bug{.node = node, .boot = boot, .number = 1, .cause = "", .key = "", .place = ""};
-    return exclude;
+  const auto blocked = [&](MarkDown::Grounds grounds) {
+    MarkDown mark_down = MarkDownOf(state, node);
+    mark_down.grounds = grounds;
+    mark_down.bug =
+        Bug{.node = node, .boot = boot, .number = 1, .cause = "", .key = "", .place = ""};
+    return mark_down;
   };
-  EXPECT_EQ(CodeOf(state, blocked(Exclude::Grounds::kStuck)), kRefused);
-  ASSERT_TRUE(Do(state, blocked(Exclude::Grounds::kEvidence)));
+  EXPECT_EQ(CodeOf(state, blocked(MarkDown::Grounds::kStuck)), kRefused);
+  ASSERT_TRUE(Do(state, blocked(MarkDown::Grounds::kEvidence)));
   EXPECT_EQ(std::ranges::count(state.shards, boot, &ShardEntry::primary), 0);
   ASSERT_TRUE(Do(state, ReadmitOf(state, node)));
   EXPECT_EQ(std::ranges::count(state.shards, boot, &ShardEntry::primary), 1);
-  EXPECT_EQ(CodeOf(state, blocked(Exclude::Grounds::kEvidence)), kRefused);
+  EXPECT_EQ(CodeOf(state, blocked(MarkDown::Grounds::kEvidence)), kRefused);
 }
 
 // Reports the crash of an earlier process of node a, and returns its record.
@@ -209,11 +210,11 @@ Bug Crashed(ClusterState& state, CrashBlame blame, uint64_t call, int64_t unix_s
                 .call = call,
                 .caller = Caller::kKnown,
                 .suspects = {1, 2}};
-  Do(state, Exclude{.node = "a", .boot = boot, .bug = bug});
+  Do(state, MarkDown{.node = "a", .boot = boot, .bug = bug});
   return state.bugs.back();
 }
 
-TEST(Exclude, ConvictsARunOnTrialOnlyIfARecentCrashHasNamedIt) {
+TEST(MarkDown, ConvictsARunOnTrialOnlyIfARecentCrashHasNamedIt) {
   using enum CrashBlame;
   ClusterState state = MakeCluster(3);
   EXPECT_EQ(Crashed(state, kWasOnTrial, 1).blame, kWasOnTrial);
@@ -223,7 +224,7 @@ TEST(Exclude, ConvictsARunOnTrialOnlyIfARecentCrashHasNamedIt) {
   EXPECT_EQ(Crashed(state, kWasOnTrial, 2, 3600).blame, kWasOnTrial) << "an hour later";
 }
 
-TEST(Exclude, KeepsProvenBugsThroughACrashLoop) {
+TEST(MarkDown, KeepsProvenBugsThroughACrashLoop) {
   ClusterState state = MakeCluster(3);
   Crashed(state, CrashBlame::kCertain, 1);
   for (size_t i = 0; i < 2 * kBugsMax; ++i) Crashed(state, CrashBlame::kNobody, 0);
@@ -234,38 +235,38 @@ TEST(Exclude, KeepsProvenBugsThroughACrashLoop) {
   EXPECT_TRUE(has_suspects(state.bugs.back()));
 }
 
-TEST(Exclude, NeverRemovesTheLastCopies) {
+TEST(MarkDown, NeverRemovesTheLastReplicas) {
   ClusterState state = OneShard(1);
   Do(state, AlterOf(state, 0, {1, 2}));
-  Do(state, ExcludeOf(state, "b"));
+  Do(state, MarkDownOf(state, "b"));
   EXPECT_THAT(state.shards[0].elr, ElementsAre(2));
-  Do(state, ExcludeOf(state, "a"));
+  Do(state, MarkDownOf(state, "a"));
   const ShardEntry& shard = state.shards[0];
   EXPECT_EQ(shard.state, ShardState::kNoPrimary);
   EXPECT_EQ(shard.primary, 0u);
   EXPECT_THAT(shard.isr, ElementsAre(1));
   EXPECT_THAT(shard.elr, ElementsAre(2));
-  // Node c is UP, but it cannot become the primary: its copy left the in-sync copies (ISR) before
-  // the nodes died.
+  // Node c is UP, but it cannot become the primary: its replica left the in-sync replicas (ISR)
+  // before the nodes died.
   EXPECT_EQ(state.FindNode("c")->state, NodeState::kUp);
 }
 
-TEST(Exclude, ElectsFromElrWhenNoIsrCopyIsUp) {
+TEST(MarkDown, ElectsFromElrWhenNoIsrReplicaIsUp) {
   ClusterState state = OneShard(1);
   Do(state, AlterOf(state, 0, {1}));
   EXPECT_THAT(state.shards[0].elr, ElementsAre(2, 3));
-  Do(state, ExcludeOf(state, "a"));
+  Do(state, MarkDownOf(state, "a"));
   const ShardEntry& shard = state.shards[0];
   EXPECT_EQ(shard.state, ShardState::kActive);
   EXPECT_THAT(shard.isr, ElementsAre(shard.primary));
   EXPECT_THAT(shard.elr, ElementsAre(1, shard.primary == 2 ? 3 : 2));
 }
 
-TEST(Exclude, RemovesLearners) {
+TEST(MarkDown, RemovesLearners) {
   ClusterState state = OneShard(1, 4);
   Do(state, AddLearner{0, 1, 4});
   EXPECT_THAT(state.shards[0].learners, ElementsAre(4));
-  Do(state, ExcludeOf(state, "d"));
+  Do(state, MarkDownOf(state, "d"));
   EXPECT_THAT(state.shards[0].learners, IsEmpty());
 }
 
@@ -273,18 +274,19 @@ TEST(AlterIsr, ThatWasToAddALearnerFailsForEverWhenTheLearnerHasGone) {
   ClusterState state = OneShard(1, 4);
   Do(state, AddLearner{0, 1, 4});
   AlterIsr delayed = AlterOf(state, 0, {1, 2, 3, 4});
-  Do(state, ExcludeOf(state, "d"));
+  Do(state, MarkDownOf(state, "d"));
   Do(state, ReadmitOf(state, "d"));
   Do(state, AddLearner{0, 1, 4});
-  EXPECT_EQ(CodeOf(state, delayed), kRefused) << "the copy may have been dropped in the meantime";
+  EXPECT_EQ(CodeOf(state, delayed), kRefused)
+      << "the replica may have been dropped in the meantime";
   EXPECT_TRUE(Do(state, AlterOf(state, 0, {1, 2, 3, 4})));
 }
 
-TEST(Readmit, ElectsWaitingCopiesAtOnce) {
+TEST(Readmit, ElectsWaitingReplicasAtOnce) {
   ClusterState state = OneShard(1);
-  for (const char* node : {"a", "b", "c"}) Do(state, ExcludeOf(state, node));
+  for (const char* node : {"a", "b", "c"}) Do(state, MarkDownOf(state, node));
   ASSERT_EQ(state.shards[0].state, ShardState::kNoPrimary);
-  CopyId last = state.shards[0].isr.front();
+  ReplicaId last = state.shards[0].isr.front();
   ASSERT_THAT(state.shards[0].isr, ElementsAre(last));
   Epoch epoch = state.shards[0].epoch;
   Boot in_elr = state.shards[0].elr.front();
@@ -296,12 +298,12 @@ TEST(Readmit, ElectsWaitingCopiesAtOnce) {
   EXPECT_FALSE(Do(state, command));
 }
 
-TEST(Readmit, OfANodeThatWasExcludedAgainIsRefused) {
+TEST(Readmit, OfANodeThatWasMarkedDownAgainIsRefused) {
   ClusterState state = MakeCluster(3);
-  Do(state, ExcludeOf(state, "a"));
+  Do(state, MarkDownOf(state, "a"));
   Readmit delayed = ReadmitOf(state, "a");
   Do(state, delayed);
-  Do(state, ExcludeOf(state, "a"));
+  Do(state, MarkDownOf(state, "a"));
   EXPECT_EQ(CodeOf(state, delayed), kRefused);
 }
 
@@ -341,7 +343,7 @@ TEST(AlterIsr, FillsElrBelowMinIsrAndEmptiesItAtMinIsr) {
   Do(state, AlterOf(state, 0, {1}));
   EXPECT_THAT(state.shards[0].elr, ElementsAre(2, 3));
   EXPECT_THAT(state.shards[0].learners, ElementsAre(2, 3))
-      << "the removed copies must become learners, because answers wait for them";
+      << "the removed replicas must become learners, because answers wait for them";
   EXPECT_FALSE(Do(state, AddLearner{0, 1, 2}));
   EXPECT_THAT(state.shards[0].elr, ElementsAre(2, 3));
   Do(state, AlterOf(state, 0, {1, 2}));
@@ -353,7 +355,7 @@ TEST(AddLearner, NeedsTheEpochAndAnUpNode) {
   EXPECT_EQ(CodeOf(state, AddLearner{0, 2, 4}), kRefused);
   EXPECT_EQ(CodeOf(state, AddLearner{9, 1, 4}), absl::StatusCode::kNotFound);
   EXPECT_EQ(CodeOf(state, AddLearner{0, 1, 77}), kRefused);
-  EXPECT_FALSE(Do(state, AddLearner{0, 1, 2}));  // This copy is in sync already.
+  EXPECT_FALSE(Do(state, AddLearner{0, 1, 2}));  // This replica is in sync already.
   EXPECT_TRUE(Do(state, AddLearner{0, 1, 4}));
   EXPECT_FALSE(Do(state, AddLearner{0, 1, 4}));
   EXPECT_TRUE(Do(state, RemoveLearner{0, 1, 4}));
@@ -397,15 +399,15 @@ TEST(Drain, GivesTheNodeNoNewPrimaryWhileAnotherCanServe) {
   ClusterState state = OneShard(1);
   Do(state, Drain{"b", 2});
   EXPECT_EQ(state.FindNode("b")->state, NodeState::kDraining);
-  Do(state, ExcludeOf(state, "a"));
+  Do(state, MarkDownOf(state, "a"));
   EXPECT_EQ(state.shards[0].primary, 3u);
   EXPECT_THAT(state.shards[0].isr, ElementsAre(2, 3));
-  Do(state, ExcludeOf(state, "c"));
+  Do(state, MarkDownOf(state, "c"));
   EXPECT_EQ(state.shards[0].primary, 2u)
-      << "a copy on a draining node must become primary if there is no other";
+      << "a replica on a draining node must become primary if there is no other";
 }
 
-TEST(Leave, NeedsToBeNoVoterAndToHoldNoLastCopy) {
+TEST(Leave, NeedsToBeNoVoterAndToHoldNoLastReplica) {
   ClusterState state = MakeCluster(4, 1);
   EXPECT_EQ(CodeOf(state, Leave{"a", 1}), kRefused);
   state.shards[0] = {};
@@ -424,19 +426,19 @@ TEST(Leave, NeedsToBeNoVoterAndToHoldNoLastCopy) {
   EXPECT_FALSE(Do(state, leave));
 }
 
-TEST(Leave, IsRefusedWhileTheOtherCopiesAreOnNodesThatDoNotLive) {
+TEST(Leave, IsRefusedWhileTheOtherReplicasAreOnNodesThatDoNotLive) {
   ClusterState state = MakeCluster(5, 1);
   std::erase_if(state.voters, [](const VoterId& voter) { return voter.node == "d"; });
   state.shards[0] = {};
   state.shards[0].isr = {4};
   state.shards[0].elr = {5};
   state.shards[0].primary = 4;
-  Do(state, ExcludeOf(state, "e"));
+  Do(state, MarkDownOf(state, "e"));
   EXPECT_EQ(CodeOf(state, Leave{"d", 4}), kRefused);
   Do(state, ReadmitOf(state, "e"));
   Do(state, Drain{"e", 5});
   EXPECT_TRUE(Do(state, Leave{"d", 4}))
-      << "e has the last copy now, and a draining node waits until another node has a copy";
+      << "e has the last replica now, and a draining node waits until another node has a replica";
 }
 
 TEST(Leave, ForgetsTheOldestOfManyThatLeft) {
@@ -451,13 +453,13 @@ TEST(Leave, ForgetsTheOldestOfManyThatLeft) {
   EXPECT_NE(state.FindNode("x995"), nullptr);
 }
 
-TEST(MinIsr, RisesOnlyWithTheCopiesAndFallsOnlyByLeave) {
+TEST(MinIsr, RisesOnlyWithTheReplicasAndFallsOnlyByLeave) {
   ClusterState state = MakeCluster(2, 2);
   EXPECT_EQ(state.roles[0].min_isr, 1u);
   Do(state, Rejoin("c", 30, 0));
-  EXPECT_EQ(state.roles[0].min_isr, 2u) << "with three nodes, two copies must be in sync";
-  Do(state, ExcludeOf(state, "a"));
-  Do(state, ExcludeOf(state, "b"));
+  EXPECT_EQ(state.roles[0].min_isr, 2u) << "with three nodes, two replicas must be in sync";
+  Do(state, MarkDownOf(state, "a"));
+  Do(state, MarkDownOf(state, "b"));
   EXPECT_EQ(state.roles[0].min_isr, 2u);
   Do(state, ReadmitOf(state, "a"));
   Do(state, ReadmitOf(state, "b"));
@@ -493,7 +495,7 @@ TEST(SetConfig, ChecksWhatTheOperatorWants) {
 TEST(Recover, StartsALostShardInANewLineage) {
   ClusterState state = OneShard(1);
   EXPECT_EQ(CodeOf(state, Recover{0, 1}), kRefused);
-  for (const char* node : {"a", "b", "c"}) Do(state, ExcludeOf(state, node));
+  for (const char* node : {"a", "b", "c"}) Do(state, MarkDownOf(state, node));
   DeclareLost give_up{0, 1, state.shards[0].epoch};
   EXPECT_TRUE(Do(state, give_up));
   EXPECT_FALSE(Do(state, give_up));

@@ -30,7 +30,7 @@ class CommandWalk {
   int applied() const { return applied_; }
 
   // Applies one random command while `mutations` switches off a rule of the cluster. Returns what
-  // went wrong with durable copies, or "".
+  // went wrong with durable replicas, or "".
   std::string Step(const MembershipMutations& mutations) {
     const Command command = Draw();
     absl::StatusOr<Applied> result = Apply(state_, command, mutations);
@@ -80,15 +80,15 @@ class CommandWalk {
       if (now.epoch == old.epoch && now.primary != 0) {
         ASSERT_EQ(now.no_wait, old.no_wait);
       }
-      if (std::holds_alternative<Exclude>(command)) {
+      if (std::holds_alternative<MarkDown>(command)) {
         ASSERT_NE(now.state, Lost(old));
       }
-      const Copies copies(state_);
-      for (CopyId copy : now.learners) ASSERT_GT(copies.TypesAt(copy, id), 0u);
-      // Durable copies stay on their disk even if the node does not host their types, so they are
+      const ReplicaNodes replica_nodes(state_);
+      for (ReplicaId replica : now.learners) ASSERT_GT(replica_nodes.TypesAt(replica, id), 0u);
+      // Durable replicas stay on their disk even if the node does not host their types, so they are
       // not checked here.
       if (state_.IsDurable(id)) continue;
-      for (CopyId copy : now.isr) ASSERT_GT(copies.TypesAt(copy, id), 0u);
+      for (ReplicaId replica : now.isr) ASSERT_GT(replica_nodes.TypesAt(replica, id), 0u);
     }
     for (const NodeEntry& one : state_.nodes) {
       for (const NodeEntry& other : state_.nodes) {
@@ -114,7 +114,7 @@ class CommandWalk {
     }
   }
 
-  // Excluding a node must not change whether a shard is LOST. So this function returns
+  // Marking a node down must not change whether a shard is LOST. So this function returns
   // the forbidden new state: ACTIVE if the shard was LOST before (`old`), and LOST otherwise.
   static ShardState Lost(const ShardEntry& old) {
     return old.state == ShardState::kLost ? ShardState::kActive : ShardState::kLost;
@@ -127,13 +127,13 @@ class CommandWalk {
                              const Command& command) {
     if (std::holds_alternative<DeclareLost>(command)) return;
     if (now.state != ShardState::kLost && now.isr.size() >= state_.min_isr(id)) return;
-    for (const std::vector<CopyId>* set : {&old.isr, &old.elr}) {
-      for (CopyId copy : *set) {
-        const NodeEntry* node = state_.FindBoot(copy);
+    for (const std::vector<ReplicaId>* set : {&old.isr, &old.elr}) {
+      for (ReplicaId replica : *set) {
+        const NodeEntry* node = state_.FindBoot(replica);
         if (node == nullptr || node->state == NodeState::kLeft) continue;
-        ASSERT_TRUE(std::count(now.isr.begin(), now.isr.end(), copy) +
-                    std::count(now.elr.begin(), now.elr.end(), copy))
-            << "copy " << copy;
+        ASSERT_TRUE(std::count(now.isr.begin(), now.isr.end(), replica) +
+                    std::count(now.elr.begin(), now.elr.end(), replica))
+            << "replica " << replica;
       }
     }
   }
@@ -155,12 +155,12 @@ class CommandWalk {
 
   const NodeEntry& AnyNode() { return state_.nodes[random_.Below(state_.nodes.size())]; }
 
-  CopyId AnyCopy() { return random_.Chance(0.9) ? AnyNode().boot : random_.Below(9); }
+  ReplicaId AnyReplica() { return random_.Chance(0.9) ? AnyNode().boot : random_.Below(9); }
 
-  std::vector<CopyId> AnySubset(std::vector<CopyId> of, CopyId with) {
-    std::set<CopyId> set{with};
-    for (CopyId copy : of) {
-      if (random_.Chance(0.6)) set.insert(copy);
+  std::vector<ReplicaId> AnySubset(std::vector<ReplicaId> of, ReplicaId with) {
+    std::set<ReplicaId> set{with};
+    for (ReplicaId replica : of) {
+      if (random_.Chance(0.6)) set.insert(replica);
     }
     return {set.begin(), set.end()};
   }
@@ -188,12 +188,12 @@ class CommandWalk {
 
   Command DrawNodeCommand() {
     const NodeEntry& node = AnyNode();
-    uint64_t generation = node.generation - (random_.Chance(0.05) ? 1 : 0);
+    uint64_t readmissions = node.readmissions - (random_.Chance(0.05) ? 1 : 0);
     switch (random_.Below(8)) {
       case 0: {
         std::string name(1, static_cast<char>('a' + random_.Below(7)));
         const NodeEntry* old = state_.FindNode(name);
-        Register c = Rejoin(name, 1000 + random_.Below(1u << 20), old == nullptr ? 0 : old->boot);
+        Join c = Rejoin(name, 1000 + random_.Below(1u << 20), old == nullptr ? 0 : old->boot);
         c.holds_data_lock = random_.Chance(0.6);
         if (random_.Chance(0.3)) c.storage = Id128{9, 1 + random_.Below(8)};
         if (old != nullptr && random_.Chance(0.7)) c.storage = old->storage;
@@ -204,17 +204,17 @@ class CommandWalk {
       }
       case 1:
       case 2:
-        return Exclude{
-            node.name, node.boot, generation,
-            random_.Chance(0.5) ? Exclude::Grounds::kProofOfDeath : Exclude::Grounds::kEvidence};
+        return MarkDown{
+            node.name, node.boot, readmissions,
+            random_.Chance(0.5) ? MarkDown::Grounds::kProofOfDeath : MarkDown::Grounds::kEvidence};
       case 3:
       case 4:
       case 5:
-        return Readmit{node.name, node.boot, generation};
+        return Readmit{node.name, node.boot, readmissions};
       case 6:
         if (random_.Chance(0.3)) return Drain{node.name, node.boot};
         if (random_.Chance(0.3)) return Leave{node.name, node.boot};
-        return RemoveNode{node.name, node.boot, generation,
+        return RemoveNode{node.name, node.boot, readmissions,
                           static_cast<RemoveNode::Grounds>(random_.Below(2))};
       default:
         return SetConfig{static_cast<uint32_t>(random_.Below(5)),
@@ -232,21 +232,21 @@ class CommandWalk {
       case 2:
         return AlterIsr{id, s.primary, epoch, s.isr_version, AnySubset(s.isr, s.primary)};
       case 3: {
-        std::vector<CopyId> all = s.isr;
+        std::vector<ReplicaId> all = s.isr;
         all.insert(all.end(), s.learners.begin(), s.learners.end());
         return AlterIsr{id, s.primary, epoch, s.isr_version, AnySubset(all, s.primary)};
       }
       case 4:
-        return AddLearner{id, epoch, AnyCopy()};
+        return AddLearner{id, epoch, AnyReplica()};
       case 5:
-        return RemoveLearner{id, epoch, AnyCopy()};
+        return RemoveLearner{id, epoch, AnyReplica()};
       case 6:
         return MovePrimary{id, epoch, s.isr_version, s.primary,
-                           random_.Chance(0.5) ? 0 : AnyCopy()};
+                           random_.Chance(0.5) ? 0 : AnyReplica()};
       case 7:
         return Recover{id, s.lineage};
       default:
-        if (random_.Chance(0.9)) return AddLearner{id, epoch, AnyCopy()};
+        if (random_.Chance(0.9)) return AddLearner{id, epoch, AnyReplica()};
         return DeclareLost{id, s.lineage, epoch};
     }
   }
@@ -271,7 +271,7 @@ TEST(ClusterWalk, KeepsItsInvariants) {
   EXPECT_GT(applied, 5000);
 }
 
-TEST(ClusterWalk, FindsCopiesThatAreRenamedAgainstTheRules) {
+TEST(ClusterWalk, FindsReplicasThatAreRenamedAgainstTheRules) {
   REQUIRE_MUTATIONS();
   const auto finds = [](const MembershipMutations& mutations) {
     for (uint64_t seed = 1; seed <= 60; ++seed) {

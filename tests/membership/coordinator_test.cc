@@ -69,7 +69,7 @@ class Bench {
 
 CommandItem Item(uint64_t id, Command command) { return {id, std::move(command)}; }
 
-TEST(Coordinator, GathersCommandsAboutSpareCopiesButNoneThatCallsWaitFor) {
+TEST(Coordinator, GathersCommandsAboutSpareReplicasButNoneThatCallsWaitFor) {
   Bench bench;
   bench.Run(bench->OnCommands(kNow, 5, {Item(1, Rejoin("d", 40, 0))}));
   const Boot d = bench.map->FindNode("d")->boot;
@@ -85,7 +85,7 @@ TEST(Coordinator, GathersCommandsAboutSpareCopiesButNoneThatCallsWaitFor) {
   bench.Run(bench->OnCommands(kNow, 5, {Item(4, shrink)}));
   EXPECT_THAT(bench.answers, SizeIs(4));
   add(5, 2);
-  EXPECT_THAT(bench.answers, SizeIs(5)) << "the shard has too few copies to answer";
+  EXPECT_THAT(bench.answers, SizeIs(5)) << "the shard has too few replicas to answer";
 
   add(6, 3);
   EXPECT_EQ(bench->wake(), kNow + CoordinatorOptions().gather);
@@ -93,7 +93,8 @@ TEST(Coordinator, GathersCommandsAboutSpareCopiesButNoneThatCallsWaitFor) {
   EXPECT_THAT(bench.answers, SizeIs(6));
 }
 
-// Otherwise it would exclude the first node that misses the voters, though they answer nobody (P5).
+// Otherwise it would mark down the first node that misses the voters, though they answer nobody
+// (P5).
 TEST(Coordinator, TakesTheVotersForSlowWhileItsProposalIsOverdue) {
   Bench bench;
   bench.Take(bench->OnCommands(kNow, 5, {Item(1, Rejoin("d", 40, 0))}));  // No voter answers.
@@ -118,23 +119,23 @@ TEST(Coordinator, AnswersEachCommandOfABatchWithTheVersionThatShowsIt) {
   EXPECT_NE(bench.map->FindNode("e"), nullptr);
 }
 
-TEST(Coordinator, KeepsEachCopyElectableIfOneProposalRemovesAll) {
+TEST(Coordinator, KeepsEachReplicaElectableIfOneProposalRemovesAll) {
   Bench bench;
   const ClusterState start = MakeCluster(3);
   bench.Run(bench->OnCommands(
       kNow, 5,
-      {Item(1, ExcludeOf(start, "a")), Item(2, Rejoin("b", 41, 2)), Item(3, Rejoin("c", 42, 3))}));
+      {Item(1, MarkDownOf(start, "a")), Item(2, Rejoin("b", 41, 2)), Item(3, Rejoin("c", 42, 3))}));
   bench.Run(bench->OnCommands(kNow, 5, {Item(4, ReadmitOf(start, "a"))}));
   EXPECT_EQ(bench.map->shards[0].primary, start.FindNode("a")->boot);
 }
 
-TEST(ApplyInPlace, KeepsTheElrIfTheCopyThatHasEmptiedItIsGoneAtOnce) {
+TEST(ApplyInPlace, KeepsTheElrIfTheReplicaThatHasEmptiedItIsGoneAtOnce) {
   ClusterState state = MakeCluster(2);
   const auto apply = [&state](const std::vector<Command>& commands) {
     const ClusterState base = state;
     for (const Command& command : commands) EXPECT_TRUE(ApplyInPlace(base, state, command).ok());
   };
-  apply({ExcludeOf(state, "b"), ExcludeOf(state, "a")});
+  apply({MarkDownOf(state, "b"), MarkDownOf(state, "a")});
   apply({ReadmitOf(state, "a"), Rejoin("a", 41, 1)});
   EXPECT_THAT(state.shards[0].isr, ElementsAre(state.FindNode("b")->boot));
 }
@@ -142,7 +143,7 @@ TEST(ApplyInPlace, KeepsTheElrIfTheCopyThatHasEmptiedItIsGoneAtOnce) {
 TEST(ApplyInPlace, CopiesNoOtherShardForACommandAboutOne) {
   ClusterState state = MakeCluster(3);
   const ShardEntry shard = state.shards[0];
-  const CopyId* other = state.shards[1].isr.data();
+  const ReplicaId* other = state.shards[1].isr.data();
   const AlterIsr alone{0, shard.primary, shard.epoch, shard.isr_version, {shard.primary}};
   ASSERT_TRUE(ApplyInPlace(MakeCluster(3), state, alone).ok());
   EXPECT_EQ(state.shards[0].isr, alone.isr);
@@ -180,7 +181,7 @@ TEST(Coordinator, PutsADeathBeforeWhatWaits) {
   ClusterState state = MakeCluster(3);
   auto first = bench->OnCommands(kNow, 5, {Item(1, Drain{"a", state.FindNode("a")->boot})});
   (void)bench->OnCommands(kNow, 5, {Item(2, Drain{"b", state.FindNode("b")->boot})});
-  (void)bench->OnCommands(kNow, 5, {Item(3, ExcludeOf(state, "c"))});
+  (void)bench->OnCommands(kNow, 5, {Item(3, MarkDownOf(state, "c"))});
   bench.Run(std::move(first));
   ASSERT_THAT(bench.answers, SizeIs(3));
   EXPECT_EQ(bench.answers[1].answer.id, 3u);
@@ -200,7 +201,7 @@ TEST(Coordinator, NeverPutsTwoVoterChangesIntoOneValue) {
   EXPECT_EQ(bench.map->voters, to);
 }
 
-TEST(Coordinator, BoundsItsQueueAndKnowsARepeatedCommand) {
+TEST(Coordinator, BoundsItsQueueAndKnowsARetriedCommand) {
   CoordinatorOptions options;
   options.queue_max = 3;
   Bench bench(options);
@@ -290,7 +291,8 @@ TEST(Coordinator, OfAnotherVoterRefusesCommandsWhileItHearsAProposerWrite) {
   ASSERT_THAT(bench.answers, SizeIs(101));
   for (const auto& answer : bench.answers) EXPECT_TRUE(absl::IsUnavailable(answer.answer.status));
   bench.Run(bench->OnCommands(kNow + absl::Milliseconds(100), 6, Reads(1)));
-  EXPECT_TRUE(bench.answers.back().answer.status.ok()) << "the other proposer has fallen silent";
+  EXPECT_TRUE(bench.answers.back().answer.status.ok())
+      << "the other proposer has stopped responding";
 }
 
 TEST(Coordinator, OfAnotherVoterWaitsLongerForAProposerWhoseWritesTakeLong) {
@@ -336,13 +338,13 @@ TEST(Coordinator, OfAnotherVoterOutbidsAProposerAtOnceWhenTheLinkToItBreaks) {
   EXPECT_GT(std::get<PrepareRequest>(sent[0].request).ballot, next);
 }
 
-TEST(Coordinator, TakesAnExclusionThoughOtherCommandsHaveFilledItsQueue) {
+TEST(Coordinator, TakesAMarkDownThoughOtherCommandsHaveFilledItsQueue) {
   CoordinatorOptions options;
   options.queue_max = 10;
   Bench bench(options);
   bench.Take(bench->OnCommands(kNow, 5, Reads(1)));
   bench.Take(bench->OnCommands(kNow, 6, Reads(10)));
-  bench.Take(bench->OnCommands(kNow, 7, {Item(1, ExcludeOf(MakeCluster(3), "c"))}));
+  bench.Take(bench->OnCommands(kNow, 7, {Item(1, MarkDownOf(MakeCluster(3), "c"))}));
   EXPECT_THAT(bench.answers, IsEmpty());
 }
 
@@ -359,7 +361,7 @@ TEST(Coordinator, DoesNotYieldIfItIsTheFirstOrTheOtherProposerOnlyPrepares) {
   }
 }
 
-TEST(CoordinatorOrder, PrefersTheLowestVoterThatIsAliveAndRegistered) {
+TEST(CoordinatorOrder, PrefersTheLowestVoterThatIsAliveAndHasJoined) {
   ClusterState map = MakeCluster(3);
   std::vector<VoterId> v = map.voters;
   using H = VoterView::Health;
@@ -376,7 +378,7 @@ TEST(CoordinatorOrder, PrefersTheLowestVoterThatIsAliveAndRegistered) {
     EXPECT_EQ(CoordinatorOrder(map, row.views), row.order);
   }
   std::vector<VoterView> all = {{v[0]}, {v[1]}, {v[2]}};
-  Do(map, ExcludeOf(map, "b"));
+  Do(map, MarkDownOf(map, "b"));
   Do(map, Drain{"a", 1});
   EXPECT_THAT(CoordinatorOrder(map, all), ElementsAre(v[2], v[0], v[1]));
 }

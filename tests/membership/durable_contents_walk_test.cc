@@ -2,8 +2,8 @@
 // must have all answered writes.
 //
 // The test uses the real Apply(), and simulates disks, learners that catch up, and a primary. When
-// an epoch begins, the primary makes all in-sync copies equal to its own copy (P3.9). The primary
-// answers a write when all in-sync copies have it (P3.5).
+// an epoch begins, the primary makes all in-sync replicas equal to its own replica (P3.9). The
+// primary answers a write when all in-sync replicas have it (P3.5).
 #include <algorithm>
 #include <map>
 #include <set>
@@ -37,18 +37,18 @@ class DurableWorld {
         Restart();
         break;
       case 3:
-      // Excludes a dead node, and sometimes a live node.
+      // Marks down a dead node, and sometimes a live node.
       case 4: {
         const NodeEntry& node = AnyNode();
         const bool proven = !alive_.contains(node.name) && random_.Chance(0.5);
         if (alive_.contains(node.name) && random_.Chance(0.7)) break;
-        Try(ExcludeOf(state_, node.name,
-                      proven ? Exclude::Grounds::kProofOfDeath : Exclude::Grounds::kEvidence));
+        Try(MarkDownOf(state_, node.name,
+                       proven ? MarkDown::Grounds::kProofOfDeath : MarkDown::Grounds::kEvidence));
         break;
       }
       case 5:
         for (const NodeEntry& node : std::vector(state_.nodes)) {
-          if (node.state == NodeState::kExcluded && Lives(node.boot)) {
+          if (node.state == NodeState::kDown && Lives(node.boot)) {
             Try(ReadmitOf(state_, node.name));
           }
         }
@@ -58,7 +58,7 @@ class DurableWorld {
         break;
       case 7:
         return CatchUp();
-      // Removes some copies from the in-sync copies (ISR).
+      // Removes some replicas from the in-sync replicas (ISR).
       case 8:
         Try(AlterOf(state_, kOnDisk, Without(shard().isr)));
         break;
@@ -96,19 +96,20 @@ class DurableWorld {
     if (applied.ok()) state_ = std::move(applied->state);
   }
 
-  // Returns true if the process that holds this copy runs.
-  bool Lives(CopyId copy) const {
-    const NodeEntry* node = state_.FindBoot(copy);
+  // Returns true if the process that holds this replica runs.
+  bool Lives(ReplicaId replica) const {
+    const NodeEntry* node = state_.FindBoot(replica);
     return node != nullptr && alive_.contains(node->name);
   }
-  bool AllLive(const CopySet& set) const {
-    return std::all_of(set.begin(), set.end(), [this](CopyId copy) { return Lives(copy); });
+  bool AllLive(const ReplicaSet& set) const {
+    return std::all_of(set.begin(), set.end(),
+                       [this](ReplicaId replica) { return Lives(replica); });
   }
-  std::vector<int>& DiskOf(CopyId copy) { return disks_[state_.FindBoot(copy)->storage]; }
+  std::vector<int>& DiskOf(ReplicaId replica) { return disks_[state_.FindBoot(replica)->storage]; }
 
-  CopySet Without(CopySet set) {
-    std::erase_if(set, [this](CopyId copy) {
-      return copy != shard().primary && random_.Chance(Lives(copy) ? 0.2 : 0.8);
+  ReplicaSet Without(ReplicaSet set) {
+    std::erase_if(set, [this](ReplicaId replica) {
+      return replica != shard().primary && random_.Chance(Lives(replica) ? 0.2 : 0.8);
     });
     return set;
   }
@@ -116,7 +117,7 @@ class DurableWorld {
   void Restart() {
     const NodeEntry node = AnyNode();
     if (alive_.contains(node.name)) return;
-    Register command = troupe::Restart(state_, node.name, ++nonces_);
+    Join command = troupe::Restart(state_, node.name, ++nonces_);
     if (random_.Chance(0.05)) {
       command.storage = Id128{6, nonces_};
       gone_.insert(node.storage);
@@ -138,7 +139,7 @@ class DurableWorld {
     if (state_.FindNode(node.name)->state == NodeState::kLeft) alive_.erase(node.name);
   }
 
-  // A new primary makes the state of all in-sync copies equal to its own.
+  // A new primary makes the state of all in-sync replicas equal to its own.
   std::string Reconcile(bool& serves) {
     const ShardEntry& now = shard();
     serves = now.state == ShardState::kActive && AllLive(now.isr);
@@ -147,23 +148,23 @@ class DurableWorld {
     const std::vector<int> own = DiskOf(now.primary);
     for (int id : answered_) {
       if (std::find(own.begin(), own.end(), id) == own.end()) {
-        return absl::StrCat("answer ", id, " is not at copy ", now.primary, ", which leads epoch ",
-                            now.epoch);
+        return absl::StrCat("answer ", id, " is not at replica ", now.primary,
+                            ", which leads epoch ", now.epoch);
       }
     }
-    for (CopyId copy : now.isr) DiskOf(copy) = own;
+    for (ReplicaId replica : now.isr) DiskOf(replica) = own;
     return "";
   }
 
-  // Writes one value. Either all copies get it and the call is answered, or only some get it and
+  // Writes one value. Either all replicas get it and the call is answered, or only some get it and
   // the primary dies.
   std::string Write() {
     bool serves = false;
     if (std::string wrong = Reconcile(serves); !wrong.empty() || !serves) return wrong;
     const bool all = random_.Chance(0.8);
     ++last_;
-    for (CopyId copy : shard().isr) {
-      if (all || random_.Chance(0.5)) DiskOf(copy).push_back(last_);
+    for (ReplicaId replica : shard().isr) {
+      if (all || random_.Chance(0.5)) DiskOf(replica).push_back(last_);
     }
     if (all && shard().isr.size() >= state_.min_isr(kOnDisk)) answered_.push_back(last_);
     if (!all) alive_.erase(state_.FindBoot(shard().primary)->name);
@@ -173,11 +174,11 @@ class DurableWorld {
   std::string CatchUp() {
     bool serves = false;
     if (std::string wrong = Reconcile(serves); !wrong.empty() || !serves) return wrong;
-    for (CopyId copy : shard().learners) {
-      if (!Lives(copy)) continue;
-      DiskOf(copy) = DiskOf(shard().primary);
-      CopySet grown = shard().isr;
-      Insert(grown, copy);
+    for (ReplicaId replica : shard().learners) {
+      if (!Lives(replica)) continue;
+      DiskOf(replica) = DiskOf(shard().primary);
+      ReplicaSet grown = shard().isr;
+      Insert(grown, replica);
       Try(AlterOf(state_, kOnDisk, grown));
       return "";
     }
@@ -231,11 +232,11 @@ TEST(DurableContents, AreAtEveryPrimaryThatServes) {
   std::vector<int> seen(3);
   EXPECT_EQ(Walk(kNoMembershipMutations, 400, &seen), "");
   EXPECT_GT(seen[0], 10'000) << "writes";
-  EXPECT_GT(seen[1], 2'000) << "copies renamed";
+  EXPECT_GT(seen[1], 2'000) << "replicas renamed";
   EXPECT_GT(seen[2], 20) << "shards lost with their disks";
 }
 
-TEST(DurableContents, AreFoundMissingWhenCopiesAreRenamedThoughTheirStorageIsGone) {
+TEST(DurableContents, AreFoundMissingWhenReplicasAreRenamedThoughTheirStorageIsGone) {
   REQUIRE_MUTATIONS();
   MembershipMutations mutations;
   mutations.rename_any_storage = true;

@@ -1,5 +1,5 @@
 // Helpers for tests of durable shards: nodes with storage, and a check of what happens to durable
-// copies.
+// replicas.
 #pragma once
 
 #include <string>
@@ -35,28 +35,27 @@ inline ClusterState DurableCluster(size_t nodes, uint32_t shards = 1, uint32_t r
   return Found(Id128{7, 7}, config, founders);
 }
 
-// Returns the command that registers a node after a restart with the same storage.
-inline Register Restart(const ClusterState& state, const std::string& node, uint64_t nonce,
-                        Types types = {kThing, kLedger}) {
+// Returns the command by which a node joins after a restart with the same storage.
+inline Join Restart(const ClusterState& state, const std::string& node, uint64_t nonce,
+                    Types types = {kThing, kLedger}) {
   const NodeEntry* entry = state.FindNode(node);
-  Register c = Hosting(Rejoin(node, nonce, entry == nullptr ? 0 : entry->boot), std::move(types));
+  Join c = Hosting(Rejoin(node, nonce, entry == nullptr ? 0 : entry->boot), std::move(types));
   c.storage = entry == nullptr ? StorageOf(node) : entry->storage;
   return c;
 }
-inline CopyId BootOf(const ClusterState& state, const std::string& node) {
+inline ReplicaId BootOf(const ClusterState& state, const std::string& node) {
   return state.FindNode(node)->boot;
 }
 
-// Checks that a change of the map follows rule P3.18 for durable copies. Returns a description of
+// Checks that a change of the map follows rule P3.18 for durable replicas. Returns a description of
 // the problem, or "".
 inline std::string DurableProblem(const ClusterState& before, const ClusterState& after,
                                   const Command& command) {
-  const auto* registered = std::get_if<Register>(&command);
-  const NodeEntry* old = registered == nullptr ? nullptr : before.FindNode(registered->node);
-  const CopyId next = old == nullptr ? 0 : BootOf(after, registered->node);
-  const bool kept = old != nullptr && old->state != NodeState::kLeft &&
-                    registered->holds_data_lock && !registered->storage.IsZero() &&
-                    registered->storage == old->storage;
+  const auto* join = std::get_if<Join>(&command);
+  const NodeEntry* old = join == nullptr ? nullptr : before.FindNode(join->node);
+  const ReplicaId next = old == nullptr ? 0 : BootOf(after, join->node);
+  const bool kept = old != nullptr && old->state != NodeState::kLeft && join->holds_data_lock &&
+                    !join->storage.IsZero() && join->storage == old->storage;
   for (ShardId id = 0; id < before.shards.size(); ++id) {
     if (!before.IsDurable(id)) continue;
     const ShardEntry &was = before.shards[id], &now = after.shards[id];
@@ -66,16 +65,17 @@ inline std::string DurableProblem(const ClusterState& before, const ClusterState
     const bool has = Contains(now.isr, next) || Contains(now.elr, next);
     if (now.state == ShardState::kLost && was.state != ShardState::kLost &&
         !std::holds_alternative<DeclareLost>(command) && (kept || !held)) {
-      return problem("is lost, although a storage still has a copy");
+      return problem("is lost, although a storage still has a replica");
     }
     if (old == nullptr) continue;
-    if (!kept && has) return problem("a copy still counts, although its storage is gone or in use");
-    if (kept && in_sync && !Contains(now.isr, next)) return problem("a copy in sync is dropped");
+    if (!kept && has)
+      return problem("a replica still counts, although its storage is gone or in use");
+    if (kept && in_sync && !Contains(now.isr, next)) return problem("a replica in sync is dropped");
     if (kept && held && !has && now.isr.size() < after.min_isr(id)) {
-      return problem("an electable copy is dropped");
+      return problem("an electable replica is dropped");
     }
     if (!kept || !in_sync) continue;
-    if (now.epoch != was.epoch + 1) return problem("a copy in sync is renamed within an epoch");
+    if (now.epoch != was.epoch + 1) return problem("a replica in sync is renamed within an epoch");
     if (was.primary != 0 && was.primary != old->boot && now.primary != was.primary) {
       return problem("there is another primary, although the old one is still running");
     }

@@ -1,5 +1,5 @@
 // Tests of durable shards, which are stored on disk: durable types never share a shard with other
-// types. When a node restarts, its new process takes over the copies of the old process.
+// types. When a node restarts, its new process takes over the replicas of the old process.
 #include <algorithm>
 #include <set>
 
@@ -30,9 +30,9 @@ std::string WhyNot(const ClusterState& state, const Command& command) {
   return std::string(status.message());
 }
 
-// Returns a cluster whose durable shard is on nodes a, b and c (copies 1, 2 and 3). Copy `primary`
-// is the primary.
-ClusterState OneDurable(CopyId primary) {
+// Returns a cluster whose durable shard is on nodes a, b and c (replicas 1, 2 and 3). Replica
+// `primary` is the primary.
+ClusterState OneDurable(ReplicaId primary) {
   ClusterState state = DurableCluster(3);
   state.shards[kOnDisk].isr = {1, 2, 3};
   state.shards[kOnDisk].primary = primary;
@@ -115,13 +115,13 @@ TEST(DurableTypes, StayDurable) {
             HasSubstr("how a type is kept cannot be changed")));
   EXPECT_THAT(WhyNot(state, Restart(state, "x", 40, {thing, kLedger})),
               HasSubstr("hosts Thing (durable)"));
-  for (const char* node : {"a", "b"}) Do(state, ExcludeOf(state, node));
+  for (const char* node : {"a", "b"}) Do(state, MarkDownOf(state, node));
   EXPECT_EQ(CodeOf(state, Restart(state, "a", 40, {kThing, ledger})), kInvalid);
 }
 
 TEST(DurableTypes, NeedStorage) {
   const ClusterState state = DurableCluster(2);
-  Register command = Restart(state, "x", 40);
+  Join command = Restart(state, "x", 40);
   command.storage = {};
   EXPECT_THAT(WhyNot(state, command),
               AllOf(HasSubstr("node x hosts Ledger (durable), but has no data directory"),
@@ -135,28 +135,28 @@ TEST(DurableTypes, NeedStorage) {
 TEST(DurableCodec, CarriesShardSetsAndTypes) {
   const ClusterState from = MakeCluster(3, 4);
   ClusterState to = from;
-  const Register command = Restart(to, "d", 40, {kThing, kLedger, kArchive});
+  const Join command = Restart(to, "d", 40, {kThing, kLedger, kArchive});
   Do(to, command);
   absl::StatusOr<ClusterState> whole = DecodeClusterState(Encode(to));
   ASSERT_TRUE(whole.ok()) << whole.status();
   EXPECT_EQ(*whole, to);
   absl::StatusOr<Command> decoded = DecodeCommand(Encode(Command(command)));
   ASSERT_TRUE(decoded.ok()) << decoded.status();
-  EXPECT_EQ(std::get<Register>(*decoded).types, command.types);
+  EXPECT_EQ(std::get<Join>(*decoded).types, command.types);
   EXPECT_EQ(ApplyDiff(from, Diff(from, to)).value(), to);
   ClusterState later = to;
-  Do(later, ExcludeOf(later, "a"));
+  Do(later, MarkDownOf(later, "a"));
   absl::StatusOr<ClusterState> patched = ApplyDiff(to, Diff(to, later));
   ASSERT_TRUE(patched.ok()) << patched.status();
   EXPECT_EQ(*patched, later);
 }
 
-// ---- Renaming: a copy gets the boot of its node's next run
+// ---- Renaming: a replica gets the boot of its node's next run
 
 TEST(Renaming, GivesTheNextRunThePlaceInSyncInANewEpoch) {
   ClusterState state = OneDurable(1);
   Do(state, Restart(state, "b", 50));
-  const CopyId b = BootOf(state, "b");
+  const ReplicaId b = BootOf(state, "b");
   EXPECT_THAT(OnDisk(state).isr, ElementsAre(1, 3, b));
   EXPECT_THAT(OnDisk(state).elr, IsEmpty());
   EXPECT_EQ(OnDisk(state).primary, 1u) << "the primary is still running";
@@ -164,14 +164,14 @@ TEST(Renaming, GivesTheNextRunThePlaceInSyncInANewEpoch) {
   EXPECT_EQ(OnDisk(state).isr_version, 2u);
   EXPECT_EQ(OnDisk(state).no_wait, 2u);
   EXPECT_THAT(state.shards[0].isr, ElementsAre(1, 3))
-      << "the copy of b was in memory, so it is lost";
+      << "the replica of b was in memory, so it is lost";
   EXPECT_TRUE(Validate(state).ok()) << Validate(state);
 }
 
 TEST(Renaming, LeavesTheLeadWithTheNode) {
   ClusterState state = OneDurable(1);
   Do(state, Restart(state, "a", 50));
-  const CopyId a = BootOf(state, "a");
+  const ReplicaId a = BootOf(state, "a");
   EXPECT_THAT(OnDisk(state).isr, ElementsAre(2, 3, a));
   EXPECT_EQ(OnDisk(state).primary, a);
   EXPECT_EQ(OnDisk(state).epoch, 2u);
@@ -182,15 +182,15 @@ TEST(Renaming, LeavesTheLeadToAnotherIfTheNextRunHostsNothingOfIt) {
   ClusterState state = OneDurable(1);
   Do(state, Restart(state, "a", 50, {}));
   EXPECT_TRUE(Contains(OnDisk(state).isr, BootOf(state, "a")))
-      << "the copy is still on the node's disk";
+      << "the replica is still on the node's disk";
   EXPECT_NE(OnDisk(state).primary, BootOf(state, "a"));
   EXPECT_EQ(OnDisk(state).state, ShardState::kActive);
 }
 
-TEST(Renaming, OfAnElectableCopyLeavesTheEpoch) {
+TEST(Renaming, OfAnElectableReplicaLeavesTheEpoch) {
   ClusterState state = OneDurable(1);
-  Do(state, ExcludeOf(state, "b"));
-  Do(state, ExcludeOf(state, "c"));
+  Do(state, MarkDownOf(state, "b"));
+  Do(state, MarkDownOf(state, "c"));
   ASSERT_THAT(OnDisk(state).isr, ElementsAre(1));
   ASSERT_THAT(OnDisk(state).elr, ElementsAre(3));
   const ShardEntry before = OnDisk(state);
@@ -198,20 +198,20 @@ TEST(Renaming, OfAnElectableCopyLeavesTheEpoch) {
   EXPECT_THAT(OnDisk(state).elr, ElementsAre(BootOf(state, "c")));
   EXPECT_EQ(OnDisk(state).epoch, before.epoch);
   EXPECT_EQ(OnDisk(state).isr_version, before.isr_version);
-  Do(state, ExcludeOf(state, "a"));
+  Do(state, MarkDownOf(state, "a"));
   EXPECT_EQ(OnDisk(state).primary, BootOf(state, "c")) << "c has all answered changes";
 }
 
-TEST(Renaming, ElectsTheCopyThatAShardWaitsFor) {
+TEST(Renaming, ElectsTheReplicaThatAShardWaitsFor) {
   ClusterState state = OneDurable(1);
-  for (const char* node : {"a", "b", "c"}) Do(state, ExcludeOf(state, node));
+  for (const char* node : {"a", "b", "c"}) Do(state, MarkDownOf(state, node));
   ASSERT_EQ(OnDisk(state).state, ShardState::kNoPrimary);
   ASSERT_THAT(OnDisk(state).isr, ElementsAre(3));
   ASSERT_THAT(OnDisk(state).elr, ElementsAre(2));
   const Epoch epoch = OnDisk(state).epoch;
   Do(state, Restart(state, "a", 50));
   EXPECT_EQ(OnDisk(state).state, ShardState::kNoPrimary)
-      << "a may lack the last changes of the other copies";
+      << "a may lack the last changes of the other replicas";
   Do(state, Restart(state, "c", 51));
   EXPECT_EQ(OnDisk(state).state, ShardState::kActive);
   EXPECT_EQ(OnDisk(state).primary, BootOf(state, "c"));
@@ -232,18 +232,18 @@ TEST(Renaming, IsNotForLearners) {
 
 TEST(Renaming, IsNotForAnotherStorage) {
   ClusterState state = OneDurable(1);
-  Register command = Restart(state, "b", 50);
+  Join command = Restart(state, "b", 50);
   command.storage = Id128{6, 6};
   Do(state, command);
   EXPECT_THAT(OnDisk(state).isr, ElementsAre(1, 3));
   EXPECT_EQ(OnDisk(state).epoch, 1u);
 }
 
-TEST(Renaming, OfTheLastCopyFailsWithItsDisk) {
+TEST(Renaming, OfTheLastReplicaFailsWithItsDisk) {
   ClusterState state = OneDurable(1);
-  for (const char* node : {"a", "b", "c"}) Do(state, ExcludeOf(state, node));
+  for (const char* node : {"a", "b", "c"}) Do(state, MarkDownOf(state, node));
   for (const char* node : {"b", "c"}) {
-    Register command = Restart(state, node, 50 + node[0]);
+    Join command = Restart(state, node, 50 + node[0]);
     command.storage = Id128{6, static_cast<uint64_t>(node[0])};
     Do(state, command);
   }
@@ -252,22 +252,22 @@ TEST(Renaming, OfTheLastCopyFailsWithItsDisk) {
 
 TEST(Renaming, NeedsTheDataLock) {
   ClusterState state = OneDurable(1);
-  Register command = Restart(state, "b", 50);
+  Join command = Restart(state, "b", 50);
   command.holds_data_lock = false;
   EXPECT_EQ(CodeOf(state, command), kDenied);
-  Do(state, ExcludeOf(state, "b"));
+  Do(state, MarkDownOf(state, "b"));
   EXPECT_EQ(CodeOf(state, command), kDenied)
-      << "the storage of an excluded process must not be taken over either";
+      << "the storage of a down process must not be taken over either";
   command.storage = Id128{6, 6};
   EXPECT_EQ(CodeOf(state, command), absl::StatusCode::kOk);
 }
 
 TEST(Renaming, IsNotForAnotherName) {
   ClusterState state = OneDurable(1);
-  Register command = Restart(state, "z", 50);
+  Join command = Restart(state, "z", 50);
   command.storage = StorageOf("b");
   EXPECT_EQ(CodeOf(state, command), kRefused) << "b is UP and uses this storage";
-  Do(state, ExcludeOf(state, "b"));
+  Do(state, MarkDownOf(state, "b"));
   Do(state, command);
   EXPECT_FALSE(Contains(OnDisk(state).isr, BootOf(state, "z")));
 }
@@ -278,7 +278,7 @@ TEST(Renaming, MakesWhatWasUnderWayFail) {
   Do(state, Restart(state, "b", 50));
   EXPECT_EQ(CodeOf(state, AlterOf(before, kOnDisk, {1, 2})), kRefused);
   EXPECT_EQ(CodeOf(state, MovePrimary{kOnDisk, 1, 1, 1, 2}), kRefused);
-  EXPECT_EQ(CodeOf(state, ExcludeOf(before, "b")), kRefused)
+  EXPECT_EQ(CodeOf(state, MarkDownOf(before, "b")), kRefused)
       << "this command is for the previous process of b";
   EXPECT_EQ(CodeOf(state, DeclareLost{kOnDisk, 1, 1}), kRefused);
 }
@@ -298,7 +298,7 @@ TEST(Renaming, BringsAllBackWhenAllAreKilledAtOnce) {
   }
 }
 
-// Kills and restarts nodes in any order. Some dead nodes are excluded before they come back.
+// Kills and restarts nodes in any order. Some dead nodes are marked down before they come back.
 TEST(Renaming, LosesNothingHoweverNodesAreKilledAndComeBack) {
   for (uint64_t seed = 1; seed <= 200; ++seed) {
     SCOPED_TRACE(seed);
@@ -316,7 +316,7 @@ TEST(Renaming, LosesNothingHoweverNodesAreKilledAndComeBack) {
       if (!dead.contains(node)) {
         dead.insert(node);
       } else if (random.Chance(0.5)) {
-        if (state.FindNode(node)->state == NodeState::kUp) Do(state, ExcludeOf(state, node));
+        if (state.FindNode(node)->state == NodeState::kUp) Do(state, MarkDownOf(state, node));
       } else {
         restart(node);
       }
@@ -327,14 +327,15 @@ TEST(Renaming, LosesNothingHoweverNodesAreKilledAndComeBack) {
     for (ShardId id = 0; id < state.shards.size(); ++id) {
       if (!state.IsDurable(id)) continue;
       ASSERT_EQ(state.shards[id].state, ShardState::kActive) << id;
-      for (CopyId copy : state.shards[id].isr) ASSERT_TRUE(state.IsUp(copy));
+      for (ReplicaId replica : state.shards[id].isr) ASSERT_TRUE(state.IsUp(replica));
     }
   }
 }
 
 // ---- The next generation of the register, which a recovery creates from the surviving nodes
 
-Remains RemainsOf(const ClusterState& map, const std::string& node, const Id128& nonce) {
+SurvivorState SurvivorStateOf(const ClusterState& map, const std::string& node,
+                              const Id128& nonce) {
   return {node, nonce, std::make_shared<const ClusterState>(map), {}, map.FindNode(node)->storage};
 }
 Founder FounderOf(const ClusterState& map, const std::string& node, const Id128& nonce) {
@@ -343,11 +344,11 @@ Founder FounderOf(const ClusterState& map, const std::string& node, const Id128&
           entry.roles, entry.storage, {kThing, kLedger}};
 }
 
-TEST(NextGeneration, KeepsDurableCopiesOnTheDiskOfAFounderThatWasRestarted) {
+TEST(NextGeneration, KeepsDurableReplicasOnTheDiskOfAFounderThatWasRestarted) {
   const ClusterState before = DurableCluster(3, 4);
   const Id128 nonce{9, 9};
-  auto next =
-      NextGeneration(before, 2, FounderOf(before, "c", nonce), {{RemainsOf(before, "c", nonce)}});
+  auto next = NextGeneration(before, 2, FounderOf(before, "c", nonce),
+                             {{SurvivorStateOf(before, "c", nonce)}});
   ASSERT_TRUE(next.ok()) << next.status();
   for (ShardId id = 0; id < 8; ++id) {
     const ShardEntry& shard = next->shards[id];
@@ -364,11 +365,11 @@ TEST(NextGeneration, KeepsDurableCopiesOnTheDiskOfAFounderThatWasRestarted) {
 
 // Each node starts from a duplicate of its data directory. The duplicate was made after the
 // original node's last start, so the shard replicas in it are still valid and must be kept.
-TEST(CopiedDisks, GoOnWithTheDurableCopiesThatWereOnTheOriginals) {
+TEST(CopiedDisks, GoOnWithTheDurableReplicasThatWereOnTheOriginals) {
   const ClusterState before = DurableCluster(3, 4);
-  std::vector<Remains> survivors;
+  std::vector<SurvivorState> survivors;
   for (const char* name : {"a", "b", "c"}) {
-    Remains copy = RemainsOf(before, name, Id128{9, static_cast<uint64_t>(*name)});
+    SurvivorState copy = SurvivorStateOf(before, name, Id128{9, static_cast<uint64_t>(*name)});
     copy.copy_of = std::exchange(copy.storage, Id128{6, static_cast<uint64_t>(*name)});
     copy.nonces = {before.FindNode(name)->nonce, copy.nonce};
     survivors.push_back(std::move(copy));
@@ -387,23 +388,24 @@ TEST(CopiedDisks, GoOnWithTheDurableCopiesThatWereOnTheOriginals) {
 
 TEST(CopiedDisks, FromBeforeTheLastStartCountForNothing) {
   const ClusterState before = DurableCluster(2, 4);
-  Remains old = RemainsOf(before, "b", Id128{9, 2});
+  SurvivorState old = SurvivorStateOf(before, "b", Id128{9, 2});
   old.copy_of = std::exchange(old.storage, Id128{6, 2});
   old.nonces = {Id128{1, 99}, old.nonce};
-  const std::vector<Remains> survivors = {RemainsOf(before, "a", before.FindNode("a")->nonce), old};
+  const std::vector<SurvivorState> survivors = {
+      SurvivorStateOf(before, "a", before.FindNode("a")->nonce), old};
   EXPECT_THAT(WithoutDisk(before, survivors), ElementsAre("b"));
   auto next = NextGeneration(before, 2, FounderOf(before, "a", survivors[0].nonce), survivors);
   ASSERT_TRUE(next.ok()) << next.status();
   EXPECT_EQ(next->FindNode("b")->state, NodeState::kLeft);
 }
 
-TEST(NextGeneration, KeepsThoseOfOtherSurvivorsUntilTheyRegister) {
+TEST(NextGeneration, KeepsThoseOfOtherSurvivorsUntilTheyJoin) {
   const ClusterState before = DurableCluster(3, 4, 1);
   const Id128 b{9, 8}, c{9, 9};
   auto next = NextGeneration(before, 2, FounderOf(before, "c", c),
-                             {{RemainsOf(before, "c", c), RemainsOf(before, "b", b)}});
+                             {{SurvivorStateOf(before, "c", c), SurvivorStateOf(before, "b", b)}});
   ASSERT_TRUE(next.ok()) << next.status();
-  EXPECT_EQ(next->FindNode("b")->state, NodeState::kExcluded);
+  EXPECT_EQ(next->FindNode("b")->state, NodeState::kDown);
   EXPECT_EQ(next->FindNode("a")->state, NodeState::kLeft);
   Do(*next, Restart(*next, "b", 60));
   for (ShardId id = 4; id < 8; ++id) {

@@ -24,15 +24,15 @@ class EvidenceBoardTest : public testing::Test {
     }
     return Found(Id128{9, 9}, ClusterConfig{}, founders);
   }
-  static ClusterState FiveComputers() {
+  static ClusterState FiveMachines() {
     return MapOf({{"a", "10.0.0.1:1"},
                   {"b", "10.0.0.2:1"},
                   {"c", "10.0.0.3:1"},
                   {"d", "10.0.0.4:1"},
                   {"e", "10.0.0.5:1"}});
   }
-  void Say(const std::string& observer, const std::string& subject, Sighting kind) {
-    board_.Add(now_, map_, {observer, subject, map_.FindNode(subject)->boot, kind});
+  void Say(const std::string& reporter, const std::string& subject, Sighting kind) {
+    board_.Add(now_, map_, {reporter, subject, map_.FindNode(subject)->boot, kind});
   }
   NodeEntry& EntryOf(const std::string& name) {
     return *std::find_if(map_.nodes.begin(), map_.nodes.end(),
@@ -46,11 +46,11 @@ class EvidenceBoardTest : public testing::Test {
 
   absl::Time now_ = kFirstReport;
   absl::Time sign_ = absl::InfinitePast();
-  ClusterState map_ = FiveComputers();
+  ClusterState map_ = FiveMachines();
   EvidenceBoard board_;
 };
 
-TEST_F(EvidenceBoardTest, OneObserverShowsNothing) {
+TEST_F(EvidenceBoardTest, OneReporterShowsNothing) {
   Say("a", "e", Sighting::kLost);
   Say("a", "e", Sighting::kRefused);
   EXPECT_EQ(Judge("e"), Verdict::kNothing);
@@ -65,14 +65,14 @@ TEST_F(EvidenceBoardTest, ANodeThatThreeCannotLinkToIsShownThoughItIsHeard) {
   EXPECT_EQ(Judge("e"), Verdict::kShown);
 }
 
-TEST_F(EvidenceBoardTest, AnExcludedNodeDecidesBetweenTheLastTwoIfTheyHaveNoLink) {
-  const auto exclude = [&](const char* name) {
-    std::ranges::find(map_.nodes, name, &NodeEntry::name)->state = NodeState::kExcluded;
+TEST_F(EvidenceBoardTest, ADownNodeDecidesBetweenTheLastTwoIfTheyHaveNoLink) {
+  const auto mark_down = [&](const char* name) {
+    std::ranges::find(map_.nodes, name, &NodeEntry::name)->state = NodeState::kDown;
   };
-  for (const char* node : {"b", "c"}) exclude(node);
+  for (const char* node : {"b", "c"}) mark_down(node);
   for (const char* node : {"a", "b"}) Say(node, "e", Sighting::kUnlinked);
   EXPECT_EQ(Judge("e"), Verdict::kNothing) << "d can still say who is right";
-  exclude("d");
+  mark_down("d");
   Say("b", "e", Sighting::kUnlinked);
   EXPECT_EQ(Judge("e"), Verdict::kShown);
 }
@@ -80,7 +80,7 @@ TEST_F(EvidenceBoardTest, AnExcludedNodeDecidesBetweenTheLastTwoIfTheyHaveNoLink
 // Node a reaches both halves of a split network.
 TEST_F(EvidenceBoardTest, OfNodesThatAreCutOffFromEachOtherOnlyTheWorstIsChosen) {
   const auto chosen = [&] {
-    return board_.OneOfUnlinkedPair(now_, map_, "a").value_or(Exclude{}).node;
+    return board_.OneOfUnlinkedPair(now_, map_, "a").value_or(MarkDown{}).node;
   };
   for (const char* node : {"b", "c", "d"}) Say(node, "e", Sighting::kCutOff);
   EXPECT_EQ(chosen(), "") << "both ends must say so";
@@ -88,7 +88,7 @@ TEST_F(EvidenceBoardTest, OfNodesThatAreCutOffFromEachOtherOnlyTheWorstIsChosen)
   EXPECT_EQ(Judge("e"), Verdict::kNothing);
   EXPECT_EQ(chosen(), "e");
   map_.shards[0].isr = {EntryOf("e").boot};
-  EXPECT_EQ(chosen(), "b") << "e has the last copy of a shard";
+  EXPECT_EQ(chosen(), "b") << "e has the last replica of a shard";
 }
 
 TEST_F(EvidenceBoardTest, AStrandedNodeGetsAsMuchTimeAsTheVotersNeedAtPresent) {
@@ -102,8 +102,8 @@ TEST_F(EvidenceBoardTest, AStrandedNodeGetsAsMuchTimeAsTheVotersNeedAtPresent) {
   EXPECT_EQ(board.Judge(now_, map_, "e", Sign()), Verdict::kShown);
 }
 
-TEST_F(EvidenceBoardTest, AnExcludedVoterRemembersThatAnotherNodeIsStranded) {
-  EntryOf("a").state = NodeState::kExcluded;
+TEST_F(EvidenceBoardTest, ADownVoterRemembersThatAnotherNodeIsStranded) {
+  EntryOf("a").state = NodeState::kDown;
   Say("a", "e", Sighting::kStranded);
   EntryOf("a").state = NodeState::kUp;
   now_ += EvidenceOptions().stranded;
@@ -120,7 +120,7 @@ TEST_F(EvidenceBoardTest, AnEarlierCutDoesNotForgetAStrandedNode) {
   EXPECT_EQ(Cut().size(), 1u);
 }
 
-TEST_F(EvidenceBoardTest, TwoObserversAndARefusalShow) {
+TEST_F(EvidenceBoardTest, TwoReportersAndARefusalShow) {
   Say("a", "e", Sighting::kLost);
   Say("b", "e", Sighting::kLost);
   EXPECT_EQ(Judge("e"), Verdict::kNothing);
@@ -135,12 +135,12 @@ TEST_F(EvidenceBoardTest, TheOnlyOtherOneSuffices) {
   EXPECT_EQ(Judge("b"), Verdict::kShown);
 }
 
-TEST_F(EvidenceBoardTest, ObserversOnOneComputerCountAsOneUnlessAllAreThere) {
+TEST_F(EvidenceBoardTest, ReportersOnOneMachineCountAsOneUnlessAllAreThere) {
   map_ =
       MapOf({{"a", "10.0.0.1:1"}, {"b", "10.0.0.1:2"}, {"c", "10.0.0.3:1"}, {"d", "10.0.0.4:1"}});
-  for (const auto* observer : {"a", "b"}) {
-    Say(observer, "d", Sighting::kLost);
-    Say(observer, "d", Sighting::kRefused);
+  for (const auto* reporter : {"a", "b"}) {
+    Say(reporter, "d", Sighting::kLost);
+    Say(reporter, "d", Sighting::kRefused);
   }
   EXPECT_EQ(Judge("d"), Verdict::kNothing);
   map_ =
@@ -149,9 +149,9 @@ TEST_F(EvidenceBoardTest, ObserversOnOneComputerCountAsOneUnlessAllAreThere) {
 }
 
 TEST_F(EvidenceBoardTest, ARefusalBeforeASignOfLifeShowsNothing) {
-  for (const auto* observer : {"a", "b"}) {
-    Say(observer, "e", Sighting::kLost);
-    Say(observer, "e", Sighting::kRefused);
+  for (const auto* reporter : {"a", "b"}) {
+    Say(reporter, "e", Sighting::kLost);
+    Say(reporter, "e", Sighting::kRefused);
   }
   sign_ = now_ + absl::Milliseconds(1);
   EXPECT_EQ(Judge("e"), Verdict::kNothing);
@@ -167,9 +167,9 @@ TEST_F(EvidenceBoardTest, OldSightingsDoNotAgree) {
 
 TEST_F(EvidenceBoardTest, WhenMostAreLostAtOnceNobodyIs) {
   for (const auto* subject : {"c", "d", "e"}) {
-    for (const auto* observer : {"a", "b"}) {
-      Say(observer, subject, Sighting::kLost);
-      Say(observer, subject, Sighting::kRefused);
+    for (const auto* reporter : {"a", "b"}) {
+      Say(reporter, subject, Sighting::kLost);
+      Say(reporter, subject, Sighting::kRefused);
     }
   }
   for (const auto* subject : {"c", "d", "e"}) EXPECT_EQ(Judge(subject), Verdict::kNothing);
@@ -184,9 +184,9 @@ TEST_F(EvidenceBoardTest, RefusalsAreProofWhereTheyAreTrusted) {
   EvidenceOptions options;
   options.trust_refused = true;
   EvidenceBoard trusting(options);
-  for (const auto* observer : {"a", "b"}) {
+  for (const auto* reporter : {"a", "b"}) {
     for (auto kind : {Sighting::kLost, Sighting::kRefused}) {
-      trusting.Add(now_, map_, {observer, "e", map_.FindNode("e")->boot, kind});
+      trusting.Add(now_, map_, {reporter, "e", map_.FindNode("e")->boot, kind});
     }
   }
   EXPECT_EQ(trusting.Judge(now_, map_, "e", Sign()), Verdict::kProven);
@@ -206,9 +206,9 @@ TEST_F(EvidenceBoardTest, ACutGathersWhatFailsTogether) {
   EXPECT_EQ(now_, kFirstReport + absl::Milliseconds(10));
   const auto cut = Cut();
   ASSERT_EQ(cut.size(), 2);
-  EXPECT_EQ(std::get<Exclude>(cut[0]).node, "d");
-  EXPECT_EQ(std::get<Exclude>(cut[0]).grounds, Exclude::Grounds::kProofOfDeath);
-  EXPECT_EQ(std::get<Exclude>(cut[1]).grounds, Exclude::Grounds::kEvidence);
+  EXPECT_EQ(std::get<MarkDown>(cut[0]).node, "d");
+  EXPECT_EQ(std::get<MarkDown>(cut[0]).grounds, MarkDown::Grounds::kProofOfDeath);
+  EXPECT_EQ(std::get<MarkDown>(cut[1]).grounds, MarkDown::Grounds::kEvidence);
 }
 
 TEST_F(EvidenceBoardTest, WhatCompletesThePictureLateWaitsNoMore) {
@@ -222,7 +222,7 @@ TEST_F(EvidenceBoardTest, WhatCompletesThePictureLateWaitsNoMore) {
   EXPECT_EQ(Cut().size(), 1);
 }
 
-TEST_F(EvidenceBoardTest, AnExclusionThatIsNotChosenIsRepeated) {
+TEST_F(EvidenceBoardTest, AMarkDownThatIsNotChosenIsRetried) {
   Say("a", "d", Sighting::kExited);
   now_ = board_.wake();
   EXPECT_EQ(Cut().size(), 1);
@@ -239,16 +239,16 @@ TEST_F(EvidenceBoardTest, AnExclusionThatIsNotChosenIsRepeated) {
 // ---- Evidence that is not enough: one test for each rule
 
 TEST_F(EvidenceBoardTest, LinksLostByAllButRefusedToNobodyShowNothing) {
-  for (const auto* observer : {"a", "b", "c", "d"}) Say(observer, "e", Sighting::kLost);
+  for (const auto* reporter : {"a", "b", "c", "d"}) Say(reporter, "e", Sighting::kLost);
   EXPECT_EQ(Judge("e"), Verdict::kNothing);
 }
 
 TEST_F(EvidenceBoardTest, RefusalsWithoutALostLinkShowNothing) {
-  for (const auto* observer : {"a", "b", "c", "d"}) Say(observer, "e", Sighting::kRefused);
+  for (const auto* reporter : {"a", "b", "c", "d"}) Say(reporter, "e", Sighting::kRefused);
   EXPECT_EQ(Judge("e"), Verdict::kNothing);
 }
 
-TEST_F(EvidenceBoardTest, OneObserverHoweverOftenItSaysSoShowsNothing) {
+TEST_F(EvidenceBoardTest, OneReporterHoweverOftenItSaysSoShowsNothing) {
   for (int i = 0; i < 100; ++i) {
     Say("a", "e", Sighting::kLost);
     Say("a", "e", Sighting::kRefused);
@@ -258,7 +258,7 @@ TEST_F(EvidenceBoardTest, OneObserverHoweverOftenItSaysSoShowsNothing) {
   }
 }
 
-TEST_F(EvidenceBoardTest, TwoRunsOfOneObserverCountAsOne) {
+TEST_F(EvidenceBoardTest, TwoRunsOfOneReporterCountAsOne) {
   Say("a", "e", Sighting::kLost);
   EntryOf("a").boot += 100;
   Say("a", "e", Sighting::kLost);
@@ -266,11 +266,11 @@ TEST_F(EvidenceBoardTest, TwoRunsOfOneObserverCountAsOne) {
   EXPECT_EQ(Judge("e"), Verdict::kNothing);
 }
 
-TEST_F(EvidenceBoardTest, AnObserverThatIsExcludedOrUnknownOrTheSubjectItselfIsNotHeard) {
-  EntryOf("b").state = NodeState::kExcluded;
-  for (const auto* observer : {"a", "b", "e", "stranger"}) {
-    Say(observer, "e", Sighting::kLost);
-    Say(observer, "e", Sighting::kRefused);
+TEST_F(EvidenceBoardTest, AReporterThatIsDownOrUnknownOrTheSubjectItselfIsNotHeard) {
+  EntryOf("b").state = NodeState::kDown;
+  for (const auto* reporter : {"a", "b", "e", "stranger"}) {
+    Say(reporter, "e", Sighting::kLost);
+    Say(reporter, "e", Sighting::kRefused);
   }
   EXPECT_EQ(Judge("e"), Verdict::kNothing);
 }
@@ -283,14 +283,14 @@ TEST_F(EvidenceBoardTest, SuspicionAloneShowsNothing) {
 }
 
 TEST_F(EvidenceBoardTest, RefusalsAreNoProofWhereTheyAreNotTrusted) {
-  for (const auto* observer : {"a", "b", "c", "d"}) {
-    Say(observer, "e", Sighting::kLost);
-    Say(observer, "e", Sighting::kRefused);
+  for (const auto* reporter : {"a", "b", "c", "d"}) {
+    Say(reporter, "e", Sighting::kLost);
+    Say(reporter, "e", Sighting::kRefused);
   }
   now_ = board_.wake();
   const auto cut = Cut();
   ASSERT_EQ(cut.size(), 1);
-  EXPECT_EQ(std::get<Exclude>(cut[0]).grounds, Exclude::Grounds::kEvidence);
+  EXPECT_EQ(std::get<MarkDown>(cut[0]).grounds, MarkDown::Grounds::kEvidence);
 }
 
 TEST_F(EvidenceBoardTest, SilenceIsNoProofOfDeath) {
@@ -298,13 +298,13 @@ TEST_F(EvidenceBoardTest, SilenceIsNoProofOfDeath) {
   now_ = board_.wake();
   const auto cut = Cut();
   ASSERT_EQ(cut.size(), 1);
-  EXPECT_EQ(std::get<Exclude>(cut[0]).grounds, Exclude::Grounds::kEvidence);
+  EXPECT_EQ(std::get<MarkDown>(cut[0]).grounds, MarkDown::Grounds::kEvidence);
 }
 
-TEST_F(EvidenceBoardTest, WhoIsHeardAfterAllIsNotExcludedByWhatWasSaidBefore) {
-  for (const auto* observer : {"a", "b"}) {
-    Say(observer, "e", Sighting::kLost);
-    Say(observer, "e", Sighting::kRefused);
+TEST_F(EvidenceBoardTest, WhoIsHeardAfterAllIsNotMarkedDownByWhatWasSaidBefore) {
+  for (const auto* reporter : {"a", "b"}) {
+    Say(reporter, "e", Sighting::kLost);
+    Say(reporter, "e", Sighting::kRefused);
   }
   Say("a", "d", Sighting::kDead);
   board_.Refute("e");
@@ -313,24 +313,24 @@ TEST_F(EvidenceBoardTest, WhoIsHeardAfterAllIsNotExcludedByWhatWasSaidBefore) {
   EXPECT_TRUE(Cut().empty());
 }
 
-// ---- How long the board delays excluding because other nodes may be dead, too
+// ---- How long the board delays a MarkDown because other nodes may be dead, too
 
 class EvidenceHold : public EvidenceBoardTest {
  protected:
   void ShowByLinks(const std::string& subject) {
-    for (const auto* observer : {"a", "b"}) {
-      Say(observer, subject, Sighting::kLost);
-      Say(observer, subject, Sighting::kRefused);
+    for (const auto* reporter : {"a", "b"}) {
+      Say(reporter, subject, Sighting::kLost);
+      Say(reporter, subject, Sighting::kRefused);
     }
   }
-  // Calls the board at each of its deadlines, until it excludes nodes. Returns the names of the
-  // excluded nodes. Sets took_ to the time that passed.
+  // Calls the board at each of its deadlines, until it marks nodes down. Returns the names of these
+  // nodes. Sets took_ to the time that passed.
   std::vector<std::string> Await(absl::Duration limit) {
     const absl::Time begun = now_;
     while (now_ < begun + limit) {
       now_ = std::max(now_, std::min(board_.wake(), begun + limit));
       std::vector<std::string> names;
-      for (const Command& command : Cut()) names.push_back(std::get<Exclude>(command).node);
+      for (const Command& command : Cut()) names.push_back(std::get<MarkDown>(command).node);
       took_ = now_ - begun;
       if (!names.empty()) return names;
     }

@@ -19,7 +19,7 @@ class GraceTest : public ::testing::Test {
     }
     return all;
   }
-  size_t DurableCopiesOf(const std::string& node) const {
+  size_t DurableReplicasOf(const std::string& node) const {
     return std::ranges::count_if(std::span(state_.shards).subspan(kShards), [&](const auto& shard) {
       return Contains(shard.isr, BootOf(state_, node));
     });
@@ -27,55 +27,55 @@ class GraceTest : public ::testing::Test {
 
   static constexpr uint32_t kShards = 20;
   ClusterState state_ = DurableCluster(5, kShards);
-  const size_t copies_of_e_ = DurableCopiesOf("e");
+  const size_t replicas_of_e_ = DurableReplicasOf("e");
 };
 
 TEST_F(GraceTest, ANodeThatReturnsGetsItsOwnPlacesBackAndNobodyElseGetsAny) {
   Do(state_, Drain{"e", 5, true});
   EXPECT_THAT(NewLearners(), IsEmpty());
-  Do(state_, ExcludeOf(state_, "e"));
+  Do(state_, MarkDownOf(state_, "e"));
   EXPECT_THAT(NewLearners(), IsEmpty());
   Do(state_, Restart(state_, "e", 50));
   EXPECT_FALSE(state_.FindNode("e")->will_return);
-  ASSERT_EQ(NewLearners().size(), copies_of_e_);
+  ASSERT_EQ(NewLearners().size(), replicas_of_e_);
   for (const AddLearner& add : NewLearners()) {
-    EXPECT_EQ(add.copy, BootOf(state_, "e"));
+    EXPECT_EQ(add.replica, BootOf(state_, "e"));
     Do(state_, add);
   }
-  EXPECT_FALSE(HasReservedCopy(state_, BootOf(state_, "e")));
+  EXPECT_FALSE(HasReservedReplica(state_, BootOf(state_, "e")));
   Do(state_, Restart(state_, "e", 51));
-  EXPECT_TRUE(HasReservedCopy(state_, BootOf(state_, "e"))) << "it had not caught up yet";
+  EXPECT_TRUE(HasReservedReplica(state_, BootOf(state_, "e"))) << "it had not caught up yet";
 }
 
-TEST_F(GraceTest, EndsByACommandAndOnlyForAnExcludedNode) {
+TEST_F(GraceTest, EndsByACommandAndOnlyForADownNode) {
   EXPECT_EQ(CodeOf(state_, EndGrace{"e", 5, 0}), kRefused);
-  Do(state_, ExcludeOf(state_, "e"));
+  Do(state_, MarkDownOf(state_, "e"));
   EXPECT_TRUE(Do(state_, EndGrace{"e", 5, 0}));
   EXPECT_FALSE(Do(state_, EndGrace{"e", 5, 0}));
-  EXPECT_EQ(NewLearners().size(), copies_of_e_);
+  EXPECT_EQ(NewLearners().size(), replicas_of_e_);
 }
 
 TEST_F(GraceTest, IsNotForANodeThatLeavesOrHasLostItsDisk) {
   ClusterState lost = state_;
-  Do(lost, ExcludeOf(lost, "e"));
-  Register empty = Restart(lost, "e", 50);
+  Do(lost, MarkDownOf(lost, "e"));
+  Join empty = Restart(lost, "e", 50);
   empty.disk_is_damaged = true;
   Do(lost, empty);
-  EXPECT_FALSE(HasReservedCopy(lost, BootOf(lost, "e")));
+  EXPECT_FALSE(HasReservedReplica(lost, BootOf(lost, "e")));
   Do(state_, Drain{"e", 5});
   EXPECT_FALSE(Do(state_, Drain{"e", 5, true})) << "a signal does not end a removal";
-  EXPECT_EQ(NewLearners().size(), copies_of_e_);
+  EXPECT_EQ(NewLearners().size(), replicas_of_e_);
 }
 
-TEST_F(GraceTest, ADamagedDiskWithTheLastCopyIsNotGivenUp) {
+TEST_F(GraceTest, ADamagedDiskWithTheLastReplicaIsNotGivenUp) {
   state_ = DurableCluster(3);
-  for (const char* node : {"a", "b"}) Do(state_, ExcludeOf(state_, node));
-  Register damaged = Restart(state_, "c", 50);
+  for (const char* node : {"a", "b"}) Do(state_, MarkDownOf(state_, node));
+  Join damaged = Restart(state_, "c", 50);
   damaged.disk_is_damaged = true;
   EXPECT_EQ(CodeOf(state_, damaged), kRefused);
   Do(state_, Restart(state_, "b", 51));
   Do(state_, damaged);
-  EXPECT_EQ(state_.shards[kOnDisk].isr, CopySet{BootOf(state_, "b")});
+  EXPECT_EQ(state_.shards[kOnDisk].isr, ReplicaSet{BootOf(state_, "b")});
 }
 
 TEST_F(GraceTest, NodesThatStopNeverMakeTheVotersFewer) {

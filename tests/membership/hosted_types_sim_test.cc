@@ -35,7 +35,7 @@ class HostedTypesSim : public testing::TestWithParam<uint64_t> {
   bool IsTold(const std::string& name, absl::Duration limit = absl::Seconds(5)) {
     return world_.Until([&] { return !world_[name].unfit.empty(); }, limit);
   }
-  size_t CopiesOf(const std::string& name) {
+  size_t ReplicasOf(const std::string& name) {
     const auto map = world_["a"].map();
     const Boot boot = map->FindNode(name)->boot;
     return static_cast<size_t>(
@@ -107,30 +107,30 @@ TEST_P(HostedTypesSim, FoundNoClusterWhereThereAreNone) {
   EXPECT_EQ(world_["b"].map(), nullptr);
 }
 
-TEST_P(HostedTypesSim, OfNobodyMakeAMemberThatVotesWithoutCopies) {
+TEST_P(HostedTypesSim, OfNobodyMakeAMemberThatVotesWithoutReplicas) {
   Found({{kOne}, {}, {kOne}});
   ASSERT_TRUE(world_.Until([&] { return world_.Voters("a") == 3; }, absl::Seconds(2)));
-  EXPECT_EQ(CopiesOf("b"), 0u);
-  EXPECT_EQ(CopiesOf("a"), 8u);
+  EXPECT_EQ(ReplicasOf("b"), 0u);
+  EXPECT_EQ(ReplicasOf("a"), 8u);
   const Boot boot = world_["c"].boot();
   world_.Kill("c");
   EXPECT_TRUE(world_.Until([&] { return !world_["a"].map()->IsUp(boot); }, absl::Seconds(5)))
       << "b's vote is needed\n"
       << world_.Log();
   world_.world().RunFor(absl::Seconds(2));
-  EXPECT_EQ(CopiesOf("b"), 0u);
+  EXPECT_EQ(ReplicasOf("b"), 0u);
   for (const auto& shard : world_["a"].map()->shards) {
     EXPECT_EQ(shard.primary, world_["a"].boot());
   }
 }
 
-TEST_P(HostedTypesSim, OfAnExcludedNodeDoNotFitWhoCameMeanwhile) {
+TEST_P(HostedTypesSim, OfADownNodeDoNotFitWhoCameMeanwhile) {
   Found({{kOne}, {kOne}, {kOne, kTwo}});
   world_.world().RunFor(absl::Seconds(1));
   const NodeEntry c = *world_["a"].map()->FindNode("c");
-  auto excluded = world_["a"]->Submit(Exclude{"c", c.boot, c.generation}).eagerlyEvaluate(nullptr);
-  ASSERT_TRUE(world_.Until([&] { return world_.StateIn("c", "c") == NodeState::kExcluded; },
-                           absl::Seconds(2)));
+  auto down = world_["a"]->Submit(MarkDown{"c", c.boot, c.readmissions}).eagerlyEvaluate(nullptr);
+  ASSERT_TRUE(
+      world_.Until([&] { return world_.StateIn("c", "c") == NodeState::kDown; }, absl::Seconds(2)));
   Start("x", {kOne, kThree}, names_);
   ASSERT_TRUE(world_.Until(
       [&] {

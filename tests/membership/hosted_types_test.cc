@@ -1,5 +1,5 @@
 // Tests of hosted types, the actor types that a node can run: which nodes may be in one cluster,
-// which types the map lists, and which nodes get copies and primaries.
+// which types the map lists, and which nodes get replicas and primaries.
 #include "troupe/membership/map/hosted_types.h"
 
 #include <algorithm>
@@ -23,8 +23,8 @@ using ::testing::Not;
 
 const HostedType kC{3, "Card"};
 
-Register Restarting(const ClusterState& state, const std::string& node, Types types) {
-  Register command = Rejoin(node, 1000 + state.version, state.FindNode(node)->boot);
+Join Restarting(const ClusterState& state, const std::string& node, Types types) {
+  Join command = Rejoin(node, 1000 + state.version, state.FindNode(node)->boot);
   for (const HostedType& type : state.types) command.retires.push_back(type.name);
   return Hosting(command, std::move(types));
 }
@@ -33,17 +33,17 @@ void Move(ClusterState& state, const WantedMove& move) {
   const ShardEntry& shard = state.shards[move.shard];
   Do(state, MovePrimary{move.shard, shard.epoch, shard.isr_version, move.from, move.to});
 }
-std::set<CopyId> CopiesOf(const ClusterState& state) {
-  std::set<CopyId> all;
+std::set<ReplicaId> ReplicasOf(const ClusterState& state) {
+  std::set<ReplicaId> all;
   for (const ShardEntry& shard : state.shards) {
-    for (const CopySet* set : {&shard.isr, &shard.elr, &shard.learners}) {
+    for (const ReplicaSet* set : {&shard.isr, &shard.elr, &shard.learners}) {
       all.insert(set->begin(), set->end());
     }
   }
   return all;
 }
-std::set<CopyId> PrimariesOf(const ClusterState& state) {
-  std::set<CopyId> all;
+std::set<ReplicaId> PrimariesOf(const ClusterState& state) {
+  std::set<ReplicaId> all;
   for (const ShardEntry& shard : state.shards) all.insert(shard.primary);
   return all;
 }
@@ -100,10 +100,10 @@ TEST(HostedTypes, OfTheProcessThatIsReplacedDoNotCount) {
 
 TEST(HostedTypes, OfNodesThatAreNotThereDoNotCount) {
   ClusterState state = ClusterOf({{kA, kB}, {kA}, {kA}});
-  Do(state, ExcludeOf(state, "a"));
+  Do(state, MarkDownOf(state, "a"));
   EXPECT_TRUE(Do(state, Joining("x", {kA, kC})));
   EXPECT_EQ(CodeOf(state, ReadmitOf(state, "a")), kInvalid) << "x has joined in the meantime";
-  Do(state, ExcludeOf(state, "x"));
+  Do(state, MarkDownOf(state, "x"));
   EXPECT_TRUE(Do(state, ReadmitOf(state, "a")));
 }
 
@@ -117,7 +117,7 @@ TEST(HostedTypes, HaveTheNameThatTheNewestNodeGivesThem) {
   ClusterState state = ClusterOf({{kA}, {kA}});
   EXPECT_TRUE(Do(state, Joining("x", {{kA.id, "Konto"}})));
   EXPECT_EQ(state.FindType(kA.id)->name, "Konto");
-  Do(state, ExcludeOf(state, "a"));
+  Do(state, MarkDownOf(state, "a"));
   EXPECT_TRUE(Do(state, ReadmitOf(state, "a")));
 }
 
@@ -158,28 +158,28 @@ TEST(HostedTypes, AreListedShortly) {
 
 // ---- Nodes that host no types
 
-TEST(NodesWithoutTypes, GetNoCopyAtFounding) {
+TEST(NodesWithoutTypes, GetNoReplicaAtFounding) {
   const ClusterState state = ClusterOf({{kA}, {}, {kA}});
-  EXPECT_THAT(CopiesOf(state), ElementsAre(1, 3));
+  EXPECT_THAT(ReplicasOf(state), ElementsAre(1, 3));
   EXPECT_THAT(PrimariesOf(state), ElementsAre(1, 3));
   EXPECT_EQ(state.voters.size(), 3u) << "a node without types can be a voter";
   EXPECT_TRUE(Validate(state).ok()) << Validate(state);
 }
 
-TEST(NodesWithoutTypes, GetNoCopyByRepairsMovesElectionsOrCommand) {
+TEST(NodesWithoutTypes, GetNoReplicaByRepairsMovesElectionsOrCommand) {
   ClusterState state = ClusterOf({{kA}, {kA}, {kA}});
   Do(state, Joining("m", {}));
   const Boot member = state.FindNode("m")->boot;
   EXPECT_EQ(CodeOf(state, AddLearner{0, state.shards[0].epoch, member}),
             absl::StatusCode::kFailedPrecondition);
-  Do(state, ExcludeOf(state, "a", Exclude::Grounds::kProofOfDeath));
+  Do(state, MarkDownOf(state, "a", MarkDown::Grounds::kProofOfDeath));
   Repair(state);
   for (const WantedMove& move : PlanMoves(state, 100)) EXPECT_NE(move.to, member);
-  EXPECT_THAT(CopiesOf(state), Not(::testing::Contains(member)));
+  EXPECT_THAT(ReplicasOf(state), Not(::testing::Contains(member)));
   Do(state, Joining("d", {kA}));
   Repair(state);
-  EXPECT_THAT(CopiesOf(state), ::testing::Contains(state.FindNode("d")->boot));
-  EXPECT_THAT(CopiesOf(state), Not(::testing::Contains(member)));
+  EXPECT_THAT(ReplicasOf(state), ::testing::Contains(state.FindNode("d")->boot));
+  EXPECT_THAT(ReplicasOf(state), Not(::testing::Contains(member)));
 }
 
 TEST(NodesWithoutTypes, AreNotWhereALostShardStartsAgain) {
@@ -194,9 +194,9 @@ TEST(NodesWithoutTypes, AreNotWhereALostShardStartsAgain) {
 
 TEST(NodesWithoutTypes, DoNotCountForReplicasAndMinIsr) {
   ClusterState state = ClusterOf({{kA}, {kA}, {}, {}});
-  EXPECT_EQ(state.roles[0].min_isr, 1u) << "only two nodes can hold copies";
+  EXPECT_EQ(state.roles[0].min_isr, 1u) << "only two nodes can hold replicas";
   Repair(state);
-  EXPECT_THAT(PlanRepairs(state, 100), IsEmpty()) << "there cannot be more than two copies";
+  EXPECT_THAT(PlanRepairs(state, 100), IsEmpty()) << "there cannot be more than two replicas";
   Do(state, Joining("h", {kA}));
   Repair(state);
   EXPECT_EQ(state.roles[0].min_isr, 2u);
@@ -219,11 +219,11 @@ TEST(NodesWithoutTypes, AloneLeaveAllShardsLost) {
 
 // ---- Nodes that host more types than others
 
-TEST(FullerNodes, LeadWhereTheyHaveACopy) {
+TEST(FullerNodes, LeadWhereTheyHaveAReplica) {
   const ClusterState state = ClusterOf({{kA}, {kA, kB}, {kA}, {kA, kB}});
   for (const ShardEntry& shard : state.shards) {
-    EXPECT_THAT((std::set<CopyId>{2, 4}), ::testing::Contains(shard.primary))
-        << "one copy of each shard is on a node that hosts more types";
+    EXPECT_THAT((std::set<ReplicaId>{2, 4}), ::testing::Contains(shard.primary))
+        << "one replica of each shard is on a node that hosts more types";
   }
 }
 
@@ -233,8 +233,8 @@ TEST(FullerNodes, AreElected) {
   Repair(state);
   const Boot fuller = state.FindNode("b")->boot;
   const ClusterState before = state;
-  Do(state, ExcludeOf(state, "c"));
-  std::vector<CopyId> heirs;
+  Do(state, MarkDownOf(state, "c"));
+  std::vector<ReplicaId> heirs;
   for (ShardId id = 0; id < state.shards.size(); ++id) {
     if (before.shards[id].primary == 3) heirs.push_back(state.shards[id].primary);
   }
@@ -271,7 +271,7 @@ TEST(FullerNodes, TakeTheirShareAndKeepWhatTheyHave) {
   const auto led = std::count_if(state.shards.begin(), state.shards.end(),
                                  [&](const ShardEntry& shard) { return shard.primary == fuller; });
   EXPECT_EQ(led, 4) << "the node must lead 12 / 3 shards, although it hosts more types";
-  Do(state, ExcludeOf(state, "c"));
+  Do(state, MarkDownOf(state, "c"));
   EXPECT_THAT(PlanMoves(state, 100), Each(testing::Field(&WantedMove::from, testing::Ne(fuller))));
 }
 
@@ -288,9 +288,9 @@ TEST(NewerNodes, GetTheShardsThatNeedThemAndLoseNoneToBalancing) {
   Repair(state);
   const Boot newer = state.FindNode("b")->boot;
   for (ShardId id = 0; id < state.shards.size(); ++id) {
-    ASSERT_EQ(FindNewerCopy(state, id, kA.id), newer);
+    ASSERT_EQ(FindNewerReplica(state, id, kA.id), newer);
     Move(state, {id, state.shards[id].primary, newer});
-    EXPECT_EQ(FindNewerCopy(state, id, kA.id), 0u);
+    EXPECT_EQ(FindNewerReplica(state, id, kA.id), 0u);
   }
   EXPECT_THAT(PlanMoves(state, 100), IsEmpty());
   Do(state, Restarting(state, "c", {WithStateVersion(kA, 1)}));
@@ -303,8 +303,8 @@ TEST(NewerNodes, ThatAreOlderInAnotherTypeGetNoShardBack) {
   const ClusterState state =
       ClusterOf({{WithStateVersion(kA, 1), kB}, {kA, WithStateVersion(kB, 1)}});
   for (ShardId id = 0; id < state.shards.size(); ++id) {
-    EXPECT_EQ(FindNewerCopy(state, id, kA.id), 0u);
-    EXPECT_EQ(FindNewerCopy(state, id, kB.id), 0u);
+    EXPECT_EQ(FindNewerReplica(state, id, kA.id), 0u);
+    EXPECT_EQ(FindNewerReplica(state, id, kB.id), 0u);
   }
 }
 

@@ -1,4 +1,4 @@
-// Helpers for tests of hosted types: they register nodes with given types, and repair the cluster.
+// Helpers for tests of hosted types: they add nodes with given types, and repair the cluster.
 #pragma once
 
 #include <string>
@@ -12,16 +12,16 @@ namespace troupe {
 
 inline const HostedType kA{1, "Account"}, kB{2, "Branch"};
 
-inline Register Hosting(Register command, Types types) {
+inline Join Hosting(Join command, Types types) {
   command.types = std::move(types);
   return command;
 }
-inline Register Joining(const std::string& node, Types types) {
+inline Join Joining(const std::string& node, Types types) {
   return Hosting(Rejoin(node, 40 + node[0], 0), std::move(types));
 }
 
 // Repairs the cluster: executes the planned repairs, at most `at_once` in each round, until none is
-// left. After each round, all learners (copies that catch up) become in-sync copies.
+// left. After each round, all learners (replicas that catch up) become in-sync replicas.
 inline void Repair(ClusterState& state, size_t at_once = 100) {
   for (int round = 0; round < 100; ++round) {
     const std::vector<Command> plan = PlanRepairs(state, at_once);

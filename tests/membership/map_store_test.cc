@@ -13,15 +13,15 @@ ClusterState Founding() {
                 {"b", Id128{1, 2}, {"10.0.0.2:1"}, "", {}, {}, {{77, "Thing"}}},
                 {"c", Id128{1, 3}, {"10.0.0.3:1"}, "", {}, {}, {{77, "Thing"}}}});
 }
-ClusterState Excluded(const ClusterState& state, const std::string& name) {
+ClusterState WithDown(const ClusterState& state, const std::string& name) {
   const NodeEntry* node = state.FindNode(name);
-  return Apply(state, Exclude{name, node->boot, node->generation})->state;
+  return Apply(state, MarkDown{name, node->boot, node->readmissions})->state;
 }
 
 TEST(MapStore, TakesOnlyNewerMaps) {
   MapStore store;
   const auto first = Founding();
-  const auto second = Excluded(first, "c");
+  const auto second = WithDown(first, "c");
   EXPECT_TRUE(*store.Adopt(ValueOf(second)));
   EXPECT_FALSE(*store.Adopt(ValueOf(first)));
   EXPECT_FALSE(*store.Adopt(ValueOf(second)));
@@ -31,7 +31,7 @@ TEST(MapStore, TakesOnlyNewerMaps) {
 TEST(MapStore, RefusesAnotherClustersMap) {
   MapStore store;
   ASSERT_TRUE(store.Adopt(ValueOf(Founding())).ok());
-  auto foreign = Excluded(Founding(), "c");
+  auto foreign = WithDown(Founding(), "c");
   foreign.cluster = Id128{3, 4};
   EXPECT_EQ(store.Adopt(ValueOf(foreign)).status().code(), absl::StatusCode::kFailedPrecondition);
 }
@@ -46,7 +46,7 @@ TEST(MapStore, RefusesAMapThatUsesUpTheVersions) {
   forged.version = first.version + 1;
   forged.generation = ~uint64_t{0};
   EXPECT_EQ(store.Adopt(ValueOf(forged)).status().code(), absl::StatusCode::kInvalidArgument);
-  EXPECT_TRUE(*store.Adopt(ValueOf(Excluded(first, "c")))) << "true maps must still be taken over";
+  EXPECT_TRUE(*store.Adopt(ValueOf(WithDown(first, "c")))) << "true maps must still be taken over";
 }
 
 TEST(MapStore, DifferencesLeadToTheSameMap) {
@@ -56,7 +56,7 @@ TEST(MapStore, DifferencesLeadToTheSameMap) {
   auto news = teller.NewsFor(0);
   EXPECT_EQ(news.base, 0);
   ASSERT_TRUE(*hearer.Adopt(news.base, news.bytes));
-  ASSERT_TRUE(teller.Adopt(ValueOf(Excluded(first, "c"))).ok());
+  ASSERT_TRUE(teller.Adopt(ValueOf(WithDown(first, "c"))).ok());
   news = teller.NewsFor(hearer.version());
   EXPECT_EQ(news.base, first.version);
   ASSERT_TRUE(*hearer.Adopt(news.base, news.bytes));
@@ -68,7 +68,7 @@ TEST(MapStore, ADifferenceFromAnotherMapIsRefused) {
   MapStore teller, hearer;
   const auto first = Founding();
   ASSERT_TRUE(teller.Adopt(ValueOf(first)).ok());
-  ASSERT_TRUE(teller.Adopt(ValueOf(Excluded(first, "c"))).ok());
+  ASSERT_TRUE(teller.Adopt(ValueOf(WithDown(first, "c"))).ok());
   const auto news = teller.NewsFor(first.version);
   ASSERT_NE(news.base, 0);
   EXPECT_EQ(hearer.Adopt(news.base, news.bytes).status().code(),
@@ -83,8 +83,8 @@ TEST(MapStore, WhoIsFarBehindGetsItWhole) {
     ASSERT_TRUE(store.Adopt(ValueOf(state)).ok());
     const NodeEntry* node = state.FindNode("c");
     state = node->state == NodeState::kUp
-                ? Excluded(state, "c")
-                : Apply(state, Readmit{"c", node->boot, node->generation})->state;
+                ? WithDown(state, "c")
+                : Apply(state, Readmit{"c", node->boot, node->readmissions})->state;
   }
   EXPECT_EQ(store.NewsFor(old).base, 0);
 }
@@ -92,9 +92,9 @@ TEST(MapStore, WhoIsFarBehindGetsItWhole) {
 TEST(MapStore, GivesANewShardSetAsADifference) {
   MapStore teller, hearer;
   const auto first = Founding();
-  Register ledger{"d",  Id128{1, 4},    0,
-                  true, {"10.0.0.4:1"}, "",
-                  {},   Id128{5, 4},    {{90, "Ledger", kDefaultRole, true}}};
+  Join ledger{"d",  Id128{1, 4},    0,
+              true, {"10.0.0.4:1"}, "",
+              {},   Id128{5, 4},    {{90, "Ledger", kDefaultRole, true}}};
   for (MapStore* store : {&teller, &hearer}) ASSERT_TRUE(store->Adopt(ValueOf(first)).ok());
   ASSERT_TRUE(teller.Adopt(ValueOf(Apply(first, ledger)->state)).ok());
   const auto news = teller.NewsFor(hearer.version());

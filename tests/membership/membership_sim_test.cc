@@ -47,20 +47,19 @@ void Found(MembershipWorld& world, const Names& names) {
   world.world().RunFor(absl::Seconds(1));
 }
 
-size_t CountExcluded(const ClusterState& map) {
+size_t CountDown(const ClusterState& map) {
   return static_cast<size_t>(
       std::count_if(map.nodes.begin(), map.nodes.end(),
-                    [](const NodeEntry& node) { return node.state == NodeState::kExcluded; }));
+                    [](const NodeEntry& node) { return node.state == NodeState::kDown; }));
 }
 
-// Returns true if the maps of all nodes in `alive` show `dead` as excluded, and other nodes as
+// Returns true if the maps of all nodes in `alive` show `dead` as down, and other nodes as
 // primaries of all shards.
 bool TakenOver(MembershipWorld& world, const Names& alive, const std::string& dead, Boot boot) {
   for (const auto& name : alive) {
     const auto map = world[name].map();
     const NodeEntry* entry = map->FindNode(dead);
-    if (entry == nullptr || (entry->boot == boot && entry->state != NodeState::kExcluded))
-      return false;
+    if (entry == nullptr || (entry->boot == boot && entry->state != NodeState::kDown)) return false;
     for (const auto& shard : map->shards) {
       if (shard.primary == boot || !map->IsUp(shard.primary)) return false;
     }
@@ -76,7 +75,7 @@ struct Deaf final : Link::Receiver {
 };
 
 // A client says that it is the next process of node b, and reports that b has died.
-TEST_P(MembershipSim, AClientCannotHaveANodeExcluded) {
+TEST_P(MembershipSim, AClientCannotHaveANodeMarkedDown) {
   MembershipWorld world(seed());
   FoundThree(world);
   world.AddMachines({"stranger"});
@@ -107,7 +106,7 @@ TEST_P(MembershipSim, AClientCannotHaveANodeExcluded) {
   }
   world.world().RunFor(absl::Seconds(3));
   for (const auto& end : deaf) EXPECT_TRUE(end->ended);
-  EXPECT_EQ(CountExcluded(*world["a"].map()), 0u);
+  EXPECT_EQ(CountDown(*world["a"].map()), 0u);
   EXPECT_EQ(world["b"].boot(), boot);
 }
 
@@ -143,37 +142,37 @@ TEST_P(MembershipSim, AMapComesFromAnotherNodeIfTheFirstThatIsAskedDoesNotAnswer
   EXPECT_TRUE(world.Until([&] { return world["c"].map()->version > before; }, absl::Seconds(0.7)));
 }
 
-// A node may come back immediately after its first exclusion. After the second exclusion it must
+// A node may come back immediately after it was first marked down. The second time, it must
 // wait 2 s, then 4 s, and so on. So a node that fails again and again does less harm.
-TEST_P(MembershipSim, AnExcludedNodeIsHeldTheLongerTheOftenerItWasExcluded) {
+TEST_P(MembershipSim, ADownNodeIsHeldTheLongerTheOftenerItWasMarkedDown) {
   MembershipWorld world(seed());
   FoundThree(world);
   for (const int64_t held : {0, 2, 4}) {
     const NodeEntry c = *world["a"].map()->FindNode("c");
-    auto excluded = world["a"]->Submit(Exclude{"c", c.boot, c.generation}).eagerlyEvaluate(nullptr);
-    ASSERT_TRUE(world.Until([&] { return world.StateIn("c", "c") == NodeState::kExcluded; },
-                            absl::Seconds(2)));
+    auto down = world["a"]->Submit(MarkDown{"c", c.boot, c.readmissions}).eagerlyEvaluate(nullptr);
+    ASSERT_TRUE(
+        world.Until([&] { return world.StateIn("c", "c") == NodeState::kDown; }, absl::Seconds(2)));
     world.world().RunFor(absl::Seconds(held) + absl::Milliseconds(100 - 200 * (held > 0)));
-    EXPECT_EQ(world.StateIn("a", "c"), NodeState::kExcluded) << held;
+    EXPECT_EQ(world.StateIn("a", "c"), NodeState::kDown) << held;
     EXPECT_TRUE(
         world.Until([&] { return world.StateIn("c", "c") == NodeState::kUp; }, absl::Seconds(1)))
         << held;
   }
 }
 
-// The map still shows two copies in sync, but one of them is of no use.
-TEST_P(MembershipSim, AnExcludedNodeIsNotHeldWhileOneOfTheLastTwoIsStranded) {
+// The map still shows two replicas in sync, but one of them is of no use.
+TEST_P(MembershipSim, ADownNodeIsNotHeldWhileOneOfTheLastTwoIsStranded) {
   MembershipWorld world(seed());
   FoundThree(world);
   const auto c_is = [&](NodeState state, absl::Duration limit) {
     return world.Until([&] { return world.StateIn("c", "c") == state; }, limit);
   };
-  for (int i = 0; i < 3; ++i) {  // The third exclusion holds it for 4 s.
+  for (int i = 0; i < 3; ++i) {  // The third MarkDown holds it for 4 s.
     ASSERT_TRUE(c_is(NodeState::kUp, absl::Seconds(3)));
     world.world().RunFor(absl::Milliseconds(100));
     const NodeEntry c = *world["a"].map()->FindNode("c");
-    auto excluded = world["a"]->Submit(Exclude{"c", c.boot, c.generation}).eagerlyEvaluate(nullptr);
-    ASSERT_TRUE(c_is(NodeState::kExcluded, absl::Seconds(2)));
+    auto down = world["a"]->Submit(MarkDown{"c", c.boot, c.readmissions}).eagerlyEvaluate(nullptr);
+    ASSERT_TRUE(c_is(NodeState::kDown, absl::Seconds(2)));
   }
   world.world().RunFor(absl::Seconds(1));
   for (const char* other : {"b", "c"}) {
@@ -185,7 +184,7 @@ TEST_P(MembershipSim, AnExcludedNodeIsNotHeldWhileOneOfTheLastTwoIsStranded) {
 }
 
 // The last link to the coordinator ends with a restart. The others must not keep yielding to it.
-TEST_P(MembershipSim, ANodeRegistersAgainThoughNobodyCanDialTheCoordinator) {
+TEST_P(MembershipSim, ANodeJoinsAgainThoughNobodyCanDialTheCoordinator) {
   for (int round = 0; round < 10; ++round) {
     MembershipWorld world(seed() * 10 + round, {}, Disks::kKept);
     world.world().SetDefaultLink({absl::Milliseconds(2), absl::Milliseconds(5 + 3 * round)});
@@ -199,21 +198,21 @@ TEST_P(MembershipSim, ANodeRegistersAgainThoughNobodyCanDialTheCoordinator) {
   }
 }
 
-TEST_P(MembershipSim, ExcludedNodesComeBackIfTheyCannotDialTheOnlyOtherNode) {
+TEST_P(MembershipSim, DownNodesComeBackIfTheyCannotDialTheOnlyOtherNode) {
   MembershipWorld world(seed());
   FoundThree(world);
-  auto first = world["a"]->Submit(Exclude{"b", world["b"].boot(), 0}).eagerlyEvaluate(nullptr);
-  auto second = world["a"]->Submit(Exclude{"c", world["c"].boot(), 0}).eagerlyEvaluate(nullptr);
+  auto first = world["a"]->Submit(MarkDown{"b", world["b"].boot(), 0}).eagerlyEvaluate(nullptr);
+  auto second = world["a"]->Submit(MarkDown{"c", world["c"].boot(), 0}).eagerlyEvaluate(nullptr);
   ASSERT_TRUE(world.Until([&] { return CountUp(*world["b"].map()) == 1; }, absl::Seconds(1)));
-  for (const char* excluded : {"b", "c"}) {
-    world.world().Refuse(excluded, "a");
-    world.world().ResetConnections(excluded, "a");
+  for (const char* down : {"b", "c"}) {
+    world.world().Refuse(down, "a");
+    world.world().ResetConnections(down, "a");
   }
   EXPECT_TRUE(
       world.Until([&] { return world.StateIn("b", "b") == NodeState::kUp; }, absl::Seconds(2)));
 }
 
-TEST_P(MembershipSim, TheLastCopyOfAShardComesBackWithALinkToOneVoter) {
+TEST_P(MembershipSim, TheLastReplicaOfAShardComesBackWithALinkToOneVoter) {
   MembershipWorld world(seed());
   const Names names = {"a", "b", "c", "d"};
   world.AddMachines(names);
@@ -227,19 +226,19 @@ TEST_P(MembershipSim, TheLastCopyOfAShardComesBackWithALinkToOneVoter) {
   const auto becomes = [&](NodeState state) {
     return world.Until([&] { return world.StateIn("d", "d") == state; }, absl::Seconds(1));
   };
-  auto excluded = world["a"]->Submit(Exclude{"d", world["d"].boot(), 0}).eagerlyEvaluate(nullptr);
-  ASSERT_TRUE(becomes(NodeState::kExcluded));
+  auto down = world["a"]->Submit(MarkDown{"d", world["d"].boot(), 0}).eagerlyEvaluate(nullptr);
+  ASSERT_TRUE(becomes(NodeState::kDown));
   ASSERT_EQ(world["d"].map()->shards[0].state, ShardState::kNoPrimary);
   for (const char* other : {"b", "c"}) {
     world.world().Refuse("d", other);
     world.world().ResetConnections("d", other);
   }
   world.world().RunFor(absl::Milliseconds(800));
-  EXPECT_EQ(world.StateIn("d", "d"), NodeState::kExcluded) << "copies with better links come first";
+  EXPECT_EQ(world.StateIn("d", "d"), NodeState::kDown) << "replicas with better links come first";
   EXPECT_TRUE(becomes(NodeState::kUp)) << world.Log();
 }
 
-TEST_P(MembershipSim, ADeadVoterIsReplacedBeforeAnExcludedOneThatLives) {
+TEST_P(MembershipSim, ADeadVoterIsReplacedBeforeADownOneThatLives) {
   MembershipWorld world(seed());
   FoundThree(world);
   world.AddMachines({"d"});
@@ -247,13 +246,13 @@ TEST_P(MembershipSim, ADeadVoterIsReplacedBeforeAnExcludedOneThatLives) {
   ASSERT_TRUE(world.Until([&] { return world.Formed({"a", "b", "c", "d"}); }, absl::Seconds(5)));
   const SharedMap before = world["a"].map();
   world.Kill("b");
-  auto excluded = world["a"]->Submit(Exclude{"c", world["c"].boot(), 0}).eagerlyEvaluate(nullptr);
+  auto down = world["a"]->Submit(MarkDown{"c", world["c"].boot(), 0}).eagerlyEvaluate(nullptr);
   ASSERT_TRUE(
       world.Until([&] { return world["a"].map()->voters != before->voters; }, absl::Seconds(2)));
   EXPECT_EQ(std::ranges::count(world["a"].map()->voters, "b", &VoterId::node), 0) << world.Log();
 }
 
-TEST_P(MembershipSim, AnExcludedVoterWhoseNewProcessHasLostTheDiskIsReplacedFirst) {
+TEST_P(MembershipSim, ADownVoterWhoseNewProcessHasLostTheDiskIsReplacedFirst) {
   MembershipWorld world(seed(), {}, Disks::kKept);
   const Names names = {"a", "b", "c", "d", "e"};
   world.AddMachines({"a", "b", "c", "d", "e", "f"});
@@ -262,18 +261,18 @@ TEST_P(MembershipSim, AnExcludedVoterWhoseNewProcessHasLostTheDiskIsReplacedFirs
   world.world().RunFor(absl::Seconds(1));
   world.Kill("c", SimDiskAfter::kErase);
   world.world().RunFor(absl::Seconds(1));
-  // Its new process gossips, but cannot register.
+  // Its new process gossips, but cannot join.
   auto options = world.OptionsOf("c", {"a"});
   options.types.front().role = "other";
   world.Restart("c", options);
   world.world().RunFor(absl::Seconds(2));
-  ASSERT_EQ(world.StateIn("a", "c"), NodeState::kExcluded);
+  ASSERT_EQ(world.StateIn("a", "c"), NodeState::kDown);
   const SharedMap before = world["a"].map();
   world.Start("f", world.OptionsOf("f", {"a"}));
   ASSERT_TRUE(world.Until([&] { return world["a"].map()->FindNode("f"); }, absl::Seconds(2)));
   world.world().ResetConnections("a", "b");
   world.world().RunFor(absl::Milliseconds(2));
-  world.world().Cut("a", "b");  // So the coordinator has no link to one voter.
+  world.world().Partition("a", "b");  // So the coordinator has no link to one voter.
   ASSERT_TRUE(
       world.Until([&] { return world["a"].map()->voters != before->voters; }, absl::Seconds(0.4)));
   EXPECT_EQ(std::ranges::count(world["a"].map()->voters, "c", &VoterId::node), 0);
@@ -320,7 +319,7 @@ TEST_P(MembershipSim, ThreeThatExpectThreeFoundTogether) {
   MembershipWorld world(seed());
   FoundThree(world);
   EXPECT_EQ(world["a"].map()->cluster, world["c"].map()->cluster);
-  EXPECT_EQ(world["a"].registrations(), 1);
+  EXPECT_EQ(world["a"].joins(), 1);
   EXPECT_EQ(world["a"]->coordinator(), world["b"]->coordinator());
 }
 
@@ -367,7 +366,7 @@ void StartThreeThatFailToFound(MembershipWorld& world) {
 constexpr char kFounderWarns[] = " W a founding given up";
 constexpr char kOtherWarns[] = " W b the attempt to start a cluster has failed";
 
-TEST_P(MembershipSim, AFoundingThatIsRepeatedAndSucceedsIsNoWarning) {
+TEST_P(MembershipSim, AFoundingThatIsRetriedAndSucceedsIsNoWarning) {
   MembershipWorld world(seed());
   StartThreeThatFailToFound(world);
   world.world().RunFor(absl::Seconds(2));
@@ -408,7 +407,7 @@ TEST_P(MembershipSim, NewNodesFoundNothingWhileASeedIsSilent) {
     const Names names = {"a", "b", "c"};
     world.AddMachines({"d", "e"});
     for (const char* one : {"a", "b"}) {
-      for (const char* other : {"c", "d", "e"}) world.world().Cut(one, other);
+      for (const char* other : {"c", "d", "e"}) world.world().Partition(one, other);
     }
     world.Kill("c");
     const auto options_of = [&](const char* name) {
@@ -498,7 +497,7 @@ TEST_P(MembershipSim, AFourthJoins) {
 // of three voters, and never vote.
 TEST_P(MembershipSim, WhoCannotBeDialedIsNoMemberAndSaysWhy) {
   for (const bool broken : MutationOffAndOn()) {
-    const MembershipMutations mutations{.undialed_registers = broken};
+    const MembershipMutations mutations{.undialed_joins = broken};
     MembershipWorld world(seed());
     world.AddMachines({"a", "b", "elsewhere"});
     auto options = world.OptionsOf("a", {});
@@ -511,7 +510,7 @@ TEST_P(MembershipSim, WhoCannotBeDialedIsNoMemberAndSaysWhy) {
     EXPECT_EQ(world["a"].map()->FindNode("b") != nullptr, broken);
     if (broken) continue;
     EXPECT_THAT(b->notice(), HasSubstr("node a cannot dial " + options.advertise));
-    EXPECT_TRUE(world.world().log().Contains("not registered yet"));
+    EXPECT_TRUE(world.world().log().Contains("not joined yet"));
     // Now node b gets its correct address, as after a change in DNS.
     b->SetAddress(world.At("b"));
     EXPECT_TRUE(world.Until(
@@ -526,13 +525,13 @@ TEST_P(MembershipSim, WhoCannotBeDialedIsNoMemberAndSaysWhy) {
 
 // The coordinator proposes as often as the node asks, so in some phase the other voter always
 // yields.
-TEST_P(MembershipSim, ANodeThatIsCutOffFromABusyCoordinatorRegistersAtAnotherVoter) {
+TEST_P(MembershipSim, ANodeThatIsCutOffFromABusyCoordinatorJoinsAtAnotherVoter) {
   for (int phase = 0; phase < 10; ++phase) {
     MembershipWorld world(seed());
     FoundThree(world);
     world.Kill("c");
     world.world().RunFor(absl::Seconds(1));
-    world.world().Cut("a", "c");
+    world.world().Partition("a", "c");
     const absl::Duration latency = absl::Milliseconds(5);
     world.world().SetLink("b", "c", {.latency_min = latency, .latency_max = latency});
     auto& c = world.Restart("c");
@@ -546,13 +545,13 @@ TEST_P(MembershipSim, ANodeThatIsCutOffFromABusyCoordinatorRegistersAtAnotherVot
   }
 }
 
-// As when shards with one copy confirm each read.
-TEST_P(MembershipSim, ANodeRegistersAlthoughACoordinatorThatItCannotReachNeverPauses) {
+// As when shards with one replica confirm each read.
+TEST_P(MembershipSim, ANodeJoinsAlthoughACoordinatorThatItCannotReachNeverPauses) {
   MembershipWorld world(seed());
   FoundThree(world);
   world.Kill("c");
   world.world().RunFor(absl::Seconds(1));
-  world.world().Cut("a", "c");
+  world.world().Partition("a", "c");
   auto& c = world.Restart("c");
   std::vector<kj::Promise<void>> proposals;
   for (int step = 0; step < 1000; ++step) {
@@ -562,7 +561,7 @@ TEST_P(MembershipSim, ANodeRegistersAlthoughACoordinatorThatItCannotReachNeverPa
   EXPECT_NE(c.boot(), 0u);
 }
 
-TEST_P(MembershipSim, WhereAnotherProcessAnswersNobodyRegisters) {
+TEST_P(MembershipSim, WhereAnotherProcessAnswersNobodyJoins) {
   MembershipWorld world(seed());
   world.AddMachines({"a", "b", "c"});
   world.Start("a", world.OptionsOf("a", {}));
@@ -628,9 +627,9 @@ TEST_P(Death, OfTheCoordinatorToo) {
   EXPECT_NE(world["b"]->coordinator(), "a");
 }
 
-TEST_P(Death, ObservedOnTheSameComputerIsProof) {
+TEST_P(Death, ObservedOnTheSameMachineIsProof) {
   SimOptions options;
-  options.computers = SimComputers::kShared;
+  options.hardware = SimHardware::kShared;
   MembershipWorld world(seed(), options);
   EXPECT_LT(KillAndWait(world, seed() % 2 == 0 ? "a" : "b"), absl::Milliseconds(100))
       << world.Log();
@@ -640,7 +639,7 @@ TEST_P(Death, ObservedOnTheSameComputerIsProof) {
   EXPECT_TRUE(no_wait);
 }
 
-TEST_P(Death, OfAComputerIsFoundByGossip) {
+TEST_P(Death, OfAMachineIsFoundByGossip) {
   MembershipWorld world(seed());
   FoundThree(world);
   const Boot boot = world["b"].boot();
@@ -703,8 +702,8 @@ TEST_P(MembershipSim, ARestartFasterThanDetectionGetsANewBoot) {
       << world.Log();
   EXPECT_GT(again.boot(), old);
   for (const auto& shard : world["b"].map()->shards) {
-    for (const auto* copies : {&shard.isr, &shard.elr, &shard.learners}) {
-      EXPECT_EQ(std::count(copies->begin(), copies->end(), old), 0);
+    for (const auto* replicas : {&shard.isr, &shard.elr, &shard.learners}) {
+      EXPECT_EQ(std::count(replicas->begin(), replicas->end(), old), 0);
     }
   }
 }
@@ -731,17 +730,17 @@ TEST_P(MembershipSim, AMinorityChangesNothingAndComesBack) {
   EXPECT_TRUE(world.Until([&] { return !failed.empty(); }, absl::Seconds(11)));
   EXPECT_NE(failed, "it did not");
   world.world().HealAll();
-  // Node c is excluded but alive, so it asks to be readmitted, and keeps its boot number.
+  // Node c is marked down but alive, so it asks to be readmitted, and keeps its boot number.
   EXPECT_TRUE(
       world.Until([&] { return world["a"].map()->IsUp(boot) && world["c"].map()->IsUp(boot); },
                   absl::Seconds(30)))
       << world.Log();
-  EXPECT_EQ(world["a"].map()->FindNode("c")->generation, 1);
+  EXPECT_EQ(world["a"].map()->FindNode("c")->readmissions, 1);
 }
 
 // A coordinator that is cut off considers all other nodes dead. When the network works again, the
-// coordinator must not exclude these nodes.
-TEST_P(MembershipSim, ACoordinatorThatWasCutOffExcludesNobodyAfterwards) {
+// coordinator must not mark these nodes down.
+TEST_P(MembershipSim, ACoordinatorThatWasCutOffMarksNobodyDownAfterwards) {
   MembershipWorld world(seed());
   FoundThree(world);
   const std::string cut_off = world["a"]->coordinator();
@@ -758,7 +757,7 @@ TEST_P(MembershipSim, ACoordinatorThatWasCutOffExcludesNobodyAfterwards) {
   for (const auto& name : others) {
     const auto map = world[cut_off].map();
     EXPECT_TRUE(map->IsUp(world[name].boot())) << world.Log();
-    EXPECT_EQ(map->FindNode(name)->generation, 0) << world.Log();
+    EXPECT_EQ(map->FindNode(name)->readmissions, 0) << world.Log();
   }
   EXPECT_TRUE(world["b"].map()->IsUp(boot)) << world.Log();
 }
@@ -841,8 +840,8 @@ TEST_P(MembershipSim, AWholeRestartGoesOnWithoutOne) {
       },
       absl::Seconds(10)))
       << world.Log();
-  EXPECT_TRUE(world.Until([&] { return world.StateIn("b", "a") == NodeState::kExcluded; },
-                          absl::Seconds(15)))
+  EXPECT_TRUE(
+      world.Until([&] { return world.StateIn("b", "a") == NodeState::kDown; }, absl::Seconds(15)))
       << world.Log();
 }
 
@@ -1002,14 +1001,14 @@ TEST_P(MembershipSim, TwoSurviveTheLossOfTheOneThatDoesNotVote) {
   world.world().RunFor(absl::Seconds(1));
   EXPECT_TRUE(world.Logged("a cluster of two nodes survives only"));
   world.Kill("b");
-  EXPECT_TRUE(world.Until([&] { return world.StateIn("a", "b") == NodeState::kExcluded; },
+  EXPECT_TRUE(world.Until([&] { return world.StateIn("a", "b") == NodeState::kDown; },
                           absl::Milliseconds(200)))
       << world.Log();
 }
 
 TEST_P(MembershipSim, TwoThatDieTogetherAreOneChangeOfTheMap) {
   SimOptions options;
-  options.computers = SimComputers::kShared;
+  options.hardware = SimHardware::kShared;
   MembershipWorld world(seed(), options);
   const Names names = {"a", "b", "c", "d", "e"};
   world.AddMachines(names);
@@ -1019,16 +1018,14 @@ TEST_P(MembershipSim, TwoThatDieTogetherAreOneChangeOfTheMap) {
   const size_t told = world["e"].told().size();
   world.Kill("a");
   world.Kill("d");
-  auto excluded = [&](const std::string& name) {
-    return world.StateIn("e", name) == NodeState::kExcluded;
-  };
-  EXPECT_TRUE(world.Until([&] { return excluded("a") && excluded("d"); }, absl::Milliseconds(100)))
+  auto down = [&](const std::string& name) { return world.StateIn("e", name) == NodeState::kDown; };
+  EXPECT_TRUE(world.Until([&] { return down("a") && down("d"); }, absl::Milliseconds(100)))
       << world.Log();
   EXPECT_EQ(world["e"].told().size(), told + 1) << world.Log();
 }
 
-// Three of eight computers lose power. Gossip detects each of the three deaths at a different
-// moment. Still, one change of the map must exclude all three nodes.
+// Three of eight machines lose power. Gossip detects each of the three deaths at a different
+// moment. Still, one change of the map must mark all three nodes down.
 TEST_P(MembershipSim, ARackThatLosesPowerIsOneChangeOfTheMap) {
   MembershipWorld world(seed());
   const Names names = {"a", "b", "c", "d", "e", "f", "g", "h"};
@@ -1038,15 +1035,15 @@ TEST_P(MembershipSim, ARackThatLosesPowerIsOneChangeOfTheMap) {
   world.world().RunFor(absl::Seconds(2));
   const Names rack = {"f", "g", "h"};
   uint64_t changes = 0;
-  size_t excluded_at_once = 0;
+  size_t down_at_once = 0;
   world["a"].on_map = [&](const SharedMap& map) {
-    size_t excluded = 0;
-    for (const auto& name : rack) excluded += map->FindNode(name)->state == NodeState::kExcluded;
-    if (excluded > excluded_at_once) ++changes;
-    excluded_at_once = excluded;
+    size_t down = 0;
+    for (const auto& name : rack) down += map->FindNode(name)->state == NodeState::kDown;
+    if (down > down_at_once) ++changes;
+    down_at_once = down;
   };
   for (const auto& name : rack) world.world().PowerOff(name, SimDiskAfter::kErase);
-  EXPECT_TRUE(world.Until([&] { return excluded_at_once == 3; }, absl::Seconds(4))) << world.Log();
+  EXPECT_TRUE(world.Until([&] { return down_at_once == 3; }, absl::Seconds(4))) << world.Log();
   EXPECT_EQ(changes, 1) << world.Log();
 }
 
@@ -1060,13 +1057,13 @@ TEST_P(MembershipSim, ALinkThatFlapsIsNoChangeOfTheMap) {
   const auto version = world["a"].map()->version;
   for (int i = 0; i < 100; ++i) {
     world.world().ResetConnections("b", "e");
-    if (i % 10 == 5) world.world().Cut("b", "e");
+    if (i % 10 == 5) world.world().Partition("b", "e");
     if (i % 10 == 9) world.world().Heal("b", "e");
     world.world().RunFor(absl::Milliseconds(60));
   }
   world.world().RunFor(absl::Seconds(1));
   EXPECT_EQ(world["a"].map()->version, version) << world.Log();
-  EXPECT_EQ(CountExcluded(*world["a"].map()), 0);
+  EXPECT_EQ(CountDown(*world["a"].map()), 0);
 }
 
 TEST_P(MembershipSim, ARefusedCommandSaysWhy) {
@@ -1074,11 +1071,11 @@ TEST_P(MembershipSim, ARefusedCommandSaysWhy) {
   FoundThree(world);
   std::string why;
   auto refused = world["b"]
-                     ->Submit(Exclude{"c", world["c"].boot(), 7})
+                     ->Submit(MarkDown{"c", world["c"].boot(), 7})
                      .then([&] { why = "done"; }, [&](kj::Exception&& e) { why = Words(e); })
                      .eagerlyEvaluate(nullptr);
   EXPECT_TRUE(world.Until([&] { return !why.empty(); }, absl::Seconds(1)));
-  EXPECT_EQ(why, "node c is of generation 0, expected 7");
+  EXPECT_EQ(why, "node c has the readmission count 0, expected 7");
 }
 
 TEST_P(MembershipSim, AVoterWithADiskVotesAgain) {
@@ -1140,8 +1137,8 @@ TEST_P(MembershipSim, AVoterWhoseDiskCanBeWrittenAgainVotesAgain) {
       << world.Log();
 }
 
-// Its Register needs another voter, which would yield to it for as long as it has other commands.
-TEST_P(MembershipSim, ARestartedVoterDoesNotCoordinateBeforeItIsRegistered) {
+// Its Join needs another voter, which would yield to it for as long as it has other commands.
+TEST_P(MembershipSim, ARestartedVoterDoesNotCoordinateBeforeItHasJoined) {
   MembershipWorld world(seed(), {}, Disks::kKept);
   FoundThree(world);
   world.world().PowerOff("a", SimDiskAfter::kKeep);
@@ -1190,39 +1187,39 @@ TEST_P(MembershipSim, NoChangeBeginsToVotersOfWhichMostAreDead) {
   Found(world, {"a", "b", "c", "d", "e"});
   const std::vector<VoterId> five = world["a"].map()->voters;
   for (const char* name : {"b", "c"}) world.Kill(name);
-  ASSERT_TRUE(world.Until([&] { return CountExcluded(*world["a"].map()) == 2; }, absl::Seconds(3)));
+  ASSERT_TRUE(world.Until([&] { return CountDown(*world["a"].map()) == 2; }, absl::Seconds(3)));
   const SetPendingVoters to_abc{five, {five.begin(), five.begin() + 3}};
   auto asked = world["a"]->Submit(to_abc, absl::Seconds(1));
   EXPECT_TRUE(world.Until([&] { return world.Voters("a") == 3; }, absl::Seconds(2))) << world.Log();
 }
 
-TEST_P(MembershipSim, AReturningVoterExcludesNobodyForHavingMissedTheVoters) {
+TEST_P(MembershipSim, AReturningVoterMarksNobodyDownForHavingMissedTheVoters) {
   MembershipWorld world(seed(), {}, Disks::kKept);
   const Names names = {"a", "b", "c", "d", "e", "f", "g"};
   Found(world, names);
   for (const char* name : {"a", "b", "c", "d", "e"}) world.Kill(name);
   auto asked = world["f"]->Submit(SetConfig{}, absl::Seconds(1));
   world.Restart("a");
-  EXPECT_EQ(world["a"]->notice(), "registering") << "it has not looked for the voters yet";
+  EXPECT_EQ(world["a"]->notice(), "joining") << "it has not looked for the voters yet";
   world.world().RunFor(absl::Seconds(3));
   ASSERT_TRUE(world["f"]->IsStranded());
   EXPECT_THAT(world["a"]->notice(), HasSubstr("start the voters b, c, d, e"));
   for (const char* name : {"b", "c", "d", "e"}) world.Restart(name);
   world.world().RunFor(absl::Seconds(5));
   EXPECT_TRUE(world.Formed(names));
-  EXPECT_FALSE(world.Logged("Exclude f")) << world.Log();
+  EXPECT_FALSE(world.Logged("MarkDown f")) << world.Log();
 }
 
-// Gossip passes through f. Only a has a command by which it notices the cut.
+// Gossip passes through f. Only a has a command by which it notices the partition.
 TEST_P(MembershipSim, VotersThatAreCutOffTogetherDoNotCoordinateOneAfterTheOther) {
   MembershipWorld world(seed());
   Found(world, {"a", "b", "c", "d", "e", "f"});
   for (const char* other : {"c", "d", "e"}) {
-    for (const char* name : {"a", "b"}) world.world().Cut(name, other);
+    for (const char* name : {"a", "b"}) world.world().Partition(name, other);
   }
   auto asked = world["a"]->Submit(SetConfig{}, absl::Seconds(5)).eagerlyEvaluate(nullptr);
-  const auto excluded = [&] { return world.StateIn("c", "b") == NodeState::kExcluded; };
-  EXPECT_TRUE(world.Until(excluded, absl::Seconds(2))) << world.Log();
+  const auto down = [&] { return world.StateIn("c", "b") == NodeState::kDown; };
+  EXPECT_TRUE(world.Until(down, absl::Seconds(2))) << world.Log();
 }
 
 TEST_P(MembershipSim, DisksThatFillUpWhileTheClusterIsFoundedOnlyDelayThat) {
@@ -1261,7 +1258,7 @@ TEST_P(MembershipSim, ANodeThatStartsOnAFullDiskJoinsWhenThereIsRoom) {
       << world.Log();
 }
 
-// AddCopyOfB() and StartCopyOfB() start a second process of node b on another computer, with a copy
+// AddCopyOfB() and StartCopyOfB() start a second process of node b on another machine, with a copy
 // of b's disk.
 void AddCopyOfB(MembershipWorld& world) {
   world.AddMachines({"copy"});
@@ -1346,7 +1343,7 @@ TEST_P(MembershipSim, ARestoredDirectoryGetsAStorageIdOfItsOwn) {
 
 // A node writes the map to its disk in the background. If that write stalls and the node dies, the
 // disk has a map that names an earlier process of the node. The directory is still the node's own,
-// so the node must keep its storage id, on which its copies and any vote depend. The test uses a
+// so the node must keep its storage id, on which its replicas and any vote depend. The test uses a
 // node that does not vote, so that it can put back old records without taking back a vote.
 TEST_P(MembershipSim, ADirectoryWhoseMapIsOlderThanTheLastStartIsNoCopy) {
   MembershipWorld world(seed(), {}, Disks::kKept);
@@ -1371,8 +1368,8 @@ TEST_P(MembershipSim, ADirectoryWhoseMapIsOlderThanTheLastStartIsNoCopy) {
     ASSERT_EQ(disk.Contents(record), contents);
   }
   world.Kill("d");
-  // The cut keeps the node from fetching a newer map before it judges its directory.
-  for (const char* other : {"a", "b", "c"}) world.world().Cut("d", other);
+  // The partition keeps the node from fetching a newer map before it judges its directory.
+  for (const char* other : {"a", "b", "c"}) world.world().Partition("d", other);
   world.Restart("d");
   world.world().RunFor(absl::Milliseconds(200));
   world.world().HealAll();
@@ -1447,7 +1444,7 @@ TEST_P(MembershipSim, ACopyOfADeadNodesDirectoryVotesUnderAnIdOfItsOwn) {
   EXPECT_NE(world["a"].map()->FindNode("b")->storage, old.storage);
 }
 
-// When a restarted node registers, a command of its old process may still be on its way. Nobody may
+// When a restarted node joins, a command of its old process may still be on its way. Nobody may
 // execute this old command.
 TEST_P(MembershipSim, ANewerRunVoidsTheOlderLinkAndItsUnreadFrames) {
   MembershipWorld world(seed());

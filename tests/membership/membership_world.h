@@ -42,7 +42,7 @@ class TestNode final : private Membership::Watcher, private kj::TaskSet::ErrorHa
   Membership& operator*() { return *membership_; }
   Membership* operator->() { return membership_.get(); }
   Boot boot() const { return boot_; }
-  int registrations() const { return registrations_; }
+  int joins() const { return joins_; }
   SharedMap map() const { return membership_->map(); }
   std::function<void(const SharedMap&)> on_map;
   // Has one entry for each time that Membership told this process to join the cluster again. The
@@ -64,9 +64,9 @@ class TestNode final : private Membership::Watcher, private kj::TaskSet::ErrorHa
       map_before_boot_ = true;
     }
   }
-  void OnRegistered(Boot boot) override {
+  void OnJoined(Boot boot) override {
     boot_ = boot;
-    ++registrations_;
+    ++joins_;
   }
   void OnOutcast(const Outcast& outcast) override { outcasts.push_back(outcast); }
   void OnUnfit(const std::string& why) override { unfit.push_back(why); }
@@ -96,7 +96,7 @@ class TestNode final : private Membership::Watcher, private kj::TaskSet::ErrorHa
   kj::Own<Listener> listener_;
   std::unique_ptr<Membership> membership_;
   Boot boot_ = 0;
-  int registrations_ = 0;
+  int joins_ = 0;
   bool map_before_boot_ = false;
   std::vector<uint64_t> told_;
   kj::TaskSet tasks_;
@@ -175,7 +175,7 @@ class MembershipWorld {
   bool Until(kj::Function<bool()> done, absl::Duration limit) {
     return world_.RunUntil(kj::mv(done), limit);
   }
-  // Returns true if all nodes in `names` are registered, and the map of each of them shows all of
+  // Returns true if all nodes in `names` have joined, and the map of each of them shows all of
   // them as UP.
   bool Formed(const std::vector<std::string>& names) {
     for (const auto& name : names) {

@@ -23,7 +23,7 @@ TEST(PlanRepairs, IsEmptyWhenAllIsWell) {
   EXPECT_THAT(PlanRepairs(MakeCluster(1), 100), IsEmpty());
 }
 
-TEST(PlanRepairs, GrowsCopiesAndVotersAsNodesJoin) {
+TEST(PlanRepairs, GrowsReplicasAndVotersAsNodesJoin) {
   ClusterState state = MakeCluster(1);
   for (int i = 1; i < 5; ++i) {
     Do(state, Rejoin(std::string(1, static_cast<char>('a' + i)), 50 + i, 0));
@@ -46,7 +46,7 @@ TEST(PlanRepairs, GivesAShardThatAnswersNobodySpareLearners) {
     added += add != nullptr && add->shard == 0;
   }
   EXPECT_EQ(added, 2u)
-      << "there must be two more learners, because the primary may not reach the old copies";
+      << "there must be two more learners, because the primary may not reach the old replicas";
 }
 
 TEST(VotersAreWhole, OnlyWhenNoChangeIsUnderWayOrDue) {
@@ -63,18 +63,18 @@ TEST(VotersAreWhole, OnlyWhenNoChangeIsUnderWayOrDue) {
 
 TEST(VotersAreWhole, WithTwoOfThreeLeftAsTheyCannotBeMore) {
   ClusterState state = MakeCluster(3);
-  Do(state, ExcludeOf(state, "c"));
+  Do(state, MarkDownOf(state, "c"));
   EXPECT_TRUE(VotersAreWhole(state)) << "a restarted node must become ready without the third node";
   Do(state, Rejoin("d", 91, 0));
   EXPECT_FALSE(VotersAreWhole(state)) << "three nodes are UP, so there must be three voters";
 }
 
-// If the network is divided, the coordinator may still reach both parts. Then it may choose nodes
-// for new copies (learners) that the shard's primary cannot reach. So the primary must add learners
-// on nodes that it can reach.
+// If the network is partitioned, the coordinator may still reach both parts. Then it may choose
+// nodes for new replicas (learners) that the shard's primary cannot reach. So the primary must add
+// learners on nodes that it can reach.
 TEST(PlanReachableLearners, AreAskedForWhereThePrimaryReachesNoneOfThoseThatThereAre) {
   ClusterState state = MakeCluster(6, 1);
-  const CopyId primary = state.shards[0].primary;
+  const ReplicaId primary = state.shards[0].primary;
   state.shards[0].isr = {primary};
   const auto learners = [&](const std::set<std::string>& reached) {
     return PlanReachableLearners(
@@ -82,7 +82,7 @@ TEST(PlanReachableLearners, AreAskedForWhereThePrimaryReachesNoneOfThoseThatTher
   };
   EXPECT_THAT(learners({"a", "b", "c", "d", "e", "f"}), IsEmpty())
       << "the coordinator must get the first chance to add learners";
-  CopySet others;
+  ReplicaSet others;
   for (const NodeEntry& node : state.nodes) {
     if (node.boot != primary) others.push_back(node.boot);
   }
@@ -91,36 +91,36 @@ TEST(PlanReachableLearners, AreAskedForWhereThePrimaryReachesNoneOfThoseThatTher
   EXPECT_THAT(learners({cut, near}), IsEmpty()) << "the primary reaches one of the learners";
   const auto asked = learners({near});
   ASSERT_EQ(asked.size(), 1u);
-  EXPECT_EQ(std::get<AddLearner>(asked[0]).copy, others[4]);
+  EXPECT_EQ(std::get<AddLearner>(asked[0]).replica, others[4]);
   EXPECT_THAT(PlanReachableLearners(state, others[4], [](const auto&) { return true; }), IsEmpty())
-      << "this copy is not the primary";
+      << "this replica is not the primary";
 }
 
 TEST(PlanRepairs, BeginsWithTheShardClosestToLoss) {
   ClusterState state = MakeCluster(3, 3);
-  CopyId primary = state.shards[0].primary;
-  Do(state, AlterOf(state, 0, primary == 3 ? CopySet{1, 3} : CopySet{primary, 3}));
+  ReplicaId primary = state.shards[0].primary;
+  Do(state, AlterOf(state, 0, primary == 3 ? ReplicaSet{1, 3} : ReplicaSet{primary, 3}));
   Do(state, AlterOf(state, 2, {state.shards[2].primary}));
-  const CopySet learners = state.shards[2].learners;
-  for (CopyId copy : learners) Do(state, RemoveLearner{2, state.shards[2].epoch, copy});
+  const ReplicaSet learners = state.shards[2].learners;
+  for (ReplicaId replica : learners) Do(state, RemoveLearner{2, state.shards[2].epoch, replica});
   std::vector<Command> plan = PlanRepairs(state, 1);
   ASSERT_EQ(plan.size(), 1u);
   EXPECT_EQ(std::get<AddLearner>(plan[0]).shard, 2u);
 }
 
-TEST(PlanRepairs, ReplacesAnExcludedVoterByAnUpNode) {
+TEST(PlanRepairs, ReplacesADownVoterByAnUpNode) {
   ClusterState state = MakeCluster(4);
   ASSERT_EQ(state.voters[0].node, "a");
-  Do(state, ExcludeOf(state, "a"));
+  Do(state, MarkDownOf(state, "a"));
   Repair(state, kAtOnce);
   EXPECT_EQ(state.voters.size(), 3u);
   EXPECT_EQ(state.voters[2].node, "d");
 }
 
-TEST(PlanRepairs, KeepsAnExcludedVoterForWantOfAnother) {
+TEST(PlanRepairs, KeepsADownVoterForWantOfAnother) {
   ClusterState state = MakeCluster(3);
   std::vector<VoterId> voters = state.voters;
-  Do(state, ExcludeOf(state, "a"));
+  Do(state, MarkDownOf(state, "a"));
   Repair(state, kAtOnce);
   EXPECT_EQ(state.voters, voters);
   Do(state, Rejoin("a", 90, 1));  // The new process of node a is a new voter.
@@ -130,10 +130,10 @@ TEST(PlanRepairs, KeepsAnExcludedVoterForWantOfAnother) {
 
 TEST(PlanRepairs, LeavesThreeVotersOfFiveWhenTwoAreGoneSoThatAThirdMayDie) {
   ClusterState state = MakeCluster(5);
-  Do(state, ExcludeOf(state, "d"));
+  Do(state, MarkDownOf(state, "d"));
   Repair(state, kAtOnce);
   EXPECT_EQ(state.voters.size(), 5u) << "with four live voters out of five, one more may die";
-  Do(state, ExcludeOf(state, "e"));
+  Do(state, MarkDownOf(state, "e"));
   Repair(state, kAtOnce);
   ASSERT_EQ(state.voters.size(), 3u);
   for (const VoterId& voter : state.voters) EXPECT_LT(voter.node, "d");
@@ -179,7 +179,7 @@ TEST(PlanRepairs, ComesToOneVoterByWayOfOneThatVotes) {
   EXPECT_THAT(VoterSetsUntilDone(replaced), ElementsAre("a", "d"));
 }
 
-TEST(PlanRepairs, ReplacesTheCopiesOfADrainingNode) {
+TEST(PlanRepairs, ReplacesTheReplicasOfADrainingNode) {
   ClusterState state = MakeCluster(4, 1);
   state.shards[0].isr = {1, 2, 3};
   state.shards[0].primary = 2;
@@ -192,7 +192,7 @@ TEST(PlanMoves, EvenOutPrimariesAndStop) {
   ClusterState state = MakeCluster(3, 30);
   for (ShardEntry& shard : state.shards) shard.primary = 1;
   EXPECT_EQ(PlanMoves(state, 7).size(), 7u);
-  std::map<CopyId, int> gained;
+  std::map<ReplicaId, int> gained;
   std::vector<WantedMove> moves = PlanMoves(state, 100);
   EXPECT_EQ(moves.size(), 20u);
   for (const WantedMove& move : moves) {
@@ -247,8 +247,8 @@ TEST(PlanMoves, TakeAllPrimariesFromABuildThatKeepsCrashing) {
   EXPECT_EQ(std::ranges::count(moves, 3u, &WantedMove::to), 20);
   for (ShardId id = 0; id < 30; ++id) {
     state.shards[id].primary = 3;
-    EXPECT_EQ(Copies(state).Elect(id, {1, 2, 3}), 3u);
-    EXPECT_NE(Copies(state).Elect(id, {1, 2}), 0u) << "a bad primary is better than none";
+    EXPECT_EQ(ReplicaNodes(state).Elect(id, {1, 2, 3}), 3u);
+    EXPECT_NE(ReplicaNodes(state).Elect(id, {1, 2}), 0u) << "a bad primary is better than none";
   }
   EXPECT_THAT(PlanMoves(state, 100), IsEmpty());
   EXPECT_EQ(PlanMoves(state, 100, /*leaver=*/3).size(), 30u);
@@ -260,14 +260,14 @@ TEST(PlanMoves, DoNotFleeFromOldCrashesToTheFirstNodeOfAnUpdate) {
   ClusterState state = MakeCluster(3, 30);
   AddCrash(state, 0);
   AddCrash(state, 0);
-  EXPECT_FALSE(Copies(state).KeepsCrashing(1)) << "no other build stands by";
-  Register updated = Rejoin("c", 50, 3);
+  EXPECT_FALSE(ReplicaNodes(state).KeepsCrashing(1)) << "no other build stands by";
+  Join updated = Rejoin("c", 50, 3);
   updated.build = 2;
   Do(state, updated);
-  EXPECT_FALSE(Copies(state).KeepsCrashing(1));
+  EXPECT_FALSE(ReplicaNodes(state).KeepsCrashing(1));
   AddCrash(state, 0);
   AddCrash(state, 0);
-  EXPECT_TRUE(Copies(state).KeepsCrashing(1));
+  EXPECT_TRUE(ReplicaNodes(state).KeepsCrashing(1));
 }
 
 }  // namespace

@@ -14,7 +14,7 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 
-Remains RemainsOf(const ClusterState& map, const std::string& node) {
+SurvivorState SurvivorStateOf(const ClusterState& map, const std::string& node) {
   return {node,
           map.FindNode(node)->nonce,
           std::make_shared<const ClusterState>(map),
@@ -28,9 +28,9 @@ Founder FounderOf(const ClusterState& map, const std::string& node) {
           entry.roles, entry.storage, Hosted()};
 }
 
-TEST(NextGeneration, KeepsTheSurvivorsCopiesAndOneVoter) {
+TEST(NextGeneration, KeepsTheSurvivorsReplicasAndOneVoter) {
   const ClusterState before = MakeCluster(3);
-  const std::vector<Remains> survivors = {RemainsOf(before, "b")};
+  const std::vector<SurvivorState> survivors = {SurvivorStateOf(before, "b")};
   auto next = NextGeneration(before, 2, FounderOf(before, "b"), survivors);
   ASSERT_TRUE(next.ok()) << next.status();
   EXPECT_EQ(next->generation, 2u);
@@ -48,7 +48,7 @@ TEST(NextGeneration, KeepsTheSurvivorsCopiesAndOneVoter) {
 
 TEST(NextGeneration, LosesWhatNoSurvivorHolds) {
   const ClusterState before = MakeCluster(3, 12, 1);
-  auto next = NextGeneration(before, 2, FounderOf(before, "a"), {{RemainsOf(before, "a")}});
+  auto next = NextGeneration(before, 2, FounderOf(before, "a"), {{SurvivorStateOf(before, "a")}});
   ASSERT_TRUE(next.ok()) << next.status();
   for (ShardId id = 0; id < 12; ++id) {
     const bool held = before.shards[id].primary == 1;
@@ -56,11 +56,11 @@ TEST(NextGeneration, LosesWhatNoSurvivorHolds) {
   }
 }
 
-TEST(NextGeneration, MakesAFounderThatWasRestartedAMemberAnew) {
+TEST(NextGeneration, MakesAFounderThatWasRestartedAMemberAgain) {
   const ClusterState before = MakeCluster(3);
   Founder founder = FounderOf(before, "c");
   founder.nonce = Id128{9, 9};
-  Remains own = RemainsOf(before, "c");
+  SurvivorState own = SurvivorStateOf(before, "c");
   own.nonce = founder.nonce;
   auto next = NextGeneration(before, 2, founder, {{own}});
   ASSERT_TRUE(next.ok()) << next.status();
@@ -68,33 +68,34 @@ TEST(NextGeneration, MakesAFounderThatWasRestartedAMemberAnew) {
   EXPECT_EQ(next->FindNode("c")->boot, next->version);
   EXPECT_TRUE(VotersAreWhole(*next));
   EXPECT_EQ(next->shards[0].state, ShardState::kLost)
-      << "the copies of c were lost together with its process";
+      << "the replicas of c were lost together with its process";
 }
 
 TEST(NewestOf, TakesWhatMayHaveBeenChosenThoughNobodyLivesToTell) {
   const ClusterState known = MakeCluster(3);
   ClusterState accepted = known;
-  Do(accepted, ExcludeOf(accepted, "c"));
-  std::vector<Remains> remains = {RemainsOf(known, "a"), RemainsOf(known, "b")};
-  remains[1].acceptor.accepted = {5, "c", Id128{3, 3}};
-  remains[1].acceptor.value = ValueOf(accepted);
-  remains[0].acceptor.accepted = {4, "c", Id128{3, 3}};
-  remains[0].acceptor.value = ValueOf(known);
-  remains[0].acceptor.promised = {7, "c", Id128{3, 3}};
-  auto newest = NewestOf(remains);
+  Do(accepted, MarkDownOf(accepted, "c"));
+  std::vector<SurvivorState> survivors = {SurvivorStateOf(known, "a"), SurvivorStateOf(known, "b")};
+  survivors[1].acceptor.accepted = {5, "c", Id128{3, 3}};
+  survivors[1].acceptor.value = ValueOf(accepted);
+  survivors[0].acceptor.accepted = {4, "c", Id128{3, 3}};
+  survivors[0].acceptor.value = ValueOf(known);
+  survivors[0].acceptor.promised = {7, "c", Id128{3, 3}};
+  auto newest = NewestOf(survivors);
   ASSERT_TRUE(newest.ok()) << newest.status();
   EXPECT_EQ(*newest, accepted);
-  EXPECT_EQ(BallotAbove(remains, MakeFounder("a", 1)).round, 8u);
+  EXPECT_EQ(BallotAbove(survivors, MakeFounder("a", 1)).round, 8u);
 }
 
 TEST(NewestOf, IsTheNewestMapAndNeedsOne) {
   const ClusterState old = MakeCluster(3);
   ClusterState newer = old;
-  Do(newer, ExcludeOf(newer, "c"));
-  auto newest = NewestOf(std::vector<Remains>{RemainsOf(newer, "a"), RemainsOf(old, "b")});
+  Do(newer, MarkDownOf(newer, "c"));
+  auto newest =
+      NewestOf(std::vector<SurvivorState>{SurvivorStateOf(newer, "a"), SurvivorStateOf(old, "b")});
   ASSERT_TRUE(newest.ok());
   EXPECT_EQ(newest->version, newer.version);
-  EXPECT_TRUE(absl::IsNotFound(NewestOf(std::vector<Remains>{Remains{}}).status()));
+  EXPECT_TRUE(absl::IsNotFound(NewestOf(std::vector<SurvivorState>{SurvivorState{}}).status()));
 }
 
 }  // namespace

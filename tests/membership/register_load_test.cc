@@ -9,8 +9,8 @@
 namespace troupe {
 namespace {
 
-// Five nodes with disks and 512 shards. On request, each primary removes a backup from the in-sync
-// set of each of its shards, as primaries do after a bad moment of the network.
+// Five nodes with disks and 512 shards. On request, each primary removes a follower from the
+// in-sync set of each of its shards, as primaries do after a bad moment of the network.
 class RegisterUnderLoad : public testing::TestWithParam<uint64_t> {
  protected:
   void SetUp() override {
@@ -29,13 +29,14 @@ class RegisterUnderLoad : public testing::TestWithParam<uint64_t> {
     nodes_.world().SetDefaultLink({absl::Milliseconds(least_ms), absl::Milliseconds(most_ms)});
   }
 
-  // Each primary repeats its command until the command succeeds, for the first `shards` shards.
+  // Each primary retries its command until the command succeeds, for the first `shards` shards.
   void AskForChanges(ShardId shards) {
     const ClusterState map = *nodes_["a"].map();
     for (ShardId shard = 0; shard < shards; ++shard) {
       const ShardEntry& entry = map.shards[shard];
-      std::vector<CopyId> isr = entry.isr;
-      isr.erase(std::ranges::find_if(isr, [&](CopyId copy) { return copy != entry.primary; }));
+      std::vector<ReplicaId> isr = entry.isr;
+      isr.erase(
+          std::ranges::find_if(isr, [&](ReplicaId replica) { return replica != entry.primary; }));
       ++unanswered_;
       asking_.push_back(Ask(map.FindBoot(entry.primary)->name, AlterOf(map, shard, isr))
                             .eagerlyEvaluate(nullptr));
@@ -91,7 +92,7 @@ TEST_P(RegisterUnderLoad, VotersDoNotCompeteWithACoordinatorThatWorksThroughALon
   SetLatency(10, 30);
   AskForChanges(512);
   EXPECT_LT(TimeOfChanges(), absl::Milliseconds(800));
-  EXPECT_FALSE(nodes_.Logged("state=excluded"));
+  EXPECT_FALSE(nodes_.Logged("state=down"));
 }
 
 TEST_P(RegisterUnderLoad, ChangesGoOnSoonAfterEveryVoterWasAskedForAllOfThem) {
@@ -110,7 +111,7 @@ TEST_P(RegisterUnderLoad, ChangesGoOnIfAllDisksAreSlow) {
 }
 
 // A voter with a full disk drops its requests. The slow change has stretched the attempt time.
-TEST_P(RegisterUnderLoad, DroppedRequestsAreRepeatedSoonThoughVotersWereSlow) {
+TEST_P(RegisterUnderLoad, DroppedRequestsAreRetriedSoonThoughVotersWereSlow) {
   SlowDisks(700, 700);
   AskForChanges(1);
   ASSERT_LT(TimeOfChanges(), absl::Seconds(10));
@@ -128,24 +129,24 @@ TEST_P(RegisterUnderLoad, ChangesGoOnIfTheNetworkIsSlow) {
   EXPECT_LT(TimeOfChanges(), absl::Seconds(4));
 }
 
-TEST_P(RegisterUnderLoad, ANodeThatWaitsForSlowVotersIsNotExcluded) {
+TEST_P(RegisterUnderLoad, ANodeThatWaitsForSlowVotersIsNotMarkedDown) {
   SlowDisks(300, 350);
   nodes_.world().RunFor(absl::Seconds(6));
   AskForChanges(1);
   EXPECT_LT(TimeOfChanges(), absl::Seconds(8));
   nodes_.world().RunFor(absl::Seconds(3));
-  EXPECT_FALSE(nodes_.Logged("state=excluded"));
+  EXPECT_FALSE(nodes_.Logged("state=down"));
 }
 
 TEST_P(RegisterUnderLoad, ANodeThatDoesNotReachTheCoordinatorIsAnsweredInItsPauses) {
   auto busy = KeepConfirming("a").eagerlyEvaluate(nullptr);
-  nodes_.world().Cut("a", "e");
+  nodes_.world().Partition("a", "e");
   for (int i = 0; i < 5; ++i) {
     const absl::Time asked = nodes_.world().Now();
     nodes_["e"]->Confirm().wait(nodes_.world().scope());
     EXPECT_LT(nodes_.world().Now() - asked, absl::Milliseconds(800));
   }
-  EXPECT_FALSE(nodes_.Logged("state=excluded"));
+  EXPECT_FALSE(nodes_.Logged("state=down"));
 }
 
 }  // namespace

@@ -148,12 +148,12 @@ class DroppedRequests : public testing::Test {
   RegisterProposer proposer_ = cluster_.Proposer(1);
 };
 
-TEST_F(DroppedRequests, APrepareIsRepeatedSoon) {
+TEST_F(DroppedRequests, APrepareIsRetriedSoon) {
   StartAndDrop();
   ExpectEndAfterOnePause();
 }
 
-TEST_F(DroppedRequests, AnAcceptIsRepeatedUnderItsBallot) {
+TEST_F(DroppedRequests, AnAcceptIsRetriedUnderItsBallot) {
   ASSERT_TRUE(cluster_.Read(proposer_).ok());
   StartAndDrop();
   ExpectEndAfterOnePause();
@@ -165,7 +165,7 @@ TEST_F(DroppedRequests, ALostPromiseLeadsToANewBallotSoon) {
   ExpectEndAfterOnePause();
 }
 
-TEST_F(DroppedRequests, ThoseOfAnEarlierBallotAreNotRepeated) {
+TEST_F(DroppedRequests, ThoseOfAnEarlierBallotAreNotRetried) {
   const Effects earlier = StartAndDrop();
   const absl::Time now = kNow + absl::Seconds(2);
   ASSERT_EQ(proposer_.Tick(now).send.size(), 3u);
@@ -285,7 +285,7 @@ TEST(RegisterAcceptor, PromisesTheNextBallotWithAnAcceptance) {
   EXPECT_TRUE(std::holds_alternative<AcceptedReply>(*acceptor.Step(accept).reply));
   PrepareRequest rival{{4, "q", {1, 2}}, 0};
   EXPECT_TRUE(std::holds_alternative<RejectedReply>(*acceptor.Step(rival).reply));
-  // The voter accepts the repeated request again, which changes nothing.
+  // The voter accepts the retried request again, which changes nothing.
   auto again = acceptor.Step(accept);
   EXPECT_TRUE(std::holds_alternative<AcceptedReply>(*again.reply));
   EXPECT_EQ(again.persist, RegisterAcceptor::Persist::kBeforeReply)

@@ -18,10 +18,10 @@ class Removal : public ::testing::Test {
 
   const NodeEntry& Entry(const std::string& node) { return *state_.FindNode(node); }
   RemoveNode RemovalOf(const std::string& node, RemoveNode::Grounds grounds = kUnneeded) {
-    return {node, Entry(node).boot, Entry(node).generation, grounds};
+    return {node, Entry(node).boot, Entry(node).readmissions, grounds};
   }
   void Dies(const std::string& node) {
-    Do(state_, ExcludeOf(state_, node));
+    Do(state_, MarkDownOf(state_, node));
     Repair(state_);
   }
   void Joins(const std::string& node) {
@@ -46,14 +46,14 @@ class Removal : public ::testing::Test {
 
 TEST_F(Removal, KeepsOneOfThree) {
   Dies("c");
-  EXPECT_THAT(Remove("c"), HasSubstr("lacks copies"));
+  EXPECT_THAT(Remove("c"), HasSubstr("lacks replicas"));
 }
 
-TEST_F(Removal, WaitsUntilTheReplacementHasItsCopies) {
+TEST_F(Removal, WaitsUntilTheReplacementHasItsReplicas) {
   Dies("c");
   Do(state_, Joining("d", Hosted()));
   EXPECT_TRUE(Entry("c").replaced);
-  EXPECT_THAT(Remove("c"), HasSubstr("lacks copies"));
+  EXPECT_THAT(Remove("c"), HasSubstr("lacks replicas"));
   Repair(state_);
   EXPECT_EQ(Remove("c"), "");
   EXPECT_EQ(state_.voters.size(), 3u);
@@ -67,7 +67,7 @@ TEST_F(Removal, CountsOneReplacementForEachNewName) {
   Dies("e");
   Do(state_, Rejoin("a", 70, Entry("a").boot));
   Do(state_, Rejoin("g", 71, Entry("g").boot));
-  Register other_role = Joining("x", Hosted());
+  Join other_role = Joining("x", Hosted());
   other_role.roles = {"gpu"};
   Do(state_, other_role);
   EXPECT_FALSE(Entry("d").replaced || Entry("e").replaced);
@@ -78,10 +78,10 @@ TEST_F(Removal, CountsOneReplacementForEachNewName) {
   EXPECT_FALSE(Entry("d").replaced);
 }
 
-TEST_F(Removal, KeepsAClusterOfTwoAtOneCopyToAnswer) {
+TEST_F(Removal, KeepsAClusterOfTwoAtOneReplicaToAnswer) {
   state_ = MakeCluster(2);
   Dies("b");
-  EXPECT_THAT(Remove("b"), HasSubstr("lacks copies"));
+  EXPECT_THAT(Remove("b"), HasSubstr("lacks replicas"));
   Joins("c");
   EXPECT_EQ(state_.min_isr(0), 1u);
   EXPECT_EQ(Remove("b"), "");
@@ -118,7 +118,7 @@ TEST_F(Removal, KeepsTheLastNodeOfAZoneUnlessItWasReplaced) {
   EXPECT_EQ(Remove("a"), "");
   Dies("b");
   EXPECT_THAT(Remove("b"), HasSubstr("lack its zone"));
-  Register newcomer = Joining("g", Hosted());
+  Join newcomer = Joining("g", Hosted());
   newcomer.zone = "z1";
   Do(state_, newcomer);
   Repair(state_);
@@ -131,13 +131,13 @@ TEST_F(Removal, KeepsTheOnlyNodeThatHostsAType) {
   EXPECT_THAT(Remove("d"), HasSubstr("no other node hosts"));
 }
 
-TEST_F(Removal, NeverTakesALastCopyAndThenChangesNoVoter) {
+TEST_F(Removal, NeverTakesALastReplicaAndThenChangesNoVoter) {
   state_ = MakeCluster(3, 12, 1);
   Dies("c");
   Do(state_, Joining("d", Hosted()));
   const ClusterState before = state_;
-  EXPECT_THAT(Remove("c"), HasSubstr("could elect its copy"));
-  EXPECT_THAT(Remove("c", kOperator), HasSubstr("holds the last copy"));
+  EXPECT_THAT(Remove("c"), HasSubstr("could elect its replica"));
+  EXPECT_THAT(Remove("c", kOperator), HasSubstr("holds the last replica"));
   EXPECT_EQ(state_, before);
 }
 

@@ -25,12 +25,12 @@ constexpr uint32_t kShards = 6;
 const HostedType kT{3, "Trainer", "gpu"}, kU{4, "Tuner", "gpu"};
 
 ClusterState SmallClusterOf(const std::vector<Types>& hosted) { return ClusterOf(hosted, kShards); }
-std::set<CopyId> CopiesOf(const ClusterState& state, const std::string& role) {
+std::set<ReplicaId> ReplicasOf(const ClusterState& state, const std::string& role) {
   const size_t index = state.FindRole(RoleEntry{role}.key());
-  std::set<CopyId> all;
+  std::set<ReplicaId> all;
   for (ShardId id = 0; id < state.shards.size(); ++id) {
     if (state.RoleOf(id) != index) continue;
-    for (const CopySet* set : {&state.shards[id].isr, &state.shards[id].learners}) {
+    for (const ReplicaSet* set : {&state.shards[id].isr, &state.shards[id].learners}) {
       all.insert(set->begin(), set->end());
     }
   }
@@ -52,8 +52,8 @@ TEST(Roles, OfFoundersHaveShardsDefaultFirst) {
   EXPECT_EQ(state.FirstShardOf(1), kShards);
   EXPECT_EQ(state.RoleOfType(kT.id), 1u);
   EXPECT_EQ(state.RoleOfType(999), 0u);
-  EXPECT_THAT(CopiesOf(state, "default"), ElementsAre(1, 2, 3));
-  EXPECT_THAT(CopiesOf(state, "gpu"), ElementsAre(1));
+  EXPECT_THAT(ReplicasOf(state, "default"), ElementsAre(1, 2, 3));
+  EXPECT_THAT(ReplicasOf(state, "gpu"), ElementsAre(1));
   EXPECT_TRUE(Validate(state).ok()) << Validate(state);
 }
 
@@ -76,14 +76,14 @@ TEST(Roles, ThatAreNewGetShardsBehindTheOthersWhichStay) {
 TEST(Roles, KeepToTheirNodes) {
   ClusterState state = SmallClusterOf({{kA}, {kA}, {kT}, {kT}, {kA, kT}});
   Repair(state);
-  Do(state, ExcludeOf(state, "b"));
-  Do(state, ExcludeOf(state, "c"));
+  Do(state, MarkDownOf(state, "b"));
+  Do(state, MarkDownOf(state, "c"));
   Repair(state);
   for (const WantedMove& move : PlanMoves(state, 100)) {
-    EXPECT_GT(Copies(state).TypesAt(move.to, move.shard), 0u);
+    EXPECT_GT(ReplicaNodes(state).TypesAt(move.to, move.shard), 0u);
   }
-  EXPECT_THAT(CopiesOf(state, "default"), ElementsAre(1, 5));
-  EXPECT_THAT(CopiesOf(state, "gpu"), ElementsAre(4, 5));
+  EXPECT_THAT(ReplicasOf(state, "default"), ElementsAre(1, 5));
+  EXPECT_THAT(ReplicasOf(state, "gpu"), ElementsAre(4, 5));
   EXPECT_EQ(CodeOf(state, AddLearner{kShards, state.shards[kShards].epoch, 1}),
             absl::StatusCode::kFailedPrecondition);
   EXPECT_EQ(CodeOf(state, AddLearner{0, state.shards[0].epoch, 4}),
@@ -96,16 +96,16 @@ TEST(Roles, HaveAMinIsrOfTheirOwn) {
   EXPECT_EQ(MinIsrOf(state, "gpu"), 1u);
   Do(state, Joining("e", {kT}));
   Do(state, Joining("f", {kT}));
-  EXPECT_EQ(MinIsrOf(state, "gpu"), 1u) << "the new nodes have no copies yet";
+  EXPECT_EQ(MinIsrOf(state, "gpu"), 1u) << "the new nodes have no replicas yet";
   Repair(state);
   EXPECT_EQ(MinIsrOf(state, "gpu"), 2u);
   EXPECT_EQ(state.min_isr(0), 2u);
-  Do(state, ExcludeOf(state, "e"));
-  Do(state, ExcludeOf(state, "f"));
+  Do(state, MarkDownOf(state, "e"));
+  Do(state, MarkDownOf(state, "f"));
   EXPECT_EQ(MinIsrOf(state, "gpu"), 2u);
   for (ShardId id = kShards; id < 2 * kShards; ++id) {
     EXPECT_EQ(state.shards[id].elr.size(), 1u)
-        << "a removed copy can still be elected while the role's min_isr is not reached";
+        << "a removed replica can still be elected while the role's min_isr is not reached";
   }
 }
 
@@ -122,12 +122,12 @@ TEST(Roles, AreEvenedOutEachByItself) {
       Do(state, MovePrimary{move.shard, shard.epoch, shard.isr_version, move.from, move.to});
     }
   }
-  std::map<std::pair<size_t, CopyId>, int> led;
+  std::map<std::pair<size_t, ReplicaId>, int> led;
   for (ShardId id = 0; id < state.shards.size(); ++id) {
     ++led[{state.RoleOf(id), state.shards[id].primary}];
   }
-  for (CopyId copy : {1, 2, 3}) EXPECT_EQ((led[{0, copy}]), 2) << copy;
-  for (CopyId copy : {1, 3}) EXPECT_EQ((led[{1, copy}]), 3) << copy;
+  for (ReplicaId replica : {1, 2, 3}) EXPECT_EQ((led[{0, replica}]), 2) << replica;
+  for (ReplicaId replica : {1, 3}) EXPECT_EQ((led[{1, replica}]), 3) << replica;
 }
 
 TEST(Roles, AreComparedEachByItself) {
@@ -146,7 +146,7 @@ TEST(Roles, AreKeptByTypes) {
   ClusterState state = SmallClusterOf({{kA, kT}, {kA}});
   const HostedType moved{kT.id, kT.name, "default"};
   EXPECT_EQ(CodeOf(state, Joining("x", {kA, moved})), kInvalid);
-  Do(state, ExcludeOf(state, "a"));
+  Do(state, MarkDownOf(state, "a"));
   const absl::Status refused = Apply(state, Joining("x", {kA, moved})).status();
   EXPECT_EQ(refused.code(), kInvalid) << "the actors of this type are in the shards of gpu";
   EXPECT_THAT(std::string(refused.message()),

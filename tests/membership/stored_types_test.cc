@@ -21,9 +21,9 @@ HostedType AccountWith(const std::vector<std::string>& fields) {
   type.outline = SharedOutline(text);
   return type;
 }
-Register Returning(const ClusterState& state, const std::string& node, Types types,
-                   std::vector<std::string> retires = {}) {
-  Register command = Rejoin(node, 1000 + state.version, state.FindNode(node)->boot);
+Join Returning(const ClusterState& state, const std::string& node, Types types,
+               std::vector<std::string> retires = {}) {
+  Join command = Rejoin(node, 1000 + state.version, state.FindNode(node)->boot);
   command.retires = std::move(retires);
   return Hosting(command, std::move(types));
 }

@@ -284,7 +284,7 @@ TEST_P(SwimCluster, ARestartFasterThanDetectionIsTakenInByItsNewBoot) {
   EXPECT_TRUE(net.RunUntil(absl::Seconds(5), [&] { return net.Agree(); }));
 }
 
-TEST_P(SwimCluster, ARestartBeforeAnyRegistrationFollowsItsDeadPredecessor) {
+TEST_P(SwimCluster, ARestartBeforeAnyJoinFollowsItsDeadPredecessor) {
   Net net(seed());
   net.StartAll(size());
   ASSERT_TRUE(net.RunUntil(absl::Seconds(10), [&] { return net.Agree(); }));

@@ -444,9 +444,9 @@ TEST_F(SwimProbe, OfWhoIsHeardOnlyOnItsLinkSaysThatDatagramsAreLost) {
   EXPECT_EQ(StateOf("a"), MemberState::kAlive);
 }
 
-// After a network cut, each side considers the other side dead. When the network works again, links
-// are back before gossip is. So when a member that is considered dead sends something on a link,
-// this node must start a push/pull with that member at once.
+// After a network partition, each side considers the other side dead. When the network works again,
+// links are back before gossip is. So when a member that is considered dead sends something on a
+// link, this node must start a push/pull with that member at once.
 TEST_F(SwimProbe, TrafficOfWhoWasFoundDeadHasItAskedAtOnce) {
   Know({"a", "b"});
   Hear({Dead("a", 0, "b")});

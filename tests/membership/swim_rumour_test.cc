@@ -116,7 +116,7 @@ TEST_F(SwimRumour, OfALowerBootChangesNothingWhateverItsIncarnation) {
   EXPECT_EQ(StateOf("a"), MemberState::kAlive);
 }
 
-TEST_F(SwimRumour, ThatAProcessWasRegisteredIsAnUpdateAndClearsSuspicion) {
+TEST_F(SwimRumour, ThatAProcessHasJoinedIsAnUpdateAndClearsSuspicion) {
   Know({"a", "b"});
   Hear({Suspect("a", 6, "b")});
   Hear({Alive("a", 0, 12)});

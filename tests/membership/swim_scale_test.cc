@@ -111,7 +111,7 @@ TEST(SwimScaleTest, DeathsAndMapsSpreadWithTheLogarithm) {
 
 // Tests three faults in one simulation, one after the other, because it takes long to create a
 // simulation of this size.
-TEST(SwimScaleTest, LossALiarAndACutOneWayKillNobodyElse) {
+TEST(SwimScaleTest, LossALiarAndAOneWayPartitionKillNobodyElse) {
   const int n = Largest();
   SwimScale world(n, 3);
   Random random(4);

@@ -284,12 +284,12 @@ TEST_F(SwimAccused, TwoClaimantsOfANameDoNotFloodTheCluster) {
   EXPECT_LE(Told("me").size(), 20u);
 }
 
-class SwimRegistered : public SwimFixture {
+class SwimJoined : public SwimFixture {
  public:
-  SwimRegistered() : SwimFixture(LanFastProfile(), 5) {}
+  SwimJoined() : SwimFixture(LanFastProfile(), 5) {}
 };
 
-TEST_F(SwimRegistered, IsSupersededByAHigherBootOfItsNameAndFallsSilent) {
+TEST_F(SwimJoined, IsSupersededByAHigherBootOfItsNameAndFallsSilent) {
   answering = {"*"};
   Know({"a", "b"});
   Hear({Alive("me", 0, 6, 1)});
@@ -301,13 +301,13 @@ TEST_F(SwimRegistered, IsSupersededByAHigherBootOfItsNameAndFallsSilent) {
   EXPECT_THAT(Told("me"), IsEmpty());
 }
 
-TEST_F(SwimRegistered, IgnoresRumoursOfAnOlderRun) {
+TEST_F(SwimJoined, IgnoresRumoursOfAnOlderRun) {
   Hear({Alive("me", 9, 4, 1), Dead("me", 9, "a", 4, 1)});
   EXPECT_EQ(swim.self().incarnation, 0u);
   EXPECT_THAT(notices, IsEmpty());
 }
 
-TEST_F(SwimRegistered, TellsTheOldRunThatItsNameHasMovedOn) {
+TEST_F(SwimJoined, TellsTheOldRunThatItsNameHasMovedOn) {
   Hear({Alive("x", 0, 9, 1)});
   Forget();
   HearBody("x", Ping{1, "me", NonceOf("me")});  // The old process of x, with nonce 0, still pings.

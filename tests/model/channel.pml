@@ -1,6 +1,6 @@
-// Told calls from one shard to another run once and in order, through failovers and moves of both
-// (docs/channels.md C1 to C4). A letter that has been sent may arrive at any later time, any number
-// of times, or never. This includes all that a deposed primary can send.
+// One-way calls from one shard to another run once and in order, through failovers and moves of
+// both (docs/channels.md C1 to C4). A letter that has been sent may arrive at any later time, any
+// number of times, or never. This includes all that a deposed primary can send.
 //
 // Rules: sent_early confirmed_early number_outside_batch mailbox_outside_batch gap_taken
 // Rules: repeat_taken serves_unreconciled
@@ -15,7 +15,7 @@ typedef Data {
 }
 #define Copy(a, b) b.last = a.last; b.letters = a.letters; b.done = a.done
 #define Same(a, b) (a.last == b.last && a.letters == b.letters && a.done == b.done)
-#include "copies.inc"
+#include "replicas.inc"
 
 Shard sender, receiver;
 byte sent[LETTERS + 1];  // For each number, the set of `previous` with which it has left.
@@ -48,10 +48,10 @@ inline OnReceiversBatch() {
       UpTo(receiver.batch.letters, (mailbox_outside_batch -> receiver.batch.done : LETTERS))
 }
 
-// Whichever copies lead next: the receiver has the first letters that were told to it and no others,
-// and all that the sender has discarded.
+// Whichever replicas lead next: the receiver has the first letters that were told to it and no
+// others, and all that the sender has discarded.
 #define Agree(s, r) (s.done <= r.last && UpTo(s.letters, r.last) == UpTo(r.letters, r.last))
-#define AgreesWithReceiver(s) (Agree(s, receiver.backup[0]) && Agree(s, receiver.backup[1]))
+#define AgreesWithReceiver(s) (Agree(s, receiver.follower[0]) && Agree(s, receiver.follower[1]))
 
 active proctype World() {
   do
@@ -62,7 +62,7 @@ active proctype World() {
   :: d_step { confirmed_early && receiver.live.last > confirmed -> confirmed = receiver.live.last }
   REPLICATE(sender, skip, skip)
   REPLICATE(receiver, OnReceiversBatch(), skip)
-  :: assert(AgreesWithReceiver(sender.backup[0]) && AgreesWithReceiver(sender.backup[1]))
+  :: assert(AgreesWithReceiver(sender.follower[0]) && AgreesWithReceiver(sender.follower[1]))
   :: assert(!(goal && receiver.safe.letters == (1 << 1 | 1 << 3) && sender.safe.done == 3 &&
               failovers == FAILOVERS))
   od

@@ -12,7 +12,7 @@
 typedef Data { byte taken; byte effects; byte stored }
 #define Copy(a, b) b.taken = a.taken; b.effects = a.effects; b.stored = a.stored
 #define Same(a, b) (a.taken == b.taken && a.effects == b.effects && a.stored == b.stored)
-#include "copies.inc"
+#include "replicas.inc"
 
 Shard shard;
 byte taken, admitted;  // Only in the memory of the primary.

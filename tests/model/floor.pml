@@ -12,7 +12,7 @@ byte newest;
 byte senders_epoch[MAPS], receivers_epoch[MAPS];
 
 byte senders_map;
-bool in_outbox = true, in_copies = true;
+bool in_outbox = true, in_replicas = true;
 byte deposed;  // The set of epochs whose primaries still have the letter.
 
 byte receivers_map;
@@ -41,7 +41,7 @@ active proctype World() {
               if
               :: senders_epoch[senders_map] > senders_epoch[senders_map - 1] ->
                  deposed = deposed | (in_outbox << senders_epoch[senders_map - 1]);
-                 in_outbox = in_copies
+                 in_outbox = in_replicas
               :: else
               fi }
   :: d_step { receivers_map < newest -> receivers_map++;
@@ -57,8 +57,8 @@ active proctype World() {
               taken = true; effects++; assert(effects == 1) }
 
   :: d_step { effects > 0 -> in_outbox = false }
-  :: d_step { !in_outbox -> in_copies = false }
-  :: d_step { floors_map == NONE && !in_outbox && (!in_copies || floor_before_safe) ->
+  :: d_step { !in_outbox -> in_replicas = false }
+  :: d_step { floors_map == NONE && !in_outbox && (!in_replicas || floor_before_safe) ->
               floors_map = senders_map }
   :: d_step { floors_map != NONE && (floors_map <= receivers_map || floor_of_newer_map) ->
               has_floor = true; taken = false }

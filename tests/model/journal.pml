@@ -29,7 +29,7 @@ typedef Data {
 #define Same(a, b) (a.ended == b.ended && a.steps == b.steps && a.first == b.first && \
                     a.heard == b.heard && a.now == b.now && a.third == b.third && \
                     a.sent == b.sent && a.taken == b.taken)
-#include "copies.inc"
+#include "replicas.inc"
 
 Shard shard;
 byte made, winner;  // The method's own variables, which a failover loses.

@@ -41,7 +41,7 @@ class ProcessTest : public ::testing::Test {
     char directory[] = "/tmp/troupe-process-test-XXXXXX";
     directory_ = mkdtemp(directory);
     auto places = ClusterProcesses::OnLoopback(3);
-    places[2].arguments = {"--workers", "3"};  // As on a computer of another size.
+    places[2].arguments = {"--workers", "3"};  // As on a machine of another size.
     cluster_ =
         std::make_unique<ClusterProcesses>(ClusterPlan{.binary = TROUPE_WORDCOUNT,
                                                        .directory = directory_,
@@ -80,7 +80,7 @@ class ProcessTest : public ::testing::Test {
     }
     return true;
   }
-  // Returns true if all three nodes are up, and every shard has three in-sync copies.
+  // Returns true if all three nodes are up, and every shard has three in-sync replicas.
   bool IsStable() {
     const auto& map = client_->map();
     if (!map || map->nodes.size() != 3) return false;
@@ -89,8 +89,8 @@ class ProcessTest : public ::testing::Test {
     }
     for (const auto& shard : map->shards) {
       if (shard.state != ShardState::kActive || shard.isr.size() != 3) return false;
-      for (CopyId copy : shard.isr) {
-        if (!map->IsUp(copy)) return false;
+      for (ReplicaId replica : shard.isr) {
+        if (!map->IsUp(replica)) return false;
       }
     }
     return true;
@@ -161,7 +161,7 @@ TEST_F(ProcessTest, ARestartFasterThanDetectionLosesAndDoublesNothing) {
   StopAndCheck();
 }
 
-TEST_F(ProcessTest, AStoppedNodeIsReplacedAndComesBackAsABackup) {
+TEST_F(ProcessTest, AStoppedNodeIsReplacedAndComesBackAsAFollower) {
   Start();
   const std::string stopped = Coordinator();
   cluster_->Kill(IndexOf(stopped), SIGSTOP);

@@ -35,7 +35,7 @@ TEST_F(LinkTest, TimeSpentUnderWayIsCounted) {
   auto dialed = Dial(Of("client", 2));
   SendFrame(*dialed.link, "first", 0);
   world_.RunFor(absl::Milliseconds(100));
-  world_.Cut("client", "server");
+  world_.Partition("client", "server");
   SendFrame(*dialed.link, "late", 0);
   world_.RunFor(absl::Milliseconds(700));
   world_.HealAll();

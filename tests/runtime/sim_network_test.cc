@@ -1,5 +1,5 @@
-// Tests of the simulated network: streams, datagrams and dials, also with cuts, killed machines and
-// lost packets.
+// Tests of the simulated network: streams, datagrams and dials, also with partitions, killed
+// machines and lost packets.
 #include <algorithm>
 
 #include "sim_test_util.h"
@@ -70,18 +70,18 @@ TEST_F(SimNetworkTest, DialToAnUnboundPortIsRefused) {
   EXPECT_EQ(Dial("a", "nonsense"), DialOutcome::kLocalFailure);
 }
 
-TEST_F(SimNetworkTest, DialAcrossACutTimesOutAtItsLimit) {
+TEST_F(SimNetworkTest, DialAcrossAPartitionTimesOutAtItsLimit) {
   auto listener = *network("b").Listen("0.0.0.0:7000");
-  world_.Cut("a", "b");
+  world_.Partition("a", "b");
   auto start = world_.Now();
   EXPECT_EQ(Dial("a", At("b", 7000), absl::Milliseconds(100)), DialOutcome::kTimedOut);
   EXPECT_EQ(world_.Now() - start, absl::Milliseconds(100));
   EXPECT_EQ(Dial("a", "10.9.9.9:1", absl::Milliseconds(100)), DialOutcome::kTimedOut);
 }
 
-TEST_F(SimNetworkTest, DialSucceedsWhenTheCutHealsInTime) {
+TEST_F(SimNetworkTest, DialSucceedsWhenThePartitionHealsInTime) {
   auto listener = *network("b").Listen("0.0.0.0:7000");
-  world_.CutOneWay("b", "a");
+  world_.PartitionOneWay("b", "a");
   world_.After(absl::Seconds(2), [this]() { world_.HealAll(); });
   EXPECT_EQ(Dial("a", At("b", 7000), absl::Seconds(10)), DialOutcome::kConnected);
 }
@@ -132,7 +132,7 @@ TEST_F(SimNetworkTest, AResetThatIsLostIsSentAgainForTheNextBytes) {
   Await(pair.client->write("unread", 6));
   world_.RunFor(kSoon);
   Reader reader(*pair.client);
-  world_.Cut("a", "b");
+  world_.Partition("a", "b");
   world_.Kill("b", SimDiskAfter::kKeep);
   world_.RunFor(kSoon);
   world_.HealAll();
@@ -161,13 +161,13 @@ TEST_F(SimNetworkTest, PowerOffIsSilentUntilTheRestart) {
   EXPECT_EQ(Dial("a", At("b", 7000)), DialOutcome::kRefused);
 }
 
-TEST_F(SimNetworkTest, CutStreamStallsAndGoesOnInOrder) {
+TEST_F(SimNetworkTest, PartitionedStreamStallsAndGoesOnInOrder) {
   auto pair = Connect();
   Reader reader(*pair.server);
   std::string text = Pattern(100000);
   Await(pair.client->write(text.data(), 50000));
   world_.RunFor(absl::Microseconds(500));
-  world_.Cut("a", "b");
+  world_.Partition("a", "b");
   Await(pair.client->write(text.data() + 50000, 50000));
   world_.RunFor(absl::Minutes(1));
   EXPECT_LT(reader.text().size(), text.size());
@@ -177,10 +177,10 @@ TEST_F(SimNetworkTest, CutStreamStallsAndGoesOnInOrder) {
   EXPECT_TRUE(reader.text() == text);
 }
 
-TEST_F(SimNetworkTest, OneWayCutLetsTheOtherWayThrough) {
+TEST_F(SimNetworkTest, OneWayPartitionLetsTheOtherWayThrough) {
   auto pair = Connect();
   Reader server(*pair.server), client(*pair.client);
-  world_.CutOneWay("b", "a");
+  world_.PartitionOneWay("b", "a");
   Await(pair.client->write("ping", 4));
   Await(pair.server->write("pong", 4));
   world_.RunFor(kSoon);
@@ -233,22 +233,22 @@ TEST_F(SimNetworkTest, WhatIsForgottenOneWaySoonStandsStillTheOtherWayToo) {
   EXPECT_LT(client.text().size(), text.size());
 }
 
-TEST_F(SimNetworkTest, ToldHowOftenBytesWereRepeatedInVain) {
+TEST_F(SimNetworkTest, ToldHowOftenBytesWereRetransmittedInVain) {
   auto pair = Connect();
   Reader server(*pair.server);
   Await(pair.client->write("1", 1));
   world_.RunFor(absl::Seconds(5));
-  EXPECT_EQ(network("a").DeliveryOf(*pair.client).repeats, 0);
-  world_.Cut("a", "b");
+  EXPECT_EQ(network("a").DeliveryOf(*pair.client).retransmits, 0);
+  world_.Partition("a", "b");
   world_.RunFor(absl::Seconds(5));
   // Nothing was sent, so nothing was retransmitted.
-  EXPECT_EQ(network("a").DeliveryOf(*pair.client).repeats, 0);
+  EXPECT_EQ(network("a").DeliveryOf(*pair.client).retransmits, 0);
   Await(pair.client->write("2", 1));
   world_.RunFor(absl::Milliseconds(1410));
-  EXPECT_EQ(network("a").DeliveryOf(*pair.client).repeats, 3);
+  EXPECT_EQ(network("a").DeliveryOf(*pair.client).retransmits, 3);
   world_.HealAll();
   world_.RunFor(absl::Seconds(1));
-  EXPECT_EQ(network("a").DeliveryOf(*pair.client).repeats, 0);
+  EXPECT_EQ(network("a").DeliveryOf(*pair.client).retransmits, 0);
   EXPECT_EQ(server.text(), "12");
 }
 
@@ -262,12 +262,12 @@ TEST_F(SimNetworkTest, ABoxInBetweenRefusesDialsOneWayUntilItAllowsThem) {
   EXPECT_EQ(Dial("a", At("b", 7000)), DialOutcome::kConnected);
 }
 
-TEST_F(SimNetworkTest, PausedProcessStillAnswersDialsButNotAsAFrozenComputer) {
+TEST_F(SimNetworkTest, PausedProcessStillAnswersDialsButNotAsAFrozenMachine) {
   auto listener = *network("b").Listen("0.0.0.0:7000");
   world_.Pause("b");
   EXPECT_EQ(Dial("a", At("b", 7000)), DialOutcome::kConnected);
   world_.Resume("b");
-  world_.Pause("b", SimPause::kComputer);
+  world_.Pause("b", SimPause::kMachine);
   EXPECT_EQ(Dial("a", At("b", 7000)), DialOutcome::kTimedOut);
 }
 
@@ -385,14 +385,14 @@ TEST_F(SimDatagramTest, CloggedLinkIsSlow) {
   EXPECT_EQ(world_.Now() - start, absl::Seconds(3));
 }
 
-TEST_F(SimDatagramTest, CutLosesThem) {
-  world_.Cut("a", "b");
+TEST_F(SimDatagramTest, PartitionLosesThem) {
+  world_.Partition("a", "b");
   EXPECT_EQ(SendNumbered(10).size(), 0u);
   world_.HealAll();
   EXPECT_EQ(SendNumbered(10).size(), 10u);
 }
 
-TEST_F(SimDatagramTest, UnboundPortAnswersRefusedAndSilentComputerDoesNot) {
+TEST_F(SimDatagramTest, UnboundPortAnswersRefusedAndSilentMachineDoesNot) {
   a_->Send(At("b", 6), Bytes("x"));
   auto event = Await(a_->Receive());
   EXPECT_EQ(event.kind, DatagramEvent::Kind::kRefused);

@@ -173,7 +173,7 @@ TEST_F(SimRecordStoreTest, StalledDiskGoesOnWhenItClears) {
   EXPECT_EQ(Scan(), "k=2");
 }
 
-TEST_F(SimRecordStoreTest, ADamagedRecordIsDataLossUntilItIsPutAnewOrErased) {
+TEST_F(SimRecordStoreTest, ADamagedRecordIsDataLossUntilItIsPutAgainOrErased) {
   Await(Write({PutRecord{"a", "1"}, PutRecord{"b", "2"}, PutRecord{"c", "3"}}));
   Flush();
   records().Damage("b");

@@ -106,7 +106,7 @@ TEST_F(SimWorkTest, TheClockGoesOnWithTheWorkAndTheTimerDoesNot) {
   EXPECT_EQ(timer, absl::ZeroDuration());
 }
 
-TEST_F(SimWorkTest, WorkTakesLongerOnASlowComputerAndBesideAnotherProgram) {
+TEST_F(SimWorkTest, WorkTakesLongerOnASlowMachineAndBesideAnotherProgram) {
   const auto takes = [this] {
     const auto start = world_.Now();
     Work("a");

@@ -81,10 +81,10 @@ uint64_t Chatter(uint64_t seed) {
         world.Pause(x);
         break;
       case 3:
-        world.Pause(x, SimPause::kComputer);
+        world.Pause(x, SimPause::kMachine);
         break;
       case 4:
-        if (x != y) world.CutOneWay(x, y);
+        if (x != y) world.PartitionOneWay(x, y);
         break;
       case 5:
         world.ResetConnections(x, y);
@@ -295,23 +295,23 @@ TEST_F(SimWorldTest, OffloadRunsLaterAndPassesExceptions) {
   EXPECT_THROW(Await(kj::mv(failing)), kj::Exception);
 }
 
-TEST_F(SimWorldTest, ExitsOfOtherComputersCannotBeWatched) {
+TEST_F(SimWorldTest, ExitsOfOtherMachinesCannotBeWatched) {
   EXPECT_FALSE(world_.machine("a").WatchExit(world_.machine("b").process()).has_value());
 }
 
-class SharedComputerTest : public SimTest {
+class SharedHardwareTest : public SimTest {
  public:
-  SharedComputerTest() : SimTest(Shared()) {}
+  SharedHardwareTest() : SimTest(Shared()) {}
 
  private:
   static SimOptions Shared() {
     SimOptions options;
-    options.computers = SimComputers::kShared;
+    options.hardware = SimHardware::kShared;
     return options;
   }
 };
 
-TEST_F(SharedComputerTest, ExitIsSeenSoonAfterTheKill) {
+TEST_F(SharedHardwareTest, ExitIsSeenSoonAfterTheKill) {
   auto b = world_.machine("b").process();
   Pending<void> exit(*world_.machine("a").WatchExit(b));
   world_.RunFor(kSoon);

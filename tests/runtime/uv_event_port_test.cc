@@ -37,7 +37,7 @@ TEST(UvTimer, FiresInOrderOfTimeAndNeverEarly) {
   }
   for (auto& promise : promises) promise.wait(loop.scope);
   EXPECT_THAT(order, testing::ElementsAre(0, 1, 5, 10, 20, 30));
-  // The limit is generous, because the computer may be busy.
+  // The limit is generous, because the machine may be busy.
   EXPECT_LT(Now() - start, 1 * kj::SECONDS);
 }
 

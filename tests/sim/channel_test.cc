@@ -1,4 +1,4 @@
-// Tests of the channels on which told calls travel (docs/channels.md).
+// Tests of the channels on which one-way calls travel (docs/channels.md).
 #include "mutating.h"
 #include "recovery_fixture.h"
 #include "seeds.h"
@@ -39,12 +39,12 @@ class ChannelTest : public RecoveryFixture {
     Start(std::move(nodes), options_);
     FindSink([&] { return NodeOf(sink_) != NodeOf("source"); });
   }
-  // Likewise, but neither node has a copy of the other's shard.
+  // Likewise, but neither node has a replica of the other's shard.
   void BeginApart() {
     Begin({"a", "b", "c", "d", "e", "f", "g"});
     FindSink([&] {
-      return !CopiesOf(sink_).contains(NodeOf("source")) &&
-             !CopiesOf("source").contains(NodeOf(sink_));
+      return !ReplicasOf(sink_).contains(NodeOf("source")) &&
+             !ReplicasOf("source").contains(NodeOf(sink_));
     });
     Pour();  // Makes the links.
     ASSERT_TRUE(Gets(1));
@@ -54,11 +54,11 @@ class ChannelTest : public RecoveryFixture {
   }
   static ActorId Id(const std::string& key) { return {capnp::typeId<Sluice>(), key}; }
   std::string NodeOf(const std::string& key) { return cluster_->PrimaryOf(Id(key)); }
-  std::set<std::string> CopiesOf(const std::string& key) {
+  std::set<std::string> ReplicasOf(const std::string& key) {
     const auto map = cluster_->NewestMap();
     std::set<std::string> out;
-    for (CopyId copy : map->shards[ShardOf(Id(key), *map)].isr)
-      out.insert(map->FindBoot(copy)->name);
+    for (ReplicaId replica : map->shards[ShardOf(Id(key), *map)].isr)
+      out.insert(map->FindBoot(replica)->name);
     return out;
   }
 
@@ -114,7 +114,7 @@ TEST_P(ChannelTest, NoLetterPassesALostOne) {
     mutations_.gap_ignored = broken;
     BeginApart();
     for (int i = 0; i < 100; ++i) {
-      if (i % 20 == 5) cluster_->Cut(NodeOf("source"), NodeOf(sink_));
+      if (i % 20 == 5) cluster_->Partition(NodeOf("source"), NodeOf(sink_));
       Pour();
       cluster_->Heal();
       if (i % 20 == 5) cluster_->world().ResetConnections(NodeOf("source"), NodeOf(sink_));
@@ -124,13 +124,13 @@ TEST_P(ChannelTest, NoLetterPassesALostOne) {
   }
 }
 
-TEST_P(ChannelTest, ASenderKeepsALetterUntilTheCopiesOfItsReceiverHaveIt) {
+TEST_P(ChannelTest, ASenderKeepsALetterUntilTheReplicasOfItsReceiverHaveIt) {
   for (const bool broken : MutationOffAndOn()) {
     mutations_.confirmed_early = broken;
     BeginApart();
     const std::string receiver = NodeOf(sink_);
-    for (const std::string& copy : CopiesOf(sink_)) {
-      if (copy != receiver) cluster_->Cut(receiver, copy);
+    for (const std::string& replica : ReplicasOf(sink_)) {
+      if (replica != receiver) cluster_->Partition(receiver, replica);
     }
     Pour();
     cluster_->Run(absl::Milliseconds(60));
@@ -287,7 +287,7 @@ TEST_P(ChannelTest, OnFullDisksNoSmallLetterPassesALargeOne) {
 TEST_P(ChannelTest, AMethodMayTell64MiBAndNoMore) {
   Begin();
   EXPECT_THAT(TryPour("source", sink_, 1, 5 << 20), HasSubstr("its parameters would take"));
-  EXPECT_THAT(TryPour("source", sink_, 65, 1 << 20), HasSubstr("the told calls of this turn"));
+  EXPECT_THAT(TryPour("source", sink_, 65, 1 << 20), HasSubstr("the one-way calls of this turn"));
   Pour(63, 1 << 20);
   cluster_->Kill(NodeOf("source"));
   EXPECT_TRUE(Gets(63));

@@ -57,7 +57,7 @@ TEST_P(ClientClusterTest, FollowsANameWhoseNodesAllHaveOtherAddresses) {
   auto app = ClientOf("app", {"cluster.test:7100"});
   EXPECT_EQ(cluster_->Await(AddBy(*app, "x")), 1u);
   // While the client is cut off, new nodes replace all nodes that the client knows.
-  for (const char* node : {"a", "b", "c"}) cluster_->world().Cut("app", node);
+  for (const char* node : {"a", "b", "c"}) cluster_->world().Partition("app", node);
   for (const char* node : {"d", "e", "f"}) cluster_->Add(node);
   ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
   for (const char* node : {"a", "b", "c"}) {
@@ -89,7 +89,7 @@ TEST_P(ClientClusterTest, MakesNoCallIfItWasGivenNodesOfTwoClusters) {
 TEST_P(ClientClusterTest, DoesNotWaitForASilentNodeOfItsCluster) {
   Start({"a", "b", "c"});
   auto app = ClientOf("app", {cluster_->AddressOf("a"), cluster_->AddressOf("b")});
-  cluster_->world().Cut("app", "b");
+  cluster_->world().Partition("app", "b");
   cluster_->Await(app->Connected(absl::Milliseconds(200)));
 }
 
@@ -98,7 +98,7 @@ TEST_P(ClientClusterTest, StaysInItsClusterThoughANodeOfAnotherAnswersLater) {
   EXPECT_EQ(Add("x"), 1u);
   auto others = StartOthers();
   auto app = ClientOf("app", {cluster_->AddressOf("a"), cluster_->AddressOf("p")});
-  cluster_->world().Cut("app", "p");
+  cluster_->world().Partition("app", "p");
   cluster_->Await(app->Connected(absl::Seconds(2)));
   cluster_->world().HealAll();
   const Id128 first = app->map()->cluster;
@@ -111,7 +111,7 @@ TEST_P(ClientClusterTest, StaysInItsClusterThoughANodeOfAnotherAnswersLater) {
     cluster_->Run(absl::Seconds(1));
   }
   // Not even a long outage of its own cluster drives the client to the other one.
-  for (const char* node : {"a", "b", "c"}) cluster_->world().Cut("app", node);
+  for (const char* node : {"a", "b", "c"}) cluster_->world().Partition("app", node);
   cluster_->Run(absl::Seconds(40));
   ASSERT_NE(app->map(), nullptr);
   EXPECT_EQ(app->map()->cluster, first);

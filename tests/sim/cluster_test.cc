@@ -24,7 +24,7 @@ TEST_P(ClusterTest, OneNodeAnswersCalls) {
   EXPECT_EQ(Get("y"), 0u);
 }
 
-TEST_P(ClusterTest, ThreeNodesAnswerCallsAndKeepThreeCopies) {
+TEST_P(ClusterTest, ThreeNodesAnswerCallsAndKeepThreeReplicas) {
   Start({"a", "b", "c"});
   for (int i = 0; i < 30; ++i) EXPECT_EQ(Add("k" + std::to_string(i)), 1u);
   for (int i = 0; i < 30; ++i) EXPECT_EQ(Get("k" + std::to_string(i)), 1u);
@@ -92,13 +92,13 @@ TEST_P(ClusterTest, ARestartFasterThanDetectionIsNotCountedAsInSync) {
   StopAndCheck(traffic);
 }
 
-TEST_P(ClusterTest, ARunThatIsExcludedBeforeItKnowsItsBootComesBack) {
+TEST_P(ClusterTest, ARunThatIsMarkedDownBeforeItKnowsItsBootComesBack) {
   Start({"a", "b", "c"});
   const Boot before = cluster_->NewestMap()->FindNode("b")->boot;
   const auto entry = [&] { return cluster_->NewestMap()->FindNode("b"); };
   cluster_->Kill("b");
   // Makes the links of node b slow, so that the cluster map lists b's new process before b itself
-  // learns that it has registered.
+  // learns that it has joined.
   for (const char* other : {"a", "c"}) {
     cluster_->world().SetLink("b", other, {absl::Milliseconds(50), absl::Milliseconds(60)});
   }
@@ -106,16 +106,16 @@ TEST_P(ClusterTest, ARunThatIsExcludedBeforeItKnowsItsBootComesBack) {
   ASSERT_TRUE(cluster_->RunUntil([&] { return entry()->boot > before; }));
   cluster_->Isolate("b");
   for (const char* other : {"a", "c"}) cluster_->world().ResetConnections("b", other);
-  ASSERT_EQ(cluster_->node("b").membership().boot(), 0u) << "b has registered already";
-  ASSERT_TRUE(cluster_->RunUntil([&] { return entry()->state == NodeState::kExcluded; }));
+  ASSERT_EQ(cluster_->node("b").membership().boot(), 0u) << "b has joined already";
+  ASSERT_TRUE(cluster_->RunUntil([&] { return entry()->state == NodeState::kDown; }));
   cluster_->Heal();
-  // A node that stays so much slower than the others would get no copies (P3.25).
+  // A node that stays so much slower than the others would get no replicas (P3.25).
   for (const char* other : {"a", "c"}) cluster_->world().SetLink("b", other, {});
   EXPECT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
 }
 
-// A node that has just registered must not hold copies of shards before it has the cluster map that
-// assigns these copies to it, however slow its links are.
+// A node that has just joined must not hold replicas of shards before it has the cluster map that
+// assigns these replicas to it, however slow its links are.
 TEST_P(ClusterTest, ANewRunTakesNoDataBeforeItsMapShowsItself) {
   Start({"a", "b", "c"});
   Traffic traffic;
@@ -153,7 +153,7 @@ TEST_P(ClusterTest, CallsToARunThatWasReplacedWithoutAWordAreSentAgain) {
   Start({"a", "b", "c"});
   EXPECT_EQ(Add("x"), 1u);
   const std::string primary = cluster_->PrimaryOf(CounterId("x"));
-  cluster_->world().Cut("client", primary);
+  cluster_->world().Partition("client", primary);
   auto request = client_->Get<Counter>("x").addRequest();
   request.setBy(1);
   auto sent = request.send().then([](auto&& r) { return r.getValue(); });
@@ -195,7 +195,7 @@ TEST_P(ClusterTest, ACallWhoseParametersAreNoMessageDoesNotHoldUpItsActor) {
   EXPECT_EQ(Add("x"), 2u);
 }
 
-TEST_P(ClusterTest, APausedPrimaryIsReplacedAndComesBackAsABackup) {
+TEST_P(ClusterTest, APausedPrimaryIsReplacedAndComesBackAsAFollower) {
   Start({"a", "b", "c"});
   Traffic traffic;
   DriveMany(traffic, 20);
@@ -217,7 +217,7 @@ TEST_P(ClusterTest, AnOldPrimaryOnTheMinoritySideAnswersNothing) {
   const std::string minority = cluster_->PrimaryOf(CounterId("k0"));
   for (const auto& name : cluster_->names()) {
     // Cuts the old primary off from the other nodes, but not from the client.
-    if (name != minority) cluster_->world().Cut(minority, name);
+    if (name != minority) cluster_->world().Partition(minority, name);
   }
   cluster_->Run(absl::Seconds(6));
   cluster_->Heal();
@@ -245,14 +245,14 @@ TEST_P(ClusterTest, APrimaryThatReachesNoMajorityIsReplacedThoughAnotherReachesI
   }
   Add(key);
   for (const auto& name : cluster_->names()) {
-    if (name != others[0] && name != others[1]) cluster_->world().Cut(others[0], name);
+    if (name != others[0] && name != others[1]) cluster_->world().Partition(others[0], name);
   }
   const auto replaced = [&] { return cluster_->PrimaryOf(CounterId(key)) != others[0]; };
   EXPECT_TRUE(cluster_->RunUntil(replaced, absl::Seconds(2))) << cluster_->Describe();
   EXPECT_EQ(Add(key), 2u);
 }
 
-TEST_P(ClusterTest, ACoordinatorWithoutAMajorityLetsOthersExcludeASilentNode) {
+TEST_P(ClusterTest, ACoordinatorWithoutAMajorityLetsOthersMarkASilentNodeDown) {
   Start({"a", "b", "c", "d", "e"});
   cluster_->Run(absl::Seconds(2));
   ASSERT_EQ(cluster_->Coordinator(), "a");
@@ -260,11 +260,11 @@ TEST_P(ClusterTest, ACoordinatorWithoutAMajorityLetsOthersExcludeASilentNode) {
   cluster_->Run(absl::Milliseconds(700));
   cluster_->Pause("b");
   EXPECT_TRUE(cluster_->RunUntil(
-      [&] { return cluster_->NewestMap()->FindNode("b")->state == NodeState::kExcluded; },
+      [&] { return cluster_->NewestMap()->FindNode("b")->state == NodeState::kDown; },
       absl::Seconds(2)));
 }
 
-// On a busy computer, a node may get no answer from the voters for a second or two. With slower
+// On a busy machine, a node may get no answer from the voters for a second or two. With slower
 // failure detection (LanProfile()), the node must tolerate such a gap.
 TEST_P(ClusterTest, ASlowerProfileGivesANodeThatReachesNoMajorityMoreTime) {
   auto options = Options();
@@ -277,14 +277,14 @@ TEST_P(ClusterTest, ASlowerProfileGivesANodeThatReachesNoMajorityMoreTime) {
   Traffic traffic;
   DriveMany(traffic, 40);
   for (const auto& name : cluster_->names()) {
-    if (name != others[0] && name != others[1]) cluster_->world().Cut(others[0], name);
+    if (name != others[0] && name != others[1]) cluster_->world().Partition(others[0], name);
   }
-  const auto excluded = [&] {
-    return cluster_->NewestMap()->FindNode(others[0])->state == NodeState::kExcluded;
+  const auto down = [&] {
+    return cluster_->NewestMap()->FindNode(others[0])->state == NodeState::kDown;
   };
-  EXPECT_FALSE(cluster_->RunUntil(excluded, absl::Seconds(4)));
-  EXPECT_TRUE(cluster_->RunUntil(excluded, absl::Seconds(3))) << cluster_->Describe();
-  EXPECT_TRUE(cluster_->world().log().Contains("excluding a dead node"));
+  EXPECT_FALSE(cluster_->RunUntil(down, absl::Seconds(4)));
+  EXPECT_TRUE(cluster_->RunUntil(down, absl::Seconds(3))) << cluster_->Describe();
+  EXPECT_TRUE(cluster_->world().log().Contains("marking a dead node down"));
   StopAndCheck(traffic);
 }
 
@@ -373,7 +373,7 @@ TEST_P(ClusterTest, LossOfTwoOfThreeRefusesWritesAndGoesOnWhenOneReturnsWithItsD
   for (int i = 1; i < 20; ++i) EXPECT_EQ(Add("k" + std::to_string(i)), 2u);
 }
 
-TEST_P(ClusterTest, LossOfAllCopiesIsSaidAndNeverSilentlyEmpty) {
+TEST_P(ClusterTest, LossOfAllReplicasIsSaidAndNeverSilentlyEmpty) {
   Start({"a"});
   EXPECT_EQ(Add("x"), 1u);
   cluster_->Kill("a", SimDiskAfter::kKeep);
@@ -383,7 +383,7 @@ TEST_P(ClusterTest, LossOfAllCopiesIsSaidAndNeverSilentlyEmpty) {
     return cluster_->node("a").ready() && client_->map()->version >= cluster_->NewestMap()->version;
   })) << cluster_->Describe();
   auto request = client_->Get<Counter>("x").getRequest();
-  EXPECT_THAT(ErrorOf(request.send().ignoreResult()), HasSubstr("StateLost: no copy of shard"));
+  EXPECT_THAT(ErrorOf(request.send().ignoreResult()), HasSubstr("StateLost: no replica of shard"));
 }
 
 TEST_P(ClusterTest, AnOrderlyStopHandsItsShardsOver) {
@@ -422,7 +422,7 @@ TEST_P(ClusterTest, SeveralWorkersShareTheShards) {
   StopAndCheck(traffic);
 }
 
-TEST_P(ClusterTest, NodesWithUnequalNumbersOfWorkersKeepCopiesOfEachOther) {
+TEST_P(ClusterTest, NodesWithUnequalNumbersOfWorkersKeepReplicasOfEachOther) {
   auto options = Options();
   options.workers_of = [](const std::string& node) { return 1u + (node[0] - 'a'); };
   Start({"a", "b", "c"}, options);
@@ -467,7 +467,7 @@ TEST_P(ClusterTest, AStateThatIsTooLargeUndoesItsTurnAndSaysSo) {
   EXPECT_EQ(Add("x"), 3u);
 }
 
-TEST_P(ClusterTest, AnActorWithManyLargeResultsStillReachesANewCopy) {
+TEST_P(ClusterTest, AnActorWithManyLargeResultsStillReachesANewReplica) {
   Start({"a", "b", "c"});
   // This call never ends. It must not make the shard keep the large results of the calls below.
   auto never = client_->Get<Counter>("y").neverRequest().send();

@@ -1,8 +1,8 @@
-// Idle durable actors stay on disk only, on all copies (docs/protocol.md P3.29).
+// Idle durable actors stay on disk only, on all replicas (docs/protocol.md P3.29).
 #include "cluster_fixture.h"
 #include "mutating.h"
 #include "seeds.h"
-#include "troupe/actors/replication/shard_journal.h"
+#include "troupe/actors/replication/shard_records.h"
 #include "troupe/actors/replication/shard_replica.h"
 #include "troupe/sim/sim_record_store.h"
 #include "vault.h"
@@ -40,14 +40,14 @@ class ColdTest : public ClusterFixture {
   }
   size_t InMemory(const std::string& node) {
     size_t entries = 0;
-    cluster_->node(node).ForEachReplica([&](auto& copy) { entries += copy.store().size(); });
+    cluster_->node(node).ForEachReplica([&](auto& replica) { entries += replica.store().size(); });
     return entries;
   }
   std::map<ActorId, Version> VaultsOnDisk(const std::string& node) {
     std::map<ActorId, Version> out;
     RecordStore& records = *cluster_->world().machine(node).record_store();
     for (ShardId shard = 0; shard < cluster_->NewestMap()->shards.size(); ++shard) {
-      const ReadImages read = ShardJournal(shard).Read(records, {{IdRange()}});
+      const ReadImages read = ShardRecords(shard).Read(records, {{IdRange()}});
       for (const ActorUpdate& image : read.images) {
         if (image.actor.type != kRowType) out[ActorId(image.actor)] = image.version;
       }
@@ -86,14 +86,14 @@ class ColdTest : public ClusterFixture {
     cluster_->Await(Deposit(20));
     Cool();
   }
-  // One backup misses the changes, and their primary dies. All pairs are tried, so that in some
-  // this backup becomes the primary.
+  // One follower misses the changes, and their primary dies. All pairs are tried, so that in some
+  // this follower becomes the primary.
   int WrongAfterAnUnevenFailover(const ReplicaMutations& mutations) {
     int wrong = 0;
     for (std::vector<std::string> order{"a", "b", "c"};;) {
       cluster_ = nullptr;
       Begin(mutations);
-      cluster_->Cut(order[0], order[1]);
+      cluster_->Partition(order[0], order[1]);
       auto deposits = Deposit(30).eagerlyEvaluate(nullptr);
       cluster_->Run(absl::Milliseconds(50));
       cluster_->Kill(order[0], SimDiskAfter::kKeep);
@@ -104,7 +104,7 @@ class ColdTest : public ClusterFixture {
   }
 };
 
-TEST_P(ColdTest, NoCopyKeepsIdleActorsInMemory) {
+TEST_P(ColdTest, NoReplicaKeepsIdleActorsInMemory) {
   Begin();
   for (const char* node : {"a", "b", "c"}) EXPECT_LE(InMemory(node), kOwnRowsMax) << node;
   DepositAll();
@@ -212,14 +212,14 @@ TEST_P(ColdTest, ANodeWhoseReadsHangLosesItsShardsWhileAnotherIsOnProbation) {
   EXPECT_LT(cluster_->world().Now() - began, absl::Seconds(6));
 }
 
-TEST_P(ColdTest, ABackupReadsALargeActorToPatchIt) {
+TEST_P(ColdTest, AFollowerReadsALargeActorToPatchIt) {
   Begin();
   for (int i = 0; i < 8; ++i) cluster_->Await(At(i).Fill(100'000));
   Cool();
   const uint64_t version = cluster_->NewestMap()->version;
   for (int round = 0; round < 3; ++round) cluster_->Await(Deposit(8));
   Cool();
-  EXPECT_EQ(cluster_->NewestMap()->version, version) << "no copy has fallen out of sync";
+  EXPECT_EQ(cluster_->NewestMap()->version, version) << "no replica has fallen out of sync";
   cluster_->Kill("a");
   EXPECT_EQ(WithOtherBalance(4, 8), 0);
 }

@@ -67,7 +67,7 @@ TEST_P(DamageTest, AMissingLogOrRecordStoreIsDamageToo) {
   ExpectRebuilt("a", 1);
 }
 
-TEST_P(DamageTest, InTheLastBlockOfTheLogIsMendedFromTheOtherCopies) {
+TEST_P(DamageTest, InTheLastBlockOfTheLogIsRepairedFromTheOtherReplicas) {
   StartOnDisk();
   AddToAll(1);
   PowerOffAll();
@@ -105,7 +105,7 @@ TEST_P(DamageTest, IsKeptUntilAnotherNodeRunsThatHasTheShards) {
   AddToAll(2);
 }
 
-TEST_P(DamageTest, OfTheLastCopyIsReportedAndNotErased) {
+TEST_P(DamageTest, OfTheLastReplicaIsReportedAndNotErased) {
   StartCold({"a", "b", "c"}, 1);
   const std::string key = DamageAnImage("a");
   cluster_->Run(absl::Seconds(30));
@@ -172,7 +172,7 @@ TEST_P(RoomTest, TwoFullDisksOfFiveStopNoShard) {
     cluster_->Run(absl::Seconds(10));
     const uint64_t version = cluster_->NewestMap()->version;
     cluster_->Run(absl::Seconds(10));
-    EXPECT_EQ(cluster_->NewestMap()->version, version) << "copies keep moving";
+    EXPECT_EQ(cluster_->NewestMap()->version, version) << "replicas keep moving";
   }
 }
 

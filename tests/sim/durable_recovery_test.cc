@@ -45,8 +45,8 @@ TEST_P(DurableRecoveryTest, ALoneFounderThatHasAnsweredNothingJoinsTheClusterTha
   EXPECT_EQ(Deposit("x", 1), 1u);
   cluster_->Kill("c");
   cluster_->Run(absl::Seconds(3));
-  cluster_->Cut("c", "a");
-  cluster_->Cut("c", "b");
+  cluster_->Partition("c", "a");
+  cluster_->Partition("c", "b");
   Node& c = StartAlone();
   tasks_.add(c.Failed().catch_([this](kj::Exception&& e) { why_ = Words(e); }));
   ASSERT_TRUE(cluster_->RunUntil([&] { return c.ready(); }));

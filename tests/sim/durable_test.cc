@@ -114,7 +114,8 @@ TEST_P(DiskTest, TypesInMemoryAreLostWithAllNodesAndDurableOnesBesideThemAreNot)
 }
 
 // All three nodes lose power, and only b and c restart. Their new processes have never heard from
-// node a, so gossip cannot detect that a went silent. They must still serve calls within 2 s.
+// node a, so gossip cannot detect that a stopped responding. They must still serve calls within 2
+// s.
 TEST_P(DiskTest, OfAllNodesButOneAreEnoughAfterALossOfPower) {
   Start({"a", "b", "c"});
   std::vector<std::string> keys;
@@ -154,11 +155,12 @@ TEST_P(DiskTest, TypesWithoutStateGoOnAfterALossOfPower) {
     return cluster_->stable() && std::none_of(map->shards.begin(), map->shards.end(),
                                               [](auto& s) { return s.state == ShardState::kLost; });
   })) << cluster_->Describe();
-  EXPECT_THAT(ErrorOf(open.ignoreResult()),
-              ::testing::AnyOf(
-                  ::testing::HasSubstr(
-                      "has begun anew during the call, so it is not known whether the call ran"),
-                  ::testing::HasSubstr("StateLost: no copy")));
+  EXPECT_THAT(
+      ErrorOf(open.ignoreResult()),
+      ::testing::AnyOf(
+          ::testing::HasSubstr(
+              "has restarted empty during the call, so it is not known whether the call ran"),
+          ::testing::HasSubstr("StateLost: no replica")));
   cluster_->Run(absl::Seconds(30));  // Until the client has replaced all its old links.
   for (int i = 0; i < 20; ++i) EXPECT_EQ(grind("m" + std::to_string(i)), 42u);
   EXPECT_EQ(Deposit("disk", 1), 2u);
@@ -166,7 +168,7 @@ TEST_P(DiskTest, TypesWithoutStateGoOnAfterALossOfPower) {
 }
 
 // The client links to the new process before it has the map that tells of the loss.
-TEST_P(DiskTest, AnOpenCallDoesNotRunAgainInAShardThatHasBegunAnewUnnoticed) {
+TEST_P(DiskTest, AnOpenCallDoesNotRunAgainInAShardThatHasBegunAgainUnnoticed) {
   MillYard yard;
   yard.pause = [](uint32_t) -> kj::Promise<void> { return kj::NEVER_DONE; };
   registry_ = Registry();
@@ -180,7 +182,7 @@ TEST_P(DiskTest, AnOpenCallDoesNotRunAgainInAShardThatHasBegunAnewUnnoticed) {
   cluster_->Restart("a");
   cluster_->Run(absl::Seconds(5));
   cluster_->Heal();
-  EXPECT_THAT(ErrorOf(open.ignoreResult()), HasSubstr("has begun anew during the call"));
+  EXPECT_THAT(ErrorOf(open.ignoreResult()), HasSubstr("has restarted empty during the call"));
   EXPECT_EQ(yard.begun, 1u);
   cluster_ = nullptr;  // Ends the actors before `yard`, which they use.
 }
@@ -249,10 +251,10 @@ TEST_P(DiskTest, ThatIsFullIsDoneWithoutByShardsThatOweItNothing) {
   for (const auto& key : keys) EXPECT_NE(PrimaryOf(key), "a") << key;
 }
 
-// The disks of the backups become full while the shard is idle. An idle shard sends no heartbeats,
-// so the primary cannot learn of the full disks that way. It must still refuse the very first write
-// to the shard.
-TEST_P(DiskTest, ThatFillAtTheBackupsOfAnIdleShardRefuseItsFirstChange) {
+// The disks of the followers become full while the shard is idle. An idle shard sends no
+// heartbeats, so the primary cannot learn of the full disks that way. It must still refuse the very
+// first write to the shard.
+TEST_P(DiskTest, ThatFillAtTheFollowersOfAnIdleShardRefuseItsFirstChange) {
   Start({"a", "b", "c"});
   EXPECT_EQ(Deposit("x", 1), 1u);
   cluster_->Run(absl::Seconds(2));
@@ -264,9 +266,9 @@ TEST_P(DiskTest, ThatFillAtTheBackupsOfAnIdleShardRefuseItsFirstChange) {
               HasSubstr("kept on are full: nothing was done"));
 }
 
-// A primary whose disk is full cannot bring a new copy (a learner) up to date. So the shard's only
-// other copy must become the primary first.
-TEST_P(DiskTest, ThatFillsWithItsShardsPrimaryAndOneMoreCopyLeftHandsItOver) {
+// A primary whose disk is full cannot bring a new replica (a learner) up to date. So the shard's
+// only other replica must become the primary first.
+TEST_P(DiskTest, ThatFillsWithItsShardsPrimaryAndOneMoreReplicaLeftHandsItOver) {
   Start({"a", "b", "c", "d", "e"});
   EXPECT_EQ(Deposit("x", 1), 1u);
   const std::string first = PrimaryOf("x");
@@ -303,7 +305,7 @@ TEST_P(DiskTest, ThatAreAllFullRefuseChangesAndKeepTheRestGoing) {
     cluster_->world().disk(name).Clear(SimDiskFault::kFull);
   }
   EXPECT_EQ(cluster_->Await(kj::mv(first)), 11u);
-  cluster_->Run(absl::Seconds(1));  // Gives each copy time to report that its disk has room.
+  cluster_->Run(absl::Seconds(1));  // Gives each replica time to report that its disk has room.
   EXPECT_EQ(Deposit("x", 1), 12u);
   ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
   EXPECT_EQ(Add("memory"), 12u);

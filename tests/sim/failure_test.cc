@@ -125,7 +125,7 @@ TEST_P(FailureTest, ATimerThatFailsIsUndoneAndNeverAHotLoop) {
   EXPECT_GT(Look("x").ticked, ticked + 500);
 }
 
-TEST_P(FailureTest, StopRefusesThoseWhoWaitAndTheNextBeginsAnew) {
+TEST_P(FailureTest, StopRefusesThoseWhoWaitAndTheNextBeginsAgain) {
   HostClerks({.supervision = {.directive = Directive::kStop}});
   Start({"a", "b", "c"});
   EXPECT_EQ(Add("x"), 1u);

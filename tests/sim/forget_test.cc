@@ -27,11 +27,11 @@ class ForgetTest : public RecoveryFixture {
   }
   void Dies(const std::string& node) {
     cluster_->PowerOff(node, SimDiskAfter::kKeep);
-    ASSERT_TRUE(Becomes(node, NodeState::kExcluded)) << cluster_->Describe();
+    ASSERT_TRUE(Becomes(node, NodeState::kDown)) << cluster_->Describe();
   }
   void CutOff(const std::string& node) {
     cluster_->Isolate(node);
-    ASSERT_TRUE(Becomes(node, NodeState::kExcluded)) << cluster_->Describe();
+    ASSERT_TRUE(Becomes(node, NodeState::kDown)) << cluster_->Describe();
   }
   sim::ClusterOptions ForgettingAfter(absl::Duration time) {
     auto options = Options();
@@ -91,12 +91,12 @@ TEST_P(ForgetTest, NeverMeansThatEvenAReplacedNodeStays) {
   EXPECT_FALSE(Becomes("c", NodeState::kLeft));
 }
 
-TEST_P(ForgetTest, AnExcludedNodeThatRunsIsNeitherForgottenNorRemoved) {
+TEST_P(ForgetTest, ADownNodeThatRunsIsNeitherForgottenNorRemoved) {
   Start({"a", "b", "c", "d"}, ForgettingAfter(absl::Seconds(1)));
-  cluster_->Cut("c", "d");
-  const auto excluded = [&] { return StateOf("c") == NodeState::kExcluded ? "c" : "d"; };
-  ASSERT_TRUE(cluster_->RunUntil([&] { return StateOf(excluded()) == NodeState::kExcluded; }));
-  const std::string node = excluded();
+  cluster_->Partition("c", "d");
+  const auto down = [&] { return StateOf("c") == NodeState::kDown ? "c" : "d"; };
+  ASSERT_TRUE(cluster_->RunUntil([&] { return StateOf(down()) == NodeState::kDown; }));
+  const std::string node = down();
   EXPECT_FALSE(Becomes(node, NodeState::kLeft));
   EXPECT_THAT(Remove("a", node), HasSubstr("but its process still runs"));
 }
@@ -104,7 +104,7 @@ TEST_P(ForgetTest, AnExcludedNodeThatRunsIsNeitherForgottenNorRemoved) {
 TEST_P(ForgetTest, ARunningNodeIsNotRemovedWhileItStandsInForOneThatIsAway) {
   Start({"a", "b", "c"});
   Dies("c");
-  EXPECT_THAT(Remove("a", "b"), HasSubstr("node c is away, so without node b too few copies"));
+  EXPECT_THAT(Remove("a", "b"), HasSubstr("node c is away, so without node b too few replicas"));
 }
 
 TEST_P(ForgetTest, AForgottenNodeReturnsWithOrWithoutItsDisk) {
@@ -118,7 +118,7 @@ TEST_P(ForgetTest, AForgottenNodeReturnsWithOrWithoutItsDisk) {
   if (GetParam() % 2 == 0) cluster_->world().disk("c").Erase();
   cluster_->Restart("c");
   ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
-  // Now all shards have their copies on c and d.
+  // Now all shards have their replicas on c and d.
   for (const std::string node : {"a", "b"}) {
     cluster_->Leave(node);
     ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
@@ -126,7 +126,7 @@ TEST_P(ForgetTest, AForgottenNodeReturnsWithOrWithoutItsDisk) {
   DepositAndExpect(3);
 }
 
-TEST_P(ForgetTest, AProcessThatWasOnlyCutOffJoinsAnewAndKeepsItsVote) {
+TEST_P(ForgetTest, AProcessThatWasOnlyCutOffJoinsAgainAndKeepsItsVote) {
   registry_.Host<VaultActor>();
   Start({"a", "b", "c"});
   DepositAndExpect(1);
@@ -136,7 +136,7 @@ TEST_P(ForgetTest, AProcessThatWasOnlyCutOffJoinsAnewAndKeepsItsVote) {
   ASSERT_GT(accepted.round, 0u);
   CutOff("c");
   cluster_->Add("d");
-  cluster_->Cut("c", "d");
+  cluster_->Partition("c", "d");
   ASSERT_TRUE(Becomes("c", NodeState::kLeft)) << cluster_->Describe();
   DepositAndExpect(2);
   cluster_->Heal();
@@ -148,7 +148,7 @@ TEST_P(ForgetTest, AProcessThatWasOnlyCutOffJoinsAnewAndKeepsItsVote) {
   DepositAndExpect(3);
 }
 
-TEST_P(ForgetTest, AProcessWithoutADiskJoinsAnewEvenIfTheMapHasDroppedItsName) {
+TEST_P(ForgetTest, AProcessWithoutADiskJoinsAgainEvenIfTheMapHasDroppedItsName) {
   auto options = ForgettingAfter(absl::Seconds(1));
   options.diskless = {"d"};
   Start({"a", "b", "c", "d"}, options);
@@ -159,7 +159,7 @@ TEST_P(ForgetTest, AProcessWithoutADiskJoinsAnewEvenIfTheMapHasDroppedItsName) {
   for (size_t i = 0; i < kLeftNodesKept && GetParam() == 1; ++i) {
     const std::string name = absl::StrCat("n", i);
     cluster_->Add(name);
-    cluster_->Cut("d", name);
+    cluster_->Partition("d", name);
     ASSERT_TRUE(cluster_->RunUntil([&] { return cluster_->node(name).ready(); }));
     cluster_->Leave(name);
     ASSERT_TRUE(cluster_->RunUntil([&] { return !cluster_->has(name); }));
@@ -176,7 +176,7 @@ TEST_P(ForgetTest, AnOperatorMakesTwoOfThreeAndTheThirdMayReturn) {
   DriveMany(traffic, 10);
   EXPECT_THAT(Remove("a", "c"), HasSubstr("node c is running: add --yes"));
   Dies("c");
-  EXPECT_THAT(Remove("a", "x"), HasSubstr("has no node named \"x\"; nodes that are excluded: c"));
+  EXPECT_THAT(Remove("a", "x"), HasSubstr("has no node named \"x\"; nodes that are down: c"));
   cluster_->Run(absl::Seconds(2));
   EXPECT_EQ(Remove("b", "c"), "");
   EXPECT_EQ(StateOf("c"), NodeState::kLeft);
@@ -190,7 +190,7 @@ TEST_P(ForgetTest, AnOperatorMakesTwoOfThreeAndTheThirdMayReturn) {
   StopAndCheck(traffic);
 }
 
-TEST_P(ForgetTest, ALastCopyIsKeptUntilAnOperatorDeclaresItLost) {
+TEST_P(ForgetTest, ALastReplicaIsKeptUntilAnOperatorDeclaresItLost) {
   auto options = ForgettingAfter(absl::Seconds(1));
   options.config.replicas = 1;
   Start({"a", "b", "c"}, options);
@@ -198,7 +198,7 @@ TEST_P(ForgetTest, ALastCopyIsKeptUntilAnOperatorDeclaresItLost) {
   cluster_->Add("d");
   EXPECT_FALSE(Becomes("c", NodeState::kLeft));
   EXPECT_THAT(Remove("a", "c", true),
-              HasSubstr("shards have no copy on a running node, and wait for node c"));
+              HasSubstr("shards have no replica on a running node, and wait for node c"));
   std::vector<ShardId> waiting;
   const SharedMap map = cluster_->NewestMap();
   for (ShardId id = 0; id < map->shards.size(); ++id) {
@@ -209,17 +209,17 @@ TEST_P(ForgetTest, ALastCopyIsKeptUntilAnOperatorDeclaresItLost) {
 }
 
 // Only a and b have the last changes, and a waits for b after a loss of power (P3.27).
-TEST_P(ForgetTest, ACopyThatShardsWaitForIsGivenUpOnlyWithAYes) {
+TEST_P(ForgetTest, AReplicaThatShardsWaitForIsGivenUpOnlyWithAYes) {
   registry_.Host<VaultActor>();
   Start({"a", "b", "c"}, ForgettingAfter(absl::Seconds(1)));
   Dies("c");
   DepositAndExpect(1);
   for (const std::string node : {"a", "b"}) cluster_->PowerOff(node, SimDiskAfter::kKeep);
   for (const std::string node : {"a", "c"}) cluster_->Restart(node);
-  ASSERT_TRUE(Becomes("b", NodeState::kExcluded)) << cluster_->Describe();
+  ASSERT_TRUE(Becomes("b", NodeState::kDown)) << cluster_->Describe();
   cluster_->Add("d");
   EXPECT_FALSE(Becomes("b", NodeState::kLeft));
-  // The shards in memory have their last copy on b.
+  // The shards in memory have their last replica on b.
   std::vector<ShardId> waiting;
   const SharedMap map = cluster_->NewestMap();
   for (ShardId id = 0; id < map->shards.size(); ++id) {
@@ -227,7 +227,7 @@ TEST_P(ForgetTest, ACopyThatShardsWaitForIsGivenUpOnlyWithAYes) {
   }
   if (!waiting.empty()) Ask("a", OperatorRequest::Kind::kDeclareLost, waiting);
   EXPECT_THAT(Remove("a", "b"),
-              HasSubstr("some shards have too few copies, and still count on that of node b"));
+              HasSubstr("some shards have too few replicas, and still count on that of node b"));
   EXPECT_EQ(Remove("a", "b", true), "");
   DepositAndExpect(2);
 }
@@ -237,7 +237,7 @@ INSTANTIATE_TEST_SUITE_P(Seeds, ForgetTest, ::testing::ValuesIn(SeedsOr(1, Short
 // Without this test, the two faults could stop to reach what they are for, and nobody would notice.
 TEST(ForgetStorm, ForgetsNodesAndLetsThemReturn) {
   for (const char* nemesis : {"replace", "remove-node"}) {
-    std::set<std::string> excluded, forgotten, returned;
+    std::set<std::string> down, forgotten, returned;
     sim::RunOptions options;
     options.seed = 1;
     options.nodes = 4;
@@ -250,8 +250,8 @@ TEST(ForgetStorm, ForgetsNodesAndLetsThemReturn) {
         if (map == nullptr) return;
         for (const NodeEntry& node : map->nodes) {
           const std::string& name = node.name;
-          if (node.state == NodeState::kExcluded) excluded.insert(name);
-          if (node.state == NodeState::kLeft && excluded.contains(name)) forgotten.insert(name);
+          if (node.state == NodeState::kDown) down.insert(name);
+          if (node.state == NodeState::kLeft && down.contains(name)) forgotten.insert(name);
           if (node.state == NodeState::kUp && forgotten.contains(name)) returned.insert(name);
         }
       };

@@ -19,31 +19,31 @@ class GrowthTest : public ClusterFixture {
     Start({"a", "b", "c"}, options);
   }
 
-  // Returns true if each live node has its fair share of all in-sync copies and of all primaries. A
-  // node may be off by a fifth of its share, or by one if that is more.
+  // Returns true if each live node has its fair share of all in-sync replicas and of all primaries.
+  // A node may be off by a fifth of its share, or by one if that is more.
   bool IsEven() {
     const SharedMap map = cluster_->NewestMap();
-    std::map<CopyId, double> copies, primaries;
+    std::map<ReplicaId, double> replicas, primaries;
     for (const NodeEntry& node : map->nodes) {
-      if (node.state == NodeState::kUp) copies[node.boot] = primaries[node.boot] = 0;
+      if (node.state == NodeState::kUp) replicas[node.boot] = primaries[node.boot] = 0;
     }
     for (const ShardEntry& shard : map->shards) {
       if (!shard.learners.empty() || shard.isr.size() != 3) return false;
-      for (CopyId copy : shard.isr) ++copies[copy];
+      for (ReplicaId replica : shard.isr) ++replicas[replica];
       ++primaries[shard.primary];
     }
-    const double nodes = static_cast<double>(copies.size());
+    const double nodes = static_cast<double>(replicas.size());
     auto even = [](const auto& counts, double share) {
       const double most = std::max(1.0, share / 5);
       return std::all_of(counts.begin(), counts.end(),
                          [&](const auto& count) { return std::abs(count.second - share) <= most; });
     };
-    return even(copies, 3 * kShards / nodes) && even(primaries, kShards / nodes);
+    return even(replicas, 3 * kShards / nodes) && even(primaries, kShards / nodes);
   }
 
-  // While no node dies, every shard always has at least three in-sync copies (docs/protocol.md
+  // While no node dies, every shard always has at least three in-sync replicas (docs/protocol.md
   // P3.20).
-  void ExpectAllCopiesAtEveryMoment() {
+  void ExpectAllReplicasAtEveryMoment() {
     cluster_->OnStep([this] {
       const SharedMap map = cluster_->NewestMap();
       if (map->version == seen_) return;
@@ -55,7 +55,7 @@ class GrowthTest : public ClusterFixture {
   uint64_t seen_ = 0;
 };
 
-TEST_P(GrowthTest, CopiesMoveOnlyAfterAPause) {
+TEST_P(GrowthTest, ReplicasMoveOnlyAfterAPause) {
   StartThree();
   cluster_->Add("d");
   ASSERT_TRUE(cluster_->RunUntil([&] { return cluster_->NewestMap()->nodes.size() == 4; }));
@@ -70,18 +70,18 @@ TEST_P(GrowthTest, NodesThatJoinGetTheirShareAndNoCallFails) {
   Traffic traffic;
   DriveMany(traffic, 100);
   cluster_->Run(absl::Seconds(1));
-  ExpectAllCopiesAtEveryMoment();
+  ExpectAllReplicasAtEveryMoment();
   const uint64_t before = cluster_->NewestMap()->version;
   for (const char* name : {"d", "e", "f"}) cluster_->Add(name);
   ASSERT_TRUE(cluster_->RunUntil([&] { return cluster_->NewestMap()->nodes.size() == 6; }));
   ASSERT_TRUE(cluster_->RunUntil([&] { return IsEven(); })) << cluster_->Describe();
   cluster_->Run(absl::Seconds(2));
   const uint64_t after = cluster_->NewestMap()->version;
-  // Half of the three copies of each shard must move to the new nodes. The cluster map changes
-  // three times for each moved copy, and once for each moved primary. The 30 other changes are for
-  // nodes and voters.
+  // Half of the three replicas of each shard must move to the new nodes. The cluster map changes
+  // three times for each moved replica, and once for each moved primary. The 30 other changes are
+  // for nodes and voters.
   EXPECT_LT(after - before, 3 * 3 * kShards / 2 + kShards + 30)
-      << "more copies or primaries moved than necessary";
+      << "more replicas or primaries moved than necessary";
   cluster_->Run(absl::Seconds(5));
   EXPECT_EQ(cluster_->NewestMap()->version, after)
       << "shards still move after the cluster is balanced";

@@ -30,20 +30,22 @@ class IdleTest : public ClusterFixture {
     Start({"a", "b", "c"}, options);
     cluster_->Run(absl::Seconds(3));
   }
-  // Cuts the network between a and b. Gossip still shows both nodes as alive. Returns true if,
-  // within `limit`, the primaries on each of the two remove the other node from their in-sync
-  // copies.
-  bool NoticesACutWithin(absl::Duration limit) {
-    const CopyId a = cluster_->NewestMap()->FindNode("a")->boot;
-    const CopyId b = cluster_->NewestMap()->FindNode("b")->boot;
-    cluster_->Cut("a", "b");
+  // Partitions the network between a and b. Gossip still shows both nodes as alive. Returns true
+  // if, within `limit`, the primaries on each of the two remove the other node from their in-sync
+  // replicas.
+  bool NoticesAPartitionWithin(absl::Duration limit) {
+    const ReplicaId a = cluster_->NewestMap()->FindNode("a")->boot;
+    const ReplicaId b = cluster_->NewestMap()->FindNode("b")->boot;
+    cluster_->Partition("a", "b");
     const auto waits = [&](const ShardEntry& shard) {
       return (shard.primary == a && Contains(shard.isr, b)) ||
              (shard.primary == b && Contains(shard.isr, a));
     };
     // If a or b is the coordinator, the other one is cut off from it, and cannot get the cluster
     // map changed at once. So the check below skips the primaries on that node, `late`.
-    const CopyId late = cluster_->Coordinator() == "a" ? b : cluster_->Coordinator() == "b" ? a : 0;
+    const ReplicaId late = cluster_->Coordinator() == "a"   ? b
+                           : cluster_->Coordinator() == "b" ? a
+                                                            : 0;
     const auto noticed = [&] {
       const SharedMap map = cluster_->NewestMap();
       return std::ranges::none_of(map->shards, [&](const ShardEntry& shard) {
@@ -117,18 +119,18 @@ TEST_P(IdleTest, ActorsThatHaveRestedSurviveFailovers) {
   for (int i = 0; i < 30; ++i) EXPECT_EQ(Add("k" + std::to_string(i)), i + 1u);
 }
 
-TEST_P(IdleTest, ASilentCopyOfAnIdleShardLeavesTheInSyncCopies) {
+TEST_P(IdleTest, ASilentReplicaOfAnIdleShardLeavesTheInSyncReplicas) {
   StartResting(kNoMutations);
-  EXPECT_TRUE(NoticesACutWithin(absl::Milliseconds(450))) << cluster_->Describe();
+  EXPECT_TRUE(NoticesAPartitionWithin(absl::Milliseconds(450))) << cluster_->Describe();
 }
 
 // An idle shard sends no heartbeats. It relies on its worker (event loop) to report silent nodes.
-// This test switches these reports off, and expects that a network cut then goes unnoticed.
-TEST_P(IdleTest, OnlyTheWorkersHeartbeatsFindASilentCopyOfAnIdleShard) {
+// This test switches these reports off, and expects that a network partition then goes unnoticed.
+TEST_P(IdleTest, OnlyTheWorkersHeartbeatsFindASilentReplicaOfAnIdleShard) {
   REQUIRE_MUTATIONS();
   static const ReplicaMutations mutations{.rest_undisturbed = true};
   StartResting(mutations);
-  EXPECT_FALSE(NoticesACutWithin(absl::Seconds(1))) << cluster_->Describe();
+  EXPECT_FALSE(NoticesAPartitionWithin(absl::Seconds(1))) << cluster_->Describe();
 }
 
 TEST_P(IdleTest, OnlyShardsThatAreReadWaitForLeasesAfterAKill) {

@@ -11,7 +11,7 @@ namespace {
 
 using JournalTest = JournalFixture;
 
-TEST_P(JournalTest, ARepeatedMethodSendsNothingTwiceAndLeavesNothingBehind) {
+TEST_P(JournalTest, AReplayedMethodSendsNothingTwiceAndLeavesNothingBehind) {
   for (const std::string callee : {"{s}b", "elsewhere"}) {
     StartAnew();
     log_.add_many_waits = absl::Seconds(2);
@@ -27,7 +27,7 @@ TEST_P(JournalTest, ARepeatedMethodSendsNothingTwiceAndLeavesNothingBehind) {
   }
 }
 
-TEST_P(JournalTest, ARepeatedMethodHearsItsAnswersInTheSameOrder) {
+TEST_P(JournalTest, AReplayedMethodHearsItsAnswersInTheSameOrder) {
   for (const bool without : MutationOffAndOn()) {
     StartAnew({.replay_unordered = without});
     for (const char* key : {"slow", "fast"})
@@ -47,7 +47,7 @@ Task<void> AddTwice(ActorContext& context, std::string first, uint64_t ready_wai
   co_await context.Get<Neighbor>("sum").Add(ready_waits);
 }
 
-TEST_P(JournalTest, TheTasksOfARepeatedMethodInterleaveAsBefore) {
+TEST_P(JournalTest, TheTasksOfAReplayedMethodInterleaveAsBefore) {
   HostPuppets();
   for (const std::string shard : {"{s}", "{other}"}) {
     strings_.task = [&shard](ActorContext& context) -> Task<void> {
@@ -63,7 +63,7 @@ TEST_P(JournalTest, TheTasksOfARepeatedMethodInterleaveAsBefore) {
   }
 }
 
-TEST_P(JournalTest, ANewCongestionDoesNotRefuseWhatARepeatedMethodHasToldBefore) {
+TEST_P(JournalTest, ANewCongestionDoesNotRefuseWhatAReplayedMethodHasToldBefore) {
   strings_.task = [](ActorContext& context) -> Task<void> {
     context.Tell<Neighbor>("sink").Add(1);
     co_await context.Get<Neighbor>("account").Add(1);
@@ -97,7 +97,7 @@ TEST_P(JournalTest, AnswersThatTwoPrimariesHaveHeardKeepTheirOrder) {
   EXPECT_EQ(ValueOf("report"), 2u);
 }
 
-TEST_P(JournalTest, ARepeatedMethodReadsWhatItReadBefore) {
+TEST_P(JournalTest, AReplayedMethodReadsWhatItReadBefore) {
   for (const bool without : MutationOffAndOn()) {
     for (const std::string seat : {"{s}active", "{s}idle", "elsewhere"}) {
       StartAnew({.query_forgotten = without});
@@ -126,7 +126,7 @@ Task<void> TakeSeat(ActorContext& context) {
   co_await context.Sleep(absl::Seconds(1));
 }
 
-TEST_P(JournalTest, ARepeatedMethodReadsTheSameFromATypeThatItsNodeDoesNotHost) {
+TEST_P(JournalTest, AReplayedMethodReadsTheSameFromATypeThatItsNodeDoesNotHost) {
   strings_.task = TakeSeat;
   HostPuppets({.role = "guests"});
   auto options = Options();
@@ -147,7 +147,7 @@ TEST_P(JournalTest, WhatAMethodHasReadIsSafeBeforeItLeavesTheCluster) {
   EXPECT_THAT(log_.sent, ::testing::ElementsAre(0, 0));
 }
 
-TEST_P(JournalTest, ARepeatedMethodMissesTheSameDeadline) {
+TEST_P(JournalTest, AReplayedMethodMissesTheSameDeadline) {
   StartAnew();
   log_.take_lasts = absl::Seconds(1);
   auto busy = Begin(At("slow").Take(1));
@@ -293,7 +293,7 @@ TEST_P(JournalTest, ABacklogOfAwaitedCallsKeepsNoClientOut) {
 TEST_P(JournalTest, ACallThatIsLateOnItsWayDoesNotRun) {
   StartAnew();
   const std::string callee = FarFrom("caller");
-  cluster_->Cut(NodeOf("caller"), NodeOf(callee));
+  cluster_->Partition(NodeOf("caller"), NodeOf(callee));
   EXPECT_NE(ErrorOf(At("caller").WithDeadline(absl::Milliseconds(100)).Pass(callee, "report")),
             "no error");
   cluster_->Run(absl::Milliseconds(50));

@@ -28,7 +28,7 @@ class LeaveTest : public ClusterFixture {
   }
 };
 
-TEST_P(LeaveTest, DoesNotEndTheLastCopyAtItsLimit) {
+TEST_P(LeaveTest, DoesNotEndTheLastReplicaAtItsLimit) {
   auto options = Options();
   options.config.replicas = 1;
   Start({"a", "b", "c"}, options);
@@ -38,7 +38,7 @@ TEST_P(LeaveTest, DoesNotEndTheLastCopyAtItsLimit) {
   ExpectAllThere();
 }
 
-// After nodes a and b were killed, node c has the only copies that are left. It cannot hand them
+// After nodes a and b were killed, node c has the only replicas that are left. It cannot hand them
 // over without a majority of the voters, so it must not end before the other nodes return.
 TEST_P(LeaveTest, WaitsForAQuorumHoweverLong) {
   Start({"a", "b", "c"});
@@ -106,10 +106,8 @@ TEST_P(LeaveTest, OfAllEndsAllWhileTheyAreStillJoining) {
     for (const auto& name : names) cluster_->Leave(name);
     return cluster_->RunUntil([&] { return cluster_->names().empty(); }, absl::Seconds(8));
   };
-  const auto is_registered = [this](auto& name) {
-    return cluster_->node(name).membership().boot();
-  };
-  for (int registered = 1; registered < std::ssize(names); ++registered) {
+  const auto has_joined = [this](auto& name) { return cluster_->node(name).membership().boot(); };
+  for (int joined = 1; joined < std::ssize(names); ++joined) {
     if (GetParam() % 2 == 0) {
       ASSERT_TRUE(stop_all()) << cluster_->Describe();
     } else {
@@ -119,9 +117,9 @@ TEST_P(LeaveTest, OfAllEndsAllWhileTheyAreStillJoining) {
       cluster_->Run(absl::Milliseconds(random.Below(GetParam() % 3 == 0 ? 1 : 200)));
       cluster_->Restart(name);
     }
-    ASSERT_TRUE(cluster_->RunUntil(
-        [&] { return std::ranges::count_if(names, is_registered) >= registered; }));
-    ASSERT_TRUE(stop_all()) << registered << cluster_->Describe();
+    ASSERT_TRUE(
+        cluster_->RunUntil([&] { return std::ranges::count_if(names, has_joined) >= joined; }));
+    ASSERT_TRUE(stop_all()) << joined << cluster_->Describe();
     for (const auto& name : names) cluster_->Restart(name);
     ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
   }

@@ -136,7 +136,7 @@ TEST_P(LifeTest, ATimerWhoseTurnsTakeTimeDoesNotKeepItActive) {
   EXPECT_EQ(office_.deactivated["x"], 1u);
 }
 
-TEST_P(LifeTest, WhoDeactivatesItselfIsMetAnewAndLosesNoCall) {
+TEST_P(LifeTest, WhoDeactivatesItselfIsMetAgainAndLosesNoCall) {
   HostClerks();
   Start({"a", "b", "c"});
   EXPECT_EQ(Add("x", 7), 7u);

@@ -1,4 +1,4 @@
-// Tests of calls between actors of one shard, which do not wait for replication to the backups
+// Tests of calls between actors of one shard, which do not wait for replication to the followers
 // (docs/protocol.md P6.24). Also tests several one-way calls (Tell()) in flight at once (C5).
 #include "mutating.h"
 #include "neighbor_fixture.h"
@@ -13,19 +13,19 @@ using ::testing::HasSubstr;
 class LocalCallTest : public NeighborFixture {
  protected:
   // Starts six nodes, and creates the actors "{s}a" and "{s}b". Then cuts their primary off from
-  // its backups. Returns the key of an actor that the primary can still reach.
+  // its followers. Returns the key of an actor that the primary can still reach.
   std::string StartCutOff(const ReplicaMutations& mutations = kNoMutations) {
     StartWith({"a", "b", "c", "d", "e", "f"}, mutations);
     const std::string far = FarFrom("{s}a");
     cluster_->Await(At("{s}a").Peek("{s}b", "", far));
     cluster_->Run(absl::Milliseconds(20));
-    CutOffBackupsOf("{s}a");
+    CutOffFollowersOf("{s}a");
     return far;
   }
 
   // Tests whether an unreplicated change can leak out of its shard. Adds 7 to "{s}b" while the
-  // backups are cut off. A read-only method of "{s}a" then reads this value and shows it to an
-  // actor in another shard. Returns the amount that has reached that actor while the backups are
+  // followers are cut off. A read-only method of "{s}a" then reads this value and shows it to an
+  // actor in another shard. Returns the amount that has reached that actor while the followers are
   // still cut off.
   uint64_t LeakedByARead(const ReplicaMutations& mutations) {
     const std::string far = StartCutOff(mutations);
@@ -50,7 +50,7 @@ class LocalCallTest : public NeighborFixture {
   }
 };
 
-TEST_P(LocalCallTest, RunsWithoutTheCopiesButItsCallerAnswersOnlyWithThem) {
+TEST_P(LocalCallTest, RunsWithoutTheReplicasButItsCallerAnswersOnlyWithThem) {
   StartCutOff();
   bool answered = false;
   auto added = Begin(At("{s}a").AddMany("{s}b", 1000))
@@ -66,7 +66,7 @@ TEST_P(LocalCallTest, RunsWithoutTheCopiesButItsCallerAnswersOnlyWithThem) {
   EXPECT_EQ(cluster_->Await(kj::mv(added)), 1000u);
 }
 
-TEST_P(LocalCallTest, ThatIsToldRunsWithoutTheCopies) {
+TEST_P(LocalCallTest, ThatIsToldRunsWithoutTheReplicas) {
   StartCutOff();
   auto told = Begin(At("{s}a").TellMany("{s}b", 1000));
   cluster_->Run(absl::Milliseconds(50));
@@ -157,7 +157,7 @@ TEST_P(LocalCallTest, ATurnWithMoreCallsThanItsJournalTakesFails) {
   EXPECT_EQ(ValueOf("{s}b"), value);
 }
 
-TEST_P(LocalCallTest, WaitsForTheCopiesOnceTheNextBatchIsFull) {
+TEST_P(LocalCallTest, WaitsForTheReplicasOnceTheNextBatchIsFull) {
   StartCutOff();
   auto filled = Begin(At("{s}a").FillMany(30, 1 << 20));
   cluster_->Run(absl::Milliseconds(100));
@@ -211,7 +211,7 @@ TEST_P(LocalCallTest, CallersThatCallAgainAtOnceDoNotStarveTheOthers) {
 
 // ---- Tell() calls that are under way at the same time
 
-TEST_P(LocalCallTest, ToldCallsToAnotherShardShareTheirRoundTrips) {
+TEST_P(LocalCallTest, OneWayCallsToAnotherShardShareTheirRoundTrips) {
   StartWith({"a", "b", "c", "d", "e", "f"}, kNoMutations);
   const std::string far = FarFrom("{s}a");
   const auto time_for = [&](uint64_t calls) {
@@ -226,20 +226,20 @@ TEST_P(LocalCallTest, ToldCallsToAnotherShardShareTheirRoundTrips) {
   EXPECT_EQ(log_.out_of_order, 0u);
 }
 
-TEST_P(LocalCallTest, ToldCallsStayInOrderThoughSomeAreRefused) {
+TEST_P(LocalCallTest, OneWayCallsStayInOrderThoughSomeAreRefused) {
   EXPECT_EQ(DisorderAfterRefusals("elsewhere", kNoMutations), 0u);
 }
 
-TEST_P(LocalCallTest, ToldCallsWithinAShardStayInOrderThoughSomeAreRefused) {
+TEST_P(LocalCallTest, OneWayCallsWithinAShardStayInOrderThoughSomeAreRefused) {
   EXPECT_EQ(DisorderAfterRefusals("{s}b", kNoMutations), 0u);
 }
 
-TEST_P(LocalCallTest, AToldCallThatOvertakesARepeatIsFoundOut) {
+TEST_P(LocalCallTest, AOneWayCallThatOvertakesARetryIsFoundOut) {
   REQUIRE_MUTATIONS();
-  EXPECT_GT(DisorderAfterRefusals("elsewhere", {.repeat_overtaken = true}), 0u);
+  EXPECT_GT(DisorderAfterRefusals("elsewhere", {.retry_overtaken = true}), 0u);
 }
 
-TEST_P(LocalCallTest, SlowToldCallsDoNotKeepAClientWaiting) {
+TEST_P(LocalCallTest, SlowOneWayCallsDoNotKeepAClientWaiting) {
   StartWith({"a", "b", "c"}, kNoMutations);
   log_.take_lasts = absl::Milliseconds(300);
   cluster_->Await(At("{s}a").TellMany("elsewhere", 200));
@@ -249,11 +249,11 @@ TEST_P(LocalCallTest, SlowToldCallsDoNotKeepAClientWaiting) {
   EXPECT_EQ(log_.out_of_order, 0u);
 }
 
-using ManyToldCallsTest = NeighborFixture;
+using ManyOneWayCallsTest = NeighborFixture;
 
 // A worker can have at most 65,536 unanswered calls. The actors here make 68,000 one-way calls. All
 // must arrive, and other calls must still get through meanwhile.
-TEST_P(ManyToldCallsTest, LeaveRoomForOtherCallsAndAllArrive) {
+TEST_P(ManyOneWayCallsTest, LeaveRoomForOtherCallsAndAllArrive) {
   StartWith({"a"}, kNoMutations);
   log_.take_lasts = absl::Milliseconds(300);
   for (int i = 0; i < 17; ++i) {
@@ -266,7 +266,7 @@ TEST_P(ManyToldCallsTest, LeaveRoomForOtherCallsAndAllArrive) {
   EXPECT_EQ(log_.out_of_order, 0u);
 }
 
-TEST_P(ManyToldCallsTest, DoNotTakeThePlacesOfClientsInTheMailbox) {
+TEST_P(ManyOneWayCallsTest, DoNotTakeThePlacesOfClientsInTheMailbox) {
   StartWith({"a"}, kNoMutations);
   log_.take_lasts = absl::Milliseconds(5);
   std::vector<kj::Promise<void>> told;
@@ -295,7 +295,7 @@ TEST_P(ManyReadersTest, TheirCallsHaveTheMailboxLimitOfActorsAndLeaveRoomForClie
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, ManyReadersTest, ::testing::ValuesIn(SeedsOr(1, 1)));
-INSTANTIATE_TEST_SUITE_P(Seeds, ManyToldCallsTest, ::testing::ValuesIn(SeedsOr(1, 1)));
+INSTANTIATE_TEST_SUITE_P(Seeds, ManyOneWayCallsTest, ::testing::ValuesIn(SeedsOr(1, 1)));
 INSTANTIATE_TEST_SUITE_P(Seeds, LocalCallTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 3))));
 
 }  // namespace

@@ -37,7 +37,7 @@ TEST_P(LogTest, NothingIsLostOrDoubledThoughAllNodesLosePowerAtOnce) {
   StopAndCheck(traffic);
 }
 
-// No other copy mends what a single node has forgotten.
+// No other replica repairs what a single node has forgotten.
 TEST_P(LogTest, OneNodeKeepsAllThatItHasAnsweredWithAnyNumberOfWorkers) {
   auto options = OnDisk();
   options.workers_of = [this](const std::string&) { return 1 + random_.Below(3); };

@@ -207,21 +207,21 @@ class NeighborFixture : public ClusterFixture {
     const auto map = cluster_->NewestMap();
     return map->shards[ShardOf(IdOf(key), *map)];
   }
-  // Returns the key of another actor, whose primary is on a node that holds no copy of the shard of
-  // the actor `key`.
+  // Returns the key of another actor, whose primary is on a node that holds no replica of the shard
+  // of the actor `key`.
   std::string FarFrom(const std::string& key) {
-    const auto copies = ShardFor(key).isr;
+    const auto replicas = ShardFor(key).isr;
     for (int i = 0;; ++i) {
       const std::string far = "far" + std::to_string(i);
-      if (std::ranges::find(copies, ShardFor(far).primary) == copies.end()) return far;
+      if (std::ranges::find(replicas, ShardFor(far).primary) == replicas.end()) return far;
     }
   }
-  // Cuts the primary of `key` off from the other copies of its shard.
-  void CutOffBackupsOf(const std::string& key) {
+  // Cuts the primary of `key` off from the other replicas of its shard.
+  void CutOffFollowersOf(const std::string& key) {
     const std::string primary = cluster_->PrimaryOf(IdOf(key));
-    for (CopyId copy : ShardFor(key).isr) {
-      const std::string other = cluster_->NewestMap()->FindBoot(copy)->name;
-      if (other != primary) cluster_->Cut(primary, other);
+    for (ReplicaId replica : ShardFor(key).isr) {
+      const std::string other = cluster_->NewestMap()->FindBoot(replica)->name;
+      if (other != primary) cluster_->Partition(primary, other);
     }
   }
 

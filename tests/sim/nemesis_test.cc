@@ -104,14 +104,14 @@ class NemesisTest : public ClusterFixture {
         break;
       case 3:
         for (const auto& other : cluster_->names()) {
-          if (other != victim) cluster_->world().Cut(victim, other);
+          if (other != victim) cluster_->world().Partition(victim, other);
         }
         cluster_->Run(while_away);
         cluster_->Heal();
         break;
       case 4: {
         const std::string other = Anyone(random);
-        if (other != victim) cluster_->world().CutOneWay(victim, other);
+        if (other != victim) cluster_->world().PartitionOneWay(victim, other);
         cluster_->Run(while_away);
         cluster_->Heal();
         break;

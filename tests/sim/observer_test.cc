@@ -343,7 +343,7 @@ TEST_P(ObserverTest, HearsAgainOnceABrokenLinkIsBack) {
     return cluster_->Await(other.Get<Lobby>("main").Ask("ann", text, 3000)).error;
   };
   const auto node = RoomsNode();
-  cluster_->Cut("client", node);
+  cluster_->Partition("client", node);
   EXPECT_NE(ask("two"), "");
   cluster_->Heal();
   std::string error;

@@ -52,23 +52,23 @@ class OneAddressTest : public ClusterFixture {
  protected:
   OneAddressTest() { registry_.Host<LobbyActor>(); }
 
-  // Starts a client that knows only a forwarder to `doors`. The nodes' own addresses swallow its
+  // Starts a client that knows only a forwarder to `relays`. The nodes' own addresses swallow its
   // packets or refuse them, depending on the seed.
-  void StartBehind(const std::vector<std::string>& doors) {
+  void StartBehind(const std::vector<std::string>& relays) {
     Start({"a", "b", "c"});
     auto& world = cluster_->world();
     std::vector<std::string> targets;
-    for (const auto& door : doors) targets.push_back(cluster_->AddressOf(door));
+    for (const auto& relay : relays) targets.push_back(cluster_->AddressOf(relay));
     Host& box = world.AddMachine("box").control();
     forwarder_ = std::make_unique<Forwarder>(box, cluster_->AddressOf("box"), targets);
     Host& host = world.AddMachine("app").control();
     for (const auto& node : cluster_->names()) {
-      GetParam() % 2 == 0 ? world.Cut("app", node) : world.Refuse("app", node);
+      GetParam() % 2 == 0 ? world.Partition("app", node) : world.Refuse("app", node);
     }
     app_ = std::make_unique<Client>(host, ClientOptions{.nodes = {cluster_->AddressOf("box")}});
     client_ = app_.get();
   }
-  void OpenDirectWays() {
+  void OpenDirectRoutes() {
     cluster_->Heal();
     for (const auto& node : cluster_->names()) cluster_->world().Allow("app", node);
   }
@@ -77,9 +77,9 @@ class OneAddressTest : public ClusterFixture {
     for (int i = 0; i < 16; ++i) Add(absl::StrCat("probe", i));
     return cluster_->world().Now() - begun;
   }
-  Dialed AskDoorFor(const std::string& node, std::optional<Id128> id = {}) {
-    const Way way(cluster_->AddressOf("a"), id.value_or(cluster_->NewestMap()->cluster), node);
-    return cluster_->Await(DialWay(client_->host(), way, absl::Seconds(2)));
+  Dialed AskRelayFor(const std::string& node, std::optional<Id128> id = {}) {
+    const Route route(cluster_->AddressOf("a"), id.value_or(cluster_->NewestMap()->cluster), node);
+    return cluster_->Await(DialRoute(client_->host(), route, absl::Seconds(2)));
   }
   void SendPreamble(Dialed& dialed, LinkKind kind) {
     const Preamble preamble = MakePreamble(kind, 0, false);
@@ -132,22 +132,22 @@ TEST_P(OneAddressTest, CallsSurviveAPowerCutBehindABalancer) {
   StopAndCheck(traffic);
 }
 
-TEST_P(OneAddressTest, TheClientChangesToTheDirectWayWhenThatWorks) {
+TEST_P(OneAddressTest, TheClientChangesToTheDirectRouteWhenThatWorks) {
   StartBehind({"a"});
   Traffic traffic;
   DriveMany(traffic, 8);
   cluster_->Run(absl::Seconds(1));
-  EXPECT_FALSE(app_->WayTo("b").value().is_direct());
-  OpenDirectWays();
+  EXPECT_FALSE(app_->RouteTo("b").value().is_direct());
+  OpenDirectRoutes();
   cluster_->Run(absl::Seconds(5));
   forwarder_ = nullptr;
-  EXPECT_TRUE(app_->WayTo("b").value().is_direct());
+  EXPECT_TRUE(app_->RouteTo("b").value().is_direct());
   StopAndCheck(traffic);
 }
 
-TEST_P(OneAddressTest, AClientWithDirectWaysAsksNoDoorEvenWhenANodeDies) {
+TEST_P(OneAddressTest, AClientWithDirectRoutesAsksNoRelayEvenWhenANodeDies) {
   StartBehind({"a"});
-  OpenDirectWays();
+  OpenDirectRoutes();
   TimeOfCallsToAllNodes();
   cluster_->Kill("b");
   TimeOfCallsToAllNodes();
@@ -164,40 +164,40 @@ TEST_P(OneAddressTest, TheClientFollowsANewClusterBehindItsAddress) {
   EXPECT_EQ(Add("x"), 1u);
 }
 
-TEST_P(OneAddressTest, ADoorLeadsOnlyToMembersAndSaysWhyNot) {
+TEST_P(OneAddressTest, ARelayLeadsOnlyToMembersAndSaysWhyNot) {
   Start({"a", "b", "c"});
-  EXPECT_THAT(AskDoorFor(cluster_->AddressOf("b")).detail, HasSubstr("knows no such member"));
-  EXPECT_THAT(AskDoorFor("b", Id128{1, 2}).detail, HasSubstr("is not in the client's cluster"));
-  auto chain = AskDoorFor("b");
-  SendPreamble(chain, LinkKind::kDoor);
+  EXPECT_THAT(AskRelayFor(cluster_->AddressOf("b")).detail, HasSubstr("knows no such member"));
+  EXPECT_THAT(AskRelayFor("b", Id128{1, 2}).detail, HasSubstr("is not in the client's cluster"));
+  auto chain = AskRelayFor("b");
+  SendPreamble(chain, LinkKind::kRelay);
   EXPECT_TRUE(EndsWithin(chain, absl::Seconds(1)));
   cluster_->Kill("c");
-  EXPECT_THAT(AskDoorFor("c").detail, HasSubstr("node a cannot reach it either"));
+  EXPECT_THAT(AskRelayFor("c").detail, HasSubstr("node a cannot reach it either"));
 }
 
-TEST_P(OneAddressTest, ADoorBoundsItsConnectionsAndEndsSilentOnes) {
+TEST_P(OneAddressTest, ARelayBoundsItsConnectionsAndEndsSilentOnes) {
   Start({"a", "b", "c"});
   std::vector<Dialed> all;
-  do all.push_back(AskDoorFor("b"));
+  do all.push_back(AskRelayFor("b"));
   while (all.back().outcome == DialOutcome::kConnected && all.size() < 1000);
   EXPECT_THAT(all.back().detail, HasSubstr("passes on too many connections"));
   cluster_->Run(kHelloLimit);
-  auto last = AskDoorFor("b");
+  auto last = AskRelayFor("b");
   ASSERT_EQ(last.outcome, DialOutcome::kConnected);
   cluster_->PowerOff("b");
   SendPreamble(last, LinkKind::kData);
   EXPECT_TRUE(EndsWithin(last, absl::Minutes(5)));
 }
 
-TEST_P(OneAddressTest, AClientThatKeepsHangingUpDoesNotUseUpTheDoorsPorts) {
+TEST_P(OneAddressTest, AClientThatKeepsHangingUpDoesNotUseUpTheRelaysPorts) {
   Start({"a", "b", "c"});
   for (const char* end : {"client", "b"})
     cluster_->world().SetLink("a", end, {.latency_max = SimLink().latency_min});
   int dials = 0;
-  while (dials < 3000 && AskDoorFor("b").outcome == DialOutcome::kConnected) ++dials;
+  while (dials < 3000 && AskRelayFor("b").outcome == DialOutcome::kConnected) ++dials;
   EXPECT_LT(dials, 3000);
   client_ = &cluster_->AddClient("other");
-  for (int i = 0; i < 30; ++i) ASSERT_EQ(AskDoorFor("b").outcome, DialOutcome::kConnected);
+  for (int i = 0; i < 30; ++i) ASSERT_EQ(AskRelayFor("b").outcome, DialOutcome::kConnected);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, OneAddressTest, ::testing::Range<uint64_t>(1, 7));

@@ -1,4 +1,4 @@
-// Tests that troupe never ends a run that has had an effect, and never begins it anew
+// Tests that troupe never ends a run that has had an effect, and never begins it again
 // (docs/channels.md R1 to R4, R7 and R8).
 #include <set>
 
@@ -235,13 +235,13 @@ TEST_P(OneRunTest, AfterAnEffectTellSucceedsAndTheMethodsNextCallIsRefusedInstea
   cluster_->Run(absl::Seconds(2));
   EXPECT_EQ(ErrorOf(PuppetAt("{s}").Act()), "no error");
   cluster_->Run(absl::Seconds(1));
-  EXPECT_THAT(ErrorOf(PuppetAt("{s}").Act()), HasSubstr("too many told calls wait"));
+  EXPECT_THAT(ErrorOf(PuppetAt("{s}").Act()), HasSubstr("too many one-way calls wait"));
   EXPECT_EQ(log_.added["from"], 1u);
 }
 
 // ---- Errors after an effect are final
 
-TEST_P(OneRunTest, AToldCallIsRetriedOnlyWhileItHasHadNoEffect) {
+TEST_P(OneRunTest, AOneWayCallIsRetriedOnlyWhileItHasHadNoEffect) {
   for (const bool without : MutationOffAndOn()) {
     StartAnew({.retried_after_effect = without});
     int executions = 0;
@@ -302,7 +302,7 @@ TEST_P(OneRunTest, CodeThatIsNotReplayedMayReadAndTellButHasNoEffects) {
 
 // ---- Dead letters
 
-TEST_P(OneRunTest, AToldCallThatThrowsIsKeptThroughFailoversWhileLaterOnesGoOn) {
+TEST_P(OneRunTest, AOneWayCallThatThrowsIsKeptThroughFailoversWhileLaterOnesGoOn) {
   for (const bool without : MutationOffAndOn()) {
     StartAnew({.dead_letter_dropped = without});
     int executions = 0;
@@ -371,7 +371,7 @@ class CycleTest : public OneRunTest {
   }
 };
 
-TEST_P(CycleTest, ARunWithoutEffectsGivesWayAndBeginsAnew) {
+TEST_P(CycleTest, ARunWithoutEffectsGivesWayAndBeginsAgain) {
   for (const std::string shard : {"", "{s}"}) {
     for (const int size : {2, 3, 8}) {
       for (const int with_effects : {0, size - 1})

@@ -89,7 +89,7 @@ class OrderTest : public ClusterFixture {
     cluster_->Run(absl::Milliseconds(100));
     Note(Add(100, kShort), late_);
     cluster_->Run(absl::Milliseconds(50));
-    world.CutOneWay(primary_, "client");
+    world.PartitionOneWay(primary_, "client");
     cluster_->Run(absl::Milliseconds(900));
     door_.refuses = false;
     cluster_->Run(absl::Milliseconds(250));
@@ -137,7 +137,7 @@ TEST_P(OrderTest, ACallWhoseTimeWasUpDoesNotRunWhenItIsSentAgain) {
   CallThree();
   // Cuts the link only this late, because the client replaces a link that is silent for long.
   RunUntilLeft(absl::Seconds(1));
-  cluster_->world().CutOneWay(primary_, "client");
+  cluster_->world().PartitionOneWay(primary_, "client");
   RunUntilLeft(absl::Milliseconds(40));
   door_.Open();
   cluster_->Run(absl::Milliseconds(5));
@@ -156,7 +156,7 @@ TEST_P(OrderTest, ACallWhoseTimeWasUpDoesNotRunWhenItIsSentAgain) {
 TEST_P(OrderTest, NorOnAnotherNode) {
   CallThree();
   cluster_->world().SetClockRate(primary_, 1.06);
-  cluster_->world().CutOneWay(primary_, "client");
+  cluster_->world().PartitionOneWay(primary_, "client");
   RunUntilLeft(absl::Milliseconds(550));
   door_.Open();
   cluster_->Run(absl::Milliseconds(5));

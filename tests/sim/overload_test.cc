@@ -71,7 +71,7 @@ class OverloadByLettersTest : public OverloadTest {
   OverloadByLettersTest() : OverloadTest(absl::Microseconds(50), 85) {}
 };
 
-TEST_P(OverloadByLettersTest, CountsTheToldCallsThatWaitInTheirShards) {
+TEST_P(OverloadByLettersTest, CountsTheOneWayCallsThatWaitInTheirShards) {
   for (int i = 0; i < 3000; ++i) {  // For 9 s. With its letters, each call takes 5 ms.
     auto ref = client_->Get<Neighbor>(std::to_string(i % 500), {.fail_fast = true});
     open_.push_back(ref.TellEach(absl::StrCat("told", i % 10, "/"), 100)

@@ -98,7 +98,7 @@ TEST_P(RecoveryTest, OfARegisterThatIsWellIsRefused) {
   EXPECT_EQ(Map("a")->generation, 1u);
 }
 
-TEST_P(RecoveryTest, PutsOutThoseWhoWereOnlyCutOffAndTheyJoinAnew) {
+TEST_P(RecoveryTest, PutsOutThoseWhoWereOnlyCutOffAndTheyJoinAgain) {
   Start({"a", "b", "c"});
   Fill();
   cluster_->Isolate("a");
@@ -240,8 +240,8 @@ TEST_P(RecoveryTest, ALoneFounderThatHasAnsweredGoesOnAndSaysSo) {
   Start({"a", "b", "c"});
   cluster_->Kill("c");
   cluster_->Run(absl::Seconds(3));
-  cluster_->Cut("c", "a");
-  cluster_->Cut("c", "b");
+  cluster_->Partition("c", "a");
+  cluster_->Partition("c", "b");
   Node& c = StartAlone();
   ASSERT_TRUE(cluster_->RunUntil([&] { return c.ready(); }));
   const Id128 own = c.membership().map()->cluster;

@@ -83,7 +83,7 @@ TEST_P(ReplayTest, ThatLeavesOutAnEffectIsPausedAndHoldsItsActorThroughFailovers
     co_await context.Sleep(absl::Seconds(1));
   };
   EXPECT_EQ(ActThroughAKill("{s}"), kPaused);
-  EXPECT_TRUE(HasLogged("has ended, but has not repeated its effect Neighbor.add on Neighbor/sum"));
+  EXPECT_TRUE(HasLogged("has ended, but has not replayed its effect Neighbor.add on Neighbor/sum"));
   const auto puppet = client_->Get<Puppet>("{s}").WithDeadline(absl::Seconds(2));
   EXPECT_THAT(ErrorOf(puppet.Read()), ::testing::HasSubstr("paused"));
   for (const int next : {3, 4}) {
@@ -142,7 +142,7 @@ TEST_P(ReplayTest, HearsTheErrorOfAnEffectAgain) {
   EXPECT_EQ(ValueOf("credit"), 1u);
 }
 
-TEST_P(ReplayTest, TheCopiesGetNoJournalOfAMethodThatOnlySleeps) {
+TEST_P(ReplayTest, TheReplicasGetNoJournalOfAMethodThatOnlySleeps) {
   StartAnew();
   Tell([](ActorContext& context) -> Task<void> {
     for (int i = 0; i < 10; ++i) co_await context.Sleep(absl::Milliseconds(100));

@@ -2,7 +2,7 @@
 // time.
 //
 // In this simulation, work takes processor time (tests/simulator/sim_work.h). So when a node brings
-// its copies up to date, its calls, leases and heartbeats are delayed, as on a real processor.
+// its replicas up to date, its calls, leases and heartbeats are delayed, as on a real processor.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -81,20 +81,21 @@ TEST_P(ReturnTest, ADeathAndAReturnTakeFewMaps) {
   ASSERT_TRUE(cluster.AwaitStable()) << cluster.Describe();
   // Busy nodes answer as late as this.
   cluster.world().SetDefaultLink({absl::Milliseconds(5), absl::Milliseconds(10)});
-  const auto maps_until_copies = [&](size_t copies) {
+  const auto maps_until_replicas = [&](size_t replicas) {
     std::set<uint64_t> versions;
     EXPECT_TRUE(cluster.RunUntil([&] {
       const SharedMap map = cluster.NewestMap();
       return versions.insert(map->version).second &&
-             std::ranges::all_of(map->shards, [&](auto& one) { return one.isr.size() == copies; });
+             std::ranges::all_of(map->shards,
+                                 [&](auto& one) { return one.isr.size() == replicas; });
     }));
-    RecordProperty("maps_until_" + std::to_string(copies), static_cast<int>(versions.size() - 1));
+    RecordProperty("maps_until_" + std::to_string(replicas), static_cast<int>(versions.size() - 1));
     return versions.size() - 1;
   };
   cluster.Kill("c");
-  EXPECT_LE(maps_until_copies(2), 3u);
+  EXPECT_LE(maps_until_replicas(2), 3u);
   cluster.Restart("c");
-  EXPECT_LE(maps_until_copies(3), 40u);
+  EXPECT_LE(maps_until_replicas(3), 40u);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, ReturnTest, ::testing::ValuesIn(SeedsOr(1, 1)));

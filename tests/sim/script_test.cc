@@ -119,8 +119,8 @@ class ScriptTest : public ClusterFixture {
     for (const char* name : {"A", "B", "C", "D", "E"})
       Place(name, [&] { return taken.insert(NodeOf(name)).second; });
     Place("Z", [&] {
-      return std::ranges::none_of(CopiesOf("Z"),
-                                  [&](auto& node) { return CopiesOf("A").contains(node); });
+      return std::ranges::none_of(ReplicasOf("Z"),
+                                  [&](auto& node) { return ReplicasOf("A").contains(node); });
     });
   }
   void Place(const std::string& name, absl::FunctionRef<bool()> fits) {
@@ -130,11 +130,11 @@ class ScriptTest : public ClusterFixture {
   }
   ActorId IdOf(const std::string& name) { return {capnp::typeId<Mime>(), book_.keys.at(name)}; }
   std::string NodeOf(const std::string& name) { return cluster_->PrimaryOf(IdOf(name)); }
-  std::set<std::string> CopiesOf(const std::string& name) {
+  std::set<std::string> ReplicasOf(const std::string& name) {
     const auto map = cluster_->NewestMap();
     std::set<std::string> nodes;
-    for (CopyId copy : map->shards[ShardOf(IdOf(name), *map)].isr)
-      nodes.insert(map->FindBoot(copy)->name);
+    for (ReplicaId replica : map->shards[ShardOf(IdOf(name), *map)].isr)
+      nodes.insert(map->FindBoot(replica)->name);
     return nodes;
   }
   Mime::Ref At(const std::string& name, int limit_ms = 60'000) {
@@ -146,7 +146,7 @@ class ScriptTest : public ClusterFixture {
     cluster_->Run(absl::Milliseconds(ms));
   }
   void LoseZ() {
-    const auto nodes = CopiesOf("Z");
+    const auto nodes = ReplicasOf("Z");
     for (const auto& node : nodes) cluster_->Kill(node, SimDiskAfter::kKeep);
     for (const auto& node : nodes) cluster_->Restart(node);
     cluster_->Run(absl::Seconds(8));
@@ -229,8 +229,8 @@ TEST_P(ScriptTest, AMethodThatHasBegunEndsThoughItsDeadlinePassesBeforeTheFailov
 }
 
 TEST_P(ScriptTest, AReadCallsNobodyWhileTheStateThatItSeesIsNotSafe) {
-  for (const auto& node : CopiesOf("A")) {
-    if (node != NodeOf("A")) cluster_->Cut(NodeOf("A"), node);
+  for (const auto& node : ReplicasOf("A")) {
+    if (node != NodeOf("A")) cluster_->Partition(NodeOf("A"), node);
   }
   RunFor(0, At("A").Play("+x"));
   RunFor(50, At("A").Read("read Z ( +x )"));
@@ -291,7 +291,7 @@ TEST_P(ScriptTest, ACallThatWasNotSentIsNotSentAfterAFailover) {
   EXPECT_EQ(StateOf("B"), "");
 }
 
-TEST_P(ScriptTest, ARepeatedMethodHearsOfTheSameLostShard) {
+TEST_P(ScriptTest, AReplayedMethodHearsOfTheSameLostShard) {
   RunFor(500, At("A").Play("try play Z ( +z sleep 3000 ) sleep 15000"));
   LoseZ();
   Recover();
@@ -307,13 +307,13 @@ TEST_P(ScriptTest, CallsToALostShardDoNotPileUp) {
   EXPECT_EQ(Logged(Letter::Kind::kAsk), 0u);
 }
 
-TEST_P(ScriptTest, ARepeatForWhichTheNodeHasNoRoomIsNotRefused) {
+TEST_P(ScriptTest, ARetryForWhichTheNodeHasNoRoomIsNotRefused) {
   RunFor(50, At("A").Play("sleep 30000"));
   std::vector<kj::Promise<void>> calls;
   for (int i = 0; i < 20; ++i)  // More than half of what a worker holds.
     calls.push_back(At("A").Play("+x" + std::string(7 << 20, ' ')).AsPromise().ignoreResult());
   cluster_->Run(absl::Seconds(8));
-  cluster_->Cut("client", NodeOf("A"));
+  cluster_->Partition("client", NodeOf("A"));
   cluster_->Run(absl::Seconds(18));
   cluster_->Heal();
   for (auto& call : calls) EXPECT_EQ(ErrorOf(kj::mv(call)), "no error");

@@ -86,7 +86,7 @@ TEST(RunTest, WhatAWatcherSeesIsAFailure) {
   EXPECT_EQ(RunSeed(options).problems, std::vector<std::string>{"seen"});
 }
 
-TEST(RunTest, BeyondTheFaultBudgetLostStateIsSaidAndCanBeBegunAnew) {
+TEST(RunTest, BeyondTheFaultBudgetLostStateIsSaidAndCanBeBegunAgain) {
   size_t lost = 0;
   for (uint64_t seed = 1; seed <= 6; ++seed) {
     RunOptions options = Seed(seed);

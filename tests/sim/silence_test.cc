@@ -1,6 +1,6 @@
 // Tests of connections that the network silently drops: calls continue over new connections within
 // two seconds, and no call is lost or done twice. Also tests how long a primary waits for a
-// silent copy, and that a client uses the new cluster if the nodes that it knows create one.
+// silent replica, and that a client uses the new cluster if the nodes that it knows create one.
 #include "cluster_fixture.h"
 #include "seeds.h"
 #include "troupe/actors/call.capnp.h"
@@ -49,7 +49,7 @@ class SilenceTest : public ClusterFixture {
   }
   // Makes calls while node c is paused for longer than FailureTimes::silence. `one_way` is
   // the latency of all messages from and to c. Returns how often the pause made a shard's set of
-  // in-sync copies change.
+  // in-sync replicas change.
   uint64_t IsrChangesByAPause(absl::Duration one_way) {
     Start({"a", "b", "c"});
     Traffic traffic;
@@ -114,23 +114,23 @@ TEST_P(SilenceTest, OfSomeConnectionsBetweenTwoNodesToo) {
   EXPECT_LT(LongestGap({{"a", "b"}, {"b", "a"}}, SimWays::kBoth, 0.5), 2.0);
 }
 
-TEST_P(SilenceTest, OfTheIdleLinksOfAnExcludedNodeDoesNotDelayItsCopies) {
+TEST_P(SilenceTest, OfTheIdleLinksOfADownNodeDoesNotDelayItsReplicas) {
   Start({"a", "b", "c"});
-  const auto excluded = [this] {
-    return cluster_->NewestMap()->FindNode("c")->state == NodeState::kExcluded;
+  const auto down = [this] {
+    return cluster_->NewestMap()->FindNode("c")->state == NodeState::kDown;
   };
   cluster_->Pause("c");
-  ASSERT_TRUE(cluster_->RunUntil(excluded, absl::Seconds(3)));
+  ASSERT_TRUE(cluster_->RunUntil(down, absl::Seconds(3)));
   cluster_->Resume("c");
   ASSERT_TRUE(cluster_->AwaitStable());
-  // After a second exclusion, the node stays out for long enough that its links get quiet.
+  // After a second MarkDown, the node stays out for long enough that its links get quiet.
   cluster_->Pause("c");
-  ASSERT_TRUE(cluster_->RunUntil(excluded, absl::Seconds(3)));
+  ASSERT_TRUE(cluster_->RunUntil(down, absl::Seconds(3)));
   cluster_->Resume("c");
   cluster_->Run(absl::Seconds(1.9));
-  ASSERT_TRUE(excluded());
+  ASSERT_TRUE(down());
   cluster_->world().ForgetConnections("b", "c");
-  ASSERT_TRUE(cluster_->RunUntil([&] { return !excluded(); }, absl::Seconds(5)));
+  ASSERT_TRUE(cluster_->RunUntil([&] { return !down(); }, absl::Seconds(5)));
   const auto whole = [this] {
     return std::ranges::all_of(cluster_->NewestMap()->shards,
                                [](const ShardEntry& shard) { return shard.isr.size() == 3; });
@@ -138,19 +138,19 @@ TEST_P(SilenceTest, OfTheIdleLinksOfAnExcludedNodeDoesNotDelayItsCopies) {
   EXPECT_TRUE(cluster_->RunUntil(whole, absl::Seconds(0.5))) << cluster_->Describe();
 }
 
-// ---- How long a primary waits for a silent copy
+// ---- How long a primary waits for a silent replica
 
-TEST_P(SilenceTest, AShortPauseRemovesACopyOnAFastNetwork) {
+TEST_P(SilenceTest, AShortPauseRemovesAReplicaOnAFastNetwork) {
   EXPECT_GT(IsrChangesByAPause(absl::Milliseconds(1)), 0u);
 }
 
-TEST_P(SilenceTest, AShortPauseRemovesNoCopyOnASlowNetwork) {
+TEST_P(SilenceTest, AShortPauseRemovesNoReplicaOnASlowNetwork) {
   EXPECT_EQ(IsrChangesByAPause(absl::Milliseconds(100)), 0u);
 }
 
 // ---- A new cluster on the same nodes
 
-TEST_P(SilenceTest, AClientGoesOnWithTheClusterThatItsNodesFoundAnew) {
+TEST_P(SilenceTest, AClientGoesOnWithTheClusterThatItsNodesFoundAgain) {
   Start({"a", "b", "c"});
   Add("x", 5);
   const Id128 old = client_->map()->cluster;

@@ -1,5 +1,5 @@
 @0xd7b3a5c1e8f24967;
-# Test actors that pass numbered told calls on.
+# Test actors that pass numbered one-way calls on.
 
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("troupe");

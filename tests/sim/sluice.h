@@ -1,4 +1,4 @@
-// SluiceActor: a test actor that passes numbered told calls on, or lets them wait.
+// SluiceActor: a test actor that passes numbered one-way calls on, or lets them wait.
 #pragma once
 
 #include <map>

@@ -17,14 +17,14 @@ class StopTest : public OnDiskFixture {
     ASSERT_TRUE(cluster_->RunUntil([&] { return !cluster_->has(name); }, limit + absl::Seconds(1)))
         << cluster_->Describe();
   }
-  // Returns for each shard the names of the nodes that have a copy, or are getting one.
+  // Returns for each shard the names of the nodes that have a replica, or are getting one.
   std::vector<std::set<std::string>> Holders() {
     const SharedMap map = cluster_->NewestMap();
     std::vector<std::set<std::string>> all;
     for (const ShardEntry& shard : map->shards) {
       auto& names = all.emplace_back();
-      for (CopyId copy : Union(Union(shard.isr, shard.learners), shard.reserved))
-        names.insert(map->FindBoot(copy)->name);
+      for (ReplicaId replica : Union(Union(shard.isr, shard.learners), shard.reserved))
+        names.insert(map->FindBoot(replica)->name);
     }
     return all;
   }
@@ -36,18 +36,18 @@ class StopTest : public OnDiskFixture {
   }
 };
 
-TEST_P(StopTest, FailsNoCallAndLowersNeitherTheVotersNorTheCopiesThatAnAnswerNeeds) {
+TEST_P(StopTest, FailsNoCallAndLowersNeitherTheVotersNorTheReplicasThatAnAnswerNeeds) {
   StartOnDisk();
   Traffic traffic;
   DriveMany(traffic, 10);
   const absl::Time began = cluster_->world().Now();
   Stop("a");
   EXPECT_LT(cluster_->world().Now() - began, absl::Seconds(2));
-  EXPECT_EQ(EntryOf("a").state, NodeState::kExcluded);
+  EXPECT_EQ(EntryOf("a").state, NodeState::kDown);
   EXPECT_TRUE(EntryOf("a").will_return);
   StopAndCheck(traffic);
   cluster_->Run(absl::Minutes(20));
-  EXPECT_EQ(EntryOf("a").state, NodeState::kExcluded);
+  EXPECT_EQ(EntryOf("a").state, NodeState::kDown);
   EXPECT_EQ(cluster_->NewestMap()->voters.size(), 3u);
   EXPECT_EQ(cluster_->NewestMap()->min_isr(0), 2u);
 }
@@ -104,11 +104,11 @@ TEST_P(StopTest, HandsTheVoteToANodeThatRuns) {
   EXPECT_EQ(cluster_->NewestMap()->voters.size(), 3u);
 }
 
-TEST_P(StopTest, ARestartOfEachOfFiveNodesMovesNoCopy) {
+TEST_P(StopTest, ARestartOfEachOfFiveNodesMovesNoReplica) {
   StartOnDisk({"a", "b", "c", "d", "e"});
   Traffic traffic;
   DriveMany(traffic, 5);
-  cluster_->Run(absl::Seconds(5));  // Until the copies are balanced.
+  cluster_->Run(absl::Seconds(5));  // Until the replicas are balanced.
   const auto before = Holders();
   bool moved = false;
   cluster_->OnStep([&] { moved |= Holders() != before; }, absl::Milliseconds(10));
@@ -123,7 +123,7 @@ TEST_P(StopTest, ARestartOfEachOfFiveNodesMovesNoCopy) {
   StopAndCheck(traffic);
 }
 
-TEST_P(StopTest, CopiesAreRebuiltElsewhereWhenTheGraceEnds) {
+TEST_P(StopTest, ReplicasAreRebuiltElsewhereWhenTheGraceEnds) {
   auto options = OnDisk();
   options.rebuild_after = absl::Seconds(30);
   Start({"a", "b", "c", "d"}, options);
@@ -144,7 +144,7 @@ TEST_P(StopTest, AShardThatCannotAnswerDoesNotWaitForTheGrace) {
   EXPECT_LT(cluster_->world().Now() - began, absl::Seconds(10));
 }
 
-TEST_P(StopTest, OnlyTheLastCopyOfAMemoryOnlyShardHoldsItUp) {
+TEST_P(StopTest, OnlyTheLastReplicaOfAMemoryOnlyShardHoldsItUp) {
   auto options = Options();
   options.config.replicas = 1;
   Start({"a", "b", "c"}, options);
@@ -187,7 +187,7 @@ TEST_P(StopTest, NodesCatchUpWithAPrimaryThatWritesFasterThanItsLinksCarry) {
       if (!stop) change(key, round + 1);
     }));
   };
-  for (const char* name : {"b", "a"}) cluster_->Cut(name, "c");
+  for (const char* name : {"b", "a"}) cluster_->Partition(name, "c");
   for (int key = 0; key < 4; ++key) change(key, 0);
   cluster_->Run(absl::Seconds(2));
   cluster_->Heal();

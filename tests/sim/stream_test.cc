@@ -316,21 +316,21 @@ TEST_P(StreamTest, AnObserverThatGoesEndsIt) {
   EXPECT_THAT(cluster_->Await(kj::mv(read)), HasSubstr("has been dropped by its client"));
 }
 
-// Each call arrives twice. In between, the link to a backup breaks or comes back.
+// Each call arrives twice. In between, the link to a follower breaks or comes back.
 TEST_P(StreamTest, ALargeCallIsRecognizedThoughLinksBreak) {
   Begin();
   const std::string primary = cluster_->PrimaryOf({capnp::typeId<Upload>(), "file"});
-  const std::string backup = primary == "a" ? "b" : "a";
+  const std::string follower = primary == "a" ? "b" : "a";
   SimWorld& world = cluster_->world();
   uint64_t chunks = 0;
   for (const bool linked_first : {true, false}) {
     const auto unlink = [&] {
-      world.Cut(primary, backup);
-      world.ResetConnections(primary, backup);
+      world.Partition(primary, follower);
+      world.ResetConnections(primary, follower);
       cluster_->Run(absl::Milliseconds(5));
     };
     if (!linked_first) unlink();
-    world.CutOneWay(primary, "client");
+    world.PartitionOneWay(primary, "client");
     auto writing = File().Write(chunks++, std::string(20000, 'x')).AsPromise();
     ASSERT_TRUE(cluster_->RunUntil([&] { return office_.taken == chunks; }));
     cluster_->Run(absl::Milliseconds(5));

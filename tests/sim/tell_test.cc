@@ -32,7 +32,7 @@ class TellTest : public ClusterFixture {
     return cluster_->RunUntil([&] { return Look(key).balance == balance; }, limit);
   }
 
-  // Makes one payment while the payer's node cannot reach the other copies of its shard. Returns
+  // Makes one payment while the payer's node cannot reach the other replicas of its shard. Returns
   // the amount that the payee gets during that time.
   int64_t ArrivedWhileUnsafe(const ReplicaMutations& mutations) {
     auto options = Options();
@@ -42,8 +42,8 @@ class TellTest : public ClusterFixture {
     auto shard = [&](const std::string& key) -> const ShardEntry& {
       return map->shards[ShardOf({capnp::typeId<Giro>(), key}, *map)];
     };
-    // Finds a payee whose primary is on a node without a copy of the payer's shard. So the payer
-    // can still reach the payee after the cuts below.
+    // Finds a payee whose primary is on a node without a replica of the payer's shard. So the payer
+    // can still reach the payee after the partitions below.
     std::string payee;
     for (int i = 0; i < 1000; ++i) {
       payee = "payee" + std::to_string(i);
@@ -52,9 +52,9 @@ class TellTest : public ClusterFixture {
     }
     Look(payee);
     const auto teller = map->FindBoot(shard("payer").primary)->name;
-    for (CopyId copy : shard("payer").isr) {
-      const auto other = map->FindBoot(copy)->name;
-      if (other != teller) cluster_->Cut(teller, other);
+    for (ReplicaId replica : shard("payer").isr) {
+      const auto other = map->FindBoot(replica)->name;
+      if (other != teller) cluster_->Partition(teller, other);
     }
     auto paid = Pay("payer", {payee}).AsPromise().ignoreResult().eagerlyEvaluate(nullptr);
     cluster_->Run(absl::Milliseconds(50));

@@ -28,15 +28,15 @@ class TypesTest : public ClusterFixture {
   std::string PrimaryOfClerk(const std::string& key) {
     return cluster_->PrimaryOf({capnp::typeId<Clerk>(), key});
   }
-  size_t CopiesOn(const std::string& node) {
+  size_t ReplicasOn(const std::string& node) {
     const auto map = cluster_->NewestMap();
-    size_t copies = 0;
+    size_t replicas = 0;
     for (const auto& shard : map->shards) {
       for (const auto* set : {&shard.isr, &shard.elr, &shard.learners}) {
-        copies += std::count(set->begin(), set->end(), map->FindNode(node)->boot);
+        replicas += std::count(set->begin(), set->end(), map->FindNode(node)->boot);
       }
     }
-    return copies;
+    return replicas;
   }
   bool Ended(const std::string& node) {
     return cluster_->RunUntil([&] { return !cluster_->has(node); });
@@ -172,12 +172,12 @@ TEST_P(TypesTest, AMemberThatHostsNothingHoldsNothing) {
   cluster_->Run(absl::Seconds(2));
   cluster_->Restart("a");
   ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
-  EXPECT_EQ(CopiesOn("m"), 0u) << cluster_->Describe();
-  EXPECT_EQ(CopiesOn("a"), 16u);
+  EXPECT_EQ(ReplicasOn("m"), 0u) << cluster_->Describe();
+  EXPECT_EQ(ReplicasOn("a"), 16u);
   cluster_->Add("c");
   ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
-  EXPECT_EQ(CopiesOn("c"), 16u) << "c must get the third copy of each shard";
-  EXPECT_EQ(CopiesOn("m"), 0u);
+  EXPECT_EQ(ReplicasOn("c"), 16u) << "c must get the third replica of each shard";
+  EXPECT_EQ(ReplicasOn("m"), 0u);
   StopAndCheck(traffic);
 }
 

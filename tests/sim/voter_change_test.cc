@@ -35,7 +35,7 @@ TEST_P(VoterChangeTest, EndsThoughAPendingVoterDiesForGood) {
   EXPECT_EQ(map()->voters.size(), 3u);
 }
 
-// Five voters of which two are excluded become three, and depend on these before a map shows it.
+// Five voters of which two are marked down become three, and depend on these before a map shows it.
 TEST_P(VoterChangeTest, FaultsEraseOnlyOneOfTheThreeVotersToBe) {
   Start({"a", "b", "c", "d", "e"});
   cluster_->Kill("b");

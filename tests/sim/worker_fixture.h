@@ -20,7 +20,7 @@ class FakeControl final : public WorkerControl {
   void OnTraffic(std::string, Boot) override {}
   void OnDiskFailure(std::string why) override { ADD_FAILURE() << why; }
   void ForwardParcels(size_t, std::string) override {}
-  void ForwardMessages(size_t, CopyId, std::string) override {}
+  void ForwardMessages(size_t, ReplicaId, std::string) override {}
   void Forward(size_t, size_t, kj::Own<InboundCall> call) override {
     if (throw_next) {
       throw_next = false;

@@ -58,7 +58,7 @@ TEST_F(WorkerTest, SendsTheOtherLanesWhenOneCannotBeSent) {
   EXPECT_THAT(control_.forwarded, ElementsAre(2, 1));
 }
 
-TEST_F(WorkerTest, RunsNoCallBehindOneThatFoundNoCopy) {
+TEST_F(WorkerTest, RunsNoCallBehindOneThatFoundNoReplica) {
   auto without = Next(first_, [](ClusterState& map) { map.shards[0] = WithoutPrimary(1); });
   worker_->OnMap(without, introduction_);
   std::string first, second, other, again;
@@ -81,7 +81,7 @@ TEST_F(WorkerTest, RunsNoCallBehindOneThatFoundNoCopy) {
   EXPECT_EQ(again, "results");
 }
 
-TEST_F(WorkerTest, DropsACopyThatTheMapHasTakenAway) {
+TEST_F(WorkerTest, DropsAReplicaThatTheMapHasTakenAway) {
   GiveMap();
   world_.RunFor(absl::Seconds(1));
   std::string outcome;

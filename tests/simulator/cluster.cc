@@ -135,17 +135,18 @@ bool Cluster::stable() {
   }
   for (const auto& node : newest->nodes) up += node.state == NodeState::kUp;
   if (up != nodes_.size() - paused_.size()) return false;
-  const Copies copies(*newest);
-  std::vector<size_t> wanted;  // How many copies the shards of each role should have.
+  const ReplicaNodes replica_nodes(*newest);
+  std::vector<size_t> wanted;  // How many replicas the shards of each role should have.
   for (size_t role = 0; role < newest->roles.size(); ++role) {
     wanted.push_back(
-        std::min<size_t>(newest->config.replicas, CountHostingNodes(*newest, copies, role)));
+        std::min<size_t>(newest->config.replicas, CountHostingNodes(*newest, replica_nodes, role)));
   }
   return std::all_of(newest->shards.begin(), newest->shards.end(), [&](const ShardEntry& shard) {
     if (shard.state == ShardState::kLost) return true;
     const auto id = static_cast<ShardId>(&shard - newest->shards.data());
-    const auto live = static_cast<size_t>(std::count_if(
-        shard.isr.begin(), shard.isr.end(), [&](CopyId copy) { return newest->IsUp(copy); }));
+    const auto live = static_cast<size_t>(
+        std::count_if(shard.isr.begin(), shard.isr.end(),
+                      [&](ReplicaId replica) { return newest->IsUp(replica); }));
     return shard.state == ShardState::kActive && live >= wanted[newest->RoleOf(id)];
   });
 }
@@ -252,7 +253,7 @@ void Cluster::Partition(const std::vector<std::vector<std::string>>& sides) {
   for (size_t i = 0; i < sides.size(); ++i) {
     for (size_t j = i + 1; j < sides.size(); ++j) {
       for (const auto& a : sides[i]) {
-        for (const auto& b : sides[j]) world_.Cut(a, b);
+        for (const auto& b : sides[j]) world_.Partition(a, b);
       }
     }
   }

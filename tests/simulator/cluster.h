@@ -63,7 +63,7 @@ struct ClusterOptions {
   // A node that is not listed runs all actor types of its program.
   std::map<std::string, std::vector<std::string>> roles = {};
   // If true, all types are durable on nodes with a data directory, as in production. If false,
-  // only those that ask for it are, so that a restart also tests how a copy is fetched anew.
+  // only those that ask for it are, so that a restart also tests how a replica is fetched again.
   bool on_disk = false;
   // Replaces MembershipOptions::rebuild_after, so that a cluster is soon whole without a dead node.
   absl::Duration rebuild_after = absl::Seconds(2);
@@ -97,8 +97,8 @@ class Cluster {
   bool RunUntil(std::function<bool()> done, absl::Duration limit = absl::Seconds(30));
   // Runs until stable() is true. Returns false if `limit` passes first; Describe() then shows why.
   bool AwaitStable(absl::Duration limit = absl::Seconds(30));
-  // Returns true if all running nodes are ready and every shard has as many copies as it can have.
-  // LOST shards are ignored, because usually only an operator brings them back.
+  // Returns true if all running nodes are ready and every shard has as many replicas as it can
+  // have. LOST shards are ignored, because usually only an operator brings them back.
   bool stable();
   // Lets time pass until the promise is done, and returns its value. If that takes longer than
   // `limit`, Await() throws and TryAwait() returns nullopt.
@@ -138,10 +138,10 @@ class Cluster {
   // Kills the node's process. The kernel then closes the connections of the process, which peers
   // notice.
   void Kill(const std::string& name, SimDiskAfter disk = SimDiskAfter::kErase);
-  // Switches the node's computer off. The peers get no sign of that: their connections to the node
-  // just fall silent.
+  // Switches the node's machine off. The peers get no sign of that: their connections to the node
+  // just stop responding.
   void PowerOff(const std::string& name, SimDiskAfter disk = SimDiskAfter::kErase);
-  // Starts a node that was killed or has left, on the same computer. If Node::Start() fails, for
+  // Starts a node that was killed or has left, on the same machine. If Node::Start() fails, for
   // example with DataLoss, TryRestart() returns the error, and the node does not run.
   void Restart(const std::string& name);
   absl::Status TryRestart(const std::string& name);
@@ -156,10 +156,10 @@ class Cluster {
   std::string WhyEnded(const std::string& name) const;
   void Pause(const std::string& name, SimPause what = SimPause::kProcess);
   void Resume(const std::string& name);
-  void Cut(const std::string& a, const std::string& b) { world_.Cut(a, b); }
+  void Partition(const std::string& a, const std::string& b) { world_.Partition(a, b); }
   void Isolate(const std::string& name) { world_.Isolate(name); }
-  // Cuts the network so that messages pass only within each side. Machines that are on no side
-  // reach all others.
+  // Partitions the network so that messages pass only within each side. Machines that are on no
+  // side reach all others.
   void Partition(const std::vector<std::vector<std::string>>& sides);
   void Heal() { world_.HealAll(); }  // Ends all network faults.
 
@@ -170,8 +170,8 @@ class Cluster {
   void AddMisplaced(const std::string& name);
   void CorrectAddress(const std::string& name);
   // Tells the node to leave the cluster for good (Node::Leave). Once the node has left, its process
-  // ends, and names() no longer has it. While the cluster still needs copies on this node, the node
-  // continues to answer calls, even beyond `limit`. Kill() ends the process at once.
+  // ends, and names() no longer has it. While the cluster still needs replicas on this node, the
+  // node continues to answer calls, even beyond `limit`. Kill() ends the process at once.
   void Leave(const std::string& name, absl::Duration limit = absl::Seconds(20));
   // Does what SIGTERM does (Node::Drain). The process ends a little later, and its disk stays.
   void Stop(const std::string& name, absl::Duration limit = absl::Seconds(20));

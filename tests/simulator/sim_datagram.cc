@@ -74,7 +74,7 @@ SendOutcome SimDatagramSocket::Send(std::string_view to, std::span<const std::by
     return SendOutcome::kLocalFailure;
   }
   loop_.SpendOnSocket(bytes.size());
-  // No computer has this address, so nobody can refuse the datagram.
+  // No machine has this address, so nobody can refuse the datagram.
   if (target->computer == nullptr) return SendOutcome::kSent;
   fabric_.SendDatagram(self, port_, *target->computer, static_cast<uint16_t>(port),
                        {bytes.begin(), bytes.end()});

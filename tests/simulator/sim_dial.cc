@@ -11,11 +11,11 @@ namespace troupe::internal {
 namespace {
 
 constexpr size_t kBacklogMax = 128;
-// Pause before a dial repeats a lost SYN packet. The pause doubles each time.
+// Pause before a dial retransmits a lost SYN packet. The pause doubles each time.
 constexpr absl::Duration kFirstRetry = absl::Seconds(1);
 
-// A dial under way. It sends a SYN packet, repeats the packet if needed, and waits for the answer,
-// all within a time limit.
+// A dial under way. It sends a SYN packet, retransmits the packet if needed, and waits for the
+// answer, all within a time limit.
 class SimDial {
  public:
   SimDial(kj::PromiseFulfiller<Dialed>& fulfiller, SimFabric& fabric, SimLoop& loop,

@@ -1,9 +1,9 @@
-// SimFabric: the network between simulated computers. It knows the computers' addresses, the
-// latencies and cuts between them, and the messages under way.
+// SimFabric: the network between simulated machines. It knows the machines' addresses, the
+// latencies and partitions between them, and the messages under way.
 //
-// A cut blocks all packets from one computer to another. During the cut, datagrams are lost, and so
-// are dials and the answers to them. Lost dials are repeated, as TCP does. The bytes of a stream
-// wait, and arrive in order after the cut.
+// A partition blocks all packets from one machine to another. During the partition, datagrams are
+// lost, and so are dials and the answers to them. Lost dials are retransmitted, as TCP does. The
+// bytes of a stream wait, and arrive in order after the partition.
 #pragma once
 
 #include <map>
@@ -23,7 +23,7 @@
 namespace troupe::internal {
 
 struct SimAddress {
-  SimComputer* computer;  // Null when no computer has that address.
+  SimComputer* computer;  // Null when no machine has that address.
   std::string port;       // For example "7000" or "unix:/path".
 };
 
@@ -40,12 +40,12 @@ class SimFabric {
   Random& random() { return random_; }
   size_t stream_window() const { return stream_window_; }
 
-  // Parses an address that computer `from` uses. Loopback, wildcard and Unix addresses mean `from`
+  // Parses an address that machine `from` uses. Loopback, wildcard and Unix addresses mean `from`
   // itself. Returns nullopt if the text is not an address.
   std::optional<SimAddress> Parse(std::string_view address, SimComputer& from);
   std::vector<std::string> Resolve(std::string_view name_and_port);
 
-  // Returns true if packets can travel from `from` to `to` now: both computers run, and the network
+  // Returns true if packets can travel from `from` to `to` now: both machines run, and the network
   // between them is not cut.
   bool Open(const SimComputer& from, const SimComputer& to) const;
   absl::Duration Latency(const SimComputer& from, const SimComputer& to);
@@ -67,7 +67,7 @@ class SimFabric {
   }
   void SetDefaultLink(SimLink link) { default_link_ = link; }
   // Delivers the bytes of streams that had to wait while the network was cut. Call this when two
-  // computers may reach each other again.
+  // machines may reach each other again.
   void Retransmit();
 
   void SendDatagram(SimComputer& from, uint16_t from_port, SimComputer& to, uint16_t to_port,
@@ -97,7 +97,7 @@ class SimFabric {
   std::set<std::pair<uint32_t, uint32_t>> cuts_;
   std::set<std::pair<uint32_t, uint32_t>> refused_;
   std::map<std::pair<uint32_t, uint32_t>, SimLink> links_;
-  // For each pair of sending and receiving computer: the arrival time of the last datagram sent.
+  // For each pair of sending and receiving machine: the arrival time of the last datagram sent.
   // The next datagram must not arrive earlier, so that datagrams stay in order.
   std::map<std::pair<uint32_t, uint32_t>, int64_t> last_datagram_;
   std::map<uint64_t, SimConnection*> connections_;

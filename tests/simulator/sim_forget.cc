@@ -40,7 +40,7 @@ Delivery SimConnection::DeliveryOf(int end) const {
   Delivery delivery{ends_[end].acknowledged, 0};
   if (!since) return delivery;
   auto left = absl::Nanoseconds(fabric_.schedule().now() - *since);
-  for (auto pause = kFirstRepeat; left >= pause; pause *= 2, ++delivery.repeats) left -= pause;
+  for (auto pause = kFirstRepeat; left >= pause; pause *= 2, ++delivery.retransmits) left -= pause;
   return delivery;
 }
 

@@ -167,7 +167,7 @@ void SimMachine::Dispose() {
 }
 
 ProcessIdentity SimMachine::process() const {
-  uint64_t computer = exits_.same_computer ? 1 : process_.computer().index + 1;
+  uint64_t computer = exits_.same_hardware ? 1 : process_.computer().index + 1;
   return ProcessIdentity{static_cast<int64_t>(process_.gate_id()), process_.gate_id() * 100,
                          computer, computer};
 }

@@ -60,7 +60,7 @@ class SimExitWait;
 
 // All simulated processes, and the WatchExit() calls that wait for their end.
 struct SimExits {
-  bool same_computer = false;
+  bool same_hardware = false;
   struct Run {
     SimProcess* process;
     std::vector<SimExitWait*> watchers;

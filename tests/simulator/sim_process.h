@@ -1,7 +1,7 @@
 // SimProcess: a simulated process, with its own clock.
 // SimLoop: one event loop of a SimProcess, with its timers. Knows how long the loop's work takes.
-// SimComputer: the simulated computer that a process runs on, with its address and ports. Remains
-// when the process ends.
+// SimComputer: the simulated machine that a process runs on, with its address and ports. Remains
+// when the process ends. (SimMachine is something else: the interface Machine of one process.)
 //
 // A dead SimProcess is destroyed only when the world ends, so that references to it remain valid.
 #pragma once
@@ -43,12 +43,12 @@ struct SimComputer {
   uint64_t memory_limit = 0;                // 0 if there is no limit.
   std::function<uint64_t()> memory_in_use;  // Null if no memory counts as used.
   bool powered = true;
-  // True while the whole computer is paused, not only the process.
+  // True while the whole machine is paused, not only the process.
   bool frozen = false;
   SimProcess* process = nullptr;                  // Null if no process runs.
   std::map<std::string, SimListener*> listeners;  // The key is a port, or "unix:/path".
   std::map<uint16_t, SimDatagramSocket*> datagram_ports;
-  // Connections with an open end on this computer. The key is the connection's number.
+  // Connections with an open end on this machine. The key is the connection's number.
   std::map<uint64_t, SimConnection*> connections;
   uint16_t next_port = 32768;
 };
@@ -96,7 +96,7 @@ class SimLoop final : public SimThread, public Clock, public kj::Timer {
   // Returns the process's current time, which advances while the loop does work. In contrast, the
   // kj::Timer's now() stays at the time when the loop last polled its sockets.
   absl::Time Now() const override;
-  // Returns virtual time plus the offset of this computer's wall clock. This clock does not drift,
+  // Returns virtual time plus the offset of this machine's wall clock. This clock does not drift,
   // because real wall clocks are synchronized from outside.
   absl::Time WallNow() const override;
   kj::TimePoint now() const override;

@@ -52,7 +52,7 @@ class SimSchedule {
   int64_t now() const { return now_; }
   absl::Time Now() const { return absl::FromUnixNanos(now_); }
 
-  // Returns the virtual time at which a packet that is sent now leaves its computer. That is the
+  // Returns the virtual time at which a packet that is sent now leaves its machine. That is the
   // time at which the running thread finishes its current work.
   int64_t leaves() const;
 

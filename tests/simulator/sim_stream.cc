@@ -190,7 +190,7 @@ SimConnection::~SimConnection() noexcept {
 }
 
 void SimConnection::Unregister(int end) {
-  // If both ends are on one computer, the connection stays registered there while either end is
+  // If both ends are on one machine, the connection stays registered there while either end is
   // open.
   if (ends_[0].computer == ends_[1].computer && !(ends_[0].closed && ends_[1].closed)) return;
   ends_[end].computer->connections.erase(number_);
@@ -337,7 +337,7 @@ void SimConnection::Deliver(int to_end, SimSegment segment) {
   if (segment.kind == SimSegment::Kind::kOpen) return OpenAtServer();
   auto& to = ends_[to_end];
   // This end accepts no more data. It answers every data segment with a reset, not only the first
-  // one, because a reset may be lost while a computer has no power or the network is cut.
+  // one, because a reset may be lost while a machine has no power or the network is partitioned.
   if (to.reset || to.closed || to.reading_aborted) {
     if (segment.kind == SimSegment::Kind::kData) SendReset(to_end);
     return;

@@ -2,9 +2,9 @@
 //
 // Bytes travel as segments of random sizes. Each direction has its own latency and a queue of
 // segments. Each arrival event delivers the first segment of the queue, so that the bytes stay in
-// order. If the network is cut at that moment, the segment stays in the queue, and the event is
-// repeated after the cut. The window limits how many bytes may be written but not yet read by the
-// peer.
+// order. If the network is partitioned at that moment, the segment stays in the queue, and the
+// event is retransmitted after the partition. The window limits how many bytes may be written but
+// not yet read by the peer.
 #pragma once
 
 #include <cstdint>

@@ -2,7 +2,7 @@
 //
 // A busy loop reads no sockets, fires no timers and runs no posted work. Packets that the loop
 // sends leave only when its current work is done. Meanwhile the loop's Clock advances, but its
-// kj::Timer does not, as in a real loop. The times are for a computer of speed 1
+// kj::Timer does not, as in a real loop. The times are for a machine of speed 1
 // (SimWorld::SetSpeed). By default all times are zero, so that a test can control at which moment
 // something happens.
 #pragma once

@@ -68,7 +68,7 @@ class SimWorld::Impl {
         loop_(port_),
         scope_(loop_),
         fabric_(schedule_, root_.Fork("network"), options.link, options.stream_window) {
-    exits_.same_computer = options.computers == SimComputers::kShared;
+    exits_.same_hardware = options.hardware == SimHardware::kShared;
     if (work_.takes_time()) internal::spend = &SpendSimulated;
   }
 
@@ -252,7 +252,7 @@ void SimWorld::Pause(std::string_view name, SimPause what) {
   auto& computer = impl_->Computer(name);
   if (computer.process == nullptr) return;
   impl_->schedule_.Pause(*computer.process);
-  computer.frozen = what == SimPause::kComputer;
+  computer.frozen = what == SimPause::kMachine;
 }
 
 void SimWorld::Resume(std::string_view name) {
@@ -291,9 +291,9 @@ void SimWorld::SetWallClock(std::string_view name, absl::Duration offset) {
   impl_->Computer(name).wall_offset = offset;
 }
 
-void SimWorld::Cut(std::string_view a, std::string_view b) {
-  CutOneWay(a, b);
-  CutOneWay(b, a);
+void SimWorld::Partition(std::string_view a, std::string_view b) {
+  PartitionOneWay(a, b);
+  PartitionOneWay(b, a);
 }
 
 bool SimWorld::Reaches(std::string_view a, std::string_view b) const {
@@ -301,7 +301,7 @@ bool SimWorld::Reaches(std::string_view a, std::string_view b) const {
   return impl_->fabric_.Open(one, other) && impl_->fabric_.Open(other, one);
 }
 
-void SimWorld::CutOneWay(std::string_view from, std::string_view to) {
+void SimWorld::PartitionOneWay(std::string_view from, std::string_view to) {
   impl_->fabric_.Cut(impl_->Computer(from), impl_->Computer(to));
 }
 

@@ -12,7 +12,7 @@
 // (SimOptions::work). Equal seeds give equal runs, which trace_hash() can confirm. Each machine has
 // a name and one address, "10.0.0.N", and reaches itself as 127.0.0.1.
 //
-// A killed process first goes silent: its timers, posts and promises never fire again, and
+// A killed process first stops responding: its timers, posts and promises never fire again, and
 // everything that it sends is dropped. Only then the function given to OnDestroy() destroys the
 // process's objects. While a process is paused, its clock continues, and its kernel accepts
 // connections and stores received bytes. The process sees these after Resume().
@@ -45,16 +45,16 @@ enum class SimDiskAfter { kKeep, kErase };
 enum class SimStorage { kDisk, kNone };
 enum class SimPause {
   kProcess,  // Like SIGSTOP: the kernel still answers the peers.
-  kComputer  // Like a paused virtual machine: the peers get no answer at all.
+  kMachine   // Like a paused virtual machine: the peers get no answer at all.
 };
-enum class SimComputers {
-  kOneEach,  // Each machine is a separate computer. No machine can watch another one's process.
-  kShared    // All machines count as one computer. Each can watch the processes of the others.
+enum class SimHardware {
+  kOneEach,  // Each machine has its own hardware. No machine can watch another one's process.
+  kShared    // All machines share their hardware. Each can watch the processes of the others.
 };
 
 struct SimOptions {
   SimLink link = {};
-  SimComputers computers = SimComputers::kOneEach;
+  SimHardware hardware = SimHardware::kOneEach;
   size_t stream_window = 256 * 1024;  // Writes wait while the peer has this many unread bytes.
   LogLevel log_level = LogLevel::kInfo;
   size_t log_lines_max = 1000;
@@ -99,10 +99,10 @@ class SimWorld {
   void After(absl::Duration delay, kj::Function<void()> step);
 
   void Kill(std::string_view name, SimDiskAfter disk);
-  // Kills the process by turning the computer off. Dials and streams to that computer get no
+  // Kills the process by turning the machine off. Dials and streams to that machine get no
   // answer, and its peers see no end of their streams.
   void PowerOff(std::string_view name, SimDiskAfter disk);
-  // Starts a new process on the same computer. The previous process must be dead.
+  // Starts a new process on the same machine. The previous process must be dead.
   Machine& Restart(std::string_view name);
   void Pause(std::string_view name, SimPause what = SimPause::kProcess);
   void Resume(std::string_view name);
@@ -117,12 +117,12 @@ class SimWorld {
   // Limits the memory of the machine's processes; 0 removes the limit. A node notices that within a
   // second. The simulator does not count memory: `in_use` says how many bytes are in use.
   void SetMemory(std::string_view name, uint64_t limit_bytes, std::function<uint64_t()> in_use);
-  // Sets the computer's wall clock to `offset` ahead of the true time. Before the first call, each
+  // Sets the machine's wall clock to `offset` ahead of the true time. Before the first call, each
   // wall clock is up to 50 ms off.
   void SetWallClock(std::string_view name, absl::Duration offset);
 
-  void Cut(std::string_view a, std::string_view b);
-  void CutOneWay(std::string_view from, std::string_view to);
+  void Partition(std::string_view a, std::string_view b);
+  void PartitionOneWay(std::string_view from, std::string_view to);
   void Heal(std::string_view a, std::string_view b);
   void Isolate(std::string_view name);
   void HealAll();
@@ -143,7 +143,7 @@ class SimWorld {
   // absl::InfinitePast() if there was none.
   absl::Time LastForgotten(std::string_view a, std::string_view b);
   // Returns the current properties of the link from one machine to the other. Returns nullopt if
-  // the link is cut, or if a firewall refuses dials.
+  // the network is partitioned, or if a firewall refuses dials.
   std::optional<SimLink> Route(std::string_view from, std::string_view to);
   // Makes a simulated firewall refuse dials from one machine to the other, until Allow().
   void Refuse(std::string_view from, std::string_view to);

@@ -48,20 +48,20 @@ absl::Duration Arena::Within(absl::Duration most) {
 SharedMap Arena::Map() {
   auto map = cluster.NewestMap();
   if (map && (!seen || map->version > seen->version)) seen = map;
-  if (seen) std::erase_if(erased, [&](const auto& name) { return Registered(name, *seen); });
+  if (seen) std::erase_if(erased, [&](const auto& name) { return HasJoined(name, *seen); });
   return seen;
 }
 
 // Returns true if the cluster map lists the node's running process, and not a process from before
 // the node's last restart.
-bool Arena::Registered(const std::string& name, const ClusterState& map) const {
+bool Arena::HasJoined(const std::string& name, const ClusterState& map) const {
   const auto* entry = map.FindNode(name);
   return entry != nullptr && cluster.has(name) &&
          cluster.node(name).membership().boot() == entry->boot;
 }
 
 // Returns true if the cluster survives when this node is lost forever: each shard keeps enough
-// copies on other nodes, and a majority of the voters (the nodes that decide on the cluster map)
+// replicas on other nodes, and a majority of the voters (the nodes that decide on the cluster map)
 // still remember their votes, in memory or on disk.
 bool Arena::MayLose(const std::string& name, SimDiskAfter disk) {
   auto map = Map();
@@ -89,20 +89,20 @@ bool Arena::MayLose(const std::string& name, SimDiskAfter disk) {
   }
   if (budget == FaultBudget::kBeyond) return true;
   return std::all_of(map->shards.begin(), map->shards.end(), [&](const ShardEntry& shard) {
-    auto kept = [&](CopyId copy) {
-      const auto* node = map->FindBoot(copy);
+    auto kept = [&](ReplicaId replica) {
+      const auto* node = map->FindBoot(replica);
       return node != nullptr && runs(node->name) &&
-             cluster.node(node->name).membership().boot() == copy;
+             cluster.node(node->name).membership().boot() == replica;
     };
     size_t left = 0, lost = 0;
-    for (const auto* copies : {&shard.isr, &shard.elr}) {
-      for (CopyId copy : *copies) kept(copy) ? ++left : ++lost;
+    for (const auto* replicas : {&shard.isr, &shard.elr}) {
+      for (ReplicaId replica : *replicas) kept(replica) ? ++left : ++lost;
     }
-    // The next map may turn a learner (a copy that is still catching up) into an in-sync copy, and
-    // drop earlier copies. So a lost learner counts as a lost copy.
-    for (CopyId copy : shard.learners) lost += kept(copy) ? 0 : 1;
-    // The next map may shrink the ISR (the in-sync copies) to any min_isr of its copies. At least
-    // one of those must survive, so the number of lost copies must stay below min_isr.
+    // The next map may turn a learner (a replica that is still catching up) into an in-sync
+    // replica, and drop earlier replicas. So a lost learner counts as a lost replica.
+    for (ReplicaId replica : shard.learners) lost += kept(replica) ? 0 : 1;
+    // The next map may shrink the ISR (the in-sync replicas) to any min_isr of its replicas. At
+    // least one of those must survive, so the number of lost replicas must stay below min_isr.
     return shard.state == ShardState::kLost ||
            (left > 0 && lost < map->min_isr(static_cast<ShardId>(&shard - map->shards.data())));
   });
@@ -139,7 +139,7 @@ void Arena::NoteLoss(const std::string& name, SimDiskAfter disk) {
   if (!map || KeepsDisk(name, disk)) return;
   erased.insert(name);
   // Records in `gone` that this node's votes are lost. The node may be in no map yet, and still
-  // become a voter after its death, if its request to register is under way. So its voter id is
+  // become a voter after its death, if its request to join is under way. So its voter id is
   // taken from `last_voters` as well as from the map.
   if (auto voter = last_voters.find(name); voter != last_voters.end()) gone.insert(voter->second);
   if (const auto* entry = map->FindNode(name)) {
@@ -158,7 +158,7 @@ void Arena::Kill(const std::string& name, SimDiskAfter disk) {
 }
 
 // Tells the node to leave the cluster, and returns without waiting. The node runs on until the
-// cluster no longer needs its copies. Injected faults can delay that, so the node may still be
+// cluster no longer needs its replicas. Injected faults can delay that, so the node may still be
 // running when the simulation stops injecting faults.
 void Arena::Leave(const std::string& name) {
   NoteLoss(name, SimDiskAfter::kKeep);

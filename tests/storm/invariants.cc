@@ -19,7 +19,7 @@ void Invariants::Step() {
   voters_.Step();
   const ClusterState* newest = maps_.empty() ? nullptr : maps_.rbegin()->second.get();
   if (news) voters_.CheckHeld(*newest);
-  copies_.Step(newest, news);
+  replicas_.Step(newest, news);
 }
 
 // ---- Maps
@@ -28,7 +28,7 @@ bool Invariants::TakeMap(const std::string& node, const SharedMap& map) {
   const Boot boot = cluster_.node(node).membership().boot();
   SharedMap& last = seen_[{node, boot}];
   if (last == map) return false;
-  // Checks only nodes that have registered (boot number other than 0). Before that, a restarted
+  // Checks only nodes that have joined (boot number other than 0). Before that, a restarted
   // node may have an old map from its disk, which is no error.
   if (boot != 0 && last && map->version < last->version) {
     problem_("map falls",
@@ -77,8 +77,8 @@ void Invariants::CompareMaps(const ClusterState& older, const ClusterState& newe
     if (after == nullptr) continue;  // The map has dropped the node, long after the node left.
     if (after->boot < before.boot) return wrong("the boot of ", before.name, " falls");
     if (after->boot != before.boot) continue;
-    if (after->generation < before.generation) {
-      return wrong("the generation of ", before.name, " falls");
+    if (after->readmissions < before.readmissions) {
+      return wrong("the readmission count of ", before.name, " falls");
     }
     if (after->nonce != before.nonce) return wrong("a boot of ", before.name, " has two nonces");
   }
@@ -118,23 +118,24 @@ void Invariants::CompareShards(ShardId id, const ClusterState& older, const Clus
 namespace {
 
 // Returns true if, according to the map `newer`, the node has been started again with the disk
-// that has its copy of the shard. A node with a damaged disk has no electable copy at all.
-bool KeepsCopy(ShardId id, const NodeEntry& node, const ClusterState& newer) {
+// that has its replica of the shard. A node with a damaged disk has no electable replica at all.
+bool KeepsReplica(ShardId id, const NodeEntry& node, const ClusterState& newer) {
   const NodeEntry* next = newer.FindNode(node.name);
   return next != nullptr && next->boot != node.boot && !node.storage.IsZero() &&
          next->storage == node.storage && newer.IsDurable(id) &&
-         HasElectableCopy(newer, next->boot);
+         HasElectableReplica(newer, next->boot);
 }
 
-// Returns shard `id` as the map `older` has it, but with its copies named as in the map `newer`, so
-// that the two can be compared. A map names each copy by its node's boot number, which changes at
-// each restart. So a copy that survived a restart has a new name in `newer` (P3.18).
+// Returns shard `id` as the map `older` has it, but with its replicas named as in the map `newer`,
+// so that the two can be compared. A map names each replica by its node's boot number, which
+// changes at each restart. So a replica that survived a restart has a new name in `newer` (P3.18).
 ShardEntry AsNamed(ShardId id, const ClusterState& older, const ClusterState& newer) {
   ShardEntry shard = older.shards[id];
-  for (CopySet* set : {&shard.isr, &shard.elr}) {
-    for (CopyId& copy : *set) {
-      const NodeEntry* node = older.FindBoot(copy);
-      if (node != nullptr && KeepsCopy(id, *node, newer)) copy = newer.FindNode(node->name)->boot;
+  for (ReplicaSet* set : {&shard.isr, &shard.elr}) {
+    for (ReplicaId& replica : *set) {
+      const NodeEntry* node = older.FindBoot(replica);
+      if (node != nullptr && KeepsReplica(id, *node, newer))
+        replica = newer.FindNode(node->name)->boot;
     }
     std::sort(set->begin(), set->end());
   }
@@ -147,9 +148,9 @@ ShardEntry AsNamed(ShardId id, const ClusterState& older, const ClusterState& ne
 // Skips most checks if the shard's sets changed more than once between the two maps.
 void Invariants::CompareSets(ShardId id, const ClusterState& older, const ClusterState& newer) {
   const auto wrong = [&](const char* what) {
-    const auto set = [](const CopySet& copies) { return absl::StrJoin(copies, ","); };
+    const auto set = [](const ReplicaSet& replicas) { return absl::StrJoin(replicas, ","); };
     const ShardEntry &a = older.shards[id], &b = newer.shards[id];
-    problem_("copy sets",
+    problem_("replica sets",
              absl::StrCat("shard ", id, ", map ", older.version, " to ", newer.version, ": ", what,
                           "; isr {", set(a.isr), "} elr {", set(a.elr), "} learners {",
                           set(a.learners), "} to isr {", set(b.isr), "} elr {", set(b.elr),
@@ -162,47 +163,49 @@ void Invariants::CompareSets(ShardId id, const ClusterState& older, const Cluste
   if (after.primary != 0 && enough && !after.elr.empty())
     wrong("the elr is not empty, although the isr is large enough");
   if (after.isr_version > before.isr_version + 1) return;
-  for (CopyId copy : before.isr) {
-    if (enough || Contains(after.isr, copy) || Contains(after.elr, copy)) continue;
-    const NodeEntry* node = newer.FindBoot(copy);
+  for (ReplicaId replica : before.isr) {
+    if (enough || Contains(after.isr, replica) || Contains(after.elr, replica)) continue;
+    const NodeEntry* node = newer.FindBoot(replica);
     if (node != nullptr && node->state != NodeState::kLeft) {
-      wrong("a copy that left an isr which is too small is not in the elr");
+      wrong("a replica that left an isr which is too small is not in the elr");
     }
   }
-  for (CopyId copy : after.isr) {
-    if (Contains(before.isr, copy) || Contains(before.elr, copy) || Contains(before.learners, copy))
+  for (ReplicaId replica : after.isr) {
+    if (Contains(before.isr, replica) || Contains(before.elr, replica) ||
+        Contains(before.learners, replica))
       continue;
-    wrong("a copy that joined the isr was not a learner before");
+    wrong("a replica that joined the isr was not a learner before");
   }
-  for (CopyId copy : after.isr) {
-    const NodeEntry* node = newer.FindBoot(copy);
-    // A copy must not join the ISR (the in-sync copies) while its node is excluded. Copies
-    // that were already in the ISR or the ELR (further copies that can become primary) are exempt:
-    // they may become primary even on an excluded node, if the shard has no other copy (P3.11).
-    if (Contains(before.isr, copy) || Contains(before.elr, copy)) continue;
-    if (node != nullptr && node->state != NodeState::kExcluded) continue;
-    wrong("a copy that joined the isr is on a node that is not up");
+  for (ReplicaId replica : after.isr) {
+    const NodeEntry* node = newer.FindBoot(replica);
+    // A replica must not join the ISR (the in-sync replicas) while its node is marked down.
+    // Replicas that were already in the ISR or the ELR (further replicas that can become primary)
+    // are exempt: they may become primary even on a node that is down, if the shard has no other
+    // replica (P3.11).
+    if (Contains(before.isr, replica) || Contains(before.elr, replica)) continue;
+    if (node != nullptr && node->state != NodeState::kDown) continue;
+    wrong("a replica that joined the isr is on a node that is not up");
   }
 }
 
-// Checks a shard that the map declares LOST: the processes that had its last copies must have
-// ended. If a copy was on disk, its storage or its redo log must be gone, too.
+// Checks a shard that the map declares LOST: the processes that had its last replicas must have
+// ended. If a replica was on disk, its storage or its redo log must be gone, too.
 void Invariants::CheckLoss(ShardId id, const ClusterState& older, const ClusterState& newer) {
   lost_ = true;
   for (const auto* set : {&older.shards[id].isr, &older.shards[id].elr}) {
-    for (CopyId copy : *set) {
-      const NodeEntry* node = older.FindBoot(copy);
+    for (ReplicaId replica : *set) {
+      const NodeEntry* node = older.FindBoot(replica);
       if (node == nullptr) continue;
-      if (KeepsCopy(id, *node, newer)) {
-        problem_("lost copies",
+      if (KeepsReplica(id, *node, newer)) {
+        problem_("lost replicas",
                  absl::StrCat("shard ", id, " is lost after map ", older.version, ", but ",
-                              node->name, " still has the storage with its copy"));
+                              node->name, " still has the storage with its replica"));
       }
       if (!cluster_.has(node->name)) continue;
-      if (cluster_.node(node->name).membership().boot() != copy) continue;
-      problem_("lost copies",
+      if (cluster_.node(node->name).membership().boot() != replica) continue;
+      problem_("lost replicas",
                absl::StrCat("shard ", id, " is lost after map ", older.version,
-                            ", but the process with its copy on ", node->name, " still runs"));
+                            ", but the process with its replica on ", node->name, " still runs"));
     }
   }
 }

@@ -5,16 +5,17 @@
 //   cluster.OnStep([&] { invariants.Step(); });
 //
 // - All nodes see the same history of the cluster map: if two nodes have the same version of the
-//   map, the contents are equal. The numbers in the map (boots, generations, epochs and
-//   isr_versions) never decrease from one version to the next. Each of these numbers keeps its
+//   map, the contents are equal. The numbers in the map (boots, readmissions, generations, epochs
+//   and isr_versions) never decrease from one version to the next. Each of these numbers keeps its
 //   meaning: for example, an epoch of a shard has only one primary.
-// - If an in-sync set has fewer than min_isr copies, each copy that left the set is in the ELR, the
-//   list of further copies that can become primary. A copy that joins an in-sync set was a learner
-//   before: a copy that is catching up.
+// - If an in-sync set has fewer than min_isr replicas, each replica that left the set is in the
+// ELR, the
+//   list of further replicas that can become primary. A replica that joins an in-sync set was a
+//   learner before: a replica that is catching up.
 // - A node never goes back to an older cluster map.
-// - voter_invariants.h lists what must hold for voters, and copy_invariants.h what must hold for
-//   the copies of shards.
-// - After all faults have ended, every shard answers calls and has all its copies: see Healed().
+// - voter_invariants.h lists what must hold for voters, and replica_invariants.h what must hold for
+//   the replicas of shards.
+// - After all faults have ended, every shard answers calls and has all its replicas: see Healed().
 //
 // Threads: use Invariants only on the cluster's thread. Invariants only reads the state of nodes
 // through accessors, so the checks do not change the run.
@@ -26,32 +27,32 @@
 #include <utility>
 
 #include "troupe/sim/cluster.h"
-#include "troupe/storm/copy_invariants.h"
 #include "troupe/storm/ledger.h"
+#include "troupe/storm/replica_invariants.h"
 #include "troupe/storm/voter_invariants.h"
 
 namespace troupe::sim {
 
 class Invariants {
  public:
-  // `ledgers` are test actors (ledger.h). The checks compare their copies with the answers that
+  // `ledgers` are test actors (ledger.h). The checks compare their replicas with the answers that
   // clients got. If `ledgers` is null, there is no such comparison. `cluster` and `ledgers` must
   // outlive this object.
   Invariants(Cluster& cluster, Ledgers* ledgers, Problem problem)
       : cluster_(cluster),
         problem_(std::move(problem)),
         voters_(cluster, problem_),
-        copies_(cluster, ledgers, problem_) {}
+        replicas_(cluster, ledgers, problem_) {}
 
   void Step();
-  // Compares all copies with the answers that clients got, even if nothing has changed.
+  // Compares all replicas with the answers that clients got, even if nothing has changed.
   void CheckCopies() {
-    if (!maps_.empty()) copies_.CompareAll(*maps_.rbegin()->second);
+    if (!maps_.empty()) replicas_.CompareAll(*maps_.rbegin()->second);
   }
-  // Returns true if any shard has lost its last copies. Then changes are lost for which clients got
-  // answers, and the cluster map shows the shard as LOST.
+  // Returns true if any shard has lost its last replicas. Then changes are lost for which clients
+  // got answers, and the cluster map shows the shard as LOST.
   bool lost() const { return lost_; }
-  // Waits until all nodes are ready and every shard has all its copies. If that takes longer than
+  // Waits until all nodes are ready and every shard has all its replicas. If that takes longer than
   // `limit`, reports a problem and returns false.
   bool Healed(absl::Duration limit);
 
@@ -69,7 +70,7 @@ class Invariants {
   std::map<uint64_t, SharedMap> maps_;
   std::map<std::pair<std::string, Boot>, SharedMap> seen_;  // The newest map of each node process.
   VoterInvariants voters_;
-  CopyInvariants copies_;
+  ReplicaInvariants replicas_;
 };
 
 }  // namespace troupe::sim

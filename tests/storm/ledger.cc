@@ -351,7 +351,7 @@ void Ledgers::Fact(const std::string& what, const std::string& key, uint64_t len
                                            " than were shown before"));
 }
 
-// ---- Checks of copies
+// ---- Checks of replicas
 
 void Ledgers::CheckState(const std::string& who, const std::string& key, const std::string* state) {
   const Book& book = books_[key];
@@ -368,8 +368,9 @@ void Ledgers::CheckState(const std::string& who, const std::string& key, const s
     }
   }
   if (entries.size() < book.newest) {
-    bed_.problem("copies", absl::StrCat(who, " could be elected and has ", entries.size(),
-                                        " entries of ", key, "; ", book.newest, " were answered"));
+    bed_.problem("replicas",
+                 absl::StrCat(who, " could be elected and has ", entries.size(), " entries of ",
+                              key, "; ", book.newest, " were answered"));
     return;
   }
   auto sorted = entries;
@@ -381,7 +382,8 @@ void Ledgers::CheckState(const std::string& who, const std::string& key, const s
   for (size_t i = 0; i < book.newest; ++i) hash = ExtendHash(hash, entries[i]);
   const auto fact = book.hashes.find(book.newest);
   if (fact != book.hashes.end() && fact->second != hash) {
-    bed_.problem("copies", absl::StrCat(who, " could be elected and has another history of ", key));
+    bed_.problem("replicas",
+                 absl::StrCat(who, " could be elected and has another history of ", key));
   }
 }
 

@@ -5,8 +5,8 @@
 // answers of a ledger must fit into one history. So answers with equal lengths have equal hashes.
 // An answer contains all entries that were confirmed before the call began. No entry is in the
 // ledger twice, and entries of failed calls are not in it. Together, these checks show that the
-// ledger is linearizable. The class Invariants also compares the answers with the copies that could
-// become primary.
+// ledger is linearizable. The class Invariants also compares the answers with the replicas that
+// could become primary.
 #pragma once
 
 #include <cstdint>
@@ -39,7 +39,7 @@ struct LedgerOptions {
   size_t entries_max = 120;  // Maximum length of a ledger, because calls to long ledgers are slow.
   std::vector<std::string> clients = {"client1", "client2", "client3"};
   // The name of a client that only reads. It detects stale reads at a primary that is cut off from
-  // its backups. Other clients cannot: their writes hang at such a primary, and their reads wait
+  // its followers. Other clients cannot: their writes hang at such a primary, and their reads wait
   // behind their writes.
   std::string reader = "reader";
   // Average pause between two calls of one client loop.
@@ -81,10 +81,10 @@ class Ledgers final : public Workload {
   // Makes `count` calls that make one ledger call another.
   void Relays(int count);
 
-  // Checks the state of a ledger that one copy of its shard has stored. `state` is null if the copy
-  // has no state of the ledger.
+  // Checks the state of a ledger that one replica of its shard has stored. `state` is null if the
+  // replica has no state of the ledger.
   void CheckState(const std::string& who, const std::string& key, const std::string* state);
-  // The class Invariants compares these with the copies whenever answered() has risen.
+  // The class Invariants compares these with the replicas whenever answered() has risen.
   const std::map<std::string, Book>& books() const { return books_; }
   static ActorId IdOf(const std::string& key) { return {capnp::typeId<Ledger>(), key}; }
 

@@ -109,9 +109,9 @@ Liveness::Names Liveness::FaultsOf(const std::string& node) {
 }
 
 // Returns true if messages from one node surely reach the other now. Returns false for a while
-// after a cut has ended, because a connection may stay silent for as long as the cut lasted, until
-// TCP retransmits or a new connection replaces it. Also returns false for a while after the link
-// was slow, because earlier messages may still delay later ones.
+// after a partition has ended, because a connection may stay silent for as long as the partition
+// lasted, until TCP retransmits or a new connection replaces it. Also returns false for a while
+// after the link was slow, because earlier messages may still delay later ones.
 bool Liveness::Reach(const std::string& from, const std::string& to) {
   const auto route = cluster_.world().Route(from, to);
   const absl::Time now = cluster_.world().Now();
@@ -147,7 +147,8 @@ void Liveness::LookAtPairs(absl::Time now) {
       const bool there = Reach(a, b);
       const bool back = Reach(b, a);
       const bool together = faults_[a].empty() && faults_[b].empty() && there && back;
-      // A cut is a new fault even for a node with a bad disk, which may have served until now.
+      // A partition is a new fault even for a node with a bad disk, which may have served until
+      // now.
       const bool cut = (went_there && !there) || (went_back && !back);
       const bool parted = since != absl::InfiniteFuture() && !together;
       if (cut || parted) {
@@ -191,10 +192,10 @@ std::vector<Liveness::Names> Liveness::Majorities(const ClusterState& map, absl:
 
 bool Liveness::CanServe(const ShardEntry& shard, const ClusterState& map, const Names& majority) {
   if (shard.state == ShardState::kLost) return false;
-  const auto there = [&](CopyId copy) {
-    const NodeEntry* node = map.FindBoot(copy);
+  const auto there = [&](ReplicaId holder) {
+    const NodeEntry* node = map.FindBoot(holder);
     return node != nullptr && majority.contains(node->name) &&
-           cluster_.node(node->name).membership().boot() == copy;
+           cluster_.node(node->name).membership().boot() == holder;
   };
   const auto first = std::ranges::find_if(shard.isr, there);
   if (first == shard.isr.end()) return false;
@@ -203,7 +204,7 @@ bool Liveness::CanServe(const ShardEntry& shard, const ClusterState& map, const 
   if (std::ranges::count_if(shard.isr, there) + std::ranges::count_if(shard.elr, there) > 1) {
     return true;
   }
-  // A copy that was read from a disk needs a second one (P3.27).
+  // A replica that was read from a disk needs a second one (P3.27).
   bool unchecked = false;
   cluster_.node(map.FindBoot(*first)->name).ForEachReplica([&](const ShardReplica& replica) {
     unchecked |= replica.shard() == id && replica.unchecked();
@@ -251,9 +252,9 @@ std::string Liveness::DescribeNodes() {
 }
 
 std::string Liveness::DescribeShard(const ShardEntry& shard, const ClusterState& map) {
-  const auto names = [&](const std::vector<CopyId>& copies) {
-    return absl::StrJoin(copies, ",", [&](std::string* out, CopyId copy) {
-      const NodeEntry* node = map.FindBoot(copy);
+  const auto names = [&](const std::vector<ReplicaId>& replicas) {
+    return absl::StrJoin(replicas, ",", [&](std::string* out, ReplicaId holder) {
+      const NodeEntry* node = map.FindBoot(holder);
       absl::StrAppend(out, node == nullptr ? "?" : node->name);
     });
   };
@@ -264,16 +265,16 @@ std::string Liveness::DescribeShard(const ShardEntry& shard, const ClusterState&
 }
 
 // Returns the last time at which a fault (a cut link, a stopped node or a bad disk) struck a voter,
-// or a node whose copy of the shard could be primary.
+// or a node whose replica of the shard could be primary.
 absl::Time Liveness::LastStruck(const ShardEntry& shard, const ClusterState& map) const {
   absl::Time last = absl::InfinitePast();
   const auto look = [&](const std::string& node) {
     const auto at = struck_.find(node);
     if (at != struck_.end()) last = std::max(last, at->second);
   };
-  for (const auto* copies : {&shard.isr, &shard.elr}) {
-    for (CopyId copy : *copies) {
-      if (const NodeEntry* node = map.FindBoot(copy)) look(node->name);
+  for (const auto* replicas : {&shard.isr, &shard.elr}) {
+    for (ReplicaId holder : *replicas) {
+      if (const NodeEntry* node = map.FindBoot(holder)) look(node->name);
     }
   }
   for (const VoterId& voter : map.voters) look(voter.node);

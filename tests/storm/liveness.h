@@ -4,10 +4,10 @@
 // A client that reaches every node calls an actor of each shard all the time. Liveness reports a
 // problem when:
 // - a shard answers no call for the time kSilence, although a majority of the nodes could do so:
-//   these nodes had working disks and reached each other, and one of them had an in-sync copy
-//   (and another one an electable copy, if the first was just read from its disk). Where faults
-//   overlap, the limit is kSilenceInOverlap instead. When a fault strikes a copy of the shard or a
-//   voter, the time begins anew. But after the time kSilenceInAll without an answer, Liveness
+//   these nodes had working disks and reached each other, and one of them had an in-sync replica
+//   (and another one an electable replica, if the first was just read from its disk). Where faults
+//   overlap, the limit is kSilenceInOverlap instead. When a fault strikes a replica of the shard or
+//   a voter, the time begins again. But after the time kSilenceInAll without an answer, Liveness
 //   always reports a problem;
 // - `troupe status` says that all is well during such an outage of a shard.
 //
@@ -40,7 +40,7 @@ class Liveness final : public Workload {
   static constexpr absl::Duration kSilenceInOverlap = absl::Seconds(5);
   static constexpr absl::Duration kSilenceInAll = absl::Seconds(6);
   // A fault overlaps with one that has struck at most this long before. For so long, nodes remember
-  // a fault: they give a peer that was slow more time, and readmit one that was excluded later.
+  // a fault: they give a peer that was slow more time, and readmit one that was marked down later.
   static constexpr absl::Duration kOverlap = absl::Minutes(1);
 
   // Adds a client on its own machine to the cluster. The nodes must already have a cluster map.

@@ -1,5 +1,5 @@
 // troupe-sim: runs the simulator with many seeds. For each seed that fails, prints the problems and
-// the command that repeats the run.
+// the command that reproduces the run.
 //
 // Several processes, called jobs, run the seeds. If a job crashes or hangs, only the seed that the
 // job was running fails.
@@ -40,7 +40,7 @@ struct Arguments {
   RunOptions run;
   size_t jobs = 1;
   bool json = false, hash = false, trace = false, quiet = false;
-  std::string replay;  // The flags that are needed to repeat the run of a single seed.
+  std::string replay;  // The flags that are needed to reproduce the run of a single seed.
 };
 
 std::string Help(const Flags& flags) {
@@ -99,7 +99,7 @@ Flags::Parse OneOf(Choice& chosen, std::map<std::string, Choice> words) {
 Flags FlagsFor(Arguments& to) {
   Flags flags;
   // Adds a flag that affects how a seed runs. Its value is also appended to `to.replay`, the
-  // arguments that are printed for repeating a failed seed.
+  // arguments that are printed for reproducing a failed seed.
   auto add = [&flags, &to](Flags::Flag flag, const Flags::Parse& parse) {
     flags.Add(flag, [&to, parse, name = flag.name](const std::string& value) {
       absl::StrAppend(&to.replay, " --", name, " ", value);
@@ -122,7 +122,7 @@ Flags FlagsFor(Arguments& to) {
   add({"nemesis", "LIST", "by seed: each with p = 0.5",
        "kinds of faults, separated by commas, or all, or none", "The kinds of faults."},
       [&to](const std::string& value) { return ParseNemeses(value, to.run); });
-  add({"budget", "WORD", "by seed", "within or beyond", "Whether all copies of a shard may die."},
+  add({"budget", "WORD", "by seed", "within or beyond", "Whether all replicas of a shard may die."},
       OneOf(to.run.budget, {{"within", BudgetChoice::kWithin}, {"beyond", BudgetChoice::kBeyond}}));
   add({"prefix", "NAME", "", "a prefix from the list below, or none",
        "Runs the directed trials that begin with it. By default every second seed is a directed "

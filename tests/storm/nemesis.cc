@@ -18,7 +18,7 @@ namespace {
 constexpr absl::Duration kQuick = absl::Milliseconds(100);
 constexpr size_t kNemesisNodesMax = 9;
 // A node leaves the cluster only while more than kNodesMin nodes run. With fewer than kNodesMin
-// nodes, the cluster would lower min_isr: shards would answer calls with fewer in-sync copies.
+// nodes, the cluster would lower min_isr: shards would answer calls with fewer in-sync replicas.
 constexpr size_t kNodesMin = 3;
 
 using Names = std::vector<std::string>;
@@ -140,14 +140,14 @@ Nemesis::End PauseOne(Arena& arena, SimPause what) {
 }
 
 Nemesis::End PauseProcess(Arena& arena) { return PauseOne(arena, SimPause::kProcess); }
-Nemesis::End PauseComputer(Arena& arena) { return PauseOne(arena, SimPause::kComputer); }
+Nemesis::End PauseMachine(Arena& arena) { return PauseOne(arena, SimPause::kMachine); }
 
 // ---- Partitions
 
 using Pairs = std::vector<std::pair<std::string, std::string>>;
 
 Nemesis::End CutPairs(Arena& arena, Pairs pairs) {
-  for (const auto& [a, b] : pairs) arena.cluster.Cut(a, b);
+  for (const auto& [a, b] : pairs) arena.cluster.Partition(a, b);
   return [&arena, pairs] {
     for (const auto& [a, b] : pairs) arena.cluster.world().Heal(a, b);
   };
@@ -180,9 +180,9 @@ Nemesis::End OneWay(Arena& arena) {
   Names to = arena.random.Chance(0.5) ? Names{names[1]} : Names(names.begin() + 1, names.end());
   for (const auto& other : to) {
     if (arena.random.Chance(0.5)) {
-      arena.cluster.world().CutOneWay(names[0], other);
+      arena.cluster.world().PartitionOneWay(names[0], other);
     } else {
-      arena.cluster.world().CutOneWay(other, names[0]);
+      arena.cluster.world().PartitionOneWay(other, names[0]);
     }
   }
   return [&arena, from = names[0], to] {
@@ -190,7 +190,7 @@ Nemesis::End OneWay(Arena& arena) {
   };
 }
 
-// Cuts the network into two halves that are connected only by one node, which reaches both.
+// Partitions the network into two halves that are connected only by one node, which reaches both.
 Nemesis::End Bridge(Arena& arena) {
   auto names = Shuffled(arena);
   const size_t half = (names.size() - 1) / 2;
@@ -392,7 +392,7 @@ Nemesis::End AllDisksFull(Arena& arena) {
     }
   };
 }
-// Fills the memory of one node, or of all, as happens when they have equal copies. Stays below
+// Fills the memory of one node, or of all, as happens when they have equal replicas. Stays below
 // MemoryLevel::kExhausted, where a node answers no ordinary call that changes an actor.
 Nemesis::End MemoryFull(Arena& arena) {
   constexpr uint64_t kLimit = uint64_t{1} << 30;
@@ -471,7 +471,7 @@ Nemesis::End SetBack(Arena& arena) {
   return {};
 }
 
-// The node keeps its vote, but none of its copies.
+// The node keeps its vote, but none of its replicas.
 Nemesis::End Damage(Arena& arena) {
   const auto name = arena.Victim(SimDiskAfter::kErase);
   if (name.empty() || arena.cluster.options().diskless.contains(name)) return {};
@@ -493,7 +493,7 @@ Nemesis::End DisksLow(Arena& arena) {
 
 // ---- What operators do
 
-Nemesis::End Join(Arena& arena) {
+Nemesis::End JoinNode(Arena& arena) {
   if (arena.cluster.names().size() >= kNemesisNodesMax) return {};
   arena.cluster.Add(absl::StrCat("joined", ++arena.joined));
   return {};
@@ -550,7 +550,7 @@ Nemesis::End StopAndReturn(Arena& arena) {
 }
 
 // Kills a node, with or without its disk, or cuts it off. Calls `forget` when the cluster has
-// excluded the node, and waits until it is forgotten. The end of the fault lets the node return.
+// marked the node down, and waits until it is forgotten. The end of the fault lets the node return.
 Nemesis::End SeemGone(Arena& arena, const std::function<void(const std::string&)>& forget) {
   const auto disk = arena.random.Chance(0.7) ? SimDiskAfter::kKeep : SimDiskAfter::kErase;
   const auto name = arena.Victim(disk);
@@ -569,7 +569,7 @@ Nemesis::End SeemGone(Arena& arena, const std::function<void(const std::string&)
     };
     return arena.cluster.RunUntil(is, limit);
   };
-  if (!becomes(NodeState::kExcluded, absl::Seconds(2))) return end;
+  if (!becomes(NodeState::kDown, absl::Seconds(2))) return end;
   forget(name);
   // A node that was cut off does not reach the nodes that have joined meanwhile.
   for (const auto& other : arena.cluster.names()) {
@@ -581,7 +581,7 @@ Nemesis::End SeemGone(Arena& arena, const std::function<void(const std::string&)
 }
 
 Nemesis::End Replace(Arena& arena) {
-  return SeemGone(arena, [&arena](const std::string&) { Join(arena); });
+  return SeemGone(arena, [&arena](const std::string&) { JoinNode(arena); });
 }
 
 Nemesis::End RemoveByOperator(Arena& arena) {
@@ -621,7 +621,7 @@ Nemesis::End RestartAll(Arena& arena) {
   const Names names = Shuffled(arena);
   if (names.empty()) return {};
   const bool in_order = arena.random.Chance(0.5), apart = arena.random.Chance(0.5);
-  Names stopped;  // Their computers are then switched off.
+  Names stopped;  // Their machines are then switched off.
   for (const auto& name : names) {
     if (apart) cluster.Run(arena.Within(absl::Milliseconds(500)));
     if (!cluster.has(name)) continue;
@@ -656,17 +656,17 @@ const std::vector<Nemesis>& AllNemeses() {
   static const std::vector<Nemesis> all = {
       {"kill", "a process dies and comes back with its disk", KillKeep},
       {"kill-erase", "a process dies and comes back without its disk", KillErase},
-      {"power", "a computer loses power: nobody is told", PowerLoss},
+      {"power", "a machine loses power: nobody is told", PowerLoss},
       {"fast-restart", "a process comes back before anyone notices", FastRestart},
       {"kill-many", "several processes die at once", KillMany},
-      {"pause", "a process stands still, its kernel goes on", PauseProcess},
-      {"freeze", "a computer stands still", PauseComputer},
+      {"pause", "a process is paused, its kernel goes on", PauseProcess},
+      {"freeze", "a machine is paused", PauseMachine},
       {"split", "the network falls into two parts", Split},
       {"one-way", "packets from one to another are lost, not those back", OneWay},
       {"bridge", "two parts that one node connects", Bridge},
       {"ring", "each node reaches only its neighbours", Ring},
-      {"cut-client", "one client reaches nobody", CutClient},
-      {"cut-primary", "a primary reaches its clients and no other node", CutPrimary},
+      {"isolate-client", "one client reaches nobody", CutClient},
+      {"isolate-primary", "a primary reaches its clients and no other node", CutPrimary},
       {"clog", "all links of a node are slow", Clog},
       {"swizzle", "links clog one by one and clear in another order", Swizzle},
       {"loss", "packets are lost", Loss},
@@ -679,7 +679,7 @@ const std::vector<Nemesis>& AllNemeses() {
       {"disk-full", "a disk is full", DiskFull},
       {"disk-stall", "a disk makes no progress", DiskStall},
       {"torn-write", "a crash may leave half of a record", TornWrite},
-      {"join", "a new node joins", Join},
+      {"join", "a new node joins", JoinNode},
       {"wrong-address", "new nodes join that nobody can dial, until that is corrected",
        WrongAddress},
       {"leave", "a node leaves in order, for good", LeaveForGood},

@@ -2,7 +2,7 @@
 // faults need to know about the cluster, and what they have done to it so far.
 //
 // Nemesis::begin() strikes random nodes and returns a function that ends the fault. Some faults end
-// at once. With FaultBudget::kWithin, each shard always keeps an in-sync copy, and a majority of
+// at once. With FaultBudget::kWithin, each shard always keeps an in-sync replica, and a majority of
 // the voters (the nodes that decide on the cluster map) always remains, even if other nodes are
 // already lost or down. With kBeyond, faults may destroy shards, but still spare a majority of the
 // voters and their disks.
@@ -50,7 +50,7 @@ struct Arena {
   std::set<VoterId> gone = {};            // Voters whose memory and disk are lost.
   // For each node, the voter id that the node had when its process last ended.
   std::map<std::string, VoterId> last_voters = {};
-  // Nodes that lost memory and disk, and have not registered since.
+  // Nodes that lost memory and disk, and have not joined since.
   std::set<std::string> erased = {};
   std::set<std::string> set_back = {};  // See IsSetBack().
   int joined = 0;
@@ -70,7 +70,7 @@ struct Arena {
   // Returns true if all nodes may end at once, because every disk keeps its data.
   bool MayLoseAll();
   void NoteLoss(const std::string& name, SimDiskAfter disk);  // Call it before the node ends.
-  // Returns true if the node's disk was set back, and its copies may still lack changes.
+  // Returns true if the node's disk was set back, and its replicas may still lack changes.
   bool IsSetBack(const std::string& name);
   void Kill(const std::string& name, SimDiskAfter disk);
   void Leave(const std::string& name);
@@ -84,7 +84,7 @@ struct Arena {
   SharedMap Map();  // The newest map ever seen, or null.
 
  private:
-  bool Registered(const std::string& name, const ClusterState& map) const;
+  bool HasJoined(const std::string& name, const ClusterState& map) const;
   bool KeepsDisk(const std::string& name, SimDiskAfter disk) const;
 };
 

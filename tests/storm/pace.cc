@@ -7,7 +7,7 @@
 namespace troupe::sim {
 namespace {
 
-// The factor by which computing is slower than on an idle computer. With 1, the event loop has a
+// The factor by which computing is slower than on an idle machine. With 1, the event loop has a
 // processor core of its own. With 30, it shares the core with many other programs.
 constexpr double kSlowness[] = {1, 3, 10, 30};
 constexpr size_t kWindows[] = {16 << 10, 64 << 10, 256 << 10};

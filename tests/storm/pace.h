@@ -1,5 +1,5 @@
 // Pace: the seed decides whether computing takes virtual time in a run, and how much. If it takes
-// much time, the simulated computers seem to be busy with other programs.
+// much time, the simulated machines seem to be busy with other programs.
 #pragma once
 
 #include <cstdint>

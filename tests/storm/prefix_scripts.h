@@ -8,7 +8,7 @@
 namespace troupe::sim {
 
 inline constexpr auto kMoment = absl::Milliseconds(40);
-// The longest time that the cluster needs to exclude a dead node.
+// The longest time that the cluster needs to mark a dead node down.
 inline constexpr auto kDetection = absl::Seconds(6);
 
 // ---- Defined in prefixes_epochs.cc
@@ -19,8 +19,8 @@ void SlowHandoff(Stage& s);
 void Handoff(Stage& s);
 void WrongVerdicts(Stage& s);
 
-// ---- Defined in prefixes_copies.cc
-void LastCopy(Stage& s);
+// ---- Defined in prefixes_replicas.cc
+void LastReplica(Stage& s);
 void TornStreams(Stage& s);
 void LearnerNear(Stage& s);
 void BatchesAhead(Stage& s);

@@ -9,7 +9,7 @@ const std::vector<Prefix>& AllPrefixes() {
       {"isolate", IsolateOnce},
       {"isolate-twice", IsolateTwice},
       {"sleeping-primary", SleepingPrimary},
-      {"last-copy", LastCopy},
+      {"last-replica", LastReplica},
       {"learner-near", LearnerNear},
       {"handoff", Handoff},
       {"slow-handoff", SlowHandoff},

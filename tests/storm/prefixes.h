@@ -40,19 +40,20 @@ struct Stage {
   bool AnotherLeads(const std::string& ledger, const std::string& than) const;
   uint64_t MapVersion() const;                // Version of the newest map, or 0 if there is no map.
   bool Leads(const std::string& name) const;  // True if the node is the primary of any shard.
-  // Returns true if a copy on this node is in the given set of any shard. `set` says which set, for
-  // example &ShardEntry::isr for the in-sync copies.
-  bool IsIn(const std::string& name, CopySet ShardEntry::*set) const;
+  // Returns true if a replica on this node is in the given set of any shard. `set` says which set,
+  // for example &ShardEntry::isr for the in-sync replicas.
+  bool IsIn(const std::string& name, ReplicaSet ShardEntry::*set) const;
   bool IsInSync(const std::string& name) const;
   // Returns a random client, most often the one that only reads (see LedgerOptions).
   std::string AnyClient() {
     return random.Chance(0.6) ? reader : clients[random.Below(clients.size())];
   }
   std::vector<std::string> Others(const std::string& name);
-  // Cuts the network so that `name` and the machines in `with` reach each other and no others.
+  // Partitions the network so that `name` and the machines in `with` reach each other and no
+  // others.
   void CutOff(const std::string& name, const std::vector<std::string>& with);
   // Cuts the node off from all machines except those in `with`. Sometimes first resets the node's
-  // connections and refuses new ones. In this case, the cluster excludes the node at once,
+  // connections and refuses new ones. In this case, the cluster marks the node down at once,
   // while the node's leases are still valid.
   void StrikeOut(const std::string& name, const std::vector<std::string>& with);
   // Cuts all links between the machines in `one` and those in `other`.

@@ -22,7 +22,7 @@ void Rush(Stage& s) {
         }
         break;
       case 2:
-        for (const auto& client : s.clients) s.cluster.world().CutOneWay(primary, client);
+        for (const auto& client : s.clients) s.cluster.world().PartitionOneWay(primary, client);
         s.Run(absl::Milliseconds(50));
         s.Kill(primary, s.AnyDisk());
         break;
@@ -34,7 +34,7 @@ void Rush(Stage& s) {
   }
 }
 
-// A primary runs calls but cannot answer them: either the backups do not get the changes, or the
+// A primary runs calls but cannot answer them: either the followers do not get the changes, or the
 // clients do not get the answers. So the clients send the calls again. Then the primary is killed.
 void Repeats(Stage& s) {
   auto& world = s.cluster.world();
@@ -43,10 +43,10 @@ void Repeats(Stage& s) {
     if (primary.empty()) return;
     const bool mute = s.random.Chance(0.5);
     for (const auto& other : s.Others(primary)) {
-      if (!mute && s.random.Chance(0.8)) world.CutOneWay(primary, other);
+      if (!mute && s.random.Chance(0.8)) world.PartitionOneWay(primary, other);
     }
     if (mute) {
-      for (const auto& client : s.clients) world.CutOneWay(primary, client);
+      for (const auto& client : s.clients) world.PartitionOneWay(primary, client);
     }
     s.ledgers.Everyone();
     s.ledgers.Relays(6);
@@ -78,7 +78,7 @@ void Relays(Stage& s) {
         s.Kill(one, s.AnyDisk());
         break;
       case 1:
-        for (const auto& other : s.Others(one)) world.CutOneWay(one, other);
+        for (const auto& other : s.Others(one)) world.PartitionOneWay(one, other);
         s.Run(absl::Milliseconds(30));
         s.Kill(one, s.AnyDisk());
         break;
@@ -104,7 +104,7 @@ void LateFrames(Stage& s) {
     const std::string ledger = s.AnyLedger();
     const std::string primary = s.LeaderOf(ledger);
     if (primary.empty()) return;
-    for (const auto& client : s.clients) world.CutOneWay(client, primary);
+    for (const auto& client : s.clients) world.PartitionOneWay(client, primary);
     s.ledgers.Everyone();
     s.Run(absl::Milliseconds(50));
     s.StrikeOut(primary, {});

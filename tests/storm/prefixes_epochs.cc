@@ -8,8 +8,8 @@ namespace {
 
 // Tests that a new primary waits for read leases that it never saw. `first` is the old primary,
 // which is cut off but still holds read leases. `second` has replaced it, and waits for these
-// leases to expire. Meanwhile a third node restarts empty and gets an in-sync copy. Then `second`
-// is killed. The third node becomes primary, and must wait for the leases of `first`, too.
+// leases to expire. Meanwhile a third node restarts empty and gets an in-sync replica. Then
+// `second` is killed. The third node becomes primary, and must wait for the leases of `first`, too.
 void LearnInLeaseWait(Stage& s, const std::string& first, const std::string& second) {
   std::string third;
   for (const auto& name : s.Others(second)) {
@@ -24,9 +24,9 @@ void LearnInLeaseWait(Stage& s, const std::string& first, const std::string& sec
   s.Run(absl::Seconds(3));
 }
 
-// Cuts off a primary with valid leases. On its side of the cut, there is a client that continues to
-// read, and sometimes another node. The other nodes elect a new primary. If `twice` is true, a
-// fault soon strikes the new primary as well.
+// Cuts off a primary with valid leases. On its side of the partition, there is a client that
+// continues to read, and sometimes another node. The other nodes elect a new primary. If `twice` is
+// true, a fault soon strikes the new primary as well.
 void Isolate(Stage& s, bool twice) {
   const std::string ledger = s.AnyLedger();
   const std::string primary = s.LeaderOf(ledger);
@@ -74,7 +74,7 @@ void IsolateTwice(Stage& s) { Isolate(s, true); }
 void SleepingPrimary(Stage& s) {
   const std::string primary = s.AnyPrimary();
   if (primary.empty()) return;
-  s.cluster.Pause(primary, s.random.Chance(0.5) ? SimPause::kProcess : SimPause::kComputer);
+  s.cluster.Pause(primary, s.random.Chance(0.5) ? SimPause::kProcess : SimPause::kMachine);
   if (s.random.Chance(0.3)) {
     s.Run(absl::Milliseconds(600));
   } else {
@@ -98,7 +98,7 @@ void SlowHandoff(Stage& s) {
   const auto slow = absl::Milliseconds(10 + 60 * s.random.Unit());
   for (const auto& other : s.Others(primary)) world.SetLink(primary, other, {slow, slow * 1.2});
   const std::string client = s.AnyClient();
-  for (const auto& other : s.Others(primary)) world.Cut(client, other);
+  for (const auto& other : s.Others(primary)) world.Partition(client, other);
   s.Until([&] { return s.Leads(back); }, kDetection * 2);
   // Cuts the old primary off, so that it never learns that the handover has happened and that its
   // leases are void.
@@ -130,7 +130,7 @@ void Handoff(Stage& s) {
       s.CutOff(primary, {s.AnyClient()});
       break;
     case 1:
-      for (const auto& other : s.Others(primary)) s.cluster.world().CutOneWay(other, primary);
+      for (const auto& other : s.Others(primary)) s.cluster.world().PartitionOneWay(other, primary);
       break;
     case 2:
       s.cluster.Pause(primary);
@@ -142,7 +142,7 @@ void Handoff(Stage& s) {
   s.Run(absl::Seconds(2));
 }
 
-// A living node is excluded by mistake and comes back, again and again.
+// A living node is marked down by mistake and comes back, again and again.
 void WrongVerdicts(Stage& s) {
   const std::string victim = s.random.Chance(0.6) ? s.AnyPrimary() : s.Anyone();
   if (victim.empty()) return;

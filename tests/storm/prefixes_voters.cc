@@ -6,7 +6,7 @@
 
 namespace troupe::sim {
 // The set of voters changes, and voters die and come back with their disks, while the network is
-// cut in two.
+// partitioned.
 void Voters(Stage& s) {
   const auto pending = [&] {
     auto map = s.cluster.NewestMap();
@@ -29,7 +29,7 @@ void Voters(Stage& s) {
     const size_t half = 1 + s.random.Below(nodes.size() - 1);
     for (size_t a = 0; a < half; ++a) {
       for (size_t b = half; b < nodes.size(); ++b) {
-        if (s.random.Chance(0.8)) s.cluster.world().Cut(nodes[a], nodes[b]);
+        if (s.random.Chance(0.8)) s.cluster.world().Partition(nodes[a], nodes[b]);
       }
     }
     if (s.random.Chance(0.5)) s.Kill(nodes[0], SimDiskAfter::kKeep);
@@ -69,8 +69,8 @@ void OldCoordinator(Stage& s) {
     const std::string primary = s.AnyPrimary(), coordinator = s.cluster.Coordinator();
     if (primary.empty() || coordinator.empty() || !s.cluster.has(coordinator)) return;
     switch (s.random.Below(3)) {
-      case 0:  // A backup falls silent, so its primary removes it from the ISR.
-        s.cluster.world().CutOneWay(primary, s.Others(primary)[0]);
+      case 0:  // A follower stops responding, so its primary removes it from the ISR.
+        s.cluster.world().PartitionOneWay(primary, s.Others(primary)[0]);
         s.Run(absl::Milliseconds(400));
         break;
       case 1: {  // A node comes back, catches up as a learner, and becomes primary.
@@ -83,7 +83,7 @@ void OldCoordinator(Stage& s) {
         s.Until([&] { return s.MapVersion() > before + steps; }, absl::Seconds(3));
         break;
       }
-      case 2:  // A node is excluded by mistake and comes back.
+      case 2:  // A node is marked down by mistake and comes back.
         s.CutOff(s.Others(coordinator)[0], {});
         s.Run(absl::Seconds(3));
         s.cluster.Heal();
@@ -122,7 +122,7 @@ void Founding(Stage& s) {
     s.Run(absl::Milliseconds(s.random.Chance(0.5) ? 100 : 3000));
     const std::string victim = s.Anyone();
     // Kills the node only while the cluster has not been created yet. Once it exists, this
-    // unchecked kill could destroy more votes or copies than the cluster can survive.
+    // unchecked kill could destroy more votes or replicas than the cluster can survive.
     if (cluster.has(victim) && cluster.NewestMap() == nullptr) {
       cluster.Kill(victim, s.AnyDisk());
     }

@@ -199,7 +199,7 @@ class StormRun final : public SimRun {
     }
   }
 
-  // For the report: notes when a shard first lost its last copy, and the map at that time.
+  // For the report: notes when a shard first lost its last replica, and the map at that time.
   void NoteLost() {
     auto map = cluster_->NewestMap();
     if (!map || map == seen_) return;
@@ -227,11 +227,11 @@ class StormRun final : public SimRun {
     return lost;
   }
 
-  // Starts lost shards again with empty state, as an operator does when all copies are gone.
+  // Starts lost shards again with empty state, as an operator does when all replicas are gone.
   bool Recover(const std::set<ShardId>& lost) {
     result_.lost_shards = lost.size();
     if (result_.budget == FaultBudget::kWithin) {
-      Note("lost copies",
+      Note("lost replicas",
            absl::StrCat(lost.size(), " shards are lost, within the fault budget; ", first_loss_));
     }
     auto& node = cluster_->node(cluster_->names().front());

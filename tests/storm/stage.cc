@@ -47,14 +47,14 @@ void Stage::CutOff(const std::string& name, const std::vector<std::string>& with
   };
   for (const auto& a : all) {
     for (const auto& b : all) {
-      if (inside(a) && !inside(b)) cluster.world().Cut(a, b);
+      if (inside(a) && !inside(b)) cluster.world().Partition(a, b);
     }
   }
 }
 
 void Stage::Part(const std::vector<std::string>& one, const std::vector<std::string>& other) {
   for (const auto& a : one) {
-    for (const auto& b : other) cluster.world().Cut(a, b);
+    for (const auto& b : other) cluster.world().Partition(a, b);
   }
 }
 
@@ -65,13 +65,13 @@ bool Stage::Leads(const std::string& name) const {
                             [&](const ShardEntry& shard) { return shard.primary == boot; });
 }
 
-bool Stage::IsIn(const std::string& name, CopySet ShardEntry::*set) const {
+bool Stage::IsIn(const std::string& name, ReplicaSet ShardEntry::*set) const {
   auto map = cluster.NewestMap();
   const Boot boot = cluster.has(name) ? cluster.node(name).membership().boot() : 0;
   return map && boot != 0 &&
          std::any_of(map->shards.begin(), map->shards.end(), [&](const ShardEntry& shard) {
-           const CopySet& copies = shard.*set;
-           return std::count(copies.begin(), copies.end(), boot) > 0;
+           const ReplicaSet& replicas = shard.*set;
+           return std::count(replicas.begin(), replicas.end(), boot) > 0;
          });
 }
 
@@ -112,21 +112,21 @@ bool Stage::IsWell(const std::string& name) const {
          });
 }
 
-// Returns true if every shard still has a complete copy when this node is lost. A complete copy has
-// the changes of all calls that were answered. If the last complete copy were lost, no protocol
-// could bring these changes back.
+// Returns true if every shard still has a complete replica when this node is lost. A complete
+// replica has the changes of all calls that were answered. If the last complete replica were lost,
+// no protocol could bring these changes back.
 bool Stage::MayLose(const std::string& name) const {
   SharedMap map = cluster.NewestMap();
   if (!map || !cluster.has(name)) return false;
   for (ShardId id = 0; id < map->shards.size(); ++id) {
     const ShardEntry& shard = map->shards[id];
-    const auto remains = [&](CopyId copy) {
-      const NodeEntry* node = map->FindBoot(copy);
-      // If the shard needs only one in-sync copy to answer calls, a copy on a paused or cut-off
-      // node does not count: the shard may continue without this copy, which then lacks the newest
-      // changes.
+    const auto remains = [&](ReplicaId replica) {
+      const NodeEntry* node = map->FindBoot(replica);
+      // If the shard needs only one in-sync replica to answer calls, a replica on a paused or
+      // cut-off node does not count: the shard may continue without this replica, which then lacks
+      // the newest changes.
       return node != nullptr && node->name != name && cluster.has(node->name) &&
-             cluster.node(node->name).membership().boot() == copy &&
+             cluster.node(node->name).membership().boot() == replica &&
              (map->min_isr(id) > 1 || IsWell(node->name));
     };
     if (std::none_of(shard.isr.begin(), shard.isr.end(), remains)) return false;
@@ -207,23 +207,23 @@ void Stage::Strike() {
       Kill(victim, AnyDisk());
       return StartAll();
     case 3:
-      return cluster.Pause(victim, random.Chance(0.7) ? SimPause::kProcess : SimPause::kComputer);
+      return cluster.Pause(victim, random.Chance(0.7) ? SimPause::kProcess : SimPause::kMachine);
     case 4:
       return CutOff(victim, {});
     case 5:
       return CutOff(victim, {AnyClient()});
     case 6:
-      return world.Cut(victim, others[0]);
+      return world.Partition(victim, others[0]);
     case 7:
-      return world.CutOneWay(victim, others[0]);
+      return world.PartitionOneWay(victim, others[0]);
     case 8:
-      return world.CutOneWay(others[0], victim);
+      return world.PartitionOneWay(others[0], victim);
     case 9:
       for (const auto& other : others) world.ResetConnections(victim, other);
       return world.ResetConnections(victim, AnyClient());
     case 10:
       // The victim now reaches the cluster only through others[0].
-      for (size_t i = 1; i < others.size(); ++i) world.Cut(victim, others[i]);
+      for (size_t i = 1; i < others.size(); ++i) world.Partition(victim, others[i]);
       return;
   }
 }

@@ -37,8 +37,8 @@ class Testbed {
   virtual Client& AddClient(const std::string& name) = 0;
   virtual Client& client(const std::string& name) = 0;
   virtual void RemoveClient(const std::string& name) = 0;  // Even while its calls are open.
-  // Adds a computer for several clients. Simulated faults spare it. In a real run, all clients
-  // share one computer.
+  // Adds a machine for several clients. Simulated faults spare it. In a real run, all clients
+  // share one machine.
   virtual Host& AddMachine(const std::string& name) = 0;
   virtual Client& AddClientOn(Host& machine, const std::string& name) = 0;
 

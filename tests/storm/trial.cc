@@ -8,7 +8,7 @@ namespace troupe::sim {
 namespace {
 
 constexpr int kRoundsMax = 4;
-// When the faults have ended, every shard must have all its copies again within this time.
+// When the faults have ended, every shard must have all its replicas again within this time.
 constexpr absl::Duration kHealingLimit = absl::Seconds(90);
 
 ClusterOptions Draw(Random& random) {
@@ -70,7 +70,7 @@ class Trial final : public SimRun {
   }
 
   // Returns true if the trial can end, because a problem was found, or because the faults destroyed
-  // all copies of a shard.
+  // all replicas of a shard.
   bool over() const override { return SimRun::over() || invariants_->lost(); }
 
   bool Found() override {
@@ -114,7 +114,7 @@ class Trial final : public SimRun {
   }
 
   // Causes one to three faults and ends them. Sometimes then waits until every shard has all its
-  // copies again.
+  // replicas again.
   void Round() {
     stage_->Run(absl::Milliseconds(500));
     const uint64_t strikes = 1 + random_.Below(3);

@@ -3,13 +3,13 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "troupe/testing/finder.h"
+#include "troupe/testing/fuzzer.h"
 
 using ::testing::HasSubstr;
 using troupe::Task;
-using troupe::testing::Finder;
+using troupe::testing::Fuzzer;
 using troupe::testing::Harness;
-using troupe::testing::Play;
+using troupe::testing::Scenario;
 
 TEST(CounterTest, Adds) {
   Harness harness;
@@ -22,17 +22,18 @@ TEST(CounterTest, Adds) {
 
 // Makes random calls while nodes die, and prints the smallest run in which something goes wrong.
 TEST(CounterTest, CountsEachCallOnce) {
-  Finder finder;
-  finder.Host<CounterActor>();
-  finder.Do("add", [](Play& play) -> Task<void> {
-    const int64_t by = play.Number(0, 100);
-    co_await play.tally().Add(by, play.Any<Counter>().Add(by));
+  Fuzzer fuzzer;
+  fuzzer.Host<CounterActor>();
+  fuzzer.Do("add", [](Scenario& scenario) -> Task<void> {
+    const int64_t by = scenario.Number(0, 100);
+    co_await scenario.bounds().Add(by, scenario.Any<Counter>().Add(by));
   });
-  finder.Do("read", [](Play& play) -> Task<void> { co_await play.Any<Counter>().Value(); });
-  finder.AtEnd([](Play& play) -> Task<void> {
+  fuzzer.Do("read",
+            [](Scenario& scenario) -> Task<void> { co_await scenario.Any<Counter>().Value(); });
+  fuzzer.AtEnd([](Scenario& scenario) -> Task<void> {
     uint64_t sum = 0;
-    for (auto counter : play.All<Counter>()) sum += co_await counter.Value();
-    EXPECT_TRUE(play.tally().Allows(sum));
+    for (auto counter : scenario.All<Counter>()) sum += co_await counter.Value();
+    EXPECT_TRUE(scenario.bounds().Allows(sum));
   });
-  finder.Run();
+  fuzzer.Run();
 }

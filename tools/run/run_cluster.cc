@@ -22,7 +22,7 @@ constexpr size_t kRunFoundersMax = 16;  // Further nodes join the cluster of the
 // after this many attempts: the kills then probably come from a lack of memory, not from a person
 // or a test.
 constexpr int kRunStartsMax = 10;
-// A lost cluster starts again without the computers that take longer. They may join later.
+// A lost cluster starts again without the machines that take longer. They may join later.
 constexpr absl::Duration kStragglerLimit = absl::Seconds(3);
 
 std::vector<std::string> NamesIn(const RunPlan& plan) {
@@ -104,7 +104,7 @@ void RunCluster::StartNode(size_t index) {
 void RunCluster::OnMessage(size_t index, const KeeperMessage& message) {
   Node& node = nodes_[index];
   if (message.kind == KeeperMessage::kHello && message.field(0) != kKeeperVersion) {
-    node.failure = "its computer has another version of the command troupe";
+    node.failure = "its machine has another version of the command troupe";
     node.link->Close();
   } else if (message.kind == KeeperMessage::kFailed) {
     node.failure = message.field(0);
@@ -273,7 +273,7 @@ Task<TeamOptions> RunCluster::Start() {
     if (last_cause_ == Cause::kOwnFault) co_await Fail(last_death_);
     if (starts == kRunStartsMax) {
       co_await Fail(absl::StrCat("nodes were killed in each of ", starts,
-                                 " starts (has a computer too little memory?)", LastDeath()));
+                                 " starts (has a machine too little memory?)", LastDeath()));
     }
     console_.Say(last_death_ + "; all nodes start again");
   }
@@ -319,7 +319,7 @@ Task<void> RunCluster::FormCluster() {
   client_.emplace(host_, ClientOptions{FounderAddresses(), cluster_name_, "troupe run"});
   client_->OnMapChange([this](const ClusterState&) { OnMap(); });
   const std::string complaint =
-      "listens, but has not joined the cluster (can the computers reach each other by TCP and "
+      "listens, but has not joined the cluster (can the machines reach each other by TCP and "
       "UDP?)";
   const auto has_joined = [this](size_t i) {
     return !nodes_[i].started || (roster_.IsMember(i) && !nodes_[i].pid.empty());
@@ -332,7 +332,7 @@ Task<void> RunCluster::FormCluster() {
   auto joined = AwaitAll(has_joined, complaint);
   co_await joined;
   auto whole = AwaitAll([this](size_t) { return roster_.IsWhole(); },
-                        "is a member, but the cluster has not made all its copies");
+                        "is a member, but the cluster has not made all its replicas");
   co_await whole;
 }
 
@@ -365,15 +365,15 @@ Task<void> RunCluster::GatherFirstKeepers() {
   if (!last_death_.empty()) co_await Fail(last_death_);
 }
 
-// Clears `last_death_` if the computers that answer have slots for all ranks. The number of ranks
+// Clears `last_death_` if the machines that answer have slots for all ranks. The number of ranks
 // never shrinks, because results depend on it.
 void RunCluster::DoWithoutMissingNodes() {
-  std::vector<int> slots(plan_.computers.size());
+  std::vector<int> slots(plan_.machines.size());
   for (size_t i = 0; i < nodes_.size(); ++i) {
-    if (const size_t computer = plan_.computer_of_node[i]; nodes_[i].idle()) {
-      slots[computer] = team_.slots[computer].count;
+    if (const size_t machine = plan_.machine_of_node[i]; nodes_[i].idle()) {
+      slots[machine] = team_.slots[machine].count;
     } else {
-      OnDeath(i, "got no answer from its computer" + WithinStartLimit(options_));
+      OnDeath(i, "got no answer from its machine" + WithinStartLimit(options_));
       roster_.SetAway(i);
     }
   }
@@ -389,7 +389,7 @@ Task<void> RunCluster::GatherSomeKeepers() {
   auto others =
       AwaitAtMost(kStragglerLimit, [this] { return std::ranges::none_of(nodes_, &Node::awaited); });
   co_await others;
-  const std::string failure = "no computer answers any more" + LastDeath();
+  const std::string failure = "no machine answers any more" + LastDeath();
   last_death_.clear();
   for (size_t i = 0; i < nodes_.size(); ++i) {
     if (!nodes_[i].idle()) roster_.SetAway(i);

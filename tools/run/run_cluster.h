@@ -36,8 +36,8 @@ class RunCluster {
 
   // Starts the nodes, and resolves with the team to run when all have joined the cluster. If
   // somebody kills a node meanwhile, all nodes start again. Rejects with FAILED if a needed
-  // computer or a node fails by itself or is too slow. A further call replaces the cluster and
-  // client() by new ones, on the computers that answer.
+  // machine or a node fails by itself or is too slow. A further call replaces the cluster and
+  // client() by new ones, on the machines that answer.
   Task<TeamOptions> Start();
 
   // Passes the signal to the ranks that run now. Only a command gets signals, because the nodes of
@@ -49,7 +49,7 @@ class RunCluster {
   // Call the remaining functions only after Start() has resolved.
   Client& client() { return *client_; }
   const Roster& roster() const { return roster_; }
-  // Call this often. Kills nodes that stand still, and returns why the cluster is lost, if it is.
+  // Call this often. Kills nodes that are paused, and returns why the cluster is lost, if it is.
   // Throws FAILED if the standard input or output has failed.
   std::optional<std::string> Check();
   // Sends SIGKILL to the node with this name. Does nothing, and returns false, if the node is no

@@ -44,7 +44,7 @@ RunSurroundings SurroundingsHere() {
     const size_t equals = variable.find('=');
     here.environment.emplace(variable.substr(0, equals), variable.substr(equals + 1));
   }
-  // Prefers $PWD, which keeps symbolic links: that path is more likely to exist on other computers.
+  // Prefers $PWD, which keeps symbolic links: that path is more likely to exist on other machines.
   if (const char* known = std::getenv("PWD");
       known != nullptr && known[0] == '/' && std::filesystem::equivalent(known, ".", error)) {
     here.directory = known;
@@ -63,7 +63,7 @@ RunCertificates ReadRunCertificates(const std::string& directory) {
 }
 
 // Adds the certificates of the nodes to the plan, if the run needs any. Returns the launcher's own.
-// Keys reach a computer only through the standard input of its keeper, never in a command line.
+// Keys reach a machine only through the standard input of its keeper, never in a command line.
 std::optional<Certificates> AddCertificates(const RunOptions& options, RunPlan& plan) {
   if (options.certs.empty() && (options.insecure || plan.on_loopback)) return std::nullopt;
   const RunCertificates all = options.certs.empty() ? ValueOrThrow(MakeRunCertificates())

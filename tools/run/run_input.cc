@@ -22,7 +22,7 @@ namespace {
 
 // Even if each byte is escaped, a piece fits into the pipe to a keeper, so sending never blocks.
 constexpr size_t kInputPieceBytes = 24 << 10;
-constexpr size_t kKeptInputBytesMax = 64 << 20;  // Harmless even on a shared login computer.
+constexpr size_t kKeptInputBytesMax = 64 << 20;  // Harmless even on a shared login machine.
 constexpr absl::Duration kForegroundLookPause = absl::Milliseconds(200);
 
 // Returns nothing unless the standard input is a file.

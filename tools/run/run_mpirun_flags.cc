@@ -54,7 +54,7 @@ absl::Status NoSuchMpirunFlag(const std::string& flag, const char* advice) {
   return absl::InvalidArgumentError(absl::StrCat(flag, " of mpirun is not supported: ", advice));
 }
 
-// A mapping within a computer is only tuning, but one across computers is not.
+// A mapping within a machine is only tuning, but one across machines is not.
 absl::Status TranslateMapping(const std::string& mapping, std::deque<std::string>& words) {
   const std::vector<std::string> parts = absl::StrSplit(absl::AsciiStrToLower(mapping), ':');
   if (parts[0] == "ppr" && parts.size() > 2 && parts[2] == "node") {

@@ -17,15 +17,15 @@ constexpr int kNodesHereMax = 64;
 constexpr const char* kRunUsage = R"(usage: troupe run [-n RANKS] [FLAG]... PROGRAM [ARGUMENT]...
 
 Runs the ranks of PROGRAM, which is an MPI program, a troupe::Program or any command, with a node
-on each computer. If a rank or a node dies, all ranks go on from their last saved step. The
-computers come from --hosts, --hostfile, or a Slurm allocation. Otherwise three nodes run here.
+on each machine. If a rank or a node dies, all ranks go on from their last saved step. The
+machines come from --hosts, --hostfile, or a Slurm allocation. Otherwise three nodes run here.
 
 )";
 constexpr const char* kRunExitCodes = R"(
 The common flags of mpirun work, too. Those that only tune, such as --bind-to and --mca, are ignored.
 
 The exit code is that of the rank at fault, or of MPI_Abort(). Otherwise: 0 the team has finished;
-1 it has failed or could not start; 2 the command line or the list of computers is not valid.
+1 it has failed or could not start; 2 the command line or the list of machines is not valid.
 )";
 
 bool ReadTime(const std::string& text, absl::Duration& time) {
@@ -36,17 +36,17 @@ void AddTeamFlags(Flags& flags, TeamOptions& team) {
   flags.Add(
       {"ranks", "N", "", absl::StrCat("a number from 1 to ", kRanksMax),
        "The number of ranks. -n is short for it. The default is one rank for each slot. If no "
-       "computers are named, a slot is a core, or a node of a troupe::Program."},
+       "machines are named, a slot is a core, or a node of a troupe::Program."},
       [&team](const std::string& value) {
         return CountWithin(value, 1, kRanksMax) && absl::SimpleAtoi(value, &team.ranks);
       });
   flags.Text("team", "FUNCTION", team.function,
              "The function that the ranks run. The default is the program's first function.");
-  flags.Number("copies", team.copies, {2, 3},
+  flags.Number("replicas", team.replicas, {2, 3},
                "On how many nodes a saved step is stored. With 3, the run has at least five nodes, "
                "and survives two deaths at the same moment.");
   flags.Add({"save-dir", "DIR", "", "a path without a comma",
-             "Also writes saved steps to this directory, which all computers must share. The same "
+             "Also writes saved steps to this directory, which all machines must share. The same "
              "command goes on from there later."},
             [&team](const std::string& value) {
               team.save_dir = value;
@@ -59,22 +59,22 @@ void AddTeamFlags(Flags& flags, TeamOptions& team) {
             [&team](const std::string& value) { return ReadTime(value, team.wait_limit); });
 }
 
-void AddComputerFlags(Flags& flags, RunOptions& options) {
+void AddMachineFlags(Flags& flags, RunOptions& options) {
   flags.Add({"hosts", "HOST:SLOTS,...", "", "",
-             "Starts the nodes on these computers, by ssh. An entry may be USER@HOST. Without "
+             "Starts the nodes on these machines, by ssh. An entry may be USER@HOST. Without "
              ":SLOTS, it has room for one rank. May be repeated."},
             [&options](const std::string& value) {
-              auto computers = ParseComputerList(value, options.computers);
-              if (computers.ok()) options.computers = *computers;
-              return computers.status();
+              auto machines = ParseMachineList(value, options.machines);
+              if (machines.ok()) options.machines = *machines;
+              return machines.status();
             });
   flags.Text("hostfile", "FILE", options.hostfile,
-             "Like --hosts, but reads the computers from lines such as HOST:4 or HOST slots=4.");
-  flags.Number("ppn", options.ranks_per_computer, {0, kRanksMax},
-               "Gives each computer so many slots. With 0, the list of computers decides.");
+             "Like --hosts, but reads the machines from lines such as HOST:4 or HOST slots=4.");
+  flags.Number("ppn", options.ranks_per_machine, {0, kRanksMax},
+               "Gives each machine so many slots. With 0, the list of machines decides.");
   flags.Text("wdir", "DIR", options.directory, "The working directory of the ranks.");
   flags.Add({"nodes-here", "N", "", absl::StrCat("a number from 1 to ", kNodesHereMax),
-             "Starts so many nodes on this computer, even within a Slurm allocation."},
+             "Starts so many nodes on this machine, even within a Slurm allocation."},
             [&options](const std::string& value) {
               return CountWithin(value, 1, kNodesHereMax) &&
                      absl::SimpleAtoi(value, &options.nodes_here);
@@ -86,7 +86,7 @@ void AddComputerFlags(Flags& flags, RunOptions& options) {
 void AddNetworkFlags(Flags& flags, RunOptions& options) {
   flags.Text("certs", "DIR", options.certs,
              "Uses the certificates that `troupe certs DIR` has made. By default, nodes on other "
-             "computers get new certificates for this run.");
+             "machines get new certificates for this run.");
   flags.Switch("insecure", options.insecure,
                "Uses no certificates. That is faster, but everybody in the network can control the "
                "nodes.");
@@ -129,7 +129,7 @@ void AddNodeFlags(Flags& flags, RunOptions& options) {
             });
   flags.Add(
       {"start-limit", "DURATION", absl::FormatDuration(options.start_limit), "a time such as 30s",
-       "How long a computer may take to answer, a node to listen, and the cluster to form."},
+       "How long a machine may take to answer, a node to listen, and the cluster to form."},
       [&options](const std::string& value) { return ReadTime(value, options.start_limit); });
   flags.Add({"silence-limit", "DURATION", absl::FormatDuration(options.silence_limit),
              "a time of at least 3s",
@@ -156,7 +156,7 @@ void AddKillFlags(Flags& flags, std::vector<PlannedKill>& kills) {
 Flags RunFlags(RunOptions& options) {
   Flags flags;
   AddTeamFlags(flags, options.team);
-  AddComputerFlags(flags, options);
+  AddMachineFlags(flags, options);
   AddNetworkFlags(flags, options);
   AddNodeFlags(flags, options);
   AddKillFlags(flags, options.kills);
@@ -180,7 +180,7 @@ absl::Status CheckRunOptions(const RunOptions& options) {
   if (options.program.empty()) {
     return absl::InvalidArgumentError("run: expected a program, as in `troupe run -n 4 ./heat`");
   }
-  if (options.nodes_here != 0 && (!options.computers.empty() || !options.hostfile.empty())) {
+  if (options.nodes_here != 0 && (!options.machines.empty() || !options.hostfile.empty())) {
     return absl::InvalidArgumentError("--nodes-here does not go with --hosts or --hostfile");
   }
   if (options.insecure && !options.certs.empty()) {

@@ -10,7 +10,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "run_computers.h"
+#include "run_machines.h"
 #include "troupe/compute/team.h"
 
 namespace troupe {
@@ -30,11 +30,11 @@ struct RunOptions {
   std::optional<ProgramRole> role;
   // 0 ranks means one for each slot. A rank may well wait for hours while another one computes.
   TeamOptions team = {.ranks = 0, .wait_limit = absl::Hours(24)};
-  RunComputers computers;  // From --hosts.
+  RunMachines machines;  // From --hosts.
   std::string hostfile;
-  int ranks_per_computer = 0;  // If not 0, it replaces the slots of each computer.
-  std::string directory;       // From --wdir.
-  int nodes_here = 0;          // 0 if --nodes-here is not set.
+  int ranks_per_machine = 0;  // If not 0, it replaces the slots of each machine.
+  std::string directory;      // From --wdir.
+  int nodes_here = 0;         // 0 if --nodes-here is not set.
   std::string ssh = "ssh -T -o BatchMode=yes -o ConnectTimeout=5 -o ServerAliveInterval=10";
   std::string certs;
   bool insecure = false;

@@ -24,51 +24,51 @@ std::string VariableOf(const RunSurroundings& here, const std::string& name) {
 }
 
 Starter ChooseStarter(const RunOptions& options, const RunSurroundings& here) {
-  if (!options.computers.empty() || !options.hostfile.empty()) return Starter::kSsh;
+  if (!options.machines.empty() || !options.hostfile.empty()) return Starter::kSsh;
   const bool slurm = options.nodes_here == 0 && !VariableOf(here, "SLURM_JOB_NODELIST").empty();
   return slurm ? Starter::kSrun : Starter::kNone;
 }
 
-absl::StatusOr<RunComputers> ChooseComputers(const RunOptions& options, const RunSurroundings& here,
-                                             Starter starter, size_t nodes_min) {
+absl::StatusOr<RunMachines> ChooseMachines(const RunOptions& options, const RunSurroundings& here,
+                                           Starter starter, size_t nodes_min) {
   if (starter == Starter::kNone) {
     const int slots = options.role == ProgramRole::kRank ? 0 : static_cast<int>(nodes_min);
-    return RunComputers{{"localhost", "", slots}};
+    return RunMachines{{"localhost", "", slots}};
   }
   if (starter == Starter::kSrun) {
-    return ParseSlurmComputers(VariableOf(here, "SLURM_JOB_NODELIST"),
-                               VariableOf(here, "SLURM_TASKS_PER_NODE"));
+    return ParseSlurmMachines(VariableOf(here, "SLURM_JOB_NODELIST"),
+                              VariableOf(here, "SLURM_TASKS_PER_NODE"));
   }
-  if (!options.computers.empty()) return options.computers;
+  if (!options.machines.empty()) return options.machines;
   const auto text = here.read_file(options.hostfile);
   if (!text.ok()) return absl::InvalidArgumentError(text.status().message());
   return ParseHostfile(*text, options.hostfile);
 }
 
-std::string SshDestination(const RunComputer& computer) {
-  const std::string user = computer.user.empty() ? "" : computer.user + "@";
-  if (computer.ssh_port == 0) return user + computer.name;
-  return absl::StrCat("ssh://", user, computer.name, ":", computer.ssh_port);
+std::string SshDestination(const RunMachine& machine) {
+  const std::string user = machine.user.empty() ? "" : machine.user + "@";
+  if (machine.ssh_port == 0) return user + machine.name;
+  return absl::StrCat("ssh://", user, machine.name, ":", machine.ssh_port);
 }
 
 std::vector<std::string> KeeperCommand(const RunOptions& options, const RunSurroundings& here,
-                                       Starter starter, const RunComputer& computer) {
+                                       Starter starter, const RunMachine& machine) {
   const bool own =
-      SshDestination(computer) == "localhost" || SshDestination(computer) == here.host_name;
+      SshDestination(machine) == "localhost" || SshDestination(machine) == here.host_name;
   if (starter == Starter::kNone || (starter == Starter::kSsh && own)) {
     return {here.troupe_path, kKeeperCommand};
   }
-  // If the other computer has no troupe at the same path, it may have one in its PATH.
+  // If the other machine has no troupe at the same path, it may have one in its PATH.
   const std::string script = absl::StrCat("test -x \"$0\" && exec \"$0\" ", kKeeperCommand,
                                           "; exec troupe ", kKeeperCommand);
   if (starter == Starter::kSrun) {
     // Each node is a job step of its own, so that it can start again. With --overlap and --whole,
-    // the steps on a computer share all CPUs that the job has there.
+    // the steps on a machine share all CPUs that the job has there.
     return {"srun",
             "--nodes=1",
             "--ntasks=1",
             "--ntasks-per-node=1",
-            "--nodelist=" + computer.name,
+            "--nodelist=" + machine.name,
             "--no-kill",
             "--kill-on-bad-exit=0",
             "--overlap",
@@ -79,13 +79,13 @@ std::vector<std::string> KeeperCommand(const RunOptions& options, const RunSurro
             script,
             here.troupe_path};
   }
-  // The user's login shell on the computer runs the last argument. That shell may be of any kind,
+  // The user's login shell on the machine runs the last argument. That shell may be of any kind,
   // so the argument does nothing but start sh.
   return {"/bin/sh",
           "-c",
           absl::StrCat(options.ssh, " \"$@\""),
           "sh",
-          SshDestination(computer),
+          SshDestination(machine),
           absl::StrCat("exec /bin/sh -c ", QuoteForShell(script), " ",
                        QuoteForShell(here.troupe_path))};
 }
@@ -129,7 +129,7 @@ std::vector<std::string> SharedDirsFlags(const RunOptions& options, const RunSur
 }
 
 std::vector<std::string> NodeCommand(const RunOptions& options, const RunPlan& plan, size_t node) {
-  const size_t shards = std::max(kRunShardsMin, kRunShardsPerNode * plan.computer_of_node.size());
+  const size_t shards = std::max(kRunShardsMin, kRunShardsPerNode * plan.machine_of_node.size());
   std::vector<std::string> command = {options.program, absl::StrCat("--name=n", node + 1),
                                       absl::StrCat("--shards=", shards), "--workers=1",
                                       "--log-level=" + options.log_level};
@@ -137,9 +137,9 @@ std::vector<std::string> NodeCommand(const RunOptions& options, const RunPlan& p
     command.front() = kRunNodeCommand;
     command.insert(command.begin(), "");
   }
-  // With a zone for each computer, the copies of a shard go to different computers.
-  if (plan.computers.size() > 1)
-    command.push_back(absl::StrCat("--zone=host", plan.computer_of_node[node] + 1));
+  // With a zone for each machine, the replicas of a shard go to different machines.
+  if (plan.machines.size() > 1)
+    command.push_back(absl::StrCat("--zone=host", plan.machine_of_node[node] + 1));
   if (options.insecure) command.push_back("--insecure");
   command.insert(command.end(), options.node_flags.begin(), options.node_flags.end());
   return command;
@@ -149,32 +149,32 @@ std::vector<std::string> NodeCommand(const RunOptions& options, const RunPlan& p
 
 absl::StatusOr<RunPlan> PlanRun(const RunOptions& options, const RunSurroundings& here) {
   const Starter starter = ChooseStarter(options, here);
-  // A run that keeps N copies of its data should survive the death of N - 1 nodes. A majority of
-  // the nodes must remain, so it needs 2N - 1 nodes: three for two copies, and two more for each
-  // further copy.
+  // A run that keeps N replicas of its data should survive the death of N - 1 nodes. A majority of
+  // the nodes must remain, so it needs 2N - 1 nodes: three for two replicas, and two more for each
+  // further replica.
   const size_t nodes_min = options.nodes_here != 0
                                ? static_cast<size_t>(options.nodes_here)
-                               : kRunNodesMin + 2 * static_cast<size_t>(options.team.copies - 2);
-  auto computers = ChooseComputers(options, here, starter, nodes_min);
-  if (!computers.ok()) return computers.status();
-  for (RunComputer& computer : *computers) {
-    if (options.ranks_per_computer != 0) computer.slots = options.ranks_per_computer;
+                               : kRunNodesMin + 2 * static_cast<size_t>(options.team.replicas - 2);
+  auto machines = ChooseMachines(options, here, starter, nodes_min);
+  if (!machines.ok()) return machines.status();
+  for (RunMachine& machine : *machines) {
+    if (options.ranks_per_machine != 0) machine.slots = options.ranks_per_machine;
   }
   const auto variables = VariableOrders(options, here);
   if (!variables.ok()) return variables.status();
   const std::vector<std::string> shared = SharedDirsFlags(options, here);
-  RunPlan plan{*computers,
-               PlaceNodes(computers->size(), nodes_min),
+  RunPlan plan{*machines,
+               PlaceNodes(machines->size(), nodes_min),
                {},
-               std::ranges::all_of(*computers, IsLoopbackComputer)};
-  for (size_t i = 0; i < plan.computer_of_node.size(); ++i) {
-    const RunComputer& computer = plan.computers[plan.computer_of_node[i]];
+               std::ranges::all_of(*machines, IsLoopbackMachine)};
+  for (size_t i = 0; i < plan.machine_of_node.size(); ++i) {
+    const RunMachine& machine = plan.machines[plan.machine_of_node[i]];
     PlannedNode node{
-        absl::StrCat("n", i + 1), starter == Starter::kNone ? "" : " on " + computer.name,
-        KeeperCommand(options, here, starter, computer), *variables, NodeCommand(options, plan, i)};
+        absl::StrCat("n", i + 1), starter == Starter::kNone ? "" : " on " + machine.name,
+        KeeperCommand(options, here, starter, machine), *variables, NodeCommand(options, plan, i)};
     node.command.insert(node.command.end(), shared.begin(), shared.end());
     node.orders.push_back({KeeperMessage::kPrepare,
-                           {plan.on_loopback ? "" : computer.name, here.directory,
+                           {plan.on_loopback ? "" : machine.name, here.directory,
                             absl::StrCat(options.first_port), absl::StrCat(options.last_port)}});
     plan.nodes.push_back(std::move(node));
   }
@@ -189,24 +189,24 @@ absl::StatusOr<TeamOptions> PlanTeam(const RunOptions& options, const RunPlan& p
     team.arguments.insert(team.arguments.begin(),
                           options.program.substr(options.program.rfind('/') + 1));
   }
-  RunComputers computers = plan.computers;
-  team.slots.resize(computers.size());
+  RunMachines machines = plan.machines;
+  team.slots.resize(machines.size());
   for (size_t i = 0; i < plan.nodes.size(); ++i) {
-    const size_t computer = plan.computer_of_node[i];
-    int& slots = computers[computer].slots;
+    const size_t machine = plan.machine_of_node[i];
+    int& slots = machines[machine].slots;
     if (slots == 0) slots = std::clamp(cores[i], 1, kRanksMax);
-    team.slots[computer].nodes.push_back(plan.nodes[i].name);
-    team.slots[computer].count = slots;
+    team.slots[machine].nodes.push_back(plan.nodes[i].name);
+    team.slots[machine].count = slots;
   }
-  const auto placed = PlaceRanks(computers, plan.computer_of_node, team.ranks);
+  const auto placed = PlaceRanks(machines, plan.machine_of_node, team.ranks);
   if (!placed.ok()) return placed.status();
   team.ranks = static_cast<int>(placed->size());
-  std::vector<int> ranks(computers.size());
+  std::vector<int> ranks(machines.size());
   for (const size_t node : *placed) {
     team.nodes.push_back(plan.nodes[node].name);
-    // No computer counts as overfull with the ranks that it gets at first.
-    const size_t computer = plan.computer_of_node[node];
-    team.slots[computer].count = std::max(team.slots[computer].count, ++ranks[computer]);
+    // No machine counts as overfull with the ranks that it gets at first.
+    const size_t machine = plan.machine_of_node[node];
+    team.slots[machine].count = std::max(team.slots[machine].count, ++ranks[machine]);
   }
   return team;
 }

@@ -8,7 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "run_computers.h"
+#include "run_machines.h"
 #include "run_process.h"
 #include "troupe/runtime/os/local_addresses.h"
 #include "troupe/runtime/socket_address.h"
@@ -51,7 +51,7 @@ std::string OwnAddress(const std::string& name) {
   std::ranges::copy(LocalAddresses(AF_INET6), std::back_inserter(ours));
   std::vector<std::string> wanted;
   if (ours.size() > 1) AppendAddressesOf(name, wanted);
-  // If the name has IPv4 and IPv6 addresses, IPv4 comes first, so that all computers choose the
+  // If the name has IPv4 and IPv6 addresses, IPv4 comes first, so that all machines choose the
   // same family.
   std::ranges::stable_partition(wanted, [](const std::string& host) { return host[0] != '['; });
   if (const char* connection = std::getenv("SSH_CONNECTION")) {

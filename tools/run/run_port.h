@@ -8,8 +8,8 @@
 
 namespace troupe {
 
-// Returns the address of this computer at which other computers most likely reach it. `name` is the
-// name by which the user knows this computer.
+// Returns the address of this machine at which other machines most likely reach it. `name` is the
+// name by which the user knows this machine.
 std::string OwnAddress(const std::string& name);
 
 // Returns a bound TCP socket whose port is also free for UDP. The socket does not listen and has

@@ -63,10 +63,10 @@ bool Roster::IsWhole() const {
     if (!IsMember(i) && !nodes_[i].away) return false;
     members += IsMember(i);
   }
-  const size_t copies = std::min<size_t>(members, map_->config.replicas);
+  const size_t replicas = std::min<size_t>(members, map_->config.replicas);
   return members > 0 && VotersAreWhole(*map_) &&
-         std::ranges::all_of(map_->shards, [copies](const ShardEntry& shard) {
-           return shard.state == ShardState::kActive && shard.isr.size() >= copies;
+         std::ranges::all_of(map_->shards, [replicas](const ShardEntry& shard) {
+           return shard.state == ShardState::kActive && shard.isr.size() >= replicas;
          });
 }
 
@@ -87,7 +87,7 @@ std::optional<std::string> Roster::WhyLost(absl::Time now) {
                         " voting nodes died before they were replaced");
   }
   if (std::ranges::count(map_->shards, ShardState::kLost, &ShardEntry::state) > 0) {
-    return "all nodes with copies of a part of its state have died";
+    return "all nodes with replicas of a part of its state have died";
   }
   return std::nullopt;
 }
@@ -95,8 +95,8 @@ std::optional<std::string> Roster::WhyLost(absl::Time now) {
 bool Roster::StandsStill(absl::Time now, size_t index) {
   Node& node = nodes_[index];
   const NodeEntry* const entry = map_->FindNode(node.name);
-  const bool excluded = entry == nullptr || entry->state == NodeState::kExcluded;
-  return HasLasted(node.was_member && excluded, now, node.excluded_since);
+  const bool down = entry == nullptr || entry->state == NodeState::kDown;
+  return HasLasted(node.was_member && down, now, node.down_since);
 }
 
 }  // namespace troupe

@@ -15,8 +15,8 @@ namespace troupe {
 
 class Roster {
  public:
-  // The map may be out of date, and an excluded node may come back by itself. So the launcher acts
-  // only on what the map has shown for this long.
+  // The map may be out of date, and a node that is marked down may come back by itself. So the
+  // launcher acts only on what the map has shown for this long.
   static constexpr absl::Duration kDoubtTime = absl::Seconds(2);
 
   explicit Roster(const std::vector<std::string>& names);
@@ -24,7 +24,7 @@ class Roster {
   void OnMap(SharedMap map);
   void OnStarted(size_t node);  // Call this before the process can join.
   // Call this when the node's process has ended or could not be started. Returns the pause after
-  // which the node starts again. It never gives up, since a computer may return after days.
+  // which the node starts again. It never gives up, since a machine may return after days.
   absl::Duration OnDeath(size_t node);
   // Nobody waits for a node that is away. That lasts until it is a member again. A node is also
   // away once it has often failed to start.
@@ -34,7 +34,7 @@ class Roster {
   // Returns true if the node's present process is a member of the cluster.
   bool IsMember(size_t node) const;
   // Returns true if all nodes that are not away are members, and if the cluster has all its
-  // voters and copies.
+  // voters and replicas.
   bool IsWhole() const;
 
   // Call the next two functions often, once the cluster has been whole.
@@ -51,7 +51,7 @@ class Roster {
     Boot dead_boot = 0;       // The boot number of the newest process that is known to be dead.
     int failed_starts = 0;    // Deaths since the node was last a member.
     bool was_member = false;  // Of the present process.
-    absl::Time excluded_since = absl::InfiniteFuture();
+    absl::Time down_since = absl::InfiniteFuture();
   };
   bool Lives(const VoterId& voter) const;
 

@@ -1,8 +1,8 @@
 // SavedStepWatch: tells `troupe run` whether the newest checkpoint (saved step) of the program's
 // ranks is certain to be fully replicated.
 //
-// The nodes replace lost copies in the background, and the launcher cannot see when they are done.
-// But a step that the ranks began to store after the last death has never lost a copy.
+// The nodes replace lost replicas in the background, and the launcher cannot see when they are
+// done. But a step that the ranks began to store after the last death has never lost a replica.
 //
 // Pure; not thread-safe.
 #pragma once
@@ -32,9 +32,9 @@ class SavedStepWatch {
     restored_ = status.saved_step == status.restored_step;
   }
 
-  // Returns true if the team's newest checkpoint (its saved step) surely has all its copies, or if
-  // there is no checkpoint. `deaths` is the number of nodes that have died so far.
-  bool HasAllCopies(size_t deaths) const {
+  // Returns true if the team's newest checkpoint (its saved step) surely has all its replicas, or
+  // if there is no checkpoint. `deaths` is the number of nodes that have died so far.
+  bool HasAllReplicas(size_t deaths) const {
     if (deaths != deaths_) return false;
     if (!step_) return true;
     if (restored_) return false;

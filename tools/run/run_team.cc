@@ -63,7 +63,7 @@ class TeamWatch {
     // If deaths have made the call fail, the status shows whether the team runs.
     if (!started.ok() && cluster_.deaths() == 0) co_await Fail(kj::mv(started.exception()));
     while (true) {
-      // A failed call is simply repeated. AwaitLoss() decides when to give up.
+      // A failed call is simply retried. AwaitLoss() decides when to give up.
       const size_t deaths = cluster_.deaths();
       auto asking = team_.Status();
       auto answer = co_await Settled(asking);
@@ -101,7 +101,7 @@ class TeamWatch {
     if (report_.HasRecovered() && cluster_.Kill(status.nodes.front())) kills = kills.subspan(1);
   }
 
-  // In a large cluster, the team's shard may answer while most nodes stand still. Questions about
+  // In a large cluster, the team's shard may answer while most nodes are paused. Questions about
   // teams that do not exist reach the other shards.
   Task<void> ProbeShards() {
     for (int name = 0;;) {

@@ -10,12 +10,12 @@ void TeamReport::OnStatus(const TeamStatus& status, size_t deaths) {
   saved_step_.OnStatus(status, deaths);
   if (status.state != TeamStatus::State::kFailed) ReportStart(status);
   if (!status.warning.empty() && status.warning != last_.warning) console_.Say(status.warning);
-  if (status.state == TeamStatus::State::kRunning) ReportCopies(status);
+  if (status.state == TeamStatus::State::kRunning) ReportReplicas(status);
   last_ = status;
 }
 
 bool TeamReport::HasRecovered() const {
-  return cluster_.roster().IsWhole() && saved_step_.HasAllCopies(cluster_.deaths());
+  return cluster_.roster().IsWhole() && saved_step_.HasAllReplicas(cluster_.deaths());
 }
 
 void TeamReport::ReportStart(const TeamStatus& status) {
@@ -31,16 +31,17 @@ void TeamReport::ReportStart(const TeamStatus& status) {
                             status.restarts, ")"));
 }
 
-void TeamReport::ReportCopies(const TeamStatus& status) {
+void TeamReport::ReportReplicas(const TeamStatus& status) {
   const size_t deaths = cluster_.deaths();
   if (deaths == deaths_recovered_ || !cluster_.roster().IsWhole()) return;
   const auto& step = status.saved_step;
   if (HasRecovered()) {
     deaths_recovered_ = deaths;
     console_.Say(absl::StrCat("the run has recovered: all actors",
-                              step ? absl::StrCat(" and step ", *step) : "", " have their copies"));
+                              step ? absl::StrCat(" and step ", *step) : "",
+                              " have their replicas"));
   } else if (step && std::exchange(deaths_warned_, deaths) != deaths) {
-    console_.Say(absl::StrCat("step ", *step, " may still lack a copy"));
+    console_.Say(absl::StrCat("step ", *step, " may still lack a replica"));
   }
 }
 

@@ -19,7 +19,7 @@ class TeamReport {
 
  private:
   void ReportStart(const TeamStatus& status);
-  void ReportCopies(const TeamStatus& status);
+  void ReportReplicas(const TeamStatus& status);
 
   const RunCluster& cluster_;
   Console& console_;

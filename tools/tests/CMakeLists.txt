@@ -49,6 +49,7 @@ troupe_add_test(docs_guards_test
   COMMAND ${here}/docs/check_guards.sh ${PROJECT_SOURCE_DIR})
 troupe_add_test(docs_requests_test COMMAND ${here}/docs/check_requests.sh ${PROJECT_SOURCE_DIR})
 troupe_add_test(docs_errors_test COMMAND ${here}/docs/check_errors.sh ${PROJECT_SOURCE_DIR})
+troupe_add_test(docs_words_test COMMAND ${here}/docs/check_words.sh ${PROJECT_SOURCE_DIR})
 troupe_script_test(docs_deployment_test docs/deployment_test.sh troupe troupe-counter troupe-count)
 
 # Builds users' projects with an installed copy of troupe. Left out in builds with a sanitizer,

@@ -31,7 +31,7 @@ as() { "$command" "${@:2}" --nodes "$nodes" --certs "$work/certs/$1"; }
 files() { as client files "$@"; }
 says() { grep -qF "$1" "$work/said" || { cat "$work/said" >&2; return 1; }; }
 fails_with() { ! "${@:2}" 2>"$work/said" && says "$1"; }
-has_copies() { (($(find "${@:2}" -path '*/blobs/*' -type f | wc -l) == $1)); }
+has_replicas() { (($(find "${@:2}" -path '*/blobs/*' -type f | wc -l) == $1)); }
 large_blob() { find "$work/backup/blobs" -size +60M "$@"; }
 
 nodes=127.0.0.1:$((port + 1)),127.0.0.1:$((port + 2)),127.0.0.1:$((port + 3))
@@ -59,12 +59,12 @@ as admin backup "$work/backup"
 rm "$work/go"
 wait "$writer"
 [[ $(large_blob -printf %i) == "$inode" ]]
-until_true has_copies 6 "$work"/n[123]  # The nodes keep no replaced versions.
+until_true has_replicas 6 "$work"/n[123]  # The nodes keep no replaced versions.
 
 # Pruning deletes the blob of the first note, and no other.
 as admin backup "$work/backup" --full --keep 1 >"$work/said"
 grep -q 'deleted 2 old backups and [1-9]' "$work/said"
-has_copies 3 "$work/backup"
+has_replicas 3 "$work/backup"
 "$command" backup --verify "$work/backup"
 fails_with "needs other files of its directory" "$command" backup --verify - <"$work/backup/000003-full.backup"
 
@@ -76,7 +76,7 @@ fails_with "cannot write the blobs to" as admin backup "$work/blocked"
 
 { kill -9 "${pids[2]}" && wait "${pids[2]}"; } 2>/dev/null || true
 as admin backup "$work/degraded" 2>"$work/said"
-says "node n3 is excluded, so the backup lacks the blobs of which no running node has a copy"
+says "node n3 is down, so the backup lacks the blobs of which no running node has a replica"
 
 nodes=127.0.0.1:$((port + 4))
 start 4

@@ -50,7 +50,7 @@ pids+=($!)
 
 install "$bad"
 ! "$troupe" rolling-restart --watch 60 2>&1 | tee "$work/said" || exit 1
-[[ $(grep -c ': ends$' "$work/said") == 1 ]]
+[[ $(grep -c ': exits$' "$work/said") == 1 ]]
 node=$(grep -oP 'stopped after the restart of \K\w+' "$work/said")
 grep -q "run: troupe rolling-restart --only $node\$" "$work/said"
 if [[ $FAULT == throw ]]; then

@@ -72,7 +72,7 @@ stop() {
 }
 
 start listening --join 127.0.0.1:1 --expect 2
-refused 1 "this node has no map: it is in no cluster yet" "$troupe" recover --yes "${at[@]}"
+refused 1 "this node has no cluster map: it is in no cluster yet" "$troupe" recover --yes "${at[@]}"
 stop
 
 mkdir data
@@ -92,7 +92,7 @@ refused 1 "is not LOST, it is served by a primary" "$troupe" recover 1 --yes "${
 refused 1 "; only one without a primary can be declared lost" "$troupe" declare-lost 1 --yes "${at[@]}"
 refused 1 "the cluster has no node named" "$troupe" remove-node two "${at[@]}"
 refused 1 "--only: the cluster has no node named" "$troupe" rolling-restart --only two "${at[@]}"
-refused 1 "each actor has only 1 of 3 copies" "$troupe" rolling-restart "${at[@]}"
+refused 1 "each actor has only 1 of 3 replicas" "$troupe" rolling-restart "${at[@]}"
 refused 1 "from node one: start one first" "$troupe" remove-node one "${at[@]}"
 refused 2 "are erased; add --yes to confirm this" "$troupe" confirm-clock "${at[@]}" </dev/null
 refused 1 "node one does not hold expiry" "$troupe" confirm-clock --yes "${at[@]}"

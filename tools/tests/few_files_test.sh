@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # few_files_test.sh TROUPE HELLO: a node that may open few files does not start, or keeps enough of
-# them for itself, however many clients and strangers connect.
+# them for itself, however many clients and unauthenticated peers connect.
 set -euo pipefail
 
 command=$1 program=$2

@@ -53,7 +53,7 @@ until_true says "All is well: 3 nodes answer" status
 says "all 3 nodes answer here" doctor
 limit=2 until_true says "All is well: 3 nodes answer" top
 head -c 20M /dev/urandom >large
-troupe files put large --copies 3
+troupe files put large --replicas 3
 for i in 1 2 3; do [[ -n $(find "n$i/blobs" -size +19M) ]]; done
 troupe files get large - | cmp - large
 says commit schema StoredFiles
@@ -69,7 +69,7 @@ troupe rolling-restart --watch 0
 says LOST recover --yes
 says primary declare-lost 1 --yes
 
-# A door that has certificates does not answer a stranger.
+# A relay that has certificates does not answer an unauthenticated peer.
 cluster=$(troupe status --json | grep -oP '^\{"cluster":"\K\w+')
 knock() {
   printf "TROUPE\r\n\3\\$1\0\0\0\0\0\0\43\0%s/n9" "$cluster" |
@@ -86,7 +86,7 @@ until_true troupe remove-node n3
 
 at=127.0.0.1:7200
 forward 7200 7104
-says MEND doctor
+says FIX doctor
 ! grep ^ok said || false
 for i in 4 5; do behind supervise "$i" --join 127.0.0.1:7104,127.0.0.1:7105 --expect 2; done
 until_true says '"healthy":true,"nodes_up":2' status --json

@@ -33,7 +33,7 @@ await_up() {
 }
 failed=0
 was_quiet() {
-  # A busy computer may hold up a node, and the node is right to say so.
+  # A busy machine may hold up a node, and the node is right to say so.
   if grep -hvE '^[0-9]{4}-[0-9-]{5}T[0-9:]{8}\.[0-9]{3}Z info |no processor time|was paused|a slow node' "$work"/*.log; then
     echo "^ ${program##*/}: $1"
     failed=1

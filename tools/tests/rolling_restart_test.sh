@@ -45,7 +45,7 @@ lines=$(wc -l <"$work/counted")
 diff <(seq "$lines" | sed 's/^/Counter\/visits is /') "$work/counted"
 echo "$lines calls, none lost"
 
-# Without n3, a restart would leave only one copy.
+# Without n3, a restart would leave only one replica.
 touch "$work/end3"
 pkill -9 -f "$work/data3"
 ! timeout 60 "$command" rolling-restart --nodes "$seeds" --patience 3 2>"$work/refused" || exit 1
@@ -54,7 +54,7 @@ grep 'no node can be missed now.*n3' "$work/refused"
 status() { "$command" status --nodes "$seeds"; }
 [[ $(status) == *'`troupe remove-node n3`'* ]]
 for _ in {1..50}; do ! "$command" remove-node n3 --nodes "$seeds" || break; sleep 0.1; done
-[[ $(status) != *'n3 is excluded'* ]]
+[[ $(status) != *'n3 is down'* ]]
 
 # One of the two that are left has the only vote. Without it, the cluster is in a bad state.
 voter=$("$command" status --nodes "$seeds" --json | grep -oP '"voters":\["n\K\d(?="\])')

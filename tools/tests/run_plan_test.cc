@@ -1,4 +1,4 @@
-// Tests of the parts of `troupe run` that do no I/O: its command line, its lists of computers, its
+// Tests of the parts of `troupe run` that do no I/O: its command line, its lists of machines, its
 // messages, and Roster, which tracks its nodes.
 #include "run/run_plan.h"
 
@@ -23,12 +23,12 @@ using ::testing::Optional;
 using Table = std::vector<std::pair<std::string, std::string>>;
 
 // Returns a text like "me@a:4/8 b:1", or the error message.
-std::string Shown(const absl::StatusOr<RunComputers>& computers) {
-  if (!computers.ok()) return std::string(computers.status().message());
-  return absl::StrJoin(*computers, " ", [](std::string* out, const RunComputer& computer) {
-    absl::StrAppend(out, computer.user, computer.user.empty() ? "" : "@", computer.name, ":",
-                    computer.slots);
-    if (computer.slots_max != 0) absl::StrAppend(out, "/", computer.slots_max);
+std::string Shown(const absl::StatusOr<RunMachines>& machines) {
+  if (!machines.ok()) return std::string(machines.status().message());
+  return absl::StrJoin(*machines, " ", [](std::string* out, const RunMachine& machine) {
+    absl::StrAppend(out, machine.user, machine.user.empty() ? "" : "@", machine.name, ":",
+                    machine.slots);
+    if (machine.slots_max != 0) absl::StrAppend(out, "/", machine.slots_max);
   });
 }
 
@@ -43,22 +43,22 @@ absl::StatusOr<RunPlan> Plan(const std::string& line,
                   [](const std::string&) -> absl::StatusOr<std::string> { return "f slots=2"; }});
 }
 
-TEST(RunComputers, ReadsAList) {
-  for (const auto& [text, computers] :
+TEST(RunMachines, ReadsAList) {
+  for (const auto& [text, machines] :
        Table{{"a", "a:1"},
              {"a:4,me@b.org:2", "a:4 me@b.org:2"},
              {"a,b,a:2,a", "a:4 b:1"},
              {"10.0.0.1:3,[fe80::1]:2,me@[::1]", "10.0.0.1:3 fe80::1:2 me@::1:1"}}) {
-    EXPECT_EQ(Shown(ParseComputerList(text)), computers);
+    EXPECT_EQ(Shown(ParseMachineList(text)), machines);
   }
   for (const char* text : {"", "a,", "a:", "a:0", "a:-1", "a:1025", "a:x", "a:1:2", "@a",
                            "-oProxyCommand", "-x@a", "a b", "a;b", "$(x)"}) {
-    EXPECT_THAT(Shown(ParseComputerList(text)), HasSubstr("--hosts: expected [USER@]HOST")) << text;
+    EXPECT_THAT(Shown(ParseMachineList(text)), HasSubstr("--hosts: expected [USER@]HOST")) << text;
   }
 }
 
-TEST(RunComputers, ReadsAHostfile) {
-  for (const auto& [text, computers] :
+TEST(RunMachines, ReadsAHostfile) {
+  for (const auto& [text, machines] :
        Table{{"a\nb slots=4\n", "a:0 b:4"},
              {"# all\r\n\r\n  me@a\tslots = 2  max_slots=3 # two\r\n", "me@a:2/3"},
              {"a\nb\na\na", "a:3 b:0"},
@@ -69,7 +69,7 @@ TEST(RunComputers, ReadsAHostfile) {
              {"\xef\xbb\xbfn 8 all.q@n UNDEFINED", "n:8"},
              {"a username=me port=2222 slots=2", "me@a:2"},
              {"a port=1\na port=2", "f:2: expected the same port as before, got \"a\""},
-             {"# none\n", "f names no computer"},
+             {"# none\n", "f names no machine"},
              {"a\nb slot=2",
               "f:2: expected slots=N or max_slots=N, with N from 1 to 1024, got \"b slot=2\""},
              {"a slots=",
@@ -78,32 +78,32 @@ TEST(RunComputers, ReadsAHostfile) {
               "f:1: expected no more slots than max_slots, got \"a slots=3 max_slots=2\""},
              {"=", "f:1: expected [USER@]HOST[:SLOTS] at the start of the line, got \"=\""},
              {"me@a\nyou@a", "f:2: expected the same user as before for a, got \"you\""}}) {
-    EXPECT_EQ(Shown(ParseHostfile(text, "f")), computers);
+    EXPECT_EQ(Shown(ParseHostfile(text, "f")), machines);
   }
 }
 
-TEST(RunComputers, ReadsTheVariablesOfSlurm) {
-  for (const auto& [list, computers] : Table{{"a", "a:1"},
-                                             {"n[08-10,3],gpu", "n08:1 n09:1 n10:1 n3:1 gpu:1"},
-                                             {"n[9-10]-ib", "n9-ib:1 n10-ib:1"},
-                                             {"r[1-2]n[0,5]", "r1n0:1 r1n5:1 r2n0:1 r2n5:1"}}) {
-    EXPECT_EQ(Shown(ParseSlurmComputers(list, "")), computers);
+TEST(RunMachines, ReadsTheVariablesOfSlurm) {
+  for (const auto& [list, machines] : Table{{"a", "a:1"},
+                                            {"n[08-10,3],gpu", "n08:1 n09:1 n10:1 n3:1 gpu:1"},
+                                            {"n[9-10]-ib", "n9-ib:1 n10-ib:1"},
+                                            {"r[1-2]n[0,5]", "r1n0:1 r1n5:1 r2n0:1 r2n5:1"}}) {
+    EXPECT_EQ(Shown(ParseSlurmMachines(list, "")), machines);
   }
-  EXPECT_EQ(Shown(ParseSlurmComputers("n[1-4]", "2(x3),1")), "n1:2 n2:2 n3:2 n4:1");
+  EXPECT_EQ(Shown(ParseSlurmMachines("n[1-4]", "2(x3),1")), "n1:2 n2:2 n3:2 n4:1");
   for (const char* list : {"", "n[", "n]", "n[]", "n[2-1]", "n[1-2-3]", "n[a]", "a,,b", "n[[1]]"}) {
-    EXPECT_THAT(Shown(ParseSlurmComputers(list, "")), HasSubstr("expected host names such as"))
+    EXPECT_THAT(Shown(ParseSlurmMachines(list, "")), HasSubstr("expected host names such as"))
         << list;
   }
   for (const char* list : {"n[1-257]", "n[0-999999999]m[0-999999999]k[0-999999999]"}) {
-    EXPECT_THAT(Shown(ParseSlurmComputers(list, "")), HasSubstr("at most 256 computers")) << list;
+    EXPECT_THAT(Shown(ParseSlurmMachines(list, "")), HasSubstr("at most 256 machines")) << list;
   }
   for (const char* tasks : {"2", "2(x3)", "2(x2", "0,1", "x", "1(x)", "1(x999999999)"}) {
-    EXPECT_THAT(Shown(ParseSlurmComputers("a,b", tasks)), HasSubstr("SLURM_TASKS_PER_NODE"))
+    EXPECT_THAT(Shown(ParseSlurmMachines("a,b", tasks)), HasSubstr("SLURM_TASKS_PER_NODE"))
         << tasks;
   }
 }
 
-TEST(RunComputers, RanksFillTheSlotsAndThenSpreadEvenly) {
+TEST(RunMachines, RanksFillTheSlotsAndThenSpreadEvenly) {
   struct Row {
     const char* hostfile;
     int ranks;
@@ -117,17 +117,17 @@ TEST(RunComputers, RanksFillTheSlotsAndThenSpreadEvenly) {
            {"a slots=4\nb slots=2", 0, "001122"},
            {"a slots=2\nb slots=2\nc slots=2\nd slots=2", 5, "00112"},
            {"a slots=1\nb slots=1 max_slots=1\nc slots=2", 7, "0001222"},
-           {"a max_slots=2", 3, "the max_slots of the computers allow only 2 ranks, not 3"},
+           {"a max_slots=2", 3, "the max_slots of the machines allow only 2 ranks, not 3"},
            {"a slots=1024\nb slots=1", 0,
-            "the computers have 1025 slots, but a team has at most 1024 ranks: set -n"}}) {
-    const RunComputers computers = ParseHostfile(row.hostfile, "f").value();
-    const auto nodes = PlaceRanks(computers, PlaceNodes(computers.size(), 3), row.ranks);
+            "the machines have 1025 slots, but a team has at most 1024 ranks: set -n"}}) {
+    const RunMachines machines = ParseHostfile(row.hostfile, "f").value();
+    const auto nodes = PlaceRanks(machines, PlaceNodes(machines.size(), 3), row.ranks);
     EXPECT_EQ(nodes.ok() ? absl::StrJoin(*nodes, "") : std::string(nodes.status().message()),
               row.nodes);
   }
 }
 
-TEST(RunComputers, ANodeListensAtAnAddressOfItsOwnComputer) {
+TEST(RunMachines, ANodeListensAtAnAddressOfItsOwnMachine) {
   EXPECT_EQ(ChooseNodeAddress({"10.0.0.1", "10.1.0.1"}, {"127.0.1.1", "10.1.0.1", "10.0.0.1"}),
             "10.1.0.1");
   EXPECT_EQ(ChooseNodeAddress({"10.0.0.1", "10.1.0.1"}, {"8.8.8.8"}), "10.0.0.1");
@@ -156,7 +156,7 @@ TEST(RunOptions, AnErrorNamesTheFlag) {
              {"--tag-output p", "--tag-output of mpirun is not supported: "},
              {"--map-by node p", "place the ranks with --hosts or --ppn"},
              {"--kill-after 5 p", "--kill-after: expected a time"},
-             {"--copies 4 p", "--copies: expected"},
+             {"--replicas 4 p", "--replicas: expected"},
              {"--ports 9-8 p", "--ports: expected"},
              {"--node-flag workers p", "--node-flag: expected"},
              {"--hosts a --nodes-here 3 p", "does not go with --hosts"},
@@ -170,9 +170,9 @@ TEST(RunOptions, UnderstandsTheFlagsOfMpirun) {
       "--allow-run-as-root --mca btl self --bind-to=core -host a:2 -H b -genv A 1 -genv B=2 -x C "
       "--env D --map-by ppr:3:node -wdir /w -machinefile f --np=5 --map-by :OVERSUBSCRIBE p -f");
   ASSERT_TRUE(options.ok()) << options.status();
-  EXPECT_EQ(Shown(options->computers), "a:2 b:1");
+  EXPECT_EQ(Shown(options->machines), "a:2 b:1");
   EXPECT_THAT(options->variables, ElementsAre("A=1", "B=2", "C", "D"));
-  EXPECT_EQ(options->ranks_per_computer, 3);
+  EXPECT_EQ(options->ranks_per_machine, 3);
   EXPECT_EQ(options->directory, "/w");
   EXPECT_EQ(options->hostfile, "f");
   EXPECT_EQ(options->team.ranks, 5);
@@ -207,7 +207,7 @@ TEST(Executable, NamesItsLibraries) {
   EXPECT_FALSE(ReadExecutable("/bin"));
 }
 
-TEST(RunPlan, GivesTheTeamTheSlotsOfEachComputer) {
+TEST(RunPlan, GivesTheTeamTheSlotsOfEachMachine) {
   const std::string line = "--as rank --hosts a,b --ppn 2 -n 5 dir/p x";
   const TeamOptions team = PlanTeam(*Options(line), *Plan(line), {8, 8, 8}).value();
   EXPECT_THAT(team.nodes, ElementsAre("n1", "n1", "n2", "n3", "n3"));
@@ -217,20 +217,20 @@ TEST(RunPlan, GivesTheTeamTheSlotsOfEachComputer) {
   EXPECT_THAT(team.arguments, ElementsAre("p", "x"));
 }
 
-TEST(RunPlan, TakesComputersFromTheFlagThenTheFileThenSlurm) {
+TEST(RunPlan, TakesMachinesFromTheFlagThenTheFileThenSlurm) {
   const std::map<std::string, std::string> slurm = {{"SLURM_JOB_NODELIST", "s"}};
-  for (const auto& [line, computers] : Table{{"--hostfile f --hosts a p", "a:1"},
-                                             {"--hostfile f p", "f:2"},
-                                             {"p", "s:1"},
-                                             {"--nodes-here 5 p", "localhost:5"}}) {
-    EXPECT_EQ(Shown(Plan(line, slurm)->computers), computers);
+  for (const auto& [line, machines] : Table{{"--hostfile f --hosts a p", "a:1"},
+                                            {"--hostfile f p", "f:2"},
+                                            {"p", "s:1"},
+                                            {"--nodes-here 5 p", "localhost:5"}}) {
+    EXPECT_EQ(Shown(Plan(line, slurm)->machines), machines);
   }
-  EXPECT_EQ(Shown(Plan("p")->computers), "localhost:3");
+  EXPECT_EQ(Shown(Plan("p")->machines), "localhost:3");
 }
 
-TEST(RunPlan, HasThreeNodesAndAZoneForEachComputer) {
+TEST(RunPlan, HasThreeNodesAndAZoneForEachMachine) {
   const RunPlan plan = Plan("--hosts own,b p").value();
-  EXPECT_THAT(plan.computer_of_node, ElementsAre(0, 0, 1));
+  EXPECT_THAT(plan.machine_of_node, ElementsAre(0, 0, 1));
   EXPECT_THAT(plan.nodes[1].keeper, ElementsAre("/bin/troupe", "keep-node"));
   EXPECT_THAT(plan.nodes[1].command, Contains("--zone=host1"));
   EXPECT_THAT(plan.nodes[2].keeper, Contains("b"));
@@ -244,12 +244,12 @@ TEST(RunPlan, SharesTheWorkingDirectoryAndThePathsInTheArguments) {
   EXPECT_THAT(flags, ElementsAre("--shared-dirs=.", "--shared-dirs=/in", "--shared-dirs=../x"));
 }
 
-TEST(RunPlan, HasFiveNodesForThreeCopies) {
-  EXPECT_EQ(Plan("--copies 3 p")->nodes.size(), 5u);
-  EXPECT_THAT(Plan("--copies 3 --hosts a,b,c p")->computer_of_node, ElementsAre(0, 0, 1, 1, 2));
+TEST(RunPlan, HasFiveNodesForThreeReplicas) {
+  EXPECT_EQ(Plan("--replicas 3 p")->nodes.size(), 5u);
+  EXPECT_THAT(Plan("--replicas 3 --hosts a,b,c p")->machine_of_node, ElementsAre(0, 0, 1, 1, 2));
 }
 
-TEST(RunPlan, StaysOnTheLoopbackAddressOnlyIfAllComputersDo) {
+TEST(RunPlan, StaysOnTheLoopbackAddressOnlyIfAllMachinesDo) {
   EXPECT_TRUE(Plan("p")->on_loopback);
   EXPECT_TRUE(Plan("--hosts localhost,127.0.0.2 p")->on_loopback);
   EXPECT_FALSE(Plan("--hosts localhost,127.example.org p")->on_loopback);
@@ -280,14 +280,14 @@ TeamStatus Saved(uint64_t step, int restarts = 0, std::optional<uint64_t> restor
 TEST(SavedStepWatch, DoesNotTrustTheStepFromWhichTheTeamStartsAgain) {
   SavedStepWatch watch;
   watch.OnStatus(Saved(1), 0);
-  EXPECT_TRUE(watch.HasAllCopies(0));
-  EXPECT_FALSE(watch.HasAllCopies(1));
+  EXPECT_TRUE(watch.HasAllReplicas(0));
+  EXPECT_FALSE(watch.HasAllReplicas(1));
   watch.OnStatus(Saved(2), 1);
-  EXPECT_FALSE(watch.HasAllCopies(1));
+  EXPECT_FALSE(watch.HasAllReplicas(1));
   watch.OnStatus(Saved(2, 1, 2), 1);
-  EXPECT_FALSE(watch.HasAllCopies(1));
+  EXPECT_FALSE(watch.HasAllReplicas(1));
   watch.OnStatus(Saved(3, 1, 2), 1);
-  EXPECT_TRUE(watch.HasAllCopies(1));
+  EXPECT_TRUE(watch.HasAllReplicas(1));
 }
 
 TEST(SavedStepWatch, WaitsForTwoStepsAfterTheDeathOfANodeWithoutRanks) {
@@ -295,10 +295,10 @@ TEST(SavedStepWatch, WaitsForTwoStepsAfterTheDeathOfANodeWithoutRanks) {
   watch.OnStatus(Saved(1), 0);
   for (const uint64_t step : {2, 2, 3}) {
     watch.OnStatus(Saved(step), 1);
-    EXPECT_FALSE(watch.HasAllCopies(1));
+    EXPECT_FALSE(watch.HasAllReplicas(1));
   }
   watch.OnStatus(Saved(4), 1);
-  EXPECT_TRUE(watch.HasAllCopies(1));
+  EXPECT_TRUE(watch.HasAllReplicas(1));
 }
 
 class RosterTest : public ::testing::Test {
@@ -349,11 +349,11 @@ TEST_F(RosterTest, TheClusterIsLostIfMostVotersStayDead) {
 TEST_F(RosterTest, TheClusterIsLostWithAShard) {
   map_.shards[2].state = ShardState::kLost;
   Publish();
-  EXPECT_THAT(roster_.WhyLost(now_), Optional(HasSubstr("all nodes with copies")));
+  EXPECT_THAT(roster_.WhyLost(now_), Optional(HasSubstr("all nodes with replicas")));
 }
 
-TEST_F(RosterTest, ANodeStandsStillIfItRunsButStaysExcluded) {
-  map_.nodes[0].state = NodeState::kExcluded;
+TEST_F(RosterTest, ANodeStandsStillIfItRunsButStaysDown) {
+  map_.nodes[0].state = NodeState::kDown;
   Publish();
   EXPECT_FALSE(roster_.StandsStill(now_, 0));
   EXPECT_TRUE(roster_.StandsStill(now_ + Roster::kDoubtTime, 0));
@@ -362,7 +362,7 @@ TEST_F(RosterTest, ANodeStandsStillIfItRunsButStaysExcluded) {
   EXPECT_FALSE(roster_.StandsStill(now_ + absl::Hours(1), 0));
 }
 
-TEST_F(RosterTest, TriesAnUnreachableComputerUntilItReturns) {
+TEST_F(RosterTest, TriesAnUnreachableMachineUntilItReturns) {
   for (int i = 0; i < 1000; ++i) {
     ASSERT_EQ(roster_.OnDeath(0), absl::Milliseconds(100 << std::min(i, 7)));
   }

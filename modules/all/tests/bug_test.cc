@@ -95,7 +95,7 @@ class BugTest : public ::testing::TestWithParam<uint64_t> {
         .then([] { return std::string("no error"); }, [](kj::Exception&& e) { return Words(e); })
         .eagerlyEvaluate(nullptr);
   }
-  // A told call goes from another actor to Buggy/bad.
+  // A one-way call goes from another actor to Buggy/bad.
   std::string ErrorOfHit(const std::string& key, const char* place, const char* bug) {
     return cluster_->Await(Hit(std::string_view(place) == "told" ? "teller" : key, place, bug));
   }
@@ -237,7 +237,7 @@ TEST_P(BugTest, ACrashOfAReadOrAnInterceptorCostsItsCall) {
   Start(buggy_);
   EXPECT_THAT(ErrorOf(Get("bad").Peek("SIGSEGV")),
               HasSubstr("Buggy.peek on Buggy/bad has crashed"));
-  // A caller by HTTP repeats a read under another id.
+  // A caller by HTTP retries a read under another id.
   EXPECT_THAT(ErrorOf(Get("bad").Peek("SIGSEGV")),
               HasSubstr("Buggy.peek on Buggy/bad has crashed"));
   Repair();
@@ -354,7 +354,7 @@ TEST_P(BugTest, TheStatusNamesAMethodThatThrowsUntilThatIsHalfAMinuteAgo) {
   EXPECT_THAT(Status(), HasSubstr("All is well"));
 }
 
-TEST_P(BugTest, AToldCallThatHasCrashedFailsWhenAnOperatorResumesItsActor) {
+TEST_P(BugTest, AOneWayCallThatHasCrashedFailsWhenAnOperatorResumesItsActor) {
   Start(plain_);
   (void)ErrorOfHit("bad", "told", "SIGSEGV");
   Repair();
@@ -364,7 +364,7 @@ TEST_P(BugTest, AToldCallThatHasCrashedFailsWhenAnOperatorResumesItsActor) {
   EXPECT_EQ(committed_, 1);
 }
 
-TEST_P(BugTest, AToldCallIsGivenUpThoughItsCrashHasUndoneTheTurnThatToldIt) {
+TEST_P(BugTest, AOneWayCallIsGivenUpThoughItsCrashHasUndoneTheTurnThatToldIt) {
   Start(plain_);
   (void)ErrorOfHit("teller", "told twice", "SIGSEGV");
   Repair();
@@ -384,7 +384,7 @@ TEST_P(BugTest, DeathsByOneKeyAfterAnotherDoNotOutrunTheRepair) {
   // However long the second repair takes, the method kills no more.
   for (int i = 2; i < 8; ++i) {
     EXPECT_THAT(ErrorOfHit(absl::StrCat("bad", i), "method", "SIGFPE"),
-                HasSubstr("is refused until the cluster has all its nodes and copies again"));
+                HasSubstr("is refused until the cluster has all its nodes and replicas again"));
     cluster_->Run(absl::Seconds(2));
   }
   ExpectBystandersAnswerBy(Now() + absl::Seconds(1));
@@ -393,7 +393,7 @@ TEST_P(BugTest, DeathsByOneKeyAfterAnotherDoNotOutrunTheRepair) {
   EXPECT_EQ(ErrorOfHit("good", "method", ""), "no error");
 }
 
-// The other nodes soon have all copies again, but that is no repair.
+// The other nodes soon have all replicas again, but that is no repair.
 TEST_P(BugTest, AMethodCostsALargeClusterNoThirdNodeWhileTwoAreDown) {
   Start(plain_, {"a", "b", "c", "d", "e"});
   for (int i = 0; i < 5; ++i) {
@@ -424,7 +424,7 @@ TEST_P(BugTest, OtherCallsOfTheMethodGoOnEvenIfTheNodeStaysAway) {
   (void)ErrorOfHit("bad", "method", "SIGFPE");
   EXPECT_EQ(ErrorOfHit("good", "method", ""), "no error");
   EXPECT_LT(Now() - begin, absl::Seconds(2));
-  EXPECT_THAT(Status(), AllOf(HasSubstr("(SIGFPE), which is excluded"), Not(HasSubstr("network"))));
+  EXPECT_THAT(Status(), AllOf(HasSubstr("(SIGFPE), which is down"), Not(HasSubstr("network"))));
 }
 
 TEST_P(BugTest, TheOnlyNodeLearnsOfItsCrashFromItsDisk) {
@@ -558,7 +558,7 @@ TEST_P(BugTest, AnEndlessLoopCostsItsCallAndOneRestart) {
     ExpectBystandersAnswerBy(begin + absl::Seconds(2));
     EXPECT_THAT(cluster_->Await(kj::mv(call)),
                 AllOf(HasSubstr("has blocked a worker of node"), HasSubstr("with Offload()")));
-    EXPECT_THAT(Status(), HasSubstr(", which is excluded"));
+    EXPECT_THAT(Status(), HasSubstr(", which is down"));
     ASSERT_TRUE(cluster_->RunUntil([&] { return !Down().empty(); }, absl::Seconds(35)));
     EXPECT_THAT(cluster_->WhyEnded(Down().front()), HasSubstr("and only a restart can stop it"));
     Repair();
@@ -637,7 +637,7 @@ TEST_P(BugTest, TimeInWhichTheProcessStandsStillDoesNotCount) {
   EXPECT_THAT(cluster_->NewestMap()->bugs, ::testing::IsEmpty());
 }
 
-TEST_P(BugTest, ShardsStayIfTooFewOtherCopiesCouldTakeThem) {
+TEST_P(BugTest, ShardsStayIfTooFewOtherReplicasCouldTakeThem) {
   Start(plain_);
   const std::string primary = cluster_->PrimaryOf({capnp::typeId<Buggy>(), "slow"});
   cluster_->Kill(primary == "a" ? "b" : "a", SimDiskAfter::kKeep);
@@ -650,7 +650,7 @@ TEST_P(BugTest, ShardsStayIfTooFewOtherCopiesCouldTakeThem) {
 }
 
 // Without data directories, the stuck node must not end while another voter is down.
-TEST_P(BugTest, AStuckNodeThatCannotEndIsNotExcludedAgainAndAgain) {
+TEST_P(BugTest, AStuckNodeThatCannotEndIsNotMarkedDownAgainAndAgain) {
   cluster_ = std::make_unique<sim::Cluster>(
       sim::ClusterOptions{
           .seed = GetParam(), .nodes = {"a", "b", "c"}, .diskless = {"a", "b", "c"}},
@@ -666,17 +666,17 @@ TEST_P(BugTest, AStuckNodeThatCannotEndIsNotExcludedAgainAndAgain) {
   EXPECT_EQ(cluster_->NewestMap()->version, version);
 }
 
-// The blocked primary cannot fill the copy that replaces the dead one. The third copy can.
-TEST_P(BugTest, ShardsLeaveIfOneOtherCopyAndASpareNodeCanTakeThem) {
+// The blocked primary cannot fill the replica that replaces the dead one. The third replica can.
+TEST_P(BugTest, ShardsLeaveIfOneOtherReplicaAndASpareNodeCanTakeThem) {
   Start(plain_, {"a", "b", "c", "d"});
   const ActorId actor{capnp::typeId<Buggy>(), "slow"};
   const SharedMap map = cluster_->NewestMap();
   const ShardEntry& shard = map->shards[ShardOf(actor, *map)];
-  const Boot backup = shard.isr[shard.isr[0] == shard.primary ? 1 : 0];
+  const Boot follower = shard.isr[shard.isr[0] == shard.primary ? 1 : 0];
   const absl::Time begin = Now();
   auto call = Hit("slow", "method", "20000");
   cluster_->Run(absl::Milliseconds(50));
-  cluster_->Kill(map->FindBoot(backup)->name, SimDiskAfter::kKeep);
+  cluster_->Kill(map->FindBoot(follower)->name, SimDiskAfter::kKeep);
   ExpectBystandersAnswerBy(begin + absl::Seconds(3));
 }
 

@@ -44,7 +44,7 @@ class BuggyInterceptor final : public Interceptor {
   const CommitBug commit_;
 };
 
-class BuggyActor final : public Buggy::Actor, public Reminded {
+class BuggyActor final : public Buggy::Actor, public WithReminders {
  public:
   explicit BuggyActor(CommitBug commit) : commit_(std::move(commit)) {}
   ~BuggyActor() noexcept(false) { (void)In(place_ == "idle" ? "idle" : "destructor"); }

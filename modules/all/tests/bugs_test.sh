@@ -91,7 +91,7 @@ check save abort 134 "(SIGABRT)"
 check child terminate 134 "(SIGABRT)"
 check method overflow 139 "(SIGSEGV)"
 check offload overflow 139 "(SIGSEGV)"
-# On a busy computer, this method reaches its block_limit first, and the error then says that.
+# On a busy machine, this method reaches its block_limit first, and the error then says that.
 check method hog 134 ", so the call is given up"
 grep -q 'cause=out of memory actor=Buggy/method-hog' "$work"/n?.log
 check offload hog 134 "(out of memory)"

@@ -13,7 +13,7 @@
 namespace troupe {
 namespace {
 
-class DormouseActor final : public Dormouse::Actor, public Reminded, public Watching {
+class DormouseActor final : public Dormouse::Actor, public WithReminders, public WithWatches {
  public:
   explicit DormouseActor(std::map<std::string, int>& woken) : woken_(woken) {}
 
@@ -82,7 +82,8 @@ class ColdModulesTest : public ClusterFixture {
   size_t InMemory() {
     size_t entries = 0;
     for (const auto& node : cluster_->names()) {
-      cluster_->node(node).ForEachReplica([&](auto& copy) { entries += copy.store().size(); });
+      cluster_->node(node).ForEachReplica(
+          [&](auto& replica) { entries += replica.store().size(); });
     }
     return entries;
   }
@@ -259,7 +260,7 @@ TEST_P(ColdModulesTest, RemindersThatAreDueTogetherLetCallsPass) {
   EXPECT_LT(longest, absl::Milliseconds(400));
 }
 
-TEST_P(ColdModulesTest, ToldCallsWakeOnlySomeColdActorsAtATime) {
+TEST_P(ColdModulesTest, OneWayCallsWakeOnlySomeColdActorsAtATime) {
   Host();
   work_ = SimWork::Typical();
   work_.turn = absl::Microseconds(500);

@@ -17,7 +17,7 @@
 #include "troupe/actors/names/big_endian.h"
 #include "troupe/actors/replication.capnp.h"
 #include "troupe/actors/replication/replica_message.h"
-#include "troupe/actors/replication/shard_journal.h"
+#include "troupe/actors/replication/shard_records.h"
 #include "troupe/actors/replication/state_patch.h"
 #include "troupe/actors/state/actor_books.h"
 #include "troupe/balance/load/load_codec.h"
@@ -91,18 +91,16 @@ void WriteRegister(Corpus& corpus) {
   const auto state = fuzz::ThreeNodes(2);
   const auto& a = state.nodes.at(0);
   const std::vector<std::pair<Text, Command>> commands = {
-      {"register",
-       Register{"d", {8, 8}, 0, false, {"10.0.0.4:1"}, "z", {"r"}, {9, 9}, {{77, "Word"}}}},
-      {"register_another",
-       Register{"d", {8, 8}, 0, false, {"10.0.0.4:1"}, "", {}, {}, {{78, "Page"}}}},
-      {"exclude", Exclude{a.name, a.boot, a.generation, Exclude::Grounds::kProofOfDeath}},
-      {"readmit", Readmit{a.name, a.boot, a.generation}},
+      {"join", Join{"d", {8, 8}, 0, false, {"10.0.0.4:1"}, "z", {"r"}, {9, 9}, {{77, "Word"}}}},
+      {"join_another", Join{"d", {8, 8}, 0, false, {"10.0.0.4:1"}, "", {}, {}, {{78, "Page"}}}},
+      {"mark_down", MarkDown{a.name, a.boot, a.readmissions, MarkDown::Grounds::kProofOfDeath}},
+      {"readmit", Readmit{a.name, a.boot, a.readmissions}},
       {"alter_isr", AlterIsr{0, 1, 1, 1, {1, 2}}},
       {"add_learner", AddLearner{0, 1, 3}},
       {"move_primary", MovePrimary{0, 1, 1, 1, 2}},
       {"drain", Drain{a.name, a.boot}},
       {"leave", Leave{a.name, a.boot}},
-      {"remove_node", RemoveNode{a.name, a.boot, a.generation}},
+      {"remove_node", RemoveNode{a.name, a.boot, a.readmissions}},
       {"recover", Recover{0, 1}},
       {"declare_lost", DeclareLost{0, 1, 1}},
       {"voters", SetPendingVoters{state.voters, {state.voters.at(0)}}},
@@ -233,7 +231,7 @@ void WriteSnapshots(Corpus& corpus) {
   write("report", Report{1, 0, true, {1, 1}, {1, 2}, {{{0x1234, "key"}, {1, 1}}}});
 }
 
-// Writes the messages that bring a backup in sync, followed by a batch with a patch.
+// Writes the messages that bring a follower in sync, followed by a batch with a patch.
 void WritePatches(Corpus& corpus) {
   const ShardEntry shard = fuzz::ThreeNodes(1).shards[0];
   auto piece = [&shard](ReplicaBody body) {
@@ -292,19 +290,19 @@ void WritePages(Corpus& corpus) {
   corpus.Write("pages", "splits", splits + tree);
 }
 
-// ---- Records on disk, as ShardJournal writes them.
+// ---- Records on disk, as ShardRecords writes them.
 
 void WriteDisk(Corpus& corpus) {
-  const ShardJournal journal(0);
+  const ShardRecords shard_records(0);
   DiskWrite write{.lineage = 1, .position = {2, 1}, .mark = {2, 1}};
   write.images = Update(ActorUpdate::Kind::kImage, {2, 1});
   std::vector<RecordChange> changes;
-  journal.WriteCheckpoint(1, write, changes);
+  shard_records.WriteCheckpoint(1, write, changes);
   Text records, log;
   for (const RecordChange& change : changes)
     records += Piece(std::get<PutRecord>(change).key) + Piece(std::get<PutRecord>(change).value);
   write.updates = Update(ActorUpdate::Kind::kDelta);
-  journal.WriteEntry(2, write, log);
+  shard_records.WriteEntry(2, write, log);
   corpus.Write("disk", "image", Piece("") + records);
   corpus.Write("disk", "delta", Piece(log) + records);
   corpus.Write("disk", "no_meta", Piece(log));

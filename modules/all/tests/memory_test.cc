@@ -18,7 +18,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-class HoardActor final : public Hoard::Actor, public Reminded {
+class HoardActor final : public Hoard::Actor, public WithReminders {
  public:
   static inline int objects = 0;
   static inline int objects_max = 0;
@@ -118,7 +118,7 @@ class MemoryTest : public ClusterFixture {
   void Use(uint64_t percent) {
     for (const auto& node : cluster_->names()) Use(node, percent);
   }
-  // Makes each node use as much memory as its copies have state.
+  // Makes each node use as much memory as its replicas have state.
   void CountStoredBytes() {
     for (const auto& node : cluster_->names()) {
       cluster_->world().SetMemory(node, kLimit, [this, node] { return StoredBytes(node); });
@@ -128,8 +128,8 @@ class MemoryTest : public ClusterFixture {
   uint64_t StoredBytes(const std::string& node) {
     uint64_t bytes = 0;
     if (!cluster_->has(node)) return bytes;
-    cluster_->node(node).ForEachReplica([&bytes](const ShardReplica& copy) {
-      copy.store().ForEach(
+    cluster_->node(node).ForEachReplica([&bytes](const ShardReplica& replica) {
+      replica.store().ForEach(
           [&](const ActorId&, const StoredActor& held) { bytes += held.state->size(); });
     });
     most_stored_ = std::max(most_stored_, bytes);
@@ -187,13 +187,14 @@ TEST_P(MemoryTest, ThatIsFullRefusesWhatGrowsAndKeepsTheRestGoing) {
   EXPECT_THAT(Status(), HasSubstr("All is well"));
 }
 
-TEST_P(MemoryTest, OfOneBackupStopsTheGrowthOfItsShards) {
+TEST_P(MemoryTest, OfOneFollowerStopsTheGrowthOfItsShards) {
   Start({"a", "b", "c"});
   EXPECT_EQ(Try(At("x").Fill(100)), kFine);
-  const std::string backup = cluster_->PrimaryOf({capnp::typeId<Hoard>(), "x"}) == "a" ? "b" : "a";
-  Use(backup, 76);
-  EXPECT_THAT(Try(At("x").Fill(200)), HasSubstr("the memory of node " + backup + " is full"));
-  Use(backup, 10);
+  const std::string follower =
+      cluster_->PrimaryOf({capnp::typeId<Hoard>(), "x"}) == "a" ? "b" : "a";
+  Use(follower, 76);
+  EXPECT_THAT(Try(At("x").Fill(200)), HasSubstr("the memory of node " + follower + " is full"));
+  Use(follower, 10);
   EXPECT_EQ(Try(At("x").Fill(200)), kFine);
 }
 
@@ -237,7 +238,7 @@ TEST_P(MemoryTest, RefusesFirstWhatIsEasiestToUndo) {
   EXPECT_EQ(Try(At("x").Erase()), kFine);
 }
 
-TEST_P(MemoryTest, OnlyDelaysRemindersAndToldCallsThatGrow) {
+TEST_P(MemoryTest, OnlyDelaysRemindersAndOneWayCallsThatGrow) {
   Start({"a", "b", "c"});
   for (const char* key : {"x", "y"}) EXPECT_EQ(Try(At(key).Fill(100)), kFine);
   EXPECT_EQ(Try(At("x").FillByReminder(1000)), kFine);
@@ -268,7 +269,7 @@ TEST_P(MemoryTest, AReminderThatIsPutOffRunsLater) {
   EXPECT_EQ(SizeOf("calling2"), 1000u);
 }
 
-TEST_P(MemoryTest, NeverRepeatsTheCallsOfAToldCallThatGrows) {
+TEST_P(MemoryTest, NeverDuplicatesTheCallsOfAOneWayCallThatGrows) {
   Start({"a"});
   for (const char* key : {"x", "y"}) EXPECT_EQ(Try(At(key).Fill(100)), kFine);
   EXPECT_EQ(cluster_->Await(At("counter").Count()), 1u);
@@ -291,14 +292,15 @@ TEST_P(MemoryTest, ThatIsFullLetsNoOutboxGrow) {
   EXPECT_THAT(Try(At("x").TellPut("y", std::string(5000, 'k'))), HasSubstr(kFull));
 }
 
-TEST_P(MemoryTest, ThatIsOverfullLetsACopyCatchUpThatHasMostOfTheData) {
+TEST_P(MemoryTest, ThatIsOverfullLetsAReplicaCatchUpThatHasMostOfTheData) {
   Start({"a", "b", "c"}, {.seed = GetParam(), .config = {.shards = 1}});
   EXPECT_EQ(Try(At("x").Fill(100)), kFine);
   Use(83);
-  const std::string backup = cluster_->PrimaryOf({capnp::typeId<Hoard>(), "x"}) == "c" ? "b" : "c";
-  cluster_->Pause(backup);
+  const std::string follower =
+      cluster_->PrimaryOf({capnp::typeId<Hoard>(), "x"}) == "c" ? "b" : "c";
+  cluster_->Pause(follower);
   EXPECT_EQ(Try(At("x").Count()), kFine);
-  cluster_->Resume(backup);
+  cluster_->Resume(follower);
   EXPECT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
 }
 
@@ -328,8 +330,8 @@ TEST_P(MemoryTest, IsNotOverrunByTheObjectsThatAFailoverLoads) {
   EXPECT_LT(HoardActor::objects_max, filled / 4);
 }
 
-// Three nodes have no room for all copies that four nodes had.
-TEST_P(MemoryTest, IsNotOverrunByTheCopiesOfADeadNode) {
+// Three nodes have no room for all replicas that four nodes had.
+TEST_P(MemoryTest, IsNotOverrunByTheReplicasOfADeadNode) {
   auto options = Options();
   options.config.shards = 32;
   Start({"a", "b", "c", "d"}, options);
@@ -343,7 +345,7 @@ TEST_P(MemoryTest, IsNotOverrunByTheCopiesOfADeadNode) {
   EXPECT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
 }
 
-TEST_P(MemoryTest, OfAReturningNodeHasRoomForAllItsCopies) {
+TEST_P(MemoryTest, OfAReturningNodeHasRoomForAllItsReplicas) {
   Start({"a", "b", "c"});
   CountStoredBytes();
   const int filled = FillUp();

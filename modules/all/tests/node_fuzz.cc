@@ -1,7 +1,7 @@
 // Fuzzes a whole simulated node: a stranger, a client or another node connects to its port and
-// sends the input. The first byte of the input says how the connection begins (Door). With
-// Door::kOther, the rest of the input is sent as it is. Otherwise the rest consists of frames. Each
-// frame has one byte for its kind, a piece for its header and a piece for its payload.
+// sends the input. The first byte of the input says how the connection begins (Opening). With
+// Opening::kOther, the rest of the input is sent as it is. Otherwise the rest consists of frames.
+// Each frame has one byte for its kind, a piece for its header and a piece for its payload.
 //
 // Whatever arrives, the node must continue to run, and must answer or refuse another client's call
 // in time. Without certificates, a peer that claims to be a node or an operator can make the
@@ -22,25 +22,27 @@
 namespace troupe {
 namespace {
 
-enum class Door : uint8_t { kOther, kClient, kOperator, kNode, kNodeData };
-constexpr size_t kDoors = 5;
+enum class Opening : uint8_t { kOther, kClient, kOperator, kNode, kNodeData };
+constexpr size_t kOpenings = 5;
 
-std::string HelloOf(Door door) {
+std::string HelloOf(Opening opening) {
   Introduction stranger;
   stranger.node = "stranger";
   stranger.nonce = {7, 7};
-  stranger.role = door == Door::kNode || door == Door::kNodeData ? Role::kNode : Role::kClient;
+  stranger.role =
+      opening == Opening::kNode || opening == Opening::kNodeData ? Role::kNode : Role::kClient;
   stranger.address = "10.0.0.99:7100";
   capnp::MallocMessageBuilder message;
   Encode(stranger, message.initRoot<wire::Hello>());
-  const bool control = door == Door::kOperator || door == Door::kNode;
+  const bool control = opening == Opening::kOperator || opening == Opening::kNode;
   return fuzz::PreambleOf(control ? LinkKind::kControl : LinkKind::kData) +
          fuzz::FrameOf(wire::KIND_HELLO, fuzz::TextOf(message));
 }
 
-std::string Connection(Door door, std::span<const std::byte> input) {
-  if (door == Door::kOther) return {reinterpret_cast<const char*>(input.data()), input.size()};
-  std::string out = HelloOf(door);
+std::string Connection(Opening opening, std::span<const std::byte> input) {
+  if (opening == Opening::kOther)
+    return {reinterpret_cast<const char*>(input.data()), input.size()};
+  std::string out = HelloOf(opening);
   while (!input.empty()) {
     const auto kind = std::to_integer<uint16_t>(input[0]);
     input = input.subspan(1);
@@ -72,7 +74,7 @@ kj::Promise<void> Say(Host& host, std::string address, std::string text) {
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace troupe;
   if (size == 0) return 0;
-  const auto door = static_cast<Door>(data[0] % kDoors);
+  const auto opening = static_cast<Opening>(data[0] % kOpenings);
   Registry registry;
   registry.Host<CounterActor>();
   registry.Host<PurseActor>();
@@ -90,7 +92,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   };
   fuzz::Require(cluster.Await(add()).empty(), "a node answers");
 
-  const std::string text = Connection(door, fuzz::AsBytes(data + 1, size - 1));
+  const std::string text = Connection(opening, fuzz::AsBytes(data + 1, size - 1));
   bool closed = false;
   auto talk = Say(cluster.world().AddMachine("stranger").control(), cluster.AddressOf("a"), text)
                   .catch_([](kj::Exception&&) {})
@@ -100,7 +102,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
 
   const auto answer = cluster.TryAwait(add(), absl::Seconds(40));
   fuzz::Require(answer.has_value(), "every call is answered");
-  const bool trusted = door > Door::kClient || text.starts_with("TROUPE");
+  const bool trusted = opening > Opening::kClient || text.starts_with("TROUPE");
   if (!trusted && !answer->empty()) std::fprintf(stderr, "%s\n", answer->c_str());
   fuzz::Require(trusted || answer->empty(), "a stranger does not keep others from their actors");
   return 0;

@@ -31,17 +31,17 @@ class RolesTest : public ClusterFixture {
   std::string PrimaryOfClerk(const std::string& key) {
     return cluster_->PrimaryOf({capnp::typeId<Clerk>(), key});
   }
-  size_t CopiesOn(const std::string& node, const std::string& role) {
+  size_t ReplicasOn(const std::string& node, const std::string& role) {
     const auto map = cluster_->NewestMap();
-    size_t copies = 0;
+    size_t replicas = 0;
     for (ShardId id = 0; id < map->shards.size(); ++id) {
       const auto& shard = map->shards[id];
       if (map->roles[map->RoleOf(id)].name != role) continue;
       for (const auto* set : {&shard.isr, &shard.elr, &shard.learners}) {
-        copies += std::count(set->begin(), set->end(), map->FindNode(node)->boot);
+        replicas += std::count(set->begin(), set->end(), map->FindNode(node)->boot);
       }
     }
-    return copies;
+    return replicas;
   }
 
   ClerkOffice office_;
@@ -59,9 +59,9 @@ TEST_P(RolesTest, HaveTheirActorsOnTheirNodesAlone) {
     EXPECT_THAT((std::set<std::string>{"c", "d"}), testing::Contains(PrimaryOfClerk(key)));
     EXPECT_NE(cluster_->PrimaryOf(CounterId(key)), "d");
   }
-  EXPECT_EQ(CopiesOn("a", "office"), 0u);
-  EXPECT_EQ(CopiesOn("d", "default"), 0u);
-  EXPECT_EQ(CopiesOn("d", "office"), 16u);
+  EXPECT_EQ(ReplicasOn("a", "office"), 0u);
+  EXPECT_EQ(ReplicasOn("d", "default"), 0u);
+  EXPECT_EQ(ReplicasOn("d", "office"), 16u);
 }
 
 TEST_P(RolesTest, ThatComeLaterGetShardsAndLoseNothingThroughKills) {
@@ -91,8 +91,8 @@ TEST_P(RolesTest, ThatComeLaterGetShardsAndLoseNothingThroughKills) {
     cluster_->Restart(victim);
     ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
   }
-  EXPECT_EQ(CopiesOn("a", "office"), 0u);
-  EXPECT_EQ(CopiesOn("d", "default"), 0u);
+  EXPECT_EQ(ReplicasOn("a", "office"), 0u);
+  EXPECT_EQ(ReplicasOn("d", "default"), 0u);
   StopAndCheck(traffic);
 }
 

@@ -17,28 +17,29 @@ constexpr absl::Duration kOfferAgain = absl::Seconds(20);
 // never sent a LoadMessage by then, it is assumed to have --move-busy-shards switched off.
 constexpr absl::Duration kOfferPatience = absl::Seconds(1);
 
-// Returns true if no node is leaving, and every shard that can have copies has all of them in sync.
-// The copies of `giver` may be learners: a worker that is too busy loses them (P3.25), and must
-// still be able to give shards away.
-bool IsCalm(const ClusterState& map, CopyId giver) {
+// Returns true if no node is leaving, and every shard that can have replicas has all of them in
+// sync. The replicas of `giver` may be learners: a worker that is too busy loses them (P3.25), and
+// must still be able to give shards away.
+bool IsCalm(const ClusterState& map, ReplicaId giver) {
   const auto drains = [](const NodeEntry& node) { return node.state == NodeState::kDraining; };
   if (std::ranges::any_of(map.nodes, drains)) return false;
-  const Copies copies(map);
-  const std::vector<size_t> wanted = CopiesWanted(map, copies);
+  const ReplicaNodes replica_nodes(map);
+  const std::vector<size_t> wanted = ReplicasWanted(map, replica_nodes);
   for (ShardId id = 0; id < map.shards.size(); ++id) {
     const ShardEntry& shard = map.shards[id];
     if (shard.state != ShardState::kActive) continue;
     const size_t own = Contains(shard.learners, giver);
     if (shard.learners.size() > own || shard.isr.size() + own < wanted[map.RoleOf(id)])
       return false;
-    if (!std::ranges::all_of(shard.isr, [&](CopyId copy) { return copies.IsUp(copy); }))
+    if (!std::ranges::all_of(shard.isr,
+                             [&](ReplicaId replica) { return replica_nodes.IsUp(replica); }))
       return false;
   }
   return true;
 }
 
-CopySet OtherHostingNodes(const ClusterState& map, CopyId self) {
-  CopySet others;
+ReplicaSet OtherHostingNodes(const ClusterState& map, ReplicaId self) {
+  ReplicaSet others;
   for (const NodeEntry& node : map.nodes) {
     if (node.state == NodeState::kUp && node.hosts() && node.boot != self)
       Insert(others, node.boot);
@@ -46,13 +47,16 @@ CopySet OtherHostingNodes(const ClusterState& map, CopyId self) {
   return others;
 }
 
-// Returns true if the copy `to` may become the shard's primary to even out the load (P3.16, P3.20).
-bool CanTakeOver(const ClusterState& map, const Copies& copies, ShardId id, CopyId to) {
+// Returns true if the replica `to` may become the shard's primary to even out the load (P3.16,
+// P3.20).
+bool CanTakeOver(const ClusterState& map, const ReplicaNodes& replica_nodes, ShardId id,
+                 ReplicaId to) {
   const ShardEntry& shard = map.shards[id];
-  return to != shard.primary && Contains(shard.isr, to) && copies.IsUp(to) &&
-         shard.learners.empty() && copies.TypesAt(to, id) >= copies.TypesAt(shard.primary, id) &&
-         !copies.IsOlderThanPrimary(to, id) &&
-         (!copies.KeepsCrashing(to) || copies.KeepsCrashing(shard.primary));
+  return to != shard.primary && Contains(shard.isr, to) && replica_nodes.IsUp(to) &&
+         shard.learners.empty() &&
+         replica_nodes.TypesAt(to, id) >= replica_nodes.TypesAt(shard.primary, id) &&
+         !replica_nodes.IsOlderThanPrimary(to, id) &&
+         (!replica_nodes.KeepsCrashing(to) || replica_nodes.KeepsCrashing(shard.primary));
 }
 
 // Returns true if it is worth moving a shard from a worker with the load `from`, which includes the
@@ -96,7 +100,7 @@ LoadMessage LoadBalance::OfferOf(absl::Time now, const ClusterState& map, LoadMe
 LoadEffects LoadBalance::OnMeasured(absl::Time now, const ClusterState& map,
                                     const LoadMeasurement& measured) {
   const bool busy = loads_.Add(now, map, measured) >= kBusy;
-  const CopySet before = std::exchange(others_, OtherHostingNodes(map, self_));
+  const ReplicaSet before = std::exchange(others_, OtherHostingNodes(map, self_));
   const bool counts = busy && others_ == before && map.IsUp(self_) && IsCalm(map, self_);
   busy_periods_ = counts ? std::min(busy_periods_ + 1, kBusyPeriods) : 0;
   attempt_.reset();
@@ -109,11 +113,11 @@ LoadEffects LoadBalance::OnMeasured(absl::Time now, const ClusterState& map,
   if (std::ranges::none_of(loads_.shards(), may_give)) return out;
   attempt_ = Attempt();
   const LoadMessage question{LoadMessage::Kind::kQuestion, loads_.Total(now, map)};
-  for (CopyId node : others_) out.send.emplace_back(node, question);
+  for (ReplicaId node : others_) out.send.emplace_back(node, question);
   return out;
 }
 
-LoadEffects LoadBalance::OnMessage(absl::Time now, const ClusterState& map, CopyId from,
+LoadEffects LoadBalance::OnMessage(absl::Time now, const ClusterState& map, ReplicaId from,
                                    const LoadMessage& message) {
   using enum LoadMessage::Kind;
   LoadEffects out;
@@ -136,14 +140,14 @@ LoadEffects LoadBalance::OnMessage(absl::Time now, const ClusterState& map, Copy
 // Offers the shard whose move leaves the least load on the busier of the two workers. If there are
 // several such moves, prefers the node with less load.
 void LoadBalance::OfferBest(absl::Time now, const ClusterState& map, LoadEffects& out) {
-  const Copies copies(map);
+  const ReplicaNodes replica_nodes(map);
   const WorkerShare here = loads_.Total(now, map);
-  std::optional<std::tuple<WorkerShare, WorkerShare, ShardId, CopyId>> best;
+  std::optional<std::tuple<WorkerShare, WorkerShare, ShardId, ReplicaId>> best;
   for (ShardId shard : loads_.shards()) {
     if (!MayGive(now, map, shard)) continue;
     const WorkerShare load = loads_.Of(shard);
     for (const auto& [node, there] : attempt_->reports) {
-      if (!MoveGains(here, there, load) || !CanTakeOver(map, copies, shard, node)) continue;
+      if (!MoveGains(here, there, load) || !CanTakeOver(map, replica_nodes, shard, node)) continue;
       const std::tuple rank(std::max(here - load, there + load), there, shard, node);
       if (!best || rank < *best) best = rank;
     }
@@ -157,7 +161,7 @@ void LoadBalance::OfferBest(absl::Time now, const ClusterState& map, LoadEffects
 // Answers another node that asks for this worker's load, or offers to hand a shard over. This
 // worker accepts a shard only if its own present load allows it, so several busy nodes cannot all
 // give their shards to one idle node.
-LoadMessage LoadBalance::ReplyTo(absl::Time now, const ClusterState& map, CopyId from,
+LoadMessage LoadBalance::ReplyTo(absl::Time now, const ClusterState& map, ReplicaId from,
                                  const LoadMessage& message) {
   using enum LoadMessage::Kind;
   LoadMessage reply{kReport, loads_.Total(now, map) + loads_.rise()};
@@ -178,7 +182,7 @@ LoadMessage LoadBalance::ReplyTo(absl::Time now, const ClusterState& map, CopyId
           message.shard_load};
 }
 
-void LoadBalance::OnAccepted(absl::Time now, const ClusterState& map, CopyId from,
+void LoadBalance::OnAccepted(absl::Time now, const ClusterState& map, ReplicaId from,
                              const LoadMessage& message, LoadEffects& out) {
   const ShardId shard = message.shard;
   if (!Leads(map, shard) || map.shards[shard].epoch != message.epoch) return;
@@ -226,21 +230,21 @@ LoadEffects LoadBalance::OnPlannedMoves(absl::Time now, const ClusterState& map,
 // only if there is no other.
 ShardId LoadBalance::LeastBusy(absl::Time now, const ClusterState& map, const WantedMove& move,
                                const std::set<ShardId>& taken) const {
-  const Copies copies(map);
+  const ReplicaNodes replica_nodes(map);
   const auto rank = [&](ShardId shard) { return std::pair(Stays(now, shard), loads_.Of(shard)); };
   const size_t shard_set = map.RoleOf(move.shard);
   const ShardId first = map.FirstShardOf(shard_set);
   ShardId best = move.shard;
   for (ShardId shard = first; shard < first + map.roles[shard_set].shards; ++shard) {
     if (!Leads(map, shard) || taken.contains(shard) || rank(shard) >= rank(best)) continue;
-    if (CanTakeOver(map, copies, shard, move.to)) best = shard;
+    if (CanTakeOver(map, replica_nodes, shard, move.to)) best = shard;
   }
   return best;
 }
 
 // Called whenever this worker offers `node` a shard to even out the numbers of primaries. Returns
 // true if the first such offer is kOfferPatience old, and `node` has never sent a LoadMessage.
-bool LoadBalance::IgnoresOffers(absl::Time now, CopyId node) {
+bool LoadBalance::IgnoresOffers(absl::Time now, ReplicaId node) {
   Peer& peer = peers_[node];
   peer.first_offer = std::min(peer.first_offer, now);
   return !peer.takes_part && now >= peer.first_offer + kOfferPatience;

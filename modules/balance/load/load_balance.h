@@ -47,7 +47,7 @@ struct LoadMessage {
 // A move of a busy shard away from this worker, with the loads that are the reason for the move.
 struct LoadMove {
   ShardId shard = 0;
-  CopyId to = 0;
+  ReplicaId to = 0;
   WorkerShare shard_load = 0;
   WorkerShare load_here = 0;
   WorkerShare load_there = 0;
@@ -55,7 +55,7 @@ struct LoadMove {
 
 // What the worker has to do.
 struct LoadEffects {
-  std::vector<std::pair<CopyId, LoadMessage>> send;
+  std::vector<std::pair<ReplicaId, LoadMessage>> send;
   std::optional<LoadMove> move_for_load;
   std::vector<WantedMove> moves_for_count;
 };
@@ -83,12 +83,12 @@ class LoadBalance {
 
   // This object belongs to worker number `worker`, out of the node's `workers` workers. `self`
   // identifies the node's process (its boot number, which is new at each start).
-  LoadBalance(CopyId self, size_t worker, size_t workers)
+  LoadBalance(ReplicaId self, size_t worker, size_t workers)
       : self_(self), worker_(worker), workers_(workers), loads_(self) {}
 
   LoadEffects OnMeasured(absl::Time now, const ClusterState& map, const LoadMeasurement& measured);
   // Handles a message from a worker on the node `from`. The caller need not validate `message`.
-  LoadEffects OnMessage(absl::Time now, const ClusterState& map, CopyId from,
+  LoadEffects OnMessage(absl::Time now, const ClusterState& map, ReplicaId from,
                         const LoadMessage& message);
   // Takes the moves of primaries that PlanMoves() has planned for this node, without regard to
   // load. Lets nearly idle shards move as planned. In place of a busier shard, picks the least busy
@@ -111,28 +111,28 @@ class LoadBalance {
   LoadMessage OfferOf(absl::Time now, const ClusterState& map, LoadMessage::Kind kind,
                       ShardId shard) const;
   void OfferBest(absl::Time now, const ClusterState& map, LoadEffects& out);
-  LoadMessage ReplyTo(absl::Time now, const ClusterState& map, CopyId from,
+  LoadMessage ReplyTo(absl::Time now, const ClusterState& map, ReplicaId from,
                       const LoadMessage& message);
-  void OnAccepted(absl::Time now, const ClusterState& map, CopyId from, const LoadMessage& message,
-                  LoadEffects& out);
+  void OnAccepted(absl::Time now, const ClusterState& map, ReplicaId from,
+                  const LoadMessage& message, LoadEffects& out);
   ShardId LeastBusy(absl::Time now, const ClusterState& map, const WantedMove& move,
                     const std::set<ShardId>& taken) const;
-  bool IgnoresOffers(absl::Time now, CopyId node);
+  bool IgnoresOffers(absl::Time now, ReplicaId node);
 
-  const CopyId self_;
+  const ReplicaId self_;
   const size_t worker_;
   const size_t workers_;
   ShardLoads loads_;
   int busy_periods_ = 0;  // Counts only measurements while the cluster was calm.
-  CopySet others_;        // The other UP nodes with actor types, at the last measurement.
-  std::map<CopyId, Peer> peers_;
+  ReplicaSet others_;     // The other UP nodes with actor types, at the last measurement.
+  std::map<ReplicaId, Peer> peers_;
   std::map<ShardId, absl::Time> stays_until_;
 
   // The state of one attempt to move a shard to a less busy node: the loads that other nodes have
   // reported, and the move offered, if any. An attempt lasts at most from one load measurement to
   // the next.
   struct Attempt {
-    std::map<CopyId, WorkerShare> reports;
+    std::map<ReplicaId, WorkerShare> reports;
     std::optional<WantedMove> offered;
   };
   std::optional<Attempt> attempt_;

@@ -1,11 +1,11 @@
-// LoadTraffic: connects a worker's LoadMeter and LoadBalance with its links and its copies of
+// LoadTraffic: connects a worker's LoadMeter and LoadBalance with its links and its replicas of
 // shards. Sends the messages of load.capnp, begins the moves of primaries, and logs why a busy
 // shard moves.
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/program/settings.h"
-#include "troupe/actors/worker/shard_copies.h"
+#include "troupe/actors/worker/local_shards.h"
 #include "troupe/balance/balance.h"
 #include "troupe/balance/load/load_codec.h"
 #include "troupe/rpc/link_pool.h"
@@ -28,7 +28,7 @@ class LoadTraffic final : public WorkerExtension {
   explicit LoadTraffic(const WorkerParts& worker)
       : self_(worker.self),
         links_(worker.links),
-        copies_(worker.copies),
+        local_shards_(worker.local_shards),
         meter_(self_.host.clock(),
                [this](absl::Time now, const LoadMeasurement& measured) {
                  Perform(balance_.OnMeasured(now, *self_.map, measured));
@@ -42,12 +42,12 @@ class LoadTraffic final : public WorkerExtension {
   void OnPlannedMoves(std::vector<WantedMove>& planned) override;
 
   void Perform(const LoadEffects& effects);
-  void Send(CopyId to, const LoadMessage& message);
-  bool BeginMove(ShardId shard, CopyId to);
+  void Send(ReplicaId to, const LoadMessage& message);
+  bool BeginMove(ShardId shard, ReplicaId to);
 
   WorkerSelf& self_;
   LinkPool& links_;
-  ShardCopies& copies_;
+  LocalShards& local_shards_;
   LoadMeter meter_;
   LoadBalance balance_;
 };
@@ -84,15 +84,15 @@ void LoadTraffic::Perform(const LoadEffects& effects) {
                          {"load_there", ShareInPercent(move->load_there)}});
 }
 
-void LoadTraffic::Send(CopyId to, const LoadMessage& message) {
+void LoadTraffic::Send(ReplicaId to, const LoadMessage& message) {
   const NodeEntry* node = self_.map->FindBoot(to);
   Link* link = node == nullptr ? nullptr : links_.Find(node->name);
   if (link != nullptr) SendOn(*link, message);
 }
 
-bool LoadTraffic::BeginMove(ShardId shard, CopyId to) {
-  LocalShard* shard_copy = copies_.Find(shard);
-  return shard_copy != nullptr && shard_copy->BeginMove(to);
+bool LoadTraffic::BeginMove(ShardId shard, ReplicaId to) {
+  LocalShard* local_shard = local_shards_.Find(shard);
+  return local_shard != nullptr && local_shard->BeginMove(to);
 }
 
 }  // namespace

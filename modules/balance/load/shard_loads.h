@@ -20,7 +20,7 @@ inline constexpr WorkerShare kWholeWorker = 1000;
 
 class ShardLoads {
  public:
-  explicit ShardLoads(CopyId self) : self_(self) {}
+  explicit ShardLoads(ReplicaId self) : self_(self) {}
 
   // Takes a new measurement. Returns the load of the whole worker in this measurement alone.
   WorkerShare Add(absl::Time now, const ClusterState& map, const LoadMeasurement& measured);
@@ -51,7 +51,7 @@ class ShardLoads {
     return shard < map.shards.size() && map.shards[shard].primary == self_;
   }
 
-  const CopyId self_;
+  const ReplicaId self_;
   std::map<ShardId, Entry> entries_;
   WorkerShare rise_ = 0;
 };

@@ -44,7 +44,7 @@ class LoadedCluster {
     }
   }
 
-  std::vector<ShardId> ShardsOf(CopyId node) const {
+  std::vector<ShardId> ShardsOf(ReplicaId node) const {
     std::vector<ShardId> shards;
     for (ShardId id = 0; id < map.shards.size(); ++id) {
       if (map.shards[id].primary == node) shards.push_back(id);
@@ -52,11 +52,11 @@ class LoadedCluster {
     return shards;
   }
   // Gives these loads to the first shards of a node.
-  void Heat(CopyId node, const std::vector<WorkerShare>& loads) {
+  void Heat(ReplicaId node, const std::vector<WorkerShare>& loads) {
     const std::vector<ShardId> shards = ShardsOf(node);
     for (size_t i = 0; i < loads.size(); ++i) demand[shards.at(i)] = loads[i];
   }
-  WorkerShare DemandAt(CopyId node) const {
+  WorkerShare DemandAt(ReplicaId node) const {
     WorkerShare sum = 0;
     for (const auto& [shard, load] : demand) sum += map.shards[shard].primary == node ? load : 0;
     return sum;
@@ -70,15 +70,15 @@ class LoadedCluster {
   ClusterState map;
   // The load that each shard would cause if its worker thread were not overloaded.
   std::map<ShardId, WorkerShare> demand;
-  double noise = 0;      // Each measurement of a shard is off by up to this fraction.
-  std::set<CopyId> old;  // Nodes that know nothing of loads.
+  double noise = 0;         // Each measurement of a shard is off by up to this fraction.
+  std::set<ReplicaId> old;  // Nodes that know nothing of loads.
   Random random{1};
   std::set<ShardId> stuck;  // Shards whose hand-overs are given up.
   std::vector<WantedMove> moves;
   size_t messages = 0;
 
  private:
-  LoadMeasurement Measure(CopyId node) {
+  LoadMeasurement Measure(ReplicaId node) {
     LoadMeasurement measured{kLoadPeriod, std::vector<absl::Duration>(map.shards.size())};
     const double whole = std::max(kWholeWorker, DemandAt(node));
     for (const auto& [shard, load] : demand) {
@@ -97,7 +97,7 @@ class LoadedCluster {
     }
     Deliver();
   }
-  void Perform(CopyId node, const LoadEffects& effects) {
+  void Perform(ReplicaId node, const LoadEffects& effects) {
     for (const auto& [to, message] : effects.send) under_way_.push_back({node, to, message});
     for (const WantedMove& move : effects.moves_for_count) Move(move);
     if (const auto& move = effects.move_for_load) Move({move->shard, node, move->to});
@@ -120,8 +120,8 @@ class LoadedCluster {
   }
 
   absl::Time now_ = absl::UnixEpoch();
-  std::map<CopyId, LoadBalance> balances_;
-  std::deque<std::tuple<CopyId, CopyId, LoadMessage>> under_way_;
+  std::map<ReplicaId, LoadBalance> balances_;
+  std::deque<std::tuple<ReplicaId, ReplicaId, LoadMessage>> under_way_;
 };
 
 TEST(LoadBalance, SpreadsBusyShardsAndKeepsTheCountsEven) {
@@ -132,7 +132,7 @@ TEST(LoadBalance, SpreadsBusyShardsAndKeepsTheCountsEven) {
   cluster.Run(absl::Minutes(20));
   EXPECT_EQ(cluster.HighestDemand(), 300);
   EXPECT_EQ(cluster.moves.size(), 4u) << "two busy shards go, and two idle shards come";
-  for (CopyId node : {1, 2, 3}) EXPECT_EQ(cluster.ShardsOf(node).size(), 16u);
+  for (ReplicaId node : {1, 2, 3}) EXPECT_EQ(cluster.ShardsOf(node).size(), 16u);
 }
 
 TEST(LoadBalance, ALightlyLoadedClusterSendsAndMovesNothing) {
@@ -205,7 +205,7 @@ TEST(LoadBalance, TriesAgainIfHandOversAreGivenUp) {
 TEST(LoadBalance, WaitsUntilTheClusterIsCalm) {
   const std::vector<void (*)(ClusterState&)> troubles = {
       [](ClusterState& map) { map.nodes[3].state = NodeState::kDraining; },
-      [](ClusterState& map) { map.nodes[3].state = NodeState::kExcluded; },
+      [](ClusterState& map) { map.nodes[3].state = NodeState::kDown; },
       [](ClusterState& map) { map.shards.back().isr = {map.shards.back().primary}; },
       [](ClusterState& map) {
         map.shards.back().learners = Difference({1, 2, 3, 4}, map.shards.back().isr);
@@ -234,7 +234,7 @@ TEST(LoadBalance, NoShardMovesForItsLoadWhileANodeDoesNotTakePart) {
 }
 
 TEST(LoadBalance, ANodeWithoutPrimariesGetsItsShareOfBusyShards) {
-  for (const std::set<CopyId>& old : {std::set<CopyId>{}, {3}}) {
+  for (const std::set<ReplicaId>& old : {std::set<ReplicaId>{}, {3}}) {
     LoadedCluster cluster(3, 18);
     cluster.old = old;
     for (ShardId id = 0; id < 18; ++id) {
@@ -285,7 +285,7 @@ TEST(LoadBalance, RandomLoadsComeToRest) {
       EXPECT_EQ(cluster.moves.size(), early);
     }
     EXPECT_LE(cluster.HighestDemand(), std::max(before + before / 10, LoadBalance::kBusy));
-    std::set<std::pair<ShardId, CopyId>> left;
+    std::set<std::pair<ShardId, ReplicaId>> left;
     for (const WantedMove& move : cluster.moves) {
       if (cluster.demand[move.shard] < LoadBalance::kWorthMoving) continue;
       EXPECT_TRUE(left.insert({move.shard, move.from}).second)

@@ -19,7 +19,7 @@ class BusyWorker {
 
   // The messages come from the two other nodes in turn.
   void OnMessage(const LoadMessage& message) {
-    const CopyId from = (self_ + messages_ % 2) % 3 + 1;
+    const ReplicaId from = (self_ + messages_ % 2) % 3 + 1;
     Check(balance_.OnMessage(now_, map_, from, message));
     if (++messages_ % kMessagesPerPeriod == 0) Measure();
   }
@@ -36,13 +36,13 @@ class BusyWorker {
     for (const auto& move : effects.moves_for_count) CheckMove(move.shard, move.to);
     if (const auto& move = effects.move_for_load) CheckMove(move->shard, move->to);
   }
-  void CheckMove(ShardId shard, CopyId to) const {
+  void CheckMove(ShardId shard, ReplicaId to) const {
     const bool own = shard < map_.shards.size() && map_.shards[shard].primary == self_;
     fuzz::Require(own && to != self_ && map_.IsUp(to), "a worker moves its own shards to others");
   }
 
   const ClusterState map_ = fuzz::ThreeNodes(fuzz::kLoadShards);
-  const CopyId self_ = map_.shards[0].primary;
+  const ReplicaId self_ = map_.shards[0].primary;
   LoadBalance balance_{self_, /*worker=*/0, /*workers=*/1};
   absl::Time now_ = absl::FromUnixSeconds(1000);
   size_t messages_ = 0;

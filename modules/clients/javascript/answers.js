@@ -27,7 +27,7 @@ export function declaredError(name) {
 // For each error that is from a node, the node's answer (RFC 9457).
 export const problems = new WeakMap();
 
-// Says whether a request that has failed with this status may succeed if it is repeated.
+// Says whether a request that has failed with this status may succeed if it is retried.
 export function isPassing(status) {
   if (status >= 500) return status !== 501;
   return (status >= 200 && status < 300) || [408, 421, 425, 429, 499].includes(status);

@@ -147,7 +147,7 @@ export class Connection {
   }
 
   #onWelcome(welcome) {
-    // For another user, repeated calls would be new calls.
+    // For another user, retried calls would be new calls.
     if (this.welcome && welcome.user !== this.welcome.user) {
       const users = `"${welcome.user}", but this client is of "${this.welcome.user}"`;
       return this.close(new TroupeError(`the token is of the user ${users}`, "refused"));

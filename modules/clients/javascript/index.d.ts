@@ -110,7 +110,7 @@ export type Topic<Messages, Received = Messages> = AsyncIterable<Message<Receive
 
 /** `missed` says how many messages the topic had already deleted when the client asked for them. */
 export type Message<Messages> = {
-  /** Who has published it through the public port: `""` for a visitor. Missing if the service has. */
+  /** Who has published it through the public port: `""` for an anonymous user. Missing if the service has. */
   user?: string;
 } & (
   | { [M in keyof Messages]: { id: string; method: M; params: Messages[M] } }[keyof Messages]
@@ -167,7 +167,7 @@ export class SocketClient {
   ): Promise<Subscription<Known<TopicMessages, T>>>;
 
   /** Makes the user present at an actor, until `leave()` or the end of this client. */
-  enter(type: ActorType, key: string): Promise<Stay>;
+  join(type: ActorType, key: string): Promise<Presence>;
 
   /** Asks the `token` function now, for new claims. Once it resolves, requests use that token. */
   renew(): Promise<void>;
@@ -210,8 +210,8 @@ export interface Subscription<Messages> extends AsyncIterable<Message<Messages>>
   close(): void;
 }
 
-export interface Stay {
+export interface Presence {
   leave(): void;
-  /** Resolves after `leave()`, or with the error if a node has ended the stay. */
+  /** Resolves after `leave()`, or with the error if a node has ended the presence. */
   readonly ended: Promise<TroupeError | undefined>;
 }

@@ -57,9 +57,9 @@ export class Client {
 
   async #call(path, params = {}, options = {}) {
     const limits = limitsOf({ ...this.#options, ...options });
-    // A later repeat might find that the cluster has forgotten its key.
+    // A later retry might find that the cluster has forgotten its key.
     const left = countdown(limits.end - performance.now());
-    limits.mayRepeat = () => left() > 0;
+    limits.mayRetry = () => left() > 0;
     const headers = {
       "Content-Type": "application/json",
       "Idempotency-Key": options.idempotencyKey ?? randomKey(),
@@ -100,7 +100,7 @@ export class Client {
   // Sends a request to one node after the other, until a node has answered it. Returns what `read`
   // returns for the answer.
   async #send(path, request, limits, read) {
-    const { end, timeout, token, signal, failFast, mayRepeat = () => true } = limits;
+    const { end, timeout, token, signal, failFast, mayRetry = () => true } = limits;
     const headers = { ...request.headers, ...(token && { Authorization: `Bearer ${token}` }) };
     const start = performance.now();
     let refused = false;
@@ -120,7 +120,7 @@ export class Client {
           continue;
         }
       }
-      if (lastError && !mayRepeat()) throw lastError;
+      if (lastError && !mayRetry()) throw lastError;
       const index = this.#current;
       const node = this.#nodes[index];
       const now = performance.now();
@@ -136,7 +136,7 @@ export class Client {
       };
       const connection = new AbortController();
       const ask = async () => {
-        const answer = await this.#copier.fetch(node, path, init, connection.signal, mayRepeat);
+        const answer = await this.#copier.fetch(node, path, init, connection.signal, mayRetry);
         const result = await within(wait, connection.signal, node, read(node, answer));
         this.#members.add(node);
         return result;
@@ -155,7 +155,7 @@ export class Client {
         const late = error.status === 504 && error.kind === "overloaded" && timeout === undefined;
         refused ||= error.kind === "overloaded";
         if (refused && failFast) throw error;
-        // After 421, the fetch of Node.js 18 repeats the request without its body, and fails.
+        // After 421, the fetch of Node.js 18 retries the request without its body, and fails.
         const hidden = cause.cause?.code === "UND_ERR_REQ_CONTENT_LENGTH_MISMATCH";
         if (error.status === 421 || hidden) this.#doubted ??= performance.now();
         if (isFinal(error) || late || performance.now() + delay > end) throw error;

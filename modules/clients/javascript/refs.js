@@ -115,8 +115,8 @@ export function randomKey() {
   return Array.from({ length: 3 }, () => Math.random().toString(36).slice(2)).join("-");
 }
 
-// Returns a function that says how much of `limit` is left. A call must not be repeated after its
-// time, but one clock stops while the computer sleeps, and the other can be set back.
+// Returns a function that says how much of `limit` is left. A call must not be retried after its
+// time, but one clock stops while the machine sleeps, and the other can be set back.
 export function countdown(limit) {
   const [steady, wall] = [performance.now(), Date.now()];
   return () => limit - Math.max(performance.now() - steady, Date.now() - wall);

@@ -21,7 +21,7 @@ export class Copier {
 
   // Returns the first answer. `init` returns the options for each fetch. A copy that fails does
   // not end the wait.
-  async fetch(node, path, init, signal, mayRepeat) {
+  async fetch(node, path, init, signal, mayRetry) {
     const [area, type, , name] = path.split("/");
     const method = `${area}/${type}/${name}`;
     const url = `${node}/${path}`;
@@ -40,7 +40,7 @@ export class Copier {
     let timer;
     const copied = new Promise((resolve) => {
       const copy = async () => {
-        if (!mayRepeat()) return;
+        if (!mayRetry()) return;
         timer = setTimeout(copy, (growth - 1) * patience);
         patience *= growth;
         this.#occupyIdle(node);

@@ -60,7 +60,7 @@ export class SocketCalls {
     this.#pump();
   }
 
-  repeat() {
+  resend() {
     this.#unsent = new Map([...this.#sent, ...this.#unsent]);
     this.#sent.clear();
     this.#sentBytes = 0;
@@ -100,15 +100,15 @@ export class SocketCalls {
     this.#sentBytes += call.bytes;
     const [oldest] = this.#sent.keys();
     const timeout = call.timeout && Math.max(Math.ceil(call.left()), 1) / 1_000;
-    const numbers = JSON.stringify({ id, oldest, timeout, repeated: call.repeated });
+    const numbers = JSON.stringify({ id, oldest, timeout, retried: call.retried });
     this.#connection.send(`${numbers.slice(0, -1)},${call.text.slice(1)}`);
-    call.repeated = true;
+    call.retried = true;
   }
 
   #refuse(id, cause) {
-    const { repeated, reject } = this.#take(id);
+    const { retried, reject } = this.#take(id);
     const text = `the call may have run; then: ${cause.message}`;
-    reject(repeated ? new TroupeError(text, "disconnected", { cause }) : cause);
+    reject(retried ? new TroupeError(text, "disconnected", { cause }) : cause);
   }
 
   #take(id) {

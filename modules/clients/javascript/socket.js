@@ -1,4 +1,4 @@
-// SocketClient: calls, subscriptions and stays that outlast their connection to a public port.
+// SocketClient: calls, subscriptions and presences that outlast their connection to a public port.
 //
 // modules/public_port/socket/README.md has the rules. index.d.ts describes all public names.
 import { TroupeError, isFinal } from "./answers.js";
@@ -16,7 +16,7 @@ export class SocketClient {
   // Requests that each new connection makes again, by id. Each has message(), onAnswer(message) and
   // onEnd(error), and may have `undo`: the type of the message that takes it back.
   #standing = new Map();
-  #stays = new Map(); // By path.
+  #presences = new Map(); // By path.
 
   constructor(nodes, options = {}) {
     this.#options = options;
@@ -24,7 +24,7 @@ export class SocketClient {
       isWaiting: () => this.#calls.waiting,
       onOpen: () => {
         for (const id of this.#standing.keys()) this.#request(id);
-        this.#calls.repeat();
+        this.#calls.resend();
       },
       onMessage: (message) => this.#onMessage(message),
       onEnd: (error) => {
@@ -65,19 +65,19 @@ export class SocketClient {
     return subscription;
   }
 
-  // A node knows one stay for each actor, which all who have entered share.
-  async enter(type, key) {
+  // A node knows one presence for each actor, which all who have joined share.
+  async join(type, key) {
     this.#requireUsable({});
     const path = pathOf("actors", type, key);
-    if (!this.#stays.has(path)) this.#stays.set(path, this.#stayAt(path));
-    const stay = this.#stays.get(path);
+    if (!this.#presences.has(path)) this.#presences.set(path, this.#presenceAt(path));
+    const presence = this.#presences.get(path);
     let end;
-    const ended = new Promise((resolve) => stay.holders.add((end = resolve)));
+    const ended = new Promise((resolve) => presence.holders.add((end = resolve)));
     const leave = () => {
-      if (stay.holders.delete(end) && stay.holders.size === 0) stay.end();
+      if (presence.holders.delete(end) && presence.holders.size === 0) presence.end();
       end();
     };
-    await this.#begun(path, stay, leave);
+    await this.#begun(path, presence, leave);
     return { leave, ended };
   }
 
@@ -111,20 +111,21 @@ export class SocketClient {
     });
   }
 
-  #stayAt(path) {
-    const stay = { holders: new Set() };
-    stay.begun = new Promise((resolve, reject) => {
-      stay.end = (error) => {
+  #presenceAt(path) {
+    const presence = { holders: new Set() };
+    presence.begun = new Promise((resolve, reject) => {
+      presence.end = (error) => {
         withdraw();
-        this.#stays.delete(path);
+        this.#presences.delete(path);
         reject(error);
-        for (const end of stay.holders) end(error);
-        stay.holders.clear();
+        for (const end of presence.holders) end(error);
+        presence.holders.clear();
       };
-      const message = () => ({ type: "enter", path: `/${path}` });
-      const withdraw = this.#stand({ message, onAnswer: resolve, onEnd: stay.end, undo: "leave" });
+      const message = () => ({ type: "join", path: `/${path}` });
+      const onEnd = presence.end;
+      const withdraw = this.#stand({ message, onAnswer: resolve, onEnd, undo: "leave" });
     });
-    return stay;
+    return presence;
   }
 
   // Waits for the promise `begun`, which giveUp() or the end of the client makes needless.

@@ -1,4 +1,4 @@
-# Tests of the libraries, on computers that have their languages. `./dev test clients` installs them.
+# Tests of the libraries, on machines that have their languages. `./dev test clients` installs them.
 add_custom_target(clients_nodes ALL DEPENDS troupe troupe-bank troupe-chat-node troupe-counter troupe-hello)
 
 # clients_test(name folder NEEDS program... COMMAND ...)

@@ -204,7 +204,7 @@ class Driven(unittest.TestCase):
         self.connect()
 
     def connect(self, node="bank", prefix="", **options):
-        """Begins anew, with another proxy, client and key."""
+        """Begins again, with another proxy, client and key."""
         self.proxy = self.stack.enter_context(Proxy(nodes[node], prefix))
         self.key = uuid.uuid4().hex
         self.assertIsNone(self.ask("connect", urls=[self.proxy.url], **options))

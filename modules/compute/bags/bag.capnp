@@ -10,7 +10,7 @@ $Cxx.namespace("troupe::compute");
 using Troupe = import "/troupe/actors/troupe.capnp";
 
 interface TaskBag $Troupe.actor(state = "TaskBagState") {
-  # A large answer is not kept, so a call that is repeated after a failover may fail with ResultGone.
+  # A large answer is not kept, so a call that is retried after a failover may fail with ResultGone.
   # next(), results(), work() and volunteer() do no harm if they run twice: just call them again.
 
   # ---- For the program that drives the bag

@@ -56,7 +56,7 @@ class SavedBagTable final : public BagTable<Key, Value> {
   StateMap<Key, std::conditional_t<kIsNumber, Value, std::string>> map_;
 };
 
-class TaskBagActor final : public compute::TaskBag::Actor, public Watching {
+class TaskBagActor final : public compute::TaskBag::Actor, public WithWatches {
   using Watcher = compute::BagWatcher::Ref;
   enum class Caller : uint8_t { kVolunteer, kOther };
 

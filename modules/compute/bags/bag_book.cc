@@ -32,7 +32,7 @@ constexpr absl::Duration kNodeReportsEvery = absl::Seconds(2);
 constexpr absl::Duration kVolunteerReportsEvery = absl::Seconds(1);
 constexpr absl::Duration kReportAgainMin = absl::Milliseconds(50);
 // A task gets a second copy once it has taken this many times as long as the typical task, and at
-// least kStragglerAgeMin. Shorter delays are normal on a busy computer.
+// least kStragglerAgeMin. Shorter delays are normal on a busy machine.
 constexpr int kStragglerFactor = 3;
 constexpr absl::Duration kStragglerAgeMin = absl::Seconds(1);
 // Until the first result arrives, the typical duration of a task is unknown. In that time, a task

@@ -14,7 +14,7 @@ class BagService final : public NodeService {
   }
   ~BagService() noexcept override {}
 
-  // If the cluster has excluded this node, the bags have taken their tasks back from it.
+  // If the cluster has marked this node down, the bags have taken their tasks back from it.
   // So the node stops these tasks, and asks for new ones only when it is a member again.
   void OnMap() override {
     worker_.SetNodes(ComputeNodes(*loop_.map).size());

@@ -184,7 +184,7 @@ class TaskThreads::Runner final : public TaskContext {
     if (isolate && options.how.start_process != nullptr) return RunInProcess(function);
     if (isolate && !shared_->warned_of_no_isolation.exchange(true)) {
       thread_.host().log().Warning(
-          "tasks run without child processes, so a task that crashes ends this worker",
+          "tasks run without child processes, so a task that crashes kills this worker",
           {{"bag", bag()}, {"reason", "TaskWorkerOptions::start_process is not set"}});
     }
     return RunTask(*options.functions, function, *this, task_->input);

@@ -12,7 +12,7 @@
 namespace troupe {
 namespace {
 
-// Far longer than the cluster needs to exclude a dead node.
+// Far longer than the cluster needs to mark a dead node down.
 constexpr absl::Duration kBlobPatience = absl::Seconds(15);
 constexpr size_t kBlobReasonsShown = 5;
 
@@ -67,7 +67,7 @@ kj::Exception BlobPatience::Error(const std::string& failure) const {
   if (!reasons_.empty()) return Overloaded(failure + Reasons());
   return Overloaded(absl::StrCat(failure, ": no node that runs a troupe::Program ",
                                  IsDurableBlob(blob_) ? "and has a data directory " : "",
-                                 "is up, or the map is old"));
+                                 "is up, or the cluster map is old"));
 }
 
 bool BlobPatience::Remains() {
@@ -80,8 +80,8 @@ kj::Promise<void> BlobPatience::Pause() {
   return host_.timer().afterDelay(std::min(rounds_, 20) * 10 * kj::MILLISECONDS);
 }
 
-// Tells all nodes to erase the blob, because any node may have a copy or may be fetching one. If a
-// node answers with a newer cluster map version, waits for that map and tells its new nodes too:
+// Tells all nodes to erase the blob, because any node may have a replica or may be fetching one. If
+// a node answers with a newer cluster map version, waits for that map and tells its new nodes too:
 // they may have been offered the blob already.
 Task<void> BlobAccess::Erase(Blob blob) {
   if (!blob || blob.size == 0) co_return;
@@ -115,7 +115,7 @@ Task<void> BlobAccess::Erase(Blob blob) {
 
 // ---- BlobAccess::Put(): sends the bytes to all their nodes at once, and to others if some fail.
 
-// Uploads one blob to as many nodes as it needs copies.
+// Uploads one blob to as many nodes as it needs replicas.
 class BlobUpload {
  public:
   BlobUpload(BlobAccess& access, BlobRequest::Kind kind, BlobInfo info, BlobPiece all)
@@ -125,12 +125,12 @@ class BlobUpload {
         all_(std::move(all)),
         patience_(access.host, info.blob) {}
 
-  // Resolves when all copies exist.
+  // Resolves when all replicas exist.
   Task<void> Run() {
     while (true) {
       const SharedMap map = access_.map;
       auto places = BlobPlaces(*map, info_.blob);
-      const size_t wanted = std::clamp<size_t>(places.size(), 1, info_.copies);
+      const size_t wanted = std::clamp<size_t>(places.size(), 1, info_.replicas);
       const size_t have = std::erase_if(places, [&](auto* n) { return stored_.contains(n->boot); });
       if (have >= wanted || erased_) co_return;
       std::erase_if(places, [&](auto* node) { return full_.contains(node->boot); });
@@ -146,7 +146,7 @@ class BlobUpload {
 
   bool erased() const { return erased_; }  // Run() has ended early, because the blob is erased.
 
-  // Erases the copies of an upload that has failed.
+  // Erases the replicas of an upload that has failed.
   Task<void> TakeBack() {
     const SharedMap map = access_.map;
     for (const Boot boot : stored_) {
@@ -163,7 +163,7 @@ class BlobUpload {
  private:
   kj::Exception Failure(size_t have, size_t wanted) const {
     return patience_.Error(absl::StrCat("a blob of ", info_.blob.size, " bytes got ", have, " of ",
-                                        wanted, " copies"));
+                                        wanted, " replicas"));
   }
 
   Task<void> Pause() {
@@ -234,7 +234,7 @@ class BlobUpload {
 
 Task<Blob> BlobAccess::Put(SharedBytes bytes, PutOptions options) {
   BlobInfo info{.blob = {host.RandomId(), bytes.size()},
-                .copies = static_cast<uint32_t>(options.copies),
+                .replicas = static_cast<uint32_t>(options.replicas),
                 .durable = options.durable};
   info.blob.id.lo = (info.blob.id.lo & ~kDurableBlobBit) | (options.durable ? kDurableBlobBit : 0);
   const Boot home = boot != 0 ? boot : beside;
@@ -257,7 +257,7 @@ Task<Blob> BlobAccess::Put(SharedBytes bytes, PutOptions options) {
   co_return Blob();
 }
 
-// Takes no copies back after a failure, because the nodes would then refuse the next attempt.
+// Takes no replicas back after a failure, because the nodes would then refuse the next attempt.
 Task<bool> BlobAccess::Restore(BlobInfo info, SharedBytes bytes) {
   KJ_REQUIRE(bytes.size() == info.blob.size);
   auto summing = SumBlob(host, info.blob.id, bytes);
@@ -326,7 +326,7 @@ class BlobDownload {
       auto verdict = co_await asking;
       if (next_ == end_ || no_memory_) co_return false;
       if (verdict.answer == BlobAnswer::kDamaged && verdict.text.empty()) {
-        verdict.text = "its copy is damaged";
+        verdict.text = "its replica is damaged";
       }
       patience_.Note(*node, verdict);
       all_deny &= verdict.answer != BlobAnswer::kLater &&
@@ -380,7 +380,7 @@ class BlobDownload {
     co_return true;
   }
 
-  // Reads the next bytes from this node's own copy of the blob. Needed if that copy is partly
+  // Reads the next bytes from this node's own replica of the blob. Needed if that replica is partly
   // damaged, or has arrived only after Run() began.
   Task<BlobVerdict> CopyFromStore() {
     while (true) {
@@ -412,10 +412,10 @@ class BlobDownload {
                                "; read the blob in smaller ranges"));
   }
   kj::Exception Lost(const ClusterState& map) const {
-    const auto excluded = std::ranges::count(map.nodes, NodeState::kExcluded, &NodeEntry::state);
+    const auto down = std::ranges::count(map.nodes, NodeState::kDown, &NodeEntry::state);
     return Failed(
-        absl::StrCat(Name(), " is erased, or all its copies are lost", patience_.Reasons(),
-                     excluded == 0 ? "" : absl::StrCat("; nodes that are excluded: ", excluded)),
+        absl::StrCat(Name(), " is erased, or all its replicas are lost", patience_.Reasons(),
+                     down == 0 ? "" : absl::StrCat("; nodes that are down: ", down)),
         kBlobLost);
   }
 

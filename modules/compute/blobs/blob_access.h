@@ -32,7 +32,7 @@ struct BlobAccess {
   // A backup passes its `hold` (blob_protocol.h).
   Task<SharedBytes> Get(Blob blob, uint64_t offset, uint64_t size, uint64_t hold = 0);
   Task<void> Erase(Blob blob);
-  // Stores a blob of a backup under its old id. May be repeated. Returns false if a node remembers
+  // Stores a blob of a backup under its old id. May be retried. Returns false if a node remembers
   // that this cluster has erased the blob. `bytes` must have the size of the blob.
   Task<bool> Restore(BlobInfo info, SharedBytes bytes);
 
@@ -43,7 +43,7 @@ struct BlobAccess {
   // The other members are set only in a node, which reaches its own store without a connection.
   BlobStore* store = nullptr;
   Boot boot = 0;
-  // Called when a Put() has stored a copy on this node. `layout` is the result of BlobLayoutOf()
+  // Called when a Put() has stored a replica on this node. `layout` is the result of BlobLayoutOf()
   // for the cluster map by which the writer chose the nodes.
   std::function<void(const BlobInfo&, uint64_t layout)> on_put;
 };

@@ -75,7 +75,7 @@ Task<void> BlobBackup::Hold() {
 std::vector<std::string> BlobBackup::NodesDown() const {
   std::vector<std::string> names;
   for (const NodeEntry& node : held_map_->nodes) {
-    if (node.state == NodeState::kExcluded && KeepsDurableBlobs(node)) names.push_back(node.name);
+    if (node.state == NodeState::kDown && KeepsDurableBlobs(node)) names.push_back(node.name);
   }
   return names;
 }
@@ -99,7 +99,7 @@ Task<std::vector<BlobInfo>> BlobBackup::List() {
     if (!KeepsDurableBlobs(node) || std::ranges::count(held_, node.boot, &NodeEntry::boot) > 0)
       continue;
     const NodeEntry* before = held_map_->FindBoot(node.boot);
-    if (before == nullptr || before->generation != node.generation) {
+    if (before == nullptr || before->readmissions != node.readmissions) {
       co_await Fail(BlobsMayLack(node, "has joined"));
     }
   }

@@ -28,7 +28,7 @@ class BlobBackup {
   // If there are no such nodes, no function of this class sends anything.
   Task<void> Hold();
   // Returns the names of the nodes that can have durable blobs, but were down at Hold(). List()
-  // lacks the blobs of which only these nodes have copies.
+  // lacks the blobs of which only these nodes have replicas.
   std::vector<std::string> NodesDown() const;
   // Returns the blobs, sorted by id. Rejects if the list could lack any others, because a node has
   // ended, started or lost its hold since Hold().

@@ -1,5 +1,5 @@
-// The file of a copy: the blob's bytes, the sums of its chunks, and a label with its BlobInfo. The
-// label is written last, so a file with an intact label was written to its end.
+// The file of a replica: the blob's bytes, the sums of its chunks, and a label with its BlobInfo.
+// The label is written last, so a file with an intact label was written to its end.
 //
 // All functions block, and run outside the event loop. Errors: those of blob_files.h.
 #pragma once
@@ -13,7 +13,7 @@
 
 namespace troupe {
 
-// A copy that is being written. One thread at a time may use it.
+// A replica that is being written. One thread at a time may use it.
 struct BlobDraft {
   const BlobInfo info;
   const std::string name;

@@ -8,12 +8,12 @@ namespace {
 
 constexpr size_t kBlobFetchesMax = 4096;  // The holders of further blobs offer them again.
 constexpr int kBlobFetchWorkers = 4;
-// Limits the rate at which a node fetches missing copies of blobs in the background, so that most
+// Limits the rate at which a node fetches missing replicas of blobs in the background, so that most
 // of the disk and network bandwidth stays free for the application.
 constexpr double kBlobFetchBytesPerSecond = 256 << 20;
 constexpr absl::Duration kBlobFullFor = absl::Seconds(5);
-// The pause before a damaged copy is checked again. Without it, two nodes with damaged copies would
-// trigger each other's checks for ever.
+// The pause before a damaged replica is checked again. Without it, two nodes with damaged replicas
+// would trigger each other's checks for ever.
 constexpr absl::Duration kBlobCheckAgainAfter = absl::Seconds(30);
 constexpr absl::Duration kBlobReadAgainAfter = absl::Seconds(1);
 
@@ -31,13 +31,13 @@ BlobAnswer BlobFetcher::Consider(const BlobOffer& offer) {
   if (access_.store->IsErased(blob.id)) return BlobAnswer::kErased;
   if (offer.only_asks != 0) return BlobAnswer::kMissing;
   if (access_.store->closed()) return BlobAnswer::kRefused;
-  auto* copy = access_.store->Find(blob.id);
-  if (copy != nullptr && copy->info != offer.info) return BlobAnswer::kRefused;
-  if (copy != nullptr && !copy->damaged) {
-    copy->read_at = std::max(copy->read_at, read_at);
-    // After kYes, the offering node may delete its own copy. So answer kLater while our copy still
-    // waits for a check for damage (`checked_at` is then the infinite future).
-    return copy->checked_at == absl::InfiniteFuture() ? BlobAnswer::kLater : BlobAnswer::kYes;
+  auto* replica = access_.store->Find(blob.id);
+  if (replica != nullptr && replica->info != offer.info) return BlobAnswer::kRefused;
+  if (replica != nullptr && !replica->damaged) {
+    replica->read_at = std::max(replica->read_at, read_at);
+    // After kYes, the offering node may delete its own replica. So answer kLater while our replica
+    // still waits for a check for damage (`checked_at` is then the infinite future).
+    return replica->checked_at == absl::InfiniteFuture() ? BlobAnswer::kLater : BlobAnswer::kYes;
   }
   if (fetching_.contains(blob.id)) return BlobAnswer::kLater;
   if (now < full_until_ && blob.size >= full_bytes_) return BlobAnswer::kRefused;
@@ -50,10 +50,10 @@ BlobAnswer BlobFetcher::Consider(const BlobOffer& offer) {
 }
 
 void BlobFetcher::Check(Id128 id) {
-  auto* copy = access_.store->Find(id);
-  if (copy == nullptr || access_.host.clock().Now() < copy->checked_at + kBlobCheckAgainAfter)
+  auto* replica = access_.store->Find(id);
+  if (replica == nullptr || access_.host.clock().Now() < replica->checked_at + kBlobCheckAgainAfter)
     return;
-  copy->checked_at = absl::InfiniteFuture();
+  replica->checked_at = absl::InfiniteFuture();
   checks_.push_back(id);
   StartWorker();
 }
@@ -86,7 +86,7 @@ Task<void> BlobFetcher::Work() {
   --workers_;
 }
 
-// Takes each chunk from any copy in which it is intact, including this node's damaged copy.
+// Takes each chunk from any replica in which it is intact, including this node's damaged replica.
 Task<void> BlobFetcher::Fetch(BlobInfo info, absl::Time read_at) {
   const Blob blob = info.blob;
   const auto fetched = kj::defer([this, blob] { fetching_.erase(blob.id); });
@@ -105,7 +105,8 @@ Task<void> BlobFetcher::Fetch(BlobInfo info, absl::Time read_at) {
     at += size;
   }
   if (verdict.answer == BlobAnswer::kYes) {
-    if (auto* copy = access_.store->Find(blob.id)) copy->read_at = copy->announced_at = read_at;
+    if (auto* replica = access_.store->Find(blob.id))
+      replica->read_at = replica->announced_at = read_at;
     on_fetched_(blob.id);
   } else if (verdict.answer == BlobAnswer::kRefused) {
     full_until_ = access_.host.clock().Now() + kBlobFullFor;
@@ -115,9 +116,9 @@ Task<void> BlobFetcher::Fetch(BlobInfo info, absl::Time read_at) {
 }
 
 Task<void> BlobFetcher::Examine(Id128 id) {
-  auto* copy = access_.store->Find(id);
-  if (copy == nullptr) co_return;
-  const BlobInfo info = copy->info;
+  auto* replica = access_.store->Find(id);
+  if (replica == nullptr) co_return;
+  const BlobInfo info = replica->info;
   BlobAnswer answer = BlobAnswer::kYes;
   for (uint64_t at = 0; at < info.blob.size && answer == BlobAnswer::kYes;) {
     const uint64_t size = std::min(kBlobGetPieceBytes, info.blob.size - at);
@@ -128,17 +129,18 @@ Task<void> BlobFetcher::Examine(Id128 id) {
     answer = read.verdict.answer;
     at += size;
   }
-  if (answer == BlobAnswer::kLater) {  // A copy that cannot be read now must not count as intact.
+  if (answer ==
+      BlobAnswer::kLater) {  // A replica that cannot be read now must not count as intact.
     auto pause = access_.host.timer().afterDelay(ToKj(kBlobReadAgainAfter));
     co_await pause;
     checks_.push_back(id);
     co_return;
   }
-  if (copy = access_.store->Find(id); copy == nullptr) co_return;
-  copy->damaged = answer == BlobAnswer::kDamaged;
-  copy->checked_at = copy->damaged ? access_.host.clock().Now() : absl::InfinitePast();
-  if (!copy->damaged) co_return;
-  access_.host.log().Warning("copy of a blob is damaged", {{"blob", ShownBlobId(id)}});
+  if (replica = access_.store->Find(id); replica == nullptr) co_return;
+  replica->damaged = answer == BlobAnswer::kDamaged;
+  replica->checked_at = replica->damaged ? access_.host.clock().Now() : absl::InfinitePast();
+  if (!replica->damaged) co_return;
+  access_.host.log().Warning("replica of a blob is damaged", {{"blob", ShownBlobId(id)}});
   if (!fetching_.insert(id).second) co_return;
   auto fetching = Fetch(info, access_.host.clock().Now());
   co_await fetching;

@@ -50,7 +50,7 @@ class BlobIntake {
 
   // Returns null if the node, or the address of `peer` (host:port), has too many connections.
   std::unique_ptr<Seat> Admit(const std::string& peer);
-  // Waits for free memory, and reads a piece into it. Each piece of a blob waits anew, so a large
+  // Waits for free memory, and reads a piece into it. Each piece of a blob waits again, so a large
   // blob does not keep others out. Rejects if the sender is slow while other senders wait.
   Task<Arrived> Receive(Seat& seat, BlobWire& wire, uint64_t offset, uint64_t size);
 

@@ -12,7 +12,7 @@ namespace troupe {
 namespace {
 
 constexpr absl::Duration kBlobWatchEvery = absl::Milliseconds(20);
-constexpr absl::Duration kBlobLookForWayEvery = absl::Milliseconds(1);
+constexpr absl::Duration kBlobLookForRouteEvery = absl::Milliseconds(1);
 // A request fails if its node is silent for this long. The cluster map usually shows a dead node
 // sooner, so this limit matters for a node that is alive but unreachable from here.
 constexpr absl::Duration kBlobSilenceLimit = absl::Seconds(5);
@@ -73,13 +73,15 @@ Task<BlobVerdict> BlobLinks::Run(const NodeEntry& node, Talk talk) {
 Task<BlobVerdict> BlobLinks::DialAndTalk(const NodeEntry& node, BlobWire& wire, const Talk& talk) {
   if (!wire.is_open()) {
     if (node.addresses.empty()) co_await Fail(Disconnected("the node has no address"));
-    // Only the hello of a link shows whether a way leads to the right node. Watch() ends this wait.
-    while (client_ != nullptr && !client_->WayTo(node.name)) {
-      auto sleep = host_.timer().afterDelay(ToKj(kBlobLookForWayEvery));
+    // Only the hello of a link shows whether a route leads to the right node. Watch() ends this
+    // wait.
+    while (client_ != nullptr && !client_->RouteTo(node.name)) {
+      auto sleep = host_.timer().afterDelay(ToKj(kBlobLookForRouteEvery));
       co_await sleep;
     }
-    const Way way = client_ != nullptr ? *client_->WayTo(node.name) : Way(node.addresses.front());
-    auto dialing = DialBulk(host_, way, {.cluster = map_->cluster});
+    const Route route =
+        client_ != nullptr ? *client_->RouteTo(node.name) : Route(node.addresses.front());
+    auto dialing = DialBulk(host_, route, {.cluster = map_->cluster});
     auto connection = co_await dialing;
     wire.Open(kj::mv(connection));
   }
@@ -101,7 +103,7 @@ Task<BlobVerdict> BlobLinks::Watch(Boot boot, BlobWire& wire) {
     if (read_before > 0 && wire.read_bytes() == read_before && wire.Repeats()) {
       co_await Fail(Disconnected("an idle connection no longer works"));
     }
-    if (wire.IsStalled()) co_await Fail(Overloaded("the node's computer acknowledges no bytes"));
+    if (wire.IsStalled()) co_await Fail(Overloaded("the node's machine acknowledges no bytes"));
     // While the connection is still being dialed, use a shorter limit, which expires before the
     // timeout of DialBulk(). So an unanswered dial is reported as a silent node.
     if (wire.Silence(kBlobWatchEvery) >= kBlobSilenceLimit * (wire.is_open() ? 1 : 0.7)) {

@@ -25,7 +25,7 @@ class BlobLinks {
   // `map` refers to the owner's variable that always holds the newest cluster map. That variable
   // must not be null when Ask() is called.
   BlobLinks(Host& host, const SharedMap& map) : host_(host), map_(map) {}
-  // Reaches each node on the same way as `client` does.
+  // Reaches each node by the same route as `client` does.
   explicit BlobLinks(Client& client);
 
   // Waits until a connection is free, and calls `talk` with it. If the node does not answer, the

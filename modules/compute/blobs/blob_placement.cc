@@ -39,7 +39,7 @@ uint64_t BlobLayoutOf(const ClusterState& map) {
   uint64_t layout = 0;
   for (const NodeEntry* node : ComputeNodes(map)) {
     layout +=
-        PlacementScore(static_cast<ShardId>(node->boot + (node->generation << 20)), node->name);
+        PlacementScore(static_cast<ShardId>(node->boot + (node->readmissions << 20)), node->name);
   }
   return layout;
 }

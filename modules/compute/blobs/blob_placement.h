@@ -21,8 +21,8 @@ inline bool CanStoreBlob(const NodeEntry& node, const Blob& blob) {
   return !IsDurableBlob(blob) || !node.storage.IsZero();
 }
 
-// Returns all nodes that can store the blob, best first. A blob with n copies belongs on the first
-// n. The node `blob.home` comes first, then one node from each other zone, then the rest.
+// Returns all nodes that can store the blob, best first. A blob with n replicas belongs on the
+// first n. The node `blob.home` comes first, then one node from each other zone, then the rest.
 std::vector<const NodeEntry*> BlobPlaces(const ClusterState& map, const Blob& blob);
 // Returns all nodes that may have the blob: BlobPlaces(), and then the nodes that drain.
 std::vector<const NodeEntry*> BlobSources(const ClusterState& map, const Blob& blob);

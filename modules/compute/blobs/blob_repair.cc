@@ -12,7 +12,7 @@ namespace {
 constexpr absl::Duration kBlobRepairDelay = absl::Milliseconds(200);
 constexpr absl::Duration kBlobRoundPause = absl::Milliseconds(50);
 constexpr absl::Duration kBlobDrainWarnAfter = absl::Seconds(5);
-// The node offers all its copies this often even if the map does not change, because a full disk
+// The node offers all its replicas this often even if the map does not change, because a full disk
 // may have room again.
 constexpr absl::Duration kBlobOfferAllEvery = absl::Minutes(10);
 // The repair asks this many extra nodes, which are not meant to store the blob, whether the blob
@@ -49,7 +49,7 @@ void BlobRepair::Offer(Id128 id) {
 void BlobRepair::OnPut(const BlobInfo& info, uint64_t layout) {
   const auto places = BlobPlaces(*access_.map, info.blob);
   const auto here = std::ranges::find(places, access_.boot, &NodeEntry::boot);
-  if (layout != layout_ || here - places.begin() >= info.copies) Offer(info.blob.id);
+  if (layout != layout_ || here - places.begin() >= info.replicas) Offer(info.blob.id);
 }
 
 void BlobRepair::OnMap() {
@@ -61,7 +61,7 @@ void BlobRepair::OnMap() {
 
 void BlobRepair::OfferAll() {
   offer_all_at_ = access_.host.clock().Now() + kBlobOfferAllEvery;
-  for (const auto& [id, copy] : access_.store->copies()) Offer(id);
+  for (const auto& [id, replica] : access_.store->replicas()) Offer(id);
 }
 
 Task<void> BlobRepair::Drain() {
@@ -98,23 +98,23 @@ Task<void> BlobRepair::RunForEver() {
 Task<bool> BlobRepair::Round() {
   const SharedMap map = access_.map;
   const bool was_closed = access_.store->closed();
-  const bool excluded = !map->IsAlive(access_.boot);
-  // This node is excluded from the cluster, so no other node would fetch its blobs. If it
+  const bool down = !map->IsAlive(access_.boot);
+  // This node is marked down, so no other node would fetch its blobs. If it
   // is also draining (its store is closed), keep them queued until it is a member again.
-  if (excluded && was_closed) co_return false;
+  if (down && was_closed) co_return false;
   std::deque<Case> cases;
   Targets by_node;
   for (size_t n = std::min<size_t>(queue_.size(), kBlobOffersMax); n > 0; --n, queue_.pop_front()) {
-    const auto* copy = access_.store->Find(queue_.front());
-    // Skip copies that are gone or damaged. A node that is excluded from the cluster skips
-    // all copies, and offers them when it is a member again.
-    if (copy == nullptr || copy->damaged || excluded) {
+    const auto* replica = access_.store->Find(queue_.front());
+    // Skip replicas that are gone or damaged. A node that is marked down skips
+    // all replicas, and offers them when it is a member again.
+    if (replica == nullptr || replica->damaged || down) {
       open_.erase(queue_.front());
       continue;
     }
-    const auto unread_ms = absl::ToInt64Milliseconds(access_.host.clock().Now() - copy->read_at);
+    const auto unread_ms = absl::ToInt64Milliseconds(access_.host.clock().Now() - replica->read_at);
     Case& next = cases.emplace_back(
-        Case{{copy->info, static_cast<uint64_t>(unread_ms)}, copy->announced_at});
+        Case{{replica->info, static_cast<uint64_t>(unread_ms)}, replica->announced_at});
     Plan(*map, next, by_node);
   }
   std::vector<Task<void>> steps;
@@ -126,10 +126,10 @@ Task<bool> BlobRepair::Round() {
   const bool unchanged = map == access_.map && was_closed == access_.store->closed();
   for (const Case& done : cases) {
     const Id128 id = done.offer.info.blob.id;
-    const bool spare = !done.belongs_here && done.confirmed == done.offer.info.copies &&
+    const bool spare = !done.belongs_here && done.confirmed == done.offer.info.replicas &&
                        !was_closed && map->IsUp(access_.boot);
-    // This node drops its copy only if the nodes that keep the blob had the same map as this node.
-    // Otherwise two nodes could each drop their copy because the other has one.
+    // This node drops its replica only if the nodes that keep the blob had the same map as this
+    // node. Otherwise two nodes could each drop their replica because the other has one.
     if (!done.erased && (NeedsAnotherRound(done) || !unchanged || (spare && done.maps_differ))) {
       if (done.lacks_places && was_closed) open_.at(id).clear();  // Asks all nodes again.
       queue_.push_back(id);
@@ -146,13 +146,13 @@ Task<bool> BlobRepair::Round() {
 }
 
 bool BlobRepair::NeedsAnotherRound(const Case& done) {
-  const auto* copy = access_.store->Find(done.offer.info.blob.id);
-  const bool read_meanwhile = copy != nullptr && copy->announced_at != done.announced_at;
+  const auto* replica = access_.store->Find(done.offer.info.blob.id);
+  const bool read_meanwhile = replica != nullptr && replica->announced_at != done.announced_at;
   return done.confirmed < done.offers || read_meanwhile ||
          (done.lacks_places && access_.store->closed());
 }
 
-// Adds the nodes that get an offer of this copy to `targets`.
+// Adds the nodes that get an offer of this replica to `targets`.
 void BlobRepair::Plan(const ClusterState& map, Case& next, Targets& targets) {
   const BlobInfo& info = next.offer.info;
   const auto& refused = open_.at(info.blob.id);
@@ -160,13 +160,13 @@ void BlobRepair::Plan(const ClusterState& map, Case& next, Targets& targets) {
   for (const NodeEntry* node : BlobPlaces(map, info.blob)) {
     const bool here = node->boot == access_.boot;
     if (here ? access_.store->closed() : std::ranges::count(refused, node->boot) > 0) continue;
-    if (++places > info.copies + kBlobWitnesses) break;
-    const bool belongs = places <= info.copies;
+    if (++places > info.replicas + kBlobWitnesses) break;
+    const bool belongs = places <= info.replicas;
     next.belongs_here |= belongs && here;
     next.offers += belongs && !here;
     if (!here) targets[node].push_back({&next, !belongs});
   }
-  next.lacks_places = places < info.copies && !refused.empty();
+  next.lacks_places = places < info.replicas && !refused.empty();
 }
 
 Task<void> BlobRepair::Send(const NodeEntry& node, const std::vector<Target>& targets,

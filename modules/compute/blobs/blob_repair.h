@@ -1,8 +1,8 @@
-// BlobRepair: sees to it that each blob of this node has its copies on the right nodes.
+// BlobRepair: sees to it that each blob of this node has its replicas on the right nodes.
 //
-// The node offers its copy to the nodes on which the blob belongs, until they all have one. A node
-// without room is replaced by the next node. If the blob does not belong on this node, the node
-// then drops its copy. If a node knows that the blob is erased, this node erases it too.
+// The node offers its replica to the nodes on which the blob belongs, until they all have one. A
+// node without room is replaced by the next node. If the blob does not belong on this node, the
+// node then drops its replica. If a node knows that the blob is erased, this node erases it too.
 //
 // For the compute thread.
 #pragma once
@@ -23,7 +23,7 @@ class BlobRepair {
   ~BlobRepair() noexcept {}
 
   Task<void> RunForEver();
-  void Offer(Id128 id);  // Plans to offer a copy.
+  void Offer(Id128 id);  // Plans to offer a replica.
   // Call this when a writer has stored a new blob on this node. Queues the blob, to offer it to the
   // other nodes that should store it. Does nothing if the writer has evidently chosen the right
   // nodes: the blob belongs here, and `layout` (BlobLayoutOf() of the writer's cluster map) equals
@@ -31,8 +31,8 @@ class BlobRepair {
   void OnPut(const BlobInfo& info, uint64_t layout);
   void OnMap();
   // Hands this node's blobs over before it shuts down. Resolves when other UP nodes have all of
-  // them. Keeps trying while those nodes refuse a blob, or while this node is excluded from the
-  // cluster. The node keeps its files, because it may come back.
+  // them. Keeps trying while those nodes refuse a blob, or while this node is marked
+  // down. The node keeps its files, because it may come back.
   Task<void> Drain();
 
  private:
@@ -41,7 +41,7 @@ class BlobRepair {
     BlobOffer offer;
     absl::Time announced_at;  // Its value in the store when the round began.
     size_t offers = 0;
-    size_t confirmed = 0;  // By nodes that have a copy.
+    size_t confirmed = 0;  // By nodes that have a replica.
     bool belongs_here = false;
     bool lacks_places = false;  // So many nodes have refused the blob that too few are left.
     bool maps_differ = false;
@@ -64,7 +64,7 @@ class BlobRepair {
   uint64_t layout_;
   absl::Time offer_all_at_;
   std::deque<Id128> queue_;
-  // The copies in `queue_` and in the present round, each with the nodes that have refused it.
+  // The replicas in `queue_` and in the present round, each with the nodes that have refused it.
   std::map<Id128, std::vector<Boot>> open_;
   Wakeup wakeup_;
 };

@@ -191,7 +191,7 @@ Task<BlobStore::Reading> BlobServer::ReadPiece(const BlobRequest& request, uint6
 }
 
 // A reader has reported a damaged chunk. Reads that chunk, and only if it is really damaged does
-// the store plan a check of the whole copy. Otherwise a cheap request could cause much work.
+// the store plan a check of the whole replica. Otherwise a cheap request could cause much work.
 Task<void> BlobServer::Check(BlobWire& wire, const BlobRequest& request) {
   auto reading =
       access_.store->Read(request.info.blob, request.offset, request.size, BlobCheck::kYes);

@@ -1,5 +1,5 @@
-// BlobService: stores this node's copies of blobs, serves them, and does the work of Blobs for the
-// threads of this node.
+// BlobService: stores this node's replicas of blobs, serves them, and does the work of Blobs for
+// the threads of this node.
 #pragma once
 
 #include <memory>

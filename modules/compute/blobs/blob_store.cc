@@ -6,22 +6,22 @@
 
 namespace troupe {
 
-// The copies that earlier processes have left, and an error if some could not be read.
+// The replicas that earlier processes have left, and an error if some could not be read.
 struct FoundBlobs {
   absl::Status status;
-  std::map<Id128, std::pair<BlobInfo, std::shared_ptr<BlobFile>>> copies;
+  std::map<Id128, std::pair<BlobInfo, std::shared_ptr<BlobFile>>> replicas;
 };
 
 namespace {
 
-// A node remembers this many erased blobs, which takes 13 MB. It refuses copies of them, and tells
-// their holders.
+// A node remembers this many erased blobs, which takes 13 MB. It refuses replicas of them, and
+// tells their holders.
 constexpr size_t kErasedBlobsMax = 1 << 18;
 constexpr absl::Duration kBlobExpiryEvery = absl::Seconds(1);
 constexpr size_t kBlobHoldsMax = 64;  // Far more backups than anybody makes at a time.
 
-BlobStore::Reading ReadBlobCopy(BlobFile& file, const Blob& blob, uint64_t offset, uint64_t size,
-                                BlobCheck check) {
+BlobStore::Reading ReadBlobReplica(BlobFile& file, const Blob& blob, uint64_t offset, uint64_t size,
+                                   BlobCheck check) {
   auto piece = ReadBlobPiece(file, blob, offset, size);
   if (!piece.ok()) {
     return {{absl::IsDataLoss(piece.status()) ? BlobAnswer::kDamaged : BlobAnswer::kLater,
@@ -33,24 +33,25 @@ BlobStore::Reading ReadBlobCopy(BlobFile& file, const Blob& blob, uint64_t offse
   return {{intact == size ? BlobAnswer::kYes : BlobAnswer::kDamaged}, *std::move(piece)};
 }
 
-bool IsIntactBlobCopy(BlobFile& file, const Blob& blob) {
+bool IsIntactBlobReplica(BlobFile& file, const Blob& blob) {
   for (uint64_t at = 0; at < blob.size; at += kBlobGetPieceBytes) {
     const uint64_t size = std::min(kBlobGetPieceBytes, blob.size - at);
-    const auto read = ReadBlobCopy(file, blob, at, size, BlobCheck::kYes);
+    const auto read = ReadBlobReplica(file, blob, at, size, BlobCheck::kYes);
     if (read.verdict.answer != BlobAnswer::kYes) return false;
   }
   return true;
 }
 
-// A blob has two files if the process has died while it replaced a damaged copy. A file is removed
-// only if the other one is intact. Otherwise both stay on the disk, and the next start decides.
+// A blob has two files if the process has died while it replaced a damaged replica. A file is
+// removed only if the other one is intact. Otherwise both stay on the disk, and the next start
+// decides.
 void AddFoundBlob(FoundBlobs& found, const BlobInfo& info, std::shared_ptr<BlobFile> file) {
-  const auto [entry, is_first] = found.copies.try_emplace(info.blob.id, info, file);
+  const auto [entry, is_first] = found.replicas.try_emplace(info.blob.id, info, file);
   if (is_first) return;
   auto& [first_info, first_file] = entry->second;
-  if (IsIntactBlobCopy(*first_file, first_info.blob)) {
+  if (IsIntactBlobReplica(*first_file, first_info.blob)) {
     file->SetFate(BlobFile::Fate::kRemove);
-  } else if (IsIntactBlobCopy(*file, info.blob)) {
+  } else if (IsIntactBlobReplica(*file, info.blob)) {
     first_file->SetFate(BlobFile::Fate::kRemove);
     entry->second = {info, std::move(file)};
   }
@@ -73,11 +74,11 @@ FoundBlobs FindBlobs(BlobFiles& files) {
   return found;
 }
 
-// Returns how much longer than BlobInfo::keep_unread() a node keeps a copy that nobody reads. The
-// blob may have been read on another node without this node knowing: nodes tell each other about
-// reads of a blob at most once in the returned time.
+// Returns how much longer than BlobInfo::keep_unread() a node keeps a replica that nobody reads.
+// The blob may have been read on another node without this node knowing: nodes tell each other
+// about reads of a blob at most once in the returned time.
 absl::Duration UnannouncedReadTime(const BlobInfo& info) {
-  return info.copies > 1 ? info.keep_unread() / 4 : absl::ZeroDuration();
+  return info.replicas > 1 ? info.keep_unread() / 4 : absl::ZeroDuration();
 }
 
 absl::Time BlobExpiry(const BlobInfo& info, absl::Time read_at) {
@@ -107,8 +108,8 @@ Task<void> BlobStore::Load() {
   if (!found->status.ok()) {
     host_.log().Warning("blobs cannot be read", {{"reason", found->status.message()}});
   }
-  for (auto& [id, copy] : found->copies) {
-    auto& [info, file] = copy;
+  for (auto& [id, replica] : found->replicas) {
+    auto& [info, file] = replica;
     Insert(info, std::move(file));
     hooks_.offer(id);
     // After a power failure, a file that was never synced may lack some of its bytes.
@@ -117,33 +118,33 @@ Task<void> BlobStore::Load() {
   loaded_ = true;
 }
 
-BlobStore::Copy* BlobStore::Find(Id128 id) {
-  const auto found = copies_.find(id);
-  return found == copies_.end() ? nullptr : &found->second;
+BlobStore::Replica* BlobStore::Find(Id128 id) {
+  const auto found = replicas_.find(id);
+  return found == replicas_.end() ? nullptr : &found->second;
 }
 
-BlobStore::Copy& BlobStore::Insert(const BlobInfo& info, std::shared_ptr<BlobFile> file) {
+BlobStore::Replica& BlobStore::Insert(const BlobInfo& info, std::shared_ptr<BlobFile> file) {
   const Id128 id = info.blob.id;
-  if (copies_.contains(id)) tasks_.add(Drop(id));
+  if (replicas_.contains(id)) tasks_.add(Drop(id));
   const absl::Time now = host_.clock().Now(), end = BlobExpiry(info, now);
   file->SetFate(BlobFile::Fate::kKeep);
   if (end != absl::InfiniteFuture()) expiries_.emplace(end, id);
-  return copies_[id] = {info, std::move(file), now, now, end};
+  return replicas_[id] = {info, std::move(file), now, now, end};
 }
 
 Task<BlobStore::Reading> BlobStore::Read(Blob blob, uint64_t offset, uint64_t size, BlobCheck check,
                                          uint64_t hold) {
-  const Copy* copy = Find(blob.id);
-  if (copy == nullptr && holds_.contains(hold) && holds_.at(hold).kept.contains(blob.id)) {
-    copy = &holds_.at(hold).kept.at(blob.id);
+  const Replica* replica = Find(blob.id);
+  if (replica == nullptr && holds_.contains(hold) && holds_.at(hold).kept.contains(blob.id)) {
+    replica = &holds_.at(hold).kept.at(blob.id);
   }
-  if (copy == nullptr || copy->info.blob.size != blob.size ||
-      copy->info.blob.checksum != blob.checksum) {
+  if (replica == nullptr || replica->info.blob.size != blob.size ||
+      replica->info.blob.checksum != blob.checksum) {
     co_return Reading{{BlobAnswer::kMissing}};
   }
   auto reading = std::make_shared<Reading>();
-  auto working = OnDisk([reading, file = copy->file, blob, offset, size, check] {
-    *reading = ReadBlobCopy(*file, blob, offset, size, check);
+  auto working = OnDisk([reading, file = replica->file, blob, offset, size, check] {
+    *reading = ReadBlobReplica(*file, blob, offset, size, check);
   });
   co_await working;
   if (reading->verdict.answer == BlobAnswer::kDamaged) hooks_.check(blob.id);
@@ -151,26 +152,26 @@ Task<BlobStore::Reading> BlobStore::Read(Blob blob, uint64_t offset, uint64_t si
 }
 
 void BlobStore::Touch(Id128 id) {
-  Copy* copy = Find(id);
-  if (copy == nullptr) return;
-  copy->read_at = host_.clock().Now();
-  if (copy->info.copies > 1 &&
-      copy->read_at - copy->announced_at > UnannouncedReadTime(copy->info)) {
-    copy->announced_at = copy->read_at;
+  Replica* replica = Find(id);
+  if (replica == nullptr) return;
+  replica->read_at = host_.clock().Now();
+  if (replica->info.replicas > 1 &&
+      replica->read_at - replica->announced_at > UnannouncedReadTime(replica->info)) {
+    replica->announced_at = replica->read_at;
     hooks_.offer(id);
   }
 }
 
 Task<void> BlobStore::Drop(Id128 id) {
-  auto entry = copies_.extract(id);
+  auto entry = replicas_.extract(id);
   if (entry.empty()) return kj::READY_NOW;
-  Copy& copy = entry.mapped();
-  expiries_.erase({copy.expires_at, id});
-  copy.file->SetFate(BlobFile::Fate::kRemove);
-  if (holds_.empty() || !IsDurableBlob(copy.info.blob)) return Release(std::move(copy.file));
-  for (auto& [number, hold] : holds_) hold.kept[id] = copy;
-  // If the process dies before the holds end, the next one must not take the file for a copy.
-  return Offload([file = std::move(copy.file)] { WipeBlobLabel(*file).IgnoreError(); });
+  Replica& replica = entry.mapped();
+  expiries_.erase({replica.expires_at, id});
+  replica.file->SetFate(BlobFile::Fate::kRemove);
+  if (holds_.empty() || !IsDurableBlob(replica.info.blob)) return Release(std::move(replica.file));
+  for (auto& [number, hold] : holds_) hold.kept[id] = replica;
+  // If the process dies before the holds end, the next one must not take the file for a replica.
+  return Offload([file = std::move(replica.file)] { WipeBlobLabel(*file).IgnoreError(); });
 }
 
 bool BlobStore::BeginHold(uint64_t hold) {
@@ -192,9 +193,10 @@ void BlobStore::EndHold(uint64_t hold) {
 std::optional<std::vector<BlobInfo>> BlobStore::List(uint64_t hold, Id128 after) const {
   if (!holds_.contains(hold)) return std::nullopt;
   std::vector<BlobInfo> page;
-  for (const auto* copies : {&copies_, &holds_.at(hold).kept}) {
+  for (const auto* replicas : {&replicas_, &holds_.at(hold).kept}) {
     const size_t full = page.size() + kBlobsListedMax;
-    for (auto at = copies->upper_bound(after); at != copies->end() && page.size() < full; ++at) {
+    for (auto at = replicas->upper_bound(after); at != replicas->end() && page.size() < full;
+         ++at) {
       if (IsDurableBlob(at->second.info.blob)) page.push_back(at->second.info);
     }
   }
@@ -222,10 +224,10 @@ Task<void> BlobStore::ExpireForEver() {
     }
     while (!expiries_.empty() && expiries_.begin()->first <= host_.clock().Now()) {
       const Id128 id = expiries_.extract(expiries_.begin()).value().second;
-      Copy& copy = copies_.at(id);
-      copy.expires_at = BlobExpiry(copy.info, copy.read_at);
-      if (copy.expires_at > host_.clock().Now()) {
-        expiries_.emplace(copy.expires_at, id);
+      Replica& replica = replicas_.at(id);
+      replica.expires_at = BlobExpiry(replica.info, replica.read_at);
+      if (replica.expires_at > host_.clock().Now()) {
+        expiries_.emplace(replica.expires_at, id);
       } else {
         auto dropping = Drop(id);
         co_await dropping;
@@ -292,7 +294,8 @@ Task<BlobVerdict> BlobWriter::Run(std::function<absl::Status(BlobDraft&, BlobFil
   }
   auto admitted = Admit();
   const auto* old = store_.Find(draft_->info.blob.id);
-  // If a writer sends a blob again, the intact copy stays. So nobody can change a stored copy.
+  // If a writer sends a blob again, the intact replica stays. So nobody can change a stored
+  // replica.
   if (admitted.answer == BlobAnswer::kYes && draft_->written_bytes == draft_->info.blob.size &&
       (old == nullptr || old->damaged)) {
     store_.Insert(draft_->info, std::move(draft_->file));

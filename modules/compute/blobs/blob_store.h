@@ -1,4 +1,4 @@
-// BlobStore: the copies of blobs that one node has. BlobWriter: adds a copy.
+// BlobStore: the replicas of blobs that one node has. BlobWriter: adds a replica.
 //
 // For the compute thread. Files are read, written and removed on other threads. The store must
 // outlive its writers and tasks.
@@ -25,13 +25,13 @@ enum class BlobCheck : uint8_t { kNo, kYes };
 
 class BlobStore {
  public:
-  struct Copy {
+  struct Replica {
     BlobInfo info;
     std::shared_ptr<BlobFile> file;
-    absl::Time read_at;       // The last read of any copy, as far as this node knows.
+    absl::Time read_at;       // The last read of any replica, as far as this node knows.
     absl::Time announced_at;  // The last read that the other holders were told about.
     absl::Time expires_at;    // The key in `expiries_`. Later reads do not change it.
-    // The time at which a check last found this copy damaged. InfiniteFuture() while a check is
+    // The time at which a check last found this replica damaged. InfiniteFuture() while a check is
     // pending, and InfinitePast() if no damage is known.
     absl::Time checked_at = absl::InfinitePast();
     bool damaged = false;
@@ -40,10 +40,10 @@ class BlobStore {
     BlobVerdict verdict;   // kYes, kMissing, kDamaged or kLater.
     BlobPiece piece = {};  // With kDamaged: the intact chunks before the damage.
   };
-  // The store calls these functions with the id of a copy.
+  // The store calls these functions with the id of a replica.
   struct Hooks {
-    std::function<void(Id128)> offer;  // The other holders should hear of the copy.
-    std::function<void(Id128)> check;  // The copy may be damaged.
+    std::function<void(Id128)> offer;  // The other holders should hear of the replica.
+    std::function<void(Id128)> check;  // The replica may be damaged.
   };
 
   BlobStore(Host& host, std::shared_ptr<BlobFiles> files, Hooks hooks);
@@ -51,26 +51,26 @@ class BlobStore {
 
   // Resolves when the store has found the files of earlier processes. Wait for it before any use.
   kj::Promise<void> Ready();
-  const std::map<Id128, Copy>& copies() const { return copies_; }
-  Copy* Find(Id128 id);  // Null if there is no copy. Valid until the caller waits.
+  const std::map<Id128, Replica>& replicas() const { return replicas_; }
+  Replica* Find(Id128 id);  // Null if there is no replica. Valid until the caller waits.
   bool IsErased(Id128 id) const { return erased_.contains(id); }
 
-  // Reads whole chunks. If there is no copy, reads the one that `hold` has kept.
+  // Reads whole chunks. If there is no replica, reads the one that `hold` has kept.
   Task<Reading> Read(Blob blob, uint64_t offset, uint64_t size, BlobCheck check, uint64_t hold = 0);
   // Notes that a user reads the blob now.
   void Touch(Id128 id);
-  // Removes the copy. After Erase(), the store also takes no new copy of the blob.
+  // Removes the replica. After Erase(), the store also takes no new replica of the blob.
   Task<void> Drop(Id128 id);
   Task<void> Erase(Id128 id);
-  // From now on, the store takes no new copies.
+  // From now on, the store takes no new replicas.
   void Close() { closed_ = true; }
   bool closed() const { return closed_; }
 
-  // Holds keep dropped copies for backups (blob_protocol.h).
+  // Holds keep dropped replicas for backups (blob_protocol.h).
   bool BeginHold(uint64_t hold);  // Returns false if there are too many.
   bool RenewHold(uint64_t hold);  // Returns false if the hold has ended.
   void EndHold(uint64_t hold);
-  // Returns a page of the durable copies, with those that `hold` has kept. Returns nullopt if the
+  // Returns a page of the durable replicas, with those that `hold` has kept. Returns nullopt if the
   // hold has ended.
   std::optional<std::vector<BlobInfo>> List(uint64_t hold, Id128 after) const;
 
@@ -78,12 +78,12 @@ class BlobStore {
   friend class BlobWriter;
   struct Hold {
     absl::Time end;
-    std::map<Id128, Copy> kept;  // A file is removed when the last hold that has kept it ends.
+    std::map<Id128, Replica> kept;  // A file is removed when the last hold that has kept it ends.
   };
 
   Task<void> Load();
   Task<void> ExpireForEver();
-  Copy& Insert(const BlobInfo& info, std::shared_ptr<BlobFile> file);
+  Replica& Insert(const BlobInfo& info, std::shared_ptr<BlobFile> file);
   // Runs `work` on another thread. `work` must own its data.
   NamedTask<void> OnDisk(std::function<void()> work) { return Offload(std::move(work)); }
   Task<void> Offload(std::function<void()> work);
@@ -94,7 +94,7 @@ class BlobStore {
   const std::shared_ptr<BlobFiles> files_;
   const Hooks hooks_;
   Turnstile disk_{8};  // The store uses at most half of the threads of Host::Offload().
-  std::map<Id128, Copy> copies_;
+  std::map<Id128, Replica> replicas_;
   std::set<std::pair<absl::Time, Id128>> expiries_;
   std::map<uint64_t, Hold> holds_;
   absl::flat_hash_set<Id128> erased_;
@@ -113,9 +113,9 @@ class BlobWriter {
   KJ_DISALLOW_COPY(BlobWriter);
 
   // Both functions answer kYes, or say why they have failed. Call them one at a time.
-  // Reserves the room for the copy. Append() does that too, if necessary.
+  // Reserves the room for the replica. Append() does that too, if necessary.
   Task<BlobVerdict> Reserve();
-  // Writes the next piece. After the last piece, the store has the copy.
+  // Writes the next piece. After the last piece, the store has the replica.
   Task<BlobVerdict> Append(BlobPiece piece, BlobCheck check);
 
  private:

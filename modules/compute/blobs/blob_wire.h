@@ -49,7 +49,7 @@ class BlobWire {
   void Excuse(absl::Duration time) { excused_ = time; }
   bool IsStalled() { return is_open() && troupe::IsStalled(host_, *connection_.socket); }
   // Returns true if TCP has had to retransmit bytes. That happens only after 0.2 s or more.
-  bool Repeats() { return host_.network().DeliveryOf(*connection_.socket).repeats > 0; }
+  bool Repeats() { return host_.network().DeliveryOf(*connection_.socket).retransmits > 0; }
 
  private:
   Host& host_;

@@ -56,9 +56,9 @@ Blobs BlobsBeside(Client& client, Boot node) {
 }
 
 Task<Blob> Blobs::Put(SharedBytes bytes, PutOptions options) const {
-  if (options.copies < 1 || options.copies > static_cast<int>(kBlobCopiesMax)) {
+  if (options.replicas < 1 || options.replicas > static_cast<int>(kBlobReplicasMax)) {
     return kj::Promise<Blob>(
-        Failed(absl::StrCat("PutOptions::copies must be 1, 2 or 3, got ", options.copies)));
+        Failed(absl::StrCat("PutOptions::replicas must be 1, 2 or 3, got ", options.replicas)));
   }
   if (options.keep_unread <= absl::ZeroDuration()) {
     return kj::Promise<Blob>(Failed(absl::StrCat("PutOptions::keep_unread must be positive, got ",

@@ -42,7 +42,7 @@ Task<uint32_t> AddFileParts(const compute::StoredFiles::Ref& names, const Blobs&
   for (SharedBytes bytes = source(); bytes.size() > 0; bytes = source()) {
     for (uint64_t at = 0; at < bytes.size(); at += kFilePartBytesMax) {
       auto putting = blobs.Put(bytes.Slice(at, std::min(kFilePartBytesMax, bytes.size() - at)),
-                               {.copies = options.copies, .durable = true});
+                               {.replicas = options.replicas, .durable = true});
       const Blob part = co_await putting;
       auto adding = names.AddWith([&](compute::StoredFiles::AddParams::Builder out) {
         out.setContent(content);

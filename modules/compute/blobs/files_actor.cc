@@ -27,7 +27,7 @@ absl::Status CheckFilePart(const Blob& part) {
                                                  kFilePartBytesMax, " bytes, got ", part.size));
 }
 
-class StoredFilesActor final : public compute::StoredFiles::Actor, public Reminded {
+class StoredFilesActor final : public compute::StoredFiles::Actor, public WithReminders {
   using PartKey = std::pair<uint64_t, uint64_t>;  // The content, and the index of the part.
   using Parts = std::vector<std::pair<PartKey, Blob>>;
 

@@ -19,8 +19,8 @@ kj::Promise<BulkConnection> EncryptBulk(Host& host, kj::Own<kj::AsyncIoStream> s
   });
 }
 
-Task<kj::Own<kj::AsyncIoStream>> DialPlainBulk(Host& host, Way way, BulkAddress to) {
-  auto dialing = DialWay(host, way, kBulkOpenLimit);
+Task<kj::Own<kj::AsyncIoStream>> DialPlainBulk(Host& host, Route route, BulkAddress to) {
+  auto dialing = DialRoute(host, route, kBulkOpenLimit);
   auto dialed = co_await dialing;
   if (dialed.outcome != DialOutcome::kConnected) co_await Fail(Disconnected(dialed.detail));
   const struct {
@@ -32,8 +32,8 @@ Task<kj::Own<kj::AsyncIoStream>> DialPlainBulk(Host& host, Way way, BulkAddress 
   co_return kj::mv(dialed.stream);
 }
 
-Task<BulkConnection> DialBulk(Host& host, Way way, BulkAddress to) {
-  auto dialing = DialPlainBulk(host, std::move(way), to);
+Task<BulkConnection> DialBulk(Host& host, Route route, BulkAddress to) {
+  auto dialing = DialPlainBulk(host, std::move(route), to);
   auto stream = co_await dialing;
   auto encrypting = EncryptBulk(host, kj::mv(stream), Side::kDialed);
   auto connection = co_await encrypting;
@@ -54,8 +54,8 @@ kj::Promise<BulkConnection> AcceptBulk(Host& host, BulkArrival arrival) {
 }
 
 bool IsStalled(Host& host, kj::AsyncIoStream& socket) {
-  constexpr int kRepeatsMax = 4;  // TCP first resends after 0.2 s, and then doubles the pause.
-  return host.network().DeliveryOf(socket).repeats >= kRepeatsMax;
+  constexpr int kRetransmitsMax = 4;  // TCP first resends after 0.2 s, and then doubles the pause.
+  return host.network().DeliveryOf(socket).retransmits >= kRetransmitsMax;
 }
 
 }  // namespace troupe

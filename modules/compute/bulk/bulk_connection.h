@@ -12,7 +12,7 @@
 #include <string>
 
 #include "kj/async-io.h"
-#include "troupe/rpc/way.h"
+#include "troupe/rpc/route.h"
 #include "troupe/runtime/host.h"
 #include "troupe/runtime/task.h"
 
@@ -53,9 +53,9 @@ struct BulkArrival {
 // Connects to a node. Rejects with DISCONNECTED if that fails or takes over 5 s.
 // With certificates, the promise also waits without a limit until the peer's thread has taken the
 // connection over.
-Task<BulkConnection> DialBulk(Host& host, Way way, BulkAddress to);
+Task<BulkConnection> DialBulk(Host& host, Route route, BulkAddress to);
 // Its two halves.
-Task<kj::Own<kj::AsyncIoStream>> DialPlainBulk(Host& host, Way way, BulkAddress to);
+Task<kj::Own<kj::AsyncIoStream>> DialPlainBulk(Host& host, Route route, BulkAddress to);
 kj::Promise<BulkConnection> EncryptBulk(Host& host, kj::Own<kj::AsyncIoStream> stream, Side side);
 // Reads the address of an accepted connection whose preamble was read. Rejects after 5 s.
 kj::Promise<BulkArrival> ReadBulkAddress(Host& host, kj::Own<kj::AsyncIoStream> stream,
@@ -64,7 +64,7 @@ kj::Promise<BulkArrival> ReadBulkAddress(Host& host, kj::Own<kj::AsyncIoStream> 
 // without a limit for the dialer.
 kj::Promise<BulkConnection> AcceptBulk(Host& host, BulkArrival arrival);
 
-// Returns true if the peer's computer has not acknowledged sent bytes for about 3 s, for example
+// Returns true if the peer's machine has not acknowledged sent bytes for about 3 s, for example
 // because a firewall has forgotten the connection. Returns false if the peer only does not read.
 bool IsStalled(Host& host, kj::AsyncIoStream& socket);
 

@@ -88,7 +88,7 @@ class JobDriver {
     for (Piece& input : inputs) {
       if (!input.blob) input.name = std::filesystem::absolute(input.name);
     }
-    auto putting = bag_.Put(EncodePieces(inputs), settings_.Copies(kControlCopies));
+    auto putting = bag_.Put(EncodePieces(inputs), settings_.Replicas(kControlReplicas));
     const Blob list = co_await putting;
     const uint32_t nodes = client_.map() ? ComputeNodes(*client_.map()).size() : 1;
     auto planning = RunTasks(Step::kPlan, {0}, {.list = list, .nodes = nodes});
@@ -108,9 +108,9 @@ class JobDriver {
     auto mapping = RunTasks(Step::kMap, to_map_, {.table = plan_, .parts = parts});
     co_await mapping;
     for (uint32_t map : to_map_) outputs_[map] = BlobsOf(ResultOf(Step::kMap, map));
-    if (round_ > 0) result_.maps_repeated += to_map_.size();
+    if (round_ > 0) result_.maps_rerun += to_map_.size();
 
-    auto putting = bag_.Put(ListRuns(), settings_.Copies(kControlCopies));
+    auto putting = bag_.Put(ListRuns(), settings_.Replicas(kControlReplicas));
     const Blob list = co_await putting;
     auto indexing = RunTasks(Step::kIndex, {0}, {.list = list, .parts = parts});
     co_await indexing;

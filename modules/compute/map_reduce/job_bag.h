@@ -1,6 +1,6 @@
 // JobBag: the bag of a MapReduce job as its driver sees it, and the blobs that the job has made.
 //
-// Repeats each request while the cluster recovers from a death. For the event loop of its client.
+// Retries each request while the cluster recovers from a death. For the event loop of its client.
 // The object must outlive its tasks.
 #pragma once
 

@@ -39,11 +39,11 @@ std::optional<SharedBytes> JobTask::NextUnlessLost(ReadAhead& reads) const {
   return context.Wait(UnlessLost(reads.Next()));
 }
 
-void JobTask::Put(SharedBytes bytes, int copies) const {
+void JobTask::Put(SharedBytes bytes, int replicas) const {
   if (context.stopped()) kj::throwFatalException(Failed("the task was stopped"));
   settings.memory.Check("all pairs of one task", (made.size() + 1) * settings.memory.Eighths(1),
                         kTaskBlobsMax);
-  const auto put = [&] { return context.blobs().Put(bytes, settings.Copies(copies)); };
+  const auto put = [&] { return context.blobs().Put(bytes, settings.Replicas(replicas)); };
   made.push_back(context.Wait(Patiently(context.thread().host().timer(), put)));
 }
 

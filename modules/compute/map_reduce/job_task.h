@@ -27,7 +27,7 @@ struct JobTask {
   ReadAhead StartReads(std::vector<BlobRange> ranges) const;
   // Returns the next bytes, or nothing if their blob is lost.
   std::optional<SharedBytes> NextUnlessLost(ReadAhead& reads) const;
-  void Put(SharedBytes bytes, int copies) const;
+  void Put(SharedBytes bytes, int replicas) const;
   std::string ResultWith(Report report) const;  // Adds the blobs that the task has made.
 };
 

@@ -31,8 +31,8 @@ namespace troupe::map_reduce {
 // these bits must fit into a task's result.
 inline constexpr uint32_t kMapsMax = 1 << 16;
 // How many nodes store each blob that steers the job: the plan, the index and the lists of blobs.
-// Three copies make them as safe as the replicated state of the job's bag of tasks.
-inline constexpr int kControlCopies = 3;
+// Three replicas make them as safe as the replicated state of the job's bag of tasks.
+inline constexpr int kControlReplicas = 3;
 
 inline std::string BagNameOf(const std::string& job) { return "map-reduce/" + job; }
 
@@ -62,9 +62,9 @@ struct Settings {
   int64_t keep_unread_ms;  // INT64_MAX: for ever.
   uint64_t inputs_hash;    // Its only use: jobs with different inputs get different settings.
 
-  // The first copy stays on the node that has made the blob, which saves one transfer.
-  PutOptions Copies(int copies) const {
-    return {.copies = copies,
+  // The first replica stays on the node that has made the blob, which saves one transfer.
+  PutOptions Replicas(int replicas) const {
+    return {.replicas = replicas,
             .here = true,
             .keep_unread = keep_unread_ms == INT64_MAX ? absl::InfiniteDuration()
                                                        : absl::Milliseconds(keep_unread_ms)};

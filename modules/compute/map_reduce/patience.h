@@ -1,4 +1,4 @@
-// Patiently() repeats a request while the cluster recovers from a death. ReadAhead reads many
+// Patiently() retries a request while the cluster recovers from a death. ReadAhead reads many
 // ranges of blobs, several at a time.
 //
 // For one event loop.

@@ -118,7 +118,7 @@ std::string RunPlanTask(const JobTask& task) {
   const std::vector<Split> splits = CutIntoSplits(inputs, split_bytes, settings.record_bytes);
   std::vector<std::string> sections = {SampleBounds(task, inputs, parts)};
   for (const Split& split : splits) sections.push_back(EncodePieces(split));
-  task.Put(JoinSections(std::move(sections)), kControlCopies);
+  task.Put(JoinSections(std::move(sections)), kControlReplicas);
   return task.ResultWith({{}, task.order.list, size.input_bytes, uint32_t(splits.size()), parts});
 }
 

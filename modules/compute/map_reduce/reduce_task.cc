@@ -8,7 +8,7 @@
 namespace troupe::map_reduce {
 namespace {
 
-constexpr int kOutputCopies = 2;
+constexpr int kOutputReplicas = 2;
 constexpr uint64_t kPairSizesBytesMax = 20;  // The two varints.
 constexpr uint64_t kRunEnded = UINT64_MAX;   // Above the prefix of any key.
 
@@ -190,7 +190,7 @@ std::string RunReduceTask(const JobTask& task) {
   MergedRuns in(task, SectionsOfPart(task));
   internal::PartWriter out(
       1, std::nullopt, task.settings.memory,
-      [&task](std::vector<std::string> parts) { task.Put(std::move(parts[0]), kOutputCopies); });
+      [&task](std::vector<std::string> parts) { task.Put(std::move(parts[0]), kOutputReplicas); });
   task.job->ReduceAll(in, out);
   out.Flush();
   return task.ResultWith({.count = out.pairs()});

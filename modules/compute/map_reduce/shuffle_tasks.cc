@@ -48,7 +48,7 @@ std::string RunIndexTask(const JobTask& task) {
   }
   const Report report{.list = task.order.list};
   if (!lost.empty()) return ToBytes(report) + lost;
-  task.Put(JoinSections(std::move(sections)), kControlCopies);
+  task.Put(JoinSections(std::move(sections)), kControlReplicas);
   return task.ResultWith(report);
 }
 

@@ -166,8 +166,8 @@ int MPI_Comm_split(MPI_Comm comm, int color, int key, MPI_Comm* result) {
 }
 int MPI_Comm_split_type(MPI_Comm comm, int type, int key, MPI_Info, MPI_Comm* result) {
   return Call(comm, [&] {
-    const int computer = host->computers[host->rank];
-    At(result) = Split(comm, type == MPI_COMM_TYPE_SHARED ? computer : MPI_UNDEFINED, key);
+    const int machine = host->machines[host->rank];
+    At(result) = Split(comm, type == MPI_COMM_TYPE_SHARED ? machine : MPI_UNDEFINED, key);
   });
 }
 int MPI_Comm_create(MPI_Comm comm, MPI_Group group, MPI_Comm* result) {

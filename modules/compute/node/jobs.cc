@@ -22,7 +22,7 @@ constexpr absl::Duration kListAgain = absl::Milliseconds(100);  // After a call 
 constexpr absl::Duration kNotifyDelay = absl::Milliseconds(1);
 constexpr absl::Duration kNotifyDelayPerJob = absl::Microseconds(20);
 
-class JobsActor final : public compute::Jobs::Actor, public Watching {
+class JobsActor final : public compute::Jobs::Actor, public WithWatches {
   Task<void> Touch(bool is_team, std::string name) override {
     if (name.size() > kKeyBytesMax) co_await Fail("the name of a job must be the key of an actor");
     jobs_[{is_team, std::move(name)}] = ++version_;

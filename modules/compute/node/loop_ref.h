@@ -49,7 +49,7 @@ class LoopRef {
     Reply(Reply&&) = default;
     ~Reply() {
       if (slot_ == nullptr) return;
-      Send([](auto& to) { to.reject(Disconnected("this node is ending")); });
+      Send([](auto& to) { to.reject(Disconnected("this node is exiting")); });
     }
     template <typename Settle>
     void Send(Settle settle) {

@@ -38,7 +38,7 @@ bool IsAtOrBelow(const std::string& path, const std::vector<std::string>& dirs) 
 }
 
 // Returns true if `real` is another name of one of `own`, or of a file directly in one. Links are
-// followed anew each time, because tools that renew certificates change them.
+// followed again each time, because tools that renew certificates change them.
 bool IsOwnFile(const std::string& real, const std::vector<std::string>& own) {
   namespace fs = std::filesystem;
   // The keys that `troupe certs` has made for the authority and for others lie near the node's.

@@ -19,7 +19,7 @@ constexpr timeval kTwinWaitLimit{0, 100'000};
 constexpr size_t kTwinReservedBytesMax = 64 << 20;
 constexpr size_t kTwinChunkBytes = 128 << 10;  // Is still in the cache when the kernel fills it.
 
-// Returns true if a system call that has failed should be repeated.
+// Returns true if a system call that has failed should be retried.
 bool KeepWaitingForTwin(const TwinChannel::GiveUp& give_up) {
   return (errno == EAGAIN || errno == EINTR) && !give_up();
 }

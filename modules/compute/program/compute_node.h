@@ -1,7 +1,7 @@
 // ComputeNode: the extension of a node (node_extension.h) that runs the node's compute thread.
 //
 // Passes maps and bulk connections from the control loop to the services on the compute thread
-// (compute_loop.h). If the node joins a cluster anew, it gets a new thread with new services.
+// (compute_loop.h). If the node joins a cluster again, it gets a new thread with new services.
 #pragma once
 
 #include <memory>

@@ -30,7 +30,7 @@ struct Packet : msghdr {
 void VisitFields(Welcome& w, const auto& visit) {
   const auto each = [&](auto&... fields) { (visit(fields), ...); };
   RankPlace& place = w.place;
-  each(place.rank, place.restarts, place.computers, place.restored_step, place.wait_limit);
+  each(place.rank, place.restarts, place.machines, place.restored_step, place.wait_limit);
   each(w.secret, w.encrypts, w.crowded);
   each(w.node_boot, w.team, w.function, w.node_address, w.cluster);
   for (auto* list : {&place.nodes, &w.arguments, &w.certificates, &w.shared, &w.not_shared}) {

@@ -81,7 +81,7 @@ struct Welcome {
   RankPlace place;
   Secret secret = {};
   bool encrypts = false;
-  bool crowded = false;  // The computer has more ranks than cores.
+  bool crowded = false;  // The machine has more ranks than cores.
 
   // Only for a function of a Program.
   uint64_t node_boot = 0;

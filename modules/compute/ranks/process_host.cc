@@ -113,7 +113,7 @@ void ProcessHost::Abort(const std::string& why, int exit_code) {
 // ---- Pipes
 
 Pipe& ProcessHost::PipeTo(int other) {
-  if (!pipes_.contains(other) && computers[other] != computers[rank]) {
+  if (!pipes_.contains(other) && machines[other] != machines[rank]) {
     SendNote(node_channel, {NoteHead::kDial, static_cast<uint64_t>(other)});
   }
   return AddPipe(other);
@@ -123,7 +123,7 @@ Pipe& ProcessHost::AddPipe(int other) {
   auto& pipe = pipes_[other];
   if (pipe != nullptr) return *pipe;
   piped_.push_back(other);
-  const bool is_near = computers[other] == computers[rank];
+  const bool is_near = machines[other] == machines[rank];
   return *(pipe = is_near ? memory_->Open(other) : std::make_unique<Connections>());
 }
 
@@ -235,7 +235,7 @@ void ProcessHost::ReadNotes() {
     if (note->head.kind == NoteHead::kAnswer) return void(answer_ = std::move(note->file));
     if (note->head.kind == NoteHead::kSaved) {
       saved_step_ = note->head.number;
-    } else if (const int other = note->head.number; computers[other] != computers[rank]) {
+    } else if (const int other = note->head.number; machines[other] != machines[rank]) {
       const bool dialed = note->head.kind == NoteHead::kDialed;
       auto socket = std::make_unique<RankSocket>(std::move(note->file), welcome_,
                                                  dialed ? rank : other, dialed ? other : rank);

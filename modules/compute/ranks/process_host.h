@@ -1,4 +1,4 @@
-// ProcessHost: the host of a rank that is a process. It reaches the ranks of its computer through
+// ProcessHost: the host of a rank that is a process. It reaches the ranks of its machine through
 // shared memory, and the others through sockets, which its node dials and accepts for it.
 #pragma once
 
@@ -13,10 +13,10 @@ namespace troupe {
 class ProcessHost final : public RankHost {
  public:
   static bool HasNode();  // True if a node has started this process as a rank.
-  // Joins the team of that node, and waits for the other ranks of this computer. Without a node,
+  // Joins the team of that node, and waits for the other ranks of this machine. Without a node,
   // the process is the only rank, and saves nothing. Call it once. Errors: RankError.
   static std::unique_ptr<ProcessHost> Join();
-  // Waits until the other computers have all that this rank has sent. The process may then exit.
+  // Waits until the other machines have all that this rank has sent. The process may then exit.
   void Leave();
   // Ends this process and the team. The node adds the rank's name to `why`.
   [[noreturn]] static void Abort(const std::string& why, int exit_code);

@@ -67,7 +67,7 @@ struct RankPlace {
   int rank = 0;
   int restarts = 0;
   std::vector<std::string> nodes = {"here"};  // For each rank, the name of its node.
-  std::vector<int> computers = {0};           // For each rank, the first rank on its computer.
+  std::vector<int> machines = {0};            // For each rank, the first rank on its machine.
   std::optional<uint64_t> restored_step = {};
   absl::Duration wait_limit = absl::InfiniteDuration();
 };

@@ -28,7 +28,7 @@ class RankSocket final : public Pipe {
   void OnReady(short events);
   // Returns why the connection no longer works, or an empty text. Makes a system call.
   std::string Trouble();
-  bool HasDelivered();  // True if the other computer has all written bytes, or never will.
+  bool HasDelivered();  // True if the other machine has all written bytes, or never will.
 
  private:
   struct Tls;

@@ -99,7 +99,7 @@ class SharedMemory::RingPipe final : public Pipe {
   }
 
   bool Copy(uint64_t address, MutableBytes into) override {
-    if (!can_copy_) {  // In another container, the pid may be that of a stranger.
+    if (!can_copy_) {  // In another container, the pid may be that of an unrelated process.
       Welcome::Secret theirs;
       can_copy_ = CopyFrom(reinterpret_cast<uintptr_t>(seat_.secret), Output(theirs).bytes) &&
                   theirs == memory_.secret_;
@@ -150,8 +150,8 @@ SharedMemory::SharedMemory(const Welcome& welcome, const std::function<void(int)
     : secret_(welcome.secret),
       bell_(::socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)) {
   const RankPlace& place = welcome.place;
-  for (size_t rank = 0; rank < place.computers.size(); ++rank) {
-    if (place.computers[rank] == place.computers[place.rank]) ranks_.push_back(rank);
+  for (size_t rank = 0; rank < place.machines.size(); ++rank) {
+    if (place.machines[rank] == place.machines[place.rank]) ranks_.push_back(rank);
   }
   own_ = IndexOf(place.rank);
   if (ranks_.size() > 1) {

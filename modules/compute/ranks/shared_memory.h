@@ -1,4 +1,4 @@
-// SharedMemory: the pipes between the ranks of one computer.
+// SharedMemory: the pipes between the ranks of one machine.
 //
 // Each pair of ranks has a ring for each direction. A large message is copied once, straight from
 // the sender's memory (process_vm_readv(2)), if the system allows that. A rank that sleeps is woken
@@ -14,10 +14,10 @@ namespace troupe {
 
 class SharedMemory {
  public:
-  // Calls `pause` with a rank of this computer for as long as it must wait for that rank.
+  // Calls `pause` with a rank of this machine for as long as it must wait for that rank.
   SharedMemory(const Welcome& welcome, const std::function<void(int rank)>& pause);
 
-  const std::vector<int>& ranks() const { return ranks_; }  // Of this computer.
+  const std::vector<int>& ranks() const { return ranks_; }  // Of this machine.
   std::unique_ptr<Pipe> Open(int rank);  // Once for each rank. This object must outlive the pipe.
   std::optional<int> NextOpener();       // Returns each rank that has opened a pipe to this one.
 

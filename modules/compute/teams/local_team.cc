@@ -17,8 +17,8 @@ namespace {
 constexpr absl::Duration kAskTeamEvery = absl::Seconds(2);
 constexpr absl::Duration kAskTeamAgain = absl::Milliseconds(100);  // After a call that failed.
 constexpr absl::Duration kTeamActorSilence = absl::Seconds(5);     // Longer than any failover.
-// If no node has a saved part, one with a copy may come back. A team without a save_dir waits for
-// that, but only for a tenth of its age, which is the work at stake.
+// If no node has a saved part, one with a replica may come back. A team without a save_dir waits
+// for that, but only for a tenth of its age, which is the work at stake.
 constexpr absl::Duration kWaitForLostPartMax = absl::Seconds(20);
 // How long a node waits after a broken connection before it asks for a restart of the team. The
 // usual cause is a dead node. Until the cluster map shows that death, a restart would put ranks on
@@ -59,7 +59,7 @@ class LocalTeam::Epoch final : public RankEvents {
     const TeamState& team = *team_.team_;
     const auto patience = std::min((team.epoch_began - team.began) / 10, kWaitForLostPartMax);
     if (team.options.save_dir.empty() && age() < patience) {
-      return team_.Warn(why + "; the team waits a little for a node with a copy to come back");
+      return team_.Warn(why + "; the team waits a little for a node with a replica to come back");
     }
     team_.news_.step_is_lost = true;
     OnKilled(std::move(why));
@@ -286,7 +286,8 @@ Task<void> LocalTeam::Store(uint32_t rank, RankPart part, SharedBytes bytes) {
   const OwnPart own{team_->id, team_->epoch, part.step};
   ++storing_;
   auto putting = loop_.access.blob_backend->Put(
-      std::move(bytes), {.copies = team_->options.copies, .here = true, .keep_unread = kKeepParts});
+      std::move(bytes),
+      {.replicas = team_->options.replicas, .here = true, .keep_unread = kKeepParts});
   auto blob = co_await Settled(putting);
   --storing_;
   if (blob.ok()) own_parts_[part.blob = blob.value()] = own;

@@ -20,13 +20,13 @@ Welcome WelcomeOf(const RankSetup& setup) {
                    team.options.wait_limit},
                   {team.secret.hi, team.secret.lo, team.epoch}};
   std::map<std::string, int> first_ranks;
-  auto& computers = welcome.place.computers;
+  auto& machines = welcome.place.machines;
   for (size_t rank = 0; rank < team.node_of_rank.size(); ++rank) {
     welcome.place.nodes.push_back(team.NodeOf(rank).name);
-    computers.push_back(first_ranks.emplace(team.NodeOf(rank).computer(), rank).first->second);
+    machines.push_back(first_ranks.emplace(team.NodeOf(rank).machine(), rank).first->second);
   }
   welcome.crowded =
-      std::cmp_greater(std::ranges::count(computers, computers[setup.rank]), UsableCores());
+      std::cmp_greater(std::ranges::count(machines, machines[setup.rank]), UsableCores());
   welcome.team = setup.name;
   welcome.function = setup.function;
   welcome.arguments = team.options.arguments;

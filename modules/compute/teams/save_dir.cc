@@ -193,7 +193,7 @@ std::string SaveDir::NameOf(uint32_t rank, const RankPart& part) const {
 void SaveDir::RequireOpened() const {
   if (fs::exists(PathOf(marker_))) return;
   kj::throwFatalException(Failed(absl::StrCat(
-      dir_, " is not the same directory on all computers, or another run has taken it over")));
+      dir_, " is not the same directory on all machines, or another run has taken it over")));
 }
 
 }  // namespace troupe

@@ -74,7 +74,7 @@ struct TeamRecord {
   firstNodes @5 :List(Text);
   waitLimitMs @6 :UInt64;
   restartsMax @7 :UInt32;
-  copies @20 :Int32;
+  replicas @20 :Int32;
   slots @23 :List(TeamSlots);
   saveDir @24 :Text;
 

@@ -79,8 +79,8 @@ absl::Status CheckTeamOptions(const TeamOptions& options) {
     return wrong("the name of a team's function may have ", kKeyBytesMax,
                  " bytes, but this one has ", options.function.size());
   }
-  if (options.copies != 2 && options.copies != 3) {
-    return wrong("TeamOptions::copies must be 2 or 3, but is ", options.copies);
+  if (options.replicas != 2 && options.replicas != 3) {
+    return wrong("TeamOptions::replicas must be 2 or 3, but is ", options.replicas);
   }
   size_t bytes = 0;
   for (const auto& argument : options.arguments) bytes += argument.size() + 1;
@@ -89,11 +89,11 @@ absl::Status CheckTeamOptions(const TeamOptions& options) {
                  " bytes, but these have ", bytes, ": pass large data as a blob");
   }
   bytes = options.save_dir.size();
-  for (const TeamSlots& computer : options.slots) {
-    if (computer.count < 1 || computer.nodes.empty()) {
+  for (const TeamSlots& machine : options.slots) {
+    if (machine.count < 1 || machine.nodes.empty()) {
       return wrong("each entry of TeamOptions::slots needs a node and a count of at least 1");
     }
-    for (const auto& name : computer.nodes) bytes += name.size() + 1;
+    for (const auto& name : machine.nodes) bytes += name.size() + 1;
   }
   if (bytes > kTeamPlaceBytesMax) {
     return wrong("slots and save_dir may have ", kTeamPlaceBytesMax, " bytes, but have ", bytes);

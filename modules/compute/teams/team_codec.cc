@@ -85,11 +85,11 @@ void WriteTeamOptions(const TeamOptions& options, compute::TeamRecord::Builder o
   WriteTexts(options.nodes, out.initFirstNodes(options.nodes.size()));
   out.setWaitLimitMs(absl::ToInt64Milliseconds(std::max(options.wait_limit, absl::ZeroDuration())));
   out.setRestartsMax(options.restarts_max);
-  out.setCopies(options.copies);
+  out.setReplicas(options.replicas);
   auto slots = out.initSlots(options.slots.size());
-  for (unsigned i = 0; const TeamSlots& computer : options.slots) {
-    WriteTexts(computer.nodes, slots[i].initNodes(computer.nodes.size()));
-    slots[i++].setCount(computer.count);
+  for (unsigned i = 0; const TeamSlots& machine : options.slots) {
+    WriteTexts(machine.nodes, slots[i].initNodes(machine.nodes.size()));
+    slots[i++].setCount(machine.count);
   }
   out.setSaveDir(options.save_dir.c_str());
 }
@@ -146,9 +146,9 @@ TeamState ReadTeam(compute::TeamRecord::Reader in) {
                   ReadTexts(in.getFirstNodes()),
                   absl::Milliseconds(in.getWaitLimitMs()),
                   static_cast<int>(in.getRestartsMax()),
-                  in.getCopies()};
-  for (auto computer : in.getSlots()) {
-    team.options.slots.push_back({ReadTexts(computer.getNodes()), computer.getCount()});
+                  in.getReplicas()};
+  for (auto machine : in.getSlots()) {
+    team.options.slots.push_back({ReadTexts(machine.getNodes()), machine.getCount()});
   }
   team.options.save_dir = in.getSaveDir();
   team.state = static_cast<TeamStatus::State>(in.getState());

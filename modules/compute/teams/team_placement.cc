@@ -10,27 +10,28 @@ TeamPlacement::TeamPlacement(const std::vector<TeamSlots>& slots, const std::vec
   std::map<std::string, size_t> unlisted;
   for (size_t node = 0; node < up.size(); ++node) unlisted[up[node].name] = node;
   for (const TeamSlots& entry : slots) {
-    Computer computer{static_cast<double>(entry.count)};
+    MachineSlots machine{static_cast<double>(entry.count)};
     for (const std::string& name : entry.nodes) {
-      if (const auto node = unlisted.extract(name)) computer.nodes.push_back(node.mapped());
+      if (const auto node = unlisted.extract(name)) machine.nodes.push_back(node.mapped());
     }
-    if (!computer.nodes.empty()) computers_.push_back(std::move(computer));
+    if (!machine.nodes.empty()) machines_.push_back(std::move(machine));
   }
-  listed_ = computers_.size();
-  // One rank fills such a node more than all ranks fill a listed computer.
-  for (const auto& [name, node] : unlisted) computers_.push_back({0.5 / kRanksMax, {node}});
+  listed_ = machines_.size();
+  // One rank fills such a node more than all ranks fill a listed machine.
+  for (const auto& [name, node] : unlisted) machines_.push_back({0.5 / kRanksMax, {node}});
 
   std::vector<int> ranks_at(up.size());
   for (const auto& node : wanted) {
     if (node) ++ranks_at[*node];
   }
-  for (Computer& computer : computers_) {
-    for (size_t node : computer.nodes) computer.ranks += ranks_at[node];
+  for (MachineSlots& machine : machines_) {
+    for (size_t node : machine.nodes) machine.ranks += ranks_at[node];
   }
-  std::multiset<std::pair<Computer*, size_t>> places;  // Sorted, so that neighbours share a node.
+  std::multiset<std::pair<MachineSlots*, size_t>>
+      places;  // Sorted, so that neighbours share a node.
   for (const auto& given : wanted) {
     if (given) continue;
-    auto& best = *std::ranges::min_element(computers_, {}, [](auto& c) { return c.LoadWith(1); });
+    auto& best = *std::ranges::min_element(machines_, {}, [](auto& c) { return c.LoadWith(1); });
     const size_t node = std::ranges::min(best.nodes, {}, [&](size_t n) { return ranks_at[n]; });
     ++best.ranks;
     ++ranks_at[node];
@@ -42,8 +43,8 @@ TeamPlacement::TeamPlacement(const std::vector<TeamSlots>& slots, const std::vec
 
 bool TeamPlacement::CanRelieve() const {
   double worst = 0;
-  for (const Computer& computer : computers_) worst = std::max(worst, computer.LoadWith(0));
-  return worst > 1 && std::ranges::any_of(std::span(computers_).first(listed_),
+  for (const MachineSlots& machine : machines_) worst = std::max(worst, machine.LoadWith(0));
+  return worst > 1 && std::ranges::any_of(std::span(machines_).first(listed_),
                                           [&](auto& other) { return other.LoadWith(1) < worst; });
 }
 

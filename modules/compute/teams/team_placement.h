@@ -17,12 +17,12 @@ class TeamPlacement {
                 const std::vector<std::optional<size_t>>& wanted);
 
   const std::vector<size_t>& node_of_rank() const { return node_of_rank_; }
-  // Returns true if a rank of an overfull computer would have more room on another computer. That
+  // Returns true if a rank of an overfull machine would have more room on another machine. That
   // is never so if no rank has wanted a node.
   bool CanRelieve() const;
 
  private:
-  struct Computer {
+  struct MachineSlots {
     double LoadWith(int more_ranks) const { return (ranks + more_ranks) / slots; }
 
     double slots;
@@ -30,8 +30,8 @@ class TeamPlacement {
     int ranks = 0;
   };
 
-  std::vector<Computer> computers_;  // Those with a node that is up.
-  size_t listed_ = 0;                // So many of them, at the front, are in `slots`.
+  std::vector<MachineSlots> machines_;  // Those with a node that is up.
+  size_t listed_ = 0;                   // So many of them, at the front, are in `slots`.
   std::vector<size_t> node_of_rank_;
 };
 

@@ -13,12 +13,12 @@ namespace {
 // If all ranks have the same bug, a different one may be the first to crash each time.
 constexpr size_t kCrashedRanksMax = 2;
 // The age of an epoch before a planned restart. It doubles with each such restart, so that a
-// computer that comes and goes costs little.
+// machine that comes and goes costs little.
 constexpr Backoff kAgeForReturn{absl::Seconds(1), absl::Minutes(10)};
 
 }  // namespace
 
-std::string TeamNode::computer() const {
+std::string TeamNode::machine() const {
   const auto host = address.starts_with("127.") ? "127" : address.substr(0, address.rfind(':'));
   return absl::StrCat(host, "/", zone);
 }
@@ -81,7 +81,7 @@ void TeamState::Place(const std::vector<std::optional<size_t>>& wanted) {
   }
 }
 
-// The first placement is the user's choice, even if it overfills a computer.
+// The first placement is the user's choice, even if it overfills a machine.
 bool TeamState::ShouldMove() const {
   return epoch > 0 && TeamPlacement(options.slots, candidates.nodes, PresentNodes()).CanRelieve();
 }
@@ -112,7 +112,7 @@ bool TeamState::Apply(const NodeNews& news, absl::Time now) {
   } else if (has_saved && results.empty() && now - epoch_began >= kAgeForReturn.Doubled(returns) &&
              ShouldMove()) {
     ++returns;
-    Restart("ranks return to a computer that has room for them", now);
+    Restart("ranks return to a machine that has room for them", now);
   }
   if (unwritten.empty() && std::exchange(saved_awaits_disk, false)) unwritten = saved;
   return !running() || epoch != news.epoch || phase != phase_before;

@@ -20,7 +20,7 @@ absl::Status CheckTeamOptions(const TeamOptions& options);  // Errors: InvalidAr
 
 struct TeamNode {
   // Equal for nodes that can share memory.
-  std::string computer() const;
+  std::string machine() const;
 
   std::string name;
   Boot boot = 0;

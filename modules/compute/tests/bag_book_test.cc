@@ -42,7 +42,7 @@ TEST_F(BagBookTest, SendsTheTasksOfALostAnswerAgain) {
   EXPECT_THAT(Ask("b", 9), ElementsAre(2, 3));
 }
 
-TEST_F(BagBookTest, CountsARepeatedReportOnce) {
+TEST_F(BagBookTest, CountsARetriedReportOnce) {
   nodes_ = 1;
   Open({.tries = 2}, 1);
   Ask("a", 1);
@@ -185,7 +185,7 @@ TEST_F(BagBookTest, AwaitsTheVoteOfALivingNodeAlthoughAVoterHasDied) {
   EXPECT_EQ(EndOf(0), "true");
 }
 
-TEST_F(BagBookTest, RepeatsAFailedTaskOnANodeOnlyWhenAllNodesHaveTriedIt) {
+TEST_F(BagBookTest, RetriesAFailedTaskOnANodeOnlyWhenAllNodesHaveTriedIt) {
   Open({.tries = 5}, 1);
   Try("a", Kind::kThrew);
   EXPECT_THAT(Ask("a", 1), IsEmpty());
@@ -196,7 +196,7 @@ TEST_F(BagBookTest, RepeatsAFailedTaskOnANodeOnlyWhenAllNodesHaveTriedIt) {
   EXPECT_THAT(Ask("a", 1), ElementsAre(0));
 }
 
-TEST_F(BagBookTest, RepeatsAFailedTaskWhenTheOtherWorkersAreGone) {
+TEST_F(BagBookTest, RetriesAFailedTaskWhenTheOtherWorkersAreGone) {
   nodes_ = 2;
   Open({.workers = Workers::kAll, .tries = 5}, 1);
   Ask("ann", 0);
@@ -208,7 +208,7 @@ TEST_F(BagBookTest, RepeatsAFailedTaskWhenTheOtherWorkersAreGone) {
   EXPECT_THAT(Ask("a", 1), ElementsAre(0));
 }
 
-TEST_F(BagBookTest, RepeatsAFailedTaskIfTheOtherNodesNeverTakeIt) {
+TEST_F(BagBookTest, RetriesAFailedTaskIfTheOtherNodesNeverTakeIt) {
   Open({.tries = 5}, 1);
   Try("a", Kind::kThrew);
   int minutes = 0;

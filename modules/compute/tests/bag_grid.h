@@ -102,8 +102,8 @@ class Grid {
 
   Program program;
   std::map<uint64_t, std::vector<Start>> starts;  // By the number of the task.
-  // For each node, counts the starts and ends of faults that may get the node excluded from the
-  // cluster. So the count is odd during such a fault.
+  // For each node, counts the starts and ends of faults that may get the node marked
+  // down. So the count is odd during such a fault.
   std::map<std::string, uint64_t> disturbances;
   std::set<uint64_t> started_in_vain;  // Tasks that started again although their worker was well.
   std::vector<std::string> crashed;    // The nodes that tasks have killed.
@@ -174,7 +174,7 @@ inline void Disturb(Grid& grid, std::mt19937_64& random) {
   if (kind == 1) cluster.PowerOff(node, SimDiskAfter::kKeep);
   if (kind == 2) cluster.Pause(node);
   if (kind == 3) cluster.Isolate(node);
-  if (kind == 4) cluster.Cut(node, other), ++grid.disturbances[other];
+  if (kind == 4) cluster.Partition(node, other), ++grid.disturbances[other];
   if (kind == 5) grid.world().ResetConnections(node, other);
   if (kind == 6) grid.world().ForgetConnections("driver", node);
   cluster.Run(absl::Milliseconds(random() % 4000));

@@ -28,7 +28,7 @@ TEST(BagSim, AsksAgainForResultsWhoseLargeAnswerAFailoverHasLost) {
     Grid grid(1);
     grid.Fill({}, std::vector<Work>(2048));
     ASSERT_THAT(grid.Collect(2048), ElementsAre());
-    grid.world().CutOneWay(node, "driver");
+    grid.world().PartitionOneWay(node, "driver");
     auto ends = grid.bag->Next(0).AsPromise().eagerlyEvaluate(nullptr);
     grid.cluster->Run(absl::Milliseconds(50));
     grid.cluster->Kill(node);

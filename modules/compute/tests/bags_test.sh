@@ -62,7 +62,7 @@ done
 touch "$work/done"
 wait "${pids[0]}"
 has 'right, 100 tasks'
-(($(grep -c 'told call has failed' "$work/log" || true) == 0))
+(($(grep -c 'one-way call has failed' "$work/log" || true) == 0))
 
 # refuses ERROR ARGUMENT...
 refuses() {

@@ -107,7 +107,7 @@ TEST(BlobBackupSim, FailsIfANodeHasRunWithoutTheHold) {
   EXPECT_THAT(cluster.ErrorOf(cluster.backup->List()), HasSubstr("because node b has"));
   ASSERT_TRUE(cluster.AwaitStable());
   cluster.Hold();
-  cluster.Cut("user", "c");
+  cluster.Partition("user", "c");
   EXPECT_THAT(cluster.ErrorOf(cluster.backup->List()),
               HasSubstr("the backup cannot list the blobs; node c"));
   BlobBackup second(cluster.client("user"));
@@ -120,7 +120,7 @@ TEST(BlobBackupSim, FailsIfANodeHasRunWithoutTheHold) {
 
 TEST(BlobBackupSim, NamesTheBlobsAndTheNodesThatItCannotRead) {
   HeldCluster cluster;
-  const Blob blob = cluster.Put("x", {.copies = 1, .durable = true});
+  const Blob blob = cluster.Put("x", {.replicas = 1, .durable = true});
   const std::string holder = cluster.Holders(blob).at(0);
   EXPECT_THAT(cluster.Await(cluster.backup->List()), SizeIs(1));
   EXPECT_THAT(cluster.backup->NodesDown(), IsEmpty());
@@ -134,9 +134,9 @@ TEST(BlobBackupSim, NamesTheBlobsAndTheNodesThatItCannotRead) {
 
 TEST(BlobBackupSim, FailsIfTwoBlobsHaveOneId) {
   HeldCluster cluster;
-  const Blob blob = cluster.Put("x", {.copies = 1, .durable = true});
+  const Blob blob = cluster.Put("x", {.replicas = 1, .durable = true});
   BlobAccess forger(cluster.client("user").host(), cluster.client("user").map());
-  BlobInfo other{.blob = blob, .copies = 1, .durable = 1};
+  BlobInfo other{.blob = blob, .replicas = 1, .durable = 1};
   other.blob.home =
       cluster.NewestMap()->FindNode(cluster.Holders(blob)[0] == "a" ? "b" : "a")->boot;
   ASSERT_TRUE(cluster.Await(forger.Restore(other, std::string("x"))));
@@ -165,13 +165,13 @@ Saved BackUpDuringChanges(uint64_t seed, std::map<Blob, std::string>& named) {
   HeldCluster cluster({.seed = seed, .nodes = {"a", "b", "c", "d"}});
   Random random(seed);
   const Files files(cluster.client("user"));
-  std::map<Blob, uint32_t> copies;
+  std::map<Blob, uint32_t> replicas;
   for (int i = 0; i < 12; ++i) {
     const std::string name = std::to_string(i), text = RandomText(i, 1 + random.Below(1 << 21));
-    cluster.Await(files.Put(name, text, {.copies = 2 + i % 2}));
+    cluster.Await(files.Put(name, text, {.replicas = 2 + i % 2}));
     const Blob part = cluster.Await(files.Find(name))->parts.at(0);
     named[part] = text;
-    copies[part] = 2 + i % 2;
+    replicas[part] = 2 + i % 2;
   }
   const auto change = [&] {
     for (int i = 0; i < 4; ++i) {
@@ -190,7 +190,7 @@ Saved BackUpDuringChanges(uint64_t seed, std::map<Blob, std::string>& named) {
                         [&cluster, victim] { cluster.Kill(victim, SimDiskAfter::kKeep); });
   Saved saved = cluster.Read(list);
   EXPECT_FALSE(cluster.has(victim));
-  for (const auto& [part, count] : copies) EXPECT_EQ(saved[part].first.copies, count);
+  for (const auto& [part, count] : replicas) EXPECT_EQ(saved[part].first.replicas, count);
   return saved;
 }
 
@@ -212,8 +212,8 @@ TEST(BlobBackupSim, FilesOfTheCutAreRestoredIntoAClusterOfAnotherSize) {
     for (const auto& [blob, text] : named) ASSERT_TRUE(cluster.Get(blob) == text);
     cluster.Run(absl::Seconds(40));
     for (const auto& [blob, text] : named) {
-      const size_t copies = text == "short" ? 0 : saved.at(blob).first.copies;
-      EXPECT_THAT(cluster.Holders(blob), SizeIs(std::min(copies, nodes.size())));
+      const size_t replicas = text == "short" ? 0 : saved.at(blob).first.replicas;
+      EXPECT_THAT(cluster.Holders(blob), SizeIs(std::min(replicas, nodes.size())));
     }
     const auto& [info, text] = saved.begin()->second;
     cluster.Await(cluster.blobs.Erase(info.blob));

@@ -1,4 +1,4 @@
-// Nodes keep the copies of blobs on the right nodes, and hand them over before they leave.
+// Nodes keep the replicas of blobs on the right nodes, and hand them over before they leave.
 #include "blob_cluster.h"
 #include "seeds.h"
 
@@ -20,7 +20,7 @@ void ExpectNumbers(BlobCluster& cluster, const std::vector<Blob>& blobs) {
 
 TEST(BlobRepairSim, AForgottenIdleConnectionHardlyDelaysAReader) {
   BlobCluster cluster;
-  const Blob blob = cluster.Put("x", {.copies = 1});
+  const Blob blob = cluster.Put("x", {.replicas = 1});
   cluster.world().ForgetConnections("user", cluster.Holders(blob).front());
   EXPECT_EQ(cluster.Await(cluster.blobs.Get(blob), absl::Milliseconds(300)).text(), "x");
 }
@@ -45,7 +45,7 @@ TEST(BlobRepairSim, ForgottenIdleConnectionsHardlyDelayTheRepair) {
   }
 }
 
-TEST(BlobRepairSim, ACheckThatCannotReadTheCopyIsRepeated) {
+TEST(BlobRepairSim, ACheckThatCannotReadTheReplicaIsRetried) {
   BlobCluster cluster;
   const std::string text = RandomText(1, 50'000);
   const Blob blob = cluster.Put(text);
@@ -95,7 +95,7 @@ TEST(BlobRepairSim, EraseFailsIfNoNodeForBlobsIsUp) {
 
 TEST(BlobRepairSim, ALeavingNodeAsksAgainIfAllOthersRefuseItsBlobs) {
   BlobCluster cluster({.nodes = {"a", "b", "c", "d"}});
-  const auto blobs = PutNumbers(cluster, {.copies = 1});
+  const auto blobs = PutNumbers(cluster, {.replicas = 1});
   for (const auto* name : {"a", "b", "c"}) cluster.files[name]->SetCapacity(0);
   cluster.Leave("d");
   cluster.Run(absl::Seconds(7));
@@ -105,17 +105,17 @@ TEST(BlobRepairSim, ALeavingNodeAsksAgainIfAllOthersRefuseItsBlobs) {
   ExpectNumbers(cluster, blobs);
 }
 
-TEST(BlobRepairSim, ALeavingNodeKeepsItsBlobsWhileItIsExcluded) {
+TEST(BlobRepairSim, ALeavingNodeKeepsItsBlobsWhileItIsDown) {
   for (const uint64_t seed : SeedsOr(1, 2)) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     BlobCluster cluster({.seed = seed, .nodes = {"a", "b", "c", "d"}});
-    const auto blobs = PutNumbers(cluster, {.copies = 1});
+    const auto blobs = PutNumbers(cluster, {.replicas = 1});
     for (const auto* name : {"a", "b", "c"}) cluster.files[name]->SetCapacity(0);
     cluster.Leave("d", absl::Minutes(1));
     cluster.Run(absl::Seconds(2));
     cluster.Pause("d");
     ASSERT_TRUE(cluster.RunUntil(
-        [&] { return cluster.NewestMap()->FindNode("d")->state == NodeState::kExcluded; }));
+        [&] { return cluster.NewestMap()->FindNode("d")->state == NodeState::kDown; }));
     cluster.files["a"]->SetCapacity(1 << 20);
     cluster.Resume("d");
     ASSERT_TRUE(cluster.RunUntil([&] { return !cluster.has("d"); }));
@@ -123,7 +123,7 @@ TEST(BlobRepairSim, ALeavingNodeKeepsItsBlobsWhileItIsExcluded) {
   }
 }
 
-TEST(BlobRepairSim, TheCopyThatIsNotReadDoesNotExpireEarly) {
+TEST(BlobRepairSim, TheReplicaThatIsNotReadDoesNotExpireEarly) {
   BlobCluster cluster;
   const Blob blob = cluster.Put("x", {.keep_unread = absl::Seconds(40)});
   cluster.Run(absl::Seconds(9));  // The other holder does not hear of so early a read.

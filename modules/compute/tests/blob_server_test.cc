@@ -52,7 +52,7 @@ TEST(BlobServerSim, OneAddressCannotDelayThePutsOfOthers) {
   std::deque<Stranger> strangers;
   BeginPuts(cluster, strangers, "mallory", 200);
   while (strangers.size() < 4200) strangers.emplace_back(cluster, "mallory");
-  cluster.Await(cluster.blobs.Put(std::string("x"), {.copies = 3}), absl::Milliseconds(50));
+  cluster.Await(cluster.blobs.Put(std::string("x"), {.replicas = 3}), absl::Milliseconds(50));
 }
 
 TEST(BlobIntake, TheAddressesOfOneIpv6NetworkCannotTakeAllConnections) {
@@ -73,7 +73,7 @@ TEST(BlobServerSim, SlowSendersMakeRoomForOthers) {
   BlobCluster cluster;
   std::deque<Stranger> strangers;
   for (int i = 0; i < 5; ++i) BeginPuts(cluster, strangers, "mallory" + std::to_string(i), 40);
-  cluster.Await(cluster.blobs.Put(std::string("x"), {.copies = 3}), absl::Seconds(4));
+  cluster.Await(cluster.blobs.Put(std::string("x"), {.replicas = 3}), absl::Seconds(4));
 }
 
 TEST(BlobServerSim, ANodeWithLittleMemoryTakesFewPiecesAtATime) {
@@ -101,33 +101,33 @@ TEST(BlobServerSim, AByteNowAndThenDoesNotKeepTheReservedRoom) {
   EXPECT_EQ(cluster.CountFiles(), 0u);
 }
 
-TEST(BlobServerSim, APutNeverChangesAStoredCopy) {
+TEST(BlobServerSim, APutNeverChangesAStoredReplica) {
   BlobCluster cluster;
-  const Blob blob = cluster.Put("abc", {.copies = 3});
+  const Blob blob = cluster.Put("abc", {.replicas = 3});
   Stranger stranger(cluster, "user");
   EXPECT_EQ(stranger.Put({blob, 0, 3}, std::string("xyz")), BlobAnswer::kRefused);
   EXPECT_EQ(stranger.Put({blob, 1, 3}, std::string("abc")), BlobAnswer::kRefused);
-  EXPECT_EQ(stranger.Put({blob, 0, 3}, std::string("abc")), BlobAnswer::kYes);  // A repeated Put.
+  EXPECT_EQ(stranger.Put({blob, 0, 3}, std::string("abc")), BlobAnswer::kYes);  // A retried Put.
   cluster.Run(absl::Seconds(3));
   EXPECT_EQ(cluster.CountFiles(), 3u);
   EXPECT_EQ(stranger.Ask({Kind::kGet, {blob}, 0, 3}), BlobAnswer::kYes);
 }
 
-TEST(BlobServerSim, ANodeChecksAWholeCopyOnlyIfTheNamedChunkIsDamaged) {
+TEST(BlobServerSim, ANodeChecksAWholeReplicaOnlyIfTheNamedChunkIsDamaged) {
   BlobCluster cluster;
-  const Blob blob = cluster.Put(RandomText(1, 100'000), {.copies = 3});
+  const Blob blob = cluster.Put(RandomText(1, 100'000), {.replicas = 3});
   cluster.files["a"]->Damage("", kBlobChunkBytes);
   Stranger stranger(cluster, "user");
   for (const uint64_t offset : {uint64_t{0}, kBlobChunkBytes}) {
     stranger.Ask({Kind::kCheck, {blob}, offset, kBlobChunkBytes});
     cluster.Run(absl::Seconds(1));
-    EXPECT_EQ(cluster.world().log().Contains("copy of a blob is damaged"), offset > 0);
+    EXPECT_EQ(cluster.world().log().Contains("replica of a blob is damaged"), offset > 0);
   }
 }
 
 TEST(BlobServerSim, ANodeSurvivesNumbersAtTheEndOfTheirRange) {
   BlobCluster cluster;
-  const Blob blob = cluster.Put("abc", {.copies = 3});
+  const Blob blob = cluster.Put("abc", {.replicas = 3});
   const uint64_t ends[] = {0, 3, kBlobBytesMax, uint64_t{1} << 63, -kBlobChunkBytes, UINT64_MAX};
   for (const Kind kind : {Kind::kPut, Kind::kGet, Kind::kCheck, Kind::kOffer}) {
     for (int i = 0; i < 6 * 6 * 6; ++i) {
@@ -145,11 +145,11 @@ TEST(BlobServerSim, ANodeSurvivesNumbersAtTheEndOfTheirRange) {
 
 TEST(BlobServerSim, ErrorsShowTooLittleOfAnIdToEraseTheBlob) {
   BlobCluster cluster;
-  const Blob blob = cluster.Put("abc", {.copies = 1});
+  const Blob blob = cluster.Put("abc", {.replicas = 1});
   const auto shows_half = ::testing::AllOf(HasSubstr(blob.id.ToString().substr(0, 16)),
                                            Not(HasSubstr(blob.id.ToString())));
   EXPECT_THAT(cluster.ErrorOf(cluster.blobs.Get(blob, 9, 9)), shows_half);
-  cluster.Cut("user", cluster.Holders(blob).front());
+  cluster.Partition("user", cluster.Holders(blob).front());
   EXPECT_THAT(cluster.ErrorOf(cluster.blobs.Get(blob)), shows_half);
   EXPECT_THAT(cluster.ErrorOf(cluster.blobs.Erase(blob)), shows_half);
 }

@@ -1,4 +1,4 @@
-// BlobStore: when a node starts, it keeps every file that may be the only good copy of a blob.
+// BlobStore: when a node starts, it keeps every file that may be the only good replica of a blob.
 #include "troupe/compute/blobs/blob_store.h"
 
 #include "blob_cluster.h"

@@ -49,13 +49,13 @@ TEST(BlobSim, WrongArgumentsAreNamed) {
   BlobCluster cluster;
   const Blobs& blobs = cluster.blobs;
   const std::string text = "abc";
-  EXPECT_THAT(cluster.ErrorOf(blobs.Put(text, {.copies = 4})), HasSubstr("1, 2 or 3, got 4"));
+  EXPECT_THAT(cluster.ErrorOf(blobs.Put(text, {.replicas = 4})), HasSubstr("1, 2 or 3, got 4"));
   EXPECT_THAT(cluster.ErrorOf(blobs.Put(text, {.keep_unread = {}})), HasSubstr("must be positive"));
   EXPECT_THAT(cluster.ErrorOf(blobs.Get({})), HasSubstr("names no blob"));
   EXPECT_THAT(cluster.ErrorOf(blobs.Get(cluster.Put(text), 2, -1)), HasSubstr("which has 3 bytes"));
 }
 
-TEST(BlobSim, CopiesGoToDifferentZones) {
+TEST(BlobSim, ReplicasGoToDifferentZones) {
   BlobCluster cluster({.nodes = {"a", "b", "c", "d"},
                        .zones = {{"a", "east"}, {"b", "east"}, {"c", "east"}, {"d", "west"}}});
   for (int i = 0; i < 20; ++i) EXPECT_EQ(cluster.Holders(cluster.Put("x")).back(), "d");
@@ -84,19 +84,19 @@ TEST(BlobSim, AReaderDoesNotNoticeAFaultInMidTransfer) {
     if (seed % 5 == 0) cluster.Kill(source);
     if (seed % 5 == 1) cluster.PowerOff(source);
     if (seed % 5 == 2) cluster.Pause(source);
-    if (seed % 5 == 3) cluster.Cut("user", source);
+    if (seed % 5 == 3) cluster.Partition("user", source);
     if (seed % 5 == 4) cluster.world().ForgetConnections("user", source);
     const auto limit = absl::Seconds(seed % 5 == 0 ? 0.5 : seed % 5 < 3 ? 3 : 6);
     EXPECT_TRUE(cluster.Await(kj::mv(getting), limit).text() == text);
   }
 }
 
-TEST(BlobSim, ADamagedCopyIsNeverReturnedAndIsReplaced) {
+TEST(BlobSim, ADamagedReplicaIsNeverReturnedAndIsReplaced) {
   BlobCluster cluster;
   const std::string text = RandomText(1, kLarge);
   const Blob blob = cluster.Put(text);
   const std::string first = FirstPlace(cluster, blob);
-  // Neither copy is whole, but together they have all chunks.
+  // Neither replica is whole, but together they have all chunks.
   for (const auto& name : cluster.Holders(blob)) {
     cluster.files[name]->Damage(blob.id.ToString(), name == first ? 100'000 : kLarge - 1);
   }
@@ -108,21 +108,21 @@ TEST(BlobSim, ADamagedCopyIsNeverReturnedAndIsReplaced) {
   EXPECT_TRUE(cluster.Get(blob) == text);
 }
 
-TEST(BlobSim, OnlyTheDamagedRangeOfTheLastCopyIsLost) {
+TEST(BlobSim, OnlyTheDamagedRangeOfTheLastReplicaIsLost) {
   BlobCluster cluster;
   const std::string text = RandomText(1, 100'000);
-  const Blob blob = cluster.Put(text, {.copies = 1});
+  const Blob blob = cluster.Put(text, {.replicas = 1});
   cluster.files[FirstPlace(cluster, blob)]->Damage("", 50'000);
   EXPECT_TRUE(cluster.FindsLost(cluster.blobs.Get(blob, 50'000, 1)));
-  EXPECT_THAT(cluster.ErrorOf(cluster.blobs.Get(blob, 50'000, 1)), HasSubstr("copy is damaged"));
+  EXPECT_THAT(cluster.ErrorOf(cluster.blobs.Get(blob, 50'000, 1)), HasSubstr("replica is damaged"));
   EXPECT_EQ(cluster.Await(cluster.blobs.Get(blob, 90'000, 9)).text(), text.substr(90'000, 9));
 }
 
 TEST(BlobSim, ABlobIsLostOnlyIfAllNodesDenyIt) {
   BlobCluster cluster;
-  const Blob blob = cluster.Put("x", {.copies = 1});
+  const Blob blob = cluster.Put("x", {.replicas = 1});
   const std::string holder = FirstPlace(cluster, blob);
-  cluster.Cut("user", holder);
+  cluster.Partition("user", holder);
   EXPECT_THAT(cluster.ErrorOf(cluster.blobs.Get(blob)),
               HasSubstr("cannot be read now; node " + holder));
   cluster.Kill(holder);
@@ -143,16 +143,16 @@ TEST(BlobSim, PutAvoidsFullNodesAndSaysWhyItFails) {
   }
   cluster.Run(absl::Seconds(2));
   EXPECT_THAT(
-      cluster.ErrorOf(cluster.blobs.Put(RandomText(1, 5000), {.copies = 3})),
-      AllOf(HasSubstr("got 2 of 3 copies; node a: no room"), HasSubstr("1000 bytes are free")));
+      cluster.ErrorOf(cluster.blobs.Put(RandomText(1, 5000), {.replicas = 3})),
+      AllOf(HasSubstr("got 2 of 3 replicas; node a: no room"), HasSubstr("1000 bytes are free")));
   EXPECT_EQ(cluster.CountFiles(), 10u);
 }
 
-TEST(BlobSim, ANodeThatLeavesHandsOverItsOnlyCopiesWhileTheyAreRead) {
+TEST(BlobSim, ANodeThatLeavesHandsOverItsOnlyReplicasWhileTheyAreRead) {
   for (const uint64_t seed : SeedsOr(1, 1)) {
     BlobCluster cluster({.seed = seed, .nodes = {"a", "b", "c", "d"}});
     std::vector<Blob> blobs;
-    for (int i = 0; i < 40; ++i) blobs.push_back(cluster.Put(std::to_string(i), {.copies = 1}));
+    for (int i = 0; i < 40; ++i) blobs.push_back(cluster.Put(std::to_string(i), {.replicas = 1}));
     cluster.Leave("b");
     cluster.Add("e");
     for (int round = 0; round < 10 || cluster.has("b"); ++round) {
@@ -163,7 +163,7 @@ TEST(BlobSim, ANodeThatLeavesHandsOverItsOnlyCopiesWhileTheyAreRead) {
   }
 }
 
-TEST(BlobSim, CopiesExpireUnlessOneOfThemIsRead) {
+TEST(BlobSim, ReplicasExpireUnlessOneOfThemIsRead) {
   BlobCluster cluster;
   const PutOptions options{.keep_unread = absl::Seconds(10)};
   const Blob read = cluster.Put("read", options), unread = cluster.Put("unread", options);
@@ -196,7 +196,7 @@ TEST(BlobSim, AnErasedBlobDoesNotComeBack) {
 }
 
 // One node at a time fails, and loses its files. Puts, gets and erases are under way meanwhile.
-TEST(BlobSim, KeepsItsCopiesThroughRandomFaults) {
+TEST(BlobSim, KeepsItsReplicasThroughRandomFaults) {
   for (const uint64_t seed : SeedsOr(1, 2)) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     BlobCluster cluster({.seed = seed, .nodes = kFive});
@@ -238,14 +238,14 @@ TEST(BlobSim, KeepsItsCopiesThroughRandomFaults) {
       cluster.Run(absl::Seconds(8));
       for (const auto& [blob, text] : kept) ASSERT_THAT(cluster.Holders(blob), SizeIs(2));
     }
-    cluster.Run(absl::Seconds(40));  // A node gives up an unfinished copy after 30 s.
+    cluster.Run(absl::Seconds(40));  // A node gives up an unfinished replica after 30 s.
     EXPECT_EQ(cluster.CountFiles(), 2 * kept.size());
   }
 }
 
 TEST(BlobSim, ANodeSurvivesWrongRequests) {
   BlobCluster cluster;
-  const Blob blob = cluster.Put("abc", {.copies = 3});
+  const Blob blob = cluster.Put("abc", {.replicas = 3});
   Random random(1);
   for (int i = 0; i < 200; ++i) {
     const auto number = [&] { return random.Chance(0.3) ? 0 : random.Next() >> random.Below(64); };

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # files_test.sh TROUPE NODE [certs]: checks `troupe files` with real processes. A file is read to
-# its end although a node that holds it is killed, its copies are repaired, and it survives a kill
+# its end although a node that holds it is killed, its replicas are repaired, and it survives a kill
 # of all nodes. With `certs`, all connections are encrypted, and the nodes have permissions.
 set -euo pipefail
 
@@ -35,8 +35,8 @@ stop() { kill -9 "${pids[$1]}" && { wait "${pids[$1]}" 2>/dev/null || true; }; }
 files() { "$command" files "$@" "${client_flags[@]}"; }
 until_true() { for _ in {1..600}; do "$@" && return; sleep 0.05; done; return 1; }
 all_up() { "$command" status "${client_flags[@]}" --json 2>/dev/null | grep -q '"nodes_up":3,'; }
-copies() { find "${@/#/$work/}" -path '*/blobs/*' -type f | wc -l; }
-has_copies() { (($(copies "${@:2}") == $1)); }
+replicas() { find "${@/#/$work/}" -path '*/blobs/*' -type f | wc -l; }
+has_replicas() { (($(replicas "${@:2}") == $1)); }
 fails_with() { local out; ! out=$(files "${@:2}" 2>&1) && [[ $out == *"$1"* ]]; }
 
 for node in n1 n2 n3; do start "$node"; done
@@ -48,7 +48,7 @@ echo new | files put - notes/today
 [[ $(files get notes/today -) == new ]]
 [[ $(files ls | awk '{print $1, $3}' | xargs) == "$((130 << 20)) large 4 notes/today" ]]
 [[ $(files ls notes/ --json) == '{"files":[{"name":"notes/today","bytes":4,'* ]]
-until_true has_copies 8 n1 n2 n3
+until_true has_replicas 8 n1 n2 n3
 fails_with 'there is no file "missing"' get missing "$work/missing"
 [[ -z $(compgen -G "$work/missing*") ]]
 fails_with "cannot read $work/missing" put "$work/missing"
@@ -60,11 +60,11 @@ if [[ ${3:-} == certs ]]; then
   as writer fails_with 'principal writer may not call Blobs.get' get notes/today -
   as reader fails_with 'principal reader may not call Blobs.put' put "$work/large"
   echo newer | as reader fails_with 'principal reader may not call Blobs.put' put - notes/today
-  has_copies 8 n1 n2 n3
+  has_replicas 8 n1 n2 n3
 fi
 
-# The reader has got the first part when the node dies that has the most copies.
-victim=$(for node in n1 n2 n3; do echo "$(copies "$node") $node"; done |
+# The reader has got the first part when the node dies that has the most replicas.
+victim=$(for node in n1 n2 n3; do echo "$(replicas "$node") $node"; done |
   sort -n | tail -1 | cut -d' ' -f2)
 disown "${pids[$victim]}"
 files get large - | {
@@ -73,12 +73,12 @@ files get large - | {
   cat
 } | cmp - "$work/large"
 mapfile -t others < <(printf '%s\n' n1 n2 n3 | grep -v "$victim")
-until_true has_copies 8 "${others[@]}"
+until_true has_replicas 8 "${others[@]}"
 start "$victim"
 until_true all_up
-until_true has_copies 8 n1 n2 n3
+until_true has_replicas 8 n1 n2 n3
 
-# All nodes die, and meanwhile the disk of one node damages its large copies.
+# All nodes die, and meanwhile the disk of one node damages its large replicas.
 for node in n1 n2 n3; do stop "$node"; done
 find "$work/$victim/blobs" -type f -size +1M \
   -exec dd if=/dev/zero of={} bs=1K seek=900 count=1 conv=notrunc status=none ';'
@@ -93,5 +93,5 @@ cmp "$work/again" "$work/large"
 files rm large notes/today
 fails_with 'there is no file "large"' rm large
 [[ -z $(files ls) ]]
-until_true has_copies 0 n1 n2 n3
+until_true has_replicas 0 n1 n2 n3
 echo "a file of 130 MiB was read through a kill, a restart of all nodes, and damage"

@@ -92,7 +92,7 @@ class World {
   }
   void StartDriver() { cluster.AddClient(driver += "+"); }  // Each needs a new name.
   Client& client() { return cluster.client(driver); }
-  Blob Put(SharedBytes bytes) { return cluster.Await(Blobs(client()).Put(bytes, {.copies = 3})); }
+  Blob Put(SharedBytes bytes) { return cluster.Await(Blobs(client()).Put(bytes, {.replicas = 3})); }
 
   MapReduceOptions RandomText() {
     MapReduceOptions options{.function = "count", .parts = 12, .split_bytes = 700};
@@ -210,7 +210,7 @@ TEST(MapReduceJob, CountsAndLeavesOnlyItsOutput) {
   world.Start<CountLines>(options);
   const MapReduceResult result = world.Finish();
   world.ExpectCounts(result);
-  EXPECT_EQ(result.maps_repeated, 0);
+  EXPECT_EQ(result.maps_rerun, 0);
   for (const auto& task : world.EndedTasks()) {
     EXPECT_EQ(world.IsGone(task.report.made), task.name.step != Step::kReduce);
     if (task.report.list) {
@@ -448,7 +448,7 @@ TEST(MapReduceFaults, AfterARestartOfAllNodesAJobFailsAtOnceUntilAnOperatorHasRe
   world.ExpectCounts(world.Finish());
 }
 
-TEST(MapReduceFaults, ADeathInTheShuffleRepeatsOnlyTheMapsOfTheDeadNode) {
+TEST(MapReduceFaults, ADeathInTheShuffleRerunsOnlyTheMapsOfTheDeadNode) {
   uint32_t all_repeated = 0;
   for (uint64_t seed : SeedsOr(1, 6)) {
     SCOPED_TRACE(testing::Message() << "seed " << seed);
@@ -475,8 +475,8 @@ TEST(MapReduceFaults, ADeathInTheShuffleRepeatsOnlyTheMapsOfTheDeadNode) {
     if (!repeated.empty()) {
       EXPECT_EQ(repeated, of_dead_node);
     }
-    EXPECT_EQ(result.maps_repeated, repeated.size());
-    all_repeated += result.maps_repeated;
+    EXPECT_EQ(result.maps_rerun, repeated.size());
+    all_repeated += result.maps_rerun;
   }
   EXPECT_GT(all_repeated, 0) << "no death has hit a shuffle";
 }

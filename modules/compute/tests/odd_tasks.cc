@@ -92,7 +92,8 @@ void StopBusyTask(Rank& me) {
   const std::string path = me.arguments().at(0);
   const Bag bag(me.client(), "read");
   me.Wait(bag.Open({.common = path}));
-  me.Wait(bag.Add(0, std::vector<Blob>{me.Wait(me.blobs().Put(std::string("x"), {.copies = 3}))}));
+  me.Wait(
+      bag.Add(0, std::vector<Blob>{me.Wait(me.blobs().Put(std::string("x"), {.replicas = 3}))}));
   int pid = 0;
   if (!within_seconds([&] { return std::ifstream(path) >> pid && pid > 0; })) return;
   me.Wait(bag.Erase());

@@ -79,7 +79,7 @@ TEST(StoredFilesSim, OldPartsStayUntilTheReplacementIsReplicated) {
   }
   for (int delay = 0; delay < 10; ++delay) {
     for (const auto* name : {"first", "second"}) {
-      cluster.Await(files.Put(name, std::string("old"), {.copies = 3}));
+      cluster.Await(files.Put(name, std::string("old"), {.replicas = 3}));
     }
     const Blob old = cluster.Await(files.Find("second"))->parts.at(0);
     auto removing = files.Remove("first");

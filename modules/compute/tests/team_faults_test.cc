@@ -104,11 +104,11 @@ TEST(TeamFaults, ATeamGoesOnIfAllNodesWithItsRanksDie) {
   EXPECT_GE(run.witness.restored[1], 10u);
 }
 
-TEST(TeamFaults, WithThreeCopiesATeamSurvivesTwoDeathsAtOnce) {
+TEST(TeamFaults, WithThreeReplicasATeamSurvivesTwoDeathsAtOnce) {
   const auto expected = WithoutFaults(60, 10);
   for (const char* second : {"b", "c", "d", "e"}) {
     Simulation run(60, {.nodes = {"a", "b", "c", "d", "e"}});
-    run.world.Start({.ranks = 10, .copies = 3});
+    run.world.Start({.ranks = 10, .replicas = 3});
     run.world.cluster.Run(absl::Seconds(1));
     run.world.cluster.Kill("a");
     run.world.cluster.Kill(second);
@@ -117,7 +117,7 @@ TEST(TeamFaults, WithThreeCopiesATeamSurvivesTwoDeathsAtOnce) {
 }
 
 // Each rank's checkpoint is stored on two nodes. With 30 ranks on five nodes, killing any two nodes
-// destroys both copies of some rank's checkpoint.
+// destroys both replicas of some rank's checkpoint.
 TEST(TeamFaults, ATeamWhoseSavedStepIsLostStartsFromTheBeginningAndSaysSo) {
   const auto expected = WithoutFaults(60, 30);
   Simulation run(60, {.nodes = {"a", "b", "c", "d", "e"}});
@@ -154,7 +154,7 @@ TEST(TeamFaults, TheLastNodeSaysThatTheTeamCannotGoOn) {
   EXPECT_TRUE(run.world.cluster.world().log().Contains("can neither save nor start again"));
 }
 
-TEST(TeamFaults, RanksReturnToAComputerThatHasReturned) {
+TEST(TeamFaults, RanksReturnToAMachineThatHasReturned) {
   const auto expected = WithoutFaults(200, 4);
   Simulation run(200);
   run.world.Start({.ranks = 4, .slots = {{{"c"}, 2}, {{"a", "b"}, 2}}});
@@ -186,7 +186,7 @@ TEST(TeamFaults, AnOldTeamWaitsForTheNodesWithItsSavedStep) {
   EXPECT_EQ(world.Wait().restored_step, 1u);
 }
 
-TEST(TeamFaults, NodesThatJoinAnewRunRanksAgain) {
+TEST(TeamFaults, NodesThatJoinAgainRunRanksAgain) {
   TeamWorld world([](Rank& me) { me.Barrier(); });
   sim::Cluster& cluster = world.cluster;
   cluster.Isolate("a");
@@ -300,7 +300,7 @@ TEST(TeamFaults, ALostShardOrBlobFailsTheTeamAtOnce) {
   const std::pair<RankFunction, std::string> cases[] = {
       {[](Rank&) {
          kj::throwFatalException(
-             Overloaded("StateLost: no copy of shard 7 is left", ErrorCode::kStateLost));
+             Overloaded("StateLost: no replica of shard 7 is left", ErrorCode::kStateLost));
        },
        "StateLost"},
       {[](Rank& me) {
@@ -327,8 +327,8 @@ TEST(TeamFaults, NewsOfAnEarlierEpochChangeNothing) {
   EXPECT_EQ(team.saved_step(), std::nullopt);
 }
 
-// Causes one fault, ends it, and waits until the cluster has replaced lost copies. The wait is
-// needed because a checkpoint has only two copies, and so survives only one loss at a time.
+// Causes one fault, ends it, and waits until the cluster has replaced lost replicas. The wait is
+// needed because a checkpoint has only two replicas, and so survives only one loss at a time.
 void Strike(sim::Cluster& cluster, Random& random) {
   const auto names = cluster.names();
   const std::string node = names[random.Below(names.size())];
@@ -338,7 +338,7 @@ void Strike(sim::Cluster& cluster, Random& random) {
   if (kind == 1) cluster.PowerOff(node);
   if (kind == 2) cluster.Pause(node);
   if (kind == 3) cluster.Isolate(node);
-  if (kind == 4) cluster.Cut(node, other);
+  if (kind == 4) cluster.Partition(node, other);
   if (kind == 5) cluster.world().ResetConnections(node, other);
   if (kind == 6) cluster.world().ForgetConnections(node, other);
   if (kind == 7) cluster.Leave(node);

@@ -1,4 +1,4 @@
-// Tests that a team restarts on a busy computer, and what happens when all nodes restart.
+// Tests that a team restarts on a busy machine, and what happens when all nodes restart.
 #include <gmock/gmock.h>
 
 #include "team_world.h"

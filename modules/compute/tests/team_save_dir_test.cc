@@ -79,7 +79,7 @@ TEST_F(TeamSaveDir, RefusesTheStepsOfAnotherRunAndADirectoryThatIsNotShared) {
   EXPECT_EQ(world.Run(options).restored_step, 1u);
 }
 
-TEST_F(TeamSaveDir, HasTheStepOfWhichAllCopiesHaveDied) {
+TEST_F(TeamSaveDir, HasTheStepOfWhichAllReplicasHaveDied) {
   TeamWorld world(Count, {.nodes = {"a", "b", "c", "d", "e"}});
   options.ranks = 30;
   RunToStep(2, world);
@@ -103,7 +103,7 @@ TEST_F(TeamSaveDir, TroubleWithTheDiskIsSaidAndStopsNoRank) {
   EXPECT_FALSE(Find("step-1.").empty());
   fs::remove(Find("run-"));
   const TeamStatus end = world.Wait();
-  EXPECT_THAT(end.warning, HasSubstr("is not the same directory on all computers"));
+  EXPECT_THAT(end.warning, HasSubstr("is not the same directory on all machines"));
   EXPECT_EQ(end.restarts, 0);
 }
 

@@ -72,7 +72,7 @@ TEST(TeamState, AProgramThatNeverSavesGoesOnOnlyWhileItGetsFurther) {
   EXPECT_FALSE(crew.team.running());
 }
 
-TEST(TeamState, RanksMoveOnlyToRelieveAComputerAndEverMoreRarely) {
+TEST(TeamState, RanksMoveOnlyToRelieveAMachineAndEverMoreRarely) {
   Crew crew({.ranks = 4, .restarts_max = 1, .slots = {{{"a", "b"}, 1}, {{"c"}, 3}}});
   EXPECT_EQ(crew.places(), "accc");
   crew.Interrupt("bcd");

@@ -72,12 +72,13 @@ async function find(base, queries, token) {
 }
 
 function Found({ found }) {
-  const backups = found.backups.length > 0 && `, with backups on ${found.backups.join(" and ")}`;
+  const followers =
+    found.followers.length > 0 && `, with followers on ${found.followers.join(" and ")}`;
   const state = found.state === null ? "no state yet" : JSON.stringify(found.state, null, 2);
   return html`<div id="found">
     <p>
       <b>${found.actor}</b>${found.node ? " runs on " : " cannot run now"}<b>${found.node}</b>
-      ${`, in shard ${found.shard}`}${backups}.
+      ${`, in shard ${found.shard}`}${followers}.
     </p>
     <pre tabindex="0" aria-label="State">${state}</pre>
   </div>`;

@@ -1,5 +1,5 @@
-// Connection: reads reports on the cluster from a node. If the node dies or falls silent, goes on
-// with the next one.
+// Connection: reads reports on the cluster from a node. If the node dies or stops responding,
+// goes on with the next one.
 
 const SILENCE_MS = 900; // Reports come every 500 ms.
 const FIRST_REPORT_MS = 2500; // The first one takes longer, because the node first asks all others.
@@ -9,7 +9,7 @@ const TRY_AGAIN_MS = 500; // The pause when all nodes have been tried.
 export class Connection {
   // Calls `change` with the members of the page's state that change:
   //   report, received   the newest report, and when it came
-  //   placement          which node has which copies of the shards
+  //   placement          which node has which replicas of the shards
   //   base               the URL of the node that has sent the report
   //   lost               null, or which node does not answer, which others there are, and whether
   //                      all nodes have been tried in vain

@@ -141,7 +141,7 @@ function Types({ types, hosted }) {
 
 // Returns the grade of a node, and its state in words.
 function stateOf({ state, answered, seen }) {
-  if (state === "excluded") return ["bad", state];
+  if (state === "down") return ["bad", state];
   if (!answered) return ["bad", "does not answer"];
   if (state === "draining") return ["warning", state];
   return seen === "suspect" ? ["warning", seen] : ["good", state];
@@ -180,15 +180,15 @@ function Nodes({ report, placement, freshSince, marked }) {
   const kinds = [
     ["primary", "serves"],
     ["fresh", "took over just now"],
-    ["backup", "backup"],
+    ["follower", "follower"],
     ["learner", "is being copied"],
-    ["none", "no copy"],
+    ["none", "no replica"],
   ];
   const pictureOf = (name) => {
-    const copies = placement?.nodes.find(({ node }) => node === name);
+    const replicas = placement?.nodes.find(({ node }) => node === name);
     const isFresh = (id) => Date.now() - (freshSince.get(`${name} ${id}`) ?? 0) < FRESH_MS;
-    if (!copies) return null;
-    return html`<${Shards} shards=${placement.shards} ...${{ copies, isFresh, marked }} />`;
+    if (!replicas) return null;
+    return html`<${Shards} shards=${placement.shards} ...${{ replicas, isFresh, marked }} />`;
   };
   return html`<section class="panel nodes">
     <h2>Nodes and their shards</h2>
@@ -248,17 +248,17 @@ function Moves({ status }) {
   const why = {
     balance: "so that each node has its share",
     drain: "because a node is draining",
-    repair: "because copies are missing",
+    repair: "because replicas are missing",
   };
   const words = (move) =>
-    move.what === "copies"
-      ? `${plural(move.count, "copy", "copies")} to ${move.to}`
+    move.what === "replicas"
+      ? `${plural(move.count, "replica", "replicas")} to ${move.to}`
       : `${move.to} will serve ${plural(move.count, "more shard")}`;
-  const rest = status.copies_to_move;
+  const rest = status.replicas_to_move;
   if (status.moves.length + rest === 0) return html`<p class="muted">Nothing moves.</p>`;
   return html`<ul class="plain">
     ${status.moves.map((move) => html`<li>${`${words(move)}, ${why[move.why]}`}</li>`)}
-    ${rest > 0 && html`<li>${`About ${plural(rest, "copy", "copies")} will follow`}</li>`}
+    ${rest > 0 && html`<li>${`About ${plural(rest, "replica", "replicas")} will follow`}</li>`}
   </ul>`;
 }
 

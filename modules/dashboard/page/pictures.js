@@ -1,4 +1,4 @@
-// The pictures of the dashboard: Chart draws figures over time, and Shards draws which copies of
+// The pictures of the dashboard: Chart draws figures over time, and Shards draws which replicas of
 // shards a node has. Their colours come from dashboard.css.
 import { html, useEffect, useRef } from "./htm-preact.js";
 import { plural, timeOfDay } from "./words.js";
@@ -100,7 +100,7 @@ function drawShards(canvas, shards, kinds, marked) {
   canvas.style.aspectRatio = `${columns} / ${rows}`;
   const pen = canvas.getContext("2d");
   pen.scale(devicePixelRatio, devicePixelRatio);
-  const names = ["none", "learner", "backup", "primary", "fresh", "text"];
+  const names = ["none", "learner", "follower", "primary", "fresh", "text"];
   const colours = Object.fromEntries(names.map((name) => [name, colour(name)]));
   for (let id = 0; id < shards; ++id) {
     const x = (id % columns) * step;
@@ -117,13 +117,13 @@ function drawShards(canvas, shards, kinds, marked) {
 // Each shard is a square, at the same place for each node. The function `isFresh` returns true for
 // a shard if the node has become its primary just now. `marked` is the number of a shard to
 // highlight, or null.
-export function Shards({ shards, copies, isFresh, marked }) {
+export function Shards({ shards, replicas, isFresh, marked }) {
   const canvas = useRef(null);
   const draw = () => {
     const kinds = new Map([
-      ...copies.learners.map((id) => [id, "learner"]),
-      ...copies.backups.map((id) => [id, "backup"]),
-      ...copies.primaries.map((id) => [id, isFresh(id) ? "fresh" : "primary"]),
+      ...replicas.learners.map((id) => [id, "learner"]),
+      ...replicas.followers.map((id) => [id, "follower"]),
+      ...replicas.primaries.map((id) => [id, isFresh(id) ? "fresh" : "primary"]),
     ]);
     drawShards(canvas.current, shards, kinds, marked);
   };
@@ -135,7 +135,7 @@ export function Shards({ shards, copies, isFresh, marked }) {
     size.observe(canvas.current);
     return () => size.disconnect();
   }, []);
-  const served = plural(copies.primaries.length, "shard");
-  const words = `Serves ${served}, and has backups of ${copies.backups.length}`;
+  const served = plural(replicas.primaries.length, "shard");
+  const words = `Serves ${served}, and is a follower for ${replicas.followers.length}`;
   return html`<canvas ref=${canvas} role="img" aria-label=${words}></canvas>`;
 }

@@ -43,26 +43,26 @@ Json JsonOfEvents(const ClusterLog& log, absl::Time now) {
   return events;
 }
 
-// Returns for each node three lists of shards: those of which the node has the primary, a backup,
+// Returns for each node three lists of shards: those of which the node has the primary, a follower,
 // or a learner.
 Json JsonOfPlacement(const ClusterState& map) {
   std::vector<Json> nodes;
   for (const NodeEntry& node : map.nodes) {
     if (node.state == NodeState::kLeft) continue;
-    std::vector<ShardId> primaries, backups, learners;
+    std::vector<ShardId> primaries, followers, learners;
     for (ShardId id = 0; id < map.shards.size(); ++id) {
       const ShardEntry& shard = map.shards[id];
       if (shard.primary == node.boot) {
         primaries.push_back(id);
       } else if (std::ranges::binary_search(shard.isr, node.boot)) {
-        backups.push_back(id);
+        followers.push_back(id);
       } else if (std::ranges::binary_search(shard.learners, node.boot)) {
         learners.push_back(id);
       }
     }
     nodes.push_back(Json::Object({{"node", node.name},
                                   {"primaries", primaries},
-                                  {"backups", backups},
+                                  {"followers", followers},
                                   {"learners", learners}}));
   }
   return Json::Object({{"shards", map.shards.size()}, {"nodes", nodes}});

@@ -83,7 +83,7 @@ std::vector<std::string> DashboardPages::Nodes() {
 }
 
 bool DashboardPages::IsNode(std::string_view origin) {
-  // Nodes on the user's own computer can be opened as localhost.
+  // Nodes on the user's own machine can be opened as localhost.
   const std::string site =
       absl::StrReplaceAll(std::string(origin), {{"://localhost:", "://127.0.0.1:"}});
   return std::ranges::any_of(Nodes(), [&](const std::string& node) { return node == site; });
@@ -135,15 +135,15 @@ kj::Promise<HttpReply> DashboardPages::ShowState(const HttpRequest& request,
       .then([map, actor](std::string&& state) {
         const ShardId shard = ShardOf(actor, *map);
         const NodeEntry* primary = map->FindBoot(map->shards[shard].primary);
-        std::vector<std::string> copies;
-        for (const CopyId copy : map->shards[shard].isr) {
-          const NodeEntry* node = map->FindBoot(copy);
-          if (node != nullptr && node != primary) copies.push_back(node->name);
+        std::vector<std::string> followers;
+        for (const ReplicaId replica : map->shards[shard].isr) {
+          const NodeEntry* node = map->FindBoot(replica);
+          if (node != nullptr && node != primary) followers.push_back(node->name);
         }
         const Json out = Json::Object({{"actor", NameOf(actor, map.get())},
                                        {"shard", shard},
                                        {"node", primary == nullptr ? "" : primary->name},
-                                       {"backups", copies},
+                                       {"followers", followers},
                                        {"state", Json::Raw(state)}});
         return HttpReply{.body = out.text()};
       });

@@ -1,4 +1,4 @@
-# A real browser looks at the dashboard while nodes are killed, on computers that have Chromium,
+# A real browser looks at the dashboard while nodes are killed, on machines that have Chromium,
 # Node.js and its package playwright-core. The pictures are then in the folder screenshots/.
 find_program(TROUPE_chromium chromium)
 find_path(TROUPE_playwright playwright-core/package.json

@@ -108,7 +108,7 @@ test("the dashboard", { timeout: 180_000 * SLOWDOWN }, async (parent) => {
     await found.getByText('"times": 1').waitFor();
     assert.match(
       await found.textContent(),
-      /Greeter\/ann\/1 runs on n\d, in shard \d+, with backups/,
+      /Greeter\/ann\/1 runs on n\d, in shard \d+, with followers/,
     );
     await greet(cluster.urls[2], "ann/1");
     await found.getByText('"times": 2').waitFor(); // The page updates the state by itself.
@@ -170,14 +170,14 @@ test("the dashboard", { timeout: 180_000 * SLOWDOWN }, async (parent) => {
       await setTimeout(5000); // Gives the charts something to show.
       await picture(page, "light");
 
-      // Kills the node that `choose` returns. Other programs may keep the computer busy, so the page
+      // Kills the node that `choose` returns. Other programs may keep the machine busy, so the page
       // may need up to three kills to be quick enough.
       const timeOfKill = async (choose, whileDown = () => {}) => {
         for (let attempt = 1; ; ++attempt) {
           const node = await choose();
           const kill = () => cluster.kill(node);
-          const ms = await timeUntilSeen(page, kill, `n${node} (is excluded|does not answer)`);
-          await sees(page, `n${node} is excluded; all actors are served`);
+          const ms = await timeUntilSeen(page, kill, `n${node} (is down|does not answer)`);
+          await sees(page, `n${node} is down; all actors are served`);
           await whileDown();
           cluster.startNode(node);
           await sees(page, "All is well");
@@ -189,7 +189,7 @@ test("the dashboard", { timeout: 180_000 * SLOWDOWN }, async (parent) => {
       const other = await timeOfKill(
         async () => ((await readFrom()) + 1) % 3,
         async () => {
-          await page.locator("li.bad", { hasText: "did not answer and was excluded" }).waitFor();
+          await page.locator("li.bad", { hasText: "did not answer and was marked down" }).waitFor();
           assert.equal(await page.locator("[data-grade=bad]").count(), 1);
           await picture(page, "kill");
         },

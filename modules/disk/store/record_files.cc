@@ -124,14 +124,14 @@ absl::Status ToStatus(const rocksdb::Status& status, const std::string& path) {
   }
   return absl::UnavailableError(absl::StrCat("the record store ", path,
                                              " cannot be used: ", status.ToString(),
-                                             "; mend the disk and start this node again"));
+                                             "; repair the disk and start this node again"));
 }
 
 absl::Status SystemError(const std::string& path, const std::string& doing, int error) {
   if (error == ENOSPC || error == EDQUOT) return NoRoom(path, ErrnoText(error));
   const std::string text =
       absl::StrCat("the record store ", path, " cannot be used: ", doing, ": ", ErrnoText(error),
-                   "; mend the disk and start this node again");
+                   "; repair the disk and start this node again");
   if (error == EACCES || error == EPERM || error == EROFS) return absl::PermissionDeniedError(text);
   return absl::UnavailableError(text);
 }

@@ -223,7 +223,7 @@ TEST_F(RocksRecordStoreTest, LoopsWriteAtOnceEachInItsOrderAndHearOnTheirOwn) {
 
 // ---- Failures
 
-TEST_F(RocksRecordStoreTest, OnceTheDiskFailsEveryWriteRejectsUntilItIsOpenedAnew) {
+TEST_F(RocksRecordStoreTest, OnceTheDiskFailsEveryWriteRejectsUntilItIsOpenedAgain) {
   Await(Put("k", "safe"));
   Await(Flush());
   Hold(true);

@@ -38,7 +38,7 @@ class ChargingHand final : public Hand::Actor {
 };
 
 // Sends the till's request from the place that the key of the actor names.
-class ChargingKiosk final : public Kiosk::Actor, public Reminded {
+class ChargingKiosk final : public Kiosk::Actor, public WithReminders {
  public:
   explicit ChargingKiosk(Till& till) : till_(till) {}
 
@@ -91,7 +91,7 @@ class FetchTest : public ClusterFixture {
     BeginWithHostedTypes();
     till_.request = {.url = url_, .body = "order"};
   }
-  // Lets the puppet "payer" do `work` as a told call.
+  // Lets the puppet "payer" do `work` as a one-way call.
   void BeginAndTell(PuppetStrings::Work work) {
     strings_.task = [work](ActorContext& context) -> Task<void> {
       if (context.key() == "payer") return work(context);
@@ -167,7 +167,7 @@ TEST_P(FetchTest, AnOrderIsChargedOnceThoughNodesDieAndTheServiceFails) {
   EXPECT_EQ(paid, static_cast<uint64_t>(orders));
 }
 
-TEST_P(FetchTest, AMethodThatAFailoverRepeatsGetsItsEarlierAnswers) {
+TEST_P(FetchTest, AMethodThatAFailoverReplaysGetsItsEarlierAnswers) {
   int paid = 0;
   BeginAndTell([&](ActorContext& context) -> Task<void> {
     co_await Pay(context, "");
@@ -181,7 +181,7 @@ TEST_P(FetchTest, AMethodThatAFailoverRepeatsGetsItsEarlierAnswers) {
   EXPECT_EQ(cashier_->requests, 2);
 }
 
-TEST_P(FetchTest, AToldMethodWaitsInItsRequestThroughAnOutageOfTheService) {
+TEST_P(FetchTest, AMethodCalledOneWayWaitsInItsRequestThroughAnOutageOfTheService) {
   int executions = 0, paid = 0;
   BeginAndTell([&](ActorContext& context) -> Task<void> {
     ++executions;
@@ -197,7 +197,7 @@ TEST_P(FetchTest, AToldMethodWaitsInItsRequestThroughAnOutageOfTheService) {
   EXPECT_THAT(cashier_->charged, ::testing::Each(::testing::Pair(::testing::_, 1)));
 }
 
-TEST_P(FetchTest, AToldMethodGivesUpWhenItSaysSo) {
+TEST_P(FetchTest, AMethodCalledOneWayGivesUpWhenItSaysSo) {
   BeginAndTell([this](ActorContext& context) -> Task<void> {
     co_await context.Sleep(absl::Seconds(1));
     co_await till_.Charge(context);
@@ -298,13 +298,13 @@ TEST_P(FetchTest, ACallToAPoolIsChargedOnceThoughItRunsAgain) {
 // The service gets a request on a connection that was idle before, and closes the connection
 // without an answer. The client must not send the request again, because the service may have
 // charged already.
-TEST_P(FetchTest, ARequestThatMustNotBeRepeatedIsSentOnceThoughTheConnectionFails) {
+TEST_P(FetchTest, ARequestThatMustNotBeRetriedIsSentOnceThoughTheConnectionFails) {
   Begin();
   auto& web = WebClient::Of(cluster_->world().machine("client").control());
   const std::string address = url_;
   const auto order = [&](const std::string& text) {
     return web.Send(
-        {.url = address, .body = text, .headers = {{"Idempotency-Key", text}}, .repeats = false});
+        {.url = address, .body = text, .headers = {{"Idempotency-Key", text}}, .may_retry = false});
   };
   EXPECT_EQ(cluster_->Await(order("first")).status, 200u);
   cashier_->work = 1 * kj::SECONDS;
@@ -348,21 +348,21 @@ TEST_P(FetchTest, AWebhookArrivesAsItWasSent) {
   EXPECT_THAT(send("buy").body, HasSubstr("cannot receive webhooks"));
 }
 
-TEST_P(FetchTest, AnExcludedNodeSendsCallsThatItCannotPassOnElsewhere) {
+TEST_P(FetchTest, ADownNodeSendsCallsThatItCannotPassOnElsewhere) {
   Begin();
-  cluster_->Cut("b", "c");
+  cluster_->Partition("b", "c");
   cluster_->Run(absl::Seconds(5));
   const SharedMap map = cluster_->NewestMap();
-  const auto out = std::ranges::find(map->nodes, NodeState::kExcluded, &NodeEntry::state);
+  const auto out = std::ranges::find(map->nodes, NodeState::kDown, &NodeEntry::state);
   ASSERT_NE(out, map->nodes.end());
   std::string key = "x";
   while (cluster_->PrimaryOf({capnp::typeId<Kiosk>(), key}) == "a") key += "x";
   auto& web = WebClient::Of(cluster_->world().machine("client").control());
   const auto url =
       absl::StrCat("http://", cluster_->AddressOf(out->name), "/actors/Kiosk/", key, "/look");
-  const auto answer = cluster_->Await(web.Send({.url = url, .repeats = false}), absl::Seconds(3));
+  const auto answer = cluster_->Await(web.Send({.url = url, .may_retry = false}), absl::Seconds(3));
   EXPECT_EQ(answer.status, 503u);
-  EXPECT_THAT(answer.body, HasSubstr("has excluded this node"));
+  EXPECT_THAT(answer.body, HasSubstr("has marked this node down"));
 }
 
 TEST_P(FetchTest, AnErrorNamesTheServiceWithoutItsSecrets) {

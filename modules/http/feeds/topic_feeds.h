@@ -34,11 +34,11 @@ struct TopicEvent {
     kFailed,   // The last. The topic cannot be read, for example because no node hosts topics.
   };
   Kind kind = Kind::kStart;
-  TopicPlace place;                      // After this event. Any node can go on from there.
-  std::string_view method = {};          // kMessage.
-  std::string_view json = {};            // kMessage: the parameters, as an object on one line.
-  std::string_view user = {};            // kMessage: as JSON, if a user or visitor has published.
-  uint64_t missed = 0;                   // kMissed: how many, or 0 if that is not known.
+  TopicPlace place;              // After this event. Any node can go on from there.
+  std::string_view method = {};  // kMessage.
+  std::string_view json = {};    // kMessage: the parameters, as an object on one line.
+  std::string_view user = {};    // kMessage: as JSON, if a user of the public port has published.
+  uint64_t missed = 0;           // kMissed: how many, or 0 if that is not known.
   const kj::Exception* error = nullptr;  // kFailed.
 };
 

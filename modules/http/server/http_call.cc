@@ -18,8 +18,9 @@ namespace troupe {
 namespace {
 
 constexpr size_t kIdempotencyKeyBytesMax = 256;
-// All visitors are one principal, and their addresses change. Only a secret tells them apart.
-constexpr size_t kVisitorKeyBytesMin = 20;
+// All anonymous users are one principal, and their addresses change. Only a secret tells them
+// apart.
+constexpr size_t kAnonymousKeyBytesMin = 20;
 
 // Returns the call id for a request with this idempotency key. The id also depends on the caller's
 // credentials. Otherwise, a caller could send the key of another caller, and get that caller's
@@ -33,22 +34,22 @@ Id128 IdOf(const std::string& key, const CallMetadata& metadata) {
   return HashedId(text);
 }
 
-// A node that was excluded only because it stood still is back within this time.
-constexpr kj::Duration kExcludedWaits = 2 * kj::SECONDS;
+// A node that was marked down only because it was paused is back within this time.
+constexpr kj::Duration kDownWaits = 2 * kj::SECONDS;
 
-bool IsExcluded(NodePages& pages) {
+bool IsDown(NodePages& pages) {
   const SharedMap map = pages.map();
   const NodeEntry* node = map == nullptr ? nullptr : map->FindNode(pages.node());
-  return node != nullptr && node->state == NodeState::kExcluded;
+  return node != nullptr && node->state == NodeState::kDown;
 }
 
-// An excluded node may not reach the actor's node. So if it stays excluded, it ends a call that
-// waits, and the connection, which a load balancer then makes to another node.
+// A node that is marked down may not reach the actor's node. So if it stays down, it ends a call
+// that waits, and the connection, which a load balancer then makes to another node.
 kj::Promise<HttpReply> SendElsewhere(Host& host, NodePages& pages) {
-  return host.timer().afterDelay(kExcludedWaits).then([&pages]() -> kj::Promise<HttpReply> {
-    if (!IsExcluded(pages)) return kj::NEVER_DONE;
+  return host.timer().afterDelay(kDownWaits).then([&pages]() -> kj::Promise<HttpReply> {
+    if (!IsDown(pages)) return kj::NEVER_DONE;
     HttpReply reply =
-        Problem(503, "the cluster has excluded this node: try another one", "disconnected");
+        Problem(503, "the cluster has marked this node down: try another one", "disconnected");
     reply.closes = true;
     return reply;
   });
@@ -108,10 +109,10 @@ CallOptions OptionsOf(const HttpRequest& request, const Identify& identify) {
   if (!request.idempotency_key.empty()) {
     if (const CallerInfo caller = WhoCalls(options.metadata);
         caller.is_public && caller.user.empty() &&
-        request.idempotency_key.size() < kVisitorKeyBytesMin) {
+        request.idempotency_key.size() < kAnonymousKeyBytesMin) {
       kj::throwFatalException(Failed(
           absl::StrCat("an idempotency key without a token must be secret: expected at least ",
-                       kVisitorKeyBytesMin, " random characters")));
+                       kAnonymousKeyBytesMin, " random characters")));
     }
     options.id = IdOf(request.idempotency_key, options.metadata);
   }
@@ -155,7 +156,7 @@ std::optional<HttpReply> HttpCall::Read(JsonCalls& calls, const HttpRequest& req
                })) {
     return Problem(400, Words(*e));
   }
-  // A service signs each attempt anew, so only the body of a repeat stays the same.
+  // A service signs each attempt again, so only the body of a retry stays the same.
   if (request.is_webhook() && options.id) {
     const Id128 hash = HashedId(body);
     options.metadata =
@@ -175,7 +176,7 @@ kj::Promise<HttpReply> HttpCall::Send(Host& host, JsonCalls& calls, NodePages& p
                  late = started + limit * 0.9](kj::Exception&& e) {
                   return ProblemOfCall(calls, *method, e, host.clock().Now() > late);
                 });
-  if (!IsExcluded(pages)) return reply;
+  if (!IsDown(pages)) return reply;
   return reply.exclusiveJoin(SendElsewhere(host, pages));
 }
 

@@ -60,30 +60,30 @@ void AddVoters(const ClusterState& map, MetricsText& out) {
 
 // Adds the figures that come from this node's newest cluster map.
 void AddMap(const ClusterState& map, Boot self, absl::Time wall_now, MetricsText& out) {
-  const std::vector<size_t> wanted = CopiesWanted(map, Copies(map));
-  int primaries = 0, copies = 0, incomplete = 0, without_primary = 0, lost = 0, moves = 0;
+  const std::vector<size_t> wanted = ReplicasWanted(map, ReplicaNodes(map));
+  int primaries = 0, replicas = 0, incomplete = 0, without_primary = 0, lost = 0, moves = 0;
   for (ShardId id = 0; id < map.shards.size(); ++id) {
     const ShardEntry& shard = map.shards[id];
     if (shard.primary == self) ++primaries;
-    if (std::ranges::binary_search(shard.isr, self)) ++copies;
+    if (std::ranges::binary_search(shard.isr, self)) ++replicas;
     if (shard.state == ShardState::kLost) ++lost;
     if (shard.state == ShardState::kNoPrimary) ++without_primary;
     if (shard.isr.size() < wanted[map.RoleOf(id)]) ++incomplete;
     moves += static_cast<int>(shard.learners.size());
   }
   out.Begin("troupe_cluster_nodes", "gauge", "Nodes of the cluster, by state.");
-  for (const NodeState state : {NodeState::kUp, NodeState::kDraining, NodeState::kExcluded}) {
+  for (const NodeState state : {NodeState::kUp, NodeState::kDraining, NodeState::kDown}) {
     out.Add({{"state", Name(state)}},
             static_cast<double>(std::ranges::count(map.nodes, state, &NodeEntry::state)));
   }
   out.Add("troupe_cluster_shards", "gauge", "Shards of the cluster.",
           static_cast<double>(map.shards.size()));
   out.Add("troupe_cluster_shards_incomplete", "gauge",
-          "Shards with fewer copies than the nodes could have.", incomplete);
+          "Shards with fewer replicas than the nodes could have.", incomplete);
   out.Add("troupe_cluster_shards_without_primary", "gauge",
           "Shards whose actors cannot be called until a node comes back.", without_primary);
-  out.Add("troupe_cluster_shards_lost", "gauge", "Shards that have lost all their copies.", lost);
-  out.Add("troupe_cluster_copies_arriving", "gauge", "Copies that are being made on some node.",
+  out.Add("troupe_cluster_shards_lost", "gauge", "Shards that have lost all their replicas.", lost);
+  out.Add("troupe_cluster_replicas_arriving", "gauge", "Replicas that are being made on some node.",
           moves);
   const auto is_recent = [wall_now](const Bug& bug) { return bug.IsRecentCrash(wall_now); };
   out.Add("troupe_cluster_recent_crashes", "gauge", "Crashes of nodes in the last hour.",
@@ -92,8 +92,8 @@ void AddMap(const ClusterState& map, Boot self, absl::Time wall_now, MetricsText
           "Version of the cluster map that this node knows. Rises with every change.",
           static_cast<double>(map.version));
   out.Add("troupe_shards_primary", "gauge", "Shards that this node serves.", primaries);
-  out.Add("troupe_shards_copies", "gauge", "Copies on this node, also those that it serves.",
-          copies);
+  out.Add("troupe_shards_replicas", "gauge", "Replicas on this node, also those that it serves.",
+          replicas);
 }
 
 void AddMemory(MemoryBudget& memory, MetricsText& out) {
@@ -144,7 +144,7 @@ kj::Promise<std::string> CollectMetrics(NodeSelf& node) {
     AddCalls(sum, node.registry(), out);
     out.Add("troupe_actors", "gauge", "Actors that are active on this node.",
             static_cast<double>(sum.activations));
-    out.Add("troupe_actors_stored", "gauge", "Actors of which this node has a copy.",
+    out.Add("troupe_actors_stored", "gauge", "Actors of which this node has a replica.",
             static_cast<double>(sum.stored_actors));
     out.Add("troupe_actors_suspended", "gauge",
             "Actors on this node that are suspended because they failed too often.",
@@ -153,7 +153,7 @@ kj::Promise<std::string> CollectMetrics(NodeSelf& node) {
             "Runs on this node that have had an effect and cannot go on. Each holds its actor.",
             static_cast<double>(sum.paused_runs.count));
     out.Add("troupe_dead_letters", "gauge",
-            "Failed told calls, reminders and notices that this node keeps for an operator.",
+            "Failed one-way calls, reminders and notices that this node keeps for an operator.",
             static_cast<double>(sum.dead_letters.count));
     out.Add(
         "troupe_last_backup_timestamp_seconds", "gauge",
@@ -166,10 +166,11 @@ kj::Promise<std::string> CollectMetrics(NodeSelf& node) {
     out.Add("troupe_disk_damaged", "gauge",
             "1 if this node has damaged files, or has replaced such within an hour, else 0.",
             disk.is_damaged || disk.was_damaged ? 1 : 0);
-    out.Add("troupe_told_calls_waiting", "gauge", "Told calls that wait for actors of this node.",
+    out.Add("troupe_one_way_calls_waiting", "gauge",
+            "One-way calls that wait for actors of this node.",
             static_cast<double>(sum.told_waiting));
-    out.Add("troupe_told_calls_failed_total", "counter",
-            "Told calls and messages of topics that have failed, also with declared errors.",
+    out.Add("troupe_one_way_calls_failed_total", "counter",
+            "One-way calls and messages of topics that have failed, also with declared errors.",
             static_cast<double>(sum.told_failures));
     out.Add("troupe_shards_stalled", "gauge",
             "Shards of this node that keep calls waiting, or are closed for a restore.",
@@ -196,7 +197,7 @@ kj::Promise<std::string> CollectMetrics(NodeSelf& node) {
               "Always 1. The labels name the build of the program and the version of troupe.");
     out.Add({{"build", NameOfBuild(node.options().membership.build)}, {"version", kVersion}}, 1);
     out.Begin("troupe_members", "gauge", "Nodes by what this node hears from them.");
-    std::map<std::string, int> members = {{"alive", 0}, {"suspect", 0}, {"dead", 0}};
+    std::map<std::string, int> members = {{"alive", 0}, {"suspect", 0}, {"down", 0}};
     for (const auto& member : membership.members()) ++members[member.state];
     for (const auto& [state, count] : members) out.Add({{"state", state}}, count);
     out.Add("troupe_coordinator", "gauge", "1 if this node coordinates the cluster, else 0.",

@@ -249,7 +249,7 @@ Json TopicNameParameter() {
 
 Json IdempotencyParameter() {
   return HeaderParameter("Idempotency-Key")
-      .Add({{"description", "A repeated call with the same key takes effect once."},
+      .Add({{"description", "A retried call with the same idempotency key takes effect once."},
             {"schema", OfType("string").Add({{"maxLength", 256}})}});
 }
 

@@ -14,7 +14,7 @@ namespace {
 
 constexpr absl::Duration kProbeLimit = absl::Seconds(5);
 
-// Returns the address at which this computer can reach a node that listens on `listen`. If the node
+// Returns the address at which this machine can reach a node that listens on `listen`. If the node
 // listens on all addresses, this is the loopback address.
 std::string AddressHere(const std::string& listen) {
   const std::string port = listen.substr(listen.rfind(':'));

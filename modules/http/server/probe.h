@@ -1,4 +1,4 @@
-// Probe: asks the node that runs on this computer whether it works. Container engines and
+// Probe: asks the node that runs on this machine whether it works. Container engines and
 // Kubernetes use this as a health check.
 #pragma once
 

@@ -2,7 +2,7 @@ troupe_cluster_tests(http troupe::all patterns_test_actors)
 troupe_process_tests(http_process PROGRAMS troupe-bank troupe-chat-node troupe-hello
   DEPENDS troupe::all)
 
-# A real Prometheus reads the figures of nodes, on computers that have it.
+# A real Prometheus reads the figures of nodes, on machines that have it.
 find_program(TROUPE_prometheus prometheus)
 find_program(TROUPE_promtool promtool)
 if(TROUPE_prometheus AND TROUPE_promtool)

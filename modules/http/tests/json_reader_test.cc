@@ -67,7 +67,7 @@ TEST(JsonStructs, NoMemberReplacesAnother) {
   ExpectRefusal<capnp::schema::Node>(R"({"id":1,"id\u0000x":2})", "no such field");
 }
 
-// Or a repeat under the same idempotency key would seem to have other arguments.
+// Or a retry under the same idempotency key would seem to have other arguments.
 TEST(JsonStructs, TheOrderOfMembersDoesNotChangeTheBytes) {
   const auto bytes = [](const char* json) {
     capnp::MallocMessageBuilder message;

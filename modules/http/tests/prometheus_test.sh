@@ -18,7 +18,7 @@ done
 promtool check rules "$rules/alerts.yml" >"$folder/check" || { cat "$folder/check"; exit 1; }
 cp "$rules/alerts.yml" "$folder"
 # The alerts for backups take more than a day, so they are tested in promtool's own time. Node b has
-# no copies, and so knows of no backup.
+# no replicas, and so knows of no backup.
 cat >"$folder/backups.yml" <<'END'
 rule_files: [alerts.yml]
 evaluation_interval: 5m
@@ -58,6 +58,6 @@ await() {
 
 await 'sum(troupe_cluster_nodes{state="up"})' '"9"'
 curl -s "127.0.0.1:${ports[0]}/metrics" | promtool check metrics
-await 'ALERTS{alertname="TroupeNodeExcluded"}' '"result":[]'
+await 'ALERTS{alertname="TroupeNodeDown"}' '"result":[]'
 kill -9 "${pids[2]}"
-await 'ALERTS{alertname="TroupeNodeExcluded",alertstate="firing"}' '"cluster":"troupe"'
+await 'ALERTS{alertname="TroupeNodeDown",alertstate="firing"}' '"cluster":"troupe"'

@@ -135,7 +135,7 @@ std::map<ShardId, std::vector<OpenLetter>> AddressLetters(std::vector<OpenLetter
       content.note = BytesOfNote(note);
       open.letter = Letter(content);
     } else if (old.travels()) {
-      // No shard here holds a told call until it has run (C18), so none may be told that it has.
+      // No shard here holds a one-way call until it has run (C18), so none may be told that it has.
       open.letter = old.Copy();
       open.letter.Stamp({old.postmark().sender, old.number(), old.told() ? here : other, here});
     }

@@ -63,7 +63,7 @@ Task<BackupInfo> ClusterExport::Run() {
     if (outcome.ok()) co_return std::move(outcome.value());
     lost += clock.Now() - began;
     late = std::min(late, clock.Now() + options_.patience);
-    auto writing = sink_.Written();  // No further attempt would mend the sink.
+    auto writing = sink_.Written();  // No further attempt would fix the sink.
     co_await writing;
     // The map that explains the failure may still be on its way.
     auto waiting = client_.timer().afterDelay(ToKj(pause = kExportAgain.Next(pause)));

@@ -34,7 +34,7 @@ struct ExportOptions {
   // For how long after its first failure the backup begins again. A rolling restart must fit in.
   absl::Duration patience = absl::Hours(1);
   // For how long the next attempt waits for a node that has stopped. The node may have the only
-  // copy of a blob, or be the only one that hosts a type.
+  // replica of a blob, or be the only one that hosts a type.
   absl::Duration node_wait = absl::Minutes(2);
 
   // The first and the last step of each attempt, for what is backed up beside the actors.

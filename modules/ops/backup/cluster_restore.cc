@@ -251,7 +251,7 @@ std::vector<OpenLetter> ClusterRestore::ChooseLetters() {
 Task<void> ClusterRestore::AddOutlines() {
   if (types_.empty()) co_return;
   const kj::TimePoint late = client_.timer().now() + ToKj(kOutlinesLimit);
-  std::map<CopyId, ShardId> unasked;  // A shard of each primary.
+  std::map<ReplicaId, ShardId> unasked;  // A shard of each primary.
   for (ShardId shard : shards_) unasked.emplace(map_->shards[shard].primary, shard);
   while (client_.timer().now() < late) {
     auto asking = calls_.ReadTypes(unasked.begin()->second);

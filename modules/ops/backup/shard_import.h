@@ -15,7 +15,7 @@ void Import(const WorkerSelf& self, LocalShard& shard, kj::Own<InboundCall>& cal
 // The row in which each shard keeps when the last backup was made. It is replicated and on disk
 // like an actor, so the time outlives the nodes. Backups leave it out.
 const ActorId& RowOfLastBackup();
-// Returns that time, or the Unix epoch if this copy knows of no backup.
+// Returns that time, or the Unix epoch if this replica knows of no backup.
 absl::Time LastBackupOf(const ActorStore& store);
 
 }  // namespace troupe

@@ -101,7 +101,7 @@ void WorkerCuts::Hold(uint64_t id, absl::Duration limit) {
     cuts_.erase(std::ranges::min_element(cuts_, {}, [](auto& cut) { return cut.second.used; }));
   Cut& cut = cuts_[id];
   cut.used = self_.Now();
-  for (const auto& shard : copies_.all()) {
+  for (const auto& shard : local_shards_.all()) {
     if (shard == nullptr || !shard->runs_actors() || shard->closed()) continue;
     ShardReplica& replica = shard->replica();
     cut.shards[replica.shard()] = {replica.HoldBack(), replica.view().entry.lineage};
@@ -120,7 +120,7 @@ void WorkerCuts::EndHold() {
 }
 
 LocalShard* WorkerCuts::FindInEpoch(ShardId id, const Shard& cut) const {
-  LocalShard* const shard = copies_.Find(id);
+  LocalShard* const shard = local_shards_.Find(id);
   return shard != nullptr && shard->replica().epoch() == cut.view->batch().epoch ? shard : nullptr;
 }
 
@@ -133,8 +133,8 @@ void WorkerCuts::ListShards(const Cut& cut, wire::ExportAnswer::Builder out) con
   }
 }
 
-// A page is answered like a read. That proves that the cut is safe, and that no other copy was the
-// primary meanwhile.
+// A page is answered like a read. That proves that the cut is safe, and that no other replica was
+// the primary meanwhile.
 void WorkerCuts::AnswerPage(LocalShard& shard, wire::ExportRequest::Reader request,
                             kj::Own<InboundCall>& call) {
   const ShardId id = shard.replica().shard();

@@ -6,7 +6,7 @@
 #include <map>
 #include <memory>
 
-#include "troupe/actors/worker/shard_copies.h"
+#include "troupe/actors/worker/local_shards.h"
 #include "troupe/actors/worker/worker_self.h"
 #include "troupe/ops/export.capnp.h"
 
@@ -14,7 +14,8 @@ namespace troupe {
 
 class WorkerCuts {
  public:
-  WorkerCuts(const WorkerSelf& self, ShardCopies& copies) : self_(self), copies_(copies) {}
+  WorkerCuts(const WorkerSelf& self, LocalShards& local_shards)
+      : self_(self), local_shards_(local_shards) {}
 
   void Answer(LocalShard& shard, kj::Own<InboundCall>& call);
   void ForgetUnused(absl::Time now);
@@ -38,7 +39,7 @@ class WorkerCuts {
                   kj::Own<InboundCall>& call);
 
   const WorkerSelf& self_;
-  ShardCopies& copies_;
+  LocalShards& local_shards_;
   std::map<uint64_t, Cut> cuts_;
   std::optional<uint64_t> held_;  // The cut whose shards are held back.
   kj::Promise<void> limit_ = nullptr;

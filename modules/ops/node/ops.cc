@@ -49,8 +49,8 @@ class OpsOfWorker final : public WorkerExtension {
  public:
   explicit OpsOfWorker(const WorkerParts& parts)
       : self_(parts.self),
-        copies_(parts.copies),
-        cuts_(self_, parts.copies),
+        local_shards_(parts.local_shards),
+        cuts_(self_, parts.local_shards),
         tracer_(self_.host.clock()) {}
 
  private:
@@ -61,34 +61,35 @@ class OpsOfWorker final : public WorkerExtension {
       return FailIfMalformed(call, [&] { cuts_.Answer(shard, call); });
     if (call->header().method_id == kImportMethod)
       return FailIfMalformed(call, [&] { Import(self_, shard, call); });
-    FailIfMalformed(call, [&] { Trace(shard, call); });
+    FailIfMalformed(call, [&] { AnswerTrace(shard, call); });
   }
-  void Trace(LocalShard& shard, kj::Own<InboundCall>& call) {
+  void AnswerTrace(LocalShard& shard, kj::Own<InboundCall>& call) {
     const MessageIn<wire::TraceRequest> request(call->params().bytes());
     if (request->hasWaits()) return AnswerWaits(shard, *self_.map, request->getWaits(), call);
-    self_.follower = this;
+    self_.tracer = this;
     call->Finish(tracer_.Answer(call->header().actor, call->params()));
   }
-  bool Follows(const ActorId& actor) const override { return tracer_.follows(actor); }
-  void Follow(kj::Own<InboundCall>& call) override {
+  bool Traces(const ActorId& actor) const override { return tracer_.traces(actor); }
+  void Trace(kj::Own<InboundCall>& call) override {
     const auto* by = std::get_if<ActorCall>(&call->header().id);
-    call = tracer_.Follow(kj::mv(call), by != nullptr ? self_.NameOf(by->caller) : "a client");
+    call = tracer_.Trace(kj::mv(call), by != nullptr ? self_.NameOf(by->caller) : "a client");
   }
   void Tick(absl::Time now) override {
     cuts_.ForgetUnused(now);
-    if (self_.follower != this) return;
+    if (self_.tracer != this) return;
     tracer_.ForgetUnasked();
-    if (!tracer_.follows_any()) self_.follower = nullptr;
+    if (!tracer_.traces_any()) self_.tracer = nullptr;
   }
   void AddStatus(WorkerStatus& status) const override {
-    for (const auto& copy : copies_.all()) {
-      if (copy == nullptr) continue;
-      status.last_backup = std::max(status.last_backup, LastBackupOf(copy->replica().store()));
+    for (const auto& local_shard : local_shards_.all()) {
+      if (local_shard == nullptr) continue;
+      status.last_backup =
+          std::max(status.last_backup, LastBackupOf(local_shard->replica().store()));
     }
   }
 
   WorkerSelf& self_;
-  const ShardCopies& copies_;
+  const LocalShards& local_shards_;
   WorkerCuts cuts_;
   CallTracer tracer_;
 };

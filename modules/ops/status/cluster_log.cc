@@ -78,19 +78,19 @@ void ClusterLog::CompareNodes(const ClusterState& before, const ClusterState& af
         Add(now, Grade::kWarning, node.name,
             absl::StrCat(node.name, " is draining, and hands over its shards"));
         break;
-      case NodeState::kExcluded: {
+      case NodeState::kDown: {
         const std::string heirs = WhoTookOver(node.boot, before, after);
         Add(now, Grade::kBad, node.name,
-            absl::StrCat(node.name, " did not answer and was excluded", heirs.empty() ? "" : ": ",
-                         heirs));
+            absl::StrCat(node.name, " did not answer and was marked down",
+                         heirs.empty() ? "" : ": ", heirs));
         break;
       }
       case NodeState::kLeft:
         if (!was_in) break;
         Add(now, Grade::kGood, node.name,
             absl::StrCat(node.name, old->replaced ? " was replaced, and is forgotten"
-                                    : old->state == NodeState::kExcluded ? " is forgotten"
-                                                                         : " has left"));
+                                    : old->state == NodeState::kDown ? " is forgotten"
+                                                                     : " has left"));
         break;
     }
   }
@@ -99,28 +99,29 @@ void ClusterLog::CompareNodes(const ClusterState& before, const ClusterState& af
 void ClusterLog::CompareShards(const ClusterState& before, const ClusterState& after,
                                absl::Time now) {
   for (const auto& [state, text] :
-       {std::pair(ShardState::kNoPrimary, " shards cannot be called: their nodes are excluded"),
-        std::pair(ShardState::kLost, " shards have lost all their copies")}) {
+       {std::pair(ShardState::kNoPrimary, " shards cannot be called: their nodes are down"),
+        std::pair(ShardState::kLost, " shards have lost all their replicas")}) {
     const size_t old = CountIn(before, state), count = CountIn(after, state);
     if (count > old) Add(now, Grade::kBad, "shards", absl::StrCat(count - old, text));
     if (count == 0 && old > 0) Add(now, Grade::kGood, "shards", "All shards can be called again");
   }
-  std::map<std::string, size_t> primaries, copies;
+  std::map<std::string, size_t> primaries, replicas;
   const size_t known = std::min(before.shards.size(), after.shards.size());
   for (ShardId id = 0; id < known; ++id) {
     const ShardEntry &old = before.shards[id], &shard = after.shards[id];
     const NodeEntry* from = after.FindBoot(old.primary);
     const NodeEntry* to = after.FindBoot(shard.primary);
     const bool moved = from != nullptr && to != nullptr && from != to;
-    if (moved && from->state != NodeState::kExcluded) ++primaries[to->name];
-    for (const CopyId copy : shard.isr) {
-      const NodeEntry* node = after.FindBoot(copy);
-      const bool arrived = std::ranges::binary_search(old.learners, copy);
-      if (arrived && node != nullptr) ++copies[node->name];
+    if (moved && from->state != NodeState::kDown) ++primaries[to->name];
+    for (const ReplicaId replica : shard.isr) {
+      const NodeEntry* node = after.FindBoot(replica);
+      const bool arrived = std::ranges::binary_search(old.learners, replica);
+      if (arrived && node != nullptr) ++replicas[node->name];
     }
   }
   for (const auto& [node, count] : primaries) AddMoves(now, node, count, " now serves ");
-  for (const auto& [node, count] : copies) AddMoves(now, node, count, " has received copies of ");
+  for (const auto& [node, count] : replicas)
+    AddMoves(now, node, count, " has received replicas of ");
 }
 
 void ClusterLog::Add(absl::Time now, Grade grade, std::string subject, std::string text) {

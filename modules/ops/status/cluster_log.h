@@ -1,4 +1,4 @@
-// ClusterLog: what has happened to a cluster lately, such as "n2 was excluded".
+// ClusterLog: what has happened to a cluster lately, such as "n2 was marked down".
 //
 // Finds the events by comparing each cluster map with the one before. Pure; not thread-safe. Keeps
 // at most kEventsMax events.

@@ -73,7 +73,7 @@ void ClusterWatch::Ask(const NodeEntry& node, absl::Time now) {
 }
 
 // Returns true if it is time for a new report: regularly, and as soon as the cluster map changes or
-// a node falls silent or answers again.
+// a node stops responding or answers again.
 bool ClusterWatch::HasNews(absl::Time now) {
   std::vector<std::string> silent;
   for (const auto& [name, peer] : peers_) {

@@ -1,8 +1,8 @@
 // ClusterWatch: follows the status of a cluster, for the dashboard and for `troupe top`.
 //
 // As long as it exists, it asks every node for its status about three times per second. A node
-// whose answers stay away for kSilent counts as silent, even if the cluster has not excluded it
-// yet. For one event loop only.
+// whose answers stay away for kSilent counts as silent, even if the cluster has not marked it
+// down yet. For one event loop only.
 #pragma once
 
 #include <cstdint>

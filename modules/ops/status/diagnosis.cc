@@ -41,7 +41,7 @@ constexpr char kIfItDoesNotAnswer[] =
 
 void CheckNodes(const StatusReport& report, Results& out) {
   for (const NodeRow& node : report.nodes) {
-    if (node.state == "excluded" || node.answer.trouble.empty()) continue;
+    if (node.state == "down" || node.answer.trouble.empty()) continue;
     out.push_back({Grade::kBad, "ports",
                    absl::StrCat(node.name, " does not answer at ", node.address,
                                 " (TCP): ", node.answer.trouble, ". ", kIfItDoesNotAnswer)});
@@ -50,7 +50,7 @@ void CheckNodes(const StatusReport& report, Results& out) {
   // traffic is probably blocked.
   for (const NodeRow* node : Answering(report)) {
     if (node->state != "up" || node->seen == "alive" || node->seen == "unknown") continue;
-    // A node that has just started or stood still misjudges others, and is misjudged.
+    // A node that has just started or was paused misjudges others, and is misjudged.
     const auto is_evidence = [&](const NodeRow& judge) {
       const auto seen = judge.answer.members.find(node->name);
       return seen != judge.answer.members.end() && seen->second == node->seen &&
@@ -94,7 +94,7 @@ void CheckClocks(const StatusReport& report, absl::Time here, Results& out) {
   }
   if (absl::AbsDuration(middle) >= kClocksApart) {
     out.push_back({Grade::kWarning, "clocks",
-                   absl::StrCat("the clock of this computer is ", words(-middle),
+                   absl::StrCat("the clock of this machine is ", words(-middle),
                                 " the clocks of the nodes")});
   }
   if (out.size() == before) out.push_back({Grade::kGood, "clocks", "all clocks agree within 1 s"});

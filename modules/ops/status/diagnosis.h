@@ -1,4 +1,4 @@
-// Diagnose(): checks the computers and the settings of a cluster's nodes, for `troupe doctor`.
+// Diagnose(): checks the machines and the settings of a cluster's nodes, for `troupe doctor`.
 //
 // Pure. Each check gives at least one result, also if nothing is wrong. All thresholds are in
 // diagnosis.cc.
@@ -21,7 +21,7 @@ struct CheckResult {
   std::string text;   // What was found, and what to do if something is wrong.
 };
 
-// `here` is the time on this computer's clock when the nodes were asked for their status.
+// `here` is the time on this machine's clock when the nodes were asked for their status.
 std::vector<CheckResult> Diagnose(const StatusReport& report, absl::Time here);
 
 }  // namespace troupe

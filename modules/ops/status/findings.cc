@@ -57,32 +57,31 @@ std::string AdviceWithoutCause(const StatusReport& report) {
     return absl::StrCat(report.crashes.back().text, ", ", InWords(report.crashes.back().ago),
                         " ago");
   for (const NodeRow& node : report.nodes) {
-    if (node.state == "excluded" && node.answer.trouble.empty() &&
+    if (node.state == "down" && node.answer.trouble.empty() &&
         node.answer.steady_for < kGossipHeals)
-      return absl::StrCat(node.name,
-                          " has just started or stood still. If this lasts, see its log");
+      return absl::StrCat(node.name, " has just started or was paused. If this lasts, see its log");
   }
   return "The cause is unknown here: see the logs of the nodes";
 }
 
 // Finds nodes that hear nothing from some other node, although both nodes answer this program. That
-// says nothing about the network if one of them has just been started again, or has stood still.
+// says nothing about the network if one of them has just been started again, or was paused.
 void FindCuts(const StatusReport& report, std::vector<Finding>& out) {
   for (const NodeRow& node : report.nodes) {
     if (!node.answer.trouble.empty() || report.IsRestarting(node)) continue;
     std::vector<std::string> cut_off;
     for (const NodeRow& other : report.nodes) {
       const auto seen = node.answer.members.find(other.name);
-      const bool dead = seen != node.answer.members.end() && seen->second == "dead";
-      if (!dead || !other.answer.trouble.empty() || report.IsRestarting(other)) continue;
+      const bool unheard = seen != node.answer.members.end() && seen->second == "down";
+      if (!unheard || !other.answer.trouble.empty() || report.IsRestarting(other)) continue;
       if (report.RunsSteadily(node) && report.RunsSteadily(other)) {
         cut_off.push_back(other.name);
         continue;
       }
       out.push_back({Grade::kWarning,
-                     absl::StrCat(node.name, " takes ", other.name, " for dead, and ",
+                     absl::StrCat(node.name, " sees ", other.name, " as down, and ",
                                   report.RunsSteadily(node) ? other.name : node.name,
-                                  " has just started or stood still"),
+                                  " has just started or was paused"),
                      "That should pass within seconds"});
     }
     if (cut_off.empty()) continue;
@@ -90,7 +89,7 @@ void FindCuts(const StatusReport& report, std::vector<Finding>& out) {
         {Grade::kBad,
          absl::StrCat(node.name, " hears nothing from ", JoinNames(cut_off),
                       ", although all of them answer here"),
-         "None of them has just started or stood still, so look at the network between them"});
+         "None of them has just started or been paused, so look at the network between them"});
   }
 }
 
@@ -104,9 +103,9 @@ void FindSlow(const StatusReport& report, std::vector<Finding>& out) {
   };
   for (const NodeRow& node : report.nodes) {
     const auto by = std::ranges::find_if(report.nodes, [&](const NodeRow& row) {
-      // An excluded node decides about no shard, so nothing follows from what it finds.
-      return row.state != "excluded" && row.answer.troubles.contains(node.name) &&
-             (node.state == "excluded" || accusers(row) <= accusers(node));
+      // A node that is down decides about no shard, so nothing follows from what it finds.
+      return row.state != "down" && row.answer.troubles.contains(node.name) &&
+             (node.state == "down" || accusers(row) <= accusers(node));
     });
     if (by == report.nodes.end()) continue;
     // The node may know better, for example that its disk is not slow but full.
@@ -127,12 +126,12 @@ void FindNodes(const StatusReport& report, std::vector<Finding>& out) {
       const bool calls_wait = !report.stalled.empty() || !report.unled.empty();
       out.push_back({calls_wait ? Grade::kBad : Grade::kWarning,
                      absl::StrCat(node.bug, ", which stays because shards need it"),
-                     "They go on when that code ends, or the node ends itself"});
+                     "They go on when that code ends, or the node exits"});
     }
-    if (node.state != "excluded") continue;
+    if (node.state != "down") continue;
     if (!node.bug.empty()) {
-      out.push_back({Grade::kWarning, absl::StrCat(node.bug, ", which is excluded"),
-                     node.blocked ? "It comes back when that code ends, or else ends itself"
+      out.push_back({Grade::kWarning, absl::StrCat(node.bug, ", which is down"),
+                     node.blocked ? "It comes back when that code ends, or else exits"
                                   : "Start it again; its log has the stack trace",
                      Since(report, node.name)});
     }
@@ -141,18 +140,19 @@ void FindNodes(const StatusReport& report, std::vector<Finding>& out) {
   if (!cut.empty()) {
     const std::string& notice =
         std::ranges::find(report.nodes, cut.front(), &NodeRow::name)->answer.notice;
-    out.push_back({Grade::kWarning,
-                   absl::StrCat(JoinNames(cut), cut.size() == 1 ? " runs" : " run",
-                                ", but the cluster has excluded ", cut.size() == 1 ? "it" : "them"),
-                   notice.empty() ? AdviceWithoutCause(report)
-                                  : absl::StrCat(cut.front(), " reports that ", notice),
-                   Since(report, cut.front())});
+    out.push_back(
+        {Grade::kWarning,
+         absl::StrCat(JoinNames(cut), cut.size() == 1 ? " runs" : " run",
+                      ", but the cluster has marked ", cut.size() == 1 ? "it" : "them", " down"),
+         notice.empty() ? AdviceWithoutCause(report)
+                        : absl::StrCat(cut.front(), " reports that ", notice),
+         Since(report, cut.front())});
   }
   // If all missing voters are blocked by an actor, the findings above have named them.
   if (report.stands_still && down.size() + report.gone.size() > 0) {
     down.insert(down.end(), report.gone.begin(), report.gone.end());
     std::ranges::sort(down);
-    // They may only stand still. After a minute, the other nodes advise `recover`.
+    // They may only be paused. After a minute, the other nodes advise `recover`.
     const auto adviser = std::ranges::find_if(
         report.nodes, [](const NodeRow& node) { return !node.answer.notice.empty(); });
     out.push_back(
@@ -180,28 +180,30 @@ void FindNodes(const StatusReport& report, std::vector<Finding>& out) {
                    kAwait});
   }
   FindCuts(report, out);
-  const std::string copies =
-      report.copies_possible > 0 && report.copies_possible < report.config.replicas
-          ? absl::StrCat("each shard has ", report.copies_possible, " of ", report.config.replicas,
-                         " copies")
+  const std::string replicas =
+      report.replicas_possible > 0 && report.replicas_possible < report.config.replicas
+          ? absl::StrCat("each shard has ", report.replicas_possible, " of ",
+                         report.config.replicas, " replicas")
           : "";
   const bool served = report.serves_all();
   if (!down.empty()) {
-    const std::string but = copies.empty() ? "" : absl::StrCat(served ? ", but " : "; ", copies);
+    const std::string but =
+        replicas.empty() ? "" : absl::StrCat(served ? ", but " : "; ", replicas);
     const bool stopped = std::ranges::all_of(report.nodes, [&down](const NodeRow& node) {
       return node.stopped || std::ranges::count(down, node.name) == 0;
     });
     const std::string waiting =
-        report.awaiting == 0 ? ""
-                             : absl::StrCat("; ", Count(report.awaiting, "shard"),
-                                            " will get new copies when --rebuild-after has passed");
+        report.awaiting == 0
+            ? ""
+            : absl::StrCat("; ", Count(report.awaiting, "shard"),
+                           " will get new replicas when --rebuild-after has passed");
     out.push_back(
         {Grade::kWarning,
          absl::StrCat(JoinNames(down), down.size() == 1 ? " is" : " are",
-                      stopped ? " stopped" : " excluded", served ? "; all actors are served" : "",
-                      but, waiting),
+                      stopped ? " stopped" : " down", served ? "; all actors are served" : "", but,
+                      waiting),
          absl::StrCat("Start ", down.size() == 1 ? "it" : "them",
-                      " again, on the same or another computer. If ",
+                      " again, on the same or another machine. If ",
                       down.size() == 1 ? "it" : "one", " is gone for good: `troupe remove-node ",
                       down.size() == 1 ? down.front() : "NAME", "`"),
          Since(report, down.front())});
@@ -217,13 +219,13 @@ void FindNodes(const StatusReport& report, std::vector<Finding>& out) {
 void FindShards(const StatusReport& report, std::vector<Finding>& out) {
   if (report.lost > 0) {
     out.push_back({Grade::kBad, absl::StrCat(Count(report.lost, "shard"),
-                                             " lost all copies of the actors' state: see `troupe "
+                                             " lost all replicas of the actors' state: see `troupe "
                                              "recover`")});
   }
   if (report.no_primary > 0) {
     std::vector<std::string> down, advice;
     for (const NodeRow& node : report.nodes) {
-      if (node.state != "excluded") continue;
+      if (node.state != "down") continue;
       if (node.answer.notice.empty()) {
         down.push_back(node.name);
       } else {  // It runs, and knows why it cannot come back.
@@ -234,18 +236,18 @@ void FindShards(const StatusReport& report, std::vector<Finding>& out) {
       advice.insert(advice.begin(),
                     absl::StrCat("start ", down.empty() ? "them" : JoinNames(down), " again"));
     }
-    out.push_back(
-        {Grade::kBad, absl::StrCat("The actors of ", Count(report.no_primary, "shard"),
-                                   " cannot be called, because their copies are on nodes that are "
-                                   "excluded: ",
-                                   absl::StrJoin(advice, "; "))});
+    out.push_back({Grade::kBad,
+                   absl::StrCat("The actors of ", Count(report.no_primary, "shard"),
+                                " cannot be called, because their replicas are on nodes that are "
+                                "down: ",
+                                absl::StrJoin(advice, "; "))});
   }
   if (report.unwritable > 0) {
     out.push_back(
         {Grade::kBad,
          absl::StrCat("The actors of ", Count(report.unwritable, "shard"),
-                      " cannot be changed, because too few nodes are up for their copies"),
-         "Start more nodes, or give up the excluded ones: `troupe remove-node NAME --yes`"});
+                      " cannot be changed, because too few nodes are up for their replicas"),
+         "Start more nodes, or give up those that are down: `troupe remove-node NAME --yes`"});
   }
   if (!report.stalled.empty()) {
     std::string reported;
@@ -262,13 +264,13 @@ void FindShards(const StatusReport& report, std::vector<Finding>& out) {
   }
 }
 
-// FindNodes() says this with its cause if nodes are excluded.
+// FindNodes() says this with its cause if nodes are marked down.
 void FindTooFewNodes(const StatusReport& report, std::vector<Finding>& out) {
-  if (report.copies_possible == 0 || report.copies_possible >= report.config.replicas) return;
-  if (!NodesIn(report, "excluded").empty()) return;
+  if (report.replicas_possible == 0 || report.replicas_possible >= report.config.replicas) return;
+  if (!NodesIn(report, "down").empty()) return;
   out.push_back({Grade::kWarning,
-                 absl::StrCat("There are too few nodes: each shard has ", report.copies_possible,
-                              " of ", report.config.replicas, " copies"),
+                 absl::StrCat("There are too few nodes: each shard has ", report.replicas_possible,
+                              " of ", report.config.replicas, " replicas"),
                  "Start more nodes"});
 }
 
@@ -307,12 +309,13 @@ void FindActors(const StatusReport& report, std::vector<Finding>& out) {
   }
 }
 
-void FindMissingCopies(const StatusReport& report, std::vector<Finding>& out) {
+void FindMissingReplicas(const StatusReport& report, std::vector<Finding>& out) {
   const auto knows_cause = [](const NodeRow& node) { return !node.answer.troubles.empty(); };
   const uint64_t repaired = report.under_replicated - report.awaiting;
   if (repaired > 0 && std::ranges::none_of(report.nodes, knows_cause)) {
-    out.push_back({Grade::kWarning, absl::StrCat(Count(repaired, "shard"),
-                                                 " have too few copies; new ones are being made")});
+    out.push_back(
+        {Grade::kWarning, absl::StrCat(Count(repaired, "shard"),
+                                       " have too few replicas; new ones are being made")});
   }
 }
 
@@ -339,7 +342,7 @@ void FindUnequalTrust(const StatusReport& report, std::vector<Finding>& out) {
                  "Copy the newest ca.crt and ca.crl to all nodes"});
 }
 
-// Nodes trust each other, so one such node lets strangers reach the actors of all.
+// Nodes trust each other, so one such node lets anybody reach the actors of all.
 void FindOpenNodes(const StatusReport& report, std::vector<Finding>& out) {
   std::vector<std::string> open;
   bool any_checks = false;
@@ -387,7 +390,7 @@ void FindFailingCalls(const StatusReport& report, std::vector<Finding>& out) {
                         : "Correct the cause, or declare the errors that are expected outcomes")});
 }
 
-// A build that keeps crashing comes before the exclusions and refusals that it causes.
+// A build that keeps crashing comes before the failovers and refusals that it causes.
 void FindCrashingBuilds(const StatusReport& report, std::vector<Finding>& out) {
   std::map<uint64_t, std::vector<std::string>> nodes;  // By build.
   for (const NodeRow& node : report.nodes) {
@@ -449,7 +452,7 @@ void FindDeadLetters(const StatusReport& report, std::vector<Finding>& out) {
 std::vector<Finding> FindingsOf(const StatusReport& report) {
   if (report.blind()) {
     return {{Grade::kBad, "No node answers here, so the state of the cluster is unknown",
-             "It may be well: check the way from this computer to the nodes"}};
+             "It may be well: check the way from this machine to the nodes"}};
   }
   std::vector<Finding> out;
   FindSlow(report, out);
@@ -461,7 +464,7 @@ std::vector<Finding> FindingsOf(const StatusReport& report) {
   FindPausedRuns(report, out);
   FindFailingCalls(report, out);
   FindActors(report, out);
-  FindMissingCopies(report, out);  // After the notices of the nodes, which may name the cause.
+  FindMissingReplicas(report, out);  // After the notices of the nodes, which may name the cause.
   FindAbandonedTypes(report, out);
   FindCrashes(report, out);
   FindDeadLetters(report, out);
@@ -469,10 +472,10 @@ std::vector<Finding> FindingsOf(const StatusReport& report) {
   FindStartingShards(report, out);
   std::ranges::stable_sort(out, std::ranges::greater(), &Finding::grade);
   if (out.empty()) {
-    out.push_back({Grade::kGood,
-                   absl::StrCat("All is well: ", Count(report.nodes_up, "node"),
-                                report.nodes_up == 1 ? " answers" : " answer", ", and each of the ",
-                                report.shards, " shards has ", report.copies_possible, " copies")});
+    out.push_back({Grade::kGood, absl::StrCat("All is well: ", Count(report.nodes_up, "node"),
+                                              report.nodes_up == 1 ? " answers" : " answer",
+                                              ", and each of the ", report.shards, " shards has ",
+                                              report.replicas_possible, " replicas")});
   }
   return out;
 }

@@ -113,7 +113,7 @@ std::optional<std::string> RolloutJudge::FindCrash(const StatusReport& now) {
     Boot& started = restart->second.started;
     if (started == 0) started = node.boot;
     // A process that is killed, for example for its memory, leaves no record of a crash.
-    if (node.boot != started) return absl::StrCat(node.name, " has ended again; see its log");
+    if (node.boot != started) return absl::StrCat(node.name, " has exited again; see its log");
     if (node.keeps_crashing) {
       return absl::StrCat(node.name, " runs build ", NameOfBuild(node.build),
                           ", which keeps crashing");
@@ -124,7 +124,7 @@ std::optional<std::string> RolloutJudge::FindCrash(const StatusReport& now) {
 
 std::optional<std::string> RolloutJudge::FindHarm(const StatusReport& now) const {
   for (const NodeRow& node : now.nodes) {
-    if (restarts_.contains(node.name) && node.state == "excluded")
+    if (restarts_.contains(node.name) && node.state == "down")
       return node.bug.empty() ? absl::StrCat(node.name, " has stopped answering") : node.bug;
   }
   if (auto errors = FindRisingErrors(now)) return errors;

@@ -32,7 +32,7 @@ Json JsonOf(const NodeRow& row) {
                            {"zone", row.zone},
                            {"types", row.types},
                            {"primaries", row.primaries},
-                           {"copies", row.copies},
+                           {"replicas", row.replicas},
                            {"learners", row.learners},
                            {"build", NameOfBuild(row.build)},
                            {"keeps_crashing", row.keeps_crashing}});
@@ -81,7 +81,7 @@ Json JsonOf(const RoleEntry& role) {
 }
 
 Json JsonOf(const MoveRow& row) {
-  return Json::Object({{"what", row.what == MoveRow::What::kCopies ? "copies" : "primaries"},
+  return Json::Object({{"what", row.what == MoveRow::What::kReplicas ? "replicas" : "primaries"},
                        {"why", NameOfReason(row.why)},
                        {"to", row.to},
                        {"count", row.count}});
@@ -180,7 +180,7 @@ Json JsonOf(const StatusReport& report) {
                        {"config", config},
                        {"shards", JsonOfShards(report)},
                        {"moves", JsonOfRows(report.moves)},
-                       {"copies_to_move", report.copies_to_move},
+                       {"replicas_to_move", report.replicas_to_move},
                        {"paused_runs", tally(report.paused_runs)},
                        {"dead_letters", tally(report.dead_letters)},
                        {"events", JsonOfRows(report.events)},

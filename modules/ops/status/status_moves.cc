@@ -1,4 +1,4 @@
-// FindMoves(): finds out from the cluster's map which copies and primaries are moving between
+// FindMoves(): finds out from the cluster's map which replicas and primaries are moving between
 // nodes, and why.
 #include <algorithm>
 #include <map>
@@ -21,29 +21,30 @@ constexpr size_t kPrimariesCounted = 1024;
 void FindMoves(const ClusterState& map, StatusReport& report) {
   using What = MoveRow::What;
   using Why = MoveRow::Why;
-  const Copies copies(map);
+  const ReplicaNodes replica_nodes(map);
   std::map<std::tuple<What, Why, std::string>, uint64_t> counts;
-  auto count = [&](What what, Why why, CopyId to) {
-    if (const NodeEntry* node = copies.Node(to)) ++counts[{what, why, node->name}];
+  auto count = [&](What what, Why why, ReplicaId to) {
+    if (const NodeEntry* node = replica_nodes.Node(to)) ++counts[{what, why, node->name}];
   };
   // With the limit 0, PlanBalance() plans no new moves, and only finds moves that are under way.
   const Balance balance = PlanBalance(map, 0);
   std::set<ShardId> balanced;
-  for (const CopyMove& move : balance.under_way) balanced.insert(move.shard);
+  for (const ReplicaMove& move : balance.under_way) balanced.insert(move.shard);
   for (ShardId id = 0; id < map.shards.size(); ++id) {
     const ShardEntry& shard = map.shards[id];
-    const bool drains = std::any_of(shard.isr.begin(), shard.isr.end(),
-                                    [&](CopyId copy) { return !copies.IsUp(copy); });
+    const bool drains = std::any_of(shard.isr.begin(), shard.isr.end(), [&](ReplicaId replica) {
+      return !replica_nodes.IsUp(replica);
+    });
     const Why why = balanced.contains(id) ? Why::kBalance : drains ? Why::kDrain : Why::kRepair;
-    for (CopyId copy : shard.learners) count(What::kCopies, why, copy);
+    for (ReplicaId replica : shard.learners) count(What::kReplicas, why, replica);
   }
   for (const WantedMove& move : PlanMoves(map, kPrimariesCounted)) {
-    count(What::kPrimaries, copies.IsUp(move.from) ? Why::kBalance : Why::kDrain, move.to);
+    count(What::kPrimaries, replica_nodes.IsUp(move.from) ? Why::kBalance : Why::kDrain, move.to);
   }
   for (const auto& [key, number] : counts) {
     report.moves.push_back({std::get<0>(key), std::get<1>(key), std::get<2>(key), number});
   }
-  report.copies_to_move = balance.missing;
+  report.replicas_to_move = balance.missing;
 }
 
 }  // namespace troupe

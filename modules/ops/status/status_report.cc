@@ -22,7 +22,7 @@ constexpr uint64_t kFailuresMin = 3;
 constexpr uint64_t kFailingPercent = 10;
 
 int Badness(const std::string& seen) {
-  if (seen == "dead" || seen == "starting") return 3;
+  if (seen == "down" || seen == "starting") return 3;
   if (seen == "suspect") return 2;
   return seen == "alive" ? 1 : 0;
 }
@@ -68,7 +68,7 @@ NodeRow MakeRow(const NodeEntry& node, const ClusterState& map,
   row.stopped = node.will_return;
   for (const auto& shard : map.shards) {
     row.primaries += shard.primary == node.boot;
-    row.copies += Contains(shard.isr, node.boot);
+    row.replicas += Contains(shard.isr, node.boot);
     row.reserved += Contains(shard.reserved, node.boot);
     row.learners += Contains(shard.learners, node.boot);
   }
@@ -90,10 +90,10 @@ void CountShards(const ClusterState& map, StatusReport& report) {
     report.nodes_up += node.state == NodeState::kUp;
     report.hosting_nodes_up += node.state == NodeState::kUp && node.hosts();
   }
-  const std::vector<size_t> wanted = CopiesWanted(map, Copies(map));
-  report.copies_possible = map.config.replicas;
-  for (const size_t copies : wanted) {
-    report.copies_possible = std::min<uint64_t>(report.copies_possible, copies);
+  const std::vector<size_t> wanted = ReplicasWanted(map, ReplicaNodes(map));
+  report.replicas_possible = map.config.replicas;
+  for (const size_t replicas : wanted) {
+    report.replicas_possible = std::min<uint64_t>(report.replicas_possible, replicas);
   }
   report.shards = map.shards.size();
   for (ShardId id = 0; id < map.shards.size(); ++id) {
@@ -113,13 +113,13 @@ void CountShards(const ClusterState& map, StatusReport& report) {
 
 void FindGone(const ClusterState& map, StatusReport& report) {
   size_t voters_gone = 0;
-  CopySet boots;  // Boot numbers of the nodes that are gone for other nodes, too.
+  ReplicaSet boots;  // Boot numbers of the nodes that are gone for other nodes, too.
   for (const auto& row : report.nodes) {
     const bool counts = row.state == "up" || row.state == "draining";
     const bool silent = !row.answer.trouble.empty() && row.answer.trouble != kNotAsked;
     // A node that answers this program is alive, whatever other nodes say.
-    if (row.answer.trouble.empty() || (row.seen != "dead" && !silent)) continue;
-    // Count this node even if the cluster has excluded it, because an excluded node stays a voter
+    if (row.answer.trouble.empty() || (row.seen != "down" && !silent)) continue;
+    // Count this node even if the cluster has marked it down, because such a node stays a voter
     // until another node replaces it. A node that other nodes hear still votes, even if it is too
     // busy to answer here, or this program cannot reach it.
     if (row.seen != "alive") voters_gone += std::ranges::count(report.voters, row.name);
@@ -130,8 +130,9 @@ void FindGone(const ClusterState& map, StatusReport& report) {
   if (report.blind()) return;  // Only a node can tell that another one is dead.
   for (ShardId id = 0; id < map.shards.size(); ++id) {
     const ShardEntry& shard = map.shards[id];
-    const size_t there = std::count_if(shard.isr.begin(), shard.isr.end(),
-                                       [&](CopyId copy) { return !Contains(boots, copy); });
+    const size_t there = std::count_if(shard.isr.begin(), shard.isr.end(), [&](ReplicaId replica) {
+      return !Contains(boots, replica);
+    });
     const bool few = there < std::min<size_t>(map.min_isr(id), shard.isr.size());
     if (Contains(boots, shard.primary) || few) report.unled.push_back(id);
   }
@@ -328,8 +329,8 @@ StatusReport MakeStatusReport(const ClusterState& map, const std::vector<NodeAns
   for (const auto& node : map.nodes) {
     if (node.state != NodeState::kLeft) report.nodes.push_back(MakeRow(node, map, answers));
   }
-  const Copies copies(map);
-  for (NodeRow& node : report.nodes) node.keeps_crashing = copies.KeepsCrashing(node.boot);
+  const ReplicaNodes replica_nodes(map);
+  for (NodeRow& node : report.nodes) node.keeps_crashing = replica_nodes.KeepsCrashing(node.boot);
   report.types = map.types;
   report.roles = map.roles;
   std::set<std::string> hosted;
@@ -353,7 +354,7 @@ StatusReport MakeStatusReport(const ClusterState& map, const std::vector<NodeAns
         (report.events.empty() || events.front().ago > report.events.front().ago)) {
       report.events = events;
     }
-    if (node.state == "excluded") continue;  // It may not know yet that others have its shards.
+    if (node.state == "down") continue;  // It may not know yet that others have its shards.
     if (node.answer.trouble.empty())
       report.starting += node.primaries - std::min(node.primaries, node.answer.serving);
     const auto& stalled = node.answer.stalled;

@@ -44,12 +44,12 @@ struct NodeAnswer {
   std::string coordinator;
   uint64_t map_version = 0;
   uint64_t actors = 0;         // Actors that are active on this node.
-  uint64_t stored_actors = 0;  // Actors of which this node has a copy.
+  uint64_t stored_actors = 0;  // Actors of which this node has a replica.
   uint64_t serving = 0;        // Shards that this node serves as their primary.
   uint64_t calls = 0;          // Calls answered since the node started.
   uint64_t suspended = 0;      // Actors that are suspended because they failed too often.
   std::vector<std::string> suspended_actors;  // Some suspended actors, as "TYPE/KEY: reason".
-  // The state of each node according to gossip: alive, suspect, dead or left. The key is the node's
+  // The state of each node according to gossip: alive, suspect, down or left. The key is the node's
   // name.
   std::map<std::string, std::string> members;
   // Why other nodes get no work from this one although they run, by their names.
@@ -75,13 +75,13 @@ struct NodeAnswer {
 struct NodeRow {
   std::string name;
   Boot boot = 0;
-  std::string state;  // According to the map: up, draining or excluded.
-  std::string seen;   // The worst state that any node reports for this node: alive, suspect, dead;
-  // or starting, if a new process has not registered yet.
+  std::string state;  // According to the map: up, draining or down.
+  std::string seen;   // The worst state that any node reports for this node: alive, suspect, down;
+  // or starting, if a new process has not joined yet.
   std::string address;
   std::string zone;
   uint64_t primaries = 0;
-  uint64_t copies = 0;  // In-sync copies on this node, including primaries.
+  uint64_t replicas = 0;  // In-sync replicas on this node, including primaries.
   uint64_t learners = 0;
   std::vector<std::string> types;  // The types that the node hosts, sorted.
   NodeAnswer answer;
@@ -89,9 +89,9 @@ struct NodeRow {
   std::string bug = {};
   bool blocked = false;  // That bug is no crash.
   uint64_t build = 0;
-  bool keeps_crashing = false;  // See Copies::KeepsCrashing().
+  bool keeps_crashing = false;  // See ReplicaNodes::KeepsCrashing().
   bool stopped = false;   // It has ended in order, or is about to. See NodeEntry::will_return.
-  uint64_t reserved = 0;  // Shards that keep the place of its copy.
+  uint64_t reserved = 0;  // Shards that keep the place of its replica.
 };
 
 // A crash of a node within the last hour, whether or not an actor is to blame.
@@ -114,11 +114,11 @@ struct FailingMethod {
 
 // How many shards are moving to one node, and why.
 struct MoveRow {
-  enum class What : uint8_t { kCopies, kPrimaries } what = What::kCopies;
+  enum class What : uint8_t { kReplicas, kPrimaries } what = What::kReplicas;
   enum class Why : uint8_t {
-    kBalance,  // The node has fewer copies or primaries than its share.
+    kBalance,  // The node has fewer replicas or primaries than its share.
     kDrain,    // Another node is leaving.
-    kRepair,   // Copies are missing.
+    kRepair,   // Replicas are missing.
   } why = Why::kBalance;
   std::string to;
   uint64_t count = 0;
@@ -134,16 +134,17 @@ struct StatusReport {
   std::vector<HostedType> types;    // All types that the nodes host or once hosted.
   std::vector<std::string> hosted;  // Names of the types that a node hosts now, sorted.
   uint64_t nodes_up = 0;
-  uint64_t hosting_nodes_up = 0;  // Nodes that are up and host types. Only these nodes have copies.
+  uint64_t hosting_nodes_up =
+      0;  // Nodes that are up and host types. Only these nodes have replicas.
   std::vector<RoleEntry> roles;
   // The number of replicas that the nodes that are up can give to every shard; at most
   // `config.replicas`. This is the minimum over all shards, because a shard can only use nodes that
   // host its actor types.
-  uint64_t copies_possible = 0;
+  uint64_t replicas_possible = 0;
   uint64_t shards = 0;
   uint64_t no_primary = 0;
   uint64_t lost = 0;
-  // Shards that have a primary, but fewer copies than a change needs, and no nodes for enough.
+  // Shards that have a primary, but fewer replicas than a change needs, and no nodes for enough.
   uint64_t unwritable = 0;
   // Numbers of the shards without a primary, as `troupe declare-lost` expects them.
   std::vector<ShardId> waiting_shards;
@@ -151,23 +152,23 @@ struct StatusReport {
   std::vector<StalledShard> stalled;  // Sorted by shard number.
   // Number of shards that their primary in the map does not serve yet. It may still lack that map.
   uint64_t starting = 0;
-  // Number of shards with fewer in-sync copies than `config.replicas`, although enough nodes for
-  // more copies are up.
+  // Number of shards with fewer in-sync replicas than `config.replicas`, although enough nodes for
+  // more replicas are up.
   uint64_t under_replicated = 0;
   uint64_t awaiting =
-      0;  // Of these, the shards that make no new copy because they wait for a node.
-  std::map<size_t, uint64_t> isr_sizes;  // Number of shards for each number of in-sync copies.
+      0;  // Of these, the shards that make no new replica because they wait for a node.
+  std::map<size_t, uint64_t> isr_sizes;  // Number of shards for each number of in-sync replicas.
   std::vector<MoveRow> moves;            // Sorted by `what` and `why`.
-  // About how many copies must still move until each node has its share, in addition to the copies
-  // in `moves`.
-  uint64_t copies_to_move = 0;
+  // About how many replicas must still move until each node has its share, in addition to the
+  // replicas in `moves`.
+  uint64_t replicas_to_move = 0;
   // Nodes that are up or draining according to the map, but that have not answered, or are dead
   // according to other nodes. The map may be older than the failure of such a node.
   std::vector<std::string> gone;
-  // Shards that cannot answer calls, because their primary or too many of their copies are on nodes
-  // in `gone`.
+  // Shards that cannot answer calls, because their primary or too many of their replicas are on
+  // nodes in `gone`.
   std::vector<ShardId> unled;
-  // True if so many voters are gone, excluded or not, that the cluster cannot change its map.
+  // True if so many voters are gone, marked down or not, that the cluster cannot change its map.
   bool stands_still = false;
   uint64_t suspended = 0;         // Suspended actors on all nodes that answered.
   std::vector<std::string> bugs;  // The last crashes and endless loops of actors, the oldest first.
@@ -191,21 +192,21 @@ struct StatusReport {
   bool serves_all() const {
     return no_primary + lost + unwritable == 0 && unled.empty() && stalled.empty();
   }
-  // Returns true if each shard has a primary that answers, each shard has as many copies as are
+  // Returns true if each shard has a primary that answers, each shard has as many replicas as are
   // possible, and no node is in `gone`.
   bool shards_are_whole() const {
     return no_primary == 0 && lost == 0 && unwritable == 0 && under_replicated == 0 &&
            starting == 0 && gone.empty() && stalled.empty();
   }
-  // Returns true if also no node is excluded or draining. Then any one node may be stopped.
+  // Returns true if also no node is down or draining. Then any one node may be stopped.
   bool healthy() const { return shards_are_whole() && nodes_up == nodes.size(); }
 };
 
 // Returns the name of a method for people. `types` are those of the cluster map.
 std::string NameOfMethod(const CallsByMethod::key_type& method,
                          const std::vector<HostedType>& types);
-// Fills in `moves` and `copies_to_move` of `report`: which copies and primaries are moving to other
-// nodes according to `map`.
+// Fills in `moves` and `replicas_to_move` of `report`: which replicas and primaries are moving to
+// other nodes according to `map`.
 void FindMoves(const ClusterState& map, StatusReport& report);
 StatusReport MakeStatusReport(const ClusterState& map, const std::vector<NodeAnswer>& answers);
 // Asks one node for its status. If it does not answer within `limit`, NodeAnswer::trouble says why.

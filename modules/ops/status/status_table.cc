@@ -21,7 +21,7 @@ std::string Painted(const std::string& text, const char* colour, Paint paint) {
 }
 
 const char* ColourOf(const NodeRow& row) {
-  if (row.state == "excluded" || row.seen == "dead") return kRed;
+  if (row.state == "down" || row.seen == "down") return kRed;
   return row.state == "draining" || row.seen == "suspect" ? kYellow : kGreen;
 }
 
@@ -48,7 +48,7 @@ Cells CellsOf(const NodeRow& row, const StatusReport& report) {
           row.zone.empty() ? "-" : row.zone,
           ShownTypes(row, report),
           absl::StrCat(row.primaries),
-          absl::StrCat(row.copies),
+          absl::StrCat(row.replicas),
           absl::StrCat(row.learners),
           number(answer.actors),
           number(answer.stored_actors),
@@ -82,16 +82,16 @@ std::string ShardLine(const StatusReport& report, Paint paint) {
   for (auto it = report.isr_sizes.rbegin(); it != report.isr_sizes.rend(); ++it) {
     absl::StrAppend(&sizes, sizes.empty() ? "" : ", ", it->second, " with ", it->first);
   }
-  std::string out = absl::StrCat("shards   ", report.shards, "; copies in sync: ", sizes, "\n");
+  std::string out = absl::StrCat("shards   ", report.shards, "; replicas in sync: ", sizes, "\n");
   if (report.blind())
     return absl::StrCat(out, "health   ", Painted("unknown", kYellow, paint), "\n");
   if (report.shards_are_whole()) {
-    const bool all = report.copies_possible >= report.config.replicas;
+    const bool all = report.replicas_possible >= report.config.replicas;
     const std::string words =
-        all ? "all shards serve with all copies"
+        all ? "all shards serve with all replicas"
             : absl::StrCat(
-                  "all shards serve, with ", report.copies_possible, " of ", report.config.replicas,
-                  " copies: no more nodes ",
+                  "all shards serve, with ", report.replicas_possible, " of ",
+                  report.config.replicas, " replicas: no more nodes ",
                   report.hosting_nodes_up < report.nodes_up || report.roles.size() > 1
                       ? "that could hold them "
                       : "",
@@ -105,13 +105,13 @@ std::string ShardLine(const StatusReport& report, Paint paint) {
   };
   add(report.lost, "LOST");
   add(report.no_primary, "without a primary");
-  add(report.unwritable, "with too few copies for changes");
+  add(report.unwritable, "with too few replicas for changes");
   add(report.stalled.size() + report.unled.size(), "that answer nobody");
   if (report.stalled.empty()) add(report.starting, "that are starting");
-  add(report.under_replicated, "with too few copies");
+  add(report.under_replicated, "with too few replicas");
   if (!report.gone.empty()) {
     absl::StrAppend(&troubles, troubles.empty() ? "" : ", ",
-                    "nodes that the map shows as up, but that do not answer: ",
+                    "nodes that the cluster map shows as up, but that do not answer: ",
                     absl::StrJoin(report.gone, " "));
   }
   if (report.stands_still) {
@@ -135,16 +135,17 @@ std::string ShardLine(const StatusReport& report, Paint paint) {
   list(report.lost_shards, "lost     ", "see troupe recover");
   list(report.waiting_shards, "waiting  ",
        "see troupe declare-lost, if the nodes that had them are lost");
-  list(report.unled, "stalled  ", "too few of their copies are there");
+  list(report.unled, "stalled  ", "too few of their replicas are there");
   std::vector<ShardId> stalled;
   absl::Duration longest;
   for (const auto& shard : report.stalled) {
     stalled.push_back(shard.shard);
     longest = std::max(longest, shard.since);
   }
-  list(stalled, "stalled  ",
-       absl::StrFormat("for up to %.1f s: their primaries wait for other copies, or for a restore",
-                       absl::ToDoubleSeconds(longest)));
+  list(
+      stalled, "stalled  ",
+      absl::StrFormat("for up to %.1f s: their primaries wait for other replicas, or for a restore",
+                      absl::ToDoubleSeconds(longest)));
   return absl::StrCat(out, "health   ", Painted(troubles, down ? kRed : kYellow, paint), "\n");
 }
 
@@ -170,13 +171,13 @@ const char* WordsFor(MoveRow::Why why) {
     case MoveRow::Why::kDrain:
       return "from draining nodes";
     case MoveRow::Why::kRepair:
-      return "in place of copies that are missing";
+      return "in place of replicas that are missing";
   }
   return "";
 }
 
-// Returns one line for each kind of move, such as "copies: 4 to n4, 3 to n5, so that each node has
-// its share".
+// Returns one line for each kind of move, such as "replicas: 4 to n4, 3 to n5, so that each node
+// has its share".
 std::string MoveLines(const StatusReport& report) {
   using Kind = std::pair<MoveRow::What, MoveRow::Why>;
   std::map<Kind, std::vector<std::string>> lines;
@@ -185,13 +186,14 @@ std::string MoveLines(const StatusReport& report) {
   }
   std::string out;
   for (const auto& [kind, targets] : lines) {
-    const bool copies = kind.first == MoveRow::What::kCopies;
+    const bool replicas = kind.first == MoveRow::What::kReplicas;
     absl::StrAppend(&out, "moves    ",
-                    copies ? "copies: " : "primaries: ", absl::StrJoin(targets, ", "), ", ",
+                    replicas ? "replicas: " : "primaries: ", absl::StrJoin(targets, ", "), ", ",
                     WordsFor(kind.second));
-    const bool more = copies && kind.second == MoveRow::Why::kBalance && report.copies_to_move > 0;
+    const bool more =
+        replicas && kind.second == MoveRow::Why::kBalance && report.replicas_to_move > 0;
     absl::StrAppend(
-        &out, more ? absl::StrCat("; about ", report.copies_to_move, " more follow") : "", "\n");
+        &out, more ? absl::StrCat("; about ", report.replicas_to_move, " more follow") : "", "\n");
   }
   return out;
 }
@@ -279,13 +281,13 @@ std::string ToTable(const StatusReport& report, Paint paint) {
   const Grade grade = FindingsOf(report).front().grade;
   const char* colour = grade == Grade::kGood ? kGreen : grade == Grade::kWarning ? kYellow : kRed;
   std::string out = absl::StrCat(Painted(Summary(report), colour, paint), "\n\ncluster  ",
-                                 report.cluster, ", map version ", report.version, "\n");
+                                 report.cluster, ", cluster map version ", report.version, "\n");
   absl::StrAppend(&out, "decides  ", report.coordinator.empty() ? "nobody now" : report.coordinator,
                   " coordinates; voters ", absl::StrJoin(report.voters, ", "), "\n");
   absl::StrAppend(&out, ConfigLines(report), TypesLine(report), BuildsLine(report));
   absl::StrAppend(&out, ShardLine(report, paint), MoveLines(report), "\n");
   std::vector<Cells> rows = {{"NODE", "STATE", "SEEN", "ADDRESS", "ZONE", "TYPES", "PRIMARY",
-                              "COPIES", "LEARNING", "ACTIVE", "STORED", "CALLS"}};
+                              "REPLICAS", "LEARNING", "ACTIVE", "STORED", "CALLS"}};
   std::vector<const char*> colours = {""};
   for (const auto& node : report.nodes) {
     rows.push_back(CellsOf(node, report));

@@ -97,22 +97,22 @@ void AddTable(const std::vector<ScreenRow>& rows, std::string_view align, size_t
 
 ScreenRow RowOf(const NodeRow& node, const CallRate& rate, bool coordinates) {
   const bool silent = !node.answer.trouble.empty();
-  const bool excluded = node.state == "excluded";
+  const bool down = node.state == "down";
   const bool slow = node.seen == "suspect" || node.state == "draining";
-  const std::string state = silent && !excluded ? "does not answer" : node.state;
-  const auto told = [&](std::string text) { return silent || excluded ? "-" : text; };
+  const std::string state = silent && !down ? "does not answer" : node.state;
+  const auto told = [&](std::string text) { return silent || down ? "-" : text; };
   return {{absl::StrCat(node.name, coordinates ? "*" : ""), state, told(PerSecond(rate.calls)),
            told(ShortTime(rate.p99)), told(absl::StrCat(rate.unanswered)),
            told(absl::StrCat(node.answer.actors)), absl::StrCat(node.primaries),
-           absl::StrCat(node.copies), node.address, node.zone},
-          silent || excluded ? Grade::kBad
-          : slow             ? Grade::kWarning
-                             : Grade::kGood};
+           absl::StrCat(node.replicas), node.address, node.zone},
+          silent || down ? Grade::kBad
+          : slow         ? Grade::kWarning
+                         : Grade::kGood};
 }
 
 std::vector<ScreenRow> NodesOf(const StatusReport& report, const CallRates& rates) {
   std::vector<ScreenRow> rows = {{{"NODE", "STATE", "CALLS/S", "P99", "IN PROGRESS", "ACTORS",
-                                   "SERVES", "COPIES", "ADDRESS", "ZONE"}}};
+                                   "SERVES", "REPLICAS", "ADDRESS", "ZONE"}}};
   for (const NodeRow& node : report.nodes) {
     rows.push_back(RowOf(node, rates.OfNode(node.name), node.name == report.coordinator));
   }

@@ -89,7 +89,7 @@ TEST_F(BackupDirectoryTest, StoresOnlyChangesAndGivesBackEachBackup) {
   EXPECT_EQ(Read(directory_), states_);
 }
 
-TEST_F(BackupDirectoryTest, BeginsAnewIfAskedOrAfterManyChangesOrForAnotherCluster) {
+TEST_F(BackupDirectoryTest, BeginsAgainIfAskedOrAfterManyChangesOrForAnotherCluster) {
   EXPECT_THAT(Write(), HasSubstr("000001-full.backup"));
   EXPECT_THAT(Write(BackupWriter::Kind::kFull), HasSubstr("000002-full.backup"));
   for (auto& [key, state] : states_) state += "longer";

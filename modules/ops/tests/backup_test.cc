@@ -249,8 +249,9 @@ TEST_P(BackupTest, WaitsForANodeThatHasStoppedButNotForEver) {
 TEST_P(BackupTest, IsRememberedWhenAllNodesAreReplacedButNotByItsRestore) {
   const auto last_backup = [this](const std::string& node) {
     absl::Time newest = absl::UnixEpoch();
-    cluster_->node(node).ForEachReplica(
-        [&](const ShardReplica& copy) { newest = std::max(newest, LastBackupOf(copy.store())); });
+    cluster_->node(node).ForEachReplica([&](const ShardReplica& replica) {
+      newest = std::max(newest, LastBackupOf(replica.store()));
+    });
     return newest;
   };
   const absl::Time made_at = absl::FromUnixSeconds(1'800'000'000);
@@ -276,7 +277,7 @@ TEST_P(BackupTest, TellsLiveDataFromANewClusterAndFromAnInterruptedRestore) {
   RestoreUntil([this] {
     size_t actors = 0;
     cluster_->node("a").ForEachReplica(
-        [&](const ShardReplica& copy) { actors += copy.store().size_without_rows(); });
+        [&](const ShardReplica& replica) { actors += replica.store().size_without_rows(); });
     return actors > 0;
   });
   EXPECT_EQ(live(), 0u);
@@ -305,7 +306,7 @@ TEST_P(BackupTest, KeepsABacklogInOrderEvenIfItIsRestoredTwice) {
   EXPECT_EQ(seen.out_of_order, 0u);
 }
 
-TEST_P(BackupTest, ThatIsRestoredAgainRepeatsNoOpenMethod) {
+TEST_P(BackupTest, ThatIsRestoredAgainReplaysNoOpenMethod) {
   tasks_.add(At("giver").Give("slow", 1000));
   cluster_->Run(absl::Milliseconds(100));
   BackUp();

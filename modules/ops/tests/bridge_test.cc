@@ -13,20 +13,20 @@ namespace {
 
 class BridgeTest : public ClusterFixture {
  protected:
-  // The coordinator adds four learners (new copies that catch up): one for each of the two missing
-  // copies, and two spare ones.
+  // The coordinator adds four learners (new replicas that catch up): one for each of the two
+  // missing replicas, and two spare ones.
   static constexpr size_t kLearners = 4;
 
-  // Returns the learners (new copies that catch up) that the coordinator will choose for the shard
-  // once all copies but the primary have died.
-  static CopySet LearnersAfter(ClusterState map, ShardId shard) {
+  // Returns the learners (new replicas that catch up) that the coordinator will choose for the
+  // shard once all replicas but the primary have died.
+  static ReplicaSet LearnersAfter(ClusterState map, ShardId shard) {
     const ShardEntry& entry = map.shards[shard];
     for (NodeEntry& node : map.nodes) {
       if (node.boot != entry.primary && Contains(entry.isr, node.boot)) {
-        node.state = NodeState::kExcluded;
+        node.state = NodeState::kDown;
       }
     }
-    return ChooseNodesForCopies(map, Copies(map), shard, {entry.primary}, kLearners);
+    return ChooseNodesForReplicas(map, ReplicaNodes(map), shard, {entry.primary}, kLearners);
   }
 };
 
@@ -39,7 +39,7 @@ TEST_P(BridgeTest, AShardGetsLearnersThatItsPrimaryReaches) {
   const Boot bridge = map.FindNode(coordinator)->boot;
   const auto keys = sim::KeysOfAllShards(capnp::typeId<Counter>(), map, "x");
   const auto found = std::find_if(keys.begin(), keys.end(), [&](const auto& key) {
-    const CopySet learners = LearnersAfter(map, key.first);
+    const ReplicaSet learners = LearnersAfter(map, key.first);
     return !Contains(map.shards[key.first].isr, bridge) &&
            std::find(learners.begin(), learners.end(), bridge) == learners.end();
   });
@@ -47,11 +47,11 @@ TEST_P(BridgeTest, AShardGetsLearnersThatItsPrimaryReaches) {
   const auto& [shard, key] = *found;
   EXPECT_EQ(Add(key), 1u);
   const ShardEntry entry = map.shards[shard];
-  const auto name = [&map](CopyId copy) { return map.FindBoot(copy)->name; };
-  for (CopyId learner : LearnersAfter(map, shard))
-    cluster_->Cut(name(entry.primary), name(learner));
-  for (CopyId copy : entry.isr) {
-    if (copy != entry.primary) cluster_->Kill(name(copy));
+  const auto name = [&map](ReplicaId replica) { return map.FindBoot(replica)->name; };
+  for (ReplicaId learner : LearnersAfter(map, shard))
+    cluster_->Partition(name(entry.primary), name(learner));
+  for (ReplicaId replica : entry.isr) {
+    if (replica != entry.primary) cluster_->Kill(name(replica));
   }
   auto request = client_->Get<Counter>(key).addRequest();
   request.setBy(1);
@@ -84,7 +84,7 @@ TEST_P(BridgeTest, ANodeThatDiesIsReplacedThoughTheCoordinatorReachesNoMajorityO
   ASSERT_NE(key, keys.end());
   EXPECT_EQ(Add(key->second), 1u);
 
-  for (size_t i = 1; i < others.size(); ++i) cluster_->Cut(coordinator, others[i]);
+  for (size_t i = 1; i < others.size(); ++i) cluster_->Partition(coordinator, others[i]);
   cluster_->Run(absl::Seconds(3));
   cluster_->Kill(victim->name);
   auto request = client_->Get<Counter>(key->second).addRequest();
@@ -96,11 +96,11 @@ TEST_P(BridgeTest, ANodeThatDiesIsReplacedThoughTheCoordinatorReachesNoMajorityO
 
 TEST_P(BridgeTest, TwoOfFiveThatAreCutOffForAMomentKeepTheirVotes) {
   Start({"a", "b", "c", "d", "e"});
-  for (const char* one : {"a", "b", "d"}) cluster_->Cut(one, "e");
-  for (const char* one : {"a", "b"}) cluster_->Cut(one, "d");
+  for (const char* one : {"a", "b", "d"}) cluster_->Partition(one, "e");
+  for (const char* one : {"a", "b"}) cluster_->Partition(one, "d");
   const auto both_are_out = [&] {
     const SharedMap map = cluster_->NewestMap();
-    return std::ranges::count(map->nodes, NodeState::kExcluded, &NodeEntry::state) == 2;
+    return std::ranges::count(map->nodes, NodeState::kDown, &NodeEntry::state) == 2;
   };
   ASSERT_TRUE(cluster_->RunUntil(both_are_out, absl::Seconds(10))) << cluster_->Describe();
   cluster_->Run(absl::Seconds(1));
@@ -114,17 +114,17 @@ TEST_P(BridgeTest, OneOfTwoNodesThatCannotReachEachOtherStaysOutUntilTheyCan) {
                             : std::vector<std::string>{"a", "b", "c"});
   cluster_->Run(absl::Seconds(2));
   const std::string one = GetParam() % 2 == 0 ? "a" : "b";  // Node a is the coordinator.
-  const auto excluded = [&] {
+  const auto down = [&] {
     const SharedMap map = cluster_->NewestMap();
-    return std::ranges::count(map->nodes, NodeState::kExcluded, &NodeEntry::state);
+    return std::ranges::count(map->nodes, NodeState::kDown, &NodeEntry::state);
   };
-  cluster_->Cut(one, "c");
-  ASSERT_TRUE(cluster_->RunUntil([&] { return excluded() > 0; }, absl::Seconds(1.8)));
+  cluster_->Partition(one, "c");
+  ASSERT_TRUE(cluster_->RunUntil([&] { return down() > 0; }, absl::Seconds(1.8)));
   cluster_->Run(absl::Seconds(3));
   const uint64_t version = cluster_->NewestMap()->version;
   cluster_->Run(absl::Seconds(30));
   EXPECT_EQ(cluster_->NewestMap()->version, version) << "no flapping";
-  EXPECT_EQ(excluded(), 1);
+  EXPECT_EQ(down(), 1);
   EXPECT_THAT(Summary(cluster_->Await(AskForStatus(*client_, absl::Seconds(1)))),
               ::testing::HasSubstr("reports that it gets no connection to"));
   for (int i = 0; i < 20; ++i) EXPECT_EQ(Add(std::to_string(i)), 1u);
@@ -132,12 +132,12 @@ TEST_P(BridgeTest, OneOfTwoNodesThatCannotReachEachOtherStaysOutUntilTheyCan) {
   EXPECT_TRUE(cluster_->AwaitStable(absl::Seconds(5))) << cluster_->Describe();
 }
 
-// Each node has the only copies of some shards.
-TEST_P(BridgeTest, StatusNamesACutThatNoExclusionCanMend) {
+// Each node has the only replicas of some shards.
+TEST_P(BridgeTest, StatusNamesAPartitionThatNoMarkDownCanFix) {
   auto options = Options();
   options.config.replicas = 1;
   Start({"a", "b", "c"}, options);
-  cluster_->Cut("b", "c");
+  cluster_->Partition("b", "c");
   cluster_->Run(absl::Seconds(70));
   for (int i = 0; i < 20; ++i) EXPECT_EQ(Add(std::to_string(i)), 1u);
   EXPECT_THAT(Summary(cluster_->Await(AskForStatus(*client_, absl::Seconds(1)))),

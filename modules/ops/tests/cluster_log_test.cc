@@ -19,7 +19,7 @@ using testing::Not;
 const absl::Time kNoon = absl::FromUnixSeconds(1'700'000'000);
 
 // Returns a cluster map of the nodes a, b and c with the boot numbers 1 to 3, and six shards that
-// have all their copies.
+// have all their replicas.
 ClusterState ThreeNodes() {
   ClusterState map;
   map.version = 1;
@@ -43,10 +43,10 @@ ClusterState ThreeNodes() {
   return map;
 }
 
-// Returns `map` after c was excluded, and a and b have taken over its shards.
+// Returns `map` after c was marked down, and a and b have taken over its shards.
 ClusterState WithoutC(ClusterState map) {
   ++map.version;
-  map.nodes[2].state = NodeState::kExcluded;
+  map.nodes[2].state = NodeState::kDown;
   for (size_t i = 0; i < 6; ++i) {
     if (map.shards[i].primary == 3) map.shards[i].primary = i == 2 ? 1 : 2;
     map.shards[i].isr = {1, 2};
@@ -73,9 +73,10 @@ TEST(ClusterLog, SaysWhoTakesOverFromADeadNode) {
   map.nodes[2].state = NodeState::kUp;
   map.nodes[2].boot = 4;
   log.OnMap(Share(map), kNoon + absl::Seconds(3));
-  EXPECT_THAT(TextsOf(log), ElementsAre("c did not answer and was excluded: a took over 1 of its "
-                                        "shards, b took over 1",
-                                        "c was started again"));
+  EXPECT_THAT(TextsOf(log),
+              ElementsAre("c did not answer and was marked down: a took over 1 of its "
+                          "shards, b took over 1",
+                          "c was started again"));
   EXPECT_EQ(log.events().front().grade, Grade::kBad);
   EXPECT_EQ(log.events().front().at, kNoon + absl::Seconds(1));
 }
@@ -111,7 +112,7 @@ TEST(ClusterLog, KeepsTheNewestEvents) {
   ClusterState map = ThreeNodes();
   for (size_t i = 0; i < 2 * ClusterLog::kEventsMax; ++i) {
     ++map.version;
-    map.nodes[0].state = i % 2 == 0 ? NodeState::kUp : NodeState::kExcluded;
+    map.nodes[0].state = i % 2 == 0 ? NodeState::kUp : NodeState::kDown;
     log.OnMap(Share(map), kNoon + absl::Seconds(i));
   }
   EXPECT_EQ(log.events().size(), ClusterLog::kEventsMax);
@@ -164,26 +165,26 @@ TEST(Findings, SayInOneSentenceWhatIsWrong) {
   const NodeAnswer a = AnswerWith("a", 1, 0, 0), b = AnswerWith("b", 2, 0, 0),
                    c = AnswerWith("c", 3, 0, 0);
   EXPECT_EQ(WorstOf(ThreeNodes(), {a, b, c}),
-            "All is well: 3 nodes answer, and each of the 6 shards has 3 copies");
+            "All is well: 3 nodes answer, and each of the 6 shards has 3 replicas");
   EXPECT_EQ(WorstOf(ThreeNodes(), {a, b, Silent("c")}), "c does not answer here")
       << "the others hear it, so it is not known that any call waits";
   const ClusterState down = WithoutC(ThreeNodes());
   EXPECT_EQ(WorstOf(down, {a, b, Silent("c")}),
-            "c is excluded; all actors are served, but each shard has 2 of 3 copies");
+            "c is down; all actors are served, but each shard has 2 of 3 replicas");
   NodeAnswer alone = a;
-  alone.members["b"] = alone.members["c"] = "dead";
+  alone.members["b"] = alone.members["c"] = "down";
   EXPECT_EQ(WorstOf(down, {alone, Silent("b"), Silent("c")}),
             "b and c do not answer. Too few of the voters a, b and c are left to decide who takes "
             "over: start them again");
   ClusterState lost = down;
   lost.shards[1].state = ShardState::kLost;
   EXPECT_EQ(WorstOf(lost, {a, b, Silent("c")}),
-            "1 shard lost all copies of the actors' state: see `troupe recover`");
+            "1 shard lost all replicas of the actors' state: see `troupe recover`");
 }
 
 TEST(Findings, NameNodesThatDoNotHearEachOther) {
   NodeAnswer a = AnswerWith("a", 1, 0, 0);
-  a.members["c"] = "dead";
+  a.members["c"] = "down";
   EXPECT_EQ(WorstOf(ThreeNodes(), {a, AnswerWith("b", 2, 0, 0), AnswerWith("c", 3, 0, 0)}),
             "a hears nothing from c, although all of them answer here");
   EXPECT_EQ(WorstOf(ThreeNodes(), {a, AnswerWith("b", 2, 0, 0), Silent("c")}),
@@ -203,14 +204,14 @@ Bug CrashOfC(absl::Time at) {
 
 TEST(Findings, DoNotBlameTheNetworkForANodeThatIsStartedAgain) {
   NodeAnswer a = AnswerWith("a", 1, 0, 0);
-  a.members["c"] = "dead";
+  a.members["c"] = "down";
   a.clock = kNoon;
   NodeAnswer b = AnswerWith("b", 2, 0, 0);
   b.clock = kNoon;
   const auto blames_the_network = ::testing::HasSubstr("hears nothing");
   EXPECT_THAT(WorstOf(ThreeNodes(), {a, b, AnswerWith("c", 0, 0, 0)}),
               ::testing::Not(blames_the_network))
-      << "the new process is not registered yet";
+      << "the new process has not joined yet";
   ClusterState map = ThreeNodes();
   map.bugs = {CrashOfC(kNoon - absl::Seconds(2))};
   EXPECT_THAT(WorstOf(map, {a, b, AnswerWith("c", 3, 0, 0)}), ::testing::Not(blames_the_network));
@@ -221,11 +222,11 @@ TEST(Findings, DoNotBlameTheNetworkForANodeThatIsStartedAgain) {
 TEST(Findings, BlameTheNetworkOnlyIfBothNodesHaveRunWithoutAPause) {
   for (const bool judge_has_paused : {false, true}) {
     NodeAnswer a = AnswerWith("a", 1, 0, 0), c = AnswerWith("c", 3, 0, 0);
-    a.members["c"] = "dead";
+    a.members["c"] = "down";
     (judge_has_paused ? a : c).steady_for = absl::Seconds(2);
     EXPECT_EQ(Summary(MakeStatusReport(ThreeNodes(), {a, AnswerWith("b", 2, 0, 0), c})),
-              std::string("a takes c for dead, and ") + (judge_has_paused ? "a" : "c") +
-                  " has just started or stood still. That should pass within seconds.");
+              std::string("a sees c as down, and ") + (judge_has_paused ? "a" : "c") +
+                  " has just started or was paused. That should pass within seconds.");
   }
 }
 
@@ -262,13 +263,13 @@ TEST(Findings, CountTheCrashesOfTheLastHour) {
             "(SIGABRT)");
 }
 
-TEST(Findings, DoNotBlameANodeForWhatOnlyAnExcludedOneSays) {
+TEST(Findings, DoNotBlameANodeForWhatOnlyADownOneSays) {
   ClusterState map = ThreeNodes();
-  map.nodes[2].state = NodeState::kExcluded;
+  map.nodes[2].state = NodeState::kDown;
   NodeAnswer c = AnswerWith("c", 3, 0, 0);
   c.troubles["a"] = "is much slower";
   EXPECT_THAT(WorstOf(map, {AnswerWith("a", 1, 0, 0), AnswerWith("b", 2, 0, 0), c}),
-              ::testing::StartsWith("c runs, but the cluster has excluded it"));
+              ::testing::StartsWith("c runs, but the cluster has marked it down"));
 }
 
 TEST(Findings, SayWhatASlowNodeKnowsItself) {
@@ -315,9 +316,9 @@ TEST(TopScreen, FitsAnyWidth) {
   };
   EXPECT_THAT(
       draw(100, 50, Paint::kPlain),
-      AllOf(HasSubstr("c is excluded; all actors are served, but each shard has 2 of 3 copies"),
+      AllOf(HasSubstr("c is down; all actors are served, but each shard has 2 of 3 replicas"),
             HasSubstr("500 calls/s"), HasSubstr("\nCounter "),
-            HasSubstr("3 s ago  c did not answer and was excluded"), Not(HasSubstr("\x1b"))));
+            HasSubstr("3 s ago  c did not answer and was marked down"), Not(HasSubstr("\x1b"))));
   EXPECT_THAT(draw(100, 50, Paint::kColours), HasSubstr("\x1b[31m"));
   for (const size_t columns : {1, 10, 33, 80}) {
     const std::string text = draw(columns, 12, Paint::kPlain);

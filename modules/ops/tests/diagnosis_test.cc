@@ -1,4 +1,4 @@
-// Tests of Diagnose(), which finds problems of the nodes' computers, such as wrong clocks.
+// Tests of Diagnose(), which finds problems of the nodes' machines, such as wrong clocks.
 #include "troupe/ops/status/diagnosis.h"
 
 #include <gmock/gmock.h>
@@ -13,7 +13,7 @@ const absl::Time kHere = absl::FromUnixSeconds(1'800'000'000);
 // Returns a status report of three healthy nodes.
 StatusReport HealthyReport() {
   StatusReport report;
-  report.config.replicas = report.copies_possible = 3;
+  report.config.replicas = report.replicas_possible = 3;
   report.nodes_up = 3;
   for (const char* name : {"n1", "n2", "n3"}) {
     NodeRow node;
@@ -83,7 +83,7 @@ TEST(Diagnose, KnowsWhenItsOwnClockIsWrong) {
   auto report = HealthyReport();
   for (auto& node : report.nodes) node.answer.clock = kHere - absl::Seconds(90);
   EXPECT_THAT(Wrong(report, Grade::kWarning),
-              HasSubstr("the clock of this computer is 90.0 s ahead of the clocks of the nodes"));
+              HasSubstr("the clock of this machine is 90.0 s ahead of the clocks of the nodes"));
 }
 
 TEST(Diagnose, NamesLowLimitsAndFullDisks) {
@@ -126,7 +126,7 @@ TEST(Diagnose, NamesANodeWhoseGossipDoesNotReachTheOthers) {
   report.nodes[1].seen = report.nodes[0].answer.members["n2"] = "suspect";
   EXPECT_THAT(Wrong(report, Grade::kBad), HasSubstr("can reach 10.0.0.1:7100 by TCP and by UDP"));
   report.nodes[1].answer.steady_for = absl::Seconds(1);
-  EXPECT_EQ(Wrong(report, Grade::kGood), "none") << "it has just started or stood still";
+  EXPECT_EQ(Wrong(report, Grade::kGood), "none") << "it has just started or was paused";
 }
 
 }  // namespace

@@ -47,7 +47,7 @@ TEST_P(LettersTest, ThatPileUpAreInTheStatus) {
   cluster_->Await(client_->Get<Sluice>("x").Pour("sink", 6, 1 << 20));
   cluster_->Run(absl::Seconds(1));
   EXPECT_THAT(ToTable(cluster_->Await(AskForStatus(*client_, absl::Seconds(1))), Paint::kPlain),
-              HasSubstr("6 MiB of told calls wait for Sluice/sink"));
+              HasSubstr("6 MiB of one-way calls wait for Sluice/sink"));
 }
 
 TEST_P(LettersTest, ThatWaitLongForABusyActorAreInTheStatus) {
@@ -59,7 +59,7 @@ TEST_P(LettersTest, ThatWaitLongForABusyActorAreInTheStatus) {
   cluster_->Await(client_->Get<Sluice>("x").Pour("sink", 300, 0));
   EXPECT_THAT(status_after(absl::Seconds(2)),
               ::testing::ContainsRegex("a call has waited [12][0-9][0-9][0-9] ms with [0-9]+ more "
-                                       "told calls of Sluice/x to Sluice/sink"));
+                                       "one-way calls of Sluice/x to Sluice/sink"));
   EXPECT_THAT(status_after(absl::Seconds(5)), ::testing::Not(HasSubstr("has waited")));
 }
 

@@ -54,7 +54,8 @@ class RestoreTest : public TopicTest {
   size_t Sum(size_t (*count)(const ActorStore&)) {
     size_t sum = 0;
     for (const auto& name : cluster_->names()) {
-      cluster_->node(name).ForEachReplica([&](const auto& copy) { sum += count(copy.store()); });
+      cluster_->node(name).ForEachReplica(
+          [&](const auto& replica) { sum += count(replica.store()); });
     }
     return sum;
   }

@@ -106,7 +106,7 @@ TEST_F(RolloutJudgeTest, StopsAtTheFirstCrashAndAtAnEndWithoutARecord) {
   EXPECT_EQ(judge.FindCrash(report_), "c has crashed") << "b may have written what c cannot read";
   report_ = well;
   Start(b(), 2);
-  EXPECT_THAT(judge.FindCrash(report_), Optional(HasSubstr("b has ended again")));
+  EXPECT_THAT(judge.FindCrash(report_), Optional(HasSubstr("b has exited again")));
 }
 
 TEST_F(RolloutJudgeTest, LetsACureReachNodesThatStillCrash) {

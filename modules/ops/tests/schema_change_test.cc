@@ -303,7 +303,7 @@ TEST_P(SchemaChangeTest, AProgramThatHasLostATypeIsRefused) {
   EXPECT_EQ(Put(0), 100u);
 }
 
-TEST_P(SchemaChangeTest, ARetiredTypeHoldsUpNoToldCallNoBackupAndNoRestore) {
+TEST_P(SchemaChangeTest, ARetiredTypeHoldsUpNoOneWayCallNoBackupAndNoRestore) {
   const Registry& first = ProgramWith<PiggyState>({});
   StartWith(first, {"Piggy"});
   Put(100);
@@ -314,7 +314,7 @@ TEST_P(SchemaChangeTest, ARetiredTypeHoldsUpNoToldCallNoBackupAndNoRestore) {
               HasSubstr("its type was retired, and no node hosts it any more"));
   BackUp();
   Upgrade(first);
-  EXPECT_EQ(Put(0), 100u) << "the state stays, and the told call has failed for good";
+  EXPECT_EQ(Put(0), 100u) << "the state stays, and the one-way call has failed for good";
   StartWith(registry_);
   EXPECT_EQ(RestoreError(), "no error");
   EXPECT_EQ(Get("k"), 1u);

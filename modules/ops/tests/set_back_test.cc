@@ -38,7 +38,7 @@ class SetBackTest : public ClusterFixture {
   void SetBack(const std::string& name, SimDiskPart part = SimDiskPart::kAll) {
     cluster_->world().disk(name).SetBack(earlier_, part);
   }
-  // Checks the balances with each node missing in turn, so that every copy has been a primary.
+  // Checks the balances with each node missing in turn, so that every replica has been a primary.
   void ExpectNothingLost() {
     for (const auto& name : std::vector(cluster_->names())) {
       ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
@@ -103,7 +103,7 @@ TEST_P(SetBackTest, LosesNothingIfTheMapHasChangedSince) {
 }
 
 // Only a and b have the last changes. Node a returns without them, and c gives it a majority.
-TEST_P(SetBackTest, WaitsForTheOnlyOtherCopyThatWasInSync) {
+TEST_P(SetBackTest, WaitsForTheOnlyOtherReplicaThatWasInSync) {
   Start({"a", "b", "c"});
   cluster_->Kill("c", SimDiskAfter::kKeep);
   cluster_->Run(absl::Seconds(3));
@@ -114,11 +114,12 @@ TEST_P(SetBackTest, WaitsForTheOnlyOtherCopyThatWasInSync) {
   cluster_->Restart("c");
   cluster_->Run(absl::Seconds(10));
   EXPECT_THAT(ErrorOf(At(0).Balance().AsPromise().ignoreResult()),
-              HasSubstr("was read from a disk, and waits to be compared with another copy"));
+              HasSubstr("was read from a disk, and waits to be compared with another replica"));
   const auto findings = FindingsOf(cluster_->Await(AskForStatus(*client_, absl::Seconds(1))));
-  EXPECT_THAT(findings, testing::Contains(testing::AllOf(
-                            testing::Field(&Finding::grade, Grade::kBad),
-                            testing::Field(&Finding::text, HasSubstr("another copy: start b,")))));
+  EXPECT_THAT(findings,
+              testing::Contains(testing::AllOf(
+                  testing::Field(&Finding::grade, Grade::kBad),
+                  testing::Field(&Finding::text, HasSubstr("another replica: start b,")))));
   for (const Finding& finding : findings) {
     EXPECT_THAT(finding.text, testing::Not(HasSubstr("all actors are served")));
   }
@@ -160,7 +161,7 @@ TEST_P(SetBackTest, SaysWhatIsLostIfTheOnlyWholeDiskComesTooLate) {
 }
 
 // Both histories make as many changes, so only their epochs can tell the versions apart.
-TEST_P(SetBackTest, NoCopyKeepsChangesThatTheOthersHaveLost) {
+TEST_P(SetBackTest, NoReplicaKeepsChangesThatTheOthersHaveLost) {
   Start({"a", "b", "c"});
   DepositEverywhere();
   earlier_.CopyFrom(cluster_->world().disk("a"));
@@ -184,11 +185,12 @@ TEST_P(SetBackTest, NoCopyKeepsChangesThatTheOthersHaveLost) {
   for (int i = 0; i < kVaults; ++i) {
     std::set<std::string> states;
     for (const auto& name : cluster_->names()) {
-      cluster_->node(name).ForEachReplica([&](const ShardReplica& copy) {
-        if (const StoredActor* vault = copy.store().Find(At(i).id())) states.emplace(*vault->state);
+      cluster_->node(name).ForEachReplica([&](const ShardReplica& replica) {
+        if (const StoredActor* vault = replica.store().Find(At(i).id()))
+          states.emplace(*vault->state);
       });
     }
-    EXPECT_EQ(states.size(), 1u) << "the copies of vault " << i << " differ";
+    EXPECT_EQ(states.size(), 1u) << "the replicas of vault " << i << " differ";
   }
   ExpectNothingLost();
 }

@@ -1,5 +1,5 @@
 // A node that is much worse than the others loses its work, whatever the cause, and gets it back by
-// itself. If all nodes are slow, none loses anything. A computer that vanishes is replaced quickly.
+// itself. If all nodes are slow, none loses anything. A machine that vanishes is replaced quickly.
 #include <algorithm>
 
 #include "cluster_fixture.h"
@@ -83,8 +83,8 @@ class SlowNodeTest : public ClusterFixture {
   void SetLinksOfC(SimLink link) {
     for (const char* other : {"a", "b"}) cluster_->world().SetLink(other, "c", link);
   }
-  // Returns in how many shards `node` has an in-sync copy.
-  size_t CopiesOn(const std::string& node) {
+  // Returns in how many shards `node` has an in-sync replica.
+  size_t ReplicasOn(const std::string& node) {
     const SharedMap map = cluster_->NewestMap();
     return std::ranges::count_if(map->shards, [&](const ShardEntry& shard) {
       return Contains(shard.isr, map->FindNode(node)->boot);
@@ -124,7 +124,7 @@ TEST_P(SlowNodeTest, LossOnAllLinksDoesNotMakeTheBusyNodesSlow) {
   auto options = Options();
   options.world.link.loss = 0.04;
   Start({"a", "b", "c", "d"}, options);
-  const ActorId hot{capnp::typeId<Counter>(), "hot"};  // One node has no copy of its shard.
+  const ActorId hot{capnp::typeId<Counter>(), "hot"};  // One node has no replica of its shard.
   for (int i = 0; i < 20; ++i) Call({hot.type, KeyBeside(hot, std::to_string(i))}, 1);
   int seconds_with_slow_node = 0;
   for (int i = 0; i < 60; ++i) {
@@ -134,7 +134,7 @@ TEST_P(SlowNodeTest, LossOnAllLinksDoesNotMakeTheBusyNodesSlow) {
   EXPECT_LE(seconds_with_slow_node, 15) << "only a run of bad luck may look like slowness";
 }
 
-TEST_P(SlowNodeTest, ASlowDiskLosesItsDurableCopiesUntilItIsPrompt) {
+TEST_P(SlowNodeTest, ASlowDiskLosesItsDurableReplicasUntilItIsPrompt) {
   StartDurableCalls();
   cluster_->world().disk("c").Set(SimDiskFault::kSlow);
   cluster_->Run(Seconds(1.8));
@@ -143,7 +143,7 @@ TEST_P(SlowNodeTest, ASlowDiskLosesItsDurableCopiesUntilItIsPrompt) {
   const uint64_t version = MapVersion();
   EXPECT_LT(CallsIn(Seconds(15)).back(), Milliseconds(50));
   EXPECT_EQ(MapVersion(), version) << "no flapping";
-  EXPECT_EQ(CopiesOn("c"), 12u) << "the copies in memory stay";
+  EXPECT_EQ(ReplicasOn("c"), 12u) << "the replicas in memory stay";
   EXPECT_THAT(Status(), HasSubstr("c is much slower than the other nodes: its disk takes"));
   cluster_->world().disk("c").Clear(SimDiskFault::kSlow);
   EXPECT_TRUE(cluster_->AwaitStable(Seconds(6))) << cluster_->Describe();
@@ -191,13 +191,13 @@ TEST_P(SlowNodeTest, IfAllDisksAreSlowNoneLosesAnything) {
   EXPECT_EQ(MapVersion(), version) << cluster_->Describe();
 }
 
-TEST_P(SlowNodeTest, ASlowCopyComesBackAtOnceIfItIsNeeded) {
+TEST_P(SlowNodeTest, ASlowReplicaComesBackAtOnceIfItIsNeeded) {
   StartCalls();
   Compute("c");
   cluster_->Run(Seconds(4));
   cluster_->Kill("b");
   cluster_->Run(Seconds(4));
-  EXPECT_EQ(CopiesOn("c"), 12u) << cluster_->Describe();
+  EXPECT_EQ(ReplicasOn("c"), 12u) << cluster_->Describe();
   EXPECT_LT(CallsIn(Seconds(3)).back(), Seconds(1));
 }
 
@@ -212,7 +212,7 @@ TEST_P(SlowNodeTest, ANodeThatStoodStillWhileItGotSnapshotsGetsTheRestAtOnce) {
   cluster_->Restart("c");
   const Boot old = cluster_->NewestMap()->FindNode("c")->boot;
   ASSERT_TRUE(cluster_->RunUntil(
-      [&] { return cluster_->NewestMap()->FindNode("c")->boot != old && CopiesOn("c") > 0; }));
+      [&] { return cluster_->NewestMap()->FindNode("c")->boot != old && ReplicasOn("c") > 0; }));
   cluster_->Pause("c");
   cluster_->Run(Seconds(4));
   cluster_->Resume("c");
@@ -238,7 +238,7 @@ TEST_P(SlowNodeTest, ANodeBehindASlowNetworkLosesAllItsWork) {
   SetLinksOfC({.latency_min = Milliseconds(60), .latency_max = Milliseconds(70)});
   cluster_->Run(Seconds(4));
   EXPECT_LT(CallsIn(Seconds(5)).back(), Milliseconds(30));
-  EXPECT_EQ(CopiesOn("c"), 0u) << cluster_->Describe();
+  EXPECT_EQ(ReplicasOn("c"), 0u) << cluster_->Describe();
   EXPECT_THAT(Status(),
               HasSubstr("c is much slower than the other nodes: its workers are on time"));
 }
@@ -272,14 +272,14 @@ TEST_P(SlowNodeTest, ANodeWhoseLinksDropLargePacketsStaysOutUntilTheyPass) {
   const uint64_t version = MapVersion();
   EXPECT_LT(CallsIn(Seconds(15)).back(), Milliseconds(30));
   EXPECT_EQ(MapVersion(), version) << "no flapping";
-  EXPECT_EQ(CopiesOn("c"), 0u) << cluster_->Describe();
+  EXPECT_EQ(ReplicasOn("c"), 0u) << cluster_->Describe();
   EXPECT_THAT(Status(), HasSubstr("answers small datagrams, but no connection"));
   SetLinksOfC({});
   EXPECT_TRUE(cluster_->AwaitStable(Seconds(5))) << cluster_->Describe();
   EXPECT_THAT(Status(), Not(HasSubstr("datagrams")));
 }
 
-TEST_P(SlowNodeTest, ANodeThatIsCutOffFromABusyCoordinatorIsNotExcluded) {
+TEST_P(SlowNodeTest, ANodeThatIsCutOffFromABusyCoordinatorIsNotMarkedDown) {
   StartCalls({"a", "b", "c", "d", "e", "f"}, 24);
   const std::string coordinator = cluster_->Coordinator();
   // Each command changes the map, so the coordinator writes without a pause.
@@ -291,15 +291,15 @@ TEST_P(SlowNodeTest, ANodeThatIsCutOffFromABusyCoordinatorIsNotExcluded) {
   const SharedMap map = cluster_->NewestMap();
   for (const NodeEntry& node : map->nodes) {
     const auto votes = [&](const VoterId& voter) { return voter.node == node.name; };
-    if (std::ranges::none_of(map->voters, votes)) cluster_->Cut(coordinator, node.name);
+    if (std::ranges::none_of(map->voters, votes)) cluster_->Partition(coordinator, node.name);
   }
   EXPECT_LT(CallsIn(Seconds(4)).back(), Seconds(2));
-  EXPECT_EQ(Logged("excluding a dead node"), 0u);
+  EXPECT_EQ(Logged("marking a dead node down"), 0u);
 }
 
 class VanishTest : public SlowNodeTest {};
 
-TEST_P(VanishTest, AComputerThatVanishesCostsLessThanASecond) {
+TEST_P(VanishTest, AMachineThatVanishesCostsLessThanASecond) {
   Times costs;
   StartCalls(GetParam() % 2 == 1 ? std::vector<std::string>{"a", "b", "c"}
                                  : std::vector<std::string>{"a", "b", "c", "d", "e"},
@@ -319,7 +319,7 @@ TEST_P(VanishTest, AComputerThatVanishesCostsLessThanASecond) {
 }
 
 // Most probes of the others fail then, so they doubt their own health.
-TEST_P(VanishTest, ManyComputersThatVanishAtOnceCostLessThanASecondAndAHalf) {
+TEST_P(VanishTest, ManyMachinesThatVanishAtOnceCostLessThanASecondAndAHalf) {
   StartCalls({"a", "b", "c", "d", "e", "f", "g", "h", "i"}, 48);
   const SharedMap map = cluster_->NewestMap();
   std::vector<std::string> others;
@@ -331,10 +331,10 @@ TEST_P(VanishTest, ManyComputersThatVanishAtOnceCostLessThanASecondAndAHalf) {
   cluster_->Run(Milliseconds(400));
   const std::string last = cluster_->Coordinator();
   cluster_->PowerOff(last, SimDiskAfter::kKeep);
-  const auto excluded = [&] {
-    return cluster_->NewestMap()->FindNode(last)->state == NodeState::kExcluded;
+  const auto down = [&] {
+    return cluster_->NewestMap()->FindNode(last)->state == NodeState::kDown;
   };
-  EXPECT_TRUE(cluster_->RunUntil(excluded, Milliseconds(1500))) << cluster_->Describe();
+  EXPECT_TRUE(cluster_->RunUntil(down, Milliseconds(1500))) << cluster_->Describe();
 }
 
 TEST_P(VanishTest, AProcessThatOnlyStandsStillHasTimeToRefute) {
@@ -343,7 +343,7 @@ TEST_P(VanishTest, AProcessThatOnlyStandsStillHasTimeToRefute) {
   cluster_->Run(Milliseconds(800));
   cluster_->Resume("c");
   cluster_->Run(Seconds(2));
-  EXPECT_EQ(Logged("excluding a dead node"), 0u);
+  EXPECT_EQ(Logged("marking a dead node down"), 0u);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, SlowNodeTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 2))));

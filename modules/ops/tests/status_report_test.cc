@@ -14,7 +14,7 @@ using testing::Not;
 using testing::Pair;
 
 // Returns a cluster map of three nodes with the boot numbers 1 to 3, and four shards that have all
-// their copies.
+// their replicas.
 ClusterState Cluster() {
   ClusterState map;
   map.version = 7;
@@ -57,7 +57,7 @@ TEST(StatusReport, CountsWhatEachNodeHas) {
   ASSERT_EQ(report.nodes.size(), 3u);
   EXPECT_EQ(report.nodes[0].primaries, 2u);
   EXPECT_EQ(report.nodes[1].primaries, 1u);
-  EXPECT_EQ(report.nodes[1].copies, 4u);
+  EXPECT_EQ(report.nodes[1].replicas, 4u);
   EXPECT_EQ(report.nodes[2].answer.actors, 10u);
   EXPECT_EQ(report.coordinator, "b");
   EXPECT_THAT(report.isr_sizes, ElementsAre(Pair(3, 4)));
@@ -77,20 +77,20 @@ TEST(StatusReport, IsNotHealthyUntilEachPrimaryServes) {
 
 StatusReport WithoutNodeB() {
   auto map = Cluster();
-  map.nodes[1].state = NodeState::kExcluded;
+  map.nodes[1].state = NodeState::kDown;
   for (auto& shard : map.shards) {
     shard.primary = 1;
     shard.isr = {1, 3};
   }
   auto answers = Answers();
   answers[1].trouble = "connection refused";
-  answers[0].events = {{absl::Seconds(75), "b", "b did not answer and was excluded", true}};
+  answers[0].events = {{absl::Seconds(75), "b", "b did not answer and was marked down", true}};
   return MakeStatusReport(map, answers);
 }
 
 TEST(Summary, SaysThatTooFewNodesAreLeftForChangesEvenIfNoCallWaits) {
   auto map = Cluster();
-  map.nodes[1].state = NodeState::kExcluded;
+  map.nodes[1].state = NodeState::kDown;
   map.nodes[2].state = NodeState::kLeft;
   map.voters.resize(1);
   for (auto& shard : map.shards) shard.isr = {shard.primary = 1};
@@ -105,16 +105,16 @@ TEST(Summary, SaysThatTooFewNodesAreLeftForChangesEvenIfNoCallWaits) {
 TEST(Summary, SaysSinceWhenANodeIsDownAndWhatToDo) {
   EXPECT_EQ(
       Summary(WithoutNodeB()),
-      "b is excluded; all actors are served, but each shard has 2 of 3 copies (for 75 s). Start it "
-      "again, on the same or another computer. If it is gone for good: `troupe remove-node b`.");
-  EXPECT_THAT(ToTable(WithoutNodeB(), Paint::kPlain), testing::StartsWith("b is excluded"));
+      "b is down; all actors are served, but each shard has 2 of 3 replicas (for 75 s). Start it "
+      "again, on the same or another machine. If it is gone for good: `troupe remove-node b`.");
+  EXPECT_THAT(ToTable(WithoutNodeB(), Paint::kPlain), testing::StartsWith("b is down"));
 }
 
-// The voters a, b and c decide about the cluster. Node b was excluded first, then c died. Node a
+// The voters a, b and c decide about the cluster. Node b was marked down first, then c died. Node a
 // alone is no majority, so it cannot decide anything.
 TEST(Summary, SaysWhenTooFewNodesAreLeftToDecide) {
   auto map = Cluster();
-  map.nodes[1].state = NodeState::kExcluded;
+  map.nodes[1].state = NodeState::kDown;
   for (auto& shard : map.shards) {
     shard.primary = 3;
     shard.isr = {1, 3};
@@ -123,7 +123,7 @@ TEST(Summary, SaysWhenTooFewNodesAreLeftToDecide) {
   answers[1].trouble = answers[2].trouble = "connection refused";
   // As long as a hears them, only this program may be cut off from them.
   EXPECT_THAT(Summary(MakeStatusReport(map, answers)), testing::Not(HasSubstr("Too few")));
-  answers[0].members["b"] = answers[0].members["c"] = "dead";
+  answers[0].members["b"] = answers[0].members["c"] = "down";
   EXPECT_EQ(Summary(MakeStatusReport(map, answers)),
             "b and c do not answer. Too few of the voters a, b and c are left to decide who takes "
             "over: start them again.");
@@ -133,14 +133,14 @@ TEST(Summary, NamesTheWorstProblemFirst) {
   auto report = WithoutNodeB();
   report.no_primary = 1;
   EXPECT_THAT(Summary(report), HasSubstr("The actors of 1 shard cannot be called, because their "
-                                         "copies are on nodes that are excluded: start b again."));
+                                         "replicas are on nodes that are down: start b again."));
   report.lost = 4;
-  EXPECT_THAT(Summary(report), HasSubstr("4 shards lost all copies of the actors' state"));
+  EXPECT_THAT(Summary(report), HasSubstr("4 shards lost all replicas of the actors' state"));
 }
 
 // ---- The table and the JSON
 
-TEST(StatusReport, NodeWithoutAllCopiesIsNotHealthy) {
+TEST(StatusReport, NodeWithoutAllReplicasIsNotHealthy) {
   auto map = Cluster();
   map.shards[0].isr = {1, 2};
   map.shards[0].learners = {3};
@@ -149,12 +149,12 @@ TEST(StatusReport, NodeWithoutAllCopiesIsNotHealthy) {
   EXPECT_EQ(report.under_replicated, 1u);
   EXPECT_EQ(report.nodes[2].learners, 1u);
   EXPECT_THAT(report.isr_sizes, ElementsAre(Pair(2, 1), Pair(3, 3)));
-  EXPECT_THAT(ToTable(report, Paint::kPlain), HasSubstr("1 with too few copies"));
+  EXPECT_THAT(ToTable(report, Paint::kPlain), HasSubstr("1 with too few replicas"));
 }
 
-TEST(StatusReport, TwoNodesCanHaveNoMoreThanTwoCopies) {
+TEST(StatusReport, TwoNodesCanHaveNoMoreThanTwoReplicas) {
   auto map = Cluster();
-  map.nodes[2].state = NodeState::kExcluded;
+  map.nodes[2].state = NodeState::kDown;
   for (auto& shard : map.shards) {
     shard.primary = 1;
     shard.isr = {1, 2};
@@ -162,7 +162,7 @@ TEST(StatusReport, TwoNodesCanHaveNoMoreThanTwoCopies) {
   auto report = MakeStatusReport(map, Answers());
   EXPECT_TRUE(report.shards_are_whole());
   EXPECT_FALSE(report.healthy()) << "a node is missing";
-  EXPECT_THAT(ToTable(report, Paint::kPlain), HasSubstr("with 2 of 3 copies"));
+  EXPECT_THAT(ToTable(report, Paint::kPlain), HasSubstr("with 2 of 3 replicas"));
 }
 
 TEST(StatusReport, LostShardsAndThoseWithoutAPrimaryAreSaid) {
@@ -213,32 +213,33 @@ TEST(StatusReport, NodeThatDoesNotAnswerIsNamedWithTheReason) {
 
 // The cluster map is from a time when a majority of the voters was alive, so it still lists all
 // nodes as UP.
-TEST(StatusReport, IsNotHealthyWhenThoseWhoHoldTheCopiesAreGone) {
+TEST(StatusReport, IsNotHealthyWhenThoseWhoHoldTheReplicasAreGone) {
   auto answers = Answers();
   for (size_t i : {1, 2}) {
     answers[i] = NodeAnswer();
     answers[i].node = i == 1 ? "b" : "c";
     answers[i].trouble = "connection refused";
   }
-  answers[0].members["b"] = answers[0].members["c"] = "dead";
+  answers[0].members["b"] = answers[0].members["c"] = "down";
   const auto report = MakeStatusReport(Cluster(), answers);
   EXPECT_FALSE(report.healthy());
   EXPECT_TRUE(report.stands_still);
   EXPECT_THAT(ToTable(report, Paint::kPlain),
-              HasSubstr("stalled  0 1 2 3  (too few of their copies are there)\n"
+              HasSubstr("stalled  0 1 2 3  (too few of their replicas are there)\n"
                         "health   4 that answer nobody"));
   EXPECT_THAT(ToJson(report), HasSubstr("\"stalled_shards\":[0,1,2,3]"));
-  EXPECT_THAT(ToTable(report, Paint::kPlain),
-              HasSubstr("nodes that the map shows as up, but that do not answer: b c; without a "
-                        "majority of the voters nothing is decided"));
+  EXPECT_THAT(
+      ToTable(report, Paint::kPlain),
+      HasSubstr("nodes that the cluster map shows as up, but that do not answer: b c; without a "
+                "majority of the voters nothing is decided"));
 }
 
-// Nodes that are told to end at the same time can all have themselves excluded before they do.
-TEST(StatusReport, SaysThatTheMajorityIsGoneAlsoIfItsVotersAreExcluded) {
+// Nodes that are told to end at the same time can all have themselves marked down before they do.
+TEST(StatusReport, SaysThatTheMajorityIsGoneAlsoIfItsVotersAreDown) {
   auto map = Cluster();
   auto answers = Answers();
   for (size_t i : {1, 2}) {
-    map.nodes[i].state = NodeState::kExcluded;
+    map.nodes[i].state = NodeState::kDown;
     answers[i] = NodeAnswer();
     answers[i].node = map.nodes[i].name;
     answers[i].trouble = "connection refused";
@@ -293,17 +294,17 @@ TEST(StatusReport, ShowsWhatNodesHostAndWhatNoNodeHostsAnyMore) {
     shard.primary = 2;
   }
   const auto report = MakeStatusReport(map, Answers());
-  EXPECT_TRUE(report.healthy()) << "only two nodes can hold copies";
+  EXPECT_TRUE(report.healthy()) << "only two nodes can hold replicas";
   const std::string table = ToTable(report, Paint::kPlain);
   EXPECT_THAT(table, HasSubstr("types    Counter, Word; hosted by no node now: Old\n"));
   EXPECT_THAT(table, testing::ContainsRegex("\na .* Counter +0 "));
   EXPECT_THAT(table, testing::ContainsRegex("\nb .* all +4 "));
   EXPECT_THAT(table, testing::ContainsRegex("\nc .* none +0 "));
-  EXPECT_THAT(table, HasSubstr("with 2 of 3 copies: no more nodes that could hold them are up"));
+  EXPECT_THAT(table, HasSubstr("with 2 of 3 replicas: no more nodes that could hold them are up"));
   EXPECT_THAT(ToJson(report), HasSubstr("\"types\":[\"Counter\",\"Word\"],\"primaries\":4"));
 }
 
-TEST(StatusReport, CountsTheCopiesOfEachRoleByItself) {
+TEST(StatusReport, CountsTheReplicasOfEachRoleByItself) {
   auto map = Cluster();
   map.types = {{7, "Counter"}, {9, "Trainer", "gpu"}};
   map.nodes[2].types = {7, 9};
@@ -316,7 +317,7 @@ TEST(StatusReport, CountsTheCopiesOfEachRoleByItself) {
   const std::string table = ToTable(report, Paint::kPlain);
   EXPECT_THAT(table, HasSubstr("role     default: 4 shards, at least 2 to answer\n"
                                "role     gpu: 1 shards, at least 1 to answer\n"));
-  EXPECT_THAT(table, HasSubstr("with 1 of 3 copies: no more nodes that could hold them are up"));
+  EXPECT_THAT(table, HasSubstr("with 1 of 3 replicas: no more nodes that could hold them are up"));
   EXPECT_THAT(ToJson(report),
               HasSubstr("\"roles\":[{\"name\":\"default\",\"shards\":4,\"min_isr\":2,\"durable\":"
                         "false,\"starts_empty\":false},"));
@@ -345,16 +346,16 @@ TEST(StatusReport, SaysWhatMovesAndWhy) {
   map.nodes.push_back(node);
   map.shards[0].learners = {4};
   auto report = MakeStatusReport(map, Answers());
-  EXPECT_TRUE(report.healthy()) << "all copies are in sync";
+  EXPECT_TRUE(report.healthy()) << "all replicas are in sync";
   EXPECT_THAT(ToTable(report, Paint::kPlain),
-              HasSubstr("moves    copies: 1 to d, so that each node has its share; about 2 more "
+              HasSubstr("moves    replicas: 1 to d, so that each node has its share; about 2 more "
                         "follow\n"));
-  EXPECT_THAT(ToJson(report), HasSubstr("\"moves\":[{\"what\":\"copies\",\"why\":\"balance\","
-                                        "\"to\":\"d\",\"count\":1}],\"copies_to_move\":2"));
+  EXPECT_THAT(ToJson(report), HasSubstr("\"moves\":[{\"what\":\"replicas\",\"why\":\"balance\","
+                                        "\"to\":\"d\",\"count\":1}],\"replicas_to_move\":2"));
   map.nodes[0].state = NodeState::kDraining;
   report = MakeStatusReport(map, Answers());
   EXPECT_THAT(ToTable(report, Paint::kPlain),
-              HasSubstr("moves    copies: 1 to d, from draining nodes\n"
+              HasSubstr("moves    replicas: 1 to d, from draining nodes\n"
                         "moves    primaries: 1 to b, 1 to c, from draining nodes\n"));
   map.nodes[0].state = NodeState::kUp;
   map.shards[0].learners.clear();

@@ -10,7 +10,7 @@
 namespace troupe {
 namespace {
 
-constexpr absl::Duration kFollowed = absl::Seconds(10);
+constexpr absl::Duration kTraced = absl::Seconds(10);
 constexpr size_t kCallsKept = 1000;
 constexpr size_t kBytesKept = 16 << 20;
 constexpr size_t kPayloadShownMax = 64 << 10;
@@ -26,10 +26,10 @@ kj::ArrayPtr<const kj::byte> Shown(const Payload& payload) { return payload.word
 
 }  // namespace
 
-kj::Own<InboundCall> CallTracer::Follow(kj::Own<InboundCall> call, std::string caller) {
+kj::Own<InboundCall> CallTracer::Trace(kj::Own<InboundCall> call, std::string caller) {
   const auto at = seen_.find(call->header().actor);
   const absl::Time begun = clock_.Now();
-  if (begun - at->second->asked > kFollowed) {
+  if (begun - at->second->asked > kTraced) {
     seen_.erase(at);
     return call;
   }
@@ -66,7 +66,7 @@ kj::Own<InboundCall> CallTracer::Follow(kj::Own<InboundCall> call, std::string c
 
 void CallTracer::ForgetUnasked() {
   const absl::Time now = clock_.Now();
-  std::erase_if(seen_, [&](const auto& one) { return now - one.second->asked > kFollowed; });
+  std::erase_if(seen_, [&](const auto& one) { return now - one.second->asked > kTraced; });
 }
 
 Payload CallTracer::Answer(const ActorId& actor, const Payload& request) {

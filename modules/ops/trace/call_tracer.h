@@ -29,11 +29,11 @@ class CallTracer {
   // Deletes the recorded calls to an actor if the last TraceRequest for it came more than 10
   // seconds ago. Must be called regularly.
   void ForgetUnasked();
-  bool follows_any() const { return !seen_.empty(); }
-  bool follows(const ActorId& actor) const { return !seen_.empty() && seen_.contains(actor); }
+  bool traces_any() const { return !seen_.empty(); }
+  bool traces(const ActorId& actor) const { return !seen_.empty() && seen_.contains(actor); }
   // Wraps `call`, so that it is recorded when it is answered. `caller` names the caller for the
-  // record. Call this only if follows() returns true for the called actor.
-  kj::Own<InboundCall> Follow(kj::Own<InboundCall> call, std::string caller);
+  // record. Call this only if traces() returns true for the called actor.
+  kj::Own<InboundCall> Trace(kj::Own<InboundCall> call, std::string caller);
 
  private:
   struct Call {

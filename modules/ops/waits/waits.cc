@@ -20,7 +20,7 @@ Payload EncodeWaits(const std::vector<ClusterWaits::Entry>& entries) {
   auto list = answer.initEntries(static_cast<unsigned>(std::min(entries.size(), kWaitsListedMax)));
   for (unsigned i = 0; i < list.size(); ++i) {
     list[i].setActor(entries[i].actor.c_str());
-    list[i].setToldCalls(entries[i].told_calls);
+    list[i].setOneWayCalls(entries[i].one_way_calls);
     list[i].setDetail(Printable(entries[i].detail).c_str());
   }
   answer.setMore(entries.size() - list.size());
@@ -30,7 +30,7 @@ Payload EncodeWaits(const std::vector<ClusterWaits::Entry>& entries) {
 void AddWaits(const Payload& answer, ClusterWaits& out) {
   const MessageIn<wire::WaitsAnswer> in(answer.bytes());
   for (const auto one : in->getEntries())
-    out.entries.push_back({one.getActor().cStr(), one.getToldCalls(), one.getDetail().cStr()});
+    out.entries.push_back({one.getActor().cStr(), one.getOneWayCalls(), one.getDetail().cStr()});
   out.more += in->getMore();
 }
 

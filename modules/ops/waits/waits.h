@@ -1,5 +1,5 @@
-// Waits: lets an operator see and end the locks of transactions, and the told calls that wait for
-// their actors (trace.capnp).
+// Waits: lets an operator see and end the locks of transactions, and the one-way calls that wait
+// for their actors (trace.capnp).
 //
 // Used on the event loop of the client, or of the shard.
 #pragma once
@@ -19,7 +19,7 @@ class LocalShard;
 struct ClusterWaits {
   struct Entry {
     std::string actor;
-    uint64_t told_calls = 0;  // 0 for a lock.
+    uint64_t one_way_calls = 0;  // 0 for a lock.
     std::string detail;
   };
   std::vector<Entry> entries;       // Sorted by actor.

@@ -57,8 +57,8 @@ class ActorPool::Object final : private StatelessContext, private ObjectMailbox:
     return now >= mailbox_.begun() + type_.options.turn_limit;
   }
 
-  // A told call that needs more time than any attempt has must fail before its sender gives up, or
-  // it would run again and again.
+  // A one-way call that needs more time than any attempt has must fail before its sender gives up,
+  // or it would run again and again.
   bool IsToldAndTooLong(const InboundCall& call, absl::Time now) const {
     constexpr absl::Duration kAnswerTakes = absl::Seconds(5);
     return ToldCall(call.header().id) != nullptr && now + kAnswerTakes >= call.deadline() &&

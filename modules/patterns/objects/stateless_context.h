@@ -45,7 +45,7 @@ class StatelessContext : public ActorContext {
   uint64_t Random() override { return host_.RandomId().lo; }
   const Log& log() const override { return host_.log(); }
   NodeParts node() override { return {host_, extensions_}; }
-  kj::Own<CallOrigin> ToldOrigin() override { Refuse("Tell()"); }
+  kj::Own<CallOrigin> OneWayOrigin() override { Refuse("Tell()"); }
   kj::Own<CallScope> BeginScope(std::string_view called) override { Refuse(called); }
   ActorAccess& Access(std::string_view called) override { Refuse(called); }
 

@@ -46,7 +46,7 @@ class ChildrenTest : public ClusterFixture {
   Nursery::Ref nursery_;
 };
 
-TEST_P(ChildrenTest, OneForOneMakesAnewTheOneThatFailed) {
+TEST_P(ChildrenTest, OneForOneMakesAgainTheOneThatFailed) {
   Begin();
   EXPECT_EQ(Count("b", 5), 5u);
   cluster_->Await(nursery_.FailLater("a"));
@@ -76,7 +76,7 @@ TEST_P(ChildrenTest, AnErrorThatLeavesTheParentsMethodTakesThemAllAsItsObjectGoe
   EXPECT_THAT(office_.gone, UnorderedElementsAre("a", "b", "c"));
 }
 
-TEST_P(ChildrenTest, OneForAllMakesAllAnewInTheOrderOfTheirStarts) {
+TEST_P(ChildrenTest, OneForAllMakesAllAgainInTheOrderOfTheirStarts) {
   office_.options.strategy = Strategy::kOneForAll;
   Begin();
   EXPECT_EQ(Count("c", 5), 5u);
@@ -89,7 +89,7 @@ TEST_P(ChildrenTest, OneForAllMakesAllAnewInTheOrderOfTheirStarts) {
   EXPECT_EQ(office_.objects, 1u);
 }
 
-TEST_P(ChildrenTest, RestForOneMakesAnewThoseThatWereStartedAfterIt) {
+TEST_P(ChildrenTest, RestForOneMakesAgainThoseThatWereStartedAfterIt) {
   office_.options.strategy = Strategy::kRestForOne;
   Begin();
   EXPECT_EQ(Count("c", 5), 5u);
@@ -101,7 +101,7 @@ TEST_P(ChildrenTest, RestForOneMakesAnewThoseThatWereStartedAfterIt) {
   EXPECT_EQ(Count("c"), 1u);
 }
 
-TEST_P(ChildrenTest, CallsOfThoseThatAreMadeAnewSayWhy) {
+TEST_P(ChildrenTest, CallsOfThoseThatAreMadeAgainSayWhy) {
   office_.options.strategy = Strategy::kOneForAll;
   Begin();
   EXPECT_EQ(

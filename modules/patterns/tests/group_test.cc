@@ -68,7 +68,7 @@ TEST_P(GroupTest, BoundsAreNamed) {
   }
   EXPECT_THAT(ErrorOf(Readers().Join(At("late")).AsPromise().ignoreResult()),
               HasSubstr("group readers has 4096 members, and no more can join"));
-  // After a passing error, each attempt of a told call would get this refusal from its journal.
+  // After a passing error, each attempt of a one-way call would get this refusal from its journal.
   auto full = kj::runCatchingExceptions([&] { cluster_->Await(Readers().Join(At("late"))); });
   EXPECT_EQ(KJ_ASSERT_NONNULL(full).getType(), kj::Exception::Type::FAILED);
   EXPECT_FALSE(cluster_->Await(Readers().Join(At("7"))));

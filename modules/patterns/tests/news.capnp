@@ -19,7 +19,7 @@ interface Reader extends(News) $Troupe.actor(state = "ReaderState") {
   forget @2 (topic :Text) -> (was :Bool);
   join @3 (topic :Text) -> ();
   leave @4 (topic :Text) -> ();
-  # join() and leave() do the same by told calls.
+  # join() and leave() do the same by one-way calls.
 }
 struct ReaderState {
   numbers @0 :List(UInt64);

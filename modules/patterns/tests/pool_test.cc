@@ -241,7 +241,7 @@ TEST_P(PoolTest, OfATypeThatNobodyHostsSaysSo) {
   EXPECT_THAT(ErrorOf(Grind(1)), HasSubstr("are hosted by any node; hosted are: "));
 }
 
-TEST_P(PoolTest, ALongToldCallRunsOnce) {
+TEST_P(PoolTest, ALongOneWayCallRunsOnce) {
   Host();
   Start({"a"});
   for (const uint32_t seconds : {35, 310}) {
@@ -253,7 +253,7 @@ TEST_P(PoolTest, ALongToldCallRunsOnce) {
   }
 }
 
-TEST_P(PoolTest, AToldCallThatHasWaitedLongRunsOnce) {
+TEST_P(PoolTest, AOneWayCallThatHasWaitedLongRunsOnce) {
   Host(1);
   auto options = Options();
   options.workers = 1;

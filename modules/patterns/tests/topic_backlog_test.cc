@@ -118,7 +118,7 @@ TEST_P(TopicBacklogTest, TheBackpressureReachesEachFirstSenderAndNobodyElse) {
   EXPECT_EQ(TryToPublish(), "no error");
 }
 
-TEST_P(TopicBacklogTest, ToldMessagesWaitWhileTheTopicIsFlooded) {
+TEST_P(TopicBacklogTest, OneWayMessagesWaitWhileTheTopicIsFlooded) {
   Begin(kSmall);
   Follow("slow");
   Block("slow");
@@ -155,7 +155,7 @@ TEST_P(TopicBacklogTest, StatusNamesTheSubscriberAndAnOperatorRemovesIt) {
   EXPECT_THAT(StatusText(), Not(HasSubstr("slows its publishers")));
 }
 
-TEST_P(TopicBacklogTest, TheSubscriberThatHoldsATopicUpCanLeaveByAToldCall) {
+TEST_P(TopicBacklogTest, TheSubscriberThatHoldsATopicUpCanLeaveByAOneWayCall) {
   Begin(kSmall);
   Follow("slow");
   Block("slow");

@@ -110,7 +110,7 @@ TEST_P(TopicTest, AMessageReachesOnlyActorsThatItsPublisherMayCall) {
   cluster_->Await(GetTopic<News>(editor, "daily").Publish([](auto& all) { all.Item(7, "news"); }));
   cluster_->Run(absl::Seconds(2));
   EXPECT_THAT(Seen("ann").numbers, ElementsAre(1, 7));
-  EXPECT_TRUE(cluster_->world().log().Contains("a told call is dropped"));
+  EXPECT_TRUE(cluster_->world().log().Contains("a one-way call is dropped"));
 }
 
 TEST_P(TopicTest, AClientCannotReplayMessagesToAnActorThatItMayNotCall) {
@@ -139,7 +139,7 @@ TEST_P(TopicTest, WhoUnsubscribesGetsNoMore) {
   EXPECT_THAT(Seen("ann").numbers, ElementsAre(1));
 }
 
-TEST_P(TopicTest, AnActorSubscribesAndUnsubscribesByToldCalls) {
+TEST_P(TopicTest, AnActorSubscribesAndUnsubscribesByOneWayCalls) {
   Begin({.subscribers_max = 1});
   for (const char* reader : {"ann", "bob"}) {
     cluster_->Await(client_->Get<Reader>(reader).Join("daily"));
@@ -247,13 +247,14 @@ TEST_P(TopicTest, NothingIsDeliveredBeforeItIsSafe) {
   auto shard = [&](const ActorId& id) -> const ShardEntry& {
     return map->shards[ShardOf(id, *map)];
   };
-  // Finds a reader whose primary is on a node without a copy of the topic's shard. So the topic can
-  // still reach the reader after the cuts below.
+  // Finds a reader whose primary is on a node without a replica of the topic's shard. So the topic
+  // can still reach the reader after the partitions below.
   std::string reader;
   for (int i = 0; i < 1000; ++i) {
     reader = "reader" + std::to_string(i);
-    const auto& copies = shard(TopicId()).isr;
-    if (std::ranges::find(copies, shard({capnp::typeId<Reader>(), reader}).primary) == copies.end())
+    const auto& replicas = shard(TopicId()).isr;
+    if (std::ranges::find(replicas, shard({capnp::typeId<Reader>(), reader}).primary) ==
+        replicas.end())
       break;
   }
   Follow(reader);
@@ -263,9 +264,9 @@ TEST_P(TopicTest, NothingIsDeliveredBeforeItIsSafe) {
   auto subscription = cluster_->Await(Daily().Subscribe(screen));
   cluster_->Run(absl::Seconds(1));
   const auto primary = cluster_->PrimaryOf(TopicId());
-  for (CopyId copy : shard(TopicId()).isr) {
-    const auto other = map->FindBoot(copy)->name;
-    if (other != primary) cluster_->Cut(primary, other);
+  for (ReplicaId replica : shard(TopicId()).isr) {
+    const auto other = map->FindBoot(replica)->name;
+    if (other != primary) cluster_->Partition(primary, other);
   }
   auto published = Daily()
                        .Publish([](auto& all) { all.Item(1, "unsafe"); })
@@ -507,7 +508,7 @@ TEST_P(TopicTest, ThatHasLostItsSubscribersTakesNoMessagesInSilence) {
   cluster_->Run(absl::Seconds(10));  // A call on an old link would have an unknown outcome.
   auto published = Daily().Publish([](auto& all) { all.Item(1, ""); });
   EXPECT_THAT(ErrorOf(kj::mv(published).AsPromise().ignoreResult()), HasSubstr("StateLost"));
-  EXPECT_THAT(StatusText(), HasSubstr("lost all copies"));
+  EXPECT_THAT(StatusText(), HasSubstr("lost all replicas"));
 }
 
 TEST_P(TopicTest, AnErasureDeletesTheMessagesAndKeepsTheSubscribers) {

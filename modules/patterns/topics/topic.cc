@@ -90,15 +90,15 @@ Task<bool> AnyTopic::Unsubscribe(const ActorId& subscriber) const {
 // These are one-way calls, so they drop the promises of their answers.
 
 void AnyTopic::Tell(Recorder& recorder) const {
-  auto told = PublishRequest(TopicAt(actor_->ToldOrigin(), id_), recorder.messages).send();
+  auto told = PublishRequest(TopicAt(actor_->OneWayOrigin(), id_), recorder.messages).send();
 }
 
 void AnyTopic::TellSubscribe(const ActorId& subscriber, std::optional<uint64_t> from) const {
-  auto told = SubscribeRequest(TopicAt(actor_->ToldOrigin(), id_), subscriber, from).send();
+  auto told = SubscribeRequest(TopicAt(actor_->OneWayOrigin(), id_), subscriber, from).send();
 }
 
 void AnyTopic::TellUnsubscribe(const ActorId& subscriber) const {
-  auto told = UnsubscribeRequest(TopicAt(actor_->ToldOrigin(), id_), subscriber).send();
+  auto told = UnsubscribeRequest(TopicAt(actor_->OneWayOrigin(), id_), subscriber).send();
 }
 
 }  // namespace troupe

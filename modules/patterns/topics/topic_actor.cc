@@ -112,10 +112,11 @@ void Topic::Admit(const ListCaller& caller, const std::vector<TopicMessage>& mes
     switch (PressureOf(backlog, options_)) {
       case TopicPressure::kNone:
         return true;
-      case TopicPressure::kHeldUp:  // Told calls come first, because their senders have an answer.
+      case TopicPressure::kHeldUp:  // One-way calls come first, because their senders have an
+                                    // answer.
         return !caller.is_client;
       case TopicPressure::kFlooded:
-        // A told call can wait. An actor cannot, because the subscriber may be waiting for it.
+        // A one-way call can wait. An actor cannot, because the subscriber may be waiting for it.
         return !caller.is_client && kept.Frame().relay != PlaceOfPublishing(context().id());
     }
     KJ_UNREACHABLE;

@@ -1,7 +1,7 @@
 // TopicHoldUp: passes the backpressure of a topic's slow subscribers on to its publishers, and to
 // `troupe status`.
 //
-// A backlog in the log stands for told calls that would otherwise wait at the subscriber. So the
+// A backlog in the log stands for one-way calls that would otherwise wait at the subscriber. So the
 // topic announces it as a congestion (docs/channels.md C5) of its method `publish`, which slows the
 // publishers. It also announces the subscriber as congested, because a congested actor is never
 // slowed itself. That lets a subscriber which publishes, too, catch up.
@@ -22,8 +22,8 @@ namespace troupe {
 
 enum class TopicPressure : uint8_t {
   kNone,
-  kHeldUp,   // From TopicOptions::backlog_bytes: new work is refused, and told calls go slowly.
-  kFlooded,  // From twice as much: told calls that lead to publishing wait.
+  kHeldUp,   // From TopicOptions::backlog_bytes: new work is refused, and one-way calls go slowly.
+  kFlooded,  // From twice as much: one-way calls that lead to publishing wait.
 };
 TopicPressure PressureOf(TopicLog::Backlog backlog, const TopicOptions& options);
 

@@ -17,7 +17,7 @@ constexpr size_t kTopicTurnBytes = 1 << 20;  // Other actors get the worker afte
 constexpr absl::Duration kDeliverAgainAfter = absl::Seconds(1);  // If no receipt comes before.
 // A message that may be dropped waits so long for a subscriber that lacks its method.
 constexpr absl::Duration kUnknownMessageWaits = absl::Minutes(10);
-// Any other waits like a told call. The largest time would say that the call is not a topic's.
+// Any other waits like a one-way call. The largest time would say that the call is not a topic's.
 constexpr uint32_t kLapsesNever = UINT32_MAX - 1;
 
 // If another client has published, a refusal may be that client's fault.

@@ -12,7 +12,7 @@
 namespace troupe {
 namespace {
 
-constexpr size_t kPublishedBytesMax = 4 << 20;  // A message must fit into a told call.
+constexpr size_t kPublishedBytesMax = 4 << 20;  // A message must fit into a one-way call.
 
 Payload EncodeTopicRow(const TopicMessage& message) {
   SmallMessage builder;

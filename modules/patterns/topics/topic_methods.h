@@ -14,9 +14,9 @@ namespace troupe {
 inline constexpr uint16_t kTopicPublish = 0;
 inline constexpr uint16_t kTopicRead = 4;
 
-// Of TopicPart. They are urgent, so that they pass the told calls which wait for room in the topic,
-// and need no room themselves. Otherwise a subscriber that also publishes would block its own
-// receipts.
+// Of TopicPart. They are urgent, so that they pass the one-way calls which wait for room in the
+// topic, and need no room themselves. Otherwise a subscriber that also publishes would block its
+// own receipts.
 inline constexpr uint16_t kReceiptMethod = PartMethod(Topics::kTable, 0, kUrgent);
 inline constexpr uint16_t kSurviveMethod = PartMethod(Topics::kTable, 1, kUrgent);
 // For operators. Both return a TopicSubscriberList. The second takes an ActorRef, and lists the

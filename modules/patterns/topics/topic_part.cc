@@ -61,7 +61,7 @@ void TopicPart::Wake(absl::Time, std::optional<std::string_view>) {
 }
 
 // An erasure deletes the messages. The subscribers would never hear of later ones, so the topic
-// passes them on to itself in a told call, which leaves in the batch of the erasure.
+// passes them on to itself in a one-way call, which leaves in the batch of the erasure.
 void TopicPart::OnErase() {
   const std::vector<TopicSubscriber> all = subscribers().List();
   if (!all.empty()) {

@@ -13,7 +13,7 @@
 namespace troupe {
 namespace {
 
-constexpr absl::Duration kGapShownFor = absl::Hours(1);  // As long as a failed told call.
+constexpr absl::Duration kGapShownFor = absl::Hours(1);  // As long as a failed one-way call.
 
 }  // namespace
 

@@ -188,7 +188,7 @@ TEST_P(InterceptTest, WhatATurnOrAnInterceptorAddsIsHandedOnFromThere) {
               HasSubstr("metadata of a call: a key has 65 bytes, expected 1 to 64"));
 }
 
-TEST_P(InterceptTest, MetadataOfAToldCallOutlivesTheNodeOfItsTeller) {
+TEST_P(InterceptTest, MetadataOfAOneWayCallOutlivesTheNodeOfItsTeller) {
   Begin();
   witness_->refused_ = {"Relay.add"};  // Refused as OVERLOADED, so the call is sent again.
   cluster_->Await(At("x").Inform("told"));
@@ -284,7 +284,7 @@ TEST_P(InterceptTest, AnActorsCallsNeedNoPermissionOfItsCaller) {
   EXPECT_THAT(Error(At("x").Add(1)), HasSubstr("not allowed"));
 }
 
-// ---- Told calls that fail for good
+// ---- One-way calls that fail for good
 
 class RefusesAdd final : public Interceptor {
   void Before(CallInfo& call) override {
@@ -292,7 +292,7 @@ class RefusesAdd final : public Interceptor {
   }
 };
 
-TEST_P(InterceptTest, TheStatusShowsAFailedToldCallThoughAllNodesRestartInTurn) {
+TEST_P(InterceptTest, TheStatusShowsAFailedOneWayCallThoughAllNodesRestartInTurn) {
   registry_.Intercept(std::make_shared<RefusesAdd>());
   Begin();
   const auto status = [&] {

@@ -90,7 +90,7 @@ TEST(Permissions, SayWhatIsWrongWithTheirFile) {
       complaint("allow = ['x']"),
       HasSubstr("p.toml line 1: unknown key \"allow\" of permissions, expected anonymous or"));
   EXPECT_THAT(complaint(shop + "tokens = 1"),
-              HasSubstr("expected name, token, certificate, operator, rationed or allow"));
+              HasSubstr("expected name, token, certificate, operator, storage_quota or allow"));
   EXPECT_THAT(complaint("anonymous = 'x'"), HasSubstr("expected a list of rules, such as"));
   const char* const rule = "expected a rule: a type (for all its methods), TYPE.METHOD, or \"*\"";
   EXPECT_THAT(complaint("anonymous = [1]"), HasSubstr(rule));

@@ -29,7 +29,7 @@ struct Report {
   uint64_t boot = 0, map_version = 0;  // Of the reporting node.
 };
 
-// A node with seats. One that returns from an exclusion is listed anew, with another number.
+// A node with seats. One that returns after being marked down is listed again, with another number.
 struct SeatNode {
   uint64_t number = 0;
   uint64_t boot = 0;

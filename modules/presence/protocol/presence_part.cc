@@ -6,7 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/actor_parts.h"
-#include "troupe/actors/activation/ration.h"
+#include "troupe/actors/activation/storage_quota.h"
 #include "troupe/actors/program/settings.h"
 #include "troupe/actors/who_calls.h"
 #include "troupe/presence/presence.codec.h"
@@ -76,7 +76,7 @@ class PresencePart final : public DeepPart {
     return Book();
   }
   std::optional<kj::Exception> WhyNoRoomFor(const std::string& user) const;
-  Payload Enter(const Report& report);
+  Payload Join(const Report& report);
   kj::Promise<void> RunEvent(ActorBase& object);
 
   ActorParts& actor_;
@@ -94,7 +94,7 @@ Payload PresencePart::Handle(InboundCall& call) {
       codec::Guard([&] { ReadInto(params.root().getAs<wire::SeatReport>(), report); });
   if (!read.ok()) return AnswerOf(ToException(read));
   if (auto full = WhyNoRoomFor(report.user)) return AnswerOf(*full);
-  if (report.state == SeatState::kHere) return Enter(report);
+  if (report.state == SeatState::kHere) return Join(report);
   BookNow().Take(report);
   return AnswerOf(wire::SeatAnswer::DONE);
 }
@@ -103,20 +103,20 @@ std::optional<kj::Exception> PresencePart::WhyNoRoomFor(const std::string& user)
   if (!Book().Find(user).empty()) return std::nullopt;
   if (Book().head().guests >= users_max_) {
     return Overloaded(absl::StrCat(actor_.Name(), " has had ", users_max_,
-                                   " users in the last minute; enter it later"));
+                                   " users in the last minute; join it later"));
   }
-  if (auto why = WhyOverRation(actor_.self, MetadataOfUser(user))) return why;
+  if (auto why = WhyOverStorageQuota(actor_.self, MetadataOfUser(user))) return why;
   const std::string why = actor_.self.shard.WhyNoMemory(MemoryLevel::kFull);
   if (why.empty()) return std::nullopt;
   return Overloaded(why, ErrorCode::kMemoryFull);
 }
 
-Payload PresencePart::Enter(const Report& report) {
+Payload PresencePart::Join(const Report& report) {
   if (map().version < report.map_version || !map().IsAlive(report.boot))
     return AnswerOf(wire::SeatAnswer::AGAIN);
   // OnJoin() has no caller who could pay for the actor or topic that it may create.
   if (Book().head().guests == 0 && actor_.kept.state->empty())
-    ChargeRation(actor_.self, MetadataOfUser(report.user), kNewActorBytes);
+    ChargeStorageQuota(actor_.self, MetadataOfUser(report.user), kNewActorBytes);
   const Guest::Taken taken = BookNow().Take(report);
   minded_ = nullptr;  // The node may be new.
   const Guest guest = Book().Find(report.user);
@@ -126,7 +126,7 @@ Payload PresencePart::Enter(const Report& report) {
     case Guest::Taken::kRefused:
       return Payload::Own(CopyWords(guest.refusal));
     case Guest::Taken::kOutdated:
-      return AnswerOf(Failed(absl::StrCat("a newer connection of this session has entered ",
+      return AnswerOf(Failed(absl::StrCat("a newer connection of this session has joined ",
                                           actor_.Name(), ": use that one"),
                              kSeatRefused));
     case Guest::Taken::kNoSeat:
@@ -161,7 +161,7 @@ void PresencePart::Wake(absl::Time, std::optional<std::string_view>) {
 
 kj::Promise<void> PresencePart::RunEvent(ActorBase& object) {
   Book().Show(event_.user, event_.joins);
-  return (event_.joins ? Visited::Join : Visited::Leave)(object, event_.user);
+  return (event_.joins ? WithPresence::Join : WithPresence::Leave)(object, event_.user);
 }
 
 void PresencePart::OnTurnEnd(Next next) {
@@ -182,13 +182,13 @@ bool PresencePart::TakesFailure(const kj::Exception& failure) {
 
 namespace troupe {
 
-kj::Promise<void> Visited::Join(ActorBase& object, const std::string& user) {
-  if (auto* visited = dynamic_cast<Visited*>(&object)) return visited->OnJoin(user);
-  return Failed("users cannot enter this actor: derive its class from troupe::Visited, too");
+kj::Promise<void> WithPresence::Join(ActorBase& object, const std::string& user) {
+  if (auto* visited = dynamic_cast<WithPresence*>(&object)) return visited->OnJoin(user);
+  return Failed("users cannot join this actor: derive its class from troupe::WithPresence, too");
 }
 
-kj::Promise<void> Visited::Leave(ActorBase& object, const std::string& user) {
-  if (auto* visited = dynamic_cast<Visited*>(&object)) return visited->OnLeave(user);
+kj::Promise<void> WithPresence::Leave(ActorBase& object, const std::string& user) {
+  if (auto* visited = dynamic_cast<WithPresence*>(&object)) return visited->OnLeave(user);
   return kj::READY_NOW;  // An older program has let the user in.
 }
 

@@ -51,7 +51,7 @@ struct VisitsOfWorker {
   Tasks tasks{self.host.log(), "a report of presence failed"};
 };
 
-// One stay of a visitor in an actor. It is first here, and then away or gone for good.
+// One presence of a visitor in an actor. It is first here, and then away or gone for good.
 class ActorVisit : public std::enable_shared_from_this<ActorVisit> {
  public:
   ActorVisit(VisitsOfWorker& all, ActorId actor, presence::Report report)
@@ -69,7 +69,7 @@ class ActorVisit : public std::enable_shared_from_this<ActorVisit> {
   }
 
   bool here() const { return report_.state == SeatState::kHere; }
-  kj::Promise<void> Enter();
+  kj::Promise<void> Join();
   void End(SeatState how, std::optional<kj::Exception> why = std::nullopt);
   Task<void> ReportUntilAnswered();
   void OnMap() {
@@ -77,7 +77,7 @@ class ActorVisit : public std::enable_shared_from_this<ActorVisit> {
   }
 
  private:
-  struct Entering {
+  struct Joining {
     kj::ForkedPromise<void> done;
     kj::Own<kj::PromiseFulfiller<void>> fulfiller;
     absl::Time deadline;
@@ -95,22 +95,22 @@ class ActorVisit : public std::enable_shared_from_this<ActorVisit> {
   presence::Report report_;
   uint64_t era_ = 0;  // When the last report was sent.
   bool must_send_ = false, reporting_ = false;
-  std::optional<Entering> entering_;
+  std::optional<Joining> joining_;
 };
 
-kj::Promise<void> ActorVisit::Enter() {
-  if (!entering_) {
+kj::Promise<void> ActorVisit::Join() {
+  if (!joining_) {
     auto pair = kj::newPromiseAndFulfiller<void>();
-    entering_ = {pair.promise.fork(), kj::mv(pair.fulfiller), all_.self.Now() + kDeadlineDefault};
+    joining_ = {pair.promise.fork(), kj::mv(pair.fulfiller), all_.self.Now() + kDeadlineDefault};
     Report();
   }
-  return entering_->done.addBranch();
+  return joining_->done.addBranch();
 }
 
 void ActorVisit::End(SeatState how, std::optional<kj::Exception> why) {
   if (!here()) return;
-  if (auto entering = std::exchange(entering_, std::nullopt)) {
-    entering->fulfiller->reject(
+  if (auto joining = std::exchange(joining_, std::nullopt)) {
+    joining->fulfiller->reject(
         why ? *std::move(why)
             : Failed(absl::StrCat("the socket has left ", all_.self.NameOf(actor_),
                                   " before it was let in")));
@@ -124,7 +124,7 @@ void ActorVisit::End(SeatState how, std::optional<kj::Exception> why) {
 uint64_t ActorVisit::Era() const {
   const SharedMap& map = all_.self.map;
   const NodeEntry* node = map ? map->FindBoot(all_.self.introduction.boot) : nullptr;
-  return node == nullptr ? 0 : node->generation + map->shards[ShardOf(actor_, *map)].lineage;
+  return node == nullptr ? 0 : node->readmissions + map->shards[ShardOf(actor_, *map)].lineage;
 }
 
 // Begins later, because a visitor is also destroyed when its worker ends.
@@ -153,7 +153,7 @@ Task<void> ActorVisit::ReportUntilAnswered() {
       auto pause = all_.self.host.timer().afterDelay(ToKj(kReportAgain.Doubled(tries - 2)));
       co_await pause;
     }
-    if (entering_ && all_.self.Now() >= entering_->deadline) {
+    if (joining_ && all_.self.Now() >= joining_->deadline) {
       End(SeatState::kAway, Overloaded(absl::StrCat(all_.self.NameOf(actor_),
                                                     " has not let the user in after 30 s")));
     }
@@ -185,9 +185,9 @@ void ActorVisit::OnAnswer(const Payload& results) {
   } else if (answer.isRefused()) {
     kj::Exception why = DecodeFailure(answer.getRefused());
     // A client that was let in before does not try again by itself.
-    here() && !entering_ ? OnError(kj::mv(why)) : End(SeatState::kGone, kj::mv(why));
-  } else if (auto entering = std::exchange(entering_, std::nullopt)) {
-    entering->fulfiller->fulfill();
+    here() && !joining_ ? OnError(kj::mv(why)) : End(SeatState::kGone, kj::mv(why));
+  } else if (auto joining = std::exchange(joining_, std::nullopt)) {
+    joining->fulfiller->fulfill();
   }
 }
 
@@ -200,7 +200,7 @@ void ActorVisit::OnError(kj::Exception&& error) {
                             ? hosted
                             : ErrorCodeOf(error) == ErrorCode::kStateLost ||
                                   ErrorCodeOf(error) == ErrorCode::kResultGone;
-  if (passes || (may_pass && !entering_)) {
+  if (passes || (may_pass && !joining_)) {
     must_send_ = true;
   } else {
     End(SeatState::kGone, kj::mv(error));
@@ -230,9 +230,9 @@ Visitor::~Visitor() noexcept(false) {
   for (const auto& [actor, visit] : visits_) visit->End(SeatState::kAway);
 }
 
-kj::Promise<void> Visitor::Enter(const ActorId& actor) {
+kj::Promise<void> Visitor::Join(const ActorId& actor) {
   std::erase_if(visits_, [](const auto& entry) { return !entry.second->here(); });
-  if (const auto found = visits_.find(actor); found != visits_.end()) return found->second->Enter();
+  if (const auto found = visits_.find(actor); found != visits_.end()) return found->second->Join();
   if (visits_.size() >= kVisitsOfVisitorMax) {
     return Failed(absl::StrCat("a socket may be in at most ", kVisitsOfVisitorMax,
                                " actors: leave one first"),
@@ -241,11 +241,11 @@ kj::Promise<void> Visitor::Enter(const ActorId& actor) {
   const auto of_user = all_.visits_of_user.find(user_);
   if (all_.visits.size() >= kVisitsMax ||
       (of_user != all_.visits_of_user.end() && of_user->second >= kVisitsOfUserMax)) {
-    return Overloaded("the sockets of this user or node are in too many actors; enter later");
+    return Overloaded("the sockets of this user or node are in too many actors; join later");
   }
   auto visit =
       std::make_shared<ActorVisit>(all_, actor, presence::Report{user_, session_, connection_});
-  return (visits_[actor] = std::move(visit))->Enter();
+  return (visits_[actor] = std::move(visit))->Join();
 }
 
 void Visitor::Leave(const ActorId& actor) {

@@ -1,7 +1,7 @@
-// Visitor: one connection of a user, as the actors that it has entered see it. Visits: reports to
+// Visitor: one connection of a user, as the actors that it has joined see it. Visits: reports to
 // these actors for all visitors of a worker, also after a visitor is gone.
 //
-// Used on the worker's event loop. The owner of a visitor decides what it may enter.
+// Used on the worker's event loop. The owner of a visitor decides what it may join.
 #pragma once
 
 #include <cstdint>
@@ -35,14 +35,14 @@ class Visitor {
   // each tab, and counts its connections; with a lie it confuses only its own user's presence.
   Visitor(Visits& visits, std::string user, std::string_view session, uint64_t connection);
   // The connection is lost: the session leaves its actors after their grace time, unless a later
-  // connection enters them.
+  // connection joins them.
   ~Visitor() noexcept(false);
   KJ_DISALLOW_COPY(Visitor);
 
   // Resolves when the user is present. Rejects with the error of OnJoin(), at a limit, if Leave()
   // comes first, or with OVERLOADED after 30 s. May be repeated, and the promise may be dropped.
-  kj::Promise<void> Enter(const ActorId& actor);
-  void Leave(const ActorId& actor);  // Does nothing unless this visitor has entered.
+  kj::Promise<void> Join(const ActorId& actor);
+  void Leave(const ActorId& actor);  // Does nothing unless this visitor has joined.
   void LeaveAll();                   // The client has closed its session.
 
  private:

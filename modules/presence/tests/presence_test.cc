@@ -20,7 +20,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-class HallActor final : public Hall::Actor, public Visited {
+class HallActor final : public Hall::Actor, public WithPresence {
   Task<void> OnJoin(std::string user) override {
     EXPECT_TRUE(PresentUsers(context()).contains(user));
     if (user == "eve") throw std::runtime_error("eve is banned");
@@ -89,9 +89,9 @@ class PresenceTest : public ClusterFixture {
     auto made = At(node).connections.try_emplace(session, At(node).visits, user, session, ++made_);
     return made.first->second;
   }
-  Visitor& Enter(const std::string& session, const std::string& node, const char* key = "hall") {
+  Visitor& Join(const std::string& session, const std::string& node, const char* key = "hall") {
     Visitor& visitor = Connect(session, node);
-    cluster_->Await(visitor.Enter(HallId(key)));
+    cluster_->Await(visitor.Join(HallId(key)));
     return visitor;
   }
   void Lose(const std::string& session, const std::string& node) {
@@ -107,18 +107,19 @@ class PresenceTest : public ClusterFixture {
   std::string Present() { return cluster_->Await(client_->Get<Hall>("hall").Present()); }
   std::map<ActorId, std::string> RowsOf(const char* key) {
     std::map<ActorId, std::string> rows;
-    cluster_->node(cluster_->PrimaryOf(HallId(key))).ForEachReplica([&](const ShardReplica& copy) {
-      copy.store().Scan(IdRange::RowsOf(HallId(key)),
-                        [&](const ActorId& id, const StoredActor& row) {
-                          return rows.emplace(id, *row.state).second;
-                        });
-    });
+    cluster_->node(cluster_->PrimaryOf(HallId(key)))
+        .ForEachReplica([&](const ShardReplica& replica) {
+          replica.store().Scan(IdRange::RowsOf(HallId(key)),
+                               [&](const ActorId& id, const StoredActor& row) {
+                                 return rows.emplace(id, *row.state).second;
+                               });
+        });
     return rows;
   }
   uint64_t Batches() {
     uint64_t sum = 0;
     cluster_->node("a").ForEachReplica(
-        [&](const ShardReplica& copy) { sum += copy.position().seq; });
+        [&](const ShardReplica& replica) { sum += replica.position().seq; });
     return sum;
   }
 
@@ -129,15 +130,15 @@ class PresenceTest : public ClusterFixture {
 };
 
 TEST_P(PresenceTest, AVisitThatChangesNoStateStoresNoActor) {
-  Enter("ann", near_, "empty").LeaveAll();
+  Join("ann", near_, "empty").LeaveAll();
   After(70);
   cluster_->node("a").ForEachReplica(
-      [](const ShardReplica& copy) { EXPECT_FALSE(copy.store().Has(HallId("empty"))); });
+      [](const ShardReplica& replica) { EXPECT_FALSE(replica.store().Has(HallId("empty"))); });
 }
 
 TEST_P(PresenceTest, AUserLeavesAtOnceWithTheLastTabAndNothingRemains) {
-  Visitor& first = Enter("ann", near_);
-  Visitor& second = Enter("ann/2", far_);
+  Visitor& first = Join("ann", near_);
+  Visitor& second = Join("ann/2", far_);
   first.LeaveAll();
   EXPECT_EQ(After(15), "+ann ");
   EXPECT_EQ(Present(), "ann");
@@ -149,17 +150,17 @@ TEST_P(PresenceTest, AUserLeavesAtOnceWithTheLastTabAndNothingRemains) {
 }
 
 TEST_P(PresenceTest, WhoVanishesLeavesAfterTheGraceUnlessBackInTime) {
-  for (const char* user : {"ann", "bob"}) Enter(user, near_);
+  for (const char* user : {"ann", "bob"}) Join(user, near_);
   for (const char* user : {"ann", "bob"}) Lose(user, near_);
   EXPECT_EQ(After(9), "+ann +bob ");
-  Enter("bob", far_);
+  Join("bob", far_);
   EXPECT_EQ(After(2), "+ann +bob -ann ");
 }
 
 TEST_P(PresenceTest, AnIdleActorNoticesTheEndOfItsUsersNode) {
   for (const bool own : {false, true}) {
     const std::string node = own ? cluster_->PrimaryOf(HallId()) : near_;
-    Enter("ann", node);
+    Join("ann", node);
     const std::string before = After(3);
     Kill(node);
     EXPECT_EQ(After(9), before);
@@ -171,17 +172,17 @@ TEST_P(PresenceTest, AnIdleActorNoticesTheEndOfItsUsersNode) {
 
 TEST_P(PresenceTest, AfterTheEndOfAllNodesOnlyThoseWhoReturnStay) {
   if (GetParam() % 2 != 0) GTEST_SKIP() << "with this seed, the hall is in memory only";
-  for (const char* user : {"ann", "bob"}) Enter(user, near_);
+  for (const char* user : {"ann", "bob"}) Join(user, near_);
   for (const char* node : {"a", "b", "c"}) Kill(node);
   cluster_->Run(absl::Seconds(30));
   for (const char* node : {"a", "b", "c"}) cluster_->Restart(node);
   ASSERT_TRUE(cluster_->AwaitStable());
-  Enter("bob", far_);
+  Join("bob", far_);
   EXPECT_EQ(After(12), "+ann +bob -ann ");
 }
 
-TEST_P(PresenceTest, ANodeThatReturnsFromAnExclusionBringsItsUsersBack) {
-  Enter("ann", near_);
+TEST_P(PresenceTest, ANodeThatReturnsFromBeingDownBringsItsUsersBack) {
+  Join("ann", near_);
   cluster_->Isolate(near_);
   After(4);
   cluster_->Heal();
@@ -193,19 +194,19 @@ TEST_P(PresenceTest, ANodeThatReturnsFromAnExclusionBringsItsUsersBack) {
 }
 
 TEST_P(PresenceTest, AnOldConnectionChangesNothing) {
-  Visitor& old = Enter("ann", near_);
-  Visitor& current = Enter("ann", far_);
+  Visitor& old = Join("ann", near_);
+  Visitor& current = Join("ann", far_);
   old.LeaveAll();
   EXPECT_EQ(After(12), "+ann ");
   current.LeaveAll();
   After(1);
-  EXPECT_THAT(ErrorOf(old.Enter(HallId())),
-              HasSubstr("a newer connection of this session has entered"));
+  EXPECT_THAT(ErrorOf(old.Join(HallId())),
+              HasSubstr("a newer connection of this session has joined"));
   EXPECT_EQ(After(1), "+ann -ann ");
 }
 
 TEST_P(PresenceTest, RestoredUsersLeave) {
-  Visitor& ann = Enter("ann", near_);
+  Visitor& ann = Join("ann", near_);
   ExportedActors backup;
   backup.TakeFrom(*cluster_, *client_);
   ann.LeaveAll();
@@ -231,7 +232,7 @@ TEST_P(PresenceTest, AClockThatIsSetBackKeepsNobody) {
   near_ = home_ == "a" ? "b" : "a";
   cluster_->world().SetWallClock(home_, absl::Hours(5));
   After(70);
-  Enter("ann", near_);
+  Join("ann", near_);
   Lose("ann", near_);
   After(1);
   Kill(home_);
@@ -240,31 +241,31 @@ TEST_P(PresenceTest, AClockThatIsSetBackKeepsNobody) {
 
 TEST_P(PresenceTest, ARefusalIsNoFailureOfTheActor) {
   Visitor& eve = Connect("eve", near_);
-  for (int i = 0; i < 20; ++i) EXPECT_THAT(ErrorOf(eve.Enter(HallId())), HasSubstr("is banned"));
+  for (int i = 0; i < 20; ++i) EXPECT_THAT(ErrorOf(eve.Join(HallId())), HasSubstr("is banned"));
   EXPECT_THAT(
-      ErrorOf(eve.Enter({capnp::typeId<Counter>(), "x"})),
-      HasSubstr("users cannot enter this actor: derive its class from troupe::Visited, too"));
-  Enter("ann", near_);
+      ErrorOf(eve.Join({capnp::typeId<Counter>(), "x"})),
+      HasSubstr("users cannot join this actor: derive its class from troupe::WithPresence, too"));
+  Join("ann", near_);
   EXPECT_EQ(Present(), "ann");
   EXPECT_EQ(After(12), "+ann ");
 }
 
 TEST_P(PresenceTest, AJoinThatThrowsAfterAnEffectIsRefused) {
-  EXPECT_THAT(ErrorOf(Connect("mallory", near_).Enter(HallId())), HasSubstr("is banned"));
+  EXPECT_THAT(ErrorOf(Connect("mallory", near_).Join(HallId())), HasSubstr("is banned"));
   EXPECT_EQ(After(12), "+mallory ");
   EXPECT_EQ(Present(), "");
   EXPECT_EQ(Logged(Letter::Kind::kDead), 0u);
 }
 
-TEST_P(PresenceTest, EnteringAlwaysEnds) {
+TEST_P(PresenceTest, JoiningAlwaysEnds) {
   After(1);
   Visitor& ann = Connect("ann", near_);
-  auto entered = ann.Enter(HallId());
+  auto joining = ann.Join(HallId());
   ann.LeaveAll();
-  EXPECT_THAT(ErrorOf(kj::mv(entered)),
+  EXPECT_THAT(ErrorOf(kj::mv(joining)),
               HasSubstr("the socket has left Hall/hall before it was let in"));
   cluster_->Isolate(near_);
-  EXPECT_THAT(ErrorOf(ann.Enter(HallId())), HasSubstr("has not let the user in after 30 s"));
+  EXPECT_THAT(ErrorOf(ann.Join(HallId())), HasSubstr("has not let the user in after 30 s"));
 }
 
 TEST_P(PresenceTest, AClientCannotReport) {
@@ -275,29 +276,29 @@ TEST_P(PresenceTest, AClientCannotReport) {
 }
 
 TEST_P(PresenceTest, SocketsAndUsersHaveLimits) {
-  for (int i = 0; i < 16; ++i) Enter(absl::StrCat("ann/", i), near_);
-  EXPECT_THAT(ErrorOf(Connect("ann", near_).Enter(HallId())),
+  for (int i = 0; i < 16; ++i) Join(absl::StrCat("ann/", i), near_);
+  EXPECT_THAT(ErrorOf(Connect("ann", near_).Join(HallId())),
               HasSubstr("sockets already: close one first"));
   Lose("ann/0", near_);
-  Enter("ann", near_);
+  Join("ann", near_);
 
   for (int socket = 0; socket < 32; ++socket) {
     Visitor& bob = Connect(absl::StrCat("bob/", socket), far_);
-    for (int i = 0; i < 64; ++i) (void)bob.Enter(HallId(absl::StrCat(socket % 2, "-", i)));
+    for (int i = 0; i < 64; ++i) (void)bob.Join(HallId(absl::StrCat(socket % 2, "-", i)));
   }
-  EXPECT_THAT(ErrorOf(At(far_).connections.at("bob/0").Enter(HallId())),
+  EXPECT_THAT(ErrorOf(At(far_).connections.at("bob/0").Join(HallId())),
               HasSubstr("a socket may be in at most 64 actors: leave one first"));
-  EXPECT_THAT(ErrorOf(Connect("bob", far_).Enter(HallId())),
-              HasSubstr("the sockets of this user or node are in too many actors; enter later"));
+  EXPECT_THAT(ErrorOf(Connect("bob", far_).Join(HallId())),
+              HasSubstr("the sockets of this user or node are in too many actors; join later"));
 }
 
 TEST_P(PresenceTest, ACrowdWritesNothingWhileIdleAndLittleForAChange) {
-  kj::Vector<kj::Promise<void>> entered;
-  for (int i = 0; i < 3000; ++i) entered.add(Connect(absl::StrCat(i), near_).Enter(HallId("big")));
-  cluster_->Await(kj::joinPromises(entered.releaseAsArray()));
+  kj::Vector<kj::Promise<void>> joining;
+  for (int i = 0; i < 3000; ++i) joining.add(Connect(absl::StrCat(i), near_).Join(HallId("big")));
+  cluster_->Await(kj::joinPromises(joining.releaseAsArray()));
   auto before = RowsOf("big");
   ASSERT_EQ(before.size(), 3001u);
-  Enter("ann", far_, "big");
+  Join("ann", far_, "big");
   size_t written = 0;
   for (const auto& [id, row] : RowsOf("big")) written += before[id] == row ? 0 : row.size();
   EXPECT_LT(written, 400u);
@@ -319,9 +320,9 @@ TEST_P(PresenceTest, JoinsAndLeavesAlternateThroughKills) {
     std::string node;
     while (!cluster_->has(node) || ports_[node].expired()) node = cluster_->names()[random() % 3];
     if (cluster_->has(node_of[session])) Lose(session, node_of[session]);
-    (void)Connect(session, node_of[session] = node).Enter(HallId());
+    (void)Connect(session, node_of[session] = node).Join(HallId());
   };
-  Enter("steady", node_of["steady"] = near_);
+  Join("steady", node_of["steady"] = near_);
   for (int round = 0; round < 12; ++round) {
     const std::string victim = cluster_->names()[random() % 3];
     for (int step = 0; step < 30; ++step) {
@@ -362,14 +363,14 @@ struct FullPresenceTest : PresenceTest {
   FullPresenceTest() { users_max_ = 2; }
 };
 
-TEST_P(FullPresenceTest, OnlyKnownUsersEnterUntilASeatIsForgotten) {
-  Enter("ann", near_);
-  Enter("bob", near_).LeaveAll();
-  EXPECT_THAT(ErrorOf(Connect("cat", far_).Enter(HallId())),
-              HasSubstr("has had 2 users in the last minute; enter it later"));
-  Enter("ann/2", far_);
+TEST_P(FullPresenceTest, OnlyKnownUsersJoinUntilASeatIsForgotten) {
+  Join("ann", near_);
+  Join("bob", near_).LeaveAll();
+  EXPECT_THAT(ErrorOf(Connect("cat", far_).Join(HallId())),
+              HasSubstr("has had 2 users in the last minute; join it later"));
+  Join("ann/2", far_);
   After(65);
-  Enter("cat", far_);
+  Join("cat", far_);
   EXPECT_EQ(Present(), "ann cat");
 }
 

@@ -10,7 +10,7 @@
 
 namespace troupe {
 
-// Returns for whom a request counts. A visitor has no name.
+// Returns for whom a request counts. An anonymous user has no name.
 inline std::string PayerOf(const std::string& user, const std::string& address) {
   return user.empty() ? "at " + address : "of " + user;
 }

@@ -1,8 +1,8 @@
 // PublicLimits: counts the requests and connections of each user and each address, for a whole
 // node.
 //
-// Thread-safe. An address is a result of CountedPart(). An empty user (a visitor who has not logged
-// in) or address (a proxy) has no limit of its own.
+// Thread-safe. An address is a result of CountedPart(). An empty user (an anonymous one, who has
+// not logged in) or address (a proxy) has no limit of its own.
 #pragma once
 
 #include <array>

@@ -15,7 +15,7 @@ namespace {
 
 // The control loop also gossips, so a flood of connections must leave it time.
 constexpr size_t kAcceptsPerMillisecond = 32;
-constexpr auto kPublicDrainLimit = 5 * kj::SECONDS;  // A client repeats a longer call elsewhere.
+constexpr auto kPublicDrainLimit = 5 * kj::SECONDS;  // A client retries a longer call elsewhere.
 constexpr size_t kPublicConnectionBytes = 24 << 10;  // Twice as many with TLS.
 
 // A node that drains keeps its sockets: if they all moved while its shards do, both would crawl.

@@ -88,7 +88,7 @@ void PublicPort::AddSettings(std::vector<SettingInfo>& table, SettingSources&) c
         "The public port's certificate with its chain. Read again when it changes."},
        {"public-key", kText, "FILE", options_.key, "a PEM file", "The key of that certificate."},
        {"public-plain", kSwitch, "", options_.plain ? "true" : "false", "true or false",
-        "Lets other computers reach the public port without TLS, because a proxy encrypts.",
+        "Lets other machines reach the public port without TLS, because a proxy encrypts.",
         IsSwitch},
        {"public-proxies", kList, "NETWORK,...", "", "an address, or a network such as 10.0.0.0/8",
         "The proxies whose header X-Forwarded-For is believed.", Proxies::IsNetwork},

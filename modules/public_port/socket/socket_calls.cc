@@ -119,8 +119,8 @@ std::optional<HttpReply> SocketCalls::WhyOutOfOrder(const SocketMessage& message
         400,
         absl::StrCat("expected a call of a session to have the member oldest, and an id above ",
                      sequence_));
-  if (!self_.resumable && message.repeated)
-    return Problem(400, "expected a session in the hello, because a call is repeated");
+  if (!self_.resumable && message.retried)
+    return Problem(400, "expected a session in the hello, because a call is retried");
   sequence_ = self_.resumable ? message.id : sequence_ + 1;
   return std::nullopt;
 }
@@ -162,11 +162,11 @@ void SocketCalls::Send(const SocketMessage& message, uint64_t sequence, HttpCall
                  type = message.type](Payload&& results) {
     if (!line.closed) self_.Answer(id, ResultsOf(type, method, std::move(results)));
   };
-  auto fail = [this, &line = *line_, &method, id = message.id, repeated = message.repeated,
+  auto fail = [this, &line = *line_, &method, id = message.id, retried = message.retried,
                late = now + limit * 0.9](kj::Exception&& e) {
     if (line.closed) return;
     const HttpReply problem = ProblemOfCall(worker_.calls, method, e, worker_.self.Now() > late);
-    const bool is_known = !repeated || IsFromCallee(e) || ErrorCodeOf(e) == ErrorCode::kResultGone;
+    const bool is_known = !retried || IsFromCallee(e) || ErrorCodeOf(e) == ErrorCode::kResultGone;
     self_.Refuse(id, is_known ? problem : MayHaveRun(problem));
   };
   auto sent = line_->caller.Call(std::move(header), std::move(call.params), now + limit);
@@ -180,7 +180,7 @@ void SocketCalls::Number(const SocketMessage& message, uint64_t sequence,
          .relay = self_.connection,
          .sequence = sequence,
          .first_open = self_.resumable ? message.oldest : sequence,
-         .may_have_run = message.repeated},
+         .may_have_run = message.retried},
         header);
 }
 

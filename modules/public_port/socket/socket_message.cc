@@ -68,7 +68,7 @@ class SocketMessageReader {
   SocketMessage Read() && {
     Parse();
     out_.id = Count("id", kSocketIdMax);
-    out_.repeated = Flag("repeated");
+    out_.retried = Flag("retried");
     ReadForm();
     ReadHello();
     ReadCall();

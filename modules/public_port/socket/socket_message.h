@@ -24,7 +24,7 @@ enum class SocketRequest : uint8_t {
   kPublish,
   kSubscribe,
   kUnsubscribe,
-  kEnter,
+  kJoin,
   kLeave
 };
 
@@ -35,7 +35,7 @@ struct SocketRequestForm {
   const char* path = "";
 };
 inline constexpr char kMembersOfSocketCalls[] =
-    "id path params timeout idempotencyKey failFast oldest repeated";
+    "id path params timeout idempotencyKey failFast oldest retried";
 inline constexpr SocketRequestForm kSocketRequests[] = {
     {SocketRequest::kHello, "hello", "token session connection"},
     {SocketRequest::kToken, "token", "token"},
@@ -45,14 +45,14 @@ inline constexpr SocketRequestForm kSocketRequests[] = {
     {SocketRequest::kPublish, "publish", kMembersOfSocketCalls, "/topics/TYPE/NAME/METHOD"},
     {SocketRequest::kSubscribe, "subscribe", "id path after", "/topics/TYPE/NAME"},
     {SocketRequest::kUnsubscribe, "unsubscribe", "id"},
-    {SocketRequest::kEnter, "enter", "id path", "/actors/TYPE/KEY"},
+    {SocketRequest::kJoin, "join", "id path", "/actors/TYPE/KEY"},
     {SocketRequest::kLeave, "leave", "id"},
 };
 
 struct SocketMessage {
   static SocketMessage Read(std::string_view json);
 
-  // Says what was expected. If it is set, only `id` and `repeated` count, as far as they were read.
+  // Says what was expected. If it is set, only `id` and `retried` count, as far as they were read.
   std::string mistake;
   SocketRequest type = SocketRequest::kPing;
   uint64_t id = 0;                // 0 if there is none.
@@ -67,7 +67,7 @@ struct SocketMessage {
   std::string idempotency_key;
   bool fail_fast = false;
   uint64_t oldest = 0;
-  bool repeated = false;
+  bool retried = false;
 
   TopicPlace after;
 };

@@ -24,7 +24,7 @@ void SocketSelf::Refuse(uint64_t id, HttpReply problem) {
 }
 
 void SocketSelf::Refuse(const SocketMessage& request, HttpReply problem) {
-  Refuse(request.id, request.repeated ? MayHaveRun(problem) : std::move(problem));
+  Refuse(request.id, request.retried ? MayHaveRun(problem) : std::move(problem));
 }
 
 bool SocketSelf::CloseIfExpired() {
@@ -42,7 +42,7 @@ std::string SocketSelf::Payer() const { return PayerOf(user->name, address); }
 HttpReply MayHaveRun(const HttpReply& problem) {
   return Problem(
       503,
-      absl::StrCat("the call may have run on an earlier connection; its repeat got status ",
+      absl::StrCat("the call may have run on an earlier connection; its retry got status ",
                    problem.status),
       "disconnected");
 }

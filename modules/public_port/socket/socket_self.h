@@ -16,11 +16,11 @@ struct SocketSelf {
   void Answer(uint64_t id, std::string_view results);
   // Without an id, the problem ends the connection.
   void Refuse(uint64_t id, HttpReply problem);
-  // Likewise, but does not deny that a `repeated` call has run (README.md S5).
+  // Likewise, but does not deny that a `retried` call has run (README.md S5).
   void Refuse(const SocketMessage& request, HttpReply problem);
   bool CloseIfExpired();
   void ChargeBytes(size_t bytes);
-  std::string Payer() const;  // Whose limits count: the user, or the address of a visitor.
+  std::string Payer() const;  // Whose limits count: the user, or the address of an anonymous user.
   std::string_view name() const { return user ? std::string_view(user->name) : ""; }
 
   PublicWorker& worker;
@@ -33,7 +33,7 @@ struct SocketSelf {
   bool resumable = false;  // The client has named the session.
 };
 
-// Returns what to say of a repeated call in place of a `problem` that its method has not caused.
+// Returns what to say of a retried call in place of a `problem` that its method has not caused.
 HttpReply MayHaveRun(const HttpReply& problem);
 
 }  // namespace troupe

@@ -9,7 +9,7 @@
 namespace troupe {
 namespace {
 
-// A node that was excluded only because it stood still is back within so many looks.
+// A node that was marked down only because it was paused is back within so many looks.
 constexpr int kUnreadyLooksMax = 4;
 constexpr auto kLookAtNodeEvery = 150 * kj::MILLISECONDS;
 constexpr size_t kSentAwayAtOnce = 64;

@@ -79,7 +79,7 @@ Task<void> SocketTalk::Do(SocketMessage& message) {
     case SocketRequest::kPublish:
       return Call(message);
     case SocketRequest::kSubscribe:
-    case SocketRequest::kEnter:
+    case SocketRequest::kJoin:
       return standing_.Add(message);
     case SocketRequest::kUnsubscribe:
     case SocketRequest::kLeave:
@@ -131,7 +131,7 @@ Task<void> SocketTalk::Renew(const SocketMessage& message) {
 
 void SocketTalk::Welcome(SharedUser user) {
   Json welcome = Json::Object({{"type", "welcome"}});
-  if (!user->is_visitor()) welcome.Add({{"user", user->name}});
+  if (!user->is_anonymous()) welcome.Add({{"user", user->name}});
   const absl::Duration left = user->expires - ClusterClock::Of(worker_.host).Now();
   if (left != absl::InfiniteDuration()) welcome.Add({{"expires", absl::ToDoubleSeconds(left)}});
   welcome.Add({{"calls", SocketCalls::kOpenMax}, {"bytes", worker_.options.limits.body_bytes}});

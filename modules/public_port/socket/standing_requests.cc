@@ -36,9 +36,9 @@ Task<void> StandingRequests::Add(const SocketMessage& message) {
   const auto type = worker_.users.TypeNamed(message.path[1]);
   if (!type) co_return self_.Refuse(id, NotPublic());
   const bool reads = message.type == SocketRequest::kSubscribe;
-  const Wish wish{reads ? Verb::kRead : Verb::kAttend, *type, message.path[2]};
+  const Wish wish{reads ? Verb::kRead : Verb::kJoin, *type, message.path[2]};
   auto judged = worker_.users.Judge(self_.user, wish, Payload());
-  if (judged && self_.user->is_visitor()) {  // An entry would give its socket the right to stay.
+  if (judged && self_.user->is_anonymous()) {  // An entry would give its socket the right to stay.
     auto verdict = co_await Settled(*judged);
     if (!verdict.ok()) co_return self_.Refuse(id, RefusalByRules(verdict.exception()));
     judged.reset();
@@ -60,7 +60,7 @@ void StandingRequests::Begin(Entry& entry, JsonCalls::SharedSchema schema, Topic
   if (entry.ended) return;
   Guard(entry);
   const bool reads = entry.wish.verb == Verb::kRead;
-  const auto begin = [&] { reads ? Subscribe(entry, schema, from) : Enter(entry); };
+  const auto begin = [&] { reads ? Subscribe(entry, schema, from) : Join(entry); };
   KJ_IF_MAYBE (e, kj::runCatchingExceptions(kj::cp(begin))) {
     const bool full = e->getType() == kj::Exception::Type::OVERLOADED;
     Refuse(entry, full ? Problem(503, Words(*e), "overloaded") : Problem(400, Words(*e)));
@@ -70,29 +70,29 @@ void StandingRequests::Begin(Entry& entry, JsonCalls::SharedSchema schema, Topic
 std::optional<HttpReply> StandingRequests::WhyNotAdded(const Wish& wish) const {
   if (entries_.size() >= kStandingRequestsMax)
     return Problem(400, absl::StrCat("expected at most ", kStandingRequestsMax,
-                                     " subscriptions and stays on one socket"));
+                                     " subscriptions and presences on one socket"));
   if (wish.key.size() > kKeyBytesMax)
     return Problem(400,
                    absl::StrCat("member path: expected a key of at most ", kKeyBytesMax, " bytes"));
-  // Many visitors may share an address, so each socket gets one.
+  // Many anonymous users may share an address, so each socket gets one.
   if (!entries_.empty() && !HasShareOfWorker(wish.verb))
     return Problem(429,
-                   "this user or address has too many subscriptions and stays; try again later",
+                   "this user or address has too many subscriptions and presences; try again later",
                    "overloaded");
   if (wish.verb == Verb::kRead) return std::nullopt;
-  if (self_.user->is_visitor())
-    return Problem(401, "expected a token, because only users can enter");
+  if (self_.user->is_anonymous())
+    return Problem(401, "expected a token, because only users can join");
   for (const auto& [id, entry] : entries_) {
     const Wish& other = entry->wish;
     if (other.verb == wish.verb && other.type == wish.type && other.key == wish.key)
-      return Problem(400, "member path: expected an actor that this socket has not entered");
+      return Problem(400, "member path: expected an actor that this socket has not joined");
   }
   return std::nullopt;
 }
 
 bool StandingRequests::HasShareOfWorker(Verb verb) const {
   const size_t own = of_payers_.Of(self_.Payer());
-  const size_t room = worker_.self.memory.budget().QuotaBytes() / kStandingRequestBytes;
+  const size_t room = worker_.self.memory.budget().AnswerQuotaBytes() / kStandingRequestBytes;
   if (own < kFewStandingRequests) return of_payers_.total() < room;
   const size_t feeds = verb == Verb::kRead ? worker_.topics.feeds().counts().feeds : 0;
   return of_payers_.total() < room / 2 && feeds < TopicFeeds::kFeedsMax / 2 &&
@@ -105,18 +105,18 @@ void StandingRequests::Subscribe(Entry& entry, JsonCalls::SharedSchema language,
   MarkDue(entry.id);
 }
 
-void StandingRequests::Enter(Entry& entry) {
+void StandingRequests::Join(Entry& entry) {
   if (!visitor_) visitor_.emplace(visits_, self_.user->name, self_.session, self_.connection);
-  entry.entering = visitor_->Enter({entry.wish.type, UserKey(entry.wish.key)})
-                       .then([this, &entry] {
-                         if (!entry.ended) self_.Answer(entry.id, "{}");
-                       })
-                       .eagerlyEvaluate([this, &entry](kj::Exception&& e) {
-                         HttpReply problem = ProblemOf(e, false);
-                         if (internal::FindValue(e) || ErrorCodeOf(e) == presence::kSeatRefused)
-                           problem.cause = nullptr;  // Its words are for the user.
-                         Refuse(entry, std::move(problem));
-                       });
+  entry.joining = visitor_->Join({entry.wish.type, UserKey(entry.wish.key)})
+                      .then([this, &entry] {
+                        if (!entry.ended) self_.Answer(entry.id, "{}");
+                      })
+                      .eagerlyEvaluate([this, &entry](kj::Exception&& e) {
+                        HttpReply problem = ProblemOf(e, false);
+                        if (internal::FindValue(e) || ErrorCodeOf(e) == presence::kSeatRefused)
+                          problem.cause = nullptr;  // Its words are for the user.
+                        Refuse(entry, std::move(problem));
+                      });
 }
 
 void StandingRequests::Guard(Entry& entry) {
@@ -163,7 +163,7 @@ void StandingRequests::End(uint64_t id) {
   of_payers_.Remove(self_.Payer());
   entry.cursor = nullptr;
   std::erase(due_, id);
-  if (entry.wish.verb == Verb::kAttend && visitor_)
+  if (entry.wish.verb == Verb::kJoin && visitor_)
     visitor_->Leave({entry.wish.type, entry.wish.key});
   tasks_.add(kj::evalLater([] {}).attach(kj::mv(found.mapped())));  // Its promise may be running.
 }

@@ -1,5 +1,5 @@
-// StandingRequests: the subscriptions of one socket, and its stays at actors. Each lasts until the
-// client or the rules end it (README.md S7, S8).
+// StandingRequests: the subscriptions of one socket, and its presences at actors. Each lasts until
+// the client or the rules end it (README.md S7, S8).
 //
 // For one event loop only.
 #pragma once
@@ -23,7 +23,7 @@ class StandingRequests {
   ~StandingRequests() noexcept(false);
   KJ_DISALLOW_COPY(StandingRequests);
 
-  Task<void> Add(const SocketMessage& message);  // For kSubscribe and kEnter.
+  Task<void> Add(const SocketMessage& message);  // For kSubscribe and kJoin.
   void End(uint64_t id);                         // Ignores an unknown id.
   void LeaveAll();
   Task<void> JudgeAgain();  // After a new token.
@@ -38,14 +38,14 @@ class StandingRequests {
     int failed_checks = 0;  // In a row, for new tokens.
     std::unique_ptr<TopicCursor> cursor = nullptr;
     size_t pushed_bytes = 0;
-    kj::Promise<void> entering = nullptr, allowed = nullptr;
+    kj::Promise<void> joining = nullptr, allowed = nullptr;
   };
 
   std::optional<HttpReply> WhyNotAdded(const Wish& wish) const;
   bool HasShareOfWorker(Verb verb) const;
   void Begin(Entry& entry, JsonCalls::SharedSchema schema, TopicPlace from);
   void Subscribe(Entry& entry, JsonCalls::SharedSchema language, TopicPlace from);
-  void Enter(Entry& entry);
+  void Join(Entry& entry);
   void Guard(Entry& entry);
   Task<void> CheckOnce(uint64_t id);
   void Refuse(const Entry& entry, HttpReply problem);

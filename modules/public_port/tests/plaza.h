@@ -11,7 +11,7 @@
 
 namespace troupe {
 
-class StallActor final : public Stall::Actor, public Visited {
+class StallActor final : public Stall::Actor, public WithPresence {
   Task<void> OnJoin(std::string user) override { return Say("hall", user + " joins"); }
   Task<void> OnLeave(std::string user) override { return Say("hall", user + " leaves"); }
   Task<uint64_t> Add(uint64_t by) override { co_return state_.value += by; }

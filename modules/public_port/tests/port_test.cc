@@ -225,7 +225,7 @@ TEST_P(PublicPortTest, IdleStrangersCannotFillThePortOrPushUsersOut) {
   EXPECT_THAT(user.Ask(Call("ann", "add")), Is(200));
 }
 
-TEST_P(PublicPortTest, AVisitorNeedsAnIdempotencyKeyThatOthersCannotGuess) {
+TEST_P(PublicPortTest, AnAnonymousUserNeedsAnIdempotencyKeyThatOthersCannotGuess) {
   options_.users.anonymous = {"Stall.add/all"};
   Start();
   const auto add = [](const std::string& key) {

@@ -75,11 +75,11 @@ class PublicFixture : public ::testing::TestWithParam<uint64_t> {
         registry_);
     ASSERT_TRUE(cluster_->AwaitStable()) << cluster_->Describe();
   }
-  // `from` names the client's computer.
+  // `from` names the client's machine.
   PublicPeer Connect(const std::string& node = "a", const std::string& from = "phone",
                      const std::string& port = "8080") {
     auto& world = cluster_->world();
-    if (computers_.insert(from).second) world.AddMachine(from);
+    if (machines_.insert(from).second) world.AddMachine(from);
     Dialed dialed = cluster_->Await(world.machine(from).control().network().Dial(
         world.Ip(node) + ":" + port, absl::Seconds(5)));
     KJ_REQUIRE(dialed.outcome == DialOutcome::kConnected, dialed.detail);
@@ -105,7 +105,7 @@ class PublicFixture : public ::testing::TestWithParam<uint64_t> {
   std::map<std::string, std::vector<std::string>> roles_;
   Registry registry_;
   std::unique_ptr<sim::Cluster> cluster_;
-  std::set<std::string> computers_;
+  std::set<std::string> machines_;
 };
 
 }  // namespace troupe

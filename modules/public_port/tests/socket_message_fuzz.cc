@@ -9,7 +9,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (!message.mistake.empty()) return 0;
   if (message.type == kCall || message.type == kPublish)
     fuzz::Require(message.path.size() == 4 && message.id > 0, "a call is complete");
-  if (message.type == kSubscribe || message.type == kEnter)
+  if (message.type == kSubscribe || message.type == kJoin)
     fuzz::Require(message.path.size() == 3 && message.id > 0, "a standing request is complete");
   fuzz::Require(message.oldest <= message.id, "no call is older than the oldest");
   const std::string& params = message.params;

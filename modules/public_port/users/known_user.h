@@ -1,4 +1,4 @@
-// KnownUser: a user whose token has been checked, or a visitor. Immutable.
+// KnownUser: a user whose token has been checked, or an anonymous user. Immutable.
 #pragma once
 
 #include <memory>
@@ -13,7 +13,7 @@ struct KnownUser : User {
   CallMetadata metadata = {};                   // For each call of this user. Never empty.
   std::optional<size_t> signer = std::nullopt;  // The JwtKey::hash for a JWT.
 
-  bool is_visitor() const { return name.empty(); }
+  bool is_anonymous() const { return name.empty(); }
 };
 using SharedUser = std::shared_ptr<const KnownUser>;
 

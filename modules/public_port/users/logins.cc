@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/channels/visitor_group.h"
+#include "troupe/actors/channels/anonymous_group.h"
 #include "troupe/actors/who_calls.h"
 #include "troupe/public_port/users/jwt.h"
 #include "troupe/rpc/status.h"
@@ -44,10 +44,10 @@ SharedUser MakeKnown(KnownUser user, const std::vector<std::string>& passed_clai
   return std::make_shared<KnownUser>(std::move(user));
 }
 
-SharedUser VisitorAt(const std::string& address) {
-  const std::string group = std::to_string(std::hash<std::string>()(address) % kVisitorGroups);
+SharedUser AnonymousUserAt(const std::string& address) {
+  const std::string group = std::to_string(std::hash<std::string>()(address) % kAnonymousGroups);
   return std::make_shared<KnownUser>(
-      KnownUser{User(), MetadataOfUser("").With(kVisitorGroup, group)});
+      KnownUser{User(), MetadataOfUser("").With(kAnonymousGroup, group)});
 }
 
 }  // namespace
@@ -60,7 +60,7 @@ Logins::Logins(Host& host, NodeUsers& node, kj::Own<CallOrigin> origin)
     : host_(host), node_(node), origin_(kj::mv(origin)) {}
 
 kj::Promise<SharedUser> Logins::Identify(const std::string& token, const std::string& address) {
-  if (token.empty()) return VisitorAt(address);
+  if (token.empty()) return AnonymousUserAt(address);
   if (token.size() > kUserTokenBytesMax)
     return Refuse(absl::StrCat("it has more than ", kUserTokenBytesMax, " bytes"));
   Digest digest;

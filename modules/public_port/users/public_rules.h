@@ -1,4 +1,4 @@
-// PublicRules: what users and visitors may do at a public port.
+// PublicRules: what users, also anonymous ones, may do at a public port.
 //
 // Pure and immutable. Errors: InvalidArgument.
 #pragma once
@@ -8,8 +8,8 @@
 namespace troupe {
 
 struct PublicRules {
-  Rules of_users;  // Includes those of visitors.
-  Rules of_visitors;
+  Rules of_users;  // Includes those of anonymous users.
+  Rules of_anonymous;
 
   static absl::StatusOr<PublicRules> Of(std::vector<std::string> allow,
                                         const std::vector<std::string>& anonymous,

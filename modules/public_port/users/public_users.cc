@@ -98,12 +98,12 @@ bool PublicUsers::Offers(const Wish& wish) const {
 Rules::Verdict PublicUsers::VerdictOn(const KnownUser& user, const Wish& wish) const {
   if (WhyVoid(user) != nullptr || !IsPlainKey(wish.key) || wish.key.size() > kKeyBytesMax)
     return {};
-  const Rules& rules = user.is_visitor() ? rules_->of_visitors : rules_->of_users;
+  const Rules& rules = user.is_anonymous() ? rules_->of_anonymous : rules_->of_users;
   return rules.Judge(WishInRules(wish).request, {user.name, &user.claims});
 }
 
 kj::Exception PublicUsers::Refusal(const KnownUser& user, const Wish& wish) const {
-  constexpr const char* kDeeds[] = {"call", "read", "publish to", "attend", "pass a ref to"};
+  constexpr const char* kDeeds[] = {"call", "read", "publish to", "join", "pass a ref to"};
   if (const char* why = WhyVoid(user)) return BadToken(absl::StrCat("it ", why));
   if (wish.verb != Verb::kPass && !Offers(wish))
     return Unimplemented("the public port offers no such method or topic");
@@ -114,7 +114,7 @@ kj::Exception PublicUsers::Refusal(const KnownUser& user, const Wish& wish) cons
       absl::StrCat(kDeeds[static_cast<size_t>(wish.verb)], " ",
                    rule == rules.end() ? "an actor of this type" : target.ToString(rule->type_name),
                    wish.method ? " with " + NameInRules(*wish.method) : "");
-  if (user.is_visitor()) return Failed("a token is needed to " + deed, ErrorCode::kNeedsToken);
+  if (user.is_anonymous()) return Failed("a token is needed to " + deed, ErrorCode::kNeedsToken);
   return Failed(absl::StrCat("not allowed: user ", user.name, " may not ", deed),
                 ErrorCode::kNotAllowed);
 }

@@ -35,7 +35,7 @@ class PublicUsers {
   PublicUsers(Host& host, NodeUsers& node, kj::Own<CallOrigin> origin);
   ~PublicUsers() noexcept(false);
 
-  // An empty token gives a visitor. `address` pays for the check of a new token.
+  // An empty token gives an anonymous user. `address` pays for the check of a new token.
   kj::Promise<SharedUser> Identify(const std::string& token, const std::string& address);
   // Returns why the user's token counts no longer, such as "has expired", or null.
   const char* WhyVoid(const KnownUser& user) const;
@@ -51,7 +51,7 @@ class PublicUsers {
                                          const Payload& params = {});
   kj::Promise<void> Check(const SharedUser& user, const Wish& wish, const Payload& params = {});
 
-  // For reading and attending, after Check(). Never resolves. Rejects when the token is void, or
+  // For reading and presence, after Check(). Never resolves. Rejects when the token is void, or
   // when new rules or the asked actor forbid the wish.
   kj::Promise<void> WhileAllowed(SharedUser user, Wish wish);
   // Returns true if so many failures of Check(), the last with `refusal`, end such a wish.

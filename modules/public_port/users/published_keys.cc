@@ -52,7 +52,7 @@ Task<void> PublishedKeys::Follow() {
 
 Task<absl::Status> PublishedKeys::FetchOnce() {
   constexpr size_t kBytesMax = 256 << 10;  // The control loop parses them.
-  WebRequest request{.url = address_, .timeout = absl::Seconds(5), .repeats = false};
+  WebRequest request{.url = address_, .timeout = absl::Seconds(5), .may_retry = false};
   WebAnswer answer;
   try {
     for (int redirects = 0; redirects <= kKeysRedirectsMax && !request.url.empty(); ++redirects) {

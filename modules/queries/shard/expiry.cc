@@ -15,7 +15,8 @@ constexpr size_t kExpiredAtOnce = 64;  // Each takes some microseconds.
 
 }  // namespace
 
-Expiry::Expiry(WorkerSelf& self, ShardCopies& copies) : self_(self), copies_(copies) {
+Expiry::Expiry(WorkerSelf& self, LocalShards& local_shards)
+    : self_(self), local_shards_(local_shards) {
   for (const auto& [id, type] : self.registry.types()) {
     if (type.options.expire_after) next_walks_[id] = absl::InfinitePast();
   }
@@ -39,7 +40,7 @@ void Expiry::Tick(absl::Time now) {
     const auto step = [this, &type](LocalShard& shard, const ActorId& from) {
       return Step(type, shard, from);
     };
-    self_.tasks.add(kj::evalNow([&] { return WalkShards(self_.host.timer(), copies_, step); })
+    self_.tasks.add(kj::evalNow([&] { return WalkShards(self_.host.timer(), local_shards_, step); })
                         .then([&next, again] { next = again; },
                               [this, &next, again](kj::Exception&& e) {
                                 next = again;

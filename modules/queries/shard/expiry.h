@@ -7,14 +7,14 @@
 #include <map>
 #include <optional>
 
-#include "troupe/actors/worker/shard_copies.h"
+#include "troupe/actors/worker/local_shards.h"
 #include "troupe/actors/worker/worker_self.h"
 
 namespace troupe {
 
 class Expiry {
  public:
-  Expiry(WorkerSelf& self, ShardCopies& copies);
+  Expiry(WorkerSelf& self, LocalShards& local_shards);
 
   void Tick(absl::Time now);
 
@@ -24,7 +24,7 @@ class Expiry {
   std::optional<ActorId> Expire(const ActorType& type, LocalShard& shard, const IdRange& range);
 
   WorkerSelf& self_;
-  ShardCopies& copies_;
+  LocalShards& local_shards_;
   std::map<uint64_t, absl::Time> next_walks_;  // By type. Infinite while a walk runs.
 };
 

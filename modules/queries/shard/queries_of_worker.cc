@@ -11,7 +11,7 @@ namespace {
 class QueriesOfWorker final : public WorkerExtension {
  public:
   explicit QueriesOfWorker(const WorkerParts& worker)
-      : scans_(worker), expiry_(worker.self, worker.copies), top_(worker) {}
+      : scans_(worker), expiry_(worker.self, worker.local_shards), top_(worker) {}
 
  private:
   void OnShardCall(LocalShard& shard, kj::Own<InboundCall>& call) override {

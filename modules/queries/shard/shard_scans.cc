@@ -143,7 +143,7 @@ void ShardScans::RunSoon() {
 void ShardScans::Run(ShardId id, kj::Own<InboundCall> call) {
   if (call->deadline() <= self_.Now())
     return call->Finish(Overloaded("the query has waited for others until its deadline"));
-  LocalShard* const shard = copies_.Find(id);
+  LocalShard* const shard = local_shards_.Find(id);
   if (shard == nullptr || !shard->takes_calls() ||
       !shard->replica().Admit(CallKind::kReadOnly).ok())
     return call->Finish(Moved{self_.map_version(), absl::StrCat("shard ", id, " is moving")});

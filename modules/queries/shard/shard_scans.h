@@ -8,7 +8,7 @@
 #include <deque>
 #include <utility>
 
-#include "troupe/actors/worker/shard_copies.h"
+#include "troupe/actors/worker/local_shards.h"
 #include "troupe/actors/worker/worker_self.h"
 
 namespace troupe {
@@ -22,7 +22,7 @@ inline constexpr size_t kReadBytesAtOnce = 24 << 10;  // From the disk. About so
 class ShardScans {
  public:
   explicit ShardScans(const WorkerParts& worker)
-      : self_(worker.self), copies_(worker.copies), slice_(worker.slice) {}
+      : self_(worker.self), local_shards_(worker.local_shards), slice_(worker.slice) {}
 
   void Add(ShardId shard, kj::Own<InboundCall> call);
 
@@ -32,7 +32,7 @@ class ShardScans {
   void Run(ShardId shard, kj::Own<InboundCall> call);
 
   WorkerSelf& self_;
-  ShardCopies& copies_;
+  LocalShards& local_shards_;
   const TurnSlice& slice_;
   std::deque<std::pair<ShardId, kj::Own<InboundCall>>> waiting_;
   bool scheduled_ = false;

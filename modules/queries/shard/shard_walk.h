@@ -7,7 +7,7 @@
 #include <optional>
 #include <utility>
 
-#include "troupe/actors/worker/shard_copies.h"
+#include "troupe/actors/worker/local_shards.h"
 
 namespace troupe {
 
@@ -16,14 +16,14 @@ namespace troupe {
 using WalkStep =
     std::function<kj::Promise<std::optional<ActorId>>(LocalShard& shard, const ActorId& from)>;
 
-inline kj::Promise<void> WalkShards(kj::Timer& timer, ShardCopies& copies, WalkStep step,
+inline kj::Promise<void> WalkShards(kj::Timer& timer, LocalShards& local_shards, WalkStep step,
                                     ShardId id = 0, ActorId from = {}) {
-  const auto& all = copies.all();
+  const auto& all = local_shards.all();
   for (; id < all.size() && (all[id] == nullptr || !all[id]->runs_actors()); ++id) from = {};
   if (id >= all.size()) return kj::READY_NOW;
-  return step(*all[id], from).then([&timer, &copies, step, id](std::optional<ActorId> next) {
-    return timer.afterDelay(1 * kj::MILLISECONDS).then([&timer, &copies, step, id, next] {
-      return WalkShards(timer, copies, step, next ? id : id + 1, next.value_or(ActorId()));
+  return step(*all[id], from).then([&timer, &local_shards, step, id](std::optional<ActorId> next) {
+    return timer.afterDelay(1 * kj::MILLISECONDS).then([&timer, &local_shards, step, id, next] {
+      return WalkShards(timer, local_shards, step, next ? id : id + 1, next.value_or(ActorId()));
     });
   });
 }

@@ -74,7 +74,7 @@ void TopActors::Tick(absl::Time now) {
   if (now > asked_ + kTopWindow) return largest_.clear();  // They would grow old.
   next_walk_ = absl::InfiniteFuture();
   const auto step = [this](LocalShard& shard, const ActorId& from) { return Measure(shard, from); };
-  self_.tasks.add(WalkShards(self_.host.timer(), copies_, step).then([this, now] {
+  self_.tasks.add(WalkShards(self_.host.timer(), local_shards_, step).then([this, now] {
     largest_ = std::exchange(measured_, {});
     row_bytes_.clear();
     next_walk_ = now + std::max(kWalkPauseMin, 10 * (self_.Now() - now));

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "troupe/actors/worker/shard_copies.h"
+#include "troupe/actors/worker/local_shards.h"
 #include "troupe/actors/worker/top_entry.h"
 #include "troupe/actors/worker/worker_extension.h"
 
@@ -18,7 +18,7 @@ namespace troupe {
 class TopActors {
  public:
   explicit TopActors(const WorkerParts& worker)
-      : self_(worker.self), copies_(worker.copies), times_(worker.times) {}
+      : self_(worker.self), local_shards_(worker.local_shards), times_(worker.times) {}
 
   void OnTurn(const ActorId& actor) {
     if (--until_sample_ == 0) Sample(actor);
@@ -32,7 +32,7 @@ class TopActors {
   std::optional<ActorId> Measure(LocalShard& shard, const ActorId& from);
 
   WorkerSelf& self_;
-  ShardCopies& copies_;
+  LocalShards& local_shards_;
   absl::flat_hash_map<uint64_t, CallTimes>& times_;
 
   absl::Time window_began_ = self_.Now();

@@ -13,7 +13,7 @@
 
 namespace troupe {
 
-class DocketActor final : public Docket::Actor, public Reminded {
+class DocketActor final : public Docket::Actor, public WithReminders {
   Task<void> Place(int64_t total, uint32_t note_bytes) override {
     total_ = total;
     note_.assign(note_bytes, 'n');
@@ -94,7 +94,7 @@ class DocketFixture : public PurseFixture {
     return keys;
   }
   StatusReport Report() { return cluster_->Await(AskForStatus(*client_, absl::Seconds(1))); }
-  // Returns how many states, rows and books of all copies have these bytes, also in their names.
+  // Returns how many states, rows and books of all replicas have these bytes, also in their names.
   size_t Traces(const std::string& bytes) {
     size_t count = 0;
     for (const std::string& name : cluster_->names()) {

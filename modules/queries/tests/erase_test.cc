@@ -20,7 +20,7 @@ class EraseTest : public DocketFixture {
   }
 };
 
-TEST_P(EraseTest, RemovesStateRowsAndRemindersFromAllCopies) {
+TEST_P(EraseTest, RemovesStateRowsAndRemindersFromAllReplicas) {
   Begin();
   cluster_->Await(DocketAt("doomed").Fill(1000));
   cluster_->Await(DocketAt("doomed").Remind(5));

@@ -84,7 +84,7 @@ TEST_P(QueryTest, NeverShowsWhatAFailoverUndoes) {
   const std::string primary = cluster_->PrimaryOf(DocketId("x"));
   EXPECT_EQ(Count(), 0u);  // From now on, the primary has leases.
   for (const std::string& name : cluster_->names()) {
-    if (name != primary) cluster_->Cut(primary, name);
+    if (name != primary) cluster_->Partition(primary, name);
   }
   auto placed = DocketAt("x").WithDeadline(absl::Milliseconds(100)).Place(1, 0).AsPromise();
   cluster_->Run(absl::Milliseconds(20));

@@ -67,7 +67,7 @@ TEST_P(RepairTest, ListsAPausedRunWithItsReasonAndEffects) {
   EXPECT_EQ(Runs(kList, runs.entries[0].id).count, 1u);
 }
 
-TEST_P(RepairTest, ARetriedRunGoesOnOnlyIfItRepeatsItsEffects) {
+TEST_P(RepairTest, ARetriedRunGoesOnOnlyIfItHasTheSameEffects) {
   auto acting = PauseAnAct();
   EXPECT_EQ(Runs(kRetry).count, 1u);
   cluster_->Run(absl::Seconds(3));

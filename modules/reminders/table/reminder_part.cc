@@ -103,7 +103,7 @@ void ReminderPart::Set(std::string_view name, const ReminderOptions& options) {
 
 void ReminderPart::Wake(absl::Time now, std::optional<std::string_view> cut) {
   if (!cut) {
-    // The copies must have the corrected times before OnReminder() runs, because the due time is
+    // The replicas must have the corrected times before OnReminder() runs, because the due time is
     // part of the id of its turn.
     if (Change([&](ReminderTable& table) { return table.TurnBack(now, actor_.turn_number()); }))
       return actor_.Commit();
@@ -123,7 +123,7 @@ void ReminderPart::Wake(absl::Time now, std::optional<std::string_view> cut) {
                            {reinterpret_cast<const unsigned char*>(name.data()), name.size()}),
                  static_cast<uint64_t>(absl::ToUnixNanos(served_->since))};
   actor_.StartTurn({id, NoteOf(*served_), [due = served_->told](ActorBase& object) {
-                      return Reminded::Remind(object, due);
+                      return WithReminders::Remind(object, due);
                     }});
 }
 
@@ -142,10 +142,10 @@ bool CancelReminder(ActorContext& context, std::string_view name) {
   return ReminderPart::Of(context, "CancelReminder()").Cancel(name);
 }
 
-kj::Promise<void> Reminded::Remind(ActorBase& object, const DueReminder& reminder) {
-  if (auto* reminded = dynamic_cast<Reminded*>(&object)) return reminded->OnReminder(reminder);
+kj::Promise<void> WithReminders::Remind(ActorBase& object, const DueReminder& reminder) {
+  if (auto* reminded = dynamic_cast<WithReminders*>(&object)) return reminded->OnReminder(reminder);
   return Failed(absl::StrCat("the actor's class has no OnReminder() for its reminder \"",
-                             reminder.name, "\": derive it from troupe::Reminded, too"));
+                             reminder.name, "\": derive it from troupe::WithReminders, too"));
 }
 
 std::unique_ptr<ActorPart> Reminders::MakePart(ActorAccess& actor) const {

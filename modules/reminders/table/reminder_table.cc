@@ -25,8 +25,8 @@ bool WasAhead(const Reminder& reminder, absl::Time now) {
   return WakeTime{.reckoned = reminder.reckoned}.Due(now) == now;
 }
 
-// Rounds a time to whole nanoseconds. Times are sent and stored with this precision, so all copies
-// have the same table.
+// Rounds a time to whole nanoseconds. Times are sent and stored with this precision, so all
+// replicas have the same table.
 absl::Time ToNanos(absl::Time time) { return absl::FromUnixNanos(absl::ToUnixNanos(time)); }
 
 // Corrects a due time that was calculated while the clock was ahead. The reminder waits as long as

@@ -5,8 +5,8 @@
 // (run of a method) changes the table, the new table is replicated together with the other changes
 // of the turn. When OnReminder() has run, the reminder gets its next due time, which is replicated
 // together with the changes that OnReminder() has made (docs/protocol.md P6.13). Times are
-// wall-clock times in whole nanoseconds, so they mean the same on all copies, as far as the clocks
-// agree.
+// wall-clock times in whole nanoseconds, so they mean the same on all replicas, as far as the
+// clocks agree.
 #pragma once
 
 #include <cstddef>

@@ -34,7 +34,7 @@ class BoardActor final : public Board::Actor {
 
 // What a method does depends only on the player's state and the call's arguments. So a method that
 // runs again after a failover makes the same calls again.
-class PlayerActor final : public Player::Actor, public Reminded {
+class PlayerActor final : public Player::Actor, public WithReminders {
   // After a failover, OnActivate() runs first. Then the method that had begun on the old node runs
   // again.
   Task<void> OnActivate() override { co_return; }

@@ -87,7 +87,7 @@ TEST_P(LeagueTest, CallsThatBrokeNoRuleDoNotFailThroughKills) {
   EXPECT_EQ(WrongThroughKills(kNoMutations, 6), 0u);
 }
 
-TEST_P(LeagueTest, ATurnOfWhichTheCopiesDoNotKnowIsFoundOut) {
+TEST_P(LeagueTest, ATurnOfWhichTheReplicasDoNotKnowIsFoundOut) {
   REQUIRE_MUTATIONS();
   ReplicaMutations mutations;
   mutations.begun_outside_batch = true;
@@ -95,21 +95,21 @@ TEST_P(LeagueTest, ATurnOfWhichTheCopiesDoNotKnowIsFoundOut) {
 }
 
 // The caller dies together with the actor's node. So the next primary must run the method again
-// although the caller does not repeat the call.
+// although the caller does not retry the call.
 TEST_P(LeagueTest, ATurnThatHasBegunGoesOnThoughNobodyCallsAgain) {
   Start(kNoMutations);
   const ActorId ann{capnp::typeId<Player>(), "ann"};
-  // Returns true once all copies of the shard know that the method has begun. At that moment, the
+  // Returns true once all replicas of the shard know that the method has begun. At that moment, the
   // method's call to the board has not been sent yet.
   auto known = [&] {
-    size_t copies = 0;
+    size_t replicas = 0;
     for (const auto& name : cluster_->names()) {
       cluster_->node(name).ForEachReplica([&](const ShardReplica& replica) {
         const auto* stored = replica.store().Find(ann);
-        copies += stored != nullptr && BooksSummary::Of(stored->books).has_begun;
+        replicas += stored != nullptr && BooksSummary::Of(stored->books).has_begun;
       });
     }
-    return copies == cluster_->names().size();
+    return replicas == cluster_->names().size();
   };
   auto earned = cluster_->AddClient("other").Get<Player>("ann").Earn(5).AsPromise();
   ASSERT_TRUE(cluster_->RunUntil(known));
@@ -148,8 +148,8 @@ TEST_P(LeagueTest, OneActorIsCalledByManyMoreThanItRemembers) {
   EXPECT_EQ(Logged(Letter::Kind::kStep) + Logged(Letter::Kind::kAnswer), 0u);
 }
 
-// A player makes a one-way call to an actor whose shard has lost all its copies. This call must not
-// be refused. It waits until an operator decides what happens to the shard.
+// A player makes a one-way call to an actor whose shard has lost all its replicas. This call must
+// not be refused. It waits until an operator decides what happens to the shard.
 TEST_P(LeagueTest, WhatIsToldALostShardWaitsAndKeepsNoRecordsElsewhere) {
   auto options = Options();
   options.config = {.replicas = 1, .min_isr_setting = 1, .shards = 16};

@@ -6,7 +6,7 @@
 
 namespace troupe {
 
-class RemindedClerk final : public ClerkActor, public Reminded {
+class RemindedClerk final : public ClerkActor, public WithReminders {
  public:
   using ClerkActor::ClerkActor;
 

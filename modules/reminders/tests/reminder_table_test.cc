@@ -88,7 +88,7 @@ TEST(ReminderTable, MakesUpForNoMoreThanItsBound) {
   EXPECT_EQ(served + missed, 24u * 3600 + 1);
 }
 
-TEST(ReminderTable, DoesNotAdvanceOneThatItsTurnSetAnew) {
+TEST(ReminderTable, DoesNotAdvanceOneThatItsTurnSetAgain) {
   auto table = With(CatchUp::kOnce);
   const auto firing = table.Due(kStart);
   ASSERT_TRUE(table.Set({"bell", kStart + absl::Hours(1), kMinute, CatchUp::kOnce, 0, 8}).ok());
@@ -140,7 +140,7 @@ TEST(ReminderTable, RefusesWhatIsOverItsBounds) {
 
 // ---- Clocks that were ahead
 
-TEST(ReminderTable, ReckonsAnewWhatAClockThatWasAheadHasSet) {
+TEST(ReminderTable, ReckonsAgainWhatAClockThatWasAheadHasSet) {
   const absl::Time now = kStart, ahead = now + absl::Hours(2);
   struct Case {
     const char* what;
@@ -179,9 +179,9 @@ TEST(ReminderTable, ReckonsAnewWhatAClockThatWasAheadHasSet) {
   }
 }
 
-// Simulated clocks return fractions of a nanosecond. Messages to the other copies cannot contain
+// Simulated clocks return fractions of a nanosecond. Messages to the other replicas cannot contain
 // such fractions, so the table must not keep them.
-TEST(ReminderTable, ReckonsAnewInWholeNanoseconds) {
+TEST(ReminderTable, ReckonsAgainInWholeNanoseconds) {
   ReminderTable table;
   const absl::Time ahead = kStart + absl::Hours(2);
   ASSERT_TRUE(table.Set({"n", ahead, kMinute, CatchUp::kOnce, 0, 1, ahead - kMinute}).ok());

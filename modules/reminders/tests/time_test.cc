@@ -44,11 +44,11 @@ class TimeTest : public ClerkFixture {
   // Sets reminders that wake 24 Clerk actors each second, and kills each node twice. Between
   // reminders the actors are deactivated. Returns the number of errors: due times for which the
   // reminder did not run exactly once, actors whose calls to another actor did not take effect
-  // exactly once, and copies that differ.
+  // exactly once, and replicas that differ.
   uint64_t WrongThroughKills(const ReplicaMutations& mutations) {
     constexpr int kClerks = 24;
     // Each OnReminder() sleeps, and then calls a counter. Kills must interrupt both, because the
-    // copies know of a turn only from its first call on.
+    // replicas know of a turn only from its first call on.
     office_.reminders_take = absl::Milliseconds(100);
     office_.reminder_asks = 60;
     HostClerks({.idle_timeout = absl::Milliseconds(200)});
@@ -80,12 +80,12 @@ class TimeTest : public ClerkFixture {
       wrong += seen.missed;
       wrong += Get(key(i)) != seen.served.size();
     }
-    return wrong + CopiesThatDiffer();
+    return wrong + ReplicasThatDiffer();
   }
 
   // Compares the reminders of each actor across the nodes that store the same version of this
   // actor. Returns the number of mismatches.
-  uint64_t CopiesThatDiffer() {
+  uint64_t ReplicasThatDiffer() {
     std::map<std::pair<ActorId, Version>, std::string> first;
     uint64_t differ = 0, looked = 0;
     for (const auto& name : cluster_->names()) {
@@ -184,7 +184,7 @@ TEST_P(TimeTest, AReminderIsServedOnTimeAndOnce) {
   EXPECT_EQ(Get("x"), 1u);
 }
 
-TEST_P(TimeTest, AReminderCanBeTakenBackAndSetAnew) {
+TEST_P(TimeTest, AReminderCanBeTakenBackAndSetAgain) {
   HostClerks();
   Start({"a", "b", "c"});
   Remind("x", absl::Seconds(5), absl::Seconds(5));
@@ -301,7 +301,7 @@ TEST_P(TimeTest, AReminderWhoseNodeDiedInItsTurnIsToldTheSameOnTheNextNode) {
   cluster_->Kill(cluster_->PrimaryOf(ClerkId("k")));
   cluster_->Run(absl::Seconds(2));
   EXPECT_EQ(Get("k"), counted)
-      << "the reminder repeats its call with the same id, so the call must not count again";
+      << "the reminder makes its call again with the same id, so the call must not count again";
 }
 
 TEST_P(TimeTest, AClockThatIsWrongForAMomentServesNothingEarly) {
@@ -337,7 +337,7 @@ TEST_P(TimeTest, AClockThatWasAheadDoesNotSilenceReminders) {
   EXPECT_GE(Look("served").served.size(), before + 8);
   EXPECT_GE(Look("set").served.size(), set_before + 8);
   EXPECT_EQ(Get("served"), Look("served").served.size());
-  EXPECT_EQ(CopiesThatDiffer(), 0u);
+  EXPECT_EQ(ReplicasThatDiffer(), 0u);
 }
 
 TEST_P(TimeTest, ClocksThatAreApartServeNothingTwice) {
@@ -389,7 +389,7 @@ TEST_P(TimeTest, AReminderThatAlwaysFailsSuspendsAndIsServedOnceItIsResumed) {
   EXPECT_EQ(Look("x").served.size(), 1u);
 }
 
-TEST_P(TimeTest, AnErasedActorBeginsAnewAndLeavesNothing) {
+TEST_P(TimeTest, AnErasedActorBeginsAgainAndLeavesNothing) {
   HostClerks();
   Start({"a", "b", "c"});
   EXPECT_EQ(Add("x", 5), 5u);
@@ -429,7 +429,7 @@ TEST_P(TimeTest, AnErasedActorThatCallsOthersIsNotTakenForItsPast) {
 }
 
 // Its reminder lets another puppet count, and lasts a second.
-class BillerActor final : public PuppetActor, public Reminded {
+class BillerActor final : public PuppetActor, public WithReminders {
  public:
   BillerActor(PuppetStrings& strings, std::vector<std::string>& ended)
       : PuppetActor(strings), ended_(ended) {}

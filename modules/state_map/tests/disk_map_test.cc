@@ -121,7 +121,7 @@ class DiskMapTest : public ClusterFixture {
 TEST_P(DiskMapTest, KeepsOnlyItsIndexAndTheLastLeavesInMemory) {
   for (const auto& node : cluster_->names()) {
     size_t bytes = 0;
-    cluster_->node(node).ForEachReplica([&](auto& copy) { bytes += copy.store().bytes(); });
+    cluster_->node(node).ForEachReplica([&](auto& replica) { bytes += replica.store().bytes(); });
     EXPECT_LT(bytes, kKeys * kValueBytes / 20) << node;
   }
   cluster_->Kill(cluster_->PrimaryOf(id_));
@@ -242,7 +242,7 @@ TEST_P(DiskMapTest, IsInABackupAsItWasAtTheCut) {
   EXPECT_TRUE(Contents() == model_);
 }
 
-TEST_P(DiskMapTest, ReachesANewCopyWhileItIsCleared) {
+TEST_P(DiskMapTest, ReachesANewReplicaWhileItIsCleared) {
   for (const bool reopens : {false, true}) {
     if (reopens) Fill();
     const std::string primary = cluster_->PrimaryOf(id_), other = primary == "a" ? "b" : "a";

@@ -286,11 +286,11 @@ TEST_P(StateMapTest, RefusesChangesOnlyWhileTooManyPagesWaitForABatch) {
     calls.push_back(Ref().Change(step).AsPromise().eagerlyEvaluate(nullptr));
   }
   for (auto& call : calls) error += ClusterFixture::ErrorOf(call.ignoreResult());
-  EXPECT_THAT(error, HasSubstr("still wait for the copies"));
+  EXPECT_THAT(error, HasSubstr("still wait for the replicas"));
   EXPECT_EQ(ErrorOfChange([](DepotActor& depot) { depot.goods.Put(-1, "v"); }), "no error");
 }
 
-TEST_P(StateMapTest, LargerThanAFrameReachesNewCopies) {
+TEST_P(StateMapTest, LargerThanAFrameReachesNewReplicas) {
   for (int64_t key = 0; key < 2000; key += 500) Fill(key, key + 500, 10'000);
   // Restarts each node in turn. The node loses its replica and gets a snapshot from another node.
   // So in the end, every replica has been rebuilt from a snapshot.
@@ -305,14 +305,14 @@ TEST_P(StateMapTest, LargerThanAFrameReachesNewCopies) {
 }
 
 TEST_P(StateMapTest, AChangeReplicatesNoMoreInALargeMapThanInASmallOne) {
-  const std::string backup = cluster_->PrimaryOf(depot_id_) == "a" ? "b" : "a";
+  const std::string follower = cluster_->PrimaryOf(depot_id_) == "a" ? "b" : "a";
   int64_t size = 0;
   for (const int64_t larger : {1000, 50'000}) {
     Fill(std::exchange(size, larger), larger, 16);
-    const auto before = PagesOn(backup);
+    const auto before = PagesOn(follower);
     Change([](DepotActor& depot) { depot.goods.Put(500, std::string(16, depot.rounds++)); });
     size_t bytes = 0;
-    for (const auto& [id, page] : PagesOn(backup)) {
+    for (const auto& [id, page] : PagesOn(follower)) {
       if (!before.contains(id) || before.at(id) != page) bytes += page.second;
     }
     EXPECT_THAT(bytes, ::testing::AllOf(::testing::Gt(0u), ::testing::Le(4200u))) << size;
@@ -329,7 +329,7 @@ TEST_P(StateMapTest, IsInABackupAndIsRestoredIntoOtherShards) {
   // restored entries all the same.
   const uint64_t empty = Digest();
   backup.PutInto(*cluster_, *client_);
-  backup.PutInto(*cluster_, *client_);  // A repeated restore is no error.
+  backup.PutInto(*cluster_, *client_);  // A retried restore is no error.
   EXPECT_NE(Digest(), empty);
   KillPrimary();
   EXPECT_EQ(Digest(), DigestOfDepot(model_));

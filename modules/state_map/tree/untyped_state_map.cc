@@ -101,10 +101,10 @@ Rows UntypedStateMap::PagesToChange() {
                      "calls")));
   }
   if (room == Rows::Room::kTooManyWait) {
-    kj::throwFatalException(Overloaded(
-        absl::StrCat(Describe(), kWaitingRowBytesMax >> 20,
-                     " MiB of earlier changes of the actor's maps still wait for the copies; call "
-                     "again later")));
+    kj::throwFatalException(Overloaded(absl::StrCat(
+        Describe(), kWaitingRowBytesMax >> 20,
+        " MiB of earlier changes of the actor's maps still wait for the replicas; call "
+        "again later")));
   }
   return pages;
 }
@@ -156,7 +156,7 @@ void UntypedStateMap::Clear() {
 
 // ---- DiskMap
 
-// Repeats `operation` until it has all its leaves. It finds out before it changes anything.
+// Retries `operation` until it has all its leaves. It finds out before it changes anything.
 template <typename Operation>
 Task<void> UntypedStateMap::FetchFor(Operation operation) const {
   for (std::vector<Row> fetched;;) {

@@ -76,13 +76,13 @@ std::string ExplainChance(const Difference& difference) {
       "Take time and chance from context().Now() and context().Random(). Also look for a static or "
       "uninitialized variable, or the order of a hash table.";
   if (difference.one.by.work == Doer::Work::kTest) {
-    advice = "Keep what the test changes in play.model(), and choose by play.Number().";
+    advice = "Keep what the test changes in scenario.model(), and choose by scenario.Number().";
   } else if (difference.one.kind != Deed::Kind::kCalls &&
              difference.other.kind != Deed::Kind::kCalls) {
     what += ", in its outcome";  // So that allowing this does not allow awaited calls to differ.
     absl::StrAppend(&advice,
                     "\nThis is safe in production, unless an awaited call or effect of the same "
-                    "turn depends on it. To accept it:\n  finder.Allow(\"",
+                    "turn depends on it. To accept it:\n  fuzzer.Allow(\"",
                     absl::CEscape(what), "\");");
   }
   return absl::StrCat(what, ":", Contrast(difference, "in one run", "in another"), "\n", advice);

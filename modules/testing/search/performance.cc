@@ -28,7 +28,7 @@ std::string WithAdviceForTests(const std::string& what) {
       what,
       {{"run the earlier code, or use Patched()",
         "read clocks, random numbers and state only in flow.Step(), and use only what it returns"},
-       {"start the nodes that had copies, or see `troupe recover`",
+       {"start the nodes that had replicas, or see `troupe recover`",
         "$Troupe.memoryOnly actors do not survive .power_cuts"}});
 }
 
@@ -40,7 +40,7 @@ HarnessOptions OptionsOf(const Plan& plan) {
 
 }  // namespace
 
-class Performance::Player final : public Play {
+class Performance::Player final : public Scenario {
  public:
   Player(Performance& run, std::string name, Client& client)
       : doer(std::make_shared<Doer>(Doer{name})),
@@ -119,7 +119,7 @@ Performance::Performance(const Script& script, const Plan& plan, Manner manner, 
          absl::StrCat(
              "a condition does not hold: ", why,
              probe_.has_unknown
-                 ? "\nA call got no answer, and may have taken effect. A Tally allows for that; "
+                 ? "\nA call got no answer, and may have taken effect. Bounds allow for that; "
                    "{.timeouts = false} avoids it."
                  : ""));
   });
@@ -261,7 +261,7 @@ void Performance::RunAlone(const std::vector<Script::Code>& codes, const char* p
 WebAnswer Performance::AnswerRequest(const WebRequest& request) {
   const std::string key(FindHeader(request.headers, "Idempotency-Key"));
   const std::string text =
-      absl::StrCat("gets ", request.url, " ", request.body, " with the key ", key);
+      absl::StrCat("gets ", request.url, " ", request.body, " with the idempotency key ", key);
   Doer by = std::exchange(probe_.fetcher, std::nullopt)
                 .value_or(Doer{"", "a request", Doer::Work::kWorkflow});
   by.name = "the web";
@@ -304,7 +304,7 @@ void Performance::Await(const std::function<bool()>& done) {
     absl::StrAppend(
         &waiting, "\n  ", player->doer->place, " still waits after ",
         absl::FormatDuration(Harness::kAwaitLimit),
-        player->sleeps_until >= Now() ? ", in play.Sleep(). Leave long times to .jump." : "");
+        player->sleeps_until >= Now() ? ", in scenario.Sleep(). Leave long times to .jump." : "");
   }
   Find(Finding::kNoticed,
        absl::StrCat("the run does not come to an end:", waiting, watch_.log.DescribeOpen(Now()),
@@ -387,7 +387,7 @@ void Performance::Strike(const Step& step) {
     Kill(node, random);
   } else if (step.kind == kKillInCall) {
     kill_in_call_ = random;
-  } else if (step.kind == kCut) {
+  } else if (step.kind == kPartition) {
     cluster().Isolate(node);
     Disturb("node " + node + " is cut off", absl::Milliseconds(random.Below(1500)),
             [this] { cluster().Heal(); });

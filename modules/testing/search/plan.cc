@@ -7,9 +7,9 @@
 namespace troupe::testing {
 namespace {
 
-std::vector<Step::Kind> ChooseFaults(const FinderOptions& options, Random& random) {
+std::vector<Step::Kind> ChooseFaults(const FuzzerOptions& options, Random& random) {
   using enum Step::Kind;
-  std::vector faults = {kKill, kKillInCall, kCut, kLoseAnswers, kMove, kDeactivate};
+  std::vector faults = {kKill, kKillInCall, kPartition, kLoseAnswers, kMove, kDeactivate};
   if (options.jump > absl::ZeroDuration()) faults.push_back(kJump);
   if (options.timeouts) faults.push_back(kHurry);
   if (options.power_cuts) faults.push_back(kPowerCut);

@@ -5,7 +5,7 @@
 
 #include <array>
 
-#include "troupe/testing/finder.h"
+#include "troupe/testing/fuzzer.h"
 
 namespace troupe::testing {
 
@@ -18,7 +18,7 @@ struct Step {
     kAction,
     kKill,
     kKillInCall,  // Of the next actor that waits for a call.
-    kCut,
+    kPartition,
     kLoseAnswers,
     kMove,
     kDeactivate,

@@ -2,7 +2,7 @@
 // only the second or the day from time(), gettimeofday() or std::chrono::system_clock.
 //
 // For this, a test program has its own versions of these functions of the C library. Outside of a
-// Finder's actors, they return the true time.
+// Fuzzer's actors, they return the true time.
 #pragma once
 
 #include "absl/time/time.h"

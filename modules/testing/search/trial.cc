@@ -65,7 +65,7 @@ void Trial::NoteProgress() {
   if (of_child_ == nullptr) return;
   const itimerval computing = {{}, absl::ToTimeval(of_child_->loop_limit)};
   setitimer(ITIMER_PROF, &computing, nullptr);
-  // Code that blocks takes no processor time. No busy computer stops a process for so long.
+  // Code that blocks takes no processor time. No busy machine stops a process for so long.
   const itimerval blocking = {{}, absl::ToTimeval(of_child_->loop_limit + absl::Minutes(1))};
   setitimer(ITIMER_REAL, &blocking, nullptr);
 }

@@ -12,10 +12,10 @@ troupe_joined_tests(guide SOURCES ${sources} DEPENDS troupe::testing troupe::all
 troupe_schema(guide_tests guide/feed.capnp guide/desk.capnp box_office.capnp)
 target_include_directories(guide_tests PRIVATE .)
 
-troupe_test(finder_test SOURCES finder/finder_test.cc DEPENDS troupe::testing troupe::all TIMEOUT 600)
-troupe_schema(finder_test finder/suspect.capnp)
+troupe_test(fuzzer_test SOURCES fuzzer/fuzzer_test.cc DEPENDS troupe::testing troupe::all TIMEOUT 600)
+troupe_schema(fuzzer_test fuzzer/suspect.capnp)
 
-# A Finder searches the samples.
+# A Fuzzer searches the samples.
 set(samples bank chat counter leaderboard order savings)
 list(TRANSFORM samples REPLACE ".+" "${PROJECT_SOURCE_DIR}/samples/tests/\\0_test.cc" OUTPUT_VARIABLE sources)
 list(TRANSFORM samples REPLACE ".+" "${PROJECT_SOURCE_DIR}/samples/\\0/\\0.capnp" OUTPUT_VARIABLE schemas)

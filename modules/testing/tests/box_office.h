@@ -8,7 +8,7 @@
 #include "kj/debug.h"
 #include "troupe/reminders/reminders.h"
 
-class BoxOfficeActor final : public BoxOffice::Actor, public troupe::Reminded {
+class BoxOfficeActor final : public BoxOffice::Actor, public troupe::WithReminders {
   Task<void> Open(uint32_t seats) override {
     free_ += seats;
     co_return;

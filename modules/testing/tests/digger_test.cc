@@ -128,7 +128,7 @@ TEST(Watchdog, SpeaksWhileTheLoopStandsStill) {
 
 TEST(Watchdog, SaysNothingOfWhatIsOffTheLoop) {
   std::string said = "untried";
-  // On a busy computer, the log may have a line although no actor blocked the event loop. So one
+  // On a busy machine, the log may have a line although no actor blocked the event loop. So one
   // run of three with an empty log is enough.
   for (int i = 0; i < 3 && !said.empty(); ++i) {
     said = Said([](Digger::Ref& mole) { return mole.Rest(400); });

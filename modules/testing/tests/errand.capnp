@@ -1,4 +1,5 @@
-# An actor whose told method calls a shop. The shop is busy, refuses, or fails before its method runs.
+# An actor whose method, called one-way, calls a shop. The shop is busy, refuses, or fails before
+# its method runs.
 @0xd5a8c1e2f4b39067;
 
 using Troupe = import "/troupe/actors/troupe.capnp";

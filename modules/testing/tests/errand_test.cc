@@ -103,7 +103,7 @@ TEST_F(ErrandTest, ARefusalIsTheCalleesOwn) {
   EXPECT_FALSE(seen.done);
   EXPECT_TRUE(seen.refused);
   EXPECT_EQ(seen.error, "closed for good");
-  EXPECT_EQ(world_.served, 1) << "a step must not be repeated after a refusal";
+  EXPECT_EQ(world_.served, 1) << "a step must not be retried after a refusal";
 }
 
 TEST_F(ErrandTest, AnErrorTellsWhoSaysSo) {

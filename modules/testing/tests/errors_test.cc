@@ -191,7 +191,7 @@ TEST(Errors, OfACallThatReachesNobodyTellTheTrouble) {
   auto blunder = harness.Get<Blunder>("x");
   harness.Await(blunder.Take(""));
   const std::string node = harness.cluster().PrimaryOf(blunder.id());
-  harness.cluster().world().Cut("test", node);
+  harness.cluster().world().Partition("test", node);
   harness.cluster().world().ResetConnections("test", node);
   EXPECT_THAT(harness.Fails(blunder.WithDeadline(absl::Seconds(5)).Take("")),
               AllOf(HasSubstr("no answer from actor"), HasSubstr("no connection to node")));
@@ -295,7 +295,7 @@ TEST(Errors, OfSettingsSayWhatWouldBeRight) {
               HasSubstr("expected text, a number, true, false"));
   EXPECT_THAT(Complaint({"--config=a.toml"}, "a = = 1"), HasSubstr(" line 1: not TOML: "));
   EXPECT_THAT(Complaint({"--listen=10.0.0.1:7100"}),
-              HasSubstr("can be reached from other computers"));
+              HasSubstr("can be reached from other machines"));
   EXPECT_THAT(Complaint({"--listen=0.0.0.0:0", "--insecure"}),
               HasSubstr("set advertise to the address at which they reach this node"));
   EXPECT_THAT(Complaint({"--min-isr=3", "--replicas=2"}),

@@ -136,7 +136,7 @@ TEST_F(HarnessTest, WhatIsHostedAfterTheFirstGetIsRefused) {
                         "the first Get()"));
 }
 
-TEST_F(HarnessTest, AFakeThatIsToldAnewGoesOnWithWhatItHasBegun) {
+TEST_F(HarnessTest, AFakeThatIsToldAgainGoesOnWithWhatItHasBegun) {
   Begin();
   auto begun = kj::newPromiseAndFulfiller<void>();
   auto keep = std::make_unique<uint64_t>(7);
@@ -250,7 +250,7 @@ TEST_F(HarnessTest, ALostAnswerIsAskedForAgainAndTheCallTakesEffectOnce) {
 
 TEST_F(HarnessTest, ALostAnswerWouldSellTwiceIfThereWereNoRecords) {
   REQUIRE_MUTATIONS();
-  const troupe::ReplicaMutations broken{.repeat_runs_again = true};
+  const troupe::ReplicaMutations broken{.retry_runs_again = true};
   HarnessOptions options;
   options.cluster.node.replica.mutations = &broken;
   Begin(std::move(options));

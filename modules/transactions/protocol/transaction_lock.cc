@@ -226,7 +226,7 @@ void TransactionLock::OnTurn(const Claim& claim) {
 }
 
 // Returns the answer to a call of the transaction. The answer is also this actor's vote to commit.
-// So the answer is sent only when all in-sync copies have the tentative state and the lock.
+// So the answer is sent only when all in-sync replicas have the tentative state and the lock.
 Payload TransactionLock::Wrap(const CallOutcome& outcome) const {
   TransactedAnswer::Done done{lock_->grant, Payload()};
   if (const auto* results = std::get_if<Payload>(&outcome)) {

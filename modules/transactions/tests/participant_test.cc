@@ -7,7 +7,7 @@ namespace {
 
 class ParticipantTest : public WorkerTest {
  protected:
-  // Calls the first counter of shard 0 as an actor does. The same `sequence` repeats a call.
+  // Calls the first counter of shard 0 as an actor does. The same `sequence` retries a call.
   void DeliverByActor(uint16_t method, Payload params, uint64_t sequence, std::string& outcome) {
     CallHeader header{.actor = CounterId(KeyIn(0)),
                       .method_id = method,

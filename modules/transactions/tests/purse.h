@@ -9,7 +9,7 @@
 
 namespace troupe {
 
-class PurseActor final : public Purse::Actor, public Reminded {
+class PurseActor final : public Purse::Actor, public WithReminders {
   Task<int64_t> Deposit(int64_t amount) override {
     ++deposits_;
     co_return balance_ += amount;

@@ -54,7 +54,7 @@ class TransactionStormTest : public PurseFixture {
     const std::string victim = cluster_->names()[random.Below(3)];
     const auto pause = absl::Milliseconds(static_cast<int64_t>(random.Below(1500)));
     if (random.Chance(0.3)) {
-      cluster_->Cut(victim, victim == "a" ? "b" : "a");
+      cluster_->Partition(victim, victim == "a" ? "b" : "a");
       cluster_->Run(pause);
       cluster_->Heal();
     } else {
@@ -209,8 +209,8 @@ TEST_P(TransactionWithoutTest, AGrantThatIsNotComparedIsFoundOut) {
 
 // The actor "first" decides the outcome of the transaction. At the time limit it aborts, but its
 // node dies before the abort is replicated. Its next primary knows of no abort, and commits. So
-// "first" must not report an abort to the actor `other` until all copies have stored it. Otherwise
-// `other` would roll back its part of a committed transaction.
+// "first" must not report an abort to the actor `other` until all replicas have stored it.
+// Otherwise `other` would roll back its part of a committed transaction.
 TEST_P(TransactionWithoutTest, AnAnswerThatIsNotSafeIsFoundOut) {
   for (const bool without : MutationOffAndOn()) {
     ReplicaMutations mutations;
@@ -226,8 +226,8 @@ TEST_P(TransactionWithoutTest, AnAnswerThatIsNotSafeIsFoundOut) {
     std::string other;
     for (int i = 0; i < 1000; ++i) {
       other = "other" + std::to_string(i);
-      const auto& copies = shard("first").isr;
-      if (std::ranges::find(copies, shard(other).primary) == copies.end()) break;
+      const auto& replicas = shard("first").isr;
+      if (std::ranges::find(replicas, shard(other).primary) == replicas.end()) break;
     }
     Wait(At("first").Deposit(kMoney));
     Wait(At(other).Deposit(kMoney));
@@ -245,9 +245,9 @@ TEST_P(TransactionWithoutTest, AnAnswerThatIsNotSafeIsFoundOut) {
                      .eagerlyEvaluate(nullptr);
     ASSERT_TRUE(cluster_->RunUntil([&] { return called; }));
     const std::string decides = map->FindBoot(shard("first").primary)->name;
-    for (CopyId copy : shard("first").isr) {
-      const auto name = map->FindBoot(copy)->name;
-      if (name != decides) cluster_->Cut(decides, name);
+    for (ReplicaId replica : shard("first").isr) {
+      const auto name = map->FindBoot(replica)->name;
+      if (name != decides) cluster_->Partition(decides, name);
     }
     // Meanwhile the transaction exceeds its time limit, and the actor `other` asks the actor
     // "first" for the outcome.

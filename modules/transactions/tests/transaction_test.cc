@@ -339,7 +339,7 @@ struct Errand {
   }
 };
 
-TEST_P(TransactionTest, OfARepeatedMethodEndsAsBeforeWhateverTimeIsLeft) {
+TEST_P(TransactionTest, OfAReplayedMethodEndsAsBeforeWhateverTimeIsLeft) {
   Errand errand;
   PuppetStrings strings{.task = std::ref(errand)};
   registry_.Host<PuppetActor>([&] { return kj::heap<PuppetActor>(strings); });
@@ -369,7 +369,7 @@ TEST_P(TransactionTest, OfARepeatedMethodEndsAsBeforeWhateverTimeIsLeft) {
   }
 }
 
-TEST_P(TransactionTest, OfARepeatedMethodMeetsThePassingErrorThatItMetBefore) {
+TEST_P(TransactionTest, OfAReplayedMethodMeetsThePassingErrorThatItMetBefore) {
   Start({"a", "b", "c"});
   auto paying = At("clerk").Try("pay p1 or else p0");
   cluster_->Run(absl::Milliseconds(700));

@@ -257,7 +257,7 @@ void WatchPart::Wake(absl::Time, std::optional<std::string_view> cut) {
   }
   const WatchTable alone(std::make_shared<WatchLists>(WatchLists{{*due}, {}}));
   actor_.StartTurn({served_, alone.Encode(), [notice = std::move(notice)](ActorBase& object) {
-                      return Watching::Notify(object, notice);
+                      return WithWatches::Notify(object, notice);
                     }});
 }
 
@@ -285,10 +285,10 @@ bool UnwatchNode(ActorContext& context, std::string_view node) {
   return WatchPart::Of(context, "UnwatchNode()").Unwatch({0, std::string(node)});
 }
 
-kj::Promise<void> Watching::Notify(ActorBase& object, const Notice& notice) {
-  if (auto* watching = dynamic_cast<Watching*>(&object)) return watching->OnNotice(notice);
+kj::Promise<void> WithWatches::Notify(ActorBase& object, const Notice& notice) {
+  if (auto* watching = dynamic_cast<WithWatches*>(&object)) return watching->OnNotice(notice);
   return Failed(absl::StrCat("the actor's class has no OnNotice() for what it watches (",
-                             Name(notice.why), "): derive it from troupe::Watching, too"));
+                             Name(notice.why), "): derive it from troupe::WithWatches, too"));
 }
 
 std::unique_ptr<ActorPart> Watches::MakePart(ActorAccess& actor) const {

@@ -199,7 +199,7 @@ bool WatchTable::EndByMap(const ClusterState& map) {
     const auto& watch = *FindIf(lists_->watched, [&](const auto& w) { return w.id == id; });
     const auto why = *EndShown(watch, map);
     if (why == Notice::Why::kStateLost) {
-      End(id, why, absl::StrCat("all copies of shard ", watch.shard, " were lost"));
+      End(id, why, absl::StrCat("all replicas of shard ", watch.shard, " were lost"));
     } else if (watch.since == 0) {
       End(id, why, absl::StrCat("node ", watch.target.key, " is not in the cluster"));
     } else {

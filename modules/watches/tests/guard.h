@@ -27,7 +27,7 @@ struct GuardOffice {
   bool counts_elsewhere = false;  // For each notice, a guard adds one to the Counter with its key.
 };
 
-class GuardActor final : public Guard::Actor, public Watching {
+class GuardActor final : public Guard::Actor, public WithWatches {
  public:
   explicit GuardActor(GuardOffice& office) : office_(office) {}
 

@@ -97,7 +97,7 @@ TEST(WatchTable, OfANodeEndsWhenThatRunOfItIsGone) {
   EXPECT_FALSE(table.EndByMap(map));
   for (int way = 0; way < 4; ++way) {
     auto gone = Map();
-    if (way == 0) gone.nodes[0].state = NodeState::kExcluded;
+    if (way == 0) gone.nodes[0].state = NodeState::kDown;
     if (way == 1) gone.nodes[0].state = NodeState::kLeft;
     if (way == 2) gone.nodes[0].boot = 9;
     if (way == 3) gone.nodes.erase(gone.nodes.begin());

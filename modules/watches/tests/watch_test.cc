@@ -104,7 +104,7 @@ class WatchTest : public ClusterFixture {
     }
     Watch(watcher, {"x"});
     const auto node = cluster_->PrimaryOf(IdOf(watcher));
-    cluster_->Cut(teller, node);
+    cluster_->Partition(teller, node);
     cluster_->Await(At("x").Erase());
     EXPECT_TRUE(cluster_->Await(At(watcher).Unwatch(At("x"))));
     cluster_->Await(StartWatch(watcher, {"x"}));
@@ -191,7 +191,7 @@ TEST_P(WatchTest, ThatIsNotPartOfTheBatchIsFoundOut) {
   EXPECT_GT(WrongThroughKills(mutations, 40), 0u);  // A kill must fall between two batches.
 }
 
-TEST_P(WatchTest, BeginsAnewThoughTheNoticeOfAnEarlierOneIsUnderWay) {
+TEST_P(WatchTest, BeginsAgainThoughTheNoticeOfAnEarlierOneIsUnderWay) {
   EXPECT_EQ(HeardOfAnEarlierWatch(kNoMutations), 0u);
 }
 
@@ -202,7 +202,7 @@ TEST_P(WatchTest, ThatIsEndedByTheNoticeOfAnEarlierOneIsFoundOut) {
   EXPECT_EQ(HeardOfAnEarlierWatch(mutations), 1u);
 }
 
-TEST_P(WatchTest, ToldTwiceIsOneAndAnewAfterItsNotice) {
+TEST_P(WatchTest, ToldTwiceIsOneAndAgainAfterItsNotice) {
   Host();
   Start({"a", "b", "c"});
   Watch("w", {"x", "x", "y"});
@@ -306,8 +306,8 @@ TEST_P(WatchTest, AnActorThatIsStoppedTellsItsWatchersInOneChangeWithItsError) {
   Start({"a", "b", "c"});
   Watch("w", {"x"});
   EXPECT_THAT(ErrorOf(At("x").Fail().AsPromise()), HasSubstr("told to fail"));
-  // The caller gets the error only when all copies of the shard have the notice for w. So the next
-  // primary can send this notice.
+  // The caller gets the error only when all replicas of the shard have the notice for w. So the
+  // next primary can send this notice.
   cluster_->Kill(cluster_->PrimaryOf(IdOf("x")));
   ASSERT_TRUE(Hears("w", 1));
   EXPECT_THAT(Notices("w"), ElementsAre(AllOf(HasSubstr("stopped x"), HasSubstr("told to fail"))));
@@ -386,7 +386,7 @@ TEST_P(WatchTest, HasAsManyWatchersAsItMayAndSaysSoToTheNext) {
   EXPECT_EQ(refused, 1u);
 }
 
-TEST_P(WatchTest, AnActorWhoseToldCallsAreStuckStillNotifies) {
+TEST_P(WatchTest, AnActorWhoseOneWayCallsAreStuckStillNotifies) {
   Host();
   Start({"a", "b", "c"});
   office_.holds = true;
@@ -425,7 +425,7 @@ TEST_P(WatchTest, InAReadOrOfNobodyIsRefused) {
 
 // ---- Watching nodes
 
-TEST_P(WatchTest, ANodeThatIsKilledLeavesOrIsStartedAnewIsGoneOnce) {
+TEST_P(WatchTest, ANodeThatIsKilledLeavesOrIsStartedAgainIsGoneOnce) {
   Host();
   Start({"a", "b", "c", "d"});
   for (int i = 0; i < 6; ++i) {
@@ -471,7 +471,7 @@ TEST_P(WatchTest, ANodeThatLeavesInOrderIsGoneThoughItHadTheWatcher) {
   EXPECT_THAT(Notices("w"), ElementsAre(HasSubstr("node gone node " + node)));
 }
 
-TEST_P(WatchTest, InTheTurnOfItsNoticeBeginsAnew) {
+TEST_P(WatchTest, InTheTurnOfItsNoticeBeginsAgain) {
   Host();
   Start({"a", "b", "c"});
   office_.watches_again.insert("w");
@@ -496,7 +496,7 @@ TEST_P(WatchTest, ANodeThatIsNotThereIsGoneAtOnce) {
 
 // ---- Watched actors whose state is lost
 
-TEST_P(WatchTest, TheLossOfAllCopiesIsSaidToWatchersOnce) {
+TEST_P(WatchTest, TheLossOfAllReplicasIsSaidToWatchersOnce) {
   Host();
   auto options = Options();
   options.config.replicas = 1;
@@ -512,10 +512,10 @@ TEST_P(WatchTest, TheLossOfAllCopiesIsSaidToWatchersOnce) {
   Watch(watcher, {"x"});
   cluster_->Kill(victim);
   cluster_->Run(absl::Seconds(2));
-  // The only copy of x was in the memory of the killed node.
+  // The only replica of x was in the memory of the killed node.
   cluster_->Restart(victim);
   ASSERT_TRUE(Hears(watcher, 1));
-  EXPECT_THAT(Notices(watcher), ElementsAre(AllOf(HasSubstr("state lost x: all copies of shard"),
+  EXPECT_THAT(Notices(watcher), ElementsAre(AllOf(HasSubstr("state lost x: all replicas of shard"),
                                                   HasSubstr("were lost"))));
   cluster_->Run(absl::Seconds(5));
   EXPECT_THAT(Notices(watcher), SizeIs(1));
@@ -562,7 +562,7 @@ TEST_P(WatchTest, AnInterruptedNoticeRunsBeforeNewOnes) {
   EXPECT_THAT(Notices("w"), ElementsAre(HasSubstr(" x: "), HasSubstr("node " + node)));
 }
 
-class WatchingPuppet final : public PuppetActor, public Watching {
+class WatchingPuppet final : public PuppetActor, public WithWatches {
  public:
   WatchingPuppet(PuppetStrings& strings, bool& noticed) : PuppetActor(strings), noticed_(noticed) {}
 

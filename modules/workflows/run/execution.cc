@@ -9,7 +9,7 @@
 namespace troupe::workflows {
 namespace {
 
-// The copies do not know of attempts. So a workflow with one is due this often, in case it was
+// The replicas do not know of attempts. So a workflow with one is due this often, in case it was
 // lost.
 constexpr absl::Duration kAttemptLease = absl::Seconds(2);
 

@@ -136,7 +136,7 @@ Step Histories::ReadStep(const std::string& id, uint32_t number) const {
 
 void Histories::RequireRoom() const {
   if (rows_.CheckRoom() == Rows::Room::kTooManyWait)
-    Throw(Overloaded("too many changes of the actor wait for its copies; call again later"));
+    Throw(Overloaded("too many changes of the actor wait for its replicas; call again later"));
 }
 
 void Histories::Write(const std::string& id, const Record& record) {

@@ -88,7 +88,7 @@ class Histories {
   Input ReadInput(const std::string& id, uint32_t number) const;
   Step ReadStep(const std::string& id, uint32_t number) const;
 
-  void RequireRoom() const;  // Throws OVERLOADED while too many changes wait for the copies.
+  void RequireRoom() const;  // Throws OVERLOADED while too many changes wait for the replicas.
   void Write(const std::string& id, const Record& record);
   void Write(const std::string& id, uint32_t number, const Step& step);
   // Appends an input, and writes `record`, which is then due by `now`.

@@ -1,4 +1,5 @@
-// Workflows through kills, cuts, moves and a restore, against the ledgers of those whom they call.
+// Workflows through kills, partitions, moves and a restore, against the ledgers of those whom they
+// call.
 #include "agency.h"
 #include "exported_actors.h"
 #include "seeds.h"
@@ -101,7 +102,7 @@ TEST_P(WorkflowFaultsTest, EachStepTakesEffectOnce) {
     if (fault == 2) cluster_->Leave(victim);
     if (fault == 2) cluster_->Add(absl::StrCat("n", round));
     for (const auto& name : cluster_->names()) {
-      if (fault == 3 && name != victim) cluster_->Cut(victim, name);  // Not from the cashier.
+      if (fault == 3 && name != victim) cluster_->Partition(victim, name);  // Not from the cashier.
       if (fault == 4) cluster_->PowerOff(name, SimDiskAfter::kKeep);
     }
     BookSome();

@@ -39,7 +39,7 @@ function showUsers(users) {
   $("#users").replaceChildren(...[...users].sort().map((user) => element("li", user)));
 }
 
-// Shows a room until `left` resolves. Begins anew if the page falls too far behind the topic.
+// Shows a room until `left` resolves. Begins again if the page falls too far behind the topic.
 async function follow(room, left) {
   // Subscribe first and look second, so that nothing happens unseen in between.
   const events = await client.subscribe("RoomEvents", room);
@@ -62,8 +62,8 @@ async function follow(room, left) {
 
 async function visit(room, left) {
   for (const link of document.links) link.classList.toggle("current", link.hash === `#${room}`);
-  const stay = await client.enter("Room", room);
-  left.then(() => stay.leave());
+  const presence = await client.join("Room", room);
+  left.then(() => presence.leave());
   await follow(room, left);
 }
 
@@ -86,9 +86,9 @@ async function chat(token) {
 }
 
 onSubmit($("#login"), async ({ user, password }) => {
-  const visitor = new SocketClient(nodes);
-  const login = visitor.actor("Login", user.trim().toLowerCase());
-  const { token } = await login.signIn({ password }).finally(() => visitor.close());
+  const anonymous = new SocketClient(nodes);
+  const login = anonymous.actor("Login", user.trim().toLowerCase());
+  const { token } = await login.signIn({ password }).finally(() => anonymous.close());
   if ($("#chat").hidden) await chat((sessionStorage.token = token));
 });
 onSubmit($("#say"), ({ text }) => client.actor("Room", currentRoom()).say({ text }));

@@ -63,10 +63,10 @@ void UseAndFreeMemory() {
   for (const FreshMemory& part : parts) std::memset(part.start(), 1, kBlobBytes);
 }
 
-// Rank 1 stores the only copy of a new blob on its own node, and rank 0 reads the blob.
+// Rank 1 stores the only replica of a new blob on its own node, and rank 0 reads the blob.
 void FetchBlob(troupe::Rank& me) {
   troupe::Blob blob;
-  if (me.index() == 1) blob = me.Wait(me.blobs().Put(Numbers(), {.copies = 1, .here = true}));
+  if (me.index() == 1) blob = me.Wait(me.blobs().Put(Numbers(), {.replicas = 1, .here = true}));
   me.Broadcast(blob, 1);
   if (me.index() == 1) return;
   UseAndFreeMemory();

@@ -21,7 +21,7 @@ class FieldCluster {
   static constexpr size_t kNodes = 3;
   static std::string NameOf(size_t node) { return "n" + std::to_string(node + 1); }
 
-  FieldCluster();  // Waits until the cluster has all its members and copies.
+  FieldCluster();  // Waits until the cluster has all its members and replicas.
 
   troupe::Client& client() { return *client_; }
   void Kill(size_t node) { nodes_[node].reset(); }  // By SIGKILL.

@@ -55,16 +55,16 @@ void Compare(const std::string& way, const std::string& our_flags, const std::st
 }  // namespace
 
 void MeasureMessages(const FieldSettings& settings, Report& report) {
-  report.Begin("Two ranks on one computer, beside Open MPI with its default transport");
+  report.Begin("Two ranks on one machine, beside Open MPI with its default transport");
   Compare("here", "", "", {2, 0.8, 0.8}, settings.rounds, report);
 
-  // In place of ssh, a shell function gives processor N to the "computer" 127.35.N.1. On the
+  // In place of ssh, a shell function gives processor N to the "machine" 127.35.N.1. On the
   // loopback address, only --certs brings TLS.
-  report.Begin("Two ranks as on two computers, with TLS, beside Open MPI over TCP without TLS");
-  const std::string computers = absl::StrFormat(
+  report.Begin("Two ranks as on two machines, with TLS, beside Open MPI over TCP without TLS");
+  const std::string machines = absl::StrFormat(
       "--certs \"$certs/c\" --hosts 127.35.%d.1,127.35.%d.1 "
       R"(--ssh 'on() { exec taskset -c $(echo $1 | cut -d. -f3) sh -c "$2"; }; on')",
       Processors().at(0), Processors().at(1));
-  Compare("tls", computers, "--mca pml ob1 --mca btl self,tcp --mca btl_tcp_if_include lo", {1.5},
+  Compare("tls", machines, "--mca pml ob1 --mca btl self,tcp --mca btl_tcp_if_include lo", {1.5},
           settings.rounds, report);
 }

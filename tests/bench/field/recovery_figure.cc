@@ -17,7 +17,7 @@ constexpr size_t kStateBytes = 64 << 10;
 constexpr uint64_t kStepsPerSave = 20;
 constexpr double kSaveSecondsMax = 20;
 
-// All processes of a computer share this clock.
+// All processes of a machine share this clock.
 double ClockSeconds() {
   return std::chrono::duration<double>(std::chrono::steady_clock::now().time_since_epoch()).count();
 }

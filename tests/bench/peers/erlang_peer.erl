@@ -1,4 +1,4 @@
-%% The jobs of savina.capnp on three Erlang nodes, without copies. savina_peer.h describes the input
+%% The jobs of savina.capnp on three Erlang nodes, without replicas. savina_peer.h describes the input
 %% and the output.
 -module(erlang_peer).
 -export([ready/0, main/1, clerk/2]).

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# lab.sh COMMAND...: runs a command beside a new Kubernetes of one computer: etcd, the API server, the
+# lab.sh COMMAND...: runs a command beside a new Kubernetes of one machine: etcd, the API server, the
 # scheduler, the controllers, a kubelet, kube-proxy, containerd and CoreDNS. All are in their own
 # namespaces for the network, mounts and processes, and end with the command. Needs root.
 #
@@ -28,7 +28,7 @@ if [[ -z ${KUBE_LAB:-} ]]; then
   exit
 fi
 
-# ---- A computer
+# ---- A machine
 
 cd "$KUBE_LAB"
 hostname lab
@@ -45,7 +45,7 @@ cover() {
 }
 [[ -e $resolver ]] || install -D /dev/null "$resolver"
 cover "$resolver" $'nameserver 10.88.0.1\nsearch default.svc.cluster.local'
-# The kubelet insists on these values, which would hold for the whole computer.
+# The kubelet insists on these values, which would hold for the whole machine.
 for setting in vm/{overcommit_memory=1,panic_on_oom=0} kernel/{panic=10,panic_on_oops=1} \
   kernel/keys/{root_maxkeys=1000000,root_maxbytes=25000000}; do
   cover "/proc/sys/${setting%=*}" "${setting#*=}"
@@ -148,7 +148,7 @@ start kube-controller-manager --kubeconfig kubeconfig --leader-elect=false --sec
 start kube-scheduler --kubeconfig kubeconfig --leader-elect=false --secure-port 0
 start kubelet --config kubelet.yaml --kubeconfig kubeconfig --node-ip 10.88.0.1 \
   --container-runtime-endpoint unix:///run/containerd/containerd.sock
-# The zeros keep kube-proxy from changing limits of the whole computer.
+# The zeros keep kube-proxy from changing limits of the whole machine.
 start kube-proxy --kubeconfig kubeconfig --cluster-cidr 10.88.0.0/24 --conntrack-max-per-core 0 \
   --conntrack-tcp-timeout-established 0 --conntrack-tcp-timeout-close-wait 0 --oom-score-adj 0
 start coredns -conf Corefile

@@ -150,7 +150,7 @@ scene_shrink() {
 scene_careless() {
   grow
   scale 3
-  await status_says "^troupe-3 and troupe-4 are (stopped|excluded); all actors are served"
+  await status_says "^troupe-3 and troupe-4 are (stopped|down); all actors are served"
   report "3 of 5 nodes serve"
   scale 1
   await status_says "Too few of the voters"

@@ -1,4 +1,4 @@
-# Tests of the Debian packages (tools/cmake/packages.cmake), on computers with Debian's tools.
+# Tests of the Debian packages (tools/cmake/packages.cmake), on machines with Debian's tools.
 find_program(TROUPE_dpkg_shlibdeps dpkg-shlibdeps)
 find_program(TROUPE_file file)
 if(NOT TROUPE_dpkg_shlibdeps OR NOT TROUPE_file OR TROUPE_SANITIZE)

@@ -4,7 +4,7 @@
 # and runs its node, and calls its actor. Prints the time of each step. The second system has only
 # the packages for servers, and runs the program of the first one as a service.
 #
-# The systems are folders in WORK, and have the same release of Debian as this computer. Needs root,
+# The systems are folders in WORK, and have the same release of Debian as this machine. Needs root,
 # debootstrap and systemd-nspawn. `./dev packages test` runs this script.
 set -euo pipefail
 

@@ -27,7 +27,7 @@ namespace {
 using ::testing::AllOf;
 using ::testing::HasSubstr;
 
-std::string Join(const std::vector<std::string>& parts) {
+std::string CommaList(const std::vector<std::string>& parts) {
   std::string out;
   for (const auto& part : parts) out += (out.empty() ? "" : ",") + part;
   return out;
@@ -95,7 +95,7 @@ TEST_F(TypesProcessTest, ANodeOfAnotherProgramEndsAndSaysWhatEachHosts) {
       ClusterPlan{.binary = TROUPE_HELLO,
                   .directory = directory_,
                   .places = Loopback(1),
-                  .arguments = {"--join", Join(words_->addresses())},
+                  .arguments = {"--join", CommaList(words_->addresses())},
                   .prefix = "hello"});
   hello_->StartAll();
   std::optional<int> ended;
@@ -111,7 +111,7 @@ TEST_F(TypesProcessTest, ANodeOfAnotherProgramEndsAndSaysWhatEachHosts) {
 
 TEST_F(TypesProcessTest, StatusNamesTheTypes) {
   const std::string table =
-      OutputOf(std::string(TROUPE_COMMAND) + " status --nodes " + Join(words_->addresses()));
+      OutputOf(std::string(TROUPE_COMMAND) + " status --nodes " + CommaList(words_->addresses()));
   EXPECT_THAT(table, HasSubstr("types    Word\n"));
   EXPECT_THAT(table, ::testing::ContainsRegex("word2 .* all "));
 }

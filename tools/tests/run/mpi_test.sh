@@ -123,7 +123,7 @@ survives_kills_of_a_rank_and_a_node() {
   says "rank 0 begins at step [45]0"
 }
 
-survives_a_kill_on_two_computers_with_tls() {
+survives_a_kill_on_two_machines_with_tls() {
   start --hosts a:2,b:2
   kill -9 "$(pid_of n3)"
   await holds 2
@@ -144,7 +144,7 @@ goes_on_from_the_save_dir_in_the_next_run() {
   says "rank 0 begins at step [45]0"
 }
 
-starts_a_lost_cluster_on_the_computers_that_answer() {
+starts_a_lost_cluster_on_the_machines_that_answer() {
   start --hosts a:2,b,c --save-dir steps
   await has_saved steps
   touch "$work"/down.{a,b}
@@ -158,7 +158,7 @@ starts_a_lost_cluster_on_the_computers_that_answer() {
   finish
 }
 
-starts_without_a_dead_computer_if_the_others_have_room() {
+starts_without_a_dead_machine_if_the_others_have_room() {
   touch "$work/down.gone"
   run 0 -n 4 --hosts gone:2,b:2,c:2 "$program" <input
   prints "$expected"

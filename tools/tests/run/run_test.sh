@@ -37,7 +37,7 @@ survives_planned_kills() {
   says "died: it got SIGKILL"
   says "the team starts again from step [1-9][0-9]+ \(restart 1\)"
   says "node n1 starts again: pid [0-9]+"
-  says "the run has recovered: all actors and step [0-9]+ have their copies"
+  says "the run has recovered: all actors and step [0-9]+ have their replicas"
   says "\(restart 2\)"
 }
 
@@ -59,7 +59,7 @@ reports_no_recovery_before_a_new_step() {
   touch no-saves
   sleep 0.1
   kill -9 "$(pid_of n3)"
-  await grep -q "step [0-9]* may still lack a copy" "$err"
+  await grep -q "step [0-9]* may still lack a replica" "$err"
   ! recovered 1 || fail "the step is called safe"
   rm no-saves
   await recovered 1
@@ -67,7 +67,7 @@ reports_no_recovery_before_a_new_step() {
 }
 
 survives_two_deaths_at_once() {
-  start --copies 3
+  start --replicas 3
   await grep -q "node n5: pid" "$err"
   sleep 0.3
   kill -9 "$(pid_of n1)" "$(pid_of n2)"
@@ -118,7 +118,7 @@ END
   says "nodes were killed in each of 10 starts"
   SIGNAL=11 run 1 --as node ./doomed
   says "got SIGSEGV while it started: ./doomed has crashed"
-  ! grep -q "start again" "$err" || fail "a crash was repeated"
+  ! grep -q "start again" "$err" || fail "a crash was retried"
 }
 
 starts_again_after_a_kill_behind_a_shell() {
@@ -162,7 +162,7 @@ names_the_launcher_if_started_alone() {
   says "troupe run -n RANKS"
 }
 
-shares_a_computer_and_ports() {
+shares_a_machine_and_ports() {
   local ports=$((21000 + $$ % 500 * 10))
   ports=$ports-$((ports + 9))
   start --ports "$ports"
@@ -232,7 +232,7 @@ uses_ssh_with_certificates() {
   finish
 }
 
-survives_the_loss_of_a_computer() {
+survives_the_loss_of_a_machine() {
   start --hosts a,b,c
   touch "$work/down.b"
   kill -9 "$(<"$work/ssh.b")"
@@ -244,12 +244,12 @@ survives_the_loss_of_a_computer() {
   finish
 }
 
-names_a_computer_that_fails() {
+names_a_machine_that_fails() {
   touch "$work/down.gone"
   run 1 --hosts a,gone,c "$program"
   says "node n2 on gone cannot be reached: .*No route to host"
   run 1 --hosts a,b,hung --start-limit 2s "$program"
-  says "node n3 on hung got no answer from its computer"
+  says "node n3 on hung got no answer from its machine"
   run 1 --hosts a --ssh "printf 'troupe-keeper\t0\n'; cat >/dev/null #" "$program"
   says "another version of the command troupe"
 }

@@ -1,4 +1,4 @@
-# Makes the computers c1 to c4 as network namespaces, each with slurmd and sshd, and runs slurmctld
+# Makes the machines c1 to c4 as network namespaces, each with slurmd and sshd, and runs slurmctld
 # here. The caller must have namespaces of its own.
 set -euo pipefail
 export SLURM_CONF=/run/slurm.conf PATH=$PATH:/usr/sbin

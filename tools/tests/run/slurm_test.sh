@@ -14,7 +14,7 @@ a_job_survives_a_kill() {
   finish_job
 }
 
-a_job_survives_the_loss_of_a_computer() {
+a_job_survives_the_loss_of_a_machine() {
   submit
   power_off 2
   await holds 2
@@ -37,7 +37,7 @@ a_job_that_meets_its_limit_goes_on_in_the_next() {
   finish_job
 }
 
-a_computer_leaves_and_returns_by_ssh() {
+a_machine_leaves_and_returns_by_ssh() {
   printf 'c1:2\nc2:1\nc3 slots=1 port=22\n' >hosts
   start --ssh "ssh -F /run/ssh_config" -machinefile hosts
   power_off 1

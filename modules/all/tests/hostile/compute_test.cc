@@ -91,10 +91,10 @@ TEST_P(HostileComputeTest, AVolunteerNeitherKeepsNorSpoilsATask) {
   EXPECT_THAT(grid.Collect(100), ::testing::IsEmpty());
 }
 
-TEST_P(HostileComputeTest, AClientOfBlobsStopsNobodyAndSpoilsNoCopy) {
+TEST_P(HostileComputeTest, AClientOfBlobsStopsNobodyAndSpoilsNoReplica) {
   blob_test::BlobCluster cluster({.seed = GetParam()});
   const std::string text = blob_test::RandomText(1, 1000);
-  const Blob known = cluster.Put(text, {.copies = 3});
+  const Blob known = cluster.Put(text, {.replicas = 3});
   Host& eve = cluster.AddClient("eve").host();
   std::optional<BlobWire> wires[16];
   for (int i = 0; i < 300; ++i) {

@@ -1,4 +1,4 @@
-// Single attacks on locks and told calls: each has an end, and an operator can bring it about.
+// Single attacks on locks and one-way calls: each has an end, and an operator can bring it about.
 #include "hostile_fixture.h"
 #include "seeds.h"
 #include "troupe/queries/queries.h"
@@ -148,16 +148,16 @@ TEST_P(EndsTest, AnOperatorEndsALockThroughTheFirstParticipant) {
   EXPECT_THAT(Commit("p0", {kRun, first, {}}), HasSubstr("has ended"));
 }
 
-TEST_P(EndsTest, AToldCallToAMadeUpRefFailsSoonAndIsReported) {
+TEST_P(EndsTest, AOneWayCallToAMadeUpRefFailsSoonAndIsReported) {
   Tell({kUnhostedType, "x"});
   Tell(PurseId("p0"));
   cluster_->Run(absl::Seconds(35));
   EXPECT_EQ(Waits(), "");
-  EXPECT_TRUE(cluster_->world().log().Contains("a told call is dropped"));
+  EXPECT_TRUE(cluster_->world().log().Contains("a one-way call is dropped"));
   EXPECT_EQ(Logged(Letter::Kind::kDead), 0u);
 }
 
-TEST_P(EndsTest, AnOperatorSeesAndDropsWaitingToldCalls) {
+TEST_P(EndsTest, AnOperatorSeesAndDropsWaitingOneWayCalls) {
   for (int i = 0; i < 3; ++i) Tell({capnp::typeId<Porter>(), "closed"});
   cluster_->Run(absl::Minutes(1));
   EXPECT_EQ(Waits(), "Porter/closed 3 from Porter/x: closed\\x1b[2J\n");
@@ -169,7 +169,7 @@ TEST_P(EndsTest, AnOperatorSeesAndDropsWaitingToldCalls) {
   EXPECT_EQ(Logged(Letter::Kind::kDead), 0u);
 }
 
-TEST_P(EndsTest, ToldCallsThatAreRefusedForAWeekFail) {
+TEST_P(EndsTest, OneWayCallsThatAreRefusedForAWeekFail) {
   liar_ = nullptr;
   cluster_ = nullptr;
   Start({"a"});
@@ -188,7 +188,7 @@ TEST_P(EndsTest, ToldCallsThatAreRefusedForAWeekFail) {
   EXPECT_EQ(Logged(Letter::Kind::kCall), 0u);
 }
 
-TEST_P(EndsTest, OnlyARationedClientRunsOutOfNewActors) {
+TEST_P(EndsTest, OnlyAClientWithAStorageQuotaRunsOutOfNewActors) {
   for (const std::string& node : cluster_->names())
     cluster_->world().SetMemory(node, 10'000'000, [] { return 5'000'000; });
   cluster_->Run(absl::Seconds(2));
@@ -201,11 +201,12 @@ TEST_P(EndsTest, OnlyARationedClientRunsOutOfNewActors) {
                           .AsPromise());
     return error;
   };
-  EXPECT_THAT(create(kFewRights), HasSubstr("principal few has stored more than its ration of "));
+  EXPECT_THAT(create(kFewRights),
+              HasSubstr("principal few has stored more than its storage quota of "));
   EXPECT_EQ(create(""), "no error");
 }
 
-TEST_P(EndsTest, AnOperatorSeesAndDropsAToldCallInAMailbox) {
+TEST_P(EndsTest, AnOperatorSeesAndDropsAOneWayCallInAMailbox) {
   auto dozing = client_->Get<Porter>("sleepy").Doze();
   cluster_->Run(absl::Milliseconds(200));
   Tell({capnp::typeId<Porter>(), "sleepy"});
@@ -215,7 +216,7 @@ TEST_P(EndsTest, AnOperatorSeesAndDropsAToldCallInAMailbox) {
   EXPECT_EQ(Logged(Letter::Kind::kCall), 0u);
 }
 
-TEST_P(EndsTest, AToldCallAndAWatchWaitForAKnownTypeThatStartsLate) {
+TEST_P(EndsTest, AOneWayCallAndAWatchWaitForAKnownTypeThatStartsLate) {
   const ActorId late{capnp::typeId<LatePorter>(), "x"};
   Tell(late);
   Wait(client_->Get<Porter>("y").KeepWatch("", ReferTo<Porter>(client_->Origin(), late)));
@@ -231,7 +232,7 @@ TEST_P(EndsTest, TheStatusShowsAKeyWithItsEscapesSpelledOut) {
 
 class TrustedEndsTest : public PurseFixture {};
 
-TEST_P(TrustedEndsTest, AToldCallOfAnInheritedMethodWaitsForATypeThatStartsLate) {
+TEST_P(TrustedEndsTest, AOneWayCallOfAnInheritedMethodWaitsForATypeThatStartsLate) {
   registry_.Host<PorterActor>();
   Start({"a"});
   const ActorId late{kUnhostedType, "x"};

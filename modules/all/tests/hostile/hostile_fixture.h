@@ -15,7 +15,7 @@
 
 namespace troupe {
 
-class PorterActor final : public WithWorkflows<Porter, PorterActor>, public Watching {
+class PorterActor final : public WithWorkflows<Porter, PorterActor>, public WithWatches {
  public:
   static Task<void> ByWorkflow(Workflow&, Porter::Ref to) { co_await to.Knock(); }
 
@@ -62,7 +62,7 @@ class HostileFixture : public PurseFixture {
         [[principal]]
         name = "few"
         token = "the-token-of-few-rights"
-        rationed = true
+        storage_quota = true
         allow = ["Purse.look", "Purse.$lock", "Porter", "Porter.$lock", "Topic", "Group"]
         [[principal]]
         name = "none"
@@ -82,7 +82,7 @@ class HostileFixture : public PurseFixture {
     liar_ = std::make_unique<Liar>(*cluster_, token);
   }
 
-  // Returns a line for each lock and each lane of told calls.
+  // Returns a line for each lock and each lane of one-way calls.
   std::string Waits(Action action = Action::LIST, const std::string& actors = "*") {
     const ClusterWaits waits = cluster_->Await(AskForWaits(*client_, action, actors));
     EXPECT_THAT(waits.errors, ::testing::IsEmpty());

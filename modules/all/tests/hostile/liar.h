@@ -1,4 +1,4 @@
-// Liar: a client of a simulated cluster that writes its own frames, and never repeats one.
+// Liar: a client of a simulated cluster that writes its own frames, and never retries one.
 #pragma once
 
 #include <functional>

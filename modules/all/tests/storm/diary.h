@@ -5,7 +5,7 @@
 // erased. Some of its calls, activations, timers and reminders fail. Each second, a reminder makes
 // the diary call another actor, the tower. The values that clients see must be linearizable.
 // Erasing a diary sets its value to 0. Each reminder must be handled once, in order, and must cause
-// one call to the tower. A reminder that fails before that call is repeated, and one that fails
+// one call to the tower. A reminder that fails before that call is retried, and one that fails
 // after it is not.
 //
 // Diaries need the simulator, because all their actors and the checker share one DiaryHabits.

@@ -17,7 +17,7 @@ namespace troupe::sim {
 inline constexpr char kTower[] = "tower";
 inline constexpr absl::Duration kBellEvery = absl::Seconds(1);
 
-class DiaryActor final : public Actor<Diary, DiaryState>, public Reminded {
+class DiaryActor final : public Actor<Diary, DiaryState>, public WithReminders {
  public:
   explicit DiaryActor(std::shared_ptr<DiaryHabits> habits) : habits_(std::move(habits)) {}
 

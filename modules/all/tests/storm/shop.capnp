@@ -11,7 +11,7 @@ interface Shop $Troupe.actor(state = "ShopState") {
   pay @0 (first :UInt64, to :Text, together :Bool) -> ();
   # pay() makes one payment to each word of `to`, numbered from `first` on. It awaits them one by
   # one, or `together`, and goes on after one has failed. Sometimes it uses transactions.
-  send @1 (payment :UInt64, to :Text) -> ();  # Makes the payment as a told call.
+  send @1 (payment :UInt64, to :Text) -> ();  # Makes the payment as a one-way call.
   payCarelessly @2 (payment :UInt64) -> ();   # Chooses the payee by a chance that is not recorded.
   deposit @3 (payment :UInt64, amount :Int64, stamp :Text) -> ();
 

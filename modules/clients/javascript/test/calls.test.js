@@ -115,7 +115,7 @@ test("calls with the same idempotency key take effect once", needsNodes, async (
   assert.deepEqual(await visits.value(), { value: 5 });
 });
 
-test("a call is not sent again after its computer has slept", needsNodes, async (t) => {
+test("a call is not sent again after its machine has slept", needsNodes, async (t) => {
   const cluster = await Cluster.start(t, "troupe-counter", { nodes: 1 });
   const { now } = Date;
   t.after(() => (Date.now = now));

@@ -58,7 +58,7 @@ class Cluster:
         command = [self._program, "--name", f"n{i}", "--listen", addresses[i]]
         command += ["--join", ",".join(addresses), "--expect", str(len(addresses))]
         if self._patient:
-            # Busy computers do not cause false alarms, and killed nodes are noticed at once.
+            # Busy machines do not cause false alarms, and killed nodes are noticed at once.
             command += ["--profile", "ci", "--scale", "4", "--trust-refused"]
         if self._certs:
             command += ["--certs", f"{self._certs}/node"]

@@ -86,7 +86,7 @@ class DeadNodes(unittest.TestCase):
                 visits.add(timeout=0.5)
             self.assertLess(time.monotonic() - started, 1)
 
-    def test_a_call_is_not_sent_again_after_its_computer_has_slept(self):
+    def test_a_call_is_not_sent_again_after_its_machine_has_slept(self):
         async def sleep(original, patience, send_copy, check):
             clock.return_value += 3600
             with self.assertRaises(OSError):

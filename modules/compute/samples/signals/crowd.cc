@@ -17,12 +17,12 @@
 namespace troupe::samples {
 namespace {
 
-// Each volunteer pauses this long in each task. So the volunteers behave like many slow computers,
-// although they all run on one computer.
-constexpr absl::Duration kSlowComputer = absl::Milliseconds(100);
+// Each volunteer pauses this long in each task. So the volunteers behave like many slow machines,
+// although they all run on one machine.
+constexpr absl::Duration kSlowVolunteer = absl::Milliseconds(100);
 
 Peak SearchSlowly(TaskContext& task, uint32_t chunk) {
-  task.Sleep(kSlowComputer);
+  task.Sleep(kSlowVolunteer);
   return SearchChunk(chunk);
 }
 
@@ -30,7 +30,7 @@ Peak SearchSlowly(TaskContext& task, uint32_t chunk) {
 // different result, because liars with equal results could outvote the honest volunteers.
 TaskFunction Lie(uint32_t liar) {
   return AsTaskFunction([liar](TaskContext& task, uint32_t) {
-    task.Sleep(kSlowComputer);
+    task.Sleep(kSlowVolunteer);
     return Peak{1420, 900 + liar};
   });
 }

@@ -48,7 +48,7 @@ void Sort(troupe::Rank& me) {
   std::filesystem::rename(draft, output);
 
   me.SetResult(std::to_string(sorted.pairs) + " records sorted; " +
-               std::to_string(sorted.maps_repeated) + " map tasks ran again");
+               std::to_string(sorted.maps_rerun) + " map tasks ran again");
   me.Wait(job.Erase());
 }
 

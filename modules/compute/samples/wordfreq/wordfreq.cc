@@ -59,7 +59,7 @@ void CountWords(troupe::Rank& me) {
   WriteCounts(ranking);
   DrawRanking(ranking);
   me.SetResult(absl::StrCat(result.pairs, " different words in ", result.input_bytes, " bytes; ",
-                            result.maps, " map tasks, ", result.maps_repeated,
+                            result.maps, " map tasks, ", result.maps_rerun,
                             " ran again. See wordfreq.txt and wordfreq.svg"));
 }
 

@@ -36,7 +36,7 @@ TEST(ParallelProcesses, ATeamWithTasksAndBlobsSurvivesAKillAndADrain) {
   };
   const auto all_in_sync = [&] {
     const auto& map = client.map();
-    const auto is_up = [&](CopyId copy) { return map->IsUp(copy); };
+    const auto is_up = [&](ReplicaId replica) { return map->IsUp(replica); };
     return map && std::ranges::all_of(map->shards, [&](const auto& shard) {
              return std::ranges::count_if(shard.isr, is_up) == 3;
            });

@@ -136,7 +136,7 @@ class HttpTest : public ::testing::Test {
   std::unique_ptr<ClusterProcesses> nodes_;
 };
 
-TEST_F(HttpTest, ACallThatIsRepeatedAfterAKillTakesEffectOnce) {
+TEST_F(HttpTest, ACallThatIsRetriedAfterAKillTakesEffectOnce) {
   Start(TROUPE_HELLO, 3);
   const auto greet = [](const std::string& key) {
     return Post("/actors/Greeter/world/greet", R"({"name":"ann"})",
@@ -345,9 +345,9 @@ TEST_F(HttpTest, TheDashboardTellsWhatHappens) {
   EXPECT_THAT(reader.ReadUntil("All is well"), HasSubstr("event: shards\ndata: {\"shards\":256,"));
   nodes_->Kill(2, SIGKILL);
   const std::string dead = nodes_->nodes()[2].name;
-  EXPECT_THAT(reader.ReadUntil(dead + " is excluded"),
-              AllOf(HasSubstr(dead + " did not answer and was excluded"),
-                    HasSubstr(dead + " is excluded; all actors are served")));
+  EXPECT_THAT(reader.ReadUntil(dead + " is down"),
+              AllOf(HasSubstr(dead + " did not answer and was marked down"),
+                    HasSubstr(dead + " is down; all actors are served")));
 }
 
 TEST_F(HttpTest, TheDashboardIsNotForOtherSites) {

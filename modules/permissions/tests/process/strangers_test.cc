@@ -133,7 +133,8 @@ TEST_F(Strangers, AreCheckedOffTheLoopWhichMayGiveUpAtAnyTime) {
   }
   auto last =
       check().then([](bool) { return std::string(); }, [](kj::Exception&& e) { return Words(e); });
-  EXPECT_THAT(last.wait(machine->wait_scope()), HasSubstr("too many strangers wait for this node"));
+  EXPECT_THAT(last.wait(machine->wait_scope()),
+              HasSubstr("too many unauthenticated peers wait for this node"));
   waiting.clear();
   go_on = true;
   machine = nullptr;

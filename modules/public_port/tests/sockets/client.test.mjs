@@ -48,7 +48,7 @@ test("with one node", { concurrency: true }, async (t) => {
       await assert.rejects(stall.refuse({ text: "x".repeat(3e5) }), { status: 413 });
       await assert.rejects(client.actor("Stall", "bob").add(), { kind: "refused", status: 403 });
       await assert.rejects(client.subscribe("Stall", "x"), { kind: "refused", status: 404 });
-      await assert.rejects(client.enter("Crier", "x"), { kind: "refused", status: 404 });
+      await assert.rejects(client.join("Crier", "x"), { kind: "refused", status: 404 });
       const signal = AbortSignal.timeout(10);
       await assert.rejects(stall.slow({ ms: 5_000 }, { signal }), { name: "TimeoutError" });
       const open = stall.add();
@@ -105,18 +105,18 @@ test("with one node", { concurrency: true }, async (t) => {
       await assert.rejects(ida.subscribe("Crier", "stale"), { message: /same user/ });
     },
 
-    async "a user is present until the last stay ends, or the client closes"() {
+    async "a user is present until the last presence ends, or the client closes"() {
       const news = (await plaza.login("gus").subscribe("Crier", "hall"))[Symbol.asyncIterator]();
       const hear = async (text) => assert.equal((await news.next()).value.params.text, text);
       const client = plaza.login("hal");
-      const [first, second] = await many(2, () => client.enter("Stall", "shop"));
+      const [first, second] = await many(2, () => client.join("Stall", "shop"));
       await hear("hal joins");
       first.leave();
       await client.topic("Crier", "hall").said({ text: "still here" });
       await hear("still here");
       second.leave();
       await hear("hal leaves");
-      const { ended } = await client.enter("Stall", "shop");
+      const { ended } = await client.join("Stall", "shop");
       await hear("hal joins");
       client.close();
       await Promise.all([ended, hear("hal leaves")]);

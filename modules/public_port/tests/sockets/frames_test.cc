@@ -104,8 +104,8 @@ TEST(SocketMessage, SaysWhatWasExpected) {
            {call + "'idempotencyKey':''}", "member idempotencyKey: expected random"},
            {call + "'oldest':3}", "from 1 to 2"},
            {call + "'timeout':301}", "at most 300"},
-           {"{'type':'enter','id':1,'path':'/actors/A'}", "expected /actors/TYPE/KEY"},
-           {"{'type':'enter','id':1,'path':'/actors/A/%'}", "hexadecimal"},
+           {"{'type':'join','id':1,'path':'/actors/A'}", "expected /actors/TYPE/KEY"},
+           {"{'type':'join','id':1,'path':'/actors/A/%'}", "hexadecimal"},
            {"{'type':'subscribe','id':1,'path':'/topics/A/b','after':'1'}", "member after"},
            {"{'type':'hello','session':'1','connection':1}", "member session"}}) {
     EXPECT_THAT(SocketMessage::Read(absl::StrReplaceAll(json, {{"'", "\""}})).mistake,

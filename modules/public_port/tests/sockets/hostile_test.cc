@@ -1,5 +1,5 @@
-// A user with few rights, and visitors, send valid requests in any order. Others must be served,
-// nothing forbidden may happen, and a minute later nothing of theirs may be open.
+// A user with few rights, and anonymous users, send valid requests in any order. Others must be
+// served, nothing forbidden may happen, and a minute later nothing of theirs may be open.
 #include <optional>
 #include <random>
 
@@ -36,7 +36,7 @@ class HostilePublicTest : public SocketFixture {
                         {"call", "/actors/Topic/" + key + "/publish", "{}"},
                         {"publish", "/topics/Crier/" + key + "/said", R"({"text":"forged"})"},
                         {"subscribe", "/topics/Crier/" + key, ""},
-                        {"enter", stall, ""}};
+                        {"join", stall, ""}};
     return all[dice_() % std::size(all)];
   }
 
@@ -61,7 +61,7 @@ class HostilePublicTest : public SocketFixture {
     if (deed.type == "subscribe") out += Any({"", ",'after':'0-0'", ",'after':'1-99999'"});
     if (deed.params.empty()) return out + "}";
     return absl::StrCat(out, ",'params':", deed.params, ",'oldest':", earlier,
-                        Any({"", ",'repeated':true", ",'timeout':0.001", ",'failFast':true",
+                        Any({"", ",'retried':true", ",'timeout':0.001", ",'failFast':true",
                              ",'idempotencyKey':'0123456789abcdefghij'"}),
                         "}");
   }
@@ -106,8 +106,8 @@ class HostilePublicTest : public SocketFixture {
 };
 
 TEST_P(HostilePublicTest, ValidRequestsInAnyOrderHarmNobodyAndLeaveNothing) {
-  options_.users.allow = {"Stall.add/{user}",          "Stall.slow/{user}",   "Stall.refuse/*",
-                          "Stall.meet/{user}",         "attend Stall/{user}", "read Crier/{rooms}",
+  options_.users.allow = {"Stall.add/{user}",          "Stall.slow/{user}", "Stall.refuse/*",
+                          "Stall.meet/{user}",         "join Stall/{user}", "read Crier/{rooms}",
                           "publish Crier.said/{rooms}"};
   options_.users.anonymous = {"Stall.add/attic", "read Crier/attic"};
   Start();

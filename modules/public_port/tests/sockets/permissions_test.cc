@@ -38,7 +38,7 @@ TEST_P(PublicPermissionsTest, ThePortNeedsNoPermissionsAndLendsNone) {
   auto ann = Login("ann"), bob = Login("bob", "b", 1);
   EXPECT_THAT(ann.Ask(Subscribe(1)), HasSubstr("subscribed"));
   EXPECT_THAT(bob.Ask(Subscribe(1)), HasSubstr("'status':403"));
-  EXPECT_THAT(bob.Ask("{'type':'enter','id':2,'path':'/actors/Stall/x'}"), HasSubstr("result"));
+  EXPECT_THAT(bob.Ask("{'type':'join','id':2,'path':'/actors/Stall/x'}"), HasSubstr("result"));
   EXPECT_THAT(ann.Hear(), HasSubstr("bob joins"));
   cluster_->Kill("c");
   EXPECT_EQ(bob.Ask(Add(3, "x", ",'oldest':3")), Value(3, 1));

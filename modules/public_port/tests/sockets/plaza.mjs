@@ -11,7 +11,7 @@ import { Cluster, freePort } from "../../../clients/javascript/test/cluster.js";
 
 const WebSocket = createRequire(import.meta.url)("ws");
 export const slowdown = Number(process.env.TROUPE_TEST_SLOWDOWN ?? 1);
-const rules = `allow = ["Stall/{user}", "read Crier/*", "publish Crier.said/*", "attend Stall/*"]`;
+const rules = `allow = ["Stall/{user}", "read Crier/*", "publish Crier.said/*", "join Stall/*"]`;
 
 export class Plaza {
   ports = [];
@@ -37,7 +37,7 @@ export class Plaza {
     return plaza;
   }
 
-  // Waits until all nodes are ready, and all shards have their copies.
+  // Waits until all nodes are ready, and all shards have their replicas.
   async whole() {
     const read = async (url) => (await fetch(url).catch(() => null))?.text();
     for (const url of this.cluster.urls) {

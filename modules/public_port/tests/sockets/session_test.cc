@@ -11,7 +11,7 @@ using ::testing::StartsWith;
 
 class SessionTest : public SocketFixture {
  protected:
-  static constexpr char kFirst[] = ",'oldest':1", kAgain[] = ",'oldest':1,'repeated':true";
+  static constexpr char kFirst[] = ",'oldest':1", kAgain[] = ",'oldest':1,'retried':true";
 
   std::string ReadStall(const std::string& key) {
     return Login("reader", "c")
@@ -19,7 +19,7 @@ class SessionTest : public SocketFixture {
   }
 };
 
-TEST_P(SessionTest, ARepeatGetsTheAnswerOfItsOwnUser) {
+TEST_P(SessionTest, ARetryGetsTheAnswerOfItsOwnUser) {
   Start();
   EXPECT_EQ(Login("ann", "a", 1).Ask(Add(1, "hall", kFirst)), Value(1, 1));
   EXPECT_EQ(Login("bob", "b", 9).Ask(Add(1, "hall", kAgain)), Value(1, 2));
@@ -31,7 +31,7 @@ TEST_P(SessionTest, ARepeatGetsTheAnswerOfItsOwnUser) {
               HasSubstr("expected a session in the hello"));
 }
 
-TEST_P(SessionTest, ARepeatIsNeverRefused) {
+TEST_P(SessionTest, ARetryIsNeverRefused) {
   Start();
   Login("ann", "a", 1).Ask(Add(1, "hall", kFirst));
   auto ann = Login("ann", "b", 2, "attic");
@@ -41,7 +41,7 @@ TEST_P(SessionTest, ARepeatIsNeverRefused) {
               HasSubstr("'kind':'failed'"));
 }
 
-TEST_P(SessionTest, AnOldConnectionCannotRepeatACallWhoseAnswerIsDropped) {
+TEST_P(SessionTest, AnOldConnectionCannotRetryACallWhoseAnswerIsDropped) {
   Start({"a", "b", "c", "d"});
   const std::string primary = cluster_->PrimaryOf({capnp::typeId<Stall>(), "ann"});
   auto others = cluster_->names();
@@ -69,13 +69,13 @@ TEST_P(SessionTest, ACallThatIsMinutesOnItsWayDoesNotRunAgain) {
 
 TEST_P(SessionTest, AUserStaysThroughAKillAndLeavesAtOnceWithAGoodbye) {
   Start();
-  const char* enter = "{'type':'enter','id':1,'path':'/actors/Stall/shop'}";
+  const char* join = "{'type':'join','id':1,'path':'/actors/Stall/shop'}";
   auto old = Login("ann", "a", 1), young = Login("ann", "b", 2), bob = Login("bob", "c");
   bob.Ask(Subscribe(1));
-  EXPECT_THAT(old.Ask(enter), HasSubstr("result"));
+  EXPECT_THAT(old.Ask(join), HasSubstr("result"));
   EXPECT_THAT(bob.Hear(), HasSubstr("ann joins"));
   cluster_->Kill("a");
-  EXPECT_THAT(young.Ask(enter), HasSubstr("result"));
+  EXPECT_THAT(young.Ask(join), HasSubstr("result"));
   for (int i = 0; i < 2; ++i) EXPECT_EQ(bob.Hear(absl::Seconds(6)), "silence");
   young.tcp.Send(ClientFrame(0x88, ""));
   EXPECT_THAT(bob.Hear(absl::Seconds(1)), HasSubstr("ann leaves"));
@@ -93,7 +93,7 @@ TEST_P(SessionTest, OneUserCannotTakeAllWaitingCallsOfAWorker) {
   }
   EXPECT_THAT(
       eve.back().Ask(Subscribe(1)),
-      HasSubstr("this user or address has too many subscriptions and stays; try again later"));
+      HasSubstr("this user or address has too many subscriptions and presences; try again later"));
   auto ann = Login("ann");
   for (int id : {1, 2}) EXPECT_THAT(ann.Ask(Subscribe(id)), HasSubstr("subscribed"));
   eve.front().tcp.Send(ClientFrame(0x88, ""));
@@ -110,7 +110,7 @@ TEST_P(SessionTest, ASilentClientIsClosed) {
 TEST_P(SessionTest, ANodeThatIsCutOffOrDrainsSendsItsSocketsAway) {
   Start({"a", "b", "c", "d", "e"});
   auto ann = Login("ann", "a"), bob = Login("bob", "b");
-  for (const char* other : {"b", "c", "d", "e"}) cluster_->Cut("a", other);
+  for (const char* other : {"b", "c", "d", "e"}) cluster_->Partition("a", other);
   const absl::Time cut = Now();
   EXPECT_THAT(ann.Hear(), HasSubstr("'status':503"));
   EXPECT_LT(Now() - cut, absl::Seconds(4));
@@ -130,7 +130,7 @@ TEST_P(SessionTest, SocketsStayUntilTheShardsOfTheirNodeHaveMoved) {
   EXPECT_THAT(ann.Hear(), HasSubstr("'status':503"));
 }
 
-TEST_P(SessionTest, SocketsStayWhileTheWholeClusterLacksCopies) {
+TEST_P(SessionTest, SocketsStayWhileTheWholeClusterLacksReplicas) {
   HostPlaza(registry_);
   registry_.With<PublicPort>(options_);
   sim::ClusterOptions options{.seed = GetParam()};
@@ -144,7 +144,7 @@ TEST_P(SessionTest, SocketsStayWhileTheWholeClusterLacksCopies) {
   EXPECT_EQ(ann.Ask("{'type':'ping'}"), "{'type':'pong'}");
 }
 
-// In each round, ann sends calls and messages, a node fails, and she repeats them all elsewhere.
+// In each round, ann sends calls and messages, a node fails, and she retries them all elsewhere.
 class SessionFaultsTest : public SessionTest {
  protected:
   static constexpr int kEach = 12, kSubscription = 1'000'000;
@@ -167,7 +167,7 @@ class SessionFaultsTest : public SessionTest {
       case 2:
         return cluster_->Isolate(node);
       default:
-        return cluster_->Cut("phone", node);
+        return cluster_->Partition("phone", node);
     }
   }
   void Mend(const std::string& node) {
@@ -209,7 +209,7 @@ TEST_P(SessionFaultsTest, CallsAndMessagesComeOnceAndInOrder) {
     }
     std::erase(nodes, victim);
     Reconnect(nodes[random_.Below(2)]);
-    for (int id = first; id < first + kEach; ++id) SendCall(id, first, ",'repeated':true");
+    for (int id = first; id < first + kEach; ++id) SendCall(id, first, ",'retried':true");
     if (random_.Chance(0.3)) Mend(victim);
     ASSERT_NO_FATAL_FAILURE(HearAll(first + kEach - 1));
     Mend(victim);

@@ -75,7 +75,7 @@ class SocketFixture : public PublicFixture {
                             "Stall.refuse/*",
                             "read Crier/{rooms}",
                             "publish Crier.said/{rooms}"};
-    options_.users.anonymous = {"attend Stall/*"};
+    options_.users.anonymous = {"join Stall/*"};
   }
 
   absl::Time Now() { return cluster_->world().Now(); }

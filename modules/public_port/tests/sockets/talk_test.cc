@@ -39,10 +39,10 @@ TEST_P(SocketTalkTest, AStrangerGetsLittleTimeAndMemory) {
   EXPECT_THAT(Open().Ask("{'type':'hello','token':'a.b.c'}"), HasSubstr("'status':401"));
   EXPECT_THAT(Open().Ask(std::string(10'000, ' ')), StartsWith("close 1009"));
   EXPECT_THAT(Open().Hear(absl::Seconds(11)), HasSubstr("expected a hello within 10 s"));
-  auto visitor = Open();
-  visitor.Ask("{'type':'hello'}");
-  EXPECT_THAT(visitor.Ask("{'type':'enter','id':1,'path':'/actors/Stall/x'}"),
-              HasSubstr("only users can enter"));
+  auto anonymous = Open();
+  anonymous.Ask("{'type':'hello'}");
+  EXPECT_THAT(anonymous.Ask("{'type':'join','id':1,'path':'/actors/Stall/x'}"),
+              HasSubstr("only users can join"));
 }
 
 TEST_P(SocketTalkTest, EachRequestIsJudged) {
@@ -127,12 +127,12 @@ TEST_P(SocketTalkTest, ASubscriptionEndsWithItsRightOrItsToken) {
   EXPECT_THAT(ann.Hear(), StartsWith("close 1008"));
 }
 
-TEST_P(SocketTalkTest, ATabTooManyIsToldWhyItCannotEnter) {
+TEST_P(SocketTalkTest, ATabTooManyIsToldWhyItCannotJoin) {
   Start();
   std::vector<std::unique_ptr<SocketPeer>> tabs;
   for (int i = 0; i <= 16; ++i) {
     tabs.push_back(std::make_unique<SocketPeer>(Login("ann")));
-    EXPECT_THAT(tabs.back()->Ask("{'type':'enter','id':1,'path':'/actors/Stall/x'}"),
+    EXPECT_THAT(tabs.back()->Ask("{'type':'join','id':1,'path':'/actors/Stall/x'}"),
                 HasSubstr(i < 16 ? "'result'" : "close one first"));
   }
 }
@@ -141,18 +141,18 @@ TEST_P(SocketTalkTest, SubscriptionsAreBounded) {
   Start();
   auto ann = Login("ann");
   for (int id = 1; id <= 256; ++id) ann.Ask(Subscribe(id));
-  EXPECT_THAT(ann.Ask(Subscribe(257)), HasSubstr("subscriptions and stays on one socket"));
+  EXPECT_THAT(ann.Ask(Subscribe(257)), HasSubstr("subscriptions and presences on one socket"));
   ann.Say("{'type':'unsubscribe','id':1}");
   EXPECT_THAT(ann.Ask(Subscribe(257)), HasSubstr("subscribed"));
   EXPECT_THAT(ann.Ask(Subscribe(257)), HasSubstr("not in use"));
 }
 
-TEST_P(SocketTalkTest, GreedyUsersGetHalfOfTheMemoryForSubscriptionsAndStays) {
+TEST_P(SocketTalkTest, GreedyUsersGetHalfOfTheMemoryForSubscriptionsAndPresences) {
   StartWithMemory(4 << 20);  // For 256.
   auto ann = Login("ann"), bob = Login("bob");
   for (int id = 1; id <= 128; ++id) ASSERT_THAT(ann.Ask(Subscribe(id)), HasSubstr("subscribed"));
-  EXPECT_THAT(ann.Ask(Subscribe(129)), HasSubstr("too many subscriptions and stays"));
-  EXPECT_THAT(ann.Ask("{'type':'enter','id':130,'path':'/actors/Stall/x'}"), HasSubstr("429"));
+  EXPECT_THAT(ann.Ask(Subscribe(129)), HasSubstr("too many subscriptions and presences"));
+  EXPECT_THAT(ann.Ask("{'type':'join','id':130,'path':'/actors/Stall/x'}"), HasSubstr("429"));
   for (int id = 1; id <= 16; ++id) ASSERT_THAT(bob.Ask(Subscribe(id)), HasSubstr("subscribed"));
   EXPECT_THAT(bob.Ask(Subscribe(17)), HasSubstr("429"));
 }
@@ -169,12 +169,12 @@ TEST_P(SocketTalkTest, SmallUnfinishedMessagesCountToo) {
   EXPECT_TRUE(slow.front()->tcp.ended);
 }
 
-TEST_P(SocketTalkTest, AStayOutlastsTwoNewTokensWhoseQuestionsGetNoAnswer) {
-  options_.users.allow = {"attend Stall/* if Stall.welcomes", "Stall.slow/*"};
+TEST_P(SocketTalkTest, APresenceOutlastsTwoNewTokensWhoseQuestionsGetNoAnswer) {
+  options_.users.allow = {"join Stall/* if Stall.welcomes", "Stall.slow/*"};
   options_.users.anonymous = {};
   Start();
   auto ann = Login("ann"), bob = Login("bob");
-  EXPECT_THAT(ann.Ask("{'type':'enter','id':1,'path':'/actors/Stall/hall'}"), HasSubstr("result"));
+  EXPECT_THAT(ann.Ask("{'type':'join','id':1,'path':'/actors/Stall/hall'}"), HasSubstr("result"));
   bob.Say("{'type':'call','id':1,'path':'/actors/Stall/hall/slow','params':{'ms':25000}}");
   cluster_->Run(absl::Milliseconds(300));
   for (int i = 0; i < 3; ++i)
@@ -251,7 +251,7 @@ TEST_P(SocketTalkTest, AMessageNamesTheUserWhoHasPublishedIt) {
   ann.Ask(Subscribe(1));
   bob.Ask(Publish(1, "I am cleo"));
   EXPECT_THAT(ann.Hear(), HasSubstr("'user':'bob','method':'said'"));
-  bob.Ask("{'type':'enter','id':2,'path':'/actors/Stall/x'}");
+  bob.Ask("{'type':'join','id':2,'path':'/actors/Stall/x'}");
   EXPECT_THAT(ann.Hear(), AllOf(HasSubstr("bob joins"), Not(HasSubstr("'user'"))));
 }
 

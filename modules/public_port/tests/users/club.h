@@ -16,7 +16,9 @@ using ::testing::HasSubstr;
 
 inline std::string DescribeCaller(const ActorContext& context) {
   const CallerInfo caller = WhoCalls(context);
-  std::string out = !caller.is_public ? "nobody" : caller.user.empty() ? "a visitor" : caller.user;
+  std::string out = !caller.is_public     ? "nobody"
+                    : caller.user.empty() ? "an anonymous user"
+                                          : caller.user;
   for (const auto& [name, value] : caller.claims) out += " " + name + "=" + value;
   return caller.is_direct ? out + " directly" : out;
 }

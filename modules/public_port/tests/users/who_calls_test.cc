@@ -10,8 +10,8 @@ struct WhoCallsTest : ClubTest {
 
 TEST_F(WhoCallsTest, AMethodSeesItsUserAndTheClaims) {
   EXPECT_EQ(harness.Await(As("ann").Note("")), "ann directly");
-  EXPECT_EQ(harness.Await(As("").Peek("", 0)), "a visitor directly");
-  EXPECT_EQ(harness.Await(As("visitor").Peek("", 0)), "visitor directly");
+  EXPECT_EQ(harness.Await(As("").Peek("", 0)), "an anonymous user directly");
+  EXPECT_EQ(harness.Await(As("anonymous").Peek("", 0)), "anonymous directly");
   const auto odd = harness.AsUser("ann", {{"nick", "ä\nroles\nadmin"}, {"nick", ""}});
   EXPECT_EQ(harness.Await(harness.Pool<Porter>(odd).Who()),
             "ann nick=ä\nroles\nadmin nick= directly");
@@ -51,7 +51,7 @@ TEST_F(WhoCallsTest, ACallbackOfAReadIsNotTakenForTheProgram) {
               HasSubstr("cannot tell to which $readOnly call this code belongs"));
 }
 
-TEST_F(WhoCallsTest, ARunThatIsRepeatedHasTheSameUser) {
+TEST_F(WhoCallsTest, ARunThatIsReplayedHasTheSameUser) {
   auto club = As("ann");
   harness.NextCall(harness.Get<Club>("far")).Waits(absl::Seconds(1));
   harness.NextCall(club).KillsItsNode(absl::Milliseconds(100));

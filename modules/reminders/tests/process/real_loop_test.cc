@@ -35,7 +35,7 @@ class RealLoopTest : public ::testing::Test {
     node_ = nullptr;
     machine_ = nullptr;
   }
-  // Waits until `done` returns true, at most 10 s. Only a computer that hangs needs that long.
+  // Waits until `done` returns true, at most 10 s. Only a machine that hangs needs that long.
   bool Until(std::function<bool()> done) {
     for (int i = 0; i < 2000 && !done(); ++i) {
       machine_->control().timer().afterDelay(5 * kj::MILLISECONDS).wait(machine_->wait_scope());

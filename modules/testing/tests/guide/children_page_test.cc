@@ -40,7 +40,7 @@ class TickerActor final : public Ticker::Actor {
   Task<std::string> Poll() override {
     auto next = feed_.Next();
     auto line = co_await Settled(next);
-    if (!line.ok()) co_return "none: the feed is connected anew";
+    if (!line.ok()) co_return "none: the feed is connected again";
     ++lines_;
     co_return line.value();
   }
@@ -58,7 +58,7 @@ TEST(Ticker, GoesOnWithANewConnection) {
   auto ticker = harness.Get<Ticker>("t");
   EXPECT_EQ(harness.Await(ticker.Poll()), "wss://example.org/ticks 1");
   EXPECT_EQ(harness.Await(ticker.Poll()), "wss://example.org/ticks 2");
-  EXPECT_THAT(harness.Await(ticker.Poll()), HasSubstr("connected anew"));
+  EXPECT_THAT(harness.Await(ticker.Poll()), HasSubstr("connected again"));
   EXPECT_EQ(harness.Await(ticker.Poll()), "wss://example.org/ticks 1");
 }
 

@@ -12,7 +12,7 @@
 
 namespace guide {
 
-class OrderActor final : public Order::Actor, public troupe::Reminded {
+class OrderActor final : public Order::Actor, public troupe::WithReminders {
   Task<void> Place(std::string item) override {
     KJ_REQUIRE(state_.item.empty(), "this order was placed before");
     state_.item = item;
@@ -33,7 +33,7 @@ class OrderActor final : public Order::Actor, public troupe::Reminded {
   Task<std::string> Item() override { co_return state_.item; }
 };
 
-class MeterActor final : public Meter::Actor, public troupe::Reminded {
+class MeterActor final : public Meter::Actor, public troupe::WithReminders {
   Task<void> OnActivate() override {
     SetReminder(context(), "nightly",
                 {.every = absl::Hours(24), .catch_up = troupe::CatchUp::kSkip});

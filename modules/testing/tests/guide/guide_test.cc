@@ -31,7 +31,7 @@ TEST_F(GuideTest, AnOrderExpiresThoughItsNodeDies) {
   harness_.Await(order.Place("coffee"));
 }
 
-TEST_F(GuideTest, AMeterGoesOnWhereItStoppedAndBeginsAnewEachNight) {
+TEST_F(GuideTest, AMeterGoesOnWhereItStoppedAndBeginsAgainEachNight) {
   auto meter = harness_.Get<Meter>("m");
   harness_.Await(meter.Measure(10));
   harness_.Await(meter.Measure(20));

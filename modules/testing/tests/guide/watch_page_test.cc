@@ -20,7 +20,7 @@ using ::testing::IsEmpty;
 using troupe::Notice;
 using troupe::testing::Harness;
 
-class DeskActor final : public Desk::Actor, public troupe::Watching {
+class DeskActor final : public Desk::Actor, public troupe::WithWatches {
   Task<void> Assign(std::string job, Worker::Ref to) override {
     assigned_[job] = to;
     WatchActor(context(), to);

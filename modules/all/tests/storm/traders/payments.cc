@@ -57,8 +57,8 @@ class Payments final : public Trade {
     const uint64_t told = sent[payee], taken = received[payer];
     if (told == taken) return true;
     if (look == Look::kLast) {
-      floor_.Problem("told calls", absl::StrCat(payer, " has told ", payee, " of ", told,
-                                                " payments, which has taken ", taken));
+      floor_.Problem("one-way calls", absl::StrCat(payer, " has told ", payee, " of ", told,
+                                                   " payments, which has taken ", taken));
     }
     return false;
   }

@@ -15,7 +15,7 @@ namespace troupe::sim {
 // Returns "node <name>". Lists of watches use this form to tell watched nodes from watched actors.
 inline std::string NodeName(std::string_view node) { return "node " + std::string(node); }
 
-class TraderActor final : public Trader::Actor, public Watching {
+class TraderActor final : public Trader::Actor, public WithWatches {
  public:
   // `hold_limit`: time limit of the locks of a transaction that this actor begins.
   explicit TraderActor(absl::Duration hold_limit) : hold_limit_(hold_limit) {}

@@ -87,7 +87,7 @@ class Watches final : public Trade {
 
   struct Run {
     Boot boot = 0;  // 0 if there is no node of that name.
-    uint64_t generation = 0;
+    uint64_t readmissions = 0;
     bool lives = false;
     friend bool operator==(const Run&, const Run&) = default;
   };
@@ -95,7 +95,7 @@ class Watches final : public Trade {
     const auto map = floor_.bed().NewestMap();
     const NodeEntry* entry = map ? map->FindNode(node) : nullptr;
     if (entry == nullptr) return {};
-    return {entry->boot, entry->generation, entry->alive()};
+    return {entry->boot, entry->readmissions, entry->alive()};
   }
 
   bool Judge(const TraderBooks& books, Look look) override {
@@ -118,7 +118,7 @@ class Watches final : public Trade {
     }
     for (const auto& [name, watch] : nodes_) {
       // Expects no notice if the watched process (identified by its boot number) is a live member
-      // now. The process may have been excluded from the cluster and readmitted, but we cannot tell
+      // now. The process may have been marked down and readmitted, but we cannot tell
       // whether that happened before or after the watch began.
       const Run run = RunOf(watch.node);
       if (run.lives && run.boot == watch.boot) continue;
@@ -142,8 +142,9 @@ class Watches final : public Trade {
         absl::StrCat(watcher, " had a notice for its watch ", serial, " of ", who);
     for (const auto& [node, run] : first_runs_) {
       if (who != NodeName(node) || RunOf(node) != run || !run.lives) continue;
-      floor_.Problem("watches", absl::StrCat(what, ", which has never been excluded: its boot is ",
-                                             run.boot, ", its generation ", run.generation));
+      floor_.Problem("watches",
+                     absl::StrCat(what, ", which has never been marked down: its boot is ",
+                                  run.boot, ", its readmissions ", run.readmissions));
     }
     const auto began = began_.find({watcher, serial});
     if (began == began_.end()) return;

@@ -68,7 +68,7 @@ class Overloaded(NoAnswer):
 
 
 def is_passing(status: int) -> bool:
-    """Says whether a request that has failed with this status may succeed if it is repeated."""
+    """Says whether a request that has failed with this status may succeed if it is retried."""
     return status < 300 or status in (408, 421, 425, 429, 499) or (status >= 500 and status != 501)
 
 

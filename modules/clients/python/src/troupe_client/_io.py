@@ -33,7 +33,7 @@ def run(coroutine: Coroutine[Any, Any, T]) -> T:
 
 
 def _notice_dead_peer(sock: Any) -> None:
-    """Lets the connection fail after about 10 s if the other computer has vanished."""
+    """Lets the connection fail after about 10 s if the other machine has vanished."""
     sock.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
     options = {
         "TCP_KEEPIDLE": 4,

@@ -1,4 +1,4 @@
-"""Nodes: sends requests to the nodes of a cluster, and repeats them until one has answered."""
+"""Nodes: sends requests to the nodes of a cluster, and retries them until one has answered."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from ._io import Io
 from ._silence import Patience, first_answer
 
 _IDLE_SECONDS = 60.0  # Nodes close connections that are idle for 75 s.
-_PAUSE_SECONDS = (0.02, 1.0)  # The first and the longest pause before a request is repeated.
+_PAUSE_SECONDS = (0.02, 1.0)  # The first and the longest pause before a request is retried.
 _IDENTITY_SECONDS = 1.0  # How long a node may take at first to say in which cluster it is.
 # How long a silent node may take to say that it is ready. It gets the longer time if another has
 # just failed to, because the network or the client itself may be slow.
@@ -124,7 +124,7 @@ class Nodes:
                 # A proxy that refuses now does not know what became of the earlier attempts.
                 raise NoAnswer(e.detail, e.status) from None
 
-        return await self._repeat(attempt, deadline, self._fail_fast)
+        return await self._retry(attempt, deadline, self._fail_fast)
 
     async def stream(self, path: str, headers: Dict[str, str], deadline: float) -> Connection:
         """Reads a path until a node answers. Returns the connection, which then has the answer.
@@ -140,7 +140,7 @@ class Nodes:
             connection.stream.expire_at(None)
             return connection
 
-        return await self._repeat(attempt, deadline)
+        return await self._retry(attempt, deadline)
 
     def owns(self, connection: Connection) -> bool:
         """Returns False if the connection was dropped, or belongs to the parent process."""
@@ -255,7 +255,7 @@ class Nodes:
         self._put_back(node, connection)
         return answer
 
-    async def _repeat(
+    async def _retry(
         self, attempt: Callable[[Node], Awaitable[T]], deadline: float, fail_fast: bool = False
     ) -> T:
         pause, pause_max = _PAUSE_SECONDS
@@ -441,7 +441,7 @@ def _tls_context(certs: Optional[str]) -> ssl.SSLContext:
 def _by_wall_clock(deadline: float) -> Callable[[], bool]:
     """Returns a function that says whether the deadline (time.monotonic()) has passed.
 
-    That clock stops while the computer sleeps, but the cluster forgets a call's key meanwhile.
+    That clock stops while the machine sleeps, but the cluster forgets a call's key meanwhile.
     """
     wall = time.time() + deadline - time.monotonic()
     return lambda: time.time() >= wall

@@ -1,0 +1,20 @@
+// Charges the growth of an actor to the caller who has caused it (state/storage_quotas.h). Durable
+// actors cost nothing, because they leave the memory.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "troupe/actors/activation/actor_self.h"
+
+namespace troupe {
+
+// Its key, books and entries, without its state.
+inline constexpr int64_t kNewActorBytes = 2 << 10;
+
+void ChargeStorageQuota(const ActorSelf& actor, const CallMetadata& caller, int64_t growth_bytes);
+// Returns the refusal if the caller may not begin a change now.
+std::optional<kj::Exception> WhyOverStorageQuota(const ActorSelf& actor,
+                                                 const CallMetadata& caller);
+
+}  // namespace troupe

@@ -1,0 +1,65 @@
+// AnswerQuotas: how much memory the keys, and the stored answers, of each principal take on one
+// worker.
+//
+// Not thread-safe. The answer quota of a principal (principal.h) is a share of the room
+// that is still free, so the sum is bounded, and those who have taken much are refused first.
+// Rules: docs/channels.md C7, C19. Source: Choudhury & Hahne, "Dynamic Queue Length Thresholds for
+// Shared-Memory Packet Switches", 1998.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+#include "absl/container/flat_hash_map.h"
+#include "troupe/actors/state/memory_budget.h"
+
+namespace troupe {
+
+class AnswerQuotas {
+ public:
+  enum class Use : uint8_t { kKeys, kAnswers };
+  using Account = std::pair<Use, uint64_t>;
+
+  explicit AnswerQuotas(const MemoryBudget& budget) : budget_(budget) {}
+
+  // One principal alone gets AnswerQuotaBytes(), and all together half as much again. The last
+  // sixth of that goes out in small shares, so it takes a thousand principals to use it up.
+  size_t BytesMax(Use use) const {
+    const size_t one = budget_.AnswerQuotaBytes(), total = totals_[static_cast<size_t>(use)];
+    if (total <= one) return one;
+    const auto free_of = [total](size_t room) { return room - std::min(room, total); };
+    return std::max(4 * free_of(one + one / 4), free_of(one + one / 2) / 256);
+  }
+  bool IsUsedUp(Account account) const { return Has(account, 1); }
+  // Clients that have begun may go on until the principal has twice its quota.
+  bool IsOverdrawn(Account account) const { return Has(account, 2); }
+
+  // Changes what one thing takes from `charged` to `bytes`.
+  void Charge(Account account, size_t& charged, size_t bytes) {
+    if (charged == bytes) return;
+    Taken& taken = taken_[account];
+    taken.bytes += bytes - std::exchange(charged, bytes);
+    // A failover can bring a principal far more than its quota. Others must not pay for that.
+    const size_t counted = std::min(taken.bytes, budget_.AnswerQuotaBytes() / 8 * 9);
+    totals_[static_cast<size_t>(account.first)] += counted - std::exchange(taken.counted, counted);
+    if (taken.bytes == 0) taken_.erase(account);
+  }
+
+ private:
+  struct Taken {
+    size_t bytes = 0;
+    size_t counted = 0;  // In `totals_`.
+  };
+
+  bool Has(Account account, size_t quotas) const {
+    if (totals_[static_cast<size_t>(account.first)] < budget_.AnswerQuotaBytes()) return false;
+    const auto found = taken_.find(account);
+    return (found == taken_.end() ? 0 : found->second.bytes) >= quotas * BytesMax(account.first);
+  }
+
+  const MemoryBudget& budget_;
+  absl::flat_hash_map<Account, Taken> taken_;
+  size_t totals_[2] = {};
+};
+
+}  // namespace troupe

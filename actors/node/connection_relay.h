@@ -1,0 +1,45 @@
+// ConnectionRelay: connects clients to members of the cluster that they cannot reach themselves
+// (rpc/route.h).
+//
+// It dials only addresses of the map, and with certificates only for a peer that has one. The bytes
+// pass unchanged, so the member checks the client's certificate and permissions as always.
+//
+// Used on the control loop only. Must outlive its tasks.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "troupe/actors/node/node_workers.h"
+#include "troupe/actors/worker/address_counts.h"
+#include "troupe/membership/membership.h"
+#include "troupe/rpc/link.h"
+#include "troupe/runtime/task.h"
+
+namespace troupe {
+
+class ConnectionRelay {
+ public:
+  ConnectionRelay(Host& host, NodeWorkers& workers) : host_(host), workers_(workers) {}
+  KJ_DISALLOW_COPY(ConnectionRelay);
+
+  // Answers a connection whose preamble has asked for a relay. If the client wants this node
+  // itself, returns the greeting that follows. Otherwise a task in `tasks` takes the stream, and
+  // passes its bytes on. Rejects if the client is refused. The caller sets the time limit.
+  Task<std::optional<Greeting>> Answer(Accepted& client, const Membership& membership,
+                                       kj::TaskSet& tasks);
+
+ private:
+  bool MayDialFor(const std::string& address);
+  kj::Promise<Dialed> DialMember(const Accepted& client, const std::string& wanted,
+                                 const Membership& membership);
+
+  Host& host_;
+  NodeWorkers& workers_;
+  AddressCounts open_;  // Connections that are passed on, or wait for that.
+  absl::Time dials_paid_ = absl::InfinitePast();  // Each dial moves this time on.
+  AddressCounts dials_of_;                        // Since `dials_counted_`.
+  absl::Time dials_counted_ = absl::InfinitePast();
+};
+
+}  // namespace troupe

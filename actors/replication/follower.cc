@@ -1,0 +1,270 @@
+#include "troupe/actors/replication/follower.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "troupe/actors/replication/reconciliation.h"
+
+namespace troupe {
+
+void Follower::EnterEpoch(Epoch epoch) {
+  epoch_ = epoch;
+  mode_ = Mode::kIdle;
+  seq_ = synced_at_ = said_ = request_ = assembling_ = 0;
+  asked_.reset();
+  DropReads();
+  std::string().swap(deferred_);
+  next_chunk_ = 0;
+}
+
+void Follower::OnMessage(absl::Time now, const ReplicaMessage& message, ReplicaEffects& out) {
+  if (message.epoch > epoch_) EnterEpoch(message.epoch);
+  if (message.epoch < epoch_) {  // Happens only in tests that switch off protocol rule P3.2.
+    const auto* batch = std::get_if<Batch>(&message.body);
+    if (batch != nullptr && mode_ == Mode::kSynced && batch->seq == seq_ + 1 &&
+        batch->chunks == 1) {
+      Force(now, ++seq_, batch->updates);
+    }
+    Acknowledge(now, message, out);
+    return;
+  }
+  if (const auto* request = std::get_if<ReportRequest>(&message.body)) {
+    OnReportRequest(message, *request, out);
+    return;
+  }
+  if (const auto* batch = std::get_if<Batch>(&message.body)) OnBatch(now, *batch);
+  if (const auto* snapshot = std::get_if<Snapshot>(&message.body))
+    OnSnapshot(now, message, *snapshot);
+  if (mode_ == Mode::kSynced) {
+    replica_.store.RaiseMark({epoch_, std::min(message.mark, seq_)});
+  }
+  Acknowledge(now, message, out);
+  if (!replica_.disk.has_value()) return;
+  asked_ = message;
+  asked_->body = Heartbeat{};
+}
+
+void Follower::OnReportRequest(const ReplicaMessage& message, const ReportRequest& request,
+                               ReplicaEffects& out) {
+  bool again = request.request == request_;
+  if (request.request < request_) return;
+  if (request.scope != ReportRequest::Scope::kAboveMark) {
+    // The primary has retried an old request. This replica has already answered it, and has then
+    // got the whole snapshot. So ignore the request.
+    if (again && mode_ != Mode::kLearning) return;
+    // Also ignore a retried request if this replica already has a part of the snapshot. The primary
+    // sends the snapshot only after it has got this replica's report, so it does not need the
+    // report again.
+    if (again && (next_chunk_ > 0 || reading_ != nullptr)) return;
+    DropReads();
+    mode_ = Mode::kLearning;
+    next_chunk_ = 0;
+    assembling_ = 0;
+    std::string().swap(deferred_);
+  } else {
+    // From now on, the data of this replica do not change until the primary's first batch arrives
+    // (P3.9).
+    if (mode_ != Mode::kIdle && mode_ != Mode::kReported) return;
+    mode_ = Mode::kReported;
+  }
+  request_ = request.request;
+  if (request.scope == ReportRequest::Scope::kAll) return ReportAll(message, out);
+  SendReport(message, replica_.store.ListAboveMark(), out);
+}
+
+void Follower::ReportAll(const ReplicaMessage& message, ReplicaEffects& out) {
+  const auto again = [this, message](absl::Time, const ReadImages&, ReplicaEffects& later) {
+    ReportAll(message, later);
+  };
+  const auto entries = replica_.ListAll(reading_, again);
+  if (!entries) return;
+  reading_ = nullptr;
+  if (epoch_ == replica_.promised) SendReport(message, *entries, out);
+}
+
+void Follower::SendReport(const ReplicaMessage& message, const std::vector<Report::Entry>& entries,
+                          ReplicaEffects& out) {
+  for (Report& report : ReportInChunks(request_, replica_.store.mark(), entries)) {
+    report.position = replica_.position;
+    out.send.push_back({message.primary, message.Reply(std::move(report))});
+  }
+}
+
+void Follower::OnBatch(absl::Time now, const Batch& batch) {
+  bool reconciliation = mode_ == Mode::kReported && batch.seq == 1;
+  bool next = mode_ == Mode::kSynced && batch.seq == seq_ + 1 + put_off_.size();
+  if (replica_.mutations.gap_accepted) next = mode_ == Mode::kSynced && batch.seq > seq_;
+  if (replica_.DiskIsFull()) return;  // The primary will send the batch again.
+  if (!reconciliation && !next) return;
+  if (batch.chunks == 1 && batch.chunk == 0) return TakeOrPutOff(now, batch.seq, batch.updates);
+  if (!Assemble(batch)) return;
+  size_t bytes = 0;
+  for (const auto& [chunk, part] : parts_) bytes += part.size();
+  std::string whole;
+  whole.reserve(bytes);
+  for (; !parts_.empty(); parts_.erase(parts_.begin())) whole += parts_.begin()->second;
+  assembling_ = 0;
+  TakeOrPutOff(now, batch.seq, Updates(std::move(whole)));
+}
+
+// The primary's limit for unacknowledged batches also holds for those that are put off.
+void Follower::TakeOrPutOff(absl::Time now, uint64_t seq, const Updates& updates) {
+  if (put_off_.empty() && !ReadBases(updates)) return Take(now, seq, updates);
+  if (put_off_.size() < replica_.options.unacknowledged_batches_max)
+    put_off_.push_back(updates.Owned());
+}
+
+// Returns false if all that the deltas change is in memory.
+bool Follower::ReadBases(const Updates& updates) {
+  if (!replica_.store.partial()) return false;
+  DiskRead read{.urgent = true};
+  for (const ActorUpdate& update : updates) {
+    if (update.kind == ActorUpdate::Kind::kDelta && !IsShardsOwn(update.actor))
+      read.ranges.push_back(IdRange::Only(update.actor));
+  }
+  reading_ =
+      replica_.ReadIfCold(std::move(read), [this](absl::Time now, auto&&...) { TakePutOff(now); });
+  return reading_ != nullptr;
+}
+
+// OnWritten() acknowledges them.
+void Follower::TakePutOff(absl::Time now) {
+  reading_ = nullptr;
+  do {
+    if (epoch_ != replica_.promised || mode_ != Mode::kSynced) return DropReads();
+    Take(now, seq_ + 1, put_off_.front());
+    put_off_.pop_front();
+  } while (!put_off_.empty() && !ReadBases(put_off_.front()));
+}
+
+void Follower::DropReads() {
+  reading_ = nullptr;
+  put_off_.clear();
+}
+
+// Keeps one chunk. Returns true if all chunks of the batch have arrived. The number of chunks has
+// no limit here, because a shard could never begin to serve if a replica refused the first batch of
+// its primary. The primary has the whole batch in memory, too.
+bool Follower::Assemble(const Batch& batch) {
+  if (batch.chunk >= batch.chunks) return false;
+  if (assembling_ != batch.seq || chunks_ != batch.chunks) {
+    assembling_ = batch.seq;
+    chunks_ = batch.chunks;
+    parts_.clear();
+  }
+  parts_[batch.chunk] = batch.updates.bytes();
+  return parts_.size() == chunks_ || replica_.mutations.part_of_batch;
+}
+
+void Follower::Take(absl::Time now, uint64_t seq, const Updates& updates) {
+  const Version version{epoch_, seq};
+  if (replica_.mutations.no_base_check || replica_.mutations.gap_accepted) {
+    Force(now, seq, updates);
+  } else if (!replica_.store.ApplyBatch(now, version, updates)) {
+    mode_ = Mode::kLost;
+    return;
+  }
+  if (mode_ != Mode::kSynced) synced_at_ = seq;
+  mode_ = Mode::kSynced;
+  seq_ = seq;
+  replica_.MoveTo(version);
+  replica_.Keep(now, updates);
+}
+
+void Follower::OnSnapshot(absl::Time now, const ReplicaMessage& message, const Snapshot& snapshot) {
+  if (mode_ != Mode::kLearning || snapshot.request != request_ || snapshot.chunk != next_chunk_) {
+    return;
+  }
+  if (replica_.DiskIsFull()) return;
+  // Do not delete this replica's old data when a snapshot begins: if all other replicas fail while
+  // this one is catching up, it may be elected primary and then needs that data. Instead, replace
+  // each actor only when a newer version of it arrives.
+  std::string for_disk;
+  const auto acknowledged = [&](const ActorUpdate& update) {
+    return update.version <= snapshot.mark ||
+           (message.mark > 0 && update.version <= Version{epoch_, message.mark});
+  };
+  const auto take = [&](const ActorUpdate& update) {
+    // This lets a durable learner's actors go to the disk at once.
+    const bool taken = (replica_.disk && acknowledged(update)
+                            ? replica_.store.ApplyAcknowledged(now, update)
+                            : replica_.store.Apply(now, update)) == ActorStore::Outcome::kApplied;
+    if (taken && replica_.on_disk()) update.AppendTo(for_disk);
+  };
+  // This replica may be elected primary when it has only a part of the snapshot. It must then not
+  // have one actor's change without another actor's change that caused it (P6.24). So changes that
+  // the in-sync replicas have not acknowledged yet are held back, and applied all at once with the
+  // last chunk. A replica that has never received a batch cannot be elected, so it holds nothing
+  // back.
+  const bool defers = replica_.position != Version() && !replica_.mutations.snapshot_in_parts;
+  for (const ActorUpdate& update : snapshot.updates) {
+    if (update.kind == ActorUpdate::Kind::kDelta) continue;
+    if (defers && !acknowledged(update)) {
+      update.AppendTo(deferred_);
+    } else {
+      take(update);
+    }
+  }
+  ++next_chunk_;
+  if (snapshot.last) {
+    for (const ActorUpdate& update : Updates(std::exchange(deferred_, {}))) take(update);
+    mode_ = Mode::kSynced;
+    seq_ = synced_at_ = snapshot.seq;
+    replica_.MoveTo({epoch_, seq_});
+    if (replica_.disk) replica_.disk->changes().OnSnapshot(replica_.position);
+  }
+  replica_.Keep(now, Updates(std::move(for_disk)));
+}
+
+// Builds an acknowledgement, which tells the primary which batches this replica has. In a durable
+// shard, a batch counts only once it is on disk. The replica counts as in sync only once the batch
+// or snapshot that brought it in sync is on disk (P3.19).
+Ack Follower::WhatItHas(absl::Time now) const {
+  Ack ack;
+  const uint64_t kept = replica_.Kept(epoch_, seq_);
+  const bool in_time = kept >= synced_at_ || replica_.mutations.synced_unwritten;
+  if (mode_ == Mode::kSynced && in_time) {
+    ack.sync = SyncState::kSynced;
+    ack.seq = replica_.mutations.synced_unwritten ? std::max(kept, synced_at_) : kept;
+  }
+  if (mode_ == Mode::kSynced) ack.taken = seq_;
+  if (mode_ == Mode::kLost) ack.sync = SyncState::kLost;
+  ack.position = replica_.position;
+  ack.request = request_;
+  ack.next_chunk = next_chunk_;
+  ack.no_room = replica_.no_room;
+  if (replica_.DiskIsBusy()) ack.disk_owes_ms = absl::ToInt64Milliseconds(replica_.DiskOwes(now));
+  return ack;
+}
+
+// Acknowledges the newest message again, because more batches are on disk now. The acknowledgement
+// retries the time stamp of that message, so the primary's lease does not get longer.
+void Follower::OnWritten(absl::Time now, ReplicaEffects& out) {
+  if (!asked_.has_value() || epoch_ != replica_.promised) return;
+  const Ack ack = WhatItHas(now);
+  if (ack.sync == SyncState::kSynced && ack.seq > said_) Acknowledge(now, *asked_, out);
+}
+
+void Follower::Acknowledge(absl::Time now, const ReplicaMessage& message, ReplicaEffects& out) {
+  Ack ack = WhatItHas(now);
+  if (ack.sync == SyncState::kSynced) said_ = ack.seq;
+  ack.echo = message.stamp;
+  ack.map_version = replica_.view.map_version;
+  ack.no_lease = message.no_lease;
+  ack.short_lease = message.short_lease;
+  if (!ack.no_lease) {
+    const LeaseTimes& lease = ack.short_lease ? replica_.short_lease : replica_.long_lease;
+    replica_.grants.Note(now, message.primary, message.epoch, now + lease.granted);
+  }
+  out.send.push_back({message.primary, message.Reply(ack)});
+}
+
+void Follower::Force(absl::Time now, uint64_t seq, const Updates& updates) {
+  for (ActorUpdate update : updates) {
+    update.base = replica_.store.VersionOf(static_cast<ActorId>(update.actor));
+    update.version = {epoch_, seq};
+    replica_.store.Apply(now, update);
+  }
+}
+
+}  // namespace troupe

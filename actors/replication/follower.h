@@ -1,0 +1,75 @@
+// Follower: a replica of a shard that gets all changes from the primary. It is either an in-sync
+// replica, or a learner, which is still catching up. Part of ShardReplica.
+//
+// Does no I/O and reads no clock. In each epoch an in-sync replica goes from kIdle to kReported to
+// kSynced (P3.9), and a learner from kIdle to kLearning to kSynced (P3.8). A replica in kLost could
+// not apply a batch. It applies no more batches of this epoch, unless the primary brings it up to
+// date as a learner. Updates only replace older versions by newer ones (P3.3).
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "absl/time/time.h"
+#include "troupe/actors/replication/replica_state.h"
+
+namespace troupe {
+
+class Follower {
+ public:
+  explicit Follower(ReplicaState& replica) : replica_(replica) {}
+
+  // Handles a message from the primary. The message must be from the newest epoch that this replica
+  // knows.
+  void OnMessage(absl::Time now, const ReplicaMessage& message, ReplicaEffects& out);
+  // Called when the disk has finished more writes of this replica.
+  void OnWritten(absl::Time now, ReplicaEffects& out);
+
+ private:
+  enum class Mode : uint8_t { kIdle, kReported, kLearning, kSynced, kLost };
+
+  void EnterEpoch(Epoch epoch);
+  void OnBatch(absl::Time now, const Batch& batch);
+  void OnReportRequest(const ReplicaMessage& message, const ReportRequest& request,
+                       ReplicaEffects& out);
+  void OnSnapshot(absl::Time now, const ReplicaMessage& message, const Snapshot& snapshot);
+  void ReportAll(const ReplicaMessage& message, ReplicaEffects& out);
+  void SendReport(const ReplicaMessage& message, const std::vector<Report::Entry>& entries,
+                  ReplicaEffects& out);
+  void TakeOrPutOff(absl::Time now, uint64_t seq, const Updates& updates);
+  bool ReadBases(const Updates& updates);
+  void TakePutOff(absl::Time now);
+  void DropReads();
+  bool Assemble(const Batch& batch);
+  void Take(absl::Time now, uint64_t seq, const Updates& updates);
+  void Acknowledge(absl::Time now, const ReplicaMessage& message, ReplicaEffects& out);
+  Ack WhatItHas(absl::Time now) const;
+  // Applies updates whatever their epoch and base. Only for tests that turn P3.2 or P3.3 off.
+  void Force(absl::Time now, uint64_t seq, const Updates& updates);
+
+  ReplicaState& replica_;
+  Epoch epoch_ = 0;
+  Mode mode_ = Mode::kIdle;
+  uint64_t seq_ = 0;        // In mode kSynced: the last batch that this replica has.
+  uint64_t synced_at_ = 0;  // The batch with which the replica entered mode kSynced.
+  // The newest message of the epoch, without its body. Set only for a durable shard, where the
+  // replica acknowledges the message again when the disk has finished more writes.
+  std::optional<ReplicaMessage> asked_;
+  uint64_t said_ = 0;        // The last batch that this replica has acknowledged.
+  uint64_t request_ = 0;     // Number of the newest ReportRequest of the epoch.
+  uint32_t next_chunk_ = 0;  // The snapshot chunk that a learner needs next.
+  uint64_t assembling_ = 0;  // The batch whose chunks are collected in parts_, or 0.
+  uint32_t chunks_ = 0;      // How many chunks that batch has.
+  std::map<uint32_t, std::string> parts_;
+  // While this replica catches up from a snapshot: the updates that are not acknowledged yet. They
+  // are applied together, when the last chunk arrives (P6.24).
+  std::string deferred_;
+  OwnedRead reading_;
+  std::deque<Updates> put_off_;  // The batches after seq_, while the bases of the first are read.
+};
+
+}  // namespace troupe

@@ -1,0 +1,71 @@
+// ShardRecords: how one durable shard lies on the node's disk, as a checkpoint in the RecordStore
+// and as later entries of the write-ahead log. A plain value.
+//
+// Checkpoints and entries have rising *sequence numbers*. A checkpoint includes all entries of its
+// shard up to its number, so a start skips these (docs/protocol.md P3.28).
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "kj/async.h"
+#include "troupe/actors/replication/disk_write.h"
+#include "troupe/actors/replication/restored_replica.h"
+#include "troupe/runtime/host.h"
+#include "troupe/runtime/record_store.h"
+
+namespace troupe {
+
+// What a start has found of one shard.
+struct StoredShard {
+  uint64_t sequence = 0;  // Of its checkpoint, or of a later erasure.
+  enum class Checkpoint : uint8_t {
+    kNone,
+    kValid,
+    kErased,  // The log says so, but the record store still has it.
+  } checkpoint = Checkpoint::kNone;
+  std::string entries = {};  // That came after `sequence`.
+};
+
+// What a start has found of all shards. Errors: DataLoss, and those of the records.
+class StoredShards {
+ public:
+  absl::Status ReadCheckpoints(RecordReader& records);  // Blocks. Must be called first.
+  absl::Status TakeEntries(std::string_view entries);   // From the log, in order.
+
+  bool HasData() const;
+  uint64_t last_sequence() const { return last_sequence_; }
+  std::map<ShardId, StoredShard>& shards() { return shards_; }
+
+ private:
+  std::map<ShardId, StoredShard> shards_;
+  uint64_t last_sequence_ = 0;
+};
+
+class ShardRecords {
+ public:
+  explicit ShardRecords(ShardId shard) : shard_(shard) {}
+
+  // Returns the replica as it is on the disk, with a partial store if its images take more than
+  // `resident_bytes`. Rejects if the records cannot be read or make no sense. The error says what
+  // to do.
+  kj::Promise<RestoredReplica> Load(Host& host, RecordStore& records, StoredShard stored,
+                                    size_t resident_bytes) const;
+  RestoredReplica Read(absl::Time now, RecordReader& records, const StoredShard& stored,
+                       size_t resident_bytes) const;  // These two block, and throw likewise.
+  ReadImages Read(RecordReader& records, const DiskRead& read) const;
+
+  // These append to their last argument. An erasure needs both an entry and a checkpoint, with the
+  // same number: a crash may keep either of them without the other.
+  void WriteEntry(uint64_t sequence, const DiskWrite& write, std::string& log) const;
+  void WriteCheckpoint(uint64_t sequence, const DiskWrite& write,
+                       std::vector<RecordChange>& changes) const;
+  void EraseInLog(uint64_t sequence, std::string& log) const { WriteEntry(sequence, {}, log); }
+  void EraseCheckpoint(uint64_t sequence, std::vector<RecordChange>& changes) const;
+
+ private:
+  const ShardId shard_;
+};
+
+}  // namespace troupe

@@ -1,0 +1,462 @@
+// Fuzzer: finds planted bugs, names their places, and lets correct actors pass.
+#include "troupe/testing/fuzzer.h"
+
+#include <gmock/gmock.h>
+
+#include <unordered_set>
+
+#include "suspect.troupe.h"
+#include "troupe/fetch/fetch.h"
+#include "troupe/reminders/reminders.h"
+#include "troupe/state_map/state_map.h"
+#include "troupe/transactions/transaction.h"
+#include "troupe/workflows/workflow.h"
+
+namespace troupe::testing {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::HasSubstr;
+using ::testing::Not;
+using Other = Suspect::Ref;
+using Answer = Task<int64_t>;
+
+// Runs the code of the test.
+struct Self final : WithWorkflows<Suspect, Self>, WithReminders {
+  struct Code {
+    std::function<Answer(Self&, Other, int64_t)> act;
+    std::function<int64_t(Self&)> look;
+    std::function<void(Self&)> activate, remind, load;
+    std::function<Task<void>(Workflow&, Other)> work;
+    bool look_adds;
+  };
+  static inline Code code;
+
+  Answer Act(Other other, int64_t n) override {
+    if (code.act) co_return co_await code.act(*this, other, n);
+    co_return state_.value += n;
+  }
+  Answer Look() override {
+    if (code.look_adds) co_await Sink().Add(1);
+    co_return code.look ? code.look(*this) : state_.value;
+  }
+  Task<void> Add(int64_t n) override {
+    if (n == 13) co_await Fail("bad luck");
+    state_.value += n;
+  }
+  static Task<void> Work(Workflow& flow, Other other) { return code.work(flow, other); }
+  Task<void> OnActivate() override {
+    if (code.activate) code.activate(*this);
+    co_return;
+  }
+  Task<void> OnReminder(const DueReminder&) override { co_return code.remind(*this); }
+  void Save(SuspectState::Builder out) const override {
+    auto state = state_;
+    state.members.assign(members.begin(), members.end());
+    state.Write(out);
+  }
+  void Load(SuspectState::Reader in) override {
+    state_.value = in.getValue();
+    for (int64_t member : in.getMembers()) members.insert(member);
+    if (code.load) code.load(*this);
+  }
+  Other Sink(int64_t n = 0) { return context().Get<Suspect>("sink" + std::to_string(n)); }
+
+  using WithWorkflows::context;
+  using WithWorkflows::state_;
+  int64_t unsaved = 0;
+  std::optional<int64_t> cache;
+  std::unordered_set<int64_t> members;
+  StateMap<int64_t, int64_t> map{*this, "map"};
+  ActorTimer timer;
+};
+
+class FuzzerTest : public ::testing::Test {
+ protected:
+  FuzzerTest() { code = {}; }
+
+  std::string Search(FuzzerOptions options = {}) {
+    options.loop_limit *= TROUPE_TEST_SLOWDOWN;
+    Fuzzer fuzzer(options);
+    fuzzer.Host<Self>(type_options_);
+    fuzzer.Do("act", [](Scenario& scenario) -> Task<void> {
+      const int64_t n = scenario.Number(1, 9);
+      co_await scenario.bounds().Add(n, scenario.Any<Suspect>().Act(scenario.Any<Suspect>(), n));
+    });
+    fuzzer.Do("look",
+              [](Scenario& scenario) -> Task<void> { co_await scenario.Any<Suspect>().Look(); });
+    if (code.work)
+      fuzzer.Do("work", [](Scenario& scenario) {
+        return scenario.Any<Suspect>().Work(scenario.NewId(), scenario.Any<Suspect>());
+      });
+    fuzzer.FakeWeb([](Scenario& scenario, const WebRequest&) {
+      return WebAnswer{scenario.Number(0, 4) == 2 ? 503u : 200u, {}, ""};
+    });
+    if (more) more(fuzzer);
+    return fuzzer.Search();
+  }
+  void ExpectNoAlarm() { EXPECT_EQ(Search({.seeds = 30}), ""); }
+  static void AddsUp(Fuzzer& fuzzer) {
+    fuzzer.AtEnd([](Scenario& scenario) -> Task<void> {
+      int64_t sum = 0;
+      for (auto suspect : scenario.All<Suspect>()) sum += co_await suspect.Look();
+      EXPECT_TRUE(scenario.bounds().Allows(sum));
+    });
+  }
+
+  Self::Code& code = Self::code;
+  std::function<void(Fuzzer&)> more;
+  ActorTypeOptions type_options_;
+};
+
+constexpr char kUnsaved[] = "Suspect.act depends on a member that is not saved or not loaded";
+constexpr char kOtherwise[] = "Suspect.act does something else when it runs again";
+
+// ---- State
+
+TEST_F(FuzzerTest, FindsAnUnsavedMemberUnlessItIsAllowed) {
+  code.act = [](Self& self, Other, int64_t n) -> Answer { co_return self.unsaved += n; };
+  EXPECT_THAT(Search(), AllOf(HasSubstr(kUnsaved), HasSubstr("reduced to 2 steps")));
+  more = [](Fuzzer& fuzzer) { fuzzer.Allow(kUnsaved); };
+  EXPECT_EQ(Search({.seeds = 3}), "");
+}
+
+TEST_F(FuzzerTest, FindsAnUnsavedMemberThatOnlyDecidesACallBesideATimer) {
+  code.activate = [](Self& self) {
+    self.timer = self.context().StartTimer({.every = absl::Milliseconds(50)}, [] {});
+  };
+  code.act = [](Self& self, Other other, int64_t) -> Answer {
+    if (++self.unsaved == 3) self.context().Tell(other).Add(1);
+    co_return 0;
+  };
+  EXPECT_THAT(Search(), HasSubstr(kUnsaved));
+}
+
+TEST_F(FuzzerTest, FindsWhatLoadForgets) {
+  code.load = [](Self& self) { self.state_.value = 0; };
+  EXPECT_THAT(Search(), HasSubstr("Load does not restore everything"));
+}
+
+TEST_F(FuzzerTest, FindsEachKindOfChangeInARead) {
+  code.look = [](Self& self) { return ++self.state_.value; };
+  EXPECT_THAT(Search(), HasSubstr("Suspect.look is $readOnly, but changes the state"));
+  code.look = [](Self& self) { return ++self.unsaved; };
+  EXPECT_THAT(Search(), HasSubstr("Suspect.look is $readOnly, but changes a member"));
+  code.look = [](Self& self) { return self.map.Put(1, 1), 0; };
+  EXPECT_THAT(Search(), HasSubstr("Suspect.look does what troupe refuses"));
+  code = {};
+  code.look_adds = true;
+  EXPECT_THAT(Search(), HasSubstr("Suspect.look does what troupe refuses"));
+}
+
+TEST_F(FuzzerTest, MindsACacheOnlyIfItIsStale) {
+  code.look = [](Self& self) { return *(self.cache = self.cache.value_or(self.state_.value)); };
+  EXPECT_THAT(Search(), HasSubstr("Suspect.look depends on a member"));
+  code.act = [](Self& self, Other, int64_t n) -> Answer {
+    self.cache.reset();
+    co_return self.state_.value += n;
+  };
+  ExpectNoAlarm();
+}
+
+TEST_F(FuzzerTest, AcceptsACacheOfAnotherActorsAnswer) {
+  code.act = [](Self& self, Other, int64_t n) -> Answer {
+    if (!self.cache) self.cache = co_await self.Sink().Look();
+    co_return self.state_.value += n + *self.cache;
+  };
+  ExpectNoAlarm();
+}
+
+TEST_F(FuzzerTest, AcceptsWhatOnActivateDoes) {
+  code.activate = [](Self& self) {
+    self.unsaved = 7;
+    self.timer = self.context().StartTimer({.every = absl::Milliseconds(70)}, [&self] {
+      if ((self.state_.value += self.unsaved) > 100) self.timer.Cancel();
+    });
+  };
+  ExpectNoAlarm();
+  code.activate = [](Self& self) { ++self.state_.value; };
+  ExpectNoAlarm();
+}
+
+// ---- Second runs
+
+TEST_F(FuzzerTest, FindsRealClocksRandomNumbersAndStatics) {
+  static int64_t calls = 0;
+  const std::function<int64_t()> sources[] = {
+      [] { return time(nullptr) / 86400; },
+      [] { return std::chrono::system_clock::now().time_since_epoch() / std::chrono::hours(1); },
+      [] { return std::rand(); }, [] { return ++calls; }};
+  for (const auto& source : sources) {
+    code.act = [&](Self& self, Other, int64_t) -> Answer {
+      self.state_.value = source();
+      co_return 0;
+    };
+    EXPECT_THAT(Search(), AllOf(HasSubstr(kOtherwise), HasSubstr("reduced to 1 step")));
+  }
+}
+
+TEST_F(FuzzerTest, AcceptsTheTimeAndChanceOfTheContextInAllEffects) {
+  code.act = [](Self& self, Other other, int64_t) -> Answer {
+    ActorContext& context = self.context();
+    co_await self.Sink().Add(absl::ToUnixMillis(context.Now()) + context.Random() % 100);
+    auto sent = Fetch(context, {"https://pay.example", absl::FormatTime(context.Now())});
+    co_await sent;
+    context.Tell(other).Add(absl::ToUnixMillis(context.Now()));
+    co_return 0;
+  };
+  ExpectNoAlarm();
+}
+
+TEST_F(FuzzerTest, AllowsHarmlessChanceAsItAdvisesButNotInAwaitedCalls) {
+  const std::string text = std::string(kOtherwise) + ", in its outcome";
+  code.act = [](Self& self, Other other, int64_t n) -> Answer {
+    if (n > 5) self.context().Tell(other).Add(time(nullptr));
+    co_return self.state_.value = std::rand();
+  };
+  EXPECT_THAT(Search(),
+              AllOf(HasSubstr("safe in production"), HasSubstr("Allow(\"" + text + "\")")));
+  more = [&](Fuzzer& fuzzer) { fuzzer.Allow(text); };
+  ExpectNoAlarm();
+  code.act = [](Self& self, Other, int64_t) -> Answer {
+    co_await self.Sink().Add(std::rand());
+    co_return 0;
+  };
+  EXPECT_THAT(Search(), AllOf(HasSubstr(kOtherwise), Not(HasSubstr("safe in production"))));
+}
+
+TEST_F(FuzzerTest, MindsTheOrderOfAHashTableOnlyInWhatIsAwaited) {
+  code.act = [](Self& self, Other, int64_t n) -> Answer {
+    self.members.insert(n);
+    for (int64_t member : self.members) co_await self.Sink().Add(member);
+    co_return 0;
+  };
+  EXPECT_THAT(Search(), HasSubstr("Suspect.act d"));
+  code.act = [](Self& self, Other, int64_t n) -> Answer {
+    self.members.insert(n);
+    for (int64_t member : self.members) self.context().Tell(self.Sink(member)).Add(1);
+    co_return 0;
+  };
+  ExpectNoAlarm();
+}
+
+TEST_F(FuzzerTest, FindsAWorkflowThatReplaysDifferently) {
+  code.work = [](Workflow<Self>& flow, Other other) -> Task<void> {
+    co_await other.Add(std::rand());
+    co_await flow.Sleep(absl::Hours(48));
+  };
+  EXPECT_THAT(Search(), AllOf(HasSubstr("only in flow.Step()"), Not(HasSubstr("Patched"))));
+  code.work = [](Workflow<Self>& flow, Other other) -> Task<void> {
+    co_await other.Add(time(nullptr) / 86400);
+    co_await flow.Sleep(absl::Hours(48));
+  };
+  EXPECT_THAT(Search(), HasSubstr("its code differs from its history"));
+}
+
+TEST_F(FuzzerTest, AcceptsTransactionsRemindersRequestsAndWorkflows) {
+  code.act = [](Self& self, Other, int64_t n) -> Answer {
+    auto moved = Transact(self.context(), [n](Transaction& tx) -> Task<void> {
+      co_await tx.Get<Suspect>("left").Add(-n);
+      co_await tx.Get<Suspect>("right").Add(n + 5);
+    });
+    co_await moved;
+    self.map.Put(0, self.map.Get(0).value_or(0) + n);
+    SetReminder(self.context(), "book", {.after = absl::Minutes(n)});
+    co_return 0;
+  };
+  code.remind = [](Self& self) { self.state_.value = *self.map.Get(0); };
+  code.work = [](Workflow<Self>& flow, Other) -> Task<void> {
+    const int number = flow.Step("draw", [](Self&) { return std::rand(); });
+    auto sent = flow.Fetch({"https://pay.example", std::to_string(number)});
+    co_await sent;
+    co_await flow.Sleep(absl::Minutes(1));
+    co_await flow.Get<Suspect>("left").Add(13);
+  };
+  more = AddsUp;
+  ExpectNoAlarm();
+}
+
+TEST_F(FuzzerTest, AcceptsPoolsAndFakes) {
+  struct DoublerActor final : Doubler::Actor {
+    Answer Twice(int64_t n) override { co_return 2 * n; }
+  };
+  code.act = [](Self& self, Other, int64_t n) -> Answer {
+    co_await self.Sink().Add(n);
+    co_return co_await self.context().Pool<Doubler>().Twice(n);
+  };
+  more = [](Fuzzer& fuzzer) {
+    fuzzer.Host<DoublerActor>();
+    fuzzer.Prepare([](Harness& harness) { harness.Fake<Suspect>("sink0"); });
+  };
+  ExpectNoAlarm();
+}
+
+// ---- Failures
+
+TEST_F(FuzzerTest, OutlivesCrashesAndEndlessLoops) {
+  code.act = [](Self&, Other, int64_t n) -> Answer { co_return n > 5 ? std::abort(), 0 : 0; };
+  EXPECT_THAT(Search(), AllOf(HasSubstr("Suspect.act of Suspect/k0 crashes its node"),
+                              HasSubstr("n = 6"), HasSubstr("Seed ")));
+  code.act = [](Self&, Other, int64_t) -> Answer {
+    for (volatile bool on = true; on;) {
+    }
+    co_return 0;
+  };
+  EXPECT_THAT(Search({.steps = 2, .loop_limit = absl::Milliseconds(300)}),
+              HasSubstr("is in an endless loop, or blocks its thread"));
+}
+
+TEST_F(FuzzerTest, FindsActorsThatWaitForEver) {
+  code.act = [](Self& self, Other other, int64_t n) -> Answer {
+    if (other.id() != self.context().id()) co_await other.Add(n);
+    co_return 0;
+  };
+  ExpectNoAlarm();  // One of them gives way.
+  code.act = [](Self& self, Other other, int64_t n) -> Answer {
+    co_await self.Sink().Add(n);
+    if (other.id() != self.context().id()) co_await other.Add(n);
+    co_return 0;
+  };
+  EXPECT_THAT(Search(), HasSubstr("call cycle"));
+  code.act = [](Self&, Other other, int64_t) { return other.Look(); };
+  EXPECT_THAT(Search({.keys = 1}), HasSubstr("call cycle"));
+  code.act = [](Self&, Other, int64_t) { return kj::Promise<int64_t>(kj::NEVER_DONE); };
+  EXPECT_THAT(Search({.steps = 1, .keys = 1}), HasSubstr("the run does not come to an end"));
+}
+
+TEST_F(FuzzerTest, FindsFailuresThatNoCallerSees) {
+  code.act = [](Self& self, Other other, int64_t n) -> Answer {
+    self.context().Tell(other).Add(n + 6);
+    co_return 0;
+  };
+  EXPECT_THAT(Search(), AllOf(HasSubstr("becomes a dead letter"), HasSubstr("Suspect.add")));
+  code.act = [](Self& self, Other, int64_t) -> Answer {
+    SetReminder(self.context(), "bill", {.after = absl::Hours(24 * 30)});
+    co_return 0;
+  };
+  code.remind = [](Self&) { throw std::runtime_error("no address"); };
+  EXPECT_THAT(Search(), AllOf(HasSubstr("actor suspended"), HasSubstr("no address")));
+}
+
+// ---- Conditions
+
+TEST_F(FuzzerTest, FindsWorkThatAFaultLosesAndReplaysIt) {
+  code.act = [](Self& self, Other, int64_t n) -> Answer {
+    self.unsaved += n;
+    self.timer = self.context().StartTimer({.after = absl::Seconds(5)}, [&self] {
+      self.state_.value += std::exchange(self.unsaved, 0);
+    });
+    co_return 0;
+  };
+  more = AddsUp;
+  const std::string report = Search({.steps = 8});
+  ASSERT_THAT(report,
+              AllOf(HasSubstr("a condition does not hold"), HasSubstr("reduced to 2 steps")));
+  const size_t at = report.find('=', report.find("TROUPE_REPLAY")) + 1;
+  setenv("TROUPE_REPLAY", report.substr(at, report.find(' ', at) - at).c_str(), 1);
+  KJ_DEFER(unsetenv("TROUPE_REPLAY"));
+  EXPECT_EQ(Search({.steps = 8}), report);
+}
+
+TEST_F(FuzzerTest, FindsNoHalfDoneMethodWhereAClientHasTimedOut) {
+  code.act = [](Self& self, Other, int64_t n) -> Answer {
+    auto outcome = co_await Settled(self.Sink().Add(n));
+    if (outcome.ok()) self.state_.value -= n;
+    co_return 0;
+  };
+  more = [](Fuzzer& fuzzer) {
+    fuzzer.AtEnd([](Scenario& scenario) -> Task<void> {
+      int64_t sum = co_await scenario.Get<Suspect>("sink0").Look();
+      for (auto suspect : scenario.All<Suspect>()) sum += co_await suspect.Look();
+      EXPECT_EQ(sum, 0);
+    });
+  };
+  ExpectNoAlarm();
+}
+
+TEST_F(FuzzerTest, WaitsForAWorkflowThatStartsLate) {
+  code.act = [](Self& self, Other, int64_t) -> Answer {
+    self.timer = self.context().StartTimer({.after = absl::Seconds(5)}, [&self] {
+      self.context().Tell(self.Sink()).Work("late", self.Sink(1));
+    });
+    co_return 0;
+  };
+  code.work = [](Workflow<Self>& flow, Other other) -> Task<void> {
+    for (int i = 0; i < 6; ++i) co_await flow.Sleep(absl::Minutes(20));
+    co_await other.Add(1);
+  };
+  Fuzzer fuzzer({.seeds = 1, .steps = 1});
+  fuzzer.Host<Self>();
+  fuzzer.Do("nothing", [](Scenario&) -> Task<void> { co_return; });
+  fuzzer.AtStart([](Scenario& scenario) -> Task<void> {
+    co_await scenario.Any<Suspect>().Act(scenario.Any<Suspect>(), 1);
+  });
+  fuzzer.AtEnd([](Scenario& scenario) -> Task<void> {
+    const int64_t value = co_await scenario.Get<Suspect>("sink1").Look();
+    EXPECT_EQ(value, 1);
+  });
+  fuzzer.Run();
+}
+
+TEST_F(FuzzerTest, ExplainsALongSleepAndALostState) {
+  more = [](Fuzzer& fuzzer) {
+    fuzzer.AtEnd([](Scenario& scenario) { return scenario.Sleep(absl::Hours(1)); });
+  };
+  EXPECT_THAT(Search({.seeds = 1, .steps = 1}),
+              AllOf(HasSubstr("AtEnd() still waits"), HasSubstr("in scenario.Sleep()")));
+  more = AddsUp;
+  EXPECT_EQ(Search({.seeds = 10, .steps = 6, .power_cuts = true}), "");
+  type_options_.memory_only = true;
+  EXPECT_THAT(Search({.steps = 6, .power_cuts = true}), HasSubstr("$Troupe.memoryOnly actors do"));
+}
+
+TEST_F(FuzzerTest, ShowsTheFaultsOfALongStoryButNoIdleTimers) {
+  code.activate = [](Self& self) {
+    self.timer = self.context().StartTimer({.every = absl::Seconds(1)}, [] {});
+  };
+  more = [](Fuzzer& fuzzer) {
+    const auto talk = [](Scenario& scenario) -> Task<void> {
+      for (int i = 0; i < 30; ++i) co_await scenario.Any<Suspect>().Add(1);
+      co_await scenario.Sleep(absl::Seconds(2));
+    };
+    fuzzer.AtStart(talk);
+    fuzzer.AtEnd(talk);
+    fuzzer.AtEnd([](Scenario&) -> Task<void> { co_await Fail("wrong"); });
+  };
+  EXPECT_THAT(
+      Search({.seeds = 1, .steps = 1}),
+      AllOf(HasSubstr("    ..."), HasSubstr("* the wall clocks jump"), Not(HasSubstr("a timer"))));
+}
+
+TEST_F(FuzzerTest, ChecksWhatMustAlwaysHold) {
+  more = [](Fuzzer& fuzzer) {
+    fuzzer.Always<SuspectState>([](auto state) { EXPECT_NE(state.getValue(), 12); });
+  };
+  EXPECT_THAT(Search(), HasSubstr("saves (value = 12"));
+  more = [](Fuzzer& fuzzer) {
+    fuzzer.Always([](Scenario&) -> Task<void> { co_await Fail("wrong"); });
+  };
+  EXPECT_THAT(Search(), HasSubstr("Always() has thrown: wrong"));
+}
+
+TEST_F(FuzzerTest, RefusesATestThatTestsNothing) {
+  code.look = [](Self&) -> int64_t { throw std::runtime_error("closed"); };
+  EXPECT_THAT(Search({.seeds = 20}), HasSubstr("the action \"look\" has never succeeded"));
+  code.act = [](Self& self, Other, int64_t) {
+    return Other(self.context().Origin(), {capnp::typeId<SuspectState>(), "x"}, {}).Look();
+  };
+  EXPECT_THAT(Search(), HasSubstr("whose type the test does not host"));
+  const auto error_of = [](auto work) {
+    auto error = kj::runCatchingExceptions(kj::mv(work));
+    return Words(KJ_ASSERT_NONNULL(error));
+  };
+  EXPECT_NONFATAL_FAILURE(Fuzzer(), "this Fuzzer has tested nothing");
+  EXPECT_THAT(error_of([] { Fuzzer().Run(); }), HasSubstr("a Fuzzer needs actions"));
+  EXPECT_THAT(error_of([&] { Search({.clients = 0}); }), HasSubstr("a Fuzzer needs at least 1"));
+  setenv("TROUPE_REPLAY", "1:99", 1);
+  KJ_DEFER(unsetenv("TROUPE_REPLAY"));
+  EXPECT_THAT(error_of([&] { Search(); }), HasSubstr("TROUPE_REPLAY must be a seed"));
+}
+
+}  // namespace
+}  // namespace troupe::testing

@@ -1,0 +1,30 @@
+// Route: how a process reaches a node, either at the node's own address or through a relay.
+//
+// A relay is a node that passes a client's connection on to another member of its cluster. So a
+// client needs only one address, such as a forwarded port. The protocol is in wire.capnp.
+#pragma once
+
+#include <string>
+#include <utility>
+
+#include "absl/time/time.h"
+#include "kj/async.h"
+#include "troupe/runtime/host.h"
+
+namespace troupe {
+
+struct Route {
+  Route(std::string direct) : address(std::move(direct)) {}
+  Route(std::string relay, Id128 of_cluster, std::string to_node)
+      : address(std::move(relay)), cluster(of_cluster), node(std::move(to_node)) {}
+  bool is_direct() const { return node.empty(); }
+
+  std::string address;  // What is dialed.
+  Id128 cluster;        // With `node`: the member for which the relay is asked.
+  std::string node;
+};
+
+// Like Network::Dial(). On either route, the stream behaves as a new connection to the node.
+kj::Promise<Dialed> DialRoute(Host& host, const Route& route, absl::Duration limit);
+
+}  // namespace troupe
