@@ -26,6 +26,10 @@ option(TROUPE_CHECK "Only check that each source and header compiles by itself" 
 option(TROUPE_MUTATIONS "Let tests switch off rules of the protocol" OFF)
 option(TROUPE_FUZZ "Link the fuzz targets to libFuzzer (clang only)" OFF)
 set(TROUPE_SANITIZE "" CACHE STRING "Sanitizers for -fsanitize=, for example address,undefined")
+if(TROUPE_MUTATIONS AND NOT EXISTS ${PROJECT_SOURCE_DIR}/.patched)
+  message(FATAL_ERROR "TROUPE_MUTATIONS needs a copy of the sources with the patches of "
+    "tests/mutations. To make and build one, type: ./dev build mutations")
+endif()
 
 if(PROJECT_IS_TOP_LEVEL AND NOT DEFINED CMAKE_CXX_COMPILER_LAUNCHER)
   find_program(CCACHE ccache)

@@ -15,7 +15,6 @@ class LearnerSlots;
 class PeerHealth;
 class RecordStore;
 class WorkerMemory;
-struct ReplicaMutations;
 
 struct ReplicaOptions {
   // The length of a read lease (P4). Reads may be stale unless all processes have the same.
@@ -60,7 +59,6 @@ struct ReplicaOptions {
   LearnerSlots* learner_slots = nullptr;
   // How full the memory of each node is (P3.26). Optional; must outlive the shards.
   const WorkerMemory* memory = nullptr;
-  const ReplicaMutations* mutations = nullptr;  // Null except in tests.
 };
 
 }  // namespace troupe

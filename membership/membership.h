@@ -61,8 +61,6 @@ struct MembershipOptions {
   absl::Duration clock_patience = absl::Seconds(30);
   GossipKeys gossip_keys;  // If empty, gossip is neither encrypted nor authenticated.
   GossipSecrecy gossip_secrecy = GossipSecrecy::kRequired;  // Used only if there are keys.
-  // Rules of the protocol that are switched off. Only tests switch rules off.
-  const MembershipMutations* mutations = &kNoMembershipMutations;
   // The flag --trust-refused: a node counts as proven dead when its links have broken and its port
   // refuses new connections (P5).
   bool trust_refused = false;

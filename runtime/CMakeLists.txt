@@ -13,4 +13,6 @@ if(TROUPE_COMPAT)
 endif()
 if(TROUPE_MUTATIONS)
   target_compile_definitions(troupe_runtime PUBLIC TROUPE_MUTATIONS)
+  # Each patched file includes "mutations/patched.h".
+  target_include_directories(troupe_runtime PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/tests>)
 endif()

@@ -1,28 +1,39 @@
-// Mutation: a switch by which a test turns off one rule of the protocol, to show that the loss is
-// noticed (docs/simulation.md).
+// Mutation: a switch by which a test turns off one rule of the protocol, to show that the tests
+// notice the loss (tests/mutations/README.md).
 //
-// Only builds with the option TROUPE_MUTATIONS have such switches. In all others a Mutation is the
-// constant false, so the compiler drops the code behind it.
+// Only builds with the option TROUPE_MUTATIONS can turn a switch on. In all others Mutated() is the
+// constant false, so read `x && !Mutated(...)` and `x || Mutated(...)` as just `x`.
 #pragma once
 
-#include <stdexcept>
+#include <atomic>
+#include <string_view>
 
 namespace troupe {
+
+// Declare each as `inline constexpr`, because its address identifies it.
+struct Mutation {
+  std::string_view name;
+  std::string_view rule;  // Its number in docs/protocol.md, docs/channels.md or a module's README.
+};
 
 #ifdef TROUPE_MUTATIONS
 
 inline constexpr bool kHasMutations = true;
-using Mutation = bool;
+
+namespace internal {
+// Holds for all nodes and threads of the process. Only tests/mutating.h sets it.
+inline std::atomic<const Mutation*> active_mutation = nullptr;
+}  // namespace internal
+
+inline bool Mutated(const Mutation& mutation) {
+  return internal::active_mutation.load(std::memory_order_relaxed) == &mutation;
+}
 
 #else
 
 inline constexpr bool kHasMutations = false;
-struct Mutation {
-  constexpr Mutation(bool on) {
-    if (on) throw std::logic_error("only a build with TROUPE_MUTATIONS can switch off a rule");
-  }
-  constexpr operator bool() const { return false; }
-};
+
+constexpr bool Mutated(const Mutation&) { return false; }
 
 #endif
 

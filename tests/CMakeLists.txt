@@ -31,6 +31,10 @@ if(NOT TROUPE_SANITIZE AND CMAKE_BUILD_TYPE STREQUAL "Release")
   troupe_script_test(process_core_alone_test process/core_alone_test.sh troupe-hello-core)
 endif()
 
+if(NOT TROUPE_MUTATIONS)  # Otherwise these sources have the patches already.
+  troupe_add_test(mutation_patches_test COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/mutations/patches.sh check)
+endif()
+
 add_subdirectory(storm)
 add_subdirectory(sim)
 add_subdirectory(capnpc)

@@ -262,8 +262,8 @@ void Activation::RunReadySoon() {
 }
 
 void Activation::RunReady() {
-  if (looked_after.state == ListEntry::kPaused) KeepLooking();  // The next turn has new deadlines.
-  if (self_.mutations.reads_inside_turns) ReadInsideTurn();
+  // The next turn has new deadlines.
+  if (looked_after.state == ListEntry::kPaused) KeepLooking();
   if (pace_ == Pace::kBusy) return;
   if (RunTurns()) ProceedToRetire();
 }
@@ -323,16 +323,6 @@ void Activation::RunCall(kj::Own<InboundCall> call) {
     reads_.Start(kj::mv(call));
   } else if (call->header().claim == nullptr || !Parts().RefusesClaim(call)) {
     StartMutating(kj::mv(call));
-  }
-}
-
-// Breaks rule P6.9 on purpose: runs $readOnly calls while a turn is running that may change the
-// actor. Used only in tests, to check that they detect the broken rule.
-void Activation::ReadInsideTurn() {
-  while (turn_ != nullptr && object_.ready && mailbox_.FirstCall() != nullptr &&
-         self_.IsRead(*mailbox_.FirstCall())) {
-    auto entry = mailbox_.Take(0);
-    reads_.Start(kj::mv(entry.call));
   }
 }
 

@@ -199,7 +199,6 @@ class Activation final : private ActorTurns,
   void BetweenTurns();
   void RunEntry(size_t index);
   void RunCall(kj::Own<InboundCall> call);
-  void ReadInsideTurn();
   bool TooDeep() const;
   bool tentative() const { return kept_.savepoint != nullptr; }
   bool unfit() const { return parts_ != nullptr && !parts_->unfit().empty(); }

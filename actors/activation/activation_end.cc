@@ -117,10 +117,6 @@ absl::Time Activation::CheckDeadlines(absl::Time now) {
   InboundCall* const call = CallOfRun();
   if (call == nullptr) return absl::InfiniteFuture();
   const bool is_late = call->deadline() <= now;
-  if (is_late && self_.mutations.cancel_ends_turn && cut_ == nullptr) {
-    EndOpenTurn(Failed("cancelled"));
-    return absl::InfiniteFuture();
-  }
   if (IsLetter(call->header().id)) return absl::InfiniteFuture();  // It waits for the real answer.
   const auto error = [&] { return StillRunning(self_.Describe(*call), WhyPaused(now)); };
   if (is_late && !call->answered()) call->Finish(error());
@@ -235,7 +231,6 @@ void Activation::ProceedToRetire() {
       self_.worker.quarantine().Holds(self_.Now(), self_.id, place::kEnd)) {
     return;
   }
-  if (self_.mutations.passivated_early) return self_.shard.Retire(*this);
   if (kept_.batch != retirement_.safe_batch) {
     retirement_.awaiting_safe = true;
     // EarlierSafe() rejects only if the activation is being stopped. Then nothing is left to do.

@@ -10,6 +10,7 @@
 #include "absl/strings/str_replace.h"
 #include "troupe/actors/activation/turn.h"
 #include "troupe/actors/channels/held_letter.h"
+#include "troupe/actors/state/replica_mutations.h"
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/words.h"
 
@@ -25,7 +26,7 @@ constexpr absl::Duration kMoveWaitsForRun = absl::Seconds(1);
 // ---- At the primary on which the run begins
 
 void Activation::OnShared() {
-  if (self_.mutations.begun_outside_batch || kept_.begun != nullptr) return;
+  if (kept_.begun != nullptr || Mutated(kBegunOutsideBatch)) return;
   auto begun = std::allocate_shared<BegunTurn>(Recycler<char>());
   if (const InboundCall* call = CallOfTurn(); call == nullptr) {
     begun->kind = BegunTurn::Kind::kPart;

@@ -69,7 +69,6 @@ class ActivationShard {
   // Returns true if the call is for a $readOnly method of a type that this node hosts.
   virtual bool IsReadOnly(const CallHeader& header) const = 0;
   virtual ReadTicket StartRead() = 0;
-  virtual const ReplicaMutations& mutations() const = 0;
   // Returns why the disk cannot take changes now. Empty if it can.
   virtual std::string WhyNoRoom() const = 0;
   // Returns a text that names an in-sync replica whose memory has reached `level`. Empty if none

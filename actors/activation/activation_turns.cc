@@ -6,6 +6,7 @@
 #include "troupe/actors/activation/storage_quota.h"
 #include "troupe/actors/activation/turn.h"
 #include "troupe/actors/channels/held_letter.h"
+#include "troupe/actors/state/replica_mutations.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/destroy_later.h"
 
@@ -79,7 +80,6 @@ void Activation::AwaitMethod(kj::Promise<void> running) {
   if (IsReadyNow(running) && (journal == nullptr || (journal->settled() && !journal->refusal())))
     return AnswerTurn(nullptr);
   kept_.Frame();
-  if (self_.mutations.open_turn_saved && object_.Save(*kept_.state) == nullptr) kept_.MarkDirty();
   turn_->waits = true;
   turn_->running = self_.WhenOver(kj::mv(running),
                                   [this](kj::Maybe<kj::Exception> e) { OnCodeEnded(kj::mv(e)); });
@@ -283,8 +283,7 @@ void Activation::EndTurn(kj::Maybe<kj::Exception> failure) {
 
 Activation::TurnEnd Activation::EndOf(const kj::Maybe<kj::Exception>& failure) const {
   if (failure == nullptr) return TurnEnd::kSucceeded;
-  if (kept_.has_effects() && !self_.mutations.retried_after_effect)
-    return TurnEnd::kFailedAfterEffect;
+  if (kept_.has_effects() && !Mutated(kRetriedAfterEffect)) return TurnEnd::kFailedAfterEffect;
   const bool lacks_memory = ErrorCodeOf(KJ_ASSERT_NONNULL(failure)) == ErrorCode::kMemoryFull;
   return IsPassing(failure) && (turn_->may_be_refused || lacks_memory) ? TurnEnd::kRefused
                                                                        : TurnEnd::kFailed;
@@ -320,12 +319,8 @@ Activation::TurnEnd Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
   kept_.turn = nullptr;
   KJ_IF_MAYBE (e, failure) {
     self_.host.log().Debug("turn failed", {{"actor", self_.Name()}, {"error", Words(*e)}});
-    if (self_.mutations.failure_keeps_state) {
-      (void)object_.Save(*kept_.state);
-    } else {
-      DropObject();  // The next turn creates a new object.
-      kept_.GoBack(*closed);
-    }
+    DropObject();  // The next turn creates a new object.
+    kept_.GoBack(*closed);
   } else if (closed->erases ||
              // The next object's OnActivate() may do the same, and no waiting call would ever run.
              (closed->deactivates && (closed->kind != TurnKind::kActivate || mailbox_.empty()))) {

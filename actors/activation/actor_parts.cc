@@ -371,7 +371,6 @@ void ActorParts::TakeSavepoint(const Claim& claim, std::string note) {
   kept.savepoint = std::make_unique<Savepoint>(
       Savepoint{claim.table, claim.id, std::move(note), kept.turn->number, kept.state});
   holder_ = &HolderOf(claim);
-  if (self.mutations.savepoint_outside_batch) return;
   kept.savepoint->Write(kept.Rows());
   kept.rows->Save();  // The savepoint stays even if the turn fails.
   UpdateAgenda();

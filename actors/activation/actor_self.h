@@ -51,7 +51,6 @@ struct ActorSelf {
   CallTimes& times = worker.TimesOf(type.id);
   const UserCode code = CodeOfActor(host, type, id.key);
   const uint64_t key_hash = code.owner().hash;  // Tells its calls from those of other actors.
-  const ReplicaMutations& mutations = shard.mutations();  // Deliberate errors, only used in tests.
 
   // True if the activation has ended, or if this replica of the shard serves no more calls.
   bool stopped = false;

@@ -14,6 +14,7 @@
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/names/shard_of.h"
+#include "troupe/actors/state/replica_mutations.h"
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/words.h"
 #include "troupe/runtime/kj_time.h"
@@ -212,7 +213,6 @@ StepKey CallOrigins::TakeStep(const ActorId& callee, uint64_t interface_id, uint
                               const Payload& params, const CallOptions& options) {
   if (records()) JournalOfRun();  // The early reads get their numbers first.
   Id128 id = options.id ? *options.id : kept_.Frame().TakeStep(callee, interface_id, method_id);
-  if (self_.mutations.ordinal_forgotten) id.lo += self_.shard.epoch();
   return {id, callee, interface_id, method_id,
           options.checksum ? *options.checksum : LazyChecksum(interface_id, method_id, params)};
 }
@@ -221,7 +221,7 @@ StepKey CallOrigins::TakeStep(const ActorId& callee, uint64_t interface_id, uint
 // the last moment for that, because its first letter or request is about to leave.
 bool CallOrigins::IsRefusedForLoad() {
   Journal& journal = JournalOfRun();
-  if (journal.shared() && !self_.mutations.load_refuses_effects) return false;
+  if (journal.shared() && !Mutated(kLoadRefusesEffects)) return false;
   const char* const method = kept_.turn->code.occasion().place;
   // A run for which another actor waits goes on, because that may be one of the waiting runs.
   const bool has_room =

@@ -14,6 +14,7 @@
 #include "troupe/actors/names/child_key.h"
 #include "troupe/actors/names/hash_input.h"
 #include "troupe/actors/names/observer_key.h"
+#include "troupe/actors/state/replica_mutations.h"
 #include "troupe/rpc/flat_bytes.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/work.h"
@@ -158,7 +159,7 @@ void KeptState::SaveRows() {
 
 bool KeptState::NoteMoved(OpenTurn& saved) {
   const bool told = !saved.letters.empty();
-  if (told && savepoint != nullptr && !self_.mutations.told_before_commit) {
+  if (told && savepoint != nullptr && !Mutated(kToldBeforeCommit)) {
     savepoint->HoldBack(saved.letters, Rows());
     rows->Save();
   } else {
@@ -223,8 +224,7 @@ void KeptState::Stage() {
 }
 
 SafePoint KeptState::Needed(ReadTicket ticket) const {
-  if (open() && self_.mutations.outgoing_early) return {};
-  const bool knows_others = has_local_calls && !self_.mutations.exposed_not_awaited;
+  const bool knows_others = has_local_calls && !Mutated(kExposedNotAwaited);
   return {std::max(batch, knows_others ? self_.shard.next_batch.number : 0), ticket.confirmation};
 }
 

@@ -8,7 +8,6 @@
 
 #include "absl/container/inlined_vector.h"
 #include "troupe/actors/replication/actor_source.h"
-#include "troupe/actors/state/replica_mutations.h"
 
 namespace troupe {
 
@@ -17,8 +16,8 @@ class KeptState;
 struct NextBatch {
   // Adds a change that no activation keeps until the batch is made.
   void Stage(const ActorId& actor, ActorChange change);
-  // Returns true if a mutation has left something for a later batch.
-  bool Take(ActorSource::Take take, const ReplicaMutations& mutations);
+  // Hands all changes to `take`, and begins an empty batch.
+  void Take(ActorSource::Take take);
 
   absl::InlinedVector<KeptState*, 2> active;  // Null for those that have staged their changes.
   std::map<ActorId, ActorChange> staged;

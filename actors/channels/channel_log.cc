@@ -181,20 +181,14 @@ uint64_t ChannelLog::Append(EntryKind kind, uint64_t key, std::string_view body)
 }
 
 void ChannelLog::Append(HeldLetter& letter) {
-  using enum EntryKind;
   if (letter.segment_ == 0) letter_bytes_ += EntryBytes(letter);
   logged_.splice(logged_.end(), letter.segment_ == 0 ? fresh_ : logged_, letter.place_);
-  const bool left_out = letter.kind() == Letter::Kind::kStep ? mutations_.journal_outside_batch
-                        : !letter.travels()                  ? mutations_.answer_outside_batch
-                        : letter.postmark().to == shard_     ? mutations_.mailbox_outside_batch
-                                                             : mutations_.told_outside_batch;
-  letter.segment_ = Append(left_out ? kRemoved : kLetter, letter.serial_, letter.bytes());
+  letter.segment_ = Append(EntryKind::kLetter, letter.serial_, letter.bytes());
   if (letter.timed()) letter.SetTimeInCopy(letter.deadline - origin_, segments_.back().unwritten);
 }
 
 void ChannelLog::Append(SenderId sender, Taken& taken) {
-  LetterNumber number = taken.number;  // A client's epoch is a part of its id.
-  if (mutations_.taken_outside_batch) number = {sender >= kClientBit ? number.epoch : 0, 0};
+  const LetterNumber& number = taken.number;
   taken.segment =
       Append(EntryKind::kTaken, sender, {reinterpret_cast<const char*>(&number), sizeof number});
 }

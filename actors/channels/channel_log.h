@@ -20,15 +20,13 @@
 #include "troupe/actors/channels/held_letter.h"
 #include "troupe/actors/replication/actor_source.h"
 #include "troupe/actors/replication/actor_store.h"
-#include "troupe/actors/state/replica_mutations.h"
 
 namespace troupe {
 
 class ChannelLog {
  public:
-  // `sender` counts unless Load() finds another. `mutations` outlives the log.
-  ChannelLog(ShardId shard, SenderId sender, const ReplicaMutations& mutations)
-      : shard_(shard), sender_(sender & ~kClientBit), mutations_(mutations) {}
+  // `sender` counts unless Load() finds another.
+  ChannelLog(ShardId shard, SenderId sender) : shard_(shard), sender_(sender & ~kClientBit) {}
   KJ_DISALLOW_COPY(ChannelLog);
 
   static bool IsSegment(const ActorId& row);
@@ -42,7 +40,6 @@ class ChannelLog {
   Loaded Load(const Segments& segments, absl::Time written = {});
 
   SenderId sender() const { return sender_; }
-  const ReplicaMutations& mutations() const { return mutations_; }
   bool has_letters() const { return travelling_ > 0; }
   bool has_timed() const { return timed_ > 0; }  // Otherwise Write() needs no time.
 
@@ -94,7 +91,6 @@ class ChannelLog {
 
   const ShardId shard_;
   SenderId sender_;
-  const ReplicaMutations& mutations_;
   RecycledList<HeldLetter> fresh_;            // Added since the last batch.
   RecycledList<HeldLetter> logged_;           // In the order of the log.
   absl::InlinedVector<uint64_t, 4> removed_;  // The serials of those that have gone since then.

@@ -6,6 +6,7 @@
 #include "troupe/actors/calls/worker_sender.h"
 #include "troupe/actors/channels/principal.h"
 #include "troupe/actors/credentials.h"
+#include "troupe/actors/state/replica_mutations.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -162,7 +163,7 @@ bool ClientCalls::Admit(kj::Own<InboundCall>& call, Effect effect) {
   if (std::exchange(sending.taken, true)) return IsNext(sender, sending) || out_of_order();
   if (sender.id.hi != sending.sender.hi ||
       ((sending.number <= sender.taken || sending.sequence < sender.first_open) &&
-       !mutations_.late_sending_taken))
+       !Mutated(kLateSendingTaken)))
     return TurnAway(*call, Moved{0, "a later sending of its caller has arrived first"});
   sender.taken = sending.number;
   Release(sender, sending);
@@ -182,7 +183,6 @@ bool ClientCalls::Admit(kj::Own<InboundCall>& call, Effect effect) {
     if (key != nullptr && key->checksum != ChecksumOf(*call))
       return TurnAway(*call, RetryMismatch(owner_.Describe(*call)));
     Known& known = key != nullptr ? static_cast<Known&>(*key) : slot;
-    if (mutations_.retry_answered_early && Answer(*call, known)) return false;
     if (known.open != nullptr || slot.open != nullptr) {
       Known& first = known.open != nullptr ? known : slot;
       first.open->ExtendDeadline(call->deadline());  // Its place in the mailbox serves both.
@@ -191,7 +191,7 @@ bool ClientCalls::Admit(kj::Own<InboundCall>& call, Effect effect) {
       first.retries.push_back(kj::mv(call));
       return false;
     }
-    if (!mutations_.retry_runs_again && Answer(*call, known)) return false;
+    if (!Mutated(kRetryRunsAgain) && Answer(*call, known)) return false;
     if (known.stored == nullptr && !MayBegin(*call, sender)) return false;
   }
   if (slot.open != nullptr) return true;  // A read may run beside its first arrival.
@@ -211,7 +211,7 @@ void ClientCalls::Refuse(kj::Own<InboundCall> call, kj::Exception why) {
 bool ClientCalls::IsNext(const Sender& sender, const Sending& sending) const {
   if (sending.previous == 0 || sending.previous < sender.first_open) return true;
   const auto previous = FindSlot(sender.slots, sending.previous);
-  return mutations_.overtaking || (previous != sender.slots.end() && previous->second.admitted);
+  return (previous != sender.slots.end() && previous->second.admitted) || Mutated(kOvertaking);
 }
 
 bool ClientCalls::HasRoom(Sender& sender, const Sending& sending) {
@@ -228,7 +228,6 @@ bool ClientCalls::HasRoom(Sender& sender, const Sending& sending) {
 }
 
 bool ClientCalls::IsOvertaken(Sender& sender, const Sending& sending) const {
-  if (mutations_.overtaken_runs) return false;
   if (sender.by_lane == nullptr) {
     auto later = sender.slots.upper_bound(sending.sequence);
     for (size_t left = kFewSlots; left > 0; --left, ++later) {
@@ -249,7 +248,7 @@ bool ClientCalls::IsOvertaken(Sender& sender, const Sending& sending) const {
 
 bool ClientCalls::MayBegin(InboundCall& call, Sender& sender) {
   const CallHeader& header = call.header();
-  if (IsOvertaken(sender, header.sending)) {
+  if (!Mutated(kOvertakenRuns) && IsOvertaken(sender, header.sending)) {
     return TurnAway(call, Overloaded(absl::StrCat(
                               owner_.Describe(call),
                               " was refused before, or out of time, and a later call of its caller "
@@ -400,9 +399,8 @@ absl::Time ClientCalls::EndLateRetries(InboundCall& call,
 // ---- Forgetting
 
 void ClientCalls::Release(Sender& sender, const Sending& sending) {
-  const uint64_t first_open = mutations_.released_early ? sending.sequence : sending.first_open;
   for (auto at = sender.slots.lower_bound(sender.first_open);
-       at != sender.slots.end() && at->first < first_open;)
+       at != sender.slots.end() && at->first < sending.first_open;)
     at = End(sender, at);
   sender.first_open = std::max(sender.first_open, sending.first_open);
   for (const uint64_t sequence : sending.ended) {

@@ -116,7 +116,6 @@ class ClientCalls final : private InboundCall::Watcher {
   ChannelLog& log_;
   AnswerQuotas& quotas_;
   Owner& owner_;
-  const ReplicaMutations& mutations_ = log_.mutations();
   std::map<SenderId, Sender> senders_;
   Keys keys_;
   absl::btree_set<std::pair<absl::Time, Id128>> expiries_;

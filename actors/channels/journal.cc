@@ -10,6 +10,7 @@
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/names/hash_input.h"
 #include "troupe/actors/names/shard_of.h"
+#include "troupe/actors/state/replica_mutations.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/backoff.h"
 #include "troupe/runtime/kj_time.h"
@@ -79,10 +80,7 @@ class Journal::OpenQuery {
 };
 
 Journal::Journal(Journals& shard, ActorId actor, Id128 run)
-    : shard_(&shard),
-      actor_(std::move(actor)),
-      run_(run),
-      ignores_record_(shard.mutations().divergence_ignored) {}
+    : shard_(&shard), actor_(std::move(actor)), run_(run) {}
 
 Journal::~Journal() noexcept = default;
 
@@ -178,7 +176,7 @@ Journal::Step* Journal::Match(StepKey& key, bool is_effect) {
     key.id.hi ^= key.checksum.value() | 1;
     step = Find(key.id, key.callee);
   }
-  if (differs(step) && !accepts_ && !ignores_record_) return nullptr;
+  if (differs(step) && !accepts_ && !Mutated(kDivergenceIgnored)) return nullptr;
   if (step == nullptr && accepts_ && is_effect && key.callee.type != 0)
     step = FindUnmadeEffect(&key);
   if (step != nullptr && !std::exchange(step->made, true) && step->note.is_effect) {
@@ -313,7 +311,7 @@ absl::Time Journal::Now(absl::FunctionRef<absl::Time()> clock) {
   // The clock of a new primary may be behind.
   const absl::Time read = std::max(clock(), now_ ? now_->second : absl::InfinitePast());
   uint64_t nanos = static_cast<uint64_t>(absl::ToUnixNanos(read));
-  if (shard_ != nullptr && !shard_->mutations().clock_not_recorded)
+  if (shard_ != nullptr && !Mutated(kClockNotRecorded))
     nanos = RecallOrNote({kClockStep, last_place_}, nanos).value_or(nanos);
   return now_.emplace(last_place_, absl::FromUnixNanos(static_cast<int64_t>(nanos))).second;
 }
@@ -349,18 +347,16 @@ bool Journal::MayCallDirectly(const ActorId& callee) const {
 
 void Journal::NoteDirectRead(StepKey&& key, const Payload& results) {
   has_called_ = true;
-  if (!shard_->mutations().query_forgotten) Record(std::move(key), Ending::kResults, results);
+  Record(std::move(key), Ending::kResults, results);
 }
 
 kj::Promise<Payload> Journal::NoteDirectChange(StepKey&& key, Payload results) {
   if (execution_ == nullptr) return ExecutionEnded();
   has_called_ = true;
   const uint32_t place = ++places_;
-  if (!shard_->mutations().direct_step_forgotten) {
-    Step& step = Record(std::move(key), Ending::kResults, results);
-    step.note.heard = place;
-    SetEffect(step, true);
-  }
+  Step& step = Record(std::move(key), Ending::kResults, results);
+  step.note.heard = place;
+  SetEffect(step, true);
   Share();
   return InOrder(place, std::move(results));
 }
@@ -417,8 +413,7 @@ bool Journal::TrySend(Lane& lane, Wait& wait) {
     NoteHeldBack("calls " + Describe(ask.key));
     return false;
   }
-  const bool is_lone =
-      ask.is_effect && (!has_effects() || shard_->mutations().deadline_after_effect);
+  const bool is_lone = ask.is_effect && (!has_effects() || Mutated(kDeadlineAfterEffect));
   const absl::Time deadline =
       ask.has_own_deadline || is_lone ? ask.deadline : absl::InfiniteFuture();
   const ClusterState& map = shard_->map();
@@ -490,9 +485,9 @@ void Journal::Conclude(Step& step, Ending outcome, bool is_effect, Payload param
   open_effects_ -= step.note.is_effect;
   if (!is_effect) SetEffect(step, false);
   RecycledList<Wait> waits = std::exchange(step.waits, {});
-  const bool is_heard = outcome != Ending::kRefusal ||
-                        (!waits.empty() && (waits.front().ask.has_own_deadline ||
-                                            shard_->mutations().refusal_reaches_method));
+  const bool is_heard =
+      outcome != Ending::kRefusal ||
+      (!waits.empty() && (waits.front().ask.has_own_deadline || Mutated(kRefusalReachesMethod)));
   if (is_heard) {
     step.note.outcome = outcome == Ending::kResults ? outcome : Ending::kError;
     step.note.heard = ++places_;
@@ -503,7 +498,7 @@ void Journal::Conclude(Step& step, Ending outcome, bool is_effect, Payload param
     }
   } else {
     step.note.outcome = Ending::kRefusal;
-    if (has_effects() && !shard_->mutations().deadline_after_effect) {
+    if (has_effects() && !Mutated(kDeadlineAfterEffect)) {
       // The call was not the only effect after all. It leaves again, without a deadline.
       for (const Wait& wait : waits) open_effects_ += wait.ask.is_effect;
       lane->second.unsent.splice(lane->second.unsent.begin(), waits);
@@ -596,11 +591,9 @@ Task<Payload> Journal::Perform(StepKey&& key, Query&& query, const Step* known) 
 // Returns the place of the outcome.
 uint32_t Journal::RecordQuery(const StepKey& key, Query::Kind kind, const CallOutcome& outcome) {
   using enum Query::Kind;
-  const ReplicaMutations& mutations = shard_->mutations();
   // What only this replay waits for must not change the course of the next one.
-  if (kind == kSleep && (catching_up() || mutations.wait_forgotten)) return kAfterAll;
+  if (kind == kSleep && (catching_up() || Mutated(kWaitForgotten))) return kAfterAll;
   const uint32_t place = catching_up() && kind != kEffect ? kAtOnce : ++places_;
-  if (kind == kRead && mutations.query_forgotten) return place;
   const Payload params = EncodeOutcome(outcome);
   const bool is_kept = !params.empty() && params.size_bytes() <= kCallBytesMax + kFrameRestBytes;
   if (kind != kEffect && (steps_.size() >= kStepsMax || outcome_bytes_ > kJournalBytesMax)) {
@@ -642,8 +635,7 @@ kj::Promise<Payload> Journal::Replay(const Step& step) {
   // A direct read has not let the run's other tasks go on, so its replay must not either.
   if (place == kAtOnce && step.note.outcome == Ending::kResults && !heard_.contains(kAtOnce))
     return step.outcome;
-  return InOrder(shard_->mutations().replay_unordered ? kAtOnce : place,
-                 DecodeOutcome(step.note.outcome, step.outcome));
+  return InOrder(place, DecodeOutcome(step.note.outcome, step.outcome));
 }
 
 kj::Promise<Payload> Journal::InOrder(uint32_t place, CallOutcome&& outcome) {

@@ -23,6 +23,7 @@
 #include "troupe/actors/calls/argument_hash.h"
 #include "troupe/actors/channels/channel_log.h"
 #include "troupe/actors/channels/notes.h"
+#include "troupe/actors/state/replica_mutations.h"
 #include "troupe/runtime/deferred.h"
 #include "troupe/runtime/task.h"
 
@@ -221,7 +222,9 @@ class Journal : public std::enable_shared_from_this<Journal> {
   uint32_t RecordQuery(const StepKey& key, Query::Kind kind, const CallOutcome& outcome);
 
   // ---- Replays, and the order of outcomes
-  bool catching_up() const { return unmade_effects_ > 0 && !accepts_ && !ignores_record_; }
+  bool catching_up() const {
+    return unmade_effects_ > 0 && !accepts_ && !Mutated(kDivergenceIgnored);
+  }
   void NoteHeldBack(std::string what);
   void GoOn();
   kj::Promise<Payload> Replay(const Step& step);
@@ -232,7 +235,6 @@ class Journal : public std::enable_shared_from_this<Journal> {
   Journals* shard_;  // Null once the run has ended, or the shard no longer serves.
   const ActorId actor_;
   const Id128 run_;
-  const bool ignores_record_;  // A mutation.
 
   RecycledMap<Name, Step, ByName> steps_;
   RecycledVector<Step*> unwritten_;

@@ -57,7 +57,6 @@ class Journals {
   friend class Journal;
 
   const ClusterState& map() const { return owner_.map(); }
-  const ReplicaMutations& mutations() const { return log_.mutations(); }
   void Add(std::shared_ptr<Journal> journal);
   void Remove(const Journal& journal);
   void RemoveEntry(HeldLetter& step);

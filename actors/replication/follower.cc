@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "troupe/actors/replication/reconciliation.h"
+#include "troupe/actors/state/replica_mutations.h"
 
 namespace troupe {
 
@@ -19,15 +20,6 @@ void Follower::EnterEpoch(Epoch epoch) {
 
 void Follower::OnMessage(absl::Time now, const ReplicaMessage& message, ReplicaEffects& out) {
   if (message.epoch > epoch_) EnterEpoch(message.epoch);
-  if (message.epoch < epoch_) {  // Happens only in tests that switch off protocol rule P3.2.
-    const auto* batch = std::get_if<Batch>(&message.body);
-    if (batch != nullptr && mode_ == Mode::kSynced && batch->seq == seq_ + 1 &&
-        batch->chunks == 1) {
-      Force(now, ++seq_, batch->updates);
-    }
-    Acknowledge(now, message, out);
-    return;
-  }
   if (const auto* request = std::get_if<ReportRequest>(&message.body)) {
     OnReportRequest(message, *request, out);
     return;
@@ -91,10 +83,9 @@ void Follower::SendReport(const ReplicaMessage& message, const std::vector<Repor
 }
 
 void Follower::OnBatch(absl::Time now, const Batch& batch) {
+  if (replica_.DiskIsFull()) return;  // The primary will send the batch again.
   bool reconciliation = mode_ == Mode::kReported && batch.seq == 1;
   bool next = mode_ == Mode::kSynced && batch.seq == seq_ + 1 + put_off_.size();
-  if (replica_.mutations.gap_accepted) next = mode_ == Mode::kSynced && batch.seq > seq_;
-  if (replica_.DiskIsFull()) return;  // The primary will send the batch again.
   if (!reconciliation && !next) return;
   if (batch.chunks == 1 && batch.chunk == 0) return TakeOrPutOff(now, batch.seq, batch.updates);
   if (!Assemble(batch)) return;
@@ -153,14 +144,12 @@ bool Follower::Assemble(const Batch& batch) {
     parts_.clear();
   }
   parts_[batch.chunk] = batch.updates.bytes();
-  return parts_.size() == chunks_ || replica_.mutations.part_of_batch;
+  return parts_.size() == chunks_ || Mutated(kPartOfBatch);
 }
 
 void Follower::Take(absl::Time now, uint64_t seq, const Updates& updates) {
   const Version version{epoch_, seq};
-  if (replica_.mutations.no_base_check || replica_.mutations.gap_accepted) {
-    Force(now, seq, updates);
-  } else if (!replica_.store.ApplyBatch(now, version, updates)) {
+  if (!replica_.store.ApplyBatch(now, version, updates)) {
     mode_ = Mode::kLost;
     return;
   }
@@ -196,7 +185,7 @@ void Follower::OnSnapshot(absl::Time now, const ReplicaMessage& message, const S
   // the in-sync replicas have not acknowledged yet are held back, and applied all at once with the
   // last chunk. A replica that has never received a batch cannot be elected, so it holds nothing
   // back.
-  const bool defers = replica_.position != Version() && !replica_.mutations.snapshot_in_parts;
+  const bool defers = replica_.position != Version() && !Mutated(kSnapshotInParts);
   for (const ActorUpdate& update : snapshot.updates) {
     if (update.kind == ActorUpdate::Kind::kDelta) continue;
     if (defers && !acknowledged(update)) {
@@ -222,10 +211,9 @@ void Follower::OnSnapshot(absl::Time now, const ReplicaMessage& message, const S
 Ack Follower::WhatItHas(absl::Time now) const {
   Ack ack;
   const uint64_t kept = replica_.Kept(epoch_, seq_);
-  const bool in_time = kept >= synced_at_ || replica_.mutations.synced_unwritten;
-  if (mode_ == Mode::kSynced && in_time) {
+  if (mode_ == Mode::kSynced && kept >= synced_at_) {
     ack.sync = SyncState::kSynced;
-    ack.seq = replica_.mutations.synced_unwritten ? std::max(kept, synced_at_) : kept;
+    ack.seq = kept;
   }
   if (mode_ == Mode::kSynced) ack.taken = seq_;
   if (mode_ == Mode::kLost) ack.sync = SyncState::kLost;
@@ -257,14 +245,6 @@ void Follower::Acknowledge(absl::Time now, const ReplicaMessage& message, Replic
     replica_.grants.Note(now, message.primary, message.epoch, now + lease.granted);
   }
   out.send.push_back({message.primary, message.Reply(ack)});
-}
-
-void Follower::Force(absl::Time now, uint64_t seq, const Updates& updates) {
-  for (ActorUpdate update : updates) {
-    update.base = replica_.store.VersionOf(static_cast<ActorId>(update.actor));
-    update.version = {epoch_, seq};
-    replica_.store.Apply(now, update);
-  }
 }
 
 }  // namespace troupe

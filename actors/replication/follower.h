@@ -48,8 +48,6 @@ class Follower {
   void Take(absl::Time now, uint64_t seq, const Updates& updates);
   void Acknowledge(absl::Time now, const ReplicaMessage& message, ReplicaEffects& out);
   Ack WhatItHas(absl::Time now) const;
-  // Applies updates whatever their epoch and base. Only for tests that turn P3.2 or P3.3 off.
-  void Force(absl::Time now, uint64_t seq, const Updates& updates);
 
   ReplicaState& replica_;
   Epoch epoch_ = 0;

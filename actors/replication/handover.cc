@@ -132,9 +132,6 @@ void Handover::SendProposal(absl::Time now, ReplicaEffects& out) {
   move_->stage = Move::Stage::kProposed;
   move_->sent = now;
   out.propose.push_back(move_->command);
-  if (!replica_.mutations.move_while_serving) return;
-  move_.reset();
-  out.serving.push_back(ServingChange::kAdmit);
 }
 
 void Handover::OnMap(ReplicaEffects& out) {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "troupe/actors/state/replica_mutations.h"
+
 namespace troupe {
 namespace {
 
@@ -30,10 +32,9 @@ void InSyncReplicas::OnMap(absl::Time now) {
 absl::InlinedVector<ReplicaId, 8> InSyncReplicas::Needed() const {
   absl::InlinedVector<ReplicaId, 8> needed;  // May name a replica twice.
   for (ReplicaId id : entry().isr) {
-    if (replica_.mutations.released_by_shrink && pending() && !Contains(proposed(), id)) continue;
     if (id != replica_.self) needed.push_back(id);
   }
-  if (pending() && !replica_.mutations.no_union && !replica_.mutations.released_by_shrink) {
+  if (pending() && !Mutated(kNoUnion)) {
     std::ranges::remove_copy(proposed(), std::back_inserter(needed), replica_.self);
   }
   return needed;
@@ -176,7 +177,7 @@ bool InSyncReplicas::Follows(ReplicaId id) const {
 // wait for them to expire.
 bool InSyncReplicas::MayGrow(absl::Time now) const {
   const bool ready = !led_.collecting() && led_.acked_by_all >= 1 && now >= led_.wait_until;
-  return ready || replica_.mutations.grow_in_lease_wait;
+  return ready || Mutated(kGrowInLeaseWait);
 }
 
 // Returns true if the learner (a replica that is catching up) has every change that may already
@@ -195,8 +196,7 @@ ReplicaSet InSyncReplicas::ReadyToJoin(absl::Time now) const {
     const bool let_in =
         admission_.has_value() && admission_->id == id && admission_->half_batches < 2;
     const bool near = let_in || peer.acked + kJoinLag >= led_.log.newest();
-    if ((HasAllThatCounts(peer) && near) || replica_.mutations.grow_before_tail)
-      ready.push_back(id);
+    if ((HasAllThatCounts(peer) && near) || Mutated(kGrowBeforeTail)) ready.push_back(id);
   }
   return ready;
 }
@@ -253,7 +253,7 @@ std::optional<AlterIsr> InSyncReplicas::Plan(absl::Time now) {
   if (wanted == entry().isr) return std::nullopt;
   admission_.reset();
   alter_ = PendingAlter{
-      {replica_.shard, replica_.self, led_.epoch, entry().isr_version, wanted}, wanted, now, now};
+      {replica_.shard, replica_.self, led_.epoch, entry().isr_version, wanted}, wanted, now};
   return alter_->command;
 }
 
@@ -263,11 +263,6 @@ std::optional<AlterIsr> InSyncReplicas::Plan(absl::Time now) {
 // still count as in sync.
 void InSyncReplicas::Retry(absl::Time now, ReplicaEffects& out) {
   if (!alter_.has_value() || now < alter_->sent + replica_.options.retry_after) return;
-  if (replica_.mutations.pending_times_out &&
-      now > alter_->since + 2 * replica_.options.retry_after) {
-    alter_.reset();
-    return;
-  }
   for (ReplicaId id : alter_->members) {
     if (id == replica_.self || Contains(entry().isr, id)) continue;
     bool there = replica_.view.IsUp(id) && Contains(entry().learners, id) && !IsSilent(now, id);

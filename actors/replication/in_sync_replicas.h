@@ -72,7 +72,6 @@ class InSyncReplicas {
     AlterIsr command;
     ReplicaSet members;  // These count as in-sync replicas while the command is pending.
     absl::Time sent;
-    absl::Time since;
   };
   // The learner for which answers wait, so that it can close the gap and join the in-sync set.
   struct Admission {

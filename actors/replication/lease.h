@@ -13,7 +13,6 @@
 #include <map>
 
 #include "absl/time/time.h"
-#include "troupe/actors/state/replica_mutations.h"
 #include "troupe/membership/map/cluster_state.h"
 
 namespace troupe {
@@ -40,22 +39,18 @@ class GrantsGiven {
   // in epochs before `epoch`. That primary had died or handed over the shard before `epoch` began,
   // so it no longer uses them (P4.3). Leases of later epochs stay, because the same process may
   // have become primary again.
-  void Void(ReplicaId boot, Epoch epoch, const ReplicaMutations& mutations = kNoMutations) {
-    if (mutations.wait_voided_by_any) return grants_.clear();
+  void Void(ReplicaId boot, Epoch epoch) {
     const auto grant = grants_.find(boot);
     if (grant == grants_.end()) return;
-    if (grant->second.epoch < epoch || mutations.later_grants_void) grants_.erase(grant);
+    if (grant->second.epoch < epoch) grants_.erase(grant);
   }
 
   // Returns the time until which a new primary must wait before it serves. By then the leases of
   // all earlier primaries other than `self` have ended.
-  absl::Time WaitUntil(ReplicaId self, const ReplicaMutations& mutations = kNoMutations) const {
+  absl::Time WaitUntil(ReplicaId self) const {
     absl::Time wait = absl::InfinitePast();
     for (const auto& [primary, grant] : grants_) {
-      if (primary == self) continue;
-      wait = mutations.wait_for_last_only && wait != absl::InfinitePast()
-                 ? std::min(wait, grant.until)
-                 : std::max(wait, grant.until);
+      if (primary != self) wait = std::max(wait, grant.until);
     }
     return wait;
   }

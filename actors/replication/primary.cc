@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/names/row_id.h"
 #include "troupe/actors/replication/state_patch.h"
+#include "troupe/actors/state/replica_mutations.h"
 
 namespace troupe {
 namespace {
@@ -34,11 +35,7 @@ Primary::Primary(ReplicaState& replica, ActorSource& source, absl::Time now, Rep
     : replica_(replica),
       source_(source),
       led_{replica.view.entry.epoch,
-           std::max(replica.not_before,
-                    replica.mutations.no_lease_wait
-                        ? absl::InfinitePast()
-                        : replica.grants.WaitUntil(replica.self, replica.mutations)),
-           replica.position},
+           std::max(replica.not_before, replica.grants.WaitUntil(replica.self)), replica.position},
       in_sync_(replica, led_, peers_),
       handover_(replica, led_, source),
       confirmations_(replica) {
@@ -64,7 +61,6 @@ void Primary::TryReconcile(absl::Time now, ReplicaEffects& out) {
     if (replica == replica_.self) continue;
     Peer& peer = peers_.at(replica);
     if (peer.stage != Peer::Stage::kReported) return;
-    if (replica_.mutations.no_collection) peer.report.Begin(0);
     reports.push_back(peer.report.report());
   }
   if (ReadReported(reports)) return;
@@ -83,7 +79,7 @@ void Primary::TryReconcile(absl::Time now, ReplicaEffects& out) {
 
 // Returns true while the disk reads them. Otherwise a cold actor would count as erased (P3.29).
 bool Primary::ReadReported(const std::vector<ReplicaReport>& reports) {
-  if (!replica_.store.partial() || replica_.mutations.cold_taken_for_absent) return false;
+  if (!replica_.store.partial() || Mutated(kColdTakenForAbsent)) return false;
   if (reading_ != nullptr) return !reading_->done;
   DiskRead read{.urgent = true};
   for (const ReplicaReport& report : reports) {
@@ -114,14 +110,10 @@ void Primary::Progress(absl::Time now, ReplicaEffects& out) {
   if (!needs_all_peers) acked = std::min(acked, in_sync_.PaceOfLearner());
   // A batch is complete when all needed replicas have it and enough replicas are in sync. Both
   // conditions must hold in the same map (P3.5).
-  if (replica_.mutations.answer_early) acked = led_.log.newest();
-  if (in_sync_.Enough() || replica_.mutations.min_isr_at_admission) {
+  if (in_sync_.Enough() || Mutated(kMinIsrAtAdmission)) {
     led_.complete = std::max(led_.complete, std::min(acked, led_.held_after));
   }
-  if (replica_.mutations.answer_before_reconciled)
-    led_.complete = std::max<uint64_t>(led_.complete, 1);
-  replica_.store.RaiseMark(
-      {led_.epoch, replica_.mutations.mark_ahead ? led_.log.newest() : led_.complete});
+  replica_.store.RaiseMark({led_.epoch, led_.complete});
   needs_all_peers ? led_.log.TrimTo(acked) : TrimLog();
 
   if (led_.phase == LedEpoch::Phase::kReconciling && led_.complete >= 1 && now >= led_.wait_until) {
@@ -131,7 +123,7 @@ void Primary::Progress(absl::Time now, ReplicaEffects& out) {
 }
 
 std::shared_ptr<ActorStore::View> Primary::HoldBack() {
-  if (!replica_.mutations.cut_not_held) led_.held_after = led_.log.newest();
+  if (!Mutated(kCutNotHeld)) led_.held_after = led_.log.newest();
   return replica_.OpenView();
 }
 
@@ -142,22 +134,18 @@ void Primary::EndHold(absl::Time now, ReplicaEffects& out) {
 
 bool Primary::steady() const {
   return serving() && !peers_.empty() && peers_.size() + 1 == entry().isr.size() &&
-         in_sync_.Enough() && !in_sync_.pending() && !handover_.under_way() &&
-         !replica_.mutations.answer_early && !replica_.mutations.mark_ahead;
+         in_sync_.Enough() && !in_sync_.pending() && !handover_.under_way();
 }
 
 // Returns true if this primary has a read lease from every replica that could be elected (P4.2).
 bool Primary::Leased(absl::Time now) const {
-  size_t held = 0, missing = 0;
-  const auto count = [&](const ReplicaSet& electable) {
-    for (ReplicaId replica : electable) {
-      if (replica != replica_.self) ++(peers_.at(replica).lease_until > now ? held : missing);
-    }
+  const auto all_grant = [&](const ReplicaSet& electable) {
+    return std::ranges::all_of(electable, [&](ReplicaId id) {
+      return id == replica_.self || peers_.at(id).lease_until > now;
+    });
   };
-  count(entry().isr);
-  count(entry().elr);
-  if (in_sync_.pending() && !replica_.mutations.pending_not_electable) count(in_sync_.proposed());
-  return missing == 0 || (held > 0 && replica_.mutations.leased_by_one);
+  if (!all_grant(entry().isr) || !all_grant(entry().elr)) return false;
+  return !in_sync_.pending() || all_grant(in_sync_.proposed()) || Mutated(kPendingNotElectable);
 }
 
 void Primary::OnReadConfirmed(absl::Time now, uint64_t id, ReplicaEffects& out) {
@@ -208,10 +196,9 @@ std::string Primary::WhyNoRoom() const {
 }
 
 bool Primary::MayReadLocally(absl::Time now) const {
-  if (replica_.mutations.reads_without_lease) return true;
   // If this primary has proposed to move the shard, another replica may already be the primary. Its
   // read leases would then be void, so it must not rely on them (P3.14).
-  return Leased(now) && !handover_.proposed();
+  return (Leased(now) && !handover_.proposed()) || Mutated(kReadsWithoutLease);
 }
 
 ReadTicket Primary::StartRead(absl::Time now, ReplicaEffects& out) {
@@ -256,7 +243,6 @@ void Primary::Write(absl::Time now, const ActorId& actor, ActorChange&& change,
   if (replica_.disk && update.kind == ActorUpdate::Kind::kDelta && !appends &&
       (update.state_form == StateForm::kWhole || held->state->size() < kResentStateBytesMax))
     update = held->Whole(now, actor);
-  if (replica_.mutations.record_outside_batch) update.books = {};
   if (needed) update.AppendTo(batch);
 }
 
@@ -463,7 +449,7 @@ void Primary::StartLearner(absl::Time now, Peer& peer) {
   auto own = replica_.ListAll(peer.listing, again);
   if (!own) return;
   LearnerDifference difference = CompareLearner(*std::move(own), theirs.entries, mark);
-  if (!difference.restamp.empty() && !replica_.mutations.no_restamp) {
+  if (!difference.restamp.empty() && !Mutated(kNoRestamp)) {
     DiskRead read;
     for (const auto& [actor, version] : difference.restamp) {
       if (version != Version()) read.ranges.push_back(IdRange::Only(actor));
@@ -499,18 +485,15 @@ void Primary::ReadForLearner(Peer& peer) {
 // cluster map than this primary (P4.1). Once the primary has all leases, waiting reads may be
 // answered (P4.6).
 void Primary::TakeLease(absl::Time now, Peer& peer, const Ack& ack, ReplicaEffects& out) {
-  const ReplicaMutations& mutations = replica_.mutations;
   const absl::Time asked = absl::FromUnixNanos(ack.echo);
-  const bool granted = !ack.no_lease || mutations.ungranted_lease_counts;
+  const bool granted = !ack.no_lease || Mutated(kUngrantedLeaseCounts);
   const bool newer = ack.map_version > replica_.view.map_version;
-  if (granted && asked <= now && (!newer || mutations.lease_on_old_map)) {
-    const absl::Time from_when = mutations.lease_from_receipt ? now : asked;
-    const bool is_short = ack.short_lease && !mutations.short_lease_counts_long;
-    absl::Duration length = (is_short ? replica_.short_lease : replica_.long_lease).counted;
-    if (mutations.lease_forever) length *= 10;
-    peer.lease_until = std::max(peer.lease_until, from_when + length);
+  if (granted && asked <= now && (!newer || Mutated(kLeaseOnOldMap))) {
+    const bool is_short = ack.short_lease && !Mutated(kShortLeaseCountsLong);
+    const absl::Duration length = (is_short ? replica_.short_lease : replica_.long_lease).counted;
+    peer.lease_until = std::max(peer.lease_until, asked + length);
   }
-  if (confirmations_.awaited() && (MayReadLocally(now) || mutations.first_answer_confirms)) {
+  if (confirmations_.awaited() && (MayReadLocally(now) || Mutated(kFirstAnswerConfirms))) {
     confirmations_.OnLeased();
     Progress(now, out);
   }
@@ -628,7 +611,7 @@ ReplicaMessage Primary::Make(absl::Time now, ReplicaId to, ReplicaBody body) con
           .primary = replica_.self,
           .target = to,
           .stamp = absl::ToUnixNanos(now),
-          .mark = replica_.mutations.mark_ahead ? led_.log.newest() : led_.complete,
+          .mark = led_.complete,
           .body = std::move(body),
           .no_lease = !wants_lease,
           .short_lease = wants_lease && WantsShortLease(now, to)};

@@ -42,7 +42,6 @@ uint64_t ReadConfirmations::AskVoters(absl::Time now, ReplicaEffects& out) {
   if (confirming_ != 0) {
     // The confirmation under way may have begun before this read arrived. So the read needs the
     // next confirmation.
-    if (replica_.mutations.confirmation_shared) return confirming_;
     again_ = true;
     return replica_.last_confirmation + 1;
   }

@@ -32,17 +32,13 @@ struct HeartbeatPace {
 
 struct ReplicaState {
   ReplicaState(ShardId shard_, ReplicaId self_, ReplicaOptions options_)
-      : shard(shard_),
-        self(self_),
-        options(options_),
-        mutations(options_.mutations == nullptr ? kNoMutations : *options_.mutations) {
+      : shard(shard_), self(self_), options(options_) {
     if (options.durable) disk.emplace(options.resident_bytes);
   }
 
   const ShardId shard;
   const ReplicaId self;
   const ReplicaOptions options;
-  const ReplicaMutations mutations;
   const LeaseTimes long_lease = LeaseTimes::Long(options.lease);
   const LeaseTimes short_lease = LeaseTimes::Short(options.lease);
   HeartbeatPace pace;
@@ -122,7 +118,7 @@ struct ReplicaState {
   // a durable shard, that is the last batch on disk. For other shards, it is `held`, the last batch
   // in memory.
   uint64_t Kept(Epoch epoch, uint64_t held) const {
-    if (!disk.has_value() || mutations.acknowledged_unwritten) return held;
+    if (!disk.has_value() || Mutated(kAcknowledgedUnwritten)) return held;
     const Version written = disk->written();
     return written.epoch == epoch ? std::min(written.seq, held) : 0;
   }

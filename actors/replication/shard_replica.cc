@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/replication/restored_replica.h"
+#include "troupe/actors/state/replica_mutations.h"
 
 namespace troupe {
 namespace {
@@ -40,7 +41,7 @@ void ShardReplica::ToDisk(absl::Time now, ReplicaEffects& out) {
 void ShardReplica::Restore(absl::Time now, RestoredReplica restored) {
   // This replica may have granted read leases before the restart. It must not serve as primary
   // until they have all expired (P4.4).
-  if (!replica_.mutations.leads_at_once) replica_.not_before = now + replica_.options.lease;
+  if (!Mutated(kLeadsAtOnce)) replica_.not_before = now + replica_.options.lease;
   replica_.lineage = restored.lineage;
   replica_.promised = restored.position.epoch;
   replica_.position = restored.position;
@@ -114,11 +115,11 @@ void ShardReplica::TakeView(absl::Time now, const ShardView& view, ReplicaEffect
   const ShardEntry& entry = replica_.view.entry;
   replica_.Promise(entry.lineage, entry.epoch);
   if (replica_.disk.has_value()) replica_.disk->changes().SetWanted(view.lacks_replica);
-  if (entry.no_wait != 0) replica_.grants.Void(entry.no_wait, entry.epoch, replica_.mutations);
+  if (entry.no_wait != 0) replica_.grants.Void(entry.no_wait, entry.epoch);
   bool leader = entry.primary == replica_.self && view.self_up;
   if (primary_) {
     const bool same = entry.epoch == primary_->epoch();
-    if (leader && (same || replica_.mutations.same_epoch_goes_on)) {
+    if (leader && (same || Mutated(kSameEpochGoesOn))) {
       primary_->OnMap(now, out);
       return;
     }
@@ -138,7 +139,7 @@ void ShardReplica::OnMessage(absl::Time now, ReplicaId from, const ReplicaMessag
   // A message is only for the process that it names, not for a later process of the same node
   // (P3.2).
   if (message.shard != replica_.shard) return;
-  if (message.target != replica_.self && !replica_.mutations.any_target) return;
+  if (message.target != replica_.self && !Mutated(kAnyTarget)) return;
   if (message.is_from_primary()) {
     if (message.primary == from) FromPrimary(now, from, message, out);
   } else if (message.primary == replica_.self) {
@@ -149,12 +150,11 @@ void ShardReplica::OnMessage(absl::Time now, ReplicaId from, const ReplicaMessag
 
 void ShardReplica::FromPrimary(absl::Time now, ReplicaId from, const ReplicaMessage& message,
                                ReplicaEffects& out) {
-  if (replica_.view.map_version < replica_.self && !replica_.mutations.early_for_own_map)
-    // This replica's cluster map is older than the join of this process, so ignore the message
-    // (P4.4). The two can be compared because the id of a process (`replica_.self`) is the version
-    // of the map in which it joined.
-    return;
-  if (message.epoch < replica_.promised && !replica_.mutations.accept_old_epochs) {
+  // If this replica's cluster map is older than the join of this process, ignore the message
+  // (P4.4). The two can be compared because the id of a process (`replica_.self`) is the version of
+  // the map in which it joined.
+  if (replica_.view.map_version < replica_.self && !Mutated(kEarlyForOwnMap)) return;
+  if (message.epoch < replica_.promised) {
     return out.send.push_back({from, message.Reply(Reject{replica_.promised})});
   }
   if (message.epoch > replica_.promised) Stop(out);
@@ -173,7 +173,6 @@ void ShardReplica::ToPrimary(absl::Time now, ReplicaId from, const ReplicaMessag
   if (const auto* reject = std::get_if<Reject>(&message.body)) {
     if (reject->promised <= primary_->epoch()) return;
     replica_.promised = std::max(replica_.promised, reject->promised);
-    if (replica_.mutations.rejected_goes_on) return;
     Stop(out);  // Stop at once (P3.2). The next map names the new primary.
     ResignIfOutdated(out);
   }

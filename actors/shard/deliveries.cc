@@ -5,6 +5,7 @@
 #include "troupe/actors/channels/notes.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
+#include "troupe/actors/state/replica_mutations.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/backoff.h"
 
@@ -44,12 +45,10 @@ bool IsOutsideOfShards(ActorView target) {
   return IsObserverKey(target.key) || IsPoolKey(target.key);
 }
 
-Deliveries::Deliveries(Host& host, ActivationWorker& worker, Owner& owner,
-                       const ReplicaMutations& mutations)
+Deliveries::Deliveries(Host& host, ActivationWorker& worker, Owner& owner)
     : host_(host),
       worker_(worker),
       owner_(owner),
-      mutations_(mutations),
       tasks_(host.log(), "one-way calls could not be delivered") {}
 
 void Deliveries::Stop() { stopped_ = true; }
@@ -308,7 +307,7 @@ void Deliveries::End(Lane& lane, HeldLetter& letter, const CallOutcome& outcome)
   --lane.open;
   if (!letter.told()) open_awaited_bytes_ -= letter.bytes().size();
   if (moved != nullptr || again) {
-    mutations_.retry_overtaken ? lane.waiting.Push(letter) : lane.waiting.Insert(letter);
+    lane.waiting.Insert(letter);
     lane.trouble = moved != nullptr ? moved->text : Words(*error).substr(0, kLaneTroubleBytesMax);
     // Without a reason, it is only the activation that has ended.
     return moved != nullptr && moved->text.empty() ? GoOn(lane) : Pause(lane, error);
@@ -328,7 +327,7 @@ bool Deliveries::IsRetried(const HeldLetter& letter, const kj::Exception& error)
   }
   if (letter.has_run || error.getType() == kj::Exception::Type::FAILED) return false;
   // A refusal says that nothing has happened, and goes only to a caller that can still be undone.
-  return (letter.patient() && !mutations_.refusal_reaches_method) || owner_.HasEffects(letter);
+  return (letter.patient() && !Mutated(kRefusalReachesMethod)) || owner_.HasEffects(letter);
 }
 
 bool Deliveries::HasWaitedTooLong(Lane& lane) {

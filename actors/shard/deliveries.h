@@ -18,7 +18,6 @@
 #include "troupe/actors/activation/long_turn.h"
 #include "troupe/actors/calls/router.h"
 #include "troupe/actors/channels/held_letter.h"
-#include "troupe/actors/state/replica_mutations.h"
 
 namespace troupe {
 
@@ -50,7 +49,7 @@ class Deliveries final : private TurnSlice::Waiter {
   };
 
   // All arguments outlive this object. It must outlive the calls that it makes.
-  Deliveries(Host& host, ActivationWorker& worker, Owner& owner, const ReplicaMutations& mutations);
+  Deliveries(Host& host, ActivationWorker& worker, Owner& owner);
 
   void Add(HeldLetter& letter);
   bool HasLaneOf(const Letter& letter) { return AllLanes().contains(letter.lane()); }
@@ -136,7 +135,6 @@ class Deliveries final : private TurnSlice::Waiter {
   Host& host_;
   ActivationWorker& worker_;
   Owner& owner_;
-  const ReplicaMutations& mutations_;
   // These are younger than all letters in lanes. Awaited and urgent ones are pressing.
   LetterQueue pressing_, arrived_;
   Lanes lanes_;

@@ -26,7 +26,6 @@ LocalShard::LocalShard(Host& host, const Registry& registry, Owner& owner, Shard
       owner_(owner),
       shard_(shard),
       self_(self),
-      mutations_(options.mutations == nullptr ? kNoMutations : *options.mutations),
       replica_(shard, self, options, *this),
       durable_(options.durable),
       cold_(replica_.store(), index_,
@@ -354,9 +353,7 @@ void LocalShard::Nudge(const ActorId& actor) {
 // ---- For the replica and the activations
 
 void LocalShard::TakeChanges(uint64_t batch, ActorSource::Take take) {
-  const auto of_actors = [this](ActorSource::Take into) {
-    if (next_batch.Take(into, mutations_)) AskForBatch();
-  };
+  const auto of_actors = [this](ActorSource::Take into) { next_batch.Take(into); };
   durable_ ? index_.Add(store(), of_actors, take) : of_actors(take);
   if (channels_ != nullptr) channels_->Write(batch, take);
 }

@@ -23,7 +23,6 @@
 #include "troupe/actors/shard/call_rights.h"
 #include "troupe/actors/shard/shard_channels.h"
 #include "troupe/actors/shard/wake_list.h"
-#include "troupe/actors/state/replica_mutations.h"
 #include "troupe/actors/worker/worker_disk.h"
 #include "troupe/actors/worker/worker_extension.h"
 #include "troupe/runtime/host.h"
@@ -214,7 +213,6 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   bool Has(const ActorId& actor) const override;
   bool IsReadOnly(const CallHeader& header) const override;
   ReadTicket StartRead() override;
-  const ReplicaMutations& mutations() const override { return mutations_; }
   std::string WhyNoRoom() const override { return durable_ ? replica_.WhyNoRoom() : std::string(); }
   void LookAfter(Activation& activation) override {
     activations_.LookAfter(activation);
@@ -280,7 +278,6 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   Owner& owner_;
   const ShardId shard_;
   const ReplicaId self_;
-  const ReplicaMutations mutations_;
   ShardReplica replica_;
   // When `replica_` next needs a Tick(). InfinitePast if this time is not known, and `replica_`
   // must be asked for it.

@@ -11,6 +11,7 @@
 #include "troupe/actors/registry.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/state/begun_turn.h"
+#include "troupe/actors/state/replica_mutations.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/call_error.h"
 
@@ -42,11 +43,11 @@ ShardChannels::ShardChannels(Host& host, Owner& owner, Shard& shard)
     : host_(host),
       owner_(owner),
       shard_(shard),
-      log_(id_, host.RandomId().lo, mutations_),
+      log_(id_, host.RandomId().lo),
       outbox_(id_, lineage_, last_.epoch, log_, owner.parcels()),
       journals_(host, log_, *this),
       clients_(host.clock(), log_, owner.quotas(), *this),
-      deliveries_(host, actors_, *this, mutations_) {
+      deliveries_(host, actors_, *this) {
   last_.seq = log_.sender() / 2;  // Random, because nothing is loaded yet (C2).
 }
 
@@ -119,10 +120,6 @@ Id128 ShardChannels::PostTo(ShardId to, Letter letter, absl::Time deadline) {
   held.deadline = deadline;
   MarkDirty();
   to == id_ && !IsOutsideOfShards(held.target()) ? deliveries_.Add(held) : next_.letters.Push(held);
-  if (held.told() ? mutations_.told_early : mutations_.outgoing_early) {
-    Held early{.letters = std::exchange(next_.letters, {}), .confirmations = {}};
-    Release(early);
-  }
   return held.id();
 }
 
@@ -171,13 +168,12 @@ void ShardChannels::OnParcel(absl::Time now, const Parcel& parcel, std::string_v
   if (parcel.kind != Parcel::Kind::kLetters) return outbox_.OnReply(now, parcel);
   const bool outdated =
       parcel.from_epoch < map().shards[parcel.from].epoch || parcel.to_epoch != epoch();
-  if (outdated && !mutations_.forgotten_letter_taken) return;
+  if (outdated && !Mutated(kForgottenLetterTaken)) return;
   if (!AdmitsLetters(LaneKind::kAwaited)) return;  // The sender will probe.
   LetterNumber before = log_.TakenFrom(parcel.sender);
-  if (before == LetterNumber() && !mutations_.forgotten_letter_taken)
+  if (before == LetterNumber() && !Mutated(kForgottenLetterTaken))
     before = owner_.floors().Of(parcel.sender);
-  if (parcel.number > before && (!mutations_.gap_ignored || body.empty()))
-    return (void)owner_.parcels().Send(parcel.Reply(Parcel::Kind::kGap));
+  if (parcel.number > before) return (void)owner_.parcels().Send(parcel.Reply(Parcel::Kind::kGap));
   const bool disks_full = !shard_.WhyNoRoom().empty();
   LetterNumber taken = before;
   while (!body.empty()) {
@@ -194,7 +190,6 @@ void ShardChannels::OnParcel(absl::Time now, const Parcel& parcel, std::string_v
   const bool all_run = parcel.body_bytes == 0 && deliveries_.bytes() == 0;
   next_.confirmations.push_back(
       parcel.Reply(all_run ? Parcel::Kind::kAllRun : Parcel::Kind::kConfirmation, taken));
-  if (mutations_.confirmed_early) owner_.parcels().Send(next_.confirmations.back());
 }
 
 void ShardChannels::Take(absl::Time now, const Parcel& parcel, Letter letter) {
@@ -359,7 +354,7 @@ void ShardChannels::OnFailure(const HeldLetter& letter, const kj::Exception& fai
   if (letter.dropped || IsDeclared(letter, failure))
     return host_.log().Debug("a one-way call has failed",
                              {{"call", dead.what}, {"error", dead.error}});
-  if (!MayBeMadeUp(letter, failure) && !mutations_.dead_letter_dropped)
+  if (!MayBeMadeUp(letter, failure) && !Mutated(kDeadLetterDropped))
     return Keep(letter.postmark(), call, std::move(dead));
   if (const auto held_back = actors_.retry_warnings().Admit(host_.clock().Now())) {
     host_.log().Warning("a one-way call is dropped: its callee does not exist or does not allow it",
@@ -464,7 +459,7 @@ void ShardChannels::Tick(absl::Time now) {
 void ShardChannels::LookAtFloors(absl::Time now) {
   floors_at_ = now + owner_.floors().every() * (64 + id_ % 17) / 64;  // Not all in one tick.
   log_.ForgetTaken(owner_.floors());
-  const LetterNumber floor = mutations_.floor_too_high ? last_ : outbox_.Floor();
+  const LetterNumber floor = outbox_.Floor();
   if (floor <= floor_ || !AdmitsLetters(LaneKind::kTold)) return;
   next_.floor = floor_ = floor;
   MarkDirty();

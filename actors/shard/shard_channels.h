@@ -147,7 +147,6 @@ class ShardChannels final : private Deliveries::Owner,
   Owner& owner_;
   Shard& shard_;
   ActivationWorker& actors_ = shard_.worker();
-  const ReplicaMutations& mutations_ = shard_.mutations();
   const ShardId id_ = shard_.shard_id();
   const uint64_t lineage_ = shard_.lineage();
   LetterNumber last_{shard_.epoch(), 0};

@@ -141,11 +141,6 @@ Boot ReplicaTraffic::OnLinkDown(const std::string& node) {
   return peer->second.replica;
 }
 
-bool ReplicaTraffic::disturbs_rest() const {
-  const ReplicaMutations* mutations = self_.options.replica.mutations;
-  return mutations == nullptr || !mutations->rest_undisturbed;
-}
-
 // Sends this worker's heartbeats when the clock reaches a multiple of their interval. Primaries
 // renew short leases at multiples of 50 ms, so a heartbeat and the renewals can share one frame.
 void ReplicaTraffic::SendHeartbeats(absl::Time now) {
@@ -174,9 +169,9 @@ void ReplicaTraffic::LookForSilence(absl::Time now, const std::string& node, Rep
   if (!silence) return;
   using enum Membership::Evidence;
   self_.control.OnEvidence(node, replica, silence->vanished ? kVanished : kUnheard);
-  if (!disturbs_rest()) return;
   for (const auto& local_shard : local_shards_.all()) {
-    if (local_shard) local_shard->OnPeerSilent(now, replica, silence->length);
+    if (local_shard && !Mutated(kRestUndisturbed))
+      local_shard->OnPeerSilent(now, replica, silence->length);
   }
 }
 
@@ -366,7 +361,7 @@ void ReplicaTraffic::OnAnswer(absl::Time now, Peer& peer, Frame& frame) {
   PeerHealth& health = local_shards_.health();
   health.OnFrameAnswered(peer.replica, std::nullopt);
   const bool had_room = !std::exchange(peer.no_room, in.getNoRoom());
-  if (had_room && peer.no_room && disturbs_rest()) AskAgain(peer.replica);
+  if (had_room && peer.no_room && !Mutated(kRestUndisturbed)) AskAgain(peer.replica);
   const uint64_t number = in.getAcknowledges();
   if (number == 0) return;
   if ((number & kHeartbeatBit) != 0) {

@@ -108,7 +108,6 @@ class ReplicaTraffic {
   void AskAgain(ReplicaId replica);
   void LookForSilence(absl::Time now, const std::string& node, ReplicaId replica);
   void OnAnswer(absl::Time now, Peer& peer, Frame& frame);
-  bool disturbs_rest() const;
   void Flush(const std::string& node, Peer& peer);
   void SendSnapshots(absl::Time now, const std::string& node, Peer& peer);
   Peers::value_type* PeerOf(ReplicaId replica);  // Null unless it is a peer's present process.

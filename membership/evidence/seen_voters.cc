@@ -52,7 +52,7 @@ bool SeenVoters::IsMajority() const {
   VoterSet voters;
   AddVoters(*maps_.value(), voters);
   std::erase_if(voters, [this](const VoterId& voter) { return !SeesAlive(voter); });
-  return HasQuorum(*maps_.value(), voters, kNoMembershipMutations);
+  return HasQuorum(*maps_.value(), voters);
 }
 
 bool SeenVoters::MissesMajority() const {

@@ -131,9 +131,7 @@ std::vector<Member> Founding::Candidates() const {
 }
 
 FounderChoice Founding::Choice() const {
-  auto seeds = owner_.OtherSeeds();
-  if (self_.mutations.founding_without_seeds && self_.options.expect > 1) seeds.clear();
-  return {self_.name(), self_.options.expect, seeds, Candidates()};
+  return {self_.name(), self_.options.expect, owner_.OtherSeeds(), Candidates()};
 }
 
 std::string Founding::Trouble() const {
@@ -489,9 +487,7 @@ void Founding::OnOffered(uint64_t attempt, const std::string& node, const Said& 
   auto& agreed = attempt_->agreed;
   auto at = std::lower_bound(agreed.begin(), agreed.end(), node);
   if (at == agreed.end() || *at != node) agreed.insert(at, node);
-  const bool enough =
-      self_.mutations.founding_without_all && 2 * (agreed.size() + 1) > attempt_->others.size() + 1;
-  if (agreed.size() < attempt_->others.size() && !enough) return;
+  if (agreed.size() < attempt_->others.size()) return;
   attempt_->counts = true;
   Accepted(attempt_->value);
 }

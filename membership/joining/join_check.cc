@@ -74,7 +74,6 @@ const NodeEntry* JoinCheck::OldOf(const Join& command) const {
 // Checks that the process that wants to join can be dialed. A member that nobody can dial would
 // never receive changes for its shard replicas, and its vote would never count (P1.10).
 kj::Promise<JoinCheck::Refusal> JoinCheck::DialBack(const Join& command) {
-  if (self_.mutations.undialed_joins) return Refusal();
   if (command.nonce == self_.nonce) {
     const auto& voters = maps_.map()->voters;
     const bool others = voters.size() > 1 || (!voters.empty() && voters.front() != self_.voter());

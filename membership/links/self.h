@@ -21,7 +21,6 @@ struct Self {
   Machine& machine;
   Host& host;
   const MembershipOptions options;
-  const MembershipMutations& mutations = *options.mutations;  // Rules to break, only in tests.
 
   std::string address;      // The address that others dial.
   Id128 nonce;              // Random id of this process.

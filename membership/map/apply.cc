@@ -85,12 +85,11 @@ std::optional<ShardId> ShardOf(const Command& command) {
 }
 
 // A command about one shard changes no node, so the rules still hold for all other shards.
-apply::Result ChangeShard(ClusterState& state, ShardId id, const Command& command,
-                          const MembershipMutations& mutations) {
+apply::Result ChangeShard(ClusterState& state, ShardId id, const Command& command) {
   const ShardEntry before = state.shards[id];
-  const apply::Result outcome = std::visit(apply::Change(state, state, mutations), command);
+  const apply::Result outcome = std::visit(apply::Change(state, state), command);
   if (outcome == apply::Result(apply::Outcome::kChanged)) {
-    UpdateShard(id, before, state, mutations);
+    UpdateShard(id, before, state);
   } else {
     state.shards[id] = before;
   }
@@ -109,27 +108,25 @@ void KeepElectable(const ClusterState& base, ClusterState& state) {
   }
 }
 
-apply::Result ChangeMap(const ClusterState& base, ClusterState& state, const Command& command,
-                        const MembershipMutations& mutations) {
+apply::Result ChangeMap(const ClusterState& base, ClusterState& state, const Command& command) {
   ClusterState after = state;
-  apply::Change change(state, after, mutations);
+  apply::Change change(state, after);
   const apply::Result outcome = std::visit(change, command);
   if (outcome != apply::Result(apply::Outcome::kChanged)) return outcome;
   KeepElectable(base, after);
-  UpdateShards(state, after, change.no_wait(), mutations);
+  UpdateShards(state, after, change.no_wait());
   state = std::move(after);
   return outcome;
 }
 
 }  // namespace
 
-absl::Status ApplyInPlace(const ClusterState& base, ClusterState& state, const Command& command,
-                          const MembershipMutations& mutations) {
+absl::Status ApplyInPlace(const ClusterState& base, ClusterState& state, const Command& command) {
   if (state.version == 0) return apply::Refused("there is no value yet to apply a command to");
   const std::optional<ShardId> shard = ShardOf(command);
   const apply::Result outcome = shard && *shard < state.shards.size()
-                                    ? ChangeShard(state, *shard, command, mutations)
-                                    : ChangeMap(base, state, command, mutations);
+                                    ? ChangeShard(state, *shard, command)
+                                    : ChangeMap(base, state, command);
   if (!outcome.ok() || *outcome == apply::Outcome::kAlreadySo) return outcome.status();
   RaiseMinIsr(state);
   apply::NoteRepairs(state);
@@ -137,11 +134,9 @@ absl::Status ApplyInPlace(const ClusterState& base, ClusterState& state, const C
   return absl::OkStatus();
 }
 
-absl::StatusOr<Applied> Apply(const ClusterState& state, const Command& command,
-                              const MembershipMutations& mutations) {
+absl::StatusOr<Applied> Apply(const ClusterState& state, const Command& command) {
   Applied applied{state, false};
-  if (auto status = ApplyInPlace(state, applied.state, command, mutations); !status.ok())
-    return status;
+  if (auto status = ApplyInPlace(state, applied.state, command); !status.ok()) return status;
   applied.changed = applied.state.version != state.version;
   return applied;
 }

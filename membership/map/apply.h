@@ -9,7 +9,6 @@ namespace troupe {
 // `state` rises if the map has changed. After an error, the map is as it was. A command about one
 // shard copies and corrects only this shard: when a node dies or returns, each shard has such
 // commands. `base` is the map before the first command. No node may see the maps in between.
-absl::Status ApplyInPlace(const ClusterState& base, ClusterState& state, const Command& command,
-                          const MembershipMutations& mutations = kNoMembershipMutations);
+absl::Status ApplyInPlace(const ClusterState& base, ClusterState& state, const Command& command);
 
 }  // namespace troupe

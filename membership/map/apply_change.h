@@ -29,8 +29,7 @@ absl::Status Invalid(const Words&... words) {
 // changed. For a command about one shard, both may be the same object.
 class Change {
  public:
-  Change(const ClusterState& before, ClusterState& after, const MembershipMutations& mutations)
-      : before_(before), after_(after), mutations_(mutations) {}
+  Change(const ClusterState& before, ClusterState& after) : before_(before), after_(after) {}
 
   Result operator()(const Join& c);
   Result operator()(const MarkDown& c);
@@ -68,11 +67,9 @@ class Change {
   Result MarkDownForBug(const MarkDown& c);
   void RenameOnDisk(ReplicaId old, ReplicaId next, uint64_t time_ms);
   void ForgetOldestLeft(Boot but);
-  void TakePlaces(ReplicaId old, ReplicaId next);
 
   const ClusterState& before_;
   ClusterState& after_;
-  const MembershipMutations& mutations_;
   Boot no_wait_ = 0;
 };
 

@@ -4,6 +4,7 @@
 #include "troupe/membership/map/apply_change.h"
 #include "troupe/membership/map/hosted_types.h"
 #include "troupe/membership/map/limits.h"
+#include "troupe/membership/map/membership_mutations.h"
 #include "troupe/membership/map/placement.h"
 #include "troupe/membership/map/removal.h"
 #include "troupe/membership/map/shard_rules.h"
@@ -92,13 +93,13 @@ Result Change::operator()(const Join& c) {
   NodeEntry* node = Find(c.node);
   if (node != nullptr && node->nonce == c.nonce) return Outcome::kAlreadySo;
   Boot current = node == nullptr ? 0 : node->boot;
-  if (current != c.replaces && !mutations_.replaces_any_boot) {
+  if (current != c.replaces && !Mutated(kReplacesAnyBoot)) {
     return Refused("node ", c.node, " has boot ", current, ", the new process replaces ",
                    c.replaces);
   }
   const bool same_storage = node != nullptr && !c.storage.IsZero() && node->storage == c.storage;
   if (node != nullptr) {
-    const bool keeps = same_storage && !mutations_.rename_without_lock;
+    const bool keeps = same_storage && !Mutated(kRenameWithoutLock);
     if (absl::Status s = CheckReplaces(c, *node, keeps); !s.ok()) return s;
   }
   for (const NodeEntry& other : after_.nodes) {
@@ -123,9 +124,8 @@ Result Change::operator()(const Join& c) {
   // If the new process holds the lock of the old process's data directory, the old process is dead.
   // Then no new primary has to wait until the read leases (P4) of the old process end.
   if (c.holds_data_lock) no_wait_ = current;
-  const bool keeps_replicas = !c.disk_is_damaged &&
-                              (same_storage || mutations_.rename_any_storage) &&
-                              (c.holds_data_lock || mutations_.rename_without_lock);
+  const bool keeps_replicas = !c.disk_is_damaged && (same_storage || Mutated(kRenameAnyStorage)) &&
+                              (c.holds_data_lock || Mutated(kRenameWithoutLock));
   *node = NodeEntry{};
   node->name = c.node;
   node->boot = before_.version + 1;
@@ -140,7 +140,6 @@ Result Change::operator()(const Join& c) {
   TakeTypesAndShardSets(after_, c.types);
   RetireTypes(after_, c);
   if (keeps_replicas && current != 0) RenameOnDisk(current, node->boot, c.time_ms);
-  if (mutations_.entry_by_node && current != 0) TakePlaces(current, node->boot);
   return Outcome::kChanged;
 }
 
@@ -159,7 +158,7 @@ void Change::RenameOnDisk(ReplicaId old, ReplicaId next, uint64_t time_ms) {
     if (Contains(shard.learners, old)) Insert(shard.reserved, next);
     const bool in_sync = Rename(shard.isr, old, next);
     const bool active = shard.state == ShardState::kActive;
-    if ((in_sync || (electable && !active)) && !mutations_.rename_in_epoch) {
+    if (in_sync || (electable && !active)) {
       const Epoch now = shard.epoch / kEpochSpan * kEpochSpan + std::min(time_ms, kEpochSpan / 2);
       shard.epoch = std::max(shard.epoch, now);
     }
@@ -168,19 +167,7 @@ void Change::RenameOnDisk(ReplicaId old, ReplicaId next, uint64_t time_ms) {
     if (primary == old) {
       primary = replica_nodes.TypesAt(next, id) > 0 ? next : replica_nodes.Elect(id, shard.isr);
     }
-    if (mutations_.rename_in_epoch) {
-      shard.primary = primary;
-    } else {
-      Elect(shard, primary, no_wait_);
-    }
-  }
-}
-
-// Breaks rule P1.3 on purpose, for tests: the node's new process counts as having all shard
-// replicas of the old process, even those that were in memory and are lost.
-void Change::TakePlaces(ReplicaId old, ReplicaId next) {
-  for (ShardEntry& shard : after_.shards) {
-    for (ReplicaSet* set : {&shard.isr, &shard.elr, &shard.learners}) Rename(*set, old, next);
+    Elect(shard, primary, no_wait_);
   }
 }
 
@@ -189,18 +176,15 @@ Result Change::operator()(const MarkDown& c) {
   absl::StatusOr<NodeEntry*> found = FindCurrent(c.node, c.boot);
   if (!found.ok()) return found.status();
   NodeEntry& node = **found;
-  if (node.readmissions != c.readmissions && !mutations_.mark_down_ignores_readmissions) {
+  if (node.readmissions != c.readmissions && !Mutated(kMarkDownIgnoresReadmissions)) {
     return Refused("node ", c.node, " has the readmission count ", node.readmissions, ", expected ",
                    c.readmissions);
   }
   if (node.state == NodeState::kDown) return Outcome::kAlreadySo;
   if (node.state == NodeState::kLeft) return Refused("node ", c.node, " has left");
   node.state = NodeState::kDown;
-  if (c.grounds == MarkDown::Grounds::kProofOfDeath || mutations_.no_wait_on_suspicion) {
+  if (c.grounds == MarkDown::Grounds::kProofOfDeath || Mutated(kNoWaitOnSuspicion)) {
     no_wait_ = c.boot;
-  }
-  if (mutations_.min_isr_falls) {
-    for (RoleEntry& role : after_.roles) role.min_isr = 1;
   }
   return Outcome::kChanged;
 }
@@ -213,8 +197,7 @@ Result Change::operator()(const Readmit& c) {
   if (!down && node.state != NodeState::kLeft && node.readmissions == c.readmissions + 1) {
     return Outcome::kAlreadySo;
   }
-  if (!down ||
-      (node.readmissions != c.readmissions && !mutations_.mark_down_ignores_readmissions)) {
+  if (!down || (node.readmissions != c.readmissions && !Mutated(kMarkDownIgnoresReadmissions))) {
     return Refused("node ", c.node, " is ", Name(node.state), " with the readmission count ",
                    node.readmissions, ", expected marked down with ", c.readmissions);
   }

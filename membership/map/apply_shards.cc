@@ -2,6 +2,7 @@
 
 #include "troupe/membership/map/apply_change.h"
 #include "troupe/membership/map/limits.h"
+#include "troupe/membership/map/membership_mutations.h"
 #include "troupe/membership/map/placement.h"
 #include "troupe/membership/map/shard_rules.h"
 
@@ -35,7 +36,7 @@ Result Change::operator()(const AlterIsr& c) {
     return Refused("shard ", c.shard, " has primary ", shard.primary, ", expected ", c.primary);
   }
   if (shard.isr_version == c.isr_version + 1 && shard.isr == c.isr) return Outcome::kAlreadySo;
-  if (shard.isr_version != c.isr_version && !mutations_.alter_without_compare) {
+  if (shard.isr_version != c.isr_version && !Mutated(kAlterWithoutCompare)) {
     return Refused("shard ", c.shard, " is at isr_version ", shard.isr_version, ", expected ",
                    c.isr_version);
   }
@@ -47,8 +48,8 @@ Result Change::operator()(const AlterIsr& c) {
     return Invalid("the isr wanted for shard ", c.shard, " lacks its primary ", c.primary);
   }
   for (ReplicaId replica : Difference(c.isr, shard.isr)) {
-    if (mutations_.isr_takes_anyone) continue;
-    if (!Contains(shard.learners, replica) || !before_.IsUp(replica)) {
+    const bool may_join = Contains(shard.learners, replica) && before_.IsUp(replica);
+    if (!may_join && !Mutated(kIsrTakesAnyone)) {
       return Refused("replica ", replica, " of shard ", c.shard,
                      " is not a learner on a node that is up");
     }
@@ -97,10 +98,9 @@ Result Change::operator()(const MovePrimary& c) {
                shard.no_wait == c.from && shard.primary != c.from &&
                (c.to == 0 || shard.primary == c.to);
   if (moved && c.from != 0) return Outcome::kAlreadySo;
-  found = FindActive(c.shard, mutations_.move_without_compare ? shard.epoch : c.epoch);
+  found = FindActive(c.shard, c.epoch);
   if (!found.ok()) return found.status();
-  const bool compares = shard.primary == c.from && shard.isr_version == c.isr_version;
-  if (!compares && !mutations_.move_without_compare) {
+  if (shard.primary != c.from || shard.isr_version != c.isr_version) {
     return Refused("shard ", c.shard, " has primary ", shard.primary, " at isr_version ",
                    shard.isr_version, ", expected ", c.from, " at ", c.isr_version);
   }

@@ -20,7 +20,6 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "troupe/membership/map/bug.h"
-#include "troupe/membership/map/membership_mutations.h"
 #include "troupe/runtime/ids.h"
 
 namespace troupe {
@@ -366,8 +365,7 @@ struct Applied {
 // Join that would replace a live node or take its storage; InvalidArgument for a command that
 // can never succeed. An example is the Join of a node whose types do not fit those of other
 // nodes, or of a node with durable types but no storage (P1.7).
-absl::StatusOr<Applied> Apply(const ClusterState& state, const Command& command,
-                              const MembershipMutations& mutations = kNoMembershipMutations);
+absl::StatusOr<Applied> Apply(const ClusterState& state, const Command& command);
 
 // One of the nodes that create a new cluster together.
 struct Founder {

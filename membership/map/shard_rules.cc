@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/membership/map/hosted_types.h"
 #include "troupe/membership/map/limits.h"
+#include "troupe/membership/map/membership_mutations.h"
 
 namespace troupe {
 namespace {
@@ -36,8 +37,7 @@ void Wait(ShardEntry& shard) {
   shard.learners.clear();
 }
 
-void UpdatePrimary(ShardId id, ShardEntry& shard, const ReplicaNodes& replica_nodes, Boot no_wait,
-                   const MembershipMutations& mutations) {
+void UpdatePrimary(ShardId id, ShardEntry& shard, const ReplicaNodes& replica_nodes, Boot no_wait) {
   ReplicaSet alive = Alive(shard.isr, replica_nodes);
   if (!alive.empty()) {
     shard.isr = std::move(alive);
@@ -46,9 +46,7 @@ void UpdatePrimary(ShardId id, ShardEntry& shard, const ReplicaNodes& replica_no
     }
     return;
   }
-  if (mutations.mark_down_removes_last && shard.isr.size() == 1) shard.isr.clear();
   ReplicaId heir = replica_nodes.Elect(id, shard.elr);
-  if (mutations.mark_down_removes_last && heir == 0) heir = replica_nodes.Elect(id, shard.learners);
   if (heir == 0) return Wait(shard);
   shard.elr = Union(shard.isr, shard.elr);
   shard.isr = {heir};
@@ -74,20 +72,18 @@ void LearnAgain(ShardId id, const ShardEntry& before, const ReplicaNodes& nodes_
 
 void UpdateShard(ShardId id, const ShardEntry& before, const ReplicaNodes& nodes_before,
                  ShardEntry& shard, const ReplicaNodes& replica_nodes, uint32_t min_isr,
-                 Boot no_wait, const MembershipMutations& mutations) {
+                 Boot no_wait) {
   if (shard.state == ShardState::kLost) return;
   KeepExisting(shard.isr, replica_nodes);
   KeepExisting(shard.elr, replica_nodes);
   std::erase_if(shard.learners, [&](ReplicaId replica) { return !replica_nodes.IsAlive(replica); });
 
-  UpdatePrimary(id, shard, replica_nodes, no_wait, mutations);
-  if (mutations.epoch_stays && before.epoch > 1) shard.epoch = before.epoch;
+  UpdatePrimary(id, shard, replica_nodes, no_wait);
 
   if (shard.isr.size() < min_isr) {
-    if (!mutations.elr_never_filled)
-      shard.elr = Union(shard.elr, Difference(before.isr, shard.isr));
+    if (!Mutated(kElrNeverFilled)) shard.elr = Union(shard.elr, Difference(before.isr, shard.isr));
     KeepExisting(shard.elr, replica_nodes);
-  } else if (shard.primary != 0 && !mutations.elr_never_emptied) {
+  } else if (shard.primary != 0 && !Mutated(kElrNeverEmptied)) {
     shard.elr.clear();
   }
   shard.elr = Difference(shard.elr, shard.isr);
@@ -99,9 +95,7 @@ void UpdateShard(ShardId id, const ShardEntry& before, const ReplicaNodes& nodes
   const bool learner_left =
       !Difference(Difference(before.learners, shard.learners), shard.isr).empty();
   if (shard.isr != before.isr || shard.epoch != before.epoch || learner_left) {
-    if (!mutations.isr_version_stays || shard.isr.size() > before.isr.size()) {
-      shard.isr_version = before.isr_version + 1;
-    }
+    shard.isr_version = before.isr_version + 1;
   }
 }
 
@@ -135,23 +129,20 @@ void Elect(ShardEntry& shard, ReplicaId replica, Boot no_wait) {
   shard.state = ShardState::kActive;
 }
 
-void UpdateShards(const ClusterState& before, ClusterState& after, Boot no_wait,
-                  const MembershipMutations& mutations) {
+void UpdateShards(const ClusterState& before, ClusterState& after, Boot no_wait) {
   const ReplicaNodes nodes_before(before);
   const ReplicaNodes replica_nodes(after);
   for (ShardId id = 0; id < after.shards.size(); ++id) {
     if (id >= before.shards.size()) continue;  // A new shard, which has its replicas already.
     UpdateShard(id, before.shards[id], nodes_before, after.shards[id], replica_nodes,
-                after.min_isr(id), no_wait, mutations);
+                after.min_isr(id), no_wait);
     KeepPlaces(id, before.shards[id], after, replica_nodes);
   }
 }
 
-void UpdateShard(ShardId id, const ShardEntry& before, ClusterState& after,
-                 const MembershipMutations& mutations) {
+void UpdateShard(ShardId id, const ShardEntry& before, ClusterState& after) {
   const ReplicaNodes replica_nodes(after);
-  UpdateShard(id, before, replica_nodes, after.shards[id], replica_nodes, after.min_isr(id), 0,
-              mutations);
+  UpdateShard(id, before, replica_nodes, after.shards[id], replica_nodes, after.min_isr(id), 0);
   KeepPlaces(id, before, after, replica_nodes);
 }
 

@@ -43,11 +43,9 @@ void Elect(ShardEntry& shard, ReplicaId replica, Boot no_wait);
 // good or
 //   the shard has all its replicas without it.
 // - isr_version rises with every change of `isr` and every election.
-void UpdateShards(const ClusterState& before, ClusterState& after, Boot no_wait,
-                  const MembershipMutations& mutations = kNoMembershipMutations);
+void UpdateShards(const ClusterState& before, ClusterState& after, Boot no_wait);
 // Does the same after a command that has changed only the shard `id`, which was `before`.
-void UpdateShard(ShardId id, const ShardEntry& before, ClusterState& after,
-                 const MembershipMutations& mutations);
+void UpdateShard(ShardId id, const ShardEntry& before, ClusterState& after);
 
 // Adjust min_isr, the number of replicas that must be in sync, for each shard set. This number
 // depends on how many nodes host the set's actor types (P3.12). Call LowerMinIsr() before

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/membership/map/apply.h"
+#include "troupe/membership/map/membership_mutations.h"
 
 namespace troupe {
 namespace {
@@ -109,11 +110,6 @@ void Coordinator::StartBatch(absl::Time now, Effects& out) {
   batch_ = queue_.Take(options_.batch_max);
   pressing_ &= !queue_.empty();
   verdicts_.clear();
-  auto reads = [](const Waiting& waiting) { return !waiting.item.command; };
-  if (options_.mutations->read_without_quorum && std::all_of(batch_.begin(), batch_.end(), reads)) {
-    verdicts_.assign(batch_.size(), absl::OkStatus());
-    return EndBatch(proposer_.known(), out);
-  }
   overdue_ = now + std::max(options_.patience / 4, ProposalTime(now));
   const auto patience = std::max(options_.patience, ProposalTime(now));
   Perform(
@@ -154,9 +150,9 @@ ValuePtr Coordinator::Judge(const ValuePtr& base) {
       verdicts_.push_back(absl::UnavailableError("too few of the new voters can be reached"));
       continue;
     }
-    verdicts_.push_back(ApplyInPlace(*start, state, *waiting.item.command, *options_.mutations));
-    if (options_.mutations->two_voter_changes) continue;
-    if (state.voters != start->voters || state.pending != start->pending) break;
+    verdicts_.push_back(ApplyInPlace(*start, state, *waiting.item.command));
+    const bool changes_voters = state.voters != start->voters || state.pending != start->pending;
+    if (changes_voters && !Mutated(kTwoVoterChanges)) break;
   }
   proposed_ = base;
   proposed_state_ = start;

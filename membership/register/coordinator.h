@@ -32,8 +32,6 @@ struct CoordinatorOptions {
   // waiting commands get an error.
   absl::Duration patience = absl::Seconds(2);
   size_t batch_max = 64;  // How many commands one proposal may contain.
-  // Rules of the protocol that are switched off. Only tests switch rules off.
-  const MembershipMutations* mutations = &kNoMembershipMutations;
   // How many urgent commands may wait, and how many others. Further ones get ResourceExhausted.
   size_t queue_max = 4096;
   // A change of the voters begins only if this returns true for most of the new ones (P2.4).

@@ -4,6 +4,8 @@
 #include <iterator>
 #include <utility>
 
+#include "troupe/membership/map/membership_mutations.h"
+
 namespace troupe {
 
 bool HasMajority(const std::vector<VoterId>& of, const VoterSet& voters) {
@@ -12,10 +14,9 @@ bool HasMajority(const std::vector<VoterId>& of, const VoterSet& voters) {
   return 2 * static_cast<size_t>(there) > of.size();
 }
 
-bool HasQuorum(const RegisterValue& value, const VoterSet& voters,
-               const MembershipMutations& mutations) {
+bool HasQuorum(const RegisterValue& value, const VoterSet& voters) {
   if (!HasMajority(value.voters, voters)) return false;
-  if (value.pending.empty() || mutations.one_set_only) return true;
+  if (value.pending.empty() || Mutated(kOneSetOnly)) return true;
   return HasMajority(value.pending, voters);
 }
 

@@ -9,7 +9,6 @@
 #include <set>
 #include <vector>
 
-#include "troupe/membership/map/membership_mutations.h"
 #include "troupe/membership/register/register_types.h"
 
 namespace troupe {
@@ -18,8 +17,7 @@ using VoterSet = std::set<VoterId>;
 
 bool HasMajority(const std::vector<VoterId>& of, const VoterSet& voters);
 // Returns true if `voters` contains a quorum of the voters that `value` names.
-bool HasQuorum(const RegisterValue& value, const VoterSet& voters,
-               const MembershipMutations& mutations);
+bool HasQuorum(const RegisterValue& value, const VoterSet& voters);
 // Adds all voters that `value` names to `voters`, including the new ones if the voters are being
 // changed.
 void AddVoters(const RegisterValue& value, VoterSet& voters);

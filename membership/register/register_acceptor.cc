@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "troupe/membership/map/membership_mutations.h"
+
 namespace troupe {
 
 void RegisterAcceptor::Enter(uint64_t generation) {
@@ -16,8 +18,8 @@ RegisterAcceptor::Effects RegisterAcceptor::Step(const VoterRequest& request) {
 
 std::optional<VoterReply> RegisterAcceptor::AnswerIfBehind(const Ballot& ballot,
                                                            uint64_t known) const {
-  if (mutations_->stale_proposer_served) return std::nullopt;
-  if (state_.chosen == nullptr || state_.chosen->version <= known) return std::nullopt;
+  const bool is_behind = state_.chosen != nullptr && state_.chosen->version > known;
+  if (!is_behind || Mutated(kStaleProposerServed)) return std::nullopt;
   return SupersededReply{ballot, state_.chosen};
 }
 
@@ -33,11 +35,10 @@ RegisterAcceptor::Effects RegisterAcceptor::On(const PrepareRequest& prepare) {
   }
   // Promise a ballot only if it is higher than the last promised one. If the two are equal, a
   // proposer may already have used this ballot for a value.
-  const bool again = mutations_->equal_ballot_promised && prepare.ballot == state_.promised;
-  if (prepare.ballot <= state_.promised && !again) {
+  if (prepare.ballot <= state_.promised) {
     return {Persist::kNothing, RejectedReply{prepare.ballot, state_.promised}};
   }
-  if (!mutations_->promise_forgotten) state_.promised = prepare.ballot;
+  if (!Mutated(kPromiseForgotten)) state_.promised = prepare.ballot;
   return {Persist::kBeforeReply, PromisedReply{prepare.ballot, state_.accepted, state_.value}};
 }
 
@@ -56,7 +57,7 @@ RegisterAcceptor::Effects RegisterAcceptor::On(const AcceptRequest& accept) {
   // If the voter has already accepted a value at this ballot, the request is a repetition, because
   // each ballot is used for only one value. Accept it again, whatever the voter has promised since.
   // The value may not be on disk yet, so the second reply waits for the disk, too.
-  if (state_.value != nullptr && accept.ballot == state_.accepted && !mutations_->ballot_reused) {
+  if (state_.value != nullptr && accept.ballot == state_.accepted) {
     return {Persist::kBeforeReply, AcceptedReply{accept.ballot}};
   }
   if (auto answer = AnswerIfBehind(accept.ballot, accept.known)) {

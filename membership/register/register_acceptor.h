@@ -8,7 +8,6 @@
 
 #include <optional>
 
-#include "troupe/membership/map/membership_mutations.h"
 #include "troupe/membership/register/register_types.h"
 
 namespace troupe {
@@ -30,9 +29,7 @@ inline constexpr uint64_t kRoundLeapMax = uint64_t{1} << 32;
 
 class RegisterAcceptor {
  public:
-  explicit RegisterAcceptor(AcceptorState state = {},
-                            const MembershipMutations& mutations = kNoMembershipMutations)
-      : state_(std::move(state)), mutations_(&mutations) {}
+  explicit RegisterAcceptor(AcceptorState state = {}) : state_(std::move(state)) {}
 
   enum class Persist {
     kNothing,
@@ -70,7 +67,6 @@ class RegisterAcceptor {
   std::optional<VoterReply> AnswerIfBehind(const Ballot& ballot, uint64_t known) const;
 
   AcceptorState state_;
-  const MembershipMutations* mutations_;
 };
 
 }  // namespace troupe

@@ -14,13 +14,8 @@ constexpr int kLeapsMax = 16;
 }  // namespace
 
 RegisterProposer::RegisterProposer(std::string node, Id128 nonce, ValuePtr known, Random random,
-                                   ProposerTimings timings, const MembershipMutations& mutations)
-    : node_(std::move(node)),
-      nonce_(nonce),
-      mutations_(mutations),
-      timer_(timings, random),
-      known_(std::move(known)),
-      write_(mutations) {}
+                                   ProposerTimings timings)
+    : node_(std::move(node)), nonce_(nonce), timer_(timings, random), known_(std::move(known)) {}
 
 Ballot RegisterProposer::NextBallot() { return {++round_, node_, nonce_}; }
 
@@ -35,8 +30,7 @@ void RegisterProposer::NoteBallot(const Ballot& ballot) {
 // quorum.
 bool RegisterProposer::CanStillSucceed() const {
   const VoterSet rest = replies_.NotRefused();
-  return phase_ == Phase::kPreparing ? HasQuorum(*known_, rest, mutations_)
-                                     : write_.IsChosenBy(rest);
+  return phase_ == Phase::kPreparing ? HasQuorum(*known_, rest) : write_.IsChosenBy(rest);
 }
 
 RegisterProposer::Effects RegisterProposer::Start(absl::Time now, absl::Time deadline,
@@ -81,14 +75,9 @@ void RegisterProposer::On(absl::Time now, const VoterId& from, const PromisedRep
     found_ = reply;
     round_ = std::max(round_, reply.accepted.round);
   }
-  if (mutations_.learn_accepted) Learn(reply.value);
   // If no voter that has answered has ever accepted a value, this proposer must not write one. Only
   // the founding of a cluster writes the first value (P2.3).
   if (found_.value == nullptr) return;
-  if (mutations_.build_on_unchosen) {
-    if (HasQuorum(*known_, replies_.agreed(), mutations_)) OnPrepared(now, out);
-    return;
-  }
   VoterSet named;
   AddVoters(*found_.value, named);
   const VoterSet& asked = replies_.asked();
@@ -99,7 +88,7 @@ void RegisterProposer::On(absl::Time now, const VoterId& from, const PromisedRep
     extra_.merge(named);
     return SendPrepares(now, out);
   }
-  if (HasQuorum(*found_.value, replies_.agreed(), mutations_)) OnPrepared(now, out);
+  if (HasQuorum(*found_.value, replies_.agreed())) OnPrepared(now, out);
 }
 
 void RegisterProposer::OnPrepared(absl::Time now, Effects& out) {
@@ -108,7 +97,7 @@ void RegisterProposer::OnPrepared(absl::Time now, Effects& out) {
   // This proposer knows a newer chosen value than the one that the voters have returned. So these
   // voters, or this ballot, are out of date. Try again later.
   if (found->version < known_->version) return BackOff(now);
-  if (Same(found, known_) || mutations_.build_on_unchosen) return Propose(now, found, out);
+  if (Same(found, known_)) return Propose(now, found, out);
   SendAccepts(now, Phase::kWritingBack, found, found, out);
 }
 
@@ -122,7 +111,7 @@ void RegisterProposer::SendAccepts(absl::Time now, Phase phase, ValuePtr base, V
   phase_ = phase;
   timer_.Restart(now);
   contested_ = false;
-  next_ = mutations_.ballot_reused ? ballot_ : NextBallot();
+  next_ = NextBallot();
   write_.Begin(std::move(base), std::move(value));
   replies_.Ask(write_.Receivers());
   for (const VoterId& voter : replies_.asked()) {
@@ -180,9 +169,9 @@ void RegisterProposer::On(absl::Time now, const VoterId& from, const RejectedRep
   // Then no other proposer competes, and the rejection does not matter.
   if (reply.promised.node == node_ && reply.promised.nonce == nonce_) return;
   round_ = std::max(round_, reply.promised.round);
-  contested_ = !mutations_.kept_after_rejection;
+  contested_ = true;
   replies_.Refuse(from);
-  if (phase_ == Phase::kIdle && contested_) kept_.reset();
+  if (phase_ == Phase::kIdle) kept_.reset();
   if (phase_ == Phase::kIdle || phase_ == Phase::kBackingOff) return;
   if (!CanStillSucceed()) return BackOff(now);
   timer_.OnRejection(now);

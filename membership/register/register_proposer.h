@@ -17,7 +17,6 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "troupe/membership/map/membership_mutations.h"
 #include "troupe/membership/register/attempt_timer.h"
 #include "troupe/membership/register/quorum.h"
 #include "troupe/membership/register/register_types.h"
@@ -47,8 +46,7 @@ class RegisterProposer {
 
   // `known` is a value that is known to be chosen: the first cluster map or a newer one.
   RegisterProposer(std::string node, Id128 nonce, ValuePtr known, Random random,
-                   ProposerTimings timings = {},
-                   const MembershipMutations& mutations = kNoMembershipMutations);
+                   ProposerTimings timings = {});
 
   // Starts a proposal. Call this only when !busy(). The proposal ends by `deadline` at the latest.
   Effects Start(absl::Time now, absl::Time deadline, Change change);
@@ -106,7 +104,6 @@ class RegisterProposer {
 
   const std::string node_;
   const Id128 nonce_;
-  const MembershipMutations& mutations_;
   AttemptTimer timer_;
 
   ValuePtr known_;              // The newest value known to be chosen.

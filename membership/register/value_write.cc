@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "troupe/membership/map/membership_mutations.h"
+
 namespace troupe {
 
 void ValueWrite::Begin(ValuePtr base, ValuePtr value) {
@@ -10,7 +12,7 @@ void ValueWrite::Begin(ValuePtr base, ValuePtr value) {
   value_ = std::move(value);
   held_back_.clear();
   const std::vector<VoterId>& pending = value_->pending;
-  if (pending.empty() || mutations_.one_set_only) return;
+  if (pending.empty() || Mutated(kOneSetOnly)) return;
   for (const VoterId& voter : Receivers()) {
     if (!std::binary_search(pending.begin(), pending.end(), voter)) held_back_.insert(voter);
   }
@@ -35,9 +37,8 @@ VoterSet ValueWrite::TakeHeldBack(const VoterSet& accepted) {
 // A new value must be accepted by a quorum of the voters in the value that it was derived from. If
 // the new value names other voters, a quorum of those must accept it, too.
 bool ValueWrite::IsChosenBy(const VoterSet& voters) const {
-  if (mutations_.answer_before_quorum) return !voters.empty();
-  if (!HasQuorum(*base_, voters, mutations_)) return false;
-  return KeepsVoters() || HasQuorum(*value_, voters, mutations_);
+  if (!HasQuorum(*base_, voters)) return false;
+  return KeepsVoters() || HasQuorum(*value_, voters);
 }
 
 }  // namespace troupe

@@ -7,7 +7,6 @@
 // new voters die before that, the old voters can still decide without the new ones.
 #pragma once
 
-#include "troupe/membership/map/membership_mutations.h"
 #include "troupe/membership/register/quorum.h"
 #include "troupe/membership/register/register_types.h"
 
@@ -15,8 +14,6 @@ namespace troupe {
 
 class ValueWrite {
  public:
-  explicit ValueWrite(const MembershipMutations& mutations) : mutations_(mutations) {}
-
   // `base` is the value that `value` was derived from. When a proposer writes an old value again
   // unchanged, both are the same.
   void Begin(ValuePtr base, ValuePtr value);
@@ -35,7 +32,6 @@ class ValueWrite {
   bool IsChosenBy(const VoterSet& voters) const;
 
  private:
-  const MembershipMutations& mutations_;
   ValuePtr base_;
   ValuePtr value_;
   VoterSet held_back_;

@@ -92,33 +92,21 @@ void RegisterShell::OnNewMap() {
     ProposerTimings timings;
     timings.attempt = std::max(timings.attempt, self_.options.swim.probe_timeout);
     CoordinatorOptions options;
-    options.mutations = &self_.mutations;
     options.reaches = [this](const VoterId& voter) { return owner_.Reaches(voter); };
     coordinator_ = std::make_unique<Coordinator>(
         RegisterProposer(self_.name(), self_.nonce, maps_.value(),
-                         self_.host.random().Fork("proposer"), timings, self_.mutations),
+                         self_.host.random().Fork("proposer"), timings),
         options);
     coordinator_->SetFirst(IsFirst());
   } else {
     coordinator_->OnMap(*maps_.map());
   }
-  if (self_.mutations.removed_voter_forgets) ForgetIfRemoved();
   // Tell this node's own voter the chosen value, so that the voter can answer proposers that do not
   // know it yet (P2.3).
   if (VotesIn(maps_.map()->generation)) {
     voter_.Vote(ChosenNotice{{}, maps_.value()}, [](auto&&) {});
   }
   ResolveWaiters();
-}
-
-// Breaks rule P2.3 on purpose, for tests: a voter that is no longer among the register's voters
-// forgets its state.
-void RegisterShell::ForgetIfRemoved() {
-  const ClusterState& map = *maps_.map();
-  for (const auto* voters : {&map.voters, &map.pending}) {
-    if (std::binary_search(voters->begin(), voters->end(), self_.voter())) return;
-  }
-  voter_.Forget();
 }
 
 void RegisterShell::Send(const RegisterProposer::Send& send) {

@@ -107,7 +107,6 @@ class RegisterShell {
     absl::Time deadline;
   };
 
-  void ForgetIfRemoved();
   bool VotesIn(uint64_t generation) const;
   void Send(const RegisterProposer::Send& send);
   void OnVoted(const RegisterProposer::Send& send, const std::optional<VoterReply>& reply);

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/membership/links/alarm.h"
+#include "troupe/membership/map/membership_mutations.h"
 #include "troupe/membership/register/register_codec.h"
 #include "troupe/rpc/status.h"
 
@@ -17,8 +18,7 @@ constexpr size_t kRepliesMax = 1024;
 
 }  // namespace
 
-StoredVoter::StoredVoter(Self& self)
-    : self_(self), acceptor_(MakeAcceptor({})), tasks_(self.log(), "register task failed") {}
+StoredVoter::StoredVoter(Self& self) : self_(self), tasks_(self.log(), "register task failed") {}
 
 absl::Status StoredVoter::Load() {
   auto* directory = self_.machine.data_directory();
@@ -35,7 +35,7 @@ absl::Status StoredVoter::Load() {
   // directory's voter anyway, because no other node may know the cluster map that it had accepted.
   const VoterId original{self_.name(), self_.copy_of};
   if (stored->voter == self_.voter() || stored->voter == original) {
-    acceptor_ = MakeAcceptor(std::move(stored->state));
+    acceptor_ = RegisterAcceptor(std::move(stored->state));
   }
   return absl::OkStatus();
 }
@@ -48,7 +48,7 @@ void StoredVoter::Vote(const VoterRequest& request, Reply reply) {
     return reply(std::nullopt);
   }
   const bool durable = self_.machine.data_directory() != nullptr;
-  const bool waits = durable && !self_.mutations.answer_before_durable;
+  const bool waits = durable && !Mutated(kAnswerBeforeDurable);
   if (effects.persist != RegisterAcceptor::Persist::kNothing && durable) dirty_ = true;
   if (effects.persist != RegisterAcceptor::Persist::kBeforeReply || !waits) {
     reply(std::move(effects.reply));
@@ -129,18 +129,16 @@ kj::Promise<bool> StoredVoter::AcceptFounding(const Ballot& ballot, ValuePtr val
   return kj::mv(paf.promise);
 }
 
-void StoredVoter::Forget() { acceptor_ = MakeAcceptor({}); }
-
 void StoredVoter::BecomeNew() {
   const uint64_t generation = acceptor_.state().generation;
-  acceptor_ = MakeAcceptor({});
+  acceptor_ = RegisterAcceptor();
   acceptor_.Enter(generation);
 }
 
 kj::Promise<bool> StoredVoter::ForgetFounding() {
   // This attempt to create a cluster has failed. Forget the promised ballot as well as the value,
   // because the next attempt may use a lower ballot.
-  acceptor_ = MakeAcceptor({});
+  acceptor_ = RegisterAcceptor();
   if (self_.machine.data_directory() == nullptr) return true;
   auto paf = kj::newPromiseAndFulfiller<bool>();
   auto fulfiller = std::make_shared<kj::Own<kj::PromiseFulfiller<bool>>>(kj::mv(paf.fulfiller));

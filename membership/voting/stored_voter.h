@@ -28,7 +28,6 @@ class StoredVoter {
   // original directory is loaded.
   absl::Status Load();
   void BecomeNew();  // Forgets all but the generation, because the storage id has changed.
-  void Forget();     // Forgets the state and the generation.
   const AcceptorState& state() const { return acceptor_.state(); }
 
   // Handles one request. Calls `reply` once: with the answer when the state is on disk, or with
@@ -49,9 +48,6 @@ class StoredVoter {
   kj::Promise<bool> ForgetFounding();
 
  private:
-  RegisterAcceptor MakeAcceptor(AcceptorState state) const {
-    return RegisterAcceptor(std::move(state), self_.mutations);
-  }
   void Persist();
   kj::Promise<void> WriteUntilDone();
 

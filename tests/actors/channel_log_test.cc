@@ -23,15 +23,13 @@ struct LogWithReplica {
     });
     return bytes;
   }
-  ChannelLog::Loaded FailOver() {
-    return log.emplace(0, 2, kNoMutations).Load({rows.begin(), rows.end()});
-  }
+  ChannelLog::Loaded FailOver() { return log.emplace(0, 2).Load({rows.begin(), rows.end()}); }
   size_t stored() const {
     size_t bytes = 0;
     for (const auto& [row, books] : rows) bytes += books.size();
     return bytes;
   }
-  std::optional<ChannelLog> log{std::in_place, 0, 1, kNoMutations};
+  std::optional<ChannelLog> log{std::in_place, 0, 1};
   std::map<ActorId, std::string> rows;
 };
 

@@ -30,7 +30,7 @@ class ClientCallsTest : public ::testing::Test, private ClientCalls::Owner, priv
     }
     now_ -= absl::Hours(100);
     calls_.reset();
-    log_.emplace(0, 1, mutations_);
+    log_.emplace(0, 1);
     calls_.emplace(static_cast<Clock&>(*this), *log_, quotas_, static_cast<Owner&>(*this));
     stored_ = log_->Load({rows_.begin(), rows_.end()}, now_).letters;
     for (HeldLetter* stored : stored_) calls_->Load(*stored);
@@ -77,7 +77,6 @@ class ClientCallsTest : public ::testing::Test, private ClientCalls::Owner, priv
                  .metadata = {{kAuthorization, token}}});
   }
 
-  ReplicaMutations mutations_;
   absl::Duration idempotency_ttl_ = absl::Hours(1);
   bool sends_next_back_ = false;     // After it was admitted.
   std::vector<HeldLetter*> stored_;  // At the last failover.
@@ -102,7 +101,7 @@ class ClientCallsTest : public ::testing::Test, private ClientCalls::Owner, priv
 
 TEST_F(ClientCallsTest, ALateSendingOfAnAnsweredCallDoesNotRun) {
   for (const bool without : MutationOffAndOn()) {
-    mutations_.late_sending_taken = without;
+    const Mutating mutating(kLateSendingTaken, without);
     const Id128 client{1, without};
     EXPECT_EQ(Send({.sender = client, .number = 2, .sequence = 1}), "ran");
     EXPECT_EQ(Send({.sender = client, .number = 3, .sequence = 2, .lane = 2, .first_open = 2}),

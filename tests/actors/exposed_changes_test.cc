@@ -6,15 +6,14 @@
 
 #include "mutating.h"
 #include "replica_cluster.h"
-#include "troupe/actors/state/replica_mutations.h"
 
 namespace troupe {
 namespace {
 
 // Returns true if a replica that is catching up, and could be elected primary, ever has only one of
 // two changes that were made together. Each change fills a chunk of the snapshot.
-bool LearnerHasAHalf(const ReplicaMutations& mutations) {
-  ReplicaCluster cluster(3, 3, {.mutations = &mutations});
+bool LearnerHasAHalf() {
+  ReplicaCluster cluster(3, 3);
   const ReplicaId primary = cluster.primary();
   cluster.cut_off = {cluster.Follower(0), cluster.Follower(1)};
   cluster.Write(primary, "cause", std::string(kChunkBytes, 'x'), 1);
@@ -40,11 +39,12 @@ bool LearnerHasAHalf(const ReplicaMutations& mutations) {
   return half;
 }
 
-TEST(ExposedChanges, ReachALearnerTogether) { EXPECT_FALSE(LearnerHasAHalf(kNoMutations)); }
+TEST(ExposedChanges, ReachALearnerTogether) { EXPECT_FALSE(LearnerHasAHalf()); }
 
 TEST(ExposedChanges, ThatReachALearnerOneByOneAreFoundOut) {
   REQUIRE_MUTATIONS();
-  EXPECT_TRUE(LearnerHasAHalf({.snapshot_in_parts = true}));
+  const Mutating mutating(kSnapshotInParts);
+  EXPECT_TRUE(LearnerHasAHalf());
 }
 
 }  // namespace

@@ -24,9 +24,8 @@ TEST(GrantsGiven, ToSeveralPrimariesAreAllWaitedFor) {
   grants.Note(kStart, 2, 6, kLater);
   EXPECT_EQ(grants.WaitUntil(kSelf), kLater + absl::Seconds(1));
   if (!kHasMutations) return;
-  ReplicaMutations mutations;
-  mutations.wait_for_last_only = true;
-  EXPECT_EQ(grants.WaitUntil(kSelf, mutations), kLater);
+  const Mutating mutating(kWaitForLastOnly);
+  EXPECT_EQ(grants.WaitUntil(kSelf), kLater);
 }
 
 TEST(GrantsGiven, ToWhoIsDeadOrHandedOverAreVoid) {
@@ -37,7 +36,8 @@ TEST(GrantsGiven, ToWhoIsDeadOrHandedOverAreVoid) {
   grants.Void(1, 6);
   EXPECT_EQ(grants.WaitUntil(kSelf), absl::InfinitePast());
   grants.Note(kStart, 1, 7, kLater);
-  grants.Void(2, 8, {.wait_voided_by_any = kHasMutations});
+  const Mutating mutating(kWaitVoidedByAny, kHasMutations);
+  grants.Void(2, 8);
   EXPECT_EQ(grants.WaitUntil(kSelf) == kLater, !kHasMutations);
 }
 
@@ -48,7 +48,8 @@ TEST(GrantsGiven, ToWhomLedAgainSinceCount) {
   grants.Note(kStart, 1, 8, kLater);
   grants.Void(1, 6);
   EXPECT_EQ(grants.WaitUntil(kSelf), kLater);
-  grants.Void(1, 6, {.later_grants_void = kHasMutations});
+  const Mutating mutating(kLaterGrantsVoid, kHasMutations);
+  grants.Void(1, 6);
   EXPECT_EQ(grants.WaitUntil(kSelf) == kLater, !kHasMutations);
 }
 

@@ -38,7 +38,7 @@ class OutboxTest : public ::testing::Test, private ParcelSink {
   }
 
   ClusterState map_;
-  ChannelLog log_{0, 1, kNoMutations};
+  ChannelLog log_{0, 1};
   Outbox outbox_{0, 0, 1, log_, *this};
   Parcel sent_;
   std::string body_;

@@ -235,13 +235,12 @@ int DrawPrefix(Random& random, bool durable) {
   }
 }
 
-Totals Walk(uint64_t seed, uint64_t steps_max, const ReplicaMutations& mutations, int prefix = -1,
-            bool durable = false) {
+Totals Walk(uint64_t seed, uint64_t steps_max, int prefix = -1, bool durable = false) {
   Totals totals;
   Random random(seed * 1000003 + 17);
   while (totals.steps < steps_max) {
     uint32_t setup = Draw(random);
-    ShardWalk walk(setup, mutations, durable);
+    ShardWalk walk(setup, durable);
     bool focused = prefix >= 0 || random.Below(2) == 0;
     std::vector<int> weights = Weights(random, focused, durable);
     uint64_t sum = 0;
@@ -280,9 +279,8 @@ Totals Walk(uint64_t seed, uint64_t steps_max, const ReplicaMutations& mutations
   return totals;
 }
 
-std::string Replay(uint32_t setup, const std::vector<Step>& steps,
-                   const ReplicaMutations& mutations, bool durable, bool verbose) {
-  ShardWalk walk(setup, mutations, durable);
+std::string Replay(uint32_t setup, const std::vector<Step>& steps, bool durable, bool verbose) {
+  ShardWalk walk(setup, durable);
   if (verbose) walk.set_verbose();
   for (const Step& step : steps) {
     walk.Do(step);
@@ -292,13 +290,13 @@ std::string Replay(uint32_t setup, const std::vector<Step>& steps,
 }
 
 // Removes steps that are not needed to find the same violation.
-std::vector<Step> Shrink(uint32_t setup, std::vector<Step> steps, const ReplicaMutations& mutations,
-                         const std::string& violation, bool durable) {
+std::vector<Step> Shrink(uint32_t setup, std::vector<Step> steps, const std::string& violation,
+                         bool durable) {
   for (size_t chunk = steps.size() / 2; chunk > 0; chunk = chunk > 1 ? chunk / 2 : 0) {
     for (size_t i = 0; i + chunk <= steps.size();) {
       std::vector<Step> fewer(steps.begin(), steps.begin() + static_cast<ptrdiff_t>(i));
       fewer.insert(fewer.end(), steps.begin() + static_cast<ptrdiff_t>(i + chunk), steps.end());
-      if (Replay(setup, fewer, mutations, durable, false) == violation) {
+      if (Replay(setup, fewer, durable, false) == violation) {
         steps = std::move(fewer);
       } else {
         i += chunk;
@@ -310,7 +308,7 @@ std::vector<Step> Shrink(uint32_t setup, std::vector<Step> steps, const ReplicaM
 
 void ExpectHolds(bool durable) {
   uint64_t seed = FromEnvironment("TROUPE_WALK_SEED", 1);
-  Totals totals = Walk(seed, FromEnvironment("TROUPE_WALK_STEPS", 1'000'000), kNoMutations,
+  Totals totals = Walk(seed, FromEnvironment("TROUPE_WALK_STEPS", 1'000'000),
                        static_cast<int>(FromEnvironment("TROUPE_WALK_PREFIX", 99)) == 99
                            ? -1
                            : static_cast<int>(FromEnvironment("TROUPE_WALK_PREFIX", 99)),
@@ -324,8 +322,8 @@ void ExpectHolds(bool durable) {
       static_cast<unsigned long long>(totals.joins), static_cast<unsigned long long>(totals.moves),
       static_cast<unsigned long long>(totals.restores));
   if (!totals.violation.empty()) {
-    auto steps = Shrink(totals.setup, totals.trace, kNoMutations, totals.violation, durable);
-    Replay(totals.setup, steps, kNoMutations, durable, true);
+    auto steps = Shrink(totals.setup, totals.trace, totals.violation, durable);
+    Replay(totals.setup, steps, durable, true);
   }
   EXPECT_EQ(totals.violation, "");
   EXPECT_GT(totals.answers, totals.steps / 100)
@@ -338,8 +336,7 @@ TEST(ShardModel, HoldsUnderRandomWalks) { ExpectHolds(false); }
 TEST(ShardModel, HoldsUnderRandomWalksWhenReplicasAreOnDisk) { ExpectHolds(true); }
 
 struct BrokenRule {
-  const char* name;
-  Mutation ReplicaMutations::*flag;
+  const Mutation* mutation;
   int prefix;  // The prepared situation that reveals the fault, or -1 for any situation.
   uint64_t steps_max;
   bool durable = false;
@@ -349,47 +346,43 @@ class ShardModelWithout : public testing::TestWithParam<BrokenRule> {};
 
 TEST_P(ShardModelWithout, IsFoundOut) {
   REQUIRE_MUTATIONS();
-  const BrokenRule& mutation = GetParam();
-  ReplicaMutations mutations;
-  mutations.*mutation.flag = true;
-  uint64_t steps = FromEnvironment("TROUPE_MUTATION_STEPS", mutation.steps_max);
-  Totals totals = Walk(FromEnvironment("TROUPE_WALK_SEED", 1), steps, mutations, mutation.prefix,
-                       mutation.durable);
-  std::printf("%s: %s after %llu steps\n", mutation.name,
+  const BrokenRule& broken = GetParam();
+  const Mutating mutating(*broken.mutation);
+  uint64_t steps = FromEnvironment("TROUPE_MUTATION_STEPS", broken.steps_max);
+  Totals totals =
+      Walk(FromEnvironment("TROUPE_WALK_SEED", 1), steps, broken.prefix, broken.durable);
+  std::printf("%s: %s after %llu steps\n", broken.mutation->name.data(),
               totals.violation.empty() ? "NOT FOUND" : totals.violation.c_str(),
               static_cast<unsigned long long>(totals.steps));
   if (std::getenv("TROUPE_WALK_VERBOSE") != nullptr && !totals.violation.empty()) {
-    auto trace = Shrink(totals.setup, totals.trace, mutations, totals.violation, mutation.durable);
-    Replay(totals.setup, trace, mutations, mutation.durable, true);
+    auto trace = Shrink(totals.setup, totals.trace, totals.violation, broken.durable);
+    Replay(totals.setup, trace, broken.durable, true);
   }
   EXPECT_NE(totals.violation, "");
 }
 
-using M = ReplicaMutations;
-INSTANTIATE_TEST_SUITE_P(
-    Rule, ShardModelWithout,
-    testing::Values(
-        BrokenRule{"accept_old_epochs", &M::accept_old_epochs, -1, 3'000'000},
-        BrokenRule{"lease_from_receipt", &M::lease_from_receipt, 5, 3'000'000},
-        BrokenRule{"grow_before_tail", &M::grow_before_tail, -1, 3'000'000},
-        BrokenRule{"grow_in_lease_wait", &M::grow_in_lease_wait, 9, 3'000'000},
-        BrokenRule{"record_outside_batch", &M::record_outside_batch, -1, 3'000'000},
-        BrokenRule{"no_union", &M::no_union, 6, 3'000'000},
-        BrokenRule{"released_by_shrink", &M::released_by_shrink, -1, 3'000'000},
-        BrokenRule{"min_isr_at_admission", &M::min_isr_at_admission, -1, 3'000'000},
-        BrokenRule{"answer_before_reconciled", &M::answer_before_reconciled, 8, 3'000'000},
-        BrokenRule{"no_lease_wait", &M::no_lease_wait, 0, 3'000'000},
-        BrokenRule{"ungranted_lease_counts", &M::ungranted_lease_counts, 0, 3'000'000},
-        BrokenRule{"short_lease_counts_long", &M::short_lease_counts_long, 0, 3'000'000},
-        BrokenRule{"first_answer_confirms", &M::first_answer_confirms, 12, 3'000'000},
-        BrokenRule{"move_while_serving", &M::move_while_serving, 3, 3'000'000},
-        BrokenRule{"pending_not_electable", &M::pending_not_electable, 7, 3'000'000},
-        BrokenRule{"mark_ahead", &M::mark_ahead, -1, 3'000'000},
-        BrokenRule{"no_restamp", &M::no_restamp, -1, 3'000'000},
-        BrokenRule{"acknowledged_unwritten", &M::acknowledged_unwritten, -1, 3'000'000, true},
-        BrokenRule{"synced_unwritten", &M::synced_unwritten, 10, 3'000'000, true},
-        BrokenRule{"leads_at_once", &M::leads_at_once, 11, 3'000'000, true}),
-    [](const auto& info) { return std::string(info.param.name); });
+INSTANTIATE_TEST_SUITE_P(Rule, ShardModelWithout,
+                         testing::Values(BrokenRule{&kAcceptOldEpochs, -1, 3'000'000},
+                                         BrokenRule{&kLeaseFromReceipt, 5, 3'000'000},
+                                         BrokenRule{&kGrowBeforeTail, -1, 3'000'000},
+                                         BrokenRule{&kGrowInLeaseWait, 9, 3'000'000},
+                                         BrokenRule{&kRecordOutsideBatch, -1, 3'000'000},
+                                         BrokenRule{&kNoUnion, 6, 3'000'000},
+                                         BrokenRule{&kReleasedByShrink, -1, 3'000'000},
+                                         BrokenRule{&kMinIsrAtAdmission, -1, 3'000'000},
+                                         BrokenRule{&kAnswerBeforeReconciled, 8, 3'000'000},
+                                         BrokenRule{&kNoLeaseWait, 0, 3'000'000},
+                                         BrokenRule{&kUngrantedLeaseCounts, 0, 3'000'000},
+                                         BrokenRule{&kShortLeaseCountsLong, 0, 3'000'000},
+                                         BrokenRule{&kFirstAnswerConfirms, 12, 3'000'000},
+                                         BrokenRule{&kMoveWhileServing, 3, 3'000'000},
+                                         BrokenRule{&kPendingNotElectable, 7, 3'000'000},
+                                         BrokenRule{&kMarkAhead, -1, 3'000'000},
+                                         BrokenRule{&kNoRestamp, -1, 3'000'000},
+                                         BrokenRule{&kAcknowledgedUnwritten, -1, 3'000'000, true},
+                                         BrokenRule{&kSyncedUnwritten, 10, 3'000'000, true},
+                                         BrokenRule{&kLeadsAtOnce, 11, 3'000'000, true}),
+                         [](const auto& info) { return std::string(info.param.mutation->name); });
 
 }  // namespace
 }  // namespace troupe

@@ -339,11 +339,8 @@ TEST(ShardReplica, WithdrawsAReplicaThatFellSilentBeforeItJoined) {
 
 TEST(ShardReplica, NeedsAProposedReplicaHoweverLongTheVotersAreSilent) {
   for (const bool gives_up : MutationOffAndOn()) {
-    ReplicaMutations mutations;
-    mutations.pending_times_out = gives_up;
-    ReplicaOptions options;
-    options.mutations = &mutations;
-    ReplicaCluster cluster(4, 3, options);
+    const Mutating mutating(kPendingTimesOut, gives_up);
+    ReplicaCluster cluster(4, 3);
     ReplicaId primary = cluster.primary(), learner = 0;
     ASSERT_NO_FATAL_FAILURE(ProposeALearner(cluster, learner));
     cluster.register_down = true;
@@ -605,8 +602,8 @@ TEST(ShardReplica, ConfirmsReadsWhenOneElectableReplicaHasNotGranted) {
 
 TEST(ShardReplica, CountsNoLeaseOfAReplicaWithANewerMap) {
   for (const bool broken : MutationOffAndOn()) {
-    const ReplicaMutations mutations{.lease_on_old_map = broken};
-    ReplicaCluster cluster(3, 3, {.mutations = &mutations});
+    const Mutating mutating(kLeaseOnOldMap, broken);
+    ReplicaCluster cluster(3, 3);
     BeginToRead(cluster);
     cluster.register_down = true;
     ++cluster.state.version;
@@ -618,8 +615,8 @@ TEST(ShardReplica, CountsNoLeaseOfAReplicaWithANewerMap) {
 
 TEST(ShardReplica, AConfirmationServesNoReadThatCameAfterItsRequest) {
   for (const bool broken : MutationOffAndOn()) {
-    const ReplicaMutations mutations{.confirmation_shared = broken};
-    ReplicaCluster cluster(3, 3, {.mutations = &mutations});
+    const Mutating mutating(kConfirmationShared, broken);
+    ReplicaCluster cluster(3, 3);
     BeginToRead(cluster);
     cluster.cut_off.insert(cluster.Follower());
     cluster.Advance(absl::Milliseconds(250));
@@ -633,8 +630,8 @@ TEST(ShardReplica, AConfirmationServesNoReadThatCameAfterItsRequest) {
 
 TEST(ShardReplica, AppliesNoPartOfABatch) {
   for (const bool broken : MutationOffAndOn()) {
-    const ReplicaMutations mutations{.part_of_batch = broken};
-    ReplicaCluster cluster(3, 3, {.mutations = &mutations});
+    const Mutating mutating(kPartOfBatch, broken);
+    ReplicaCluster cluster(3, 3);
     cluster.Write(cluster.primary(), "a", "half", 1);
     cluster.Collect();
     const ReplicaId follower = cluster.network.at(0).to;
@@ -646,8 +643,8 @@ TEST(ShardReplica, AppliesNoPartOfABatch) {
 
 TEST(ShardReplica, AnswersNoPrimaryBeforeItsMapListsItsProcess) {
   for (const bool broken : MutationOffAndOn()) {
-    const ReplicaMutations mutations{.early_for_own_map = broken};
-    ReplicaCluster cluster(3, 3, {.mutations = &mutations});
+    const Mutating mutating(kEarlyForOwnMap, broken);
+    ReplicaCluster cluster(3, 3);
     cluster.Write(cluster.primary(), "a", "word", 1);
     cluster.Collect();
     cluster.network.resize(1);

@@ -28,7 +28,6 @@
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/replication/restored_replica.h"
 #include "troupe/actors/replication/shard_replica.h"
-#include "troupe/actors/state/replica_mutations.h"
 
 namespace troupe {
 
@@ -76,7 +75,7 @@ struct Step {
 
 class ShardWalk {
  public:
-  ShardWalk(uint32_t setup, const ReplicaMutations& mutations, bool durable = false);
+  explicit ShardWalk(uint32_t setup, bool durable = false);
   ~ShardWalk();
 
   void Do(const Step& step);
@@ -195,7 +194,6 @@ class ShardWalk {
   void CheckSynced(int node, const ReplicaMessage& ack);
   void Say(const std::string& what) const;
 
-  ReplicaMutations mutations_;
   ReplicaOptions options_;
   HeartbeatPace pace_;
   const bool durable_;

@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <utility>
 
+#include "mutating.h"
 #include "shard_walk.h"
 #include "some_updates.h"
 
@@ -209,7 +210,7 @@ inline void ShardWalk::CheckStore(int node) {
   for (const Report::Entry& entry : store.ListAll()) {
     const StoredActor* actor = store.Find(entry.actor);
     std::string content = actor == nullptr ? "tombstone" : "has " + *actor->state;
-    if (actor != nullptr && !mutations_.record_outside_batch) {
+    if (actor != nullptr && !Mutated(kRecordOutsideBatch)) {
       content += " and " + actor->books;
     }
     auto [it, fresh] = contents_.try_emplace({entry.actor, entry.version}, content);

@@ -11,8 +11,7 @@ namespace troupe {
 
 // ---- Setup of a walk
 
-inline ShardWalk::ShardWalk(uint32_t setup, const ReplicaMutations& mutations, bool durable)
-    : mutations_(mutations), durable_(durable) {
+inline ShardWalk::ShardWalk(uint32_t setup, bool durable) : durable_(durable) {
   count_ = 3 + static_cast<int>(setup % 3);
   uint32_t min_isr = setup / 3 % 4 == 0 ? 1 : 2;
   static constexpr int kSilenceMs[] = {20, 60, 300};
@@ -26,7 +25,6 @@ inline ShardWalk::ShardWalk(uint32_t setup, const ReplicaMutations& mutations, b
   options_.leases_after_read = setup >> 20 & 1 ? absl::Milliseconds(kAfterReadMs[(setup >> 21) % 3])
                                                : absl::InfiniteDuration();
   pace_.short_leases = (setup >> 25 & 3) == 0;
-  options_.mutations = &mutations_;
   options_.durable = durable_;
 
   std::vector<Founder> founders;

@@ -12,7 +12,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     rows.try_emplace(RowId{{0, "channels"}, rows.size() + 1}.Encode(),
                      reinterpret_cast<const char*>(piece.data()), piece.size());
   }
-  ChannelLog first(0, 1, kNoMutations), second(0, 2, kNoMutations);
+  ChannelLog first(0, 1), second(0, 2);
   const auto found = first.Load({rows.begin(), rows.end()}).letters;
   first.Write([&rows](const ActorId& row, ActorChange&& change) {
     change.removed ? (void)rows.erase(row) : (void)(rows[row] += change.appended);

@@ -28,13 +28,10 @@ ClusterState OneShard(ReplicaId primary, size_t nodes = 3) {
 }
 
 // Expects that `command` is refused, and that the reason is the rule which `mutation` switches off.
-void ExpectRefusedBy(Mutation MembershipMutations::*mutation, const ClusterState& state,
-                     const Command& command) {
+void ExpectRefusedBy(const Mutation& mutation, const ClusterState& state, const Command& command) {
   for (const bool broken : MutationOffAndOn()) {
-    MembershipMutations mutations;
-    mutations.*mutation = broken;
-    EXPECT_EQ(Apply(state, command, mutations).status().code(),
-              broken ? absl::StatusCode::kOk : kRefused);
+    const Mutating mutating(mutation, broken);
+    EXPECT_EQ(Apply(state, command).status().code(), broken ? absl::StatusCode::kOk : kRefused);
   }
 }
 
@@ -89,7 +86,7 @@ TEST(Join, GivesTheNextVersionAsBootAndTheSameAnswerAgain) {
 TEST(Join, IsRefusedWhenItReplacesAnotherBootThanTheCurrent) {
   ClusterState state = MakeCluster(3);
   EXPECT_EQ(CodeOf(state, Rejoin("a", 40, 0)), kRefused);
-  ExpectRefusedBy(&MembershipMutations::replaces_any_boot, state, Rejoin("a", 40, 2));
+  ExpectRefusedBy(kReplacesAnyBoot, state, Rejoin("a", 40, 2));
   EXPECT_EQ(CodeOf(state, Rejoin("new", 40, 9)), kRefused);
 }
 
@@ -163,7 +160,7 @@ TEST(MarkDown, OfAStaleBootOrReadmissionCountIsRefused) {
   EXPECT_FALSE(Do(state, delayed));
   Do(state, ReadmitOf(state, "a"));
   EXPECT_EQ(state.FindNode("a")->readmissions, 1u);
-  ExpectRefusedBy(&MembershipMutations::mark_down_ignores_readmissions, state, delayed);
+  ExpectRefusedBy(kMarkDownIgnoresReadmissions, state, delayed);
 }
 
 TEST(MarkDown, ByProofNamesTheBootForThatEpochAlone) {
@@ -326,7 +323,7 @@ TEST(AlterIsr, IsCompareAndSetOnEpochAndIsrVersion) {
 
 TEST(AlterIsr, AddsOnlyLearnersOnUpNodesAndKeepsThePrimary) {
   ClusterState state = OneShard(1, 4);
-  ExpectRefusedBy(&MembershipMutations::isr_takes_anyone, state, AlterOf(state, 0, {1, 2, 3, 4}));
+  ExpectRefusedBy(kIsrTakesAnyone, state, AlterOf(state, 0, {1, 2, 3, 4}));
   EXPECT_EQ(CodeOf(state, AlterOf(state, 0, {2, 3})), kInvalid);
   EXPECT_EQ(CodeOf(state, AlterOf(state, 0, {2, 1})), kInvalid);
   Do(state, AddLearner{0, 1, 4});
@@ -378,7 +375,7 @@ TEST(MovePrimary, NeedsAnElectableUpTarget) {
   ClusterState state = OneShard(1, 4);
   EXPECT_EQ(CodeOf(state, MovePrimary{0, 1, 1, 1, 4}), kRefused);
   EXPECT_EQ(CodeOf(state, MovePrimary{0, 1, 1, 1, 1}), kInvalid);
-  ExpectRefusedBy(&MembershipMutations::move_without_compare, state, MovePrimary{0, 1, 7, 1, 2});
+  ExpectRefusedBy(kMoveWithoutCompare, state, MovePrimary{0, 1, 7, 1, 2});
   Do(state, Drain{"b", 2});
   EXPECT_EQ(CodeOf(state, MovePrimary{0, 1, 1, 1, 2}), kRefused);
 }

@@ -29,11 +29,11 @@ class CommandWalk {
   const ClusterState& state() const { return state_; }
   int applied() const { return applied_; }
 
-  // Applies one random command while `mutations` switches off a rule of the cluster. Returns what
-  // went wrong with durable replicas, or "".
-  std::string Step(const MembershipMutations& mutations) {
+  // Applies one random command, and checks only the durable replicas, because a mutation may be on.
+  // Returns what went wrong with them, or "".
+  std::string StepForDurable() {
     const Command command = Draw();
-    absl::StatusOr<Applied> result = Apply(state_, command, mutations);
+    absl::StatusOr<Applied> result = Apply(state_, command);
     if (!result.ok() || !result->changed) return "";
     const ClusterState before = std::exchange(state_, std::move(result->state));
     return DurableProblem(before, state_, command);
@@ -273,23 +273,20 @@ TEST(ClusterWalk, KeepsItsInvariants) {
 
 TEST(ClusterWalk, FindsReplicasThatAreRenamedAgainstTheRules) {
   REQUIRE_MUTATIONS();
-  const auto finds = [](const MembershipMutations& mutations) {
+  const auto finds = [] {
     for (uint64_t seed = 1; seed <= 60; ++seed) {
       CommandWalk walk(seed);
       for (int i = 0; i < 500; ++i) {
-        if (!walk.Step(mutations).empty()) return true;
+        if (!walk.StepForDurable().empty()) return true;
       }
     }
     return false;
   };
-  MembershipMutations without_lock, any_storage, in_epoch;
-  without_lock.rename_without_lock = true;
-  any_storage.rename_any_storage = true;
-  in_epoch.rename_in_epoch = true;
-  EXPECT_TRUE(finds(without_lock));
-  EXPECT_TRUE(finds(any_storage));
-  EXPECT_TRUE(finds(in_epoch));
-  EXPECT_FALSE(finds(kNoMembershipMutations));
+  for (const Mutation* mutation : {&kRenameWithoutLock, &kRenameAnyStorage, &kRenameInEpoch}) {
+    const Mutating mutating(*mutation);
+    EXPECT_TRUE(finds()) << mutation->name;
+  }
+  EXPECT_FALSE(finds());
 }
 
 }  // namespace

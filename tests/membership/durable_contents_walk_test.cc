@@ -19,10 +19,8 @@ namespace {
 
 class DurableWorld {
  public:
-  DurableWorld(uint64_t seed, const MembershipMutations& mutations)
-      : random_(seed),
-        mutations_(mutations),
-        state_(DurableCluster(1 + random_.Below(5), 1, 1 + random_.Below(4))) {
+  explicit DurableWorld(uint64_t seed)
+      : random_(seed), state_(DurableCluster(1 + random_.Below(5), 1, 1 + random_.Below(4))) {
     for (const NodeEntry& node : state_.nodes) alive_.insert(node.name);
   }
 
@@ -92,7 +90,7 @@ class DurableWorld {
   std::string AnyName() { return AnyNode().name; }
 
   void Try(const Command& command) {
-    auto applied = Apply(state_, command, mutations_);
+    auto applied = Apply(state_, command);
     if (applied.ok()) state_ = std::move(applied->state);
   }
 
@@ -200,7 +198,6 @@ class DurableWorld {
   }
 
   Random random_;
-  const MembershipMutations mutations_;
   ClusterState state_;
   std::set<std::string> alive_;              // Names of nodes whose process runs.
   std::map<Id128, std::vector<int>> disks_;  // The writes on each disk, by storage id.
@@ -211,9 +208,9 @@ class DurableWorld {
   int last_ = 0, renamed_ = 0, lost_ = 0;
 };
 
-std::string Walk(const MembershipMutations& mutations, uint64_t seeds, std::vector<int>* seen) {
+std::string Walk(uint64_t seeds, std::vector<int>* seen) {
   for (uint64_t seed = 1; seed <= seeds; ++seed) {
-    DurableWorld world(seed, mutations);
+    DurableWorld world(seed);
     for (int i = 0; i < 600; ++i) {
       if (std::string wrong = world.Step(); !wrong.empty()) {
         return absl::StrCat("seed ", seed, ", step ", i, ": ", wrong);
@@ -230,7 +227,7 @@ std::string Walk(const MembershipMutations& mutations, uint64_t seeds, std::vect
 
 TEST(DurableContents, AreAtEveryPrimaryThatServes) {
   std::vector<int> seen(3);
-  EXPECT_EQ(Walk(kNoMembershipMutations, 400, &seen), "");
+  EXPECT_EQ(Walk(400, &seen), "");
   EXPECT_GT(seen[0], 10'000) << "writes";
   EXPECT_GT(seen[1], 2'000) << "replicas renamed";
   EXPECT_GT(seen[2], 20) << "shards lost with their disks";
@@ -238,16 +235,14 @@ TEST(DurableContents, AreAtEveryPrimaryThatServes) {
 
 TEST(DurableContents, AreFoundMissingWhenReplicasAreRenamedThoughTheirStorageIsGone) {
   REQUIRE_MUTATIONS();
-  MembershipMutations mutations;
-  mutations.rename_any_storage = true;
-  EXPECT_NE(Walk(mutations, 400, nullptr), "");
+  const Mutating mutating(kRenameAnyStorage);
+  EXPECT_NE(Walk(400, nullptr), "");
 }
 
 TEST(DurableContents, AreFoundMissingWhenElrIsNotEmptied) {
   REQUIRE_MUTATIONS();
-  MembershipMutations mutations;
-  mutations.elr_never_emptied = true;
-  EXPECT_NE(Walk(mutations, 400, nullptr), "");
+  const Mutating mutating(kElrNeverEmptied);
+  EXPECT_NE(Walk(400, nullptr), "");
 }
 
 }  // namespace

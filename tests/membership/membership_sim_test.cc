@@ -280,14 +280,12 @@ TEST_P(MembershipSim, ADownVoterWhoseNewProcessHasLostTheDiskIsReplacedFirst) {
 
 TEST_P(MembershipSim, NobodyServesBeforeAllFoundersHaveAccepted) {
   for (const bool broken : MutationOffAndOn()) {
-    const MembershipMutations mutations{.founding_without_all = broken};
+    const Mutating mutating(kFoundingWithoutAll, broken);
     MembershipWorld world(seed(), {}, Disks::kKept);
     const Names names = {"a", "b", "c"};
     world.AddMachines(names);
     for (const char* name : {"c", "b", "a"}) {
-      auto options = world.OptionsOf(name, names, 3);
-      options.mutations = &mutations;
-      world.Start(name, options);
+      world.Start(name, world.OptionsOf(name, names, 3));
       world.world().RunFor(absl::Seconds(1));
       world.world().disk("c").Set(SimDiskFault::kStall);
     }
@@ -401,7 +399,6 @@ TEST_P(MembershipSim, ANodeThatWaitsForItsDiskFoundsNothingWhenItIsDialed) {
 // not a and b. Nodes c, d and e would be enough to create a cluster.
 TEST_P(MembershipSim, NewNodesFoundNothingWhileASeedIsSilent) {
   for (const bool broken : MutationOffAndOn()) {
-    const MembershipMutations mutations{.founding_without_seeds = broken};
     MembershipWorld world(seed());
     FoundThree(world);
     const Names names = {"a", "b", "c"};
@@ -410,11 +407,8 @@ TEST_P(MembershipSim, NewNodesFoundNothingWhileASeedIsSilent) {
       for (const char* other : {"c", "d", "e"}) world.world().Partition(one, other);
     }
     world.Kill("c");
-    const auto options_of = [&](const char* name) {
-      auto options = world.OptionsOf(name, names, 3);
-      options.mutations = &mutations;
-      return options;
-    };
+    const Mutating mutating(kFoundingWithoutSeeds, broken);
+    const auto options_of = [&](const char* name) { return world.OptionsOf(name, names, 3); };
     world.Restart("c", options_of("c"));
     for (const char* name : {"d", "e"}) world.Start(name, options_of(name));
     for (const char* name : {"c", "d", "e"}) {
@@ -497,11 +491,10 @@ TEST_P(MembershipSim, AFourthJoins) {
 // of three voters, and never vote.
 TEST_P(MembershipSim, WhoCannotBeDialedIsNoMemberAndSaysWhy) {
   for (const bool broken : MutationOffAndOn()) {
-    const MembershipMutations mutations{.undialed_joins = broken};
+    const Mutating mutating(kUndialedJoins, broken);
     MembershipWorld world(seed());
     world.AddMachines({"a", "b", "elsewhere"});
     auto options = world.OptionsOf("a", {});
-    options.mutations = &mutations;
     world.Start("a", options);
     options = world.OptionsOf("b", {"a"});
     options.advertise = world.At("elsewhere");

@@ -218,8 +218,8 @@ TEST(RegisterProposer, ThatIsBehindLearnsFromAVoterThatLeft) {
   EXPECT_FALSE(proposer.keeps_ballot());  // After a change of voters, the old ballot is invalid.
 
   for (const bool broken : MutationOffAndOn()) {
-    const MembershipMutations mutations{.stale_proposer_served = broken};
-    RegisterAcceptor left(cluster.voter(state.voters[0]).state(), mutations);
+    const Mutating mutating(kStaleProposerServed, broken);
+    RegisterAcceptor left(cluster.voter(state.voters[0]).state());
     auto effects = left.Step(PrepareRequest{{99, "x", {1, 1}}, 5});
     ASSERT_EQ(std::holds_alternative<SupersededReply>(*effects.reply), !broken);
   }

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "mutating.h"
 #include "troupe/membership/register/register_acceptor.h"
 #include "troupe/membership/register/register_proposer.h"
 #include "troupe/runtime/random.h"
@@ -80,23 +81,10 @@ class RegisterWorld {
   bool EveryQuorumLives() const;
 
   const WorldPlan plan_;
-  const MembershipMutations& Mutations() const {
-    static constexpr MembershipMutations kPromise{.promise_forgotten = kHasMutations};
-    static constexpr MembershipMutations kOneSet{.one_set_only = kHasMutations};
-    static constexpr MembershipMutations kUnchosen{.build_on_unchosen = kHasMutations};
-    switch (mutation_) {
-      case WorldMutation::kPromiseNotKept:
-        return kPromise;
-      case WorldMutation::kOneSetOnly:
-        return kOneSet;
-      case WorldMutation::kBuildOnUnchosen:
-        return kUnchosen;
-      default:
-        return kNoMembershipMutations;
-    }
-  }
-
   const WorldMutation mutation_;
+  const Mutating promise_{kPromiseForgotten, mutation_ == WorldMutation::kPromiseNotKept};
+  const Mutating one_set_{kOneSetOnly, mutation_ == WorldMutation::kOneSetOnly};
+  const Mutating unchosen_{kBuildOnUnchosen, mutation_ == WorldMutation::kBuildOnUnchosen};
   Random random_;
   absl::Time now_ = absl::UnixEpoch();
   std::vector<Voter> voters_;
@@ -185,19 +173,16 @@ inline RegisterWorld::Want RegisterWorld::DrawWant() {
 }
 
 inline void RegisterWorld::AddVoter() {
-  const auto& mutation = Mutations();
   size_t i = voters_.size();
-  voters_.push_back(
-      {{"v" + std::to_string(i), Id128{0, i + 1}}, true, RegisterAcceptor({}, mutation), {}});
+  voters_.push_back({{"v" + std::to_string(i), Id128{0, i + 1}}, true, RegisterAcceptor(), {}});
 }
 
 // Starts a proposer process that knows only the register's first value.
 inline void RegisterWorld::MakeProposer(size_t i) {
-  const auto& mutation = Mutations();
   ++processes_;
   proposers_[i] = std::make_unique<RegisterProposer>("p" + std::to_string(i), Id128{1, processes_},
                                                      values_[0].value, Random(random_.Next()),
-                                                     ProposerTimings{}, mutation);
+                                                     ProposerTimings{});
 }
 
 inline void RegisterWorld::Send(Message message) {
@@ -298,8 +283,7 @@ inline void RegisterWorld::Crash(size_t i) {
   }
   voters_[i].up = !voters_[i].up;
   if (!voters_[i].up) return;
-  const auto& mutation = Mutations();
-  voters_[i].acceptor = RegisterAcceptor(voters_[i].disk, mutation);
+  voters_[i].acceptor = RegisterAcceptor(voters_[i].disk);
 }
 
 inline void RegisterWorld::DeliverRequest(const Message& message) {

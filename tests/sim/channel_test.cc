@@ -29,7 +29,6 @@ class ChannelTest : public RecoveryFixture {
     registry_.Host<SpringActor>();
     only_springs_.Host<SpringActor>();
     options_.workers = 2;
-    options_.node.replica.mutations = &mutations_;
   }
   ~ChannelTest() override { cluster_ = nullptr; }
 
@@ -79,7 +78,6 @@ class ChannelTest : public RecoveryFixture {
 
   Waterworks works_;
   Registry only_springs_;
-  ReplicaMutations mutations_;
   sim::ClusterOptions options_ = Options();
   std::string sink_;
 };
@@ -98,7 +96,7 @@ TEST_P(ChannelTest, LettersReachTheNodesThatHaveOtherNumbersOfWorkers) {
 
 TEST_P(ChannelTest, LettersThatWaitForTheirActorSurviveItsNode) {
   for (const bool broken : MutationOffAndOn()) {
-    mutations_.mailbox_outside_batch = broken;
+    const Mutating mutating(kMailboxOutsideBatch, broken);
     Begin();
     works_.closed = {sink_};
     Pour(5);
@@ -111,7 +109,7 @@ TEST_P(ChannelTest, LettersThatWaitForTheirActorSurviveItsNode) {
 
 TEST_P(ChannelTest, NoLetterPassesALostOne) {
   for (const bool broken : MutationOffAndOn()) {
-    mutations_.gap_ignored = broken;
+    const Mutating mutating(kGapIgnored, broken);
     BeginApart();
     for (int i = 0; i < 100; ++i) {
       if (i % 20 == 5) cluster_->Partition(NodeOf("source"), NodeOf(sink_));
@@ -126,7 +124,7 @@ TEST_P(ChannelTest, NoLetterPassesALostOne) {
 
 TEST_P(ChannelTest, ASenderKeepsALetterUntilTheReplicasOfItsReceiverHaveIt) {
   for (const bool broken : MutationOffAndOn()) {
-    mutations_.confirmed_early = broken;
+    const Mutating mutating(kConfirmedEarly, broken);
     BeginApart();
     const std::string receiver = NodeOf(sink_);
     for (const std::string& replica : ReplicasOf(sink_)) {
@@ -164,7 +162,7 @@ TEST_P(ChannelTest, AShardForgetsItsIdleChannels) {
 TEST_P(ChannelTest, ALateLetterDoesNotRunAgainWhenItsNumberIsForgotten) {
   options_.node.replica.floors_every = absl::Milliseconds(50);
   for (const bool broken : MutationOffAndOn()) {
-    mutations_.forgotten_letter_taken = broken;
+    const Mutating mutating(kForgottenLetterTaken, broken);
     BeginApart();
     const std::string sender = NodeOf("source");
     cluster_->world().SetLink(sender, NodeOf(sink_), {absl::Seconds(3), absl::Seconds(3)});
@@ -248,7 +246,7 @@ TEST_P(ChannelTest, LettersThatWaitForTheirTypeAreNotOvertakenAfterAFailover) {
 
 TEST_P(ChannelTest, LettersWaitWhileTheDisksOfTheirReceiverAreFull) {
   for (const bool broken : MutationOffAndOn()) {
-    mutations_.floor_too_high = broken;
+    const Mutating mutating(kFloorTooHigh, broken);
     Begin();
     cluster_->Run(absl::Seconds(2));  // A durable shard cannot begin to serve on full disks.
     works_.spring = "spring";

@@ -51,7 +51,7 @@ class ClusterFixture : public ::testing::TestWithParam<uint64_t> {
       if (!cluster_->has(name)) continue;
       cluster_->node(name).ForEachReplica([&](const ShardReplica& replica) {
         if (!replica.serving()) return;
-        ChannelLog log(replica.shard(), 0, kNoMutations);
+        ChannelLog log(replica.shard(), 0);
         count += std::ranges::count(log.Load(ChannelLog::Find(replica.store())).letters, kind,
                                     &Letter::kind);
       });

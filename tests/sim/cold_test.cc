@@ -16,10 +16,9 @@ class ColdTest : public ClusterFixture {
   static constexpr size_t kOwnRowsMax = 4 * 3;  // Of four shards.
 
   ColdTest() { registry_.Host<VaultActor>({.idle_timeout = absl::Milliseconds(100)}); }
-  void Begin(const ReplicaMutations& mutations = kNoMutations, FailureTimes times = {}) {
+  void Begin(FailureTimes times = {}) {
     sim::ClusterOptions options{.seed = GetParam(), .config = {.shards = 4}};
     options.node.replica.resident_bytes = 0;
-    options.node.replica.mutations = &mutations;
     options.node.membership.times = times;
     Start({"a", "b", "c"}, options);
     DepositAll();
@@ -88,11 +87,11 @@ class ColdTest : public ClusterFixture {
   }
   // One follower misses the changes, and their primary dies. All pairs are tried, so that in some
   // this follower becomes the primary.
-  int WrongAfterAnUnevenFailover(const ReplicaMutations& mutations) {
+  int WrongAfterAnUnevenFailover() {
     int wrong = 0;
     for (std::vector<std::string> order{"a", "b", "c"};;) {
       cluster_ = nullptr;
-      Begin(mutations);
+      Begin();
       cluster_->Partition(order[0], order[1]);
       auto deposits = Deposit(30).eagerlyEvaluate(nullptr);
       cluster_->Run(absl::Milliseconds(50));
@@ -199,7 +198,7 @@ TEST_P(ColdTest, ANodeWhoseReadsHangDoesNotKeepALearnerOut) {
 }
 
 TEST_P(ColdTest, ANodeWhoseReadsHangLosesItsShardsWhileAnotherIsOnProbation) {
-  Begin(kNoMutations, {.probation = absl::Seconds(30)});
+  Begin({.probation = absl::Seconds(30)});
   cluster_->world().disk("c").Set(SimDiskFault::kReadsStall);
   DepositAll();
   cluster_->world().disk("c").Clear(SimDiskFault::kReadsStall);
@@ -225,14 +224,13 @@ TEST_P(ColdTest, AFollowerReadsALargeActorToPatchIt) {
 }
 
 TEST_P(ColdTest, SurviveAFailoverThatUndoesTheirLastChange) {
-  EXPECT_EQ(WrongAfterAnUnevenFailover(kNoMutations), 0);
+  EXPECT_EQ(WrongAfterAnUnevenFailover(), 0);
 }
 
 TEST_P(ColdTest, WhomANewPrimaryDoesNotReadIsFoundOut) {
   REQUIRE_MUTATIONS();
-  static ReplicaMutations mutations;
-  mutations.cold_taken_for_absent = true;
-  EXPECT_GT(WrongAfterAnUnevenFailover(mutations), 0);
+  const Mutating mutating(kColdTakenForAbsent);
+  EXPECT_GT(WrongAfterAnUnevenFailover(), 0);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, ColdTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(2, 10))));

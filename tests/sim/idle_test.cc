@@ -2,7 +2,6 @@
 #include "cluster_fixture.h"
 #include "mutating.h"
 #include "troupe/actors/names/shard_of.h"
-#include "troupe/actors/state/replica_mutations.h"
 #include "troupe/actors/worker/ticker.h"
 
 namespace troupe {
@@ -24,10 +23,8 @@ class IdleTest : public ClusterFixture {
   Host& host() { return cluster_->world().machine("client").control(); }
 
   // Starts three nodes, and waits until their shards are idle.
-  void StartResting(const ReplicaMutations& mutations) {
-    sim::ClusterOptions options = Options();
-    options.node.replica.mutations = &mutations;
-    Start({"a", "b", "c"}, options);
+  void StartResting() {
+    Start({"a", "b", "c"});
     cluster_->Run(absl::Seconds(3));
   }
   // Partitions the network between a and b. Gossip still shows both nodes as alive. Returns true
@@ -120,7 +117,7 @@ TEST_P(IdleTest, ActorsThatHaveRestedSurviveFailovers) {
 }
 
 TEST_P(IdleTest, ASilentReplicaOfAnIdleShardLeavesTheInSyncReplicas) {
-  StartResting(kNoMutations);
+  StartResting();
   EXPECT_TRUE(NoticesAPartitionWithin(absl::Milliseconds(450))) << cluster_->Describe();
 }
 
@@ -128,8 +125,8 @@ TEST_P(IdleTest, ASilentReplicaOfAnIdleShardLeavesTheInSyncReplicas) {
 // This test switches these reports off, and expects that a network partition then goes unnoticed.
 TEST_P(IdleTest, OnlyTheWorkersHeartbeatsFindASilentReplicaOfAnIdleShard) {
   REQUIRE_MUTATIONS();
-  static const ReplicaMutations mutations{.rest_undisturbed = true};
-  StartResting(mutations);
+  const Mutating mutating(kRestUndisturbed);
+  StartResting();
   EXPECT_FALSE(NoticesAPartitionWithin(absl::Seconds(1))) << cluster_->Describe();
 }
 

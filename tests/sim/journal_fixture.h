@@ -8,10 +8,10 @@ namespace troupe {
 
 class JournalFixture : public NeighborFixture {
  protected:
-  void StartAnew(const ReplicaMutations& mutations = kNoMutations) {
+  void StartAnew() {
     cluster_ = nullptr;
     log_ = {};
-    StartWith({"a", "b", "c", "d", "e"}, mutations);
+    Start({"a", "b", "c", "d", "e"});
   }
   std::string NodeOf(const std::string& key) { return cluster_->PrimaryOf(IdOf(key)); }
   void HostPuppets(const ActorTypeOptions& options = {}) {

@@ -29,7 +29,8 @@ TEST_P(JournalTest, AReplayedMethodSendsNothingTwiceAndLeavesNothingBehind) {
 
 TEST_P(JournalTest, AReplayedMethodHearsItsAnswersInTheSameOrder) {
   for (const bool without : MutationOffAndOn()) {
-    StartAnew({.replay_unordered = without});
+    const Mutating mutating(kReplayUnordered, without);
+    StartAnew();
     for (const char* key : {"slow", "fast"})
       ValueOf(key);  // Both shards serve, so the race is fair.
     auto racing = Begin(At("racer").Race("slow", "fast", "report"));
@@ -100,7 +101,8 @@ TEST_P(JournalTest, AnswersThatTwoPrimariesHaveHeardKeepTheirOrder) {
 TEST_P(JournalTest, AReplayedMethodReadsWhatItReadBefore) {
   for (const bool without : MutationOffAndOn()) {
     for (const std::string seat : {"{s}active", "{s}idle", "elsewhere"}) {
-      StartAnew({.query_forgotten = without});
+      const Mutating mutating(kQueryForgotten, without);
+      StartAnew();
       ValueOf("{s}active");
       auto taking = Begin(At("{s}a").AddIfZero(seat));
       cluster_->Run(absl::Milliseconds(500));
@@ -161,7 +163,8 @@ TEST_P(JournalTest, AReplayedMethodMissesTheSameDeadline) {
 
 TEST_P(JournalTest, ADirectCallIsAStep) {
   for (const bool without : MutationOffAndOn()) {
-    StartAnew({.direct_step_forgotten = without});
+    const Mutating mutating(kDirectStepForgotten, without);
+    StartAnew();
     log_.add_many_waits = absl::Seconds(2);
     auto adding = Begin(At("{s}a").AddMany("{s}b", 10));
     cluster_->Run(absl::Milliseconds(500));

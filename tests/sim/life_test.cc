@@ -11,11 +11,9 @@ class LifeTest : public ClerkFixture {
  protected:
   // Calls actors and kills nodes, while idle actors are deactivated and activated again all the
   // time. Returns the number of wrong answers and of wrong values at the end.
-  uint64_t WrongWhileObjectsComeAndGo(const ReplicaMutations& mutations) {
+  uint64_t WrongWhileObjectsComeAndGo() {
     HostClerks({.idle_timeout = absl::Milliseconds(50)});
-    auto options = Options();
-    options.node.replica.mutations = &mutations;
-    Start({"a", "b", "c"}, options);
+    Start({"a", "b", "c"});
     for (int i = 0; i < 20; ++i) {
       ++running_;
       Next("k" + std::to_string(i));
@@ -197,15 +195,14 @@ TEST_P(LifeTest, AMoveDeactivatesInOrder) {
 }
 
 TEST_P(LifeTest, KillsWhileObjectsComeAndGoLoseAndDoubleNothing) {
-  EXPECT_EQ(WrongWhileObjectsComeAndGo(kNoMutations), 0u);
+  EXPECT_EQ(WrongWhileObjectsComeAndGo(), 0u);
   EXPECT_GT(office_.objects, 100u);
 }
 
 TEST_P(LifeTest, AnObjectThatGoesBeforeItsChangesAreSafeIsFoundOut) {
   REQUIRE_MUTATIONS();
-  ReplicaMutations early;
-  early.passivated_early = true;
-  EXPECT_GT(WrongWhileObjectsComeAndGo(early), 0u);
+  const Mutating mutating(kPassivatedEarly);
+  EXPECT_GT(WrongWhileObjectsComeAndGo(), 0u);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, LifeTest, ::testing::ValuesIn(SeedsOr(1, ShortOrFull(1, 3))));

@@ -14,8 +14,8 @@ class LocalCallTest : public NeighborFixture {
  protected:
   // Starts six nodes, and creates the actors "{s}a" and "{s}b". Then cuts their primary off from
   // its followers. Returns the key of an actor that the primary can still reach.
-  std::string StartCutOff(const ReplicaMutations& mutations = kNoMutations) {
-    StartWith({"a", "b", "c", "d", "e", "f"}, mutations);
+  std::string StartCutOff() {
+    Start({"a", "b", "c", "d", "e", "f"});
     const std::string far = FarFrom("{s}a");
     cluster_->Await(At("{s}a").Peek("{s}b", "", far));
     cluster_->Run(absl::Milliseconds(20));
@@ -27,8 +27,8 @@ class LocalCallTest : public NeighborFixture {
   // followers are cut off. A read-only method of "{s}a" then reads this value and shows it to an
   // actor in another shard. Returns the amount that has reached that actor while the followers are
   // still cut off.
-  uint64_t LeakedByARead(const ReplicaMutations& mutations) {
-    const std::string far = StartCutOff(mutations);
+  uint64_t LeakedByARead() {
+    const std::string far = StartCutOff();
     auto added = Begin(At("{s}b").Add(7));
     cluster_->Run(absl::Milliseconds(10));
     auto peeked = Begin(At("{s}a").Peek("{s}b", "", far));
@@ -41,8 +41,8 @@ class LocalCallTest : public NeighborFixture {
 
   // Sends 100 numbers by one-way calls to an actor that refuses two of them for a while. Returns
   // how many numbers arrived out of order.
-  uint64_t DisorderAfterRefusals(const std::string& to, const ReplicaMutations& mutations) {
-    StartWith({"a", "b", "c"}, mutations);
+  uint64_t DisorderAfterRefusals(const std::string& to) {
+    Start({"a", "b", "c"});
     log_.refusals = {{3, 2}, {60, 1}};
     cluster_->Await(At("{s}a").TellMany(to, 100));
     EXPECT_TRUE(cluster_->RunUntil([&] { return log_.taken == 100; }));
@@ -86,11 +86,12 @@ TEST_P(LocalCallTest, ItsAnswerLeavesTheShardOnlyWhenItIsFinal) {
   EXPECT_EQ(ValueOf(far), 1u);
 }
 
-TEST_P(LocalCallTest, AReadPassesOnOnlyWhatIsFinal) { EXPECT_EQ(LeakedByARead(kNoMutations), 0u); }
+TEST_P(LocalCallTest, AReadPassesOnOnlyWhatIsFinal) { EXPECT_EQ(LeakedByARead(), 0u); }
 
 TEST_P(LocalCallTest, AnAnswerThatLeavesBeforeItIsFinalIsFoundOut) {
   REQUIRE_MUTATIONS();
-  EXPECT_EQ(LeakedByARead({.exposed_not_awaited = true}), 7u);
+  const Mutating mutating(kExposedNotAwaited);
+  EXPECT_EQ(LeakedByARead(), 7u);
 }
 
 TEST_P(LocalCallTest, AReadAnswersItsClientOnlyWhenWhatItSawIsFinal) {
@@ -102,7 +103,7 @@ TEST_P(LocalCallTest, AReadAnswersItsClientOnlyWhenWhatItSawIsFinal) {
 }
 
 TEST_P(LocalCallTest, TakesEffectOnceThroughKills) {
-  StartWith({"a", "b", "c"}, kNoMutations);
+  Start({"a", "b", "c"});
   Random random(GetParam());
   uint64_t calls = 0;
   for (int round = 0; round < 8; ++round) {
@@ -125,7 +126,7 @@ TEST_P(LocalCallTest, TakesEffectOnceThroughKills) {
 }
 
 TEST_P(LocalCallTest, ThatReadsMayWaitFailAndBeLate) {
-  StartWith({"a", "b", "c"}, kNoMutations);
+  Start({"a", "b", "c"});
   cluster_->Await(At("{s}b").Add(5));
   EXPECT_EQ(cluster_->Await(At("{s}a").Peek("{s}b", "slowly", "")), 5u);
   EXPECT_THAT(ErrorOf(At("{s}a").Peek("{s}b", "fail", "").AsPromise().ignoreResult()),
@@ -135,7 +136,7 @@ TEST_P(LocalCallTest, ThatReadsMayWaitFailAndBeLate) {
 }
 
 TEST_P(LocalCallTest, ThatReadsAndWaitsKeepsChangesWaiting) {
-  StartWith({"a", "b", "c"}, kNoMutations);
+  Start({"a", "b", "c"});
   cluster_->Await(At("{s}b").Add(5));
   auto peeked = Begin(At("{s}a").Peek("{s}b", "slowly", ""));
   cluster_->Run(absl::Milliseconds(100));
@@ -144,12 +145,12 @@ TEST_P(LocalCallTest, ThatReadsAndWaitsKeepsChangesWaiting) {
 }
 
 TEST_P(LocalCallTest, ThatReadsDoesNotOvertakeAChange) {
-  StartWith({"a", "b", "c"}, kNoMutations);
+  Start({"a", "b", "c"});
   for (uint64_t i = 1; i <= 3; ++i) EXPECT_EQ(cluster_->Await(At("{s}a").AddAndLook("{s}b")), i);
 }
 
 TEST_P(LocalCallTest, ATurnWithMoreCallsThanItsJournalTakesFails) {
-  StartWith({"a"}, kNoMutations);
+  Start({"a"});
   EXPECT_THAT(ErrorOf(At("{s}a").AddMany("{s}b", kStepsMax + 1).AsPromise().ignoreResult(),
                       absl::Seconds(1)),
               HasSubstr("the journal of this method of Neighbor/{s}a is full"));
@@ -167,13 +168,13 @@ TEST_P(LocalCallTest, WaitsForTheReplicasOnceTheNextBatchIsFull) {
 }
 
 TEST_P(LocalCallTest, ALongChainOfReadsDoesNotFillTheStack) {
-  StartWith({"a"}, kNoMutations);
+  Start({"a"});
   // In the second round all actors are in memory, so the reads bypass their mailboxes.
   for (int i = 0; i < 2; ++i) EXPECT_EQ(cluster_->Await(At("{chain}").Descend(6000)), 6000u);
 }
 
 TEST_P(LocalCallTest, ActorsThatTellEachOtherWithoutEndLetOthersRun) {
-  StartWith({"a", "b", "c"}, kNoMutations);
+  Start({"a", "b", "c"});
   cluster_->Await(At("{s}a").Bounce("{s}b"));
   EXPECT_EQ(cluster_->Await(At("{s}b").Add(1)), 1u);
   EXPECT_GT(log_.bounces, 100u);
@@ -212,7 +213,7 @@ TEST_P(LocalCallTest, CallersThatCallAgainAtOnceDoNotStarveTheOthers) {
 // ---- Tell() calls that are under way at the same time
 
 TEST_P(LocalCallTest, OneWayCallsToAnotherShardShareTheirRoundTrips) {
-  StartWith({"a", "b", "c", "d", "e", "f"}, kNoMutations);
+  Start({"a", "b", "c", "d", "e", "f"});
   const std::string far = FarFrom("{s}a");
   const auto time_for = [&](uint64_t calls) {
     const absl::Time start = cluster_->world().Now();
@@ -227,20 +228,21 @@ TEST_P(LocalCallTest, OneWayCallsToAnotherShardShareTheirRoundTrips) {
 }
 
 TEST_P(LocalCallTest, OneWayCallsStayInOrderThoughSomeAreRefused) {
-  EXPECT_EQ(DisorderAfterRefusals("elsewhere", kNoMutations), 0u);
+  EXPECT_EQ(DisorderAfterRefusals("elsewhere"), 0u);
 }
 
 TEST_P(LocalCallTest, OneWayCallsWithinAShardStayInOrderThoughSomeAreRefused) {
-  EXPECT_EQ(DisorderAfterRefusals("{s}b", kNoMutations), 0u);
+  EXPECT_EQ(DisorderAfterRefusals("{s}b"), 0u);
 }
 
 TEST_P(LocalCallTest, AOneWayCallThatOvertakesARetryIsFoundOut) {
   REQUIRE_MUTATIONS();
-  EXPECT_GT(DisorderAfterRefusals("elsewhere", {.retry_overtaken = true}), 0u);
+  const Mutating mutating(kRetryOvertaken);
+  EXPECT_GT(DisorderAfterRefusals("elsewhere"), 0u);
 }
 
 TEST_P(LocalCallTest, SlowOneWayCallsDoNotKeepAClientWaiting) {
-  StartWith({"a", "b", "c"}, kNoMutations);
+  Start({"a", "b", "c"});
   log_.take_lasts = absl::Milliseconds(300);
   cluster_->Await(At("{s}a").TellMany("elsewhere", 200));
   cluster_->Run(absl::Milliseconds(100));
@@ -254,7 +256,7 @@ using ManyOneWayCallsTest = NeighborFixture;
 // A worker can have at most 65,536 unanswered calls. The actors here make 68,000 one-way calls. All
 // must arrive, and other calls must still get through meanwhile.
 TEST_P(ManyOneWayCallsTest, LeaveRoomForOtherCallsAndAllArrive) {
-  StartWith({"a"}, kNoMutations);
+  Start({"a"});
   log_.take_lasts = absl::Milliseconds(300);
   for (int i = 0; i < 17; ++i) {
     const std::string teller = "{s}" + std::to_string(i);
@@ -267,7 +269,7 @@ TEST_P(ManyOneWayCallsTest, LeaveRoomForOtherCallsAndAllArrive) {
 }
 
 TEST_P(ManyOneWayCallsTest, DoNotTakeThePlacesOfClientsInTheMailbox) {
-  StartWith({"a"}, kNoMutations);
+  Start({"a"});
   log_.take_lasts = absl::Milliseconds(5);
   std::vector<kj::Promise<void>> told;
   for (int i = 0; i < 1500; ++i) told.push_back(Begin(At(std::to_string(i)).TellMany("hub", 1)));
@@ -281,7 +283,7 @@ TEST_P(ManyOneWayCallsTest, DoNotTakeThePlacesOfClientsInTheMailbox) {
 using ManyReadersTest = NeighborFixture;
 
 TEST_P(ManyReadersTest, TheirCallsHaveTheMailboxLimitOfActorsAndLeaveRoomForClients) {
-  StartWith({"a"}, kNoMutations);
+  Start({"a"});
   log_.take_lasts = absl::Seconds(2);
   auto busy = Begin(At("hub").Take(1));
   std::vector<kj::Promise<uint64_t>> peeks;

@@ -8,7 +8,6 @@
 #include "cluster_fixture.h"
 #include "neighbor.troupe.h"
 #include "troupe/actors/names/shard_of.h"
-#include "troupe/actors/state/replica_mutations.h"
 
 namespace troupe {
 
@@ -189,12 +188,6 @@ class NeighborFixture : public ClusterFixture {
                                   {.idle_timeout = absl::Seconds(10)});
   }
 
-  void StartWith(std::vector<std::string> nodes, const ReplicaMutations& mutations) {
-    mutations_ = mutations;
-    auto options = Options();
-    options.node.replica.mutations = &mutations_;
-    Start(std::move(nodes), options);
-  }
   static ActorId IdOf(const std::string& key) { return {capnp::typeId<Neighbor>(), key}; }
   Neighbor::Ref At(const std::string& key) { return client_->Get<Neighbor>(key); }
   uint64_t ValueOf(const std::string& key) { return cluster_->Await(At(key).Look("")); }
@@ -226,7 +219,6 @@ class NeighborFixture : public ClusterFixture {
   }
 
   NeighborLog log_;
-  ReplicaMutations mutations_;
 };
 
 }  // namespace troupe

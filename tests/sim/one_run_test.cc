@@ -36,7 +36,8 @@ Task<void> AddToBoth(ActorContext& context) {
 
 TEST_P(OneRunTest, ALaterEffectWaitsWhileItsCalleeIsSuspended) {
   for (const bool without : MutationOffAndOn()) {
-    StartAnew({.refusal_reaches_method = without});
+    const Mutating mutating(kRefusalReachesMethod, without);
+    StartAnew();
     strings_.on_activate = [&, until = Now() + absl::Seconds(100)](ActorContext& context) {
       if (context.key() == "broken" && Now() < until) Throw(Overloaded("not yet"));
     };
@@ -54,7 +55,8 @@ TEST_P(OneRunTest, ALaterEffectWaitsWhileItsCalleeIsSuspended) {
 TEST_P(OneRunTest, ALaterEffectOutlastsTheCallersDeadlineAndTheTurnLimit) {
   strings_.task = AddToBoth;
   for (const bool without : MutationOffAndOn()) {
-    StartAnew({.deadline_after_effect = without});
+    const Mutating mutating(kDeadlineAfterEffect, without);
+    StartAnew();
     auto busy = Occupy("to", absl::Seconds(25));
     auto busier = Begin(At("to").WithDeadline(kDeadlineMax).Take(2));
     EXPECT_NE(ErrorOf(PuppetAt("{s}").WithDeadline(absl::Milliseconds(500)).Act()), "no error");
@@ -208,7 +210,8 @@ TEST_P(OneRunTest, TooManyWaitingRunsRefuseNewOnesButNoneThatHasAnEffect) {
   for (const bool without : MutationOffAndOn()) {
     cluster_ = nullptr;
     log_ = {};
-    StartWith({"a"}, {.load_refuses_effects = without});
+    const Mutating mutating(kLoadRefusesEffects, without);
+    Start({"a"});
     cluster_->world().SetMemory("a", 16 << 20, [] { return 0; });
     cluster_->Run(absl::Seconds(2));
     std::vector<kj::Promise<void>> acts;
@@ -243,7 +246,8 @@ TEST_P(OneRunTest, AfterAnEffectTellSucceedsAndTheMethodsNextCallIsRefusedInstea
 
 TEST_P(OneRunTest, AOneWayCallIsRetriedOnlyWhileItHasHadNoEffect) {
   for (const bool without : MutationOffAndOn()) {
-    StartAnew({.retried_after_effect = without});
+    const Mutating mutating(kRetriedAfterEffect, without);
+    StartAnew();
     int executions = 0;
     Tell([&executions](ActorContext& context) -> Task<void> {
       if (++executions > 2) co_await context.Get<Neighbor>("from").Add(1);
@@ -304,7 +308,8 @@ TEST_P(OneRunTest, CodeThatIsNotReplayedMayReadAndTellButHasNoEffects) {
 
 TEST_P(OneRunTest, AOneWayCallThatThrowsIsKeptThroughFailoversWhileLaterOnesGoOn) {
   for (const bool without : MutationOffAndOn()) {
-    StartAnew({.dead_letter_dropped = without});
+    const Mutating mutating(kDeadLetterDropped, without);
+    StartAnew();
     int executions = 0;
     const auto work = [&executions](ActorContext&) -> Task<void> {
       if (++executions == 1) co_await Fail("a bad build");

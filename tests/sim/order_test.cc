@@ -49,18 +49,16 @@ class DoorActor final : public Actor<Doorkeeper, DoorkeeperState> {
 
 class OrderTest : public ClusterFixture {
  protected:
-  void StartDoors(const ReplicaMutations& mutations) {
+  void StartDoors() {
     registry_.Host<DoorActor>([this] { return kj::heap<DoorActor>(door_); });
-    auto options = Options();
-    options.node.replica.mutations = &mutations;
-    Start({"a", "b", "c"}, options);
+    Start({"a", "b", "c"});
     primary_ = cluster_->PrimaryOf({capnp::typeId<Doorkeeper>(), "x"});
   }
   // Makes three calls: the first one occupies the actor, the second one has a short deadline, and
   // the third one a long deadline. The second and the third add 10 and 100, so their results show
   // which ran first.
-  void CallThree(const ReplicaMutations& mutations = kNoMutations) {
-    StartDoors(mutations);
+  void CallThree() {
+    StartDoors();
     auto first = client_->Get<Doorkeeper>("x").addLaterRequest();
     first.setBy(1);
     Note(first.send().then([](auto&& reply) { return reply.getValue(); }), held_);
@@ -172,7 +170,7 @@ TEST_P(OrderTest, NorOnAnotherNode) {
 // error. When the client sends the first call again, the second call has already run, so the first
 // call must be refused.
 TEST_P(OrderTest, ACallThatFoundNoObjectDoesNotRunBehindOneThatDid) {
-  StartDoors(kNoMutations);
+  StartDoors();
   RefuseFirst();
   EXPECT_THAT(early_, HasSubstr("a later call of its caller has begun"));
   EXPECT_EQ(late_, "100");
@@ -180,9 +178,8 @@ TEST_P(OrderTest, ACallThatFoundNoObjectDoesNotRunBehindOneThatDid) {
 
 TEST_P(OrderTest, WhatIsRunBehindWhatWasSentBehindItIsFoundOut) {
   REQUIRE_MUTATIONS();
-  ReplicaMutations mutations;
-  mutations.overtaken_runs = true;
-  StartDoors(mutations);
+  const Mutating mutating(kOvertakenRuns);
+  StartDoors();
   RefuseFirst();
   EXPECT_EQ(early_, "110");
   EXPECT_EQ(late_, "100");

@@ -28,7 +28,8 @@ TEST_P(ReplayTest, SeesTheSameTimeAndTheSameRandomNumbers) {
     EXPECT_GE(stamp() - later, 1'000'000);
   };
   for (const bool without : MutationOffAndOn()) {
-    StartAnew({.clock_not_recorded = without});
+    const Mutating mutating(kClockNotRecorded, without);
+    StartAnew();
     seen.clear();
     EXPECT_EQ(ActThroughAKill("{s}"), without ? kPaused : "no error");
     EXPECT_EQ(log_.added.size(), 2u);
@@ -64,7 +65,8 @@ TEST_P(ReplayTest, GetsTheRecordedResultOfAnOffload) {
 
 TEST_P(ReplayTest, ThatCallsAnotherActorIsPausedBeforeTheCallLeaves) {
   for (const bool without : MutationOffAndOn()) {
-    StartAnew({.divergence_ignored = without});
+    const Mutating mutating(kDivergenceIgnored, without);
+    StartAnew();
     int executions = 0;
     strings_.task = [&](ActorContext& context) -> Task<void> {
       co_await context.Get<Neighbor>(std::to_string(++executions)).Add(1);
@@ -166,7 +168,8 @@ TEST_P(ReplayTest, ASleepWinsItsRaceAgain) {
     co_await context.Sleep(absl::Seconds(1));
   };
   for (const bool without : MutationOffAndOn()) {
-    StartAnew({.wait_forgotten = without});
+    const Mutating mutating(kWaitForgotten, without);
+    StartAnew();
     log_.take_lasts = absl::Milliseconds(200);
     EXPECT_EQ(ActThroughAKill("racer"), without ? kPaused : "no error");
     EXPECT_EQ(ValueOf("report"), 1u);

@@ -4,7 +4,6 @@
 #include "mutating.h"
 #include "seeds.h"
 #include "troupe/actors/names/shard_of.h"
-#include "troupe/actors/state/replica_mutations.h"
 
 namespace troupe {
 namespace {
@@ -34,10 +33,8 @@ class TellTest : public ClusterFixture {
 
   // Makes one payment while the payer's node cannot reach the other replicas of its shard. Returns
   // the amount that the payee gets during that time.
-  int64_t ArrivedWhileUnsafe(const ReplicaMutations& mutations) {
-    auto options = Options();
-    options.node.replica.mutations = &mutations;
-    Start({"a", "b", "c", "d", "e", "f"}, options);
+  int64_t ArrivedWhileUnsafe() {
+    Start({"a", "b", "c", "d", "e", "f"});
     const auto map = cluster_->NewestMap();
     auto shard = [&](const std::string& key) -> const ShardEntry& {
       return map->shards[ShardOf({capnp::typeId<Giro>(), key}, *map)];
@@ -67,11 +64,9 @@ class TellTest : public ClusterFixture {
 
   // Makes payments all the time while nodes are killed. Returns the number of failed calls, plus
   // the number of payments that arrived out of order, plus one if money was made or lost.
-  uint64_t WrongThroughKills(const ReplicaMutations& mutations, int kills = 6) {
+  uint64_t WrongThroughKills(int kills = 6) {
     constexpr int kAccounts = 9;
-    auto options = Options();
-    options.node.replica.mutations = &mutations;
-    Start({"a", "b", "c"}, options);
+    Start({"a", "b", "c"});
     Random random(GetParam());
     auto name = [](uint64_t i) { return "g" + std::to_string(i); };
     bool stop = false;
@@ -128,33 +123,26 @@ class TellTest : public ClusterFixture {
   GiroOffice office_;
 };
 
-TEST_P(TellTest, ArrivesOnceAndInOrderThroughKills) {
-  EXPECT_EQ(WrongThroughKills(kNoMutations), 0u);
-}
+TEST_P(TellTest, ArrivesOnceAndInOrderThroughKills) { EXPECT_EQ(WrongThroughKills(), 0u); }
 
-TEST_P(TellTest, LeavesOnlyOnceWhatTheTurnChangedIsSafe) {
-  EXPECT_EQ(ArrivedWhileUnsafe(kNoMutations), 0);
-}
+TEST_P(TellTest, LeavesOnlyOnceWhatTheTurnChangedIsSafe) { EXPECT_EQ(ArrivedWhileUnsafe(), 0); }
 
 TEST_P(TellTest, ThatLeavesBeforeItIsSafeIsFoundOut) {
   REQUIRE_MUTATIONS();
-  ReplicaMutations mutations;
-  mutations.told_early = true;
-  EXPECT_EQ(ArrivedWhileUnsafe(mutations), 1);
+  const Mutating mutating(kToldEarly);
+  EXPECT_EQ(ArrivedWhileUnsafe(), 1);
 }
 
 TEST_P(TellTest, ThatIsNotPartOfTheBatchIsFoundOut) {
   REQUIRE_MUTATIONS();
-  ReplicaMutations mutations;
-  mutations.told_outside_batch = true;
-  EXPECT_GT(WrongThroughKills(mutations, 16), 0u);
+  const Mutating mutating(kToldOutsideBatch);
+  EXPECT_GT(WrongThroughKills(16), 0u);
 }
 
 TEST_P(TellTest, WhoseNumberIsForgottenIsFoundOut) {
   REQUIRE_MUTATIONS();
-  ReplicaMutations mutations;
-  mutations.taken_outside_batch = true;
-  EXPECT_GT(WrongThroughKills(mutations, 16), 0u);
+  const Mutating mutating(kTakenOutsideBatch);
+  EXPECT_GT(WrongThroughKills(16), 0u);
 }
 
 TEST_P(TellTest, ReachesManyAndItself) {

@@ -12,7 +12,7 @@ using ::testing::HasSubstr;
 class WaitingActorsTest : public NeighborFixture {
  protected:
   void SetUp() override {
-    StartWith({"a"}, kNoMutations);
+    Start({"a"});
     log_.take_lasts = absl::Seconds(20);
   }
 

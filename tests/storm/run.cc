@@ -346,8 +346,6 @@ void SimRun::StartCluster(ClusterOptions cluster) {
                        .scrub_rest = absl::Seconds(5)};
   cluster.rebuild_after = absl::Milliseconds(500 << of_disks.Below(7));
   DrawPace(options_.seed, options_.work, cluster.world);
-  cluster.node.replica.mutations = &options_.replica;
-  cluster.node.membership.mutations = &options_.membership;
   if (options_.adjust) options_.adjust(cluster);
   result_.nodes = cluster.nodes.size();
   cluster_ = std::make_unique<Cluster>(std::move(cluster), registry_);

@@ -19,8 +19,6 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "troupe/actors/state/replica_mutations.h"
-#include "troupe/membership/map/membership_mutations.h"
 #include "troupe/sim/cluster.h"
 #include "troupe/storm/nemesis.h"
 #include "troupe/storm/pace.h"
@@ -48,9 +46,6 @@ struct RunOptions {
   WorkloadChoice workloads = WorkloadChoice::kBySeed;
   // May change the cluster's options before the start.
   std::function<void(ClusterOptions&)> adjust = nullptr;
-  // For tests: these switch off single rules of the protocol. The checks must notice that.
-  MembershipMutations membership = {};
-  ReplicaMutations replica = {};
 
   // If set, `watch` is called with the new cluster and returns a function. That function is called
   // after every simulated event, checks the cluster, and reports errors to the given Problem.

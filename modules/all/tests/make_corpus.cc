@@ -376,7 +376,7 @@ void WriteLetters(Corpus& corpus) {
   Letter letter({{type, "from"}, {type, "key"}, type, 0, EmptyResults().words(), {{"a", "b"}}});
   letter.Stamp({.sender = 7, .number = {1, 1}, .from = 0, .to = 1});
 
-  ChannelLog log(0, 7, kNoMutations);
+  ChannelLog log(0, 7);
   log.Add(letter);
   log.Add(letter);
   log.SetTaken(8, {1, 2});

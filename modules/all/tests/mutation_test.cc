@@ -29,28 +29,29 @@ class MutationTest : public ::testing::TestWithParam<BrokenRule> {};
 
 TEST_P(MutationTest, IsFoundOut) {
   REQUIRE_MUTATIONS();
-  const BrokenRule mutation = GetParam();
-  if (mutation.found_by != FoundBy::kTrial && std::getenv("TROUPE_MUTATIONS") == nullptr) {
-    if (RunResult harm; mutation.found_by == FoundBy::kMargin) {
-      ASSERT_EQ(SeedThatFinds(mutation, std::min(SeedsMax(), kSeedsForMargins), harm), 0u)
-          << mutation.name << " is no margin: " << harm.problems.front();
+  const BrokenRule broken = GetParam();
+  if (broken.found_by != FoundBy::kTrial && std::getenv("TROUPE_MUTATIONS") == nullptr) {
+    if (RunResult harm; broken.found_by == FoundBy::kMargin) {
+      ASSERT_EQ(SeedThatFinds(broken, std::min(SeedsMax(), kSeedsForMargins), harm), 0u)
+          << broken.mutation->name << " is no margin: " << harm.problems.front();
     }
-    std::printf("| %s | %s | - | | %s |\n", mutation.name.data(), mutation.rule.data(),
-                mutation.second.data());
+    std::printf("| %s | %s | - | | %s |\n", broken.mutation->name.data(),
+                broken.mutation->rule.data(), broken.second.data());
     return;
   }
   RunResult found;
-  const uint64_t seeds = SeedThatFinds(mutation, SeedsMax(), found);
-  std::printf("| %s | %s | %s | %s | %s |\n", mutation.name.data(), mutation.rule.data(),
-              seeds == 0 ? "-" : std::to_string(seeds).c_str(), found.checker.c_str(),
-              found.prefix.c_str());
+  const uint64_t seeds = SeedThatFinds(broken, SeedsMax(), found);
+  std::printf("| %s | %s | %s | %s | %s |\n", broken.mutation->name.data(),
+              broken.mutation->rule.data(), seeds == 0 ? "-" : std::to_string(seeds).c_str(),
+              found.checker.c_str(), found.prefix.c_str());
   std::printf("%s\n", found.problems.empty() ? "" : found.problems.front().substr(0, 300).c_str());
-  if (mutation.found_by != FoundBy::kTrial) return;
-  EXPECT_NE(seeds, 0u) << mutation.name << ", rule " << mutation.rule << ", was not found";
+  if (broken.found_by != FoundBy::kTrial) return;
+  EXPECT_NE(seeds, 0u) << broken.mutation->name << ", rule " << broken.mutation->rule
+                       << ", was not found";
 }
 
 INSTANTIATE_TEST_SUITE_P(All, MutationTest, ::testing::ValuesIn(AllMutations()),
-                         [](const auto& info) { return std::string(info.param.name); });
+                         [](const auto& info) { return std::string(info.param.mutation->name); });
 
 }  // namespace
 }  // namespace troupe::sim

@@ -55,14 +55,15 @@ TEST(Trial, FindsMutationsOfEachLayer) {
       {"answer_outside_batch", 2}, {"answer_before_quorum", 2},   {"told_outside_batch", 7},
       {"told_before_commit", 5},   {"savepoint_outside_batch", 6}};
   size_t rules = 0;
-  for (const BrokenRule& mutation : AllMutations()) {
-    const auto first = first_seeds.find(mutation.name);
+  for (const BrokenRule& broken : AllMutations()) {
+    const auto first = first_seeds.find(broken.mutation->name);
     if (first == first_seeds.end()) continue;
     ++rules;
     RunResult found;
-    const uint64_t seed = SeedThatFinds(mutation, 40, found, first->second);
-    EXPECT_NE(seed, 0u) << mutation.name;
-    if (seed != first->second) std::printf("%s is found by seed %lu\n", mutation.name.data(), seed);
+    const uint64_t seed = SeedThatFinds(broken, 40, found, first->second);
+    EXPECT_NE(seed, 0u) << broken.mutation->name;
+    if (seed != first->second)
+      std::printf("%s is found by seed %lu\n", broken.mutation->name.data(), seed);
   }
   EXPECT_EQ(rules, first_seeds.size());
 }

@@ -81,7 +81,7 @@ class Survey {
   }
 
   void ReadLog(ShardId shard, const ChannelLog::Segments& segments) {
-    ChannelLog& log = logs_.try_emplace(shard, shard, 0, kNoMutations).first->second;
+    ChannelLog& log = logs_.try_emplace(shard, shard, 0).first->second;
     const ChannelLog::Loaded loaded = log.Load(segments);
     if (loaded.malformed) Refuse(shard, "the log of calls cannot be read");
     for (HeldLetter* letter : loaded.letters) {

@@ -114,10 +114,8 @@ class BackupTest : public ClusterFixture {
   }
   // One node is so far from the operator that coins reach it between the cut of the others and its
   // own.
-  int BackupsWithWrongSums(const ReplicaMutations& mutations) {
-    sim::ClusterOptions options = Options();
-    options.node.replica.mutations = &mutations;
-    StartWith(options);
+  int BackupsWithWrongSums() {
+    StartWith(Options());
     Client& operating = cluster_->AddClient("operator");
     constexpr absl::Duration kFar = absl::Milliseconds(25);
     cluster_->world().SetLink("operator", "c", {.latency_min = kFar, .latency_max = kFar});
@@ -150,13 +148,12 @@ class BackupTest : public ClusterFixture {
   absl::Duration longest_;
 };
 
-TEST_P(BackupTest, HasAllThatWasOnItsWayOnce) { EXPECT_EQ(BackupsWithWrongSums(kNoMutations), 0); }
+TEST_P(BackupTest, HasAllThatWasOnItsWayOnce) { EXPECT_EQ(BackupsWithWrongSums(), 0); }
 
 TEST_P(BackupTest, WhoseCutIsNotHeldIsFoundOut) {
   REQUIRE_MUTATIONS();
-  static ReplicaMutations mutations;
-  mutations.cut_not_held = true;
-  EXPECT_GT(BackupsWithWrongSums(mutations), 0);
+  const Mutating mutating(kCutNotHeld);
+  EXPECT_GT(BackupsWithWrongSums(), 0);
 }
 
 TEST_P(BackupTest, WaitsForNoMethodAndHardlyDelaysCalls) {

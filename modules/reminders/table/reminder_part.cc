@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/activation/actor_parts.h"
+#include "troupe/actors/actor_part.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/reminders/table/reminder_table.h"
 #include "troupe/rpc/flat_bytes.h"
@@ -68,9 +68,6 @@ class ReminderPart final : public ActorPart {
   void Advance() {
     Change([this](ReminderTable& table) { return table.Advance(*served_), true; });
   }
-  bool AdvancesEarly() const {
-    return ActorParts::Of(actor_).self.mutations.reminder_outside_batch;
-  }
 
   ActorAccess& actor_;
   HeadRow<ReminderTable> row_;
@@ -111,10 +108,6 @@ void ReminderPart::Wake(absl::Time now, std::optional<std::string_view> cut) {
   }
   served_ = cut ? FiringOf(*cut) : row_.Get().Due(now);
   if (!(is_serving_ = served_.has_value())) return;
-  if (AdvancesEarly()) {
-    Advance();
-    actor_.Commit();
-  }
   // Derive the turn's id from the due time that OnReminder() gets. A replay has the same due time,
   // and so its steps have the same ids.
   const std::string& name = served_->told.name;
@@ -128,7 +121,7 @@ void ReminderPart::Wake(absl::Time now, std::optional<std::string_view> cut) {
 }
 
 void ReminderPart::OnTurnEnd(Next next) {
-  if (next == Next::kGoOn && !AdvancesEarly()) Advance();
+  if (next == Next::kGoOn) Advance();
   is_serving_ = false;
 }
 

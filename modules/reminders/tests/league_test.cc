@@ -22,11 +22,6 @@ class LeagueTest : public RecoveryFixture {
     registry_.Host<PlayerActor>();
     registry_.Host<GameActor>();
   }
-  void Start(const ReplicaMutations& mutations) {
-    auto options = Options();
-    options.node.replica.mutations = &mutations;
-    ClusterFixture::Start({"a", "b", "c"}, options);
-  }
   Board::LookReply LookAt(const std::string& board) {
     return cluster_->Await(client_->Get<Board>(board).Look());
   }
@@ -34,10 +29,10 @@ class LeagueTest : public RecoveryFixture {
 
   // Lets one player earn points from games and reminders, while the nodes that host the player are
   // killed. Returns the number of failed calls and of wrong totals at the end.
-  uint64_t WrongThroughKills(const ReplicaMutations& mutations, int kills) {
+  uint64_t WrongThroughKills(int kills) {
     constexpr uint64_t kGames = 8;
     constexpr uint64_t kTrainings = 10;
-    Start(mutations);
+    Start({"a", "b", "c"});
     const ActorId ann{capnp::typeId<Player>(), "ann"};
     cluster_->Await(client_->Get<Player>("ann").Train(kTrainings));
     uint64_t failed = 0, earned = kTrainings, played = kTrainings, running = kGames;
@@ -84,20 +79,19 @@ class LeagueTest : public RecoveryFixture {
 };
 
 TEST_P(LeagueTest, CallsThatBrokeNoRuleDoNotFailThroughKills) {
-  EXPECT_EQ(WrongThroughKills(kNoMutations, 6), 0u);
+  EXPECT_EQ(WrongThroughKills(6), 0u);
 }
 
 TEST_P(LeagueTest, ATurnOfWhichTheReplicasDoNotKnowIsFoundOut) {
   REQUIRE_MUTATIONS();
-  ReplicaMutations mutations;
-  mutations.begun_outside_batch = true;
-  EXPECT_GT(WrongThroughKills(mutations, 12), 0u);
+  const Mutating mutating(kBegunOutsideBatch);
+  EXPECT_GT(WrongThroughKills(12), 0u);
 }
 
 // The caller dies together with the actor's node. So the next primary must run the method again
 // although the caller does not retry the call.
 TEST_P(LeagueTest, ATurnThatHasBegunGoesOnThoughNobodyCallsAgain) {
-  Start(kNoMutations);
+  Start({"a", "b", "c"});
   const ActorId ann{capnp::typeId<Player>(), "ann"};
   // Returns true once all replicas of the shard know that the method has begun. At that moment, the
   // method's call to the board has not been sent yet.
@@ -122,7 +116,7 @@ TEST_P(LeagueTest, ATurnThatHasBegunGoesOnThoughNobodyCallsAgain) {
 // these callers.
 TEST_P(LeagueTest, OneActorIsCalledByManyMoreThanItRemembers) {
   constexpr uint64_t kPlayers = 20'000;
-  Start(kNoMutations);
+  Start({"a", "b", "c"});
   uint64_t next = 0, done = 0, failed = 0;
   std::string last;
   std::function<kj::Promise<void>()> play = [&]() -> kj::Promise<void> {

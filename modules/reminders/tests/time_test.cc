@@ -45,16 +45,14 @@ class TimeTest : public ClerkFixture {
   // reminders the actors are deactivated. Returns the number of errors: due times for which the
   // reminder did not run exactly once, actors whose calls to another actor did not take effect
   // exactly once, and replicas that differ.
-  uint64_t WrongThroughKills(const ReplicaMutations& mutations) {
+  uint64_t WrongThroughKills() {
     constexpr int kClerks = 24;
     // Each OnReminder() sleeps, and then calls a counter. Kills must interrupt both, because the
     // replicas know of a turn only from its first call on.
     office_.reminders_take = absl::Milliseconds(100);
     office_.reminder_asks = 60;
     HostClerks({.idle_timeout = absl::Milliseconds(200)});
-    auto options = Options();
-    options.node.replica.mutations = &mutations;
-    Start({"a", "b", "c"}, options);
+    Start({"a", "b", "c"}, Options());
     auto key = [](int i) { return "k" + std::to_string(i); };
     for (int i = 0; i < kClerks; ++i) {
       Remind(key(i), absl::Milliseconds(1000 + 41 * i), absl::Seconds(1), CatchUp::kAll);
@@ -235,15 +233,12 @@ TEST_P(TimeTest, AReminderOfARestoredActorWakesIt) {
   EXPECT_GE(Look("x").served.size(), 1u);
 }
 
-TEST_P(TimeTest, NoDueTimeIsLostOrServedTwiceThroughKills) {
-  EXPECT_EQ(WrongThroughKills(kNoMutations), 0u);
-}
+TEST_P(TimeTest, NoDueTimeIsLostOrServedTwiceThroughKills) { EXPECT_EQ(WrongThroughKills(), 0u); }
 
 TEST_P(TimeTest, AReminderThatGoesOnOutsideTheBatchOfItsTurnIsFoundOut) {
   REQUIRE_MUTATIONS();
-  ReplicaMutations outside;
-  outside.reminder_outside_batch = true;
-  EXPECT_GT(WrongThroughKills(outside), 0u);
+  const Mutating mutating(kReminderOutsideBatch);
+  EXPECT_GT(WrongThroughKills(), 0u);
 }
 
 TEST_P(TimeTest, WhatWasMissedIsMadeUpForAsTheReminderSays) {

@@ -14,7 +14,6 @@
 #include "mutating.h"
 #include "seeds.h"
 #include "troupe/actors/names/row_id.h"
-#include "troupe/actors/state/replica_mutations.h"
 #include "troupe/storm/invariants.h"
 #include "troupe/storm/nemesis.h"
 #include "troupe/transactions/transaction.h"
@@ -255,10 +254,8 @@ class StateMapWithoutTest : public StateMapFixture {};
 
 TEST_P(StateMapWithoutTest, PagesInALaterBatchAreFoundOut) {
   REQUIRE_MUTATIONS();
-  static const ReplicaMutations kBroken{.rows_outside_batch = true};
-  sim::ClusterOptions options = Options();
-  options.node.replica.mutations = &kBroken;
-  Start({"a", "b", "c"}, options);
+  const Mutating mutating(kRowsOutsideBatch);
+  Start({"a", "b", "c"});
   CallThroughKills(8);
   EXPECT_GT(wrong_answers_, 0u);
 }

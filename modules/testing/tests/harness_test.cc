@@ -1,6 +1,5 @@
 // Tests of Harness: it runs actors in tests, and its messages say what is wrong.
 #include "troupe/testing/harness.h"
-#include "troupe/actors/state/replica_mutations.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest-spi.h>
@@ -250,10 +249,8 @@ TEST_F(HarnessTest, ALostAnswerIsAskedForAgainAndTheCallTakesEffectOnce) {
 
 TEST_F(HarnessTest, ALostAnswerWouldSellTwiceIfThereWereNoRecords) {
   REQUIRE_MUTATIONS();
-  const troupe::ReplicaMutations broken{.retry_runs_again = true};
-  HarnessOptions options;
-  options.cluster.node.replica.mutations = &broken;
-  Begin(std::move(options));
+  const troupe::Mutating mutating(troupe::kRetryRunsAgain);
+  Begin();
   harness_->NextCall(office_, "sell").LosesItsAnswer();
   EXPECT_EQ(harness_->Await(office_.Sell(2, "bob")), 6u);
   TearDown();

@@ -15,6 +15,7 @@
 #include "troupe/transactions/protocol/lock_allowance.h"
 #include "troupe/transactions/protocol/run_checks.h"
 #include "troupe/transactions/protocol/transaction_message.h"
+#include "troupe/transactions/protocol/transaction_mutations.h"
 #include "troupe/transactions/transaction.capnp.h"
 
 namespace troupe {
@@ -110,7 +111,6 @@ TransactionLock::TransactionLock(ActorParts& actor) : actor_(actor) {
 }
 
 void TransactionLock::Begin(ActorLock lock) {
-  if (self_.mutations.grant_not_compared) lock.grant.turn = 1;
   since_ = self_.Now();
   until_ = since_ + lock.limit;
   const bool distrusted = lock.owner != 0 && self_.worker.registry().judges_callers();
@@ -151,7 +151,6 @@ size_t TransactionLock::CountWaiting(uint64_t owner) const {
 LockVerdict TransactionLock::VerdictOn(const Claim& claim) const {
   using enum LockVerdict;
   auto stamp = StampOf(claim);
-  if (self_.mutations.grant_not_compared) stamp.grant = {};
   LockVerdict verdict = Judge(lock_.get(), stamp);
   const absl::Time now = self_.Now();
   if (now >= LatestEndOf(claim) || (verdict == kRuns && (asking() || IsDue(now)))) return kGone;
@@ -271,7 +270,7 @@ CommitReply TransactionLock::Commit(const InboundCall& call) {
   if (!decides()) return {false, absl::StrCat(self_.Name(), " is not its first participant")};
   for (const auto& other : request.others) {
     std::string why = WhyNoParticipant(other.actor, self_.worker.map());
-    if (!why.empty() && !self_.mutations.participants_believed) return {false, std::move(why)};
+    if (!why.empty() && !Mutated(kParticipantsBelieved)) return {false, std::move(why)};
   }
   for (const auto& other : request.others) {
     kept_.TellPart(other.actor, kFinishMethod, Encode(LockName{request.id, other.grant}));
@@ -309,8 +308,7 @@ void TransactionLock::Release(const InboundCall& call, const LockName& name) {
 void TransactionLock::Hear(const ActorCall& letter, uint16_t method, const LockName& name) {
   const bool same = locked() && lock_->id == name.id;
   if (method == kAskMethod && !letter.returned) {
-    if (same && !decides() && self_.mutations.ring_undecided) return;
-    if (same && decides() && !self_.mutations.over_too_soon) RollBack("another lock was overdue");
+    if (same && decides() && !Mutated(kOverTooSoon)) RollBack("another lock was overdue");
     return kept_.TellPart(letter.caller, kOverMethod, Encode(name));
   }
   if (!same || letter.caller != lock_->first || name.grant != lock_->grant) return;
@@ -391,7 +389,7 @@ absl::Time TransactionLock::NextLook() const {
 // Other participants ask the first one for the outcome.
 void TransactionLock::Look(absl::Time now) {
   if (!locked() || kept_.open() || !IsDue(now)) return;
-  if (decides() || self_.mutations.lock_ends_by_itself) {
+  if (decides() || Mutated(kLockEndsByItself)) {
     RollBack("its lock was overdue");
     return self_.turns.RunReady();
   }

@@ -7,8 +7,8 @@
 #include "purse_fixture.h"
 #include "seeds.h"
 #include "troupe/actors/names/shard_of.h"
-#include "troupe/actors/state/replica_mutations.h"
 #include "troupe/storm/nemesis.h"
+#include "troupe/transactions/protocol/transaction_mutations.h"
 #include "troupe/transactions/transaction.h"
 
 namespace troupe {
@@ -29,11 +29,10 @@ class TransactionStormTest : public PurseFixture {
     }
   };
 
-  void Begin(const ReplicaMutations& mutations, uint64_t seed) {
+  void Begin(uint64_t seed) {
     cluster_.reset();
     auto options = Options();
     options.seed = seed;
-    options.node.replica.mutations = &mutations;
     Start({"a", "b", "c"}, options);
     Fund();
   }
@@ -94,9 +93,8 @@ class TransactionStormTest : public PurseFixture {
     going_.clear();
     return found;
   }
-  Found WrongThroughKills(const ReplicaMutations& mutations, uint64_t seed,
-                          TransactOptions transact = {}) {
-    Begin(mutations, seed);
+  Found WrongThroughKills(uint64_t seed, TransactOptions transact = {}) {
+    Begin(seed);
     Random random(seed);
     traffic_ = {};
     traffic_.options = transact;
@@ -104,13 +102,13 @@ class TransactionStormTest : public PurseFixture {
     for (int i = 0; i < 5; ++i) Trouble(random);
     return End();
   }
-  // Runs transactions with up to 400 seeds, with the protocol rules in `mutations` switched off.
+  // Runs transactions with up to 400 seeds, for a test that has switched off a rule.
   // Returns true if any run goes wrong. The runs limit each transaction to 10 or 100 ms, so that
   // locks expire.
-  bool IsFoundOut(const ReplicaMutations& mutations) {
+  bool IsFoundOut() {
     for (uint64_t seed = 1; seed <= 400; ++seed) {
       const auto limit = absl::Milliseconds(seed % 2 == 1 ? 10 : 100);
-      if (WrongThroughKills(mutations, seed, {.limit = limit}).wrong > 0) {
+      if (WrongThroughKills(seed, {.limit = limit}).wrong > 0) {
         return true;
       }
     }
@@ -122,19 +120,19 @@ class TransactionStormTest : public PurseFixture {
 };
 
 TEST_P(TransactionStormTest, NobodySeesAHalfThroughKillsAndMoves) {
-  const auto found = WrongThroughKills(kNoMutations, GetParam());
+  const auto found = WrongThroughKills(GetParam());
   EXPECT_EQ(found.wrong, 0u) << found.text << ", seed " << GetParam();
   EXPECT_GT(traffic_.moved, 20u) << traffic_.last_error;
   EXPECT_GT(traffic_.audited, 2u) << traffic_.last_error;
 }
 
 TEST_P(TransactionStormTest, NobodySeesAHalfThoughHoldsEndAllTheTime) {
-  const auto found = WrongThroughKills(kNoMutations, GetParam(), {.limit = absl::Milliseconds(10)});
+  const auto found = WrongThroughKills(GetParam(), {.limit = absl::Milliseconds(10)});
   EXPECT_EQ(found.wrong, 0u) << found.text << ", seed " << GetParam();
 }
 
 TEST_P(TransactionStormTest, NobodySeesAHalfThroughFaultsOfAllKinds) {
-  Begin(kNoMutations, GetParam());
+  Begin(GetParam());
   Random random(GetParam());
   traffic_.options.limit = absl::Milliseconds(GetParam() % 2 == 0 ? 2000 : 50);
   StartTraffic(random);
@@ -158,31 +156,27 @@ class TransactionWithoutTest : public TransactionStormTest {};
 
 TEST_P(TransactionWithoutTest, ALockOutsideOfTheBatchIsFoundOut) {
   REQUIRE_MUTATIONS();
-  ReplicaMutations mutations;
-  mutations.savepoint_outside_batch = true;
-  EXPECT_TRUE(IsFoundOut(mutations));
+  const Mutating mutating(kSavepointOutsideBatch);
+  EXPECT_TRUE(IsFoundOut());
 }
 
 TEST_P(TransactionWithoutTest, ALockThatEndsByItselfIsFoundOut) {
   REQUIRE_MUTATIONS();
-  ReplicaMutations mutations;
-  mutations.lock_ends_by_itself = true;
-  EXPECT_TRUE(IsFoundOut(mutations));
+  const Mutating mutating(kLockEndsByItself);
+  EXPECT_TRUE(IsFoundOut());
 }
 
 TEST_P(TransactionWithoutTest, AnAnswerBeforeTheDecisionIsFoundOut) {
   REQUIRE_MUTATIONS();
-  ReplicaMutations mutations;
-  mutations.over_too_soon = true;
-  EXPECT_TRUE(IsFoundOut(mutations));
+  const Mutating mutating(kOverTooSoon);
+  EXPECT_TRUE(IsFoundOut());
 }
 
 TEST_P(TransactionWithoutTest, AFinishThatIsConfirmedBeforeItIsSafeIsFoundOut) {
   REQUIRE_MUTATIONS();
   if (ShortOrFull(0, 1) == 0) GTEST_SKIP() << "needs hundreds of seeds: TEST_SIZE=full";
-  ReplicaMutations mutations;
-  mutations.confirmed_early = true;
-  EXPECT_TRUE(IsFoundOut(mutations));
+  const Mutating mutating(kConfirmedEarly);
+  EXPECT_TRUE(IsFoundOut());
 }
 
 // The lock on p0 ends at its time limit, which undoes the withdrawal. Then the transaction locks p0
@@ -190,9 +184,8 @@ TEST_P(TransactionWithoutTest, AFinishThatIsConfirmedBeforeItIsSafeIsFoundOut) {
 // that p0 has not paid.
 TEST_P(TransactionWithoutTest, AGrantThatIsNotComparedIsFoundOut) {
   for (const bool without : MutationOffAndOn()) {
-    ReplicaMutations mutations;
-    mutations.grant_not_compared = without;
-    Begin(mutations, GetParam());
+    const Mutating mutating(kGrantNotCompared, without);
+    Begin(GetParam());
     int runs = 0;
     Wait(Transact(*client_,
                   [&](Transaction& tx) -> Task<void> {
@@ -213,12 +206,9 @@ TEST_P(TransactionWithoutTest, AGrantThatIsNotComparedIsFoundOut) {
 // Otherwise `other` would roll back its part of a committed transaction.
 TEST_P(TransactionWithoutTest, AnAnswerThatIsNotSafeIsFoundOut) {
   for (const bool without : MutationOffAndOn()) {
-    ReplicaMutations mutations;
-    mutations.told_early = without;
+    const Mutating mutating(kToldEarly, without);
     cluster_.reset();
-    auto options = Options();
-    options.node.replica.mutations = &mutations;
-    Start({"a", "b", "c", "d", "e", "f"}, options);
+    Start({"a", "b", "c", "d", "e", "f"});
     const auto map = cluster_->NewestMap();
     auto shard = [&](const std::string& key) -> const ShardEntry& {
       return map->shards[ShardOf({capnp::typeId<Purse>(), key}, *map)];
@@ -265,13 +255,12 @@ TEST_P(TransactionWithoutTest, AnAnswerThatIsNotSafeIsFoundOut) {
 // transaction would commit twice.
 TEST_P(TransactionWithoutTest, AConflictThatIsInNoJournalIsFoundOut) {
   for (const bool without : MutationOffAndOn()) {
-    ReplicaMutations mutations;
-    mutations.journal_outside_batch = without;
+    const Mutating mutating(kJournalOutsideBatch, without);
     uint64_t wrong = 0;
     for (int64_t step = 0; step < 400 && wrong == 0; ++step) {
       // Both transactions are equally old, so their ids decide which one must give way in the
       // conflict. Each step uses another seed, and thus other ids.
-      Begin(mutations, 1000 * GetParam() + static_cast<uint64_t>(step));
+      Begin(1000 * GetParam() + static_cast<uint64_t>(step));
       auto other = Transact(*client_,
                             [&](Transaction& tx) -> Task<void> {
                               co_await tx.Get<Purse>("p0").Deposit(0);
@@ -298,9 +287,8 @@ TEST_P(TransactionWithoutTest, AConflictThatIsInNoJournalIsFoundOut) {
 
 TEST_P(TransactionWithoutTest, ATellThatLeavesBeforeTheCommitIsFoundOut) {
   for (const bool without : MutationOffAndOn()) {
-    ReplicaMutations mutations;
-    mutations.told_before_commit = without;
-    Begin(mutations, GetParam());
+    const Mutating mutating(kToldBeforeCommit, without);
+    Begin(GetParam());
     EXPECT_THAT(ErrorOf(Transact(*client_,
                                  [&](Transaction& tx) -> Task<void> {
                                    co_await tx.Get<Purse>("p0").Pass("p1", 10);

@@ -163,9 +163,6 @@ Payload WatchPart::Handle(InboundCall& call) {
     auto why = static_cast<Notice::Why>(notice.getWhy());
     if (why > Notice::Why::kRefused) why = Notice::Why::kErased;
     Id128 id = ReadId(notice.getId());
-    if (self_.mutations.any_watch_ends && caller != nullptr) {
-      if (const auto* watch = row_.Get().Find(caller->caller)) id = watch->id;
-    }
     const auto text = notice.getText();
     Change([&](WatchTable& table) { table.End(id, why, {text.begin(), text.size()}); });
     return EmptyResults();
@@ -251,10 +248,6 @@ void WatchPart::Wake(absl::Time, std::optional<std::string_view> cut) {
   }
   served_ = due->id;
   is_serving_ = true;
-  if (self_.mutations.notice_outside_batch) {
-    Change([this](WatchTable& table) { table.Remove(served_); });
-    actor_.Commit();
-  }
   const WatchTable alone(std::make_shared<WatchLists>(WatchLists{{*due}, {}}));
   actor_.StartTurn({served_, alone.Encode(), [notice = std::move(notice)](ActorBase& object) {
                       return WithWatches::Notify(object, notice);

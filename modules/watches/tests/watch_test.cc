@@ -91,11 +91,9 @@ class WatchTest : public ClusterFixture {
   // watch and begins a new one. The notice that x has ended then arrives late. It belongs to the
   // old watch, so the watcher must ignore it. Returns how many notices the watcher gets before x
   // ends again.
-  size_t HeardOfAnEarlierWatch(const ReplicaMutations& mutations) {
+  size_t HeardOfAnEarlierWatch() {
     Host();
-    auto options = Options();
-    options.node.replica.mutations = &mutations;
-    Start({"a", "b", "c"}, options);
+    Start({"a", "b", "c"});
     const auto teller = cluster_->PrimaryOf(IdOf("x"));
     std::string watcher;
     for (int i = 0; watcher.empty(); ++i) {
@@ -109,7 +107,7 @@ class WatchTest : public ClusterFixture {
     EXPECT_TRUE(cluster_->Await(At(watcher).Unwatch(At("x"))));
     cluster_->Await(StartWatch(watcher, {"x"}));
     cluster_->Heal();
-    EXPECT_TRUE(Registered(watcher, "x") || mutations.any_watch_ends);
+    EXPECT_TRUE(Registered(watcher, "x") || Mutated(kAnyWatchEnds));
     cluster_->Run(absl::Seconds(3));
     const size_t heard = Notices(watcher).size();
     cluster_->Await(At("x").Erase());
@@ -119,13 +117,11 @@ class WatchTest : public ClusterFixture {
 
   // Ends actors while nodes are killed. Returns how many notices are missing, came twice, or
   // report an end that did not happen.
-  uint64_t WrongThroughKills(const ReplicaMutations& mutations, int rounds = 6) {
+  uint64_t WrongThroughKills(int rounds = 6) {
     constexpr int kWatchers = 5, kTargets = 8;
     Host({.idle_timeout = absl::Milliseconds(200)});
-    auto options = Options();
-    options.node.replica.mutations = &mutations;
     office_.counts_elsewhere = true;
-    Start({"a", "b", "c"}, options);
+    Start({"a", "b", "c"});
     Random random(GetParam());
     auto name = [](const char* what, int i) { return what + std::to_string(i); };
     std::vector<std::string> targets;
@@ -172,34 +168,29 @@ class WatchTest : public ClusterFixture {
   GuardOffice office_;
 };
 
-TEST_P(WatchTest, GivesOneNoticeOfEachEndThroughKills) {
-  EXPECT_EQ(WrongThroughKills(kNoMutations), 0u);
-}
+TEST_P(WatchTest, GivesOneNoticeOfEachEndThroughKills) { EXPECT_EQ(WrongThroughKills(), 0u); }
 
 TEST_P(WatchTest, ThatGoesBeforeItsNoticeHasRunIsFoundOut) {
   REQUIRE_MUTATIONS();
-  ReplicaMutations mutations;
-  mutations.notice_outside_batch = true;
+  const Mutating mutating(kNoticeOutsideBatch);
   office_.fails_notices["w1"] = 1;
-  EXPECT_GT(WrongThroughKills(mutations), 0u);
+  EXPECT_GT(WrongThroughKills(), 0u);
 }
 
 TEST_P(WatchTest, ThatIsNotPartOfTheBatchIsFoundOut) {
   REQUIRE_MUTATIONS();
-  ReplicaMutations mutations;
-  mutations.rows_outside_batch = true;
-  EXPECT_GT(WrongThroughKills(mutations, 40), 0u);  // A kill must fall between two batches.
+  const Mutating mutating(kRowsOutsideBatch);
+  EXPECT_GT(WrongThroughKills(40), 0u);  // A kill must fall between two batches.
 }
 
 TEST_P(WatchTest, BeginsAgainThoughTheNoticeOfAnEarlierOneIsUnderWay) {
-  EXPECT_EQ(HeardOfAnEarlierWatch(kNoMutations), 0u);
+  EXPECT_EQ(HeardOfAnEarlierWatch(), 0u);
 }
 
 TEST_P(WatchTest, ThatIsEndedByTheNoticeOfAnEarlierOneIsFoundOut) {
   REQUIRE_MUTATIONS();
-  ReplicaMutations mutations;
-  mutations.any_watch_ends = true;
-  EXPECT_EQ(HeardOfAnEarlierWatch(mutations), 1u);
+  const Mutating mutating(kAnyWatchEnds);
+  EXPECT_EQ(HeardOfAnEarlierWatch(), 1u);
 }
 
 TEST_P(WatchTest, ToldTwiceIsOneAndAgainAfterItsNotice) {

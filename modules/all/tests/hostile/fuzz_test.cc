@@ -4,6 +4,7 @@
 #include "mutating.h"
 #include "seeds.h"
 #include "troupe/queries/queries.h"
+#include "troupe/transactions/protocol/transaction_mutations.h"
 
 namespace troupe {
 namespace {
@@ -11,10 +12,8 @@ namespace {
 class HostileFuzzTest : public HostileFixture {
  protected:
   // Returns a line for each demand that is not met.
-  std::string Fuzz(const char* token, uint64_t seed,
-                   const ReplicaMutations& mutations = kNoMutations) {
+  std::string Fuzz(const char* token, uint64_t seed) {
     sim::ClusterOptions options{.seed = seed};
-    options.node.replica.mutations = &mutations;
     Begin(token, options);
     found_.clear();
     deposits_ = kPurses;
@@ -40,9 +39,9 @@ class HostileFuzzTest : public HostileFixture {
     return found_;
   }
 
-  bool Finds(const ReplicaMutations& mutations, std::string_view what) {
+  bool Finds(std::string_view what) {
     for (uint64_t seed = 1; seed <= 100; ++seed) {
-      if (Fuzz(kFewRights, seed, mutations).find(what) != std::string::npos) return true;
+      if (Fuzz(kFewRights, seed).find(what) != std::string::npos) return true;
     }
     return false;
   }
@@ -120,16 +119,14 @@ class HostileWithoutTest : public HostileFuzzTest {};
 
 TEST_P(HostileWithoutTest, ARingIsFoundOut) {
   REQUIRE_MUTATIONS();
-  static ReplicaMutations mutations;  // Outlives the cluster.
-  mutations.ring_undecided = true;
-  EXPECT_TRUE(Finds(mutations, "is locked"));
+  const Mutating mutating(kRingUndecided);
+  EXPECT_TRUE(Finds("is locked"));
 }
 
 TEST_P(HostileWithoutTest, AnUnhostedParticipantIsFoundOut) {
   REQUIRE_MUTATIONS();
-  static ReplicaMutations mutations;  // Outlives the cluster.
-  mutations.participants_believed = true;
-  EXPECT_TRUE(Finds(mutations, "no actors of type"));
+  const Mutating mutating(kParticipantsBelieved);
+  EXPECT_TRUE(Finds("no actors of type"));
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, HostileWithoutTest, ::testing::Values(uint64_t{1}));
