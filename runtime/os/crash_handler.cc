@@ -18,6 +18,7 @@
 #include <cstring>
 
 #include "absl/debugging/symbolize.h"
+#include "troupe/runtime/invariant.h"
 #include "troupe/runtime/log.h"
 #include "troupe/runtime/socket_address.h"
 #include "troupe/runtime/task.h"
@@ -293,6 +294,7 @@ void ReportSuspects(std::string_view cause, void* handler_return) {
 }
 
 void Blame(const FatalSignal& fatal, const siginfo_t& info, void* handler_return) {
+  if (AnInvariantIsBroken()) return Report(UserCode(), "a bug in troupe", handler_return);
   if (const UserCode* verdict = prepared->verdict) {
     return Report(*verdict, prepared->verdict_cause, handler_return);
   }

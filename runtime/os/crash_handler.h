@@ -4,7 +4,8 @@
 // CrashNote to other nodes and writes it to a file. The note blames the actor's code that was
 // running. If none was, or the fault is in the allocator, it lists suspects instead. It logs the
 // cause with a stack trace, calls the handler that was installed before, and ends the process by
-// the same signal. A call of exit() or _exit() by an actor counts as a crash, too.
+// the same signal. A call of exit() or _exit() by an actor counts as a crash, too. A
+// broken invariant (runtime/invariant.h) is blamed on nobody, and has no suspects.
 //
 // There is one handler for the whole process. Call these functions on one thread.
 #pragma once

@@ -10,6 +10,7 @@
 #include <cstring>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/runtime/invariant.h"
 #include "troupe/testing/search/judge.h"
 
 namespace troupe::testing {
@@ -72,7 +73,9 @@ void Trial::NoteProgress() {
 
 void Trial::OnSignal(int number) {
   of_child_->signal = number;
-  if (const UserCode code = UserCode::Current()) {
+  if (AnInvariantIsBroken()) {
+    of_child_->culprit.Set("a bug in troupe");
+  } else if (const UserCode code = UserCode::Current()) {
     of_child_->culprit.Set(code.occasion().place);
     for (const char* part : {" of ", code.owner().type_name, "/", code.owner().key.c_str()})
       of_child_->culprit.Append(part);
