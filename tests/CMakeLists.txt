@@ -1,5 +1,5 @@
 # The tests of the core, and what the tests of modules share with them. No file here needs a module,
-# except for the benchmarks.
+# except in bench/ and whole/, which the top CMakeLists.txt adds.
 set(TROUPE_TEST_LABEL core)
 
 # tests/<layer>/x_test.cc becomes the test <layer>_x_test.

@@ -81,8 +81,8 @@ check() {
   expect_all "is declared, but no patch uses it" "$patched" "$added"
   expect_all "is used by a patch, but is not in patched.h" "$added" "$patched"
   if [[ -d modules ]]; then
-    expect_all "is not in modules/all/tests/mutations.h" "$(sort <<<"$guards"$'\n'"$patched")" \
-      "$(grep -oE '&k[A-Za-z]+' modules/all/tests/mutations.h | cut -c2- | sort -u)"
+    expect_all "is not in tests/whole/mutations.h" "$(sort <<<"$guards"$'\n'"$patched")" \
+      "$(grep -oE '&k[A-Za-z]+' tests/whole/mutations.h | cut -c2- | sort -u)"
   fi
   exit "$status"
 }

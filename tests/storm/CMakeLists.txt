@@ -5,7 +5,7 @@ if(NOT TROUPE_TESTS)
   return()
 endif()
 
-# The tests of the module `all` add their workloads to this program, so the core's do not build it.
+# tests/whole adds the workloads of the modules to this program, so the core's tests do not build it.
 troupe_program(troupe-sim SOURCES main.cc DEPENDS troupe::storm)
 set_target_properties(troupe-sim PROPERTIES EXCLUDE_FROM_ALL ON)
 troupe_fast_malloc(troupe-sim)

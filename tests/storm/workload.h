@@ -75,7 +75,7 @@ struct WorkloadPlan {
 };
 
 // Hosts the actors of the modules' workloads. Does nothing unless the program links the storm of
-// the modules (modules/all/tests/storm).
+// the modules (tests/whole/storm).
 std::vector<Workload::Maker> HostWorkloadsOfModules(const WorkloadPlan& plan, Registry& registry);
 
 }  // namespace troupe::sim

@@ -1,4 +1,5 @@
-# Tests of the core together with several modules.
+# Tests of the core together with several modules. Only a build with all modules has them.
+set(TROUPE_TEST_LABEL whole)
 
 # An object library, so that its definitions replace the weak ones of tests/storm.
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS storm/*.cc)
@@ -15,37 +16,37 @@ foreach(program troupe-sim troupe-chaos troupe-chaos-node)
   target_link_libraries(${program} PRIVATE storm_of_modules)
 endforeach()
 
-troupe_test_actors(all_test_actors SCHEMAS buggy.capnp dormouse.capnp hoard.capnp
+troupe_test_actors(whole_test_actors SCHEMAS buggy.capnp dormouse.capnp hoard.capnp
   DEPENDS troupe::all)
-troupe_cluster_tests(all all_test_actors fetch_test_actors ops_test_helpers storm_of_modules)
-set_tests_properties(all_trial_test PROPERTIES COST 200)
-set_tests_properties(all_mutation_test PROPERTIES LABELS long TIMEOUT 14400)
-troupe_test(all_bank_test SOURCES bank/bank_test.cc DEPENDS troupe::storm ops_test_helpers)
-troupe_schema(all_bank_test ${PROJECT_SOURCE_DIR}/samples/bank/bank.capnp)
-target_include_directories(all_bank_test
+troupe_cluster_tests(whole whole_test_actors fetch_test_actors ops_test_helpers storm_of_modules)
+set_tests_properties(whole_trial_test PROPERTIES COST 200)
+set_tests_properties(whole_mutation_test PROPERTIES LABELS long TIMEOUT 14400)
+troupe_test(whole_bank_test SOURCES bank/bank_test.cc DEPENDS troupe::storm ops_test_helpers)
+troupe_schema(whole_bank_test ${PROJECT_SOURCE_DIR}/samples/bank/bank.capnp)
+target_include_directories(whole_bank_test
   PRIVATE ${PROJECT_SOURCE_DIR}/samples/bank ${PROJECT_SOURCE_DIR}/tests/sim)
 file(GLOB sources CONFIGURE_DEPENDS hostile/*_test.cc)
-troupe_test(all_hostile_test SOURCES ${sources}
+troupe_test(whole_hostile_test SOURCES ${sources}
   DEPENDS troupe::sim troupe::compute troupe_test_actors transactions_test_actors
   PRECOMPILED troupe_precompiled_sim_test TIMEOUT 1200)
-troupe_schema(all_hostile_test hostile/porter.capnp)
-target_include_directories(all_hostile_test PRIVATE ${PROJECT_SOURCE_DIR}/modules/compute/tests)
+troupe_schema(whole_hostile_test hostile/porter.capnp)
+target_include_directories(whole_hostile_test PRIVATE ${PROJECT_SOURCE_DIR}/modules/compute/tests)
 # Two processes must run the same seeds alike. `.ci/long` compares two different builds.
-troupe_add_test(all_hashes_test TIMEOUT 300 COMMAND ${PROJECT_SOURCE_DIR}/dev sim --compare
+troupe_add_test(whole_hashes_test TIMEOUT 300 COMMAND ${PROJECT_SOURCE_DIR}/dev sim --compare
   $<TARGET_FILE:troupe-sim> $<TARGET_FILE:troupe-sim> --nodes 3 --minutes 0.03 --seeds 1..5)
-add_custom_target(all_hashes_test ALL DEPENDS troupe-sim)
+add_custom_target(whole_hashes_test ALL DEPENDS troupe-sim)
 
-troupe_test_node(troupe-test-buggy SOURCES buggy_node.cc DEPENDS all_test_actors)
+troupe_test_node(troupe-test-buggy SOURCES buggy_node.cc DEPENDS whole_test_actors)
 if(NOT TROUPE_SANITIZE)  # A sanitizer ends a crashing process in its own way.
-  troupe_script_test(all_bugs_test bugs_test.sh troupe troupe-test-buggy TIMEOUT 300)
+  troupe_script_test(whole_bugs_test bugs_test.sh troupe troupe-test-buggy TIMEOUT 300)
 endif()
 
 # Real nodes get more load than they can serve.
-troupe_process_tests(all_process PROGRAMS troupe-chaos-node)
-troupe_schema_sources(all_process_tests ${PROJECT_SOURCE_DIR}/tests/chaos . chaos.capnp)
-troupe_add_test(all_load_full_test COMMAND all_process_tests TIMEOUT 900 LABELS long)
-set_tests_properties(all_load_full_test PROPERTIES RUN_SERIAL ON)
-set_property(TEST all_load_full_test APPEND PROPERTY ENVIRONMENT LOAD_SIZE=full)
+troupe_process_tests(whole_process PROGRAMS troupe-chaos-node)
+troupe_schema_sources(whole_process_tests ${PROJECT_SOURCE_DIR}/tests/chaos . chaos.capnp)
+troupe_add_test(whole_load_full_test COMMAND whole_process_tests TIMEOUT 900 LABELS long)
+set_tests_properties(whole_load_full_test PROPERTIES RUN_SERIAL ON)
+set_property(TEST whole_load_full_test APPEND PROPERTY ENVIRONMENT LOAD_SIZE=full)
 
 troupe_fuzz(node "troupe::sim;troupe_test_actors;fetch_test_actors;transactions_test_actors")
 

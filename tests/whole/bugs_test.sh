@@ -5,7 +5,7 @@ set -euo pipefail
 
 troupe=$1 program=$2
 pids=()
-source "$(dirname "$0")/../../../tests/work_directory.sh"
+source "$(dirname "$0")/../work_directory.sh"
 trap 'tail -n 30 "$work"/*.log >&2' ERR
 ulimit -c 0
 ulimit -m 200000  # A node takes this for its limit of memory, though the kernel does not enforce it.
