@@ -1,9 +1,9 @@
 // The library troupe::all: gives every Registry, and so every program, all of troupe's modules.
 #include "troupe/actors/registry.h"
-#include "troupe/balance/balance.h"
 #include "troupe/dashboard/dashboard.h"
 #include "troupe/disk/disk.h"
 #include "troupe/http/http.h"
+#include "troupe/ops/balance.h"
 #include "troupe/ops/ops.h"
 #include "troupe/patterns/pools.h"
 #include "troupe/patterns/topic_actor.h"

@@ -1,4 +1,4 @@
-#include "troupe/balance/load/load_meter.h"
+#include "troupe/ops/load/load_meter.h"
 
 #include <utility>
 

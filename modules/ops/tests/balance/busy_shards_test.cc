@@ -7,7 +7,7 @@
 #include "cluster_fixture.h"
 #include "seeds.h"
 #include "troupe/actors/program/settings.h"
-#include "troupe/balance/balance.h"
+#include "troupe/ops/balance.h"
 #include "troupe/storm/shard_keys.h"
 
 namespace troupe {

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "troupe/balance/load/load_meter.h"
 #include "troupe/membership/map/cluster_state.h"
+#include "troupe/ops/load/load_meter.h"
 
 namespace troupe {
 

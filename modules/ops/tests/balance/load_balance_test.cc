@@ -1,6 +1,6 @@
 // Tests of LoadBalance, which moves busy shards to other nodes. The load must spread, the moves
 // must end, and no shard may move back and forth.
-#include "troupe/balance/load/load_balance.h"
+#include "troupe/ops/load/load_balance.h"
 
 #include <algorithm>
 #include <deque>

@@ -1,4 +1,4 @@
-#include "troupe/balance/load/shard_loads.h"
+#include "troupe/ops/load/shard_loads.h"
 
 #include <algorithm>
 #include <cmath>

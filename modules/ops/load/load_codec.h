@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <optional>
 
-#include "troupe/balance/load.capnp.h"
-#include "troupe/balance/load/load_balance.h"
+#include "troupe/ops/load.capnp.h"
+#include "troupe/ops/load/load_balance.h"
 
 namespace troupe {
 

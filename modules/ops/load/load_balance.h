@@ -20,13 +20,13 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "troupe/balance/load/shard_loads.h"
 #include "troupe/membership/map/cluster_state.h"
 #include "troupe/membership/map/placement.h"
+#include "troupe/ops/load/shard_loads.h"
 
 namespace troupe {
 
-// A message between two workers. modules/balance/load.capnp explains the fields.
+// A message between two workers. modules/ops/load.capnp explains the fields.
 struct LoadMessage {
   enum class Kind : uint8_t {
     kQuestion,

@@ -1,4 +1,4 @@
-#include "troupe/balance/load/load_balance.h"
+#include "troupe/ops/load/load_balance.h"
 
 #include <algorithm>
 #include <tuple>

@@ -2,7 +2,7 @@
 #include "capnp/serialize.h"
 #include "fuzz.h"
 #include "three_nodes.h"
-#include "troupe/balance/load/load_codec.h"
+#include "troupe/ops/load/load_codec.h"
 #include "troupe/rpc/words.h"
 
 namespace troupe {

@@ -6,8 +6,8 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/program/settings.h"
 #include "troupe/actors/worker/local_shards.h"
-#include "troupe/balance/balance.h"
-#include "troupe/balance/load/load_codec.h"
+#include "troupe/ops/balance.h"
+#include "troupe/ops/load/load_codec.h"
 #include "troupe/rpc/link_pool.h"
 
 namespace troupe {

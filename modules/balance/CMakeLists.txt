@@ -1,1 +1,0 @@
-troupe_module(balance ROOMS . load)

@@ -1,2 +1,0 @@
-troupe_cluster_tests(balance troupe::balance)
-troupe_fuzz(load troupe::balance)
