@@ -45,17 +45,3 @@ target_compile_definitions(troupe-bench-caf PRIVATE NDEBUG)
 target_link_libraries(troupe-bench-caf PRIVATE caf_core Threads::Threads)
 set_target_properties(troupe-bench-caf PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${bin} CXX_STANDARD 17)
 add_dependencies(troupe-bench-peers troupe-bench-caf troupe)
-
-# The programs of `./dev bench field`, which only this command builds. The last needs Open MPI.
-file(GLOB sources CONFIGURE_DEPENDS field/*.cc)
-list(FILTER sources EXCLUDE REGEX "/mpi_loops")
-troupe_program(troupe-bench-field SOURCES ${sources} report.cc figures.cc server_process.cc
-  DEPENDS troupe::compute troupe_lab)
-set_target_properties(troupe-bench-field PROPERTIES EXCLUDE_FROM_ALL ON)
-add_executable(troupe-bench-mpi EXCLUDE_FROM_ALL field/mpi_loops.cc)
-target_link_libraries(troupe-bench-mpi PRIVATE troupe::mpi troupe_flags)
-set_target_properties(troupe-bench-mpi PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${bin})
-add_custom_command(OUTPUT ${bin}/troupe-bench-openmpi DEPENDS field/mpi_loops.cc
-  COMMAND mpicxx.openmpi -std=c++20 -O2 -o ${bin}/troupe-bench-openmpi
-          ${CMAKE_CURRENT_SOURCE_DIR}/field/mpi_loops.cc VERBATIM)
-add_custom_target(troupe-bench-openmpi DEPENDS ${bin}/troupe-bench-openmpi)

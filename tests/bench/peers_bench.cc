@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "absl/strings/str_format.h"
-#include "field/rounds.h"
 #include "peers/clerk_cluster.h"
 #include "peers/redis_peer.h"
 #include "peers/savina_peer.h"
+#include "rounds.h"
 
 namespace {
 

@@ -17,6 +17,10 @@ foreach(test "files;troupe-files-node"
 endforeach()
 troupe_script_test(compute_files_with_permissions_test files_test.sh troupe troupe-files-node certs
   TIMEOUT 240)
+troupe_script_test(compute_backup_blobs_test backup_blobs_test.sh troupe troupe-files-node)
 if(NOT TROUPE_SANITIZE)  # The programs would need the sanitizer's runtime, too.
   troupe_script_test(compute_mpi_test mpi_test.sh ${PROJECT_BINARY_DIR} NEEDS troupe troupe_mpi)
 endif()
+
+add_subdirectory(run)
+add_subdirectory(bench EXCLUDE_FROM_ALL)

@@ -2,10 +2,10 @@
 #include <numeric>
 #include <stdexcept>
 
-#include "../stopwatch.h"
+#include "bench/rounds.h"
+#include "bench/stopwatch.h"
 #include "field_cluster.h"
 #include "field_figures.h"
-#include "rounds.h"
 #include "troupe/compute/bag.h"
 
 void AddEmptyTasks(troupe::Program& program) {

@@ -2,10 +2,10 @@
 #include <array>
 #include <filesystem>
 
-#include "../server_process.h"
 #include "absl/strings/str_format.h"
+#include "bench/rounds.h"
+#include "bench/server_process.h"
 #include "field_figures.h"
-#include "rounds.h"
 
 namespace {
 

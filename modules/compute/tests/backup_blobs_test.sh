@@ -5,7 +5,7 @@
 set -euo pipefail
 
 command=$1 program=$2
-source "$(dirname "${BASH_SOURCE[0]}")/../../tests/work_directory.sh"
+source "$(dirname "${BASH_SOURCE[0]}")/../../../tests/work_directory.sh"
 port=$((28100 + $$ % 700 * 5))
 pids=()
 trap 'echo "failed in line $LINENO" >&2; tail -n 20 "$work"/*.log >&2' ERR

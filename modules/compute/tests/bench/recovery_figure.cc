@@ -4,11 +4,11 @@
 #include <stdexcept>
 #include <thread>
 
-#include "../stopwatch.h"
 #include "absl/strings/str_format.h"
+#include "bench/rounds.h"
+#include "bench/stopwatch.h"
 #include "field_cluster.h"
 #include "field_figures.h"
-#include "rounds.h"
 
 namespace {
 

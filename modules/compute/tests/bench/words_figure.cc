@@ -10,13 +10,13 @@
 #include <random>
 #include <stdexcept>
 
-#include "../../../modules/compute/samples/wordfreq/word_count.h"
-#include "../stopwatch.h"
 #include "absl/strings/str_format.h"
+#include "bench/rounds.h"
+#include "bench/stopwatch.h"
 #include "field_cluster.h"
 #include "field_figures.h"
 #include "kj/io.h"
-#include "rounds.h"
+#include "troupe/compute/samples/wordfreq/word_count.h"
 
 namespace {
 

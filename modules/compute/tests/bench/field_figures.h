@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "../report.h"
+#include "bench/report.h"
 #include "troupe/compute/program.h"
 
 struct FieldSettings {

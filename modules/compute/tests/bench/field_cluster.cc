@@ -5,8 +5,8 @@
 #include <stdexcept>
 #include <vector>
 
-#include "../stopwatch.h"
 #include "absl/strings/str_join.h"
+#include "bench/stopwatch.h"
 #include "troupe/membership/map/placement.h"
 #include "troupe/runtime/kj_time.h"
 

@@ -8,7 +8,7 @@
 #include <optional>
 #include <string>
 
-#include "../server_process.h"
+#include "bench/server_process.h"
 #include "troupe/actors/client.h"
 #include "troupe/compute/team.h"
 #include "troupe/runtime/uv_machine.h"

@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "../figures.h"
-#include "../report.h"
+#include "figures.h"
+#include "report.h"
 
 using Rounds = std::vector<double>;
 

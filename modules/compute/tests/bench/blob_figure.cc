@@ -10,12 +10,12 @@
 #include <stdexcept>
 #include <thread>
 
-#include "../stopwatch.h"
 #include "absl/strings/str_format.h"
+#include "bench/rounds.h"
+#include "bench/stopwatch.h"
 #include "field_cluster.h"
 #include "field_figures.h"
 #include "kj/io.h"
-#include "rounds.h"
 
 namespace {
 
