@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "troupe/membership/evidence/stranded.h"
 #include "troupe/membership/map/apply_change.h"
 #include "troupe/membership/map/placement.h"
 #include "troupe/rpc/status.h"
@@ -70,7 +69,7 @@ bool Readmission::IsMissed() const {
   ReplicaSet stranded;
   for (const NodeEntry& node : map.nodes) {
     const auto member = gossip_.swim().Find(node.name);
-    if (member && Stranded::Says(*member)) stranded.push_back(node.boot);
+    if (member && SaysStranded(*member)) stranded.push_back(node.boot);
   }
   std::ranges::sort(stranded);
   const auto counts = [&stranded](ReplicaId replica) { return !Contains(stranded, replica); };

@@ -3,12 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "troupe/membership/joining/founding.h"
-
 namespace troupe {
 namespace {
 
-constexpr char kStranded[] = "stranded";
 constexpr absl::Duration kStrandedTick = absl::Milliseconds(100);
 // In a large cluster, a rumour may miss a node. A voter that misses the end of the trouble would
 // count this node as gone until their next exchange of views.
@@ -36,8 +33,6 @@ Stranded::Stranded(Self& self, ControlLinks& links, GossipShell& gossip, MapStor
       alarm_(self.host, [this] { Tick(); }),
       tasks_(self.log(), "asking for a majority failed") {}
 
-bool Stranded::Says(const Member& member) { return member.metadata == kStranded; }
-
 void Stranded::Tick() {
   const absl::Time now = self_.Now();
   const absl::Duration ran = std::min(now - ticked_, 2 * kStrandedTick);
@@ -50,7 +45,7 @@ void Stranded::Tick() {
   const bool member = self_.boot != 0 && maps_.map() != nullptr && !self_.leaving;
   if (repeats_ > 0) {
     --repeats_;
-    Gossip();
+    gossip_.SayStranded(said_);
   }
   Say(member && (unanswered_ >= self_.options.times.answer || (said_ && !answered)));
   if (said_ || (member && MayBeCutOff())) Ask();
@@ -69,7 +64,7 @@ bool Stranded::MayBeCutOff() const {
     if (!other || !other->IsHere()) return false;
     const NodeEntry* node = maps_.map()->FindNode(voter.node);
     const bool in_trouble = node != nullptr && node->state == NodeState::kUp &&
-                            (other->state == MemberState::kSuspect || Says(*other));
+                            (other->state == MemberState::kSuspect || SaysStranded(*other));
     return other->map_version > maps_.version() || (watches && in_trouble);
   });
 }
@@ -86,14 +81,7 @@ void Stranded::Say(bool stranded) {
   }
   evidence_.SetStranded(stranded);
   repeats_ = stranded ? 0 : kRescueRepeats;
-  Gossip();
-}
-
-void Stranded::Gossip() {
-  const std::string metadata = said_ ? kStranded : Founding::Metadata(self_.options.expect);
-  gossip_.Tell([&](Swim& swim, absl::Time now, SwimActions&) {
-    KJ_ASSERT(swim.SetMetadata(now, metadata).ok());
-  });
+  gossip_.SayStranded(said_);
 }
 
 // Sends the voters a request that changes nothing. Its answer tells this node that it can reach a

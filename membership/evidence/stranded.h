@@ -34,15 +34,12 @@ class Stranded final {
   KJ_DISALLOW_COPY(Stranded);
 
   void Start() { alarm_.Set(self_.Now()); }
-  // Returns true if the member says, through gossip, that no majority of the voters answers it.
-  static bool Says(const Member& member);
   bool now() const { return said_; }  // True while no majority of the voters answers this node.
 
  private:
   void Tick();
   bool MayBeCutOff() const;
   void Say(bool stranded);
-  void Gossip();
   void Ask();
 
   Self& self_;

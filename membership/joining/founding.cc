@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "troupe/membership/control.codec.h"
+#include "troupe/membership/links/gossip_shell.h"
 #include "troupe/membership/map/hosted_types.h"
 #include "troupe/membership/map/placement.h"
 #include "troupe/rpc/codec.h"
@@ -35,7 +35,6 @@ constexpr absl::Duration kFailuresTolerated = absl::Seconds(30);
 // A failure after such a pause begins a new series. This exceeds the founder's longest back-off.
 constexpr absl::Duration kFailuresForgotten = absl::Minutes(1);
 constexpr size_t kRefusedMax = 64;
-constexpr char kExpect[] = "expect=";
 
 absl::StatusOr<ValuePtr> ReadMap(capnp::Data::Reader data) {
   auto* begin = reinterpret_cast<const std::byte*>(data.begin());
@@ -69,16 +68,6 @@ Founding::Founding(Self& self, ControlLinks& links, MapStore& maps, RegisterShel
       owner_(owner),
       alarm_(self.host, [this] { Tick(); }),
       tasks_(self.log(), "founding task failed") {}
-
-std::string Founding::Metadata(uint32_t expect) { return absl::StrCat(kExpect, expect); }
-
-uint32_t Founding::ExpectOf(const Member& member) {
-  uint32_t expect = 0;
-  const std::string prefix = kExpect;
-  if (member.metadata.compare(0, prefix.size(), prefix) != 0) return 0;
-  const std::string number = member.metadata.substr(prefix.size());
-  return absl::SimpleAtoi(number, &expect) ? expect : 0;
-}
 
 // Resumes a cluster creation that a restart has interrupted. The data directory may hold a proposed
 // first cluster map that this node has accepted. If this node proposed the map itself, the cluster

@@ -57,11 +57,6 @@ class Founding {
   Founding(Self& self, ControlLinks& links, MapStore& maps, RegisterShell& shell, Owner& owner);
   KJ_DISALLOW_COPY(Founding);
 
-  // Metadata() returns the gossip metadata of a node that may create a cluster. This metadata
-  // contains the value of --expect. ExpectOf() reads that value from a member's metadata.
-  static std::string Metadata(uint32_t expect);
-  static uint32_t ExpectOf(const Member& member);
-
   void Start();
   void OnNewView() { alarm_.SetNoLaterThan(self_.Now()); }
   // Says why this node has no cluster map yet, and what to do.

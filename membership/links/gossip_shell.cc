@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "troupe/membership/control.capnp.h"
@@ -19,7 +20,22 @@ constexpr absl::Duration kNoDatagramsLong = absl::Seconds(5);
 constexpr absl::Duration kDropTold = absl::Seconds(10);
 constexpr absl::Duration kSayDropped = absl::Minutes(1);
 
+constexpr char kStranded[] = "stranded";
+constexpr char kExpect[] = "expect=";
+
+std::string MetadataOf(const MembershipOptions& options) {
+  return absl::StrCat(kExpect, options.expect);
+}
+
 }  // namespace
+
+bool SaysStranded(const Member& member) { return member.metadata == kStranded; }
+
+uint32_t ExpectOf(const Member& member) {
+  if (!member.metadata.starts_with(kExpect)) return 0;
+  uint32_t expect = 0;
+  return absl::SimpleAtoi(member.metadata.substr(sizeof kExpect - 1), &expect) ? expect : 0;
+}
 
 GossipShell::GossipShell(Self& self, ControlLinks& links, Owner& owner)
     : self_(self),
@@ -33,13 +49,13 @@ GossipShell::GossipShell(Self& self, ControlLinks& links, Owner& owner)
              }),
       tasks_(self.log(), "gossip task failed") {}
 
-absl::Status GossipShell::Start(const std::string& bind, std::string metadata) {
+absl::Status GossipShell::Start(const std::string& bind) {
   SwimSelf self;
   self.name = self_.name();
   self.nonce = self_.nonce;
   self.rpc_address = self_.address;
   self.gossip_address = self_.address;
-  self.metadata = std::move(metadata);
+  self.metadata = MetadataOf(self_.options);
   self.cluster = self_.cluster;
   if (auto status = Swim::Check(self_.options.swim, self); !status.ok()) return status;
   // The random id is the salt for the encryption. Each process has a different salt, because the id
@@ -55,6 +71,12 @@ absl::Status GossipShell::Start(const std::string& bind, std::string metadata) {
   alarm_.Set(swim_->NextDeadline());
   tasks_.add(Receive());
   return absl::OkStatus();
+}
+
+void GossipShell::SayStranded(bool stranded) {
+  Tell([&](Swim& swim, absl::Time now, SwimActions&) {
+    KJ_ASSERT(swim.SetMetadata(now, stranded ? kStranded : MetadataOf(self_.options)).ok());
+  });
 }
 
 kj::Promise<void> GossipShell::Receive() {

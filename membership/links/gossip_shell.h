@@ -31,6 +31,11 @@
 
 namespace troupe {
 
+// A node's gossip metadata is "stranded" while no majority of the voters answers it. Otherwise it
+// is "expect=N", with the value of its flag --expect, by which founders find each other.
+bool SaysStranded(const Member& member);
+uint32_t ExpectOf(const Member& member);  // 0 if the metadata has no such number.
+
 class GossipShell {
  public:
   class Owner {
@@ -53,7 +58,9 @@ class GossipShell {
   KJ_DISALLOW_COPY(GossipShell);
 
   // Errors: as Network::Bind(), and InvalidArgument if Swim::Check() fails.
-  absl::Status Start(const std::string& bind, std::string metadata);
+  absl::Status Start(const std::string& bind);
+  // Starts a rumour that says whether this node is stranded (evidence/stranded.h).
+  void SayStranded(bool stranded);
 
   using Event = std::function<void(Swim& swim, absl::Time now, SwimActions& actions)>;
   void Tell(const Event& event);

@@ -91,7 +91,7 @@ absl::Status Membership::Impl::Start(const std::string& bound, const OpenDisk& o
     self.generation = maps.map()->generation;
     self.map_version = maps.version();
   }
-  status = gossip.Start(bound, Founding::Metadata(self.options.expect));
+  status = gossip.Start(bound);
   if (!status.ok()) return status;
   joiner.Start();
   return absl::OkStatus();
@@ -406,7 +406,7 @@ void Membership::Impl::OnNotice(const SwimNotice& notice) {
   }
   if (auto member = gossip.swim().Find(name); member && name != self.name()) {
     // If nobody can dial this node, it may itself be the reason why the other one gets no answers.
-    evidence.OnStranded(name, member->id.nonce, Stranded::Says(*member) && links.IsDialed());
+    evidence.OnStranded(name, member->id.nonce, SaysStranded(*member) && links.IsDialed());
   }
   link_keeper.Update();
   coordination.UpdateOrder();
