@@ -15,8 +15,8 @@ $Cxx.namespace("troupe::wire::control");
 $Codec.include("troupe/membership/cluster.codec.h");
 $Codec.include("troupe/membership/register/recovery.h");
 $Codec.include("troupe/membership/service/operator_call.h");
-$Codec.include("troupe/membership/service/stored_clock.h");
-$Codec.include("troupe/membership/joining/stored_identity.h");
+$Codec.include("troupe/membership/service/clock_keeper.h");
+$Codec.include("troupe/membership/joining/join_requester.h");
 $Codec.textMax("kTextBytesMax");
 
 const kindMapNews :UInt16 = 24;   # The frame's header is a MapNews.

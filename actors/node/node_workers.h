@@ -16,6 +16,7 @@
 #include "kj/function.h"
 #include "troupe/actors/node.h"
 #include "troupe/actors/worker/worker.h"
+#include "troupe/membership/map/plan.h"
 #include "troupe/runtime/host.h"
 
 namespace troupe {

@@ -4,6 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "troupe/membership/map/plan.h"
+
 namespace troupe {
 namespace {
 

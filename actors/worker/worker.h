@@ -32,6 +32,7 @@
 #include "troupe/actors/worker/ticker.h"
 #include "troupe/actors/worker/top_entry.h"
 #include "troupe/actors/worker/worker_self.h"
+#include "troupe/membership/map/plan.h"
 #include "troupe/rpc/link_pool.h"
 #include "troupe/runtime/cluster_clock.h"
 #include "troupe/runtime/host.h"

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/membership/map/cluster_state.h"
+#include "troupe/membership/map/plan.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "troupe/membership/map/placement.h"
-#include "troupe/membership/map/reachable_learners.h"
+#include "troupe/membership/map/plan.h"
 
 namespace troupe {
 namespace {

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "troupe/membership/map/apply_change.h"
 #include "troupe/membership/map/placement.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/backoff.h"
@@ -84,7 +83,7 @@ bool Readmission::IsMissed() const {
 void Readmission::Tick() {
   if (DownEntry() == nullptr) return;
   alarm_.Set(self_.Now() + kReadmissionTick);
-  const bool blocked = apply::IsBlocked(*maps_.map(), self_.boot);
+  const bool blocked = maps_.map()->IsBlocked(self_.boot);
   if (!asking_ && ((self_.Now() >= held_until_ && !blocked) || IsMissed())) Probe();
 }
 

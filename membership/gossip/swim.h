@@ -14,7 +14,7 @@
 //
 // One failed ping is not enough to declare a member dead. A suspected member learns of the
 // suspicion from the next ping, and refutes it with a higher incarnation. A node whose own network
-// is bad is slower to suspect others (awareness.h, suspicion.h). What Swim finds out is only
+// is bad is slower to suspect others (prober.h, suspicion.h). What Swim finds out is only
 // evidence. The cluster map, on which the voters agree, says which nodes are members.
 //
 // Swim decides which rumours to believe, and what follows from them. The parts of Swim do the rest:

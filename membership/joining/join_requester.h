@@ -18,9 +18,24 @@
 #include "troupe/membership/register/map_store.h"
 #include "troupe/membership/voting/announcer.h"
 #include "troupe/membership/voting/register_shell.h"
+#include "troupe/runtime/ids.h"
 #include "troupe/runtime/tasks.h"
 
 namespace troupe {
+
+// Each process of this node adds its nonce (a random id) to a list in the data directory. The list
+// keeps only this many of the newest nonces. If the cluster map names a process that is no longer
+// in the list, this node treats its data directory as a copy.
+inline constexpr size_t kNoncesMax = 1024;
+
+// The record "identity". control.capnp explains the fields.
+struct StoredIdentity {
+  Id128 storage;
+  std::string node;
+  std::vector<Id128> nonces;
+  uint64_t birth = 0;
+  Id128 copy_of;
+};
 
 class JoinRequester {
  public:

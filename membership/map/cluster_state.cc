@@ -73,6 +73,11 @@ bool ClusterState::IsAlive(Boot boot) const {
   return node != nullptr && node->alive();
 }
 
+bool ClusterState::IsBlocked(Boot boot) const {
+  return std::ranges::any_of(bugs,
+                             [boot](const Bug& bug) { return bug.boot == boot && !bug.forgiven; });
+}
+
 ClusterState Found(Id128 cluster, ClusterConfig config, std::vector<Founder> founders) {
   ClusterState state;
   state.version = founders.size();

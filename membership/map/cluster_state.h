@@ -187,6 +187,8 @@ struct ClusterState {
   const NodeEntry* FindBoot(Boot boot) const;  // Null if no node has `boot` now.
   bool IsUp(Boot boot) const;                  // Returns true if an UP node has `boot` now.
   bool IsAlive(Boot boot) const;               // Likewise, but the node may be DRAINING.
+  // Returns true if an actor's code blocks a worker of this running process, as far as `bugs` says.
+  bool IsBlocked(Boot boot) const;
 
   friend bool operator==(const ClusterState&, const ClusterState&) = default;
 };
@@ -353,20 +355,6 @@ using Command =
                  Leave, Recover, DeclareLost, SetPendingVoters, AdoptPendingVoters, SetConfig,
                  Forgive, RemoveNode, AddOutline, EndGrace, ReportDisk>;
 
-// The result of a command that is not refused. If `changed` is true, `state` is the new map, one
-// version higher. Otherwise the old map already showed the command's effect, and `state` is the old
-// map.
-struct Applied {
-  ClusterState state;
-  bool changed = false;
-};
-// Applies a command to `state`. Errors: FailedPrecondition if the map is not as the command expects
-// (the error message says what was found and what was expected); NotFound; PermissionDenied for a
-// Join that would replace a live node or take its storage; InvalidArgument for a command that
-// can never succeed. An example is the Join of a node whose types do not fit those of other
-// nodes, or of a node with durable types but no storage (P1.7).
-absl::StatusOr<Applied> Apply(const ClusterState& state, const Command& command);
-
 // One of the nodes that create a new cluster together.
 struct Founder {
   std::string name;
@@ -386,29 +374,6 @@ struct Founder {
 // types must fit together, and a founder with durable types needs storage (hosted_types.h). If no
 // founder hosts an actor type, all shards are LOST.
 ClusterState Found(Id128 cluster, ClusterConfig config, std::vector<Founder> founders);
-
-// Returns the rendezvous (highest random weight) score of a node for a shard. All placement of
-// shards is based on this score.
-// Source: Thaler and Ravishankar, "Using name-based mappings to increase hit rates", 1998.
-uint64_t PlacementScore(ShardId shard, std::string_view node);
-
-// Plans at most `limit` repairs for the coordinator, the most urgent first. First comes the next
-// step towards the right number of voters (1, 3 or 5), if one is due. Then come an AddLearner for
-// each missing replica of a shard, if a node can take this replica, and a RemoveLearner for each
-// learner whose node is not UP, or lacks room and is not needed. A reserved replica is not missing.
-std::vector<Command> PlanRepairs(const ClusterState& state, size_t limit);
-// A planned move of a shard's primary from one node to another.
-struct WantedMove {
-  ShardId shard;
-  ReplicaId from;
-  ReplicaId to;
-};
-// Plans moves of primaries: first away from draining nodes and from builds that keep crashing;
-// then, if no shard lacks replicas, away from nodes with too many primaries. The new primary is an
-// in-sync replica on a node that has fewer primaries and hosts at least as many actor types
-// (P3.16). The present primary proposes the MovePrimary command itself. With a `leaver`, plans only
-// the moves of all that node's primaries.
-std::vector<WantedMove> PlanMoves(const ClusterState& state, size_t limit, ReplicaId leaver = 0);
 
 std::string Describe(const Command& command);
 const char* Name(NodeState state);

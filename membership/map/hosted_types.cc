@@ -8,7 +8,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "troupe/membership/map/apply_change.h"
 #include "troupe/membership/map/limits.h"
 #include "troupe/membership/map/outline.h"
 #include "troupe/membership/map/placement.h"
@@ -146,8 +145,7 @@ ReplicaId FindNewerReplica(const ClusterState& state, ShardId shard, uint64_t ty
   const ReplicaNodes replica_nodes(state);
   for (ReplicaId replica : state.shards[shard].isr) {
     const NodeEntry* node = state.FindBoot(replica);
-    if (node == nullptr || node->state != NodeState::kUp || apply::IsBlocked(state, replica))
-      continue;
+    if (node == nullptr || node->state != NodeState::kUp || state.IsBlocked(replica)) continue;
     if (replica_nodes.KeepsCrashing(replica)) continue;
     if (SchemaRankAt(*node, type) > SchemaRankAt(*best, type) && !HasOlderSchema(*node, *primary))
       best = node;

@@ -23,6 +23,11 @@ ReplicaSet Difference(const ReplicaSet& a, const ReplicaSet& b);
 // Returns true if `set` is sorted, without duplicates and without 0.
 bool IsReplicaSet(const ReplicaSet& set);
 
+// Returns the rendezvous (highest random weight) score of a node for a shard. All placement of
+// shards is based on this score.
+// Source: Thaler and Ravishankar, "Using name-based mappings to increase hit rates", 1998.
+uint64_t PlacementScore(ShardId shard, std::string_view node);
+
 // Finds the node of a shard replica in one ClusterState, by boot number. The ClusterState must
 // outlive this object and must not change meanwhile.
 class ReplicaNodes {

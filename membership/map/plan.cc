@@ -1,11 +1,9 @@
-// Planning: what the coordinator does next for voters and replicas, and which primaries should
-// move.
+#include "troupe/membership/map/plan.h"
+
 #include <algorithm>
 #include <iterator>
 #include <map>
 
-#include "troupe/membership/map/apply_change.h"
-#include "troupe/membership/map/cluster_state.h"
 #include "troupe/membership/map/placement.h"
 
 namespace troupe {
@@ -142,7 +140,7 @@ class Load {
     ReplicaId best = 0;
     auto rank = [&](ReplicaId replica) {
       const auto types = static_cast<ptrdiff_t>(replica_nodes_.TypesAt(replica, shard));
-      return std::tuple(apply::IsBlocked(state_, replica),
+      return std::tuple(state_.IsBlocked(replica),
                         types == 0 || replica_nodes_.KeepsCrashing(replica), -types,
                         replica_nodes_.IsOlderThanPrimary(replica, shard), Of(shard, replica));
     };
@@ -194,6 +192,32 @@ std::vector<Command> PlanRepairs(const ClusterState& state, size_t limit) {
   return plan;
 }
 
+std::vector<Command> PlanReachableLearners(
+    const ClusterState& state, ReplicaId self,
+    const std::function<bool(const NodeEntry& node)>& reaches) {
+  std::vector<Command> plan;
+  const ReplicaNodes replica_nodes(state);
+  const auto reached = [&](ReplicaId replica) {
+    return replica == self ||
+           (replica_nodes.IsUp(replica) && reaches(*replica_nodes.Node(replica)));
+  };
+  for (ShardId id = 0; id < state.shards.size(); ++id) {
+    const ShardEntry& shard = state.shards[id];
+    const size_t needed = state.min_isr(id);
+    if (shard.primary != self || shard.isr.size() >= needed) continue;
+    if (shard.learners.empty()) continue;  // The coordinator adds the first learners.
+    const ReplicaSet present = Union(shard.isr, shard.learners);
+    const auto have = static_cast<size_t>(std::count_if(present.begin(), present.end(), reached));
+    if (have >= needed) continue;
+    std::vector<ReplicaId> learners =
+        ChooseNodesForReplicas(state, replica_nodes, id, present, state.nodes.size());
+    std::erase_if(learners, [&](ReplicaId learner) { return !reached(learner); });
+    learners.resize(std::min(learners.size(), needed - have));
+    for (ReplicaId learner : learners) plan.push_back(AddLearner{id, shard.epoch, learner});
+  }
+  return plan;
+}
+
 std::vector<WantedMove> PlanMoves(const ClusterState& state, size_t limit, ReplicaId leaver) {
   std::vector<WantedMove> moves;
   ReplicaNodes replica_nodes(state);
@@ -216,7 +240,7 @@ std::vector<WantedMove> PlanMoves(const ClusterState& state, size_t limit, Repli
   for (ShardId id = 0; id < state.shards.size() && moves.size() < limit; ++id) {
     if (moved[id] || !replica_nodes.KeepsCrashing(state.shards[id].primary)) continue;
     const ReplicaId to = load.Least(id, 1);
-    if (to != 0 && !replica_nodes.KeepsCrashing(to) && !apply::IsBlocked(state, to)) move(id, to);
+    if (to != 0 && !replica_nodes.KeepsCrashing(to) && !state.IsBlocked(to)) move(id, to);
   }
   if (!FullyReplicated(state, replica_nodes)) return moves;
   // First move a primary between the nodes whose numbers of primaries differ most, so that few
@@ -233,7 +257,7 @@ std::vector<WantedMove> PlanMoves(const ClusterState& state, size_t limit, Repli
       if (!shard.learners.empty()) continue;
       ReplicaId to = load.Least(id, replica_nodes.TypesAt(shard.primary, id));
       if (to == 0 || load.Of(id, shard.primary) < load.Of(id, to) + best_gain + 1) continue;
-      if (apply::IsBlocked(state, to) || replica_nodes.IsOlderThanPrimary(to, id)) continue;
+      if (state.IsBlocked(to) || replica_nodes.IsOlderThanPrimary(to, id)) continue;
       if (replica_nodes.KeepsCrashing(to) && !replica_nodes.KeepsCrashing(shard.primary)) continue;
       best = id;
       best_to = to;

@@ -4,14 +4,13 @@
 #include <set>
 #include <span>
 
-#include "troupe/membership/map/apply_change.h"
+#include "absl/strings/str_cat.h"
+#include "troupe/membership/map/apply.h"
 #include "troupe/membership/map/placement.h"
 #include "troupe/membership/map/shard_rules.h"
 
 namespace troupe {
 namespace {
-
-using apply::Refused;
 
 // Returns true if `node` would let the shards of a set have their replicas in more zones. A node
 // without a zone counts as a zone of its own, as in ChooseNodesForReplicas().
@@ -80,7 +79,8 @@ void NoteReplacement(ClusterState& state, const Join& newcomer) {
 }
 
 absl::Status CheckUnneeded(const ClusterState& state, const NodeEntry& node) {
-  if (HasElectableReplica(state, node.boot)) return Refused("a shard could elect its replica");
+  if (HasElectableReplica(state, node.boot))
+    return absl::FailedPreconditionError("a shard could elect its replica");
   const ReplicaNodes replica_nodes(state);
   const std::vector<size_t> possible = ReplicasWanted(state, replica_nodes);
   for (size_t role = 0; role < state.roles.size(); ++role) {
@@ -92,17 +92,19 @@ absl::Status CheckUnneeded(const ClusterState& state, const NodeEntry& node) {
          std::span(state.shards).subspan(first, state.roles[role].shards)) {
       const size_t up =
           std::ranges::count_if(shard.isr, [&](ReplicaId c) { return replica_nodes.IsUp(c); });
-      if (shard.primary == 0 || up < wanted) return Refused("a shard lacks replicas");
+      if (shard.primary == 0 || up < wanted)
+        return absl::FailedPreconditionError("a shard lacks replicas");
     }
     if (!node.replaced && AddsZone(state, replica_nodes, node, first)) {
-      return Refused("the replicas of a shard lack its zone");
+      return absl::FailedPreconditionError("the replicas of a shard lack its zone");
     }
   }
   const auto hosted = [&state](uint64_t type) { return IsHosted(state, type); };
   if (!node.replaced && !std::ranges::all_of(node.types, hosted)) {
-    return Refused("no other node hosts one of its types");
+    return absl::FailedPreconditionError("no other node hosts one of its types");
   }
-  return LowersMinIsr(state, node) ? Refused("min_isr would fall") : absl::OkStatus();
+  return LowersMinIsr(state, node) ? absl::FailedPreconditionError("min_isr would fall")
+                                   : absl::OkStatus();
 }
 
 absl::StatusOr<Command> NextStepOf(const RemoveNode& removal, const ClusterState& state) {
@@ -117,7 +119,8 @@ absl::StatusOr<Command> NextStepOf(const RemoveNode& removal, const ClusterState
   std::vector<VoterId> wanted = WantedVoters(removed->state);
   const bool too_few = wanted.size() < 3 && removal.grounds == RemoveNode::Grounds::kUnneeded;
   if (too_few || wanted == state.voters) {
-    return Refused("node ", removal.node, " is a voter, and too few others can vote in its place");
+    return absl::FailedPreconditionError(absl::StrCat(
+        "node ", removal.node, " is a voter, and too few others can vote in its place"));
   }
   return Command(SetPendingVoters{state.voters, std::move(wanted)});
 }

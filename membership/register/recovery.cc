@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/membership/map/apply.h"
 #include "troupe/membership/map/placement.h"
 #include "troupe/membership/map/shard_rules.h"
 

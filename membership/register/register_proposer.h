@@ -20,7 +20,6 @@
 #include "troupe/membership/register/attempt_timer.h"
 #include "troupe/membership/register/quorum.h"
 #include "troupe/membership/register/register_types.h"
-#include "troupe/membership/register/value_write.h"
 #include "troupe/runtime/random.h"
 
 namespace troupe {

@@ -5,6 +5,7 @@
 // next process notices a jump across the restart. Threads: use it only on the control loop.
 #pragma once
 
+#include <cstdint>
 #include <set>
 #include <string>
 
@@ -17,6 +18,12 @@
 #include "troupe/runtime/tasks.h"
 
 namespace troupe {
+
+// The record "clock". control.capnp explains the fields.
+struct StoredClock {
+  int64_t trusted = 0;
+  bool held = false;
+};
 
 class ClockKeeper {
  public:

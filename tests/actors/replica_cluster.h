@@ -19,6 +19,7 @@
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/replication/replica_message.h"
 #include "troupe/actors/replication/shard_replica.h"
+#include "troupe/membership/map/apply.h"
 
 namespace troupe {
 

@@ -6,6 +6,7 @@
 
 #include "shard_walk.h"
 #include "shard_walk_calls.h"
+#include "troupe/membership/map/apply.h"
 
 namespace troupe {
 

@@ -4,6 +4,7 @@
 // value must not crash.
 #include "fuzz.h"
 #include "register_bytes.h"
+#include "troupe/membership/map/apply.h"
 #include "troupe/membership/map/cluster_codec.h"
 #include "troupe/membership/register/register_acceptor.h"
 #include "troupe/membership/register/register_codec.h"

@@ -7,7 +7,9 @@
 
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
+#include "troupe/membership/map/apply.h"
 #include "troupe/membership/map/cluster_state.h"
+#include "troupe/membership/map/plan.h"
 
 namespace troupe {
 

@@ -7,7 +7,6 @@
 #include "gmock/gmock.h"
 #include "hosting_fixture.h"
 #include "troupe/membership/map/placement.h"
-#include "troupe/membership/map/reachable_learners.h"
 #include "troupe/membership/map/shard_rules.h"
 
 namespace troupe {

@@ -22,6 +22,7 @@
 #include "troupe/actors/state/actor_books.h"
 #include "troupe/membership/control.capnp.h"
 #include "troupe/membership/gossip/gossip_codec.h"
+#include "troupe/membership/map/apply.h"
 #include "troupe/membership/map/cluster_codec.h"
 #include "troupe/membership/register/register_codec.h"
 #include "troupe/ops/load/load_codec.h"

@@ -5,6 +5,7 @@
 
 #include "node/jobs.capnp.h"
 #include "troupe/compute/node/jobs.h"
+#include "troupe/membership/map/placement.h"
 
 namespace troupe {
 

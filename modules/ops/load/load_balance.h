@@ -22,6 +22,7 @@
 #include "absl/time/time.h"
 #include "troupe/membership/map/cluster_state.h"
 #include "troupe/membership/map/placement.h"
+#include "troupe/membership/map/plan.h"
 #include "troupe/ops/load/shard_loads.h"
 
 namespace troupe {

@@ -7,6 +7,7 @@
 
 #include "troupe/membership/map/balance.h"
 #include "troupe/membership/map/placement.h"
+#include "troupe/membership/map/plan.h"
 #include "troupe/ops/status/status_report.h"
 
 namespace troupe {
