@@ -9,6 +9,7 @@
 using Cxx = import "/capnp/c++.capnp";
 using Wire = import "/troupe/rpc/wire.capnp";
 using Cluster = import "/troupe/membership/cluster.capnp";
+using import "/troupe/membership/evidence.capnp".Evidence;
 using Register = import "/troupe/membership/register.capnp";
 using Codec = import "/troupe/rpc/codec.capnp";
 $Cxx.namespace("troupe::wire::control");
@@ -20,7 +21,7 @@ $Codec.include("troupe/membership/joining/join_requester.h");
 $Codec.textMax("kTextBytesMax");
 
 const kindMapNews :UInt16 = 24;   # The frame's header is a MapNews.
-const kindEvidence :UInt16 = 27;  # The frame's header is an Evidence.
+const kindEvidence :UInt16 = 27;  # The frame's header is an EvidenceReport.
 
 interface Peer {
   # Each `padding` fills its message up to more than one packet (rpc/full_packet.h).
@@ -118,25 +119,14 @@ struct MapNews {
   bytes @2 :Data;
 }
 
-struct Evidence {
+struct EvidenceReport {
   # Reports that another node, the subject, seems to have died. The sender sends the report to every
   # voter, because the subject may be the coordinator. Each voter weighs the reports of all nodes
   # (docs/protocol.md P5). The report itself does not name the sender: the hello on this link does.
   # Voters drop a report if `boot` is not the current boot number of the subject.
   subject @0 :Text;
   boot @1 :UInt64;
-  kind @2 :Kind;
-
-  enum Kind {
-    lost @0;      # A link between the sender and the reported node has ended.
-    refused @1;   # The reported node's port refused a new connection, and the sender has heard
-                  # nothing from that node since.
-    exited @2;    # Proof of death: the sender is on the same machine and saw the process of the
-                  # reported node exit.
-    vanished @3;  # The reported node's kernel has acknowledged nothing for two heartbeats.
-    unlinked @4;  # Datagrams of the reported node arrive, but dials to it have failed for a second.
-    cutOff @5;    # The same without datagrams, while gossip through other nodes finds it alive.
-  }
+  kind @2 :Evidence;
 }
 
 struct Founding {

@@ -16,6 +16,7 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "kj/async.h"
+#include "troupe/membership/evidence.capnp.h"
 #include "troupe/membership/failure_times.h"
 #include "troupe/membership/gossip/gossip_seal.h"
 #include "troupe/membership/gossip/swim_options.h"
@@ -193,18 +194,9 @@ class Membership {
   // round.
   kj::Promise<SharedMap> Confirm();
 
-  // Report what the worker threads see on their connections to another node. Membership uses these
-  // reports to find out whether that node is dead (P5).
-  // kUnheard: the node does not answer. kVanished: not even its kernel acknowledges what is sent.
-  enum class Evidence : uint8_t {
-    kClosed,
-    kReset,
-    kSilent,
-    kRefused,
-    kUnreachable,
-    kUnheard,
-    kVanished
-  };
+  // Report what the workers see on their own links to the process `boot` of `node`, so that
+  // Membership can find out whether it is dead (P5). A worker can see the evidence LOST, REFUSED,
+  // VANISHED, SILENT and UNREACHABLE. OnTraffic() says that a message has arrived.
   void OnEvidence(const std::string& node, Boot boot, Evidence evidence);
   void OnTraffic(const std::string& node, Boot boot);
 

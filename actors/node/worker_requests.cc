@@ -61,7 +61,7 @@ void WorkerRequests::Confirm(size_t worker, kj::Function<void(SharedMap)> done) 
   });
 }
 
-void WorkerRequests::OnEvidence(std::string name, Boot boot, Membership::Evidence evidence) {
+void WorkerRequests::OnEvidence(std::string name, Boot boot, Evidence evidence) {
   ToControl([name = std::move(name), boot, evidence](WorkerRequests& self) {
     self.membership_.OnEvidence(name, boot, evidence);
   });

@@ -32,7 +32,7 @@ class WorkerRequests final : public WorkerControl {
 
   void Propose(Command command) override;
   void Confirm(size_t worker, kj::Function<void(SharedMap)> done) override;
-  void OnEvidence(std::string node, Boot boot, Membership::Evidence evidence) override;
+  void OnEvidence(std::string node, Boot boot, Evidence evidence) override;
   void OnTraffic(std::string node, Boot boot) override;
   void OnDiskFailure(std::string why) override;
   void Forward(size_t from, size_t to, kj::Own<InboundCall> call) override;

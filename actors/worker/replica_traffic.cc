@@ -167,8 +167,8 @@ void ReplicaTraffic::LookForSilence(absl::Time now, const std::string& node, Rep
   const auto silence =
       local_shards_.health().OnHeartbeat(now, ran, replica, full ? 0 : delivery.acknowledged);
   if (!silence) return;
-  using enum Membership::Evidence;
-  self_.control.OnEvidence(node, replica, silence->vanished ? kVanished : kUnheard);
+  self_.control.OnEvidence(node, replica,
+                           silence->vanished ? Evidence::VANISHED : Evidence::UNREACHABLE);
   for (const auto& local_shard : local_shards_.all()) {
     if (local_shard && !Mutated(kRestUndisturbed))
       local_shard->OnPeerSilent(now, replica, silence->length);

@@ -22,10 +22,10 @@ constexpr absl::Duration kStall = absl::Milliseconds(50);
 // sets its own deadline for a call up to 100 ms earlier than the caller's.
 constexpr uint64_t kTicksPerDeadlineCheck = 3;
 
-Membership::Evidence EvidenceOf(const LinkLoss& loss) {
-  using enum Membership::Evidence;
-  if (!loss.was_up) return loss.dial == DialOutcome::kRefused ? kRefused : kUnreachable;
-  return loss.end == LinkEnd::kSilent ? kSilent : loss.end == LinkEnd::kReset ? kReset : kClosed;
+Evidence EvidenceOf(const LinkLoss& loss) {
+  if (!loss.was_up)
+    return loss.dial == DialOutcome::kRefused ? Evidence::REFUSED : Evidence::UNREACHABLE;
+  return loss.end == LinkEnd::kSilent ? Evidence::SILENT : Evidence::LOST;
 }
 
 }  // namespace

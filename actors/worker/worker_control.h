@@ -21,7 +21,7 @@ class WorkerControl {
   // Asks a majority of the voters to confirm the newest cluster map (P4.2). Passes the confirmed
   // map to `done`, or null if no confirmation could be obtained.
   virtual void Confirm(size_t worker, kj::Function<void(SharedMap)> done) = 0;
-  virtual void OnEvidence(std::string node, Boot boot, Membership::Evidence evidence) = 0;
+  virtual void OnEvidence(std::string node, Boot boot, Evidence evidence) = 0;
   virtual void OnTraffic(std::string node, Boot boot) = 0;
   // See NodeSelf::OnDiskFailure().
   virtual void OnDiskFailure(std::string why) = 0;

@@ -46,9 +46,9 @@ void EvidenceBoard::Add(absl::Time now, const ClusterState& map, const EvidenceR
   // A reporter that is marked down may itself be cut off. So only its proof of death counts, the
   // subject's own words, and its report about the last two nodes: nobody else can say which is at
   // fault.
-  const bool sure = report.kind == Sighting::kExited || report.kind == Sighting::kStranded;
-  const bool breaks_tie = report.kind == Sighting::kUnlinked &&
-                          std::ranges::count_if(map.nodes, &NodeEntry::alive) == 2;
+  const bool sure = report.kind == Evidence::EXITED || report.kind == Evidence::STRANDED;
+  const bool breaks_tie =
+      report.kind == Evidence::UNLINKED && std::ranges::count_if(map.nodes, &NodeEntry::alive) == 2;
   if (!reporter->alive() && !sure && !breaks_tie) return;
   Subject& subject = subjects_[report.subject];
   if (subject.boot != report.boot) {
@@ -58,35 +58,38 @@ void EvidenceBoard::Add(absl::Time now, const ClusterState& map, const EvidenceR
   if (now - subject.last > options_.window) subject.first = now;
   subject.last = now;
   switch (report.kind) {
-    case Sighting::kLost:
+    case Evidence::LOST:
       subject.lost[report.reporter] = now;
       break;
-    case Sighting::kRefused:
+    case Evidence::REFUSED:
       subject.refused[report.reporter] = now;
       break;
-    case Sighting::kVanished:
+    case Evidence::VANISHED:
       subject.vanished[report.reporter] = now;
       break;
-    case Sighting::kUnlinked:
+    case Evidence::UNLINKED:
       subject.unlinked[report.reporter] = now;
       [[fallthrough]];
-    case Sighting::kCutOff:
+    case Evidence::CUT_OFF:
       subject.cut_off[report.reporter] = now;
       break;
-    case Sighting::kExited:
+    case Evidence::EXITED:
       subject.exited = true;
       break;
-    case Sighting::kDead:
+    case Evidence::DEAD:
       subject.dead = true;
       break;
-    case Sighting::kSuspected:
+    case Evidence::SUSPECTED:
       subject.suspected = true;
       if (subject.vanished.empty()) return;  // A suspicion is not enough to mark a node down.
       break;
-    case Sighting::kStranded:
+    case Evidence::STRANDED:
       subject.stranded = std::min(subject.stranded, now);
       wake_ = std::min(wake_, subject.stranded + options_.stranded);
       return;
+    case Evidence::SILENT:
+    case Evidence::UNREACHABLE:
+      return;  // Weak evidence counts for nothing here.
   }
   // Decide once the time `gather` has passed since the first report, or at once if it has already.
   wake_ = std::min(wake_, std::max(now, subject.first + options_.gather));

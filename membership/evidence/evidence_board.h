@@ -18,29 +18,16 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "troupe/membership/evidence.capnp.h"
 #include "troupe/membership/map/cluster_state.h"
 
 namespace troupe {
-
-enum class Sighting : uint8_t {
-  kLost,      // The reporter's link to the node has ended.
-  kRefused,   // The node's port refused a new connection of the reporter.
-  kVanished,  // The node's kernel acknowledges nothing that the reporter sends.
-  kUnlinked,  // The node's datagrams reach the reporter, but the reporter cannot open a link to it.
-  kCutOff,    // Nothing passes between the node and the reporter, but other nodes hear the node.
-  kExited,    // Proof of death: the node's process was seen to exit.
-  kDead,      // Gossip declared the node dead.
-  // Gossip suspects the node. That alone is no evidence, but the MarkDown of other nodes may wait
-  // until the suspicion is refuted or confirmed.
-  kSuspected,
-  kStranded,  // The node says itself that no majority of the voters answers it.
-};
 
 struct EvidenceReport {
   std::string reporter;
   std::string subject;
   Boot boot = 0;  // Boot number of `subject`, the node that the report is about.
-  Sighting kind = Sighting::kLost;
+  Evidence kind = Evidence::LOST;
 };
 
 struct EvidenceOptions {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "capnp/dynamic.h"
 #include "troupe/membership/control.capnp.h"
 
 namespace troupe {
@@ -27,68 +28,8 @@ constexpr int kHealthMax = 2;
 constexpr size_t kLookAroundMax = 32;
 constexpr absl::Duration kAbsenceLook = absl::Milliseconds(200);
 
-control::Evidence::Kind Encode(Sighting kind) {
-  switch (kind) {
-    case Sighting::kLost:
-      return control::Evidence::Kind::LOST;
-    case Sighting::kRefused:
-      return control::Evidence::Kind::REFUSED;
-    case Sighting::kUnlinked:
-      return control::Evidence::Kind::UNLINKED;
-    case Sighting::kCutOff:
-      return control::Evidence::Kind::CUT_OFF;
-    case Sighting::kVanished:
-      return control::Evidence::Kind::VANISHED;
-    case Sighting::kExited:
-    case Sighting::kDead:
-    case Sighting::kSuspected:
-    case Sighting::kStranded:
-      break;  // kDead, kSuspected and kStranded are not sent: gossip spreads them.
-  }
-  return control::Evidence::Kind::EXITED;
-}
-
-std::optional<Sighting> DecodeKind(control::Evidence::Kind kind) {
-  switch (kind) {
-    case control::Evidence::Kind::LOST:
-      return Sighting::kLost;
-    case control::Evidence::Kind::REFUSED:
-      return Sighting::kRefused;
-    case control::Evidence::Kind::UNLINKED:
-      return Sighting::kUnlinked;
-    case control::Evidence::Kind::CUT_OFF:
-      return Sighting::kCutOff;
-    case control::Evidence::Kind::VANISHED:
-      return Sighting::kVanished;
-    case control::Evidence::Kind::EXITED:
-      return Sighting::kExited;
-  }
-  return std::nullopt;
-}
-
-const char* Name(Sighting kind) {
-  switch (kind) {
-    case Sighting::kLost:
-      return "link lost";
-    case Sighting::kRefused:
-      return "refused";
-    case Sighting::kVanished:
-      return "vanished";
-    case Sighting::kUnlinked:
-      return "no link";
-    case Sighting::kCutOff:
-      return "cut off";
-    case Sighting::kExited:
-      return "process exited";
-    case Sighting::kDead:
-      return "silent";
-    case Sighting::kSuspected:
-      return "suspected";
-    case Sighting::kStranded:
-      return "stranded";
-  }
-  return "?";
-}
+// Returns true for the kinds of evidence that reporters send to the voters (evidence.capnp).
+bool IsSentToVoters(Evidence kind) { return kind <= Evidence::CUT_OFF; }
 
 EvidenceOptions OptionsOf(const Self& self) {
   EvidenceOptions options;
@@ -149,7 +90,7 @@ void EvidenceShell::OnPeer(const Introduction& peer) {
     watched_.erase({node, nonce});
     const NodeEntry* entry = maps_.FindProcess(node, nonce);
     if (entry == nullptr) return;
-    if (Current(node, entry->boot) != 0) Report(node, entry->boot, Sighting::kExited);
+    if (Current(node, entry->boot) != 0) Report(node, entry->boot, Evidence::EXITED);
   }));
 }
 
@@ -162,7 +103,7 @@ void EvidenceShell::OnLost(const std::string& node, Boot boot, LinkEnd end) {
   // links end, and this node reports the end of the last one.
   if (links_.HasLinkOf(node, entry.nonce)) return;
   if (gossip_.swim().health() > kHealthMax) return;
-  Report(node, boot, Sighting::kLost);
+  Report(node, boot, Evidence::LOST);
   DialAgain(entry);
 }
 
@@ -180,7 +121,7 @@ void EvidenceShell::OnUnreachable(const std::string& node, Boot boot) {
 void EvidenceShell::OnVanished(const std::string& node, Boot boot) {
   OnUnreachable(node, boot);
   if (Current(node, boot) == 0) return;
-  Report(node, boot, Sighting::kVanished);
+  Report(node, boot, Evidence::VANISHED);
   if (checking_links_.insert(node).second) CheckLinks(node, boot, kFailedDialsOfUnlinked);
 }
 
@@ -202,7 +143,7 @@ void EvidenceShell::CheckLinks(const std::string& node, Boot boot, int dials) {
 void EvidenceShell::OnUnlinked(const std::string& node, Boot boot) {
   if (Current(node, boot) == 0) return;
   const bool heard = LastSign(node) > self_.Now() - self_.options.times.answer;
-  Report(node, boot, heard ? Sighting::kUnlinked : Sighting::kCutOff);
+  Report(node, boot, heard ? Evidence::UNLINKED : Evidence::CUT_OFF);
 }
 
 // Dials the node with a new socket, to see whether the node's port refuses connections. An error of
@@ -225,7 +166,7 @@ void EvidenceShell::DialAgain(const NodeEntry& node) {
 
 void EvidenceShell::OnRefused(const std::string& node, Boot boot) {
   if (Current(node, boot) == 0 || gossip_.swim().health() > kHealthMax) return;
-  Report(node, boot, Sighting::kRefused);
+  Report(node, boot, Evidence::REFUSED);
 }
 
 bool EvidenceShell::IsAbsent(const std::string& node, const Id128& nonce) const {
@@ -243,14 +184,14 @@ void EvidenceShell::OnDied(const std::string& node, Boot boot) {
   auto asked = links_.Probe(node, self_.options.times.probe);
   tasks_.add(asked.then([this, node, boot, nonce](ControlLinks::Probed probed) {
     if (probed.nonce == nonce || Current(node, boot) == 0 || !IsAbsent(node, nonce)) return;
-    Report(node, boot, Sighting::kDead);
+    Report(node, boot, Evidence::DEAD);
   }));
 }
 
 void EvidenceShell::OnSuspected(const std::string& node, const Id128& nonce) {
   const NodeEntry* entry = maps_.FindProcess(node, nonce);
   if (entry == nullptr) return;
-  board_.Add(self_.Now(), *maps_.map(), {self_.name(), node, entry->boot, Sighting::kSuspected});
+  board_.Add(self_.Now(), *maps_.map(), {self_.name(), node, entry->boot, Evidence::SUSPECTED});
   alarm_.SetNoLaterThan(board_.wake());
   LookAround(node);
 }
@@ -282,30 +223,30 @@ void EvidenceShell::OnStranded(const std::string& node, const Id128& nonce, bool
   const NodeEntry* entry = maps_.FindProcess(node, nonce);
   if (entry == nullptr) return;
   if (!stranded) return board_.Rescue(node);
-  board_.Add(self_.Now(), *maps_.map(), {self_.name(), node, entry->boot, Sighting::kStranded});
+  board_.Add(self_.Now(), *maps_.map(), {self_.name(), node, entry->boot, Evidence::STRANDED});
   alarm_.SetNoLaterThan(board_.wake());
 }
 
-void EvidenceShell::Report(const std::string& node, Boot boot, Sighting kind) {
+void EvidenceShell::Report(const std::string& node, Boot boot, Evidence kind) {
   const absl::Time now = self_.Now();
   auto& [last_boot, last_time] = reported_[{node, kind}];
   const bool again = last_boot == boot && now - last_time < kReportAgain;
   last_boot = boot;
   if (again) return;
   last_time = now;
-  self_.log().Debug("evidence", {{"about", node}, {"boot", boot}, {"what", Name(kind)}});
+  self_.log().Debug("evidence", {{"about", node}, {"boot", boot}, {"what", kj::str(kind).cStr()}});
   board_.Add(now, *maps_.map(), {self_.name(), node, boot, kind});
   alarm_.SetNoLaterThan(board_.wake());
-  if (kind != Sighting::kDead) Tell(node, boot, kind);  // Others hear of dead nodes by gossip.
+  if (IsSentToVoters(kind)) Tell(node, boot, kind);
   owner_.OnVerdict();
 }
 
-void EvidenceShell::Tell(const std::string& node, Boot boot, Sighting kind) {
+void EvidenceShell::Tell(const std::string& node, Boot boot, Evidence kind) {
   capnp::MallocMessageBuilder message;
-  auto out = message.initRoot<control::Evidence>();
+  auto out = message.initRoot<control::EvidenceReport>();
   out.setSubject(node.c_str());
   out.setBoot(boot);
-  out.setKind(Encode(kind));
+  out.setKind(kind);
   std::set<std::string> voters;
   for (const auto* set : {&maps_.map()->voters, &maps_.map()->pending}) {
     for (const VoterId& voter : *set) voters.insert(voter.node);
@@ -320,15 +261,14 @@ void EvidenceShell::Tell(const std::string& node, Boot boot, Sighting kind) {
 // ---- Reports from other nodes.
 
 void EvidenceShell::OnReport(const Introduction& peer, Frame& frame) {
-  auto in = frame.header<control::Evidence>();
-  auto kind = DecodeKind(in.getKind());
-  if (!kind) return;
+  auto in = frame.header<control::EvidenceReport>();
+  if (!IsSentToVoters(in.getKind())) return;
   if (frame.transit() > self_.options.times.answer) return;  // The report is out of date.
   const NodeEntry* reporter = maps_.FindProcess(peer.node, peer.nonce);
   if (reporter == nullptr) return;
   const std::string subject(in.getSubject().cStr());
   if (subject == self_.name()) return;  // This node knows that it is alive.
-  board_.Add(self_.Now(), *maps_.map(), {peer.node, subject, in.getBoot(), *kind});
+  board_.Add(self_.Now(), *maps_.map(), {peer.node, subject, in.getBoot(), in.getKind()});
   alarm_.SetNoLaterThan(board_.wake());
   owner_.OnVerdict();
 }

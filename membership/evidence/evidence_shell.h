@@ -75,8 +75,8 @@ class EvidenceShell {
   Boot Current(const std::string& node, Boot boot) const;
   // Returns true if gossip sees this process neither as alive nor as suspect.
   bool IsAbsent(const std::string& node, const Id128& nonce) const;
-  void Report(const std::string& node, Boot boot, Sighting kind);
-  void Tell(const std::string& node, Boot boot, Sighting kind);
+  void Report(const std::string& node, Boot boot, Evidence kind);
+  void Tell(const std::string& node, Boot boot, Evidence kind);
   void DialAgain(const NodeEntry& node);
   void CheckLinks(const std::string& node, Boot boot, int dials);
   void Cut();
@@ -98,7 +98,7 @@ class EvidenceShell {
   std::set<std::pair<std::string, Id128>> watched_;
   std::set<std::string> checking_links_;
   std::map<std::string, absl::Time> absent_since_;
-  std::map<std::pair<std::string, Sighting>, std::pair<Boot, absl::Time>> reported_;
+  std::map<std::pair<std::string, Evidence>, std::pair<Boot, absl::Time>> reported_;
   std::map<std::string, std::pair<Boot, absl::Time>> shown_since_;
   std::map<std::string, std::string> said_;  // For each node, the last MarkDown logged.
   absl::Time looked_around_ = absl::InfinitePast();

@@ -504,20 +504,19 @@ void Membership::Impl::OnDialFailed(const std::string& node, const LinkLoss& los
 
 void Membership::Impl::OnEvidence(const std::string& node, Boot boot, Evidence seen) {
   switch (seen) {
-    case Evidence::kClosed:
+    case Evidence::LOST:
       return evidence.OnLost(node, boot, LinkEnd::kClosed);
-    case Evidence::kReset:
-      return evidence.OnLost(node, boot, LinkEnd::kReset);
-    case Evidence::kSilent:
+    case Evidence::SILENT:
       link_keeper.OnSilent(node);
       return evidence.OnLost(node, boot, LinkEnd::kSilent);
-    case Evidence::kRefused:
+    case Evidence::REFUSED:
       return evidence.OnRefused(node, boot);
-    case Evidence::kUnreachable:
-    case Evidence::kUnheard:
+    case Evidence::UNREACHABLE:
       return evidence.OnUnreachable(node, boot);
-    case Evidence::kVanished:
+    case Evidence::VANISHED:
       return evidence.OnVanished(node, boot);
+    default:
+      KJ_FAIL_REQUIRE("a worker cannot see this evidence", static_cast<int>(seen));
   }
 }
 

@@ -31,7 +31,7 @@ class EvidenceBoardTest : public testing::Test {
                   {"d", "10.0.0.4:1"},
                   {"e", "10.0.0.5:1"}});
   }
-  void Say(const std::string& reporter, const std::string& subject, Sighting kind) {
+  void Say(const std::string& reporter, const std::string& subject, Evidence kind) {
     board_.Add(now_, map_, {reporter, subject, map_.FindNode(subject)->boot, kind});
   }
   NodeEntry& EntryOf(const std::string& name) {
@@ -51,17 +51,17 @@ class EvidenceBoardTest : public testing::Test {
 };
 
 TEST_F(EvidenceBoardTest, OneReporterShowsNothing) {
-  Say("a", "e", Sighting::kLost);
-  Say("a", "e", Sighting::kRefused);
+  Say("a", "e", Evidence::LOST);
+  Say("a", "e", Evidence::REFUSED);
   EXPECT_EQ(Judge("e"), Verdict::kNothing);
 }
 
 TEST_F(EvidenceBoardTest, ANodeThatThreeCannotLinkToIsShownThoughItIsHeard) {
   sign_ = now_;
-  Say("a", "e", Sighting::kUnlinked);
-  Say("b", "e", Sighting::kUnlinked);
+  Say("a", "e", Evidence::UNLINKED);
+  Say("b", "e", Evidence::UNLINKED);
   EXPECT_EQ(Judge("e"), Verdict::kNothing);
-  Say("c", "e", Sighting::kUnlinked);
+  Say("c", "e", Evidence::UNLINKED);
   EXPECT_EQ(Judge("e"), Verdict::kShown);
 }
 
@@ -70,10 +70,10 @@ TEST_F(EvidenceBoardTest, ADownNodeDecidesBetweenTheLastTwoIfTheyHaveNoLink) {
     std::ranges::find(map_.nodes, name, &NodeEntry::name)->state = NodeState::kDown;
   };
   for (const char* node : {"b", "c"}) mark_down(node);
-  for (const char* node : {"a", "b"}) Say(node, "e", Sighting::kUnlinked);
+  for (const char* node : {"a", "b"}) Say(node, "e", Evidence::UNLINKED);
   EXPECT_EQ(Judge("e"), Verdict::kNothing) << "d can still say who is right";
   mark_down("d");
-  Say("b", "e", Sighting::kUnlinked);
+  Say("b", "e", Evidence::UNLINKED);
   EXPECT_EQ(Judge("e"), Verdict::kShown);
 }
 
@@ -82,9 +82,9 @@ TEST_F(EvidenceBoardTest, OfNodesThatAreCutOffFromEachOtherOnlyTheWorstIsChosen)
   const auto chosen = [&] {
     return board_.OneOfUnlinkedPair(now_, map_, "a").value_or(MarkDown{}).node;
   };
-  for (const char* node : {"b", "c", "d"}) Say(node, "e", Sighting::kCutOff);
+  for (const char* node : {"b", "c", "d"}) Say(node, "e", Evidence::CUT_OFF);
   EXPECT_EQ(chosen(), "") << "both ends must say so";
-  for (const char* node : {"b", "c", "d"}) Say("e", node, Sighting::kCutOff);
+  for (const char* node : {"b", "c", "d"}) Say("e", node, Evidence::CUT_OFF);
   EXPECT_EQ(Judge("e"), Verdict::kNothing);
   EXPECT_EQ(chosen(), "e");
   map_.shards[0].isr = {EntryOf("e").boot};
@@ -94,7 +94,7 @@ TEST_F(EvidenceBoardTest, OfNodesThatAreCutOffFromEachOtherOnlyTheWorstIsChosen)
 TEST_F(EvidenceBoardTest, AStrandedNodeGetsAsMuchTimeAsTheVotersNeedAtPresent) {
   absl::Duration proposal_time = absl::ZeroDuration();
   EvidenceBoard board({}, [&] { return proposal_time; });
-  board.Add(now_, map_, {"a", "e", map_.FindNode("e")->boot, Sighting::kStranded});
+  board.Add(now_, map_, {"a", "e", map_.FindNode("e")->boot, Evidence::STRANDED});
   now_ += absl::Seconds(1);
   proposal_time = absl::Seconds(2);
   EXPECT_EQ(board.Judge(now_, map_, "e", Sign()), Verdict::kNothing);
@@ -104,15 +104,15 @@ TEST_F(EvidenceBoardTest, AStrandedNodeGetsAsMuchTimeAsTheVotersNeedAtPresent) {
 
 TEST_F(EvidenceBoardTest, ADownVoterRemembersThatAnotherNodeIsStranded) {
   EntryOf("a").state = NodeState::kDown;
-  Say("a", "e", Sighting::kStranded);
+  Say("a", "e", Evidence::STRANDED);
   EntryOf("a").state = NodeState::kUp;
   now_ += EvidenceOptions().stranded;
   EXPECT_EQ(Judge("e"), Verdict::kShown);
 }
 
 TEST_F(EvidenceBoardTest, AnEarlierCutDoesNotForgetAStrandedNode) {
-  Say("a", "e", Sighting::kStranded);
-  Say("a", "d", Sighting::kLost);
+  Say("a", "e", Evidence::STRANDED);
+  Say("a", "d", Evidence::LOST);
   now_ = board_.wake();
   EXPECT_TRUE(Cut().empty());
   ASSERT_EQ(board_.wake(), kFirstReport + EvidenceOptions().stranded);
@@ -121,17 +121,17 @@ TEST_F(EvidenceBoardTest, AnEarlierCutDoesNotForgetAStrandedNode) {
 }
 
 TEST_F(EvidenceBoardTest, TwoReportersAndARefusalShow) {
-  Say("a", "e", Sighting::kLost);
-  Say("b", "e", Sighting::kLost);
+  Say("a", "e", Evidence::LOST);
+  Say("b", "e", Evidence::LOST);
   EXPECT_EQ(Judge("e"), Verdict::kNothing);
-  Say("b", "e", Sighting::kRefused);
+  Say("b", "e", Evidence::REFUSED);
   EXPECT_EQ(Judge("e"), Verdict::kShown);
 }
 
 TEST_F(EvidenceBoardTest, TheOnlyOtherOneSuffices) {
   map_ = MapOf({{"a", "10.0.0.1:1"}, {"b", "10.0.0.2:1"}});
-  Say("a", "b", Sighting::kLost);
-  Say("a", "b", Sighting::kRefused);
+  Say("a", "b", Evidence::LOST);
+  Say("a", "b", Evidence::REFUSED);
   EXPECT_EQ(Judge("b"), Verdict::kShown);
 }
 
@@ -139,8 +139,8 @@ TEST_F(EvidenceBoardTest, ReportersOnOneMachineCountAsOneUnlessAllAreThere) {
   map_ =
       MapOf({{"a", "10.0.0.1:1"}, {"b", "10.0.0.1:2"}, {"c", "10.0.0.3:1"}, {"d", "10.0.0.4:1"}});
   for (const auto* reporter : {"a", "b"}) {
-    Say(reporter, "d", Sighting::kLost);
-    Say(reporter, "d", Sighting::kRefused);
+    Say(reporter, "d", Evidence::LOST);
+    Say(reporter, "d", Evidence::REFUSED);
   }
   EXPECT_EQ(Judge("d"), Verdict::kNothing);
   map_ =
@@ -150,33 +150,33 @@ TEST_F(EvidenceBoardTest, ReportersOnOneMachineCountAsOneUnlessAllAreThere) {
 
 TEST_F(EvidenceBoardTest, ARefusalBeforeASignOfLifeShowsNothing) {
   for (const auto* reporter : {"a", "b"}) {
-    Say(reporter, "e", Sighting::kLost);
-    Say(reporter, "e", Sighting::kRefused);
+    Say(reporter, "e", Evidence::LOST);
+    Say(reporter, "e", Evidence::REFUSED);
   }
   sign_ = now_ + absl::Milliseconds(1);
   EXPECT_EQ(Judge("e"), Verdict::kNothing);
 }
 
-TEST_F(EvidenceBoardTest, OldSightingsDoNotAgree) {
-  Say("a", "e", Sighting::kLost);
+TEST_F(EvidenceBoardTest, OldEvidencesDoNotAgree) {
+  Say("a", "e", Evidence::LOST);
   now_ += absl::Seconds(10);
-  Say("b", "e", Sighting::kLost);
-  Say("b", "e", Sighting::kRefused);
+  Say("b", "e", Evidence::LOST);
+  Say("b", "e", Evidence::REFUSED);
   EXPECT_EQ(Judge("e"), Verdict::kNothing);
 }
 
 TEST_F(EvidenceBoardTest, WhenMostAreLostAtOnceNobodyIs) {
   for (const auto* subject : {"c", "d", "e"}) {
     for (const auto* reporter : {"a", "b"}) {
-      Say(reporter, subject, Sighting::kLost);
-      Say(reporter, subject, Sighting::kRefused);
+      Say(reporter, subject, Evidence::LOST);
+      Say(reporter, subject, Evidence::REFUSED);
     }
   }
   for (const auto* subject : {"c", "d", "e"}) EXPECT_EQ(Judge(subject), Verdict::kNothing);
 }
 
 TEST_F(EvidenceBoardTest, AnEndedProcessIsProofWhateverElseIsLost) {
-  for (const auto* subject : {"c", "d", "e"}) Say("a", subject, Sighting::kExited);
+  for (const auto* subject : {"c", "d", "e"}) Say("a", subject, Evidence::EXITED);
   for (const auto* subject : {"c", "d", "e"}) EXPECT_EQ(Judge(subject), Verdict::kProven);
 }
 
@@ -185,7 +185,7 @@ TEST_F(EvidenceBoardTest, RefusalsAreProofWhereTheyAreTrusted) {
   options.trust_refused = true;
   EvidenceBoard trusting(options);
   for (const auto* reporter : {"a", "b"}) {
-    for (auto kind : {Sighting::kLost, Sighting::kRefused}) {
+    for (auto kind : {Evidence::LOST, Evidence::REFUSED}) {
       trusting.Add(now_, map_, {reporter, "e", map_.FindNode("e")->boot, kind});
     }
   }
@@ -193,15 +193,15 @@ TEST_F(EvidenceBoardTest, RefusalsAreProofWhereTheyAreTrusted) {
 }
 
 TEST_F(EvidenceBoardTest, AnotherBootIsNotMeant) {
-  board_.Add(now_, map_, {"a", "e", map_.FindNode("e")->boot + 1, Sighting::kExited});
+  board_.Add(now_, map_, {"a", "e", map_.FindNode("e")->boot + 1, Evidence::EXITED});
   EXPECT_EQ(Judge("e"), Verdict::kNothing);
 }
 
 TEST_F(EvidenceBoardTest, ACutGathersWhatFailsTogether) {
-  Say("a", "d", Sighting::kExited);
+  Say("a", "d", Evidence::EXITED);
   EXPECT_TRUE(Cut().empty());
   now_ += absl::Milliseconds(5);
-  Say("a", "e", Sighting::kDead);
+  Say("a", "e", Evidence::DEAD);
   now_ = board_.wake();
   EXPECT_EQ(now_, kFirstReport + absl::Milliseconds(10));
   const auto cut = Cut();
@@ -212,18 +212,18 @@ TEST_F(EvidenceBoardTest, ACutGathersWhatFailsTogether) {
 }
 
 TEST_F(EvidenceBoardTest, WhatCompletesThePictureLateWaitsNoMore) {
-  Say("a", "e", Sighting::kLost);
+  Say("a", "e", Evidence::LOST);
   now_ = board_.wake();
   EXPECT_TRUE(Cut().empty());
   now_ += absl::Milliseconds(30);
-  Say("b", "e", Sighting::kLost);
-  Say("b", "e", Sighting::kRefused);
+  Say("b", "e", Evidence::LOST);
+  Say("b", "e", Evidence::REFUSED);
   EXPECT_EQ(board_.wake(), now_);
   EXPECT_EQ(Cut().size(), 1);
 }
 
 TEST_F(EvidenceBoardTest, AMarkDownThatIsNotChosenIsRetried) {
-  Say("a", "d", Sighting::kExited);
+  Say("a", "d", Evidence::EXITED);
   now_ = board_.wake();
   EXPECT_EQ(Cut().size(), 1);
   now_ = board_.wake();
@@ -239,19 +239,19 @@ TEST_F(EvidenceBoardTest, AMarkDownThatIsNotChosenIsRetried) {
 // ---- Evidence that is not enough: one test for each rule
 
 TEST_F(EvidenceBoardTest, LinksLostByAllButRefusedToNobodyShowNothing) {
-  for (const auto* reporter : {"a", "b", "c", "d"}) Say(reporter, "e", Sighting::kLost);
+  for (const auto* reporter : {"a", "b", "c", "d"}) Say(reporter, "e", Evidence::LOST);
   EXPECT_EQ(Judge("e"), Verdict::kNothing);
 }
 
 TEST_F(EvidenceBoardTest, RefusalsWithoutALostLinkShowNothing) {
-  for (const auto* reporter : {"a", "b", "c", "d"}) Say(reporter, "e", Sighting::kRefused);
+  for (const auto* reporter : {"a", "b", "c", "d"}) Say(reporter, "e", Evidence::REFUSED);
   EXPECT_EQ(Judge("e"), Verdict::kNothing);
 }
 
 TEST_F(EvidenceBoardTest, OneReporterHoweverOftenItSaysSoShowsNothing) {
   for (int i = 0; i < 100; ++i) {
-    Say("a", "e", Sighting::kLost);
-    Say("a", "e", Sighting::kRefused);
+    Say("a", "e", Evidence::LOST);
+    Say("a", "e", Evidence::REFUSED);
     now_ += absl::Milliseconds(50);
     EXPECT_EQ(Judge("e"), Verdict::kNothing);
     EXPECT_TRUE(Cut().empty());
@@ -259,24 +259,24 @@ TEST_F(EvidenceBoardTest, OneReporterHoweverOftenItSaysSoShowsNothing) {
 }
 
 TEST_F(EvidenceBoardTest, TwoRunsOfOneReporterCountAsOne) {
-  Say("a", "e", Sighting::kLost);
+  Say("a", "e", Evidence::LOST);
   EntryOf("a").boot += 100;
-  Say("a", "e", Sighting::kLost);
-  Say("a", "e", Sighting::kRefused);
+  Say("a", "e", Evidence::LOST);
+  Say("a", "e", Evidence::REFUSED);
   EXPECT_EQ(Judge("e"), Verdict::kNothing);
 }
 
 TEST_F(EvidenceBoardTest, AReporterThatIsDownOrUnknownOrTheSubjectItselfIsNotHeard) {
   EntryOf("b").state = NodeState::kDown;
   for (const auto* reporter : {"a", "b", "e", "stranger"}) {
-    Say(reporter, "e", Sighting::kLost);
-    Say(reporter, "e", Sighting::kRefused);
+    Say(reporter, "e", Evidence::LOST);
+    Say(reporter, "e", Evidence::REFUSED);
   }
   EXPECT_EQ(Judge("e"), Verdict::kNothing);
 }
 
 TEST_F(EvidenceBoardTest, SuspicionAloneShowsNothing) {
-  Say("a", "e", Sighting::kSuspected);
+  Say("a", "e", Evidence::SUSPECTED);
   EXPECT_EQ(Judge("e"), Verdict::kNothing);
   now_ += absl::Seconds(10);
   EXPECT_TRUE(Cut().empty());
@@ -284,8 +284,8 @@ TEST_F(EvidenceBoardTest, SuspicionAloneShowsNothing) {
 
 TEST_F(EvidenceBoardTest, RefusalsAreNoProofWhereTheyAreNotTrusted) {
   for (const auto* reporter : {"a", "b", "c", "d"}) {
-    Say(reporter, "e", Sighting::kLost);
-    Say(reporter, "e", Sighting::kRefused);
+    Say(reporter, "e", Evidence::LOST);
+    Say(reporter, "e", Evidence::REFUSED);
   }
   now_ = board_.wake();
   const auto cut = Cut();
@@ -294,7 +294,7 @@ TEST_F(EvidenceBoardTest, RefusalsAreNoProofWhereTheyAreNotTrusted) {
 }
 
 TEST_F(EvidenceBoardTest, SilenceIsNoProofOfDeath) {
-  Say("a", "e", Sighting::kDead);
+  Say("a", "e", Evidence::DEAD);
   now_ = board_.wake();
   const auto cut = Cut();
   ASSERT_EQ(cut.size(), 1);
@@ -303,10 +303,10 @@ TEST_F(EvidenceBoardTest, SilenceIsNoProofOfDeath) {
 
 TEST_F(EvidenceBoardTest, WhoIsHeardAfterAllIsNotMarkedDownByWhatWasSaidBefore) {
   for (const auto* reporter : {"a", "b"}) {
-    Say(reporter, "e", Sighting::kLost);
-    Say(reporter, "e", Sighting::kRefused);
+    Say(reporter, "e", Evidence::LOST);
+    Say(reporter, "e", Evidence::REFUSED);
   }
-  Say("a", "d", Sighting::kDead);
+  Say("a", "d", Evidence::DEAD);
   board_.Refute("e");
   board_.Refute("d");
   now_ += absl::Seconds(1);
@@ -319,8 +319,8 @@ class EvidenceHold : public EvidenceBoardTest {
  protected:
   void ShowByLinks(const std::string& subject) {
     for (const auto* reporter : {"a", "b"}) {
-      Say(reporter, subject, Sighting::kLost);
-      Say(reporter, subject, Sighting::kRefused);
+      Say(reporter, subject, Evidence::LOST);
+      Say(reporter, subject, Evidence::REFUSED);
     }
   }
   // Calls the board at each of its deadlines, until it marks nodes down. Returns the names of these
@@ -343,17 +343,17 @@ class EvidenceHold : public EvidenceBoardTest {
 TEST_F(EvidenceHold, ACutWaitsForOneThatIsHalfShownAndTakesItAlong) {
   ShowByLinks("e");
   now_ += absl::Milliseconds(5);
-  Say("a", "d", Sighting::kLost);
+  Say("a", "d", Evidence::LOST);
   now_ += absl::Milliseconds(30);
   EXPECT_TRUE(Cut().empty());
-  Say("b", "d", Sighting::kLost);
-  Say("b", "d", Sighting::kRefused);
+  Say("b", "d", Evidence::LOST);
+  Say("b", "d", Evidence::REFUSED);
   EXPECT_EQ(Await(absl::Seconds(1)), (Nodes{"d", "e"}));
   EXPECT_LE(took_, absl::Milliseconds(10));
 }
 
 TEST_F(EvidenceHold, ALinkThatBreaksElsewhereDelaysACutByOneDialAtMost) {
-  Say("c", "d", Sighting::kLost);
+  Say("c", "d", Evidence::LOST);
   ShowByLinks("e");
   EXPECT_EQ(Await(absl::Seconds(1)), Nodes{"e"});
   EXPECT_LE(took_, absl::Milliseconds(110));
@@ -361,8 +361,8 @@ TEST_F(EvidenceHold, ALinkThatBreaksElsewhereDelaysACutByOneDialAtMost) {
 
 TEST_F(EvidenceHold, ALinkThatFlapsIsNoCutAndSoonDelaysNone) {
   for (int i = 0; i < 50; ++i) {
-    Say("c", "d", Sighting::kLost);
-    Say("c", "d", Sighting::kRefused);
+    Say("c", "d", Evidence::LOST);
+    Say("c", "d", Evidence::REFUSED);
     now_ += absl::Milliseconds(100);
     EXPECT_TRUE(Cut().empty());
   }
@@ -372,7 +372,7 @@ TEST_F(EvidenceHold, ALinkThatFlapsIsNoCutAndSoonDelaysNone) {
 }
 
 TEST_F(EvidenceHold, WhoWasHeardAfterItsLinkBrokeDelaysNothing) {
-  Say("c", "d", Sighting::kLost);
+  Say("c", "d", Evidence::LOST);
   ShowByLinks("e");
   auto d_speaks = [this](const std::string& node) {
     return node == "d" ? now_ : absl::InfinitePast();
@@ -382,29 +382,29 @@ TEST_F(EvidenceHold, WhoWasHeardAfterItsLinkBrokeDelaysNothing) {
 }
 
 TEST_F(EvidenceHold, ASilentRackIsOneCut) {
-  for (const auto* subject : {"c", "d", "e"}) Say("a", subject, Sighting::kSuspected);
+  for (const auto* subject : {"c", "d", "e"}) Say("a", subject, Evidence::SUSPECTED);
   now_ += absl::Milliseconds(700);
-  Say("a", "c", Sighting::kDead);
+  Say("a", "c", Evidence::DEAD);
   now_ += absl::Milliseconds(200);
   EXPECT_TRUE(Cut().empty());
-  Say("a", "e", Sighting::kDead);
+  Say("a", "e", Evidence::DEAD);
   now_ += absl::Milliseconds(200);
   EXPECT_TRUE(Cut().empty());
-  Say("a", "d", Sighting::kDead);
+  Say("a", "d", Evidence::DEAD);
   EXPECT_EQ(Await(absl::Seconds(1)), (Nodes{"c", "d", "e"}));
 }
 
 TEST_F(EvidenceHold, ASuspectDelaysTheDeadByOneLeastSuspicionAtMost) {
-  Say("a", "d", Sighting::kSuspected);
-  Say("a", "e", Sighting::kDead);
+  Say("a", "d", Evidence::SUSPECTED);
+  Say("a", "e", Evidence::DEAD);
   EXPECT_EQ(Await(absl::Seconds(2)), Nodes{"e"});
   EXPECT_GE(took_, absl::Milliseconds(500));
   EXPECT_LE(took_, absl::Milliseconds(620));
 }
 
 TEST_F(EvidenceHold, ASuspectThatRefutesDelaysNothing) {
-  Say("a", "d", Sighting::kSuspected);
-  Say("a", "e", Sighting::kDead);
+  Say("a", "d", Evidence::SUSPECTED);
+  Say("a", "e", Evidence::DEAD);
   now_ = board_.wake();
   EXPECT_TRUE(Cut().empty());
   board_.Refute("d");
@@ -413,16 +413,16 @@ TEST_F(EvidenceHold, ASuspectThatRefutesDelaysNothing) {
 }
 
 TEST_F(EvidenceHold, ASuspectDoesNotDelayWhatLinksHaveShown) {
-  Say("a", "d", Sighting::kSuspected);
+  Say("a", "d", Evidence::SUSPECTED);
   ShowByLinks("e");
   EXPECT_EQ(Await(absl::Seconds(1)), Nodes{"e"});
   EXPECT_LE(took_, absl::Milliseconds(10));
 }
 
 TEST_F(EvidenceHold, ProofWaitsForNobody) {
-  Say("a", "c", Sighting::kSuspected);
-  Say("a", "d", Sighting::kLost);
-  Say("a", "e", Sighting::kExited);
+  Say("a", "c", Evidence::SUSPECTED);
+  Say("a", "d", Evidence::LOST);
+  Say("a", "e", Evidence::EXITED);
   EXPECT_EQ(Await(absl::Seconds(1)), Nodes{"e"});
   EXPECT_LE(took_, absl::Milliseconds(10));
 }

@@ -98,10 +98,10 @@ TEST_P(MembershipSim, AClientCannotHaveANodeMarkedDown) {
     deaf.push_back(std::make_unique<Deaf>());
     links.back()->Start(*deaf.back());
     capnp::MallocMessageBuilder message;
-    auto evidence = message.initRoot<wire::control::Evidence>();
+    auto evidence = message.initRoot<wire::control::EvidenceReport>();
     evidence.setSubject("b");
     evidence.setBoot(boot);
-    evidence.setKind(wire::control::Evidence::Kind::EXITED);
+    evidence.setKind(Evidence::EXITED);
     links.back()->Send(wire::control::KIND_EVIDENCE, message);
   }
   world.world().RunFor(absl::Seconds(3));

@@ -16,7 +16,7 @@ class FakeControl final : public WorkerControl {
   explicit FakeControl(SimWorld& world) : world_(world) {}
   void Propose(Command) override {}
   void Confirm(size_t, kj::Function<void(SharedMap)> done) override { done(map); }
-  void OnEvidence(std::string, Boot, Membership::Evidence) override {}
+  void OnEvidence(std::string, Boot, Evidence) override {}
   void OnTraffic(std::string, Boot) override {}
   void OnDiskFailure(std::string why) override { ADD_FAILURE() << why; }
   void ForwardParcels(size_t, std::string) override {}

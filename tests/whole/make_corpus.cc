@@ -432,7 +432,7 @@ void WriteNodes(Corpus& corpus) {
                client + Short(wire::KIND_MAP_PULL, Of(pull)) + RpcCalls<wire::Reporter>(1));
 
   capnp::MallocMessageBuilder evidence;
-  auto lost = evidence.initRoot<wire::control::Evidence>();
+  auto lost = evidence.initRoot<wire::control::EvidenceReport>();
   lost.setSubject("a");
   lost.setBoot(1);
   const Text notice = Short(wire::control::KIND_EVIDENCE, Of(evidence));
