@@ -12,6 +12,7 @@
 #include "troupe/rpc/codec.h"
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/wire_id.h"
+#include "troupe/runtime/invariant.h"
 
 namespace troupe {
 namespace {
@@ -187,6 +188,8 @@ void Founding::Refuse(const Id128& cluster) {
 // ---- This node after it has accepted a founding value.
 
 void Founding::Bind(const std::string& founder, const ClusterState& state, const ValuePtr& value) {
+  // A node takes part in one founding at a time, or it could help to create two clusters (P2.11).
+  TROUPE_INVARIANT(!bound_ && !attempt_, founder);
   bound_ = Bound{state.cluster, founder, state, value, self_.Now() + kFoundingPatience};
 }
 
@@ -393,6 +396,8 @@ void Founding::Accepted(ValuePtr value) {
 }
 
 void Founding::BeginAttempt(const std::vector<Member>& seen) {
+  // A node leads a founding only while it takes part in no other (P2.11).
+  TROUPE_INVARIANT(!bound_ && !attempt_);
   attempt_ = Attempt();
   attempt_->number = ++attempts_;
   for (const Member& member : seen) {

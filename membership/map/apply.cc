@@ -13,6 +13,7 @@
 #include "troupe/membership/map/removal.h"
 #include "troupe/membership/map/shard_rules.h"
 #include "troupe/membership/map/stored_types.h"
+#include "troupe/runtime/invariant.h"
 
 namespace troupe {
 namespace {
@@ -713,12 +714,48 @@ std::optional<ShardId> ShardOf(const Command& command) {
       command);
 }
 
+// A damaged map may have a counter so high that it wraps around.
+bool HasRisen(uint64_t from, uint64_t to) { return to > from || from > UINT64_MAX / 2; }
+
+bool IsElectable(const ShardEntry& shard, ReplicaId replica) {
+  return Contains(shard.isr, replica) || Contains(shard.elr, replica);
+}
+
+// Checks what replication relies on, after a command has changed the shard `id` from `before` to
+// what `state` has. `base` is the map before the batch. The version of `state` has not risen yet.
+void CheckShardChange(const ClusterState& base, ShardId id, const ShardEntry& before,
+                      const ClusterState& state) {
+  const ShardEntry& after = state.shards[id];
+  const bool has_new_primary = after.primary != 0 && after.primary != before.primary;
+  // Epochs never fall, and each new primary gets a new one (P3.2).
+  TROUPE_INVARIANT(
+      HasRisen(before.epoch, after.epoch) || (after.epoch == before.epoch && !has_new_primary), id,
+      before.epoch, after.epoch);
+  // Each change of the ISR raises isr_version, so that commands for the old ISR fail (P3.15).
+  TROUPE_INVARIANT(after.isr == before.isr || HasRisen(before.isr_version, after.isr_version), id);
+  // The primary is one of the in-sync replicas.
+  TROUPE_INVARIANT(after.primary == 0 || Contains(after.isr, after.primary), id, after.primary);
+  // Only a lost shard starts again empty.
+  const bool starts_empty = after.lineage != before.lineage;
+  TROUPE_INVARIANT(!starts_empty || before.state == ShardState::kLost, id);
+  if (!has_new_primary || starts_empty) return;
+  // A new primary has the changes of all answered calls. It was electable before this command or
+  // batch (P3.7), or is the process that joins now and takes over such a replica on disk (P3.18).
+  const bool was_electable =
+      IsElectable(before, after.primary) ||
+      (id < base.shards.size() && IsElectable(base.shards[id], after.primary));
+  TROUPE_INVARIANT(was_electable || (after.primary == state.version + 1 && state.IsDurable(id)), id,
+                   after.primary);
+}
+
 // A command about one shard changes no node, so the rules still hold for all other shards.
-Result ChangeShard(ClusterState& state, ShardId id, const Command& command) {
+Result ChangeShard(const ClusterState& base, ClusterState& state, ShardId id,
+                   const Command& command) {
   const ShardEntry before = state.shards[id];
   const Result effect = std::visit(MapChange(state, state), command);
   if (effect == Result(Effect::kChanged)) {
     UpdateShard(id, before, state);
+    CheckShardChange(base, id, before, state);
   } else {
     state.shards[id] = before;
   }
@@ -744,6 +781,8 @@ Result ChangeMap(const ClusterState& base, ClusterState& state, const Command& c
   if (effect != Result(Effect::kChanged)) return effect;
   KeepElectable(base, after);
   UpdateShards(state, after, change.no_wait());
+  for (ShardId id = 0; id < state.shards.size(); ++id)
+    CheckShardChange(base, id, state.shards[id], after);
   state = std::move(after);
   return effect;
 }
@@ -753,8 +792,9 @@ Result ChangeMap(const ClusterState& base, ClusterState& state, const Command& c
 absl::Status ApplyInPlace(const ClusterState& base, ClusterState& state, const Command& command) {
   if (state.version == 0) return Refused("there is no value yet to apply a command to");
   const std::optional<ShardId> shard = ShardOf(command);
-  const Result effect = shard && *shard < state.shards.size() ? ChangeShard(state, *shard, command)
-                                                              : ChangeMap(base, state, command);
+  const Result effect = shard && *shard < state.shards.size()
+                            ? ChangeShard(base, state, *shard, command)
+                            : ChangeMap(base, state, command);
   if (!effect.ok() || *effect == Effect::kAlreadySo) return effect.status();
   RaiseMinIsr(state);
   NoteRepairs(state);

@@ -193,6 +193,11 @@ struct ClusterState {
   friend bool operator==(const ClusterState&, const ClusterState&) = default;
 };
 
+// Returns true if `a` is a later map than `b` of the same cluster.
+inline bool IsNewer(const ClusterState& a, const ClusterState& b) {
+  return std::tie(a.generation, a.version) > std::tie(b.generation, b.version);
+}
+
 // A cluster map that a majority of the voters has accepted. The object never changes, so event
 // loops can share it.
 using SharedMap = std::shared_ptr<const ClusterState>;

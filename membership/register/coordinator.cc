@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/membership/map/apply.h"
 #include "troupe/membership/map/membership_mutations.h"
+#include "troupe/runtime/invariant.h"
 
 namespace troupe {
 namespace {
@@ -106,6 +107,8 @@ absl::Time Coordinator::NextBatch() const {
 
 void Coordinator::StartBatch(absl::Time now, Effects& out) {
   if (now < NextBatch()) return;
+  // Each command of the previous batch has been answered or put back.
+  TROUPE_INVARIANT(batch_.empty(), batch_.size());
   gather_until_ = now + options_.gather;
   batch_ = queue_.Take(options_.batch_max);
   pressing_ &= !queue_.empty();
@@ -154,6 +157,8 @@ ValuePtr Coordinator::Judge(const ValuePtr& base) {
     const bool changes_voters = state.voters != start->voters || state.pending != start->pending;
     if (changes_voters && !Mutated(kTwoVoterChanges)) break;
   }
+  // Voters change only to those that a chosen map has named as pending (P2.4).
+  TROUPE_INVARIANT(state.voters == start->voters || state.voters == start->pending, start->version);
   proposed_ = base;
   proposed_state_ = start;
   if (state.version == start->version) return base;
@@ -233,6 +238,9 @@ void Coordinator::EndBatch(const absl::StatusOr<ValuePtr>& outcome, Effects& out
     Refuse(batch, unknown, out);
     return RefuseQueue(unknown, out);
   }
+  // The answers are those that Judge() has computed for this batch.
+  TROUPE_INVARIANT(!verdicts_.empty() && verdicts_.size() <= batch.size(), verdicts_.size(),
+                   batch.size());
   pressing_ |= batch.size() > verdicts_.size();
   for (; batch.size() > verdicts_.size(); batch.pop_back()) queue_.PutBack(std::move(batch.back()));
   for (size_t i = 0; i < batch.size(); ++i) {

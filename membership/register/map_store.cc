@@ -64,9 +64,7 @@ absl::StatusOr<bool> MapStore::Adopt(SharedMap map, ValuePtr value) {
                                                         map->cluster.ToString(), ", ours is ",
                                                         map_->cluster.ToString()));
     }
-    if (std::tie(map->generation, map->version) <= std::tie(map_->generation, map_->version)) {
-      return false;
-    }
+    if (!IsNewer(*map, *map_)) return false;
     former_.push_back(std::move(map_));
     if (former_.size() > kFormerMax) former_.pop_front();
   }

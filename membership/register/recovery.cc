@@ -17,10 +17,6 @@ namespace {
 // because no generation makes that many changes.
 constexpr int kGenerationShift = 32;
 
-bool Newer(const ClusterState& a, const ClusterState& b) {
-  return std::tie(a.generation, a.version) > std::tie(b.generation, b.version);
-}
-
 // Returns true if each shard that could elect `node` from its disk can also elect a survivor that
 // runs on its original data directory.
 bool OriginalsReplace(const NodeEntry& node, const ClusterState& map,
@@ -92,7 +88,7 @@ absl::StatusOr<ClusterState> NewestOf(std::span<const SurvivorState> survivors) 
         return absl::FailedPreconditionError(absl::StrCat(
             "node ", one.node, " is of another cluster, ", one.map->cluster.ToString()));
       }
-      if (newest == nullptr || Newer(*one.map, *newest)) newest = one.map;
+      if (newest == nullptr || IsNewer(*one.map, *newest)) newest = one.map;
     }
     const AcceptorState& acceptor = one.acceptor;
     if (acceptor.value == nullptr) continue;
@@ -103,7 +99,7 @@ absl::StatusOr<ClusterState> NewestOf(std::span<const SurvivorState> survivors) 
     auto accepted = StateOf(*last->value);
     const bool follows = accepted.ok() && accepted->cluster == newest->cluster &&
                          accepted->generation == newest->generation;
-    if (follows && Newer(*accepted, *newest)) return *std::move(accepted);
+    if (follows && IsNewer(*accepted, *newest)) return *std::move(accepted);
   }
   return *newest;
 }

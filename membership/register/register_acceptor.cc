@@ -3,8 +3,43 @@
 #include <algorithm>
 
 #include "troupe/membership/map/membership_mutations.h"
+#include "troupe/runtime/invariant.h"
 
 namespace troupe {
+namespace {
+
+uint64_t ChosenVersionOf(const AcceptorState& state) {
+  return state.chosen == nullptr ? 0 : state.chosen->version;
+}
+
+// Checks the rules of Paxos for one step of a voter (P2.1 to P2.3). The state `before` may come
+// from a damaged disk, so only the step's own changes are checked.
+void CheckStep(const AcceptorState& before, const AcceptorState& after,
+               const RegisterAcceptor::Effects& effects) {
+  // A voter never takes back a promise, and never forgets a chosen value.
+  TROUPE_INVARIANT(after.promised >= before.promised, after.promised.round, before.promised.round);
+  TROUPE_INVARIANT(ChosenVersionOf(after) >= ChosenVersionOf(before));
+  const bool has_accepted = after.accepted != before.accepted || after.value != before.value;
+  if (has_accepted) {
+    // It accepts no ballot below its promise, and promises at least the ballot that it accepts.
+    TROUPE_INVARIANT(before.promised <= after.accepted && after.accepted <= after.promised,
+                     before.promised.round, after.accepted.round, after.promised.round);
+    // It accepts only one value under each ballot.
+    TROUPE_INVARIANT(before.value == nullptr || after.accepted != before.accepted);
+  }
+  const VoterReply* reply = effects.reply ? &*effects.reply : nullptr;
+  const auto* promise = std::get_if<PromisedReply>(reply);
+  const auto* acceptance = std::get_if<AcceptedReply>(reply);
+  // It promises each ballot only once, and remembers each vote that it reports.
+  TROUPE_INVARIANT(!promise ||
+                   (promise->ballot > before.promised && promise->ballot == after.promised));
+  TROUPE_INVARIANT(!acceptance || acceptance->ballot == after.accepted);
+  // A vote is on disk before the proposer hears of it.
+  TROUPE_INVARIANT(!(promise || acceptance) ||
+                   effects.persist == RegisterAcceptor::Persist::kBeforeReply);
+}
+
+}  // namespace
 
 void RegisterAcceptor::Enter(uint64_t generation) {
   if (generation <= state_.generation) return;
@@ -13,7 +48,10 @@ void RegisterAcceptor::Enter(uint64_t generation) {
 }
 
 RegisterAcceptor::Effects RegisterAcceptor::Step(const VoterRequest& request) {
-  return std::visit([this](const auto& r) { return On(r); }, request);
+  const AcceptorState before = state_;
+  const Effects effects = std::visit([this](const auto& r) { return On(r); }, request);
+  CheckStep(before, state_, effects);
+  return effects;
 }
 
 std::optional<VoterReply> RegisterAcceptor::AnswerIfBehind(const Ballot& ballot,
@@ -46,7 +84,7 @@ RegisterAcceptor::Effects RegisterAcceptor::On(const AcceptRequest& accept) {
   // CanBeTrue() refuses a ballot whose round is implausibly far above the rounds that this voter
   // has seen. A new voter has seen none, so it skips this check.
   const bool is_new = state_.promised.round == 0;
-  const uint64_t version = state_.chosen == nullptr ? 0 : state_.chosen->version;
+  const uint64_t version = ChosenVersionOf(state_);
   if (accept.value->version > version && accept.value->version - version > kVersionLeapMax) {
     return {.ignored = true};
   }
@@ -75,7 +113,7 @@ RegisterAcceptor::Effects RegisterAcceptor::On(const AcceptRequest& accept) {
 RegisterAcceptor::Effects RegisterAcceptor::On(const ChosenNotice& chosen) {
   ValuePtr value = chosen.value;
   if (value == nullptr && chosen.ballot == state_.accepted) value = state_.value;
-  const uint64_t known = state_.chosen == nullptr ? 0 : state_.chosen->version;
+  const uint64_t known = ChosenVersionOf(state_);
   if (value != nullptr && value->version > known && value->version - known > kVersionLeapMax) {
     return {.ignored = true};
   }

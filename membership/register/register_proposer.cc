@@ -5,6 +5,7 @@
 
 #include "troupe/membership/map/limits.h"
 #include "troupe/membership/register/register_acceptor.h"
+#include "troupe/runtime/invariant.h"
 
 namespace troupe {
 namespace {
@@ -18,6 +19,12 @@ RegisterProposer::RegisterProposer(std::string node, Id128 nonce, ValuePtr known
     : node_(std::move(node)), nonce_(nonce), timer_(timings, random), known_(std::move(known)) {}
 
 Ballot RegisterProposer::NextBallot() { return {++round_, node_, nonce_}; }
+
+void RegisterProposer::UseBallot(Ballot ballot) {
+  // A proposer's ballots only rise, so a late reply to an earlier one is never counted as a vote.
+  TROUPE_INVARIANT(ballot > ballot_, ballot.round, ballot_.round);
+  ballot_ = std::move(ballot);
+}
 
 // Ignores a round that is too high to be true, as the voters do.
 void RegisterProposer::NoteBallot(const Ballot& ballot) {
@@ -35,12 +42,14 @@ bool RegisterProposer::CanStillSucceed() const {
 
 RegisterProposer::Effects RegisterProposer::Start(absl::Time now, absl::Time deadline,
                                                   Change change) {
+  // A proposer runs one proposal at a time.
+  TROUPE_INVARIANT(!busy(), phase_);
   Effects out;
   change_ = std::move(change);
   deadline_ = deadline;
   timer_.ForgetLosses();
   if (kept_) {
-    ballot_ = *std::exchange(kept_, std::nullopt);
+    UseBallot(*std::exchange(kept_, std::nullopt));
     Propose(now, known_, out);
   } else {
     SendPrepares(now, out);
@@ -56,7 +65,7 @@ void RegisterProposer::SendPrepares(absl::Time now, Effects& out) {
   // raise its own round while this prepare is in flight, and would then win again. The jump grows
   // with the number of losses.
   round_ += 2 * std::min(timer_.losses(), kLeapsMax);
-  ballot_ = NextBallot();
+  UseBallot(NextBallot());
   contested_ = false;
   found_ = {};
   VoterSet voters = extra_;
@@ -92,6 +101,9 @@ void RegisterProposer::On(absl::Time now, const VoterId& from, const PromisedRep
 }
 
 void RegisterProposer::OnPrepared(absl::Time now, Effects& out) {
+  // The value found includes all chosen changes only if a quorum of its voters has promised (P2.4).
+  TROUPE_INVARIANT(phase_ == Phase::kPreparing && HasQuorum(*found_.value, replies_.agreed()),
+                   phase_, replies_.agreed().size());
   timer_.OnQuorum(now);
   const ValuePtr found = found_.value;
   // This proposer knows a newer chosen value than the one that the voters have returned. So these
@@ -108,6 +120,17 @@ void RegisterProposer::Propose(absl::Time now, const ValuePtr& base, Effects& ou
 
 void RegisterProposer::SendAccepts(absl::Time now, Phase phase, ValuePtr base, ValuePtr value,
                                    Effects& out) {
+  // Each write has a ballot of its own (P2.1): the `next_` of the previous write, or a later one.
+  TROUPE_INVARIANT(!next_ || ballot_ >= *next_, ballot_.round, next_->round);
+  if (phase == Phase::kWritingBack) {
+    // A value is written back unchanged, right after the prepare that has found it.
+    TROUPE_INVARIANT(phase_ == Phase::kPreparing && Same(value, found_.value), phase_);
+  } else {
+    // A new value is derived only from the newest value that is known to be chosen (P2.4).
+    TROUPE_INVARIANT(Same(base, known_), base->version, known_->version);
+    // Nodes tell values apart by their versions.
+    TROUPE_INVARIANT(value->version != base->version || Same(value, base), base->version);
+  }
   phase_ = phase;
   timer_.Restart(now);
   contested_ = false;
@@ -120,6 +143,8 @@ void RegisterProposer::SendAccepts(absl::Time now, Phase phase, ValuePtr base, V
 }
 
 void RegisterProposer::SendAccept(const VoterId& voter, Effects& out) const {
+  // In a change of voters, the new ones accept first (P2.4).
+  TROUPE_INVARIANT(!write_.HoldsBack(voter), voter.node);
   out.send.push_back({voter, AcceptRequest{ballot_, *next_, write_.value(), known_->version}});
 }
 
@@ -135,6 +160,9 @@ void RegisterProposer::On(absl::Time now, const VoterId& from, const AcceptedRep
 void RegisterProposer::OnWritten(absl::Time now, Effects& out) {
   timer_.OnQuorum(now);
   const ValuePtr written = write_.value();
+  // A value is chosen only when a quorum of the voters that it names has accepted it (P2.5).
+  TROUPE_INVARIANT(writes() && HasQuorum(*written, replies_.agreed()), phase_,
+                   replies_.agreed().size(), written->voters.size());
   Learn(written);
   extra_.clear();
   // The voters that accepted the value have also promised the ballot next_. So the next proposal
@@ -147,7 +175,7 @@ void RegisterProposer::OnWritten(absl::Time now, Effects& out) {
   // done.
   ValuePtr changed = change_(written);
   if (Same(changed, written)) return Finish(written, out);
-  ballot_ = *std::exchange(kept_, std::nullopt);
+  UseBallot(*std::exchange(kept_, std::nullopt));
   SendAccepts(now, Phase::kProposing, written, std::move(changed), out);
 }
 

@@ -98,6 +98,7 @@ class RegisterProposer {
   void On(absl::Time now, const VoterId& from, const SupersededReply& reply, Effects& out);
 
   Ballot NextBallot();
+  void UseBallot(Ballot ballot);
   bool writes() const { return phase_ == Phase::kWritingBack || phase_ == Phase::kProposing; }
   bool CanStillSucceed() const;
 

@@ -35,6 +35,7 @@
 #include "troupe/membership/voting/register_shell.h"
 #include "troupe/rpc/codec.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/invariant.h"
 #include "troupe/runtime/socket_address.h"
 #include "troupe/runtime/strangers.h"
 
@@ -354,6 +355,9 @@ void Membership::Impl::TakeNews(uint64_t base, std::span<const std::byte> bytes)
 // map.
 void Membership::Impl::Taken(const SharedMap& before) {
   const SharedMap map = maps.map();
+  // A process stays in one cluster, and never goes back to an older map (P2.10).
+  TROUPE_INVARIANT(before == nullptr || (map->cluster == before->cluster && IsNewer(*map, *before)),
+                   map->version, before->version);
   self.cluster = map->cluster;
   self.generation = map->generation;
   self.map_version = map->version;

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "troupe/runtime/invariant.h"
+
 namespace troupe {
 namespace {
 
@@ -12,7 +14,11 @@ constexpr absl::Duration kOutdatedPatience = absl::Seconds(5);
 }  // namespace
 
 void Announcer::TellMap(const SharedMap& map) {
-  if (map == maps_.map() && map != std::exchange(told_, map)) watcher_.OnMap(map);
+  if (map != maps_.map() || map == told_) return;
+  // The watcher gets the maps in their order, although one map may arrive while it handles another.
+  TROUPE_INVARIANT(told_ == nullptr || IsNewer(*map, *told_), map->version, told_->version);
+  told_ = map;
+  watcher_.OnMap(map);
 }
 
 void Announcer::TellUnfit(const std::string& why) {

@@ -8,6 +8,7 @@
 #include "troupe/membership/map/membership_mutations.h"
 #include "troupe/membership/register/register_codec.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/invariant.h"
 
 namespace troupe {
 namespace {
@@ -69,6 +70,8 @@ bool StoredVoter::IsPrompt() const {
 // Writes the voter's state to disk, one write at a time. Changes that come meanwhile share the next
 // write.
 void StoredVoter::Persist() {
+  // A reply waits for a write that begins after its vote, and not for one that is running (P2.2).
+  TROUPE_INVARIANT(after_write_.empty() || dirty_, after_write_.size());
   if (!dirty_ || writing_ || !votes_) return;
   dirty_ = false;
   writing_ = true;
