@@ -43,8 +43,8 @@ struct ClusterState $Codec.type("ClusterState") $Codec.check("Validate") {
   roles @10 :List(Role) $Codec.max("kRolesMax");  # The shard sets, in the order of their shards.
   bugs @11 :List(Bug) $Codec.max("kBugsMax");  # The oldest first.
   outlines @12 :List(Data) $Codec.byHand;
-  # For each of `types`, the outline of all programs that have hosted it (P1.9). Absent in the maps
-  # that clients get.
+  # For each of `types`, the merged outline (map/outline.h) of all programs that have hosted it
+  # (P1.9). Absent in the maps that clients get.
 }
 
 struct ClusterHeader $Codec.type("ClusterHeader") $Codec.check("CheckClusterHeader") {
@@ -89,8 +89,8 @@ struct Role $Codec.type("RoleEntry") {
                                 # shards.
   minIsr @2 :UInt32;            # How many replicas of a shard must be in sync before the shard
                                 # answers calls.
-  durable @3 :Bool;             # These two are those of each HostedType in the set.
-  startsEmpty @4 :Bool;
+  durable @3 :Bool;             # All types of the set have these values of `durable` and
+  startsEmpty @4 :Bool;         # `startsEmpty`.
 }
 
 struct HostedType $Codec.type("HostedType") {
@@ -99,7 +99,7 @@ struct HostedType $Codec.type("HostedType") {
   role @2 :Text = "default";    # The actors of this type are in the shards of this role.
   durable @3 :Bool;             # Its actors are kept on disk.
   retired @4 :Bool;             # True if nodes may stop hosting the type (P1.12).
-  startsEmpty @5 :Bool;         # The annotation of this name (actors/troupe.capnp).
+  startsEmpty @5 :Bool;         # It has the annotation `startsEmpty` (actors/troupe.capnp).
 }
 
 struct OutlinedType $Codec.type("HostedType") {
@@ -146,17 +146,17 @@ struct Node $Codec.type("NodeEntry") {
   # shards.
   replaced @10 :Bool;           # The node is marked down, and a new node has joined in its place.
   willReturn @11 :Bool;         # The node is draining or down because it was stopped.
-  diskIsLow @12 :Bool;          # Its durable replicas should not grow, nor become more.
+  diskIsLow @12 :Bool;          # Its disk is nearly full, so durable shards avoid this node.
   schemaRanks @13 :List(UInt64) $Codec.max("kTypesMax");
   # For each of `types`, a number that is higher if the node can run actors that others cannot
   # (P6.8). A missing number counts as 0.
-  build @14 :UInt64;            # Tells the program of its process from other builds.
+  build @14 :UInt64;            # Identifies the build of the program that its process runs.
 }
 
 enum ShardState { active @0; noPrimary @1; lost @2; }
 
 struct Shard $Codec.type("ShardEntry") {
-  lineage @0 :UInt64;
+  lineage @0 :UInt64;           # Rises whenever a lost shard starts again empty.
   epoch @1 :UInt64;             # Rises whenever a primary is elected. Never falls.
   primary @2 :UInt64;           # Boot number of the node with the primary replica. 0 if there is no
                                 # primary.
@@ -165,7 +165,7 @@ struct Shard $Codec.type("ShardEntry") {
   elr @4 :List(UInt64) $Codec.max("kNodesMax");
   # Replicas that have left `isr`, but can still become the primary.
   learners @5 :List(UInt64) $Codec.max("kNodesMax");  # Replicas that are still receiving the state.
-  isrVersion @6 :UInt64;
+  isrVersion @6 :UInt64;        # Rises with each change of `isr`, and with each election.
   noWait @7 :UInt64;            # Boot number of a process whose read leases (P4) are void. The new
                                 # primary need not wait until these leases end. 0 if there is none.
   state @8 :ShardState;
@@ -179,8 +179,8 @@ struct ClusterDifference $Codec.type("ClusterDifference") {
   # other map asks for the whole new map.
 
   fromVersion @0 :UInt64;
-  header @1 :ClusterHeader;     # Of the new map. It is small, like `config`, and so sent in full.
-  config @2 :ClusterConfig;
+  header @1 :ClusterHeader;     # The header and the config of the new map are small, so they are
+  config @2 :ClusterConfig;     # always sent.
   nodes @3 :List(Node) $Codec.max("kNodesMax");  # New or changed nodes, sorted by name.
   gone @4 :List(Text) $Codec.max("kNodesMax");  # Names of nodes that are no longer in the map.
   shards @5 :List(Change) $Codec.max("kShardsMax");
@@ -200,7 +200,7 @@ struct ClusterDifference $Codec.type("ClusterDifference") {
 
 struct Command $Codec.type("Command") {
   # A command for the coordinator. Commands are idempotent, so a sender that gets no answer sends
-  # the command again, to the same voter or another.
+  # the command again, to the same voter or another. map/cluster_state.h explains each command.
 
   union {
     join @0 :Join;
@@ -241,7 +241,8 @@ struct Command $Codec.type("Command") {
     diskIsDamaged @10 :Bool;    # The new process cannot read the old one's replicas, and erases
                                 # them.
     build @11 :UInt64;
-    timeMs @12 :UInt64;         # Its wall clock, in Unix time. The epochs of its shards leap to it.
+    timeMs @12 :UInt64;         # The wall clock of the new process, in Unix time. The epochs of the
+                                # shards on its disk are raised to it (map/shard_rules.h).
   }
   struct Drain $Codec.type("Drain") {
     node @0 :Text;
@@ -271,6 +272,7 @@ struct Command $Codec.type("Command") {
     }
   }
   struct Absence $Codec.type("Readmit") $Codec.type("EndGrace") {
+    # Names one period in which a node is down.
     node @0 :Text;
     boot @1 :UInt64;
     readmissions @2 :UInt64;
@@ -292,7 +294,7 @@ struct Command $Codec.type("Command") {
   }
   struct AddOutline $Codec.type("AddOutline") {
     type @0 :UInt64;
-    outline @1 :Data $Codec.max("kOutlineBytesMax");  # Of a backup that is about to be restored.
+    outline @1 :Data $Codec.max("kOutlineBytesMax");  # From a backup that will be restored.
   }
   struct AlterIsr $Codec.type("AlterIsr") {
     shard @0 :UInt32;

@@ -1,4 +1,4 @@
-# What is said on control links (the connections for membership), after the hello.
+# The messages on control links (the connections for membership), which follow the hello.
 #
 # The side that dialed calls the other side by Cap'n Proto RPC (rpc/link_rpc.h), always with a
 # deadline. A node gets the interface Peer, and a client gets Operator. A node also sends two
@@ -24,7 +24,8 @@ const kindMapNews :UInt16 = 24;   # The frame's header is a MapNews.
 const kindEvidence :UInt16 = 27;  # The frame's header is an EvidenceReport.
 
 interface Peer {
-  # Each `padding` fills its message up to more than one packet (rpc/full_packet.h).
+  # Each `padding` makes its message longer than one packet, so that the call fails on a network
+  # that loses full packets, as with a wrong MTU (rpc/full_packet.h).
 
   exchange @0 (view :Data) -> ExchangeAnswer;
   # `view` is a PushPull (gossip.capnp) that says what the caller knows about the members. The
@@ -38,16 +39,21 @@ interface Peer {
   # `reply` is null where register.capnp says that the voter does not answer.
 
   submit @3 (batch :Register.CommandBatch, passOn :Bool, padding :Data) -> Register.CommandReplies;
-  # Returns when all commands are decided or refused. A command that only retries one of an open
-  # call is answered there, and left out here. `passOn` says that the caller hears nothing from the
-  # coordinator. A voter that yields to another proposer then passes the commands on to it (P2.7).
-  # A voter checks the caller's own Join. The caller has checked any other.
+  # Asks a voter to propose commands, and returns when all are decided or refused. If an earlier
+  # call on this link still waits for a command with the same id, only that call gets its answer.
+  #
+  # `passOn` says that the caller hears nothing from the coordinator. A voter that yields to another
+  # proposer then passes the commands on to that proposer (P2.7).
+  #
+  # The voter checks a Join that comes from the joining process itself. Any other Join comes from a
+  # voter that has checked it already.
 
   pullMap @4 (have :UInt64) -> MapNews;
   # `have` is the version of the caller's cluster map, or 0. The answer has no bytes if no map
   # is newer.
 
   found @5 Founding -> FoundingAnswer;
+  # One step in the creation of a cluster.
 
   survey @6 (generation :UInt64) -> SurveyAnswer;
   # The caller wants to recover the register as this new generation, after most voters were lost.
@@ -59,8 +65,8 @@ interface Peer {
 }
 
 interface Operator {
-  # What only an operator may decide on. Any node takes these calls, and answers when the request is
-  # done or refused. A request that was carried out before is refused and changes nothing.
+  # The requests that only an operator may make. Any node takes them, and answers when the request
+  # is done or refused. A request that was carried out before changes nothing.
 
   recoverShards @0 (shards :List(UInt32)) -> OperatorAnswer;
   # Starts shards again that have lost all their replicas (LOST). Their actors begin without state.
@@ -77,8 +83,8 @@ interface Operator {
   # Tells the callee to end, as SIGTERM does.
 
   removeNode @4 (node :Text, confirmed :Bool) -> OperatorAnswer;
-  # Removes a node that is down. Unless `confirmed`, is refused if a shard could elect the node's
-  # replica. Succeeds also if the node has left already.
+  # Removes a node for good. `confirmed` is needed if the node runs, or if a shard could elect its
+  # replica. Also succeeds if the node has left already.
 
   confirmClock @5 () -> OperatorAnswer;
   # Says that the callee's time is right after a jump, so that actors expire again (P9.5).

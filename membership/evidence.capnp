@@ -1,5 +1,5 @@
-# The kinds of evidence that a node, the subject, may be dead (docs/protocol.md P5). The node that has
-# seen the evidence is the reporter.
+# The kinds of evidence that a node, the subject, may be dead (docs/protocol.md P5). The node that
+# has seen the evidence is the reporter.
 
 @0x853d2841eb0d5c7d;
 

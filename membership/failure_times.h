@@ -24,7 +24,8 @@ struct FailureTimes {
   absl::Duration silence_max = absl::Seconds(1.5);
   // A shard goes on without a replica whose disk has not finished a write for this long.
   absl::Duration disk_hangs = absl::Seconds(1.5);
-  // An answer or a write that takes no longer is never slow. A CPU quota stops a process for less.
+  // An answer or a disk write within this time never counts as slow. A CPU quota can stop a healthy
+  // process for nearly this long.
   absl::Duration prompt = absl::Milliseconds(100);
   // A slow node gets its work back when it has been prompt for this long.
   absl::Duration probation = absl::Seconds(2);

@@ -43,7 +43,8 @@ struct MembershipOptions {
   // Actor types that this node hosts, sorted by id. A node that hosts no actor types gets no
   // replicas of shards.
   std::vector<HostedType> types;
-  // The flag --retire: names of types that this node hosts no more, and whose actors are given up.
+  // The flag --retire: names of types that this node no longer hosts, and whose actors are given
+  // up.
   std::vector<std::string> retires;
   ClusterConfig config;  // Settings of the cluster, if this node creates it.
   uint64_t build = 0;    // Tells one build of the program from another (runtime/program_build.h).
@@ -74,7 +75,8 @@ struct MembershipOptions {
   std::function<void()> end = nullptr;
 };
 
-// Follows the description of damage on a disk that has the last replica of a shard.
+// Advice for the operator. It is appended to the description of a damaged disk that has the last
+// replica of a shard.
 inline constexpr char kDamagedLastReplicaAdvice[] =
     "; this node keeps its files, because no running node has a replica of all of them. Start the "
     "nodes that are down. If there are none, restore a backup into a new cluster, or give up this "
@@ -95,8 +97,8 @@ class Membership {
   // control loop, in the order of the events, and must not throw.
   class Watcher {
    public:
-    // Called for each newer cluster map. If the map shows this node as down, the node
-    // must stop its actors.
+    // Called for each newer cluster map. If the map shows this node as down, the node must stop its
+    // actors.
     virtual void OnMap(const SharedMap& map) = 0;
     // Called when this process has become a member of the cluster, at most once per Membership
     // object. `boot` is the boot number that the process has got.
@@ -111,14 +113,16 @@ class Membership {
         // The owner ignores kAlone if the node has actors or has answered calls.
         kAlone,
         // The cluster has forgotten this node, which seemed dead (P2.14). The node must keep its
-        // vote. This is said every second, so the owner may ignore it until it is ready to act.
+        // vote. Membership repeats this every second, so the owner may ignore it until it is ready
+        // to act.
         kForgotten,
         kDamaged,  // The owner itself has found its files damaged (P3.31).
       } kind = Kind::kPutOut;
       std::string why;
       std::vector<std::string> addresses;
 
-      // A node that stays in the same generation must not forget what it has promised (P2.3).
+      // Returns true if the node stays in the same generation of the register. Its voter must then
+      // remember what it has promised (P2.3).
       bool keeps_vote() const { return kind == Kind::kForgotten || kind == Kind::kDamaged; }
     };
     virtual void OnOutcast(const Outcast& outcast) = 0;
@@ -126,8 +130,8 @@ class Membership {
     // other nodes (P1.7). `why` is an error message that explains this. Membership no longer tries
     // to join, and the owner must end the process.
     virtual void OnUnfit(const std::string& why) = 0;
-    // Called when another node says that it has crashed. A map will say so, too, but only
-    // if enough voters are left.
+    // Called when another node says that it has crashed. The crash also enters the cluster map, but
+    // only if a majority of the voters is left.
     virtual void OnCrash(const Bug&) {}
     // Called when the ClusterClock of the control loop has got a new setting.
     virtual void OnClock() {}
@@ -145,9 +149,11 @@ class Membership {
   // the port is in use, InvalidArgument for options that contradict each other, DataLoss for a
   // damaged data directory, FailedPrecondition for the data directory of another node. Joining has
   // no time limit; OnJoined() is called when this process is a member.
-  // `open_disk` is called once the data directory has proved to be this node's. It returns an error
-  // for Start(), or says what is damaged of the actors there, or returns an empty text. A node with
-  // damage joins without its replicas, and only once other nodes have all of them (P3.31).
+  //
+  // Start() calls `open_disk` once it knows that the data directory belongs to this node. That
+  // function returns an empty text if the stored actors are intact, a description if they are
+  // damaged, or an error that makes Start() fail. A node with damage joins without its replicas,
+  // and only when other nodes have replicas of all its shards (P3.31).
   using OpenDisk = std::function<absl::StatusOr<std::string>()>;
   absl::Status Start(const std::string& address, const OpenDisk& open_disk = nullptr);
 
@@ -169,6 +175,7 @@ class Membership {
   // this node notices that.
   bool IsStranded() const;
   Boot boot() const;  // 0 until this process has joined.
+  // The name of the coordinator, or empty if it is not known.
   std::string coordinator() const;
   // Return the id of this node's voter in the register, and the state of that voter.
   VoterId voter() const;
@@ -183,11 +190,12 @@ class Membership {
   // Resolves once the ClusterClock of the control loop has the cluster's time. Call it once, after
   // OnJoined(), and run no actors until then.
   kj::Promise<void> AwaitClusterTime();
-  // Says that this node's clock is far off, or that expiry is held. Empty if neither is so.
+  // Returns a warning for the operator if this node's clock is far off, or if no actors expire
+  // because the clock has jumped. Otherwise returns an empty text.
   std::string ClockTrouble() const;
 
-  // If this node's last process has crashed, resolves once map() says so. Otherwise
-  // resolves at once. Call it after OnJoined(), and run no actors until then.
+  // If this node's last process has crashed, resolves once map() says so. Otherwise resolves at
+  // once. Call it after OnJoined(), and run no actors until then.
   kj::Promise<void> ReportLastCrash();
   // Asks a quorum of the voters to confirm the newest map, in a round that begins after this call
   // (P4.2). Resolves to the confirmed map. Calls that come during a running round share the next
@@ -211,12 +219,12 @@ class Membership {
   // agreed, or when no other node is left to ask. Until then this node stays a member and answers
   // calls. If leaving takes longer than `patience`, the log and notice() say why.
   kj::Promise<void> Leave(absl::Duration patience);
-  // For a node that will be back: hands over its vote if another node can take it, and has itself
-  // marked down. Resolves within `limit`, unless this node has the last replica of a memory-only
-  // shard.
+  // Stops a node that will be back: hands its vote to another node, if one can take it, and has
+  // this node marked down. Resolves within `limit`, unless this node has the last replica of a
+  // memory-only shard.
   kj::Promise<void> Stop(absl::Duration limit);
-  // Returns true if some shard has no other replica that could be elected and whose node seems to
-  // run.
+  // Returns true if this node has the last replica of some shard, that is, if no other electable
+  // replica is on a node that seems to run.
   bool HasLastReplica() const;
   // Returns true if no other node is left that could take over from this one. Call only when there
   // is a map.

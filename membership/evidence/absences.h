@@ -1,8 +1,8 @@
 // Absences: knows for how long each down node has been away. Plans to give up the places of its
 // replicas, and to forget it once the cluster no longer needs it (docs/protocol.md P2.14, P2.15).
 //
-// Every node counts, so that a new coordinator need not begin again. No I/O. Threads: use it only
-// on the control loop.
+// Every node measures these times, so that they do not start again with a new coordinator. No I/O.
+// Threads: use it only on the control loop.
 #pragma once
 
 #include <map>
@@ -36,8 +36,9 @@ class Absences {
 
   const Self& self_;
   GossipShell& gossip_;
-  std::map<Absence, absl::Time> silent_since_;
-  // By name, and until the node has caught up. A node that keeps crashing thus gets one grace.
+  std::map<Absence, absl::Time> silent_since_;  // Since when gossip has taken each for dead.
+  // Since when shards have reserved places for each node. An entry stays until the node has caught
+  // up, even across its restarts. So a node that keeps crashing gets only one grace.
   std::map<std::string, absl::Time> awaited_since_;
 };
 

@@ -19,14 +19,17 @@ constexpr absl::Duration kRepairAgain = absl::Milliseconds(500);
 constexpr size_t kRepairsAtOnce = 256;
 // How many replicas a node may receive or send at once. Copying data slows down calls.
 constexpr size_t kReplicasMovedAtOnce = 4;
-// The pause before the first of them. Nodes often start together, which is work enough.
+// The pause before the first replica moves for balance. Nodes often start together, and the plan
+// changes with each one that joins.
 constexpr absl::Duration kMoreNodesMayJoin = absl::Seconds(1);
-constexpr int kBalancePauses = 8;  // Later pauses, as a multiple of the time that a step has taken.
-// How long the voters do not become fewer while one that is marked down lives, and may be back soon
-// (P2.6).
+// Each later pause is this many times as long as the previous step has taken.
+constexpr int kBalancePauses = 8;
+// How long to wait before reducing the number of voters, if a voter is marked down but seems alive,
+// and so may be back soon (P2.6).
 constexpr absl::Duration kVoterMayReturn = absl::Seconds(5);
-// The same while a node drains. If all are told to end, their signals do not come at quite the same
-// time, and the cluster must not come to depend on the last of them (P2.13).
+// How long to wait before reducing the number of voters while a node drains. If all nodes are told
+// to end, their signals arrive at slightly different times, and the last node must not become the
+// only voter meanwhile (P2.13).
 constexpr absl::Duration kOthersMayDrain = absl::Milliseconds(500);
 
 }  // namespace
@@ -78,7 +81,8 @@ bool Coordination::Coordinates() {
   return shell_.IsFirst() && !self_.leaving && voters_.IsMajority();
 }
 
-// Links are the first to show a killed process, and gossip a machine without power.
+// Checks both the links and gossip. The links are the first to show a killed process, and gossip is
+// the first to show a machine without power.
 bool Coordination::Reaches(const VoterId& voter) const {
   const NodeEntry* node = maps_.map()->FindNode(voter.node);
   if (node == nullptr || !voters_.SeesAlive(voter)) return false;
@@ -126,7 +130,9 @@ bool Coordination::TakeTurnToBalance() {
   return true;
 }
 
-// The plan knows only the map, which does not say which of the voters that are marked down live.
+// Corrects or delays a planned change of the voters. The plan knows only the map, which does not
+// say whether a voter that is marked down still lives. Such a voter is kept in place of one to
+// which this node has no link, and gets time to come back before the voters are reduced.
 void Coordination::KeepLiveVoters(std::vector<Command>& plan) {
   const absl::Time since =
       std::min(std::exchange(voters_kept_since_, absl::InfiniteFuture()), self_.Now());
@@ -159,8 +165,9 @@ void Coordination::KeepLiveVoters(std::vector<Command>& plan) {
   if (waits || to == from) plan.erase(plan.begin());
 }
 
-// Returns how long the voters must not become fewer. A draining process that has ended, as after a
-// stop of all nodes, will not leave: its node either joins again or is marked down.
+// Returns how long to wait for draining nodes before the voters are reduced. If a draining process
+// has ended, as after a stop of all nodes, the wait lasts until its node joins again or is marked
+// down.
 absl::Duration Coordination::WaitForDrainingNodes() const {
   absl::Duration wait;
   for (const NodeEntry& node : maps_.map()->nodes) {
@@ -171,8 +178,8 @@ absl::Duration Coordination::WaitForDrainingNodes() const {
   return wait;
 }
 
-// If one voter remains, the plan chooses the first, which is the coordinator. Every later map would
-// wait for its disk.
+// If only one voter is to remain, the plan chooses the first, which is this coordinator. If its
+// disk is slow, every later map would wait for that disk, so this function chooses another voter.
 void Coordination::AvoidOwnSlowDisk(SetPendingVoters& change) const {
   auto& [from, to] = change;
   if (to != std::vector{self_.voter()} || shell_.voter().IsPrompt()) return;

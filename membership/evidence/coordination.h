@@ -65,10 +65,12 @@ class Coordination {
   EvidenceShell& evidence_;
   SeenVoters voters_;
   Absences absences_;
+  // Since when KeepLiveVoters() has delayed a change of the voters.
   absl::Time voters_kept_since_ = absl::InfiniteFuture();
   std::string logged_coordinator_;
-  absl::Time balanced_ = absl::InfiniteFuture();      // When the last step was proposed.
-  absl::Time next_balance_ = absl::InfiniteFuture();  // Until that step has made room for more.
+  absl::Time balanced_ = absl::InfiniteFuture();  // When the last step of balancing was proposed.
+  // When the next step may be proposed. Not set until the plan has such a step.
+  absl::Time next_balance_ = absl::InfiniteFuture();
   bool balancing_ = false;  // True if replicas moved at the last look. Only changes are logged.
   Alarm alarm_;             // Rings when it is time to look for missing replicas of shards.
   Tasks tasks_;

@@ -23,8 +23,10 @@ Id128 NonceOf(const Id128& secret) {
   return HashedId({reinterpret_cast<const char*>(&secret), sizeof secret});
 }
 
-// Encrypts or decrypts with AES-256 in counter mode. A signal handler cannot run a cipher, so the
-// empty note is encrypted, and Complete() mixes the texts in. The secret serves for one note only.
+// Encrypts or decrypts a note with AES-256 in counter mode, which XORs it with a key stream. A
+// signal handler cannot run a cipher. So the note is encrypted while its texts are empty, and
+// CrashNote::Complete() later XORs them in. The secret serves as the counter's start, and for one
+// note only.
 CrashNote MixWithKeyStream(CrashNote note, const GossipKey& gossip_key) {
   GossipKey key;  // Gossip must not share a key stream with the notes.
   const std::string seed = "crash note" + std::string(gossip_key.begin(), gossip_key.end());
@@ -111,7 +113,7 @@ void CrashReports::OnNote(const CrashNote& note) {
   if (node == nullptr || node->nonce != NonceOf(note.secret)) return;
   const auto plain = Decrypt(note);
   if (!plain || !reporting_.insert(note.boot).second) return;
-  // The crash has just happened, whatever the clock of its node shows.
+  // Use the present time: the crash has just happened, and the clock of its node may be wrong.
   const Bug bug = BugOf(node->name, *plain, ClusterClock::Of(self_.host).Now());
   announcer_.TellCrash(bug);
   evidence_.OnCrash(bug);

@@ -1,7 +1,7 @@
 // CrashReports: brings the notes of crashed processes into the cluster map (docs/protocol.md P8.2).
 //
-// Prepares the note that this process sends to the voters if it crashes. Checks the notes
-// of other processes. Reports the note that this node's last process has left on the disk.
+// Prepares the note that this process sends to the voters if it crashes. Checks the notes of other
+// processes. Reports the note that this node's last process has left on the disk.
 //
 // Threads: use it only on the control loop.
 #pragma once
@@ -23,12 +23,12 @@ class CrashReports {
                Announcer& announcer);
   KJ_DISALLOW_COPY(CrashReports);
 
-  // The nonce of this process: a hash of a secret that only its note reveals. So nobody else can
-  // write that note.
+  // Returns the nonce of this process. It is the hash of a secret that only the crash note reveals,
+  // so that nobody else can forge the note.
   Id128 nonce() const;
 
   void OnNewMap();
-  void SetKeys(GossipKeys keys);  // They also encrypt the notes.
+  void SetKeys(GossipKeys keys);  // The gossip keys also encrypt the notes.
   void OnNote(const CrashNote& note);
   kj::Promise<void> ReportLastCrash();  // See Membership.
 
@@ -43,7 +43,7 @@ class CrashReports {
   Announcer& announcer_;
   const Id128 secret_;
   GossipKeys keys_ = self_.options.gossip_keys;
-  std::set<Boot> reporting_;
+  std::set<Boot> reporting_;  // The processes whose crashes this node is reporting.
   Tasks tasks_;
 };
 

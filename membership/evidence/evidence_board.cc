@@ -20,8 +20,8 @@ std::string MachineOf(const NodeEntry& node) {
   return address.substr(0, address.rfind(':'));
 }
 
-// Returns true if most nodes would be left without `node`, and each of its shards would keep an
-// in-sync replica, and could get enough of them again.
+// Returns true if the cluster could go on without `node`: a majority of the nodes would be left,
+// and each shard of `node` would keep an in-sync replica and have enough nodes for min_isr.
 bool CanDoWithout(const ClusterState& map, const NodeEntry& node) {
   const auto is_member = [](const NodeEntry& one) { return one.state != NodeState::kLeft; };
   const ptrdiff_t left = std::ranges::count_if(map.nodes, &NodeEntry::alive) - 1;
@@ -43,9 +43,9 @@ void EvidenceBoard::Add(absl::Time now, const ClusterState& map, const EvidenceR
   if (FindLiving(map, report.subject, report.boot) == nullptr) return;
   const NodeEntry* reporter = map.FindNode(report.reporter);
   if (reporter == nullptr || report.reporter == report.subject) return;
-  // A reporter that is marked down may itself be cut off. So only its proof of death counts, the
-  // subject's own words, and its report about the last two nodes: nobody else can say which is at
-  // fault.
+  // A reporter that is marked down may itself be cut off, so its reports count in only three cases.
+  // It has proof of death. It repeats what the subject says about itself. Or only two nodes are
+  // left and cannot link to each other, so that nobody else can say which of them is at fault.
   const bool sure = report.kind == Evidence::EXITED || report.kind == Evidence::STRANDED;
   const bool breaks_tie =
       report.kind == Evidence::UNLINKED && std::ranges::count_if(map.nodes, &NodeEntry::alive) == 2;
@@ -200,8 +200,8 @@ EvidenceBoard::Verdict EvidenceBoard::Judge(absl::Time now, const ClusterState& 
 }
 
 // Returns the kind of evidence against a node: proof of death, silence in gossip, or broken links.
-// The kind decides how long the coordinator waits before it marks the node down. The wait
-// gives it time to detect other nodes that have failed in the same way at the same moment.
+// The kind decides how long the coordinator waits before it marks the node down. The wait gives it
+// time to detect other nodes that have failed in the same way at the same moment.
 EvidenceBoard::Grounds EvidenceBoard::GroundsOf(Verdict verdict, const Subject& subject) {
   if (verdict == Verdict::kProven) return Grounds::kProof;
   return subject.dead ? Grounds::kSilence : Grounds::kLinks;
@@ -290,7 +290,8 @@ std::optional<MarkDown> EvidenceBoard::OneOfUnlinkedPair(absl::Time now, const C
   }
   const NodeEntry* worst = nullptr;
   for (const auto& [reporter, name] : reports) {
-    // Both ends must say so. But this node gets no reports about itself.
+    // Both nodes must report the broken link. If one of them is this node, its own report is
+    // enough, because it gets no reports about itself.
     if (reporter != self && !reports.contains({name, reporter})) continue;
     if (worst != nullptr && broken[name] <= broken[worst->name]) continue;
     const NodeEntry* node = FindLiving(map, name, subjects_.at(name).boot);

@@ -34,8 +34,7 @@ struct EvidenceOptions {
   // How long to gather reports after the first one.
   absl::Duration gather = absl::Milliseconds(10);
   absl::Duration window = absl::Seconds(2);  // Reports older than this do not count.
-  // How long to wait before a MarkDown is proposed again, if it was
-  // not chosen.
+  // How long to wait before a MarkDown is proposed again, if it was not chosen.
   absl::Duration again = absl::Milliseconds(200);
   // How long the MarkDown of a node with broken links waits for other nodes whose links broke too,
   // so that all are marked down together. A reporter needs this time to dial the other nodes again.
@@ -48,7 +47,7 @@ struct EvidenceOptions {
   absl::Duration stranded = absl::Milliseconds(300);
   // How long this node itself must have heard nothing from a node that others report as vanished.
   absl::Duration silence = absl::Milliseconds(300);
-  bool trust_refused = false;
+  bool trust_refused = false;  // See MembershipOptions::trust_refused.
 };
 
 class EvidenceBoard {
@@ -64,7 +63,7 @@ class EvidenceBoard {
       : options_(options), proposal_time_(std::move(proposal_time)) {}
 
   // Adds a report. Ignores the report unless its `boot` is the subject's current boot number, and
-  // the subject is UP or DRAINING.
+  // the subject is up or draining.
   void Add(absl::Time now, const ClusterState& map, const EvidenceReport& report);
 
   // What the reports say about a node. kShown: there is enough evidence to mark the node down.
@@ -77,10 +76,10 @@ class EvidenceBoard {
   // death, because the process still runs its handler.
   void AddCrash(absl::Time now, const ClusterState& map, const Bug& bug);
 
-  // Returns the MarkDown commands to propose now. Returns none while reports are being gathered, or
-  // while the MarkDown of a node waits for other suspected nodes. A MarkDown with proof of death
-  // does not wait for other nodes. If the map does not show a MarkDown after a while, returns the
-  // same MarkDown again.
+  // Returns the MarkDown commands to propose now, which Rapid calls a cut. Returns none while
+  // reports are being gathered, or while the MarkDown of a node waits for other suspected nodes. A
+  // MarkDown with proof of death does not wait for other nodes. If the map does not show a MarkDown
+  // after a while, returns it again.
   std::vector<Command> TakeCut(absl::Time now, const ClusterState& map, const LastSign& last_sign);
   // Returns the MarkDown of one of two nodes that cannot link to each other, if there are such
   // nodes and the cluster can do without one. `self` is this node, which is never chosen.
@@ -94,8 +93,9 @@ class EvidenceBoard {
 
   // Drops reports about nodes that the map shows as down, gone or replaced.
   void OnMap(const ClusterState& map);
-  // Call this when `node` was heard after all. Drops all reports about the node except two kinds:
-  // proof of death, and the node's own report that no majority of the voters answers it.
+  // Call this when `node` was heard after all. Drops all reports about the node, except its own
+  // report that no majority of the voters answers it. Drops nothing if the process has exited or
+  // crashed.
   void Refute(const std::string& node);
   // Call this when `node` says that a majority of the voters answers it again.
   void Rescue(const std::string& node);
@@ -121,7 +121,7 @@ class EvidenceBoard {
     absl::Time shown = absl::InfiniteFuture();
     // The time since which the node has been reporting that no majority of the voters answers it.
     absl::Time stranded = absl::InfiniteFuture();
-    std::optional<Bug> crash;
+    std::optional<Bug> crash;  // Set if the process has sent a crash note.
     bool exited = false;
     bool dead = false;
     bool suspected = false;

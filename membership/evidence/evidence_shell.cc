@@ -11,12 +11,14 @@ namespace {
 
 namespace control = wire::control;
 
-constexpr int kFailedDialsOfUnlinked =
-    2;  // The first may have begun in a partition that has just ended.
+// How many dials must fail before a node is reported as unlinked. One is not enough, because it may
+// have begun during a network partition that has just ended.
+constexpr int kFailedDialsOfUnlinked = 2;
+// The same report is not repeated within this time.
 constexpr absl::Duration kReportAgain = absl::Milliseconds(50);
 // If a node on this machine seems dead, the coordinator waits this long for proof that the node's
-// process has exited, before it proposes to mark the node down. With proof, no new primary
-// has to wait until the read leases (P4) of the dead node end.
+// process has exited, before it proposes to mark the node down. With proof, no new primary has to
+// wait until the read leases (P4) of the dead node end.
 constexpr absl::Duration kProofWait = absl::Milliseconds(20);
 // If this node's health score is above this limit (0 is the best score), its own network is
 // probably at fault, and not the other nodes. So it does not report their lost links then. It still
@@ -26,7 +28,7 @@ constexpr int kHealthMax = 2;
 // How many members to probe at once when one member is suspected. Routine probes reach the others
 // later.
 constexpr size_t kLookAroundMax = 32;
-constexpr absl::Duration kAbsenceLook = absl::Milliseconds(200);
+constexpr absl::Duration kAbsenceLook = absl::Milliseconds(200);  // How often LookForAbsent() runs.
 
 // Returns true for the kinds of evidence that reporters send to the voters (evidence.capnp).
 bool IsSentToVoters(Evidence kind) { return kind <= Evidence::CUT_OFF; }
@@ -39,9 +41,9 @@ EvidenceOptions OptionsOf(const Self& self) {
   options.wait_links = self.options.times.dial;
   options.wait_silent = self.options.swim.suspicion_mult * self.options.swim.probe_interval;
   // `stranded` is how long a node may be out of contact with a majority of the voters before it is
-  // marked down. Let this time grow with the gossip timeouts: long timeouts are chosen for busy
-  // machines, on which the voters answer late. With them, the node has also waited longer before
-  // it says so.
+  // marked down. This time grows with the gossip timeouts, because long timeouts are chosen for
+  // busy machines, on which the voters answer late. The extra time that the node itself waits with
+  // such timeouts, before it says that it is stranded, is subtracted.
   const absl::Duration waited = self.options.times.answer - FailureTimes().answer;
   options.stranded = std::max(options.stranded, options.wait_silent - options.stranded - waited);
   return options;
@@ -125,7 +127,8 @@ void EvidenceShell::OnVanished(const std::string& node, Boot boot) {
   if (checking_links_.insert(node).second) CheckLinks(node, boot, kFailedDialsOfUnlinked);
 }
 
-// The link that has stopped is replaced only after a second or more. New ones may fail sooner.
+// Dials a node whose link has stopped working, up to `dials` times, and reports it if all dials
+// time out. That is faster than waiting for the link to be replaced, which takes a second or more.
 void EvidenceShell::CheckLinks(const std::string& node, Boot boot, int dials) {
   const NodeEntry* entry = Current(node, boot) == 0 ? nullptr : maps_.map()->FindNode(node);
   if (entry == nullptr || entry->addresses.empty()) return (void)checking_links_.erase(node);
@@ -227,6 +230,7 @@ void EvidenceShell::OnStranded(const std::string& node, const Id128& nonce, bool
   alarm_.SetNoLaterThan(board_.wake());
 }
 
+// Adds evidence that this node has seen to its own board, and sends it to the voters.
 void EvidenceShell::Report(const std::string& node, Boot boot, Evidence kind) {
   const absl::Time now = self_.Now();
   auto& [last_boot, last_time] = reported_[{node, kind}];
@@ -286,7 +290,8 @@ bool EvidenceShell::IsGone(const std::string& node) const {
 
 void EvidenceShell::OnNewMap() {
   board_.OnMap(*maps_.map());
-  // Until it has joined, the voters have not answered this process either.
+  // A process that has not joined yet counts as stranded itself, and so does not judge other
+  // stranded nodes.
   const bool joined = maps_.FindProcess(self_.name(), self_.nonce) != nullptr;
   if (self_.boot == 0) board_.SetStranded(self_.Now(), !joined);
   std::erase_if(
@@ -300,6 +305,7 @@ void EvidenceShell::OnNewMap() {
   if (!absence_alarm_.is_set()) absence_alarm_.Set(self_.Now() + kAbsenceLook);
 }
 
+// Proposes the MarkDown commands that are due, if this node is the coordinator.
 void EvidenceShell::Cut() {
   if (maps_.map() == nullptr) return;
   auto cut = board_.TakeCut(self_.Now(), *maps_.map(), Signs());
@@ -329,6 +335,7 @@ void EvidenceShell::Cut() {
   shell_.Propose(std::move(cut));
 }
 
+// Returns true if the MarkDown should wait a moment for proof of death. See kProofWait.
 bool EvidenceShell::AwaitsProof(const MarkDown& mark_down) {
   const NodeEntry* node = maps_.map()->FindNode(mark_down.node);
   const bool watched = node != nullptr && watched_.contains({node->name, node->nonce});
@@ -345,7 +352,7 @@ bool EvidenceShell::AwaitsProof(const MarkDown& mark_down) {
   return true;
 }
 
-// Finds nodes that are UP in the map but unknown to gossip. This happens if the whole cluster is
+// Finds nodes that are up in the map but unknown to gossip. This happens if the whole cluster is
 // restarted without one node. Gossip does not probe nodes that it does not know. So a node that
 // stays unknown for as long as a suspicion lasts is reported as dead. If the node's process is
 // started later, it joins as a new process.

@@ -1,10 +1,10 @@
 // EvidenceShell: reports signs that other nodes are dead. If this node is the coordinator, also
 // proposes to mark dead nodes down.
 //
-// When a link ends, this node dials the other node again, to see whether that
-// node's port refuses connections. This node also notices when another node's process on the same
-// machine exits. This node reports such signs to every voter. The coordinator proposes a MarkDown
-// for each node that is dead according to the EvidenceBoard.
+// When a link ends, this node dials the other node again, to see whether that node's port refuses
+// connections. This node also notices when another node's process on the same machine exits. This
+// node reports such signs to every voter. The coordinator proposes a MarkDown for each node that is
+// dead according to the EvidenceBoard.
 //
 // Threads: use it only on the control loop. Rules: docs/protocol.md P5.
 #pragma once
@@ -44,6 +44,7 @@ class EvidenceShell {
   KJ_DISALLOW_COPY(EvidenceShell);
 
   // ---- Events that this node sees.
+  // Watches for the exit of the peer's process, if it runs on this machine.
   void OnPeer(const Introduction& peer);
   void OnLost(const std::string& node, Boot boot, LinkEnd end);
   void OnRefused(const std::string& node, Boot boot);
@@ -63,6 +64,7 @@ class EvidenceShell {
 
   void OnNewMap();
   void OnNewOrder() { alarm_.SetNoLaterThan(board_.wake()); }
+  // Returns true if there is enough evidence to mark `node` down.
   bool IsGone(const std::string& node) const;
   // Resolves to the command that marks `node` down if that node is dead. Resolves to nothing if the
   // node is alive or cannot be judged. Probes the node if the present evidence is not enough
@@ -70,7 +72,7 @@ class EvidenceShell {
   kj::Promise<std::vector<Command>> MarkDownIfDead(const NodeEntry& node);
 
  private:
-  // Returns `boot` if it is the node's current boot number and the node is UP or DRAINING in the
+  // Returns `boot` if it is the node's current boot number and the node is up or draining in the
   // map; else 0.
   Boot Current(const std::string& node, Boot boot) const;
   // Returns true if gossip sees this process neither as alive nor as suspect.
@@ -94,11 +96,13 @@ class EvidenceShell {
   RegisterShell& shell_;
   Owner& owner_;
   EvidenceBoard board_;
-  std::set<std::string> dialing_;
-  std::set<std::pair<std::string, Id128>> watched_;
-  std::set<std::string> checking_links_;
-  std::map<std::string, absl::Time> absent_since_;
+  std::set<std::string> dialing_;                    // The nodes that DialAgain() is dialing.
+  std::set<std::pair<std::string, Id128>> watched_;  // Processes whose exit this node will see.
+  std::set<std::string> checking_links_;             // The nodes that CheckLinks() is dialing.
+  std::map<std::string, absl::Time> absent_since_;   // See LookForAbsent().
+  // When this node last reported each kind of evidence about each node, and for which boot.
   std::map<std::pair<std::string, Evidence>, std::pair<Boot, absl::Time>> reported_;
+  // Since when the MarkDown of each node has been waiting for proof of death.
   std::map<std::string, std::pair<Boot, absl::Time>> shown_since_;
   std::map<std::string, std::string> said_;  // For each node, the last MarkDown logged.
   absl::Time looked_around_ = absl::InfinitePast();

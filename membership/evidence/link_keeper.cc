@@ -18,7 +18,8 @@ namespace control = wire::control;
 constexpr absl::Duration kRoundTripLimit = absl::Seconds(5);
 
 constexpr absl::Duration kTold = absl::Minutes(1);
-// Links that stop within this time are one incident, which is told only for as long again.
+// Links that stop within this time count as one incident, which `troupe status` reports for this
+// long. Repeated incidents are reported for kTold.
 constexpr absl::Duration kIncident = absl::Seconds(10);
 
 }  // namespace
@@ -90,8 +91,9 @@ void LinkKeeper::OnDialedUp(const std::string& node) {
   }));
 }
 
-// One dial is no evidence: it may have begun during a partition that has just ended. And the port
-// of a process that has just died refuses many dials before gossip suspects it.
+// One failed dial is no evidence, because it may have begun during a network partition that has
+// just ended. Nor are several within a short time: the port of a process that has just died refuses
+// many dials before gossip suspects it.
 bool LinkKeeper::OnDialFailed(const std::string& node, DialOutcome outcome) {
   const auto member = gossip_.swim().Find(node);
   const bool network = outcome != DialOutcome::kConnected && outcome != DialOutcome::kLocalFailure;

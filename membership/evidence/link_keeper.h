@@ -18,10 +18,10 @@
 
 namespace troupe {
 
-// SilentLinks: remembers which nodes' links have stopped working lately, for `troupe status`.
+// Remembers which nodes' links have stopped working lately, for `troupe status`.
 //
-// No I/O. A link that stops working is replaced. But if this happens again and again, the network
-// between the nodes is at fault.
+// A link that stops working is replaced. But if this happens again and again, the network between
+// the nodes is at fault.
 class SilentLinks {
  public:
   void Add(absl::Time now, const std::string& node);
@@ -65,7 +65,7 @@ class LinkKeeper {
  private:
   struct FailedDials {
     absl::Time since;
-    bool lasting = false;
+    bool lasting = false;  // True once dials have failed for a whole `connect` time.
     int heard = 0;  // How many dials in a row have timed out while datagrams of the node arrived.
   };
 

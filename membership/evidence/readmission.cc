@@ -13,6 +13,8 @@ namespace {
 constexpr absl::Duration kReadmissionTick = absl::Milliseconds(200);
 constexpr absl::Duration kReadmissionAskLimit = absl::Seconds(2);
 constexpr absl::Duration kRemembered = absl::Minutes(10);
+// How long a node stays out that was let back in within kRemembered. A node with a bad network
+// would otherwise move its shards back and forth.
 constexpr Backoff kHold{absl::Seconds(2), absl::Seconds(60)};
 
 }  // namespace
@@ -59,10 +61,9 @@ void Readmission::OnNewMap() {
   alarm_.Set(now + kReadmissionTick);
 }
 
-// Returns true if some shard has too few replicas in sync to answer calls. The cluster then
-// urgently needs this node. So the node asks to rejoin without the usual delay, and needs links to
-// only half of the UP nodes, and none to a single one, which may be the faulty node. Replicas on
-// stranded nodes do not count: one of the last two nodes is not marked down for that (P5).
+// Returns true if the cluster urgently needs this node, because some shard has too few replicas in
+// sync to answer calls. Replicas on stranded nodes do not count, because such a node stays up if it
+// is one of the last two (P5).
 bool Readmission::IsMissed() const {
   const ClusterState& map = *maps_.map();
   ReplicaSet stranded;
@@ -103,9 +104,13 @@ void Readmission::Probe() {
   }
 }
 
+// Asks to come back once enough probes have shown links in both directions. Normally all nodes that
+// are up must have such links. If this node is missed, half of them are enough. None are needed if
+// a shard waits for this very replica, or if only one node is up, which may be the faulty one.
 void Readmission::Count(Round& round) {
   if (round.decided) return;
-  // Right after this node is marked down, the others may still be making up for its replicas.
+  // Right after this node is marked down, the others may still be replacing its replicas, so wait
+  // for that.
   const bool urgent = IsMissed() && self_.Now() >= marked_down_at_ + self_.options.times.resign;
   const auto waits = [boot = self_.boot](const ShardEntry& shard) {
     return shard.primary == 0 && (Contains(shard.isr, boot) || Contains(shard.elr, boot));

@@ -1,10 +1,10 @@
-// Readmission: asks the voters to let this node back in if it was marked down,
-// but is alive and well connected.
+// Readmission: asks the voters to let this node back in if it was marked down, but is alive and
+// well connected.
 //
-// Links must work in both directions between this node and all UP nodes. The more often this node
+// Links must work in both directions between this node and all `up` nodes. The more often this node
 // was marked down lately, the longer it waits before it asks. It also waits while an actor blocks
-// one of its workers. While shards have too few replicas in sync, links to half of the UP nodes are
-// enough, and this node waits only for a second (docs/protocol.md P3.11).
+// one of its workers. While shards have too few replicas in sync, links to half of the `up` nodes
+// are enough, and this node waits only for a second (docs/protocol.md P3.11).
 //
 // Threads: use it only on the control loop.
 #pragma once
@@ -44,8 +44,8 @@ class Readmission final : private kj::TaskSet::ErrorHandler {
   };
 
   void taskFailed(kj::Exception&& exception) override;
-  const NodeEntry* DownEntry()
-      const;  // This node's entry if it is marked down, and wants to be back.
+  // Returns this node's entry if it is marked down and wants to come back. Otherwise returns null.
+  const NodeEntry* DownEntry() const;
   bool IsMissed() const;
   void Tick();
   void Probe();
@@ -62,9 +62,10 @@ class Readmission final : private kj::TaskSet::ErrorHandler {
   // the last ten minutes count.
   std::deque<absl::Time> readmitted_at_;
   absl::Time marked_down_at_ = absl::InfinitePast();
+  // Unless it is missed, this node asks no earlier.
   absl::Time held_until_ = absl::InfinitePast();
-  // Identifies the present time that this node is down: the `readmissions` in the node's map
-  // entry, plus 1. 0 while the node is not marked down.
+  // Tells one period in which this node is down from the next: the `readmissions` in its map entry,
+  // plus 1. It is 0 while the node is not marked down.
   uint64_t next_readmission_ = 0;
   bool asking_ = false;
   Alarm alarm_;

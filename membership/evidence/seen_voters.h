@@ -28,9 +28,10 @@ class SeenVoters {
   bool SeesAlive(const VoterId& voter) const;
   // Returns true if this node sees a majority of the voters alive. Suspected voters do not count.
   bool IsMajority() const;
+  // Returns true if this node sees no majority now, and saw none at the last Look().
   bool MissesMajority() const;
-  // Returns true if nodes of another cluster have lately answered in place of this one's.
-  bool MeetsOtherCluster() const;   // True if it sees none, and saw none at the last Look().
+  // Returns true if nodes of another cluster have lately answered at the addresses of this one.
+  bool MeetsOtherCluster() const;
   std::string AdviseStart() const;  // Tells the operator which voters to start.
 
   void Look();  // Remembers since when no majority is seen. Call about once a second.

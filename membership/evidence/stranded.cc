@@ -7,8 +7,8 @@ namespace troupe {
 namespace {
 
 constexpr absl::Duration kStrandedTick = absl::Milliseconds(100);
-// In a large cluster, a rumour may miss a node. A voter that misses the end of the trouble would
-// count this node as gone until their next exchange of views.
+// How often a node repeats the rumour that it is no longer stranded. In a large cluster, a rumour
+// may miss a voter, which would then count this node as gone until their next exchange of views.
 constexpr int kRescueRepeats = 2;
 
 // Returns true if an operator has stopped so many voters that the others are no majority.
@@ -51,11 +51,14 @@ void Stranded::Tick() {
   if (said_ || (member && MayBeCutOff())) Ask();
 }
 
-// A node may have no command of its own by which it would notice a partition. So it asks if it
-// misses a map. A voter also asks while another one is in trouble: if both are on the smaller side
-// of a partition, it would otherwise find that out only after it has become the coordinator. But
-// not if nobody can dial it: the others would yield to its proposals, and so stay in trouble
-// (P2.7).
+// Returns true if this node should test whether the voters answer it, because it may have no
+// command of its own by which it would notice a network partition. Any node tests that if it has
+// missed a cluster map.
+//
+// A voter also tests it while another voter is suspected or stranded. If both are on the smaller
+// side of a partition, it would otherwise find out only after it has become the coordinator. A
+// voter that nobody can dial does not, because the others would yield to its proposals, and so stay
+// stranded (P2.7).
 bool Stranded::MayBeCutOff() const {
   const std::vector<VoterId>& voters = maps_.map()->voters;
   const bool watches = std::ranges::binary_search(voters, self_.voter()) && links_.IsDialed();

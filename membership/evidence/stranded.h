@@ -1,5 +1,5 @@
-// Stranded: makes sure that this node is marked down if it is alive but
-// reaches no majority of the voters.
+// Stranded: makes sure that this node is marked down if it is alive but reaches no majority of the
+// voters.
 //
 // Such a node may still reach some other nodes, so gossip takes it for alive. But its primaries can
 // get stuck: when a follower stops answering, the primary cannot answer calls until the voters
@@ -53,8 +53,8 @@ class Stranded final {
   // How long this node has been waiting for an answer from a quorum of the voters. Time in which
   // the node's event loop was stalled does not count.
   absl::Duration unanswered_;
-  bool said_ = false;
-  int repeats_ = 0;  // How many more rumours will say that this node is no longer stranded.
+  bool said_ = false;  // True while this node says that it is stranded.
+  int repeats_ = 0;    // How many more rumours will say that this node is no longer stranded.
   bool asking_ = false;
   Alarm alarm_;
   Tasks tasks_;

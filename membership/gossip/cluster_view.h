@@ -21,11 +21,11 @@
 
 namespace troupe {
 
-// ProbeRing: chooses the next member to probe. Each member is chosen once per round, in an order
-// that changes every round.
+// Chooses the next member to probe. Each member is chosen once per round, in an order that changes
+// every round.
 //
 // So after its death, a member is probed again in less than two rounds. If every probe went to a
-// random member, it could take any time until a dead member is probed. Not thread-safe.
+// random member, it could take any time until a dead member is probed.
 // Source: SWIM, section 4.3.
 class ProbeRing {
  public:

@@ -79,6 +79,7 @@ class GossipSeal {
   const GossipSealCounters& counters() const { return counters_; }
 
  private:
+  // Returns the associated data of the cipher, which the tag protects without encrypting it.
   std::string Bound(Carrier carrier, std::span<const std::byte> head) const;
 
   const std::string cluster_name_;

@@ -25,7 +25,8 @@ void GossipSender::Send(SwimTurn& turn, const std::string& to, const MemberId& r
     used += EncodedBytes(update);
     return false;
   });
-  // After many members have died at once, a rumour must not be used up on them.
+  // A rumour is sent only a few times, and a sending to a member that may be dead does not count.
+  // Otherwise, after many members have died at once, the living ones might never hear it.
   const MemberRecord* record = view_.members().Find(receiver.name);
   const bool counts = record == nullptr || record->state == MemberState::kAlive;
   for (Member& rumour :

@@ -36,7 +36,7 @@ struct Probe {
   bool reached_by_link = false;
   std::vector<std::string> helpers;  // The members that were asked for help.
   std::vector<std::string> nacked;   // The helpers that could not reach the target.
-  size_t nacks_due = 0;              // Fewer Nacks than this speak against this node's own health.
+  size_t nacks_due = 0;              // If fewer Nacks come, this node doubts its own health.
 };
 
 // A ping that this node sends because another node asked for help.

@@ -45,7 +45,8 @@ bool Prober::Accuses(SwimTurn& turn, const Probe& failed, MemberRecord& target) 
   if (failed.urgent) turn.Notify(SwimNotice::Kind::kProbeFailed, target.ToMember());
   // This node has asked other members (the helpers) to ping the target. Helpers that cannot reach
   // the target say so with a Nack. If Nacks are missing, this node cannot reach the helpers either,
-  // so its own network is probably at fault. If all have come, it works, whatever the score says.
+  // so its own network is probably at fault. If all Nacks have come, its network works, whatever
+  // the health score says.
   const auto missing =
       static_cast<int>(failed.nacks_due - std::min(failed.nacks_due, failed.nacked.size()));
   const bool sick =
@@ -109,8 +110,8 @@ void Prober::AskHelpersFor(SwimTurn& turn, Probe& probe) {
            (helper->id().boot == 0 && view_.self.id.boot != 0);
   });
   random_.Shuffle(helpers);
-  // Members that were heard lately go first, and only their Nacks are due: the others may have died
-  // together with the target. If nobody was heard, this node is probably cut off.
+  // Members that were heard lately go first, and only their Nacks are expected, because the others
+  // may have died together with the target. If nobody was heard, this node is probably cut off.
   const auto unheard = std::ranges::stable_partition(helpers, [&](const MemberRecord* helper) {
     return helper->LastSign() > turn.now - options_.probe_interval;
   });

@@ -188,7 +188,7 @@ void Swim::SetCluster(const Id128& cluster) {
   view_.cluster = cluster;
 }
 
-// ---- Part of Swim: handles rumours about members and about this node.
+// ---- Rumours about other members.
 
 Swim::Accused Swim::TakeIn(SwimTurn& turn, const Member& rumour, Heard heard) {
   if (rumour.id.name == view_.self.id.name) return TakeInAboutSelf(turn, rumour);
@@ -246,7 +246,8 @@ void Swim::Act(SwimTurn& turn, const Merged& merged, const Member& rumour, Heard
       break;
     case Change::kSuspected:
       turn.Notify(Kind::kSuspected, member);
-      // An earlier fault has slowed this node's probes, and few others could confirm in its place.
+      // With a bad health score, this node's routine probes are slow. In a small cluster, few
+      // others could confirm the suspicion in its place, so it probes the suspect at once.
       if (rumour.accuser != view_.self.id.name && prober_.health() > 0 &&
           std::cmp_less_equal(view_.members().here(), options_.indirect_checks + 1))
         prober_.ProbeOnEvidence(turn, name, member.id.nonce);
@@ -355,7 +356,7 @@ bool Swim::Admits(SwimTurn& turn, const GossipHeader& header, std::string_view f
   return true;
 }
 
-// ---- Part of Swim: handles what links and failed sends show about other members.
+// ---- Evidence from links and failed sends.
 
 void Swim::OnLinkPing(absl::Time, uint64_t probe, LinkPing outcome, SwimActions&) {
   if (outcome == LinkPing::kAnswered) prober_.OnAnswerOverLink(probe);
@@ -418,8 +419,7 @@ absl::Time Swim::LastSignOf(std::string_view name, const Id128& nonce) const {
   return record->LastSign();
 }
 
-// ---- Part of Swim: exchanges views (lists of members) with other nodes: answers their requests,
-// and takes over what is new in their views.
+// ---- Exchanges of views (lists of members).
 
 std::vector<std::byte> Swim::MakePushPull(uint64_t exchange) const {
   return Encode(exchanges_.RequestOf(exchange));

@@ -151,11 +151,11 @@ class Swim {
   const SwimCounters& counters() const { return counters_; }
 
  private:
-  // Defined in swim.cc: functions about time and about this node itself.
+  // ---- Time, and this node itself.
   SwimTurn Begin(absl::Time now, SwimActions& actions);
   void FinishLeaving(SwimTurn& turn);
 
-  // Defined in swim_rumour.cc: handling of rumours.
+  // ---- Rumours.
   enum class Accused { kNo, kYes };
   // How a rumour has reached this node. kAsRumour: in a datagram, or from this node's own probes.
   // kInExchange: in an exchange of views. kOnArrival: also in an exchange of views, but this node
@@ -169,7 +169,7 @@ class Swim {
   void BuryExpired(SwimTurn& turn);
   bool Admits(SwimTurn& turn, const GossipHeader& header, std::string_view from, bool meant_for_us);
 
-  // Defined in swim_exchange.cc: handling of other nodes' views.
+  // ---- The views of other nodes.
   void TakeInPushPull(SwimTurn& turn, std::string_view from, const PushPull& push_pull);
   void TakeInPushed(SwimTurn& turn, const Member& pushed, Heard heard);
 

@@ -26,7 +26,7 @@ struct SwimNotice {
     kRefuted,  // The member was suspect and says that it is alive.
     kDied,     // `accusers` says how many members are known to have accused `member`.
     kLeft,     // The member says that it has left.
-    // `member` is an unregistered process that claims the name of another live process.
+    // `member` is a process that has not joined, and claims the name of another live process.
     kConflict,
     // Notices that show whether a member is alive.
 

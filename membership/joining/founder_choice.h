@@ -46,6 +46,7 @@ class FounderChoice {
   bool Allows(const std::vector<std::string>& founders) const;
 
  private:
+  // Returns true if enough of the nodes in --join are ready to create a cluster.
   bool SeedsSuffice() const;
 
   size_t wanted_;                    // How many nodes create the cluster.

@@ -35,7 +35,7 @@ constexpr absl::Duration kAgreeLimit = absl::Seconds(5);
 constexpr absl::Duration kFailuresTolerated = absl::Seconds(30);
 // A failure after such a pause begins a new series. This exceeds the founder's longest back-off.
 constexpr absl::Duration kFailuresForgotten = absl::Minutes(1);
-constexpr size_t kRefusedMax = 64;
+constexpr size_t kRefusedMax = 64;  // How many refused founding values a node remembers.
 
 absl::StatusOr<ValuePtr> ReadMap(capnp::Data::Reader data) {
   auto* begin = reinterpret_cast<const std::byte*>(data.begin());
@@ -45,8 +45,6 @@ absl::StatusOr<ValuePtr> ReadMap(capnp::Data::Reader data) {
   if (auto state = StateOf(**value); !state.ok()) return state.status();
   return value;
 }
-
-namespace control = wire::control;
 
 bool HostsNothing(const Founder& founder) { return founder.types.empty(); }
 
@@ -357,8 +355,7 @@ void Founding::OnAsk(const Id128& cluster, control::FoundingAnswer::Builder out)
   out.setRefused("knows nothing of it, or has given it up");
 }
 
-// ---- Founding, part two: what this node does as the founder, which leads the creation of a
-// cluster.
+// ---- This node as the founder.
 
 // Returns the ballot under which `founder` proposes the first map of `cluster`. The ballot contains
 // the cluster id as its nonce, so no two proposed first maps share a ballot.

@@ -86,8 +86,10 @@ class Founding {
     Id128 cluster;
     ValuePtr value;                   // Null while nodes are being invited.
     std::vector<std::string> agreed;  // Other nodes that have accepted the value, sorted.
+    // True once all others have accepted. The attempt can no longer be given up.
     bool counts = false;
   };
+  // Another node's answer. kNothing means that no usable answer has come.
   struct Said {
     enum class Kind { kNothing, kCandidate, kAccepted, kRefused, kChosen } kind = Kind::kNothing;
     std::string text;
@@ -98,8 +100,8 @@ class Founding {
   static constexpr absl::Duration kTick = absl::Milliseconds(100);
 
   static Ballot BallotOf(const std::string& founder, const Id128& cluster);
-  // Other nodes can reach this one before Start(), when it knows neither its seeds nor what it has
-  // accepted.
+  // Requests can arrive before Start(), when this node knows neither its seeds nor the value that
+  // it may have accepted before a restart.
   bool started() const { return started_ != absl::InfiniteFuture(); }
   void Tick();
   void FoundAlone();
@@ -143,6 +145,7 @@ class Founding {
   uint64_t attempts_ = 0;
   int given_up_ = 0;
   std::deque<Id128> refused_;  // Ids of clusters whose founding values this node refuses for good.
+  // The earliest time for the next attempt.
   absl::Time not_before_ = absl::InfinitePast();
   absl::Time started_ = absl::InfiniteFuture();
   absl::Time said_at_ = absl::InfinitePast();

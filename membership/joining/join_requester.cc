@@ -200,8 +200,10 @@ kj::Promise<void> JoinRequester::TryLater() {
   return self_.host.timer().afterDelay(KjWait(wait_)).then([this] { return Try(); });
 }
 
-// A node erases its damaged files as soon as it has joined. The voters check that other nodes
-// have the shards, but after a loss of power their map lists nodes that have not come back.
+// Returns true if this node must not join yet, because its damaged disk may have the last replica
+// of a shard. A node erases its damaged files as soon as it has joined. The voters check that other
+// nodes have those shards, but after a power failure their map lists nodes that have not come back.
+// So this node also asks gossip.
 bool JoinRequester::KeepsDamagedFiles() {
   const NodeEntry* entry = maps_.map()->FindNode(self_.name());
   if (self_.disk_damage.empty() || entry == nullptr) return false;
@@ -220,8 +222,9 @@ void JoinRequester::Explain(const absl::Status& status, const Join& command) {
   const bool lives = absl::IsPermissionDenied(status);
   refused_since_ = lives ? std::min(refused_since_, now) : absl::InfiniteFuture();
   trouble_ = std::string(status.message());
-  // The other voters may have been refused for the same program, and have ended. This node's map
-  // may be old, so it is no reason to end.
+  // If the other voters run the same unfit program, they may have ended, and nobody is left to
+  // refuse this node. So check the program against this node's own map. That map may be old, so a
+  // failure is only logged.
   absl::Status fits = CheckAbandonsNone(*maps_.map(), command);
   if (fits.ok()) fits = CheckOutlines(*maps_.map(), command.node, command.types);
   if (!fits.ok()) absl::StrAppend(&trouble_, "; the voters will refuse it: ", fits.message());

@@ -75,7 +75,7 @@ class JoinRequester {
   std::string trouble_;
   bool trying_ = false;
   bool prepared_ = false;
-  bool superseded_ = false;
+  bool superseded_ = false;  // True once this node has logged that another process has its name.
   absl::Duration wait_ = absl::ZeroDuration();
   absl::Time refused_since_ = absl::InfiniteFuture();
   absl::Time say_at_ = absl::InfinitePast();

@@ -20,7 +20,9 @@ constexpr absl::Duration kSayLeavingAgain = absl::Seconds(10);
 // If all nodes are told to stop, their signals do not come at quite the same time. None of them
 // should be marked down then, so that any majority of them can start the cluster again.
 constexpr absl::Duration kOthersMayStop = absl::Milliseconds(300);
-constexpr absl::Duration kVoteMoves = absl::Seconds(2);  // Otherwise it moves after the MarkDown.
+// How long a stopping node waits for another node to take its vote. If that takes longer, the vote
+// moves after the MarkDown.
+constexpr absl::Duration kVoteMoves = absl::Seconds(2);
 
 }  // namespace
 
@@ -122,7 +124,7 @@ bool Leaving::HandsOverVote() const {
   return Votes(*maps_.map(), self_.name()) && !VotersAreWhole(*maps_.map());
 }
 
-// Whatever is not done by the deadline, the others do as after a crash.
+// If the deadline passes, this node just ends, and the other nodes treat that like a crash.
 Task<void> Leaving::Stop(absl::Duration limit) {
   announcer_.OnLeaving();
   const absl::Time began = self_.Now(), deadline = began + limit;

@@ -1,6 +1,6 @@
 // Leaving: ends this node's part in the cluster (docs/protocol.md P2.13). A node that leaves goes
-// out of the voters first, then out of the cluster map, then out of gossip. One that will be back
-// has itself marked down instead, and keeps its places.
+// out of the voters first, then out of the cluster map, then out of gossip. A node that will be
+// back has itself marked down instead, and its shards reserve the places of its replicas.
 //
 // Threads: use it only on the control loop. Leaving has no time limit: this class asks again and
 // again until the voters agree. Only an operator can end the node earlier, with a second signal.

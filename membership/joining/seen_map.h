@@ -15,7 +15,8 @@ inline bool SeemsToRun(const Self& self, const Swim& swim, const NodeEntry& node
          (member && member->id.nonce == node.nonce && member->state == MemberState::kAlive);
 }
 
-// Returns `map` with all other processes marked down. Its shards stay as they are.
+// Returns `map` with each process marked down that does not seem to run. The shards stay as they
+// are.
 inline ClusterState SeenMap(const Self& self, const Swim& swim, ClusterState map) {
   for (NodeEntry& node : map.nodes) {
     if (node.state != NodeState::kLeft && !SeemsToRun(self, swim, node))

@@ -19,7 +19,7 @@ namespace control = wire::control;
 // the old link of a restarted node may still be there.
 constexpr size_t kAcceptedMax = 8192;
 constexpr size_t kOperatorsMax = 64;        // How many links of operators this node accepts.
-constexpr uint32_t kOperatorCallsMax = 16;  // On one link. `troupe` makes one.
+constexpr uint32_t kOperatorCallsMax = 16;  // Open calls on one link. `troupe` makes only one.
 
 bool IsNode(const Link& link) { return link.peer().role == Role::kNode; }
 
@@ -42,7 +42,8 @@ void ControlLinks::Accept(kj::Own<Link> link) {
         .Warning("control link refused: too many", {{"links", accepted_.size()}});
     return;
   }
-  // Clients without the right are counted apart, so that they keep no operator out.
+  // Clients that may not act as operators have a limit of their own, so that they cannot use up the
+  // links of operators.
   const auto operates = [&judge = self_.options.why_no_operator](const Link& one) {
     return !judge || judge(one.peer().certificate).empty();
   };

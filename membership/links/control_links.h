@@ -84,11 +84,11 @@ class ControlLinks final : private LinkPool::Watcher, private Link::Receiver {
   }
 
   struct Probed {
-    Id128 nonce;  // Of the process that has answered. Zero if none has.
-    bool reaches_us = false;
+    Id128 nonce;              // The nonce of the process that has answered. Zero if none has.
+    bool reaches_us = false;  // True if that process has also dialed a link to this one.
   };
-  // Asks `node` for a sign of life, which passes only a link that carries full packets. Never
-  // rejects.
+  // Asks `node` for a sign of life. The messages are padded, so the probe fails on a link that
+  // loses full packets. Never rejects.
   kj::Promise<Probed> Probe(const std::string& node, absl::Duration limit);
   // Asks the process at an address for a sign of life, on a new link.
   kj::Promise<Visit> ProbeAddress(const std::string& address, absl::Duration limit);

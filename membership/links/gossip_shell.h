@@ -62,6 +62,7 @@ class GossipShell {
   // Starts a rumour that says whether this node is stranded (evidence/stranded.h).
   void SayStranded(bool stranded);
 
+  // Runs `event` on the Swim object, and then carries out the actions that it has added.
   using Event = std::function<void(Swim& swim, absl::Time now, SwimActions& actions)>;
   void Tell(const Event& event);
   const Swim& swim() const { return *swim_; }

@@ -25,20 +25,20 @@ struct Self {
   std::string address;      // The address that others dial.
   Id128 nonce;              // Random id of this process.
   Id128 storage;            // Id of the data directory. Zero if there is none.
-  std::string disk_damage;  // What is damaged of the actors in it. Mostly empty.
+  std::string disk_damage;  // Describes any damage to the actors stored there. Else empty.
   // If this node's data directory is a copy, this is the id of the original directory. Otherwise it
   // is zero. It is also reset to zero when this process has joined as a member.
   Id128 copy_of;
   // Nonces of the processes that may have joined with the data directory, the oldest first. The
   // nonce of this process is the last.
   std::vector<Id128> nonces;
-  Id128 cluster;  // Id of the cluster. Zero until it is known.
-  uint64_t generation = 0;
+  Id128 cluster;            // Id of the cluster. Zero until it is known.
+  uint64_t generation = 0;  // The generation and the version of this node's cluster map.
   uint64_t map_version = 0;
-  Boot boot = 0;
-  bool leaving = false;
-  bool stays_down = false;  // It is stopping, and does not ask to come back.
-  // When a node of another cluster last answered at an address of this one.
+  Boot boot = 0;            // 0 until this process has joined.
+  bool leaving = false;     // True once this node has begun to leave gossip, its last step.
+  bool stays_down = false;  // True if this node is stopping, and so does not ask to come back.
+  // When a node of another cluster last answered at the address of a node of this cluster.
   absl::Time met_other_cluster = absl::InfinitePast();
   const absl::Time started = Now();
 
@@ -46,7 +46,7 @@ struct Self {
   absl::Time Now() const { return host.clock().Now(); }
   const Log& log() const { return host.log(); }
   // Logs that another node is not there. Nodes never start at the same moment, so this is a warning
-  // only after the first minute of this one.
+  // only when this node has run for a minute.
   void LogAbsence(std::string_view event, std::initializer_list<LogField> fields) const {
     if (Now() - started < absl::Minutes(1)) return log().Info(event, fields);
     log().Warning(event, fields);

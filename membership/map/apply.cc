@@ -32,8 +32,12 @@ absl::Status Invalid(const Words&... words) {
   return absl::InvalidArgumentError(absl::StrCat(words...));
 }
 
-// Applies one command. `before_` is the old map. `after_` starts as a copy of the old map and is
-// changed. For a command about one shard, both may be the same object.
+// Applies one command to `after_`, which starts as a copy of the old map `before_`. For a command
+// about one shard, both may be the same object.
+//
+// Each operator() makes only the change that its command asks for. UpdateShards() (shard_rules.h)
+// then works out the consequences for all shards. An operator() that fails may leave `after_` half
+// changed, because the caller then discards the change.
 class MapChange {
  public:
   MapChange(const ClusterState& before, ClusterState& after) : before_(before), after_(after) {}
@@ -58,13 +62,14 @@ class MapChange {
   Result operator()(const Forgive& c);
   Result operator()(const AddOutline& c);
 
+  // Returns the process that the command has proven dead, or 0. Its leases are void (P4.3).
   Boot no_wait() const { return no_wait_; }
 
  private:
   NodeEntry* Find(const std::string& name);
   // Returns the node's entry if `boot` is the node's current boot number, else an error.
   absl::StatusOr<NodeEntry*> FindCurrent(const std::string& name, Boot boot);
-  // Likewise, if the node is marked down and has this readmission count.
+  // Like FindCurrent(), but the node must also be marked down, with this readmission count.
   absl::StatusOr<NodeEntry*> FindDown(const std::string& name, Boot boot, uint64_t readmissions);
   // Returns the shard if it exists, is in `epoch` and has a primary, else an error.
   absl::StatusOr<ShardEntry*> FindActive(ShardId id, Epoch epoch);
@@ -106,7 +111,7 @@ absl::Status CheckSizes(const Join& c) {
 
 // Checks that a new process may join in place of the old process that `node` describes. The new
 // process must hold the lock of the node's data directory in two cases: if the old process is still
-// UP or DRAINING, and if it is marked down and the new one claims its storage.
+// `up` or draining, and if it is marked down and the new one claims its storage.
 absl::Status CheckReplaces(const Join& c, const NodeEntry& node, bool keeps_storage) {
   if (c.holds_data_lock) return absl::OkStatus();
   if (node.alive()) {
@@ -226,6 +231,8 @@ void MapChange::RenameOnDisk(ReplicaId old, ReplicaId next, uint64_t time_ms) {
     const bool in_sync = Rename(shard.isr, old, next);
     const bool active = shard.state == ShardState::kActive;
     if (in_sync || (electable && !active)) {
+      // The disk may be older than other disks of the shard. Raising the epoch to the present time
+      // avoids an epoch that one of those has seen already (see kEpochSpan).
       const Epoch now = shard.epoch / kEpochSpan * kEpochSpan + std::min(time_ms, kEpochSpan / 2);
       shard.epoch = std::max(shard.epoch, now);
     }
@@ -313,7 +320,8 @@ absl::Status MapChange::CheckLosesNothing(const NodeEntry& node) const {
   return absl::OkStatus();
 }
 
-// Keeps the entry of the process `but`, which has just left, so that all nodes see that.
+// Removes the oldest node that has left, if the map has too many of them. Never removes the process
+// `but`, which has only just left, so that all nodes can see its new state.
 void MapChange::ForgetOldestLeft(Boot but) {
   auto left = [](const NodeEntry& node) { return node.state == NodeState::kLeft; };
   auto count = std::count_if(after_.nodes.begin(), after_.nodes.end(), left);
@@ -440,6 +448,8 @@ Result MapChange::operator()(const MovePrimary& c) {
   ShardEntry& shard = **found;
   if (c.above > UINT64_MAX / 2) return Invalid("no replica can know the epoch ", c.above);
   const Epoch known = std::max(c.epoch, c.above);
+  // A retry is recognized by the result of the move: the next epoch, with the leases of `from`
+  // void.
   bool moved = shard.state == ShardState::kActive && shard.epoch == known + 1 &&
                shard.no_wait == c.from && shard.primary != c.from &&
                (c.to == 0 || shard.primary == c.to);
@@ -525,8 +535,8 @@ Bug* FindBug(ClusterState& state, Boot boot, uint32_t number) {
   return found == state.bugs.end() ? nullptr : &*found;
 }
 
-// Returns true if the nodes that bugs have cost are back or removed, and each shard has the
-// replicas that it would have if no node were down.
+// Returns true if the cluster has recovered from all bugs: each node that a bug has taken down is
+// back or removed, and the shards and the voters are as complete as if no node were down.
 bool IsWhole(const ClusterState& state) {
   for (const Bug& bug : state.bugs) {
     const NodeEntry* node = bug.repaired ? nullptr : state.FindNode(bug.node);
@@ -579,10 +589,10 @@ void NoteRepairs(ClusterState& state) {
   for (Bug& bug : state.bugs) bug.repaired = true;
 }
 
-// A node with a blocked worker still lives, and its other workers may serve. So it gives up its
-// shards only if they can go on without it: each has another replica that can lead, and enough
-// other nodes are up for the replicas that it needs. If the node is stuck, it is enough that they
-// lose nothing.
+// Checks that a node with a blocked worker may be marked down. The node still lives, and its other
+// workers may serve. So each of its shards must have another replica that can become the primary,
+// and enough other nodes must be up for min_isr. If the worker is stuck for good, it is enough that
+// no shard loses its last replica in memory.
 absl::Status MapChange::CheckOthersTakeOver(const MarkDown& c) const {
   const ReplicaNodes replica_nodes(after_);
   for (ShardId id = 0; id < after_.shards.size(); ++id) {
@@ -610,13 +620,15 @@ Result MapChange::MarkDownForBug(const MarkDown& c) {
   NodeEntry* node = Find(c.node);
   const bool current = node != nullptr && node->boot == c.boot;
   const bool lives = current && node->alive();
-  // The report of a crash is true however late it comes. That of a blocked worker may be outdated.
+  // The report of a crash stays true however late it arrives, but the report of a blocked worker
+  // may be outdated.
   if (!bug.is_crash()) {
     if (!current || node->readmissions != c.readmissions) {
       return Refused("node ", c.node, " has been restarted or let back in since");
     }
-    // Shards that need the node must not keep the others there. So it is marked down once anyway,
-    // and these shards call it back (Readmission).
+    // Some shards may be unable to go on without the node, while others could move at once. For the
+    // sake of those others, the first report of a bug marks the node down in any case. It then asks
+    // to come back for the shards that need it (evidence/readmission.h).
     const bool once = c.grounds != MarkDown::Grounds::kStuck && HoldsUpAShard(after_, c.boot) &&
                       FindBug(after_, bug.boot, bug.number) == nullptr;
     if (absl::Status s = lives && !once ? CheckOthersTakeOver(c) : absl::OkStatus(); !s.ok()) {
@@ -640,7 +652,8 @@ Result MapChange::MarkDownForBug(const MarkDown& c) {
 Result MapChange::operator()(const Forgive& c) {
   Bug* bug = FindBug(after_, c.boot, c.number);
   if (bug == nullptr || std::exchange(bug->forgiven, true)) return Effect::kAlreadySo;
-  // A process forgives its own blocks when they end. So this one has cost the process.
+  // A process forgives its own blocked workers when their code returns. If the process is gone,
+  // this code has never returned.
   if (!bug->is_crash() && after_.FindBoot(c.boot) == nullptr) bug->cause = "endless";
   return Effect::kChanged;
 }
@@ -762,9 +775,10 @@ Result ChangeShard(const ClusterState& base, ClusterState& state, ShardId id,
   return effect;
 }
 
-// A replica that an earlier command has removed still has all answered calls, because no primary
-// has seen that map (P3.7). UpdateShards() removes it again, unless the shard now has too few
-// others.
+// Makes the replicas electable again that were so before the batch. If an earlier command of the
+// batch has removed one from the ISR, it still has the changes of all answered calls, because no
+// primary has seen that map (P3.7). UpdateShards() drops it again, unless the shard now has too few
+// other replicas.
 void KeepElectable(const ClusterState& base, ClusterState& state) {
   for (ShardId id = 0; id < base.shards.size(); ++id) {
     const ShardEntry& was = base.shards[id];

@@ -25,6 +25,7 @@ struct Holder {
   size_t types = 0;  // How many actor types of the set the node hosts. If 0, it gets no replicas.
   size_t replicas = 0;
   bool full = false;  // True if no shard is left whose replica could usefully move to this node.
+  // True if the set is durable, and the node's disk is nearly full.
   bool lacks_room = false;
 };
 
@@ -70,7 +71,7 @@ class ShardSetBalance {
     return at == holders_.end() ? nullptr : &at->second;
   }
 
-  // Returns the replicas of a set that are on UP nodes.
+  // Returns the replicas of a set that are on `up` nodes.
   ReplicaSet Up(const ReplicaSet& set) const {
     ReplicaSet up;
     for (ReplicaId replica : set) {
@@ -153,7 +154,8 @@ class ShardSetBalance {
     // other replica has become the primary.
     const bool waits = wanted_ == 1 && best != 0 && Find(shard.primary) != nullptr &&
                        Find(best)->replicas < Find(shard.primary)->replicas;
-    // A primary without room must not push out the replicas that let the shard grow.
+    // If the primary's disk is nearly full, the shard needs min_isr other replicas to keep growing.
+    // Do not remove one of those.
     const bool needed = best != 0 && !Find(best)->lacks_room &&
                         replica_nodes_.LacksRoom(shard.primary, first_) &&
                         present.size() - 2 < state_.min_isr(first_);
@@ -213,6 +215,7 @@ class ShardSetBalance {
            from.replicas > to.replicas + tolerated_;
   }
 
+  // Returns the most useful move of a replica to `taker`, or nothing if no move helps.
   std::optional<ReplicaMove> BestFor(const Holder& taker) {
     const ReplicaId to = taker.node->boot;
     std::optional<ReplicaMove> best;
@@ -249,6 +252,7 @@ class ShardSetBalance {
   // For each shard of the set: true if all its replicas are there and in sync, and none is moving.
   std::vector<bool> stable_;
   size_t share_ = 0;  // Replicas per node if all nodes had the same number.
+  // Two nodes may differ by this many replicas.
   size_t tolerated_ = 1;
 };
 

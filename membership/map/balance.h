@@ -18,8 +18,7 @@ namespace troupe {
 struct ReplicaMove {
   ShardId shard = 0;
   ReplicaId from = 0;  // The replica to remove once `to` is in sync.
-  ReplicaId to =
-      0;  // The new replica, which still has to receive the state. 0 if it has the state.
+  ReplicaId to = 0;    // The new replica, while it receives the state. Then 0.
   friend bool operator==(const ReplicaMove&, const ReplicaMove&) = default;
 };
 

@@ -19,22 +19,22 @@ namespace troupe {
 
 // How many records the map keeps. Forgiven and unproven ones go first, then the oldest.
 inline constexpr size_t kBugsMax = 256;
-// How many of them may be crashes that are not proven against any code. A crash loop must not push
+// How many records may be of crashes for which no code is proven guilty. A crash loop must not push
 // out the records that keep actors suspended.
 inline constexpr size_t kUnprovenCrashesMax = 32;
-// Only so many of the newest crashes keep their suspects, which take about 1 kB for each.
+// How many of the newest crashes keep their lists of suspects. Each list takes about 1 kB.
 inline constexpr size_t kCrashesWithSuspectsMax = 4;
-// For so long, a crash counts against the code that it names, and `troupe status` reports it.
+// For this long, a crash counts against the code that it names, and `troupe status` reports it.
 inline constexpr absl::Duration kCrashIsRecentFor = absl::Hours(1);
 
 struct Bug {
   // ---- The process that was hit
   std::string node;
   Boot boot = 0;
-  uint32_t number = 0;       // 0 for its crash. Its blocked workers count from 1.
-  uint64_t build = 0;        // Of its program (runtime/program_build.h).
-  std::string cause;         // Of a crash, such as "SIGFPE".
-  int64_t unix_seconds = 0;  // Of a crash, by the cluster's time.
+  uint32_t number = 0;       // 0 for a crash. Blocked workers are numbered from 1.
+  uint64_t build = 0;        // The build of its program (runtime/program_build.h).
+  std::string cause;         // What caused a crash, such as "SIGFPE".
+  int64_t unix_seconds = 0;  // When it crashed, by the cluster's time.
 
   // ---- The code that ran. See UserCode.
   CrashBlame blame = CrashBlame::kCertain;
@@ -46,8 +46,8 @@ struct Bug {
   std::vector<uint32_t> suspects = {};  // Fingerprints of the last runs, unless is_proven().
 
   // ---- Set by Apply()
-  uint64_t version = 0;   // The first map with this record.
-  bool repaired = false;  // Since then, the cluster has once had all its replicas and voters.
+  uint64_t version = 0;   // The version of the first map with this record.
+  bool repaired = false;  // The cluster has had all its replicas and voters again since.
   bool forgiven = false;  // An operator has resumed the actor, or the blocking code has ended.
 
   bool is_crash() const { return number == 0; }
@@ -62,8 +62,9 @@ struct Bug {
   friend bool operator==(const Bug&, const Bug&) = default;
 };
 
-// Convicts the code that `crash` names, if it was on trial and a recent crash has named it before.
-// One crash is not enough, because it may have come from other damage by chance.
+// Sets the blame of `crash` to kConvicted, if its code was being retried as a suspect (on trial)
+// and a recent crash has named the same run. One crash is not enough, because other code may have
+// damaged the memory earlier.
 void ConvictIfNamedBefore(Bug& crash, std::span<const Bug> earlier);
 
 }  // namespace troupe

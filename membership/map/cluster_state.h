@@ -48,7 +48,8 @@ class SharedOutline {
   std::shared_ptr<const std::string> text_;
 };
 
-// Tells a shard set from all others: its role, which it borrows, and how its types are kept.
+// Identifies a shard set by its role, and by whether its types are durable and start empty. The
+// role points into the object that has returned the key.
 using ShardSetKey = std::tuple<std::string_view, bool, bool>;
 
 // An actor type that nodes can host. The cluster map contains nothing else about an actor type.
@@ -58,9 +59,10 @@ struct HostedType {
   std::string role = kDefaultRole;
   bool durable = false;  // Its actors are kept on disk.
   bool retired = false;  // True if nodes may stop hosting the type (P1.12).
-  // In the map: of all programs that have hosted the type. Clients get a map without outlines.
+  // In the cluster map, this is the merged outline of all programs that have hosted the type.
+  // Clients get a map without outlines.
   SharedOutline outline = {};
-  bool starts_empty = false;  // The annotation of this name.
+  bool starts_empty = false;  // It has the annotation `startsEmpty` (actors/troupe.capnp).
 
   ShardSetKey set_key() const { return {role, durable, starts_empty}; }
   friend bool operator==(const HostedType&, const HostedType&) = default;
@@ -82,13 +84,14 @@ struct NodeEntry {
   bool replaced = false;
   // True if the node is draining or down because it was stopped, and is expected back (P2.13).
   bool will_return = false;
-  bool disk_is_low = false;  // Its durable replicas should not grow, nor become more (P3.32).
+  bool disk_is_low = false;  // Its disk is nearly full, so durable shards avoid it (P3.32).
   // For each of `types`, how new the node's schema of its state is: see RankOf() in outline.h.
   std::vector<uint64_t> schema_ranks = {};
-  uint64_t build = 0;  // Of the program that its process runs (runtime/program_build.h).
+  uint64_t build = 0;  // The build that its process runs (runtime/program_build.h).
 
+  // A draining node either stops and will be back, or leaves for good.
   bool stopping() const { return state == NodeState::kDraining && will_return; }
-  bool leaving() const { return state == NodeState::kDraining && !will_return; }  // For good.
+  bool leaving() const { return state == NodeState::kDraining && !will_return; }
   bool alive() const { return state == NodeState::kUp || state == NodeState::kDraining; }
   // A node that hosts no actor types gets no replicas of shards.
   bool hosts() const { return !types.empty(); }
@@ -111,11 +114,11 @@ enum class ShardState : uint8_t {
 };
 
 struct ShardEntry {
-  uint64_t lineage = 1;
-  Epoch epoch = 1;
+  uint64_t lineage = 1;   // Rises whenever the shard was lost and starts again empty.
+  Epoch epoch = 1;        // Rises with each new primary.
   ReplicaId primary = 0;  // 0 if the shard has no primary.
-  std::vector<ReplicaId>
-      isr;  // In-sync replicas, sorted. Each has the changes of all answered calls.
+  // The in-sync replicas, sorted. Each has the changes of all answered calls.
+  std::vector<ReplicaId> isr;
   // Replicas that left the in-sync set `isr` while it had fewer than min_isr replicas, sorted.
   // These replicas can still be elected as primary.
   std::vector<ReplicaId> elr;
@@ -146,12 +149,14 @@ struct RoleEntry {
   std::string name;
   uint32_t shards = 0;   // Number of shards. Their ids follow those of the previous shard set.
   uint32_t min_isr = 1;  // How many replicas must now be in sync for a shard to answer calls.
-  bool durable = false;  // These two are those of each HostedType in the set.
+  // All types of the set have these two properties in common.
+  bool durable = false;
   bool starts_empty = false;
 
   ShardSetKey key() const { return {name, durable, starts_empty}; }
   friend bool operator==(const RoleEntry&, const RoleEntry&) = default;
 };
+
 // Returns the shard set of a type, without its number of shards and its min_isr.
 inline RoleEntry ShardSetOf(const HostedType& type) {
   return {type.role, 0, 1, type.durable, type.starts_empty};
@@ -185,8 +190,8 @@ struct ClusterState {
   uint32_t min_isr(ShardId shard) const { return roles[RoleOf(shard)].min_isr; }
   const NodeEntry* FindNode(std::string_view name) const;
   const NodeEntry* FindBoot(Boot boot) const;  // Null if no node has `boot` now.
-  bool IsUp(Boot boot) const;                  // Returns true if an UP node has `boot` now.
-  bool IsAlive(Boot boot) const;               // Likewise, but the node may be DRAINING.
+  bool IsUp(Boot boot) const;                  // Returns true if a node that is up has `boot` now.
+  bool IsAlive(Boot boot) const;               // Like IsUp(), but the node may be draining.
   // Returns true if an actor's code blocks a worker of this running process, as far as `bugs` says.
   bool IsBlocked(Boot boot) const;
 
@@ -202,29 +207,35 @@ inline bool IsNewer(const ClusterState& a, const ClusterState& b) {
 // loops can share it.
 using SharedMap = std::shared_ptr<const ClusterState>;
 
-// ---- Commands. All are idempotent: a command that is applied twice changes the map only once. All
-// but SetConfig are compare-and-set: the command is refused if the map is not as the command
-// expects.
+// ---- Commands. All are idempotent: a command that is applied twice changes the map only once.
+// Most are compare-and-set: the command is refused if the map is not as the command expects.
 
+// Makes a new process a member, in place of the node's previous process if there is one. The
+// version of the resulting map becomes the boot number of the new process (P1.2).
 struct Join {
   std::string node;
   Id128 nonce;
   // The boot number of the node's previous process, if the new process knows of one; else 0.
   Boot replaces = 0;
+  // True if the new process holds the lock of the old one's data directory, a proof of its death.
   bool holds_data_lock = false;
   std::vector<std::string> addresses;
   std::string zone;
   std::vector<std::string> roles;
   Id128 storage;
   std::vector<HostedType> types;          // Sorted by id.
-  std::vector<std::string> retires = {};  // Names of types.
+  std::vector<std::string> retires = {};  // Names of the types that the node gives up (P1.12).
   // The new process cannot read the replicas of the old one, and is about to erase them (P3.31).
   bool disk_is_damaged = false;
   uint64_t build = 0;
-  uint64_t time_ms =
-      0;  // Its wall clock, in Unix time. The epochs of its shards leap to it (P3.27).
+  // The wall clock of the new process, in Unix time. The epochs of the shards on its disk are
+  // raised to it (see kEpochSpan in shard_rules.h, and P3.27).
+  uint64_t time_ms = 0;
   friend bool operator==(const Join&, const Join&) = default;
 };
+
+// Marks a process down, so that its shards go on without it. `readmissions` keeps a late command
+// from marking down a node that has been let back in since (P1.4).
 struct MarkDown {
   std::string node;
   Boot boot = 0;
@@ -236,12 +247,16 @@ struct MarkDown {
   std::optional<Bug> bug = std::nullopt;
   friend bool operator==(const MarkDown&, const MarkDown&) = default;
 };
+
+// Lets a process back in that was marked down, but still runs.
 struct Readmit {
   std::string node;
   Boot boot = 0;
   uint64_t readmissions = 0;
   friend bool operator==(const Readmit&, const Readmit&) = default;
 };
+
+// Sets the in-sync replicas of a shard. Only learners can enter the set (P3.7).
 struct AlterIsr {
   ShardId shard = 0;
   ReplicaId primary = 0;
@@ -250,34 +265,43 @@ struct AlterIsr {
   std::vector<ReplicaId> isr;  // The wanted in-sync replicas, sorted.
   friend bool operator==(const AlterIsr&, const AlterIsr&) = default;
 };
+
+// Gives a shard a new replica, which first has to receive the state.
 struct AddLearner {
   ShardId shard = 0;
   Epoch epoch = 0;
   ReplicaId replica = 0;
   friend bool operator==(const AddLearner&, const AddLearner&) = default;
 };
+
 struct RemoveLearner {
   ShardId shard = 0;
   Epoch epoch = 0;
   ReplicaId replica = 0;
   friend bool operator==(const RemoveLearner&, const RemoveLearner&) = default;
 };
+
+// Makes another replica the primary. The old primary sends this itself, after it has stopped
+// serving, so its leases are void.
 struct MovePrimary {
   ShardId shard = 0;
   Epoch epoch = 0;
   uint64_t isr_version = 0;
   ReplicaId from = 0;
-  ReplicaId to =
-      0;  // 0 means any electable replica but `from`. A primary that resigns sends 0 (P3.10).
+  // 0 means any electable replica but `from`. A primary that resigns sends 0 (P3.10).
+  ReplicaId to = 0;
   Epoch above = 0;  // The new epoch must be higher than this one, which some replica knows (P3.27).
   friend bool operator==(const MovePrimary&, const MovePrimary&) = default;
 };
+
+// Says that a process was told to end, and hands over its shards and its vote (P2.13).
 struct Drain {
   std::string node;
   Boot boot = 0;
   bool will_return = false;  // False makes a node that is stopping leave for good.
   friend bool operator==(const Drain&, const Drain&) = default;
 };
+
 // Gives up the places that shards have reserved for a node that is down, so that they get new
 // replicas.
 struct EndGrace {
@@ -286,6 +310,7 @@ struct EndGrace {
   uint64_t readmissions = 0;
   friend bool operator==(const EndGrace&, const EndGrace&) = default;
 };
+
 // Sets NodeEntry::disk_is_low. The node retries it until the map is right.
 struct ReportDisk {
   std::string node;
@@ -293,11 +318,15 @@ struct ReportDisk {
   bool is_low = false;
   friend bool operator==(const ReportDisk&, const ReportDisk&) = default;
 };
+
+// Takes a node out of the cluster for good. Refused while it votes or has the last replica of a
+// shard.
 struct Leave {
   std::string node;
   Boot boot = 0;
   friend bool operator==(const Leave&, const Leave&) = default;
 };
+
 // Like Leave, for a node that is down and does not run, and so cannot ask itself (P2.14).
 struct RemoveNode {
   std::string node;
@@ -307,6 +336,7 @@ struct RemoveNode {
   enum class Grounds : uint8_t { kUnneeded, kOperator } grounds = Grounds::kUnneeded;
   friend bool operator==(const RemoveNode&, const RemoveNode&) = default;
 };
+
 // Starts a shard again, without state, after all its replicas were lost. Raises the shard's
 // lineage, which counts these new starts.
 struct Recover {
@@ -314,6 +344,7 @@ struct Recover {
   uint64_t lineage = 0;
   friend bool operator==(const Recover&, const Recover&) = default;
 };
+
 // Gives up all replicas of a shard that has no primary. Sent when an operator asks for that.
 struct DeclareLost {
   ShardId shard = 0;
@@ -321,6 +352,7 @@ struct DeclareLost {
   Epoch epoch = 0;
   friend bool operator==(const DeclareLost&, const DeclareLost&) = default;
 };
+
 // Begins a change of the voters. Until the change ends, each decision needs a majority of the old
 // voters and a majority of the new ones (P2.4).
 struct SetPendingVoters {
@@ -328,11 +360,13 @@ struct SetPendingVoters {
   std::vector<VoterId> to;
   friend bool operator==(const SetPendingVoters&, const SetPendingVoters&) = default;
 };
+
 // Ends a change of the voters: the voters in `pending` become the voters of the register.
 struct AdoptPendingVoters {
   std::vector<VoterId> pending;
   friend bool operator==(const AdoptPendingVoters&, const AdoptPendingVoters&) = default;
 };
+
 // Changes settings of the whole cluster.
 struct SetConfig {
   uint32_t replicas = 0;         // 0 keeps the present value.
@@ -368,11 +402,13 @@ struct Founder {
   std::string zone;
   std::vector<std::string> roles;
   Id128 storage;
-  std::vector<HostedType> types;          // Sorted by id.
-  std::vector<std::string> retires = {};  // These two as in Join. Not sent to other founders.
+  std::vector<HostedType> types;  // Sorted by id.
+  // Join explains these two fields. They are not sent to other founders.
+  std::vector<std::string> retires = {};
   bool disk_is_damaged = false;
   uint64_t build = 0;
 };
+
 // Returns the first map of a new cluster with n founders. The founders get the boot numbers 1 to n
 // in the order given, and the map gets version n. All shards are spread over the founders that host
 // actor types. There must be at least one founder. The founders' names must differ, their actor
@@ -382,7 +418,7 @@ ClusterState Found(Id128 cluster, ClusterConfig config, std::vector<Founder> fou
 
 std::string Describe(const Command& command);
 const char* Name(NodeState state);
-size_t CountUp(const ClusterState& state);  // The number of nodes that are UP.
+size_t CountUp(const ClusterState& state);  // The number of nodes that are up.
 // Returns the first address of each node, except of the node `but`.
 std::vector<std::string> AddressesOfNodes(const ClusterState& state, std::string_view but = "");
 std::string Describe(const RoleEntry& shard_set);  // Returns a text like "gpu, durable".

@@ -137,7 +137,8 @@ bool HasOlderSchema(const NodeEntry& node, const NodeEntry& other) {
   });
 }
 
-// The replica must be no older in any other type, or two nodes could pass the shard back and forth.
+// The replica must not have an older schema of any other type, or else two nodes could pass the
+// shard back and forth.
 ReplicaId FindNewerReplica(const ClusterState& state, ShardId shard, uint64_t type) {
   const NodeEntry* primary = state.FindBoot(state.shards[shard].primary);
   if (primary == nullptr) return 0;

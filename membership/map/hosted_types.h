@@ -43,7 +43,7 @@ absl::Status CheckStorage(std::string_view node, const std::vector<HostedType>& 
                           const Id128& storage);
 
 // Checks that `types`, the actor types of node `name`, fit those of the other nodes in `state` that
-// are UP or DRAINING (see Fit()), and the outlines in the cluster map. Errors: InvalidArgument,
+// are up or draining (see Fit()), and the outlines in the cluster map. Errors: InvalidArgument,
 // which says what differs and how to fix the problem.
 absl::Status CheckFits(const ClusterState& state, std::string_view name,
                        const std::vector<HostedType>& types);
@@ -59,7 +59,7 @@ void TakeTypesAndShardSets(ClusterState& state, const std::vector<HostedType>& t
 // Lists type names with their shard sets for a message, sorted and shortened: "Counter, Ledger (on
 // disk), Trainer (gpu) and 7 more". Returns "nothing" for an empty list.
 std::string ListTypes(const std::vector<HostedType>& types);
-// Lists the UP or DRAINING nodes that host the type, for errors: "n1, n2 and 5 more". May be empty.
+// Lists the live nodes that host the type, for errors: "n1, n2 and 5 more". May be empty.
 std::string ListHostingNodes(const ClusterState& state, uint64_t type);
 
 // Checks the list of types in a map, and that nodes host only types in this list. Errors:

@@ -23,6 +23,8 @@
 namespace troupe {
 namespace {
 
+// Merges two outlines. It walks both from their roots in step, and pairs the declarations that it
+// reaches by the same path. Each pair becomes one declaration of the result.
 class OutlineMerge {
  public:
   OutlineMerge(std::string_view older, std::string_view newer, const OutlineSides& sides)
@@ -57,7 +59,7 @@ class OutlineMerge {
   using Declaration = OutlineParts::Declaration;
   using Item = OutlineParts::Item;
   using Pair = std::pair<const Declaration*, const Declaration*>;  // One may be null.
-  static constexpr size_t kLineMin = 8;                            // Bytes of a real line.
+  static constexpr size_t kLineMin = 8;                            // No line of an item is shorter.
   // Values of capnp::schema::Type::Which.
   static constexpr char kBool[] = "1", kText[] = "12", kData[] = "13", kCapability[] = "17",
                         kAny[] = "18";
@@ -162,11 +164,13 @@ class OutlineMerge {
 
   absl::StatusOr<Declaration> Merge(const Declaration& a, const Declaration& b) {
     const char* what = b.kind == 'i' ? "method" : b.kind == 'e' ? "enumerant" : "field";
+    // First look for an item that has kept its name but changed its number.
     for (const auto spell : {WithGroups, WithoutGroups}) {
       const auto has = [spell](const Declaration& in, unsigned number, const Item& item) {
         return in.items.contains(number) && spell(in.items.at(number).name) == spell(item.name);
       };
-      std::map<std::string, unsigned> numbers;  // Of the names that are new in their place.
+      std::map<std::string, unsigned>
+          numbers;  // The numbers in `b` of names that have moved or are new.
       for (const auto& [number, item] : b.items) {
         if (!has(a, number, item)) numbers.emplace(spell(item.name), number);
       }
@@ -197,8 +201,8 @@ class OutlineMerge {
     return out;
   }
 
-  // A field may get any new name. But if a program has lacked it in between, a new name rather
-  // means a new field, which would read the old one's values.
+  // A field may be renamed freely. But if a program in between has dropped it, a new name probably
+  // means a new field, which would read the old field's values. A method must always keep its name.
   absl::Status MergeItems(const Item& old, Item& item, char kind, const std::string& where) {
     if ((kind == 'i' || old.dropped) && !IsSameName(old.name, item.name)) {
       return Conflict(where, " is `", old.name, "` in ", sides_.older, " and `", item.name, "` in ",

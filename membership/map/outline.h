@@ -37,7 +37,8 @@ struct OutlineParts {
     std::map<unsigned, Item> items = {};
   };
 
-  // The code of a map's types of keys and values, if the program has not named them.
+  // Map::code stands for the types of a map's keys and values. It has this value, which fits any
+  // other, if the program has not named these types.
   static constexpr char kAnyCode[] = "-";
   struct Map {  // A StateMap or DiskMap.
     std::string code = kAnyCode;
@@ -59,8 +60,8 @@ struct OutlineParts {
 };
 
 // Returns a number that rises with each change after which the previous program may be unable to
-// run an actor (P6.8): a higher version, or a new stored field, unless that lies in the state's own
-// struct and in no union.
+// run an actor (P6.8): a higher version, or a new stored field, unless that field is directly in
+// the struct of the state, and outside all unions.
 uint64_t RankOf(std::string_view outline);
 
 // What error messages call the sources of two outlines.

@@ -89,7 +89,8 @@ ReplicaNodes::ReplicaNodes(const ClusterState& state) : state_(state) {
       const size_t role = role_of[static_cast<size_t>(type - state.types.data())];
       if (role < at.types.size()) ++at.types[role];
     }
-    // The nodes of a role keep a shard set that has only retired types (P1.12).
+    // If all types of a shard set are retired, no node hosts them, but their state must stay. So
+    // each node of the set's role counts as hosting one type (P1.12).
     for (size_t set = 0; retired.any() && set < std::min(at.types.size(), kRolesMax); ++set) {
       const RoleEntry& role = state.roles[set];
       const auto is_of_role = [&](uint64_t id) {
@@ -299,7 +300,8 @@ std::vector<VoterId> OnTheWayTo(const VoterId& last, const ClusterState& state) 
 std::vector<VoterId> WantedVoters(const ClusterState& state) {
   std::vector<VoterId> kept, fresh, stopping, down;
   size_t members = 0;  // The number of nodes that may vote: neither leaving nor gone.
-  size_t up = 0;       // Of these, those that run. So a stop never makes the voters fewer.
+  // How many of them run. Stopping nodes count, so that a stop never reduces the number of voters.
+  size_t up = 0;
   const bool on_disk = state.IsOnDisk();
   for (const NodeEntry& node : state.nodes) {
     if (node.state == NodeState::kLeft || node.leaving()) continue;
@@ -312,8 +314,8 @@ std::vector<VoterId> WantedVoters(const ClusterState& state) {
     if (node.stopping() && votes) stopping.push_back(id);
     if (node.state == NodeState::kDown && votes) down.push_back(id);
   }
-  // Voters whose process was replaced by a newer one come last, together with the down
-  // voters. They stay voters only if there are too few others.
+  // Voters whose process was replaced by a newer one come last, together with the down voters. They
+  // stay voters only if there are too few others.
   for (const VoterId& voter : state.voters) {
     const NodeEntry* node = state.FindNode(voter.node);
     if (node != nullptr && !node->leaving() && node->state != NodeState::kLeft &&
@@ -321,10 +323,11 @@ std::vector<VoterId> WantedVoters(const ClusterState& state) {
       down.push_back(voter);
     }
   }
-  // Choose five voters only if at least four nodes are UP. With only three UP, five voters would
+  // Choose five voters only if at least four nodes are up. With only three up, five voters would
   // survive no further failure, whereas three live voters survive one.
   size_t size = members >= 5 && up >= 4 ? 5 : members >= 3 ? 3 : 1;
-  // Nodes that leave must not hand the majority to those that are down.
+  // If nodes leave and only one other runs, that one becomes the only voter. Otherwise the votes
+  // would go to nodes that are down, and no majority could answer.
   if (up == 1 && std::ranges::any_of(state.nodes, &NodeEntry::leaving)) size = 1;
   std::vector<VoterId> wanted;
   for (const auto* candidates : {&kept, &fresh, &stopping, &down}) {

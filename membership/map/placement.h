@@ -39,7 +39,7 @@ class ReplicaNodes {
   const NodeEntry* Node(ReplicaId replica) const;
   bool Exists(ReplicaId replica) const { return Node(replica) != nullptr; }
   bool IsUp(ReplicaId replica) const;
-  bool IsAlive(ReplicaId replica) const;  // True if the node is UP or DRAINING.
+  bool IsAlive(ReplicaId replica) const;  // True if the node is up or draining.
   // Returns true if the shard is durable, and the disk of the replica's node is nearly full.
   bool LacksRoom(ReplicaId replica, ShardId shard) const;
   // Returns true if the node runs a build that has crashed twice within an hour, while a node with
@@ -54,9 +54,9 @@ class ReplicaNodes {
   bool IsOlderThanPrimary(ReplicaId replica, ShardId shard) const;
 
   // Returns the replica to elect as primary among `candidates`; 0 if none is on a live node.
-  // Prefers UP nodes to DRAINING ones, then nodes that host actor types of the shard's set and do
+  // Prefers `up` nodes to draining ones, then nodes that host actor types of the shard's set and do
   // not keep crashing, then those with more of these types (P3.16), then the node with the higher
-  // PlacementScore(). A primary on a DRAINING node is better than none.
+  // PlacementScore(). A primary on a draining node is better than none.
   ReplicaId Elect(ShardId shard, const ReplicaSet& candidates) const;
 
  private:
@@ -73,14 +73,14 @@ class ReplicaNodes {
 // `elr` is on a live node.
 bool IsLastReplica(const ShardEntry& shard, const ReplicaNodes& replica_nodes, ReplicaId replica);
 
-// Returns up to `count` UP nodes that host actor types of the shard's set and have no replica in
-// `present`. Nodes with room come first, then those in zones without a replica, then those with the
-// higher PlacementScore().
+// Returns at most `count` nodes that are up, host actor types of the shard's set, and have no
+// replica in `present`. Nodes whose disks have room come first, then those in zones without a
+// replica, then those with the higher PlacementScore().
 std::vector<ReplicaId> ChooseNodesForReplicas(const ClusterState& state,
                                               const ReplicaNodes& replica_nodes, ShardId shard,
                                               const ReplicaSet& present, size_t count);
 
-// Returns how many nodes can hold replicas of a set's shards now: nodes that are UP and host actor
+// Returns how many nodes can hold replicas of a set's shards now: nodes that are up and host actor
 // types of the set.
 size_t CountHostingNodes(const ClusterState& state, const ReplicaNodes& replica_nodes, size_t role);
 // Returns, for each shard set, how many replicas each shard of the set should have.
@@ -95,9 +95,9 @@ VoterId VoterOf(const std::string& node, const Id128& nonce, const Id128& storag
 VoterId VoterOf(const NodeEntry& node);
 
 // Returns the voters that the cluster should have, sorted: one voter for one or two nodes, three
-// voters for three or four nodes, and five voters for more nodes (P2.6). Prefers UP nodes that vote
-// already. In a cluster on disk, only nodes with a data directory count. Returns `state.voters` if
-// nothing can be improved.
+// voters for three or four nodes, and five voters for more nodes (P2.6). Prefers nodes that are up
+// and vote already. In a cluster with durable types, only nodes with a data directory count.
+// Returns `state.voters` if nothing can be improved.
 std::vector<VoterId> WantedVoters(const ClusterState& state);
 
 // Returns true if no change of the voters is under way or due. Then the cluster has the right

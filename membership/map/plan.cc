@@ -32,10 +32,11 @@ void PlanVoters(const ClusterState& state, std::vector<Command>& plan) {
 
 // What a shard lacks.
 struct Shortage {
-  size_t lasting;  // Replicas on UP nodes: in sync, catching up, or about to begin that.
+  size_t lasting;  // Replicas on `up` nodes: in sync, catching up, or about to begin that.
   ShardId shard;
+  // How many new replicas the shard needs.
   size_t missing;
-  size_t missing_with_room;  // Nodes with room are worth this many new replicas.
+  size_t missing_with_room;  // How many it needs on disks that are not nearly full.
   friend auto operator<=>(const Shortage&, const Shortage&) = default;
 };
 
@@ -62,7 +63,8 @@ Shortage ShortageOf(const ClusterState& state, const ReplicaNodes& replica_nodes
     wanted = std::min<size_t>(
         wanted, state.config.replicas - std::min<size_t>(state.config.replicas, away));
   const size_t due = wanted + (refuses ? kSpareLearners : 0);
-  // A replica without room may stay in sync while others let the shard grow. It may never catch up.
+  // A replica on a nearly full disk counts while it is in sync, provided that min_isr others have
+  // room for the shard to grow. As a learner it does not count, because it may never catch up.
   const size_t due_with_room =
       with_room == lasting ? 0 : std::max(min_isr, wanted - std::min(wanted, in_sync_without_room));
   return {lasting, id, due - std::min(due, lasting),
@@ -115,7 +117,7 @@ void PlanRemovals(const ClusterState& state, const ReplicaNodes& replica_nodes, 
   }
 }
 
-// Counts the primaries on each UP node, for each shard set. Planned moves count as done.
+// Counts the primaries on each `up` node, for each shard set. Planned moves count as done.
 class Load {
  public:
   Load(const ClusterState& state, const ReplicaNodes& replica_nodes)
@@ -132,7 +134,7 @@ class Load {
   }
 
   // Returns the replica that should become the shard's new primary; 0 if there is none. This
-  // replica is in sync, and on an UP node that hosts at least `types_min` actor types of the
+  // replica is in sync, and on a node that is up that hosts at least `types_min` actor types of the
   // shard's set. Prefers unblocked nodes, then those that host types and do not keep crashing, then
   // those with the most types, then those whose schemas are no older than the primary's, then the
   // fewest primaries (P3.16).
@@ -236,7 +238,8 @@ std::vector<WantedMove> PlanMoves(const ClusterState& state, size_t limit, Repli
     if (ReplicaId to = load.Least(id, 0); to != 0) move(id, to);
   }
   if (leaver != 0) return moves;
-  // So do nodes whose build keeps crashing, if a node with another build can take over.
+  // Nodes whose build keeps crashing hand them over, too, if a node with another build can take
+  // them.
   for (ShardId id = 0; id < state.shards.size() && moves.size() < limit; ++id) {
     if (moved[id] || !replica_nodes.KeepsCrashing(state.shards[id].primary)) continue;
     const ReplicaId to = load.Least(id, 1);

@@ -13,9 +13,10 @@
 namespace troupe {
 
 // Plans at most `limit` repairs for the coordinator, the most urgent first. First comes the next
-// step towards the right number of voters (1, 3 or 5), if one is due. Then come an AddLearner for
-// each missing replica of a shard, if a node can take this replica, and a RemoveLearner for each
-// learner whose node is not UP, or lacks room and is not needed. A reserved replica is not missing.
+// step towards the right number of voters (1, 3 or 5), if one is due. Next comes an AddLearner for
+// each missing replica that some node can take. A reserved replica does not count as missing. Last
+// comes a RemoveLearner for each learner whose node is not up, and for each needless one on a disk
+// that is nearly full.
 std::vector<Command> PlanRepairs(const ClusterState& state, size_t limit);
 // Returns the AddLearner commands that node `self` should propose. Looks at the shards that have
 // their primary on `self` and too few replicas in sync. If `self` cannot reach enough replicas of

@@ -1,7 +1,7 @@
 // Removal: decides whether the cluster can forget a node that is down (docs/protocol.md P2.14).
 //
 // Pure functions. The cluster map does not say for how long a node has been down. The coordinator
-// knows that (service/absences.h).
+// knows that (evidence/absences.h).
 #pragma once
 
 #include "absl/status/status.h"
@@ -16,7 +16,8 @@ bool Votes(const ClusterState& state, const std::string& node);
 bool HasElectableReplica(const ClusterState& state, Boot boot);
 // Returns true if some shard keeps a place for the replica of this process (ShardEntry::reserved).
 bool HasReservedReplica(const ClusterState& state, Boot boot);
-// Returns how many shards that are kept in this way could have no primary without this process.
+// Returns the number of shards that could have no primary without this process. `kept` says which
+// shards to count.
 enum class Kept : uint8_t { kOnDisk, kInMemory, kAnyhow };
 size_t CountLastReplicas(const ClusterState& state, Boot boot, Kept kept = Kept::kAnyhow);
 
@@ -29,8 +30,8 @@ void NoteReplacement(ClusterState& state, const Join& newcomer);
 absl::Status CheckUnneeded(const ClusterState& state, const NodeEntry& node);
 
 // Returns the next command on the way to `removal`: a step of the change that takes the node's vote
-// away, and in the end `removal` itself. Errors: those with which Apply() would refuse `removal` in
-// the end. Only an operator may leave fewer than three voters.
+// away, and in the end `removal` itself. Returns an error at once if Apply() would refuse `removal`
+// at the end. Only an operator may leave fewer than three voters.
 absl::StatusOr<Command> NextStepOf(const RemoveNode& removal, const ClusterState& state);
 
 }  // namespace troupe

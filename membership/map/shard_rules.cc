@@ -53,10 +53,10 @@ void UpdatePrimary(ShardId id, ShardEntry& shard, const ReplicaNodes& replica_no
   Elect(shard, heir, no_wait);
 }
 
-// Turns former in-sync replicas (`elr`) on UP nodes into learners, which catch up with the primary.
-// They are the best candidates, because they lack the fewest changes. This happens only when the
-// replica enters `elr`, its node comes UP, or a new epoch begins. If it happened after every
-// command, the coordinator could never remove such a learner.
+// Turns former in-sync replicas (`elr`) on `up` nodes into learners, which catch up with the
+// primary. They are the best candidates, because they lack the fewest changes. This happens only
+// when the replica enters `elr`, its node comes up, or a new epoch begins. If it happened after
+// every command, the coordinator could never remove such a learner.
 void LearnAgain(ShardId id, const ShardEntry& before, const ReplicaNodes& nodes_before,
                 ShardEntry& shard, const ReplicaNodes& replica_nodes) {
   for (ReplicaId replica : shard.elr) {
@@ -99,7 +99,8 @@ void UpdateShard(ShardId id, const ShardEntry& before, const ReplicaNodes& nodes
   }
 }
 
-// Keeps the places of durable replicas that may come back, which then need only what they missed.
+// Reserves the places of durable replicas whose nodes may come back. Such a replica then needs only
+// the changes that it has missed (P2.15).
 void KeepPlaces(ShardId id, const ShardEntry& before, ClusterState& state,
                 const ReplicaNodes& replica_nodes) {
   ShardEntry& shard = state.shards[id];
@@ -148,7 +149,8 @@ void UpdateShard(ShardId id, const ShardEntry& before, ClusterState& after) {
 
 namespace {
 
-// down nodes keep min_isr from falling, but do not raise it: they may have been replaced.
+// Which nodes count for min_isr. Nodes that are down keep it from falling, but do not raise it,
+// because they may have been replaced.
 enum class Counted { kMembers, kLiving };
 
 uint32_t WantedMinIsr(const ClusterState& state, const ReplicaNodes& replica_nodes, size_t role,

@@ -11,9 +11,10 @@
 
 namespace troupe {
 
-// An epoch is a count of recoveries times this span, plus a number that begins at 1, and leaps to
-// the time in milliseconds when a node restarts. So a cluster that goes on from old disks does not
-// use an epoch again that a newer disk knows, and no two changes get the same version.
+// An epoch has two parts: the number of recoveries of the cluster, times this span, plus a counter.
+// The counter begins at 1, and is raised to the time in milliseconds whenever a node restarts with
+// a replica on disk. So a cluster that goes on from old disks does not reuse an epoch that a newer
+// disk knows, and no two changes get the same version.
 inline constexpr Epoch kEpochSpan = Epoch{1} << 44;
 
 // Makes `replica` the shard's primary, in a new epoch. A new primary normally waits until the read
@@ -29,22 +30,18 @@ void Elect(ShardEntry& shard, ReplicaId replica, Boot no_wait);
 //
 // - The sets of a shard contain only replicas that exist. Learners are on live nodes.
 // - If a shard has a primary, all replicas in `isr` are alive, and the primary is one of them. If
-// the
-//   primary is gone, another live replica in `isr` is elected. If `isr` has no live replica, a live
-//   replica in `elr` is elected.
+//   the primary is gone, another live replica in `isr` is elected. If `isr` has no live replica, a
+//   live replica in `elr` is elected.
 // - If no replica can be elected, the sets stay and the shard has no primary. If no replica is
-// left, the
-//   shard is LOST.
+//   left, the shard is LOST.
 // - Replicas that leave `isr` enter `elr` while `isr` is smaller than min_isr. `elr` is emptied
-// once
-//   a shard has a primary and min_isr replicas in sync. Replicas in `elr` on UP nodes become
-//   learners at once.
+//   once a shard has a primary and min_isr replicas in sync. Replicas in `elr` whose nodes are up
+//   become learners at once.
 // - A durable replica that leaves `isr` or `learners` is `reserved`, unless its node leaves for
-// good or
-//   the shard has all its replicas without it.
+//   good or the shard has all its replicas without it.
 // - isr_version rises with every change of `isr` and every election.
 void UpdateShards(const ClusterState& before, ClusterState& after, Boot no_wait);
-// Does the same after a command that has changed only the shard `id`, which was `before`.
+// Like UpdateShards(), after a command that has changed only the shard `id`, which was `before`.
 void UpdateShard(ShardId id, const ShardEntry& before, ClusterState& after);
 
 // Adjust min_isr, the number of replicas that must be in sync, for each shard set. This number

@@ -16,9 +16,11 @@ namespace troupe {
 // Checks that the outlines of `types`, which node `name` hosts, fit those in the cluster map.
 absl::Status CheckOutlines(const ClusterState& state, std::string_view name,
                            const std::vector<HostedType>& types);
-// Returns what the map's outline of a type must become before a backup with this one is restored.
+// Returns the outline that the map must have for the type `known` before a backup with the outline
+// `of_backup` is restored.
 absl::StatusOr<SharedOutline> OutlineAfterRestore(const HostedType& known,
                                                   const SharedOutline& of_backup);
+// Checks the sizes of the outlines against limits.h.
 absl::Status CheckOutlineBytes(const std::vector<HostedType>& types);
 
 // Checks that the node still hosts the types of its last process, unless they are retired.

@@ -60,12 +60,13 @@ class AttemptTimer {
   // proposer may try again.
   void OnLoss(absl::Time now);
 
-  // Call this when a request of this attempt will get no answer. However slow the voters have been,
-  // it is retried soon, because its link or voter may work again at any moment.
+  // Call this when a request of this attempt will get no answer. The request is then retried soon,
+  // however slow the voters have been, because its link or voter may work again at any moment.
   void OnDropped(absl::Time now) { repeats_ = std::min(repeats_, now + timings_.attempt); }
   void OnRepeated() { repeats_ = absl::InfiniteFuture(); }
 
   absl::Time repeats() const { return repeats_; }  // When to retry the dropped requests.
+  // When to give up this attempt, or to begin the next one after a loss.
   absl::Time ends() const { return ends_; }
   // How often another proposer has won during this proposal.
   int losses() const { return losses_; }

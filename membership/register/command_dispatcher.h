@@ -20,7 +20,7 @@ struct DispatcherOptions {
   // The next voter is asked, too, after two round trips, but within these limits. A round trip is
   // measured only once for each link, perhaps while the network was slow.
   absl::Duration retry_min = absl::Milliseconds(100);
-  absl::Duration retry_max = absl::Milliseconds(250);  // Some commands have only 500 ms.
+  absl::Duration retry_max = absl::Milliseconds(250);  // Some commands time out after 500 ms.
   // How many commands may wait for answers. Further commands get ResourceExhausted.
   size_t outstanding_max = 4096;
 };

@@ -23,8 +23,9 @@ constexpr int kExchangesMax = 4;
 // After a write, a busy proposer begins its next one within two round trips and this time.
 constexpr absl::Duration kNextWriteMargin = absl::Milliseconds(10);
 
-// Returns true if the command changes the replicas of a shard whose calls do not wait for that.
-// Only the coordinator itself removes a replica that answers.
+// Returns true if no call waits for this command, because its shard has enough replicas in sync and
+// only gains or loses a spare one. If a primary asks to remove a replica, that replica is silent
+// and holds up calls. Only the coordinator itself (kNobody) removes replicas that answer.
 bool IsAboutSpareReplicas(const CommandQueue::Waiting& waiting, const ClusterState& map) {
   if (!waiting.item.command) return false;
   const auto has_enough = [&map](ShardId shard) {
@@ -126,7 +127,8 @@ std::shared_ptr<const ClusterState> Coordinator::StateOfBase(const ValuePtr& bas
   return DecodeMap(base);
 }
 
-// Changes are planned from the map, which may still list dead processes.
+// Returns true for a change of the voters whose new voters this node cannot reach with a majority.
+// Such a change can be planned because the map may still list dead processes.
 bool Coordinator::NeedsAbsentVoters(const Command& command) const {
   const auto* change = std::get_if<SetPendingVoters>(&command);
   if (change == nullptr) return false;
@@ -219,6 +221,7 @@ void Coordinator::Perform(absl::Time now, RegisterProposer::Effects effects, Eff
   StartBatch(now, out);
 }
 
+// Puts the newest chosen map into `out`, if the proposer has learned of a newer one.
 void Coordinator::NoticeMap(Effects& out) {
   const ValuePtr& known = proposer_.known();
   if (map_ != nullptr && known->version <= map_->version) return;

@@ -8,7 +8,7 @@
 // while it hears that another proposer is at work.
 //
 // Commands that arrive during a proposal form the next batch. An idle coordinator starts a proposal
-// as soon as a command arrives that some call may be waiting for.
+// at once, unless the commands concern only spare replicas.
 #pragma once
 
 #include <functional>
@@ -25,8 +25,8 @@ namespace troupe {
 
 struct CoordinatorOptions {
   // Commands that only add or remove spare replicas wait this long after the last proposal, because
-  // each new map is work for all nodes. It is well below the time after which their senders ask
-  // elsewhere.
+  // each new map is work for all nodes. The wait is well below the time after which their senders
+  // ask another voter.
   absl::Duration gather = absl::Milliseconds(50);
   // Time limit of a proposal, unless the voters are slow. After this time, the senders of all
   // waiting commands get an error.
@@ -34,7 +34,8 @@ struct CoordinatorOptions {
   size_t batch_max = 64;  // How many commands one proposal may contain.
   // How many urgent commands may wait, and how many others. Further ones get ResourceExhausted.
   size_t queue_max = 4096;
-  // A change of the voters begins only if this returns true for most of the new ones (P2.4).
+  // Says whether this node reaches a voter. A change of the voters begins only if it reaches a
+  // majority of the new ones (P2.4).
   std::function<bool(const VoterId&)> reaches = [](const VoterId&) { return true; };
 };
 
@@ -134,11 +135,12 @@ class Coordinator {
   // The results of the commands in batch_, in the same order. If there are fewer results, the last
   // commands wait for the next batch.
   std::vector<absl::Status> verdicts_;
+  // Commands about spare replicas wait until then.
   absl::Time gather_until_ = absl::InfinitePast();
-  bool pressing_ = false;  // The queue may have a command that cannot wait until then.
+  bool pressing_ = false;  // True if the queue may have a command that must not wait.
   bool stopped_ = false;
   bool reaches_quorum_ = true;
-  absl::Time overdue_;
+  absl::Time overdue_;  // When the running proposal counts as overdue.
   // The newest known map. Null if this program cannot decode it.
   std::shared_ptr<const ClusterState> map_;
   // The value that was proposed last, and its decoded form. So the value need not be decoded again
@@ -158,7 +160,7 @@ struct VoterView {
 };
 
 // Returns all voters in the order in which to ask them. The first one is the coordinator. The order
-// is: UP voters, draining voters, down voters, voters that have not joined yet, and voters
+// is: `up` voters, draining voters, down voters, voters that have not joined yet, and voters
 // that are gone. Within each of these classes, voters are sorted by id.
 std::vector<VoterId> CoordinatorOrder(const ClusterState& map, std::span<const VoterView> views);
 

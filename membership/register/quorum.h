@@ -1,4 +1,4 @@
-// Quorum: tells whether enough voters have answered a proposer.
+// Quorums: which voters a proposer must ask, and whether enough of them have answered.
 //
 // No I/O; not thread-safe. Each value of the register names its voters. A quorum is a majority of
 // these voters. While the voters are being changed, a quorum also needs a majority of the new
@@ -47,13 +47,13 @@ class VoterReplies {
   VoterSet repeated_;
 };
 
-// ValueWrite: a value that a proposer is writing. Says when each voter gets the value, and which
-// voters must accept it (docs/protocol.md P2.4).
+// A value that a proposer is writing. Says when each voter gets the value, and which voters must
+// accept it (P2.4).
 //
-// No I/O; not thread-safe. A value can change the voters of the register. A voter that has accepted
-// such a value can decide nothing more without a majority of the new voters. So voters that are not
-// among the new ones get the value only after a majority of the new voters has accepted it. If the
-// new voters die before that, the old voters can still decide without the new ones.
+// A value can change the voters of the register. A voter that has accepted such a value can decide
+// nothing more without a majority of the new voters. So voters that are not among the new ones get
+// the value only after a majority of the new voters has accepted it. If the new voters die before
+// that, the old voters can still decide without the new ones.
 class ValueWrite {
  public:
   // `base` is the value that `value` was derived from. When a proposer writes an old value again

@@ -37,9 +37,9 @@ bool OriginalsReplace(const NodeEntry& node, const ClusterState& map,
 }
 
 // Sets the state of `node` in the first map after the recovery. If the node's process survived,
-// nothing changes. If only its disk or a copy of the disk survived, the node is down until
-// it joins again and keeps the replicas on its disk. Otherwise the node counts as having left. So
-// does a copied disk that no shard needs, because it may be old.
+// nothing changes. If only its disk or a copy of the disk survived, the node is down until it joins
+// again and keeps the replicas on its disk. Otherwise the node counts as having left. That also
+// holds if it has a copied disk that no shard needs, because the copy may be old.
 void Outlive(NodeEntry& node, const ClusterState& map, std::span<const SurvivorState> survivors) {
   const auto survivor = std::ranges::find(survivors, node.name, &SurvivorState::node);
   const bool there = survivor != survivors.end();

@@ -39,9 +39,10 @@ class RegisterAcceptor {
   struct Effects {
     Persist persist = Persist::kNothing;
     std::optional<VoterReply> reply = std::nullopt;
-    bool ignored =
-        false;  // The request was ignored: its round or cluster map version is impossibly high.
+    // True if the request was ignored, because its round or its version is impossibly high.
+    bool ignored = false;
   };
+  // Handles one request of a proposer. Any request that the codec accepts is safe to pass.
   Effects Step(const VoterRequest& request);
 
   // Returns true if this voter may answer requests of this generation of the register. After a

@@ -10,6 +10,7 @@
 namespace troupe {
 namespace {
 
+// After this many lost duels, the jumps of the round grow no further.
 constexpr int kLeapsMax = 16;
 
 }  // namespace
@@ -188,7 +189,8 @@ void RegisterProposer::TellChosen(Effects& out) const {
 
 void RegisterProposer::On(absl::Time now, const VoterId& from, const RejectedReply& reply,
                           Effects& out) {
-  // The voter's promise was lost, and it gives none twice (P2.1).
+  // The voter has promised this very ballot, but its reply was lost, and it rejects the retry
+  // because it promises no ballot twice (P2.1). Only a new ballot can get its promise.
   if (phase_ == Phase::kPreparing && reply.promised == ballot_ &&
       replies_.repeated().contains(from))
     return SendPrepares(now, out);
@@ -263,6 +265,7 @@ void RegisterProposer::RepeatDropped(Effects& out) {
 // Called when the voters' time to answer is over.
 void RegisterProposer::OnSilence(absl::Time now) {
   if (contested_) return BackOff(now);
+  // Tell the timer how many answers were missing, so that it can notice if they only come late.
   const size_t majority = replies_.asked().size() / 2 + 1;
   timer_.OnSilence(ballot_.round, majority - std::min(replies_.agreed().size(), majority - 1));
 }

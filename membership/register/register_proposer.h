@@ -114,7 +114,7 @@ class RegisterProposer {
   Change change_;
   absl::Time deadline_;
 
-  Ballot ballot_;
+  Ballot ballot_;               // The ballot of the present step.
   std::optional<Ballot> next_;  // The next ballot. Voters that accept the value also promise it.
   bool contested_ = false;      // True if a voter rejected ballot_. Then next_ is never used.
   VoterReplies replies_;

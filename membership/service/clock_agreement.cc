@@ -67,8 +67,8 @@ void ClockAgreement::OnReading(const std::string& node, const ClockReading& read
 
 // ---- What the clocks say
 
-// Of all values that the reading allows, returns the nearest to this node's clock. So a slow answer
-// never makes a right clock look wrong.
+// A reading is uncertain by its round trip. Returns the value within that range that is nearest to
+// this node's clock, so that a slow answer never makes a right clock look wrong.
 absl::Duration ClockAgreement::Estimate(const ClockReading& reading, absl::Duration offset) const {
   return std::clamp(mine_.own, offset, offset + reading.round_trip);
 }
@@ -107,7 +107,8 @@ void ClockAgreement::Step(absl::Time now, absl::Duration own) {
   if (witnesses_.empty()) return;
   const std::optional<absl::Duration> majority = MajorityOf(Clocks());
   if (!mine_.agreed) {
-    // The time of running nodes comes first, because all clocks may be wrong for a moment.
+    // Prefer the time that running nodes have agreed on to what the clocks show, because all clocks
+    // may be wrong for a moment.
     if (const Offsets running = TimesOfOthers(Times::kAgreed); !running.empty() && !IsAlone())
       return Take(PreferOwn(LargestGroupOf(running).median), Grounds::kMajority);
     if (majority) return Take(PreferOwn(*majority), Grounds::kMajority);
@@ -136,8 +137,8 @@ void ClockAgreement::Step(absl::Time now, absl::Duration own) {
   }
 }
 
-// A node that hears no majority of the voters could not serve anyway, so it loses nothing by
-// waiting for more clocks.
+// Returns true if a starting node has waited long enough for a majority of the clocks. While it
+// hears no majority of the voters, it could not serve anyway, and so loses nothing by waiting.
 bool ClockAgreement::MayGuess(absl::Time now) {
   size_t voters = 0, voters_heard = 0, awaited = 0;
   for (const ClockWitness& witness : witnesses_) {
@@ -153,7 +154,8 @@ bool ClockAgreement::MayGuess(absl::Time now) {
   return awaited == 0 || unanimous || now >= guess_at_;
 }
 
-// Nodes that start together have the same readings, and so come to the same guess.
+// Chooses a time without a majority of the clocks. Nodes that start together have the same
+// readings, and so come to the same guess.
 void ClockAgreement::Guess() {
   for (const auto& [node, reading] : readings_) {
     mine_.trusted = std::max(mine_.trusted, reading.trusted);
@@ -170,7 +172,8 @@ void ClockAgreement::Guess() {
     };
     time = std::ranges::min(clocks, {}, doubt);
   } else {
-    // Nothing is stored yet. If this guess is wrong, the time will go back, which erases nothing.
+    // No node has stored a time yet. If the latest clock is wrong, the time will go back later, and
+    // that makes no actor expire.
     time = std::ranges::max(clocks);
   }
   time = PreferOwn(time);
@@ -179,6 +182,7 @@ void ClockAgreement::Guess() {
   Take(time, Grounds::kOwnClock);
 }
 
+// Takes the time `target`: at once if it is near, and otherwise when it has lasted for `patience_`.
 void ClockAgreement::Follow(absl::Time now, absl::Duration target, Grounds grounds) {
   if (absl::AbsDuration(target - *mine_.time) < kClockJump) return Take(target, grounds);
   const bool lasts = jump_ && absl::AbsDuration(target - jump_->to) < kClockJump;

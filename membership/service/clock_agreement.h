@@ -3,7 +3,8 @@
 //
 // The time that a majority of the clocks shows prevails. While there is no majority, a node keeps
 // the time that it has, which goes on by its monotonic clock. Only a node that is the whole cluster
-// follows its own clock through a jump, and after a large one it holds expiry.
+// follows its own clock through a jump, and after a large one it *holds expiry*: no actors expire
+// until an operator confirms the time.
 //
 // Pure; not thread-safe. Each time of day is an *offset*: its distance from this node's monotonic
 // clock. So a reading stays valid while time passes.
@@ -23,7 +24,8 @@ namespace troupe {
 inline constexpr absl::Duration kClocksAgreeWithin = absl::Seconds(10);
 // Without a majority, a larger jump holds expiry.
 inline constexpr absl::Duration kUnconfirmedJumpMax = absl::Hours(24);
-// The same for a step forwards across a restart, which may just be the time that the node was down.
+// A step forwards across a restart holds expiry only above this limit, because it may just be the
+// time for which the node was down.
 inline constexpr absl::Duration kUnconfirmedDowntimeMax = absl::Hours(30 * 24);
 
 // What one node knows about the time.
@@ -48,7 +50,8 @@ struct ClockWitness {
 class ClockAgreement {
  public:
   // The clocks must keep a new time for `patience` before the cluster's time jumps to it. A node
-  // that starts among clocks that disagree waits for `start_wait` for the missing ones.
+  // that starts among clocks that disagree waits up to `start_wait` for the clocks that have not
+  // answered.
   ClockAgreement(std::string self, absl::Duration patience, absl::Duration start_wait)
       : self_(std::move(self)), patience_(patience), start_wait_(start_wait) {}
 

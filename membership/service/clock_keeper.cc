@@ -17,13 +17,13 @@ namespace control = wire::control;
 constexpr char kClockRecord[] = "clock";
 // In a larger cluster, only this many clocks count, so that each node's cost stays the same.
 constexpr size_t kClockWitnessesMax = 15;
-// The clocks are read this often while a jump waits: every 5 s with the default patience.
+// How often the clocks are read within one patience. By default, that is every 5 s.
 constexpr int kClockReadingsPerPatience = 6;
-// A slower answer would say too little, compared with kClocksAgreeWithin.
+// A slower answer is dropped, because its uncertainty would be too large for kClocksAgreeWithin.
 constexpr absl::Duration kClockAnswerLimit = absl::Seconds(5);
 // The loops are not woken for a smaller change of the time.
 constexpr absl::Duration kClockChangeMin = absl::Milliseconds(100);
-// The record must only be exact compared with kUnconfirmedJumpMax.
+// The record may be this old, which is little compared with kUnconfirmedJumpMax.
 constexpr absl::Duration kStoreClockEvery = absl::Hours(1);
 constexpr absl::Duration kStoreClockAgainAfter = absl::Minutes(1);  // After a failure.
 constexpr absl::Duration kLogClockEvery = absl::Seconds(10);        // At most.
@@ -144,7 +144,8 @@ void ClockKeeper::Ask(Whom whom) {
     tasks_.add(links_.Call(node, request, kClockAnswerLimit)
                    .then(
                        [this, node, sent](auto&& in) {
-                         // The limit does not end a call whose answer waits for a paused process.
+                         // If this process was paused, the answer may be handled after the time
+                         // limit.
                          const ClockReading reading = ReadClockAnswer(in, sent, self_.Now());
                          if (reading.round_trip <= kClockAnswerLimit)
                            agreement_.OnReading(node, reading);

@@ -276,7 +276,8 @@ absl::Status Membership::Impl::Start(const std::string& bound, const OpenDisk& o
   const auto damage = open_disk ? open_disk() : std::string();
   if (!damage.ok()) return damage.status();
   self.disk_damage = *damage;
-  // With nobody to ask, this node would wait for ever, or found a new cluster over its files.
+  // If this node knows no other node, none can have its shards. It would wait for ever, or create a
+  // new cluster over its damaged files.
   if (!damage->empty() &&
       (maps.map() == nullptr || AddressesOfNodes(*maps.map(), self.name()).empty()))
     return absl::DataLossError(*damage + kDamagedLastReplicaAdvice);
@@ -343,15 +344,16 @@ void Membership::Impl::TakeNews(uint64_t base, std::span<const std::byte> bytes)
   if (!adopted.ok()) {
     self.log().Warning("cluster map not taken",
                        {{"reason", std::string(adopted.status().message())}});
-    // Voters whose disks were set back may have given this node's version to another map (P3.27).
+    // If the voters have gone on from old disks, they may have given this node's version to a
+    // different map, so that their differences never fit (P3.27).
     if (base != 0) spread.WantWhole();
   } else if (*adopted) {
     Taken(before);
   }
 }
 
-// Call this after this node has adopted a newer cluster map. Passes the map first to the components
-// of Membership, and then to the watcher (the code that uses Membership). `before` is the previous
+// Call this after this node has adopted a newer cluster map. Passes the map first to the parts of
+// Membership, and then to the watcher (the code that uses Membership). `before` is the previous
 // map.
 void Membership::Impl::Taken(const SharedMap& before) {
   const SharedMap map = maps.map();
@@ -599,7 +601,8 @@ void Membership::Impl::OnNotice(const SwimNotice& notice) {
     evidence.OnAlive(name, notice.member.id.nonce);
   }
   if (auto member = gossip.swim().Find(name); member && name != self.name()) {
-    // If nobody can dial this node, it may itself be the reason why the other one gets no answers.
+    // If nobody can dial this node, its own proposals may be the reason why the other node gets no
+    // answers (P2.7). That must not count against the other node.
     evidence.OnStranded(name, member->id.nonce, SaysStranded(*member) && links.IsDialed());
   }
   link_keeper.Update();

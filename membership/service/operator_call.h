@@ -1,8 +1,8 @@
 // Operator calls: requests of an operator, a person who runs the cluster. The command-line program
 // `troupe` sends these requests to a node.
 //
-// This file has the request, the reply, and both ends of the call. Threads: any event
-// loop. Message formats: control.capnp.
+// This file has the request, the reply, and both ends of the call. Threads: any event loop. Message
+// formats: control.capnp.
 #pragma once
 
 #include <string>
@@ -24,7 +24,7 @@ struct OperatorRequest {
     kDeclareLost,    // Gives up all replicas of shards without a primary. The shards become LOST.
     kNewGeneration,  // Recovers the register on the asked node, after most voters were lost.
     kEnd,            // Ends the asked node, as SIGTERM does.
-    kRemoveNode,     // Removes `node`. Aborted means that it still hands over: ask again.
+    kRemoveNode,     // Removes `node`. The reply is Aborted while it hands over: ask again.
     kConfirmClock,   // Lets actors expire again after a jump of the clock.
   } kind = Kind::kRecoverShards;
   std::vector<ShardId> shards;
@@ -45,8 +45,8 @@ OperatorReply Refusal(absl::Status why);
 using PerformRequest = kj::Function<kj::Promise<OperatorReply>(OperatorRequest)>;
 kj::Own<capnp::Capability::Server> ServeOperator(PerformRequest perform);
 
-// Sends a request to a node. Never rejects. Errors in the reply: Unavailable if no
-// node answers, DeadlineExceeded after `limit`.
+// Sends a request to a node. Never rejects. Errors in the reply: Unavailable if no node answers,
+// DeadlineExceeded after `limit`.
 kj::Promise<OperatorReply> AskNode(Host& host, const Route& route, std::string cluster_name,
                                    OperatorRequest request, absl::Duration limit);
 

@@ -18,8 +18,10 @@ namespace {
 
 namespace control = wire::control;
 
-constexpr size_t kUnderWayMax = 16;
+constexpr size_t kUnderWayMax = 16;  // How many requests of operators may run at once.
+// The time for the answer to be sent before the node ends.
 constexpr absl::Duration kAnswerFirst = absl::Milliseconds(20);
+// How often a recovery looks whether the running one has ended.
 constexpr absl::Duration kAwaitTurn = absl::Milliseconds(100);
 constexpr absl::Duration kQuorumLimit = absl::Seconds(3);
 constexpr absl::Duration kCommandLimit = absl::Seconds(5);
@@ -229,7 +231,9 @@ kj::Promise<OperatorReply> OperatorService::Execute(std::vector<Command> command
 // ---- The next generation
 
 kj::Promise<OperatorReply> OperatorService::FoundGeneration(Asker asker) {
-  if (founding_) {  // Nodes on copied directories try again and again. The operator goes next.
+  if (founding_) {
+    // A node on a copied directory tries again and again. Delay its next try, so that the
+    // operator's request gets its turn.
     look_after_copies_at_ = std::max(look_after_copies_at_, self_.Now() + 2 * kAwaitTurn);
     return self_.host.timer().afterDelay(KjWait(kAwaitTurn)).then([this, asker] {
       return FoundGeneration(asker);
@@ -364,7 +368,7 @@ kj::Promise<OperatorReply> OperatorService::Found(const ClusterState& newest,
       });
 }
 
-// ---- OperatorService, part two: handles clusters whose data directories were all copied or moved.
+// ---- Clusters whose data directories were all copied or moved
 //
 // A node on a copied data directory must not vote in place of the original node, so the voters have
 // no quorum. The cluster can continue once every member runs on its copied directory, and no
@@ -451,9 +455,10 @@ kj::Promise<bool> OperatorService::AnotherRuns(const NodeEntry& node, const Id12
       });
 }
 
-// ---- Part of OperatorService: removes a node for good (docs/protocol.md P2.14).
+// ---- The removal of a node (P2.14)
 
-// The node sees in the map that it has to leave, and does the rest itself.
+// Begins the removal of a node that runs, by a Drain. The node sees in the map that it has to
+// leave, and does the rest itself.
 kj::Promise<OperatorReply> OperatorService::RemoveRunning(const NodeEntry& node, bool confirmed) {
   const ClusterState& map = *maps_.map();
   const auto has_replica = [&node](const ShardEntry& shard) {
@@ -469,8 +474,8 @@ kj::Promise<OperatorReply> OperatorService::RemoveRunning(const NodeEntry& node,
         Describe(map.roles[map.RoleOf(id)]), " from node ", node.name, ": start one first")));
   }
   if (CountUp(without) == 0) return Refusal(absl::FailedPreconditionError("no other node is up"));
-  // With fewer nodes, shards need fewer replicas. That must not count on a node that has none in
-  // sync.
+  // With fewer nodes, min_isr falls. But a node that is down still counts for it, and has no
+  // replica in sync. So the removal could leave shards unable to answer.
   const auto away = std::ranges::find(map.nodes, NodeState::kDown, &NodeEntry::state);
   for (ShardId id = 0; away != map.nodes.end() && !node.leaving() && id < map.shards.size(); ++id) {
     if (!has_replica(map.shards[id]) || possible[map.RoleOf(id)] >= map.min_isr(id)) continue;
@@ -532,7 +537,8 @@ kj::Promise<OperatorReply> OperatorService::Remove(OperatorRequest request, int 
   if (steps == 0) self_.log().Warning("an operator removes a node", {{"name", node->name}});
   return shell_.Execute(*std::move(step), kRemovalStepLimit)
       .then([this, request, steps](absl::Status&& status) -> kj::Promise<OperatorReply> {
-        // A new voter may be suspected for a moment.
+        // Retry a step that a change of the map has overtaken, or whose new voter was suspected for
+        // a moment.
         const bool passes = absl::IsFailedPrecondition(status) ||
                             (absl::IsUnavailable(status) && steps + 1 < kRemovalStepsMax);
         if (!status.ok() && !passes) return Refusal(status);

@@ -55,6 +55,7 @@ class OperatorService {
   const std::string& copies_wait_for() const { return copies_wait_for_; }
 
  private:
+  // Who wants a recovery: an operator, or LookAfterCopies().
   enum class Asker { kOperator, kCopies };
   kj::Promise<OperatorReply> Perform(OperatorRequest request);
   kj::Promise<OperatorReply> End();
@@ -97,7 +98,7 @@ class OperatorService {
   RegisterShell& shell_;
   Owner& owner_;
   size_t under_way_ = 0;
-  bool founding_ = false;
+  bool founding_ = false;  // True while this node tries to recover the cluster.
   uint64_t tried_ = 0;
   std::string takes_part_with_;
   absl::Time takes_part_until_ = absl::InfinitePast();

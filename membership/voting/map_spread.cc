@@ -17,7 +17,7 @@ constexpr absl::Duration kMoment = absl::Milliseconds(20);
 // How long to wait before asking for a map again, if this node still lacks a newer map.
 constexpr absl::Duration kPullAgain = absl::Milliseconds(100);
 constexpr absl::Duration kPullLimit = absl::Seconds(2);
-constexpr size_t kPullsMax = 3;  // At once. Each answer may be a whole map.
+constexpr size_t kPullsMax = 3;  // How many pulls may run at once. Each may bring a whole map.
 
 }  // namespace
 

@@ -63,6 +63,7 @@ class MapSpread {
   // For each node that is said to have a newer cluster map than this node: the version of that map.
   std::map<std::string, uint64_t> newer_;
   std::set<std::string> asked_;  // The nodes that have not answered a pull yet.
+  // Until then, a running pull gets time to answer.
   absl::Time ask_another_ = absl::InfinitePast();
   bool wants_whole_ = false;
   Alarm alarm_;

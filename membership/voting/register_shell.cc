@@ -23,18 +23,22 @@ constexpr absl::Duration kPassOnLimit = absl::Seconds(1);
 // is for commands of this node itself. Links are numbered from 1 upwards, so none ever gets it.
 constexpr Coordinator::AskerId kOurselves = ~Coordinator::AskerId{0};
 
-// A relayed command gets an id that no other command on the relay's link has:
-// this bit, then the number of the sender's link, then the sender's own id in kRelayedIdBits bits.
+// A voter may relay the commands of several nodes on one link, so their ids must not collide. A
+// relayed id consists of this bit, the number of the sender's link, and the sender's own id in the
+// lowest kRelayedIdBits bits.
 constexpr uint64_t kRelayed = uint64_t{1} << 63;
 constexpr int kRelayedIdBits = 39;
 constexpr uint64_t kRelayedIdMax = (uint64_t{1} << kRelayedIdBits) - 1;
 
-// The proposer and the dispatcher ask again long before this time, but still use a late answer.
+// The time limit of a call to a voter. The proposer and the dispatcher ask again much sooner, but
+// can still use a late answer.
 constexpr absl::Duration kLateAnswerLimit = absl::Seconds(30);
-// A call is answered as a whole, so its commands should fit into one proposal beside others.
+// A call is answered only when all its commands are decided. So it carries few enough to fit into
+// one proposal, together with those of other nodes.
 constexpr size_t kCommandsPerCall = 16;
 
-// Returns true for the sender's own Join. A voter passes on only those that it has judged.
+// Returns true for a Join that comes from the joining process itself, and so still has to be
+// checked. A Join from any other sender was passed on by a voter that has checked it.
 bool IsUnjudged(const CommandItem& item, Id128 sender) {
   const auto* command = item.command ? std::get_if<Join>(&*item.command) : nullptr;
   return command != nullptr && command->nonce == sender;
@@ -199,9 +203,10 @@ kj::Promise<void> RegisterShell::OnCommands(LinkNumber from, Id128 sender,
   });
 }
 
+// Has this node's own Coordinator propose the commands of another node, and collects the answers.
 kj::Promise<RegisterShell::Answers> RegisterShell::Decide(LinkNumber from, Id128 sender,
                                                           std::vector<CommandItem> items) {
-  kj::Vector<kj::Promise<Answers>> each;  // Of one answer, or none.
+  kj::Vector<kj::Promise<Answers>> each;  // Each has one answer, or none.
   std::vector<CommandItem> fresh;
   for (CommandItem& item : items) {
     if (undecided_.contains({from, item.id})) continue;  // An earlier call gets the answer.
@@ -273,7 +278,8 @@ void RegisterShell::TakeJoin(Coordinator::AskerId asker, CommandItem item) {
   });
   auto judged = judging.then([this, asker, id = item.id](auto&& judgement) {
     if (judgement.refusal) return Refuse(asker, id, *judgement.refusal);
-    if (!coordinator_->YieldsTo(self_.Now()).empty()) {  // That proposer may never pause.
+    // The proposer to which this voter yields may never pause, so send the commands there, too.
+    if (!coordinator_->YieldsTo(self_.Now()).empty()) {
       for (const Command& first : judgement.first) PassOn(first);
       PassOn(judgement.command);
     }
@@ -366,7 +372,8 @@ kj::Promise<RegisterShell::Answers> RegisterShell::Submit(const std::string& nod
   auto request = links_.To(node).submitRequest();
   Write(items, request.initBatch());
   request.setPassOn(forwarding == Forwarding::kMayBePassedOn);
-  // A request without a command shows that the voters can be reached, also with a full packet.
+  // A request without a command tests whether this node can reach the voters. The padding makes it
+  // fail on a link that loses full packets.
   if (!items.empty() && !items.front().command) request.initPadding(kFullPacketBytes);
   auto take = [this, node](auto&& replies) {
     Answers answers = codec::Read<CommandReplies>(replies).value_or(CommandReplies()).replies;

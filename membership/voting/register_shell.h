@@ -54,6 +54,7 @@ class RegisterShell {
     virtual kj::Promise<Judgement> JudgeJoin(const Join& command) = 0;
     // Called when this node needs a map of at least this version. `node` has such a map.
     virtual void NeedMap(const std::string& node, uint64_t version) = 0;
+    // Returns true if the voter seems alive, and is this node or has a link to it.
     virtual bool Reaches(const VoterId& voter) const = 0;
 
    protected:
@@ -81,12 +82,15 @@ class RegisterShell {
   std::optional<absl::Time> unanswered_since() const { return dispatcher_.unanswered_since(); }
 
   void OnNewMap();  // Call when the MapStore has a new map.
+  // Sets the order in which to ask the voters. See CoordinatorOrder().
   void SetOrder(std::vector<VoterId> order);
   const std::vector<VoterId>& order() const { return order_; }
   // Returns true if this node is the coordinator, as far as it knows.
   bool IsFirst() const { return !order_.empty() && order_.front() == self_.voter(); }
+  // Call when a control link to `node` has ended.
   void OnVoterLost(const std::string& node);
   void OnHeard(const std::string& node);  // Call when a message of `node` has arrived.
+  // Drops the waiting commands that came on this link.
   void OnLinkGone(LinkNumber link);
   void SetRoundTrip(const std::string& node, absl::Duration round_trip);
 
@@ -135,7 +139,7 @@ class RegisterShell {
   std::unique_ptr<Coordinator> coordinator_;  // Null before the first map.
   CommandDispatcher dispatcher_;
   std::vector<VoterId> order_;
-  absl::Time heard_first_ = absl::InfinitePast();      // The last message of the coordinator.
+  absl::Time heard_first_ = absl::InfinitePast();      // When the coordinator was last heard.
   std::map<std::string, absl::Duration> round_trips_;  // To each node, by name.
   std::map<uint64_t, Waiter> waiters_;
   // The commands of other nodes that are being judged or are with the Coordinator, by link and id.

@@ -27,7 +27,9 @@ class StoredVoter {
   // voter id, with one exception: if the directory was copied, the state of the voter on the
   // original directory is loaded.
   absl::Status Load();
-  void BecomeNew();  // Forgets all but the generation, because the storage id has changed.
+  // Makes this a new voter, which keeps only the generation. Call this when the storage id has
+  // changed.
+  void BecomeNew();
   const AcceptorState& state() const { return acceptor_.state(); }
 
   // Handles one request. Calls `reply` once: with the answer when the state is on disk, or with
@@ -53,8 +55,8 @@ class StoredVoter {
 
   Self& self_;
   RegisterAcceptor acceptor_;
-  bool votes_ = true;  // False while the disk cannot be written.
-  bool dirty_ = false;
+  bool votes_ = true;   // False while the disk cannot be written.
+  bool dirty_ = false;  // True if the state has changed since the last write began.
   bool writing_ = false;
   absl::Time write_began_;
   absl::Duration last_write_took_;

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "gtest/gtest.h"
+#include "troupe/membership/map/apply.h"
 
 namespace troupe {
 namespace {

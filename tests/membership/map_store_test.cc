@@ -3,6 +3,7 @@
 #include "troupe/membership/register/map_store.h"
 
 #include "gtest/gtest.h"
+#include "troupe/membership/map/apply.h"
 
 namespace troupe {
 namespace {
