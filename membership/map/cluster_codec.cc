@@ -1,6 +1,7 @@
 #include "troupe/membership/map/cluster_codec.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -47,6 +48,12 @@ absl::Status CheckClusterFormat(uint32_t format) {
 }
 
 absl::Status CheckClusterHeader(const ClusterHeader& header) {
+  // A voter that stood in a list twice would count twice towards a majority.
+  for (const std::vector<VoterId>* voters : {&header.voters, &header.pending}) {
+    if (std::set(voters->begin(), voters->end()).size() != voters->size()) {
+      return absl::InvalidArgumentError("the value of the register names a voter twice");
+    }
+  }
   if (header.version != 0 && !header.voters.empty()) return absl::OkStatus();
   const char* missing = header.version == 0 ? "version" : "voters";
   return absl::InvalidArgumentError(absl::StrCat("the value of the register has no ", missing));

@@ -20,7 +20,7 @@ constexpr size_t kFormerMax = 16;
 constexpr uint64_t kGenerationLeapMax = 1 << 10;
 
 bool LeapsTooFar(const ClusterState& map, uint64_t version, uint64_t generation) {
-  return (map.version > version && map.version - version > kVersionLeapMax) ||
+  return VersionLeapsTooFar(version, map.version) ||
          (map.generation > generation && map.generation - generation > kGenerationLeapMax);
 }
 

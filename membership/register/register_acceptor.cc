@@ -84,10 +84,7 @@ RegisterAcceptor::Effects RegisterAcceptor::On(const AcceptRequest& accept) {
   // CanBeTrue() refuses a ballot whose round is implausibly far above the rounds that this voter
   // has seen. A new voter has seen none, so it skips this check.
   const bool is_new = state_.promised.round == 0;
-  const uint64_t version = ChosenVersionOf(state_);
-  if (accept.value->version > version && accept.value->version - version > kVersionLeapMax) {
-    return {.ignored = true};
-  }
+  if (VersionLeapsTooFar(ChosenVersionOf(state_), accept.value->version)) return {.ignored = true};
   if ((!is_new && !CanBeTrue(accept.ballot)) ||
       (accept.next > accept.ballot && accept.next.round - accept.ballot.round > kRoundLeapMax)) {
     return {.ignored = true};
@@ -113,8 +110,7 @@ RegisterAcceptor::Effects RegisterAcceptor::On(const AcceptRequest& accept) {
 RegisterAcceptor::Effects RegisterAcceptor::On(const ChosenNotice& chosen) {
   ValuePtr value = chosen.value;
   if (value == nullptr && chosen.ballot == state_.accepted) value = state_.value;
-  const uint64_t known = ChosenVersionOf(state_);
-  if (value != nullptr && value->version > known && value->version - known > kVersionLeapMax) {
+  if (value != nullptr && VersionLeapsTooFar(ChosenVersionOf(state_), value->version)) {
     return {.ignored = true};
   }
   bool newer =

@@ -210,6 +210,7 @@ void RegisterProposer::On(absl::Time now, const VoterId& from, const RejectedRep
 void RegisterProposer::On(absl::Time now, const VoterId&, const SupersededReply& reply,
                           Effects& out) {
   if (reply.chosen->version <= known_->version) return;
+  if (VersionLeapsTooFar(known_->version, reply.chosen->version)) return;
   Learn(reply.chosen);
   if (phase_ != Phase::kIdle && phase_ != Phase::kBackingOff) SendPrepares(now, out);
 }

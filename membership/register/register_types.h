@@ -37,6 +37,9 @@ std::string Describe(const Ballot& ballot);
 // accepted such a map, one damaged message could raise the version to its maximum, and no newer map
 // would be possible.
 inline constexpr uint64_t kVersionLeapMax = uint64_t{1} << 44;
+constexpr bool VersionLeapsTooFar(uint64_t known, uint64_t version) {
+  return version > known && version - known > kVersionLeapMax;
+}
 
 struct RegisterValue {
   uint64_t version = 0;

@@ -75,6 +75,12 @@ TEST(ClusterCodec, RefusesAnotherFormat) {
   EXPECT_EQ(DecodeClusterHeader(bytes).status().code(), absl::StatusCode::kUnimplemented);
 }
 
+TEST(ClusterCodec, RefusesAHeaderThatNamesAVoterTwice) {
+  ClusterState state = MakeCluster(3);
+  state.voters[1] = state.voters[0];
+  EXPECT_EQ(DecodeClusterHeader(Encode(state)).status().code(), absl::StatusCode::kInvalidArgument);
+}
+
 TEST(ClusterCodec, RefusesWhatNoStateIs) {
   ClusterState state = MakeCluster(3);
   using Builder = wire::ClusterState::Builder;

@@ -268,6 +268,18 @@ TEST(RegisterAcceptor, IgnoresBallotsThatNobodyCanHaveReached) {
   EXPECT_TRUE(acceptor.Step(PrepareRequest{{reached + 2, "q", {1, 1}}, 0}).reply.has_value());
 }
 
+// Otherwise, one damaged reply would make the proposer take every true map for an outdated one.
+TEST(RegisterProposer, IgnoresAChosenMapWhoseVersionNobodyCanHaveReached) {
+  const ClusterState state = MakeCluster(3);
+  RegisterProposer proposer = VoterCluster(state).Proposer(1);
+  const Effects begun = proposer.Start(kNow, kLater, [](const ValuePtr& base) { return base; });
+  const Ballot ballot = std::get<PrepareRequest>(begun.send[0].request).ballot;
+  ClusterState damaged = state;
+  damaged.version += kVersionLeapMax + 1;
+  proposer.OnReply(kNow, begun.send[0].to, SupersededReply{ballot, ValueOf(damaged)});
+  EXPECT_EQ(proposer.known()->version, state.version);
+}
+
 // A voter must be able to read every ballot that it has stored in its file. Otherwise its node
 // could not start.
 TEST(RegisterCodec, ReadsEveryBallotThatAVoterHasStored) {
