@@ -1,5 +1,6 @@
 #include "troupe/rpc/link.h"
 
+#include <algorithm>
 #include <cstring>
 #include <utility>
 
@@ -10,7 +11,7 @@
 #include "troupe/rpc/wire_id.h"
 #include "troupe/runtime/certificates.h"
 #include "troupe/runtime/kj_time.h"
-#include "troupe/runtime/wrong_protocol.h"
+#include "troupe/runtime/tls/wrong_protocol.h"
 
 namespace troupe {
 namespace {
@@ -321,7 +322,46 @@ kj::Promise<void> RefuseLink(Host& host, kj::Own<kj::AsyncIoStream> stream, Intr
   return host.timer().timeoutAfter(ToKj(kHelloLimit), kj::mv(refused)).ignoreResult();
 }
 
-// ---- Part of class Link: delivers received frames, and ends a link that no longer works.
+namespace {
+
+class Prefixed final : public kj::AsyncIoStream {
+ public:
+  Prefixed(std::string first, kj::Own<kj::AsyncIoStream> inner)
+      : first_(std::move(first)), inner_(kj::mv(inner)) {}
+
+  kj::Promise<size_t> tryRead(void* buffer, size_t min_bytes, size_t max_bytes) override {
+    const size_t n = std::min(max_bytes, first_.size() - given_);
+    if (n == 0) return inner_->tryRead(buffer, min_bytes, max_bytes);
+    std::memcpy(buffer, first_.data() + given_, n);
+    given_ += n;
+    if (n >= min_bytes) return n;
+    return inner_->tryRead(static_cast<char*>(buffer) + n, min_bytes - n, max_bytes - n)
+        .then([n](size_t more) { return n + more; });
+  }
+  kj::Promise<void> write(const void* buffer, size_t size) override {
+    return inner_->write(buffer, size);
+  }
+  kj::Promise<void> write(kj::ArrayPtr<const kj::ArrayPtr<const kj::byte>> pieces) override {
+    return inner_->write(pieces);
+  }
+  kj::Promise<void> whenWriteDisconnected() override { return inner_->whenWriteDisconnected(); }
+  void shutdownWrite() override { inner_->shutdownWrite(); }
+  void abortRead() override { inner_->abortRead(); }
+  kj::Maybe<int> getFd() const override { return inner_->getFd(); }
+
+ private:
+  std::string first_;
+  size_t given_ = 0;
+  kj::Own<kj::AsyncIoStream> inner_;
+};
+
+}  // namespace
+
+kj::Own<kj::AsyncIoStream> PrefixedStream(std::string first, kj::Own<kj::AsyncIoStream> stream) {
+  return kj::heap<Prefixed>(std::move(first), kj::mv(stream));
+}
+
+// ---- An open link: delivers received frames
 
 Link::Link(Host& host, std::unique_ptr<FrameStream> stream, Introduction peer, Side side) noexcept
     : host_(host),

@@ -8,8 +8,10 @@
 #include <utility>
 
 #include "absl/time/time.h"
+#include "kj/async-io.h"
 #include "kj/async.h"
 #include "troupe/runtime/host.h"
+#include "troupe/runtime/task.h"
 
 namespace troupe {
 
@@ -26,5 +28,22 @@ struct Route {
 
 // Like Network::Dial(). On either route, the stream behaves as a new connection to the node.
 kj::Promise<Dialed> DialRoute(Host& host, const Route& route, absl::Duration limit);
+
+// The request of a client to a relay, and the relay's answer (wire.capnp). Used on one event loop
+// only. The caller sets the time limit.
+class RelayHandshake {
+ public:
+  // Only borrows `stream`, which serves its real purpose afterwards.
+  explicit RelayHandshake(kj::AsyncIoStream& stream)
+      : stream_(&stream, kj::NullDisposer::instance) {}
+
+  // If this process has certificates, rejects unless the other side has a trusted one.
+  Task<void> Begin(Host& host, Side side);
+  Task<void> Say(std::string text);
+  Task<std::string> Hear();
+
+ private:
+  kj::Own<kj::AsyncIoStream> stream_;
+};
 
 }  // namespace troupe

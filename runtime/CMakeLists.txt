@@ -1,7 +1,7 @@
 # Compiles uv_network.cc apart from the other files, because it includes the kernel's tcp.h. The C
 # library's tcp.h, which other files include, conflicts with the kernel's.
 set_source_files_properties(os/uv_network.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-troupe_layer(runtime ROOMS . os
+troupe_layer(runtime ROOMS . tls os
   HEADERS certificates.h flags.h kj_time.h log.h task.h tasks.h uv_machine.h version.h
   DEPENDS CapnProto::kj-async CapnProto::kj absl::status absl::statusor absl::strings absl::time
           absl::flat_hash_map absl::flat_hash_set absl::hash absl::synchronization absl::symbolize

@@ -3,6 +3,7 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "kj/debug.h"
 #include "kj/encoding.h"
 
 namespace troupe {
@@ -45,5 +46,12 @@ void Throw(const kj::Exception& error) {
   internal::ThrowIfDeclared(error);
   throw CallError(kj::cp(error));
 }
+
+kj::Exception internal::CaughtException() {
+  auto caught = kj::runCatchingExceptions([] { throw; });
+  return kj::mv(KJ_ASSERT_NONNULL(caught));
+}
+
+void internal::LogCaughtException() { KJ_LOG(ERROR, CaughtException()); }
 
 }  // namespace troupe

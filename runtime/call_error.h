@@ -45,5 +45,11 @@ void AttachValue(kj::Exception& error, const ErrorValue& value, const ErrorClass
 std::optional<ErrorValue> FindValue(const kj::Exception& error);
 [[gnu::cold]] void ThrowIfDeclared(const kj::Exception& error);
 
+// For `catch (...)` blocks, which cost nothing without an error, unlike
+// kj::runCatchingExceptions(). These return or log the exception that is being handled.
+[[gnu::cold]] kj::Exception CaughtException();
+[[gnu::cold]] void LogCaughtException();
+
 }  // namespace internal
+
 }  // namespace troupe

@@ -11,9 +11,11 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
+#include <typeindex>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -28,7 +30,6 @@
 #include "troupe/runtime/ids.h"
 #include "troupe/runtime/log.h"
 #include "troupe/runtime/log_files.h"
-#include "troupe/runtime/loop_services.h"
 #include "troupe/runtime/machine_figures.h"
 #include "troupe/runtime/network.h"
 #include "troupe/runtime/random.h"
@@ -55,6 +56,23 @@ struct LoopSample {
   uint64_t pauses = 0;
   UserCode code;          // Empty if no actor's code is running.
   absl::Duration waited;  // See ThreadTime.
+};
+
+class Host;
+
+// The objects of which a module needs one for each event loop, such as a client that keeps
+// connections open. Each is made from the Host at its first use, and destroyed with the loop.
+class LoopServices {
+ public:
+  template <typename Service>
+  Service& Get(Host& host) {
+    std::shared_ptr<void>& service = services_[typeid(Service)];
+    if (service == nullptr) service = std::make_shared<Service>(host);
+    return *static_cast<Service*>(service.get());
+  }
+
+ private:
+  std::map<std::type_index, std::shared_ptr<void>> services_;
 };
 
 // The clock, timers, network and other services that one event loop uses.

@@ -15,8 +15,8 @@
 
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
-#include "troupe/runtime/event_throttles.h"
 #include "troupe/runtime/json_text.h"
+#include "troupe/runtime/log_throttle.h"
 #include "troupe/runtime/printable.h"
 
 namespace troupe {

@@ -21,6 +21,8 @@
 
 namespace troupe {
 
+class Encryption;  // Defined in tls/encryption.h.
+
 // The result of an attempt to connect. Of the failures, only kRefused means that the remote side
 // has answered.
 enum class DialOutcome { kConnected, kRefused, kUnreachable, kTimedOut, kLocalFailure };
@@ -129,6 +131,8 @@ class Network {
 
   // Returns true if this process has certificates. Then all its connections must be encrypted.
   virtual bool encrypts() const { return false; }
+  // Returns the TLS of this event loop, or null if the network is simulated.
+  virtual Encryption* encryption() { return nullptr; }
   // Encrypts a connection. Both sides must call this. Rejects if the other side has no certificate
   // that this process trusts. The side that has dialed accepts only the certificate of a node, not
   // that of a client.

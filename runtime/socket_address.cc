@@ -1,6 +1,7 @@
 #include "troupe/runtime/socket_address.h"
 
 #include <arpa/inet.h>
+#include <ifaddrs.h>
 #include <net/if.h>
 #include <netinet/in.h>
 #include <sys/un.h>
@@ -10,6 +11,7 @@
 #include <charconv>
 #include <cstddef>
 #include <cstring>
+#include <memory>
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
@@ -66,6 +68,13 @@ absl::StatusOr<SocketAddress> ParseV4(std::string_view text, const std::string& 
     return NotAnAddress(text, "not a numeric host");
   }
   return SocketAddress(reinterpret_cast<const sockaddr*>(&in), sizeof in);
+}
+
+bool IsLinkLocal(const sockaddr& address) {
+  if (address.sa_family == AF_INET) {
+    return ntohl(reinterpret_cast<const sockaddr_in&>(address).sin_addr.s_addr) >> 16 == 0xa9fe;
+  }
+  return IN6_IS_ADDR_LINKLOCAL(&reinterpret_cast<const sockaddr_in6&>(address).sin6_addr);
 }
 
 }  // namespace
@@ -165,6 +174,33 @@ std::string WithoutDnsPrefix(std::string name) {
     return absl::StrCat(std::string(kPrefix), name);
   }
   return name.find(':') == name.npos ? absl::StrCat(name, ":7100") : name;
+}
+
+std::string CountedPart(std::string_view peer_address) {
+  const bool is_v6 = peer_address.starts_with('[');
+  const std::string host(is_v6 ? peer_address.substr(1, peer_address.find(']') - 1)
+                               : peer_address.substr(0, peer_address.rfind(':')));
+  in6_addr address;
+  if (!is_v6 || inet_pton(AF_INET6, host.c_str(), &address) != 1) return host;
+  return std::string(reinterpret_cast<const char*>(&address), 8);
+}
+
+std::vector<std::string> LocalAddresses(int family) {
+  ifaddrs* list = nullptr;
+  if (::getifaddrs(&list) != 0) return {};
+  const std::unique_ptr<ifaddrs, void (*)(ifaddrs*)> owned(list, &::freeifaddrs);
+  std::vector<std::string> out;
+  for (const ifaddrs* one = list; one != nullptr; one = one->ifa_next) {
+    const sockaddr* address = one->ifa_addr;
+    const bool usable = (one->ifa_flags & IFF_UP) != 0 && (one->ifa_flags & IFF_LOOPBACK) == 0;
+    if (!usable || address == nullptr || address->sa_family != family) continue;
+    if (IsLinkLocal(*address)) continue;
+    const socklen_t size = family == AF_INET ? sizeof(sockaddr_in) : sizeof(sockaddr_in6);
+    std::string text = SocketAddress(address, size).ToString();  // host:port
+    text.resize(text.rfind(':'));
+    out.push_back(std::move(text));
+  }
+  return out;
 }
 
 }  // namespace troupe

@@ -7,6 +7,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/statusor.h"
 
@@ -45,5 +46,15 @@ class SocketAddress {
 // Returns "name:7100" for "dns:name", "name:port" for "dns:name:port", and any other text
 // unchanged.
 std::string WithoutDnsPrefix(std::string name);
+
+// Returns the whole IPv4 address of "host:port", or the first 64 bits of an IPv6 address, because
+// one machine may have all addresses that begin with the same 64 bits.
+std::string CountedPart(std::string_view peer_address);
+
+// Returns the addresses of this machine's network interfaces, in numeric form and without a port.
+// Leaves out interfaces that are down, loopback addresses, and link-local addresses. `family` is
+// AF_INET or AF_INET6. IPv6 addresses are in brackets. Returns an empty list on failure. Threads:
+// any.
+std::vector<std::string> LocalAddresses(int family);
 
 }  // namespace troupe

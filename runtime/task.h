@@ -43,7 +43,7 @@
 #include "kj/exception.h"
 #include "kj/function.h"
 #include "kj/memory.h"
-#include "troupe/runtime/caught_exception.h"
+#include "troupe/runtime/call_error.h"
 #include "troupe/runtime/task_frame.h"
 
 namespace troupe {

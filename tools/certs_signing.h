@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "troupe/runtime/os/x509.h"
+#include "troupe/runtime/tls/x509.h"
 
 namespace troupe::certs {
 

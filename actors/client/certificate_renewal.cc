@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "troupe/runtime/certificate_notices.h"
 #include "troupe/runtime/reread.h"
+#include "troupe/runtime/tls/certificate_notices.h"
 
 namespace troupe {
 

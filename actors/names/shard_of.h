@@ -1,6 +1,8 @@
 // ShardOf: finds the shard of an actor by the cluster map.
 #pragma once
 
+#include <map>
+
 #include "troupe/actors/names/actor_id.h"
 #include "troupe/actors/names/actor_view.h"
 #include "troupe/membership/map/cluster_state.h"
@@ -15,5 +17,9 @@ namespace troupe {
 ShardId ShardOf(const ActorId& actor, const ClusterState& map);
 // `type` is what map.FindType() returns for the actor.
 ShardId ShardOf(ActorView actor, const HostedType* type, const ClusterState& map);
+
+// Returns an actor for each shard that can have actors. Calls to it reach that shard, and it need
+// not exist. Throws FAILED if the actors of a type are only on nodes that are down.
+std::map<ShardId, ActorId> ShardAddresses(const ClusterState& map);
 
 }  // namespace troupe

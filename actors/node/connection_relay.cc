@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "troupe/actors/node/public_files.h"
-#include "troupe/rpc/relay_handshake.h"
+#include "troupe/rpc/route.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
 

@@ -14,8 +14,8 @@
 #include "troupe/actors/node/status_of_node.h"
 #include "troupe/membership/map/placement.h"
 #include "troupe/rpc/status.h"
-#include "troupe/runtime/certificate_notices.h"
 #include "troupe/runtime/kj_time.h"
+#include "troupe/runtime/tls/certificate_notices.h"
 #include "troupe/runtime/version.h"
 
 namespace troupe {

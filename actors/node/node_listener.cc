@@ -10,8 +10,8 @@
 #include "troupe/rpc/send_and_close.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
-#include "troupe/runtime/strangers.h"
-#include "troupe/runtime/wrong_protocol.h"
+#include "troupe/runtime/tls/strangers.h"
+#include "troupe/runtime/tls/wrong_protocol.h"
 
 namespace troupe {
 namespace {

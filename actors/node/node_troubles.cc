@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/runtime/certificate_notices.h"
 #include "troupe/runtime/kj_time.h"
+#include "troupe/runtime/tls/certificate_notices.h"
 
 namespace troupe {
 namespace {

@@ -13,7 +13,6 @@
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/backoff.h"
 #include "troupe/runtime/kj_time.h"
-#include "troupe/runtime/os/local_addresses.h"
 #include "troupe/runtime/socket_address.h"
 
 namespace troupe {

@@ -6,7 +6,7 @@
 #include <map>
 #include <string>
 
-#include "troupe/runtime/counted_part.h"
+#include "troupe/runtime/socket_address.h"
 
 namespace troupe {
 

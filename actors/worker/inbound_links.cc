@@ -16,7 +16,7 @@
 #include "troupe/rpc/message_bytes.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/destroy_later.h"
-#include "troupe/runtime/strangers.h"
+#include "troupe/runtime/tls/strangers.h"
 
 namespace troupe {
 namespace {

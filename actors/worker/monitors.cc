@@ -9,7 +9,7 @@
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/task.h"
-#include "troupe/runtime/wrong_protocol.h"
+#include "troupe/runtime/tls/wrong_protocol.h"
 
 namespace troupe {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/rpc/status.h"
-#include "troupe/runtime/strangers.h"
+#include "troupe/runtime/tls/strangers.h"
 
 namespace troupe {
 namespace {

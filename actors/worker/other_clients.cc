@@ -12,8 +12,8 @@
 #include "troupe/rpc/link.h"
 #include "troupe/runtime/exception_words.h"
 #include "troupe/runtime/kj_time.h"
-#include "troupe/runtime/strangers.h"
-#include "troupe/runtime/wrong_protocol.h"
+#include "troupe/runtime/tls/strangers.h"
+#include "troupe/runtime/tls/wrong_protocol.h"
 
 namespace troupe {
 

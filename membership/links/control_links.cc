@@ -8,7 +8,7 @@
 #include "troupe/rpc/full_packet.h"
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/wire_id.h"
-#include "troupe/runtime/strangers.h"
+#include "troupe/runtime/tls/strangers.h"
 
 namespace troupe {
 namespace {

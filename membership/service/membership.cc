@@ -37,7 +37,7 @@
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/invariant.h"
 #include "troupe/runtime/socket_address.h"
-#include "troupe/runtime/strangers.h"
+#include "troupe/runtime/tls/strangers.h"
 
 namespace troupe {
 namespace {

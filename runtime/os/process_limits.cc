@@ -101,4 +101,11 @@ uint64_t TrimHeap(int statm) {
   return std::min<uint64_t>(heap.fordblks, resident - std::min(resident, allocated));
 }
 
+void UseAllFileDescriptors() {
+  rlimit limit = {};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
+  limit.rlim_cur = limit.rlim_max;
+  ::setrlimit(RLIMIT_NOFILE, &limit);  // If setrlimit() fails, the limit stays as it was.
+}
+
 }  // namespace troupe

@@ -30,4 +30,9 @@ uint64_t PrivateMemory(int statm);
 // are still free, because they share their pages with used bytes.
 uint64_t TrimHeap(int statm);
 
+// Raises the soft limit to the hard limit (getrlimit(2), RLIMIT_NOFILE). A node needs a socket for
+// each client, but login shells allow only 1024 files. Do not use this function in programs that
+// call select(2). Threads: any.
+void UseAllFileDescriptors();
+
 }  // namespace troupe

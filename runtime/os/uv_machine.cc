@@ -2,12 +2,14 @@
 
 #include <fcntl.h>
 #include <sys/statvfs.h>
+#include <uv.h>
 
 #include <algorithm>
 #include <iterator>
 #include <mutex>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "kj/debug.h"
@@ -17,12 +19,52 @@
 #include "troupe/runtime/os/posix.h"
 #include "troupe/runtime/os/process_limits.h"
 #include "troupe/runtime/os/process_watch.h"
-#include "troupe/runtime/os/signals.h"
 #include "troupe/runtime/os/uv_host.h"
 #include "troupe/runtime/os/uv_threads.h"
 #include "troupe/runtime/thread_name.h"
 
 namespace troupe {
+namespace {
+
+// Catches `signals` until the first of them arrives or the promise is dropped. After that, they
+// have their default action again.
+class SignalOp {
+ public:
+  SignalOp(kj::PromiseFulfiller<int>& result, uv_loop_t* loop, std::initializer_list<int> signals)
+      : result_(result) {
+    for (int signal : signals) {
+      auto* handle = new uv_signal_t;
+      uv_signal_init(loop, handle);
+      handle->data = this;
+      handles_.push_back(handle);
+      int error = uv_signal_start(handle, &OnSignal, signal);
+      if (error != 0) {
+        result_.reject(KJ_EXCEPTION(FAILED, "signal cannot be caught", signal, uv_strerror(error)));
+      }
+    }
+  }
+  ~SignalOp() { Close(); }
+
+ private:
+  static void OnSignal(uv_signal_t* handle, int signal) {
+    auto* self = static_cast<SignalOp*>(handle->data);
+    self->Close();
+    self->result_.fulfill(kj::mv(signal));
+  }
+
+  void Close() {
+    for (uv_signal_t* handle : handles_) {
+      uv_close(reinterpret_cast<uv_handle_t*>(handle),
+               [](uv_handle_t* h) { delete reinterpret_cast<uv_signal_t*>(h); });
+    }
+    handles_.clear();
+  }
+
+  kj::PromiseFulfiller<int>& result_;
+  std::vector<uv_signal_t*> handles_;
+};
+
+}  // namespace
 
 // State that the workers share while they start. Made and destroyed on the control loop's thread.
 struct UvMachine::Starting {
@@ -220,7 +262,7 @@ void UvMachine::RenewCertificates(const Certificates& certificates) {
 }
 
 kj::Promise<int> UvMachine::OnSignal(std::initializer_list<int> signals) {
-  return NextSignal(control_->port(), signals);
+  return kj::newAdaptedPromise<int, SignalOp>(control_->port().loop(), signals);
 }
 
 }  // namespace troupe

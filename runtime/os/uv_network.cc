@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "kj/debug.h"
-#include "troupe/runtime/host.h"
 #include "troupe/runtime/os/uv_sockets.h"
 #include "troupe/runtime/os/uv_stream.h"
 
@@ -23,11 +22,6 @@ class DetachedFd final : public DetachedStream {
 };
 
 }  // namespace
-
-Security* SecurityOf(Host& host) {
-  auto* const real = dynamic_cast<UvNetwork*>(&host.network());
-  return real == nullptr ? nullptr : &real->encryption().security();
-}
 
 absl::Status OpenFailure(const char* doing, std::string_view address, int error) {
   std::string text = absl::StrCat(doing, " ", std::string(address), ": ", ErrnoText(error));

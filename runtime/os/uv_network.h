@@ -12,15 +12,16 @@
 #include <vector>
 
 #include "troupe/runtime/network.h"
-#include "troupe/runtime/os/encryption.h"
 #include "troupe/runtime/os/uv_event_port.h"
+#include "troupe/runtime/tls/encryption.h"
 
 namespace troupe {
 
 class UvNetwork final : public Network {
  public:
-  UvNetwork(UvEventPort& port, Security& security) : port_(port), encryption_(security) {}
-  Encryption& encryption() { return encryption_; }
+  UvNetwork(UvEventPort& port, Security& security)
+      : port_(port), encryption_(security, port.inbox()) {}
+  Encryption* encryption() override { return &encryption_; }
 
   // The outcome tells whether the dial was refused, could not reach the address, or timed out.
   // kLocalFailure means that this side lacks something (descriptors, ports, memory, permission). If

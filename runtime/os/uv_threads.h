@@ -8,7 +8,7 @@
 
 #include "troupe/runtime/blocking_thread.h"
 #include "troupe/runtime/log.h"
-#include "troupe/runtime/os/security.h"
+#include "troupe/runtime/tls/security.h"
 
 namespace troupe {
 

@@ -1,5 +1,5 @@
 // Tests of a process that may not open any more files.
-#include "troupe/runtime/os/file_descriptors.h"
+#include "troupe/runtime/os/process_limits.h"
 
 #include <fcntl.h>
 #include <sys/resource.h>

@@ -1,5 +1,5 @@
 // StrangerQueue: wasted time is limited, and a flood does not keep others waiting.
-#include "troupe/runtime/stranger_queue.h"
+#include "troupe/runtime/tls/stranger_queue.h"
 
 #include <gtest/gtest.h>
 

@@ -109,25 +109,4 @@ void SimDatagramSocket::Pump() {
   for (auto* receive : ready) receive->Try();
 }
 
-absl::StatusOr<kj::Own<DatagramSocket>> SimNetwork::Bind(std::string_view address) {
-  auto& computer = loop_.computer();
-  std::string text(address);
-  auto at = fabric_.Parse(address, computer);
-  uint32_t port = 0;
-  if (!at.has_value() || !absl::SimpleAtoi(at->port, &port) || at->computer != &computer) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("expected an address of ", computer.ip, ", got ", text));
-  }
-  if (loop_.dead()) return absl::UnavailableError(absl::StrCat(text, ": the process is dead"));
-  while (port == 0) {
-    uint16_t candidate = computer.next_port++;
-    if (candidate >= 1024 && !computer.datagram_ports.contains(candidate)) port = candidate;
-  }
-  if (computer.datagram_ports.contains(static_cast<uint16_t>(port))) {
-    return absl::AlreadyExistsError(absl::StrCat(text, " is in use"));
-  }
-  return kj::Own<DatagramSocket>(
-      kj::heap<SimDatagramSocket>(fabric_, loop_, static_cast<uint16_t>(port)));
-}
-
 }  // namespace troupe::internal

@@ -1,10 +1,12 @@
-// Dialing, listening and accepting in the simulated network.
+// SimNetwork and SimListener: dialing, listening and accepting in the simulated network.
 #include <memory>
 #include <string>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "kj/debug.h"
 #include "troupe/runtime/socket_address.h"
+#include "troupe/sim/sim_datagram.h"
 #include "troupe/sim/sim_stream.h"
 
 namespace troupe::internal {
@@ -220,6 +222,27 @@ absl::StatusOr<kj::Own<Listener>> SimNetwork::Listen(std::string_view address) {
       kj::heap<SimListener>(fabric_, loop_, std::move(at->port), std::move(bound)));
 }
 
+absl::StatusOr<kj::Own<DatagramSocket>> SimNetwork::Bind(std::string_view address) {
+  auto& computer = loop_.computer();
+  std::string text(address);
+  auto at = fabric_.Parse(address, computer);
+  uint32_t port = 0;
+  if (!at.has_value() || !absl::SimpleAtoi(at->port, &port) || at->computer != &computer) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("expected an address of ", computer.ip, ", got ", text));
+  }
+  if (loop_.dead()) return absl::UnavailableError(absl::StrCat(text, ": the process is dead"));
+  while (port == 0) {
+    uint16_t candidate = computer.next_port++;
+    if (candidate >= 1024 && !computer.datagram_ports.contains(candidate)) port = candidate;
+  }
+  if (computer.datagram_ports.contains(static_cast<uint16_t>(port))) {
+    return absl::AlreadyExistsError(absl::StrCat(text, " is in use"));
+  }
+  return kj::Own<DatagramSocket>(
+      kj::heap<SimDatagramSocket>(fabric_, loop_, static_cast<uint16_t>(port)));
+}
+
 kj::Promise<std::vector<std::string>> SimNetwork::Resolve(std::string name_and_port) {
   return fabric_.Resolve(WithoutDnsPrefix(std::move(name_and_port)));
 }
@@ -233,5 +256,9 @@ kj::Own<kj::AsyncIoStream> SimNetwork::Attach(kj::Own<DetachedStream> stream) {
   AdoptSimStream(*attached, loop_);
   return attached;
 }
+
+Delivery SimNetwork::DeliveryOf(kj::AsyncIoStream& stream) { return DeliveryOfSimStream(stream); }
+
+void SimNetwork::ResetWhenDropped(kj::AsyncIoStream& stream) { ResetSimStreamWhenDropped(stream); }
 
 }  // namespace troupe::internal

@@ -187,4 +187,15 @@ void SimFabric::ResetConnections(SimComputer& a, SimComputer& b) {
   }
 }
 
+void SimFabric::ForgetConnections(SimComputer& from, SimComputer& to, SimWays ways, double share) {
+  for (auto& [number, connection] : connections_) {
+    for (int end : {0, 1}) {
+      if (&connection->computer(end) != &from || &connection->computer(1 - end) != &to) continue;
+      if (!random_.Chance(share)) continue;
+      connection->Forget(end);
+      if (ways == SimWays::kBoth) connection->Forget(1 - end);
+    }
+  }
+}
+
 }  // namespace troupe::internal

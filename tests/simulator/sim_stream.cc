@@ -11,6 +11,8 @@ namespace {
 constexpr size_t kSegmentMax = 64 * 1024;
 constexpr size_t kSmallSegmentMax = 64;
 constexpr absl::Duration kRetransmitMax = absl::Milliseconds(200);
+// Pause before the first retransmission. The pause doubles each time.
+constexpr absl::Duration kFirstRepeat = absl::Milliseconds(200);
 // How many bytes TCP sends before it needs an acknowledgement.
 constexpr size_t kUnconfirmedMax = 14480;
 
@@ -434,6 +436,39 @@ void SimConnection::Vanish(int end) {
   Unregister(end);
 }
 
+// Returns true if a packet sent by `from_end` reaches the other end now.
+bool SimConnection::Passes(int from_end) const {
+  const auto& from = ends_[from_end];
+  return !from.forgotten && fabric_.Open(*from.computer, *ends_[1 - from_end].computer);
+}
+
+// Returns false if the next segment of `from_end` is too large for the link.
+bool SimConnection::Fits(int from_end) const {
+  const auto& from = ends_[from_end];
+  const SimLink& link = fabric_.LinkOf(*from.computer, *ends_[1 - from_end].computer);
+  return from.wire.empty() || from.wire.front().packet <= link.packet_max;
+}
+
+void SimConnection::NoteAcknowledgement(int from_end) {
+  auto& since = ends_[from_end].repeating_since;
+  if (Passes(from_end) && Passes(1 - from_end) && Fits(from_end)) {
+    since.reset();
+  } else if (!since) {
+    since = fabric_.schedule().now();
+  }
+}
+
+Delivery SimConnection::DeliveryOf(int end) const {
+  const auto& since = ends_[end].repeating_since;
+  Delivery delivery{ends_[end].acknowledged, 0};
+  if (!since) return delivery;
+  auto left = absl::Nanoseconds(fabric_.schedule().now() - *since);
+  for (auto pause = kFirstRepeat; left >= pause; pause *= 2, ++delivery.retransmits) left -= pause;
+  return delivery;
+}
+
+void SimConnection::Forget(int end) { ends_[end].forgotten = true; }
+
 namespace {
 
 class SimStream final : public kj::AsyncIoStream {
@@ -468,11 +503,11 @@ class SimStream final : public kj::AsyncIoStream {
 
 }  // namespace
 
-Delivery SimNetwork::DeliveryOf(kj::AsyncIoStream& stream) {
+Delivery DeliveryOfSimStream(kj::AsyncIoStream& stream) {
   return kj::downcast<SimStream>(stream).DeliveryOf();
 }
 
-void SimNetwork::ResetWhenDropped(kj::AsyncIoStream& stream) {
+void ResetSimStreamWhenDropped(kj::AsyncIoStream& stream) {
   kj::downcast<SimStream>(stream).ResetWhenDropped();
 }
 

@@ -159,5 +159,7 @@ class SimListener final : public Listener {
 kj::Own<kj::AsyncIoStream> MakeSimStream(kj::Own<SimConnection> connection, int end);
 // Moves the stream to another loop of its process.
 void AdoptSimStream(kj::AsyncIoStream& stream, SimLoop& loop);
+Delivery DeliveryOfSimStream(kj::AsyncIoStream& stream);
+void ResetSimStreamWhenDropped(kj::AsyncIoStream& stream);
 
 }  // namespace troupe::internal

@@ -16,7 +16,7 @@
 #include "run_program.h"
 #include "run_team.h"
 #include "troupe/rpc/status.h"
-#include "troupe/runtime/os/file_descriptors.h"
+#include "troupe/runtime/os/process_limits.h"
 #include "troupe/runtime/read_file.h"
 #include "troupe/runtime/uv_machine.h"
 

@@ -10,7 +10,6 @@
 #include "absl/strings/str_split.h"
 #include "run_machines.h"
 #include "run_process.h"
-#include "troupe/runtime/os/local_addresses.h"
 #include "troupe/runtime/socket_address.h"
 
 namespace troupe {

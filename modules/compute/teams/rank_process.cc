@@ -11,9 +11,9 @@
 #include "troupe/compute/os/child_process.h"
 #include "troupe/compute/shared_dirs.h"
 #include "troupe/runtime/os/fd_watcher.h"
-#include "troupe/runtime/os/security.h"
-#include "troupe/runtime/os/tls_context.h"
 #include "troupe/runtime/os/uv_host.h"
+#include "troupe/runtime/tls/security.h"
+#include "troupe/runtime/tls/tls_context.h"
 
 namespace troupe {
 namespace {

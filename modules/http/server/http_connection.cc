@@ -7,7 +7,7 @@
 #include "troupe/http/server/http_routes.h"
 #include "troupe/rpc/send_and_close.h"
 #include "troupe/rpc/status.h"
-#include "troupe/runtime/wrong_protocol.h"
+#include "troupe/runtime/tls/wrong_protocol.h"
 
 namespace troupe {
 namespace {

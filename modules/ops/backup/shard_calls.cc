@@ -4,7 +4,7 @@
 #include <memory>
 
 #include "troupe/actors/calls/call.h"
-#include "troupe/actors/names/shard_addresses.h"
+#include "troupe/actors/names/shard_of.h"
 #include "troupe/membership/cluster.codec.h"
 
 namespace troupe {

@@ -8,7 +8,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "troupe/ops/status/findings.h"
-#include "troupe/runtime/certificate_notices.h"
+#include "troupe/runtime/tls/certificate_notices.h"
 
 namespace troupe {
 namespace {

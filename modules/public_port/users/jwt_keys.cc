@@ -7,7 +7,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "troupe/runtime/os/openssl_owned.h"
+#include "troupe/runtime/tls/x509.h"
 
 namespace troupe {
 namespace {

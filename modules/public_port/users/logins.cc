@@ -11,7 +11,7 @@
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/cluster_clock.h"
 #include "troupe/runtime/kj_time.h"
-#include "troupe/runtime/strangers.h"
+#include "troupe/runtime/tls/strangers.h"
 
 namespace troupe {
 namespace {

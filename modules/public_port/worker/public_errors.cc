@@ -1,7 +1,7 @@
 #include "troupe/public_port/worker/public_errors.h"
 
 #include "troupe/rpc/status.h"
-#include "troupe/runtime/strangers.h"
+#include "troupe/runtime/tls/strangers.h"
 
 namespace troupe {
 namespace {

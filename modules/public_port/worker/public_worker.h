@@ -18,8 +18,8 @@
 #include "troupe/public_port/public_port.h"
 #include "troupe/public_port/users/public_users.h"
 #include "troupe/public_port/worker/public_pages.h"
+#include "troupe/public_port/worker/server_tls.h"
 #include "troupe/rpc/peer_buffers.h"
-#include "troupe/runtime/server_tls.h"
 #include "troupe/runtime/tasks.h"
 
 namespace troupe {

@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/call.h"
-#include "troupe/actors/names/shard_addresses.h"
+#include "troupe/actors/names/shard_of.h"
 #include "troupe/actors/repair.capnp.h"
 #include "troupe/rpc/message_bytes.h"
 

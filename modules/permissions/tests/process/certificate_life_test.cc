@@ -1,7 +1,7 @@
 // Certificates over their life: other authorities, renewal, rotation, revocation and expiry.
 #include "certificates_fixture.h"
-#include "troupe/runtime/certificate_notices.h"
-#include "troupe/runtime/server_tls.h"
+#include "troupe/public_port/worker/server_tls.h"
+#include "troupe/runtime/tls/certificate_notices.h"
 
 namespace troupe {
 namespace {

@@ -1,5 +1,5 @@
 // What peers without a certificate get from real ports, and what they cost.
-#include "troupe/runtime/strangers.h"
+#include "troupe/runtime/tls/strangers.h"
 
 #include <openssl/ssl.h>
 #include <sys/socket.h>
@@ -7,10 +7,10 @@
 #include <deque>
 
 #include "certificates_fixture.h"
+#include "troupe/public_port/worker/server_tls.h"
 #include "troupe/rpc/send_and_close.h"
-#include "troupe/runtime/certificate_notices.h"
-#include "troupe/runtime/server_tls.h"
 #include "troupe/runtime/socket_address.h"
+#include "troupe/runtime/tls/certificate_notices.h"
 
 namespace troupe {
 namespace {

@@ -1,4 +1,4 @@
-#include "troupe/runtime/os/stranger_threads.h"
+#include "troupe/runtime/tls/stranger_threads.h"
 
 #include <time.h>
 
@@ -7,7 +7,6 @@
 
 #include "kj/debug.h"
 #include "troupe/runtime/guest_thread.h"
-#include "troupe/runtime/os/uv_event_port.h"
 #include "troupe/runtime/usable_cores.h"
 
 namespace troupe {
@@ -72,10 +71,10 @@ StrangerThreads::~StrangerThreads() {
   for (std::thread& thread : threads_) thread.join();
 }
 
-kj::Promise<absl::Duration> StrangerThreads::Run(StrangerQueue::Work work, absl::Duration spent,
-                                                 kj::Function<bool()> step) {
+kj::Promise<absl::Duration> StrangerThreads::Run(Inbox& inbox, StrangerQueue::Work work,
+                                                 absl::Duration spent, kj::Function<bool()> step) {
   return kj::newAdaptedPromise<absl::Duration, Waiter>(
-      *this, Job{std::move(work), spent, kj::mv(step), UvEventPort::Current().inbox()});
+      *this, Job{std::move(work), spent, kj::mv(step), inbox});
 }
 
 bool StrangerThreads::IsReplayed(std::string_view bytes) {

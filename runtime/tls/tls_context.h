@@ -11,7 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "troupe/runtime/certificates.h"
-#include "troupe/runtime/os/x509.h"
+#include "troupe/runtime/tls/x509.h"
 
 namespace troupe {
 
@@ -40,7 +40,8 @@ struct PemFile {
 // TLS 1.3, and no session is resumed. Errors put `prefix` before the names of the files.
 absl::StatusOr<SharedTlsContext> ClusterContext(const Certificates& certificates,
                                                 const std::string& prefix);
-// See server_tls.h. Each context has keys of its own for tickets.
+// For a port that browsers use: TLS 1.2 or 1.3, and only the server shows a certificate. Each
+// context has its own keys for session tickets.
 absl::StatusOr<SharedTlsContext> PublicContext(const PemFile& chain, const PemFile& key);
 
 }  // namespace troupe

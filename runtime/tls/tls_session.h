@@ -8,8 +8,8 @@
 
 #include "kj/exception.h"
 #include "kj/vector.h"
-#include "troupe/runtime/os/encryption.h"
-#include "troupe/runtime/os/tls_context.h"
+#include "troupe/runtime/tls/encryption.h"
+#include "troupe/runtime/tls/tls_context.h"
 
 namespace troupe {
 

@@ -1,4 +1,4 @@
-#include "troupe/runtime/os/tls_stream.h"
+#include "troupe/runtime/tls/tls_stream.h"
 
 #include <openssl/err.h>
 #include <sys/ioctl.h>
@@ -7,9 +7,8 @@
 #include <string_view>
 
 #include "kj/debug.h"
-#include "troupe/runtime/counted_part.h"
 #include "troupe/runtime/socket_address.h"
-#include "troupe/runtime/wrong_protocol.h"
+#include "troupe/runtime/tls/wrong_protocol.h"
 
 namespace troupe {
 namespace {
@@ -126,8 +125,11 @@ void TlsStream::shutdownWrite() {
 
 // ---- The handshake.
 
-kj::Promise<void> TlsStream::Handshake(Security& security) {
-  auto agreed = session_->role == TlsRole::kDials ? Dial() : Accept(security.strangers).AsPromise();
+kj::Promise<void> TlsStream::Handshake(Encryption& loop) {
+  Security& security = loop.security();
+  auto agreed = session_->role == TlsRole::kDials
+                    ? Dial()
+                    : Accept(security.strangers, loop.inbox()).AsPromise();
   return agreed.then([this, &security] {
     if (SSL_get0_peer_certificate(ssl()) == nullptr) return;
     const auto* const chain = SSL_get0_verified_chain(ssl());
@@ -151,7 +153,7 @@ kj::Promise<void> TlsStream::Dial() {
   return EndStep().then([this] { return Dial(); });
 }
 
-Task<void> TlsStream::Accept(StrangerThreads& strangers) {
+Task<void> TlsStream::Accept(StrangerThreads& strangers, Inbox& inbox) {
   using Queue = StrangerQueue;
   Queue::Work work{
       session_->role == TlsRole::kPublic ? Queue::Port::kPublic : Queue::Port::kCluster,
@@ -168,7 +170,7 @@ Task<void> TlsStream::Accept(StrangerThreads& strangers) {
   }
   absl::Duration spent;
   for (int steps = 1; !session_->agreed(); ++steps) {
-    auto stepping = strangers.Run(work, spent, [session = session_] {
+    auto stepping = strangers.Run(inbox, work, spent, [session = session_] {
       session->Step();
       return session->agreed() && (session->role == TlsRole::kPublic ||
                                    SSL_get0_peer_certificate(session->ssl()) != nullptr);

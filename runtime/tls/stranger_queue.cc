@@ -1,4 +1,4 @@
-#include "troupe/runtime/stranger_queue.h"
+#include "troupe/runtime/tls/stranger_queue.h"
 
 #include <algorithm>
 #include <cmath>

@@ -1,4 +1,4 @@
-#include "troupe/runtime/os/certificate_store.h"
+#include "troupe/runtime/tls/certificate_store.h"
 
 #include <sys/socket.h>
 
@@ -7,9 +7,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "kj/debug.h"
-#include "troupe/runtime/certificate_notices.h"
-#include "troupe/runtime/os/security.h"
-#include "troupe/runtime/os/tls_context.h"
+#include "troupe/runtime/tls/certificate_notices.h"
+#include "troupe/runtime/tls/security.h"
+#include "troupe/runtime/tls/tls_context.h"
 
 namespace troupe {
 

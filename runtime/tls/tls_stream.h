@@ -11,8 +11,8 @@
 #include <memory>
 
 #include "kj/async-io.h"
-#include "troupe/runtime/os/tls_session.h"
 #include "troupe/runtime/task.h"
+#include "troupe/runtime/tls/tls_session.h"
 
 namespace troupe {
 
@@ -23,8 +23,8 @@ class TlsStream final : public kj::AsyncIoStream {
 
   SSL* ssl() { return session_->ssl(); }
   // Must succeed before anything is read or written. The accepting side computes on the threads
-  // for unauthenticated peers. `security` must outlive the stream.
-  kj::Promise<void> Handshake(Security& security);
+  // for unauthenticated peers. `loop` belongs to the calling thread, and must outlive the stream.
+  kj::Promise<void> Handshake(Encryption& loop);
 
   kj::Promise<size_t> tryRead(void* buffer, size_t min_bytes, size_t max_bytes) override;
   kj::Promise<void> write(const void* buffer, size_t size) override;
@@ -38,7 +38,7 @@ class TlsStream final : public kj::AsyncIoStream {
   using Bytes = kj::ArrayPtr<const kj::byte>;
 
   kj::Promise<void> Dial();
-  Task<void> Accept(StrangerThreads& strangers);
+  Task<void> Accept(StrangerThreads& strangers, Inbox& inbox);
   kj::Promise<void> EndStep();
   Task<void> RefusePlainHttp();
   kj::Promise<void> Receive(size_t min_bytes = 1);

@@ -1,4 +1,4 @@
-#include "troupe/runtime/os/x509.h"
+#include "troupe/runtime/tls/x509.h"
 
 #include <openssl/err.h>
 

@@ -1,13 +1,13 @@
-#include "troupe/runtime/server_tls.h"
+#include "troupe/public_port/worker/server_tls.h"
 
 #include <mutex>
 #include <utility>
 
 #include "absl/time/clock.h"
-#include "troupe/runtime/certificate_notices.h"
-#include "troupe/runtime/os/tls_stream.h"
 #include "troupe/runtime/read_file.h"
 #include "troupe/runtime/reread.h"
+#include "troupe/runtime/tls/certificate_notices.h"
+#include "troupe/runtime/tls/tls_stream.h"
 
 namespace troupe {
 namespace {
@@ -57,7 +57,7 @@ class FileServerTls final : public ServerTls, public std::enable_shared_from_thi
   kj::Promise<kj::Own<kj::AsyncIoStream>> Accept(Host& host,
                                                  kj::Own<kj::AsyncIoStream> socket) override {
     auto stream = kj::heap<TlsStream>(Context(), TlsRole::kPublic, kj::mv(socket));
-    auto agreed = stream->Handshake(*SecurityOf(host));
+    auto agreed = stream->Handshake(*host.network().encryption());
     return host.timer()
         .timeoutAfter(kPublicHandshakeLimit, kj::mv(agreed))
         .then([stream = kj::mv(stream)]() mutable -> kj::Own<kj::AsyncIoStream> {

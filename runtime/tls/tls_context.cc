@@ -1,4 +1,4 @@
-#include "troupe/runtime/os/tls_context.h"
+#include "troupe/runtime/tls/tls_context.h"
 
 #include <openssl/sha.h>
 

@@ -6,8 +6,9 @@
 
 #include "kj/async-io.h"
 #include "kj/compat/tls.h"
+#include "troupe/runtime/inbox.h"
 #include "troupe/runtime/network.h"
-#include "troupe/runtime/os/security.h"
+#include "troupe/runtime/tls/security.h"
 
 namespace troupe {
 
@@ -16,11 +17,13 @@ enum class TlsRole : uint8_t { kDials, kAccepts, kAcceptsAnyone, kPublic };
 
 class Encryption {
  public:
-  // `security` must outlive this object and the promises that it returns.
-  explicit Encryption(Security& security) : security_(security) {}
+  // `inbox` is that of the event loop. Both must outlive this object and the promises that it
+  // returns.
+  Encryption(Security& security, Inbox& inbox) : security_(security), inbox_(inbox) {}
   KJ_DISALLOW_COPY(Encryption);
 
   Security& security() { return security_; }
+  Inbox& inbox() { return inbox_; }
   bool on() const { return security_.certificates.Get() != nullptr; }
   // See Network::Encrypt().
   kj::Promise<Encrypted> Encrypt(kj::Own<kj::AsyncIoStream> stream, TlsRole role);
@@ -30,6 +33,7 @@ class Encryption {
 
  private:
   Security& security_;
+  Inbox& inbox_;
   kj::Own<kj::TlsContext> outside_;  // For services outside the cluster. Null before the first one.
 };
 

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/runtime/certificate_notices.h"
-#include "troupe/runtime/os/tls_context.h"
 #include "troupe/runtime/read_file.h"
+#include "troupe/runtime/tls/certificate_notices.h"
+#include "troupe/runtime/tls/tls_context.h"
 
 namespace troupe {
 namespace {

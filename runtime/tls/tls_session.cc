@@ -1,4 +1,4 @@
-#include "troupe/runtime/os/tls_session.h"
+#include "troupe/runtime/tls/tls_session.h"
 
 #include <openssl/err.h>
 

@@ -16,7 +16,8 @@
 
 #include "kj/async.h"
 #include "kj/function.h"
-#include "troupe/runtime/stranger_queue.h"
+#include "troupe/runtime/inbox.h"
+#include "troupe/runtime/tls/stranger_queue.h"
 
 namespace troupe {
 
@@ -28,7 +29,7 @@ class StrangerThreads {
   // with what earlier steps have `spent`. Resolves on the calling loop to the time of all of them.
   // Rejects with what `step` threw, or with OVERLOADED. Dropping the promise cancels a step that
   // has not begun.
-  kj::Promise<absl::Duration> Run(StrangerQueue::Work work, absl::Duration spent,
+  kj::Promise<absl::Duration> Run(Inbox& inbox, StrangerQueue::Work work, absl::Duration spent,
                                   kj::Function<bool()> step);
   // Returns true if it was lately asked about the same bytes.
   bool IsReplayed(std::string_view bytes);

@@ -1,10 +1,10 @@
-#include "troupe/runtime/strangers.h"
+#include "troupe/runtime/tls/strangers.h"
 
 #include <memory>
 #include <vector>
 
-#include "troupe/runtime/os/security.h"
-#include "troupe/runtime/os/uv_network.h"
+#include "troupe/runtime/tls/encryption.h"
+#include "troupe/runtime/tls/security.h"
 
 namespace troupe {
 namespace {
@@ -44,20 +44,21 @@ class ThrottledSink final : public LogSink {
 
 kj::Promise<bool> CheckStranger(Host& host, std::string_view peer_address,
                                 kj::Function<bool()> check) {
-  Security* const security = SecurityOf(host);
-  if (security == nullptr) return kj::evalLater(kj::mv(check));
+  Encryption* const loop = host.network().encryption();
+  if (loop == nullptr) return kj::evalLater(kj::mv(check));
   auto proved = std::make_shared<bool>();
-  auto checked = security->strangers.Run(
-      {StrangerQueue::Port::kPublic, std::string(peer_address)}, absl::ZeroDuration(),
+  auto checked = loop->security().strangers.Run(
+      loop->inbox(), {StrangerQueue::Port::kPublic, std::string(peer_address)},
+      absl::ZeroDuration(),
       [proved, check = kj::mv(check)]() mutable { return *proved = check(); });
   return host.timer().timeoutAfter(kStrangerWaitLimit,
                                    checked.then([proved](absl::Duration) { return *proved; }));
 }
 
 kj::Promise<Encrypted> EncryptForAnyone(Host& host, kj::Own<kj::AsyncIoStream> stream) {
-  auto* const real = dynamic_cast<UvNetwork*>(&host.network());
+  Encryption* const real = host.network().encryption();
   return real == nullptr ? host.network().Encrypt(kj::mv(stream), Side::kAccepted)
-                         : real->encryption().Encrypt(kj::mv(stream), TlsRole::kAcceptsAnyone);
+                         : real->Encrypt(kj::mv(stream), TlsRole::kAcceptsAnyone);
 }
 
 const Log& StrangerLog(Host& host) { return host.services().Get<ThrottledSink>(host).log; }

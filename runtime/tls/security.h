@@ -1,9 +1,9 @@
 // Security: what all event loops of one machine share to meet peers. Thread-safe.
 #pragma once
 
-#include "troupe/runtime/event_throttles.h"
-#include "troupe/runtime/os/certificate_store.h"
-#include "troupe/runtime/os/stranger_threads.h"
+#include "troupe/runtime/log_throttle.h"
+#include "troupe/runtime/tls/certificate_store.h"
+#include "troupe/runtime/tls/stranger_threads.h"
 
 namespace troupe {
 
