@@ -32,23 +32,17 @@
 #include "kj/async.h"
 #include "kj/debug.h"
 #include "kj/function.h"
+#include "troupe/actors/actor_hooks.h"
 #include "troupe/actors/actor_timer.h"
 #include "troupe/actors/any_ref.h"
-#include "troupe/actors/call_scope.h"
-#include "troupe/actors/message_root.h"
 #include "troupe/actors/names/actor_id.h"
 #include "troupe/actors/names/pool_key.h"
-#include "troupe/actors/node_extension.h"
-#include "troupe/actors/outside_request.h"
 #include "troupe/actors/ref.h"
 #include "troupe/runtime/task.h"
 
 namespace troupe {
 
-class ActorAccess;  // Defined in actor_part.h.
-class Host;         // Defined in runtime/host.h.
-class Log;          // Defined in runtime/log.h.
-class ParentSide;
+class Log;  // Defined in runtime/log.h.
 
 // The functions of the framework that an actor object can call. An ActorContext is valid as long as
 // the actor object exists.
@@ -196,62 +190,20 @@ class ActorContext {
 
   virtual const Log& log() const = 0;  // Defined in runtime/log.h.
 
-  // ---- For modules. `called` is the function that the actor has called, for errors.
+ private:
+  friend class ModuleContext;  // Every ActorContext is one of these.
+  ActorContext() = default;
 
-  // Returns the actor's rows and parts. Throws FAILED in pools and children, which have none.
-  virtual ActorAccess& Access(std::string_view called) = 0;
-  virtual kj::Own<CallOrigin> Origin() = 0;        // Sends calls, as for Get().
-  virtual kj::Own<CallOrigin> OneWayOrigin() = 0;  // Sends calls, as for Tell().
-  // Begins a group of calls of this turn. Throws FAILED where no effect is allowed.
-  virtual kj::Own<CallScope> BeginScope(std::string_view called) = 0;
-  virtual ParentSide& AsParent() = 0;
-
-  // For an effect outside the cluster, such as a request to the URL `target`. TakeEffectId()
-  // returns an id that is the same if this code runs again after a failover, or nullopt if there is
-  // none.
-  virtual std::optional<Id128> TakeEffectId(const std::string& target) = 0;
-  struct Effect {
-    kj::Promise<void> may_begin = kj::READY_NOW;  // The replicas have all that it may depend on.
-    // No client waits for the method, and it has an effect. So giving up would leave it half done.
-    bool should_persist = false;
-  };
-  virtual Effect BeginEffect(std::string_view called) = 0;
-  // Ends as `send()` does. In a replay, it returns the recorded outcome if the request had ended.
-  // `send` may be called later, but not after the method has ended.
-  virtual kj::Promise<Payload> Request(const OutsideRequest& request,
-                                       kj::Function<kj::Promise<Payload>()> send) = 0;
-
-  struct NodeParts {
-    Host& host;                        // The actor's event loop.
-    const NodeExtensions* extensions;  // Null in children.
-
-    template <typename Extension>
-    Extension* Find() const {
-      for (size_t i = 0; extensions != nullptr && i < extensions->size(); ++i) {
-        if (auto* found = dynamic_cast<Extension*>((*extensions)[i].get())) return found;
-      }
-      return nullptr;
-    }
-  };
-  virtual NodeParts node() = 0;
-
- protected:
-  virtual ActorTimer AddTimer(TimerOptions options, ActorTimer::Entry::Work work) = 0;
-  // If `result` is not null, `work` writes all that it yields there, and a replay may do so
-  // instead.
+  virtual kj::Own<CallOrigin> Origin() = 0;
+  virtual kj::Own<CallOrigin> OneWayOrigin() = 0;
+  virtual ActorTimer AddTimer(TimerOptions options, ActorTimer::Work work) = 0;
   virtual kj::Promise<void> RunElsewhere(kj::Function<void()> work,
                                          std::shared_ptr<std::string> result) = 0;
 };
 
-// The untyped interface through which the framework runs an actor.
-class ActorBase {
+// What all actors have, whatever their interface is.
+class ActorBase : public ActorHooks {
  public:
-  virtual ~ActorBase() noexcept(false) = default;
-
-  virtual capnp::Capability::Server& server() = 0;
-  virtual void SaveState(MessageRoot& out) const = 0;
-  virtual void LoadState(capnp::AnyPointer::Reader in) = 0;
-
   // Runs as the first turn of each new object, after Load(). An actor gets a new object at its
   // first turn, and after a failed turn. OnActivate() may change the actor, read others and tell
   // them, but not await a change. If it throws, the waiting calls are refused with that error, and
@@ -264,24 +216,12 @@ class ActorBase {
   // are undone. Errors that it throws are logged.
   virtual Task<void> OnDeactivate() { return kj::READY_NOW; }
 
-  // Returns the object of the user's class, which differs only if a test has wrapped that.
-  virtual ActorBase& Unwrapped() { return *this; }
-  void Attach(ActorContext& context) { context_ = &context; }
-
  protected:
-  // Do not call this in the constructor: the object does not know yet which actor it belongs to.
-  ActorContext& context() {
-    KJ_REQUIRE(context_ != nullptr,
-               "context() cannot be used in the constructor of an actor, nor in an observer: use "
-               "it in OnActivate() or a later method");
-    return *context_;
-  }
-
- private:
-  friend ActorContext& ContextOf(ActorBase& actor) { return actor.context(); }  // For modules.
-  ActorContext* context_ = nullptr;
+  // Throws FAILED in the constructor, where the object does not know yet which actor it belongs to.
+  ActorContext& context() { return AttachedContext(); }
 };
 
+// Adds the actor's interface. Derive from a generated class or from Actor below, not from this one.
 template <typename Interface>
 class ActorOf : public Interface::Server, public ActorBase {
  public:

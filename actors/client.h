@@ -26,7 +26,6 @@
 #include "capnp/schema.h"
 #include "kj/async.h"
 #include "kj/function.h"
-#include "troupe/actors/call_scope.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/observer.h"
 #include "troupe/actors/ref.h"
@@ -38,7 +37,6 @@
 namespace troupe {
 
 class ActorBase;
-struct Route;
 
 struct ClientOptions {
   // Addresses of nodes, each as "host:port". At least one must be reachable. If a host name has
@@ -74,7 +72,6 @@ class Client final {
     Know<Interface>();
     return Refer<Interface>(Origin(), key, options);
   }
-  kj::Own<CallOrigin> Origin();
 
   // Returns a ref to the pool of a type that keeps no state: see ActorContext::Pool().
   template <typename Interface>
@@ -97,12 +94,6 @@ class Client final {
     return task;
   }
 
-  // For modules. Throws OVERLOADED if too many scopes are open. `what` names them in that error.
-  kj::Own<CallScope> BeginScope(std::string_view what);
-  // For modules that open their own connections (rpc/route.h). Returns the route by which the
-  // client has last reached `node`, or nullopt if it has found none yet.
-  std::optional<Route> RouteTo(std::string_view node) const;
-
   // Creates an observer: an object of this client that actors can call as long as the returned
   // handle exists. The object is a `T` made from `args`. Sends nothing. While this client has no
   // link to a node, calls from actors on that node fail with DISCONNECTED: see Connected(). Do not
@@ -111,15 +102,10 @@ class Client final {
   Observer<T> Observe(Args&&... args) {
     auto object = kj::heap<T>(kj::fwd<Args>(args)...);
     T& known = *object;
-    auto place = Observe(capnp::typeId<typename T::ActorInterface>(), kj::mv(object));
+    auto place = AddObserver(capnp::typeId<typename T::ActorInterface>(), kj::mv(object));
     auto ref = ReferTo<typename T::ActorInterface>(Origin(), place->name());
     return Observer<T>(kj::mv(place), known, std::move(ref));
   }
-
-  // Like Observe() above, but for an object whose class does not derive from a generated class. The
-  // object lives until End() is called on the returned ObserverPlace, or until the client is
-  // destroyed.
-  kj::Own<ObserverPlace> Observe(uint64_t type, kj::Own<ActorBase> object);
 
   Host& host();
   kj::Timer& timer();
@@ -142,9 +128,12 @@ class Client final {
   void OnMapChange(kj::Function<void(const ClusterState&)> watcher);
 
  private:
+  friend class ClientAccess;
   class Impl;
   class Thread;
   Impl& impl() const;
+  kj::Own<CallOrigin> Origin();
+  kj::Own<ObserverPlace> AddObserver(uint64_t type, kj::Own<ActorBase> object);
   std::thread::id thread_id() const;
   void Post(kj::Function<Task<void>()> work);
   // Before the first call that uses an interface, sends a hash of the interface's schema to the

@@ -10,7 +10,6 @@
 
 namespace troupe {
 
-inline constexpr char kAuthorization[] = "authorization";  // The token's key in the metadata.
 // Metadata keys with this prefix are reserved for troupe. A node strips such entries from the calls
 // of clients. It then adds kCertificate if the client has a certificate. If the client has neither
 // certificate nor token, the node adds kAnonymous, provided that it has an Authorizer.

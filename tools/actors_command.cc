@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "call_command.h"
 #include "connection.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/http/json/json_calls.h"
 #include "troupe/http/json/json_listing.h"
@@ -37,7 +38,7 @@ void PrintActors(Connection& connection, const CallCommand& command, const ListF
   Client& client = connection.client;
   const SharedMap map = client.map();
   JsonCalls calls(
-      client.Origin(), [map] { return map; }, nullptr);
+      ClientAccess(client).Origin(), [map] { return map; }, nullptr);
   const auto schema = calls.SchemaOf(start.type).wait(connection.wait_scope());
   ActorQuery query{.prefix = start.key, .where = list.where, .with_state = list.state};
   if (!list.after.empty()) {
@@ -68,8 +69,9 @@ Task<void> PrintWorkflowsOf(Client& client, const CallCommand& command, ActorId 
   constexpr uint16_t kPage = 1000;
   const std::string name = NameOf(actor, client.map().get());
   for (std::string after; std::cout;) {
-    auto request = ReferTo<schema::HasWorkflows>(client.Origin(), actor, OptionsOf(command))
-                       .listWorkflowsRequest();
+    auto request =
+        ReferTo<schema::HasWorkflows>(ClientAccess(client).Origin(), actor, OptionsOf(command))
+            .listWorkflowsRequest();
     request.setAfter(after.c_str());
     request.setLimit(kPage);
     kj::Promise<capnp::Response<schema::HasWorkflows::ListWorkflowsResults>> asked = request.send();

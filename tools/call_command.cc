@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_join.h"
 #include "connection.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/names/observer_key.h"
@@ -97,7 +98,7 @@ int RunCallCommand(const std::string& name, const std::vector<std::string>& argu
   Client& client = connection.client;
   const ClusterState& map = *client.map();
   JsonCalls calls(
-      client.Origin(), [&client] { return client.map(); }, nullptr);
+      ClientAccess(client).Origin(), [&client] { return client.map(); }, nullptr);
   const CallOptions options = OptionsOf(*command);
 
   if (name == "schema" && command->words.empty()) {

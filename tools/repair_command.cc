@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "connection.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/http/json/json_repairs.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/printable.h"
@@ -95,7 +96,7 @@ int RunRepairCommand(const std::string& name, const std::vector<std::string>& ar
   Connection connection(cluster);
   Client& client = connection.client;
   JsonCalls calls(
-      client.Origin(), [&client] { return client.map(); }, nullptr);
+      ClientAccess(client).Origin(), [&client] { return client.map(); }, nullptr);
   RepairReport report = Repair(client, request).wait(connection.wait_scope());
   report = WithParamsAsJson(calls, std::move(report)).wait(connection.wait_scope());
   std::cout << (cluster.json ? JsonOfRepair(request.subject, report).text() + "\n"

@@ -11,6 +11,7 @@
 #include "absl/strings/str_split.h"
 #include "connection.h"
 #include "operator_command.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/membership/service/operator_call.h"
 #include "troupe/ops/status/findings.h"
 #include "troupe/ops/status/rollout_judge.h"
@@ -122,7 +123,7 @@ class RollingRestart {
     const NodeRow old = Row(name);
     std::cout << name << ": exits" << std::endl;
     const absl::Time begun = absl::Now();
-    const Route route = connection_.client.RouteTo(name).value_or(old.address);
+    const Route route = ClientAccess(connection_.client).RouteTo(name).value_or(old.address);
     const OperatorReply reply =
         AskNode(connection_.machine->control(), route, options_.cluster.cluster_name,
                 {OperatorRequest::Kind::kEnd, {}}, kEndLimit)

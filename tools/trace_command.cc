@@ -8,6 +8,7 @@
 #include "connection.h"
 #include "operator_command.h"
 #include "troupe/actors/calls/call.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/http/json/json_calls.h"
@@ -71,13 +72,13 @@ int RunTraceCommand(const std::vector<std::string>& arguments) {
   auto& wait_scope = connection.wait_scope();
   Client& client = connection.client;
   JsonCalls calls(
-      client.Origin(), [&client] { return client.map(); }, nullptr);
+      ClientAccess(client).Origin(), [&client] { return client.map(); }, nullptr);
   auto found = ActorNamed(name, *client.map());
   if (!found.ok()) throw Failed(std::string(found.status().message()));
   ActorId actor = *std::move(found);
   actor.key = UserKey(actor.key);
   const auto schema = calls.SchemaOf(actor.type).wait(wait_scope);
-  const auto origin = client.Origin();
+  const auto origin = ClientAccess(client).Origin();
   std::cerr << "calls of " << name << "; end with Ctrl-C" << std::endl;
   uint64_t after = 0;
   while (std::cout) {

@@ -34,6 +34,7 @@
 #include "troupe/actors/activation/actor_object.h"
 #include "troupe/actors/activation/actor_parts.h"
 #include "troupe/actors/activation/actor_self.h"
+#include "troupe/actors/activation/actor_timers.h"
 #include "troupe/actors/activation/call_answers.h"
 #include "troupe/actors/activation/call_origins.h"
 #include "troupe/actors/activation/cycle_finder.h"

@@ -1,6 +1,7 @@
 // Activation: runs the turns that no call has started, which are those of timers and parts.
 #include <algorithm>
 
+#include "troupe/actors/activation/actor_timers.h"
 #include "troupe/actors/activation/turn.h"
 
 namespace troupe {

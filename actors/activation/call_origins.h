@@ -21,7 +21,7 @@
 #include "troupe/actors/activation/direct_call.h"
 #include "troupe/actors/activation/kept_state.h"
 #include "troupe/actors/call_scope.h"
-#include "troupe/actors/outside_request.h"
+#include "troupe/actors/module_context.h"
 #include "troupe/runtime/task.h"
 
 namespace troupe {

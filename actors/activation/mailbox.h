@@ -15,7 +15,7 @@
 #include "absl/time/time.h"
 #include "kj/function.h"
 #include "troupe/actors/activation/actor_self.h"
-#include "troupe/actors/actor_timer.h"
+#include "troupe/actors/activation/actor_timers.h"
 #include "troupe/actors/names/row_id.h"
 
 namespace troupe {

@@ -51,7 +51,9 @@ void CountStoredFields(ActorType& type) {
 
 }  // namespace
 
-void Registry::Add(capnp::InterfaceSchema schema, ActorType type) {
+const Registry& TypeTable::AsRegistry() const { return static_cast<const Registry&>(*this); }
+
+void TypeTable::Add(capnp::InterfaceSchema schema, ActorType type) {
   type.id = schema.getProto().getId();
   type.name = ShortName(schema);
   type.list = {type.name + ".$list"};
@@ -101,7 +103,7 @@ void Registry::Intercept(std::shared_ptr<Interceptor> interceptor, Place place) 
   interceptors_->insert(at, std::move(interceptor));
 }
 
-bool Registry::DropUnknownFields(const std::string& type_name) {
+bool TypeTable::DropUnknownFields(const std::string& type_name) {
   bool found = false;
   for (auto& [id, type] : types_) {
     if (type.name == type_name) found = type.options.drop_unknown_fields = true;
@@ -109,9 +111,9 @@ bool Registry::DropUnknownFields(const std::string& type_name) {
   return found;
 }
 
-bool Registry::judges_callers() const { return AuthorizerOf(*this) != nullptr; }
+bool TypeTable::judges_callers() const { return AuthorizerOf(AsRegistry()) != nullptr; }
 
-void Registry::AddModule(std::shared_ptr<Module> module) {
+void TypeTable::AddModule(std::shared_ptr<Module> module) {
   const Module& added = *module;
   const auto same = std::ranges::find_if(modules_, [&added](const auto& present) {
     const Module& other = *present;
@@ -127,14 +129,14 @@ void Registry::AddModule(std::shared_ptr<Module> module) {
   modules_.push_back(std::move(module));
 }
 
-const Module* Registry::ModuleOf(TableId table) const {
+const Module* TypeTable::ModuleOf(TableId table) const {
   for (const auto& module : modules_) {
     if (table != 0 && module->table() == table) return module.get();
   }
   return nullptr;
 }
 
-void Registry::Extend(NodeSelf& node, NodeExtensions& extensions) {
+void TypeTable::Extend(NodeSelf& node, NodeExtensions& extensions) {
   for (const auto& module : modules_) {
     if (auto extension = module->Extend(node)) extensions.push_back(std::move(extension));
   }
@@ -153,7 +155,7 @@ kj::Own<InboundCall> Module::Unwrap(kj::Own<InboundCall> call, const ClusterStat
   return {};
 }
 
-Registry Registry::OfRoles(const std::vector<std::string>& roles) const {
+Registry TypeTable::OfRoles(const std::vector<std::string>& roles) const {
   Registry out;
   out.interceptors_ = interceptors_;
   out.languages_ = languages_;
@@ -167,32 +169,32 @@ Registry Registry::OfRoles(const std::vector<std::string>& roles) const {
   return out;
 }
 
-Registry Registry::OnDisk() const {
-  Registry out = *this;
+Registry TypeTable::OnDisk() const {
+  Registry out = AsRegistry();
   for (auto& [id, type] : out.types_) type.durable = !type.memory_only;
   return out;
 }
 
-Registry Registry::InMemory() const {
-  Registry out = *this;
+Registry TypeTable::InMemory() const {
+  Registry out = AsRegistry();
   for (auto& [id, type] : out.types_) type.memory_only = !type.durable;
   return out;
 }
 
-const ActorType* Registry::FindDurable() const {
+const ActorType* TypeTable::FindDurable() const {
   for (const auto& [id, type] : types_) {
     if (type.durable) return &type;
   }
   return nullptr;
 }
 
-std::set<std::string> Registry::roles() const {
+std::set<std::string> TypeTable::roles() const {
   std::set<std::string> out;
   for (const auto& [id, type] : types_) out.insert(type.options.role);
   return out;
 }
 
-const ActorType* Registry::Find(uint64_t type) const {
+const ActorType* TypeTable::Find(uint64_t type) const {
   auto it = types_.find(type);
   return it == types_.end() ? nullptr : &it->second;
 }

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "troupe/actors/activation/activation.h"
+#include "troupe/actors/activation/actor_timers.h"
 
 namespace troupe {
 

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/actor_parts.h"
 #include "troupe/actors/any_ref.h"
+#include "troupe/actors/module_context.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
@@ -38,7 +39,7 @@ std::string TurnContext::KeyBeside(std::string_view name) const {
   return ::troupe::KeyBeside(self_.id, name);
 }
 
-ActorContext::NodeParts TurnContext::node() { return {self_.host, self_.type.extensions}; }
+ModuleContext::NodeParts TurnContext::node() { return {self_.host, self_.type.extensions}; }
 
 std::optional<Id128> TurnContext::TakeEffectId(const std::string& target) {
   const ActorId outside{0, target};
@@ -46,7 +47,7 @@ std::optional<Id128> TurnContext::TakeEffectId(const std::string& target) {
   return kept_.Frame().TakeId(outside, kActivationInterface, 0);
 }
 
-ActorContext::Effect TurnContext::BeginEffect(std::string_view called) {
+ModuleContext::Effect TurnContext::BeginEffect(std::string_view called) {
   kept_.RequireFinal(called);
   if (kept_.in_run()) kept_.MarkDirty();  // Its batch has all that the journal has shared.
   return {kept_.EarlierSafe(), kept_.has_effects() && kept_.turn->unattended};
@@ -61,7 +62,7 @@ ActorAccess& TurnContext::Access(std::string_view) {
 
 // ---- Time
 
-ActorTimer TurnContext::AddTimer(TimerOptions options, ActorTimer::Entry::Work work) {
+ActorTimer TurnContext::AddTimer(TimerOptions options, ActorTimer::Work work) {
   return timers_.Start(options, kj::mv(work));
 }
 

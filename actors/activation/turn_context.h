@@ -11,15 +11,16 @@
 #include "absl/time/time.h"
 #include "kj/async.h"
 #include "troupe/actors/activation/actor_self.h"
+#include "troupe/actors/activation/actor_timers.h"
 #include "troupe/actors/activation/call_origins.h"
 #include "troupe/actors/activation/kept_state.h"
 #include "troupe/actors/activation/parent_side.h"
 #include "troupe/actors/actor.h"
-#include "troupe/actors/actor_timer.h"
+#include "troupe/actors/module_context.h"
 
 namespace troupe {
 
-class TurnContext final : public ActorContext, private ParentSide {
+class TurnContext final : public ModuleContext, private ParentSide {
  public:
   TurnContext(ActorSelf& self, KeptState& kept, CallOrigins& origins, ActorTimers& timers)
       : self_(self), kept_(kept), origins_(origins), timers_(timers) {}
@@ -51,7 +52,7 @@ class TurnContext final : public ActorContext, private ParentSide {
     return origins_.Request(request, kj::mv(send));
   }
   NodeParts node() override;
-  ActorTimer AddTimer(TimerOptions options, ActorTimer::Entry::Work work) override;
+  ActorTimer AddTimer(TimerOptions options, ActorTimer::Work work) override;
   void Deactivate() override;
   void Erase() override;
   ParentSide& AsParent() override { return *this; }

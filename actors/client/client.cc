@@ -7,6 +7,7 @@
 #include "troupe/actors/calls/schema_links.h"
 #include "troupe/actors/client/client_impl.h"
 #include "troupe/actors/client/client_thread.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/names/setting_values.h"
 #include "troupe/actors/schemas.capnp.h"
 #include "troupe/membership/map/cluster_codec.h"
@@ -333,11 +334,15 @@ void Client::Post(kj::Function<Task<void>()> work) {
 kj::Own<CallOrigin> Client::Origin() {
   return thread_ ? thread_->ShareAcrossThreads() : impl_->Origin();
 }
-kj::Own<CallScope> Client::BeginScope(std::string_view what) { return impl().BeginScope(what); }
-kj::Own<ObserverPlace> Client::Observe(uint64_t type, kj::Own<ActorBase> object) {
+kj::Own<CallScope> ClientAccess::BeginScope(std::string_view what) const {
+  return client_.impl().BeginScope(what);
+}
+kj::Own<ObserverPlace> Client::AddObserver(uint64_t type, kj::Own<ActorBase> object) {
   return impl().Observe(type, kj::mv(object));
 }
-std::optional<Route> Client::RouteTo(std::string_view node) const { return impl().RouteTo(node); }
+std::optional<Route> ClientAccess::RouteTo(std::string_view node) const {
+  return client_.impl().RouteTo(node);
+}
 Host& Client::host() { return impl().host(); }
 kj::Timer& Client::timer() { return impl().timer(); }
 kj::Promise<void> Client::Connected(absl::Duration limit) { return impl().Connected(limit); }

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "kj/async.h"
+#include "troupe/actors/call_scope.h"
 #include "troupe/actors/calls/router.h"
 #include "troupe/actors/client.h"
 #include "troupe/actors/client/client_observers.h"

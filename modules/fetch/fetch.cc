@@ -1,6 +1,7 @@
 #include "troupe/fetch/fetch.h"
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/module_context.h"
 #include "troupe/actors/names/child_key.h"
 #include "troupe/fetch/recorded_answer.h"
 #include "troupe/fetch/web_client.h"
@@ -30,7 +31,7 @@ OutsideRequest ForJournal(const WebRequest& request) {
 // whenever it runs again.
 void AddKey(ActorContext& context, const OutsideRequest& outside, WebRequest& request) {
   if (!FindHeader(request.headers, kKeyHeader).empty()) return;
-  if (const auto id = context.TakeEffectId(outside.target))
+  if (const auto id = ModuleContext::Of(context).TakeEffectId(outside.target))
     return (void)request.headers.emplace_back(kKeyHeader, id->ToString());
   const bool is_idempotent = request.method == "PUT" || request.method == "DELETE";
   // An actor's code that is not replayed gets a better error from Request().
@@ -43,9 +44,10 @@ void AddKey(ActorContext& context, const OutsideRequest& outside, WebRequest& re
 }
 
 kj::Promise<Payload> Send(ActorContext& context, WebRequest request) {
-  ActorContext::Effect effect = context.BeginEffect("Fetch()");
+  ModuleContext::Effect effect = ModuleContext::Of(context).BeginEffect("Fetch()");
   if (effect.should_persist && !request.give_up_after) request.give_up_after = kPersistsFor;
-  auto send = [&host = context.node().host, request = std::move(request)]() mutable {
+  auto send = [&host = ModuleContext::Of(context).node().host,
+               request = std::move(request)]() mutable {
     return WebClient::Of(host).Send(std::move(request));
   };
   return effect.may_begin.then(kj::mv(send)).then([](WebAnswer&& answer) {
@@ -59,7 +61,7 @@ NamedTask<WebAnswer> Fetch(ActorContext& context, WebRequest request) {
   const OutsideRequest outside = ForJournal(request);
   AddKey(context, outside, request);
   auto send = [&context, request = std::move(request)] { return Send(context, request); };
-  return context.Request(outside, std::move(send)).then([](Payload&& packed) {
+  return ModuleContext::Of(context).Request(outside, std::move(send)).then([](Payload&& packed) {
     return DecodeAnswer(UnpackBytes(packed));
   });
 }

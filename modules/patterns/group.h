@@ -25,6 +25,8 @@
 #include "troupe/actors/actor.h"
 #include "troupe/actors/call_all.h"
 #include "troupe/actors/client.h"
+#include "troupe/actors/client_access.h"
+#include "troupe/actors/module_context.h"
 #include "troupe/patterns/group.capnp.h"
 #include "troupe/runtime/task.h"
 
@@ -90,9 +92,13 @@ class GroupOf : public AnyGroup {
 
 // Returns the group with this name. `caller` is an actor's context, or a Client, which must outlive
 // the group.
-template <HasRef Language, typename Caller>
-GroupOf<Language> GetGroup(Caller& caller, std::string_view name) {
-  return GroupOf<Language>(caller.Origin(), name);
+template <HasRef Language>
+GroupOf<Language> GetGroup(ActorContext& caller, std::string_view name) {
+  return GroupOf<Language>(ModuleContext::Of(caller).Origin(), name);
+}
+template <HasRef Language>
+GroupOf<Language> GetGroup(Client& caller, std::string_view name) {
+  return GroupOf<Language>(ClientAccess(caller).Origin(), name);
 }
 
 }  // namespace troupe

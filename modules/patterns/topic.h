@@ -33,6 +33,8 @@
 #include "troupe/actors/any_ref.h"
 #include "troupe/actors/call_origin.h"
 #include "troupe/actors/client.h"
+#include "troupe/actors/client_access.h"
+#include "troupe/actors/module_context.h"
 #include "troupe/patterns/subscription.h"
 #include "troupe/patterns/topic_actor.h"
 #include "troupe/runtime/task.h"
@@ -128,7 +130,7 @@ template <typename Language>
 class ActorTopic : public TopicOf<Language> {
  public:
   ActorTopic(ActorContext& context, std::string_view name)
-      : TopicOf<Language>(context.Origin(), &context, name) {}
+      : TopicOf<Language>(ModuleContext::Of(context).Origin(), &context, name) {}
 
   // Publishes messages together with the other changes of the turn, and only if the turn succeeds:
   // see ActorContext::Tell(). That includes its backpressure, while a subscribed actor is far
@@ -156,7 +158,7 @@ template <typename Language>
 class ClientTopic : public TopicOf<Language> {
  public:
   ClientTopic(Client& client, std::string_view name)
-      : TopicOf<Language>(client.Origin(), nullptr, name), client_(&client) {}
+      : TopicOf<Language>(ClientAccess(client).Origin(), nullptr, name), client_(&client) {}
 
   using TopicOf<Language>::Subscribe;
   // Subscribes an observer of this client. The observer gets the messages in order, and no message

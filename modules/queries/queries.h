@@ -78,8 +78,6 @@ class ActorQueries {
  public:
   // `client` must outlive this object and its promises. These may outlive this object.
   explicit ActorQueries(Client& client);
-  // For modules that call from a node. `map` is the newest cluster map.
-  ActorQueries(Host& host, kj::Own<CallOrigin> origin, SharedMap map);
 
   // The deadline in `options` is for the whole page or count.
   template <typename Interface>
@@ -103,6 +101,9 @@ class ActorQueries {
   kj::Promise<uint64_t> Count(uint64_t type, ActorQuery query, CallOptions options = {});
 
  private:
+  friend class NodeQueries;
+  ActorQueries(Host& host, kj::Own<CallOrigin> origin, SharedMap map);
+
   template <typename Interface>
   uint64_t TypeOf() {
     if (client_ != nullptr) client_->Get<Interface>("");  // Lets the nodes compare the schemas.

@@ -78,8 +78,5 @@ struct RepairReport {
 // `client` must have a map. Throws FAILED if the actors of a type are only on nodes that are down.
 // If a shard fails over meanwhile, the action is still applied once, but may not be counted.
 kj::Promise<RepairReport> Repair(Client& client, const RepairRequest& request);
-// For modules that call from a node.
-kj::Promise<RepairReport> Repair(kj::Own<CallOrigin> origin, const ClusterState& map,
-                                 const RepairRequest& request, CallOptions options);
 
 }  // namespace troupe

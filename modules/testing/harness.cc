@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "troupe/actors/calls/call.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/replication/actor_store.h"
@@ -383,7 +384,7 @@ void Harness::Notify(const ActorId& watcher, const ActorId& who, Notice::Why why
   notice.getId().setLo(watch->id.lo);
   notice.setWhy(static_cast<uint8_t>(why));
   notice.setText(text.c_str());
-  Await(client()
+  Await(ClientAccess(client())
             .Origin()
             ->Call(watcher, kActivationInterface, kNoticeMethod, Payload::Of(message), {})
             .then([](Payload&&) { return 0; }));

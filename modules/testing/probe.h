@@ -6,6 +6,7 @@
 
 #include <list>
 
+#include "troupe/actors/call_scope.h"
 #include "troupe/testing/watch.h"
 
 namespace troupe::testing {

@@ -7,6 +7,7 @@
 #include "kj/debug.h"
 #include "troupe/actors/calls/method_context.h"
 #include "troupe/actors/calls/ref_message.h"
+#include "troupe/actors/module_context.h"
 #include "troupe/fetch/web_client.h"
 #include "troupe/reminders/reminders.h"
 #include "troupe/rpc/status.h"
@@ -31,17 +32,11 @@ static Task<WebAnswer> AnswerSoon(Host& host, kj::Promise<WebAnswer> answer) {
   });
 }
 
-// Makes it possible to call protected functions of another ActorContext.
-struct Protected : ActorContext {
-  using ActorContext::AddTimer;
-  using ActorContext::RunElsewhere;
-};
-
 // The context that the actor's object gets. It forwards everything to the real context, and
 // remembers which timers the object has started.
-class WatchedActor::Context final : public ActorContext {
+class WatchedActor::Context final : public ModuleContext {
  public:
-  Context(WatchedActor& owner, ActorContext& real) : owner_(owner), real_(real) {}
+  Context(WatchedActor& owner, ModuleContext& real) : owner_(owner), real_(real) {}
 
   const ActorId& id() const override { return real_.id(); }
   CallMetadata Metadata() const override { return real_.Metadata(); }
@@ -93,20 +88,20 @@ class WatchedActor::Context final : public ActorContext {
   kj::Promise<void> RunElsewhere(kj::Function<void()> work,
                                  std::shared_ptr<std::string> result) override {
     owner_.Note(Deed::Kind::kOther, "offloads work");
-    return (real_.*&Protected::RunElsewhere)(kj::mv(work), std::move(result));
+    return real_.RunElsewhere(kj::mv(work), std::move(result));
   }
-  ActorTimer AddTimer(TimerOptions options, ActorTimer::Entry::Work work) override {
+  ActorTimer AddTimer(TimerOptions options, ActorTimer::Work work) override {
     auto timer = std::make_shared<Timer>();
     (owner_.heirs_ ? *owner_.heirs_ : owner_.timers_).push_back(timer);
     const bool once = options.every == absl::ZeroDuration();
     *timer = {.of_each_object = owner_.activating_ && !once, .work = kj::mv(work), .heir = timer};
     if (owner_.heirs_) options.after = absl::Hours(24);  // The old object's timer keeps the beat.
     auto run = [this, timer, once] { return owner_.RunTimer(*timer, once); };
-    return (real_.*&Protected::AddTimer)(options, kj::mv(run));
+    return real_.AddTimer(options, kj::mv(run));
   }
 
   WatchedActor& owner_;
-  ActorContext& real_;
+  ModuleContext& real_;
 };
 
 WatchedActor::WatchedActor(Watch& watch, const Watch::Type& type) : watch_(watch), type_(type) {
@@ -121,7 +116,7 @@ WatchedActor::~WatchedActor() noexcept(false) {
 ActorBase* WatchedActor::object() const {
   if (std::exchange(met_, true)) return object_;
   auto& self = const_cast<WatchedActor&>(*this);
-  auto& real = self.context();
+  auto& real = ContextOf(self);
   id_ = real.id();
   pooled_ = id_.key.empty() && kj::runCatchingExceptions([&] { real.Access("a test"); }) != nullptr;
   if (auto stand_in = watch_.stand_ins.find(id_); stand_in != watch_.stand_ins.end()) {
@@ -424,7 +419,7 @@ kj::Promise<void> WatchedActor::Dispatch(uint64_t interface_id, uint16_t method_
   if (!probe_ || call.getParams().targetSize().capCount == 0)
     return object_->server().dispatchCall(interface_id, method_id, call).promise;
   auto params = kj::heap<Payload>(CopyOf(call.getParams()));
-  auto tapped = kj::refcounted<MethodContext>(*params, Tap(context().Origin()));
+  auto tapped = kj::refcounted<MethodContext>(*params, Tap(ContextOf(*this).Origin()));
   auto running = object_->server().dispatchCall(interface_id, method_id, AnyCall(*tapped)).promise;
   auto answered = running.then([call, &results = tapped->results()]() mutable {
     call.getResults().set(results.root().asReader());
@@ -434,7 +429,7 @@ kj::Promise<void> WatchedActor::Dispatch(uint64_t interface_id, uint16_t method_
 
 void WatchedActor::LoadOwn(capnp::AnyPointer::Reader in) {
   if (!probe_) return own_->LoadState(in);
-  IncomingMessage tapped(CopyOf(in), Tap(context().Origin()));
+  IncomingMessage tapped(CopyOf(in), Tap(ContextOf(*this).Origin()));
   own_->LoadState(tapped.root());
 }
 
@@ -472,7 +467,7 @@ bool WatchedActor::SwapObject() {
   if (!watch_.registry.Find(id_.type)->activates) return true;
 
   const auto effects = [this] {
-    const Rows rows = context().Access("a test").rows(Reminders::kTable);
+    const Rows rows = ContextOf(*this).Access("a test").rows(Reminders::kTable);
     return std::tuple(StateText(), probe_->deeds.size(), rows.writes());
   };
   const auto before = effects();

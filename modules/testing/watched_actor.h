@@ -45,7 +45,7 @@ class WatchedActor final : public ActorBase,
   struct Timer {
     bool over = false;            // True once a timer that fires only once has fired.
     bool of_each_object = false;  // It has a period, and OnActivate() has started it.
-    ActorTimer::Entry::Work work;
+    ActorTimer::Work work;
     std::weak_ptr<Timer> heir;  // Whose work runs: its own, or that of a swapped object's timer.
   };
 

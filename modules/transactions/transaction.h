@@ -34,7 +34,9 @@
 #include "kj/function.h"
 #include "troupe/actors/actor.h"
 #include "troupe/actors/client.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/module.h"
+#include "troupe/actors/module_context.h"
 #include "troupe/runtime/ids.h"
 #include "troupe/runtime/task.h"
 
@@ -114,13 +116,15 @@ auto Transact(kj::Own<CallScope> scope, Body body, TransactOptions options) {
 // is not known whether the transaction was committed, the error message says so.
 template <typename Body>
 auto Transact(Client& client, Body body, TransactOptions options = {}) {
-  return internal::Transact(client.BeginScope("transactions"), std::move(body), options);
+  return internal::Transact(ClientAccess(client).BeginScope("transactions"), std::move(body),
+                            options);
 }
 // Likewise in a mutating method of an actor. `body` cannot call this actor itself, and the changes
 // of this actor's own turn are not part of the transaction.
 template <typename Body>
 auto Transact(ActorContext& context, Body body, TransactOptions options = {}) {
-  return internal::Transact(context.BeginScope("Transact()"), std::move(body), options);
+  return internal::Transact(ModuleContext::Of(context).BeginScope("Transact()"), std::move(body),
+                            options);
 }
 
 class Transactions final : public Module {

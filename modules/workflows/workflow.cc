@@ -1,6 +1,7 @@
 #include "troupe/workflows/workflow.h"
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/module_context.h"
 #include "troupe/fetch/recorded_answer.h"
 #include "troupe/fetch/web_client.h"
 

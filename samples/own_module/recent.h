@@ -8,6 +8,7 @@
 
 #include "troupe/actors/actor.h"
 #include "troupe/actors/module.h"
+#include "troupe/actors/module_context.h"
 
 // The head row: the texts are in the rows from `first` to before `next`.
 struct Span {
@@ -27,7 +28,8 @@ class Recent final : public troupe::ActorPart {
   explicit Recent(troupe::ActorAccess& actor) : actor_(actor) {}
 
   static Recent& Of(troupe::ActorContext& context) {
-    return static_cast<Recent&>(context.Access("Recent").Part(kTable, "RecentModule", "Recent"));
+    return static_cast<Recent&>(
+        troupe::ModuleContext::Of(context).Access("Recent").Part(kTable, "RecentModule", "Recent"));
   }
 
   void Add(const std::string& text, absl::Duration life) {

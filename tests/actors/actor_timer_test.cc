@@ -1,5 +1,5 @@
 // Tests of ActorTimers, the timers of one actor object.
-#include "troupe/actors/actor_timer.h"
+#include "troupe/actors/activation/actor_timers.h"
 
 #include "gtest/gtest.h"
 #include "kj/async.h"

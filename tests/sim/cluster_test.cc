@@ -5,6 +5,7 @@
 #include "cluster_fixture.h"
 #include "seeds.h"
 #include "troupe/actors/activation/activation.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/replication/shard_replica.h"
 #include "troupe/membership/map/placement.h"
 #include "troupe/storm/cells.h"
@@ -189,8 +190,8 @@ TEST_P(ClusterTest, ACallWhoseParametersAreNoMessageDoesNotHoldUpItsActor) {
               sizeof(capnp::word));  // An invalid message: its segment table is cut off.
   CallOptions brief;
   brief.deadline = absl::Seconds(1);
-  auto sent = client_->Origin()->Call(CounterId("x"), capnp::typeId<Counter>(), 0,
-                                      Payload::Copy(words), brief);
+  auto sent = ClientAccess(*client_).Origin()->Call(CounterId("x"), capnp::typeId<Counter>(), 0,
+                                                    Payload::Copy(words), brief);
   EXPECT_NE(ErrorOf(sent.ignoreResult()), "no error");
   EXPECT_EQ(Add("x"), 2u);
 }

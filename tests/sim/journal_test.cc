@@ -4,6 +4,7 @@
 #include "journal_fixture.h"
 #include "mutating.h"
 #include "seeds.h"
+#include "troupe/actors/module_context.h"
 #include "troupe/membership/service/operator_call.h"
 
 namespace troupe {
@@ -120,7 +121,8 @@ TEST_P(JournalTest, AReplayedMethodReadsWhatItReadBefore) {
 // Takes the seat if it is free, and fails otherwise.
 Task<void> TakeSeat(ActorContext& context) {
   auto seat = context.Get<Neighbor>("seat");
-  auto with_other_arguments = seat.Look(absl::FormatTime(context.node().host.clock().WallNow()));
+  auto with_other_arguments =
+      seat.Look(absl::FormatTime(ModuleContext::Of(context).node().host.clock().WallNow()));
   co_await with_other_arguments;
   const uint64_t taken = co_await seat.Look("");
   if (taken > 0) co_await Fail("the seat is taken");
@@ -222,7 +224,8 @@ TEST_P(JournalTest, NewRunsHaveNewNamesAfterEachStartFromTheSameDisk) {
   std::set<Id128> keys;
   strings_.method = [&keys](ActorContext& context) {
     if (context.key() == "teller") context.Tell<Puppet>("told").Act();
-    if (context.key() == "told") keys.insert(*context.TakeEffectId("url"));  // As Fetch() does.
+    if (context.key() == "told")
+      keys.insert(*ModuleContext::Of(context).TakeEffectId("url"));  // As Fetch() does.
   };
   HostPuppets({.durable = true});
   Start({"a"});
@@ -247,7 +250,7 @@ TEST_P(JournalTest, CalleesWhoseStepsHaveOneNumberNameTheirEffectsApart) {
     } else if (context.key() == "told") {
       blamed.insert(UserCode::Current().occasion().call);  // If it crashed.
     } else {
-      keys.insert(*context.TakeEffectId("url"));
+      keys.insert(*ModuleContext::Of(context).TakeEffectId("url"));
       context.Tell<Puppet>("told").Act();
     }
   };

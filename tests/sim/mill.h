@@ -9,6 +9,7 @@
 
 #include "counter.capnp.h"
 #include "mill.troupe.h"
+#include "troupe/actors/module_context.h"
 #include "troupe/runtime/kj_time.h"
 
 namespace troupe {
@@ -49,7 +50,7 @@ class MillActor final : public Mill::Actor {
   Task<void> Misuse(std::string how) override {
     if (how == "fail") co_await Fail("the stone is worn");
     if (how == "tell") context().Tell<Miller>("x").Ask();
-    if (how == "remind") context().Access("SetReminder()");
+    if (how == "remind") ModuleContext::Of(context()).Access("SetReminder()");
   }
   Task<uint64_t> CallBack(std::string miller) override {
     auto asked = context().Get<Miller>(miller).Ask();

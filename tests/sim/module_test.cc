@@ -4,6 +4,8 @@
 #include "tinker.troupe.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/calls/part_method.h"
+#include "troupe/actors/client_access.h"
+#include "troupe/actors/module_context.h"
 #include "troupe/sim/sim_bugs.h"
 
 namespace troupe {
@@ -66,8 +68,8 @@ class ModuleTest : public ClusterFixture {
     explicit TinkerActor(ModuleTest& test) : test(test) {}
     Task<void> Run() override {
       if (test.pause_ > absl::ZeroDuration()) co_await context().Sleep(test.pause_);
-      test.step_(
-          static_cast<AlarmPart&>(context().Access("it").Part(kFirstOwnTable, "Alarms", "it")));
+      test.step_(static_cast<AlarmPart&>(
+          ModuleContext::Of(context()).Access("it").Part(kFirstOwnTable, "Alarms", "it")));
     }
     void Save(TinkerState::Builder) const override {}
     void Load(TinkerState::Reader) override {}
@@ -220,8 +222,9 @@ TEST_P(ModuleTest, AProgramWithoutItSaysSoAndLeavesItsDataAlone) {
       1u);
   EXPECT_THAT(Read("x"), HasSubstr("it has data of the module with table 32"));
   EXPECT_THAT(Read("y"), HasSubstr("but this program lacks the module: add With<Alarms>()"));
-  auto called = client_->Origin()->Call({capnp::typeId<Tinker>(), "y"}, kActivationInterface,
-                                        PartMethod(4, 0, kForClients), EmptyResults(), {});
+  auto called =
+      ClientAccess(*client_).Origin()->Call({capnp::typeId<Tinker>(), "y"}, kActivationInterface,
+                                            PartMethod(4, 0, kForClients), EmptyResults(), {});
   EXPECT_THAT(ErrorOf(called.ignoreResult()), HasSubstr(", which its caller uses"));
   run(with);
   EXPECT_EQ(Read("x"), "-x");
@@ -231,8 +234,8 @@ TEST_P(ModuleTest, ACallForAMissingModuleOfTroupeNamesIt) {
   Start({"a"});
   EXPECT_THAT(ErrorOf(client_->Pool<Tinker>().Run().AsPromise()),
               HasSubstr("the program of node a lacks the module for pools"));
-  auto asked = client_->Origin()->Call(CounterId("x"), kActivationInterface, kExportMethod,
-                                       EmptyResults(), {});
+  auto asked = ClientAccess(*client_).Origin()->Call(CounterId("x"), kActivationInterface,
+                                                     kExportMethod, EmptyResults(), {});
   EXPECT_THAT(ErrorOf(asked.ignoreResult()), HasSubstr("add With<troupe::Ops>()"));
   const Payload status = cluster_->Await(client_->Status("a", absl::Seconds(2)));
   EXPECT_THAT(

@@ -7,6 +7,7 @@
 
 #include "cluster_fixture.h"
 #include "neighbor.troupe.h"
+#include "troupe/actors/module_context.h"
 #include "troupe/actors/names/shard_of.h"
 
 namespace troupe {
@@ -149,14 +150,15 @@ class NeighborActor final : public Neighbor::Actor {
   }
   kj::Promise<Payload> Send(uint64_t value) {  // As Fetch() does.
     auto send = [this, value] {
-      return context().BeginEffect("a test").may_begin.then([this, value] {
+      return ModuleContext::Of(context()).BeginEffect("a test").may_begin.then([this, value] {
         log_.sent.push_back(value);
-        return context().node().host.timer().afterDelay(kj::SECONDS).then([] {
+        return ModuleContext::Of(context()).node().host.timer().afterDelay(kj::SECONDS).then([] {
           return PackBytes("");
         });
       });
     };
-    return context().Request({"a service", PackBytes(std::to_string(value))}, kj::mv(send));
+    return ModuleContext::Of(context()).Request({"a service", PackBytes(std::to_string(value))},
+                                                kj::mv(send));
   }
   Task<void> LookAndSend(std::string at) override {
     const uint64_t value = co_await At(at).Look("");

@@ -4,6 +4,7 @@
 #include "cluster_fixture.h"
 #include "kj/timer.h"
 #include "lobby.h"
+#include "troupe/actors/client_access.h"
 
 namespace troupe {
 namespace {
@@ -411,7 +412,7 @@ TEST_P(ObserverTest, IsCalledByOtherClientsAndByItsOwn) {
   auto theirs = other.Observe<Screen>(others_lines_);
   Join("bob", theirs.ref());
   EXPECT_EQ(cluster_->Await(mine.ref().Said("me", "self")), 1u);
-  auto ref = ReferTo<Guest>(client_->Origin(), theirs.ref().id());
+  auto ref = ReferTo<Guest>(ClientAccess(*client_).Origin(), theirs.ref().id());
   EXPECT_EQ(ref, theirs.ref());
   EXPECT_EQ(cluster_->Await(ref.Said("me", "hi")), 1u);
   EXPECT_THAT(lines_, ElementsAre("me: self"));
@@ -427,7 +428,7 @@ TEST_P(ObserverTest, ACallOfAClientIsNotMadeAgainWhenItsNodeDies) {
   auto& other = AnotherClient("other");
   auto theirs = other.Observe<Sleeper>();
   cluster_->Run(absl::Milliseconds(100));  // Gives all nodes time to learn of the observer.
-  auto ref = ReferTo<Guest>(client_->Origin(), theirs.ref().id());
+  auto ref = ReferTo<Guest>(ClientAccess(*client_).Origin(), theirs.ref().id());
   std::string error = "pending";
   auto asked =
       ref.Said("me", "hi")
@@ -456,10 +457,11 @@ TEST_P(ObserverTest, KeysOfUsersCannotBeginAsItsName) {
   KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { client_->Get<Lobby>(key); })) error = Words(*e);
   EXPECT_THAT(error, HasSubstr("use the ref that Client::Observe() returned"));
   // ReferTo() does not check the key of a ref. But calls to a ref with a wrong key are refused.
-  auto odd = ReferTo<Lobby>(client_->Origin(), {capnp::typeId<Lobby>(), key.substr(0, 20)});
+  auto odd =
+      ReferTo<Lobby>(ClientAccess(*client_).Origin(), {capnp::typeId<Lobby>(), key.substr(0, 20)});
   EXPECT_THAT(ErrorOf(odd.Members().AsPromise().ignoreResult()),
               HasSubstr("bytes that are reserved for observers"));
-  auto other_type = ReferTo<Lobby>(client_->Origin(), {capnp::typeId<Lobby>(), key});
+  auto other_type = ReferTo<Lobby>(ClientAccess(*client_).Origin(), {capnp::typeId<Lobby>(), key});
   EXPECT_THAT(ErrorOf(other_type.Members().AsPromise().ignoreResult()), HasSubstr("is not "));
 }
 

@@ -1,6 +1,7 @@
 // Tests of clients that reach their cluster only through one node, or through a load balancer.
 #include "cluster_fixture.h"
 #include "lobby.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/rpc/link.h"
 
 namespace troupe {
@@ -137,11 +138,11 @@ TEST_P(OneAddressTest, TheClientChangesToTheDirectRouteWhenThatWorks) {
   Traffic traffic;
   DriveMany(traffic, 8);
   cluster_->Run(absl::Seconds(1));
-  EXPECT_FALSE(app_->RouteTo("b").value().is_direct());
+  EXPECT_FALSE(ClientAccess(*app_).RouteTo("b").value().is_direct());
   OpenDirectRoutes();
   cluster_->Run(absl::Seconds(5));
   forwarder_ = nullptr;
-  EXPECT_TRUE(app_->RouteTo("b").value().is_direct());
+  EXPECT_TRUE(ClientAccess(*app_).RouteTo("b").value().is_direct());
   StopAndCheck(traffic);
 }
 

@@ -3,6 +3,7 @@
 #include "dormouse.troupe.h"
 #include "exported_actors.h"
 #include "seeds.h"
+#include "troupe/actors/module_context.h"
 #include "troupe/actors/replication/shard_replica.h"
 #include "troupe/ops/status/status_report.h"
 #include "troupe/queries/queries.h"
@@ -38,7 +39,7 @@ class DormouseActor final : public Dormouse::Actor, public WithReminders, public
   Task<void> OnReminder(const DueReminder&) override {
     ++woken_[std::string(context().key())];
     for (int left = woken_.contains("heavily") ? 3 : 1; left > 0; --left)
-      Spend(context().node().host.clock(), Work::kTurn);
+      Spend(ModuleContext::Of(context()).node().host.clock(), Work::kTurn);
     if (woken_.contains("slowly")) co_await context().Sleep(absl::Seconds(2));
     if (woken_.contains("hungry"))
       SetReminder(context(), "a longer name than the first", {.after = absl::Hours(1)});

@@ -3,6 +3,7 @@
 #include <set>
 
 #include "bags/bag.troupe.h"
+#include "troupe/actors/module_context.h"
 #include "troupe/compute/bags/bag_book.h"
 #include "troupe/compute/bags/bag_codec.h"
 #include "troupe/compute/node/jobs.h"
@@ -231,7 +232,7 @@ class TaskBagActor final : public compute::TaskBag::Actor, public WithWatches {
   }
 
   const std::string& name() { return context().id().key; }
-  absl::Time Now() { return context().node().host.clock().Now(); }
+  absl::Time Now() { return ModuleContext::Of(context()).node().host.clock().Now(); }
 
   BagHead head_;
   SavedBagTable<uint64_t, BagOptions> options_{*this, "options"};  // Has only the key 0.

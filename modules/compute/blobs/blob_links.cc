@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/client.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/compute/blobs/blob_placement.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
@@ -75,12 +76,12 @@ Task<BlobVerdict> BlobLinks::DialAndTalk(const NodeEntry& node, BlobWire& wire, 
     if (node.addresses.empty()) co_await Fail(Disconnected("the node has no address"));
     // Only the hello of a link shows whether a route leads to the right node. Watch() ends this
     // wait.
-    while (client_ != nullptr && !client_->RouteTo(node.name)) {
+    while (client_ != nullptr && !ClientAccess(*client_).RouteTo(node.name)) {
       auto sleep = host_.timer().afterDelay(ToKj(kBlobLookForRouteEvery));
       co_await sleep;
     }
-    const Route route =
-        client_ != nullptr ? *client_->RouteTo(node.name) : Route(node.addresses.front());
+    const Route route = client_ != nullptr ? *ClientAccess(*client_).RouteTo(node.name)
+                                           : Route(node.addresses.front());
     auto dialing = DialBulk(host_, route, {.cluster = map_->cluster});
     auto connection = co_await dialing;
     wire.Open(kj::mv(connection));

@@ -60,8 +60,8 @@ class BlobLinks {
 
   Host& host_;
   const SharedMap& map_;
-  const Client* client_ = nullptr;  // Null in a node.
-  Turnstile requests_{128};         // To all nodes together.
+  Client* client_ = nullptr;  // Null in a node.
+  Turnstile requests_{128};   // To all nodes together.
   std::map<Boot, std::shared_ptr<Peer>> peers_;
   std::deque<Idle> idle_;  // The oldest comes first.
 };

@@ -5,6 +5,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "blobs/files.troupe.h"
+#include "troupe/actors/module_context.h"
 #include "troupe/compute/files.h"
 #include "troupe/reminders/reminders.h"
 #include "troupe/state_map/state_map.h"
@@ -119,7 +120,7 @@ class StoredFilesActor final : public compute::StoredFiles::Actor, public WithRe
   Task<void> EraseParts(Parts batch) {
     KJ_DEFER(sweeps_ = swept_.running());  // After an error, the reminder tries again.
     // Until the removal is replicated, a failover could undo it.
-    auto replicated = context().BeginEffect("Erase()").may_begin;
+    auto replicated = ModuleContext::Of(context()).BeginEffect("Erase()").may_begin;
     co_await replicated;
     const Blobs blobs(context());
     std::vector<Task<void>> erasing;

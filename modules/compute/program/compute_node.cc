@@ -1,6 +1,7 @@
 #include "troupe/compute/program/compute_node.h"
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/module_context.h"
 #include "troupe/actors/node/node_workers.h"
 #include "troupe/actors/program/settings.h"
 #include "troupe/compute/bags/bag_service.h"
@@ -184,10 +185,12 @@ class RecordedBlobs final : public BlobBackend {
         return Payload::Of(message);
       });
     };
-    return context_.Request(request, std::move(put)).then([](Payload&& recorded) {
-      capnp::FlatArrayMessageReader message(recorded.words());
-      return Blob::Read(message.getRoot<schema::Blob>());
-    });
+    return ModuleContext::Of(context_)
+        .Request(request, std::move(put))
+        .then([](Payload&& recorded) {
+          capnp::FlatArrayMessageReader message(recorded.words());
+          return Blob::Read(message.getRoot<schema::Blob>());
+        });
   }
   kj::Promise<SharedBytes> Get(Blob blob, uint64_t offset, uint64_t size) override {
     return blobs_.Get(blob, offset, size).AsPromise();
@@ -201,7 +204,7 @@ class RecordedBlobs final : public BlobBackend {
 }  // namespace
 
 Blobs::Blobs(ActorContext& context) {
-  const auto node = context.node();
+  const auto node = ModuleContext::Of(context).node();
   auto* compute = node.Find<ComputeNode>();
   if (compute == nullptr) {
     kj::throwFatalException(

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/http/json/json_listing.h"
 #include "troupe/http/json/json_repairs.h"
+#include "troupe/queries/client/from_node.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -76,7 +77,7 @@ kj::Promise<HttpReply> ListActors(Host& host, JsonCalls& calls, const HttpReques
     return Problem(400, Words(*e));
   }
   if (asked.counts) {
-    return ActorQueries(host, calls.origin(), map)
+    return NodeQueries(host, calls.origin(), map)
         .Count(*type, asked.query, options)
         .then([](uint64_t n) {
           return HttpReply{.body = Json::Object({{"count", n}}).text()};
@@ -84,7 +85,7 @@ kj::Promise<HttpReply> ListActors(Host& host, JsonCalls& calls, const HttpReques
   }
   return calls.SchemaOf(*type).then(
       [&host, &calls, map, query = asked.query, options](JsonCalls::SharedSchema schema) {
-        return ActorQueries(host, calls.origin(), map)
+        return NodeQueries(host, calls.origin(), map)
             .List(schema->id(), query, options)
             .then([map, query, schema](ActorPage&& page) {
               return ShowPage(page, query, *schema, *map);
@@ -102,7 +103,7 @@ kj::Promise<HttpReply> EraseActor(Host& host, JsonCalls& calls, const HttpReques
   KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { options = OptionsOf(request, identify); }))
     return Problem(400, Words(*e));
   const absl::Time late = host.clock().Now() + options.TimeLimit() * 0.9;
-  return ActorQueries(host, calls.origin(), map)
+  return NodeQueries(host, calls.origin(), map)
       .Erase({*type, request.path[2]}, options)
       .then(
           [](bool had) {

@@ -1,5 +1,6 @@
 // TopicFeeds: each reader gets each message once and in order, or is told of the gap.
 #include "troupe/http/feeds/topic_feeds.h"
+#include "troupe/actors/client_access.h"
 
 #include <deque>
 
@@ -38,7 +39,7 @@ class TopicFeedsTest : public TopicTest {
   void Open(size_t bytes_max = TopicFeeds::kBytesMax) {
     registry_.Know<News>();
     calls_.emplace(
-        client_->Origin(), [this] { return client_->map(); }, &registry_);
+        ClientAccess(*client_).Origin(), [this] { return client_->map(); }, &registry_);
     language_ = cluster_->Await(calls_->SchemaOf(capnp::typeId<News>()));
     feeds_.emplace(client_->host(), *calls_, bytes_max);
   }

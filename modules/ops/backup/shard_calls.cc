@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "troupe/actors/calls/call.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/membership/cluster.codec.h"
 
@@ -30,7 +31,7 @@ kj::Promise<void> DoNext(const std::shared_ptr<ShardsToDo>& all) {
 }  // namespace
 
 ShardCalls::ShardCalls(Client& client)
-    : origin_(client.Origin()), names_(ShardAddresses(*client.map())) {}
+    : origin_(ClientAccess(client).Origin()), names_(ShardAddresses(*client.map())) {}
 
 std::vector<ShardId> ShardCalls::shards() const {
   std::vector<ShardId> out;

@@ -1,6 +1,7 @@
 // Tests of the nodes' side of `troupe trace`.
 #include "clerk_fixture.h"
 #include "seeds.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/ops/trace.capnp.h"
 
 namespace troupe {
@@ -13,7 +14,7 @@ TEST_P(CallTracerTest, ATracedCallThatWaitsBehindDeactivateRunsInTheNextObject) 
   Start({"a", "b", "c"});
   capnp::MallocMessageBuilder request;
   request.initRoot<wire::TraceRequest>();
-  auto origin = client_->Origin();
+  auto origin = ClientAccess(*client_).Origin();
   cluster_->Await(
       origin->Call(At("x").id(), kActivationInterface, kTraceMethod, Payload::Of(request), {}));
   auto deactivated = At("x").Deactivate(1).AsPromise();

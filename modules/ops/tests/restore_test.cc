@@ -2,6 +2,7 @@
 #include "exported_actors.h"
 #include "seeds.h"
 #include "topic_fixture.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/state/actor_books.h"
 #include "troupe/ops/status/findings.h"
 #include "troupe/patterns/topics/topic_reader.h"
@@ -81,7 +82,7 @@ TEST_P(RestoreTest, RefusesAnActorWhoseModuleTheNodesLack) {
 
 TEST_P(RestoreTest, OnlyAReaderThatWasAheadOfTheBackupHasAGap) {
   const auto span = [this] {
-    TopicReader reader(client_->host(), client_->Origin(), TopicId());
+    TopicReader reader(client_->host(), ClientAccess(*client_).Origin(), TopicId());
     return cluster_->Await(reader.Read({})).span;
   };
   Begin();

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/activation/actor_timers.h"
 #include "troupe/actors/activation/method_metadata.h"
 #include "troupe/rpc/status.h"
 

@@ -6,7 +6,7 @@
 
 #include <string>
 
-#include "troupe/actors/actor_timer.h"
+#include "troupe/actors/activation/actor_timers.h"
 #include "troupe/actors/stateless/object_mailbox.h"
 #include "troupe/patterns/children/child_set.h"
 #include "troupe/patterns/objects/stateless_context.h"
@@ -50,7 +50,7 @@ class ChildSet::Run final : private StatelessContext,
   CallMetadata Metadata() const override;
   void Deactivate() override;
   kj::Own<CallOrigin> Origin() override { return kj::addRef(*origin_); }
-  ActorTimer AddTimer(TimerOptions options, ActorTimer::Entry::Work work) override {
+  ActorTimer AddTimer(TimerOptions options, ActorTimer::Work work) override {
     return timers_.Start(options, kj::mv(work));
   }
   ParentSide& AsParent() override { return *this; }

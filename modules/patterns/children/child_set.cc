@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/module_context.h"
 #include "troupe/patterns/children/child_run.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
@@ -57,7 +58,7 @@ ChildSet::ChildSet(ActorContext& context, ParentSide& parent, ChildrenOptions op
 }
 
 kj::Own<CallOrigin> ChildSet::MakeOrigin() {
-  return kj::refcounted<ParentOrigin>(kj::addRef(*this), context_.Origin());
+  return kj::refcounted<ParentOrigin>(kj::addRef(*this), ModuleContext::Of(context_).Origin());
 }
 
 std::string ChildSet::Name(const Slot& slot) const {
@@ -290,7 +291,7 @@ kj::Promise<Payload> ChildSet::Call(const ActorId& target, uint64_t interface_id
 // ---- Children
 
 Children::Children(ActorContext& parent, ChildrenOptions options)
-    : child_set_(kj::refcounted<ChildSet>(parent, parent.AsParent(), options)) {}
+    : child_set_(kj::refcounted<ChildSet>(parent, ModuleContext::Of(parent).AsParent(), options)) {}
 Children::~Children() noexcept(false) { child_set_->End(); }
 
 bool Children::Stop(std::string_view name) { return child_set_->Stop(name); }

@@ -166,7 +166,7 @@ class ActorPool::Object final : private StatelessContext, private ObjectMailbox:
                      fetched_[url]++);
   }
   kj::Own<CallOrigin> Origin() override { return kj::addRef(*origin_); }
-  ActorTimer AddTimer(TimerOptions, ActorTimer::Entry::Work) override { Refuse("StartTimer()"); }
+  ActorTimer AddTimer(TimerOptions, ActorTimer::Work) override { Refuse("StartTimer()"); }
   ParentSide& AsParent() override { Refuse("Children()"); }
 
   ActorPool& pool_;

@@ -10,13 +10,14 @@
 
 #include "kj/exception.h"
 #include "troupe/actors/actor.h"
+#include "troupe/actors/module_context.h"
 #include "troupe/runtime/cluster_clock.h"
 #include "troupe/runtime/host.h"
 #include "troupe/runtime/kj_time.h"
 
 namespace troupe {
 
-class StatelessContext : public ActorContext {
+class StatelessContext : public ModuleContext {
  protected:
   explicit StatelessContext(Host& host, const NodeExtensions* extensions = nullptr)
       : host_(host), extensions_(extensions) {}

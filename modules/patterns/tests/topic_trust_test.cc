@@ -1,6 +1,7 @@
 // Topics and groups believe nothing that a client says.
 #include "topic_fixture.h"
 #include "troupe/actors/authorizer.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/patterns/group.h"
 #include "troupe/patterns/topics/subscriber_list.h"
@@ -30,7 +31,9 @@ class TopicTrustTest : public TopicTest {
     WriteMessage(message, request.initMessages(1)[0]);
     return ErrorOf(request.send().ignoreResult());
   }
-  News::Ref Any(uint64_t type) { return ReferTo<News>(client_->Origin(), {type, "x"}); }
+  News::Ref Any(uint64_t type) {
+    return ReferTo<News>(ClientAccess(*client_).Origin(), {type, "x"});
+  }
   News::Ref At(const std::string& key) { return client_->Get<Reader>(key); }
 };
 
@@ -52,8 +55,8 @@ TEST_P(TopicTrustTest, AClientPublishesOnlySoundMessagesOfTheLanguage) {
 TEST_P(TopicTrustTest, AClientCannotMakeTheTopicsOwnCalls) {
   Begin();
   for (const uint16_t method : {kReceiptMethod, kSurviveMethod}) {
-    auto called =
-        client_->Origin()->Call(TopicId(), kActivationInterface, method, EmptyResults(), {});
+    auto called = ClientAccess(*client_).Origin()->Call(TopicId(), kActivationInterface, method,
+                                                        EmptyResults(), {});
     EXPECT_NE(ErrorOf(called.ignoreResult()), "no error");
   }
   EXPECT_NE(ErrorOf(ListSubscribers(*client_, At("ann").id()).ignoreResult()), "no error");

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/actor_parts.h"
 #include "troupe/actors/any_ref.h"
+#include "troupe/actors/module_context.h"
 #include "troupe/patterns/topics/list_rules.h"
 #include "troupe/patterns/topics/named_key.h"
 #include "troupe/rpc/status.h"
@@ -21,7 +22,8 @@ schema::Group::Client GroupAt(const kj::Own<CallOrigin>& origin, const ActorId& 
 kj::Promise<void> Group::join(JoinContext call) {
   const ListCaller caller = ListCaller::Of(context());
   auto member = ReadActor(call.getParams().getMember());
-  const ClusterState& map = ActorParts::Of(context().Access("Group")).self.worker.map();
+  const ClusterState& map =
+      ActorParts::Of(ModuleContext::Of(context()).Access("Group")).self.worker.map();
   if (auto why = WhyNotListed(member, map); !why.empty()) return Failed(why);
   if (const auto at = std::ranges::find(members_, member); at != members_.end()) {
     if (!caller.is_client) owners_[at - members_.begin()] = kProgramOwns;

@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/actor_parts.h"
 #include "troupe/actors/credentials.h"
+#include "troupe/actors/module_context.h"
 #include "troupe/actors/names/child_key.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/shard_of.h"
@@ -18,7 +19,8 @@ EntryOwner OwnerWith(const CallMetadata& credentials) {
 }
 
 ListCaller ListCaller::Of(ActorContext& context) {
-  const KeptState::OpenTurn& turn = *ActorParts::Of(context.Access("a list")).kept.turn;
+  const KeptState::OpenTurn& turn =
+      *ActorParts::Of(ModuleContext::Of(context).Access("a list")).kept.turn;
   const CallHeader* const call = turn.unread_call;
   const bool by_actor =
       turn.direct != nullptr ||

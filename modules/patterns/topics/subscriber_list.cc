@@ -4,6 +4,7 @@
 
 #include "troupe/actors/any_ref.h"
 #include "troupe/actors/calls/ref_message.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/patterns/topics/topic_methods.h"
 
 namespace troupe {
@@ -21,7 +22,8 @@ std::vector<ListedSubscriber> DecodeSubscribers(const Payload& results) {
 }  // namespace
 
 kj::Promise<std::vector<ListedSubscriber>> ListSubscribers(Client& client, const ActorId& topic) {
-  return client.Origin()
+  return ClientAccess(client)
+      .Origin()
       ->Call(topic, kActivationInterface, kListSubscribersMethod, EmptyResults(), {})
       .then([](Payload&& results) { return DecodeSubscribers(results); });
 }
@@ -30,7 +32,8 @@ kj::Promise<std::optional<ListedSubscriber>> RemoveSubscriber(Client& client, co
                                                               const ActorId& subscriber) {
   OutgoingMessage message;
   WriteActor(subscriber, message.root().initAs<schema::ActorRef>());
-  return client.Origin()
+  return ClientAccess(client)
+      .Origin()
       ->Call(topic, kActivationInterface, kRemoveSubscriberMethod, message.Take(), {})
       .then([](Payload&& results) -> std::optional<ListedSubscriber> {
         std::vector<ListedSubscriber> removed = DecodeSubscribers(results);

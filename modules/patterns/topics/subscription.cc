@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "troupe/actors/client.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/patterns/topics/topic_message.h"
 #include "troupe/patterns/topics/topic_reader.h"
 
@@ -14,7 +15,7 @@ class Subscription::Reading final {
  public:
   Reading(Client& client, ActorId topic, std::string name, ActorId observer)
       : client_(client),
-        reader_(client.host(), client.Origin(), std::move(topic)),
+        reader_(client.host(), ClientAccess(client).Origin(), std::move(topic)),
         name_(std::move(name)),
         observer_(std::move(observer)) {}
 
@@ -60,8 +61,9 @@ class Subscription::Reading final {
   kj::Promise<void> Pass(TopicMessage call) {
     calling_ = true;
     KJ_DEFER(calling_ = false);
-    auto called = client_.Origin()->Call(observer_, call.interface_id, call.method_id,
-                                         std::move(call.params), {.deadline = kDeadlineMax});
+    auto called =
+        ClientAccess(client_).Origin()->Call(observer_, call.interface_id, call.method_id,
+                                             std::move(call.params), {.deadline = kDeadlineMax});
     if (ended_) return kj::NEVER_DONE;
     return called.then([](Payload&&) {}, [](kj::Exception&&) {});
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "troupe/actors/activation/actor_parts.h"
+#include "troupe/actors/module_context.h"
 #include "troupe/actors/ref.h"
 #include "troupe/patterns/topics/named_key.h"
 #include "troupe/patterns/topics/topic_message.h"
@@ -70,7 +71,7 @@ auto UnsubscribeRequest(schema::Topic::Client topic, const ActorId& subscriber) 
 // actor. So the topic takes its call, and the backpressure acts before the call leaves.
 Task<uint64_t> AnyTopic::Publish(Recorder& recorder) const {
   if (actor_ != nullptr) {
-    KeptState& kept = ActorParts::Of(actor_->Access("Publish()")).kept;
+    KeptState& kept = ActorParts::Of(ModuleContext::Of(*actor_).Access("Publish()")).kept;
     if (kept.open()) kept.CheckCongestion(id_, kTopicPublish);
   }
   auto sent = PublishRequest(TopicAt(Share(origin_), id_), recorder.messages).send();
@@ -90,15 +91,21 @@ Task<bool> AnyTopic::Unsubscribe(const ActorId& subscriber) const {
 // These are one-way calls, so they drop the promises of their answers.
 
 void AnyTopic::Tell(Recorder& recorder) const {
-  auto told = PublishRequest(TopicAt(actor_->OneWayOrigin(), id_), recorder.messages).send();
+  auto told =
+      PublishRequest(TopicAt(ModuleContext::Of(*actor_).OneWayOrigin(), id_), recorder.messages)
+          .send();
 }
 
 void AnyTopic::TellSubscribe(const ActorId& subscriber, std::optional<uint64_t> from) const {
-  auto told = SubscribeRequest(TopicAt(actor_->OneWayOrigin(), id_), subscriber, from).send();
+  auto told =
+      SubscribeRequest(TopicAt(ModuleContext::Of(*actor_).OneWayOrigin(), id_), subscriber, from)
+          .send();
 }
 
 void AnyTopic::TellUnsubscribe(const ActorId& subscriber) const {
-  auto told = UnsubscribeRequest(TopicAt(actor_->OneWayOrigin(), id_), subscriber).send();
+  auto told =
+      UnsubscribeRequest(TopicAt(ModuleContext::Of(*actor_).OneWayOrigin(), id_), subscriber)
+          .send();
 }
 
 }  // namespace troupe

@@ -6,6 +6,7 @@
 #include "troupe/actors/any_ref.h"
 #include "troupe/actors/calls/ref_message.h"
 #include "troupe/actors/channels/receipt.h"
+#include "troupe/actors/module_context.h"
 #include "troupe/patterns/topics/named_key.h"
 #include "troupe/patterns/topics/topic_waits.h"
 #include "troupe/rpc/status.h"
@@ -28,12 +29,12 @@ std::optional<capnp::InterfaceSchema> LanguageOfTopic(const ActorSelf& topic) {
 TopicPart::TopicPart(ActorParts& parts)
     : actor(parts),
       language(LanguageOfTopic(parts.self)),
-      troubles(ActorContext::NodeParts{parts.self.host, parts.self.type.extensions}
+      troubles(ModuleContext::NodeParts{parts.self.host, parts.self.type.extensions}
                    .Find<TopicTroubles>()) {}
 
 TopicPart& TopicPart::Of(ActorContext& topic) {
-  return static_cast<TopicPart&>(
-      topic.Access("Topic").Part(Topics::kTable, "troupe::Topics", "a method of Topic"));
+  return static_cast<TopicPart&>(ModuleContext::Of(topic).Access("Topic").Part(
+      Topics::kTable, "troupe::Topics", "a method of Topic"));
 }
 
 void TopicPart::End(const TopicSubscriber& subscriber, const char* why) {

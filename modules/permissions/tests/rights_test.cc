@@ -3,6 +3,7 @@
 #include "relay.h"
 #include "seeds.h"
 #include "troupe/actors/calls/part_method.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/worker/client_identity.h"
 #include "troupe/actors/worker/redaction.h"
@@ -45,7 +46,8 @@ class RightsTest : public ClusterFixture {
     return client_->Get<Relay>(key).WithMetadata(kAuthorization, kAnnsToken);
   }
   std::string Try(const ActorId& actor, uint64_t interface, uint16_t method, CallMetadata by = {}) {
-    return ErrorOf(client_->Origin()
+    return ErrorOf(ClientAccess(*client_)
+                       .Origin()
                        ->Call(actor, interface, method, EmptyResults(), {.metadata = std::move(by)})
                        .ignoreResult());
   }
@@ -62,7 +64,7 @@ class RightsTest : public ClusterFixture {
     return capnp::FlatArrayMessageReader(status.words()).getRoot<wire::StatusFrame>().getActors();
   }
   schema::Topic::Client News() {
-    return ReferTo(client_->Origin(),
+    return ReferTo(ClientAccess(*client_).Origin(),
                    {capnp::typeId<schema::Topic>(), NamedKey("topic", "news", kRelayType)},
                    {.metadata = ann_})
         .castAs<schema::Topic>();

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/actor_parts.h"
 #include "troupe/actors/activation/storage_quota.h"
+#include "troupe/actors/module_context.h"
 #include "troupe/actors/program/settings.h"
 #include "troupe/actors/who_calls.h"
 #include "troupe/presence/presence.codec.h"
@@ -194,7 +195,8 @@ kj::Promise<void> WithPresence::Leave(ActorBase& object, const std::string& user
 
 const std::set<std::string>& PresentUsers(ActorContext& context) {
   constexpr char kCalled[] = "PresentUsers()";
-  ActorPart& part = context.Access(kCalled).Part(Presence::kTable, "troupe::Presence", kCalled);
+  ActorPart& part = ModuleContext::Of(context).Access(kCalled).Part(Presence::kTable,
+                                                                    "troupe::Presence", kCalled);
   return static_cast<presence::PresencePart&>(part).Book().present();
 }
 

@@ -1,5 +1,6 @@
 // Presence: joins and leaves alternate, a reconnection is not seen, and nobody stays for ever.
 #include "troupe/presence/presence.h"
+#include "troupe/actors/client_access.h"
 
 #include <map>
 #include <random>
@@ -270,7 +271,8 @@ TEST_P(PresenceTest, JoiningAlwaysEnds) {
 
 TEST_P(PresenceTest, AClientCannotReport) {
   for (const uint16_t method : {kSeatMethod, uint16_t{kSeatMethod | kForClients}}) {
-    auto call = client_->Origin()->Call(HallId(), kActivationInterface, method, EmptyResults(), {});
+    auto call = ClientAccess(*client_).Origin()->Call(HallId(), kActivationInterface, method,
+                                                      EmptyResults(), {});
     EXPECT_NE(ErrorOf(call.ignoreResult()), "no error");
   }
 }

@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/part_method.h"
 #include "troupe/actors/calls/ref_message.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/queries/client/cluster_scan.h"
@@ -34,7 +35,7 @@ capnp::AnyPointer::Reader ListedActor::root() const {
 }
 
 ActorQueries::ActorQueries(Client& client)
-    : host_(client.host()), origin_(client.Origin()), client_(&client) {}
+    : host_(client.host()), origin_(ClientAccess(client).Origin()), client_(&client) {}
 
 ActorQueries::ActorQueries(Host& host, kj::Own<CallOrigin> origin, SharedMap map)
     : host_(host), origin_(kj::mv(origin)), map_(std::move(map)) {}

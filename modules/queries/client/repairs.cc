@@ -5,8 +5,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/call.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/actors/repair.capnp.h"
+#include "troupe/queries/client/from_node.h"
 #include "troupe/rpc/message_bytes.h"
 
 namespace troupe {
@@ -83,7 +85,7 @@ bool IsRepairTarget(std::string_view which) {
 }
 
 kj::Promise<RepairReport> Repair(Client& client, const RepairRequest& request) {
-  return Repair(client.Origin(), *client.map(), request, {});
+  return Repair(ClientAccess(client).Origin(), *client.map(), request, {});
 }
 
 kj::Promise<RepairReport> Repair(kj::Own<CallOrigin> origin, const ClusterState& map,

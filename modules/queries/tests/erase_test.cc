@@ -1,6 +1,7 @@
 // Tests of erasing an actor from outside.
 #include "docket_fixture.h"
 #include "seeds.h"
+#include "troupe/actors/module_context.h"
 #include "troupe/permissions/authorization.h"
 
 namespace troupe {
@@ -96,7 +97,7 @@ struct Scribbles final : Module {
 class ScribblingClerk final : public ClerkActor {
   using ClerkActor::ClerkActor;
   Task<uint64_t> Add(uint64_t by) override {
-    Rows rows = context().Access("Add").rows(kFirstOwnTable);
+    Rows rows = ModuleContext::Of(context()).Access("Add").rows(kFirstOwnTable);
     for (const uint64_t number : {kHeadRow, by}) rows.Write(number, "scribbled");
     co_return value_ += by;
   }

@@ -2,6 +2,7 @@
 #include "docket_fixture.h"
 #include "seeds.h"
 #include "troupe/actors/calls/call.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/permissions/authorization.h"
 #include "troupe/queries/queries.capnp.h"
 
@@ -49,7 +50,7 @@ TEST_P(QueryTest, AShardLooksAtABoundedNumberOfActorsAtOnce) {
   const auto keys = Place("{one}", 2500);
   capnp::MallocMessageBuilder request;
   request.initRoot<wire::ScanRequest>();
-  const Payload answer = cluster_->Await(client_->Origin()->Call(
+  const Payload answer = cluster_->Await(ClientAccess(*client_).Origin()->Call(
       DocketId("{one}"), kActivationInterface, kScanMethod, Payload::Of(request), {}));
   EXPECT_EQ(capnp::FlatArrayMessageReader(answer.words()).getRoot<wire::ScanAnswer>().getCount(),
             256u);

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/actor_part.h"
+#include "troupe/actors/module_context.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/reminders/table/reminder_table.h"
 #include "troupe/rpc/flat_bytes.h"
@@ -41,7 +42,7 @@ class ReminderPart final : public ActorPart {
  public:
   explicit ReminderPart(ActorAccess& actor) : actor_(actor), row_(actor.rows(Reminders::kTable)) {}
   static ReminderPart& Of(ActorContext& context, std::string_view called) {
-    ActorAccess& actor = context.Access(called);
+    ActorAccess& actor = ModuleContext::Of(context).Access(called);
     actor.Require(ActorAccess::Turn::kChanging, called);
     return static_cast<ReminderPart&>(actor.Part(Reminders::kTable, "troupe::Reminders", called));
   }

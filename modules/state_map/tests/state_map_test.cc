@@ -1,6 +1,7 @@
 // StateMap in a cluster: the entries have the guarantees of all state, and a change costs only what
 // has changed (docs/protocol.md P6.26).
 #include "troupe/state_map/state_map.h"
+#include "troupe/actors/module_context.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

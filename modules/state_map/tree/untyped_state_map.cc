@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/actor.h"
 #include "troupe/actors/calls/ref_message.h"
+#include "troupe/actors/module_context.h"
 #include "troupe/actors/registry.h"
 #include "troupe/actors/schemas/unknown_fields.h"
 #include "troupe/rpc/status.h"

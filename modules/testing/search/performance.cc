@@ -6,6 +6,7 @@
 #include "absl/strings/str_replace.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/calls/ref_message.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/runtime/kj_time.h"
 #include "troupe/testing/search/real_clock.h"
 #include "troupe/testing/search/trial.h"
@@ -83,11 +84,11 @@ class Performance::Player final : public Scenario {
 
  private:
   kj::Own<CallOrigin> Origin() override {
-    return run_.probe_.Tap(client_.Origin(), doer, Deed::Kind::kCalls, limit);
+    return run_.probe_.Tap(ClientAccess(client_).Origin(), doer, Deed::Kind::kCalls, limit);
   }
   kj::Promise<capnp::Response<capnp::AnyPointer>> AskForState(const ActorId& actor) override {
-    auto asked =
-        client_.Origin()->Call(actor, kActivationInterface, kStateMethod, EmptyResults(), {});
+    auto asked = ClientAccess(client_).Origin()->Call(actor, kActivationInterface, kStateMethod,
+                                                      EmptyResults(), {});
     return asked.then([this](Payload&& state) {
       auto message = kj::heap<ResponseMessage>(std::move(state), Origin());
       const auto root = message->root();

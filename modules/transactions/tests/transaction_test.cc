@@ -4,6 +4,7 @@
 #include "puppet.h"
 #include "purse_fixture.h"
 #include "seeds.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/names/child_key.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/transactions/protocol/transaction_message.h"
@@ -80,7 +81,8 @@ TEST_P(TransactionTest, NobodyIsLockedIfItsFirstParticipantCannotDecide) {
   for (const ActorId& first : {unknown, pool, child}) {
     TransactedCall call{{Id128{1, 2}, 0, absl::Seconds(1), first, {}}, purse.type, 0, {}};
     call.params = EmptyResults();
-    const auto error = ErrorOf(client_->Origin()
+    const auto error = ErrorOf(ClientAccess(*client_)
+                                   .Origin()
                                    ->Call(purse, kActivationInterface, kTransactedMethod,
                                           Encode(call), {.deadline = absl::Seconds(1)})
                                    .ignoreResult());

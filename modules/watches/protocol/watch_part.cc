@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/actor_parts.h"
 #include "troupe/actors/calls/ref_message.h"
+#include "troupe/actors/module_context.h"
 #include "troupe/actors/names/child_key.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
@@ -42,7 +43,7 @@ class WatchPart final : public DeepPart {
   explicit WatchPart(ActorParts& actor)
       : actor_(actor), self_(actor.self), kept_(actor.kept), row_(actor.rows(Watches::kTable)) {}
   static WatchPart& Of(ActorContext& context, std::string_view called) {
-    ActorAccess& actor = context.Access(called);
+    ActorAccess& actor = ModuleContext::Of(context).Access(called);
     actor.Require(ActorAccess::Turn::kFinal, called);
     return static_cast<WatchPart&>(actor.Part(Watches::kTable, "troupe::Watches", called));
   }

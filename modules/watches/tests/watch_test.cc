@@ -9,6 +9,7 @@
 #include "puppet.h"
 #include "seeds.h"
 #include "troupe/actors/calls/part_method.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/replication/shard_replica.h"
@@ -531,9 +532,9 @@ TEST_P(WatchTest, AClientCannotChooseTheFlagsOfAMethod) {
   Host();
   Start({"a"});
   for (const unsigned flags : {0u, unsigned{kUrgent}, unsigned{kRecorded}}) {
-    auto called = client_->Origin()->Call(IdOf("x"), kActivationInterface,
-                                          PartMethod(Watches::kTable, 0, flags | kForClients),
-                                          EmptyResults(), {});
+    auto called = ClientAccess(*client_).Origin()->Call(
+        IdOf("x"), kActivationInterface, PartMethod(Watches::kTable, 0, flags | kForClients),
+        EmptyResults(), {});
     EXPECT_THAT(ErrorOf(called.ignoreResult()), ::testing::HasSubstr("there is no method"));
   }
 }

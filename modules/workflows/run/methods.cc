@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/values.h"
 #include "troupe/actors/credentials.h"
+#include "troupe/actors/module_context.h"
 #include "troupe/workflows/run/checksums.h"
 #include "troupe/workflows/run/workflow_part.h"
 
@@ -13,8 +14,8 @@ constexpr char kCalled[] = "a function for workflows";
 constexpr size_t kListedMax = 1000;
 
 WorkflowPart& PartOf(ActorContext& context) {
-  return static_cast<WorkflowPart&>(
-      context.Access(kCalled).Part(Workflows::kTable, "troupe::Workflows", kCalled));
+  return static_cast<WorkflowPart&>(ModuleContext::Of(context).Access(kCalled).Part(
+      Workflows::kTable, "troupe::Workflows", kCalled));
 }
 
 WorkflowPart& PartToChange(ActorContext& context) {

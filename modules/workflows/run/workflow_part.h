@@ -5,6 +5,7 @@
 
 #include <set>
 
+#include "troupe/actors/module_context.h"
 #include "troupe/workflows/run/execution.h"
 #include "troupe/workflows/run/stuck_workflows.h"
 
@@ -46,7 +47,7 @@ class WorkflowPart final : public DeepPart, private Execution::Owner {
   std::optional<std::string> turn_;  // Whose turn runs, or has just ended.
   bool may_be_due_ = false;
   StuckWorkflows* const stuck_ =
-      ActorContext::NodeParts{actor.self.host, actor.self.type.extensions}
+      ModuleContext::NodeParts{actor.self.host, actor.self.type.extensions}
           .Find<StuckWorkflows>();  // Null without a node.
 };
 

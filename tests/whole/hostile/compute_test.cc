@@ -4,6 +4,7 @@
 #include "blob_cluster.h"
 #include "seeds.h"
 #include "troupe/actors/calls/capnp_version.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/compute/blobs/blob_wire.h"
 
 namespace troupe {
@@ -39,7 +40,7 @@ class HostileComputeTest : public ::testing::TestWithParam<uint64_t> {
   kj::Promise<void> CallBag(Client& client) {
     constexpr uint16_t kVolunteerMethod = 8;
     const uint64_t type = capnp::typeId<compute::TaskBag>();
-    auto callee = ReferTo(client.Origin(), {type, "work"},
+    auto callee = ReferTo(ClientAccess(client).Origin(), {type, "work"},
                           {.metadata = {{kAuthorization, "the-secret-token-of-eve"}}});
     auto call = TypelessRequest(
         callee, type,

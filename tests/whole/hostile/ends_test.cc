@@ -1,6 +1,7 @@
 // Single attacks on locks and one-way calls: each has an end, and an operator can bring it about.
 #include "hostile_fixture.h"
 #include "seeds.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/queries/queries.h"
 
 namespace troupe {
@@ -48,7 +49,8 @@ class EndsTest : public HostileFixture {
     cluster_->Run(absl::Milliseconds(200));
   }
   void Tell(const ActorId& to) {
-    Wait(client_->Get<Porter>("x").ByTell("", ReferTo<Porter>(client_->Origin(), to)));
+    Wait(
+        client_->Get<Porter>("x").ByTell("", ReferTo<Porter>(ClientAccess(*client_).Origin(), to)));
   }
 };
 
@@ -86,8 +88,8 @@ TEST_P(EndsTest, AClientNamesNoFirstParticipantThatItMayNotLock) {
 TEST_P(EndsTest, NobodyEndsTheRunOfAnotherPrincipal) {
   const Grant grant = Lock("p0", "p0");
   const auto call = [this](uint16_t method, Payload params) {
-    return cluster_->Await(
-        client_->Origin()->Call(PurseId("p0"), kActivationInterface, method, params, {}));
+    return cluster_->Await(ClientAccess(*client_).Origin()->Call(
+        PurseId("p0"), kActivationInterface, method, params, {}));
   };
   call(kReleaseMethod, Encode(LockName{kRun, grant}));
   EXPECT_FALSE(
@@ -219,7 +221,8 @@ TEST_P(EndsTest, AnOperatorSeesAndDropsAOneWayCallInAMailbox) {
 TEST_P(EndsTest, AOneWayCallAndAWatchWaitForAKnownTypeThatStartsLate) {
   const ActorId late{capnp::typeId<LatePorter>(), "x"};
   Tell(late);
-  Wait(client_->Get<Porter>("y").KeepWatch("", ReferTo<Porter>(client_->Origin(), late)));
+  Wait(client_->Get<Porter>("y").KeepWatch("",
+                                           ReferTo<Porter>(ClientAccess(*client_).Origin(), late)));
   cluster_->Run(absl::Minutes(1));
   EXPECT_EQ(Logged(Letter::Kind::kCall), 2u);
 }
@@ -236,7 +239,8 @@ TEST_P(TrustedEndsTest, AOneWayCallOfAnInheritedMethodWaitsForATypeThatStartsLat
   registry_.Host<PorterActor>();
   Start({"a"});
   const ActorId late{kUnhostedType, "x"};
-  Wait(client_->Get<Porter>("x").ByTell("", ReferTo<Porter>(client_->Origin(), late)));
+  Wait(
+      client_->Get<Porter>("x").ByTell("", ReferTo<Porter>(ClientAccess(*client_).Origin(), late)));
   cluster_->Run(absl::Minutes(1));
   EXPECT_GT(Logged(Letter::Kind::kCall), 0u);
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "hostile_fixture.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/names/child_key.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/patterns/topics/named_key.h"
@@ -54,7 +55,7 @@ class Lies {
     if (held_.empty() || random_.Chance(0.2)) return {Victim(), {Run(), {Number(), Number()}}};
     return held_.rbegin()[random_.Below(std::min<size_t>(held_.size(), 3))];
   }
-  Porter::Ref SomeRef() { return ReferTo<Porter>(client_.Origin(), AnyActor()); }
+  Porter::Ref SomeRef() { return ReferTo<Porter>(ClientAccess(client_).Origin(), AnyActor()); }
 
   void Send(const ActorId& actor, uint64_t interface_id, uint16_t method, const Payload& params,
             Liar::OnResults then = nullptr) {

@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "shop.troupe.h"
+#include "troupe/actors/module_context.h"
 #include "troupe/fetch/fetch.h"
 #include "troupe/fetch/web_client.h"
 #include "troupe/queries/repairs.h"
@@ -136,7 +137,7 @@ class ShopActor final : public Shop::Actor {
     co_return;
   }
   Task<void> Fulfil(uint64_t payment, std::string to) override {
-    Host& host = context().node().host;
+    Host& host = ModuleContext::Of(context()).node().host;
     WebClient::Of(host).SetFake(
         [street = street_, &host](const WebRequest& sent) { return street->Charge(host, sent); });
     state_.fulfilled.push_back(payment);

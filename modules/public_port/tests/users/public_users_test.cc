@@ -1,5 +1,6 @@
 // PublicUsers: tokens and rights over time, while files, keys and memberships change.
 #include "troupe/public_port/users/public_users.h"
+#include "troupe/actors/client_access.h"
 
 #include <unistd.h>
 
@@ -23,7 +24,7 @@ class PublicUsersTest : public ClubTest {
 
   void Start() {
     node.emplace(harness.cluster().world().machine("test"), Registry(), options);
-    users.emplace(harness.client().host(), *node, harness.client().Origin());
+    users.emplace(harness.client().host(), *node, ClientAccess(harness.client()).Origin());
   }
   std::string Token(const char* name) {
     return SignToken({name, {{"a", "1"}, {"b", "2"}}, harness.Now() + absl::Hours(1)}, options.jwt);
@@ -37,7 +38,8 @@ class PublicUsersTest : public ClubTest {
   std::string Call(const char* user, const char* name, const char* key, const char* json = "") {
     const TypeSchema club(EncodeTypeSchema(capnp::Schema::from<Club>(), std::nullopt));
     JsonCalls calls(
-        harness.client().Origin(), [this] { return harness.cluster().NewestMap(); }, nullptr);
+        ClientAccess(harness.client()).Origin(), [this] { return harness.cluster().NewestMap(); },
+        nullptr);
     const auto& method = *club.Find(name);
     return harness.Fails(users->Check(Login(user), {Verb::kCall, club.id(), key, method.schema},
                                       calls.ParamsOf(method, json)));

@@ -1,5 +1,6 @@
 // Fuzzer: finds planted bugs, names their places, and lets correct actors pass.
 #include "troupe/testing/fuzzer.h"
+#include "troupe/actors/module_context.h"
 
 #include <gmock/gmock.h>
 
@@ -443,7 +444,9 @@ TEST_F(FuzzerTest, RefusesATestThatTestsNothing) {
   code.look = [](Self&) -> int64_t { throw std::runtime_error("closed"); };
   EXPECT_THAT(Search({.seeds = 20}), HasSubstr("the action \"look\" has never succeeded"));
   code.act = [](Self& self, Other, int64_t) {
-    return Other(self.context().Origin(), {capnp::typeId<SuspectState>(), "x"}, {}).Look();
+    return Other(ModuleContext::Of(self.context()).Origin(), {capnp::typeId<SuspectState>(), "x"},
+                 {})
+        .Look();
   };
   EXPECT_THAT(Search(), HasSubstr("whose type the test does not host"));
   const auto error_of = [](auto work) {

@@ -1,10 +1,12 @@
-#include "troupe/actors/outside_request.h"
+#include "troupe/actors/module_context.h"
 
 #include "capnp/any.h"
 #include "capnp/message.h"
 #include "capnp/serialize.h"
 
 namespace troupe {
+
+ActorBase& ActorHooks::Unwrapped() { return static_cast<ActorBase&>(*this); }
 
 Payload PackBytes(std::string_view bytes) {
   capnp::MallocMessageBuilder message;

@@ -1,4 +1,4 @@
-#include "troupe/actors/actor_timer.h"
+#include "troupe/actors/activation/actor_timers.h"
 
 #include <algorithm>
 #include <string>
@@ -29,6 +29,17 @@ std::string Complaint(size_t present, absl::Duration after, absl::Duration every
 
 }  // namespace
 
+ActorTimer::ActorTimer() = default;
+ActorTimer::ActorTimer(kj::Own<Entry> entry) : entry_(kj::mv(entry)) {}
+ActorTimer::ActorTimer(ActorTimer&& other) noexcept = default;
+ActorTimer::~ActorTimer() noexcept(false) { Cancel(); }
+
+ActorTimer& ActorTimer::operator=(ActorTimer&& other) {
+  Cancel();
+  entry_ = kj::mv(other.entry_);
+  return *this;
+}
+
 void ActorTimer::Cancel() {
   if (entry_.get() == nullptr) return;
   auto entry = kj::mv(entry_);
@@ -37,7 +48,7 @@ void ActorTimer::Cancel() {
 
 bool ActorTimer::running() const { return entry_.get() != nullptr && entry_->timers_ != nullptr; }
 
-ActorTimer ActorTimers::Start(TimerOptions options, ActorTimer::Entry::Work work) {
+ActorTimer ActorTimers::Start(TimerOptions options, ActorTimer::Work work) {
   const absl::Duration after = options.after.value_or(options.every);
   if (auto complaint = Complaint(entries_.size(), after, options.every); !complaint.empty()) {
     kj::throwFatalException(Failed(complaint));
