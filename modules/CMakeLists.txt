@@ -2,15 +2,18 @@
 
 # troupe_module(name [MODULES ...] [PACKAGES ...] ...): builds the current folder as troupe::<name>.
 # MODULES are the other modules that it needs, and PACKAGES the names that pkg-config has for its
-# DEPENDS. Further arguments are those of troupe_layer().
+# DEPENDS. PRIVATE_INCLUDES lists the private headers of other layers that it includes. Each of them
+# ties the module to this tree, so the list should only shrink. Further arguments are those of
+# troupe_layer().
 function(troupe_module name)
-  cmake_parse_arguments(ARG "" "" "MODULES;PACKAGES;DEPENDS;ROOMS;ACTORS;CODECS;HEADERS" ${ARGN})
+  cmake_parse_arguments(ARG "" ""
+    "MODULES;PACKAGES;DEPENDS;ROOMS;ACTORS;CODECS;HEADERS;MODULE_HEADERS;PRIVATE_INCLUDES" ${ARGN})
   troupe_add_modules(${ARG_MODULES})
   list(APPEND ARG_MODULES actors)
   list(TRANSFORM ARG_MODULES PREPEND troupe:: OUTPUT_VARIABLE libraries)
   list(TRANSFORM ARG_MODULES PREPEND troupe- OUTPUT_VARIABLE packages)
   troupe_layer(${name} DEPENDS ${libraries} ${ARG_DEPENDS} ROOMS ${ARG_ROOMS} ACTORS ${ARG_ACTORS}
-    CODECS ${ARG_CODECS} HEADERS ${ARG_HEADERS})
+    CODECS ${ARG_CODECS} HEADERS ${ARG_HEADERS} MODULE_HEADERS ${ARG_MODULE_HEADERS})
   set_property(TARGET troupe_${name} PROPERTY TROUPE_REQUIRES ${packages} ${ARG_PACKAGES})
   set_property(GLOBAL APPEND PROPERTY TROUPE_BUILT_MODULES ${name})
 endfunction()

@@ -66,7 +66,8 @@ def navigation():
         tabs.append({title.strip(): tab})
     modules = [*ROOT.glob("modules/*/README.md"), *ROOT.glob("modules/clients/*/README.md")]
     pages = [{page.parent.name: str(page.relative_to(ROOT))} for page in sorted(modules)]
-    return tabs + [{"Modules": pages}, {"Headers": "api/annotated.html"}]
+    headers = [{"For applications": "api/files.html"}, {"For modules": "module-api/files.html"}]
+    return tabs + [{"Modules": pages}, {"Headers": headers}]
 
 
 class Site:

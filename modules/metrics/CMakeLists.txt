@@ -1,1 +1,3 @@
-troupe_module(metrics)
+troupe_module(metrics
+  HEADERS metrics.h
+  MODULE_HEADERS metrics_text.h)

@@ -1,1 +1,2 @@
-troupe_module(state_map ROOMS . tree)
+troupe_module(state_map ROOMS . tree
+  HEADERS disk_map.h state_map.h)

@@ -28,8 +28,8 @@ class Recent final : public troupe::ActorPart {
   explicit Recent(troupe::ActorAccess& actor) : actor_(actor) {}
 
   static Recent& Of(troupe::ActorContext& context) {
-    return static_cast<Recent&>(
-        troupe::ModuleContext::Of(context).Access("Recent").Part(kTable, "RecentModule", "Recent"));
+    troupe::ActorAccess& actor = troupe::ModuleContext::Of(context).Access("Recent");
+    return static_cast<Recent&>(actor.Part(kTable, "RecentModule", "Recent"));
   }
 
   void Add(const std::string& text, absl::Duration life) {

@@ -1,6 +1,7 @@
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
 list(FILTER sources EXCLUDE REGEX "/main[.]cc$")
-troupe_layer(storm SOURCES ${sources} DEPENDS troupe::sim HEADERS linearizability.h nemesis.h)
+troupe_layer(storm SOURCES ${sources} DEPENDS troupe::sim
+  MODULE_HEADERS linearizability.h nemesis.h)
 if(NOT TROUPE_TESTS)
   return()
 endif()

@@ -1,20 +1,21 @@
 # `cmake --install` installs:
 #   lib/                libtroupe_<layer>.a
-#   include/troupe/     The schemas, the public headers (troupe_layer()), and the headers that
-#                       these include. Programs include "troupe/<layer>/x.h", as troupe itself does.
+#   include/troupe/     The schemas, the public headers and those for modules (troupe_layer()).
+#                       Programs include "troupe/<layer>/x.h", as troupe itself does.
+#   include/troupe/detail/  The private headers that those include.
 #   bin/                capnpc-troupe, the code generator, and troupe, the command for operators
 #   lib/cmake/troupe/   For find_package(troupe): targets troupe::<layer>, function troupe_schema()
 include(CMakePackageConfigHelpers)
 include(GNUInstallDirs)
 
-function(troupe_install_layer name root public)
+function(troupe_install_layer name root declared)
   set_property(GLOBAL APPEND PROPERTY TROUPE_INSTALLED_ROOTS
     ${root} ${PROJECT_BINARY_DIR}/schema/troupe_${name})
-  if(NOT public)
-    file(GLOB public CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.h)
+  if(NOT declared)
+    file(GLOB declared CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.h)
   endif()
-  list(TRANSFORM public PREPEND troupe/${name}/)
-  set_property(GLOBAL APPEND PROPERTY TROUPE_PUBLIC_HEADERS ${public})
+  list(TRANSFORM declared PREPEND troupe/${name}/)
+  set_property(GLOBAL APPEND PROPERTY TROUPE_DECLARED_HEADERS ${declared})
   install(TARGETS troupe_${name} EXPORT troupe
     ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT troupe)
   install(FILES ${ARGN} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/troupe/${name} COMPONENT troupe)
@@ -22,8 +23,8 @@ endfunction()
 
 function(troupe_install_package)
   get_property(roots GLOBAL PROPERTY TROUPE_INSTALLED_ROOTS)
-  get_property(public GLOBAL PROPERTY TROUPE_PUBLIC_HEADERS)
-  install(CODE "set(open \"${public}\")" COMPONENT troupe)
+  get_property(declared GLOBAL PROPERTY TROUPE_DECLARED_HEADERS)
+  install(CODE "set(declared \"${declared}\")" COMPONENT troupe)
   install(CODE "set(roots \"${roots}\")\nset(to \"${CMAKE_INSTALL_INCLUDEDIR}\")" COMPONENT troupe)
   install(SCRIPT ${PROJECT_SOURCE_DIR}/tools/cmake/install_headers.cmake COMPONENT troupe)
   set(to ${CMAKE_INSTALL_LIBDIR}/cmake/troupe)

@@ -102,7 +102,11 @@ endfunction()
 # folder as a library. It has the schemas at the top of the folder, and all sources except those of
 # tests, samples and mpi, or only the SOURCES. ACTORS are schemas for troupe_schema(), and not installed.
 # CODECS are those schemas at the top that use the annotations of rpc/codec.capnp.
-# HEADERS lists the headers that users may include. By default, these are all at the top.
+#
+# HEADERS are public: applications may include them. MODULE_HEADERS are for modules, also for those
+# outside this tree. Both are installed, and all other headers are private. Without either list, the
+# headers at the top of the folder are public. tools/tests/check_headers.py reads these lists, so
+# write them without variables.
 #
 # Sources include the layer's headers as "troupe/<name>/x.h". Each layer has its own include
 # directory, and sees only the directories of the layers that it depends on. So a layer cannot
@@ -110,7 +114,8 @@ endfunction()
 # top folder. A folder may include headers only from folders that come before it in ROOMS. COLD
 # lists those of them that need not be fast, and are optimised less to shorten the build.
 function(troupe_layer name)
-  cmake_parse_arguments(ARG "" "" "SOURCES;ROOMS;COLD;ACTORS;CODECS;DEPENDS;HEADERS" ${ARGN})
+  cmake_parse_arguments(ARG "" "" "SOURCES;ROOMS;COLD;ACTORS;CODECS;DEPENDS;HEADERS;MODULE_HEADERS"
+    ${ARGN})
   if(NOT ARG_SOURCES)
     file(GLOB_RECURSE ARG_SOURCES CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cc)
     list(FILTER ARG_SOURCES EXCLUDE REGEX "^(tests|samples|mpi)/")
@@ -141,7 +146,8 @@ function(troupe_layer name)
   troupe_generate_early(troupe_${name})
   troupe_join_by_folder(troupe_${name} ${ARG_COLD})
   if(TROUPE_INSTALL)
-    troupe_install_layer(${name} ${root} "${ARG_HEADERS}" ${schemas})
+    set(declared ${ARG_HEADERS} ${ARG_MODULE_HEADERS})
+    troupe_install_layer(${name} ${root} "${declared}" ${schemas})
   endif()
   if(TROUPE_CHECK)
     troupe_check_headers(${name} ${root})

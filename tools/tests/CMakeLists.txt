@@ -35,6 +35,7 @@ troupe_add_test(docs_blocks_test COMMAND ${here}/docs/check_blocks.sh ${PROJECT_
 find_program(PYTHON3 python3)
 if(PYTHON3)
   troupe_add_test(docs_links_test COMMAND ${PYTHON3} ${PROJECT_SOURCE_DIR}/docs/site/pages.py)
+  troupe_add_test(tools_headers_test COMMAND ${PYTHON3} ${here}/check_headers.py)
 endif()
 troupe_add_test(docs_guards_test
   COMMAND ${here}/docs/check_guards.sh ${PROJECT_SOURCE_DIR})

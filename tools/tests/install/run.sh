@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # run.sh BUILD CXX: installs the build into a temporary directory, and builds user projects with the
-# installed copy alone: that of `troupe new`, and one with a module of its own. With TEST_SIZE=full,
-# this folder and the samples counter and pi follow, and two builds with pkg-config.
+# installed copy alone: that of `troupe new`, and one with a module of its own. It also checks the
+# modules that the guide names as examples. With TEST_SIZE=full, this folder and the samples
+# counter and pi follow, and two builds with pkg-config.
 set -euo pipefail
 
 build=$1 compiler=$2
@@ -17,6 +18,7 @@ fi
 # Each installed header finds all that it includes.
 (cd "$work/installed/include" && find troupe -name '*.h' -printf '#include "%p"\n') |
   "$compiler" -std=c++20 -I "$work/installed/include" -E -x c++ - >/dev/null
+"$here/example_modules.sh" "$work/installed" "$compiler"
 # copy_project FOLDER: copies a project out of this tree, so that it can use only the installed
 # files.
 copy_project() { cp -r "$1" "$work/${1##*/}"; }
