@@ -44,8 +44,8 @@ namespace troupe {
 
 class Log;  // Defined in runtime/log.h.
 
-// The functions of the framework that an actor object can call. An ActorContext is valid as long as
-// the actor object exists.
+// What an actor can ask of troupe, through context(). Use it only on the actor's event loop. An
+// ActorContext is valid as long as the actor object exists.
 class ActorContext {
  public:
   virtual ~ActorContext() noexcept(false) = default;
@@ -63,7 +63,7 @@ class ActorContext {
   // when all its effects are answered, even those that it has not awaited.
   //
   // Timers, OnActivate(), OnDeactivate() and $readOnly methods are not replayed. An effect in them
-  // fails with FAILED. The first two can use Tell() instead. See docs/guarantee.md.
+  // fails with FAILED. Timers and OnActivate() can use Tell() instead. See docs/guarantee.md.
   template <typename Interface>
   RefOf<Interface> Get(std::string_view key, CallOptions options = {}) {
     return Refer<Interface>(Origin(), key, options);
@@ -181,11 +181,12 @@ class ActorContext {
 
   // Returns the time of day that most nodes' clocks show, or virtual time in a simulation. Within a
   // method, reminder or notice, it advances only when an awaited call, request, sleep or offload
-  // ends, and a replay gets the same values. So it may go into calls, unlike that of absl::Now().
+  // ends, and a replay gets the same values. So you may pass it to other actors, which is not safe
+  // with absl::Now().
   virtual absl::Time Now() const = 0;
   // Returns 64 random bits that outsiders cannot predict. A replay gets the same ones.
   virtual uint64_t Random() = 0;
-  // Returns 32 such hexadecimal digits, for example as the key of a new actor.
+  // Returns 128 bits from Random() as 32 hexadecimal digits, for example as the key of a new actor.
   std::string RandomId() { return Id128{Random(), Random()}.ToString(); }
 
   virtual const Log& log() const = 0;  // Defined in runtime/log.h.
@@ -241,7 +242,8 @@ class ActorOf : public Interface::Server, public ActorBase {
   capnp::Capability::Server& server() final { return *this; }
 };
 
-// `State` is the struct that Save() writes. It is void if the actor has no state to save.
+// The base class of an actor whose interface has no generated class. `State` is the struct that
+// Save() writes. It is void if the actor has no state to save.
 template <typename Interface, typename State = void>
 class Actor : public ActorOf<Interface> {
  protected:
@@ -287,7 +289,7 @@ class TypedActor : public Actor<Interface, State> {
   }
 };
 
-// Their base class if the state can be a plain C++ value (docs/guide/state.md).
+// The base class of generated classes whose state can be a plain C++ value (docs/guide/state.md).
 template <typename Interface, typename State, typename StateValue>
 class ActorWithState : public TypedActor<Interface, State> {
  public:
@@ -297,7 +299,7 @@ class ActorWithState : public TypedActor<Interface, State> {
   void Load(typename State::Reader in) override { state_ = StateValue::Read(in); }
 
  protected:
-  StateValue state_;  // Is stored after each turn. No other member is.
+  StateValue state_;  // The only member that troupe stores, after each turn.
 };
 
 }  // namespace troupe

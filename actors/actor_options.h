@@ -74,20 +74,22 @@ struct ActorTypeOptions {
   // counts cents instead of euros. A node with a lower version lets the actor's calls wait. New
   // fields need no new version (docs/guide/schemas.md).
   uint32_t state_version = 0;
-  // These two do what $Troupe.durable and $Troupe.memoryOnly do, for types whose schema is not
-  // yours, such as topics. With `durable`, a type does not start empty, whatever its schema says.
+  // These two options have the effects of $Troupe.durable and $Troupe.memoryOnly, for types whose
+  // schema is not yours, such as topics. With `durable`, a type does not start empty, whatever its
+  // schema says.
   bool durable = false;
   bool memory_only = false;
-  // How long after its answer a call with the same Idempotency-Key, or CallOptions::id of a client,
-  // gets that answer instead of running; but at least for a minute after the call's deadline. A key
-  // takes about 1 kB of the cluster's memory, and four times its result.
+  // How long the answer to a call with an idempotency key is kept (the HTTP header Idempotency-Key,
+  // or a client's CallOptions::id). In that time, a call with the same key gets this answer instead
+  // of running. The answer is kept for at least a minute after the call's deadline. A key takes
+  // about 1 kB of the cluster's memory, and four times its result.
   absl::Duration idempotency_ttl = absl::Minutes(10);
   // An actor that has had no call for this long is erased, within a further quarter of that time,
   // unless it still has work such as a reminder. At least 5 s. Also limits `idle_timeout`. Needs
   // the module Queries (docs/guide/queries.md).
   std::optional<absl::Duration> expire_after = std::nullopt;
-  // Set this if your nodes call the actor when they start. `troupe restore` then replaces the state
-  // that it has got in the new cluster, instead of refusing it.
+  // Set this if your nodes call the actor when they start, so that even a new cluster has state for
+  // it. `troupe restore` then replaces that state, instead of refusing to work.
   bool replaced_by_restore = false;
   // By default, a program keeps the stored fields that it does not know, or does not run the actor
   // if it cannot keep them. With this, it runs the actor, and **their values are lost**. The

@@ -33,21 +33,21 @@ class ActorPart {
  public:
   virtual ~ActorPart() noexcept(false) = default;
 
-  // Returns when Wake() must be called, on whichever node has the actor by then. Is asked whenever
-  // rows of the actor have changed, so derive the time from the rows alone.
+  // Returns when Wake() must be called, on whichever node has the actor by then. troupe asks again
+  // whenever rows of the actor have changed, so derive the time from the rows alone.
   virtual WakeTime NextWake() const { return {}; }
-  // Called between turns, at or after that time. May start one turn, or change rows and Commit().
-  // Is called again as long as the time has passed. `cut` is set if a failover has interrupted a
-  // turn of this part, and is the PartTurn::note of that turn. Start the same turn again then,
-  // from the note alone: OnActivate() may have changed the rows since.
+  // Called between turns, at or after NextWake(), and again as long as that time has passed. It may
+  // start one turn, or change rows and Commit(). `cut` is set if a failover has interrupted a turn
+  // of this part, and is the PartTurn::note of that turn. Then start the same turn again from the
+  // note alone, because OnActivate() may have changed the rows since.
   virtual void Wake(absl::Time /*now*/, std::optional<std::string_view> /*cut*/) {}
-  // Called at the end of a turn that this part has started. After kGoOn, write the rows that keep
-  // Wake() from starting this turn again: it has succeeded, or has failed after an effect and is
-  // now a dead letter. After kRetry, it has left no trace. If the rows of a successful turn cannot
-  // be saved, they are undone. So this function may be called more than once for one turn.
+  // Called at the end of a turn that this part has started. With kGoOn, the turn has succeeded, or
+  // has failed after an effect and is now a dead letter. Then write the rows that keep Wake() from
+  // starting it again. With kRetry, the turn has left no trace. If the rows of a successful turn
+  // cannot be saved, they are undone. So this function may be called more than once for one turn.
   enum class Next : uint8_t { kGoOn, kRetry };
   virtual void OnTurnEnd(Next) {}
-  // Names the turns of this part in errors and logs. Is asked once. Both texts must live as long
+  // Names the turns of this part in errors and logs. troupe asks once. Both texts must live as long
   // as the program.
   struct Names {
     const char* turn = "a module's turn";  // Such as "a reminder".
@@ -59,17 +59,18 @@ class ActorPart {
   // deleted anyway.
   virtual void OnErase() {}
 
-  // For troupe's own modules.
+  // Only modules in troupe's own tree can override this, because DeepPart is private.
   virtual DeepPart* deep() { return nullptr; }
-  // Returns the name of a field that the rows may have, and that the actor's code would drop by
-  // reading and writing them, or "". This program then does not run the actor.
+  // Returns the name of a field that a newer program may have stored in the rows, and that this
+  // program would lose by reading and writing them. If the result is not empty, this program does
+  // not run the actor.
   virtual std::string FindUnknownField(const UnknownFields&) const { return ""; }
 };
 
 // A turn that no call has started. It succeeds, fails and is supervised like the turn of a timer.
 struct PartTurn {
-  // Names the run, and so its steps. Use the same id whenever the turn is retried for the same
-  // reason, and never for another reason.
+  // Identifies the run, and so the steps in its journal. Use the same id whenever the turn is
+  // retried for the same reason, and never for another reason.
   Id128 id;
   std::string note;  // At most 768 KiB. See ActorPart::Wake().
   kj::Function<kj::Promise<void>(ActorBase& object)> work;
@@ -81,26 +82,29 @@ class ActorAccess {
   virtual const ActorType& type() const = 0;
   virtual std::string Name() const = 0;    // Such as "Counter/alice".
   virtual absl::Time WallNow() const = 0;  // The cluster's time (runtime/cluster_clock.h).
-  // Returns the number of the running turn, or else a new one. The actor gets none twice.
+  // Returns the number of the running turn, or a new number between turns. No two turns of the
+  // actor have the same number.
   virtual uint64_t turn_number() const = 0;
 
   // Returns the part of the module with this table. Throws FAILED, naming `module` and the function
   // `called`, if the program has no such module.
   virtual ActorPart& Part(TableId table, std::string_view module, std::string_view called) = 0;
+  // Returns the actor's rows in `table`. If `is_sound` is given, it checks each row that was stored
+  // by an earlier activation.
   virtual Rows rows(TableId table, Rows::IsSound is_sound = nullptr) = 0;
-  // Reads a cold row from the disk (rows.h). It stays in memory while the result is held. Only in a
-  // turn, which must own the promise.
+  // Reads a cold row from the disk (rows.h). It stays in memory while the result is held. Call it
+  // only in a turn, and let that turn own the promise.
   virtual kj::Promise<Row> Fetch(TableId table, uint64_t number) = 0;
 
   // Throws FAILED, naming the function `called`, unless this kind of turn is running.
   enum class Turn : uint8_t {
     kChanging,  // Any turn that may change the actor.
-    kFinal,     // Likewise, except OnDeactivate() and calls that can be undone after they succeed.
+    kFinal,     // Like kChanging, but neither OnDeactivate() nor a tentative call.
   };
   virtual void Require(Turn turn, std::string_view called) const = 0;
 
   // These two may be called only between turns, in ActorPart::Wake(). Commit() saves the rows that
-  // were written since, and replicates them. It throws OVERLOADED if they grow while memory is
+  // Wake() has written, and replicates them. It throws OVERLOADED if they grow while memory is
   // full.
   virtual void Commit() = 0;
   virtual void StartTurn(PartTurn turn) = 0;

@@ -1,8 +1,8 @@
 // ActorTimer: a timer of an actor's object. ActorContext::StartTimer() starts one.
 //
-// For one event loop only. A timer ends when its handle, the actor object that started it, or the
-// node ends. For a timer that must continue after that, use a reminder (reminders.h). Timers use
-// the event loop's time, not the wall clock.
+// Use it only on the actor's event loop. A timer ends when its handle, the actor object that
+// started it, or the node ends. For a timer that must continue after that, use a reminder
+// (reminders.h). Timers use the event loop's time, not the wall clock.
 #pragma once
 
 #include <cstddef>

@@ -29,6 +29,8 @@ std::exception_ptr ErrorOf(Outcome<T>& outcome) {
 
 }  // namespace internal
 
+// Returns a future that gets the result or the error of `call`. Any thread may wait for it, except
+// the client's own.
 template <typename T>
 std::future<T> AsFuture(Task<T> call) {
   std::promise<T> promise;
@@ -54,7 +56,8 @@ namespace net = ::asio;
 namespace net = ::boost::asio;
 #endif
 
-// Asio wants a value even with an error. Only a capnp::Response has no default.
+// Asio's handlers get a value even with an error. A capnp::Response is the only result without a
+// default constructor.
 template <typename T>
 T ValueOrEmpty(Outcome<T>& outcome) {
   if (outcome.ok()) return std::move(outcome.value());

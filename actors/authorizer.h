@@ -1,6 +1,6 @@
 // Authorizer: the one place that says who a client is, and what it may do. A module (module.h) that
-// also derives from this class is asked about the requests of docs/security.md, before they take
-// anything that lasts. Without such a module, every client has every right.
+// also derives from this class is asked about the requests of docs/security.md, before the node
+// stores or reserves anything for them. Without such a module, every client has every right.
 //
 // Threads: all event loops use it at once, so it must not block.
 #pragma once
@@ -17,10 +17,10 @@ namespace troupe {
 
 class Registry;
 
-// What a request needs.
+// The right that a request needs.
 struct Right {
   enum class Kind : uint8_t {
-    kNone,      // Only credentials that are not made up.
+    kNone,      // No right is needed, but credentials must be valid if there are any.
     kType,      // Any right on the type. That is enough to read its schema.
     kMethod,    // To call `method` of the actor.
     kState,     // To see the actor's state.
@@ -35,14 +35,17 @@ struct Right {
 
 class Authorizer {
  public:
-  // Returns the refusal, unless the caller with these credentials (credentials.h) has the right.
+  // Returns nullopt if the caller with these credentials (credentials.h) has the right, and
+  // otherwise the error that the caller gets.
   virtual std::optional<kj::Exception> WhyNot(const CallMetadata& caller,
                                               const Right& right) const = 0;
-  // Returns a name for the caller if it may store only as much as a public user, or else "".
+  // Returns the name under which the caller's storage quota is counted, or "" if the caller has no
+  // quota.
   virtual std::string StorageQuotaOf(const CallMetadata& /*caller*/) const { return ""; }
   // Returns true if actors of this type make calls in the name of their clients, as topics do.
   virtual bool Relays(uint64_t /*type*/) const { return false; }
-  // Rises when the rights change. An Authorizer that has 0 when the node starts is never asked.
+  // Rises when the rights change. If it is 0 when the node starts, the node never asks this
+  // Authorizer.
   virtual uint64_t version() const { return 1; }
 
  protected:

@@ -21,13 +21,15 @@ struct CallOptions {
   // The time limit for the call, at most kDeadlineMax. If not set: the deadline of the method
   // ($Troupe.deadline, known to generated refs only), else kDeadlineDefault.
   //
-  // A client waits so long for the answer. In an actor's method, set it only if you want to handle
-  // the error: the call then fails if it is refused or cannot begin in time, but a change that has
-  // begun is awaited to its end. Without it, the method sees no such error. troupe waits for the
-  // callee if the method has changed something else, and otherwise refuses the method's own call.
+  // A client waits this long for the answer. In an actor's method, set a deadline only if you want
+  // to handle the error. The call then fails if it is refused or cannot begin in time, but a change
+  // that has begun is still awaited to its end. Without a deadline, the method never sees such an
+  // error. If the method has had an effect, troupe waits for the callee. Otherwise it undoes the
+  // method, and refuses the method's own call.
   std::optional<absl::Duration> deadline = std::nullopt;
 
-  // Calls of clients with the same id and credentials take effect once, for `idempotency_ttl`.
+  // An idempotency key, for clients only. Calls with the same id and the same credentials take
+  // effect once, and get the same answer for ActorTypeOptions::idempotency_ttl.
   std::optional<Id128> id = std::nullopt;
 
   // Metadata for this call. If an actor makes the call while it runs another call, the metadata of
@@ -38,9 +40,10 @@ struct CallOptions {
   // client then sends it again. If it is true, the call fails at once, with ErrorCode::kBusy.
   bool fail_fast = false;
 
-  // For modules whose parameters change if a call is retried: a hash of what must not change.
+  // Leave the remaining fields as they are, because troupe sets them itself. If the parameters of a
+  // call may differ when it is retried, as in a transaction, this is a hash of their constant part.
   std::optional<uint64_t> checksum = std::nullopt;
-  // For generated code: $Troupe.deadline and $Troupe.readOnly.
+  // The method's annotations $Troupe.deadline and $Troupe.readOnly.
   absl::Duration usual_deadline = kDeadlineDefault;
   bool is_read = false;
 

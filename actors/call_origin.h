@@ -19,7 +19,8 @@ namespace troupe {
 
 class Completion;
 
-// A call that has just been made. It has `results` already, unless `later` is set.
+// A call that has just been made. If it has ended at once, it has its `results`. Otherwise `later`
+// is the promise of the results.
 struct StartedCall {
   Payload results = {};
   kj::Maybe<kj::Promise<Payload>> later = nullptr;
@@ -52,7 +53,8 @@ class CallOrigin : public kj::Refcounted {
   // same way as Call() reports errors.
   virtual kj::Promise<Payload> Refuse(kj::Exception&& why);
 
-  // An origin that any thread may use cannot count its owners as kj::addRef() does. See Share().
+  // True if any thread may use this origin. kj::addRef() is not thread-safe, so Share() then calls
+  // ShareAcrossThreads() instead.
   bool any_thread() const { return any_thread_; }
   virtual kj::Own<CallOrigin> ShareAcrossThreads() { return {}; }
 

@@ -13,8 +13,9 @@
 //
 // Threads: a client has its own thread, unless it is given the Host of an event loop. With its own,
 // any thread may use Get(), Pool(), Run() and the refs, and the calls of one thread to one actor
-// run in order. All else, and all of a client with a Host, is for the client's event loop only.
-// After fork(), the child cannot use the parent's clients, and must make its own.
+// run in order. Call all other functions on the client's event loop, through Run(). A client with a
+// Host may only be used on the loop of that Host. After fork(), the child cannot use the parent's
+// clients, and must make its own.
 #pragma once
 
 #include <memory>
@@ -56,17 +57,20 @@ struct ClientOptions {
 
 class Client final {
  public:
-  // `host` must outlive the client. Throws FAILED if `options.nodes` is empty, or has an entry that
-  // is not "host:port". Other errors are reported by Connected() and by calls to actors.
+  // The first two constructors start the client's own thread. With the third, the client runs on
+  // the event loop of `host`, which must outlive it. Each throws FAILED if `options.nodes` is
+  // empty, or has an entry that is not "host:port". Other errors are reported by Connected() and by
+  // calls to actors.
   Client(std::initializer_list<std::string> nodes) : Client(ClientOptions{.nodes = nodes}) {}
   explicit Client(ClientOptions options);
   Client(Host& host, ClientOptions options);
-  // Open calls fail with DISCONNECTED.
+  // Calls that are still open fail with DISCONNECTED.
   ~Client();
   KJ_DISALLOW_COPY(Client);
 
   // Returns a ref to an actor. Sends nothing. The ref is valid as long as the client exists. Throws
-  // FAILED if the key begins with reserved bytes (names/observer_key.h).
+  // FAILED if the key begins with a prefix that troupe reserves, all of which begin with "\0troupe
+  // ".
   template <typename Interface>
   RefOf<Interface> Get(std::string_view key, CallOptions options = {}) {
     Know<Interface>();
@@ -107,6 +111,7 @@ class Client final {
     return Observer<T>(kj::mv(place), known, std::move(ref));
   }
 
+  // Return the client's event loop, and the timer of that loop.
   Host& host();
   kj::Timer& timer();
 
@@ -114,8 +119,8 @@ class Client final {
   // says for each node what went wrong.
   kj::Promise<void> Connected(absl::Duration limit);
 
-  // Asks one node for its status. The root of the result is a wire::StatusFrame
-  // (call.capnp.h). Rejects after `limit`.
+  // Asks one node for the data that `troupe status` shows. The root of the result is a
+  // wire::StatusFrame (call.capnp.h). Rejects after `limit`.
   kj::Promise<Payload> Status(std::string node, absl::Duration limit);
 
   // Ends the suspension of an actor that has failed too often, so that the actor can run again at
@@ -145,7 +150,7 @@ class Client final {
   bool Knows(uint64_t type) const;
   void Know(capnp::InterfaceSchema schema);
 
-  std::unique_ptr<Impl> impl_;  // One of the two is null.
+  std::unique_ptr<Impl> impl_;  // Null if the client has its own thread, which then owns the Impl.
   std::shared_ptr<Thread> thread_;
 };
 

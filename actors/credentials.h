@@ -30,10 +30,11 @@ inline constexpr char kUser[] = "troupe-user";
 inline constexpr char kUserClaims[] = "troupe-claims";
 // The key of the entry with the result of Authorizer::StorageQuotaOf().
 inline constexpr char kStorageQuota[] = "troupe-storage-quota";
-// Only in what ActorContext::Metadata() returns: the user or certificate has made this very call.
+// This entry says that the user or client has made the running call itself, and not through another
+// actor. It occurs only in the result of ActorContext::Metadata().
 inline constexpr char kDirectCaller[] = "troupe-direct";
-// If a gateway of the node adds this entry, a retry under the same idempotency key must have the
-// same value (C19), and may have other arguments.
+// A gateway of the node, such as the HTTP port, may add this hash of a request. A retry under the
+// same idempotency key is then compared by this hash instead of by its arguments (C19).
 inline constexpr char kArgumentsHash[] = "troupe-arguments";
 inline constexpr const char* kCredentialKeys[] = {kCertificate, kAnonymous, kTokenHash,
                                                   kPublishedByClient, kUser};
@@ -44,7 +45,8 @@ CallMetadata Credentials(const CallMetadata& metadata);
 // Like Credentials(), but under other keys, and empty unless a client has called the topic. A topic
 // stores these entries with each subscriber, and adds them to its deliveries.
 CallMetadata SubscriberCredentials(const CallMetadata& metadata);
-CallMetadata SubscriberIn(const CallMetadata& delivery);  // Gives them their usual keys again.
+// Returns those entries of a delivery, under their usual keys.
+CallMetadata SubscriberIn(const CallMetadata& delivery);
 // Returns true for a delivery whose message a client has published, or has subscribed to.
 bool IsRelayed(const CallMetadata& delivery);
 // Returns the metadata without tokens and reserved entries.

@@ -3,8 +3,8 @@
 //   throw Overdrawn::Error({.missing = 5});                              // In the method.
 //   catch (const Overdrawn::Error& error) { error.value().missing; }     // In its caller.
 //
-// Otherwise it is a FAILED error like any other: it undoes the turn, and a retried call gets it
-// again. A plain value.
+// Apart from its value, it is a FAILED error like any other: it undoes the turn, and a retried call
+// gets it again. A plain value.
 #pragma once
 
 #include <optional>
@@ -35,7 +35,8 @@ class DeclaredError : public CallError {
 
   const Value& value() const { return value_; }
 
-  // Returns the value if `error` is of this kind. For an Outcome, which throws nothing.
+  // Returns the value if `error` is of this kind, and else nullopt. Use it on the exception of an
+  // Outcome, where nothing is thrown that you could catch.
   static std::optional<Value> In(const kj::Exception& error) {
     std::optional<Value> found;
     internal::ReadDeclared(error, kClass.id, [&](capnp::AnyPointer::Reader in) {
@@ -44,7 +45,7 @@ class DeclaredError : public CallError {
     return found;
   }
 
-  // For generated code.
+  // With these, generated code throws an error that has come from another actor as its own class.
   static void Raise(const kj::Exception& error) { throw Self(*In(error)); }
   static constexpr internal::ErrorClass kClass{.id = capnp::typeId<Struct>(), .raise = &Raise};
 

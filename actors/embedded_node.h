@@ -6,7 +6,8 @@
 // The node runs on threads of its own. Unless it is asked to, it installs no signal handler,
 // changes no limit of the process, and never ends it. See docs/guide/embedding.md.
 //
-// Threads: any thread may use it, but Stop() only one at a time, and no actor.
+// Threads: any thread may use it. Only one thread at a time may call Stop(), and an actor must not
+// call it.
 #pragma once
 
 #include <functional>
@@ -23,10 +24,11 @@ namespace troupe {
 struct EmbeddedNodeOptions {
   // Installs handlers for fatal signals, which tell the cluster whose code has crashed, and then
   // call the earlier handlers. Also ends the process when an actor takes all its memory. Without
-  // this, a call that crashes one node is retried on the next. For at most one node of a process.
+  // this, a call that crashes one node is retried on the next. At most one node of a process may
+  // set this.
   bool handles_crashes = false;
-  // Called on the node's thread if it has ended without Stop(): with OK if an operator has told it
-  // to.
+  // Called on the node's thread if the node has ended without a call of Stop(). `why` is OK if an
+  // operator has told the node to end.
   std::function<void(const absl::Status& why)> on_end = nullptr;
 };
 

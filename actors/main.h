@@ -3,9 +3,9 @@
 //   int main(int argc, char** argv) { return troupe::Main(argc, argv).Host<CounterActor>().Run(); }
 //
 // Reads the settings (--help lists them), starts the node, and runs it until it is told to end.
-// After SIGTERM or SIGINT, the node hands its shards over to other nodes and ends (Node::Drain()).
-// A second signal ends the process at once. On SIGHUP, the node reads its gossip keys and its
-// certificates again, if it has any.
+// After SIGTERM or SIGINT, the node hands its shards over to other nodes and ends
+// (docs/guide/deployment.md). A second signal ends the process at once. On SIGHUP, the node reads
+// its gossip keys and its certificates again, if it has any.
 //
 // Threads: the thread that calls Run() becomes the control loop. For a program that does more than
 // be a node, see embedded_node.h.
@@ -41,6 +41,7 @@ class Main {
   explicit Main(std::vector<std::string> arguments) : arguments_(std::move(arguments)) {}
   Main(std::initializer_list<std::string> arguments) : arguments_(arguments) {}
 
+  // Adds an actor type. Its objects are made by the default constructor of `ActorClass`.
   template <typename ActorClass>
   Main& Host(ActorTypeOptions options = {}) {
     registry_.Host<ActorClass>(options);

@@ -54,21 +54,26 @@ class Module {
   virtual ~Module() = default;
 
   // ---- In the program (program/settings.h)
+  // Adds the module's flags, before the command line is read.
   virtual void AddSettings(std::vector<SettingInfo>&, SettingSources&) const {}
-  // An error ends the program with exit code 2. It should name the setting.
+  // Reads the module's settings, and may change what Main is about to start. An error ends the
+  // program with exit code 2, and should name the setting.
   virtual absl::Status Configure(const Settings&, ProgramSetup&) { return absl::OkStatus(); }
 
   // ---- In each node
+  // Returns the object that the module has in this node (node_extension.h), or null.
   virtual std::unique_ptr<NodeExtension> Extend(NodeSelf&) const { return nullptr; }
 
   // ---- In each actor (actor_part.h). All nodes that host the actor's type need the module.
   virtual TableId table() const { return 0; }  // 0: the module adds nothing to actors.
+  // Returns the module's part of an active actor. `ActorAccess` outlives the part.
   virtual std::unique_ptr<ActorPart> MakePart(ActorAccess&) const {
     return std::make_unique<ActorPart>();
   }
 
-  // ---- For troupe's own modules, because the types are internal
-  // True for a module with a table below kFirstOwnTable. Its code is not blamed on actors.
+  // ---- Only for modules in troupe's own tree, because the types are private
+  // True for a module with a table below kFirstOwnTable. A crash in its code is not blamed on an
+  // actor.
   virtual bool built_in() const { return false; }
   virtual const TextProtocol* protocol() const { return nullptr; }
   virtual std::shared_ptr<WorkerExtension> StartWorker(const WorkerParts&) const { return nullptr; }

@@ -27,10 +27,11 @@ namespace troupe {
 
 class ShardReplica;
 
-// For a node with a data directory. Tests lower these, so that a short run meets them.
+// The options of a node with a data directory. Tests lower them, so that a short run has
+// checkpoints and scrubs, too.
 struct DiskOptions {
-  // A checkpoint replaces the write-ahead log when that has this size, and is larger than the
-  // checkpoint would be. A restart reads the whole log.
+  // The node writes a checkpoint when its write-ahead log has this size, and is also larger than
+  // the checkpoint would be. A restart reads the whole log.
   uint64_t log_bytes = 32 << 20;
   // The least pause between two searches of the whole disk for damage, and before the first.
   absl::Duration scrub_rest = absl::Minutes(1);

@@ -2,7 +2,7 @@
 // module may ask of that node.
 //
 // Threads: the node makes, calls and destroys an extension on its control loop. The extension
-// outlives the node's actors, which reach it through ActorContext::node().
+// outlives the node's actors, which reach it through ModuleContext::node().
 #pragma once
 
 #include <cstdint>
@@ -29,9 +29,10 @@ struct StatusOfNode;
 
 // What a node knows about the disk on which it keeps actors.
 struct DiskFigures {
-  bool refuses_growth = false;  // It is full, or nearly.
-  bool is_damaged = false;      // And it keeps its files, because they are the last of some shard.
-  bool was_damaged = false;     // It has replaced damaged files within the last hour.
+  bool refuses_growth = false;  // The disk is full, or nearly full.
+  // The node keeps damaged files, because they hold the last replica of a shard.
+  bool is_damaged = false;
+  bool was_damaged = false;  // The node has replaced damaged files within the last hour.
 };
 
 class NodeSelf {
@@ -40,13 +41,14 @@ class NodeSelf {
   virtual const Registry& registry() const = 0;  // The actor types that this node hosts.
   virtual const NodeOptions& options() const = 0;
   virtual NodeWorkers& workers() = 0;
-  virtual Membership& membership() = 0;  // A node that joins again gets another one.
+  virtual Membership& membership() = 0;  // This object is replaced when the node joins again.
   virtual uint64_t boot() const = 0;     // 0 until the node has joined.
   // Returns why this node should get no requests now, or an empty text.
   virtual std::string WhyNotReady() const = 0;
   virtual kj::Promise<Payload> CollectStatus() = 0;  // Resolves to the node's wire::StatusFrame.
   virtual void Fail(std::string_view why) = 0;       // Ends the node.
-  // Ends the node, too, unless its files are damaged and it can fetch new replicas.
+  // Like Fail(). But if the files are only damaged, and other nodes have replicas, the node fetches
+  // new ones instead of ending.
   virtual void OnDiskFailure(std::string_view why) = 0;
   virtual DiskFigures disk_figures() const = 0;
 
@@ -69,9 +71,9 @@ class NodeExtension {
   virtual void Stop() {}
   virtual void AddStatus(StatusOfNode&) const {}  // See node/status_of_node.h.
 
-  // The first extension that takes them gets the connections for bulk data (LinkKind::kBulk). The
-  // node has read their preamble. If the promise rejects, the node logs the error and closes the
-  // connection.
+  // Connections for bulk data (LinkKind::kBulk) go to the first extension whose takes_bulk()
+  // returns true. The node has read their preamble. If the promise rejects, the node logs the error
+  // and closes the connection.
   virtual bool takes_bulk() const { return false; }
   virtual kj::Promise<void> OnBulkStream(kj::Own<kj::AsyncIoStream>, std::string /*peer*/) {
     return kj::READY_NOW;

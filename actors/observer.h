@@ -27,7 +27,7 @@
 
 namespace troupe {
 
-// The part of a client that receives the calls to one observer.
+// The part of a client that receives the calls to one observer. Each Observer owns one.
 class ObserverPlace {
  public:
   virtual ~ObserverPlace() noexcept(false) = default;

@@ -1,6 +1,8 @@
 // Registry: the actor types that a node hosts, and the modules that it has.
 //
-// main() adds the types before the node starts. After that, the workers only read the registry.
+// Main::Host() fills a registry for you. Make your own to share one list of types between several
+// programs or tests. Not thread-safe. Add everything before a node starts, because the node takes a
+// copy.
 #pragma once
 
 #include <concepts>
@@ -31,6 +33,7 @@ class Registry : public TypeTable {
     AddModule(std::make_shared<ModuleClass>(std::forward<Args>(args)...));
   }
 
+  // Adds an actor type. Its objects are made by the default constructor of `ActorClass`.
   template <typename ActorClass>
   void Host(ActorTypeOptions options = {}) {
     static_assert(std::is_base_of_v<ActorBase, ActorClass>,
@@ -45,7 +48,7 @@ class Registry : public TypeTable {
   // Like Host() above, but the function `make` creates the actor objects. Use it for actors that
   // need other objects of the program. `make` is called on the event loops of the workers, and once
   // right here if the class has a StateMap (stored_structs.h).
-  // If it were a std::function, clang 16 would reject Host<A>({.role = "x"}).
+  // `make` is no std::function, because clang 16 would then reject Host<A>({.role = "x"}).
   template <typename ActorClass, std::invocable Factory>
   void Host(Factory make, ActorTypeOptions options = {}) {
     StoredStructs stored = StoredStructs::Of<ActorClass>(make);

@@ -17,13 +17,13 @@ class RecordStore;
 class WorkerMemory;
 
 struct ReplicaOptions {
-  // The length of a read lease (P4). Reads may be stale unless all processes have the same.
+  // The length of a read lease (P4). All nodes must have the same value, or reads may be stale.
   absl::Duration lease = absl::Milliseconds(250);
   // A primary keeps renewing its read leases from the other replicas for this long after the last
   // read (P4.6). The first read after a longer pause must wait one round trip for new leases. With
   // InfiniteDuration, the primary renews its leases all the time.
   absl::Duration leases_after_read = absl::Minutes(1);
-  FailureTimes times = {};  // A Node replaces them by MembershipOptions::times.
+  FailureTimes times = {};  // A Node sets these from MembershipOptions::times.
   // If a replica has not acknowledged data after this time, the primary sends the data again.
   absl::Duration resend_after = absl::Milliseconds(500);
   // If the outcome of a command to the coordinator is unknown after this time, the primary sends
@@ -39,9 +39,9 @@ struct ReplicaOptions {
   // before it hands over (P3.14).
   absl::Duration move_limit = absl::Seconds(5);
   bool durable = false;            // Replicas are kept on disk (P3.19).
-  RecordStore* records = nullptr;  // Of that disk, for its snapshots. It outlives the replicas.
-  // A durable replica up to this size stays in memory. A larger one keeps there only what is in use
-  // or has just changed (P3.29).
+  RecordStore* records = nullptr;  // The record store of that disk. It must outlive the replicas.
+  // A durable replica up to this size stays in memory. A larger one keeps in memory only the actors
+  // that are in use or have just changed (P3.29).
   size_t resident_bytes = 64 << 10;
   // How often a shard forgets its idle channels, and lets other shards forget theirs (C6).
   absl::Duration floors_every = absl::Seconds(2);

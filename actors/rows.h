@@ -44,22 +44,27 @@ inline constexpr size_t kWaitingRowBytesMax = 64 << 20;
 
 class Rows {
  public:
-  // Checks a row that this activation has not written itself, once.
+  // Returns false if a row is malformed. It is called once for each row that this activation has
+  // not written itself.
   using IsSound = bool (*)(const Row&);
 
   Rows(ActorRows& all, TableId table, IsSound is_sound = nullptr)
       : all_(&all), table_(table), is_sound_(is_sound) {}
 
   Row Read(uint64_t number) const;  // Also returns null if the row is not sound.
+  // Returns true if the row exists, but is not sound.
   bool IsDamaged(uint64_t number) const;
   // Returns true if a cold row must be fetched before it is read. A turn that can be undone after
   // it has succeeded must also fetch the rows that it replaces or deletes.
   bool IsOnDiskOnly(uint64_t number) const;
-  // Throws FAILED if the row has more than 8 MiB, or the turn is far beyond kTurnRowBytesMax.
+  // Adds or replaces a row. Throws FAILED if the row has more than 8 MiB, or the turn is far beyond
+  // kTurnRowBytesMax.
   void Write(uint64_t number, std::string bytes);
   void Delete(uint64_t number);
 
-  // Ask this before a change of several rows, so that a refused change leaves them all intact.
+  // CheckRoom() says whether this turn may write more, by kTurnRowBytesMax and kWaitingRowBytesMax.
+  // Ask it before a change of several rows, so that you can refuse the change before its first
+  // write.
   enum class Room : uint8_t { kEnough, kTurnIsFull, kTooManyWait };
   Room CheckRoom() const;
   uint64_t writes() const;  // Rises whenever a row of the actor changes, also by an undo.

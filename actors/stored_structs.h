@@ -1,6 +1,6 @@
 // StoredStructs: the maps that the actors of a type store beside their state, and the Cap'n Proto
-// structs of their values. The cluster refuses a later program that has renamed one of them, or in
-// which one does not fit (docs/guide/schemas.md).
+// structs of their values. The cluster refuses a later program that has renamed one of these maps,
+// or has changed its types incompatibly (docs/guide/schemas.md).
 //
 // Host() finds the StateMaps and DiskMaps that are members of the actor's class. For that, it makes
 // and destroys one object of such a class, on its own thread. A class lists any other map, such as
@@ -24,8 +24,9 @@
 namespace troupe {
 namespace internal {
 
-// Is true before main() if the program constructs a map anywhere for an actor of this interface.
-// So Host() need not make an object of any other class, whose constructor might not expect that.
+// This becomes true before main() if the program constructs a map anywhere for an actor of this
+// interface. Host() makes a trial object only then, because the constructors of other classes might
+// not expect one.
 template <typename Interface>
 inline bool has_maps = false;
 template <typename Interface>
@@ -34,7 +35,8 @@ inline const bool kSetsHasMaps = (has_maps<Interface> = true);
 }  // namespace internal
 
 struct StoredStructs {
-  // `name` says where the struct is stored. For a StateMap, it is the map's name.
+  // Declares a map whose values are of this Cap'n Proto struct. The overload below declares a map
+  // of other values.
   template <typename Struct>
   void Add(std::string name) {
     by_name.insert_or_assign(name, capnp::Schema::from<Struct>());
@@ -42,7 +44,8 @@ struct StoredStructs {
   }
   void Add(std::string name) { maps.try_emplace(std::move(name)); }
 
-  // Returns what `ActorClass` declares, and the maps of an object from `make`.
+  // Host() calls this. It returns the maps that `ActorClass` declares, and those of an object from
+  // `make`.
   template <typename ActorClass, typename Factory>
   static StoredStructs Of(Factory& make) {
     StoredStructs out;
@@ -50,13 +53,15 @@ struct StoredStructs {
     if (internal::has_maps<typename ActorClass::ActorInterface>) out.AddMapsOf([&] { make(); });
     return out;
   }
-  // The constructor of each map calls this. `code` stands for its class, keys and values.
+  // The constructor of each map calls this. `code` identifies the map's class, and the types of its
+  // keys and values.
   static void OnMap(const std::string& name, const std::string& code,
                     std::optional<capnp::StructSchema> values);
 
   std::map<std::string, capnp::StructSchema> by_name;
-  std::map<std::string, std::string> maps;       // Their codes, which are empty after Add().
-  std::map<std::string, uint32_t> field_counts;  // Of `by_name`, with inner structs. Set by Host().
+  std::map<std::string, std::string> maps;  // The code of each map. Empty for a map from Add().
+  // Host() counts the fields of each struct in `by_name`, including those of inner structs.
+  std::map<std::string, uint32_t> field_counts;
 
  private:
   void AddMapsOf(kj::FunctionParam<void()> construct);

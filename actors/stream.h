@@ -94,7 +94,9 @@ class Stream {
   // Write().
   kj::Own<kj::PromiseFulfiller<void>> waiter_;
   kj::Own<OutCall> next_;
-  UserCode writer_;  // Has made `next_`, which gets its journal, deadline and credentials.
+  // The code that has made `next_`. The call gets the journal, deadline and credentials of that
+  // code.
+  UserCode writer_;
   Errors errors_;
   kj::TaskSet tasks_;
 };

@@ -47,7 +47,8 @@ struct ActorType {
   ActorTypeOptions options;
   absl::Duration idle_timeout = kIdleTimeoutDefault;  // From `options`, the schema or the default.
   bool has_state = true;                              // True if the class has a Save().
-  // The annotations of these names, or `options`. OnDisk() makes further types durable.
+  // These are set by the schema's annotations of the same names, or by `options`. OnDisk() makes
+  // further types durable.
   bool durable = false;
   bool memory_only = false;
   bool starts_empty = false;
@@ -56,9 +57,9 @@ struct ActorType {
   bool activates = true;
   bool deactivates = true;
   std::shared_ptr<const Interceptors> interceptors;  // The program's interceptors. Never null.
-  SchemaOutline interface_outline;                   // For clients.
-  std::string outline;                               // For the cluster map.
-  const NodeExtensions* extensions = nullptr;        // Those of the node.
+  SchemaOutline interface_outline;  // Clients compare their schemas with this outline.
+  std::string outline;              // The outline of all that is stored, for the cluster map.
+  const NodeExtensions* extensions = nullptr;  // The extensions of the node.
   capnp::InterfaceSchema interface;
   std::optional<capnp::StructSchema> state;  // The struct for the state, if the actor has one.
   StoredStructs stored;
@@ -131,7 +132,8 @@ class TypeTable {
   // Returns the types as a node with a data directory hosts them: all are durable, except those
   // that are memory-only.
   Registry OnDisk() const;
-  // For tests. Returns a registry in which only the types that ask for it are ever durable.
+  // Returns a registry in which only the types that ask for it are durable, even on a node with a
+  // data directory. Simulations use it.
   Registry InMemory() const;
 
   bool judges_callers() const;  // True if a module is an Authorizer (authorizer.h).

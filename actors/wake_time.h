@@ -15,8 +15,8 @@ inline constexpr absl::Duration kClocksApart = absl::Seconds(10);
 
 struct WakeTime {
   absl::Time at = absl::InfiniteFuture();
-  // What the clock showed when `at` was calculated from it. If a clock later shows a much earlier
-  // time, the first one was ahead, and the actor wakes early to calculate `at` again.
+  // The time that the clock showed when `at` was calculated. If the clock later shows a much
+  // earlier time, it was ahead back then. The actor then wakes early, to calculate `at` again.
   absl::Time reckoned = absl::UnixEpoch();
 
   // An actor with this time stays active, and wakes between any two turns.
@@ -24,10 +24,12 @@ struct WakeTime {
   bool at_once() const { return at == absl::InfinitePast(); }
   bool never() const { return at == absl::InfiniteFuture(); }
 
+  // Returns when to wake the actor, if the clock shows `now`.
   absl::Time Due(absl::Time now) const {
     const bool was_ahead = reckoned != absl::UnixEpoch() && now + kClocksApart < reckoned;
     return was_ahead ? std::min(at, now) : at;
   }
+  // Combines the wishes of two modules: the earlier time counts.
   void Add(const WakeTime& other) {
     at = std::min(at, other.at);
     reckoned = std::max(reckoned, other.reckoned);

@@ -3,8 +3,8 @@
 //   const troupe::CallerInfo caller = troupe::WhoCalls(context());
 //   KJ_REQUIRE(caller.user == state_.owner || caller.HasClaim("roles", "admin"));
 //
-// Nodes vouch for all of it, and clients can forge none. It stays the same along a chain of calls
-// and one-way calls, and is empty in turns that no call has started, such as timers.
+// The nodes set this information themselves, so a client cannot forge it. It stays the same along a
+// chain of calls and one-way calls, and is empty in turns that no call has started, such as timers.
 #pragma once
 
 #include <functional>
@@ -20,9 +20,9 @@ namespace troupe {
 using Claims = std::multimap<std::string, std::string, std::less<>>;
 
 struct CallerInfo {
-  bool is_public = false;   // The first call came through a public port.
-  std::string user;         // Of that port. Empty for an anonymous user, who has no token.
-  Claims claims;            // Those that the port passes on.
+  bool is_public = false;  // The first call came through a public port.
+  std::string user;  // The user of the public port. Empty for an anonymous user, who has no token.
+  Claims claims;     // The claims of the user's token that the port passes on.
   std::string certificate;  // The name in the certificate of a client of the cluster.
   // True if that user or client has made this very call, false if an actor has.
   bool is_direct = false;
@@ -30,7 +30,7 @@ struct CallerInfo {
   bool HasClaim(std::string_view name, std::string_view value) const;
 };
 
-CallerInfo WhoCalls(const CallMetadata& metadata);  // For interceptors, without `is_direct`.
+CallerInfo WhoCalls(const CallMetadata& metadata);  // For interceptors. It never sets `is_direct`.
 CallerInfo WhoCalls(const ActorContext& context);
 
 // Returns the metadata with which a node calls for a user. Throws FAILED if it is too large.

@@ -47,8 +47,8 @@ std::vector<std::byte> ToBytes(capnp::MessageBuilder& message);  // In standard 
 
 // Runs `read`, and returns the error that ReadInto() or a reader of Cap'n Proto throws in it.
 absl::Status Guard(absl::FunctionRef<void()> read);
-// Like Guard(), with the root of `bytes`, which must be exactly one message. `read` may read each
-// part of it twice at most.
+// Like Guard(), with the root of `bytes`, which must be exactly one message. The traversal limit
+// lets `read` read each part of the message at most twice.
 absl::Status Parse(std::span<const std::byte> bytes, size_t bytes_max,
                    absl::FunctionRef<void(capnp::AnyPointer::Reader)> read);
 

@@ -1,6 +1,6 @@
 // Writes plain values into a string of bytes, and reads them from bytes that nobody has checked.
-// For formats that are extended or passed on without being decoded, which a Cap'n Proto message
-// cannot be.
+// Use it for formats that are appended to or passed on without being decoded, which Cap'n Proto
+// does not allow.
 #pragma once
 
 #include <bit>

@@ -140,7 +140,8 @@ void FrameStream::EnsureRoom(size_t frame_words) {
   const size_t tail = filled_bytes_ - parsed_bytes_;
   const size_t wanted = std::max(frame_words * kWord, kPrefixBytes);
   const size_t capacity = chunk_->words().size() * kWord;
-  // A large buffer is counted only until its frame is whole, so it must not stay.
+  // The memory of an untrusted peer is counted only until its frame is complete. So a large buffer
+  // must be replaced after that frame.
   const bool oversized = counted_ && capacity > kChunkBytes && parsed_bytes_ > 0;
   if (!oversized && capacity - parsed_bytes_ >= wanted && capacity > filled_bytes_) return;
   // The next frame does not fit into the current read buffer, so moves the unparsed bytes to a new
@@ -174,7 +175,8 @@ absl::Duration FrameStream::TransitOf(uint32_t sent_ms) {
   const uint32_t lag_ms = static_cast<uint32_t>(received_ms) - sent_ms;
   const auto late_ms = static_cast<int32_t>(lag_ms - least_lag_ms_);
   if (late_ms >= 0) return absl::Milliseconds(late_ms);
-  // The recent time may be from before this frame came, and all later ones would seem late.
+  // This frame is the fastest so far. Reads the exact time for it, because Recent() may be from
+  // before the frame arrived, and all later frames would then seem late.
   least_lag_ms_ +=
       static_cast<uint32_t>(std::min<int64_t>(late_ms + ms_at(clock_.Now()) - received_ms, 0));
   return absl::ZeroDuration();
@@ -194,8 +196,8 @@ kj::Own<Frame> FrameStream::NextFrame(size_t bytes_max) {
              "the peer sent something that is not a frame, or a frame over the size limit",
              prefix.header_words, prefix.payload_words, bytes_max);
   if (available < kPrefixBytes + words * kWord) {
-    // An untrusted peer's buffer doubles with what has come. It could otherwise pin memory that is
-    // not counted, by only announcing a large frame.
+    // An untrusted peer's buffer only doubles as its bytes arrive. It could otherwise pin memory
+    // that is not counted, by only announcing a large frame.
     const size_t earned = counted_ ? std::bit_ceil(std::max(available, kChunkBytes) + 1) : SIZE_MAX;
     EnsureRoom(std::min<uint64_t>(words + kPrefixBytes / kWord, earned / kWord));
     if (counted_) counted_->in.Hold(available);
@@ -253,7 +255,8 @@ Task<void> FrameStream::ReadLoop(FrameSink& sink) {
   }
 }
 
-// Returns false if more bytes are needed. Otherwise sets `pause_`.
+// Passes the received frames to `sink`. Returns false if more bytes are needed. Otherwise sets
+// `pause_` to what the next frame must wait for.
 bool FrameStream::TakeFrames(FrameSink& sink) {
   // Stops reading while the peer does not read our answers. Checks MayRead() after every frame,
   // because many small requests can have large answers.

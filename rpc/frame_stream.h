@@ -126,9 +126,9 @@ class FrameStream {
 
   size_t backlog() const { return gathering_.size() + writing_.size(); }  // Bytes not yet written.
 
-  // For a peer that is not trusted with this node's memory: counts its unfinished frame, and the
-  // bytes that it has not read, in `buffers`. If `buffers` ends one of the two, Run() rejects with
-  // DISCONNECTED. Call it before Run(). `buffers` must outlive the stream.
+  // Limits the memory that an untrusted peer can make this node hold. Counts the peer's unfinished
+  // frame, and the bytes that it has not read yet, in `buffers`. If `buffers` ends one of the two,
+  // Run() rejects with DISCONNECTED. Call it before Run(). `buffers` must outlive the stream.
   void CountIn(PeerBuffers& buffers) { counted_ = std::make_unique<Counted>(buffers); }
 
   // Reads until the stream ends: resolves at a clean EOF, rejects with DISCONNECTED when the
@@ -174,10 +174,11 @@ class FrameStream {
   };
   std::unique_ptr<Counted> counted_;  // Null unless CountIn() was called.
 
+  // New frames go into `gathering_`, while the socket takes the bytes of `writing_`.
   SendBuffer gathering_;
   SendBuffer writing_;
   int gathered_frames_ = 0;
-  // Those who wait in Flushed() for each of the two buffers.
+  // The callers of Flushed() that wait for each of the two buffers.
   std::vector<kj::Own<kj::PromiseFulfiller<void>>> await_gathering_, await_writing_;
   kj::Promise<void> write_ = nullptr;
   Deferred flush_{[this] { WriteGathered(); }};

@@ -232,7 +232,8 @@ kj::Promise<Greeting> ReadGreeting(Host& host, kj::AsyncIoStream& stream) {
             if (std::memcmp(bytes, kMagic, sizeof kMagic) != 0) {
               Greeting other;
               other.first_bytes.assign(reinterpret_cast<const char*>(bytes), n);
-              // A Cap'n Proto message of 23 segments has the same first byte, and then a zero.
+              // A Cap'n Proto message of 23 segments begins with the same byte as TLS, but its
+              // second byte is zero.
               other.encrypted = BeginsTls(other.first_bytes[0]) && bytes[1] != 0;
               return other;
             }
@@ -276,7 +277,7 @@ kj::Promise<kj::Own<Link>> AnswerHello(Host& host, Encrypted connection, Introdu
     auto hello = frame->header<wire::Hello>();
     auto theirs = Decode(hello);
     theirs.certificate = std::move(certificate);
-    // `judge` acts on the hello, so it must not see one of another version.
+    // `judge` may have side effects, so it must not see a hello of another protocol version.
     auto refusal = JudgeVersion(ours.node, theirs.node, hello.getVersion());
     if (!refusal) refusal = JudgeCertificate(theirs, is_node);
     if (!refusal) {

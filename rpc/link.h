@@ -60,7 +60,7 @@ struct RefusalReason {
   std::string detail;
 };
 // Checks whether a peer may connect to this node. Returns the reason to refuse it, or nullopt.
-// `ours` is this node's hello, and `theirs` is the peer's. `version` is the peer's, too.
+// `ours` is this node's hello, and `theirs` and `version` are from the peer's hello.
 std::optional<RefusalReason> Judge(const Introduction& ours, const Introduction& theirs,
                                    uint16_t version);
 

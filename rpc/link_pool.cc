@@ -14,7 +14,8 @@ constexpr Backoff kDialAgain{absl::Milliseconds(10), absl::Seconds(1)};
 constexpr int kHurriedRefusalsMax = 8;
 // How long a node's own address may stay silent before a relay is tried, too (RFC 8305).
 constexpr absl::Duration kHeadStart = absl::Milliseconds(100);
-// No call waits for the dials beside a link through a relay, and mostly none of them ever works.
+// The pauses between dials of a node's own address while a relay serves. They are long, because no
+// call waits for these dials, and usually none of them ever succeeds.
 constexpr Backoff kDialBesideRelay{absl::Seconds(1), absl::Seconds(30)};
 
 std::string BothTroubles(const std::string& direct, const std::string& detour) {

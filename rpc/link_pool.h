@@ -94,7 +94,7 @@ class LinkPool final : private Link::Receiver {
     kj::Promise<void> task = nullptr;  // The dial under way, or the wait before it.
     uint64_t dial = 0;   // Number of the current dial. Results of older dials are ignored.
     bool waits = false;  // True during the wait before the dial.
-    int refusals = 0;    // Of handshakes, in a row.
+    int refusals = 0;    // How many handshakes in a row have failed.
     std::optional<Route> route;
     std::string trouble;  // Why the last dial of `address` has failed.
     Detour detour;

@@ -43,7 +43,7 @@ class LinkRpc::Connection final : public capnp::TwoPartyVatNetworkBase::Connecti
   struct Incoming final : capnp::IncomingRpcMessage {
     explicit Incoming(kj::Own<Frame> from) : frame(kj::mv(from)) {}
     capnp::AnyPointer::Reader getBody() override { return frame->header<capnp::AnyPointer>(); }
-    size_t sizeInWords() override { return 0; }  // Only for a flow limit, and none is set.
+    size_t sizeInWords() override { return 0; }  // Only a flow limit needs it, and none is set.
     kj::Own<Frame> frame;
   };
   struct Outgoing final : capnp::OutgoingRpcMessage {
@@ -118,13 +118,13 @@ class LinkRpc::Connection final : public capnp::TwoPartyVatNetworkBase::Connecti
   FrameStream* stream_;                      // Null after the end.
   std::optional<uint32_t> id_max_;           // Set on the side that serves.
   bool bootstrap_open_ = false;              // Whether question 0 of the peer is its bootstrap.
-  kj::Own<capnp::IncomingRpcMessage> next_;  // Has come before the RpcSystem began to read.
+  kj::Own<capnp::IncomingRpcMessage> next_;  // A message that the RpcSystem has not read yet.
   kj::Own<kj::PromiseFulfiller<Received>> reader_;
   kj::Own<kj::PromiseFulfiller<void>> taken_;  // Lets the stream go on.
 };
 
-// Stands before the served object. An RpcSystem lets methods begin and go on after its own end,
-// when the things that they use may be gone.
+// Wraps the served object, and cancels its methods when the link ends. An RpcSystem would let
+// methods begin and go on after its own end, when the things that they use may be gone.
 class LinkRpc::Gate final : public capnp::Capability::Server {
  public:
   explicit Gate(kj::Own<Server> server) : server_(kj::mv(server)) {}
@@ -137,7 +137,7 @@ class LinkRpc::Gate final : public capnp::Capability::Server {
       uint64_t interface_id, uint16_t method_id,
       capnp::CallContext<capnp::AnyPointer, capnp::AnyPointer> context) override {
     if (server_.get() == nullptr) kj::throwFatalException(Ended());
-    KJ_DEFER(context.releaseParams());  // They keep a whole buffer of the stream.
+    KJ_DEFER(context.releaseParams());  // The parameters keep a whole read buffer alive.
     auto result = server_->dispatchCall(interface_id, method_id, context);
     result.promise = running_.wrap(kj::mv(result.promise));
     return result;
@@ -247,7 +247,7 @@ kj::Promise<Visit> VisitAddress(Host& host, const Route& route, Introduction our
   auto failed = [&at = *visited](kj::Exception&& e) {
     return Visit{DialOutcome::kConnected, {}, false, {}, at.end.empty() ? Words(e) : at.end};
   };
-  // Just after the limit of the dial, whose error says more.
+  // This fires just after the time limit of the dial, because the dial's own error says more.
   auto late = host.timer()
                   .afterDelay(ToKj(limit) + kj::MICROSECONDS)
                   .then([address = route.address, limit] {

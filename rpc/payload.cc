@@ -14,7 +14,8 @@ static std::shared_ptr<void> SharedWords() {
   return std::allocate_shared_for_overwrite<std::array<uint64_t, kCount>>(Recycler<char>());
 }
 
-// An array of a fixed size is much cheaper to make and to destroy.
+// Small sizes are rounded up to one of three arrays, because an array of a fixed size is much
+// cheaper to make and to destroy.
 std::shared_ptr<void> SharedWords(size_t count) {
   if (count <= 9) return SharedWords<9>();
   if (count <= 21) return SharedWords<21>();

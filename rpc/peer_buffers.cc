@@ -43,7 +43,8 @@ void PeerBuffers::EndOldest() {
       Overloaded("the transfer was ended to make room for others, because it was too slow"));
 }
 
-// An event loop can end only its own transfers. So its slow ones must leave room for other loops.
+// Ends slow transfers before the room is completely full. An event loop can end only its own
+// transfers, so it must leave room for the other loops.
 kj::Promise<void> PeerBuffers::Watch() {
   return timer_.afterDelay(kSlowTransfer / 2).then([this]() -> kj::Promise<void> {
     const size_t most = room_.most_bytes;

@@ -52,7 +52,7 @@ class PeerBuffers {
   };
 
   // The arguments outlive this object. A transfer of at most `uncounted_bytes` is not counted, so
-  // the limit on the number of connections must allow for so much.
+  // each connection may hold that much memory beyond the Room's limit.
   PeerBuffers(kj::Timer& timer, Room& room, size_t uncounted_bytes = kUncountedBytes)
       : timer_(timer), room_(room), uncounted_bytes_(uncounted_bytes) {}
   KJ_DISALLOW_COPY(PeerBuffers);

@@ -22,7 +22,8 @@ struct Route {
   bool is_direct() const { return node.empty(); }
 
   std::string address;  // What is dialed.
-  Id128 cluster;        // With `node`: the member for which the relay is asked.
+  // On a route through a relay, `cluster` and `node` name the member that is to be reached.
+  Id128 cluster;
   std::string node;
 };
 
@@ -33,12 +34,14 @@ kj::Promise<Dialed> DialRoute(Host& host, const Route& route, absl::Duration lim
 // only. The caller sets the time limit.
 class RelayHandshake {
  public:
-  // Only borrows `stream`, which serves its real purpose afterwards.
+  // Borrows `stream`. After the handshake, the stream carries the relayed connection.
   explicit RelayHandshake(kj::AsyncIoStream& stream)
       : stream_(&stream, kj::NullDisposer::instance) {}
 
-  // If this process has certificates, rejects unless the other side has a trusted one.
+  // If this process has certificates, encrypts the handshake, and rejects unless the other side has
+  // a trusted certificate.
   Task<void> Begin(Host& host, Side side);
+  // Send and receive one text of at most 1 KiB, after its length.
   Task<void> Say(std::string text);
   Task<std::string> Hear();
 

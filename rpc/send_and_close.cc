@@ -5,7 +5,8 @@
 namespace troupe {
 namespace {
 
-// More than the largest request. A peer that sends on would keep the loop busy.
+// This is more than the largest request. Without a limit, a peer could keep the loop busy by
+// sending more and more.
 constexpr size_t kIgnoredBytesMax = 16 << 20;
 
 kj::Promise<void> IgnoreAll(kj::AsyncIoStream& stream, size_t left = kIgnoredBytesMax) {

@@ -1,4 +1,4 @@
-// SendAndClose(): ends a connection with some last words.
+// SendAndClose(): sends a last answer, and closes the connection without losing it.
 #pragma once
 
 #include <string>

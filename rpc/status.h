@@ -19,8 +19,8 @@ namespace troupe {
 // The longest error message that is sent or stored.
 inline constexpr size_t kFailureTextBytesMax = 4 << 10;
 
-// Which error of troupe it is, where code has to tell. The words of a message may change, but these
-// numbers do not: they are on the wire and on disks. Modules use numbers from 256 on.
+// Identifies the errors of troupe that code has to tell apart. The words of a message may change,
+// but these numbers do not: they are on the wire and on disks. Modules use numbers from 256 on.
 enum class ErrorCode : uint16_t {
   kNone = 0,               // Any other error, and every error of a called method.
   kStateLost = 1,          // No replica of the actor's shard is left.
@@ -39,7 +39,8 @@ enum class ErrorCode : uint16_t {
   kCongested = 13,  // A method was undone, because too many calls wait for an actor that it tells.
   kEnded = 14,      // An operator or an erasure has ended the call. Its effects so far stay.
 };
-// An error keeps its code when a method passes it on to its own caller.
+// Returns the code of an error. An error keeps its code when a method passes it on to its own
+// caller.
 ErrorCode ErrorCodeOf(const kj::Exception& error);
 
 // Returns true if the called method ran and failed with an error of its own. Returns false if
@@ -66,7 +67,8 @@ kj::Exception TroupeError(kj::Exception::Type type, std::string_view text,
 [[gnu::cold]] kj::Exception Overloaded(std::string_view text, ErrorCode code = ErrorCode::kNone);
 [[gnu::cold]] kj::Exception Disconnected(std::string_view text);
 [[gnu::cold]] kj::Exception Unimplemented(std::string_view text);
-// Has the type and the code of `cause`, and its message after `prefix`.
+// Returns an error with the type and the code of `cause`, whose message is `prefix` followed by
+// that of `cause`.
 kj::Exception WithPrefix(std::string_view prefix, const kj::Exception& cause);
 
 }  // namespace troupe

@@ -1,8 +1,8 @@
 // CallError: a kj::Exception as an ordinary C++ exception, and the value of an error that a schema
 // declares ($Troupe.throws).
 //
-// Plain values. What KJ itself throws must end on the thread that has thrown it. A CallError may go
-// to another thread, as in a std::future.
+// Plain values. An exception that KJ itself throws must be destroyed on the thread that has thrown
+// it. A CallError may go to another thread, as in a std::future.
 #pragma once
 
 #include <cstdint>
@@ -30,17 +30,18 @@ namespace internal {
 // travels as a context of that exception, whose file name points to the start of this struct.
 struct ErrorClass {
   char mark[16] = "declared error";
-  uint64_t id = 0;                                // Of the struct in the schema.
+  uint64_t id = 0;                                // The id of the error's struct in the schema.
   void (*raise)(const kj::Exception&) = nullptr;  // Throws the generated class.
 };
 
 inline constexpr size_t kErrorValueBytesMax = 4 << 10;
 struct ErrorValue {
   uint64_t id = 0;
-  std::string message;  // Of Cap'n Proto.
+  std::string message;  // The value, as a Cap'n Proto message.
 };
 
-// `known` lives as long as the program. It is null where the generated class is not at hand.
+// Adds `value` to `error`. `known` must live as long as the program. It is null where the generated
+// class is not known, such as in the code that decodes an answer.
 void AttachValue(kj::Exception& error, const ErrorValue& value, const ErrorClass* known = nullptr);
 std::optional<ErrorValue> FindValue(const kj::Exception& error);
 [[gnu::cold]] void ThrowIfDeclared(const kj::Exception& error);

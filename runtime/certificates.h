@@ -34,7 +34,8 @@ absl::StatusOr<Certificates> ReadCertificates(const std::string& directory);
 // node, or if a node with the same authorities would refuse it.
 absl::StatusOr<Certificates> ReadNodeCertificates(const std::string& directory);
 
-// The two halves of these functions. The checks use `directory` only for their errors.
+// The functions above consist of these steps. The checks use `directory` only to name the files in
+// their errors.
 absl::StatusOr<Certificates> ReadCertificateFiles(const std::string& directory);
 absl::Status CheckCertificates(const Certificates& certificates, const std::string& directory);
 absl::Status CheckNodeCertificates(const Certificates& certificates, const std::string& directory);

@@ -19,8 +19,9 @@ class Clock {
 
   // Reads the clock itself, never a time cached by the event loop (docs/protocol.md P4.5).
   virtual absl::Time Now() const = 0;
-  // Returns this thread's last Now(), unless its loop has slept or the kernel has ticked since
-  // then, which it does every 1 to 10 ms. Cheaper, but too old to grant a lease or rely on one.
+  // Returns the result of this thread's last Now(), which may be up to one tick of the kernel old
+  // (1 to 10 ms). Reads the clock if the loop has slept since. This is cheaper than Now(), but too
+  // old to grant a lease or to rely on one.
   virtual absl::Time Recent() const { return Now(); }
   virtual absl::Time WallNow() const = 0;
 };

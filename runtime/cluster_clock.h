@@ -3,7 +3,8 @@
 // A node takes every time of day that it stores or decides by from here, and never from
 // Clock::WallNow(). So a node whose own clock is a year ahead runs no reminder early, and erases no
 // actor. Membership finds the cluster's time (docs/protocol.md P9), and the node passes it to the
-// ClusterClock of each of its event loops. On any other loop, this is the machine's own clock.
+// ClusterClock of each of its event loops. On a loop outside a node, a ClusterClock shows the
+// machine's own wall clock.
 //
 // Each event loop has one, which is used only on that loop.
 #pragma once
@@ -24,9 +25,11 @@ inline constexpr absl::Duration kClockJump = absl::Seconds(1);
 struct ClockSetting {
   std::optional<absl::Duration> offset;  // If not set, the machine's wall clock is used as it is.
   bool is_own = false;                   // The machine's wall clock shows this time, too.
-  // Set while expiry is held after a jump that nobody has confirmed: the offset before the jump.
+  // The offset before a jump of the time. It is set until the jump is confirmed, and nothing
+  // expires meanwhile.
   std::optional<absl::Duration> before_jump;
-  bool will_jump = false;  // The clocks show another time, which is followed if that lasts.
+  // Most clocks show another time. The cluster will follow them if they stay there.
+  bool will_jump = false;
 };
 
 class ClusterClock {

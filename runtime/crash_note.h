@@ -1,9 +1,10 @@
-// CrashNote: what a crashing process leaves for the other nodes and for its own next start: whose
-// code has crashed it, or else which code has run last (docs/protocol.md P8.2 and P8.5).
+// CrashNote: the message that a crashing process leaves for the other nodes and for its own next
+// start. It says whose code has crashed the process, or else which code has run last
+// (docs/protocol.md P8.2 and P8.5).
 //
 // A signal handler completes and sends the note, so the note has a fixed size and is its own
-// encoding. It fits into one datagram. Only Parse(), key() and suspects() are not safe in a
-// handler.
+// encoding. It fits into one datagram. A handler may call all functions except Parse(), key() and
+// suspects().
 #pragma once
 
 #include <cstddef>
@@ -26,20 +27,24 @@ enum class CrashBlame : uint8_t {
   kNobody,      // No code is named.
   kWasRunning,  // The allocator found the heap damaged when this code used it.
   kWasOnTrial,  // This code was a suspect of an earlier crash, and had just run again.
-  kConvicted,   // Likewise, and an earlier crash has named it, too. Only the map says this.
+  // Like kWasOnTrial, but an earlier crash has also named this code. Only the cluster map has this
+  // value.
+  kConvicted,
 };
 
 // What a crashing process knows about its crash.
 struct CrashFacts {
-  // For a crash that some earlier code may have caused. `running` is the code of the thread that
-  // has crashed, and may be empty. That thread's loop comes first in `loops`. Entries may be null.
+  // Returns the facts of a crash that earlier code may have caused, for example by damaging the
+  // heap. `running` is the code of the thread that has crashed, and may be empty. That thread's
+  // loop comes first in `loops`. Entries may be null.
   static CrashFacts OfUnknownCode(std::string_view cause, const UserCode& running,
                                   std::span<const RecentRuns* const> loops);
 
   std::string_view cause;  // Such as "SIGFPE".
   CrashBlame blame = CrashBlame::kNobody;
-  UserCode code = {};                             // Empty with kNobody.
-  std::span<const RecentRuns* const> loops = {};  // Their runs are the suspects.
+  UserCode code = {};  // Empty with kNobody.
+  // The recent runs of these loops are the suspects.
+  std::span<const RecentRuns* const> loops = {};
 };
 
 struct CrashNote {

@@ -19,14 +19,16 @@ class Deferred final : private internal::FrameEvent {
   explicit Deferred(RecycledFunction<void()> function) : function_(kj::mv(function)) {}
   ~Deferred() noexcept(false) { Unlist(); }
 
-  void Request() { armBreadthFirst(); }    // After the events that are ready now.
-  void RequestNext() { armDepthFirst(); }  // Right after what the running event has caused.
-  // When no other event is ready. For those who gather the work of others, as into one write.
+  void Request() { armBreadthFirst(); }  // Runs after the events that are ready now.
+  // Runs right after the events that the running event has caused.
+  void RequestNext() { armDepthFirst(); }
+  // Calls the function when no other event is ready. Use it to gather the work of other events, for
+  // example into one write.
   void RequestLast() {
     gathers_ = true;
     armLast();
   }
-  // Likewise, but before all of those.
+  // Like RequestLast(), but runs before all functions that were requested with RequestLast().
   void RequestBeforeLast() {
     if (!link_.isLinked()) before_last_.add(*this);
     armLast();
@@ -44,7 +46,8 @@ class Deferred final : private internal::FrameEvent {
   kj::Maybe<kj::Own<kj::_::Event>> fire() override {
     Unlist();
     if (std::exchange(gathers_, false) && !before_last_.empty()) {
-      RequestLast();  // Of such events, KJ fires the newest first.
+      // KJ fires the newest of its "last" events first, so the other one now goes first.
+      RequestLast();
       before_last_.front().disarm();
       before_last_.front().armLast();
       return nullptr;

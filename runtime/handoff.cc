@@ -53,8 +53,8 @@ void Completion::Then(kj::Function<void()> callback) {
   RunCallback(callback);
 }
 
-// KJ's own lock keeps the loop alive while it is woken, but a program's ThreadSanitizer cannot see
-// that one.
+// The mutex keeps the loop alive while another thread wakes it. KJ's own lock does that, too, but a
+// program's ThreadSanitizer cannot see that lock, and would report a race.
 kj::Promise<void> Completion::WhenSet() {
   struct Waker {
     std::mutex mutex;

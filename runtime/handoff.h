@@ -17,12 +17,12 @@ namespace troupe {
 class Completion {
  public:
   explicit Completion(std::thread::id setter = {}) : setter_(setter) {}
-  static Completion& Past();  // Returns one that is set.
+  static Completion& Past();  // Returns a completion that is set already.
 
   void Set();
   void Wait();  // Throws FAILED on the thread `setter`, which would wait for itself.
-  // Use one of these two, once. `callback` runs within Set(), or at once if that has happened. What
-  // it throws is logged. WhenSet() needs an event loop.
+  // Call only one of these two, and only once. `callback` runs within Set(), or at once if Set()
+  // was called already. An exception from it is logged. WhenSet() needs an event loop.
   void Then(kj::Function<void()> callback);
   kj::Promise<void> WhenSet();
 
@@ -48,7 +48,7 @@ class Handoff {
     if (shared_ != nullptr) Send({false, internal::HandoffDropped()});
   }
 
-  // Call this once. The completion lives as long as the promise.
+  // Returns the receiver's end. Call this once. completion() lives as long as the promise.
   kj::Promise<T> Receiver() const {
     return kj::_::PromiseNode::to<kj::Promise<T>>(internal::OwnNode(*new Node(shared_)));
   }

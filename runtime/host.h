@@ -112,7 +112,8 @@ class Host {
   // that `work` threw, or with OVERLOADED if too much work waits for a thread. The promise may be
   // dropped at any time.
   virtual kj::Promise<void> Offload(kj::Function<void()> work) = 0;
-  // Likewise on the threads for files, so that a short read never waits for the program's work.
+  // Like Offload(), but uses the threads for files, so that a short read never waits for the
+  // program's work.
   virtual kj::Promise<void> OffloadRead(kj::Function<void()> work) { return Offload(kj::mv(work)); }
 
   RecentRuns& recent_runs() { return recent_runs_; }
@@ -195,8 +196,8 @@ class Machine {
   virtual kj::Promise<std::optional<uint64_t>> ReadMemoryLimit() {
     return std::optional<uint64_t>();
   }
-  // Returns free memory to the system. Resolves to how many bytes of memory_in_use() are free
-  // even so, and can be used again. Call it on the control loop.
+  // Returns free memory to the system. Resolves to the bytes of memory_in_use() that are free but
+  // could not be returned. The process can still use them. Call it on the control loop.
   virtual kj::Promise<uint64_t> TidyMemory() { return uint64_t{0}; }
   // Returns a promise that resolves when `process` has ended, which proves that the process is
   // dead. Returns nullopt if the process has already ended, or cannot be watched because it runs on

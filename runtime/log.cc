@@ -63,7 +63,7 @@ bool NeedsQuotes(std::string_view value) {
   return false;
 }
 
-// Quotes the value, so that one from the network cannot forge a field.
+// Quotes the value if necessary, so that a text from the network cannot forge a field.
 void AppendValue(std::string& line, std::string_view value) {
   if (!NeedsQuotes(value)) {
     line += value;
@@ -113,7 +113,8 @@ class StandardError final : public LogSink {
   // If poll() reports that a pipe has room, the pipe accepts this many bytes without blocking.
   static constexpr size_t kLineMax = PIPE_BUF;
 
-  // Callers can cause many kinds of warnings, and must not fill the disk with any of them.
+  // Limits the lines of each event. Clients can cause many kinds of warnings, and must not be able
+  // to fill the disk with them.
   std::optional<uint64_t> Admit(std::string_view event) {
     const auto steady = absl::FromChrono(std::chrono::steady_clock::now().time_since_epoch());
     return throttles_.Admit(event, absl::UnixEpoch() + steady);

@@ -27,8 +27,8 @@ class LogFiles {
   virtual absl::StatusOr<std::vector<uint64_t>> List() = 0;  // In rising order.
   // Returns the whole file. Space that was allocated in advance reads as zeros.
   virtual absl::StatusOr<std::string> Read(uint64_t file) = 0;
-  // A write at offset 0 begins the file again, and may use the room that is kept free on a full
-  // disk. After an error, the file may have a part of `bytes`.
+  // A write at offset 0 creates or truncates the file. Only such a write may use the space that is
+  // reserved for when the disk is full. After an error, the file may have a part of `bytes`.
   virtual absl::Status Write(uint64_t file, uint64_t offset, std::string_view bytes) = 0;
   // Makes the file, with all that was written to it, survive a loss of power.
   virtual absl::Status Flush(uint64_t file) = 0;

@@ -57,7 +57,8 @@ class EventThrottles {
 
  private:
   static constexpr absl::Duration kPeriod = absl::Seconds(10);
-  static constexpr size_t kEventsMax = 1024;  // More than troupe has, but a few texts vary.
+  // Bounds the map, because the texts of a few events vary.
+  static constexpr size_t kEventsMax = 1024;
 
   const uint32_t lines_;
   std::mutex mutex_;

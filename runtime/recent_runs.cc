@@ -22,8 +22,8 @@ struct RecentRuns::Trials {
     return found == entries.end() ? nullptr : &*found;
   }
 
-  // Trials begin one after the other, but a method that waits may go on after later ones have
-  // begun.
+  // Only one trial begins at a time. But a method that waits may go on after later trials have
+  // begun, so several are kept.
   std::array<Entry, 16> entries;
 };
 

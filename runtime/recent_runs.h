@@ -1,13 +1,14 @@
 // RecentRuns: which code of actors one event loop has run in about the last half second.
 //
 // Code that damages the heap seldom crashes by itself. The process aborts a little later, in some
-// other use of malloc(). The crash note then lists these runs as suspects, and names the suspect of
-// an earlier crash that was on trial here (docs/protocol.md P8.5).
+// other use of malloc(). The crash note then lists these runs as suspects, and names any code that
+// was *on trial* here, which means that it was a suspect of an earlier crash and has run again
+// (docs/protocol.md P8.5).
 //
 // A run is known by its fingerprint, UserCode::fingerprint(). The record has a fixed size, and its
 // const functions allocate nothing, so that a signal handler can read it.
 //
-// Threads: only the loop's own, and the crash handler.
+// Threads: only the loop's own thread and the crash handler use it.
 #pragma once
 
 #include <array>

@@ -3,14 +3,16 @@
 #include <cstdint>
 #include <vector>
 
-// Exists in programs with AddressSanitizer, which must see the end of each object.
+// This function exists only in programs with AddressSanitizer. They recycle nothing, because the
+// sanitizer must see when each object is freed.
 extern "C" [[gnu::weak]] void __asan_init();
 
 namespace troupe {
 namespace {
 
 constexpr size_t kListBytes = 256 << 10;
-// Full lists share this, because thousands of open calls need blocks of the same few sizes.
+// A list that is full may still grow by this reserve, which all lists of a thread share, because
+// thousands of open calls need blocks of the same few sizes.
 constexpr size_t kReserveBytes = 4 << 20;
 constinit thread_local size_t reserve_bytes = 0;
 

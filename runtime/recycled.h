@@ -64,7 +64,7 @@ class Recycled {
   static inline constinit thread_local FreeList* lists_ = nullptr;
 };
 
-// The allocator with that memory.
+// An allocator for standard containers that uses the free lists.
 template <typename T>
 struct Recycler {
   using value_type = T;
@@ -81,8 +81,8 @@ using RecycledString = std::basic_string<char, std::char_traits<char>, Recycler<
 template <typename T>
 using RecycledVector = std::vector<T, Recycler<T>>;
 
-// For containers that are mostly empty. A hash table or a deque in each of hundreds of shards would
-// have left the cache by the time of its next use.
+// Use these for containers that are mostly empty. If each of hundreds of shards had a hash table or
+// a deque, its memory would have left the processor's cache before its next use.
 template <typename T>
 using RecycledList = std::list<T, Recycler<T>>;
 template <typename Key, typename Value, typename Less = std::less<>>

@@ -16,7 +16,7 @@ class RecycledNode : public FrameNode, public Recycled {
  public:
   void destroy() final { delete this; }
   template <typename T>
-  kj::Promise<T> AsPromise() {  // Which owns this node.
+  kj::Promise<T> AsPromise() {  // The promise owns this node.
     return to<kj::Promise<T>>(OwnNode(*this));
   }
 
@@ -65,7 +65,8 @@ kj::Promise<Out> MapResult(kj::Promise<In>&& promise, Function function) {
   return node->template AsPromise<Out>();
 }
 
-// Ends a promise. Only the first outcome counts. If there is none, the destructor rejects it.
+// Like kj::PromiseFulfiller. Only the first outcome counts. The destructor rejects a promise that
+// has none yet.
 template <typename T>
 class Fulfiller {
  public:
@@ -77,7 +78,7 @@ class Fulfiller {
     if (waiting()) Reject(internal::NeverFulfilled());
   }
 
-  kj::Promise<T> MakePromise() {  // Not while waiting().
+  kj::Promise<T> MakePromise() {  // Do not call this while waiting().
     node_ = new Node(this);
     return node_->template AsPromise<T>();
   }
@@ -116,8 +117,9 @@ class Fulfiller {
   Node* node_ = nullptr;
 };
 
-// Owns a promise. When that has ended, destroys it, and calls `then` with its error or with null.
-// Unlike a callback of KJ, `then` may destroy its owner. What it throws is logged.
+// Owns a promise. When the promise has ended, this object destroys it, and calls `then` with its
+// error or with null. Unlike a callback of KJ, `then` may destroy its owner. What it throws is
+// logged.
 class Continuation {
  public:
   using Then = RecycledFunction<void(kj::Maybe<kj::Exception>&&)>;

@@ -20,7 +20,8 @@ kj::Promise<void> Reread(Host& host, Read read, Take take) {
       .then([found, take = std::move(take)] { take(std::move(*found)); });
 }
 
-// Calls `look` after each pause. If it fails, logs a warning and goes on. Never resolves.
+// Calls `look` again and again, with `pause` in between. If `look` fails, logs a warning and goes
+// on. Never resolves.
 kj::Promise<void> KeepRereading(Host& host, kj::Duration pause,
                                 std::function<kj::Promise<void>()> look);
 

@@ -47,8 +47,9 @@ class SocketAddress {
 // unchanged.
 std::string WithoutDnsPrefix(std::string name);
 
-// Returns the whole IPv4 address of "host:port", or the first 64 bits of an IPv6 address, because
-// one machine may have all addresses that begin with the same 64 bits.
+// Returns the part of "host:port" by which limits for each address tell peers apart. That is a
+// whole IPv4 address, or the first 64 bits of an IPv6 address, because one machine may have all
+// addresses that begin with the same 64 bits.
 std::string CountedPart(std::string_view peer_address);
 
 // Returns the addresses of this machine's network interfaces, in numeric form and without a port.

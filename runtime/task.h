@@ -24,9 +24,9 @@
 // If a lambda is a coroutine, its captures stay in the lambda object. So keep the lambda alive
 // until the task ends, or use StartTask().
 //
-// Threads: use a Task only on the KJ event loop that it was made on. But the calls of a Client with
-// its own thread belong to no loop. If a task is canceled and the destructor of one of its local
-// variables throws, the process ends.
+// Threads: use a Task only on the KJ event loop that it was made on. Only the tasks of a Client
+// with its own thread belong to no loop, and any thread may wait for them. If a task is canceled
+// and the destructor of one of its local variables throws, the process ends.
 //
 // Why not kj::Promise<T> itself: g++ 12 cannot compile a coroutine whose return type has a
 // destructor that may throw (GCC bug 102051).
@@ -64,7 +64,8 @@ class [[nodiscard]] Task {
   using promise_type = internal::TaskFrame<T>;
 
   Task(decltype(kj::READY_NOW)) requires std::is_void_v<T> : Task(ReadyNow()) {}
-  // Once `completion` is set, `promise` must have its result without any event loop.
+  // Wraps a promise. If `completion` is given, other threads can wait for it. `promise` must then
+  // have its result, without any event loop, once `completion` is set.
   Task(kj::Promise<T>&& promise, Completion* completion = nullptr)
       : node_(kj::_::PromiseNode::from(kj::mv(promise))), completion_(completion) {}
   Task(Task&&) noexcept = default;
@@ -85,9 +86,10 @@ class [[nodiscard]] Task {
     }
   }
 
-  // For the calls of a Client with its own thread. Both consume the task. Wait() blocks, and throws
-  // a CallError if the call fails. `callback` gets an Outcome<T>, on the client's thread, or at
-  // once if the call has ended. It must not block.
+  // These two are for the calls of a Client with its own thread, and throw FAILED for any other
+  // task. Both consume the task. Wait() blocks, and throws a CallError if the call fails.
+  // `callback` gets an Outcome<T>, on the client's thread, or at once if the call has ended. It
+  // must not block.
   T Wait() {
     internal::WaitFor(completion());
     return TakeOutcome().Get();
@@ -133,7 +135,8 @@ namespace internal {
 // Takes `promise`, whose continuations then count as the UserCode that runs now.
 Task<void> AsCurrentCode(kj::Promise<void>& promise);
 // Returns the code of the nearest task that waits for the event which this thread's loop is
-// running. For the crash handler: a continuation that returns a promise runs outside of every task.
+// running. The crash handler needs this, because a continuation that returns a promise runs outside
+// of every task.
 UserCode CodeThatAwaitsThisEvent();
 }  // namespace internal
 
@@ -169,8 +172,8 @@ class [[nodiscard]] NamedTask : public Task<T> {
   NamedTask(kj::Promise<T>&& promise) : Task<T>(kj::mv(promise)) {}
 };
 
-// For generated calls, which take their Values as forwarding references. These return a NamedTask
-// only where that bug could strike.
+// Generated methods take structs as forwarding references. They return a NamedTask only with a
+// compiler and with arguments for which that bug could strike.
 template <typename Argument, typename Value>
 concept ArgumentOf = std::is_same_v<std::remove_cvref_t<Argument>, Value>;
 #if defined(__clang__) || __GNUC__ > 12

@@ -46,11 +46,12 @@ struct [[nodiscard]] TaskFailure {
 
 class TaskFrameBase;
 
-// Also destroys the ready `node`, so that all it holds is released before its waiter goes on.
+// Moves the result out of the ready `node`. Also destroys the node, so that all it holds is
+// released before its waiter goes on.
 void TakeResultOf(OwnPromiseNode& node, kj::_::ExceptionOrValue& result) noexcept;
 
-// The awaited promise, and then its error. A coroutine's frame has one for each co_await, so the
-// error, which takes 400 bytes, is on the heap.
+// Holds the awaited promise, and later its error. A coroutine's frame has such an object for each
+// co_await. So the error, which takes 400 bytes, is kept on the heap.
 class AwaitedNode {
  public:
   AwaitedNode(TaskFrameBase& frame, OwnPromiseNode node);
@@ -102,7 +103,8 @@ class TaskFrameBase : public FrameNode, public FrameEvent, public Recycled {
 
  protected:
   kj::Maybe<kj::Own<kj::_::Event>> fire() override;
-  // Called for a task without a value. g++ does not warn if a coroutine lacks its co_return.
+  // Called if a task has ended without a value. Sets an error if it has none either, because g++
+  // does not warn if a coroutine lacks its co_return.
   [[gnu::cold]] void ExpectException() noexcept;
 
  private:
@@ -115,8 +117,8 @@ class TaskFrameBase : public FrameNode, public FrameEvent, public Recycled {
   bool dropped_while_running_ = false;
 };
 
-// Adds the value. It must be in the frame: if one expression has two co_await, g++ calls
-// await_resume() of the first only after the second wait.
+// Also holds the value of the promise. The value must be in the frame, because if one expression
+// has two co_await, g++ calls await_resume() of the first only after the second wait.
 template <typename T>
 class AwaiterBase : public AwaitedNode {
  public:

@@ -52,7 +52,8 @@ class UserCode {
   class Slot;
 
   UserCode() = default;  // Stands for troupe's own code.
-  // Each Scope of this code is noted in `runs`, unless that is null. Scopes of clones are not.
+  // If `runs` is not null, each Scope of this code is noted there. The scopes of a Clone() are not
+  // noted.
   explicit UserCode(Owner owner, RecentRuns* runs = nullptr)
       : shared_(new Shared{std::move(owner), runs, 1}) {}
   UserCode(const UserCode& other) : UserCode(other.shared_, other.occasion_) {}
@@ -78,8 +79,8 @@ class UserCode {
     return owner().type == other.owner().type && owner().key == other.owner().key &&
            occasion_.place == other.occasion_.place && occasion_.call == other.occasion_.call;
   }
-  // A short name of this run, which it has again if it is retried on another node. An actor's runs
-  // without a call share one fingerprint, and those with anonymous callers share another.
+  // Returns a hash that identifies this run, also when it is retried on another node. An actor's
+  // runs without a call share one fingerprint, and those with anonymous callers share another.
   uint32_t fingerprint() const { return Fingerprint(owner().hash, occasion_); }
   static uint32_t Fingerprint(uint64_t owner_hash, const Occasion& occasion) {
     const uint64_t call = occasion.caller == Caller::kAnonymous ? 1 : occasion.call;
@@ -122,10 +123,11 @@ class UserCode::Slot {
     return slot;
   }
 
-  // Returns a clone of the code that the slot's thread runs. For other threads, as long as that
-  // thread lives. If it is just changing its code, the result may mix the old and the new.
+  // Returns a clone of the code that the slot's thread runs. Any thread may call this while the
+  // slot's thread lives. If that thread is just entering or leaving a scope, the result may mix the
+  // old code and the new.
   UserCode Peek() const;
-  // How many scopes are open within each other. For the slot's own thread.
+  // How many scopes are open within each other. Only the slot's own thread may call this.
   size_t depth() const { return depth_; }
 
  private:

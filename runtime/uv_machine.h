@@ -75,8 +75,8 @@ class UvMachine final : public Machine {
   std::optional<kj::Promise<void>> WatchExit(const ProcessIdentity& process) override;
   kj::Promise<void> Offload(kj::Function<void()> work) override;
 
-  // Uses these certificates for new connections, and ends those of revoked peers. Call it only if
-  // the options had certificates.
+  // Uses these certificates for new connections, and ends the connections of revoked peers. Call it
+  // only if the options had certificates.
   void RenewCertificates(const Certificates& certificates);
 
   // Resolves with the first of `signals` that arrives. Afterwards the signals have their default
@@ -94,7 +94,7 @@ class UvMachine final : public Machine {
   const std::shared_ptr<const OwnFd> statm_;   // Stays open, because descriptors may run out.
   std::unique_ptr<MemoryGuard> memory_guard_;  // Null unless the machine reports crashes.
   std::unique_ptr<RecordStore> record_store_;  // Outlives pool_, whose threads use the store.
-  std::unique_ptr<LogFiles> log_files_;        // Likewise.
+  std::unique_ptr<LogFiles> log_files_;        // Outlives pool_, too.
   std::string disk_path_;                      // Empty if the machine keeps nothing on disk.
   std::optional<CrashNote> last_crash_;
   WorkPool pool_;

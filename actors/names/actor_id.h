@@ -65,7 +65,8 @@ inline uint64_t PlacementHash(const ActorId& actor) { return PlacementHash(actor
 // founded.
 ShardId ShardOf(const ActorId& actor, uint32_t shards);
 
-// Returns "{@HASH}", with 16 hexadecimal digits. That is the PlacementHash of such an affinity.
+// Returns "{@HASH}", with 16 hexadecimal digits. An affinity of this form is not hashed again: its
+// PlacementHash is HASH. So such a key can select a shard.
 std::string KeyWithHash(uint64_t hash);
 
 // Returns a key for another actor in the shard of `actor`, with any number of shards. For the name

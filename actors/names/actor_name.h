@@ -35,7 +35,7 @@ std::string WhyNotHosted(const ActorId& actor, std::string_view node, const Clus
 // Returns a text such as "Stock.share on Stock/bad has crashed node n2 (SIGFPE)".
 std::string Describe(const Bug& bug, const ClusterState& map);
 
-// Returns true if `pattern` is this name, or its beginning and "*".
+// Returns true if `pattern` equals the name, or is a prefix of the name followed by "*".
 inline bool FitsPattern(std::string_view name, std::string_view pattern) {
   return pattern.ends_with('*') ? name.starts_with(pattern.substr(0, pattern.size() - 1))
                                 : name == pattern;

@@ -31,7 +31,7 @@ class HashInput {
     return *this;
   }
 
-  // These two take the last bytes.
+  // Each of these two adds the last input and returns the hash. Do not use the object afterwards.
   uint64_t Hash(std::string_view text) {
     AddPadded(text);
     v2_ ^= 0xff;

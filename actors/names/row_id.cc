@@ -6,7 +6,7 @@ namespace troupe {
 
 namespace {
 
-constexpr uint64_t kWakeRowMark = 1;  // Stands where other rows have the type of their owner.
+constexpr uint64_t kWakeRowMark = 1;  // A wake row has this in place of the owner's type.
 
 std::string PrefixOfRows(ActorView owner) {
   std::string out;

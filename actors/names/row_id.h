@@ -39,25 +39,26 @@ struct RowId {
   static std::optional<RowId> Decode(const ActorId& id);
 };
 
-// An entry in a durable shard's index of the actors that want to wake (P6.34). It is a row, and its
-// key is 1, `at_ms`, and the actor, so the index is sorted by time.
+// An entry in a durable shard's index of the actors that want to wake (P6.34). It is stored as a
+// row whose key consists of the number 1, `at_ms` and the actor. So the index is sorted by time.
 struct WakeRowId {
   static constexpr uint64_t kAtStart = 0;  // The shard reads the actor when it begins to serve.
   static constexpr uint64_t kListed = 1;   // See Module::lists_actors().
   static constexpr uint64_t kFirstTime = 2;
 
-  uint64_t at_ms = 0;  // Since 1970, or one of the above.
+  uint64_t at_ms = 0;  // Milliseconds since 1970, or kAtStart or kListed.
   ActorId actor = {};
 
   ActorId Encode() const;
   static std::optional<WakeRowId> Decode(const ActorId& id);
 };
 
-ActorView OwnerOf(ActorView id);  // Of a row of either kind. An actor owns itself.
+// Returns the actor of a RowId or WakeRowId. For an actor, returns that actor.
+ActorView OwnerOf(ActorView id);
 bool IsColdRow(ActorView id);
 inline bool IsShardsOwn(ActorView id) { return OwnerOf(id).type == 0; }
 
-// The ids from `first` on and before `end`.
+// A range of actors and rows, from `first` up to but not including `end`. By default it has all.
 struct IdRange {
   ActorId first = {};
   ActorId end = {UINT64_MAX, ""};

@@ -1,4 +1,5 @@
-// ShardOf: finds the shard of an actor by the cluster map.
+// ShardOf() finds the shard of an actor by the cluster map, and ShardAddresses() an actor of each
+// shard. Pure.
 #pragma once
 
 #include <map>
@@ -15,11 +16,12 @@ namespace troupe {
 // the node with this shard. This node may have a newer map that knows the type. Otherwise, it
 // answers that nobody hosts the type.
 ShardId ShardOf(const ActorId& actor, const ClusterState& map);
-// `type` is what map.FindType() returns for the actor.
+// Like ShardOf() above, for a caller that has already looked up `type` with map.FindType().
 ShardId ShardOf(ActorView actor, const HostedType* type, const ClusterState& map);
 
-// Returns an actor for each shard that can have actors. Calls to it reach that shard, and it need
-// not exist. Throws FAILED if the actors of a type are only on nodes that are down.
+// Returns an actor for each shard that can have actors. The actor need not exist. It serves as the
+// address of a request to the whole shard, such as a query. Throws FAILED if the actors of a type
+// are only on nodes that are down.
 std::map<ShardId, ActorId> ShardAddresses(const ClusterState& map);
 
 }  // namespace troupe

@@ -20,8 +20,9 @@ uint64_t HashOf(std::string_view text) {  // FNV-1a, which is the same in every 
   return hash;
 }
 
-// Returns "-" for zero, null and empty texts. A number is stored as its difference from the
-// default, so another default changes every stored value.
+// Returns a hash of a field's default value, or "-" for zero, null and empty texts. The outline
+// needs it because Cap'n Proto stores a number XORed with its default, so another default changes
+// every stored value.
 std::string DefaultOf(capnp::schema::Value::Reader value) {
   const capnp::AnyStruct::Reader any(value);
   const auto data = any.getDataSection();
@@ -53,8 +54,8 @@ class Writer {
   }
 
   // Writes the roots first, then the types that they use, and so on. So if the text is too long,
-  // only types that are far from the roots are cut off. The other half of the limit is for what
-  // later programs add.
+  // only types that are far from the roots are cut off. The text takes at most half of the size
+  // limit, because the cluster map merges the outlines of later programs into it.
   std::string Finish() {
     constexpr size_t kBytesMax = kOutlineBytesMax / 2;
     while (out_.declarations.size() < std::min(used_.size(), kBytesMax / 16)) {
@@ -70,7 +71,8 @@ class Writer {
  private:
   using Declaration = OutlineParts::Declaration;
 
-  // A generic struct is declared once for each list of arguments.
+  // Returns the name by which the outline refers to `schema`, such as "#3". A generic struct is
+  // declared once for each list of arguments.
   std::string Use(capnp::Schema schema) {
     const auto at = std::find(used_.begin(), used_.end(), schema);
     const auto index = at - used_.begin();

@@ -1,7 +1,7 @@
 // SchemaOutline: makes the outline (membership/map/outline.h) of a Cap'n Proto schema.
 //
-// Pure. capnp::SchemaLoader compares only layouts, so it would not notice that two methods or
-// fields have changed places.
+// Pure. troupe does not use capnp::SchemaLoader, because that compares only layouts, and would not
+// notice that two methods or fields have changed places.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@ namespace troupe {
 // The outline of an interface, as a client and a node compare it.
 struct SchemaOutline {
   std::string text;
-  uint64_t hash = 0;  // Of the text.
+  uint64_t hash = 0;  // The hash of `text`.
 };
 using Outlines = std::map<uint64_t, SchemaOutline>;  // The key is the interface's id.
 
@@ -33,7 +33,7 @@ std::string OutlineOfType(capnp::InterfaceSchema interface,
                           const std::map<std::string, std::string>& maps = {},
                           uint32_t state_version = 0);
 
-// Returns the root of an outline under which the stored struct of this name is.
+// Returns the name under which an outline lists the values of the map `name`.
 std::string RootOfStored(const std::string& name);
 
 }  // namespace troupe

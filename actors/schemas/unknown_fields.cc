@@ -28,7 +28,7 @@ uint64_t ReadBits(capnp::AnyStruct::Reader in, uint64_t offset, uint8_t bits) {
   return value;
 }
 
-// `to` has the size of `from`. Returns false if the bits are zero.
+// Copies one number between structs of the same size. Returns false if the number is zero.
 bool CopyBits(capnp::AnyStruct::Reader from, capnp::AnyStruct::Builder to, uint64_t offset,
               uint8_t bits) {
   const uint64_t value = ReadBits(from, offset, bits), first = offset * bits;
@@ -134,7 +134,8 @@ class UnknownFields::Comparison {
     return true;
   }
 
-  // For an unknown field. Returns false if its declaration was cut off a long outline.
+  // Sets the kind and width of an unknown field. Returns false if its declaration was cut off a
+  // long outline.
   bool ReadType(const std::string& type, Field& field) {
     using enum Field::Kind;
     static constexpr uint8_t kBits[] = {0, 1, 8, 16, 32, 64, 8, 16, 32, 64, 32, 64};  // Type::Which
@@ -157,7 +158,8 @@ class UnknownFields::Comparison {
     return true;
   }
 
-  // For a known field. Returns false unless this program decodes structs there.
+  // Sets the struct to which a known field leads. Returns false if this program decodes no struct
+  // there, so that the field can hide no unknown ones.
   bool FollowKnown(std::string type, std::string own_type, Field& field) {
     for (; type.starts_with('*') && own_type.starts_with('*'); ++field.lists) {
       type.erase(0, 1);

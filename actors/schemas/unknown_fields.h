@@ -2,8 +2,8 @@
 // this one lacks. It finds out whether a state has values in them (docs/protocol.md P6.8).
 //
 // Pure. The fields come from the outline in the cluster map, which has those of every program that
-// has hosted the type. So nothing is searched while all programs agree, and stray bytes in a struct
-// that a client has sent never count as a field.
+// has hosted the type. So no state is searched while all programs have the same fields, and stray
+// bytes in a struct that a client has sent never count as a field.
 #pragma once
 
 #include <cstdint>
@@ -30,7 +30,7 @@ class UnknownFields {
 
   // Returns the name, such as "Item.discount", of a field that has a value in `state` and cannot be
   // kept, or "". An empty text or list is no value, and neither is a struct without values. With
-  // kUnionMembers, only looks for a union whose member this program could not even read as empty.
+  // kUnionMembers, only looks for a union that is set to a member which this program does not know.
   // Throws if `state` is malformed.
   enum class Search : uint8_t { kAll, kUnionMembers };
   std::string FindUnkeepable(capnp::AnyStruct::Reader state, Search search = Search::kAll) const;
@@ -47,20 +47,21 @@ class UnknownFields {
   };
   struct Field {
     std::string name;
-    std::vector<Tag> tags;  // Of the unions around the field.
+    std::vector<Tag> tags;  // The tags that the unions around the field must have.
     enum class Kind : uint8_t { kData, kText, kList, kStruct, kOtherPointer } kind = Kind::kData;
     uint64_t offset = 0;  // In multiples of `bits`, or the index of the pointer.
-    uint8_t bits = 0;     // Of kData.
+    uint8_t bits = 0;     // The width of a field of the kind kData.
     size_t lists = 0;     // How many lists lie between the field and `inner`.
     int inner = -1;       // The index of the Struct that the field leads to, if it matters.
 
     bool is_known = false;
     bool is_in_known_union = false;
-    bool is_new_member = false;  // Its tags alone are news to this program.
+    // The field is a new member of a union, so even an empty value is unknown.
+    bool is_new_member = false;
   };
   struct Struct {
-    std::vector<Field> fields;  // The unknown ones, and those that lead to any.
-    std::string any_unknown;    // In this struct or below.
+    std::vector<Field> fields;  // The unknown fields, and the known ones that contain any.
+    std::string any_unknown;    // The name of an unknown field in this struct or below.
   };
 
   static bool IsSelected(const Field& field, capnp::AnyStruct::Reader in);

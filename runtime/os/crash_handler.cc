@@ -31,8 +31,9 @@ namespace {
 struct FatalSignal {
   int number;
   const char* name;
-  // Is no fault of the thread that gets it, unless that has raised it. Programs may use it for
-  // their own purposes, so it is handled only if it would end the process.
+  // True if the signal is no fault of the thread that gets it, unless that thread has raised it.
+  // Programs may use such a signal for their own purposes, so it is handled only if it would end
+  // the process.
   bool is_message = false;
 };
 constexpr FatalSignal kFatalSignals[] = {{SIGSEGV, "SIGSEGV"},
@@ -50,18 +51,20 @@ constexpr FatalSignal kFatalSignals[] = {{SIGSEGV, "SIGSEGV"},
                                          {SIGVTALRM, "SIGVTALRM", true},
                                          {SIGPROF, "SIGPROF", true}};
 
-// The handler may hang on a disk, on a full pipe, or on a lock of a thread that it has stopped.
+// The process ends after this time in the handler, which may hang on a disk, on a full pipe, or on
+// a lock of a thread that it has stopped.
 constexpr unsigned kHandlerSecondsMax = 3;
 constexpr int kStopMillisecondsMax = 50;  // Threads that block signals never stop.
 
+// The crash note, and the addresses to which the handler sends it.
 struct Mail {
   CrashNote note;
   std::array<SocketAddress, 32> to;
   size_t count = 0;
 };
 
-// All that the handler needs. Is never destroyed, because a thread may crash while the process
-// ends.
+// All data that the handler needs. It is never destroyed, because a thread may crash while the
+// process ends.
 struct Prepared {
   pid_t pid = ::getpid();
   std::string node;
@@ -76,7 +79,8 @@ struct Prepared {
   std::atomic<Mail*> mail = nullptr;
   std::atomic<int> ending_by = 0;    // The signal of the first thread that has crashed.
   std::atomic<pid_t> ending_on = 0;  // That thread.
-  // The threads that the handler has stopped, and the code of those that were running an actor's.
+  // These count the threads that the handler has stopped, and those of them that were running an
+  // actor's code. `stopped_code` is the code of one of those.
   int threads_to_stop = 0;
   std::atomic<int> stopped = 0;
   std::atomic<int> stopped_in_code = 0;
@@ -103,7 +107,8 @@ void Unblock(int signal) {
   ::pthread_sigmask(SIG_UNBLOCK, &set, nullptr);
 }
 
-// Text for standard error. Is written in pieces that a pipe does not mix with those of others.
+// Collects text for standard error. It writes at most 4 KiB at a time, which a pipe never mixes
+// with other writes.
 class CrashLog {
  public:
   ~CrashLog() { Flush(); }
@@ -212,7 +217,7 @@ void SendNote(const CrashFacts& facts) {
     ::sendto(to.family() == AF_INET6 ? prepared->socket6 : prepared->socket4, bytes.data(),
              bytes.size(), MSG_DONTWAIT, to.data(), to.size());
   }
-  // The machine goes on, so the file needs no flush.
+  // Only the process ends, and not the machine, so the file needs no flush.
   if (::ftruncate(prepared->file, 0) == 0)
     (void)!::pwrite(prepared->file, bytes.data(), bytes.size(), 0);
 }
@@ -285,7 +290,8 @@ const UserCode* OnlyOtherCode() {
   return prepared->stopped_in_code == 1 ? prepared->stopped_code.load() : nullptr;
 }
 
-// For a crash that may come from damage which earlier code has done.
+// Reports a crash that earlier code may have caused by damaging memory. The recent runs of all
+// loops are its suspects.
 void ReportSuspects(std::string_view cause, void* handler_return) {
   AwaitOtherThreads();
   std::array<const RecentRuns*, 1 + kShownLoopsMax> loops = {runs_of_this_thread};
@@ -293,6 +299,7 @@ void ReportSuspects(std::string_view cause, void* handler_return) {
   Report(CrashFacts::OfUnknownCode(cause, UserCode::Current(), loops), handler_return);
 }
 
+// Decides whose code has caused the crash, and reports it.
 void Blame(const FatalSignal& fatal, const siginfo_t& info, void* handler_return) {
   if (AnInvariantIsBroken()) return Report(UserCode(), "a bug in troupe", handler_return);
   if (const UserCode* verdict = prepared->verdict) {

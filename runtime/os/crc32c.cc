@@ -9,8 +9,8 @@ namespace {
 
 constexpr size_t kCrcStepBytes = 16;
 
-// Table n has the effect of a byte that n more follow. So the lookups of one step do not wait for
-// each other ("slicing": Kounavis and Berry, 2005).
+// Table n gives the effect on the checksum of a byte that is followed by n more bytes. So the
+// lookups of one step do not wait for each other ("slicing": Kounavis and Berry, 2005).
 constexpr auto kCrcTables = [] {
   std::array<std::array<uint32_t, 256>, kCrcStepBytes> tables{};
   for (uint32_t i = 0; i < 256; ++i) {

@@ -15,8 +15,9 @@
 namespace troupe {
 namespace {
 
-// Shares of the limit. A node refuses all growth of its actors well below kFatalShare (P3.26), and
-// the kernel needs the rest for itself.
+// The guard ends the process when it uses kFatalShare of its limit, and one run has taken at least
+// kGuiltyShare. A node refuses all growth of its actors well below kFatalShare (P3.26), and the
+// kernel needs the rest for itself.
 constexpr double kFatalShare = 0.95;
 constexpr double kGuiltyShare = 0.04;
 constexpr int kLooksMissedMax = 3;  // A loop over co_await leaves its code in each round.
@@ -65,7 +66,8 @@ void MemoryGuard::Watch() {
 }
 
 // The kernel does not say which thread has taken memory, but it counts the page faults by which
-// each has got new pages. So a thread answers for its share of the faults.
+// each has got new pages. So each thread is charged with the growth in proportion to its page
+// faults.
 void MemoryGuard::Look(double used_bytes, double growth_bytes, int64_t new_page_faults) {
   std::erase_if(suspects_,
                 [](auto& entry) { return entry.second.looks_since_seen > kLooksMissedMax; });

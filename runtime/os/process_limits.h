@@ -1,5 +1,5 @@
-// ProcessLimits: how much memory and processor time this process may use, and how much memory it
-// uses.
+// ProcessLimits: how much memory and processor time and how many files this process may use, and
+// how much memory it uses.
 //
 // Knows control groups of version 1 and 2. A limit of any group above the process counts.
 // Threads: any.
@@ -30,9 +30,9 @@ uint64_t PrivateMemory(int statm);
 // are still free, because they share their pages with used bytes.
 uint64_t TrimHeap(int statm);
 
-// Raises the soft limit to the hard limit (getrlimit(2), RLIMIT_NOFILE). A node needs a socket for
-// each client, but login shells allow only 1024 files. Do not use this function in programs that
-// call select(2). Threads: any.
+// Raises the soft limit of open files to the hard limit (getrlimit(2), RLIMIT_NOFILE). A node needs
+// a socket for each client, but login shells allow only 1024 files. Do not use this function in
+// programs that call select(2). Threads: any.
 void UseAllFileDescriptors();
 
 }  // namespace troupe

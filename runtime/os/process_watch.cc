@@ -79,7 +79,7 @@ class ExitOp final : public FdWatcher::Observer {
 
 ProcessIdentity OwnProcess() {
   thread_local ProcessIdentity
-      own;  // Is asked for with each map, and takes three files to find out.
+      own;  // Cached, because it is needed for each cluster map and is read from three files.
   if (own.pid != ::getpid() || own.start_time == 0 || own.boot_id_hash == 0) {
     own = {::getpid(), StartTime(::getpid()), OwnPidNamespace(), HashOfBootId()};
   }

@@ -49,11 +49,13 @@ constexpr uint64_t kLongestSleepMs = 1000 * 60 * 60;
 constexpr uint64_t kFarewellMs = 2000;
 
 constexpr unsigned kBusyPollInterval = 200;  // KJ events between two calls of poll().
-// For so long, a round looks at sockets and timers.
+// A round polls sockets and timers only for this long after its beginning.
 constexpr kj::Duration kRoundTakesInput = 2 * kj::MILLISECONDS;
-// One look at the sockets brings much more than one at the inbox, which must keep up with them.
+// How often the inbox still runs after that time. One poll of the sockets brings much more work
+// than one run of the inbox, so the inbox would otherwise fall behind.
 constexpr int kLateInboxRunsMax = 16;
-// A loop whose own events never end must still read, and notice its deadlines.
+// A new round begins after this time at the latest. A loop that never runs out of events must still
+// read its sockets, and notice its deadlines.
 constexpr kj::Duration kEndlessRound = 1 * kj::SECONDS;
 
 kj::TimePoint Now() { return kj::systemPreciseMonotonicClock().now(); }
@@ -205,7 +207,8 @@ bool UvEventPort::poll() {
   const kj::Duration age = Now() - round_began_;
   if (!busy || age >= kEndlessRound) return BeginRound(Sleep::kForbidden);
   if (age < kRoundTakesInput) return Turn(Sleep::kForbidden);
-  // Timers wait with the sockets, or they would take an unread answer for silence.
+  // Timers must not fire while the sockets are not read, because a timeout would take an unread
+  // answer for silence.
   if (++late_polls_ <= kLateInboxRunsMax) inbox_.RunSome();
   return false;
 }

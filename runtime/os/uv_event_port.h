@@ -5,8 +5,8 @@
 // uv_async_send() of libuv 1.44 is several times slower.
 //
 // A loop sends its answers, changes and heartbeats when it runs out of events, which ends a
-// *round*. Thousands of sockets could put that off for seconds. So a round takes input only at its
-// beginning.
+// *round*. Thousands of sockets could put that off for seconds. So the loop reads its sockets only
+// in the first milliseconds of a round.
 //
 // Threads: a thread has at most one UvEventPort, and makes, uses and destroys this port itself.
 // Other threads may only call wake(). Destroy everything made on the port (watchers, streams,

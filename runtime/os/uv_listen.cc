@@ -13,7 +13,9 @@ namespace troupe {
 
 namespace {
 
-constexpr int kBacklog = 16384;  // The users of a dead node come at once. Linux may allow fewer.
+// This is large because all clients of a dead node connect to the others at once. Linux may allow
+// fewer.
+constexpr int kBacklog = 16384;
 // If the process has no file descriptors left, new connections stay in the backlog. The listener
 // calls accept() again after this pause.
 constexpr kj::Duration kExhaustedPause = 50 * kj::MILLISECONDS;

@@ -119,7 +119,7 @@ UvMachine::~UvMachine() noexcept(false) {
   StopWorkers();
   threads_->Close();
   starting_ = nullptr;
-  // These two end while the data directory is still locked.
+  // The log and the record store must finish their writes while the data directory is still locked.
   if (log_files_ != nullptr) log_files_->Close();
   if (record_store_ != nullptr) record_store_->Close();
   data_directory_ = nullptr;
@@ -152,7 +152,8 @@ uint64_t UvMachine::memory_in_use() const { return PrivateMemory(statm_->get());
 kj::Promise<std::optional<uint64_t>> UvMachine::ReadMemoryLimit() {
   auto limit = std::make_shared<std::optional<uint64_t>>();
   auto read = Offload([limit] {
-    // Without a free descriptor, a limit would look like no limit.
+    // Without a free descriptor, the files with the limits cannot be read, which would look as if
+    // there were no limit.
     if (!OwnFd(::open("/", O_RDONLY | O_CLOEXEC))) return;
     *limit = MemoryLimit();
   });

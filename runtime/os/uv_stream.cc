@@ -16,10 +16,11 @@ namespace troupe {
 
 namespace {
 constexpr size_t kPiecesPerCall = 64;  // Writes with more pieces take several system calls.
-// A stream's share of a round is these bytes and then this time, so cheap streams never wait.
+// In each round of the loop, a stream may read this many bytes, and then go on reading for this
+// time. So a stream with little traffic never has to wait for the next round.
 constexpr size_t kShareBytes = 16 << 10;
 constexpr kj::Duration kShareTime = 2 * kj::MILLISECONDS;
-// A loop that other work keeps busy for so long must still read.
+// If a round takes longer than this, the stream reads again although it has had its share.
 constexpr kj::Duration kRoundTimeMax = 5 * kj::SECONDS;
 }  // namespace
 

@@ -1,4 +1,6 @@
-// What the status of a node says about its certificates. Nothing in the simulator.
+// The renewal of certificates, and the warnings about them that `troupe status` shows. Call the
+// functions that take a Host on its event loop. A simulated node has no certificates, and so no
+// warnings.
 #pragma once
 
 #include <cstdint>
@@ -10,7 +12,8 @@
 
 namespace troupe {
 
-// Leaves a week to those who renew by themselves a month before the end, as certbot does.
+// A node warns this long before a certificate expires. Tools such as certbot renew a month before
+// the end, so they have a week in which nobody is alarmed.
 inline constexpr absl::Duration kRenewBefore = absl::Hours(21 * 24);
 
 // Returns a sentence for each certificate that expires soon, and each renewal that was refused.
@@ -22,12 +25,14 @@ uint32_t TrustFingerprint(Host& host);
 // Ends the connections of clients whose certificates have expired since their handshakes.
 void EndExpiredClients(Host& host);
 
-// Refuses `next` if it loses what `current` has: the revocation list, or an authority that vouches
-// for the own certificate. Both must have passed CheckCertificates() once.
+// Returns an error if `next` must not replace `current`: if it lacks revocations that `current`
+// has, or no longer has the authority of this process's own certificate. Both must have passed
+// CheckCertificates().
 absl::Status CheckRenewal(const Certificates& current, const Certificates& next,
                           const std::string& directory);
 
-// Logs once that the new `files` cannot be used, and keeps a notice until `reason` is empty.
+// Logs once that the new `files` cannot be used. CertificateNotices() says so, too, until this is
+// called with an empty `reason`.
 void NoteRefusedRenewal(Host& host, const std::string& files, const std::string& reason);
 
 }  // namespace troupe

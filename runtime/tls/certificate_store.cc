@@ -20,7 +20,7 @@ CertificateStore::Peer::Peer(CertificateStore& store, int socket, std::string na
     : store_(store), socket_(socket), name_(std::move(name)), chain_(std::move(chain)), end_(end) {
   const std::lock_guard lock(store_.mutex_);
   store_.peers_.insert(this);
-  EndIfDistrusted();  // The handshake may have used an older list.
+  EndIfDistrusted();  // The revocation list may have changed during the handshake.
 }
 
 CertificateStore::Peer::~Peer() {

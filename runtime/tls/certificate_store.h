@@ -1,8 +1,9 @@
 // CertificateStore: the certificates that all threads of a machine use. Thread-safe.
 //
-// New certificates are used for new connections. An open one ends if its peer is revoked, and that
-// of a client also when it expires or loses its authority. Nodes keep their links then, so that a
-// forgotten renewal costs no state.
+// New certificates are used for new connections. An open connection ends if the peer's certificate
+// is revoked. A client's connection also ends if its certificate expires, or if its authority is no
+// longer trusted. Links between nodes stay open in these two cases, so that a forgotten renewal
+// loses no state.
 #pragma once
 
 #include <atomic>
@@ -24,11 +25,13 @@ class CertificateStore {
   // The other end of an open connection. Must be destroyed before `socket` is closed.
   class Peer {
    public:
-    // `chain` has the SerialOf() of its certificates, and `end` is their first. A node has none.
+    // `chain` has the SerialOf() of each certificate in the peer's chain. `end` is the time at
+    // which the first of them expires, or InfiniteFuture() if the peer is a node.
     Peer(CertificateStore& store, int socket, std::string name, std::vector<std::string> chain,
          absl::Time end);
     ~Peer();
-    const char* fault() const { return fault_; }  // Unless it is null, the socket is shut down.
+    // Why the store has shut the socket down, or null.
+    const char* fault() const { return fault_; }
 
    private:
     friend CertificateStore;
@@ -44,11 +47,15 @@ class CertificateStore {
   };
 
   void Set(const Certificates& certificates);     // Throws unless CheckCertificates() accepts them.
-  std::shared_ptr<const TlsContext> Get() const;  // Null if the machine has none.
+  std::shared_ptr<const TlsContext> Get() const;  // Null if the machine has no certificates.
 
+  // Ends the connections of clients whose certificates have expired.
   void EndExpired(absl::Time now);
+  // These two record what Notices() reports: when a certificate expires, and why new files were
+  // refused.
   void NoteEnd(const std::string& certificate, absl::Time end);
-  bool NoteRefusal(const std::string& files, const std::string& reason);  // True if it is new.
+  // Returns true if the reason has changed.
+  bool NoteRefusal(const std::string& files, const std::string& reason);
   absl::Time FirstEnd() const;
   std::vector<std::string> Notices(absl::Time now) const;
 

@@ -23,7 +23,8 @@ absl::StatusOr<Certificates> ReadAndCheck(const std::string& directory, Certific
   return read;
 }
 
-// Times have whole seconds, so among lists of one second the longer is the newer.
+// Returns true if `next` is at least as new as `list`. The times of revocation lists have whole
+// seconds, so of two lists from the same second, the longer one counts as newer.
 bool Supersedes(X509_CRL* next, X509_CRL* list) {
   const auto size = [](X509_CRL* one) { return sk_X509_REVOKED_num(X509_CRL_get_REVOKED(one)); };
   const int order =
@@ -31,7 +32,8 @@ bool Supersedes(X509_CRL* next, X509_CRL* list) {
   return order > 0 || (order == 0 && size(next) >= size(list));
 }
 
-// A revocation may end only by a newer list of its authority, or with that authority.
+// Returns true if `next` would admit a revoked certificate again by mistake. A revocation may only
+// be dropped by a newer list of its authority, or together with that authority.
 bool ForgetsRevocations(const Certificates& current, const Certificates& next) {
   if (std::ranges::includes(SerialsRevokedBy(next.revoked), SerialsRevokedBy(current.revoked)))
     return false;
@@ -60,14 +62,15 @@ absl::StatusOr<Certificates> ReadCertificateFiles(const std::string& directory) 
     if (text == &read.revoked && !std::filesystem::exists(path, error) && !error) continue;
     auto pem = ReadFile(path);
     if (!pem.ok()) return pem.status();
-    // A list that is being copied must not let the revoked in.
+    // A file is empty while it is being copied. An empty revocation list would admit revoked peers.
     if (pem->empty()) return absl::InvalidArgumentError(path + " is empty");
     *text = *std::move(pem);
   }
   return read;
 }
 
-// A client's certificate may be of another authority than those of the nodes, which it trusts.
+// This does not verify the certificate against ca.crt, because a client's certificate may come from
+// another authority than those of the nodes.
 absl::Status CheckCertificates(const Certificates& certificates, const std::string& directory) {
   const auto context = ClusterContext(certificates, directory + "/");
   if (!context.ok()) return context.status();

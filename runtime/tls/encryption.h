@@ -12,13 +12,15 @@
 
 namespace troupe {
 
-// The first three are for the cluster's port, and only the third admits a peer without certificate.
+// The part that this process has in a handshake. At the cluster's port, kDials and kAccepts require
+// a certificate of the peer, and kAcceptsAnyone checks one if it is shown. At a port for browsers,
+// kPublic asks for none.
 enum class TlsRole : uint8_t { kDials, kAccepts, kAcceptsAnyone, kPublic };
 
 class Encryption {
  public:
-  // `inbox` is that of the event loop. Both must outlive this object and the promises that it
-  // returns.
+  // `inbox` belongs to the event loop. It and `security` must outlive this object and the promises
+  // that it returns.
   Encryption(Security& security, Inbox& inbox) : security_(security), inbox_(inbox) {}
   KJ_DISALLOW_COPY(Encryption);
 

@@ -1,4 +1,5 @@
-// Security: what all event loops of one machine share to meet peers. Thread-safe.
+// Security: the certificates of a machine, and its limits for unauthenticated peers. All its event
+// loops share one. Thread-safe.
 #pragma once
 
 #include "troupe/runtime/log_throttle.h"

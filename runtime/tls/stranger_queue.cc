@@ -6,11 +6,13 @@
 namespace troupe {
 namespace {
 
-constexpr size_t kLineMax = 1 << 16;       // All users of a dead node may come at once,
-constexpr size_t kOfAddressMax = 1 << 14;  // and many of them through one proxy.
+// The limit for each port. All users of a dead node may connect at once.
+constexpr size_t kLineMax = 1 << 16;
+constexpr size_t kOfAddressMax = 1 << 14;  // Many of them may come through one proxy.
 constexpr size_t kReplayedMax = 8;  // Scanners repeat their hellos, but only a few at a time.
 constexpr int kReplayedPrice = 8;
-// An address still owes this part of refunded time, since anybody can finish a public handshake.
+// An address keeps this part of refunded time as debt, because anybody can finish a handshake at
+// the public port.
 constexpr int kDebtKeptOneIn = 8;
 constexpr absl::Duration kDebtHalfLife = absl::Seconds(2);
 constexpr absl::Duration kDebtForgotten = absl::Microseconds(10);

@@ -1,10 +1,11 @@
 // StrangerQueue: decides which work for strangers (unauthenticated peers) runs next, and when
 // (strangers.h).
 //
-// - Work takes its processor time from one budget, and gives it back when the stranger proves
-//   itself. So only wasted time is limited.
-// - The two ports take turns. At each, the address that has lately cost the least comes first.
-// - Of one address, the newest work comes first. In a flood, the oldest has been given up already.
+// - All work is charged to one budget of processor time, and refunded if the peer authenticates. So
+// only wasted time is limited.
+// - The cluster's port and the public port take turns. At each, the address with the least debt
+// comes first. The debt of an address is the time that it has lately cost.
+// - The newest work of an address comes first, because in a flood the oldest peers have given up.
 //
 // Reads no clock. Not thread-safe.
 #pragma once
@@ -25,25 +26,27 @@ class StrangerQueue {
  public:
   enum class Port : uint8_t { kCluster, kPublic };
   enum class Rank : uint8_t {
-    kBegun,  // Goes on with what has had its turn, so it comes before all addresses.
+    kBegun,  // A later step of a handshake that has begun. It comes before all new work.
     kNew,
-    kReplayed,  // Was seen before. It gets only a part of the time that nobody else wants.
+    kReplayed,  // A hello that was seen before. It runs only if nothing else waits, and costs more.
   };
   struct Work {
     Port port;
     std::string address;  // A result of CountedPart().
     Rank rank = Rank::kNew;
   };
-  // May be wasted at once. Covers the handshakes of thousands of peers whose answers are under way.
+  // The size of the budget when it is full. It covers the handshakes of thousands of peers that
+  // have not had the time to authenticate yet.
   static constexpr absl::Duration kBurst = absl::Seconds(2);
 
-  // Strangers may waste the time of so many `cores`.
+  // The budget refills by `cores` seconds of processor time each second.
   explicit StrangerQueue(double cores) : cores_(cores) {}
 
   // Returns the number of the work, or nullopt if too much waits.
   std::optional<uint64_t> Add(Work work);
-  void Remove(uint64_t number);  // Does nothing if it does not wait.
-  // Removes the work that is to run now. Returns nullopt if none may.
+  void Remove(uint64_t number);  // Does nothing if that work no longer waits.
+  // Removes the work that is to run now, and returns its number. Returns nullopt if nothing waits,
+  // or if the budget does not allow it.
   std::optional<uint64_t> Take(absl::Time now);
   bool empty() const { return waiting_.empty(); }
 
@@ -59,7 +62,8 @@ class StrangerQueue {
     size_t size = 0;
     std::set<uint64_t> begun, replayed;
     std::map<std::string, Address> addresses;
-    // The debt and the newest work of each address that waits. The number is negated.
+    // For each address with waiting work, its debt and the number of its newest work. The number is
+    // negated, so that the first entry is the next to run.
     std::set<std::pair<absl::Duration, int64_t>> order;
   };
 

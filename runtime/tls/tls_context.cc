@@ -20,7 +20,8 @@ absl::Status BadPem(const std::string& file, const std::string& why) {
   return absl::InvalidArgumentError(absl::StrCat(file, " ", why));
 }
 
-// The peer has the root already, and would spend a third of the handshake on reading it.
+// Adds the intermediate certificates of `chain` to the handshake. Leaves out the root, because the
+// peer has it already, and would spend a third of the handshake on reading it.
 bool ShowIssuers(SSL_CTX* ssl, const X509List& chain) {
   return std::all_of(chain.begin() + 1, chain.end(), [ssl](const auto& issuer) {
     return X509_self_signed(issuer.get(), 0) == 1 ||
@@ -46,8 +47,8 @@ absl::StatusOr<X509List> SetIdentity(TlsContext& context, const PemFile& chain,
   SSL_CTX_set_mode(ssl, SSL_MODE_NO_AUTO_CHAIN);
   SSL_CTX_set_session_cache_mode(ssl, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_max_cert_list(ssl, kPeerChainBytesMax);
-  // Every peer must know P-256. Some would rather have P-384, which makes a handshake five times as
-  // expensive. This does not limit the keys of certificates.
+  // Limits the groups for the key exchange. Every peer must know P-256. Some would prefer P-384,
+  // which makes a handshake five times as expensive. This does not limit the keys of certificates.
   if (SSL_CTX_set1_groups_list(ssl, "X25519MLKEM768:X25519:P-256") != 1) {
     TakeOpenSslError();  // The first one needs OpenSSL 3.5.
     KJ_REQUIRE(SSL_CTX_set1_groups_list(ssl, "X25519:P-256") == 1);
@@ -86,7 +87,8 @@ bool BrowsersKnow(const EVP_PKEY* key) {
   return EVP_PKEY_is_a(key, "RSA") || curve == "prime256v1" || curve == "secp384r1";
 }
 
-// Their roots are unknown here, and above the issuer they may find a way of their own.
+// Returns why browsers would refuse the certificate, or "". Checks only the certificate and its
+// issuer, because browsers have their own roots, and may find another chain above the issuer.
 std::string WhyBrowsersRefuse(const X509List& shown, const X509* issuer) {
   if (auto why = WhyNotValidNow(*shown[0]); !why.empty()) return why;
   if (X509_check_purpose(shown[0].get(), X509_PURPOSE_SSL_SERVER, 0) != 1)
@@ -97,7 +99,8 @@ std::string WhyBrowsersRefuse(const X509List& shown, const X509* issuer) {
   return BrowsersKnow(X509_get0_pubkey(shown[0].get())) ? "" : "needs a key of RSA, P-256 or P-384";
 }
 
-// OpenSSL has checked the lengths in `offers`.
+// Chooses HTTP/1 among the protocols that the client offers by ALPN. OpenSSL has checked the
+// lengths in `offers`.
 int ChooseHttp(SSL*, const unsigned char** out, unsigned char* out_size,
                const unsigned char* offers, unsigned size, void*) {
   for (const std::string_view wanted : {"http/1.1", "http/1.0"}) {

@@ -17,12 +17,12 @@ namespace troupe {
 
 struct TlsContext {
   std::unique_ptr<SSL_CTX, decltype(&SSL_CTX_free)> ssl{SSL_CTX_new(TLS_method()), SSL_CTX_free};
-  std::set<std::string> revoked;                      // See SerialOf().
-  std::set<std::string> authorities;                  // Likewise.
+  std::set<std::string> revoked;                      // The SerialOf() of each revoked certificate.
+  std::set<std::string> authorities;                  // The SerialOf() of each trusted authority.
   uint32_t trust = 0;                                 // A fingerprint of these two.
-  absl::Time end;                                     // Of the own certificate.
-  absl::Time authority_end = absl::InfiniteFuture();  // The first end among its issuers.
-  Certificates files;  // Of the cluster's port: from what it was made.
+  absl::Time end;                                     // When this process's certificate expires.
+  absl::Time authority_end = absl::InfiniteFuture();  // When the first of its issuers expires.
+  Certificates files;  // The files from which a context for the cluster's port was made.
   // For the public port only:
   std::string flaw;               // Why browsers would have refused it when it was made, or empty.
   bool has_issuer = false;        // The file has the certificate's issuer.
@@ -37,7 +37,8 @@ struct PemFile {
   std::string text;
 };
 
-// TLS 1.3, and no session is resumed. Errors put `prefix` before the names of the files.
+// For the cluster's port: TLS 1.3, without resumption of sessions. Errors put `prefix` before the
+// names of the files.
 absl::StatusOr<SharedTlsContext> ClusterContext(const Certificates& certificates,
                                                 const std::string& prefix);
 // For a port that browsers use: TLS 1.2 or 1.3, and only the server shows a certificate. Each

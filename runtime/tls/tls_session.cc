@@ -10,7 +10,8 @@
 namespace troupe {
 namespace {
 
-// A peer can ask for new keys with a few bytes, which the event loop would have to compute.
+// With a few bytes, a peer can ask for new keys, which the event loop has to compute. So a peer may
+// do that only this often, and once more for each MiB of traffic.
 constexpr uint64_t kLateMessagesFree = 32;
 constexpr uint64_t kBytesPerLateMessage = 1 << 20;
 
@@ -61,7 +62,8 @@ void TlsSession::OnMessage(int sent, int, int type, const void* bytes, size_t si
   if (type != (sent ? SSL3_RT_ALERT : SSL3_RT_HANDSHAKE)) return;
   auto& self = *static_cast<TlsSession*>(BIO_get_data(SSL_get_rbio(ssl)));
   if (sent) {
-    // OpenSSL would only warn, as often as it is asked.
+    // OpenSSL answers each request to renegotiate with a mere warning, so a peer could repeat it
+    // without end.
     if (size == 2 && static_cast<const kj::byte*>(bytes)[1] == SSL_AD_NO_RENEGOTIATION)
       self.refusal_ = "it wants to negotiate again";
   } else if (++self.late_messages_ > kLateMessagesFree + self.moved_bytes / kBytesPerLateMessage) {

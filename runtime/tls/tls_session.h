@@ -20,8 +20,7 @@ class TlsSession {
 
   // Takes the handshake as far as `unread` allows. Sets `error` if it fails.
   void Step();
-  // Null before the first step, so that an unauthenticated peer that waits for it takes little
-  // memory.
+  // Null before the first step, so that a peer which waits for its turn takes little memory.
   SSL* ssl() { return ssl_.get(); }
   bool agreed() const { return agreed_; }
   kj::Exception TakeError();  // Says why the last function of OpenSSL has failed.
@@ -31,7 +30,7 @@ class TlsSession {
   kj::ArrayPtr<const kj::byte> unread;  // A part of `received`.
   kj::Vector<kj::byte> unsent;
   kj::Maybe<kj::Exception> error;
-  uint64_t moved_bytes = 0;  // Read and written, without TLS's own.
+  uint64_t moved_bytes = 0;  // Plaintext bytes that were read and written.
 
  private:
   static const BIO_METHOD* BufferMethods();
@@ -43,8 +42,9 @@ class TlsSession {
   const SharedTlsContext context_;
   std::unique_ptr<SSL, decltype(&SSL_free)> ssl_{nullptr, SSL_free};
   bool agreed_ = false;
-  uint64_t late_messages_ = 0;  // Of the handshake protocol, after the handshake.
-  std::string refusal_;         // Why this side has refused the peer.
+  // Handshake messages that came after the handshake, such as key updates.
+  uint64_t late_messages_ = 0;
+  std::string refusal_;  // Why this side has refused the peer.
 };
 
 }  // namespace troupe

@@ -16,12 +16,14 @@ namespace {
 // Bounds the buffer of each direction. From 128 KiB on, malloc() would ask the kernel for it.
 constexpr size_t kTlsBatchBytes = 112 << 10;
 constexpr size_t kTlsIdleBytes = 8 << 10;
-constexpr size_t kTlsPublicIdleBytes = 512;  // These are many, and their messages are short.
+// A public port has many connections, with short messages.
+constexpr size_t kTlsPublicIdleBytes = 512;
 constexpr size_t kTlsHandshakeBytes = 4 << 10;
-constexpr size_t kTlsOverheadBytes = 512;  // Of the records in a batch, usually.
+constexpr size_t kTlsOverheadBytes = 512;  // What TLS usually adds to a batch.
 
 constexpr size_t kHelloRandomAt = 11, kHelloRandomBytes = 32;  // In a ClientHello's record.
-// A handshake takes two steps, or a few more if its bytes arrive in pieces. Later steps line up.
+// A handshake takes two steps, or a few more if its bytes arrive in pieces. Only so many steps come
+// before new handshakes, so that a peer gains nothing by sending single bytes.
 constexpr int kStepsPreferred = 4;
 constexpr int kReadsOfPlainHttpMax = 256;
 
@@ -30,8 +32,8 @@ constexpr int kReadsOfPlainHttpMax = 256;
 TlsStream::TlsStream(SharedTlsContext context, TlsRole role, kj::Own<kj::AsyncIoStream> socket)
     : socket_(kj::mv(socket)), session_(std::make_shared<TlsSession>(std::move(context), role)) {}
 
-// Only bytes that have arrived get a large buffer, so no read waits with one. Unauthenticated peers
-// get none.
+// Reads from the socket. The buffer is large only if many bytes have arrived already, so an idle
+// connection holds little memory. An unauthenticated peer never gets a large buffer.
 kj::Promise<void> TlsStream::Receive(size_t min_bytes) {
   int waiting = 0;
   if (flowing_ && session_->agreed()) {
@@ -158,7 +160,8 @@ Task<void> TlsStream::Accept(StrangerThreads& strangers, Inbox& inbox) {
   Queue::Work work{
       session_->role == TlsRole::kPublic ? Queue::Port::kPublic : Queue::Port::kCluster,
       CountedPart(SocketAddress::OfPeer(getFd().orDefault(-1)).ToString())};
-  // At the cluster's port, the first bytes were read before and come by themselves.
+  // At the cluster's port, the node has read the first bytes already, and the stream would return
+  // only those. So wait for enough bytes to recognise a replayed hello.
   auto reading =
       Receive(work.port == Queue::Port::kPublic ? 1 : kHelloRandomAt + kHelloRandomBytes);
   co_await reading;
@@ -203,7 +206,8 @@ Task<void> TlsStream::RefusePlainHttp() {
   auto writing = socket_->write(answer.data(), answer.size());
   co_await writing;
   socket_->shutdownWrite();
-  // To close a socket with unread bytes could destroy the answer.
+  // Reads the rest of the request, because closing a socket with unread bytes resets the
+  // connection, and the peer might lose the answer.
   for (int i = 0; i < kReadsOfPlainHttpMax; ++i) {
     auto reading = socket_->tryRead(session_->received.begin(), 1, session_->received.size());
     const size_t size = co_await reading;

@@ -48,7 +48,7 @@ class TlsStream final : public kj::AsyncIoStream {
 
   kj::Own<kj::AsyncIoStream> socket_;
   const std::shared_ptr<TlsSession> session_;     // A step of the handshake may outlive the stream.
-  std::unique_ptr<CertificateStore::Peer> peer_;  // Null if it has shown no certificate.
+  std::unique_ptr<CertificateStore::Peer> peer_;  // Null if the peer has shown no certificate.
   bool flowing_ = false;  // The last read of the socket suggests that more bytes wait.
   kj::Maybe<kj::Promise<void>> shutdown_;
 };

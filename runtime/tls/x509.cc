@@ -84,8 +84,9 @@ std::string SerialOf(const X509& certificate) {
   return SerialText(X509_get_issuer_name(&certificate), X509_get0_serialNumber(&certificate));
 }
 
-// The lists lie beside the authorities and are trusted like them, so signatures are not checked.
-// Neither are dates: an old list must not lock everybody out.
+// The lists come from the same directory as the authorities, and are trusted like them. So their
+// signatures are not checked. Their dates are not checked either, because an outdated list must not
+// lock everybody out.
 std::set<std::string> SerialsRevokedBy(const std::string& lists) {
   std::set<std::string> serials;
   for (const auto& list : RevocationListsIn(lists)) {

@@ -41,7 +41,7 @@ inline std::string TextIn(BIO* bio) {
 
 using X509List = std::vector<OpenSslOwned<X509>>;
 
-// Each returns nothing if a part of the text is damaged.
+// These parse a text. Each returns an empty result if any part of the text is damaged.
 X509List CertificatesIn(const std::string& pem);
 std::vector<OpenSslOwned<X509_CRL>> RevocationListsIn(const std::string& pem_or_der);
 OpenSslOwned<EVP_PKEY> PrivateKeyIn(const std::string& pem);
@@ -56,7 +56,7 @@ std::string WhyNotValidNow(const X509& certificate);
 std::string SerialOf(const X509& certificate);
 std::set<std::string> SerialsRevokedBy(const std::string& lists);
 
-// Each of the `authorities` is trusted, also an intermediate one.
+// Returns a store that trusts each of the `authorities`, even if it is an intermediate one.
 OpenSslOwned<X509_STORE> StoreOf(const X509List& authorities);
 
 struct VerifiedChain {
@@ -68,7 +68,7 @@ VerifiedChain VerifyChain(const X509List& shown, const X509List& authorities, in
 // Says why a verification has failed, beginning with "the certificate of".
 std::string WhyNotVerified(X509_STORE_CTX& verification);
 
-// Returns OpenSSL's last error on this thread, and forgets all.
+// Returns OpenSSL's last error on this thread, and clears its queue of errors.
 std::string TakeOpenSslError();
 
 }  // namespace troupe

@@ -17,7 +17,8 @@ constexpr auto kPublicFilesPause = 2 * kj::SECONDS;
 // Whoever steals the keys for tickets can read the sessions of TLS 1.2 that were made with them.
 constexpr absl::Duration kTicketKeysLife = absl::Hours(12);
 
-// A flawed certificate never replaces a good one. But it is better than a node that does not start.
+// Returns why `next` must not replace `current`, or "". A certificate that browsers would refuse
+// never replaces a good one. At the start it is accepted, so that the node still runs.
 std::string WhyWorse(const TlsContext& next, const TlsContext& current) {
   if (!current.flaw.empty() || current.end < absl::Now()) return "";
   return current.has_intermediate && !next.has_issuer ? kLacksIssuer : next.flaw;
@@ -35,7 +36,8 @@ class FileServerTls final : public ServerTls, public std::enable_shared_from_thi
     if (!chain.ok() || !key.ok()) return chain.ok() ? key.status() : chain.status();
     const bool changed = *chain + *key != loaded_;
     const SharedTlsContext current = Context();
-    // A flaw may pass with time.
+    // Unchanged files are loaded again to renew the keys for tickets, or because a flaw such as
+    // "not yet valid" may have passed.
     if (!changed && absl::Now() < loaded_at_ + kTicketKeysLife && current->flaw.empty())
       return false;
     auto made = PublicContext({chain_file_, *chain}, {key_file_, *key});
