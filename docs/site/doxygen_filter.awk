@@ -42,6 +42,9 @@ function keep(    i) {
   size = 0
 }
 
+# Leaves out a member of an internal class. Doxygen does not read the header that declares it.
+/^inline [^(]* internal::[^ (]*::[^ (]*\(.*\{$/, /^}/ { print ""; next }
+
 FNR == 1 && /^\/\// { print "/// \\file"; top = 1 }
 
 /^ *\/\// {

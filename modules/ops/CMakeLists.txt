@@ -10,7 +10,7 @@ troupe_module(ops MODULES fetch ROOMS . backup config load spans status trace wa
     actors/state/actor_books.h actors/state/restored_rows.h actors/worker/local_shards.h
     actors/worker/top_entry.h actors/worker/worker.h actors/worker/worker_self.h
     membership/cluster.codec.h membership/map/balance.h membership/map/hosted_types.h
-    membership/map/stored_types.h rpc/link_pool.h runtime/deferred.h runtime/machine_figures.h
-    runtime/os/crc32c.h runtime/program_build.h runtime/thread_name.h
+    membership/map/plan.h membership/map/stored_types.h rpc/link_pool.h runtime/deferred.h
+    runtime/machine_figures.h runtime/os/crc32c.h runtime/program_build.h runtime/thread_name.h
     runtime/tls/certificate_notices.h)
 target_include_directories(troupe_ops SYSTEM PRIVATE ${TOMLPLUSPLUS_INCLUDE_DIR})
