@@ -4,6 +4,7 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <fstream>
 #include <stdexcept>
 #include <string>
 
@@ -14,17 +15,27 @@ namespace {
 // In each step, adds the step's number once per rank to a sum, which every rank checks at the end.
 // Ends when the file named by arguments()[0] exists, or when the team has restarted arguments()[1]
 // times. Saves a checkpoint every fifth step, unless the file "no-saves" exists.
+//
+// So that a test can wait for these events, it creates the file "saved" once a step is stored, and
+// the file "skipped" once it has left out a checkpoint.
 void Count(troupe::Rank& me) {
   const auto ranks = static_cast<uint64_t>(me.size());
   uint64_t sum = 0;
   uint64_t step = me.Restore(sum).value_or(0);
-  for (int ends = 0; ends == 0;) {
+  for (int ends = 0, checkpoints = 0; ends == 0;) {
     uint64_t part = ++step;
     me.AllReduce(part, troupe::kSum);
     sum += part;
     int saves = step % 5 == 0 && ::access("no-saves", F_OK) != 0;
     me.AllReduce(saves, troupe::kMin);
-    if (saves != 0) me.Save(step, sum);
+    if (saves != 0) {
+      me.Save(step, sum);
+      // Save() waits only until the previous step is stored.
+      if (++checkpoints == 2) std::ofstream("saved").flush();
+    } else if (step % 5 == 0) {
+      // All ranks have joined the AllReduce(), so none is still in an earlier Save().
+      std::ofstream("skipped").flush();
+    }
     ::usleep(5000);
     ends = ::access(me.arguments().at(0).c_str(), F_OK) == 0 ||
            (me.arguments().size() > 1 && me.restarts() >= std::stoi(me.arguments()[1]));

@@ -6,13 +6,15 @@ source "$(dirname "$0")/lib.sh"
 source "$tests/false_ssh.sh"
 shift
 
-# start ARGUMENT...: starts a run that lasts until finish is called.
+# start ARGUMENT...: starts a run that lasts until finish is called. Returns once the team has saved
+# a step, because the launcher reacts to an earlier death in other ways.
 start() {
-  rm -f end
+  rm -f end saved skipped
   : >"$err"
   "$troupe" run "$@" "$program" end >"$out" 2>"$err" &
   launcher=$!
   await grep -q "node n3.*: pid" "$err"
+  await test -e saved
 }
 finish() {
   touch end
@@ -55,9 +57,8 @@ survives_the_death_of_each_node() {
 
 reports_no_recovery_before_a_new_step() {
   start
-  sleep 0.5
   touch no-saves
-  sleep 0.1
+  await test -e skipped
   kill -9 "$(pid_of n3)"
   await grep -q "step [0-9]* may still lack a replica" "$err"
   ! recovered 1 || fail "the step is called safe"
@@ -69,7 +70,6 @@ reports_no_recovery_before_a_new_step() {
 survives_two_deaths_at_once() {
   start --replicas 3
   await grep -q "node n5: pid" "$err"
-  sleep 0.3
   kill -9 "$(pid_of n1)" "$(pid_of n2)"
   await recovered 1
   finish
