@@ -9,6 +9,7 @@
 #include <string>
 
 #include "troupe/actors/client.h"
+#include "troupe/actors/node_extension.h"
 #include "troupe/compute/blobs.h"
 #include "troupe/compute/blobs/blob_links.h"
 #include "troupe/compute/blobs/blob_store.h"
@@ -49,6 +50,13 @@ struct BlobAccess {
 };
 
 Blobs BlobsBeside(Client& client, Boot node);
+
+// The extension of a node (node_extension.h) through which its actors reach blobs.
+class BlobsOfNode : public NodeExtension {
+ public:
+  // Returns Blobs for the actors of the worker with this Host. Called on that worker's thread.
+  virtual Blobs BlobsFor(Host& worker) = 0;
+};
 
 // An operation asks the nodes in rounds. It gives up if the rounds achieve nothing for some time.
 class BlobPatience {

@@ -1,9 +1,11 @@
-// Blobs checks the arguments, and passes the work to its backend. This file also has the backend of
-// clients.
+// Blobs checks the arguments, and passes the work to its backend. This file also has the backends
+// of clients and of actors.
 #include "troupe/compute/blobs.h"
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/actor.h"
 #include "troupe/actors/client.h"
+#include "troupe/actors/module_context.h"
 #include "troupe/compute/blobs/blob_access.h"
 #include "troupe/rpc/status.h"
 
@@ -41,6 +43,38 @@ class ClientBlobs final : public BlobBackend {
   BlobAccess access_;
 };
 
+// Each Put() makes a new id. A replay of the method must get the first, to pass on the same blob.
+class RecordedBlobs final : public BlobBackend {
+ public:
+  RecordedBlobs(ActorContext& context, Blobs blobs) : context_(context), blobs_(std::move(blobs)) {}
+
+ private:
+  kj::Promise<Blob> Put(SharedBytes bytes, PutOptions options) override {
+    const OutsideRequest request{"a Put() of a blob", PackBytes(std::to_string(bytes.size())),
+                                 false};
+    auto put = [blobs = blobs_, bytes = std::move(bytes), options] {
+      return blobs.Put(bytes, options).AsPromise().then([](Blob blob) {
+        capnp::MallocMessageBuilder message;
+        blob.Write(message.initRoot<schema::Blob>());
+        return Payload::Of(message);
+      });
+    };
+    return ModuleContext::Of(context_)
+        .Request(request, std::move(put))
+        .then([](Payload&& recorded) {
+          capnp::FlatArrayMessageReader message(recorded.words());
+          return Blob::Read(message.getRoot<schema::Blob>());
+        });
+  }
+  kj::Promise<SharedBytes> Get(Blob blob, uint64_t offset, uint64_t size) override {
+    return blobs_.Get(blob, offset, size).AsPromise();
+  }
+  kj::Promise<void> Erase(Blob blob) override { return blobs_.Erase(blob).AsPromise(); }
+
+  ActorContext& context_;
+  const Blobs blobs_;
+};
+
 // Starts the work at once, like a call to an actor, and keeps the backend until the work is done.
 template <typename T>
 Task<T> StartBlobWork(kj::Promise<T> work, std::shared_ptr<BlobBackend> backend) {
@@ -50,6 +84,17 @@ Task<T> StartBlobWork(kj::Promise<T> work, std::shared_ptr<BlobBackend> backend)
 }  // namespace
 
 Blobs::Blobs(Client& client) : Blobs(BlobsBeside(client, 0)) {}
+
+Blobs::Blobs(ActorContext& context) {
+  const auto node = ModuleContext::Of(context).node();
+  auto* compute = node.Find<BlobsOfNode>();
+  if (compute == nullptr) {
+    kj::throwFatalException(
+        Failed("an actor can use blobs only on a node that troupe::Program runs, and only if the "
+               "actor is no child"));
+  }
+  backend_ = std::make_shared<RecordedBlobs>(context, compute->BlobsFor(node.host));
+}
 
 Blobs BlobsBeside(Client& client, Boot node) {
   return Blobs(std::make_shared<ClientBlobs>(client, node));

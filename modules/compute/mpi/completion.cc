@@ -8,9 +8,6 @@ namespace {
 
 using Requests = std::span<MPI_Request>;
 
-constexpr int kCancelledField = 2;  // Of MPI_internal. Before it stands the number of bytes.
-auto& spare_requests = *new std::vector<std::shared_ptr<Request>>;
-
 MPI_Count BytesOf(const MPI_Status* status) {
   MPI_Count bytes;
   std::memcpy(&bytes, At(status).MPI_internal, sizeof bytes);
@@ -59,7 +56,7 @@ void Complete(MPI_Request& handle, MPI_Status* status) {
   auto owned = requests.Remove(handle);
   request.Deliver(status);
   if (request.operation || request.buffer.is_copy()) return;
-  spare_requests.push_back(std::move(owned));
+  Request::Recycle(std::move(owned));
 }
 
 void CompleteAny(Requests all, MPI_Status* status, int* index) {
@@ -100,26 +97,6 @@ void CompleteSome(Requests all, int& count, int* indices, MPI_Status* statuses) 
 }
 
 }  // namespace
-
-std::shared_ptr<Request> Request::New(MPI_Comm comm, Action action) {
-  if (spare_requests.empty()) spare_requests.push_back(std::make_shared<Request>());
-  auto request = std::move(spare_requests.back());
-  spare_requests.pop_back();
-  request->comm = comms[comm];
-  request->action = action;
-  request->is_cancelled = false;
-  request->unpacking = Unpacking::kDue;
-  return request;
-}
-
-void Request::Deliver(MPI_Status* status) {
-  if (action == Action::kReceive && !is_cancelled) {
-    return DeliverMessage(*comm, envelope, transfer, buffer, status,
-                          std::exchange(unpacking, Unpacking::kDone));
-  }
-  SetStatus(status, MPI_ANY_SOURCE);
-  if (status) status->MPI_internal[kCancelledField] = is_cancelled;
-}
 
 void SetStatus(MPI_Status* status, int source, int tag, MPI_Count bytes) {
   if (status == MPI_STATUS_IGNORE) return;

@@ -5,6 +5,7 @@
 namespace troupe::mpi {
 namespace {
 
+auto& spare_requests = *new std::vector<std::shared_ptr<Request>>;
 auto& background = *new std::vector<std::shared_ptr<Request>>;
 // Sends need no help to go on, and may be too many to look at all of them in each round.
 auto& background_sends = *new std::deque<std::shared_ptr<Request>>;
@@ -69,6 +70,30 @@ void DeliverMessage(const Communicator& comm, Envelope from, const Transfer& rec
       absl::StrCat("has room for ", size, " bytes, but ", messenger->NameOf(envelope.peer),
                    " has sent ", sent, " with tag ", envelope.tag),
       comm.handle};
+}
+
+std::shared_ptr<Request> Request::New(MPI_Comm comm, Action action) {
+  if (spare_requests.empty()) spare_requests.push_back(std::make_shared<Request>());
+  auto request = std::move(spare_requests.back());
+  spare_requests.pop_back();
+  request->comm = comms[comm];
+  request->action = action;
+  request->is_cancelled = false;
+  request->unpacking = Unpacking::kDue;
+  return request;
+}
+
+void Request::Recycle(std::shared_ptr<Request> completed) {
+  spare_requests.push_back(std::move(completed));
+}
+
+void Request::Deliver(MPI_Status* status) {
+  if (action == Action::kReceive && !is_cancelled) {
+    return DeliverMessage(*comm, envelope, transfer, buffer, status,
+                          std::exchange(unpacking, Unpacking::kDone));
+  }
+  SetStatus(status, MPI_ANY_SOURCE);
+  if (status) status->MPI_internal[kCancelledField] = is_cancelled;
 }
 
 void Request::Start() {

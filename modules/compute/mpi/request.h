@@ -8,9 +8,14 @@ namespace troupe::mpi {
 enum class Action : uint8_t { kSend, kSynchronousSend, kBufferedSend, kReceive, kCollective };
 enum class Unpacking : uint8_t { kDue, kDone };
 
+// The index in MPI_Status::MPI_internal of the flag for a cancelled request. The number of bytes
+// stands before it.
+inline constexpr int kCancelledField = 2;
+
 struct Request {
-  // Returns a request that is not active. It reuses those that have completed.
+  // Returns a request that is not active. It reuses those that Recycle() has got.
   static std::shared_ptr<Request> New(MPI_Comm comm, Action action);
+  static void Recycle(std::shared_ptr<Request> completed);
 
   void Start();
   // Returns the transfer that holds the request up, or null if it is done.

@@ -1,7 +1,6 @@
 #include "troupe/compute/program/compute_node.h"
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/module_context.h"
 #include "troupe/actors/node/node_workers.h"
 #include "troupe/actors/program/settings.h"
 #include "troupe/compute/bags/bag_service.h"
@@ -165,53 +164,6 @@ std::unique_ptr<NodeExtension> Compute::Extend(NodeSelf& node) const {
   return std::make_unique<ComputeNode>(
       node.machine(), functions_,
       NodeLimits{AuthorizerOf(node.registry()), node.workers().memory().limit_bytes(), files_});
-}
-
-namespace {
-
-// Each Put() makes a new id. A replay of the method must get the first, to pass on the same blob.
-class RecordedBlobs final : public BlobBackend {
- public:
-  RecordedBlobs(ActorContext& context, Blobs blobs) : context_(context), blobs_(std::move(blobs)) {}
-
- private:
-  kj::Promise<Blob> Put(SharedBytes bytes, PutOptions options) override {
-    const OutsideRequest request{"a Put() of a blob", PackBytes(std::to_string(bytes.size())),
-                                 false};
-    auto put = [blobs = blobs_, bytes = std::move(bytes), options] {
-      return blobs.Put(bytes, options).AsPromise().then([](Blob blob) {
-        capnp::MallocMessageBuilder message;
-        blob.Write(message.initRoot<schema::Blob>());
-        return Payload::Of(message);
-      });
-    };
-    return ModuleContext::Of(context_)
-        .Request(request, std::move(put))
-        .then([](Payload&& recorded) {
-          capnp::FlatArrayMessageReader message(recorded.words());
-          return Blob::Read(message.getRoot<schema::Blob>());
-        });
-  }
-  kj::Promise<SharedBytes> Get(Blob blob, uint64_t offset, uint64_t size) override {
-    return blobs_.Get(blob, offset, size).AsPromise();
-  }
-  kj::Promise<void> Erase(Blob blob) override { return blobs_.Erase(blob).AsPromise(); }
-
-  ActorContext& context_;
-  const Blobs blobs_;
-};
-
-}  // namespace
-
-Blobs::Blobs(ActorContext& context) {
-  const auto node = ModuleContext::Of(context).node();
-  auto* compute = node.Find<ComputeNode>();
-  if (compute == nullptr) {
-    kj::throwFatalException(
-        Failed("an actor can use blobs only on a node that troupe::Program runs, and only if the "
-               "actor is no child"));
-  }
-  backend_ = std::make_shared<RecordedBlobs>(context, compute->BlobsFor(node.host));
 }
 
 }  // namespace troupe

@@ -7,7 +7,7 @@
 #include <memory>
 
 #include "troupe/actors/module.h"
-#include "troupe/compute/blobs.h"
+#include "troupe/compute/blobs/blob_access.h"
 #include "troupe/compute/node/node_limits.h"
 #include "troupe/compute/program.h"
 #include "troupe/runtime/blocking_thread.h"
@@ -15,7 +15,7 @@
 
 namespace troupe {
 
-class ComputeNode final : public NodeExtension {
+class ComputeNode final : public BlobsOfNode {
  public:
   ComputeNode(Machine& machine, std::shared_ptr<const Functions> functions, NodeLimits limits);
   ~ComputeNode() noexcept(false) override;
@@ -25,9 +25,7 @@ class ComputeNode final : public NodeExtension {
   kj::Promise<void> OnBulkStream(kj::Own<kj::AsyncIoStream> stream, std::string peer) override;
   kj::Promise<void> Drain() override;
   void Stop() override;
-
-  // Returns Blobs for the actors of the worker with this Host. Called on that worker's thread.
-  Blobs BlobsFor(Host& worker);
+  Blobs BlobsFor(Host& worker) override;
 
  private:
   class Services;

@@ -175,14 +175,4 @@ Payload TopicPart::Describe(const std::vector<TopicSubscriber>& listed) const {
   return message.Take();
 }
 
-// ---- The module
-
-// A caller can name this table in a call to any actor.
-std::unique_ptr<ActorPart> Topics::MakePart(ActorAccess& actor) const {
-  if (actor.id().type != capnp::typeId<schema::Topic>()) return std::make_unique<ActorPart>();
-  return std::make_unique<TopicPart>(ActorParts::Of(actor));
-}
-
-std::string Topics::RestoredHead(std::string_view row) const { return TopicLog::RestoredHead(row); }
-
 }  // namespace troupe

@@ -7,7 +7,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "troupe/actors/node/status_of_node.h"
-#include "troupe/patterns/topic_actor.h"
 #include "troupe/runtime/printable.h"
 
 namespace troupe {
@@ -74,10 +73,6 @@ void TopicTroubles::AddMetrics(MetricsText& out) const {
   out.Add("troupe_topic_messages_missed_total", "counter",
           "Messages that subscribed actors have missed, counted once for each actor.",
           static_cast<double>(missed_));
-}
-
-std::unique_ptr<NodeExtension> Topics::Extend(NodeSelf&) const {
-  return std::make_unique<TopicTroubles>();
 }
 
 }  // namespace troupe

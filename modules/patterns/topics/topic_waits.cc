@@ -173,8 +173,7 @@ void WakeReaders(ActorSelf& topic) {
     static_cast<TopicWaits*>(waits)->Wake(topic.id.key);
 }
 
-std::shared_ptr<ShardPart> Topics::StartShard(ActivationShard& shard) const {
-  if (shard.worker().registry().Find(capnp::typeId<schema::Topic>()) == nullptr) return nullptr;
+std::shared_ptr<ShardPart> MakeTopicWaits(ActivationShard& shard) {
   return std::make_shared<TopicWaits>(shard);
 }
 

@@ -1,0 +1,26 @@
+// The module Topics, which topic_actor.h declares.
+#include "troupe/patterns/topic_actor.h"
+#include "troupe/patterns/topics/topic_part.h"
+#include "troupe/patterns/topics/topic_troubles.h"
+#include "troupe/patterns/topics/topic_waits.h"
+
+namespace troupe {
+
+std::unique_ptr<NodeExtension> Topics::Extend(NodeSelf&) const {
+  return std::make_unique<TopicTroubles>();
+}
+
+std::shared_ptr<ShardPart> Topics::StartShard(ActivationShard& shard) const {
+  if (shard.worker().registry().Find(capnp::typeId<schema::Topic>()) == nullptr) return nullptr;
+  return MakeTopicWaits(shard);
+}
+
+// A caller can name this table in a call to any actor.
+std::unique_ptr<ActorPart> Topics::MakePart(ActorAccess& actor) const {
+  if (actor.id().type != capnp::typeId<schema::Topic>()) return std::make_unique<ActorPart>();
+  return std::make_unique<TopicPart>(ActorParts::Of(actor));
+}
+
+std::string Topics::RestoredHead(std::string_view row) const { return TopicLog::RestoredHead(row); }
+
+}  // namespace troupe
