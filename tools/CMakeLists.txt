@@ -1,15 +1,34 @@
-# The commands of `troupe`. This is a library, because tests use it, too.
-file(GLOB sources CONFIGURE_DEPENDS *.cc run/*.cc)
-list(FILTER sources EXCLUDE REGEX "/troupe\\.cc$")
-add_library(troupe_commands STATIC ${sources})
-target_link_libraries(troupe_commands PUBLIC troupe::compute troupe::workflows troupe::http troupe::ops
-  PRIVATE troupe_flags)
-target_include_directories(troupe_commands PUBLIC .)
-target_precompile_headers(troupe_commands REUSE_FROM troupe_precompiled)
-troupe_join_sources(troupe_commands)
-# The commands mostly wait for nodes, and -O1 takes a quarter less time to compile than -O2.
-target_compile_options(troupe_commands PRIVATE "$<$<CONFIG:Release>:-O1;${TROUPE_IMPLIED_OPTIONS}>")
+# The command `troupe`. It needs the modules ops and http. Its subcommands are libraries, because
+# tests use them, too.
+function(troupe_commands_library name folder)
+  file(GLOB sources CONFIGURE_DEPENDS ${folder}/*.cc ${ARGN})
+  list(FILTER sources EXCLUDE REGEX "/troupe\\.cc$")
+  add_library(${name} STATIC ${sources})
+  target_link_libraries(${name} PRIVATE troupe_flags)
+  target_include_directories(${name} PUBLIC ${folder})
+  target_precompile_headers(${name} REUSE_FROM troupe_precompiled)
+  troupe_join_sources(${name})
+  # The commands mostly wait for nodes, and -O1 takes a quarter less time to compile than -O2.
+  target_compile_options(${name} PRIVATE "$<$<CONFIG:Release>:-O1;${TROUPE_IMPLIED_OPTIONS}>")
+endfunction()
+
+troupe_commands_library(troupe_commands ${CMAKE_CURRENT_SOURCE_DIR})
+target_link_libraries(troupe_commands PUBLIC troupe::http troupe::ops)
 troupe_program(troupe SOURCES troupe.cc DEPENDS troupe_commands)
+
+# Each module that is built adds the subcommands in its folder command/ (module_commands.h).
+get_property(modules GLOBAL PROPERTY TROUPE_BUILT_MODULES)
+foreach(module ${modules})
+  set(folder ${PROJECT_SOURCE_DIR}/modules/${module}/command)
+  if(EXISTS ${folder})
+    troupe_commands_library(troupe_${module}_commands ${folder} ${folder}/*/*.cc)
+    target_link_libraries(troupe_${module}_commands PUBLIC troupe_commands troupe::${module})
+    target_link_libraries(troupe PRIVATE troupe_${module}_commands)
+    string(TOUPPER ${module} macro)
+    target_compile_definitions(troupe PRIVATE TROUPE_HAS_${macro})
+  endif()
+endforeach()
+
 troupe_static_program(troupe)
 if(NOT TROUPE_INSTALL)
   return()

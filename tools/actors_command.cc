@@ -13,8 +13,6 @@
 #include "troupe/http/json/json_listing.h"
 #include "troupe/http/json/json_message.h"
 #include "troupe/rpc/status.h"
-#include "troupe/runtime/printable.h"
-#include "troupe/workflows/workflows.capnp.h"
 
 namespace troupe {
 namespace {
@@ -63,55 +61,6 @@ void PrintActors(Connection& connection, const CallCommand& command, const ListF
     left = page.next ? left - page.actors.size() : 0;
     query.after = page.next;
   }
-}
-
-Task<void> PrintWorkflowsOf(Client& client, const CallCommand& command, ActorId actor) {
-  constexpr uint16_t kPage = 1000;
-  const std::string name = NameOf(actor, client.map().get());
-  for (std::string after; std::cout;) {
-    auto request =
-        ReferTo<schema::HasWorkflows>(ClientAccess(client).Origin(), actor, OptionsOf(command))
-            .listWorkflowsRequest();
-    request.setAfter(after.c_str());
-    request.setLimit(kPage);
-    kj::Promise<capnp::Response<schema::HasWorkflows::ListWorkflowsResults>> asked = request.send();
-    const auto page = co_await asked;
-    for (const auto one : page.getWorkflows()) {
-      after = one.getId().cStr();
-      const auto line =
-          kj::str(one.getId(), " ", one.getMethod(), " ", one.getStatus(), " ", one.getDetail());
-      std::cout << (command.cluster.json
-                        ? Json::Raw(ToJson(one, *client.map())).Add({{"actor", name}}).text()
-                        : name + " " + Printable(line.cStr()))
-                << '\n';
-    }
-    if (page.getWorkflows().size() < kPage) break;
-  }
-}
-
-// Calls each actor, so the cold ones are loaded. One that fails does not hide the others.
-int PrintWorkflows(Connection& connection, const CallCommand& command, ActorQuery query,
-                   uint64_t type) {
-  int code = 0;
-  query.limit = 1000;
-  do {
-    const ActorPage page = ActorQueries(connection.client)
-                               .List(type, query, OptionsOf(command))
-                               .wait(connection.wait_scope());
-    std::vector<Task<void>> open;
-    for (const ListedActor& actor : page.actors)
-      open.push_back(PrintWorkflowsOf(connection.client, command, {type, actor.key}));
-    for (auto& listing : open) {
-      KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { listing.Wait(connection.wait_scope()); })) {
-        if (e->getType() == kj::Exception::Type::UNIMPLEMENTED)
-          throw WithPrefix("the type has no workflows: ", *e);
-        PrintError(Words(*e));
-        code = 1;
-      }
-    }
-    query.after = page.next;
-  } while (query.after && std::cout);
-  return code;
 }
 
 // Returns 1 if an actor had no state, as `rm` does for a missing file.
@@ -166,7 +115,7 @@ void AddListFlags(Flags& flags, ListFlags& list) {
 
 }  // namespace
 
-int RunActorsCommand(const std::vector<std::string>& arguments) {
+int RunActorsCommand(const std::vector<std::string>& arguments, const ModuleCommands& modules) {
   CallCommand command;
   ListFlags list;
   Flags flags;
@@ -181,13 +130,15 @@ int RunActorsCommand(const std::vector<std::string>& arguments) {
   read.Update(CheckTimeout(command));
   read.Update(CheckActorsCommand(command.words, list));
   if (!read.ok()) return RefuseArguments(read);
+  if (command.words[0] == "workflows" && !modules.print_workflows)
+    return RefuseMissingModule("actors workflows", "workflows");
 
   Connection connection(command.cluster);
   if (command.words[0] == "rm") return EraseActors(connection, command);
   const ActorId start = FindActor(command.words[1], *connection.client.map());
   if (command.words[0] == "workflows")
-    return PrintWorkflows(connection, command, {.prefix = start.key, .where = list.where},
-                          start.type);
+    return modules.print_workflows(connection, command, {.prefix = start.key, .where = list.where},
+                                   start.type);
   if (command.words[0] == "ls") {
     PrintActors(connection, command, list, start);
     return 0;

@@ -12,18 +12,17 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "backup_blobs.h"
 #include "connection.h"
 #include "operator_command.h"
 #include "progress.h"
 #include "troupe/actors/names/actor_name.h"
-#include "troupe/compute/os/child_process.h"
 #include "troupe/ops/backup/backup_directory.h"
 #include "troupe/ops/backup/backup_stream.h"
 #include "troupe/ops/backup/cluster_export.h"
 #include "troupe/ops/backup/cluster_restore.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/flags.h"
+#include "troupe/runtime/os/child_process.h"
 #include "troupe/runtime/printable.h"
 
 namespace troupe {
@@ -77,11 +76,11 @@ std::string MadeAt(const BackupInfo& info) {
 }
 
 // Reads the whole backup, and says what it has.
-void Verify(const BackupOnDisk& stored, Progress& progress) {
+void Verify(const BackupOnDisk& stored, const BlobSupport& support, Progress& progress) {
   progress.Begin("checking actors");
   const BackupContents contents = BackupContents::Of(WithProgress(stored.backup, progress));
   const auto calls = std::ranges::count_if(contents.letters, &OpenLetter::is_call);
-  const BlobSum blobs = VerifyBlobs(stored, progress);
+  const BlobSum blobs = support.Verify(stored, progress);
   progress.End();
   std::cout << stored.file->path() << " is whole: " << contents.actors << " actors, " << calls
             << " calls under way, " << blobs.blobs << " blobs, "
@@ -128,9 +127,10 @@ void RecordBackup(Connection& connection, const BackupInfo& info) {
                Words(*e));
 }
 
-void PruneBackups(BackupWriter& writer, const std::string& directory, size_t keep) {
+void PruneBackups(BackupWriter& writer, const std::string& directory, size_t keep,
+                  const BlobSupport& support) {
   const BackupWriter::Pruned pruned = writer.Prune(keep);
-  const size_t blobs = pruned.blob_lists ? PruneBlobs(directory, *pruned.blob_lists) : 0;
+  const size_t blobs = pruned.blob_lists ? support.Prune(directory, *pruned.blob_lists) : 0;
   std::cout << "deleted " << pruned.deleted << " old backups and " << blobs << " blobs"
             << std::endl;
   if (pruned.of_other_clusters == 0) return;
@@ -139,7 +139,7 @@ void PruneBackups(BackupWriter& writer, const std::string& directory, size_t kee
             << std::endl;
 }
 
-int BackUpToDirectory(const BackupRequest& request) {
+int BackUpToDirectory(const BackupRequest& request, const BlobSupport& support) {
   Connection connection(request.cluster);
   Progress progress;
   // The event loop must keep the connections alive while a large backup is read.
@@ -155,13 +155,14 @@ int BackUpToDirectory(const BackupRequest& request) {
   if (!writer->trouble().empty())
     PrintError("warning: this backup is a full one, because the last cannot be restored: " +
                writer->trouble());
-  BlobCopier blobs(connection.client, progress, request.path);
-  const BackupInfo info = Export(connection, request.options, *writer, blobs, progress).info;
-  const std::string file = writer->Finish(info, blobs.copied());
+  const auto blobs = support.CopierTo(request.path, connection.client, progress);
+  const BackupInfo info = Export(connection, request.options, *writer, *blobs, progress).info;
+  const std::string file = writer->Finish(info, blobs->copied());
   std::cout << "wrote " << Megabytes(std::filesystem::file_size(file)) << " of actors" << std::endl;
-  offload([&] { Verify(BackupOnDisk::Open(file), progress); });
+  offload([&] { Verify(BackupOnDisk::Open(file), support, progress); });
   RecordBackup(connection, info);
-  if (request.keep > 0) PruneBackups(*writer, request.path, static_cast<size_t>(request.keep));
+  if (request.keep > 0)
+    PruneBackups(*writer, request.path, static_cast<size_t>(request.keep), support);
   return 0;
 }
 
@@ -181,7 +182,7 @@ std::unique_ptr<ChildProcess> StartUpload(const std::vector<std::string>& comman
   return *std::move(started);
 }
 
-int BackUpToPipe(const BackupRequest& request) {
+int BackUpToPipe(const BackupRequest& request, const BlobSupport& support) {
   const bool uploads = !request.pipe_to.empty();
   if (!uploads && ::isatty(STDOUT_FILENO) == 1)
     throw Failed("expected a pipe or a file for the backup, got a terminal");
@@ -194,10 +195,10 @@ int BackUpToPipe(const BackupRequest& request) {
   const auto upload = uploads ? StartUpload(request.pipe_to, pipe) : nullptr;
   const std::string name = uploads ? request.pipe_to.front() : "the standard output";
   stream.emplace(connection.client.host(), kj::mv(pipe), "to " + name);
-  BlobCopier blobs(connection.client, progress, *stream);
-  const auto [info, actors] = Export(connection, request.options, *stream, blobs, progress);
+  const auto blobs = support.CopierTo(*stream, connection.client, progress);
+  const auto [info, actors] = Export(connection, request.options, *stream, *blobs, progress);
   progress.Begin("waiting for " + name);
-  stream->Finish(info, blobs.copied()).wait(connection.wait_scope());
+  stream->Finish(info, blobs->copied()).wait(connection.wait_scope());
   if (upload != nullptr) {
     while (!upload->ended())
       connection.client.timer().afterDelay(kLookAtUploadEvery).wait(connection.wait_scope());
@@ -209,7 +210,7 @@ int BackUpToPipe(const BackupRequest& request) {
   RecordBackup(connection, info);
   (uploads ? std::cout : std::cerr)
       << "wrote a full backup to " << name << ": " << actors << " actors, "
-      << SumOfBlobs(blobs.copied().list).blobs << " blobs, " << Megabytes(stream->size()) << ", "
+      << support.Sum(blobs->copied().list).blobs << " blobs, " << Megabytes(stream->size()) << ", "
       << MadeAt(info) << std::endl;
   return 0;
 }
@@ -239,7 +240,7 @@ void RefuseLiveData(Connection& connection) {
 enum class LiveData : uint8_t { kRefuse, kAllow };
 
 int Restore(const ClusterAccess& cluster, const BackupSource& source, RestoreOptions options,
-            const std::string& only, LiveData live) {
+            const std::string& only, LiveData live, const BlobSupport& support) {
   Progress progress;
   if (source.path == kPipePath && live == LiveData::kRefuse) {  // Before hours of download.
     Connection early(cluster);
@@ -256,11 +257,11 @@ int Restore(const ClusterAccess& cluster, const BackupSource& source, RestoreOpt
   const StoredBackup backup = WithProgress(stored.backup, progress);
   progress.Begin("checking actors");
   ClusterRestore restore(connection.client, backup, std::move(options));
-  if (only.empty()) VerifyBlobs(stored, progress);
+  if (only.empty()) support.Verify(stored, progress);
   restore.Close().Wait(connection.wait_scope());
   if (only.empty()) {
     std::cout << "the shards are closed: calls wait until the restore is done" << std::endl;
-    RestoreBlobs(connection, stored, progress);
+    support.Restore(connection, stored, progress);
   }
   progress.Begin("restoring actors");
   const auto [actors, calls, refused, left_out, skipped_shards] =
@@ -318,7 +319,7 @@ absl::Status CheckBackupRequest(const BackupRequest& request, bool verify) {
   return absl::OkStatus();
 }
 
-int RunBackup(const std::vector<std::string>& arguments) {
+int RunBackup(const std::vector<std::string>& arguments, const BlobSupport& support) {
   BackupRequest request;
   BackupSource source;
   bool verify = false;
@@ -347,16 +348,16 @@ int RunBackup(const std::vector<std::string>& arguments) {
   if (!read.ok()) return RefuseArguments(read);
   if (verify) {
     Progress progress;
-    Verify(OpenBackup(source, progress), progress);
+    Verify(OpenBackup(source, progress), support, progress);
     return 0;
   }
   request.options.hold_limit = absl::Milliseconds(hold_ms);
   request.options.patience = absl::Seconds(patience_seconds);
   const bool pipes = request.path.empty() || request.path == kPipePath;
-  return pipes ? BackUpToPipe(request) : BackUpToDirectory(request);
+  return pipes ? BackUpToPipe(request, support) : BackUpToDirectory(request, support);
 }
 
-int RunRestore(const std::vector<std::string>& arguments) {
+int RunRestore(const std::vector<std::string>& arguments, const BlobSupport& support) {
   ClusterAccess cluster;
   BackupSource source;
   std::string only;
@@ -385,13 +386,14 @@ int RunRestore(const std::vector<std::string>& arguments) {
   if (give_up) return GiveUpRestore(cluster);
   // Whoever names one actor means a cluster that is in use.
   const LiveData live = confirmed || !only.empty() ? LiveData::kAllow : LiveData::kRefuse;
-  return Restore(cluster, source, std::move(options), only, live);
+  return Restore(cluster, source, std::move(options), only, live, support);
 }
 
 }  // namespace
 
-int RunBackupCommand(const std::string& name, const std::vector<std::string>& arguments) {
-  return name == "backup" ? RunBackup(arguments) : RunRestore(arguments);
+int RunBackupCommand(const std::string& name, const std::vector<std::string>& arguments,
+                     const BlobSupport& support) {
+  return name == "backup" ? RunBackup(arguments, support) : RunRestore(arguments, support);
 }
 
 }  // namespace troupe

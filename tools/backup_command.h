@@ -5,10 +5,13 @@
 #include <string>
 #include <vector>
 
+#include "blob_support.h"
+
 namespace troupe {
 
 // `name` is "backup" or "restore". Returns 0, or 2 if the arguments are not valid. Throws
 // kj::Exception if anything could not be copied.
-int RunBackupCommand(const std::string& name, const std::vector<std::string>& arguments);
+int RunBackupCommand(const std::string& name, const std::vector<std::string>& arguments,
+                     const BlobSupport& support);
 
 }  // namespace troupe

@@ -1,10 +1,14 @@
 #include "completion.h"
 
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
+
 namespace troupe {
 namespace {
 
 // The script gets the names of types and methods from the cluster, by running `troupe schema`. It
-// passes on those flags of the command line that say how to reach the cluster.
+// passes on those flags of the command line that say how to reach the cluster. CompletionFor()
+// fills in {commands}, {branches of modules} and {actors verbs}.
 constexpr char kBash[] = R"bash(# Load it with: source <(troupe completion bash)
 _troupe() {
   # Bash splits HOST:PORT into three words. Join them again.
@@ -18,23 +22,13 @@ _troupe() {
     fi
   done
   word=${all[n - 1]}
-  local commands='new run status doctor top call schema state trace backup restore rolling-restart resume
-    waits unlock drop-calls recover declare-lost remove-node actors files certs completion help
-    subscribers unsubscribe runs dead-letters confirm-clock'
+  local commands='{commands}'
   if ((n == 2)); then
     COMPREPLY=($(compgen -W "$commands" -- "$word"))
     return
   fi
   if [[ ${all[1]} == new ]]; then
     COMPREPLY=($(compgen -d -- "$word"))
-    return
-  fi
-  if [[ ${all[1]} == run ]]; then
-    if [[ $word == -* ]]; then
-      COMPREPLY=($(compgen -W "$(troupe run --help | sed -n 's/^  \(--[a-z-]*\).*/\1/p')" -- "$word"))
-    else
-      compopt -o default 2>/dev/null  # File names.
-    fi
     return
   fi
   local words=() access=()
@@ -50,16 +44,9 @@ _troupe() {
     COMPREPLY=($(compgen -W "$(troupe help "${all[1]}" 2>/dev/null | sed -n 's/^  \(--[a-z-]*\).*/\1/p')" -- "$word"))
     return
   fi
-  case ${all[1]}:${#words[@]} in
-    actors:0) COMPREPLY=($(compgen -W 'ls count rm workflows' -- "$word")) ;;
+  case ${all[1]}:${#words[@]} in{branches of modules}
+    actors:0) COMPREPLY=($(compgen -W 'ls count rm{actors verbs}' -- "$word")) ;;
     certs:0) COMPREPLY=($(compgen -d -W 'revoke rotate' -- "$word")) ;;
-    files:0) COMPREPLY=($(compgen -W 'put get ls rm' -- "$word")) ;;
-    files:*)
-      if [[ ${words[0]}:${#words[@]} == put:1 || ${words[0]}:${#words[@]} == get:2 ]]; then
-        compopt -o default 2>/dev/null  # Local file names.
-      else
-        mapfile -t COMPREPLY < <(troupe files ls "$word" "${access[@]}" 2>/dev/null | cut -c39-)
-      fi ;;
     schema:0 | actors:1)
       COMPREPLY=($(compgen -W "$(troupe schema "${access[@]}" 2>/dev/null)" -- "$word")) ;;
     call:0 | state:0 | resume:0)
@@ -75,10 +62,15 @@ complete -F _troupe troupe
 
 }  // namespace
 
-std::string CompletionFor(const std::string& shell) {
-  if (shell == "bash") return kBash;
+std::string CompletionFor(const std::string& shell, const std::vector<std::string>& commands,
+                          const ModuleCommands& modules) {
+  const std::string script =
+      absl::StrReplaceAll(kBash, {{"{commands}", absl::StrJoin(commands, " ")},
+                                  {"{branches of modules}", modules.completion},
+                                  {"{actors verbs}", modules.print_workflows ? " workflows" : ""}});
+  if (shell == "bash") return script;
   // zsh can run the completion functions of bash.
-  if (shell == "zsh") return std::string("autoload -U +X bashcompinit && bashcompinit\n") + kBash;
+  if (shell == "zsh") return "autoload -U +X bashcompinit && bashcompinit\n" + script;
   return "";
 }
 

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <csignal>
 #include <cstdlib>
-#include <functional>
 #include <initializer_list>
 #include <iostream>
 #include <string>
@@ -14,6 +13,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "actors_command.h"
 #include "backup_command.h"
@@ -22,14 +22,11 @@
 #include "completion.h"
 #include "connection.h"
 #include "doctor_command.h"
-#include "files_command.h"
+#include "module_commands.h"
 #include "new_command.h"
 #include "operator_command.h"
 #include "repair_command.h"
 #include "restart_command.h"
-#include "run/run_command.h"
-#include "run/run_keeper.h"
-#include "run/run_node.h"
 #include "subscribers_command.h"
 #include "top_command.h"
 #include "trace_command.h"
@@ -50,13 +47,23 @@ constexpr absl::Duration kAnswerLimit = absl::Seconds(1);
 constexpr absl::Duration kResumeLimit = absl::Seconds(10);
 constexpr auto kWatchPause = 1 * kj::SECONDS;
 
-// An entry begins with two blanks and the name of its command, by which ShowHelp() finds it.
+// The commands that exist only if their module is built.
+struct OptionalCommand {
+  const char* name;
+  const char* module;
+};
+constexpr OptionalCommand kOptionalCommands[] = {{"run", "compute"},
+                                                 {"keep-node", "compute"},
+                                                 {"run-node", "compute"},
+                                                 {"files", "compute"},
+                                                 {"actors workflows", "workflows"}};
+
+// An entry begins with two blanks and the name of its command, by which ShowHelp() finds it. A name
+// in braces stands for the entries of an optional command, which its module has.
 constexpr const char* kCommands = R"(
   new DIR                  creates a project: an actor, its node and its test; the name of the
                            program is the last part of DIR
-  run [FLAG]... PROGRAM [ARGUMENT]...
-                           runs a parallel program here or on other machines, and prints its
-                           results: `troupe run -n 8 ./heat`. `troupe run --help` lists its flags
+{run}
   status                   shows the members, the coordinator, the shards and the actors
   doctor                   checks the nodes: ports, clocks, limits, disks, certificates and versions.
                            Says what to fix. The exit code is 1 if something is wrong now
@@ -70,18 +77,14 @@ constexpr const char* kCommands = R"(
   actors ls TYPE[/PREFIX]  lists the actors of a type: `troupe actors ls Order --where 'total > 100'`
   actors count TYPE[/PREFIX]
                            counts them
-  actors workflows TYPE[/PREFIX]
-                           lists their workflows, with what each waits for
+{actors workflows}
   actors rm TYPE/KEY...    erases actors, also suspended or stuck ones. Their open calls fail
   backup DIR               copies the running cluster into a directory; --verify checks a backup.
                            Here and in restore, - in place of DIR is a pipe with a full backup
   restore DIR              copies the actors of a backup into a new cluster, which may have another
                            number of nodes. No actor runs until all are in. --without TYPE leaves one out
   restore --give-up        ends an interrupted restore: the actors that are in run without the others
-  files put PATH [NAME]    stores a file on the disks of the cluster; - is the standard input
-  files get NAME [PATH]    reads a file of the cluster; - is the standard output
-  files ls [PREFIX]        lists the files of the cluster
-  files rm NAME...         removes files of the cluster
+{files}
   rolling-restart          stops one node after the other, waits until it is back with all replicas,
                            and watches it. Stops at a crash or at rising errors, and says how to go
                            back. systemd, Kubernetes or the like must start the nodes again
@@ -186,10 +189,12 @@ int ResumeActor(const StatusRequest& request) {
 }
 
 // Runs `call`, `schema`, `state` or `actors`. Each kind of error has an exit code of its own.
-int CallAndJudge(const std::string& command, const std::vector<std::string>& arguments) {
+int CallAndJudge(const std::string& command, const std::vector<std::string>& arguments,
+                 const ModuleCommands& modules) {
   int code = 0;
   auto failure = kj::runCatchingExceptions([&] {
-    code = command == "actors" ? RunActorsCommand(arguments) : RunCallCommand(command, arguments);
+    code = command == "actors" ? RunActorsCommand(arguments, modules)
+                               : RunCallCommand(command, arguments);
   });
   KJ_IF_MAYBE (e, failure) {
     PrintError(Words(*e));
@@ -219,8 +224,22 @@ int Operate(const std::string& command, const std::vector<std::string>& argument
   return RefuseArguments(request.status());
 }
 
-int PrintCompletion(const std::vector<std::string>& arguments) {
-  const std::string script = arguments.size() == 1 ? CompletionFor(arguments[0]) : "";
+using Arguments = std::vector<std::string>;
+
+std::vector<Subcommand> Commands(const ModuleCommands& modules);
+
+// Returns the names of the commands that users may type.
+std::vector<std::string> CommandNames(const ModuleCommands& modules) {
+  std::vector<std::string> names = {"help"};
+  for (const Subcommand& command : Commands(modules)) {
+    if (command.help != Subcommand::Help::kHidden) names.push_back(command.name);
+  }
+  return names;
+}
+
+int PrintCompletion(const Arguments& arguments, const ModuleCommands& modules) {
+  const std::string script =
+      arguments.size() == 1 ? CompletionFor(arguments[0], CommandNames(modules), modules) : "";
   if (script.empty()) {
     std::cerr << "troupe: completion: expected bash or zsh\n";
     return 2;
@@ -229,36 +248,51 @@ int PrintCompletion(const std::vector<std::string>& arguments) {
   return 0;
 }
 
-using Arguments = std::vector<std::string>;
-struct Subcommand {
-  std::string name;
-  std::function<int(const Arguments&)> run;
-};
-
-std::vector<Subcommand> Commands() {
+// `modules` must outlive the commands.
+std::vector<Subcommand> Commands(const ModuleCommands& modules) {
   std::vector<Subcommand> out = {
-      {"certs", RunCertsCommand},   {"completion", PrintCompletion},
-      {"doctor", RunDoctorCommand}, {"new", RunNewCommand},
-      {"top", RunTopCommand},       {"rolling-restart", RunRestartCommand},
-      {"trace", RunTraceCommand},   {"files", RunFilesCommand}};
+      {"certs", RunCertsCommand},
+      {"completion", [&modules](const Arguments& rest) { return PrintCompletion(rest, modules); }},
+      {"doctor", RunDoctorCommand},
+      {"new", RunNewCommand},
+      {"top", RunTopCommand},
+      {"rolling-restart", RunRestartCommand},
+      {"trace", RunTraceCommand}};
+  out.insert(out.end(), modules.commands.begin(), modules.commands.end());
   auto add = [&out](std::initializer_list<const char*> names, auto run) {
     for (const std::string name : names) {
       out.push_back({name, [name, run](const Arguments& rest) { return run(name, rest); }});
     }
   };
   add({"status", "resume"}, RunStatus);
-  add({"call", "schema", "state", "actors"}, CallAndJudge);
+  add({"call", "schema", "state", "actors"},
+      [&modules](const std::string& name, const Arguments& rest) {
+        return CallAndJudge(name, rest, modules);
+      });
   add({"recover", "declare-lost", "remove-node", "confirm-clock"}, Operate);
   add({"waits", "unlock", "drop-calls"}, RunWaitsCommand);
   add({"runs", "dead-letters"}, RunRepairCommand);
   add({"subscribers", "unsubscribe"}, RunSubscribersCommand);
-  add({"backup", "restore"}, RunBackupCommand);
+  add({"backup", "restore"}, [&modules](const std::string& name, const Arguments& rest) {
+    return RunBackupCommand(name, rest, *modules.blobs);
+  });
   return out;
 }
 
-std::string Overview() {
+// Returns kCommands with the entries of the modules that are built.
+std::string HelpEntries(const ModuleCommands& modules) {
+  std::string text = kCommands;
+  for (const OptionalCommand& command : kOptionalCommands) {
+    const auto found = modules.help_entries.find(command.name);
+    const std::string entries = found == modules.help_entries.end() ? "" : found->second;
+    absl::StrReplaceAll({{absl::StrCat("\n{", command.name, "}"), entries}}, &text);
+  }
+  return text;
+}
+
+std::string Overview(const ModuleCommands& modules) {
   return absl::StrCat(
-      "usage: troupe COMMAND [FLAG]...\n", kCommands,
+      "usage: troupe COMMAND [FLAG]...\n", HelpEntries(modules),
       "\n`troupe COMMAND --help` lists the flags and exit codes of a command. Commands find the "
       "cluster by\n--nodes HOST:PORT,... or the variable TROUPE_NODES.\n");
 }
@@ -279,10 +313,11 @@ std::string ExitCodesOf(const std::string& command) {
 }
 
 // The command itself prints its flags, so the help has exactly those that it reads.
-void ShowHelp(const Subcommand& command) {
+void ShowHelp(const Subcommand& command, const ModuleCommands& modules) {
   std::cout << "usage: troupe " << command.name << " ...\n\n";
+  const std::string entries = HelpEntries(modules);
   bool is_its_entry = false;
-  for (const absl::string_view line : absl::StrSplit(kCommands, '\n', absl::SkipEmpty())) {
+  for (const absl::string_view line : absl::StrSplit(entries, '\n', absl::SkipEmpty())) {
     if (line[2] != ' ') is_its_entry = absl::StartsWith(line, "  " + command.name + " ");
     if (is_its_entry) std::cout << line << "\n";
   }
@@ -293,45 +328,57 @@ void ShowHelp(const Subcommand& command) {
   std::cout << "\n" << ExitCodesOf(command.name);
 }
 
-int RefuseCommand(const std::string& name, const std::vector<Subcommand>& commands) {
-  std::vector<std::string> known = {"run", "help"};
-  for (const Subcommand& command : commands) known.push_back(command.name);
+int RefuseCommand(const std::string& name, const ModuleCommands& modules) {
+  for (const OptionalCommand& command : kOptionalCommands) {
+    if (name == command.name && !modules.help_entries.contains(name))
+      return RefuseMissingModule(name, command.module);
+  }
   std::cerr << "troupe: no command \"" << name << "\"; the nearest known is "
-            << NearestWord(name, known) << ", and `troupe help` lists all\n";
+            << NearestWord(name, CommandNames(modules)) << ", and `troupe help` lists all\n";
   return 2;
 }
 
-int Run(const Arguments& arguments) {
+int Run(const Arguments& arguments, const ModuleCommands& modules) {
   if (arguments.empty()) {
-    std::cerr << Overview();
+    std::cerr << Overview(modules);
     return 2;
   }
   const std::string& name = arguments.front();
   const Arguments rest(arguments.begin() + 1, arguments.end());
-  // A --help after the name of the program is an argument of that program.
-  if (name == "run") return RunLaunchCommand(rest);
-  if (name == kKeeperCommand) return RunKeeper();
-  if (name == kRunNodeCommand) return RunNodeOfCommand(arguments);
   if (name == "--version") {
     std::cout << "troupe " << kVersion << "\n";
     return 0;
   }
-  const std::vector<Subcommand> commands = Commands();
+  const std::vector<Subcommand> commands = Commands(modules);
   if (name == "help" || name == "--help" || name == "-h") {
-    if (!rest.empty() && !rest[0].starts_with('-')) return Run({rest[0], "--help"});
-    std::cout << Overview();
+    if (!rest.empty() && !rest[0].starts_with('-')) return Run({rest[0], "--help"}, modules);
+    std::cout << Overview(modules);
     if (rest != Arguments{"--all"}) return 0;
     for (const Subcommand& command : commands) {
+      if (command.help != Subcommand::Help::kGenerated) continue;
       std::cout << "\n";
-      ShowHelp(command);
+      ShowHelp(command, modules);
     }
     return 0;
   }
   const auto command = std::ranges::find(commands, name, &Subcommand::name);
-  if (command == commands.end()) return RefuseCommand(name, commands);
-  if (!AsksForHelp(rest)) return command->run(rest);
-  ShowHelp(*command);
+  if (command == commands.end()) return RefuseCommand(name, modules);
+  if (command->help != Subcommand::Help::kGenerated || !AsksForHelp(rest))
+    return command->run(rest);
+  ShowHelp(*command, modules);
   return 0;
+}
+
+// CMakeLists.txt defines one of these macros for each module that is built and has commands.
+ModuleCommands CommandsOfBuiltModules() {
+  ModuleCommands modules;
+#ifdef TROUPE_HAS_COMPUTE
+  AddComputeCommands(modules);
+#endif
+#ifdef TROUPE_HAS_WORKFLOWS
+  AddWorkflowsCommands(modules);
+#endif
+  return modules;
 }
 
 }  // namespace
@@ -341,7 +388,7 @@ int main(int argc, char** argv) {
   // Ignore SIGPIPE. Otherwise, a write to a node that has ended would end this program, too.
   std::signal(SIGPIPE, SIG_IGN);
   try {
-    return troupe::Run({argv + std::min(argc, 1), argv + argc});
+    return troupe::Run({argv + std::min(argc, 1), argv + argc}, troupe::CommandsOfBuiltModules());
   } catch (const kj::Exception& e) {
     troupe::PrintError(troupe::Words(e));
     return 1;

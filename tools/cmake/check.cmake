@@ -18,7 +18,7 @@ endfunction()
 function(troupe_check_headers name root)
   file(GLOB_RECURSE headers FOLLOW_SYMLINKS CONFIGURE_DEPENDS RELATIVE ${root}
     ${root}/troupe/${name}/*.h)
-  list(FILTER headers EXCLUDE REGEX "/(tests|samples|mpi)/")
+  list(FILTER headers EXCLUDE REGEX "/(tests|samples|command|mpi)/")
   if(NOT headers)
     return()
   endif()

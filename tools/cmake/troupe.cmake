@@ -100,7 +100,8 @@ endfunction()
 
 # troupe_layer(name DEPENDS ... [SOURCES ...] [ROOMS ...] [ACTORS ...]): builds the current
 # folder as a library. It has the schemas at the top of the folder, and all sources except those of
-# tests, samples and mpi, or only the SOURCES. ACTORS are schemas for troupe_schema(), and not installed.
+# tests, samples, command and mpi, or only the SOURCES. ACTORS are schemas for troupe_schema(), and not
+# installed.
 # CODECS are those schemas at the top that use the annotations of rpc/codec.capnp.
 #
 # HEADERS are public: applications may include them. MODULE_HEADERS are for modules, also for those
@@ -118,7 +119,7 @@ function(troupe_layer name)
     ${ARGN})
   if(NOT ARG_SOURCES)
     file(GLOB_RECURSE ARG_SOURCES CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cc)
-    list(FILTER ARG_SOURCES EXCLUDE REGEX "^(tests|samples|mpi)/")
+    list(FILTER ARG_SOURCES EXCLUDE REGEX "^(tests|samples|command|mpi)/")
   endif()
   file(GLOB schemas CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.capnp)
   set(root ${PROJECT_BINARY_DIR}/include/${name})

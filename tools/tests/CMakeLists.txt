@@ -8,6 +8,12 @@ troupe_add_test(tools_precompiled_header_test
 troupe_add_test(tools_command_errors_test
   COMMAND ${here}/command_errors_test.sh $<TARGET_FILE:troupe> $<TARGET_FILE:troupe-hello>)
 troupe_add_test(tools_embed_test COMMAND ${CMAKE_COMMAND} -S ${here}/embed -B embed -G Ninja)
+troupe_add_test(tools_few_modules_test COMMAND ${here}/few_modules_test.sh ${PROJECT_SOURCE_DIR}
+  ${CMAKE_COMMAND} -D CMAKE_CXX_COMPILER=${CMAKE_CXX_COMPILER})
+# The command as it is in a build with only the modules that it needs.
+troupe_test_node(troupe-test-plain-command SOURCES ../troupe.cc DEPENDS troupe_commands)
+troupe_script_test(tools_missing_modules_test missing_modules_test.sh
+  troupe troupe-test-plain-command troupe-files-node troupe-savings)
 troupe_script_test(tools_backup_test backup_test.sh troupe troupe-bank)
 troupe_script_test(tools_backup_pipe_test backup_pipe_test.sh troupe troupe-files-node)
 troupe_test_node(troupe-savings-later SOURCES schemas/later.cc SCHEMAS schemas/later.capnp DEPENDS troupe::all)

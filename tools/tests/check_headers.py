@@ -51,7 +51,7 @@ class Layer:
 
     def sources(self):
         return [path for path in sorted(self.folder.rglob("*")) if path.suffix in (".h", ".cc")
-                and path.relative_to(self.folder).parts[0] not in ("tests", "samples")]
+                and path.relative_to(self.folder).parts[0] not in ("tests", "samples", "command")]
 
 
 def read_layers():

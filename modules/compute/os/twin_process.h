@@ -12,7 +12,7 @@
 #include <string>
 #include <string_view>
 
-#include "troupe/compute/os/child_process.h"
+#include "troupe/runtime/os/child_process.h"
 
 namespace troupe {
 

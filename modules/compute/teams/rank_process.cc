@@ -8,8 +8,8 @@
 #include <cstdio>
 #include <deque>
 
-#include "troupe/compute/os/child_process.h"
 #include "troupe/compute/shared_dirs.h"
+#include "troupe/runtime/os/child_process.h"
 #include "troupe/runtime/os/fd_watcher.h"
 #include "troupe/runtime/os/uv_host.h"
 #include "troupe/runtime/tls/security.h"

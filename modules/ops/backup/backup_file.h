@@ -22,7 +22,7 @@ uint32_t ChecksumOfBytes(std::string_view bytes, uint32_t earlier = 0);
 bool WriteBackupBytes(int fd, std::string_view bytes);
 [[noreturn]] void ThrowUnwritable(const std::string& path);  // With the text for errno.
 
-// The blobs of a backup. Only the command `troupe` knows what they are (tools/backup_blobs.h).
+// The blobs of a backup. Only the command `troupe` knows what they are (tools/blob_support.h).
 struct StoredBlobs {
   std::string list = {};
   // Where each blob of the list begins in the backup's file. Empty if they have their own files.

@@ -25,7 +25,7 @@ folders=(runtime rpc membership actors modules tools samples deploy)
 sources() { find "${folders[@]}" -type f -not -path '*/tests/*' -not -path '*/third_party/*' "$@"; }
 mapfile -t pages < <(
   find README.md CONTRIBUTING.md docs -name '*.md'
-  echo tools/troupe.cc # Its --help is one string of many lines.
+  ls tools/troupe.cc modules/*/command/*_commands.cc # Their help is in strings of many lines.
   sources \( -name '*.md' -o -name '*.html' -o -name '*.yml' -o -name '*.yaml' \)
 )
 mapfile -t code < <(sources \( -name '*.cc' -o -name '*.h' -o -name '*.js' -o -name '*.py' \))

@@ -1,5 +1,5 @@
 # Tests of `troupe run`. slurm_test.sh needs a real Slurm, so only `./dev slurm` runs it.
-troupe_test(compute_run_plan_test SOURCES run_plan_test.cc DEPENDS troupe_commands)
+troupe_test(compute_run_plan_test SOURCES run_plan_test.cc DEPENDS troupe_compute_commands)
 troupe_test_node(troupe-test-run SOURCES run_program.cc DEPENDS troupe::compute troupe::all)
 troupe_script_test(compute_run_test run_test.sh troupe troupe-test-run troupe-hello TIMEOUT 240)
 add_executable(troupe-test-run-mpi mpi_program.cc)

@@ -12,15 +12,19 @@
 #include <fstream>
 #include <functional>
 #include <iostream>
+#include <map>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "kj/io.h"
+#include "node/jobs.capnp.h"
 #include "troupe/compute/blobs/blob_backup.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
 namespace {
+
+static_assert(kTypeOfBlobNodes == capnp::typeId<compute::Jobs>());
 
 // This many blobs are copied at a time, so that small ones do not wait for each other's round
 // trips.
@@ -174,17 +178,31 @@ Task<void> RestoreBlob(BlobAccess& access, BlobPlace place, BlobInfo info) {
             << " is not restored, because this cluster has erased it" << std::endl;
 }
 
-}  // namespace
+// Copies into a directory, or else into a stream.
+class ClusterCopier final : public BlobCopier {
+ public:
+  ClusterCopier(Client& client, Progress& progress, std::string directory)
+      : client_(client), progress_(progress), directory_(std::move(directory)) {}
+  ClusterCopier(Client& client, Progress& progress, BackupStream& stream)
+      : client_(client), progress_(progress), stream_(&stream) {}
 
-BlobCopier::BlobCopier(Client& client, Progress& progress, std::string directory)
-    : client_(client), progress_(progress), directory_(std::move(directory)) {}
+  Task<void> Hold() override;
+  Task<void> Copy() override;
+  StoredBlobs copied() const override { return copied_; }
 
-BlobCopier::BlobCopier(Client& client, Progress& progress, BackupStream& stream)
-    : client_(client), progress_(progress), stream_(&stream) {}
+ private:
+  Task<void> AddToStream(Blob blob);
 
-BlobCopier::~BlobCopier() = default;
+  Client& client_;
+  Progress& progress_;
+  const std::string directory_;
+  BackupStream* const stream_ = nullptr;
+  std::unique_ptr<BlobBackup> backup_;
+  std::map<Id128, uint64_t> offsets_;  // Of the blobs that are in the stream.
+  StoredBlobs copied_;
+};
 
-Task<void> BlobCopier::Hold() {
+Task<void> ClusterCopier::Hold() {
   if (backup_ != nullptr) {  // Of an attempt that has failed.
     auto releasing = backup_->Release();
     co_await releasing;
@@ -199,7 +217,7 @@ Task<void> BlobCopier::Hold() {
   }
 }
 
-Task<void> BlobCopier::Copy() {
+Task<void> ClusterCopier::Copy() {
   auto listing = backup_->List();
   std::vector<BlobInfo> blobs = co_await listing;
   // In a stream, nothing may come between the steps of one blob. So large ones go one at a time.
@@ -227,7 +245,7 @@ Task<void> BlobCopier::Copy() {
   if (fd.get() < 0 || ::syncfs(fd.get()) != 0) throw CannotWriteBlobs(directory_);
 }
 
-Task<void> BlobCopier::AddToStream(Blob blob) {
+Task<void> ClusterCopier::AddToStream(Blob blob) {
   if (offsets_.contains(blob.id)) co_return;
   uint64_t offset = 0;
   for (uint64_t at = 0; at < blob.size; at += kBlobStepBytes) {
@@ -240,13 +258,30 @@ Task<void> BlobCopier::AddToStream(Blob blob) {
   offsets_[blob.id] = offset;
 }
 
-BlobSum SumOfBlobs(std::string_view list) {
+class ComputeBlobs final : public BlobSupport {
+ public:
+  std::unique_ptr<BlobCopier> CopierTo(const std::string& directory, Client& client,
+                                       Progress& progress) const override {
+    return std::make_unique<ClusterCopier>(client, progress, directory);
+  }
+  std::unique_ptr<BlobCopier> CopierTo(BackupStream& stream, Client& client,
+                                       Progress& progress) const override {
+    return std::make_unique<ClusterCopier>(client, progress, stream);
+  }
+  BlobSum Sum(std::string_view list) const override;
+  BlobSum Verify(const BackupOnDisk& stored, Progress& progress) const override;
+  void Restore(Connection& connection, const BackupOnDisk& stored,
+               Progress& progress) const override;
+  size_t Prune(const std::string& directory, const std::set<std::string>& lists) const override;
+};
+
+BlobSum ComputeBlobs::Sum(std::string_view list) const {
   BlobSum sum;
   for (const BlobInfo& info : ReadBlobList(list)) sum = {sum.blobs + 1, sum.bytes + info.blob.size};
   return sum;
 }
 
-BlobSum VerifyBlobs(const BackupOnDisk& stored, Progress& progress) {
+BlobSum ComputeBlobs::Verify(const BackupOnDisk& stored, Progress& progress) const {
   const std::string& list = stored.file->manifest().blobs.list;
   const std::vector<BlobInfo> blobs = ReadBlobList(list);
   BlobCount count(progress, "checking blobs", blobs.size());
@@ -255,10 +290,11 @@ BlobSum VerifyBlobs(const BackupOnDisk& stored, Progress& progress) {
     if (!HasIntactBlob(place, blobs[i].blob)) ThrowDamagedBlob(place, blobs[i].blob);
     count.Add(blobs[i].blob);
   }
-  return SumOfBlobs(list);
+  return Sum(list);
 }
 
-void RestoreBlobs(Connection& connection, const BackupOnDisk& stored, Progress& progress) {
+void ComputeBlobs::Restore(Connection& connection, const BackupOnDisk& stored,
+                           Progress& progress) const {
   BlobAccess access(connection.client);
   const std::vector<BlobInfo> blobs = ReadBlobList(stored.file->manifest().blobs.list);
   BlobCount count(progress, "restoring blobs", blobs.size());
@@ -269,7 +305,7 @@ void RestoreBlobs(Connection& connection, const BackupOnDisk& stored, Progress& 
   ForEachBlob(blobs, kBlobLanes, count, restore).Wait(connection.wait_scope());
 }
 
-size_t PruneBlobs(const std::string& directory, const std::set<std::string>& lists) {
+size_t ComputeBlobs::Prune(const std::string& directory, const std::set<std::string>& lists) const {
   std::set<std::string> needed;
   for (const std::string& list : lists) {
     for (const BlobInfo& info : ReadBlobList(list)) needed.insert(info.blob.id.ToString());
@@ -285,5 +321,9 @@ size_t PruneBlobs(const std::string& directory, const std::set<std::string>& lis
   }
   return deleted;
 }
+
+}  // namespace
+
+std::unique_ptr<BlobSupport> SupportBlobs() { return std::make_unique<ComputeBlobs>(); }
 
 }  // namespace troupe

@@ -20,6 +20,7 @@ int RunNodeOfCommand(std::vector<std::string> arguments) {
   // The ranks must not inherit the socket to the keeper.
   const int keeper = ::fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0);
   ::dup2(kj::AutoCloseFd(::open("/dev/null", O_RDONLY)), STDIN_FILENO);
+  arguments.insert(arguments.begin(), kRunNodeCommand);  // As the name of the program.
   std::vector<char*> argv;
   for (std::string& word : arguments) argv.push_back(word.data());
   argv.push_back(nullptr);

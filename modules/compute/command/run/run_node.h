@@ -12,7 +12,7 @@ inline constexpr char kRunNodeCommand[] = "run-node";
 // arguments, so that `pkill -f PROGRAM` spares the node.
 inline constexpr char kRankCommandVariable[] = "TROUPE_RANK_COMMAND";
 
-// `arguments` are kRunNodeCommand and the node's settings. Returns the exit code.
+// `arguments` are the node's settings. Returns the exit code.
 int RunNodeOfCommand(std::vector<std::string> arguments);
 
 }  // namespace troupe

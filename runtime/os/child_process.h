@@ -16,7 +16,7 @@ namespace troupe {
 inline constexpr char kOwnProgram[] = "/proc/self/exe";
 std::vector<std::string> OwnArguments();
 
-struct ChildOptions {
+struct ProcessOptions {
   std::string program;                      // Without a slash, it is searched in PATH.
   std::vector<std::string> arguments;       // With argument 0.
   std::string channel_variable;             // Tells the child the descriptor of its socket.
@@ -28,7 +28,7 @@ struct ChildOptions {
 class ChildProcess {
  public:
   // Errors: Unavailable, with the name of the program.
-  static absl::StatusOr<std::unique_ptr<ChildProcess>> Start(ChildOptions options);
+  static absl::StatusOr<std::unique_ptr<ChildProcess>> Start(ProcessOptions options);
   ~ChildProcess() { End(); }
 
   int pid() const { return pid_; }

@@ -13,7 +13,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "kj/io.h"
-#include "troupe/compute/os/child_process.h"
+#include "troupe/runtime/os/child_process.h"
 
 namespace troupe {
 

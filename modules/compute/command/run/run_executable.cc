@@ -16,7 +16,7 @@ namespace {
 
 constexpr uint64_t kElfTableBytesMax = 65536;  // Real tables are a hundred times smaller.
 constexpr uint64_t kLibraryNameBytesMax = 256;
-constexpr std::string_view kNodeNote = "troupe::Program";  // See program_main.cc.
+constexpr std::string_view kNodeNote = "troupe::Program";  // See program/program.cc.
 
 // Returns fewer entries if the file ends before.
 template <typename Entry>

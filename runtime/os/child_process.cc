@@ -1,4 +1,4 @@
-#include "troupe/compute/os/child_process.h"
+#include "troupe/runtime/os/child_process.h"
 
 #include <fcntl.h>
 #include <spawn.h>
@@ -21,7 +21,7 @@ std::vector<char*> PointersTo(std::vector<std::string>& texts) {
 }
 
 // Returns 0 or an errno. The child inherits the descriptors `kept`, but no ignored signal.
-int SpawnChild(ChildOptions& options, std::initializer_list<int> kept, pid_t& pid) {
+int SpawnChild(ProcessOptions& options, std::initializer_list<int> kept, pid_t& pid) {
   for (char** entry = environ; *entry != nullptr; ++entry) options.variables.push_back(*entry);
   posix_spawn_file_actions_t actions;
   ::posix_spawn_file_actions_init(&actions);
@@ -57,7 +57,7 @@ std::vector<std::string> OwnArguments() {
   return arguments;
 }
 
-absl::StatusOr<std::unique_ptr<ChildProcess>> ChildProcess::Start(ChildOptions options) {
+absl::StatusOr<std::unique_ptr<ChildProcess>> ChildProcess::Start(ProcessOptions options) {
   int sockets[2] = {-1, -1}, pipe[2] = {-1, -1};
   const bool opened = ::socketpair(AF_UNIX, options.channel_type | SOCK_CLOEXEC, 0, sockets) == 0 &&
                       ::pipe2(pipe, O_CLOEXEC) == 0;
