@@ -44,7 +44,6 @@ struct ProgramSetup {
   std::string program;  // The name of the executable.
   Registry& registry;
   NodeOptions& node;
-  MachineDisk* disk = nullptr;  // Null if the node has no data directory.
   // If set, Main runs this function instead of a node. The exit code is 0 if it resolves to true.
   std::function<kj::Promise<bool>(Host&)> instead = nullptr;
 };
@@ -75,6 +74,9 @@ class Module {
   // True for a module with a table below kFirstOwnTable. A crash in its code is not blamed on an
   // actor.
   virtual bool built_in() const { return false; }
+  // Gives the data directory of a node the stores for the state of its actors. `memory_bytes` is
+  // that of NodeOptions. Main and LocalNode call it before they start a node.
+  virtual void AddStores(MachineDisk&, uint64_t /*memory_bytes*/) const {}
   virtual const TextProtocol* protocol() const { return nullptr; }
   virtual std::shared_ptr<WorkerExtension> StartWorker(const WorkerParts&) const { return nullptr; }
   // Called when this node begins to serve a shard. Returns the module's part of it, or null.

@@ -177,12 +177,13 @@ int Main::ReadSettingsAndRun() {
     }
     certificates = *std::move(read);
   }
-  ProgramSetup setup{program_, registry_, node->node, node->disk ? &*node->disk : nullptr};
+  ProgramSetup setup{program_, registry_, node->node};
   for (const auto& module : std::vector(registry_.modules())) {
     if (auto done = module->Configure(*settings, setup); !done.ok()) {
       return Refuse(std::string(done.message()), 2);
     }
     if (setup.instead) return RunInstead(setup, certificates);
+    if (node->disk) module->AddStores(*node->disk, node->node.memory_bytes);
   }
   for (const std::string& type : settings->List("drop-unknown-fields")) {
     if (registry_.DropUnknownFields(type)) continue;

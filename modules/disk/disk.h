@@ -13,7 +13,7 @@ namespace troupe {
 
 class Disk final : public Module {
  public:
-  absl::Status Configure(const Settings&, ProgramSetup& setup) override;
+  void AddStores(MachineDisk& disk, uint64_t memory_bytes) const override;
 };
 
 // For programs that make their machine themselves:

@@ -4,7 +4,7 @@ if(NOT TARGET troupe_sim)
   add_subdirectory(${PROJECT_SOURCE_DIR}/tests/simulator ${PROJECT_BINARY_DIR}/tests/simulator)
   add_subdirectory(${PROJECT_SOURCE_DIR}/tests/storm ${PROJECT_BINARY_DIR}/tests/storm)
 endif()
-troupe_module(testing MODULES disk fetch presence reminders watches DEPENDS troupe::sim ${CMAKE_DL_LIBS}
+troupe_module(testing MODULES fetch presence reminders watches DEPENDS troupe::sim ${CMAKE_DL_LIBS}
   HEADERS fake_actor.h fake_sockets.h fuzzer.h harness.h local_node.h scenario.h
   PRIVATE_INCLUDES actors/calls/call.h actors/calls/method_context.h
     actors/replication/actor_store.h actors/replication/shard_replica.h

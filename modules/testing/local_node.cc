@@ -8,7 +8,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "kj/debug.h"
-#include "troupe/disk/disk.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/log.h"
 
@@ -52,7 +51,8 @@ void LocalNode::Start() {
       kj::throwFatalException(Failed(absl::StrCat("LocalNode: cannot make ", data_directory_, ": ",
                                                   std::system_category().message(errno))));
     }
-    machine_options.disk = DiskAt(data_directory_);
+    machine_options.disk = MachineDisk{data_directory_};
+    for (const auto& module : registry_.modules()) module->AddStores(*machine_options.disk, 0);
   }
   auto machine = UvMachine::Create(std::move(machine_options));
   if (!machine.ok()) kj::throwFatalException(ToException(machine.status()));

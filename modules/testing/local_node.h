@@ -9,7 +9,7 @@
 // same result each time.
 //
 // If a hosted type is durable, the node uses a temporary data directory, which is deleted at the
-// end.
+// end. Like any node, it then needs the module `disk`: link troupe::all, or add With<Disk>().
 //
 // Threads: the node's control loop runs on the test's thread. So a thread can have only one
 // LocalNode at a time. Destroy all references to actors and all promises before the LocalNode.

@@ -1,6 +1,5 @@
 #include "troupe/disk/disk.h"
 
-#include "troupe/actors/node.h"
 #include "troupe/disk/store/posix_log_files.h"
 #include "troupe/disk/store/rocks_record_store.h"
 
@@ -14,9 +13,8 @@ MachineDisk DiskAt(std::string directory, uint64_t memory_bytes) {
           [directory] { return std::make_unique<PosixLogFiles>(directory); }};
 }
 
-absl::Status Disk::Configure(const Settings&, ProgramSetup& setup) {
-  if (setup.disk != nullptr) *setup.disk = DiskAt(setup.disk->path, setup.node.memory_bytes);
-  return absl::OkStatus();
+void Disk::AddStores(MachineDisk& disk, uint64_t memory_bytes) const {
+  disk = DiskAt(disk.path, memory_bytes);
 }
 
 }  // namespace troupe
