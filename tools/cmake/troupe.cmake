@@ -100,8 +100,8 @@ endfunction()
 
 # troupe_layer(name DEPENDS ... [SOURCES ...] [ROOMS ...] [ACTORS ...]): builds the current
 # folder as a library. It has the schemas at the top of the folder, and all sources except those of
-# tests, samples, command and mpi, or only the SOURCES. ACTORS are schemas for troupe_schema(), and not
-# installed.
+# tests, samples, command and mpi, or only the SOURCES. ACTORS are schemas for troupe_schema(), and
+# not installed.
 # CODECS are those schemas at the top that use the annotations of rpc/codec.capnp.
 #
 # HEADERS are public: applications may include them. MODULE_HEADERS are for modules, also for those
