@@ -15,18 +15,24 @@ troupe_program(troupe-bench
           peers/troupe_echo.cc peers/capnp_echo.cc peers/libuv_echo.cc
           bench_cluster.cc actor_pair.cc inside_bench.cc idle_node.cc
           growth_bench.cc growth_of_clusters.cc
-          instructions_bench.cc peers/libuv_sink.cc
+          instructions_bench.cc counted_cluster.cc peers/libuv_sink.cc
           peers_bench.cc peers/clerk_cluster.cc peers/savina_peer.cc peers/redis_peer.cc
   SCHEMAS bench.capnp
   DEPENDS troupe_lab troupe::all CapnProto::capnp-rpc PkgConfig::UV)
 troupe_schema(troupe-bench league.capnp order.capnp inside.capnp savina.capnp)
 target_compile_definitions(troupe-bench PRIVATE BENCH_SOURCE_DIR="${CMAKE_CURRENT_SOURCE_DIR}")
 target_include_directories(troupe-bench PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
-add_library(troupe-bench-slow-clock MODULE slow_clock.cc)
-set_target_properties(troupe-bench-slow-clock PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
+troupe_program(troupe-bench-counted-client
+  SOURCES counted_client.cc bench_cluster.cc server_process.cc DEPENDS troupe_lab troupe::workflows)
+troupe_schema(troupe-bench-counted-client order.capnp inside.capnp savina.capnp)
 add_dependencies(troupe-bench
-  troupe-bench-node troupe-bench-peer troupe-bench-league troupe-bench-orders troupe-bench-slow-clock
-  troupe-wordcount)
+  troupe-bench-node troupe-bench-peer troupe-bench-league troupe-bench-orders
+  troupe-bench-counted-client troupe-wordcount)
+
+# Only `./dev bench instructions` builds this library, because it needs a header of valgrind.
+add_library(troupe-bench-callgrind MODULE EXCLUDE_FROM_ALL callgrind_preload.cc)
+target_link_libraries(troupe-bench-callgrind PRIVATE troupe_flags)
+set_target_properties(troupe-bench-callgrind PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 
 # The programs of `./dev bench peers`. They need the packages that `./dev bench --setup` installs,
 # so only the target troupe-bench-peers builds them. CMake does not look for these packages, because

@@ -2,7 +2,6 @@
 
 #include <string>
 
-#include "kj/debug.h"
 #include "troupe/actors/names/shard_of.h"
 
 ActorPair::ActorPair(BenchCluster& cluster, Distance distance)
@@ -23,23 +22,11 @@ ActorPair::ActorPair(BenchCluster& cluster, Distance distance)
 troupe::Task<void> ActorPair::Looks(uint64_t count) { return driver_.Looks(target_, count); }
 
 troupe::Task<void> ActorPair::Adds(uint64_t count, uint64_t width) {
-  added_ += count;
   return driver_.Adds(target_, count, width);
 }
 
 troupe::Task<void> ActorPair::Tells(uint64_t count) {
-  added_ += count;
   auto rung = cluster_.client().timer().timeoutAfter(1 * kj::MINUTES, bell_->Next());
   co_await driver_.Tells(target_, count, bell_.ref());
   co_await rung;
-}
-
-troupe::Task<void> ActorPair::AddFromClient() {
-  ++added_;
-  co_await target_.Add(1);
-}
-
-void ActorPair::Check() {
-  const uint64_t value = target_.Look().Wait(cluster_.scope());
-  KJ_REQUIRE(value == added_, "the target's value is not what was added", value, added_);
 }

@@ -21,13 +21,7 @@ class ActorPair {
   troupe::Task<void> Looks(uint64_t count);
   troupe::Task<void> Adds(uint64_t count, uint64_t width = 1);
   troupe::Task<void> Tells(uint64_t count);
-  // The client itself calls the target.
-  troupe::Task<void> AddFromClient();
 
-  // Throws unless the target actor's counter equals the total that the functions above have added.
-  void Check();
-
-  troupe::Client& client() { return cluster_.client(); }
   Driver::Ref& driver() { return driver_; }
   Target::Ref& target() { return target_; }
 
@@ -36,5 +30,4 @@ class ActorPair {
   troupe::Observer<BellObserver> bell_;
   Driver::Ref driver_;
   Target::Ref target_;
-  uint64_t added_ = 0;
 };

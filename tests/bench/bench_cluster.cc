@@ -46,6 +46,22 @@ std::vector<NodePlace> PinnedPlaces(int count) {
   return places;
 }
 
+kj::Own<troupe::Client> ConnectToFullCluster(troupe::UvMachine& machine,
+                                             const std::vector<std::string>& nodes) {
+  auto& host = machine.control();
+  const absl::Time deadline = host.clock().Now() + kStartLimit;
+  for (;;) {
+    // Only a new client is sure to get the whole newest cluster map.
+    auto client =
+        kj::heap<troupe::Client>(host, troupe::ClientOptions{.nodes = nodes, .name = "bench"});
+    client->Connected(kStartLimit).wait(machine.wait_scope());
+    const auto cover = Cover(*client->map());
+    if (cover.full() && cover.up == nodes.size()) return client;
+    KJ_REQUIRE(host.clock().Now() < deadline, "the cluster did not become complete in time");
+    host.timer().afterDelay(50 * kj::MILLISECONDS).wait(machine.wait_scope());
+  }
+}
+
 BenchCluster::BenchCluster(const BenchSettings& settings, std::vector<NodePlace> places,
                            std::vector<std::string> arguments, std::string binary)
     : BenchCluster(PlanOf(settings, std::move(places), std::move(arguments), binary)) {}
@@ -60,17 +76,7 @@ void BenchCluster::Connect() {
   if (machine_.get() == nullptr) {
     machine_ = troupe::UvMachine::Create({.node = "bench", .certificates = certificates_}).value();
   }
-  auto& host = machine_->control();
-  const absl::Time deadline = host.clock().Now() + kStartLimit;
-  for (;;) {
-    // Only a new client is sure to get the whole newest cluster map.
-    client_ = NewClient();
-    client_->Connected(kStartLimit).wait(scope());
-    const auto cover = Cover(*client_->map());
-    if (cover.full() && cover.up == nodes().size()) return;
-    KJ_REQUIRE(host.clock().Now() < deadline, "the cluster did not become complete in time");
-    host.timer().afterDelay(50 * kj::MILLISECONDS).wait(scope());
-  }
+  client_ = ConnectToFullCluster(*machine_, processes_.addresses());
 }
 
 kj::Own<troupe::Client> BenchCluster::NewClient() {

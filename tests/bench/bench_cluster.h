@@ -22,6 +22,10 @@ int ServerCpu();
 // Returns places for `count` nodes. The first node has ServerCpu() to itself.
 std::vector<NodePlace> PinnedPlaces(int count);
 
+// Waits until all `nodes` are up and every shard has all its replicas, and returns a client.
+kj::Own<troupe::Client> ConnectToFullCluster(troupe::UvMachine& machine,
+                                             const std::vector<std::string>& nodes);
+
 class BenchCluster {
  public:
   // Starts the nodes, and waits until every shard has all its replicas. The nodes have one worker,

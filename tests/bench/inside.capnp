@@ -18,7 +18,6 @@ interface Target $Troupe.actor(state = "TargetState") {
   ring @4 (bell :Bell) -> ();         # Rings the bell by a one-way call.
   hold @5 (bell :Bell) -> ();         # Rings the bell, and runs nothing else until it answers.
   erase @6 () -> ();
-  mark @7 () -> () $Troupe.readOnly;  # Makes callgrind write its counts to a file.
 }
 struct TargetState { value @0 :UInt64; }
 

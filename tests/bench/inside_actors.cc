@@ -8,9 +8,6 @@
 #include "troupe/patterns/topic_actor.h"
 #include "troupe/watches/watches.h"
 
-// The benchmark `instructions` tells callgrind to write its counts whenever this function begins.
-extern "C" [[gnu::noinline]] void BenchMark() { asm volatile(""); }
-
 namespace {
 
 class TargetActor final : public Target::Actor {
@@ -33,10 +30,6 @@ class TargetActor final : public Target::Actor {
   }
   Task<void> Erase() override {
     context().Erase();
-    co_return;
-  }
-  Task<void> Mark() override {
-    BenchMark();
     co_return;
   }
   void Save(TargetState::Builder out) const override { out.setValue(value_); }

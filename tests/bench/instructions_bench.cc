@@ -1,8 +1,11 @@
 #include "instructions_bench.h"
 
+#include <algorithm>
+#include <cmath>
 #include <filesystem>
 #include <fstream>
 #include <map>
+#include <set>
 #include <sstream>
 #include <stdexcept>
 #include <string>
@@ -10,218 +13,185 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "actor_pair.h"
-#include "bench_cluster.h"
-#include "figures.h"
-#include "peers/clerk_cluster.h"
-#include "sizes.h"
+#include "absl/strings/str_join.h"
+#include "counted_cluster.h"
 
 namespace {
 
 constexpr char kCountsFile[] = BENCH_SOURCE_DIR "/instructions.txt";
 constexpr char kCountsHeading[] =
-    "# Instructions per operation, on Debian 12 for x86-64. `./dev bench instructions` fails if a\n"
-    "# count has grown by more than 5 %. `./dev bench instructions --rewrite` writes this file.\n";
+    "# For each operation: the instructions of three nodes, those of the client, and the\n"
+    "# allocations of all four, on Debian 12 for x86-64. `./dev bench instructions` fails if the\n"
+    "# instructions have together grown by more than 5 %. With --rewrite, it writes this file.\n";
 constexpr double kCountsTolerance = 1.05;
-// A path on which each operation allocates is over this bound. Logs do so now and then.
-constexpr double kAllocationsMax = 0.9;
-// Each measurement is repeated this often, and the lowest instruction count is used. Some rounds
-// count extra instructions because a timer fires, even with the slowed clock (slow_clock.cc).
-constexpr int kCountedRounds = 3;
-// Keeps memset() and memcpy() from using `rep stosb` and `rep movsb`, for which callgrind counts
-// one instruction for each byte.
-constexpr char kNoRepeatPrefix[] =
-    "glibc.cpu.x86_rep_stosb_threshold=100000000:glibc.cpu.x86_rep_movsb_threshold=100000000";
-constexpr uint64_t kBursts = 4;
-constexpr uint64_t kBurstCalls = 256;
-constexpr uint64_t kSingleCalls = 200;
-constexpr uint64_t kRingClerks = 100;
+// A new allocation in each operation adds too few instructions to be noticed, so allocations have
+// their own bound. They may also grow by this number, because logs and queues allocate now and
+// then.
+constexpr double kAllocationsMargin = 0.7;
 
-// Reads the lines "NAME NUMBER" of a file, and ignores all other lines.
-std::map<std::string, double> ReadNumbers(const std::string& path) {
-  std::map<std::string, double> numbers;
-  std::ifstream file(path);
+struct CountedRow {
+  // No name contains another one, so that --only can choose each row alone.
+  const char* name;
+  const char* work;  // See counted_client.cc.
+  int callers;
+  // Of one round, which then takes about a second. Shorter rounds would save little beside the
+  // start of the processes, and a periodic task would distort them more.
+  int operations;
+  CountedNodes nodes = {};
+};
+constexpr CountedRow kCountedRows[] = {
+    {"write_1", "write", 1, 500},
+    {"write_64", "write", 64, 2000},
+    {"write_256", "write", 256, 3000},
+    {"workers_64", "write", 64, 2000, {.workers = 3}},
+    {"durable_64", "durable", 64, 2000, {.durable = true}},
+    {"read_64", "read", 64, 4000},
+    {"told", "told", 64, 64 * 30},
+    {"awaited", "awaited", 64, 64 * 10},
+    {"in_shard", "in_shard", 1, 8000},
+    {"workflow", "workflow", 64, 500, {.program = "troupe-bench-orders", .durable = true}}};
+
+// The cost of one operation.
+struct Counts {
+  double nodes = 0, client = 0;  // Instructions.
+  double allocations = 0;
+  double all() const { return nodes + client; }
+};
+
+std::map<std::string, Counts> ReadStoredCounts() {
+  std::map<std::string, Counts> stored;
+  std::ifstream file(kCountsFile);
   for (std::string line, name; std::getline(file, line);) {
-    if (double number = 0; std::istringstream(line) >> name >> number) numbers[name] = number;
+    Counts counts;
+    if (std::istringstream(line) >> name >> counts.nodes >> counts.client >> counts.allocations) {
+      stored[name] = counts;
+    }
   }
-  return numbers;
+  return stored;
 }
 
-// Copies a callgrind profile, and changes `calls=0` to `calls=1`. A function that was entered
-// before the counting began has 0 calls, and callgrind_annotate would then count the instructions
-// of its callees as the function's own.
-void CopyProfile(const std::string& from, const std::string& to) {
-  std::ifstream in(from);
-  std::ofstream out(to);
-  for (std::string line; std::getline(in, line);) {
-    out << (line.starts_with("calls=0 ") ? "calls=1 " + line.substr(8) : line) << '\n';
+void StoreCounts(const std::map<std::string, Counts>& stored) {
+  std::ofstream file(kCountsFile);
+  file << kCountsHeading;
+  for (const auto& row : kCountedRows) {
+    const auto found = stored.find(row.name);
+    if (found == stored.end()) continue;
+    const Counts& counts = found->second;
+    file << absl::StrFormat("%-10s %7.0f %6.0f %6.1f\n", row.name, counts.nodes, counts.client,
+                            counts.allocations);
   }
+  if (!file.flush()) throw std::runtime_error(absl::StrCat("cannot write ", kCountsFile));
 }
 
-// In a profile, the line "calls=N" follows the name of the called function.
-double CountAllocations(const std::string& profile) {
-  std::ifstream in(profile);
-  double count = 0;
-  for (std::string line; std::getline(in, line);) {
-    if ((line == "cfn=malloc" || line == "cfn=calloc") && std::getline(in, line))
-      count += std::stod(line.substr(line.find('=') + 1));
-  }
-  return count;
-}
-
-struct Counted {
-  std::vector<double> rounds;  // The instructions per operation in each round.
-  std::string profile;         // The file of callgrind for the round with the fewest instructions.
-  double allocations = 0;      // Per operation, in that round.
+struct ProfileTotals {
+  double instructions = 0, allocations = 0;
 };
 
-// A cluster whose first node runs under callgrind.
-class CountedCluster {
- public:
-  // The nodes get few shards and the long time limits of the profile "wan", so that their timers
-  // add few instructions to the counts.
-  CountedCluster(const BenchSettings& settings, int nodes)
-      : counts_(absl::StrCat(settings.directory, "/callgrind-", nodes)),
-        cluster_(settings, PinnedPlaces(nodes),
-                 {"--shards", "12", "--profile", "wan", "--min-isr", absl::StrCat(nodes)},
-                 WriteScript(settings)) {}
-
-  // Runs `round`, which makes `operations` operations, several times.
-  Counted Count(uint64_t operations, troupe::Task<void> (*round)(ActorPair&),
-                Distance distance = Distance::kSameShard) {
-    Counted counted;
-    for (int i = 0; i < kCountedRounds; ++i) {
-      // Connect again for each round. The node's clock is slowed down (slow_clock.cc), so it falls
-      // behind the client's. On an old connection, calls would then seem too late and be dropped.
-      cluster_.Connect();
-      ActorPair pair(cluster_, distance);
-      round(pair).Wait(cluster_.scope());  // Warms up.
-      Mark(pair);
-      round(pair).Wait(cluster_.scope());
-      const std::string profile = Mark(pair);
-      pair.Check();
-      counted.rounds.push_back(ReadNumbers(profile).at("totals:") /
-                               static_cast<double>(operations));
-      if (counted.rounds.back() == Least(counted.rounds)) counted.profile = profile;
+// A profile names a function as "(ID) NAME" the first time, and as "(ID)" later. The line "calls=N"
+// follows the line "cfn=" that names the called function. With callgrind's --separate-callers, a
+// name is followed by those of its callers, each after an apostrophe.
+ProfileTotals ReadProfile(const std::string& path) {
+  ProfileTotals totals;
+  std::set<std::string> allocators;
+  bool calls_allocator = false;
+  std::ifstream in(path);
+  for (std::string line; std::getline(in, line);) {
+    if (line.starts_with("fn=") || line.starts_with("cfn=")) {
+      std::istringstream words(line.substr(line.find('=') + 1));
+      std::string id, name;
+      std::getline(words >> id >> std::ws, name, '\'');
+      if (name == "malloc" || name == "calloc") allocators.insert(id);
+      calls_allocator = allocators.contains(id);
+    } else if (line.starts_with("calls=") && calls_allocator) {
+      totals.allocations += std::stod(line.substr(6));
+    } else if (line.starts_with("totals:")) {
+      totals.instructions = std::stod(line.substr(7));
     }
-    counted.allocations = CountAllocations(counted.profile) / static_cast<double>(operations);
-    return counted;
   }
+  if (totals.instructions == 0) throw std::runtime_error("callgrind has no counts in " + path);
+  return totals;
+}
 
- private:
-  // Returns the path of a script that starts a node. The second argument is the node's name.
-  std::string WriteScript(const BenchSettings& settings) const {
-    const std::string path = counts_ + ".sh";
-    std::ofstream(path) << absl::StrFormat(
-        "#!/bin/sh\n"
-        "export GLIBC_TUNABLES=%3$s LD_PRELOAD='%4$s'\n"
-        "[ \"$2\" = n1 ] || exec '%1$s' \"$@\"\n"
-        "exec valgrind --tool=callgrind --vgdb=no --separate-threads=yes --dump-before=BenchMark "
-        "--compress-strings=no --callgrind-out-file='%2$s/out' '%1$s' \"$@\"\n",
-        settings.programs + "/troupe-bench-node", counts_, kNoRepeatPrefix,
-        settings.programs + "/libtroupe-bench-slow-clock.so");
-    std::filesystem::permissions(path, std::filesystem::perms::owner_all);
-    std::filesystem::create_directory(counts_);
-    return path;
-  }
-
-  // Makes callgrind dump its instruction counts. Returns the path of the dump, which covers what
-  // the worker thread has run since the previous Mark().
-  std::string Mark(ActorPair& pair) {
-    pair.target().Mark().Wait(cluster_.scope());
-    const std::string name = absl::StrCat("out.", ++marks_, "-");  // The thread's number follows.
-    for (const auto& file : std::filesystem::directory_iterator(counts_)) {
-      if (file.path().filename().string().starts_with(name)) return file.path();
-    }
-    throw std::runtime_error("callgrind has written no counts");
-  }
-
-  const std::string counts_;  // The directory for the files of callgrind.
-  BenchCluster cluster_;
-  int marks_ = 0;
+struct CountedRound {
+  std::vector<std::string> profiles;  // The client's is the last.
+  Counts counts = {};
 };
 
-// The client sends the calls of a burst in one write, so the node reads them in the same way each
-// time.
-troupe::Task<void> ReadBursts(ActorPair& pair) {
-  for (uint64_t i = 0; i < kBursts; ++i) {
-    std::vector<troupe::Task<uint64_t>> calls;
-    for (uint64_t k = 0; k < kBurstCalls; ++k) calls.push_back(pair.target().Look());
-    for (auto& call : calls) co_await call;
+std::vector<CountedRound> CountRounds(const BenchSettings& settings, const CountedRow& row) {
+  CountedCluster cluster(settings, absl::StrCat(settings.directory, "/", row.name), row.nodes);
+  const std::string command = absl::StrCat(row.work, " ", row.callers, " ", row.operations);
+  cluster.Run(command);  // Warms up.
+  cluster.StartCounting();
+  std::vector<CountedRound> rounds(settings.length == Length::kQuick ? 1 : settings.rounds);
+  for (auto& [profiles, counts] : rounds) {
+    cluster.Run(command);
+    profiles = cluster.TakeProfiles();
+    for (const auto& path : profiles) {
+      const ProfileTotals totals = ReadProfile(path);
+      (path == profiles.back() ? counts.client : counts.nodes) +=
+          totals.instructions / row.operations;
+      counts.allocations += totals.allocations / row.operations;
+    }
   }
+  cluster.StopCounting();
+  cluster.Run("check");
+  return rounds;
 }
 
-// Each call is a turn of its own, and most calls go to another shard.
-troupe::Task<void> TellAroundRing(ActorPair& pair) {
-  return RunJobs(pair.client(), "ring", {JobKind::RING, kRingClerks, kCallsPerTurn});
-}
-
-// Thousands of calls are under way at once.
-constexpr Jobs kCrowdOfJobs = {
-    .kind = JobKind::FORK, .clerks = kRingClerks, .calls = 50, .width = 40, .count = 400};
-troupe::Task<void> TellInCrowds(ActorPair& pair) {
-  return RunJobs(pair.client(), "fork", kCrowdOfJobs);
-}
-
-// Each transfer is two one-way calls and an awaited one.
-troupe::Task<void> TransferOneByOne(ActorPair& pair) {
-  return RunJobs(
-      pair.client(), "bank",
-      {.kind = JobKind::BANK, .clerks = kRingClerks, .calls = 2, .count = kCallsPerTurn});
-}
-
-troupe::Task<void> AddOneByOne(ActorPair& pair) {
-  for (uint64_t i = 0; i < kSingleCalls; ++i) co_await pair.AddFromClient();
+// Copies the profiles, and changes `calls=0` to `calls=1`. A function that was entered before the
+// counting began has 0 calls, and callgrind_annotate would then count the instructions of its
+// callees as the function's own.
+void KeepProfiles(const CountedRow& row, const CountedRound& round, const std::string& folder) {
+  std::filesystem::create_directories(folder);
+  const std::string prefix = absl::StrCat(folder, "/", row.name, ".");
+  for (size_t i = 0; i < round.profiles.size(); ++i) {
+    std::ifstream in(round.profiles[i]);
+    std::ofstream out(prefix + (i + 1 == round.profiles.size() ? "client" : absl::StrCat(i + 1)));
+    for (std::string line; std::getline(in, line);) {
+      out << (line.starts_with("calls=0 ") ? "calls=1 " + line.substr(8) : line) << '\n';
+    }
+  }
+  std::ofstream(prefix + "calls") << row.operations << '\n';
 }
 
 }  // namespace
 
 void RunInstructionsBench(const BenchSettings& settings, Report& report) {
-  report.Begin("instructions: what the worker of a node runs per operation, in the best round");
-  const auto profiles = std::filesystem::path(settings.programs).parent_path() / "callgrind";
-  std::filesystem::create_directory(profiles);
-  report.Say(
-      absl::StrCat("To see the functions, type: callgrind_annotate ", profiles.string(), "/NAME"));
-  const auto kept = ReadNumbers(kCountsFile);
-  std::string lines = kCountsHeading;
-  const auto add = [&](const std::string& name, const Counted& counted) {
-    CopyProfile(counted.profile, profiles / name);
-    const double count = Least(counted.rounds);
-    absl::StrAppendFormat(&lines, "%s %.0f\n", name, count);
-    Result result{"instructions/" + name, count, "", std::nullopt,
-                  absl::StrFormat("%.0f, most %.0f", count, Most(counted.rounds))};
-    if (kept.contains(name)) {
-      absl::StrAppendFormat(&result.detail, "; %+.1f %% from %.0f",
-                            100 * (count / kept.at(name) - 1), kept.at(name));
+  report.Begin("instructions: of three nodes and a client for each operation, in the best round");
+  report.Say("The rows durable_64 and workflow end before the first checkpoint is written.");
+  auto stored = ReadStoredCounts();
+  bool found = false;
+  for (const auto& row : kCountedRows) {
+    if (std::string_view(row.name).find(settings.only) == std::string_view::npos) continue;
+    found = true;
+    const auto rounds = CountRounds(settings, row);
+    std::vector<int64_t> sums;
+    for (const auto& round : rounds) sums.push_back(std::llround(round.counts.all()));
+    const CountedRound& best = rounds[std::ranges::min_element(sums) - sums.begin()];
+    if (!settings.profiles.empty()) KeepProfiles(row, best, settings.profiles);
+
+    const Counts& counts = best.counts;
+    Result instructions{absl::StrCat("instructions/", row.name), counts.all(), "", std::nullopt,
+                        absl::StrFormat("nodes %.0f, client %.0f; rounds %s", counts.nodes,
+                                        counts.client, absl::StrJoin(sums, " "))};
+    Result allocations{absl::StrCat("allocations/", row.name), counts.allocations, "", std::nullopt,
+                       ""};
+    // A row without stored counts gets zeros here, so that its check fails.
+    Counts& before = stored[row.name];
+    if (before.all() > 0) {
+      absl::StrAppendFormat(&instructions.detail, "; %+.1f %%",
+                            100 * (counts.all() / before.all() - 1));
     }
-    // A code path without a stored count gets the target 0, so that the check fails.
-    if (!settings.rewrite) {
-      result.target = kept.contains(name) ? kept.at(name) * kCountsTolerance : 0;
+    if (settings.rewrite) {
+      before = counts;
+      StoreCounts(stored);
+    } else {
+      instructions.target = std::round(before.all() * kCountsTolerance);
+      allocations.target = before.allocations * kCountsTolerance + kAllocationsMargin;
     }
-    report.Add(std::move(result));
-    report.Add({"allocations/" + name, counted.allocations, "", kAllocationsMax, ""});
-  };
-  {
-    CountedCluster one(settings, 1);
-    const auto look = [](auto& pair) { return pair.Looks(kCallsPerTurn); };
-    add("read_in_shard", one.Count(kCallsPerTurn, look));
-    add("change_in_shard",
-        one.Count(kCallsPerTurn, [](auto& pair) { return pair.Adds(kCallsPerTurn); }));
-    add("one_way_in_shard",
-        one.Count(kCallsPerTurn, [](auto& pair) { return pair.Tells(kCallsPerTurn); }));
-    add("remote_read", one.Count(kBursts * kBurstCalls, ReadBursts));
-    add("one_way_hashed", one.Count(kCallsPerTurn, TellAroundRing));
-    add("one_way_in_crowds", one.Count(kCrowdOfJobs.all_calls(), TellInCrowds));
-    add("transfer_hashed", one.Count(kCallsPerTurn, TransferOneByOne));
-    add("read_hashed", one.Count(kCallsPerTurn, look, Distance::kOtherShard));
+    report.Add(std::move(instructions));
+    report.Add(std::move(allocations));
   }
-  // Use only one follower, so that the count is stable. With two followers, the primary would run a
-  // tenth fewer instructions whenever their answers happen to arrive together.
-  CountedCluster two(settings, 2);
-  add("replicated_change", two.Count(kSingleCalls, AddOneByOne));
-  if (!settings.rewrite) return;
-  if (!(std::ofstream(kCountsFile) << lines << std::flush)) {
-    throw std::runtime_error(absl::StrCat("cannot write ", kCountsFile));
-  }
-  report.Say(absl::StrCat("The counts are now in ", kCountsFile));
+  if (!found) throw std::runtime_error("no row has \"" + settings.only + "\" in its name");
+  if (settings.rewrite) report.Say(absl::StrCat("The counts are now in ", kCountsFile));
 }

@@ -47,8 +47,7 @@ constexpr char kUsage[] =
     "Without a name all of these are run. The following run only if you name them:\n"
     "  peers         calls beside CAF, Erlang and Redis; `./dev bench --setup` installs them\n"
     "  state         more durable actors than fit into memory; takes 12 GB of disk\n"
-    "  instructions  instructions of the hot paths under valgrind, beside "
-    "tests/bench/instructions.txt\n"
+    "  instructions  what three nodes and a client run for a call, counted by valgrind\n"
     "`./dev bench field` measures teams, blobs, bags and MapReduce, and has a --help of its own.\n"
     "\n";
 
@@ -89,11 +88,15 @@ std::optional<int> ReadCommand(int argc, char** argv, Command& out) {
   flags.Switch(
       "rewrite", out.settings.rewrite,
       "Makes the benchmark instructions write its counts to tests/bench/instructions.txt.");
+  flags.Number("rounds", out.settings.rounds, {1},
+               "How often instructions counts each row. The lowest count is the result.");
+  flags.Text("profiles", "FOLDER", out.settings.profiles,
+             "Makes instructions keep its profiles there, for callgrind_annotate.");
   flags.Number("kills", out.settings.kills, {1}, "How many nodes the failover benchmark kills.");
   flags.Number("actors", out.settings.actors, {100'000},
                "How many actors the benchmark state makes.");
   flags.Text("only", "TEXT", out.settings.only,
-             "Makes growth and peers measure only the results with this text in their name.");
+             "Makes growth, peers and instructions measure only rows with this in their name.");
   flags.Number("seed", out.settings.seed, {0},
                "Chooses whom to kill, and when. If it is not given, the clock is the seed.");
   flags.Words("there is no benchmark", [&out](const std::string& word) {

@@ -23,7 +23,9 @@ void Report::Add(Result result) {
                               result.bound == Result::Bound::kAtMost ? "<=" : ">=", *result.target,
                               result.met() ? "met" : "MISSED");
   }
-  std::printf("  %-44s %10.4g %-8s %-17s %s\n", result.name.c_str(), result.value,
+  const std::string value = result.value < 1000 ? absl::StrFormat("%.4g", result.value)
+                                                : absl::StrFormat("%.0f", result.value);
+  std::printf("  %-44s %10s %-8s %-17s %s\n", result.name.c_str(), value.c_str(),
               result.unit.c_str(), verdict.c_str(), result.detail.c_str());
   std::fflush(stdout);
   results_.push_back(std::move(result));

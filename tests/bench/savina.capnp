@@ -18,6 +18,7 @@ enum JobKind {
   fork @1;  # The Boss calls one Clerk many times.
   big @2;   # One Clerk pings random Clerks, one after the other.
   bank @3;  # A random Clerk calls another one, and waits for the answer.
+  relay @4; # Like ring, but each Clerk first awaits a call of a Target. The peers lack this kind.
 }
 
 interface Boss $Troupe.actor(state = "BossState") {
@@ -44,6 +45,7 @@ interface Clerk $Troupe.actor(state = "ClerkState") {
   transfer @4 (to :UInt64) -> ();
   add @5 (by :UInt64) -> (count :UInt64);
   mirror @6 (data :Data) -> (data :Data) $Troupe.readOnly;
+  relay @7 (clerks :UInt64, left :UInt64) -> ();
 }
 struct ClerkState { count @0 :UInt64; }
 

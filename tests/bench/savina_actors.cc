@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "inside.troupe.h"
 #include "savina.troupe.h"
 
 namespace {
@@ -52,8 +53,10 @@ class BossActor final : public Boss::Actor {
       const auto [from, to] = AccountsOf(job, clerks_);
       return To(from).Transfer(to);
     }
+    // Jobs that go around the ring start far apart, so that they seldom meet at a Clerk.
+    if (kind_ == JobKind::RING) return To(Scramble(job) % clerks_).Hop(clerks_, calls_ - 1);
+    if (kind_ == JobKind::RELAY) return To(Scramble(job) % clerks_).Relay(clerks_, calls_ - 1);
     auto clerk = To(job % clerks_);
-    if (kind_ == JobKind::RING) return clerk.Hop(clerks_, calls_ - 1);
     if (kind_ == JobKind::BIG) return clerk.Pong(clerks_, calls_ - 1);
     for (uint64_t left = calls_; left > 0;) clerk.Take(--left);
   }
@@ -84,6 +87,10 @@ class ClerkActor final : public Clerk::Actor {
   Task<void> Hop(uint64_t clerks, uint64_t left) override {
     if (Count(left)) To((number() + 1) % clerks).Hop(clerks, left - 1);
     co_return;
+  }
+  Task<void> Relay(uint64_t clerks, uint64_t left) override {
+    co_await context().Get<Target>(context().key()).Add(1);
+    if (Count(left)) To((number() + 1) % clerks).Relay(clerks, left - 1);
   }
   Task<void> Take(uint64_t left) override {
     Count(left);

@@ -1,6 +1,7 @@
 #include "server_process.h"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <sched.h>
 #include <signal.h>
 #include <sys/prctl.h>
@@ -49,6 +50,11 @@ void ChildProcess::WriteLine(std::string line) {
   line += '\n';
   if (write(input_, line.data(), line.size()) == std::ssize(line)) return;
   throw std::runtime_error("cannot write to `" + command_ + "`");
+}
+
+bool ChildProcess::AwaitOutput(absl::Duration limit) {
+  pollfd output = {output_, POLLIN, 0};
+  return poll(&output, 1, static_cast<int>(absl::ToInt64Milliseconds(limit))) > 0;
 }
 
 double ChildProcess::ReadNumber() {

@@ -7,6 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "absl/time/time.h"
+
 class ChildProcess {
  public:
   // Runs `command`, a program and its arguments, on processor `cpu` (-1: any).
@@ -16,11 +18,15 @@ class ChildProcess {
   ChildProcess& operator=(const ChildProcess&) = delete;
 
   void WriteLine(std::string line);  // To the standard input of the program.
+  // Waits at most for `limit`. Returns true if the program has printed something, or has ended.
+  bool AwaitOutput(absl::Duration limit);
   // Waits until the program has printed a line, and returns the number in this line. Throws
   // std::runtime_error unless that is a positive number.
   double ReadNumber();
   // Waits until the program has ended by itself. For programs that clean up at their end.
   void AwaitEnd();
+
+  pid_t pid() const { return pid_; }
 
  private:
   const std::string command_;

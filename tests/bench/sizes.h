@@ -1,8 +1,6 @@
 // Sizes and times that several benchmarks have in common.
 #pragma once
 
-#include <cstdint>
-
 #include "absl/time/time.h"
 
 inline constexpr int kNodes = 3;
@@ -14,6 +12,3 @@ inline constexpr int kRounds = 11;
 inline constexpr double kRoundSeconds = 0.3;
 inline constexpr int kQuickRounds = 3;
 inline constexpr double kQuickSeconds = 0.1;
-
-// How many calls an actor makes in one turn, in the benchmark `instructions`.
-inline constexpr uint64_t kCallsPerTurn = 1000;

@@ -7,8 +7,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
-#include "bell.h"
 #include "kj/debug.h"
+#include "run_jobs.h"
 #include "savina.troupe.h"
 #include "server_process.h"
 #include "stopwatch.h"
@@ -38,14 +38,6 @@ BenchCluster StartClerkNodes(const BenchSettings& settings, const ClerkClusterOp
 }
 
 }  // namespace
-
-troupe::Task<void> RunJobs(troupe::Client& client, std::string boss, Jobs jobs) {
-  auto bell = client.Observe<BellObserver>();
-  auto rung = client.timer().timeoutAfter(1 * kj::MINUTES, bell->Next());
-  auto ref = client.Get<Boss>(boss);
-  co_await ref.Start(jobs.kind, jobs.clerks, jobs.calls, jobs.width, jobs.count, bell.ref());
-  co_await rung;
-}
 
 ClerkCluster::ClerkCluster(const BenchSettings& settings, ClerkClusterOptions options)
     : options_(std::move(options)),

@@ -14,9 +14,6 @@
 #include "troupe/runtime/task.h"
 #include "workloads.h"
 
-// Makes the Boss with the key `boss` run the jobs.
-troupe::Task<void> RunJobs(troupe::Client& client, std::string boss, Jobs jobs);
-
 struct ClerkClusterOptions {
   int nodes = kNodes;
   uint64_t clerks = kClerks;
