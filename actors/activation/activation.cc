@@ -1,13 +1,21 @@
 #include "troupe/actors/activation/activation.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "troupe/actors/activation/method_metadata.h"
 #include "troupe/actors/activation/storage_quota.h"
-#include "troupe/actors/activation/turn.h"
 #include "troupe/actors/calls/interception.h"
+#include "troupe/actors/channels/held_letter.h"
+#include "troupe/actors/credentials.h"
+#include "troupe/actors/state/replica_mutations.h"
 #include "troupe/rpc/status.h"
 #include "troupe/rpc/words.h"
+#include "troupe/runtime/cluster_clock.h"
+#include "troupe/runtime/kj_time.h"
+#include "troupe/runtime/work.h"
 
 namespace troupe {
 namespace {
@@ -16,9 +24,20 @@ namespace {
 // depth of such nested calls. A deeper call waits for the event loop.
 constexpr size_t kLocalDepthMax = 64;
 
+// The longest time between two deadline checks (Look()) of an actor that only waits for answers.
+constexpr absl::Duration kLookPauseMax = absl::Seconds(1);
+
+// How long a move waits for a run that the next primary could replay. A replay sends open requests
+// again to services outside, so it is better if the run ends here.
+constexpr absl::Duration kMoveWaitsForRun = absl::Seconds(1);
+
+// Returns true if so many actors have called each other directly that the stack must unwind first.
+bool TooDeep() { return UserCode::Slot::OfThisThread().depth() >= kLocalDepthMax; }
+
 // Returns how many calls may wait at an actor before `call` is refused.
 size_t MailboxLimitFor(const InboundCall& call) {
-  // Its caller cannot give up, and would wait where no search for cycles finds it.
+  // A calling actor that cannot give up would retry a refused call for ever. The call would then
+  // wait outside the mailbox, where no search for cycles finds it.
   const CallChain& chain = call.header().chain;
   if (!chain.empty() && (chain.back().has_effects || call.deadline() == absl::InfiniteFuture()))
     return SIZE_MAX;
@@ -44,6 +63,17 @@ std::optional<kj::Exception> WhyCycle(const ActorSelf& self, const InboundCall& 
   return CallCycle(path + self.Name());
 }
 
+// Returns true if the call is an erasure that an unfit actor can run. An erasure waits for the end
+// of a savepoint, and an unfit actor cannot end its savepoint.
+bool ErasesUnfitActor(const KeptState& kept, const InboundCall& call) {
+  return IsErase(call.header()) && (kept.agenda == nullptr || !kept.agenda->has_savepoint());
+}
+
+const char* PlaceOf(TurnKind kind) {
+  if (kind == TurnKind::kActivate) return place::kLoad;
+  return kind == TurnKind::kTimer ? place::kTimer : place::kEnd;
+}
+
 }  // namespace
 
 Activation::Activation(Host& host, Shard& shard, ActorId id, const ActorType& type)
@@ -56,10 +86,10 @@ Activation::Activation(Host& host, Shard& shard, ActorId id, const ActorType& ty
       object_(self_, kept_),
       failures_(self_),
       reads_(self_, kept_, calls_, origins_, object_),
+      replay_(self_, kept_, calls_, object_),
+      monitor_(self_, kept_, reads_, replay_),
       caller_(self_.worker.router()),
-      tasks_(*this) {
-  retirement_.active_at = self_.Now();
-}
+      tasks_(*this) {}
 
 Activation::~Activation() noexcept(false) {
   Stop();
@@ -72,34 +102,29 @@ void Activation::Load(const StoredActor* stored) {
   if (stored == nullptr) return;
   KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { kept_.Load(*stored); })) Parts().SetUnfit(*e);
   if (kept_.agenda != nullptr) Parts().Load();
-  if (kept_.begun != nullptr) FindCutTurn();
-  if (unfit()) return;  // It only refuses calls.
-  if (cut_ != nullptr || kept_.wakes_at_once()) RunReadySoon();
+  if (kept_.begun != nullptr) replay_.Load();
+  if (self_.unfit()) return;  // Such an actor only refuses calls.
+  if (replay_.pending() || kept_.wakes_at_once()) RunReadySoon();
 }
 
-void Activation::Stop() {
-  self_.stopped = true;
-  kept_.Stage();
-  origins_.Detach();
-  timers_.CancelAll();
-  // Destroying a call without an answer makes its caller send the call again. Destroy the calls in
-  // order, so that they are sent again in that order.
-  while (!mailbox_.empty()) mailbox_.Take(0);
-  if (parts_ != nullptr) {
-    for (auto& call : parts_->TakeOthers()) call = nullptr;
-    for (auto& call : parts_->TakeUrgent()) call = nullptr;
+ActorParts& Activation::Parts() {
+  if (parts_ == nullptr) {
+    ActorParts::Owner& owner = *this;
+    parts_ = std::make_unique<ActorParts>(self_, kept_, calls_, mailbox_, origins_, owner);
+    self_.parts = parts_.get();
   }
-  if (turn_) turn_->call = {};
-  if (turn_ && turn_->journal) turn_->journal->Detach();
-  if (cut_) cut_->call = {};
-  reads_.Abandon();
+  return *parts_;
+}
+
+bool Activation::idle() const {
+  return mailbox_.empty() && !parts_wait() && !turn_ && !replay_.pending() && kept_.reads == 0;
 }
 
 // ---- Calls that arrive
 
 bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
   if (self_.stopped) return false;
-  if (self_.type.options.expire_after) {  // A call that is refused puts off the expiry, too.
+  if (self_.type.options.expire_after) {  // Even a refused call postpones the expiry.
     self_.used = true;
     KeepLooking();
   }
@@ -110,11 +135,8 @@ bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
   };
 
   // ---- Calls that begin no new turn
-  if (cut_ != nullptr && IsOfCutTurn(*call)) {
-    cut_->call = kj::mv(call);
-    return true;
-  }
-  if (unfit() && !MayErase(*call))
+  if (replay_.pending() && replay_.Adopt(call)) return true;
+  if (self_.unfit() && !ErasesUnfitActor(kept_, *call))
     return refuse(
         Overloaded(absl::StrCat("actor ", self_.Name(), " cannot run: ", parts_->unfit())));
   if (call->header().interface_id == kActivationInterface) {
@@ -123,15 +145,15 @@ bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
       if (!Intercepted(self_, *call)) return true;
     }
     const size_t limit = MailboxLimitFor(*call);
-    Parts().Deliver(kj::mv(call), limit, WhyNoRoom());
+    Parts().Deliver(kj::mv(call), limit, WhyNoRoomForCall(self_, kept_));
     NoteArrival();
     return true;
   }
 
-  // ---- Refusals that come before the interceptors, one of which may be what has crashed
+  // ---- Refusals before the interceptors, because one of these may be the code that has crashed
   if (auto why = WhyCycle(self_, *call)) return refuse(*std::move(why));
   if (self_.worker.quarantine().Concerns(self_.id)) {
-    if (auto why = Refusal(*call)) return refuse(*std::move(why));
+    if (auto why = self_.WhyQuarantined(*call)) return refuse(*std::move(why));
     if (self_.worker.quarantine().Holds(self_.Now(), self_.id, self_.InfoOf(*call).name)) {
       return false;
     }
@@ -139,7 +161,7 @@ bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
   if (self_.worker.slice().saturated() && RefusesAsOverload(*call)) return true;
   if (!Intercepted(self_, *call)) return true;
 
-  // ---- Refusals that say something about the actor, which a forbidden caller must not learn
+  // ---- Refusals after the interceptors, because they reveal something about the actor
   if (self_.suspended()) {
     if (!self_.supervisor->awaits_newer_program()) return refuse(failures_.SuspendedError());
     call->Finish(failures_.SentBack());
@@ -161,9 +183,10 @@ bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
 std::optional<kj::Exception> Activation::WhyNotAdmitted(const InboundCall& call) const {
   const bool from_actor = IsFromActor(call);
   if (!self_.IsRead(call)) {
-    if (const std::string full = WhyNoRoom(); !full.empty())
+    if (const std::string full = WhyNoRoomForCall(self_, kept_); !full.empty())
       return Overloaded(absl::StrCat(self_.Describe(call), ": ", full));
-    // What actors do for a call goes on, or a caller could make a method wait halfway.
+    // The quota does not refuse calls of actors. Otherwise a client that exceeds it could leave a
+    // method waiting halfway, with its actor blocked.
     if (!from_actor && !call.header().metadata.empty()) {
       if (auto why = WhyOverStorageQuota(self_, call.header().metadata)) return why;
     }
@@ -171,27 +194,33 @@ std::optional<kj::Exception> Activation::WhyNotAdmitted(const InboundCall& call)
   const size_t waiting = from_actor ? mailbox_.size() : mailbox_.calls_of_clients();
   if (waiting < MailboxLimitFor(call) || kept_.IsOfSavepoint(call)) return std::nullopt;
   return Overloaded(absl::StrCat("the mailbox of ", self_.Name(), " is full (", waiting,
-                                 " calls wait; running: ", Running(), WhoHolds(),
+                                 " calls wait; running: ", monitor_.Running(), monitor_.WhoHolds(),
                                  "); call again later"));
 }
 
+// Returns true, and answers the call, if it comes from a client and would wait too long for the
+// worker's processor (docs/channels.md C20).
 bool Activation::RefusesAsOverload(InboundCall& call) {
   const CallHeader& header = call.header();
   if (IsFromActor(call) || header.claim != nullptr) return false;
-  // The waiting actors take turns. To wait for one actor alone is no overload.
+  // Estimate how many turns of other actors run before this call. The waiting actors take turns, so
+  // each of them runs once for each entry in this mailbox. The actor's own turns do not count,
+  // because one busy actor is no overload of the worker.
   TurnSlice& slice = self_.worker.slice();
   const bool waits = pace_ == Pace::kPausing && slice.waiting() > 0;
   const size_t turns = waits ? (slice.waiting() - 1) * (mailbox_.size() + 1) : slice.waiting();
   const absl::Time now = self_.Now();
   const absl::Duration left =
       header.patience == wire::Patience::FAIL_FAST ? absl::ZeroDuration() : call.deadline() - now;
-  const auto patience = left - std::min(left / 2, absl::Milliseconds(500));  // It has to run, too.
+  // The call needs a part of its remaining time to run.
+  const auto patience = left - std::min(left / 2, absl::Milliseconds(500));
   const auto away = slice.overload().Judge(now, call, turns, patience);
   if (!away) return false;
   const int64_t ms = absl::ToInt64Milliseconds(*away) + 1;
   std::string why = absl::StrCat(self_.Describe(call), " did not run: node ", self_.worker.node(),
                                  " has more work than it can do; call again in ", ms, " ms");
-  // A refusal would say that no earlier sending has had an effect.
+  // An error would tell the client that the call has had no effect. So a call of which an earlier
+  // sending may have run is always sent back.
   const bool comes_back = *away < patience || header.patience == wire::Patience::MAY_HAVE_RUN;
   comes_back ? call.Finish(Moved{0, std::move(why), absl::Milliseconds(ms)})
              : call.Finish(Overloaded(why, ErrorCode::kBusy));
@@ -200,9 +229,7 @@ bool Activation::RefusesAsOverload(InboundCall& call) {
 
 void Activation::NoteArrival() {
   self_.used = true;
-  if (retirement_.why == Retirement::Why::kIdle && !retirement_.deactivated) {
-    retirement_.why = Retirement::Why::kNone;
-  }
+  retirement_.OnCallArrived();
   KeepLooking();
   RunReady();
 }
@@ -216,44 +243,56 @@ void Activation::DeliverAskState(kj::Own<InboundCall> call) {
   KeepLooking();
 }
 
-bool Activation::Waits(const ChainLink& link) { return LinkOfTurn() == link.turn; }
+// ---- Calls to a free actor, which skip the mailbox (docs/channels.md C12)
 
-void Activation::KeepLooking() {
-  // After Stop(), the shard destroys this activation, and must not get a pointer to it again.
-  if (looked_after.state != ListEntry::kDue && !self_.stopped) self_.shard.LookAfter(*this);
+// Returns true if nothing but other reads is ahead of a new call.
+bool Activation::IsFree() const {
+  return pace_ == Pace::kFree && turn_ == nullptr && mailbox_.empty() && !tentative() &&
+         object_.ready() && !self_.stopped && !leaving() && self_.supervisor == nullptr &&
+         !replay_.pending() && !object_.restart_is_due() && !parts_wait() && !self_.unfit() &&
+         !self_.worker.quarantine().Concerns(self_.id) && self_.worker.suspects().empty();
+}
+
+bool Activation::MayRunAtOnce(absl::Time now, bool read_only) {
+  if (!IsFree() || TooDeep() || kept_.reads >= (read_only ? kReadersMax : 1)) return false;
+  WorkerMemory& memory = self_.worker.memory();
+  if (!read_only && (memory.level() > MemoryLevel::kEnough || memory.WaitToCopy(now, 0)))
+    return false;
+  return !self_.worker.slice().over(now);
+}
+
+// Runs a call without the mailbox. If its method does not wait, the shard never has to check this
+// actor's deadlines.
+void Activation::RunAtOnce(absl::Time now, absl::FunctionRef<void()> start) {
+  self_.active_at = now;
+  self_.worker.slice().OnTurn();
+  self_.worker.OnTurn(self_.shard.shard_id(), self_.id);
+  {
+    pace_ = Pace::kBusy;
+    KJ_DEFER(pace_ = Pace::kFree);
+    start();
+  }
+  if (!IsFree() || kept_.reads > 0 || parts_ != nullptr) NoteArrival();
+}
+
+// A direct call bypasses Deliver(). So this function must exclude each case in which Deliver() or
+// the ordinary StartMutating() would refuse the call or treat it specially.
+bool Activation::MayRunDirectly(absl::Time now, const MethodInfo& method,
+                                const CallMetadata& metadata) {
+  if (!self_.type.interceptors->empty()) return false;
+  if (!metadata.empty() && IsRelayed(metadata)) return false;
+  const bool may_fail_to_save =
+      !method.read_only &&
+      (self_.worker.memory().MayRefuse(MemoryLevel::kFull) || !self_.shard.WhyNoRoom().empty());
+  return !may_fail_to_save && MayRunAtOnce(now, method.read_only);
+}
+
+void Activation::RunDirectly(DirectCall& call) {
+  kept_.has_local_calls |= call.local;
+  RunAtOnce(call.began, [&] { call.method.read_only ? reads_.Start(call) : StartMutating(call); });
 }
 
 // ---- What runs next
-
-bool Activation::HasWork() const {
-  if (parts_ != nullptr && parts_->has_urgent()) return true;
-  if (cut_ != nullptr) return !unfit();
-  if (tentative()) return NextEntry().has_value();
-  return object_.restarts_due > 0 || (NextEntry().has_value() && !Leaving());
-}
-
-// Returns the index of the mailbox entry that may run next. While the actor has a savepoint,
-// only calls with its claim may run.
-std::optional<size_t> Activation::NextEntry() const {
-  if (tentative()) {
-    if (!mailbox_.HasClaim(kept_.savepoint->claim)) return std::nullopt;
-    return mailbox_.Find([this](const InboundCall& call) { return kept_.IsOfSavepoint(call); });
-  }
-  if (mailbox_.empty()) return std::nullopt;
-  if (!self_.shard.moving()) return 0;
-  // The shard is moving to another node, so queued calls normally wait. But if a running method may
-  // be waiting for one of them, run the first queued call that comes from an actor. It overtakes
-  // only calls from clients, so each caller's calls stay in order (P6.9).
-  return self_.shard.TurnsNeed(mailbox_) ? mailbox_.Find(IsFromActor) : std::nullopt;
-}
-
-void Activation::BetweenTurns() {
-  if (parts_ == nullptr || self_.stopped) return;
-  const bool was_tentative = tentative();
-  parts_->BetweenTurns();
-  if (was_tentative && !tentative()) return BetweenTurns();  // Some work has waited for this.
-  if (kept_.wakes_at_once()) parts_->PutDueWakes(self_.worker.WallNow());
-}
 
 void Activation::RunReadySoon() {
   tasks_.add(kj::evalLater([this] {
@@ -279,7 +318,8 @@ bool Activation::RunTurns() {
   for (int turns = 0; !self_.stopped && turn_ == nullptr; ++turns) {
     BetweenTurns();
     if (self_.stopped || !HasWork()) break;
-    // An urgent call does not wait for a slice: it runs no method, and lets others go on.
+    // An urgent call, such as the end of a transaction, does not wait for a slice. It runs no
+    // method, and other calls wait for it.
     if (parts_ != nullptr && parts_->has_urgent() && !TooDeep()) {
       parts_->RunUrgent();
       continue;
@@ -287,16 +327,19 @@ bool Activation::RunTurns() {
     if (before == Pace::kPausing || PauseAtEndOfSlice(turns, first_turn)) return false;
     if (turns == 0) first_turn = self_.worker.slice().asked();
     self_.worker.OnTurn(self_.shard.shard_id(), self_.id);
-    if (kept_.reads > 0 && !object_.ready) return false;
+    if (kept_.reads > 0 && !object_.ready()) return false;
     if (Quarantined() || WaitsForTrial()) return false;
-    if (PauseForMemory()) return false;
-    if (!object_.ready) {
-      if (!Ready()) return false;
+    if (const auto until = copy_pacer_.WaitUntil(self_, kept_, object_, mailbox_.FirstCall())) {
+      failures_.WakeAt(*until);
+      return false;
+    }
+    if (!object_.ready()) {
+      if (!MakeReady()) return false;
       continue;
     }
-    object_.restarts_due = 0;
-    if (cut_ != nullptr) {
-      if (!StartCutTurn()) return false;
+    object_.CancelRestart();
+    if (replay_.pending()) {
+      if (!StartReplay()) return false;
     } else if (auto next = NextEntry()) {
       const InboundCall* call = mailbox_.at(*next).call.get();
       const bool read_only = call != nullptr && self_.IsRead(*call);
@@ -308,29 +351,43 @@ bool Activation::RunTurns() {
   return true;
 }
 
-void Activation::RunEntry(size_t index) {
-  auto entry = mailbox_.Take(index);
-  if (entry.call.get() != nullptr) return RunCall(kj::mv(entry.call));
-  if (entry.timer.get() != nullptr) return StartTimerTurn(kj::mv(entry.timer));
-  WakePart(entry.part);
+bool Activation::HasWork() const {
+  if (parts_ != nullptr && parts_->has_urgent()) return true;
+  if (replay_.pending()) return !self_.unfit();
+  if (tentative()) return NextEntry().has_value();
+  if (object_.restart_is_due()) return true;
+  if (!NextEntry().has_value() || retirement_.deactivated()) return false;
+  // If the actor has asked to be deactivated, its calls wait for the next activation. But they run
+  // here while unfinished work keeps this activation from ending.
+  return !retirement_.asked() || HasUnfinishedWork();
 }
 
-void Activation::RunCall(kj::Own<InboundCall> call) {
-  // The call may have waited since before the bug was known.
-  if (auto refusal = Refusal(*call)) return call->Finish(*std::move(refusal));
-  if (calls_.WaitedInVain(*call, self_.worker.slice().asked())) return;
-  if (self_.IsRead(*call)) {
-    reads_.Start(kj::mv(call));
-  } else if (call->header().claim == nullptr || !Parts().RefusesClaim(call)) {
-    StartMutating(kj::mv(call));
+// Returns the index of the mailbox entry that may run next, if any. While the actor has a
+// savepoint, only calls with its claim may run.
+std::optional<size_t> Activation::NextEntry() const {
+  if (tentative()) {
+    if (!mailbox_.HasClaim(kept_.savepoint->claim)) return std::nullopt;
+    return mailbox_.Find([this](const InboundCall& call) { return kept_.IsOfSavepoint(call); });
   }
+  if (mailbox_.empty()) return std::nullopt;
+  if (!self_.shard.moving()) return 0;
+  // The shard is moving to another node, so queued calls normally wait. But if a running method may
+  // be waiting for one of them, run the first queued call that comes from an actor. It overtakes
+  // only calls from clients, so each caller's calls stay in order (P6.9).
+  return self_.shard.TurnsNeed(mailbox_) ? mailbox_.Find(IsFromActor) : std::nullopt;
 }
 
-// Returns true if so many actors have called each other directly that the stack must unwind first.
-bool Activation::TooDeep() const {
-  return UserCode::Slot::OfThisThread().depth() >= kLocalDepthMax;
+// Lets the actor's parts do the work that must not happen within a turn.
+void Activation::BetweenTurns() {
+  if (parts_ == nullptr || self_.stopped) return;
+  const bool was_tentative = tentative();
+  parts_->BetweenTurns();
+  if (was_tentative && !tentative()) return BetweenTurns();  // Work waited for the savepoint.
+  if (kept_.wakes_at_once()) parts_->PutDueWakes(self_.worker.WallNow());
 }
 
+// Returns true, and waits for a later slice, if the worker has run turns for too long or the stack
+// is too deep. The actor has just run `turns` turns, beginning at `since`.
 bool Activation::PauseAtEndOfSlice(int turns, absl::Time since) {
   using enum TurnSlice::Actor;
   TurnSlice& slice = self_.worker.slice();
@@ -348,47 +405,869 @@ void Activation::OnSlice() {
   RunReady();
 }
 
-// ---- Names of turns, for logs and errors
+// Called between turns. Returns true if the actor is suspended, or its next turn has to wait.
+bool Activation::Quarantined() {
+  const Quarantine& quarantine = self_.worker.quarantine();
+  if (!quarantine.Concerns(self_.id) || replay_.forced()) return false;
+  if (const auto suspension = quarantine.Suspension(self_.id)) {
+    if (kept_.reads > 0) return true;
+    if (object_.ready()) DropObject();  // Ends its timers.
+    if (!tentative() && parts_ != nullptr) parts_->OnEnd(ActorEnd::kSuspended, Words(*suspension));
+    RefuseWaiting(*suspension);
+    return true;
+  }
+  if (!quarantine.Holds(self_.Now(), self_.id, NextPlace())) return false;
+  failures_.WakeAt(self_.Now() + absl::Milliseconds(50));
+  return true;
+}
 
-std::string Activation::Running() const {
-  if (!kept_.open()) return cut_ != nullptr ? NameOfRun() : "nothing";
-  switch (turn_->kind) {
-    case TurnKind::kActivate:
-      return "its OnActivate";
-    case TurnKind::kDeactivate:
-      return "its OnDeactivate";
-    case TurnKind::kTimer:
-      return "a timer of its own";
-    case TurnKind::kPart:
-      return absl::StrCat(NamesOf(turn_->part).turn, " of its own");
-    case TurnKind::kErase:
-    case TurnKind::kCall:
+// Called just before a turn would begin. Returns true if the turn may have damaged the memory of a
+// node that has crashed, and has to wait until it can run apart from other such turns (P8.5).
+bool Activation::WaitsForTrial() {
+  Suspects& suspects = self_.worker.suspects();
+  if (suspects.empty()) return waits_for_trial_ = false;
+  const InboundCall* call = nullptr;
+  if (object_.ready() && replay_.pending()) {
+    call = replay_.call();
+  } else if (const auto next = object_.ready() ? NextEntry() : std::nullopt) {
+    call = mailbox_.at(*next).call.get();
+  }
+  const auto ask_again =
+      suspects.Admit(self_.Now(), call ? self_.CodeFor(*call) : self_.CodeFor(NextPlace()));
+  if (ask_again) failures_.WakeAt(*ask_again);
+  return waits_for_trial_ = ask_again.has_value();
+}
+
+// Returns the place (see UserCode) of the code that the next turn runs, or "" if that is a method.
+// The Quarantine holds calls back before they get into the mailbox, so that they block no others.
+const char* Activation::NextPlace() const {
+  if (!object_.ready()) return place::kLoad;
+  if (replay_.pending())
+    return kept_.begun->table != 0 && parts_ ? parts_->NamesOf(kept_.begun->table).code : "";
+  if (mailbox_.empty()) return "";
+  const Mailbox::Entry& first = mailbox_.at(0);
+  if (first.part != 0 && parts_ != nullptr) return parts_->NamesOf(first.part).code;
+  return first.timer.get() != nullptr ? place::kTimer : "";
+}
+
+void Activation::OnQuarantine() {
+  kept_.AnnounceWake();
+  if (turn_ == nullptr && pace_ != Pace::kBusy && Quarantined()) return;
+  RunReady();
+}
+
+void Activation::RunEntry(size_t index) {
+  auto entry = mailbox_.Take(index);
+  if (entry.call.get() != nullptr) return RunCall(kj::mv(entry.call));
+  if (entry.timer.get() != nullptr) return StartTimerTurn(kj::mv(entry.timer));
+  WakePart(entry.part);
+}
+
+void Activation::RunCall(kj::Own<InboundCall> call) {
+  // The call may have waited since before the bug was known.
+  if (auto refusal = self_.WhyQuarantined(*call)) return call->Finish(*std::move(refusal));
+  if (calls_.WaitedInVain(*call, self_.worker.slice().asked())) return;
+  if (self_.IsRead(*call)) {
+    reads_.Start(kj::mv(call));
+  } else if (call->header().claim == nullptr || !Parts().RefusesClaim(call)) {
+    StartMutating(kj::mv(call));
+  }
+}
+
+// Begins to replay the interrupted run, or ends it. Returns false if the run is paused instead.
+bool Activation::StartReplay() {
+  if (const auto why = replay_.WhyForbidden()) return replay_.Refuse(*why);
+  if (kept_.begun->kind == BegunTurn::Kind::kPart) {
+    WakePart(kept_.begun->table, kept_.begun->note);
+  } else if (auto call = replay_.TakeCall(); call.get() != nullptr) {
+    call->ExtendDeadline(self_.Now() + kDeadlineDefault);  // The failover has used up its time.
+    StartMutating(kj::mv(call));
+  }
+  if (replay_.pending()) replay_.GiveUp();  // No turn has begun, or it would have taken the run.
+  return true;
+}
+
+// ---- The actor's object
+
+// Creates the actor's object, except during the pause after a failure. Returns true if the object
+// is ready. Returns false during that pause, and while OnActivate() runs.
+bool Activation::MakeReady() {
+  if (self_.supervisor && self_.Now() < self_.supervisor->not_before()) {
+    failures_.WakeAt(self_.supervisor->not_before());
+    return false;
+  }
+  BeginObject();
+  if (!object_.ready() && turn_ == nullptr && self_.supervisor) {
+    failures_.WakeAt(self_.supervisor->not_before());
+  }
+  return object_.ready();
+}
+
+void Activation::BeginObject() {
+  std::string why_too_new;
+  auto failure = object_.Make(context_, origins_.OfTurns(), why_too_new);
+  KJ_IF_MAYBE (e, failure) {
+    DropObject();
+    const kj::Exception why =
+        Failed(absl::StrCat("the snapshot of actor ", self_.Name(), " does not load: ", Words(*e)));
+    return React(failures_.OnFailedOwnTurn(why, TurnKind::kActivate), why);
+  }
+  if (!why_too_new.empty()) {
+    // This program would lose data that a newer one has saved (P6.8). The waiting calls go back to
+    // their callers, and an interrupted run stays as it is. Both go on when the shard has a primary
+    // with the newer program.
+    object_.CancelRestart();
+    failures_.AwaitNewerProgram(why_too_new);
+    for (auto& entry : mailbox_.TakeAll()) {
+      if (entry.call.get() != nullptr) entry.call->Finish(failures_.SentBack());
+    }
+    return kept_.AnnounceWake();
+  }
+  if (!self_.type.activates) {
+    object_.OnActivated();
+    return failures_.OnActivated();
+  }
+  StartOwn(TurnKind::kActivate, kept_.OwnTurnId(),
+           [this]() -> kj::Promise<void> { return object_.get()->OnActivate(); });
+}
+
+void Activation::DropObject() {
+  // The timers end with the object, so the next one's OnActivate() must soon start them again.
+  if (object_.ready() && self_.type.activates && !retirement_.deactivated()) object_.PlanRestart();
+  timers_.CancelAll();
+  object_.Drop();
+}
+
+void Activation::OnRollBack() {
+  DropObject();  // The object still has the changes that were undone.
+  kept_.AnnounceWake();
+}
+
+// Does what Failures has decided about a turn that has ended with `failure`.
+void Activation::React(const Failures::Reaction& reaction, const kj::Exception& failure) {
+  using enum Failures::Reaction::Kind;
+  switch (reaction.kind) {
+    case kNothing:
+      return;
+    case kPause:
+      break;
+    case kRefuseWaiting:
+      RefuseWaiting(*reaction.refusal);
+      break;
+    case kStop:
+      object_.CancelRestart();
+      RefuseWaiting(*reaction.refusal);
+      if (parts_ != nullptr) parts_->OnEnd(ActorEnd::kStopped, Words(failure));
       break;
   }
-  return turn_->call.get() != nullptr ? self_.Describe(*turn_->call) : "nothing";
+  kept_.AnnounceWake();  // The shard must not wake the actor before the end of a pause.
 }
 
-std::string Activation::WhoHolds() const {
-  return paused()              ? ", which is paused: see `troupe runs`"
-         : holder() != nullptr ? holder()->WhoHolds()
-                               : "";
+void Activation::RefuseWaiting(const kj::Exception& why) {
+  if (replay_.pending()) replay_.Refuse(why);
+  // Take all entries out of the mailbox before answering any call. A caller on this worker may send
+  // its next call as soon as it gets its answer, and this loop must not refuse that call, too.
+  auto refused = mailbox_.TakeAll();
+  for (auto& entry : refused) {
+    if (entry.call.get() != nullptr) entry.call->Finish(kj::cp(why));
+  }
 }
 
-std::string Activation::OpenTurn() const {
-  if (turn_ == nullptr) return reads_.Oldest();
-  const bool of_a_call = turn_->call.get() != nullptr;
-  return of_a_call ? self_.Describe(*turn_->call) : absl::StrCat(Running(), " of ", self_.Name());
+// ---- Turns that run a call
+
+void Activation::BeginTurn(TurnKind kind, UserCode code, absl::Time deadline) {
+  turn_ = std::make_unique<Turn>(kind, std::move(code));
+  kept_.turn = turn_.get();
+  turn_->number = self_.shard.next_turn++;
+  turn_->frame.deadline = deadline;
+  // No other run begins before an interrupted one, so this turn is its replay.
+  if (!replay_.pending() || !kept_.in_run()) return;
+  turn_->is_replay = true;
+  turn_->journal = replay_.HandOver();
+  if (turn_->journal != nullptr) turn_->journal->Attach(*this);
+}
+
+void Activation::StartMutating(kj::Own<InboundCall> call) {
+  const auto& header = call->header();
+  BeginTurn(TurnKind::kCall, self_.CodeFor(*call), call->deadline());
+  turn_->unattended = IsUnattended(header.id);
+  turn_->unread_call = &header;
+  if (header.claim != nullptr) {
+    // If the actor was to be deactivated because its shard is moving, cancel that. OnDeactivate()
+    // could not run before the savepoint ends, and the move need not wait that long, because the
+    // next primary has the savepoint, too.
+    if (!tentative()) retirement_.CancelMove();
+    kept_.Stage();  // The savepoint must not reach the replicas before the end of its turn.
+    if (!tentative())
+      Parts().claim_waits = {header.chain.empty() ? std::nullopt
+                                                  : std::optional(header.chain.back().turn)};
+    Parts().HolderOf(*header.claim).OnTurn(*header.claim);
+    turn_->tentative = true;
+  }
+  turn_->context = kj::refcounted<MethodContext>(call->params(), origins_.OfTurns());
+  turn_->frame.metadata = header.metadata;
+  call->NoteBegin();
+  turn_->call = kj::mv(call);
+  auto refusal = WhyTurnIsPutOff(self_, kept_);
+  if (header.claim != nullptr && refusal == nullptr && kept_.state->empty() &&
+      self_.InfoOf(*turn_->call).read_only) {
+    // A read in a transaction is a changing turn, because it takes a lock. It must not store a new
+    // actor, so compare the state afterwards with that of the fresh object.
+    const UserCode::Scope scope(turn_->code);
+    const auto encode = [this] { turn_->state_before = object_.Encode(); };
+    KJ_IF_MAYBE (e, kj::runCatchingExceptions(encode))
+      refusal = std::make_unique<kj::Exception>(*e);
+  }
+  auto running = refusal != nullptr ? kj::Promise<void>(kj::mv(*refusal))
+                                    : object_.Dispatch(*turn_->call, *turn_->context);
+  AwaitMethod(kj::mv(running));
+}
+
+// A direct call stays one if its method succeeds without waiting. Otherwise it gets an InboundCall,
+// and ends like any other call.
+void Activation::StartMutating(DirectCall& call) {
+  BeginTurn(TurnKind::kCall, self_.code.For(call.occasion), call.deadline);
+  turn_->unattended = call.unattended;
+  turn_->direct = &call;
+  turn_->frame.metadata = std::move(call.metadata);
+  turn_->context = kj::refcounted<MethodContext>(call.params, origins_.OfTurns());
+  auto running = object_.Dispatch(call, *turn_->context);
+
+  CallOutcome outcome;
+  if (call.ordinary.get() != nullptr ||
+      !turn_->context->Succeeded(
+          running, [&] { return self_.Describe(call); }, outcome)) {
+    kept_.Frame();
+    turn_->call = kj::mv(std::exchange(turn_->direct, nullptr)->ordinary);
+    return AwaitMethod(kj::mv(running));
+  }
+  kj::Maybe<kj::Exception> failure;
+  const TurnEnd end = CloseTurn(failure);
+  if (failure != nullptr || call.ordinary.get() != nullptr)
+    return Answer(kj::mv(self_.OrdinaryOf(call)), std::move(outcome), failure, end);
+  self_.End(call, std::move(outcome));
+}
+
+// Ends the turn at once if the method has succeeded and has no open effects, and otherwise later.
+void Activation::AwaitMethod(kj::Promise<void> running) {
+  const Journal* const journal = turn_->journal.get();
+  if (IsReadyNow(running) && (journal == nullptr || (journal->settled() && !journal->refusal())))
+    return AnswerTurn(nullptr);
+  kept_.Frame();
+  turn_->waits = true;
+  turn_->running = self_.WhenOver(kj::mv(running),
+                                  [this](kj::Maybe<kj::Exception> e) { OnCodeEnded(kj::mv(e)); });
+}
+
+// Closes the turn of a call, and answers the call.
+void Activation::AnswerTurn(kj::Maybe<kj::Exception> failure) {
+  auto call = kj::mv(turn_->call);
+  if (self_.stopped) return;
+  call->NoteEnd();
+  auto context = kj::mv(turn_->context);
+  CallOutcome outcome = context->Outcome(failure, [&] { return self_.Describe(*call); });
+  if (IsToldLetter(call->header().id))
+    turn_->frees_bytes = static_cast<uint32_t>(sizeof(HeldLetter) + call->params().size_bytes());
+  const bool dropped = turn_->dropped, was_replay = turn_->is_replay;
+  if (dropped) MarkAsDropped(*call);
+  const std::shared_ptr<Journal> journal = turn_->journal;
+  if (journal != nullptr && journal->has_called())
+    self_.worker.slice().overload().OnAwaits(call->method);
+  const TurnEnd end = CloseTurn(failure);
+  if (end == TurnEnd::kFailedAfterEffect && !IsLetter(call->header().id) && !dropped)
+    calls_.ReportHalfDone(*call, KJ_ASSERT_NONNULL(failure), *journal, was_replay);
+  Answer(kj::mv(call), std::move(outcome), failure, end);
+  if (journal != nullptr) journal->Forget();  // The answer to a letter still needs it.
+}
+
+// Answers a call whose turn has ended, and decides what happens if that call arrives again.
+void Activation::Answer(kj::Own<InboundCall> call, CallOutcome&& outcome,
+                        kj::Maybe<kj::Exception>& failure, TurnEnd end) {
+  using enum CallAnswers::Retry;
+  const CallHeader& header = call->header();
+  auto retry = kGetsThisAnswer;
+  switch (end) {
+    case TurnEnd::kSucceeded:
+      break;
+    case TurnEnd::kRefused:
+      // The run has given way to break a deadlock (R8). A calling actor retries after such a
+      // refusal, but a client would get the error. So its call begins again here.
+      if (ErrorCodeOf(KJ_ASSERT_NONNULL(failure)) == ErrorCode::kCallCycle && !IsFromActor(*call))
+        return mailbox_.PutBack(kj::mv(call));
+      retry = kRunsAgain;
+      break;
+    case TurnEnd::kFailed:
+      // One-way calls and calls with an idempotency key are retried under the same id. If a
+      // temporary error were stored, each retry would get it again.
+      if (IsPassing(failure) && (ToldCall(header.id) != nullptr || HasKey(header.id)))
+        retry = kRunsAgain;
+      break;
+    case TurnEnd::kFailedAfterEffect:
+      // A temporary error would invite a retry, which would have the effect a second time.
+      if (!IsPassing(failure)) break;
+      failure =
+          Failed(absl::StrCat(self_.Describe(*call),
+                              " has failed after it had changed something else, which stays: ",
+                              Words(KJ_ASSERT_NONNULL(failure))),
+                 ErrorCode::kFailedAfterEffect);
+      break;
+  }
+  KJ_IF_MAYBE (e, failure) {
+    outcome.emplace<kj::Exception>(kj::cp(*e));
+    // A one-way call that has failed for good may be kept as a dead letter, which takes memory.
+    if (ToldCall(header.id) != nullptr && retry == kGetsThisAnswer)
+      ChargeStorageQuota(self_, header.metadata,
+                         kNewActorBytes + std::ssize(call->params().bytes()));
+  }
+  if (header.claim != nullptr) {  // Even an error goes back as results, which name the lock.
+    outcome.emplace<Payload>(parts_->holder()->Wrap(outcome));
+    retry = kGetsThisAnswer;
+  }
+  calls_.Answer(kj::mv(call), std::move(outcome), retry);
+  if (end == TurnEnd::kRefused) return;
+  KJ_IF_MAYBE (e, failure) React(failures_.OnFailedCall(*e), *e);
+}
+
+CallMetadata Activation::MetadataOfCall() {
+  if (!kept_.open()) return reads_.Metadata();
+  return MetadataForMethod(turn_->frame.metadata, turn_->call.get());
+}
+
+// The run's journal goes to the replicas, so they must also learn which run it belongs to (P6.21).
+void Activation::OnShared() {
+  if (kept_.begun != nullptr || Mutated(kBegunOutsideBatch)) return;
+  DirectCall* const direct = turn_->direct;
+  kept_.NoteBegunTurn((direct != nullptr ? self_.OrdinaryOf(*direct) : turn_->call).get());
+}
+
+// ---- The actor's own turns, which no call has started
+
+void Activation::BeginOwnTurn(TurnKind kind, const char* place, Id128 id,
+                              const CallChain& callers) {
+  BeginTurn(kind, self_.CodeFor(place), absl::InfiniteFuture());
+  turn_->frame.Identify(self_.id, id, callers);
+}
+
+// Runs `work` as a turn. If a part has asked for the turn, `part` and `note` are as in Turn.
+void Activation::StartOwn(TurnKind kind, Id128 id, kj::Function<kj::Promise<void>()> work,
+                          TableId part, std::string note) {
+  // OnActivate() runs because of the first call in the mailbox. So the actors that wait for that
+  // call also wait for OnActivate().
+  CallChain chain;
+  if (kind == TurnKind::kActivate && mailbox_.FirstCall() != nullptr) {
+    chain = mailbox_.FirstCall()->header().chain;
+  }
+  if (replay_.call() != nullptr) chain = replay_.call()->header().chain;
+  const char* const place = part != 0 ? parts_->NamesOf(part).code : PlaceOf(kind);
+  BeginOwnTurn(kind, place, id, chain);
+  KeepLooking();  // Otherwise the shard would not know that a turn runs.
+  turn_->part = part;
+  turn_->unattended = part != 0;
+  turn_->note = std::move(note);
+  turn_->work = kj::mv(work);
+  turn_->waits = true;
+  auto running = RunAs(turn_->code, [this] {
+    if (auto refusal = WhyTurnIsPutOff(self_, kept_)) kj::throwFatalException(kj::mv(*refusal));
+    // A new object may encode to a non-empty state although nothing has changed. Keep
+    // this encoding, and compare the state with it after the turn. So a turn that
+    // changes nothing saves nothing.
+    if (turn_->kind == TurnKind::kActivate || kept_.state->empty()) {
+      turn_->state_before = object_.Encode();
+    }
+    return turn_->work();
+  });
+  turn_->running = self_.WhenOver(kj::mv(running),
+                                  [this](kj::Maybe<kj::Exception> e) { OnCodeEnded(kj::mv(e)); });
+}
+
+void Activation::OnTimer(kj::Own<ActorTimer::Entry> entry) {
+  if (self_.stopped) return;
+  // The mailbox needs no limit here, because an actor has at most kTimersMax timers.
+  mailbox_.Put(kj::mv(entry));
+  KeepLooking();
+  RunReady();
+}
+
+void Activation::StartTimerTurn(kj::Own<ActorTimer::Entry> entry) {
+  if (entry->cancelled()) return;
+  StartOwn(TurnKind::kTimer, kept_.OwnTurnId(), [this, entry = kj::mv(entry)]() mutable {
+    auto& work = *entry;
+    turn_->timer = kj::mv(entry);
+    return work.Run();
+  });
+}
+
+void Activation::Wake() {
+  if (self_.stopped) return;
+  Parts().PutDueWakes(self_.worker.WallNow()) ? RunReady() : kept_.AnnounceWake();
+}
+
+// Lets a part do the work that is due, for which it may start a turn. `replayed` is the note of an
+// interrupted turn, which it must start again. If more work is due afterwards, the shard calls
+// Wake() again at once.
+void Activation::WakePart(TableId table, std::optional<std::string> replayed) {
+  std::optional<PartTurn> turn = Parts().Wake(table, replayed);
+  if (!turn) return kept_.AnnounceWake();
+  auto work = [this, work = kj::mv(turn->work)]() mutable { return work(*object_.get()); };
+  StartOwn(TurnKind::kPart, DerivedId(turn->id, self_.id, 0, table, 0), kj::mv(work), table,
+           std::move(turn->note));
+}
+
+void Activation::EndOwn(kj::Maybe<kj::Exception> failure) {
+  const TurnKind kind = turn_->kind;
+  const TableId part = turn_->part;
+  const bool dropped = turn_->dropped;
+  auto timer = kj::mv(turn_->timer);
+  const std::shared_ptr<Journal> journal = turn_->journal;
+  const TurnEnd end = CloseTurn(failure);
+  if (timer.get() != nullptr) timers_.Ended(*timer);
+  switch (end) {
+    case TurnEnd::kSucceeded:
+      if (kind != TurnKind::kActivate) break;
+      object_.OnActivated();
+      failures_.OnActivated();
+      break;
+    case TurnEnd::kRefused: {
+      const kj::Exception& why = KJ_ASSERT_NONNULL(failure);
+      React(failures_.OnRefusedOwnTurn(why, kind), why);
+      break;
+    }
+    case TurnEnd::kFailed:
+    case TurnEnd::kFailedAfterEffect: {
+      const kj::Exception& why = KJ_ASSERT_NONNULL(failure);
+      const bool has_effects = end == TurnEnd::kFailedAfterEffect;  // Only the turn of a part can.
+      // A retry would repeat the effects, or restart the work that an operator has ended.
+      const auto next = dropped || has_effects ? ActorPart::Next::kGoOn : ActorPart::Next::kRetry;
+      if (part != 0 && parts_->OnTurnFailed(part, why, next)) break;
+      if (has_effects && !dropped) {
+        self_.shard.KeepDeadLetter(self_.id,
+                                   absl::StrCat(self_.NameOfPartTurn(part), " of ", self_.Name()),
+                                   why, journal->DescribeEffects(), nullptr);
+      }
+      React(failures_.OnFailedOwnTurn(why, kind, part), why);
+      break;
+    }
+  }
+  if (journal != nullptr) journal->Forget();
+  if (part != 0) kept_.AnnounceWake();
+}
+
+// Erases the actor in a turn that runs none of its code (P6.30). The call that asks for this waits
+// among the calls for parts, which run between turns, and not while the actor has a savepoint.
+bool Activation::Erase() {
+  const bool had_state = !kept_.state->empty();
+  DropObject();
+  BeginOwnTurn(TurnKind::kErase, place::kEnd, kept_.OwnTurnId(), {});
+  turn_->erases = true;
+  if (self_.unfit()) parts_->DeleteStoredRows();
+  kj::Maybe<kj::Exception> failure;
+  CloseTurn(failure);
+  KJ_IF_MAYBE (e, failure) kj::throwFatalException(kj::mv(*e));
+
+  if (parts_ != nullptr) parts_->SetFit();
+  self_.supervisor = nullptr;
+  self_.shard.OnErased(self_.id);
+  if (replay_.pending()) replay_.End(EndedByErasure(replay_.Name()));
+  calls_.EndAllByErasure(mailbox_);
+  return had_state;
+}
+
+void Activation::NoteUse() {
+  if (!leaving()) kept_.UpdateLastUse();
+}
+
+void Activation::Expire() {
+  if (self_.unfit() || self_.worker.quarantine().Concerns(self_.id)) return;
+  if (!ClusterClock::Of(self_.host).MayExpire()) return;  // The time may have jumped just now.
+  if (self_.shard.HasDeadLetters(self_.id)) return;       // They wait for an operator.
+  {
+    const Pace before = std::exchange(pace_, Pace::kBusy);
+    KJ_DEFER(pace_ = before);
+    KJ_IF_MAYBE (e, kj::runCatchingExceptions([this] { Erase(); })) {
+      self_.host.log().Warning("an actor could not expire",
+                               {{"actor", self_.Name()}, {"error", Words(*e)}});
+    }
+  }
+  RunReady();
+}
+
+// ---- The end of a turn
+
+// A run ends only when the outcomes of all its effects are known. A replay that has left out one of
+// them waits here for an operator.
+void Activation::OnCodeEnded(kj::Maybe<kj::Exception> failure) {
+  if (self_.stopped) return;
+  Journal* const journal = turn_->journal.get();
+  if (journal != nullptr && journal->refusal()) return EndTurn(kj::cp(*journal->refusal()));
+  if (journal == nullptr || journal->settled()) return EndTurn(kj::mv(failure));
+  turn_->failure = kj::mv(failure);
+  turn_->running =
+      self_.WhenOver(journal->WhenSettled(turn_->failure), [this](kj::Maybe<kj::Exception>) {
+        if (!self_.stopped) OnCodeEnded(kj::mv(turn_->failure));
+      });
+}
+
+// The turn's code may be on the stack, so the turn is undone a little later.
+void Activation::OnRefused() {
+  turn_->may_be_refused = true;
+  tasks_.add(kj::evalLater([this, number = turn_->number] {
+    if (self_.stopped || turn_ == nullptr || turn_->number != number) return;
+    EndOpenTurn(kj::cp(*turn_->journal->refusal()));
+  }));
+}
+
+void Activation::EndTurn(kj::Maybe<kj::Exception> failure) {
+  {
+    const Pace before = std::exchange(pace_, Pace::kBusy);
+    KJ_DEFER(pace_ = before);
+    turn_->kind == TurnKind::kCall ? AnswerTurn(kj::mv(failure)) : EndOwn(kj::mv(failure));
+  }
+  if (!self_.stopped) RunReady();
+}
+
+// Saves what the turn has changed, or undoes it if the turn has failed. Changes that cannot be
+// saved fail the turn, and set `failure`.
+Activation::TurnEnd Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
+  if (turn_->journal != nullptr) turn_->journal->Detach();
+  const bool was_run = turn_->kind == TurnKind::kCall || turn_->kind == TurnKind::kPart;
+  turn_->tentative = false;
+  if (failure == nullptr) {
+    failure = KeepChanges();
+  } else if (turn_->part != 0) {
+    KJ_IF_MAYBE (e, parts_->OnTurnEnd(turn_->part, ActorPart::Next::kRetry)) failure = kj::mv(*e);
+  }
+  const TurnEnd end = EndOf(failure);
+  auto closed = std::move(turn_);
+  kept_.turn = nullptr;
+  KJ_IF_MAYBE (e, failure) {
+    self_.host.log().Debug("turn failed", {{"actor", self_.Name()}, {"error", Words(*e)}});
+    DropObject();  // The next turn creates a new object.
+    kept_.GoBack(*closed);
+  } else if (closed->erases ||
+             (closed->deactivates && (closed->kind != TurnKind::kActivate || mailbox_.empty()))) {
+    // Deactivate() in OnActivate() is ignored while calls wait. The next object might call it
+    // again, and then none of these calls would ever run.
+    retirement_.OnAsked();
+  }
+  if (was_run) kept_.ForgetBegunTurn();
+  // A caller in this shard may pass the answer on once the changes of all actors are safe (P6.24).
+  const bool local = closed->kind == TurnKind::kCall && kept_.has_local_calls;
+  if (kept_.NoteMoved(*closed) || local || kept_.state_changed) kept_.MarkDirty();
+  // The turn's work may own objects that the user has captured. Their destructors must not run in
+  // the middle of this bookkeeping.
+  if (closed->waits && closed->kind != TurnKind::kCall)
+    DestroyLater(self_.tasks, std::move(closed));
+  return end;
+}
+
+// Saves what the turn has changed. Returns the error if that is not possible.
+kj::Maybe<kj::Exception> Activation::KeepChanges() {
+  if (turn_->part != 0) {
+    KJ_IF_MAYBE (e, parts_->OnTurnEnd(turn_->part, ActorPart::Next::kGoOn)) return kj::mv(*e);
+  }
+  if (!turn_->erases) {
+    return object_.Save(turn_->state_before ? *turn_->state_before : *kept_.state,
+                        [this](int64_t growth_bytes) { CheckGrowth(self_, kept_, growth_bytes); });
+  }
+  auto failure = kj::runCatchingExceptions([this] { kept_.Erase(); });
+  DropObject();
+  if (failure != nullptr) return failure;
+  object_.CancelRestart();
+  self_.shard.EraseDeadLetters(self_.id);
+  return nullptr;
+}
+
+Activation::TurnEnd Activation::EndOf(const kj::Maybe<kj::Exception>& failure) const {
+  if (failure == nullptr) return TurnEnd::kSucceeded;
+  if (kept_.has_effects() && !Mutated(kRetriedAfterEffect)) return TurnEnd::kFailedAfterEffect;
+  const bool lacks_memory = ErrorCodeOf(KJ_ASSERT_NONNULL(failure)) == ErrorCode::kMemoryFull;
+  return IsPassing(failure) && (turn_->may_be_refused || lacks_memory) ? TurnEnd::kRefused
+                                                                       : TurnEnd::kFailed;
+}
+
+// Cancels the running turn, which then ends as if it had failed with `why`.
+void Activation::EndOpenTurn(const kj::Exception& why, Dropped dropped) {
+  turn_->dropped = dropped == Dropped::kYes;
+  if (turn_->journal != nullptr) turn_->journal->Detach();  // No call that it holds back may leave.
+  turn_->running = {};  // Cancels the method while the actor's object still exists.
+  EndTurn(kj::cp(why));
+}
+
+// Undoes the running turn, and leaves its run as a failover would.
+void Activation::RewindTurn() {
+  turn_->journal->Detach();
+  turn_->running = {};  // Cancels the method while the actor's object still exists.
+  replay_.TakeOver(*turn_);
+  if (turn_->part != 0) (void)parts_->OnTurnEnd(turn_->part, ActorPart::Next::kRetry);
+  auto closed = std::move(turn_);
+  kept_.turn = nullptr;
+  DropObject();
+  kept_.GoBack(*closed);
+  DestroyLater(self_.tasks, std::move(closed));
+}
+
+// ---- Deadlines
+
+void Activation::KeepLooking() {
+  // After Stop(), the shard destroys this activation, and must not get a pointer to it again.
+  if (looked_after.state != ListEntry::kDue && !self_.stopped) self_.shard.LookAfter(*this);
+}
+
+absl::Time Activation::Look(absl::Time now) {
+  Spend(self_.host.clock(), Work::kLook);
+  absl::Time deadline = absl::InfiniteFuture();
+  if (!idle()) {
+    if (now >= mailbox_.first_deadline()) {
+      calls_.EndLateCalls(mailbox_, now, [this] {
+        const bool runs = turn_ != nullptr || replay_.pending();
+        return (runs ? ", running: " + monitor_.Running() : "") + monitor_.WhoHolds();
+      });
+    }
+    deadline = monitor_.AnswerLateClients(now);
+    parts_ != nullptr && parts_->erases_now() ? EndTurnsForErasure(now) : EndOverdueTurns(now);
+  }
+  if (holder() != nullptr) holder()->Look(now);
+  // While the shard moves, queued calls run only if a running turn may be waiting for them. Such a
+  // turn may have begun since the last check, so check the mailbox again.
+  if (!mailbox_.empty() && self_.shard.moving()) RunReady();
+  if (self_.stopped) return absl::InfiniteFuture();
+  if (replay_.pending()) replay_.Look(now);
+  monitor_.Look(now, mailbox_);
+  failures_.Look(now);
+  // The turns of a timer do not restart the idle timeout.
+  const bool runs_timer = kept_.open() && turn_->kind == TurnKind::kTimer;
+  const bool has_work = runs_timer ? !mailbox_.empty() : !idle();
+  if (self_.used || has_work) self_.active_at = now;
+  self_.used = has_work;  // The work may end long after this check.
+  NoteUse();
+  if (leaving()) ProceedToRetire();
+  return std::min(NextLook(now), idle() ? absl::InfiniteFuture() : deadline);
+}
+
+// Returns the time at which the shard must next call Look(). An actor that is only waiting (for an
+// answer, for processor time, or for its savepoint to end) is not checked on every tick, but at its
+// next deadline or when it calls KeepLooking(). This saves work when thousands of actors wait for
+// one busy actor.
+absl::Time Activation::NextLook(absl::Time now) const {
+  if (leaving()) return now;
+  const absl::Time next = std::min(
+      now + kLookPauseMax, holder() == nullptr ? absl::InfiniteFuture() : holder()->NextLook());
+  if (idle()) return tentative() ? next : absl::InfiniteFuture();
+  const bool only_waits = running() ? TurnSeen() != absl::InfiniteFuture()
+                                    : pace_ == Pace::kPausing || tentative() || replay_.pending();
+  if (!only_waits) return now;
+  return std::min({next, mailbox_.first_deadline(), monitor_.NextLook(now)});
+}
+
+// Ends turns that have run for as long as the turn_limit of the actor's type allows. Otherwise a
+// turn that waits for something that never happens would block its actor for ever. Undoing a turn
+// with an effect would leave it half done, so that is left to an operator.
+void Activation::EndOverdueTurns(absl::Time now) {
+  auto why = [this](const std::string& what) {
+    self_.host.log().Warning("a turn has not ended, and is undone",
+                             {{"actor", self_.Name()}, {"turn", what}});
+    return Failed(absl::StrCat(what, " has not ended within ",
+                               absl::FormatDuration(self_.type.options.turn_limit),
+                               ", the turn_limit of its type, and has been undone: check what it "
+                               "waits for, or set a larger turn_limit"),
+                  ErrorCode::kTurnLimit);
+  };
+  reads_.EndOverdue(now, self_.type.options.turn_limit, why);
+  if (self_.stopped || turn_ == nullptr) return;
+  turn_->seen = std::min(turn_->seen, now);
+  if (kept_.has_effects()) return;
+  if (now >= turn_->seen + self_.type.options.turn_limit) EndOpenTurn(why(OpenTurn()));
+}
+
+// Ends all running turns, also those with effects, because an erasure waits for them. Only Look()
+// calls this, so none of the actor's code is on the stack.
+void Activation::EndTurnsForErasure(absl::Time now) {
+  reads_.EndOverdue(now, absl::ZeroDuration(), EndedByErasure);
+  if (!self_.stopped && turn_ != nullptr && parts_->erases())
+    EndOpenTurn(EndedByErasure(OpenTurn()), Dropped::kYes);
+}
+
+// ---- The end of the activation (P6.10)
+
+void Activation::RetireIfIdle(absl::Time now, Timers timers) {
+  const bool wakes = timers_.KeepActive() || object_.restart_is_due() ||
+                     (self_.supervisor && !self_.supervisor->Forgettable(now));
+  const bool held = HasUnfinishedWork() || tentative() || (wakes && timers == Timers::kMayKeepIt);
+  if (held || !idle() || leaving()) return;
+  NoteUse();
+  retirement_.OnIdle();
+  ProceedToRetire();
+}
+
+void Activation::RetireForMove() {
+  if (!self_.type.deactivates || !object_.ready() || retirement_.deactivated() || tentative())
+    return;
+  retirement_.OnMove();
+  ProceedToRetire();
+}
+
+void Activation::StayAfterAll() {
+  retirement_.CancelMove();
+  if (mailbox_.empty()) return;
+  // The shard's move to another node was cancelled. Calls have piled up meanwhile, both in this
+  // mailbox and in a queue of the shard. Let the shard deliver its queue first, and run the mailbox
+  // afterwards. Otherwise new calls that this actor makes could overtake calls in that queue.
+  RunReadySoon();
+}
+
+// Returns true while a move of the shard must wait for this actor. The move does not wait for the
+// end of a savepoint, because the next primary has it, too. Once the shard has
+// stopped admitting calls for the move, the move does not wait for queued calls either.
+bool Activation::busy() const {
+  if (MayBeLeftToReplay()) return false;
+  const bool only_tentative = tentative() && turn_ == nullptr;
+  const bool only_queued = self_.shard.moving() && !running() && !parts_wait();
+  return (!idle() && !only_tentative && !only_queued) || retirement_.for_move();
+}
+
+bool Activation::MayBeLeftToReplay() const {
+  if (kept_.begun == nullptr || kept_.reads > 0) return false;
+  return turn_ == nullptr || (kept_.in_run() && self_.Now() - turn_->seen >= kMoveWaitsForRun);
+}
+
+// Returns true if the activation must stay although no call waits. An unfit actor stays so that
+// `troupe status` goes on reporting it.
+bool Activation::HasUnfinishedWork() const {
+  return replay_.pending() || kept_.wakes_at_once() || self_.unfit() ||
+         (parts_ != nullptr && parts_->busy());
+}
+
+void Activation::ProceedToRetire() {
+  if (!leaving() || self_.stopped || running() || tentative()) return;
+  const Quarantine& quarantine = self_.worker.quarantine();
+  const Retirement::Step step =
+      retirement_.Next({.has_unfinished_work = HasUnfinishedWork(),
+                        .has_next_turn = NextEntry().has_value(),
+                        .end_is_quarantined =
+                            object_.ready() && quarantine.Holds(self_.Now(), self_.id, place::kEnd),
+                        .batch = kept_.batch});
+  switch (step) {
+    case Retirement::Step::kWait:
+      return;
+    case Retirement::Step::kAwaitReplicas:
+      // EarlierSafe() rejects only if the activation is being stopped. Then nothing is left to do.
+      return tasks_.add(kept_.EarlierSafe().then(
+          [this, batch = kept_.batch] {
+            retirement_.OnSafe(batch);
+            RunReady();
+          },
+          [](kj::Exception&&) {}));
+    case Retirement::Step::kDeactivate:
+      if (self_.type.deactivates && object_.ready()) return Deactivate();
+      break;
+    case Retirement::Step::kEnd:
+      break;
+  }
+  kept_.AnnounceWake();
+  self_.shard.Retire(*this);
+}
+
+// Runs OnDeactivate(). If that takes longer than kDeactivateLimit, the activation ends anyway. The
+// changes of OnDeactivate() are then lost, because changes are saved only at the end of a turn.
+void Activation::Deactivate() {
+  tasks_.add(self_.host.timer().afterDelay(ToKj(kDeactivateLimit)).then([this] {
+    if (self_.stopped || turn_ == nullptr) return;
+    self_.host.log().Warning("OnDeactivate() has not ended in time; its changes are undone",
+                             {{"actor", self_.Name()}});
+    kept_.AnnounceWake();
+    self_.shard.Retire(*this);
+  }));
+  StartOwn(TurnKind::kDeactivate, kept_.OwnTurnId(),
+           [this]() -> kj::Promise<void> { return object_.get()->OnDeactivate(); });
+}
+
+std::vector<kj::Own<InboundCall>> Activation::TakeWaiting() {
+  std::vector<kj::Own<InboundCall>> out;
+  for (auto& call : parts_wait() ? parts_->TakeUrgent() : ActorParts::Queue())
+    out.push_back(kj::mv(call));
+  for (auto& entry : mailbox_.TakeAll()) {
+    if (entry.call.get() != nullptr) out.push_back(kj::mv(entry.call));
+  }
+  for (auto& call : parts_wait() ? parts_->TakeOthers() : ActorParts::Queue())
+    out.push_back(kj::mv(call));
+  return out;
+}
+
+void Activation::Stop() {
+  self_.stopped = true;
+  kept_.Stage();
+  origins_.Detach();
+  timers_.CancelAll();
+  // Destroying a call without an answer makes its caller send the call again. Destroy the calls in
+  // order, so that they are sent again in that order.
+  while (!mailbox_.empty()) mailbox_.Take(0);
+  if (parts_ != nullptr) {
+    for (auto& call : parts_->TakeOthers()) call = nullptr;
+    for (auto& call : parts_->TakeUrgent()) call = nullptr;
+  }
+  if (turn_) turn_->call = {};
+  if (turn_ && turn_->journal) turn_->journal->Detach();
+  if (replay_.pending()) replay_.TakeCall();
+  reads_.Abandon();
+}
+
+// ---- For operators
+
+absl::Status Activation::Unsuspend() {
+  if (auto released = failures_.Release(); !released.ok()) return released;
+  kept_.AnnounceWake();
+  RunReady();
+  return absl::OkStatus();
+}
+
+absl::Status Activation::RetryRun(Recorded effects) {
+  if (monitor_.WhyPaused(self_.Now()).empty())
+    return absl::FailedPreconditionError(absl::StrCat("no run of ", self_.Name(), " is paused"));
+  if (!replay_.pending()) RewindTurn();
+  replay_.Force(effects);
+  if (self_.suspended()) (void)failures_.Release();
+  monitor_.OnRetry();
+  RunReadySoon();
+  return absl::OkStatus();
+}
+
+absl::Status Activation::EndRun() {
+  const auto run = ReportRun(self_.Now());
+  if (!run) return absl::FailedPreconditionError(absl::StrCat(self_.Name(), " runs no method"));
+  const kj::Exception why =
+      Failed(absl::StrCat("an operator has ended ", run->what, "; its own changes are undone",
+                          run->effects.empty() ? "" : ", but what it has changed elsewhere stays"),
+             ErrorCode::kEnded);
+  self_.host.log().Warning("an operator has ended a run",
+                           {{"run", run->what}, {"effects", absl::StrJoin(run->effects, "; ")}});
+  if (!replay_.pending()) {
+    EndOpenTurn(why, Dropped::kYes);
+    return absl::OkStatus();
+  }
+  // The replay has not begun. If a turn runs, it is the OnActivate() that comes before the replay.
+  if (turn_ != nullptr) EndOpenTurn(why, Dropped::kYes);
+  if (!replay_.pending()) return absl::OkStatus();
+  if (kept_.begun->kind == BegunTurn::Kind::kPart && !self_.unfit()) {
+    // Only a part that has started the turn again can write the rows that give it up.
+    const TableId part = kept_.begun->table;
+    if (Parts().Wake(part, kept_.begun->note))
+      parts_->OnTurnFailed(part, why, ActorPart::Next::kGoOn);
+  }
+  replay_.End(why);
+  kept_.AnnounceWake();
+  RunReadySoon();
+  return absl::OkStatus();
 }
 
 void Activation::NoteWait(absl::Time now, LongestWait& longest) const {
   const InboundCall* first = mailbox_.FirstCall();
-  // Only calls that the worker has measured know their arrival.
+  // Only calls that the worker has measured have a time of arrival.
   if (first == nullptr || first->arrived() == absl::Time()) return;
   if (now - first->arrived() <= longest.time) return;
   const std::string open = OpenTurn();
   const std::string why = paused()                  ? ", whose run is paused"
                           : !open.empty()           ? absl::StrCat(", which runs ", open)
-                          : tentative()             ? WhoHolds()
+                          : tentative()             ? monitor_.WhoHolds()
                           : pace_ == Pace::kPausing ? ", whose worker has more work than it can do"
                           : waits_for_trial_ ? ", which ran just before a crash and is suspected"
                           : self_.supervisor ? ", which has failed and pauses"

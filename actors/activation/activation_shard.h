@@ -4,16 +4,18 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
+#include "absl/container/inlined_vector.h"
 #include "absl/time/time.h"
 #include "kj/function.h"
 #include "troupe/actors/activation/activation_worker.h"
-#include "troupe/actors/activation/next_batch.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/names/actor_id.h"
 #include "troupe/actors/names/actor_view.h"
+#include "troupe/actors/replication/actor_source.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/replication/disk_write.h"
 #include "troupe/actors/replication/held_answers.h"
@@ -25,10 +27,26 @@ namespace troupe {
 class Activation;
 class Host;
 class Journals;
+class KeptState;
 class Letter;
 class Mailbox;
 class ShardPart;
 struct BegunTurn;
+
+// The actors of a shard that have changed since its last batch. A batch has all that the turns have
+// saved until it is made, so no replica gets an effect without its cause (docs/protocol.md P6.24).
+struct NextBatch {
+  // Adds a change now, instead of taking it from the activation when the batch is made.
+  void Stage(const ActorId& actor, ActorChange change);
+  // Hands all changes to `take`, and begins an empty batch.
+  void Take(ActorSource::Take take);
+
+  // The activations that have changes. An entry is null if its changes have moved to `staged`.
+  absl::InlinedVector<KeptState*, 2> active;
+  std::map<ActorId, ActorChange> staged;
+  size_t bytes = 0;     // The estimated size of the batch.
+  uint64_t number = 1;  // The number of the newest batch that has an actor, which may be this one.
+};
 
 class ActivationShard {
  public:
@@ -39,27 +57,30 @@ class ActivationShard {
   virtual Epoch epoch() const = 0;
   // The shard's actors and their rows, as of the last replication batch.
   virtual const ActorStore& store() const = 0;
-  // Calls `then` when these entries are in the store, up to the id that it gets. Drops it if the
-  // shard stops serving first.
+  // Reads entries from the disk into the store, and then calls `then` with the id at which the read
+  // has ended. Drops `then` if the shard stops serving first.
   virtual void Read(DiskRead read, kj::Function<void(const ActorId& end)> then) = 0;
-  // Begins at random, so that no two turns of an actor have the same number.
+  // The number of the shard's next turn. It begins at random, so that no two turns of an actor have
+  // the same number, even on different primaries.
   uint64_t next_turn = 0;
   NextBatch next_batch;
-  virtual uint64_t AskForBatch() = 0;  // Returns its number.
+  virtual uint64_t AskForBatch() = 0;  // Returns the number that the next batch will have.
   virtual bool IsSafe(SafePoint needed) const = 0;
   // Runs done(true) once `needed` is safe, possibly at once. Runs done(false) instead if this
   // replica stops serving.
   virtual void Hold(SafePoint needed, HeldAnswers::Done done) = 0;
-  // The next three change the shard's channels in the next batch. So the actor must save the change
-  // that causes this, before the event loop goes on. The same holds if it finishes a letter.
+  // The next three functions change the channel log in the next batch, and so does answering a
+  // letter. The cause must be in the same batch, so the actor must save its own change before the
+  // event loop goes on.
   virtual void Post(Letter letter) = 0;
   virtual Journals& journals() = 0;  // Not for an activation that has stopped.
   virtual void StoreOutcome(const CallHeader& call, const CallOutcome& outcome,
                             absl::Duration idempotency_ttl) = 0;  // For a retry of the call.
-  // Returns the call of a run that must be replayed, or null if that is gone or open already.
+  // Returns the call of a run that must be replayed. Returns null if the call is no longer stored,
+  // or is already on its way to the actor.
   virtual kj::Own<InboundCall> Reopen(const BegunTurn& cut) = 0;
-  // Keeps the record of a run that has failed after these effects (dead_letters.h). `call` is that
-  // of a client, or null for the turn of a part.
+  // Keeps a dead letter for a run that has failed after these effects (dead_letters.h). `call` is
+  // the client's call, or null for the turn of a part.
   virtual void KeepDeadLetter(const ActorId& actor, std::string what, const kj::Exception& error,
                               std::vector<std::string> effects, const InboundCall* call) = 0;
   virtual bool HasDeadLetters(const ActorId& actor) const = 0;
@@ -68,6 +89,8 @@ class ActivationShard {
   virtual bool Has(const ActorId& actor) const = 0;
   // Returns true if the call is for a $readOnly method of a type that this node hosts.
   virtual bool IsReadOnly(const CallHeader& header) const = 0;
+  // Called when a read begins. Without leases, the ticket names the confirmation by the followers
+  // for which the answer must wait.
   virtual ReadTicket StartRead() = 0;
   // Returns why the disk cannot take changes now. Empty if it can.
   virtual std::string WhyNoRoom() const = 0;
@@ -81,9 +104,10 @@ class ActivationShard {
   // Returns true if a running method of an actor in this shard may be waiting for one of the calls
   // in `mailbox`.
   virtual bool TurnsNeed(const Mailbox& mailbox) const = 0;
-  // For direct_call.h. The first returns null unless the actor is active here, and the second says
-  // whether another actor may call it now. OpenNewestAsk() hands over the letter that was just
-  // made.
+  // For direct calls (direct_call.h). FindForDirectCall() returns null unless the actor is active
+  // here. AdmitsDirectCall() says whether the shard admits such a call now. OpenNewestAsk() returns
+  // the call of the letter that the caller's journal has just made, when a direct call becomes an
+  // ordinary one.
   virtual Activation* FindForDirectCall(ActorView actor) = 0;
   virtual bool AdmitsDirectCall(absl::Time now, const MethodInfo& method) = 0;
   virtual kj::Own<InboundCall> OpenNewestAsk() = 0;
@@ -96,12 +120,12 @@ class ActivationShard {
   // Tells the shard at which wall-clock time it must call Activation::Wake(), if ever.
   virtual void WakeAt(const ActorId& actor, absl::Time due) = 0;
   virtual size_t AllowWakes() = 0;   // Returns how many actors may be woken or nudged now.
-  virtual void OnWakeRefused() = 0;  // For lack of memory, or because of a congestion.
+  virtual void OnWakeRefused() = 0;  // A part's turn has met full memory or a congestion.
   virtual void OnSuspended(const ActorId& actor, bool suspended) = 0;
   // An actor of this type needs a newer program. For kAwaitsNewerFor, the shard looks for an
   // in-sync replica that has one, and moves there.
   virtual void SeekNewerProgram(uint64_t type) = 0;
-  virtual void OnErased(const ActorId& actor) = 0;  // Ends its suspension, for whatever reason.
+  virtual void OnErased(const ActorId& actor) = 0;  // Ends any suspension of the actor.
 
   // Returns what the module with this table keeps for the shard, or null.
   virtual ShardPart* PartOf(TableId table) = 0;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "capnp/any.h"
 #include "troupe/actors/activation/actor_parts.h"
 #include "troupe/actors/activation/storage_quota.h"
 #include "troupe/actors/calls/ref_message.h"
@@ -16,6 +17,7 @@
 namespace troupe {
 namespace {
 
+// Returns true if a part has started the turn, and all unsaved rows belong to that part.
 bool AreOfPartAlone(const KeptState& kept) {
   return kept.open() && kept.turn->part != 0 &&
          std::ranges::all_of(kept.rows->unsaved().list(), [&kept](const auto& change) {
@@ -24,10 +26,69 @@ bool AreOfPartAlone(const KeptState& kept) {
          });
 }
 
+// Initializes `root` as a struct that is at least as large as `other`, and as the given size.
+capnp::AnyStruct::Builder InitToHold(capnp::AnyPointer::Builder root,
+                                     capnp::AnyStruct::Reader other, size_t data_words = 0,
+                                     unsigned pointers = 0) {
+  data_words = std::max(data_words, other.getDataSection().size() / sizeof(capnp::word));
+  pointers = std::max(pointers, other.getPointerSection().size());
+  return root.initAsAnyStruct(static_cast<uint16_t>(data_words), static_cast<uint16_t>(pointers));
+}
+
+// A message whose root struct begins as a copy of `fields`, instead of empty.
+class PrefilledRoot final : public MessageRoot {
+ public:
+  PrefilledRoot(OutgoingMessage& message, capnp::AnyStruct::Reader fields)
+      : message_(message), fields_(fields) {}
+  capnp::AnyPointer::Builder root() override { return message_.root(); }
+
+ private:
+  capnp::AnyStruct::Builder InitStruct(uint16_t data_words, uint16_t pointers) override {
+    auto out = InitToHold(root(), fields_, data_words, pointers);
+    std::ranges::copy(fields_.getDataSection(), out.getDataSection().begin());
+    const auto kept = fields_.getPointerSection();
+    for (unsigned i = 0; i < kept.size(); ++i) out.getPointerSection()[i].set(kept[i]);
+    return out;
+  }
+
+  OutgoingMessage& message_;
+  capnp::AnyStruct::Reader fields_;
+};
+
 }  // namespace
+
+// The fields of the actor's state that this program does not know. They are taken from the state
+// when it is loaded, and put into each state that the object saves, so that none is lost (P6.8).
+class ActorObject::KeptFields {
+ public:
+  // Returns null if `state` has nothing to keep. The result has its own copy.
+  static std::unique_ptr<KeptFields> Take(const UnknownFields& unknown,
+                                          capnp::AnyStruct::Reader state) {
+    auto kept = std::make_unique<KeptFields>();
+    auto fields = InitToHold(kept->message_.root(), state);
+    if (!unknown.CopyKeepable(state, fields)) return nullptr;
+    kept->fields_ = fields.asReader();
+    return kept;
+  }
+
+  // Lets `actor` save its state into a struct that has these fields already.
+  void SaveWith(const ActorBase& actor, OutgoingMessage& out) const {
+    PrefilledRoot root(out, fields_);
+    actor.SaveState(root);
+  }
+
+ private:
+  OutgoingMessage message_;
+  capnp::AnyStruct::Reader fields_;  // The root of `message_`. All known fields are zero.
+};
+
+ActorObject::ActorObject(ActorSelf& self, KeptState& kept) : self_(self), kept_(kept) {}
+
+ActorObject::~ActorObject() noexcept(false) = default;
 
 kj::Maybe<kj::Exception> ActorObject::Make(ActorContext& context, kj::Own<CallOrigin> refs,
                                            std::string& why_too_new) {
+  if (restarts_due_ > 0) --restarts_due_;
   const UserCode::Scope scope(self_.CodeFor(place::kLoad));
   return kj::runCatchingExceptions([&] {
     auto fresh = self_.type.make();
@@ -46,6 +107,7 @@ kj::Maybe<kj::Exception> ActorObject::Make(ActorContext& context, kj::Own<CallOr
   });
 }
 
+// Returns why this program would lose a part of `state` by saving it, or an empty string.
 std::string ActorObject::WhyTooNew(IncomingMessage& state, const UnknownFields* unknown) const {
   const ActorTypeOptions& options = self_.type.options;
   if (const uint32_t version = state.state_version(); version > options.state_version) {
@@ -70,7 +132,7 @@ std::string ActorObject::WhyTooNew(IncomingMessage& state, const UnknownFields* 
 }
 
 void ActorObject::Drop() {
-  ready = false;
+  ready_ = false;
   kept_fields_ = nullptr;
   DestroyLater(self_.tasks, kj::mv(actor_));
 }
@@ -109,7 +171,8 @@ void ActorObject::SaveOrThrow(const std::string& before, Admit admit) {
       std::ssize(bytes) - std::ssize(old) + (with_rows ? kept_.rows->UnsavedGrowth() : 0);
   if (memory.MayRefuse(MemoryLevel::kFull)) admit(growth);
   // The other replicas report their memory only when they have the change. Until then, further
-  // turns must not grow without a limit. Growth is in the object, the store and two frames.
+  // turns must not grow without a limit, so count this growth toward the pace of copies. It takes
+  // memory four times: in the object, in the store, and in the frames for two followers.
   if (growth > 0) memory.WaitToCopy(self_.Now(), 4 * static_cast<size_t>(growth));
   if (bytes.size() > kStateBytesMax) {
     kj::throwFatalException(Failed(absl::StrCat("the state of ", self_.Name(), " would be ",
@@ -117,7 +180,7 @@ void ActorObject::SaveOrThrow(const std::string& before, Admit admit) {
                                                 " can be kept, so the turn has been undone")));
   }
   kept_.SaveRows();
-  // What a tentative turn frees may come back.
+  // A tentative turn gets no credit for the bytes that it frees, because it may be undone.
   const bool counts = growth > 0 || (growth < 0 && kept_.savepoint == nullptr);
   if (counts && kept_.open() && !kept_.turn->frame.metadata.empty())
     ChargeStorageQuota(self_, kept_.turn->frame.metadata,

@@ -12,28 +12,39 @@
 #include "absl/functional/function_ref.h"
 #include "kj/async.h"
 #include "troupe/actors/activation/actor_self.h"
-#include "troupe/actors/activation/kept_fields.h"
 #include "troupe/actors/activation/kept_state.h"
 #include "troupe/actors/actor.h"
 #include "troupe/actors/calls/method_context.h"
 
 namespace troupe {
 
+class UnknownFields;
+
 class ActorObject {
  public:
-  ActorObject(ActorSelf& self, KeptState& kept) : self_(self), kept_(kept) {}
+  ActorObject(ActorSelf& self, KeptState& kept);
+  ~ActorObject() noexcept(false);
   KJ_DISALLOW_COPY(ActorObject);
 
   // Returns null if no object exists.
   ActorBase* get() const { return const_cast<ActorBase*>(actor_.get()); }
-  bool ready = false;         // OnActivate() has ended, so other turns may run.
-  uint64_t restarts_due = 0;  // How often to try to create a new object, even if no call comes.
+  bool ready() const { return ready_; }  // OnActivate() has ended, so other turns may run.
 
-  // Creates the object and loads its state. If this program would lose data of a newer one, creates
-  // no object, and sets `why_too_new` to a text such as "its state has a value in ...".
+  // Creates the object and loads its state, or returns the error. `refs` sends the calls of the
+  // refs in that state. If this program would lose data of a newer one, creates no object, and sets
+  // `why_too_new` to a text such as "its state has a value in ...".
   kj::Maybe<kj::Exception> Make(ActorContext& context, kj::Own<CallOrigin> refs,
                                 std::string& why_too_new);
-  void Drop();  // Destroys the object later.
+  // Called when OnActivate() has succeeded, or is not needed. The object is gone by then if
+  // OnActivate() has erased the actor.
+  void OnActivated() { ready_ = get() != nullptr; }
+  void Drop();  // Destroys the object later, because its code may be on the stack.
+
+  // After PlanRestart(), a new object is to be made even if no call comes. The attempts end with
+  // CancelRestart(), or when there have been enough for the supervisor to suspend the actor.
+  void PlanRestart() { restarts_due_ = uint64_t{1} + self_.type.options.supervision.failures_max; }
+  void CancelRestart() { restarts_due_ = 0; }
+  bool restart_is_due() const { return restarts_due_ > 0; }
 
   // Runs the method that `call` names.
   kj::Promise<void> Dispatch(const InboundCall& call, MethodContext& context) {
@@ -46,11 +57,11 @@ class ActorObject {
   kj::Promise<void> Dispatch(UserCode code, uint64_t interface_id, uint16_t method_id,
                              MethodContext& context);
 
-  std::string Encode() const;
+  std::string Encode() const;  // Returns the object's present state, without saving it.
   // Encodes the object's state, and puts it into KeptState if it differs from `before`. Also saves
   // the changes of the actor's rows. Returns an error, and saves nothing, if the state is too
   // large, or if the actor's Save() or `admit` throws. `admit` gets the number of bytes by which
-  // the actor would grow. It is asked only while the memory of some node is full.
+  // the actor would grow. It is asked only while the memory or disk of some node is nearly full.
   using Admit = absl::FunctionRef<void(int64_t growth_bytes)>;
   kj::Maybe<kj::Exception> Save(const std::string& before, Admit admit);
   kj::Maybe<kj::Exception> Save(const std::string& before) {
@@ -58,12 +69,16 @@ class ActorObject {
   }
 
  private:
+  class KeptFields;
+
   std::string WhyTooNew(IncomingMessage& state, const UnknownFields* unknown) const;
   void SaveOrThrow(const std::string& before, Admit admit);
   Payload Encode(OutgoingMessage& message) const;
 
   ActorSelf& self_;
   KeptState& kept_;
+  bool ready_ = false;
+  uint64_t restarts_due_ = 0;
   kj::Own<ActorBase> actor_;
   std::unique_ptr<KeptFields> kept_fields_;  // Null unless the loaded state had unknown fields.
 };

@@ -36,7 +36,7 @@ bool ActorParts::MayRunHooks() const {
          !(quarantine.Suspension(self.id) || quarantine.Holds(self.Now(), self.id, kHookPlace));
 }
 
-// Goes by index, because `work` may add a part.
+// The loop uses an index, because `work` may add a part.
 template <typename Work>
 void ActorParts::ForEachDeep(Work work) const {
   for (size_t i = 0; i < parts_.size(); ++i) {
@@ -60,7 +60,8 @@ void ActorParts::Load() {
             "it has data of the module with table ", table, ", which the program on node ",
             self.worker.node(), " lacks: run a program with that module")));
       }
-      // Lets troupe's own parts read their rows. Users' code runs only when it is needed.
+      // NextWake() makes troupe's own parts read their rows, so that malformed ones are noticed
+      // now. The parts of users' modules run only when they are needed, because they may crash.
       if (table < kFirstOwnTable) (void)Find(table)->NextWake();
     });
     if (kept.savepoint == nullptr) return;
@@ -136,11 +137,12 @@ kj::Promise<Row> ActorParts::Fetch(TableId table, uint64_t number) {
   return kj::mv(fetched.promise);
 }
 
+// Limits the memory of the rows that were read from the disk, and can be read again.
 void ActorParts::ForgetColdRows() {
   constexpr uint64_t kShareOfMemory = 64;  // For the cold rows of one actor.
   const MemoryBudget& budget = self.worker.memory().budget();
   if (budget.limit_bytes() == 0) return;
-  // A quarter as much at each further level.
+  // The limit falls to a quarter with each memory level.
   kept.Rows().ForgetCold(budget.limit_bytes() / kShareOfMemory >>
                          2 * static_cast<int>(budget.level()));
 }
@@ -165,13 +167,14 @@ void ActorParts::Deliver(kj::Own<InboundCall> call, size_t waiting_max,
                      TableOf(header), ", which its caller uses");
     return refuse(Failed(why, ErrorCode::kNoSuchModule));
   }
-  // The flags of a method are part of its number, so they are believed only from here on.
+  // The flags of a method are part of its number, which the caller has chosen. So they can be
+  // trusted only after this check.
   if (!erasure && !part->Has(header.method_id)) {
     return refuse(
         Failed(absl::StrCat(self.Describe(*call), ": there is no method ", header.method_id)));
   }
   const bool urgent = HasFlag(header, kUrgent);
-  // What is about a claim that the actor does not have need not wait for the running turn.
+  // An urgent call about a claim that the actor does not have need not wait for the running turn.
   auto* holder = urgent && kept.open() ? dynamic_cast<Holder*>(part) : nullptr;
   if (holder != nullptr && holder->Refuses(call)) return;
   Queue& queue = urgent ? urgent_ : others_;
@@ -228,6 +231,7 @@ void ActorParts::RunFirst(Queue& queue) {
 }
 
 void ActorParts::BetweenTurns() {
+  // An erasure must wait for running reads, because it destroys their object.
   while (kept.savepoint == nullptr && !self.stopped && !others_.empty() &&
          (kept.reads == 0 || !IsErase(others_.front()->header()) || !erases()))
     RunFirst(others_);
@@ -238,7 +242,8 @@ void ActorParts::BetweenTurns() {
 
 // ---- Waking
 
-// A part that fails to answer counts as overdue. Wake() then meets the failure again.
+// If the part's NextWake() throws, the part counts as overdue. Wake() then meets the error again,
+// and reports it.
 WakeTime ActorParts::NextWakeOf(TableId table) {
   WakeTime wake{absl::UnixEpoch()};
   (void)RunHook([&] { wake = Part(table, "its module", "a module").NextWake(); });
@@ -258,14 +263,16 @@ bool ActorParts::PutDueWakes(absl::Time wall_now) {
     const WakeTime wake = NextWakeOf(table);
     if (wake.Due(wall_now) > wall_now) return;
     any = true;
-    // Work that can wait stays out of the mailbox, where it would keep calls waiting.
+    // While the Quarantine holds the part's code back, its entry would block the calls behind it.
+    // So keep it out of the mailbox, unless it must run at once.
     if (!wake.at_once() && quarantine.Holds(self.Now(), self.id, NamesOf(table).code))
       return later();
     if (!mailbox.PutWake(table)) return;
     self.used = true;
     self.turns.KeepLooking();
   });
-  // The agenda is too early if hooks could not run when rows were saved last.
+  // If nothing is due, the wake time in the agenda may be too early. That happens if the parts
+  // could not be asked when rows were saved last.
   if (!any && !kept.open() && UpdateAgenda()) kept.MarkDirty();
   return any;
 }
@@ -275,13 +282,13 @@ std::optional<PartTurn> ActorParts::Wake(TableId table, std::optional<std::strin
   asked_turn_ = &turn;
   failed_wake_ = RunHook([&, now = WallNow()] {
     ActorPart& part = Part(table, "its module", "a module");
-    // A call before the entry may have cancelled the work.
+    // A call that was ahead in the mailbox may have cancelled the work.
     if (cut || part.NextWake().Due(now) <= now) part.Wake(now, cut);
     Commit();
   });
   asked_turn_ = nullptr;
   if (failed_wake_ == nullptr) return turn;
-  // An empty turn carries the failure to the supervisor: see OnTurnEnd().
+  // Return an empty turn, which OnTurnEnd() makes fail. So the error counts like that of any turn.
   kept.Rows().Undo();
   return PartTurn{{}, "", [](ActorBase&) -> kj::Promise<void> { return kj::READY_NOW; }};
 }
@@ -303,6 +310,14 @@ kj::Maybe<kj::Exception> ActorParts::OnTurnEnd(TableId table, ActorPart::Next ne
   return RunHook([&] { Find(table)->OnTurnEnd(next); });
 }
 
+bool ActorParts::OnTurnFailed(TableId table, const kj::Exception& failure, ActorPart::Next next) {
+  if (erases_now()) return true;
+  DeepPart* const deep = FindDeep(table);
+  if (deep != nullptr && deep->TakesFailure(failure)) return true;
+  if (next == ActorPart::Next::kGoOn) GiveUpTurn(table);
+  return false;
+}
+
 void ActorParts::GiveUpTurn(TableId table) {
   KJ_IF_MAYBE (e, OnTurnEnd(table, ActorPart::Next::kGoOn)) {
     self.host.log().Error("a module could not give up a turn, which may run again",
@@ -312,7 +327,7 @@ void ActorParts::GiveUpTurn(TableId table) {
   Commit();
 }
 
-// ---- Told to all parts
+// ---- Events for all parts
 
 void ActorParts::OnErase() {
   const UserCode::Scope scope(kept.turn->code);
@@ -340,7 +355,8 @@ bool ActorParts::UpdateAgenda() {
     agenda.wake.Add(may_ask || table < kFirstOwnTable ? NextWakeOf(table)
                                                       : WakeTime{absl::UnixEpoch()});
   });
-  // Replicas get times in nanoseconds, and must have the same agenda.
+  // The replicas get these times as 64-bit nanoseconds. Round them now, so that all replicas have
+  // the same agenda.
   for (absl::Time* time : {&agenda.wake.at, &agenda.wake.reckoned}) {
     if (*time == absl::InfinitePast() || *time == absl::InfiniteFuture()) continue;
     *time = absl::FromUnixNanos(std::clamp(absl::ToUnixNanos(*time), INT64_MIN + 1, INT64_MAX - 1));
@@ -348,14 +364,14 @@ bool ActorParts::UpdateAgenda() {
   const Agenda before = kept.agenda == nullptr ? Agenda() : *kept.agenda;
   if (agenda == before) return false;
   kept.agenda = std::make_shared<const Agenda>(agenda);
-  if (agenda.wake != before.wake) owner_.AnnounceWake();
+  if (agenda.wake != before.wake) kept.AnnounceWake();
   return true;
 }
 
 void ActorParts::Commit() {
   if (kept.open()) kj::throwFatalException(Failed("a module may call Commit() only between turns"));
   if (kept.rows == nullptr) return;
-  // Calls for parts are refused when they arrive, so only Wake() can grow without being asked.
+  // Calls for parts are checked for room when they arrive, so only Wake() needs a check here.
   if (asked_turn_ != nullptr && kept.rows->UnsavedGrowth() > 0) {
     self.worker.memory().OnTaken(kept.rows->unsaved().bytes());
     const std::string why = self.shard.WhyNoMemory(MemoryLevel::kFull);

@@ -15,7 +15,7 @@
 #include "troupe/actors/activation/actor_self.h"
 #include "troupe/actors/activation/call_answers.h"
 #include "troupe/actors/activation/call_origins.h"
-#include "troupe/actors/activation/claim_waits.h"
+#include "troupe/actors/activation/cycle_finder.h"
 #include "troupe/actors/activation/deep_part.h"
 #include "troupe/actors/activation/kept_state.h"
 #include "troupe/actors/activation/mailbox.h"
@@ -27,9 +27,8 @@ class ActorParts final : public ActorAccess {
  public:
   class Owner {
    public:
-    virtual void AnnounceWake() = 0;
-    virtual void OnRollBack() = 0;
-    virtual bool Erase() = 0;  // Between turns. Returns true if the actor had a state.
+    virtual void OnRollBack() = 0;  // The state has gone back to the savepoint.
+    virtual bool Erase() = 0;       // Called between turns. Returns true if there was a state.
 
    protected:
     ~Owner() = default;
@@ -37,14 +36,14 @@ class ActorParts final : public ActorAccess {
 
   using Queue = std::list<kj::Own<InboundCall>>;
 
-  // What a DeepPart may use, too.
+  // These members of the activation are public, because a DeepPart may use them, too.
   ActorSelf& self;
   KeptState& kept;
   CallAnswers& calls;
   Mailbox& mailbox;
   CallOrigins& origins;
 
-  ClaimWaits claim_waits;  // Of the savepoint.
+  ClaimWaits claim_waits;  // Valid while the actor has a savepoint.
 
   ActorParts(ActorSelf& self, KeptState& kept, CallAnswers& calls, Mailbox& mailbox,
              CallOrigins& origins, Owner& owner)
@@ -55,10 +54,12 @@ class ActorParts final : public ActorAccess {
 
   // Reads the savepoint, and checks that the program has the modules of the actor's rows.
   void Load();
-  // Says why the actor cannot run here: it has data that this program cannot read.
+  // An actor is *unfit* if it has data that this program cannot read. It then refuses all calls but
+  // an erasure. Returns the reason, or an empty string if the actor is fit.
   const std::string& unfit() const { return unfit_; }
   void SetUnfit(const kj::Exception& why);
-  // For the erasure of an unfit actor, whose parts cannot find its rows.
+  // Deletes all rows that the store has of the actor. An erasure needs this if the actor is unfit,
+  // because it then has no parts that could find their rows.
   void DeleteStoredRows();
   void SetFit() { unfit_.clear(); }
   // Makes the part if necessary. Returns null if the program has no module with this table.
@@ -66,10 +67,11 @@ class ActorParts final : public ActorAccess {
   DeepPart* FindDeep(TableId table);
   ActorPart::Names NamesOf(TableId table) const;
   Holder& HolderOf(const Claim& claim) { return static_cast<Holder&>(*Find(claim.table)); }
-  Holder* holder() const { return holder_; }  // Of the savepoint, or null.
-  // Asks the holder of the call's claim. Returns true if that has answered the call.
+  Holder* holder() const { return holder_; }  // Null unless there is a savepoint.
+  // Shows a call with a claim to the part of the claiming module. Returns true if this part has
+  // answered the call, for example because another transaction has the lock.
   bool RefusesClaim(kj::Own<InboundCall>& call);
-  bool busy() const;
+  bool busy() const;                                                 // See DeepPart::busy().
   std::string FindUnknownField(const UnknownFields& unknown) const;  // See ActorPart.
 
   // ---- Calls for parts
@@ -77,24 +79,31 @@ class ActorParts final : public ActorAccess {
   void Deliver(kj::Own<InboundCall> call, size_t waiting_max, const std::string& no_room);
   size_t waiting() const { return urgent_.size() + others_.size(); }
   bool has_urgent() const { return !urgent_.empty(); }
-  bool erases() const;  // An erasure waits, and so does its caller.
+  // Returns true if an erasure waits whose deadline has not passed. erases_now() also requires that
+  // no savepoint holds it up.
+  bool erases() const;
+  bool erases_now() const { return erases() && kept.savepoint == nullptr; }
   void RunUrgent() { RunFirst(urgent_); }
   Queue TakeUrgent() { return std::exchange(urgent_, {}); }
   Queue TakeOthers() { return std::exchange(others_, {}); }
-  // Runs the other calls unless the actor has a savepoint, and then lets each part do its work.
+  // Runs the calls that are not urgent, unless the actor has a savepoint, and then lets each part
+  // do its work.
   void BetweenTurns();
 
   // ---- Waking
   // Puts an entry into the mailbox for each part that is due. Returns false if none is.
   bool PutDueWakes(absl::Time wall_now);
-  // Returns the turn that must start now. `cut` is the note of a turn that must be replayed.
+  // Wakes a part, and returns the turn that it wants to start, if any. `cut` is the note of an
+  // interrupted turn, which the part must start again.
   std::optional<PartTurn> Wake(TableId table, std::optional<std::string_view> cut);
   // Called at the end of that turn. If it returns a failure, the turn must be undone.
   kj::Maybe<kj::Exception> OnTurnEnd(TableId table, ActorPart::Next next);
-  // Called between turns, after that turn was undone, if the part must not start it again.
-  void GiveUpTurn(TableId table);
+  // Called between turns, after that turn was undone. With kGoOn, the part must not start it again.
+  // Returns true if the part or an erasure accounts for the failure, so that it does not count
+  // against the actor.
+  bool OnTurnFailed(TableId table, const kj::Exception& failure, ActorPart::Next next);
 
-  // ---- Told to all parts
+  // ---- Events for all parts
   void OnErase();
   void OnEnd(ActorEnd end, const std::string& why);
   // Updates the agenda if rows were saved since the last call, and returns true then.
@@ -128,7 +137,8 @@ class ActorParts final : public ActorAccess {
   bool MayRunHooks() const;
   void ForgetColdRows();
   WakeTime NextWakeOf(TableId table);
-  bool UpdateAgenda();  // Returns true if it has changed.
+  bool UpdateAgenda();  // Returns true if the agenda has changed.
+  void GiveUpTurn(TableId table);
   void RunFirst(Queue& queue);
   Payload Handle(InboundCall& call);
   void EndSavepoint();
@@ -146,7 +156,7 @@ class ActorParts final : public ActorAccess {
   std::vector<Entry> parts_;
   Holder* holder_ = nullptr;
   std::optional<PartTurn>* asked_turn_ = nullptr;  // Set while a part's Wake() runs.
-  kj::Maybe<kj::Exception> failed_wake_;
+  kj::Maybe<kj::Exception> failed_wake_;  // The error of a part's Wake(), until OnTurnEnd().
   std::string unfit_;
   Queue urgent_, others_;
 };

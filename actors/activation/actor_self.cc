@@ -2,10 +2,30 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/actor_parts.h"
+#include "troupe/runtime/cluster_clock.h"
 #include "troupe/runtime/exception_words.h"
 #include "troupe/runtime/printable.h"
 
 namespace troupe {
+
+absl::Time ActorSelf::LastUse() const {
+  const absl::Time now = ClusterClock::Of(host).Latest();
+  return now - (used ? absl::ZeroDuration() : Now() - active_at);
+}
+
+bool ActorSelf::unfit() const { return parts != nullptr && !parts->unfit().empty(); }
+
+Holder* ActorSelf::holder() const { return parts == nullptr ? nullptr : parts->holder(); }
+
+std::optional<kj::Exception> ActorSelf::WhyQuarantined(const InboundCall& call) const {
+  const Quarantine& quarantine = worker.quarantine();
+  if (!quarantine.Concerns(id)) return std::nullopt;
+  return quarantine.Refusal(Now(), CodeFor(call));
+}
+
+const char* ActorSelf::NameOfPartTurn(TableId part) const {
+  return (parts == nullptr ? ActorPart::Names() : parts->NamesOf(part)).turn;
+}
 
 std::string ActorSelf::Name() const { return absl::StrCat(type.name, "/", Printable(id.key)); }
 

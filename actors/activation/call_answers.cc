@@ -11,6 +11,11 @@ void MarkAsDropped(const InboundCall& call) {
   if (HeldLetter* letter = LetterOf(call.header().id)) letter->dropped = true;
 }
 
+kj::Exception EndedByErasure(const std::string& call) {
+  return Failed(absl::StrCat("Erased: ", call, " was ended by an erasure of its actor"),
+                ErrorCode::kEnded);
+}
+
 bool CallAnswers::WaitedInVain(InboundCall& call, absl::Time now) {
   const char* why = call.WhyTooLate(now);
   if (why != nullptr) call.Finish(Overloaded(absl::StrCat(self_.Describe(call), why)));
@@ -27,10 +32,56 @@ void CallAnswers::EndLateCalls(Mailbox& mailbox, absl::Time now,
   }
 }
 
+size_t CallAnswers::DropTold(Mailbox& mailbox, const kj::Exception& why) {
+  auto calls =
+      mailbox.TakeCalls([](const InboundCall& call) { return IsToldLetter(call.header().id); });
+  for (auto& call : calls) {
+    MarkAsDropped(*call);
+    call->Finish(kj::cp(why));
+  }
+  return calls.size();
+}
+
+void CallAnswers::EndAllByErasure(Mailbox& mailbox) {
+  for (auto& entry : mailbox.TakeAll()) {
+    if (entry.call.get() == nullptr) continue;
+    kj::Exception why = EndedByErasure(self_.Describe(*entry.call));
+    MarkAsDropped(*entry.call);
+    if (entry.call->header().claim != nullptr || self_.IsRead(*entry.call)) {
+      entry.call->Finish(kj::mv(why));
+    } else {
+      // The error is stored, so that a retry of the call does not run on the empty actor.
+      Answer(kj::mv(entry.call), kj::mv(why));
+    }
+  }
+}
+
+// A client that hears the error of its own method knows what to make of it, so that case is only
+// logged. The other cases leave a dead letter: the client may have left, or the error is troupe's
+// and says nothing about the work that is half done.
+void CallAnswers::ReportHalfDone(const InboundCall& call, const kj::Exception& why,
+                                 const Journal& journal, bool was_replay) {
+  if (internal::FindValue(why)) return;  // A declared error is an outcome like any other.
+  const bool is_of_troupe =
+      why.getType() != kj::Exception::Type::FAILED || ErrorCodeOf(why) != ErrorCode::kNone;
+  if (call.answered() || was_replay || is_of_troupe) {
+    return self_.shard.KeepDeadLetter(self_.id, self_.Describe(call), why,
+                                      journal.DescribeEffects(), &call);
+  }
+  if (const auto held_back = self_.worker.retry_warnings().Admit(self_.Now())) {
+    self_.host.log().Warning("a method has thrown after an effect, which stays",
+                             {{"call", self_.Describe(call)},
+                              {"effect", journal.DescribeEffects().front()},
+                              {"error", Words(why)},
+                              {"not_logged", *held_back}});
+  }
+}
+
 void CallAnswers::Answer(kj::Own<InboundCall> call, CallOutcome&& outcome, Retry retry) {
   if (retry == Retry::kGetsThisAnswer)
     self_.shard.StoreOutcome(call->header(), outcome, self_.type.options.idempotency_ttl);
-  if (IsLetter(call->header().id)) return call->Finish(std::move(outcome));  // By a letter, too.
+  // The answer to a letter is a letter, too, which leaves the shard only when it is safe.
+  if (IsLetter(call->header().id)) return call->Finish(std::move(outcome));
   kept_.MarkDirty();  // The answer waits for the batch that stores it.
   if (call->header().local_epoch != 0 && !kept_.open()) return call->Finish(std::move(outcome));
   FinishWhenSafe(kj::mv(call), std::move(outcome));

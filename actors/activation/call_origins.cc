@@ -38,6 +38,8 @@ kj::Exception CallOrigins::Deactivated() {
   return Disconnected("the calling actor has been deactivated");
 }
 
+// The origin of the refs that the actor's methods use. It is shared with these refs, and may
+// outlive the activation.
 class CallOrigins::TurnOrigin final : public CallOrigin {
  public:
   explicit TurnOrigin(CallOrigins& calls) : calls_(&calls) {}
@@ -62,7 +64,7 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
     return call;
   }
 
-  // Sends the call when all that it may depend on is safe.
+  // Sends the call when all changes on which it may depend are safe (P6.6).
   Task<Payload> Send(CallHeader header, Payload params, absl::Time deadline) {
     const auto alive = kj::addRef(*this);
     kj::Promise<Payload> answer = nullptr;
@@ -87,7 +89,7 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
 
  private:
   CallOrigins* calls_;
-  size_t held_ = 0;
+  size_t held_ = 0;  // The calls that wait in Send(). Later calls must not overtake them.
 };
 
 // Makes letters of calls made by Tell(). If that fails, throws the error into the turn that
@@ -114,6 +116,8 @@ class CallOrigins::OneWayOrigin final : public CallOrigin {
   KeptState& kept_;
 };
 
+// Lets a module, such as that of transactions, make calls as steps of one run (call_scope.h). These
+// calls fail once the run's turn has ended.
 class CallOrigins::TurnScope final : public CallScope {
  public:
   TurnScope(CallOrigins& calls, kj::Own<TurnOrigin> turns, Id128 id, std::string_view called)
@@ -217,13 +221,15 @@ StepKey CallOrigins::TakeStep(const ActorId& callee, uint64_t interface_id, uint
           options.checksum ? *options.checksum : LazyChecksum(interface_id, method_id, params)};
 }
 
-// Refuses the run, and returns true, if it would add to a load that is too high already. This is
-// the last moment for that, because its first letter or request is about to leave.
+// Refuses the run, and returns true, if it would add to a load that is too high already (R3).
+// Called just before a letter or request leaves. Only the first of these can be refused, because
+// the run may have an effect from then on.
 bool CallOrigins::IsRefusedForLoad() {
   Journal& journal = JournalOfRun();
   if (journal.shared() && !Mutated(kLoadRefusesEffects)) return false;
   const char* const method = kept_.turn->code.occasion().place;
-  // A run for which another actor waits goes on, because that may be one of the waiting runs.
+  // A run for which another actor waits goes on, because that actor's run may be one of those that
+  // take the room.
   const bool has_room =
       kept_.Frame().chain.size() > 1 ||
       self_.worker.waiting_runs.HasRoomFor({self_.id.type, method}, self_.worker.memory().budget());
@@ -246,7 +252,8 @@ absl::Time CallOrigins::DeadlineOf(const CallOptions& options, absl::Time now,
   return options.deadline || kept_.has_effects() ? own : std::min(own, kept_.turn->frame.deadline);
 }
 
-// Reads may nest deeper than a chain can be long. A cycle through those ends at their deadline.
+// Reads may nest deeper than a chain can be long. A cycle through the reads that are missing from
+// the chain is not detected, and ends at their deadline.
 CallChain CallOrigins::ChainOfRead(const InboundCall* read) const {
   CallChain chain = read == nullptr ? CallChain() : read->header().chain;
   if (chain.size() < kChainMax) chain.push_back({self_.id});
@@ -279,7 +286,7 @@ void CallOrigins::TryLocal(CallHeader& header) {
   kept_.has_local_calls = true;
 }
 
-// ---- The ways of a call
+// ---- The ways in which a call travels
 
 kj::Promise<Payload> CallOrigins::Call(const ActorId& target, uint64_t interface_id,
                                        uint16_t method_id, Payload params,
@@ -313,7 +320,8 @@ kj::Promise<Payload> CallOrigins::Call(const ActorId& target, uint64_t interface
   }
   if (IsObserverKey(target.key) || IsPoolKey(target.key))
     return CallOutsideOfShards(std::move(key), std::move(header), std::move(params), options);
-  // If neither the ref nor this node knows that the method only reads, its answer says so.
+  // If neither the ref nor this node knows that the method only reads, the call counts as an effect
+  // until its answer says otherwise.
   const bool is_read = options.is_read || self_.shard.IsReadOnly(header);
   if (is_read && !JournalOfRun().HasLettersFor(target))
     return ReadInRun(std::move(key), std::move(header), std::move(params), options);
@@ -326,7 +334,8 @@ kj::Promise<Payload> CallOrigins::CallByLetter(StepKey&& key, CallHeader&& heade
   if (IsRefusedForLoad()) return kj::NEVER_DONE;
   self_.worker.memory().OnTaken(sizeof(Ask) + params.size_bytes());
   kept_.has_local_calls |= ShardOf(header.actor, self_.worker.map()) == self_.shard.shard_id();
-  // Or an untrusted caller could make the actor wait for ever, by passing it a ref to nothing.
+  // A doubtful call keeps its deadline. Otherwise an untrusted caller could make the actor wait for
+  // ever, by passing it a ref to a type that nobody hosts.
   const bool has_own_deadline = options.deadline || kept_.MayBeFalseRef(header);
   return JournalOfRun().Call({.key = std::move(key),
                               .header = std::move(header),
@@ -336,7 +345,8 @@ kj::Promise<Payload> CallOrigins::CallByLetter(StepKey&& key, CallHeader&& heade
                               .is_effect = is_effect});
 }
 
-// `begun` is the first attempt, if that was a direct call.
+// Makes a read that the journal records, and retries if troupe refuses it. `begun` is the first
+// attempt, if that was a direct call.
 kj::Promise<Payload> CallOrigins::ReadInRun(StepKey&& key, CallHeader&& header, Payload params,
                                             const CallOptions& options,
                                             kj::Maybe<kj::Promise<Payload>> begun) {
@@ -389,12 +399,13 @@ kj::Promise<Payload> CallOrigins::CallWithoutTurn(CallHeader header, Payload par
   return self_.caller.Call(std::move(header), std::move(params), deadline);
 }
 
-// ---- Steps that are no calls
+// ---- Steps other than calls
 
 kj::Own<CallScope> CallOrigins::BeginScope(std::string_view called) {
   kept_.RequireRun(called);
   if (self_.stopped) kj::throwFatalException(Deactivated());
-  // A one-way call that is retried has the same name, but its scopes must be new ones.
+  // A one-way call that is retried has the same run id, but its scopes need new ids. A replay needs
+  // the old ones. So half of the id is random, and the journal records it.
   const Id128 name = kept_.Frame().TakeId(self_.id, kActivationInterface, 0);
   const uint64_t fresh = self_.host.RandomId().lo;
   const Id128 id{name.hi, JournalOfRun().RecallOrNote(name, fresh).value_or(fresh)};
@@ -467,9 +478,11 @@ uint64_t CallOrigins::Random() {
   return records() ? JournalOfRun().Random() : self_.host.RandomId().lo;
 }
 
-// ---- Runs a call to a free actor of the same shard as a C++ call (docs/channels.md C12).
+// ---- Direct calls, which run as C++ calls (docs/channels.md C12)
 
-// Returns false if the call would fail, or could overtake an earlier one to the same actor.
+// Returns false, without running the call, if it must go the ordinary way: because the callee is
+// not free, because the call would fail, or because it could overtake an earlier call to that
+// actor.
 bool CallOrigins::CallDirectly(Nearby call, StartedCall& out) {
   const ActorId& target = call.callee.id();
   const MethodInfo* const method = call.method =
@@ -532,6 +545,8 @@ void CallOrigins::ReadDirectly(const Nearby& call, StartedCall& out) {
   out.results = std::move(direct.results);
 }
 
+// Records a direct read as a step of the run. A few small ones wait in the turn's frame instead, so
+// that a run that only reads needs no journal.
 void CallOrigins::RecordDirectRead(const Nearby& call, StartedCall& out) {
   constexpr size_t kEarlyReadsMax = 1024, kEarlyReadBytesMax = 4 << 10;
   const ActorId& target = call.callee.id();

@@ -1,9 +1,10 @@
 // CallOrigins: sends the calls that an actor makes, each in the first way that fits.
-//   a one-way call                    as a letter, if the turn succeeds (docs/channels.md C2)
-//   to a free actor of this shard  directly, as a C++ call (C12)
-//   a change, made by a run        as a letter, by the run's Journal (C9)
-//   most reads, and all others     as a client's call, by the Router (C7)
-// It also gives the journal all else that a run waits for, or draws at random.
+//   a one-way call                   as a letter, if the turn succeeds (docs/channels.md C2)
+//   to a free actor of this shard    directly, as a C++ call (C12)
+//   a change, made by a run          as a letter, by the run's Journal (C9)
+//   most reads, and all others       as a client's call, by the Router (C7)
+// It also records a run's sleeps, HTTP requests, offloads, times and random numbers in the journal,
+// so that a replay sees the same.
 //
 // Used on one event loop only. An actor calls other actors by refs. Each ref holds the CallOrigin
 // that sends its calls. A ref may outlive the activation: after Detach(), calls by the ref fail
@@ -58,8 +59,9 @@ class CallOrigins {
   class TurnScope;
 
   static kj::Exception Deactivated();
+  // Returns true if the running turn is a run, whose steps go into a journal.
   bool records() const { return kept_.in_run() && !self_.stopped; }
-  Journal& JournalOfRun();  // Makes it if necessary. Only if records().
+  Journal& JournalOfRun();  // Makes the journal if necessary. Requires records().
   StepKey TakeStep(const ActorId& callee, uint64_t interface_id, uint16_t method_id,
                    const Payload& params, const CallOptions& options);
   bool IsRefusedForLoad();
@@ -80,14 +82,15 @@ class CallOrigins {
                                            const CallOptions& options);
   kj::Promise<Payload> Route(CallHeader header, Payload params, absl::Time deadline);
 
-  // ---- call_origins_direct.cc
+  // A call to an actor that is active in the same shard, and so may become a direct call.
   struct Nearby {
     Activation& callee;
     uint64_t interface_id;
     uint16_t method_id;
     const Payload& params;
     const CallOptions& options;
-    const InboundCall* read = nullptr;  // Whose method calls, if no turn does.
+    // CallDirectly() sets the rest.
+    const InboundCall* read = nullptr;  // The call of the $readOnly method that is calling, if any.
     absl::Time now = {}, deadline = {};
     const MethodInfo* method = nullptr;
     const CallMetadata* metadata = nullptr;

@@ -99,7 +99,8 @@ Task<void> CycleFinder::Search(uint64_t turn) {
   }
 }
 
-// All actors of a cycle choose the same call: one whose callers can begin again, if there is any.
+// Has one call of the cycle refused. All actors of a cycle choose the same call. They prefer one
+// whose callers have had no effect, because these can be undone and begin again.
 kj::Promise<Payload> CycleFinder::Break(const std::vector<WaitingTurn>& turns,
                                         const WaitingTurn& last) {
   const WaitingTurn* victim = &last;

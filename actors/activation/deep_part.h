@@ -1,9 +1,8 @@
 // DeepPart: an ActorPart that exchanges calls with the parts of other actors. Holder: one that can
 // also undo the actor's calls after they have succeeded. ShardPart: what such a module keeps for a
 // whole shard.
-//
-// For troupe's own modules, because they use letters (ActorParts). Used on one
-// event loop only.
+// Only troupe's own modules can have such parts, because these need the internals of the activation
+// (ActorParts). Used on one event loop only.
 #pragma once
 
 #include <cstdint>
@@ -28,7 +27,7 @@ class DeepPart : public ActorPart {
   virtual const char* NameOfCalls() const = 0;  // For errors, such as "a watch".
 
   virtual void BetweenTurns() {}
-  virtual bool busy() const { return false; }  // The activation stays, unless its shard moves.
+  virtual bool busy() const { return false; }  // Keeps the activation, unless its shard moves.
   // Called after a turn of this part was undone. If it returns true, the actor has not failed, and
   // the part itself decides whether the turn starts again.
   virtual bool TakesFailure(const kj::Exception&) { return false; }
@@ -37,10 +36,11 @@ class DeepPart : public ActorPart {
 
 class Holder : public DeepPart {
  public:
-  // Answers a call with a claim of this module if it may neither run nor wait, or an urgent call
-  // that needs no turn. Returns true then.
+  // Returns true if it has answered the call. It does so for a call with a claim of this module
+  // that may neither run nor wait, and for an urgent call that need not wait for the running turn.
   virtual bool Refuses(kj::Own<InboundCall>& call) = 0;
-  // Called when the turn of such a call begins. Must take a savepoint if the actor has none.
+  // Called when the turn of a call with a claim begins. Must take a savepoint if the actor has
+  // none.
   virtual void OnTurn(const Claim& claim) = 0;
   virtual Payload Wrap(const CallOutcome& outcome) const = 0;  // Returns the answer to the call.
 
@@ -58,6 +58,13 @@ class ShardPart {
  public:
   virtual ~ShardPart() = default;
   virtual void OnMap() = 0;  // Also called once at the start.
+};
+
+// The ShardPart of the module that serves kWaitMethod (calls/wait_method.h). It ends when its shard
+// stops serving, and the calls that it holds then go back to their callers.
+class WaitingPart : public ShardPart {
+ public:
+  virtual void Take(kj::Own<InboundCall> call) = 0;  // Nobody has judged its caller yet.
 };
 
 }  // namespace troupe

@@ -1,8 +1,9 @@
-// DirectCall: a call that a free actor runs on the stack of whoever hands it over (docs/channels.md
+// DirectCall: a call that a free actor runs on the stack of its caller (docs/channels.md
 // C12).
 //
 // Used on one event loop only. Most methods neither wait nor fail, and call nobody but by Tell().
-// For these, no InboundCall is ever made. Any other call becomes an ordinary one when it needs to.
+// For these, no InboundCall is ever made. Any other call becomes an *ordinary* one, with an
+// InboundCall from `make_ordinary`, when it first needs that.
 #pragma once
 
 #include "absl/functional/function_ref.h"
@@ -21,7 +22,7 @@ struct DirectCall {
   absl::FunctionRef<kj::Own<InboundCall>()> make_ordinary;
   absl::Time deadline = absl::InfiniteFuture();
   CallMetadata metadata = {};
-  bool unattended = false;  // See OpenTurn.
+  bool unattended = false;  // See Turn.
   bool local = true;        // An actor of the same shard has made it.
 
   // The activation sets the rest.

@@ -6,7 +6,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/actor_parts.h"
-#include "troupe/actors/activation/find_congestion.h"
 #include "troupe/actors/calls/limits.h"
 #include "troupe/actors/calls/part_method.h"
 #include "troupe/actors/channels/notes.h"
@@ -14,6 +13,7 @@
 #include "troupe/actors/names/child_key.h"
 #include "troupe/actors/names/hash_input.h"
 #include "troupe/actors/names/observer_key.h"
+#include "troupe/actors/names/shard_of.h"
 #include "troupe/actors/state/replica_mutations.h"
 #include "troupe/rpc/flat_bytes.h"
 #include "troupe/rpc/status.h"
@@ -22,18 +22,21 @@
 namespace troupe {
 namespace {
 
-// So long a call waits for its method if a client may have made up its target (C22).
+// How long a one-way call waits for a node that has its method, if a client may have made up its
+// target (C22).
 constexpr absl::Duration kDoubtfulCallWaits = absl::Seconds(30);
 
-// Returns true if the program has named the target's type by Know(), so it may start later.
+// Returns true if the program has named the target's type by Know(), so that a node which hosts the
+// type may still start.
 bool IsExpected(const Registry& registry, const Letter::Content& call) {
   const auto known = registry.languages().find(call.target.type);
   return known != registry.languages().end() &&
          (TableOf(call) != 0 || known->second.findSuperclass(call.interface_id) != nullptr);
 }
 
-// Returns true unless this node has the method, or only other programs host the type. Of a method
-// that the program has chosen, it needs only the interface: a newer node may have published it.
+// Returns true if the cluster does not seem to have the call's type or method. A type that only
+// other programs host is believed to have the method. Unless a client has published the call, it is
+// enough that the type has the interface, because the method may come from a newer node.
 bool SeemsMadeUp(const ActivationWorker& worker, const Letter::Content& call) {
   if (IsObserverKey(call.target.key)) return false;
   const ActorType* type = worker.registry().Find(call.target.type);
@@ -45,8 +48,9 @@ bool SeemsMadeUp(const ActivationWorker& worker, const Letter::Content& call) {
          type->interface.findSuperclass(call.interface_id) == nullptr;
 }
 
-// The program chooses the interface of a call, but a ref can name any type. A topic, whose calls
-// lapse anyway, has both from its callers.
+// Returns true if a client may have chosen the call's target. The program chooses the interface of
+// a call, but a ref that a client has passed can name any type. A topic, whose calls are the ones
+// that have a time to lapse, gets both the type and the interface from its callers.
 bool MayBeChosenByClient(const Letter::Content& call, const ReplyNote& note) {
   if (TableOf(call) != 0) return !HasFlag(call, kUrgent);
   if (note.lapses == ReplyNote().lapses) return call.target.type != call.interface_id;
@@ -56,12 +60,13 @@ bool MayBeChosenByClient(const Letter::Content& call, const ReplyNote& note) {
 
 bool IsDoubtful(const ActivationWorker& worker, const Letter::Content& call,
                 const ReplyNote& note) {
-  // An honest call looks the same if its type starts late, so it is at stake only for untrusted
-  // callers.
+  // An honest call to a type that starts late looks the same, and must not be lost. So a call is
+  // doubted only if its cause may be an untrusted caller.
   return MayBeChosenByClient(call, note) && SeemsMadeUp(worker, call) &&
          (!call.metadata.Find(kUser).empty() || worker.registry().judges_callers());
 }
 
+// Makes the letter of a one-way call. A doubtful call gets a time at which it fails.
 Letter MakeToldLetter(const ActivationWorker& worker, Letter::Content call) {
   ReplyNote note{.outcome = Ending::kGone};
   std::string_view rest = call.note;
@@ -73,25 +78,16 @@ Letter MakeToldLetter(const ActivationWorker& worker, Letter::Content call) {
   return Letter(call);
 }
 
+// Returns the congested place, if any, that a one-way call would meet.
+std::optional<Congestion::Place> FindCongestion(const ActorSelf& from, const ActorId& target,
+                                                uint16_t method_id) {
+  Congestion& congestion = from.worker.congestion();
+  if (congestion.empty()) return std::nullopt;
+  return congestion.Find(from.shard.shard_id(), ShardOf(target, from.worker.map()), target,
+                         method_id);
+}
+
 }  // namespace
-
-// `inbound` looks random, so the sums of two runs do not meet.
-Id128 TurnFrame::TakeStep(const ActorId& callee, uint64_t interface_id, uint16_t method_id) {
-  uint64_t& ordinal = ordinals[{callee, interface_id, method_id}];
-  return {inbound.hi + interface_id, inbound.lo + (uint64_t{method_id} << 48) + ordinal++};
-}
-
-Id128 TurnFrame::TakeId(const ActorId& callee, uint64_t interface_id, uint16_t method_id) {
-  uint64_t& ordinal = ordinals[{callee, interface_id, method_id}];
-  return DerivedId(inbound, callee, interface_id, method_id, ordinal++);
-}
-
-void TurnFrame::Identify(const ActorId& self, Id128 id, const CallChain& callers) {
-  inbound = id;
-  chain.reserve(callers.size() + 1);
-  chain = callers;
-  chain.push_back({self, LinkOf(id)});
-}
 
 KeptState::KeptState(ActorSelf& self) : state(std::make_shared<const std::string>()), self_(self) {}
 
@@ -100,7 +96,7 @@ void KeptState::Load(const StoredActor& stored) {
   if (stored.version.epoch == self_.shard.epoch()) batch = stored.version.seq;
   ActorBooks books = ActorBooks::Read(stored.books, stored.written);
   const BooksSummary& summary = books.summary;
-  was_dated = summary.used != absl::InfinitePast();
+  was_dated_ = summary.used != absl::InfinitePast();
   begun = books.begun;
   if (summary.agenda != Agenda()) agenda = std::make_shared<const Agenda>(summary.agenda);
 }
@@ -128,13 +124,13 @@ TurnFrame& KeptState::Frame() {
           IsToldLetter(call->id) ? Congestion::OfMethod(self_.id, call->method_id) : by->relay;
     if (call->by_actor) turn->frame.relay = Congestion::kUnknownMethod;
   }
-  // All letters of an actor wait for its activation.
+  // All letters for an actor wait for its OnActivate(), which so counts as a method of its own.
   if (turn->kind == TurnKind::kActivate)
     turn->frame.relay = Congestion::OfMethod(self_.id, UINT16_MAX);
   return turn->frame;
 }
 
-void KeptState::GoBack(OpenTurn& failed) {
+void KeptState::GoBack(Turn& failed) {
   failed.letters.clear();
   if (rows != nullptr) rows->Undo();
 }
@@ -157,7 +153,7 @@ void KeptState::SaveRows() {
   rows->Save();
 }
 
-bool KeptState::NoteMoved(OpenTurn& saved) {
+bool KeptState::NoteMoved(Turn& saved) {
   const bool told = !saved.letters.empty();
   if (told && savepoint != nullptr && !Mutated(kToldBeforeCommit)) {
     savepoint->HoldBack(saved.letters, Rows());
@@ -201,10 +197,60 @@ Id128 KeptState::OwnTurnId() const {
                    self_.shard.next_turn);
 }
 
+// ---- The books
+
+void KeptState::NoteBegunTurn(const InboundCall* call) {
+  auto note = std::allocate_shared<BegunTurn>(Recycler<char>());
+  if (call == nullptr) {
+    note->kind = BegunTurn::Kind::kPart;
+    note->table = turn->part;
+    note->note = turn->note;
+  } else {
+    const bool letter = IsLetter(call->header().id);
+    note->kind = letter ? BegunTurn::Kind::kLetter : BegunTurn::Kind::kCall;
+    note->header = call->header();
+    note->header.sending.ended.clear();
+    note->deadline = call->deadline();
+    // The channel log keeps a letter until it has run, but nothing keeps the call of a client.
+    letter ? note->header.chain.clear() : turn->journal->KeepParams(call->params());
+  }
+  begun = std::move(note);
+  MarkDirty();
+}
+
+void KeptState::ForgetBegunTurn() {
+  if (std::exchange(begun, nullptr) != nullptr) MarkDirty();
+}
+
+void KeptState::AnnounceWake() {
+  const WakeTime wake = agenda == nullptr ? WakeTime() : agenda->wake;
+  // An actor that wakes at once stays active, and needs no call from the shard.
+  if (wake.never() || wake.at_once() || self_.unfit())
+    return self_.shard.WakeAt(self_.id, absl::InfiniteFuture());
+  const absl::Time wall = self_.worker.WallNow();
+  const absl::Duration pause =
+      self_.supervisor ? self_.supervisor->not_before() - self_.Now() : absl::ZeroDuration();
+  const absl::Time due = wake.Due(wall);
+  self_.shard.WakeAt(self_.id, pause > absl::ZeroDuration() ? std::max(due, wall + pause) : due);
+}
+
+void KeptState::UpdateLastUse() {
+  const auto& life = self_.type.options.expire_after;
+  if (!was_dated_ && (!life || self_.unfit())) return;  // Malformed books must stay as they are.
+  if (open() || savepoint != nullptr) return;
+  const StoredActor* stored = self_.shard.store().Find(self_.id);
+  if (stored == nullptr || state->empty()) return;
+  const BooksSummary books = BooksSummary::Of(stored->books);
+  // Each update is replicated, so the stored time may lag by a sixteenth of expire_after.
+  const bool outdated = books.life != life.value_or(absl::ZeroDuration()) ||
+                        (life && self_.LastUse() > books.used + *life / 16);
+  if (outdated && self_.shard.MayChange()) MarkDirty();
+}
+
 // ---- Changes that go to the replicas
 
 void KeptState::MarkDirty() {
-  constexpr size_t kUpdateBytes = 256;  // Without the state and the rows.
+  constexpr size_t kUpdateBytes = 256;  // The size of a change, without state and rows.
   if (self_.stopped) return;
   NextBatch& next = self_.shard.next_batch;
   if (dirty_bytes_ == 0) {
@@ -240,7 +286,7 @@ kj::Promise<void> KeptState::EarlierSafe() {
 ActorChange KeptState::TakeChange() {
   ActorBooks books{{agenda == nullptr ? Agenda() : *agenda}, begun};
   if (self_.type.options.expire_after && !state->empty()) {
-    books.summary.used = self_.turns.LastUse();
+    books.summary.used = self_.LastUse();
     books.summary.life = *self_.type.options.expire_after;
   }
   ActorChange change{
@@ -254,7 +300,7 @@ ActorChange KeptState::TakeChange() {
   return change;
 }
 
-// ---- Turns the calls that an actor tells into letters.
+// ---- One-way calls
 
 void KeptState::Tell(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                      const Payload& params, const CallMetadata& metadata,
@@ -281,6 +327,8 @@ void KeptState::Tell(const ActorId& target, uint64_t interface_id, uint16_t meth
   limit("its parameters", params.size_bytes(), kOneWayCallBytesMax);
   if (!self_.worker.congestion().empty() && pacing == Pacing::kByCongestion)
     CheckCongestion(target, method_id);
+  // `descent` names the letter by its cause and its position in the turn. If the letter crashes a
+  // node and this turn runs again, the Quarantine recognizes the new letter by it (P8.4).
   const uint64_t call = turn->code.occasion().call;
   const uint64_t parent = call != 0 ? call + self_.key_hash : Frame().inbound.lo;
   const uint64_t descent = (std::rotl(parent, 29) + turn->letters.size() + 1) * 0xBF58476D1CE4E5B9;
@@ -295,8 +343,9 @@ void KeptState::Tell(const ActorId& target, uint64_t interface_id, uint16_t meth
   AddToTurn(std::move(letter));
 }
 
-// A turn on which letters wait must go on, or two congested actors could wait for each other. So
-// must one with an effect. Later calls of its method are held back instead.
+// Two kinds of turns are not refused. One for which a letter waits must go on, or two congested
+// actors could wait for each other. One with an effect must not be left half done. In both cases,
+// the method is noted as feeding the congestion, so that its later calls are held back instead.
 void KeptState::CheckCongestion(const ActorId& target, uint16_t method_id) {
   Congestion& congestion = self_.worker.congestion();
   const auto place = FindCongestion(self_, target, method_id);
@@ -307,8 +356,8 @@ void KeptState::CheckCongestion(const ActorId& target, uint16_t method_id) {
                       (std::exchange(turn->met_flood, true) || relay == Congestion::kUnknownMethod);
   if ((relay != 0 && !floods) || has_effects()) {
     if (relay != 0) return congestion.NoteFeeder(relay, *place);
-    // Each run may be at another actor. But only a flood is worth refusing the method at all of
-    // them.
+    // The next runs of the method may be at other actors of the type. But only a flood justifies
+    // refusing the method at all of them.
     const Congestion::Place flood = Congestion::OfFlood(*place);
     if (congestion.Has(flood)) congestion.NoteFeeder(PlaceOfMethod(self_.id.type), flood);
     return congestion.NoteFeeder(PlaceOfMethod(self_.key_hash), *place);
@@ -321,7 +370,7 @@ void KeptState::CheckCongestion(const ActorId& target, uint16_t method_id) {
       ErrorCode::kCongested));
 }
 
-// Stands for this turn's method at one actor, or at all actors of a type.
+// Returns the place that stands for this turn's method at one actor, or at all actors of a type.
 Congestion::Place KeptState::PlaceOfMethod(uint64_t actor_or_type) const {
   return HashInput(actor_or_type, 0).Hash(turn->code.occasion().place);
 }

@@ -1,5 +1,4 @@
-// LongTurn: a method that an actor has been running for long. RunReport: its details. LongestWait:
-// a call that has been waiting.
+// The reports in which operators see slow turns, unfinished runs and waiting calls. Plain values.
 #pragma once
 
 #include <string>
@@ -11,9 +10,10 @@
 
 namespace troupe {
 
+// A turn that has been running for a long time.
 struct LongTurn {
-  std::string text;  // The method and its actor.
-  absl::Duration since;
+  std::string text;      // The method and its actor.
+  absl::Duration since;  // For how long it has been running.
 };
 inline constexpr absl::Duration kLongTurn = absl::Seconds(1);  // Shorter turns are not reported.
 
@@ -23,8 +23,8 @@ struct RunReport {
   ActorId actor;
   std::string what;    // Such as "Account.pay on Account/ann" or "a reminder of Shop/s".
   absl::Duration age;  // For how long it has been running on this primary.
-  std::string why_paused =
-      {};                      // Empty unless it cannot go on without an operator or another build.
+  // Empty unless it cannot go on without an operator or another build.
+  std::string why_paused = {};
   std::string waits_for = {};  // One of its open steps. Empty if troupe knows of none.
   std::vector<std::string> effects = {};
   // Its call. `params` is empty for a reminder or notice.
@@ -33,14 +33,13 @@ struct RunReport {
   Payload params = {};
 };
 
-// The call that has waited longest for its turn or for its answer to be safe, among those looked
-// at.
+// The call that has waited longest so far, either for its turn or for its answer to be safe.
 struct LongestWait {
   absl::Duration time;
   std::string where;  // With the cause, as far as it is known.
 };
 
-inline constexpr absl::Duration kLongWait =
-    absl::Milliseconds(500);  // Shorter ones are not reported.
+// Shorter waits are not reported.
+inline constexpr absl::Duration kLongWait = absl::Milliseconds(500);
 
 }  // namespace troupe

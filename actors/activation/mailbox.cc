@@ -4,10 +4,21 @@
 #include <iterator>
 #include <utility>
 
+#include "troupe/actors/channels/held_letter.h"
+
 namespace troupe {
 
 const InboundCall* Mailbox::FirstCall() const {
   return entries_.empty() ? nullptr : at(0).call.get();
+}
+
+size_t Mailbox::CountTold() const {
+  size_t count = 0;
+  for (size_t i = 0; i < size(); ++i) {
+    const InboundCall* call = at(i).call.get();
+    count += call != nullptr && IsToldLetter(call->header().id);
+  }
+  return count;
 }
 
 void Mailbox::CountIn(const InboundCall& call) {
@@ -27,7 +38,9 @@ void Mailbox::CountOut(const InboundCall& call) {
   if (by_claim_->empty()) by_claim_ = nullptr;
 }
 
-// Within a long backlog, the calls of clients take turns with the other entries (C20).
+// Returns the index for a new call of a client. That is usually the end. But within a long backlog
+// of other entries, the calls of clients alternate with these, so that they do not all miss their
+// deadlines (C20). They never overtake each other.
 size_t Mailbox::PlaceForClient() const {
   constexpr size_t kNeverOvertaken = 64;
   if (size() <= kNeverOvertaken + 2 * calls_of_clients_) return size();
@@ -119,6 +132,8 @@ std::vector<Mailbox::Entry> Mailbox::TakeAll() {
   return all;
 }
 
+// Drops the taken entries once they are half of the vector, so that Take(0) takes constant time on
+// average.
 void Mailbox::Compact() {
   if (taken_ < size()) return;
   const auto first = entries_.begin() + static_cast<ptrdiff_t>(std::exchange(taken_, 0));

@@ -38,13 +38,15 @@ class Mailbox {
   bool empty() const { return entries_.empty(); }
   size_t size() const { return entries_.size() - taken_; }
   size_t calls_of_clients() const { return calls_of_clients_; }
+  size_t CountTold() const;  // Counts the one-way calls.
   const Entry& at(size_t index) const { return entries_[taken_ + index]; }
   // Returns the call in the first entry. Returns null if the first entry is not a call, or if the
   // mailbox is empty.
   const InboundCall* FirstCall() const;
 
   void Put(kj::Own<InboundCall> call);
-  // Puts a client's call that has begun behind the calls of actors, and ahead of all other entries.
+  // Puts back a client's call whose run was undone to break a deadlock. It goes behind the calls of
+  // actors, so that the rest of the cycle runs first, but ahead of all other entries.
   void PutBack(kj::Own<InboundCall> call);
   void Put(kj::Own<ActorTimer::Entry> timer) { entries_.push_back({{}, kj::mv(timer)}); }
   bool PutWake(TableId part);  // Returns false if the mailbox already has this entry.
@@ -77,7 +79,7 @@ class Mailbox {
   size_t PlaceForClient() const;
 
   std::vector<Entry, Recycler<Entry>> entries_;  // Takes no memory while the mailbox is empty.
-  size_t taken_ = 0;                             // So many of the first entries are gone.
+  size_t taken_ = 0;                             // The first `taken_` entries are gone already.
   // The number of waiting calls with each claim. Null if there are none.
   std::unique_ptr<absl::flat_hash_map<Id128, size_t>> by_claim_;
   mutable size_t last_match_ = 0;  // The index at which Contains() has found a call last time.

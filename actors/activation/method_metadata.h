@@ -1,4 +1,4 @@
-// MetadataForMethod(): what ActorContext::Metadata() returns. Pure.
+// MetadataForMethod(): computes the result of ActorContext::Metadata(). Pure.
 #pragma once
 
 #include "troupe/actors/calls/call.h"
@@ -6,8 +6,9 @@
 
 namespace troupe {
 
-// Sets kDirectCaller, or removes it in case an actor has passed it on. `call` may be null if no
-// client has made it.
+// Returns the metadata that were `sent`, with kDirectCaller set only if the client that they name
+// has made this very call. Calls inherit metadata, so an actor may have passed that entry on.
+// `call` may be null if no client has made it.
 inline CallMetadata MetadataForMethod(const CallMetadata& sent, const InboundCall* call) {
   if (sent.Find(kUser).empty() && sent.Find(kCertificate).empty()) return sent;
   const bool by_client = call != nullptr && !call->header().by_actor &&

@@ -1,7 +1,6 @@
 // ParentSide: what the helper objects of an actor (children.h) can ask of their parent, which is an
 // actor or another child.
-//
-// Internal to actors/. Used on one event loop only. Outlives the Children object, through which the
+// Used on one event loop only. Outlives the Children object, through which the
 // parent has started the helper objects.
 #pragma once
 
@@ -22,7 +21,7 @@ class ParentSide {
   virtual Host& host() = 0;
   virtual TurnSlice& slice() = 0;
   virtual std::string ParentName() const = 0;  // For example "Desk/main".
-  virtual UserCode ChildCode() const = 0;      // Who is to blame for what a child does by itself.
+  virtual UserCode ChildCode() const = 0;      // Is blamed if a child crashes outside of a call.
 
   // Data of the parent's turn that calls a child now: the actors that wait for the turn, its
   // deadline and its metadata.

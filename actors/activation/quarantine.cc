@@ -17,19 +17,21 @@ namespace {
 constexpr absl::Duration kAnonymousRetries = absl::Seconds(5);
 
 // After a crash, the same method waits for the cluster to be repaired. If the node stays away, the
-// others try the method again one after the other. So if it kills the next one, the rest hear of
-// that in time. All begin within 2 s.
+// others try the method again one after the other. So if it kills the next node, the remaining ones
+// hear of that in time. All begin within 2 s.
 constexpr absl::Duration kFirstNodeWaits = absl::Milliseconds(1300);
 constexpr absl::Duration kNextNodeWaits = absl::Milliseconds(200);
 constexpr int kWaitStepsMax = 2;
 constexpr absl::Duration kWaitWhileRepairing = absl::Seconds(5);  // If all nodes are back.
-// A node that was killed while it was blocked never says that it has ended.
+// After this time, blocked code is assumed to have ended. A node that was killed while it was
+// blocked never reports that.
 constexpr absl::Duration kBlockedNodeEnds = absl::Minutes(2);
 
 constexpr uint64_t kNotInMap = UINT64_MAX;  // As Bug::version.
 
 bool IsSameBug(const Bug& a, const Bug& b) { return a.boot == b.boot && a.number == b.number; }
 
+// Shortens a place as a crash note does, so that it can be compared with that of a Bug.
 std::string_view AsInBug(std::string_view place) {
   return place.substr(0, CrashNote::kPlaceBytesMax);
 }

@@ -32,7 +32,8 @@ namespace troupe {
 inline constexpr char kHeldForRepair[] =
     "the method has just crashed or blocked a node, and waits until that node is back";
 
-// The places of code that runs without a call.
+// A *place* names the code that runs, in crash notes and errors. It is usually the name of a
+// method. These are the places of code that runs without a call.
 namespace place {
 inline constexpr char kLoad[] = "the constructor, Load or OnActivate";
 inline constexpr char kSave[] = "Save";
@@ -41,23 +42,25 @@ inline constexpr char kTimer[] = "a timer";
 inline constexpr char kChild[] = "a child";
 }  // namespace place
 
-// Returns the code of the actor of `type` with this key, on no particular occasion.
+// Returns the note that says that this actor's code runs (runtime/user_code.h). It names no method
+// and no call yet.
 UserCode CodeOfActor(Host& host, const ActorType& type, std::string key);
+// Returns the method and the call for that note. A retry gets the same, and so can be recognized.
 UserCode::Occasion OccasionOf(const CallHeader& call, const MethodInfo& method);
 inline uint64_t HashOfCall(const Id128& id) {
   constexpr uint64_t kOdd = 0x9E3779B97F4A7C15;
   return (id.hi * kOdd + id.lo) * kOdd;
 }
 
-// Returns false if the process `self`, which runs `build`, has started after the bug with another
-// program. That is a new build, in which the bug may be fixed.
+// Returns true unless the process `self` has started after the bug was recorded, and its `build` is
+// another one. Such a new build may have fixed the bug.
 inline bool MayHaveBug(const Bug& bug, uint64_t build, Boot self) {
   return bug.build == build || self <= bug.version;
 }
 // Returns how long code that may crash the node `self` waits for the repair of an earlier crash.
 absl::Duration WaitForRepair(const ClusterState& map, Boot self);
 
-// The part of a refusal that does not hold for a run with an effect, which is paused instead.
+// These words are removed from a refusal if the run has an effect, because it is paused instead.
 inline constexpr char kCallIsGivenUp[] = ", so the call is given up: ";
 
 class Quarantine {
@@ -69,7 +72,8 @@ class Quarantine {
   // changed.
   std::vector<ActorId> OnMap(absl::Time now, SharedMap map, Boot self);
 
-  // Takes a crash that no map may have yet: after a second one, too few voters may be left.
+  // Takes a crash that the cluster map may not have yet. After a second crash, too few voters may
+  // be left to change the map.
   void OnCrash(absl::Time now, Bug bug);
 
   // If true, nothing is refused, held or suspended. This is the usual case.

@@ -52,7 +52,8 @@ const InboundCall* ReadTurns::Current() {
   return at == by_code_.end() ? nullptr : reads_.at(at->second)->call.get();
 }
 
-// Callers choose the ids of their calls, and must not be taken for each other.
+// Returns `wanted`, unless a running read has that code. Callers choose the ids of their calls, so
+// without this one caller could make Current() take its read for that of another.
 uint64_t ReadTurns::UnusedCode(uint64_t wanted) {
   while (wanted == 0 || by_code_.contains(wanted)) wanted = next_++;
   return wanted;

@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <variant>
 
 #include "absl/container/btree_map.h"
 #include "absl/time/time.h"
@@ -28,8 +29,12 @@ class ReadTurns {
 
   void Start(kj::Own<InboundCall> call);
   void Start(DirectCall& call);
-  const InboundCall* Current();  // Of the method whose code runs now. Null if that is not known.
-  CallMetadata Metadata();       // Likewise. Throws FAILED if that is not known, and matters.
+  // Returns the call of the method whose code runs now. Returns null if that is not known, as in
+  // the callback of a promise.
+  const InboundCall* Current();
+  // Returns the metadata of that call. Throws FAILED if the call is not known and some running read
+  // has metadata, because a guess could give one caller the rights of another.
+  CallMetadata Metadata();
 
   // Ends methods that have run for `limit`. `error` gets the name of the method, and returns the
   // error for its caller.
@@ -63,10 +68,11 @@ class ReadTurns {
   CallAnswers& calls_;
   CallOrigins& origins_;
   ActorObject& object_;
-  std::map<uint64_t, std::unique_ptr<Read>> reads_;
-  absl::btree_map<uint64_t, uint64_t> by_code_;  // The number of each.
+  std::map<uint64_t, std::unique_ptr<Read>> reads_;  // The reads that wait, by rising numbers.
+  absl::btree_map<uint64_t, uint64_t> by_code_;      // Their numbers, by Read::code.
   uint64_t next_ = 1;
-  std::variant<const InboundCall*, DirectCall*> starting_;  // Until its method first waits.
+  // The call whose method has been started, and has neither returned nor waited yet.
+  std::variant<const InboundCall*, DirectCall*> starting_;
 };
 
 }  // namespace troupe

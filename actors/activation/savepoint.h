@@ -29,9 +29,9 @@ inline constexpr size_t kSavepointLetterBytesMax = 4 << 20;
 struct Savepoint {
   TableId holder = 0;  // The table of the module that decides.
   Id128 claim;
-  std::string note;   // Whatever that module must know after a failover.
-  uint64_t turn = 0;  // The first tentative turn.
-  Row state;
+  std::string note;                 // The data that this module needs after a failover.
+  uint64_t turn = 0;                // The first tentative turn.
+  Row state;                        // The actor's state before that turn.
   std::set<uint64_t> changed = {};  // The ids of the rows that tentative turns have changed.
   size_t bytes = 0;                 // The size of their old values.
   Row letters = nullptr;            // The one-way calls of tentative turns.
@@ -39,13 +39,14 @@ struct Savepoint {
   // Returns null if the actor has no savepoint. Throws kj::Exception if it is malformed.
   static std::unique_ptr<Savepoint> Load(ActorRows& rows);
 
-  static ActorId RowOfState(const ActorId& actor);  // It exists unless `state` is empty.
+  static ActorId RowOfState(const ActorId& actor);  // The row exists unless `state` is empty.
   static ActorId RowOfLetters(const ActorId& actor);
 
   std::vector<Letter> ListLetters() const;
   // The caller must save the rows that these functions write.
   void Write(ActorRows& rows) const;
-  // Keeps the old values of the unsaved rows. Returns false, and changes nothing, beyond a limit.
+  // Keeps the old values of the unsaved rows. Returns false, and changes nothing, if that would
+  // exceed a limit.
   bool Cover(ActorRows& rows);
   void HoldBack(std::span<const Letter> told, ActorRows& rows);
   void PutRowsBack(ActorRows& rows) const;

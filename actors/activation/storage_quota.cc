@@ -11,7 +11,8 @@ namespace {
 
 constexpr uint64_t kStorageQuotasInMemory = 64;
 
-// The hash differs in each process, so nobody can choose a name that has the counters of another.
+// Returns a hash of the user or client who pays, if any. The hash differs in each process, so
+// nobody can choose a name that shares the counters of another.
 std::optional<uint64_t> PayerIn(const CallMetadata& caller) {
   const std::string_view user = caller.Find(kUser), client = caller.Find(kStorageQuota);
   if (user.empty() && client.empty()) return std::nullopt;
@@ -25,7 +26,8 @@ void ChargeStorageQuota(const ActorSelf& actor, const CallMetadata& caller, int6
     actor.worker.memory().budget().storage_quotas().Charge(*payer, growth_bytes);
 }
 
-// A count also has what expiry and others have freed since, so it matters only if room gets short.
+// A caller's count does not fall when expiry or other callers free its bytes, so it may be too
+// high. Therefore the quota applies only once half of the memory is used.
 std::optional<kj::Exception> WhyOverStorageQuota(const ActorSelf& actor,
                                                  const CallMetadata& caller) {
   MemoryBudget& budget = actor.worker.memory().budget();

@@ -9,11 +9,11 @@
 
 namespace troupe {
 
-// Its key, books and entries, without its state.
+// The memory that a new actor takes beside its state, for its key, books and entries in tables.
 inline constexpr int64_t kNewActorBytes = 2 << 10;
 
 void ChargeStorageQuota(const ActorSelf& actor, const CallMetadata& caller, int64_t growth_bytes);
-// Returns the refusal if the caller may not begin a change now.
+// Returns the refusal if the caller has exceeded its quota, and so may not begin a change.
 std::optional<kj::Exception> WhyOverStorageQuota(const ActorSelf& actor,
                                                  const CallMetadata& caller);
 

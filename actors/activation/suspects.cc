@@ -11,16 +11,17 @@ namespace troupe {
 
 namespace {
 
-// A run comes again only if its node has crashed before its changes were replicated, which takes
-// about this long. If the crash takes longer and names the next suspect, that one passes its second
-// trial. A full list of suspects passes one worker in 1.4 s.
+// The time between two first trials. A run is retried only if its node has crashed before its
+// changes were replicated, which takes about this long. If the crash comes later and names the next
+// suspect, that innocent one will pass its second trial. A full list of suspects passes one worker
+// in 1.4 s.
 constexpr absl::Duration kFirstTrialTakes = absl::Milliseconds(5);
-// No other trial begins so long before or after a second one, so its crash can name no other.
+// No other trial begins within this time of a second trial, so a crash can name no other suspect.
 constexpr absl::Duration kSecondTrialApart = RecentRuns::kKeptFor;
 // Reads, reminders and timers have no id by which the run before the crash could be told from later
 // ones. So all their runs are trials for this time.
 constexpr absl::Duration kTrialsWithoutIdTake = absl::Seconds(1);
-// Callers retry within this time once the cluster has changed.
+// How long a run stays suspected. Its caller retries within this time after a failover.
 constexpr absl::Duration kSuspectedFor = absl::Minutes(1);
 // While two crashed nodes are missing, a second trial would probably cost a third. It waits for
 // them, but not for ever, because it holds up its actor.

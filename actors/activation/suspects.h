@@ -36,7 +36,8 @@ class Suspects {
 
   // Takes a newer map. `self` is this node's boot number.
   void OnMap(absl::Time now, absl::Time wall_now, SharedMap map, Boot self);
-  // Takes a crash that no map may have yet: after a second one, too few voters may be left.
+  // Takes a crash that the cluster map may not have yet. After a second crash, too few voters may
+  // be left to change the map.
   void OnCrash(absl::Time now, const Bug& bug);
   // Drops the suspects if their crashes are long past. Called regularly.
   void Tick(absl::Time now);
@@ -50,9 +51,9 @@ class Suspects {
  private:
   struct Suspect {
     std::set<std::string, std::less<>> named_in;  // The places for which a crash has named it.
-    uint64_t naming = 0;                          // `namings_` when that has last happened.
-    std::map<std::string, absl::Time, std::less<>>
-        first_trial;  // By place, for runs without an id.
+    uint64_t naming = 0;                          // The value of `namings_` when it was last named.
+    // For runs without an id: when the trials at each place began.
+    std::map<std::string, absl::Time, std::less<>> first_trial;
   };
 
   void NoteNewCrash(absl::Time now);

@@ -1,17 +1,103 @@
-// Activation::Turn: the running turn of an activation, with the method or other work that it runs.
-// Its base has the data that other parts need.
+// Turn: a running turn that may change its actor. An actor has at most one such turn.
+// TurnFrame: the data that this turn passes on to the calls that it makes.
+//
+// Used on one event loop only. The Activation owns the turn, and its other members and the actor's
+// parts find it in KeptState::turn.
 #pragma once
 
+#include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
+#include <tuple>
+#include <utility>
 
-#include "troupe/actors/activation/activation.h"
+#include "absl/container/inlined_vector.h"
+#include "absl/time/time.h"
+#include "kj/async.h"
 #include "troupe/actors/activation/actor_timers.h"
+#include "troupe/actors/activation/direct_call.h"
+#include "troupe/actors/calls/call.h"
+#include "troupe/actors/calls/method_context.h"
+#include "troupe/actors/channels/journal.h"
+#include "troupe/actors/channels/letter.h"
+#include "troupe/actors/rows.h"
 
 namespace troupe {
 
-struct Activation::Turn : KeptState::OpenTurn, Recycled {
-  using OpenTurn::OpenTurn;
+enum class TurnKind : uint8_t {
+  kCall,
+  kErase,  // An erasure from outside, which runs none of the actor's code.
+  kActivate,
+  kDeactivate,
+  kTimer,
+  kPart  // A turn that a part has started, such as a reminder (actor_part.h).
+};
+
+struct TurnFrame {
+  Id128 inbound;  // The id of the run. The ids of its steps are derived from it.
+  // The actors that wait for this method, the first caller first. The running actor itself is last.
+  CallChain chain;
+  absl::Time deadline;
+  CallMetadata metadata = {};
+  // Not 0 if a one-way call waits for this turn, directly or through other calls. The value is the
+  // Congestion::Place of that call's method, which is slowed down if the turn feeds a congestion.
+  uint64_t relay = 0;
+  // How many calls the running method has made so far to each method of each callee.
+  RecycledMap<std::tuple<ActorId, uint64_t, uint16_t>, uint64_t> ordinals = {};
+
+  // The time and the results of direct reads that the run has seen before it had a journal. They
+  // enter the journal when that is created, which most runs never need.
+  std::optional<absl::Time> early_now = std::nullopt;
+  struct EarlyRead {
+    ActorId callee;
+    uint64_t interface_id;
+    uint16_t method_id;
+    Payload params;
+    Payload results;
+  };
+  RecycledList<EarlyRead> early_reads = {};
+
+  // Numbers the run's next call to this method of `callee` (docs/channels.md C11). A replay gets
+  // the same numbers, even if it makes more or fewer calls to other callees.
+  Id128 TakeStep(const ActorId& callee, uint64_t interface_id, uint16_t method_id);
+  // The id of a step is unique only together with its callee. This function returns one that is
+  // unique by itself, as an idempotency key for Fetch() must be.
+  Id128 TakeId(const ActorId& callee, uint64_t interface_id, uint16_t method_id);
+  // Sets `inbound` and `chain` for the call `id` to the actor `self`. `callers` are the actors that
+  // are waiting for this call.
+  void Identify(const ActorId& self, Id128 id, const CallChain& callers);
+};
+
+// Members are destroyed in reverse order, so `running`, which holds the user's code, ends before
+// the call and the work that this code uses.
+struct Turn : Recycled {
+  Turn(TurnKind kind, UserCode code) : kind(kind), code(std::move(code)) {}
+
+  const TurnKind kind;
+  uint64_t number = 0;  // No other turn of the actor has the same.
+  UserCode code;        // Is blamed for a crash in the turn, also in Save() at its end.
+  // `frame.inbound` and `frame.chain` are computed on first use, so read them only through
+  // KeptState::Frame(). Until then, `unread_call` points to the call from which they are computed.
+  TurnFrame frame;
+  const CallHeader* unread_call = nullptr;
+  // Set instead of `unread_call` and `call` for a direct call, until its method returns or waits.
+  DirectCall* direct = nullptr;
+  absl::InlinedVector<Letter, 1> letters;  // The turn's one-way calls.
+  size_t letter_bytes = 0;
+  std::shared_ptr<Journal> journal;  // Null until a run has a step.
+
+  bool unattended = false;  // No client waits for the turn.
+  // troupe has refused something in the turn. So if the turn ends with a temporary error, it counts
+  // as refused, and its code is not at fault.
+  bool may_be_refused = false;
+  bool met_congestion = false;  // It has told a congested actor or channel.
+  bool met_flood = false;       // It has told a flooded actor, which it may do only once.
+  bool tentative = false;       // The call has a claim, so it may be undone after its end.
+  bool erases = false;          // Erase() was called.
+  bool deactivates = false;     // Deactivate() was called.
+  TableId part = 0;             // The table of the part that has started the turn, or 0.
+  std::string note;             // See PartTurn.
 
   // Used in turns that run a call. `call` is null in other turns, and when the method has ended.
   kj::Own<InboundCall> call;
@@ -21,26 +107,18 @@ struct Activation::Turn : KeptState::OpenTurn, Recycled {
   kj::Function<kj::Promise<void>()> work;
   kj::Own<ActorTimer::Entry> timer;
 
-  uint32_t frees_bytes = 0;  // By ending its letter, if its call is one.
+  uint32_t frees_bytes =
+      0;  // For a one-way call: the size of its letter, which ends with the turn.
   // The encoded state before the turn. If it is not set, KeptState::state is that state.
   std::optional<std::string> state_before;
-  absl::Time seen = absl::InfiniteFuture();  // When Look(), the regular check, first saw the turn.
+  absl::Time seen = absl::InfiniteFuture();  // When Activation::Look() first saw the turn.
   bool waits = false;  // True if `running` is set. A method that never waits needs no promise.
   Continuation running = {};
-  kj::Maybe<kj::Exception> failure;  // Of its code, while the turn waits for its effects.
-  kj::Own<void> counted;             // Among the worker's WaitingRuns.
-  bool dropped = false;              // An operator or an erasure has ended it.
+  // The error with which the code has ended, while the turn waits for the answers to its effects.
+  kj::Maybe<kj::Exception> failure;
+  kj::Own<void> counted;  // Set while the run counts among the worker's WaitingRuns.
+  bool dropped = false;   // An operator or an erasure has ended it, so it leaves no dead letter.
   bool is_replay = false;
-};
-
-// A run whose execution a failover has cut short. No other run begins before it.
-struct Activation::CutTurn {
-  kj::Own<InboundCall> call;         // Null for the turn of a part.
-  std::shared_ptr<Journal> journal;  // Null if it has no steps.
-  absl::Time seen = absl::InfiniteFuture();
-  bool is_retried = false;  // An operator wants it to run, although it has crashed a node.
-
-  bool has_effects() const { return journal != nullptr && journal->has_effects(); }
 };
 
 }  // namespace troupe

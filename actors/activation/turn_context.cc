@@ -11,6 +11,7 @@
 #include "troupe/runtime/kj_time.h"
 
 namespace troupe {
+
 // Returns the log for the actor's own code. Each line of this log names the actor, the call that
 // the actor runs, and the trace id of this call.
 const Log& TurnContext::log() const {
@@ -49,7 +50,7 @@ std::optional<Id128> TurnContext::TakeEffectId(const std::string& target) {
 
 ModuleContext::Effect TurnContext::BeginEffect(std::string_view called) {
   kept_.RequireFinal(called);
-  if (kept_.in_run()) kept_.MarkDirty();  // Its batch has all that the journal has shared.
+  if (kept_.in_run()) kept_.MarkDirty();  // The request waits for the journal's batch.
   return {kept_.EarlierSafe(), kept_.has_effects() && kept_.turn->unattended};
 }
 
@@ -79,7 +80,8 @@ void TurnContext::Erase() {
   kept_.RequireFinal("Erase()");
   const bool has_rows = kept_.agenda != nullptr && *kept_.agenda != Agenda();
   const bool stored = !kept_.state->empty() || has_rows;
-  if (kept_.turn->kind == TurnKind::kActivate && !stored) return;  // Else no call would ever run.
+  // An OnActivate() that erased each new actor would keep all calls from running.
+  if (kept_.turn->kind == TurnKind::kActivate && !stored) return;
   kept_.turn->erases = true;
 }
 
@@ -91,7 +93,8 @@ ParentSide::Within TurnContext::CallsWithin() const {
     return read == nullptr ? Within() : Within{.metadata = read->header().metadata};
   }
   const TurnFrame& frame = kept_.Frame();
-  // A child's time-out reaches the method, so it must not depend on the patience of a caller.
+  // A child's time-out reaches the method, so it must not depend on the deadline of the method's
+  // caller. Otherwise an impatient caller could make the method fail halfway.
   return {frame.chain, absl::InfiniteFuture(), frame.metadata};
 }
 

@@ -7,7 +7,8 @@
 namespace troupe {
 namespace {
 
-// Each look at the sockets then brings only calls to refuse, which costs less for many at once.
+// While the worker refuses calls, slices are longer. Reading the sockets then mostly brings calls
+// to refuse, and that costs less for many at once.
 constexpr absl::Duration kSliceWhileRefusing = absl::Milliseconds(5);
 
 // Waiting actors get a third of the worker's time, even if thousands of sockets make its rounds
@@ -75,7 +76,7 @@ void TurnSlice::WakeNext() {
     const auto [waiter, turns] = due_.front();
     turns_ -= turns;
     due_.pop_front();
-    KJ_DEFER(wake_next_.RequestNext());  // Or new calls would get most of the slice.
+    KJ_DEFER(wake_next_.RequestNext());  // Otherwise new calls would get most of the slice.
     if (waiter == nullptr) return;
     waiter->place_ = nullptr;
     return waiter->OnSlice();

@@ -57,10 +57,10 @@ class TurnSlice {
   // Costs less than reading the clock.
   absl::Time asked() const { return asked_; }
 
-  // Like over(), but as of asked(), and only if somebody waits already.
+  // Returns true if actors wait, and the slice was over at asked(). Does not read the clock.
   bool used_up() const { return waking_ && asked_ > ends_; }
 
-  // Has at most one place in the queue, and leaves it when it is destroyed.
+  // A waiter has at most one place in the queue, and leaves it when it is destroyed.
   class Waiter {
    public:
     Waiter() = default;
@@ -82,14 +82,15 @@ class TurnSlice {
   // turns continue after those that have not. Otherwise an actor with a full mailbox would use up
   // every slice.
   enum class Actor : uint8_t { kHasWaited, kHasRun };
-  // A waiter that has a place keeps it. `turns` says how many it will begin, if the slice allows.
+  // A waiter that has a place keeps it. `turns` says how many turns it will begin, if the slice
+  // allows.
   void Wait(Waiter& waiter, Actor actor, size_t turns = 1);
-  kj::Promise<void> NextLook(Actor actor);  // Likewise, with a promise.
+  kj::Promise<void> NextLook(Actor actor);  // Waits like Wait(), and then resolves.
 
   void OnTurn() {
     if (waking_) overload_.OnTurn(asked_);
   }
-  size_t waiting() const { return turns_; }  // Of all waiters.
+  size_t waiting() const { return turns_; }  // The turns that all waiters want to begin.
   bool saturated() const { return waking_; }
   Overload& overload() { return overload_; }
 

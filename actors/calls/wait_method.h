@@ -1,5 +1,5 @@
 // The framework's method for a read that waits until an actor has news. A module holds the call
-// beside the actor (activation/waiting_part.h), so it takes no turn and delays no move.
+// beside the actor (activation/deep_part.h), so it takes no turn and delays no move.
 //
 // Pure.
 #pragma once

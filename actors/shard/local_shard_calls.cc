@@ -3,7 +3,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/activation/waiting_part.h"
+#include "troupe/actors/activation/deep_part.h"
+#include "troupe/actors/calls/wait_method.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/names/child_key.h"
 #include "troupe/actors/names/observer_key.h"

@@ -42,12 +42,13 @@ class ObjectMailbox final : public kj::Refcounted {
   // `host`, `owner`, and everything that `origin` refers to, must live until End() is called.
   // `name` is for error messages, such as "observer 7". If the object gets a ref to an actor as a
   // parameter, `origin` sends the calls that are made through this ref. On a worker, the object
-  // takes turns with the actors by `slice`. In a client program, `slice` is null. The object runs
-  // as `code`, but its calls run as the code that has made them, whose caller can give up.
+  // takes turns with the actors by `slice`. In a client program, `slice` is null. `code` is blamed
+  // if the object crashes (runtime/user_code.h). But during a call, the code that has made the call
+  // is blamed, so that only its own call fails, and no actor is suspended.
   ObjectMailbox(Host& host, std::string name, kj::Own<CallOrigin> origin, Owner& owner,
                 TurnSlice* slice = nullptr, UserCode code = {});
 
-  void Open(kj::Own<ActorBase> object);
+  void Open(kj::Own<ActorBase> object);  // Takes the object, and begins to run its calls.
   ActorBase& object() { return *object_; }
 
   void Deliver(kj::Own<InboundCall> call);
@@ -97,7 +98,7 @@ class ObjectMailbox final : public kj::Refcounted {
   kj::Own<ActorBase> object_;  // Null before Open() and after Drop().
   std::deque<Item> waiting_;
   size_t waiting_bytes_ = 0;
-  kj::Own<InboundCall> open_;
+  kj::Own<InboundCall> open_;  // The running call, or null.
   absl::Time begun_ = absl::InfiniteFuture();
   bool busy_ = false;  // RunAll() is running.
   bool ended_ = false;

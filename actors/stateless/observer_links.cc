@@ -51,6 +51,7 @@ void ObserverLinks::Close(uint64_t session) {
   links_.erase(session);
 }
 
+// Makes the unanswered calls on a link fail.
 void ObserverLinks::EndCalls(uint64_t session) {
   const std::set<uint64_t> numbers = links_.at(session).calls;
   std::vector<kj::Own<InboundCall>> calls;
@@ -105,7 +106,8 @@ void ObserverLinks::Call(kj::Own<InboundCall> call, const ObserverKey& key) {
   }
   const absl::Duration time_left = call->deadline() - host_.clock().Now();
   const uint64_t number = next_number_++;
-  // The call has inherited the token of whichever client has caused it.
+  // The call has inherited the credentials of the client that has caused it. The observer's client
+  // must not see them.
   call->SetMetadata(WithoutCredentials(call->header().metadata));
   capnp::MallocMessageBuilder message;
   EncodeCall(number, call->header(), time_left, message.initRoot<wire::CallFrame>());

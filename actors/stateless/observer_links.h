@@ -45,6 +45,7 @@ struct ObserverLimits {
   size_t calls = 1 << 14;   // Limit for unanswered calls on all links of one worker.
   size_t bytes = 64 << 20;  // Limit for the parameters of unanswered calls on all links.
 };
+// How long a one-way call waits for the client's answer.
 inline constexpr absl::Duration kToldPatience = absl::Milliseconds(100);
 // While more than half of `calls` or `bytes` in ObserverLimits is in use, `link_calls` and
 // `link_bytes` are divided by this number.
@@ -69,6 +70,7 @@ class ObserverLinks {
   // Handles an answer frame of the client. Throws if the frame cannot be read. The link must then
   // be closed.
   void OnAnswer(uint64_t session, kj::Own<Frame> frame);
+  // Answers the calls for which the client has taken too long. Must be called at NextDeadline().
   void EndLate(absl::Time now);
   absl::Time NextDeadline() const {
     return due_.empty() ? absl::InfiniteFuture() : due_.begin()->first;

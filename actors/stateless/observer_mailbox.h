@@ -58,6 +58,7 @@ class Observers {
 
   kj::Own<ObserverMailbox> Add(uint64_t type, kj::Own<ActorBase> object,
                                kj::Own<CallOrigin> origin);
+  // The client shows this to each node, to prove that the observers are its own.
   const Id128& secret() const { return secret_; }
   bool Owns(const ActorId& name) const;
 
@@ -72,7 +73,7 @@ class Observers {
   uint64_t next_ = 1;
   // Indexed by observer number. Add() and Deliver() remove observers that have ended.
   std::map<uint64_t, kj::Own<ObserverMailbox>> mailboxes_;
-  size_t sweep_at_ = 64;
+  size_t sweep_at_ = 64;  // The size of `mailboxes_` at which Add() next removes them.
 };
 
 }  // namespace troupe

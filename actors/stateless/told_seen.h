@@ -4,8 +4,8 @@
 //
 // Does no I/O and reads no clock. Not thread-safe. The letters of one actor arrive in order, also
 // when it retries them, because it then begins with the oldest unanswered one. So the number of its
-// last letter is enough. Numbers count only under one sender id (docs/channels.md C2): in a new
-// cluster, the same actor has lower ones.
+// last letter is enough. Numbers can be compared only under one sender id (docs/channels.md C2),
+// because the same actor begins with lower numbers in a new cluster.
 #pragma once
 
 #include <cstddef>

@@ -19,8 +19,7 @@ EntryOwner OwnerWith(const CallMetadata& credentials) {
 }
 
 ListCaller ListCaller::Of(ActorContext& context) {
-  const KeptState::OpenTurn& turn =
-      *ActorParts::Of(ModuleContext::Of(context).Access("a list")).kept.turn;
+  const Turn& turn = *ActorParts::Of(ModuleContext::Of(context).Access("a list")).kept.turn;
   const CallHeader* const call = turn.unread_call;
   const bool by_actor =
       turn.direct != nullptr ||

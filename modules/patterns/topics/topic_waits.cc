@@ -4,8 +4,9 @@
 #include <utility>
 
 #include "troupe/actors/activation/actor_parts.h"
-#include "troupe/actors/activation/waiting_part.h"
+#include "troupe/actors/activation/deep_part.h"
 #include "troupe/actors/authorizer.h"
+#include "troupe/actors/calls/wait_method.h"
 #include "troupe/patterns/topics/topic_methods.h"
 #include "troupe/patterns/topics/topic_reader.h"
 #include "troupe/rpc/status.h"

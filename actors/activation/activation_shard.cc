@@ -1,4 +1,4 @@
-#include "troupe/actors/activation/next_batch.h"
+#include "troupe/actors/activation/activation_shard.h"
 
 #include "troupe/actors/activation/kept_state.h"
 

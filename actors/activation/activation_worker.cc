@@ -1,4 +1,4 @@
-#include "troupe/actors/activation/unknown_fields_cache.h"
+#include "troupe/actors/activation/activation_worker.h"
 
 #include "troupe/actors/registry.h"
 #include "troupe/actors/schemas/unknown_fields.h"
