@@ -18,4 +18,4 @@ flags=(-I . -I "$include")
 [[ $(capnp --version) != *" 0."* ]] || flags+=(-I "$1/lib/cmake/troupe/compat")
 # All sources are checked as one file, because their headers take most of the time.
 find troupe -name '*.cc' -printf '#include "%p"\n' >all.cc
-"$compiler" -std=c++20 -fsyntax-only "${flags[@]}" all.cc
+"$compiler" -std=c++20 -w -fsyntax-only "${flags[@]}" all.cc
