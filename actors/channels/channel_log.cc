@@ -6,6 +6,7 @@
 #include "troupe/actors/names/row_id.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/rpc/flat_bytes.h"
+#include "troupe/runtime/invariant.h"
 
 namespace troupe {
 
@@ -57,6 +58,8 @@ ChannelLog::Segments ChannelLog::Find(const ActorStore& store) {
 }
 
 ChannelLog::Loaded ChannelLog::Load(const Segments& segments, absl::Time written) {
+  // New letters get their serials after the loaded ones, or they would replace these (C1).
+  TROUPE_INVARIANT(fresh_.empty(), shard_);
   Loaded out;
   std::map<uint64_t, HeldLetter*> letters;
   for (const auto& segment : segments) {
@@ -122,6 +125,8 @@ HeldLetter& ChannelLog::Add(Letter letter) {
 }
 
 void ChannelLog::Remove(HeldLetter& letter) {
+  // The letter must be the one that this log owns, and not a copy, or it would stay (C1).
+  TROUPE_INVARIANT(&*letter.place_ == &letter, shard_, letter.serial_);
   Count(letter, -1);
   if (letter.segment_ == 0) {
     fresh_bytes_ -= letter.bytes().size();
@@ -216,6 +221,8 @@ void ChannelLog::DropOldest(ActorSource::Take take) {
   take(oldest.row, {.removed = true});
   bytes_ -= oldest.bytes;
   segments_.pop_front();
+  // The remaining segments have every letter that the shard still holds (C1).
+  TROUPE_INVARIANT(!segments_.empty() && bytes_ >= letter_bytes_, shard_, bytes_, letter_bytes_);
 }
 
 bool ChannelLog::Write(ActorSource::Take take, absl::Time now) {

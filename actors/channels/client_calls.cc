@@ -8,6 +8,7 @@
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/state/replica_mutations.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/invariant.h"
 
 namespace troupe {
 namespace {
@@ -284,6 +285,8 @@ bool ClientCalls::Answer(InboundCall& retry, const Known& known) {
 }
 
 void ClientCalls::Open(InboundCall& call, Sender& sender, Slot& slot) {
+  // A call runs once: further arrivals wait for the open one as its retries (C7).
+  TROUPE_INVARIANT(slot.open == nullptr, call.header().sending.sequence);
   slot.open = &call;
   call.watcher = this;
   if (!slot.changes) return;
@@ -291,6 +294,8 @@ void ClientCalls::Open(InboundCall& call, Sender& sender, Slot& slot) {
   if (const Id128* id = KeyIn(call.header())) {
     const auto [at, is_new] = keys_.try_emplace(*id);
     Key& key = at->second;
+    // An idempotency key has one open call, even if several clients use it (C19).
+    TROUPE_INVARIANT(key.open == nullptr, *id);
     key.open = &call;
     key.checksum = ChecksumOf(call);
     if (is_new) {
@@ -367,6 +372,9 @@ void ClientCalls::Charge(Sender& sender) {
 void ClientCalls::OnClosed(InboundCall& call) {
   Sender& sender = SenderOf(call.header().sending.sender);
   const auto at = FindSlot(sender.slots, call.header().sending.sequence);
+  // The shard knows a call for as long as it is open, or a retry would run beside it (C7).
+  TROUPE_INVARIANT(at != sender.slots.end() && at->second.open == &call,
+                   call.header().sending.sequence);
   Slot& slot = at->second;
   Key* const key = slot.changes ? KeyOf(call.header()) : nullptr;
   Known& known = key != nullptr ? static_cast<Known&>(*key) : slot;
@@ -423,6 +431,8 @@ ClientCalls::Slots::iterator ClientCalls::End(Sender& sender, Slots::iterator at
 }
 
 void ClientCalls::Forget(Keys::iterator key) {
+  // An idempotency key does not expire while its call is open (C19).
+  TROUPE_INVARIANT(key->second.open == nullptr, key->first);
   Keep(key->first, key->second, nullptr);
   keys_.erase(key);
 }

@@ -13,6 +13,7 @@
 #include "troupe/actors/state/replica_mutations.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/backoff.h"
+#include "troupe/runtime/invariant.h"
 #include "troupe/runtime/kj_time.h"
 
 namespace troupe {
@@ -219,6 +220,8 @@ void Journal::SetEffect(Step& step, bool is_effect) {
   const int change = is_effect - std::exchange(step.note.is_effect, is_effect);
   effects_ += change;
   if (!step.made) unmade_effects_ += change;
+  // The effects that a replay has yet to make are among the recorded ones (R6).
+  TROUPE_INVARIANT(unmade_effects_ <= effects_, unmade_effects_, effects_);
 }
 
 void Journal::Enlist(Step& step) {
@@ -440,6 +443,10 @@ bool Journal::TrySend(Lane& lane, Wait& wait) {
 
 void Journal::Send(Lane& lane, Wait&& wait, ShardId to, absl::Time deadline) {
   Ask& ask = wait.ask;
+  // No call leaves a run that is refused, because that run is about to be undone (R2).
+  TROUPE_INVARIANT(!refusal_, run_);
+  // No new effect leaves a replay that has not made all recorded effects yet (R6).
+  TROUPE_INVARIANT(!ask.is_effect || !catching_up(), run_, unmade_effects_);
   ask.header.chain.back().has_effects = has_effects();
   ask.has_begun = false;
   const uint64_t lineage = shard_->map().shards[to].lineage;
@@ -479,6 +486,8 @@ void Journal::Hear(ActorView callee, const StepNote& answer, Payload params) {
 // Takes the outcome of a letter. `is_effect` says whether the call has changed anything.
 void Journal::Conclude(Step& step, Ending outcome, bool is_effect, Payload params) {
   const auto lane = lanes_.find(*step.callee);
+  // Each letter has one final outcome, and its lane counts it until then (R1).
+  TROUPE_INVARIANT(lane != lanes_.end() && lane->second.open_letters > 0, run_);
   --lane->second.open_letters;
   if (step.note.is_lone) lane->second.lone_effect_is_open = false;
   const bool was_catching_up = catching_up();

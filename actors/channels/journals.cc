@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "troupe/runtime/invariant.h"
+
 namespace troupe {
 namespace {
 
@@ -37,7 +39,12 @@ void Journals::Add(std::shared_ptr<Journal> journal) {
   shared_.emplace(actor, std::move(journal));
 }
 
-void Journals::Remove(const Journal& journal) { shared_.erase(journal.actor_); }
+void Journals::Remove(const Journal& journal) {
+  const auto at = shared_.find(journal.actor_);
+  // An actor has one run at a time, so the end of a run never removes another's journal (R4).
+  TROUPE_INVARIANT(at != shared_.end() && at->second.get() == &journal, journal.run_);
+  shared_.erase(at);
+}
 
 void Journals::RemoveEntry(HeldLetter& step) {
   log_.Remove(step);

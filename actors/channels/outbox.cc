@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/container/inlined_vector.h"
+#include "troupe/runtime/invariant.h"
 
 namespace troupe {
 namespace {
@@ -15,6 +16,8 @@ constexpr absl::Duration kProbePauseMax = absl::Milliseconds(500);
 
 void Outbox::Add(absl::Time now, const ClusterState& map, HeldLetter& letter) {
   const ShardId to = letter.postmark().to;
+  // A shard delivers its letters to itself without a channel (P6.24).
+  TROUPE_INVARIANT(to != shard_, to);
   const auto [at, is_new] = channels_.try_emplace(to);
   Channel& channel = at->second;
   if (is_new) {
@@ -80,7 +83,11 @@ void Outbox::GoOn(absl::Time now, Channel& channel) {
       if (letter->timed()) letter->SetTimeInCopy(letter->deadline - now, *out);
     }
   }
-  if (channel.sent.empty() && channel.not_run.empty()) channels_.erase(parcel.to);
+  if (!channel.sent.empty() || !channel.not_run.empty()) return;
+  // A channel ends only when its receiver has confirmed all letters, or the floor would pass a
+  // letter that has not arrived (C4, C6).
+  TROUPE_INVARIANT(channel.unsent.empty(), shard_, parcel.to, channel.unsent.size());
+  channels_.erase(parcel.to);
 }
 
 void Outbox::GoBack(Channel& channel) {

@@ -5,6 +5,7 @@
 
 #include "troupe/actors/replication/reconciliation.h"
 #include "troupe/actors/state/replica_mutations.h"
+#include "troupe/runtime/invariant.h"
 
 namespace troupe {
 
@@ -19,6 +20,8 @@ void Follower::EnterEpoch(Epoch epoch) {
 }
 
 void Follower::OnMessage(absl::Time now, const ReplicaMessage& message, ReplicaEffects& out) {
+  // A replica hears only the primary of the newest epoch that it knows (P3.2).
+  TROUPE_INVARIANT(message.epoch == replica_.promised, message.epoch, replica_.promised);
   if (message.epoch > epoch_) EnterEpoch(message.epoch);
   if (const auto* request = std::get_if<ReportRequest>(&message.body)) {
     OnReportRequest(message, *request, out);
@@ -148,6 +151,13 @@ bool Follower::Assemble(const Batch& batch) {
 }
 
 void Follower::Take(absl::Time now, uint64_t seq, const Updates& updates) {
+  // Once a replica knows of a newer epoch, the new primary may have its report, so no batch of an
+  // older epoch may change its data (P3.9).
+  TROUPE_INVARIANT(epoch_ == replica_.promised, epoch_, replica_.promised);
+  // A replica applies the batches of an epoch in order and without a gap, beginning after its
+  // report or its snapshot (P3.3).
+  TROUPE_INVARIANT(mode_ == Mode::kReported || mode_ == Mode::kSynced, mode_);
+  TROUPE_INVARIANT(seq == seq_ + 1, seq, seq_);
   const Version version{epoch_, seq};
   if (!replica_.store.ApplyBatch(now, version, updates)) {
     mode_ = Mode::kLost;
@@ -165,6 +175,8 @@ void Follower::OnSnapshot(absl::Time now, const ReplicaMessage& message, const S
     return;
   }
   if (replica_.DiskIsFull()) return;
+  // No batch from before the snapshot may be applied after it (P3.8).
+  TROUPE_INVARIANT(put_off_.empty(), put_off_.size());
   // Do not delete this replica's old data when a snapshot begins: if all other replicas fail while
   // this one is catching up, it may be elected primary and then needs that data. Instead, replace
   // each actor only when a newer version of it arrives.
@@ -235,6 +247,12 @@ void Follower::OnWritten(absl::Time now, ReplicaEffects& out) {
 
 void Follower::Acknowledge(absl::Time now, const ReplicaMessage& message, ReplicaEffects& out) {
   Ack ack = WhatItHas(now);
+  // Only the primary of the newest epoch gets acknowledgements and leases (P3.2, P4.3).
+  TROUPE_INVARIANT(message.epoch == replica_.promised, message.epoch, replica_.promised);
+  // A durable replica acknowledges only batches that would survive a loss of power (P3.19).
+  TROUPE_INVARIANT(
+      !replica_.on_disk() || ack.seq == 0 || (Version{epoch_, ack.seq}) <= replica_.disk->written(),
+      epoch_, ack.seq);
   if (ack.sync == SyncState::kSynced) said_ = ack.seq;
   ack.echo = message.stamp;
   ack.map_version = replica_.view.map_version;

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/runtime/backoff.h"
+#include "troupe/runtime/invariant.h"
 
 namespace troupe {
 namespace {
@@ -110,18 +111,25 @@ void Handover::Proceed(absl::Time now, ReplicaEffects& out) {
 
 // Ends a move that has not been proposed yet. This replica stays the primary.
 void Handover::GiveUp(ReplicaEffects& out) {
+  // A proposed move may have happened already, so only a cluster map can end it (P3.14).
+  TROUPE_INVARIANT(!proposed(), replica_.shard);
   const bool closed = draining();
   move_.reset();
   if (closed) out.serving.push_back(ServingChange::kAdmit);
 }
 
 void Handover::Propose(absl::Time now, ReplicaEffects& out) {
+  // A move is proposed only when the shard is closed and all its batches are safe (P3.14).
+  TROUPE_INVARIANT(draining() && led_.complete == led_.log.newest(), led_.complete,
+                   led_.log.newest());
   move_->command.isr_version = entry().isr_version;
   move_->since = now;
   SendProposal(now, out);
 }
 
 void Handover::Resign(absl::Time now, ReplicaId to, ReplicaEffects& out) {
+  // A primary proposes nothing else while the outcome of a move is unknown (P3.14).
+  TROUPE_INVARIANT(!proposed(), replica_.shard);
   const bool open = led_.serving() && !draining();
   move_ = Move{Move::Stage::kProposed, CommandFor(to), now, now};
   if (open) out.serving.push_back(ServingChange::kStopAdmit);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "troupe/actors/state/replica_mutations.h"
+#include "troupe/runtime/invariant.h"
 
 namespace troupe {
 namespace {
@@ -251,6 +252,15 @@ std::optional<AlterIsr> InSyncReplicas::Plan(absl::Time now) {
     wanted = Union(wanted, ReadyToJoin(now));
   }
   if (wanted == entry().isr) return std::nullopt;
+  for (ReplicaId id : wanted) {
+    if (Contains(entry().isr, id)) continue;
+    // A replica can be elected as soon as it is proposed. So it must have the first batch and
+    // every batch on which an answer depends (P3.8).
+    const uint64_t held = peers_.at(id).held();
+    TROUPE_INVARIANT(held >= 1 && held >= led_.complete, id, held, led_.complete);
+    // It would not wait for the leases of earlier primaries, so they must have ended (P3.9).
+    TROUPE_INVARIANT(now >= led_.wait_until, id, now, led_.wait_until);
+  }
   admission_.reset();
   alter_ = PendingAlter{
       {replica_.shard, replica_.self, led_.epoch, entry().isr_version, wanted}, wanted, now};
@@ -268,6 +278,9 @@ void InSyncReplicas::Retry(absl::Time now, ReplicaEffects& out) {
     bool there = replica_.view.IsUp(id) && Contains(entry().learners, id) && !IsSilent(now, id);
     if (!there) alter_->command = Withdrawal(replica_, led_.epoch);
   }
+  // A command is pending only while no cluster map has shown its outcome (P3.6).
+  TROUPE_INVARIANT(alter_->command.isr_version >= entry().isr_version, alter_->command.isr_version,
+                   entry().isr_version);
   alter_->sent = now;
   out.propose.push_back(alter_->command);
 }

@@ -4,8 +4,8 @@
 #include <span>
 
 #include "absl/strings/str_cat.h"
-#include "kj/debug.h"
 #include "troupe/rpc/flat_bytes.h"
+#include "troupe/runtime/invariant.h"
 #include "troupe/runtime/os/crc32c.h"
 
 namespace troupe {
@@ -50,7 +50,8 @@ std::optional<std::string_view> BlockBodyAt(const LogPlace& place, std::string_v
 
 void SealLogBlock(const LogPlace& place, std::string& block) {
   const std::string_view body = std::string_view(block).substr(kLogBlockHeadBytes);
-  KJ_ASSERT(!body.empty() && body.size() % kLogAlignment == 0, body.size());
+  // A start would take any other block for a torn write, and end the log there (P3.28).
+  TROUPE_INVARIANT(!body.empty() && body.size() % kLogAlignment == 0, body.size());
   LogBlockHead head{body.size(), ChecksumOfBody(body), 0};
   head.checksum = ChecksumOfHead(place, head);
   std::memcpy(block.data(), &head, sizeof head);

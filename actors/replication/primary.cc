@@ -8,6 +8,7 @@
 #include "troupe/actors/names/row_id.h"
 #include "troupe/actors/replication/state_patch.h"
 #include "troupe/actors/state/replica_mutations.h"
+#include "troupe/runtime/invariant.h"
 
 namespace troupe {
 namespace {
@@ -43,6 +44,9 @@ Primary::Primary(ReplicaState& replica, ActorSource& source, absl::Time now, Rep
 }
 
 void Primary::OnMap(absl::Time now, ReplicaEffects& out) {
+  // A primary ends with its epoch, even if the same replica is elected again (P3.9).
+  TROUPE_INVARIANT(entry().epoch == led_.epoch && entry().primary == replica_.self, entry().epoch,
+                   led_.epoch, entry().primary, replica_.self);
   in_sync_.OnMap(now);
   handover_.OnMap(out);
   SyncPeers();
@@ -64,6 +68,8 @@ void Primary::TryReconcile(absl::Time now, ReplicaEffects& out) {
     reports.push_back(peer.report.report());
   }
   if (ReadReported(reports)) return;
+  // The batch that reconciles the replicas is the first of its epoch (P3.9).
+  TROUPE_INVARIANT(led_.log.newest() == 0, led_.log.newest());
   RecycledString& batch = led_.log.Begin();
   for (const ActorId& actor : DifferingActors(replica_.store, reports)) {
     replica_.store.Restamp(actor, NextVersion()).Whole(now, actor).AppendTo(batch);
@@ -115,8 +121,19 @@ void Primary::Progress(absl::Time now, ReplicaEffects& out) {
   }
   replica_.store.RaiseMark({led_.epoch, led_.complete});
   needs_all_peers ? led_.log.TrimTo(acked) : TrimLog();
+  // Answers depend only on batches that were made, and that all in-sync replicas have (P3.5).
+  TROUPE_INVARIANT(led_.complete <= led_.acked_by_all && led_.acked_by_all <= led_.log.newest(),
+                   led_.complete, led_.acked_by_all, led_.log.newest());
+  // No batch after the cut of a backup becomes safe before the hold ends (P6.23).
+  TROUPE_INVARIANT(led_.complete <= led_.held_after, led_.complete, led_.held_after);
 
   if (led_.phase == LedEpoch::Phase::kReconciling && led_.complete >= 1 && now >= led_.wait_until) {
+    // A replica that was read from a disk serves only after it was compared with another (P3.27).
+    TROUPE_INVARIANT(!replica_.unchecked, replica_.shard);
+    // A primary serves only after all leases that it has granted to other primaries have ended,
+    // also those of its previous process (P4.3, P4.4).
+    TROUPE_INVARIANT(now >= replica_.grants.WaitUntil(replica_.self) && now >= replica_.not_before,
+                     now, replica_.grants.WaitUntil(replica_.self), replica_.not_before);
     led_.phase = LedEpoch::Phase::kServing;
     out.serving.push_back(ServingChange::kStart);
   }
@@ -268,6 +285,8 @@ void Primary::Cut(absl::Time now, const std::vector<Report::Entry>& restamp) {
 }
 
 void Primary::EndBatch(absl::Time now) {
+  // A primary that knows of a newer epoch makes no more batches (P3.2).
+  TROUPE_INVARIANT(led_.epoch == replica_.promised, led_.epoch, replica_.promised);
   replica_.MoveTo(NextVersion());
   led_.log.Append();
   if (replica_.on_disk()) replica_.Keep(now, led_.log.At(led_.log.newest()));
@@ -438,6 +457,9 @@ void Primary::OnReport(absl::Time now, ReplicaId from, const Report& report, Rep
 // learner has a newer version of an actor than this primary, the primary first makes a batch that
 // gives the actor a still newer version.
 void Primary::StartLearner(absl::Time now, Peer& peer) {
+  // A snapshot is taken only of reconciled data, and for a learner that has reported (P3.8, P3.9).
+  TROUPE_INVARIANT(!led_.collecting() && peer.stage == Peer::Stage::kReporting, led_.phase,
+                   peer.stage);
   const auto again = [this, &peer](absl::Time later, auto&&...) { StartLearner(later, peer); };
   const ReplicaReport& theirs = peer.report.report();
   const Version mark = peer.scope == Scope::kAll ? Version() : theirs.mark;
@@ -717,6 +739,11 @@ void Primary::CollectFor(absl::Time now, ReplicaId replica, size_t learner_bytes
   Cut(now);
   if (!peer.awaited()) peer.progress = now;
   if (!peer.owes.has_value() && peer.sent < led_.log.newest()) peer.owes = replica_.RunTime(now);
+  // The log keeps each batch that a replica may need again, and the replica has not acknowledged a
+  // batch that does not exist (P3.3).
+  TROUPE_INVARIANT(led_.log.oldest() <= peer.acked + 1, led_.log.oldest(), peer.acked);
+  TROUPE_INVARIANT(peer.acked <= peer.sent && peer.sent <= led_.log.newest(), peer.acked, peer.sent,
+                   led_.log.newest());
   const size_t bytes_max =
       peer.in_isr ? kCollectBytesMax : std::min(kCollectBytesMax, learner_bytes);
   for (size_t bytes = 0; peer.sent < led_.log.newest() && bytes < bytes_max; ++peer.sent) {

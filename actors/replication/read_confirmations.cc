@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "troupe/runtime/invariant.h"
+
 namespace troupe {
 
 namespace {
@@ -24,6 +26,8 @@ bool ReadConfirmations::AskReplicasFirst(absl::Time now) {
 uint64_t ReadConfirmations::ForNewRead(absl::Time now, ReplicaEffects& out) {
   const bool replicas_first = ask_voters_at_ != absl::InfiniteFuture();
   awaited_ = replicas_first ? replica_.last_confirmation + 1 : AskVoters(now, out);
+  // A confirmation from before the read has arrived says nothing about that read (P4.2).
+  TROUPE_INVARIANT(awaited_ > confirmed_, awaited_, confirmed_);
   return awaited_;
 }
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "troupe/runtime/invariant.h"
+
 namespace troupe {
 namespace {
 
@@ -216,6 +218,8 @@ void ReplicaDisk::Settle() {
   for (; !imaged_.empty() && imaged_.front().number <= settled; imaged_.pop_front()) {
     for (ActorId& actor : imaged_.front().actors) {
       const auto at = unsettled_.find(actor);
+      // Until its newest image is settled, an actor is protected from reads and eviction (P3.29).
+      TROUPE_INVARIANT(at != unsettled_.end(), imaged_.front().number);
       if (at->second != imaged_.front().number) continue;
       unsettled_.erase(at);
       released_.push_back(std::move(actor));

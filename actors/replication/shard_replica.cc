@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/replication/restored_replica.h"
 #include "troupe/actors/state/replica_mutations.h"
+#include "troupe/runtime/invariant.h"
 
 namespace troupe {
 namespace {
@@ -39,6 +40,8 @@ void ShardReplica::ToDisk(absl::Time now, ReplicaEffects& out) {
 // ---- The disk
 
 void ShardReplica::Restore(absl::Time now, RestoredReplica restored) {
+  // The data from the disk come first, or they would take back a promise (P3.2, P3.19).
+  TROUPE_INVARIANT(replica_.promised == 0 && !primary_, replica_.shard, replica_.promised);
   // This replica may have granted read leases before the restart. It must not serve as primary
   // until they have all expired (P4.4).
   if (!Mutated(kLeadsAtOnce)) replica_.not_before = now + replica_.options.lease;
@@ -129,6 +132,8 @@ void ShardReplica::TakeView(absl::Time now, const ShardView& view, ReplicaEffect
   }
   if (leader) ResignIfOutdated(out);
   if (!leader || entry.epoch < replica_.promised || entry.epoch <= last_led_) return;
+  // A replica leads only the newest epoch that it knows, and no other epoch beside it (P3.2).
+  TROUPE_INVARIANT(entry.epoch == replica_.promised && !primary_, entry.epoch, replica_.promised);
   last_led_ = entry.epoch;
   primary_.emplace(replica_, source_, now, out);
 }

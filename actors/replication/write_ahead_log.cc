@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/invariant.h"
 
 namespace troupe {
 namespace {
@@ -135,6 +136,10 @@ void WriteAheadLog::WriteBlock() {
   {
     std::lock_guard lock(mutex_);
     if (closed_) return;
+    // Each block is flushed before the next is written, or a torn write would look like damage
+    // (P3.28). The files differ only if a new one has no block yet.
+    TROUPE_INVARIANT(!failed_.ok() || flushed_.file != file_ || flushed_.offset == offset_,
+                     flushed_.offset, offset_);
     if (writing_.bytes.empty()) std::swap(writing_, next_);
     creating_.insert(creating_.end(), want_file_.begin(), want_file_.end());
     want_file_.clear();
@@ -158,6 +163,8 @@ void WriteAheadLog::FlushBlock() {
   // A flush that has failed may have dropped the bytes, so it is not tried again.
   if (failed_.ok() && !writing_.bytes.empty()) failed_ = files_.Flush(file_);
   if (!failed_.ok()) failed_ = absl::UnavailableError(failed_.message());
+  // A waiter hears of success only if its bytes were in the block that was flushed (P3.19).
+  TROUPE_INVARIANT(writing_.waiters.empty() || !writing_.bytes.empty(), writing_.waiters.size());
   offset_ += writing_.bytes.size();
   writing_.bytes.clear();
   if (writing_.bytes.capacity() > kKeptBlockBytesMax) writing_.bytes.shrink_to_fit();
