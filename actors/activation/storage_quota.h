@@ -1,4 +1,4 @@
-// Charges the growth of an actor to the caller who has caused it (state/storage_quotas.h). Durable
+// Charges the growth of an actor to the caller who has caused it (see StorageQuotas). Durable
 // actors cost nothing, because they leave the memory.
 #pragma once
 

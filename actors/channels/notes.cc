@@ -1,6 +1,5 @@
 #include "troupe/actors/channels/notes.h"
 
-#include "troupe/actors/channels/receipt.h"
 #include "troupe/rpc/flat_bytes.h"
 #include "troupe/rpc/small_message.h"
 #include "troupe/rpc/status.h"

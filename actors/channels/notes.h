@@ -38,6 +38,10 @@ struct ReplyNote {
   bool takes_errors() const { return wanted() && !receipt; }
 };
 
+// The metadata of a receipt has this key if the called actor lacks the method, or if the caller is
+// not allowed to call it.
+inline constexpr char kReceiptOfRefusal[] = "troupe-refused";
+
 // Of Kind::kAsk. The chain of the call follows.
 struct AskNote {
   static constexpr int64_t kNoDeadline = INT64_MAX;  // The call waits for as long as it takes.

@@ -2,13 +2,49 @@
 // The other parts of Primary only read them.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <memory>
 
 #include "absl/time/time.h"
-#include "troupe/actors/replication/batch_log.h"
+#include "troupe/actors/replication/replica_message.h"
 #include "troupe/actors/replication/replica_state.h"
+#include "troupe/runtime/recycled.h"
 
 namespace troupe {
+
+// The batches of one epoch that some replica may still need, numbered from 1 without gaps. A batch
+// never changes once it is in the log, so the messages to all replicas can share its updates.
+class BatchLog {
+ public:
+  // Returns an empty buffer for the updates of the next batch. Append() then adds them as batch
+  // newest() + 1.
+  RecycledString& Begin() {
+    return *(next_ = std::allocate_shared<RecycledString>(Recycler<char>()));
+  }
+  void Append() {
+    bytes_ += next_->size();
+    entries_.emplace_hint(entries_.end(), newest() + 1, std::move(next_));
+  }
+  // Forgets the batches up to and including `seq`.
+  void TrimTo(uint64_t seq) {
+    for (; !entries_.empty() && trimmed_ < seq; ++trimmed_)
+      bytes_ -= entries_.extract(entries_.begin()).mapped()->size();
+  }
+
+  uint64_t newest() const { return trimmed_ + entries_.size(); }
+  uint64_t oldest() const { return trimmed_ + 1; }  // Above newest() if the log is empty.
+  size_t bytes() const { return bytes_; }
+
+  // `seq` must be in [oldest(), newest()].
+  Updates At(uint64_t seq) const { return Updates(entries_.at(seq)); }
+
+ private:
+  RecycledMap<uint64_t, std::shared_ptr<RecycledString>> entries_;
+  std::shared_ptr<RecycledString> next_;
+  uint64_t trimmed_ = 0;
+  size_t bytes_ = 0;
+};
 
 struct LedEpoch {
   // First the primary asks the in-sync replicas for their versions of the actors. Then it brings

@@ -35,6 +35,15 @@ struct PendingRead {
 };
 using OwnedRead = std::shared_ptr<PendingRead>;
 
+// One replica of a shard, as it was read from the disk after a restart of the process.
+struct RestoredReplica {
+  uint64_t lineage = 0;  // Rises when the shard loses its state. 0 if there is no data on disk.
+  Version position;
+  ActorStore store;
+  DiskBook book;
+  ChangeList changes;
+};
+
 // Images of this size are written at once, because more would block the event loop for too long. A
 // single actor, which may change little with each call, never reaches it.
 inline constexpr size_t kUnwrittenImageBytesMax = 16 << 20;

@@ -11,7 +11,7 @@
 
 #include "kj/async.h"
 #include "troupe/actors/replication/disk_write.h"
-#include "troupe/actors/replication/restored_replica.h"
+#include "troupe/actors/replication/replica_disk.h"
 #include "troupe/runtime/host.h"
 #include "troupe/runtime/record_store.h"
 

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/replication/restored_replica.h"
 #include "troupe/actors/state/replica_mutations.h"
 #include "troupe/runtime/invariant.h"
 

@@ -26,8 +26,6 @@
 
 namespace troupe {
 
-struct RestoredReplica;
-
 class ShardReplica {
  public:
   // `self` is the boot number of this process: its id in the cluster, which changes with each

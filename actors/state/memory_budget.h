@@ -6,6 +6,7 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -16,7 +17,6 @@
 
 #include "absl/time/time.h"
 #include "kj/async.h"
-#include "troupe/actors/state/storage_quotas.h"
 #include "troupe/rpc/peer_buffers.h"
 #include "troupe/runtime/host.h"
 #include "troupe/runtime/ids.h"
@@ -30,6 +30,37 @@ enum class MemoryLevel : uint8_t {
   kFull,  // New actors are refused, and so are calls that grow and can be undone without a trace.
   kOverfull,   // Every turn that grows is refused. The node takes no spare replicas of shards.
   kExhausted,  // Every call that does not shrink is refused, because its answer needs memory.
+};
+
+// Counts by how many bytes the calls of each payer have grown the actors of one node. A *payer* is
+// a public user, a group of anonymous users, or a client with a storage quota.
+//
+// Thread-safe. Its size is fixed, so payers share counters. Each payer has two, and the lower one
+// is the better estimate. Source: Cormode & Muthukrishnan, "The Count-Min Sketch and its
+// Applications", 2005.
+class StorageQuotas {
+ public:
+  // `payer` is a hash. Nobody saves up by shrinking actors.
+  void Charge(uint64_t payer, int64_t bytes) {
+    for (const size_t index : IndexesOf(payer)) {
+      if ((counts_[index] += bytes) < 0) counts_[index] = 0;
+    }
+  }
+  int64_t BytesOf(uint64_t payer) const {
+    const auto [first, second] = IndexesOf(payer);
+    return std::min<int64_t>(counts_[first], counts_[second]);
+  }
+  void Halve() {
+    for (auto& count : counts_) count -= count / 2;
+  }
+
+ private:
+  static constexpr size_t kWidth = 2048;  // Modest payers fill a counter to 1/32 of a quota.
+  static std::array<size_t, 2> IndexesOf(uint64_t payer) {
+    return {payer % kWidth, kWidth + (payer >> 32) % kWidth};
+  }
+
+  std::array<std::atomic<int64_t>, 2 * kWidth> counts_ = {};
 };
 
 // Thread-safe, except for Look().

@@ -26,7 +26,6 @@
 #include "replica_words.h"
 #include "some_updates.h"
 #include "troupe/actors/replication/actor_store.h"
-#include "troupe/actors/replication/restored_replica.h"
 #include "troupe/actors/replication/shard_replica.h"
 
 namespace troupe {
