@@ -1,10 +1,12 @@
-// AnswerQuotas: how much memory the keys, and the stored answers, of each principal take on one
-// worker.
+// AnswerQuotas: limits the memory that the idempotency keys and the stored answers of each
+// principal (principal.h) take on one worker (docs/channels.md C7, C19).
 //
-// Not thread-safe. The answer quota of a principal (principal.h) is a share of the room
-// that is still free, so the sum is bounded, and those who have taken much are refused first.
-// Rules: docs/channels.md C7, C19. Source: Choudhury & Hahne, "Dynamic Queue Length Thresholds for
-// Shared-Memory Packet Switches", 1998.
+// A shard must not forget a stored answer early, so it can save memory only by refusing new calls.
+// The quota of each principal falls as the total use rises. So the total is bounded, and the
+// principals that have taken the most are refused first.
+//
+// Not thread-safe. Source: Choudhury & Hahne, "Dynamic Queue Length Thresholds for Shared-Memory
+// Packet Switches", 1998.
 #pragma once
 
 #include <algorithm>
@@ -18,12 +20,14 @@ namespace troupe {
 class AnswerQuotas {
  public:
   enum class Use : uint8_t { kKeys, kAnswers };
+  // Each principal has one account for its keys, and one for its other stored answers.
   using Account = std::pair<Use, uint64_t>;
 
   explicit AnswerQuotas(const MemoryBudget& budget) : budget_(budget) {}
 
-  // One principal alone gets AnswerQuotaBytes(), and all together half as much again. The last
-  // sixth of that goes out in small shares, so it takes a thousand principals to use it up.
+  // Returns the present quota of each principal. One principal alone gets AnswerQuotaBytes(), and
+  // all together get half as much again. The last sixth of that total goes out in small shares, so
+  // it takes a thousand principals to use it up.
   size_t BytesMax(Use use) const {
     const size_t one = budget_.AnswerQuotaBytes(), total = totals_[static_cast<size_t>(use)];
     if (total <= one) return one;
@@ -31,10 +35,12 @@ class AnswerQuotas {
     return std::max(4 * free_of(one + one / 4), free_of(one + one / 2) / 256);
   }
   bool IsUsedUp(Account account) const { return Has(account, 1); }
-  // Clients that have begun may go on until the principal has twice its quota.
+  // Returns true if the account has reached twice its quota. Until then, the clients that a shard
+  // already knows may go on.
   bool IsOverdrawn(Account account) const { return Has(account, 2); }
 
-  // Changes what one thing takes from `charged` to `bytes`.
+  // Sets the charge for one key or client to `bytes`. The caller keeps the present charge in
+  // `charged`, which this function updates.
   void Charge(Account account, size_t& charged, size_t bytes) {
     if (charged == bytes) return;
     Taken& taken = taken_[account];
@@ -48,9 +54,10 @@ class AnswerQuotas {
  private:
   struct Taken {
     size_t bytes = 0;
-    size_t counted = 0;  // In `totals_`.
+    size_t counted = 0;  // The part of `bytes` that is in `totals_`.
   };
 
+  // Returns true if the account has taken at least `quotas` times its quota.
   bool Has(Account account, size_t quotas) const {
     if (totals_[static_cast<size_t>(account.first)] < budget_.AnswerQuotaBytes()) return false;
     const auto found = taken_.find(account);
@@ -59,7 +66,7 @@ class AnswerQuotas {
 
   const MemoryBudget& budget_;
   absl::flat_hash_map<Account, Taken> taken_;
-  size_t totals_[2] = {};
+  size_t totals_[2] = {};  // By Use.
 };
 
 }  // namespace troupe

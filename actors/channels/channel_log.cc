@@ -10,7 +10,8 @@
 
 namespace troupe {
 
-// An entry is a LogEntryHead and a body.
+// An entry is a LogEntryHead and a body. The log knows each letter by its *serial*, which counts
+// the letters in the order in which the shard has got them.
 enum class ChannelLog::EntryKind : uint32_t {
   kSender,   // Begins each segment. The key is this shard's SenderId.
   kLetter,   // The key is the serial, and the body the letter.
@@ -29,8 +30,8 @@ struct LogEntryHead {
 
 constexpr size_t kSegmentBytes = 64 << 10;  // The entry that reaches this size is the last.
 static_assert(kSegmentBytes + kCallBytesMax + 4 * kFrameRestBytes <= kStoredBytesMax);
-constexpr size_t kOutdatedBytesKept = 8 << 10;  // So few are not worth a new segment.
-constexpr size_t kCleanedBytesMin = 1 << 20;    // So many may be appended again in any batch.
+constexpr size_t kOutdatedBytesKept = 8 << 10;  // So few outdated bytes are not worth a cleaning.
+constexpr size_t kCleanedBytesMin = 1 << 20;    // Any batch may append this much again.
 constexpr std::string_view kOwnerOfSegments = "channels";
 
 ActorId RowOfSegment(uint64_t number) {
@@ -68,6 +69,7 @@ ChannelLog::Loaded ChannelLog::Load(const Segments& segments, absl::Time written
     out.malformed |= kj::runCatchingExceptions([&] { Replay(segment.second, letters); }) != nullptr;
   }
   if (out.malformed) BeginSegment();  // Nobody could read what follows the malformed entry.
+  // Replay() has set origin_ as if the last batch had been written at the time zero.
   origin_ += written - absl::Time();
   for (const auto& [serial, letter] : letters) {
     if (letter->timed()) letter->deadline = origin_ + letter->time();
@@ -77,6 +79,8 @@ ChannelLog::Loaded ChannelLog::Load(const Segments& segments, absl::Time written
   return out;
 }
 
+// Applies the entries of the newest segment in segments_. `letters` has the live letters by serial.
+// Throws at the first malformed entry.
 void ChannelLog::Replay(std::string_view bytes, std::map<uint64_t, HeldLetter*>& letters) {
   using enum EntryKind;
   const uint64_t segment = segments_.back().number;
@@ -95,6 +99,7 @@ void ChannelLog::Replay(std::string_view bytes, std::map<uint64_t, HeldLetter*>&
       taken_[head.key] = {number, segment};
     } else {
       serials_ = std::max(serials_, head.key);
+      // A letter is in the log twice if it was appended again while its old segment still existed.
       if (auto earlier = letters.extract(head.key)) Forget(*earlier.mapped());
       if (kind == kRemoved) continue;
       const Letter read = Letter::Take(body);
@@ -136,6 +141,7 @@ void ChannelLog::Remove(HeldLetter& letter) {
   Forget(letter);
 }
 
+// Destroys a letter that is in a segment.
 void ChannelLog::Forget(HeldLetter& letter) {
   has_gone_ = true;
   letter_bytes_ -= EntryBytes(letter);
@@ -168,7 +174,8 @@ void ChannelLog::BeginSegment() {
   Append(EntryKind::kSender, sender_);
 }
 
-// Returns the number of the segment.
+// Appends one entry to the newest segment, or to a new one if that is full. Returns the number of
+// the segment.
 uint64_t ChannelLog::Append(EntryKind kind, uint64_t key, std::string_view body) {
   constexpr size_t kUsualBatchBytes = 400;
   if (segments_.empty() || segments_.back().bytes >= kSegmentBytes) BeginSegment();
@@ -208,6 +215,8 @@ bool ChannelLog::MustDropOldest() const {
   return bytes_ > 2 * (letter_bytes_ + taken_bytes) + kOutdatedBytesKept;
 }
 
+// Appends the live letters and numbers of the oldest segment again, and deletes that segment. Both
+// happen in one batch, so no replica ever lacks them.
 void ChannelLog::DropOldest(ActorSource::Take take) {
   if (segments_.size() == 1) BeginSegment();
   const Segment& oldest = segments_.front();
@@ -235,7 +244,8 @@ bool ChannelLog::Write(ActorSource::Take take, absl::Time now) {
   }
   newly_taken_.clear();
   if (!IsUntidy()) return false;
-  // Cleans faster than the log grows, but keeps the batch in proportion to its news.
+  // Cleaning may append twice as much as the batch has brought. So it outruns the growth of the
+  // log, but does not make a small batch huge.
   for (const size_t most = 3 * unwritten_ + kCleanedBytesMin;
        MustDropOldest() && unwritten_ < most;)
     DropOldest(take);

@@ -13,16 +13,19 @@
 namespace troupe {
 namespace {
 
-// A receiver sees only a part of a frame's delay, so a call may arrive after its deadline.
+// A receiver sees only a part of a frame's delay, so a retry may arrive after its deadline and
+// still seem to be in time. The shard must know its sender until then.
 constexpr absl::Duration kSenderKeptBeyondDeadline = absl::Minutes(1);
 constexpr absl::Duration kSweepSendersEvery = absl::Seconds(10);
 constexpr size_t kSlotsMax = 1 << 17;  // Twice as many calls as a Router leaves open.
-constexpr size_t kFewSlots = 64;       // A sender with more is sent back first when room is short.
-constexpr size_t kSpareSlots = 8;      // They stay charged, so that most calls change no account.
+// When room is short, the calls of senders with more slots than this are sent back first.
+constexpr size_t kFewSlots = 64;
+// So many free slots stay charged to a sender, so that most calls need not change its account.
+constexpr size_t kSpareSlots = 8;
 constexpr size_t kSmallResultBytes = 256;  // Such a result is stored even beyond the quota.
 constexpr size_t kKeysExpiredAtOnce = 1 << 16;
 
-// What the primary and the logs of three replicas need.
+// Estimates the memory that stored answers take on the primary and in the logs of three replicas.
 size_t CostOf(size_t answers, size_t result_bytes) { return 1024 * answers + 4 * result_bytes; }
 
 // Like slots.find(), but quick for the newest slot and beyond, which most calls ask for.
@@ -33,10 +36,13 @@ auto FindSlot(auto& slots, uint64_t sequence) {
   return sequence == newest->first ? newest : slots.end();
 }
 
+// Returns true if this call has changed its actor or may still do so. An earlier changing call of
+// its lane must then not begin any more.
 bool Overtakes(const CallSlot& slot) {
   return slot.stored != nullptr || (slot.changes && (slot.admitted || slot.open != nullptr));
 }
 
+// Returns the idempotency key of the call, or null if it has none.
 const Id128* KeyIn(const CallHeader& call) {
   const auto* id = std::get_if<ClientCall>(&call.id);
   return id != nullptr && id->sequence == kChosenId ? &id->client : nullptr;
@@ -49,6 +55,7 @@ uint64_t ChecksumOf(const InboundCall& call) {
                       given.empty() ? call.params() : Payload::Own(CopyWords(given)));
 }
 
+// Answers a call that does not run. Returns false, which is the result of Admit() for such a call.
 bool TurnAway(InboundCall& call, CallOutcome&& why) {
   call.Finish(std::move(why));
   return false;
@@ -79,7 +86,8 @@ ClientCalls::Sender& ClientCalls::SenderOf(const Id128& id) {
   return at->second;
 }
 
-// Returns null if the sender is new, and its principal has no room for it.
+// Finds or adds the sender of a call. Returns null if the sender is new, and its principal has no
+// room for it.
 ClientCalls::Sender* ClientCalls::SenderFor(const CallHeader& call) {
   const Id128& id = call.sending.sender;
   const auto known = senders_.find(id.lo | kClientBit);
@@ -131,6 +139,7 @@ void ClientCalls::LoadSenders() {
   log_.ForEachClient([this](SenderId id, LetterNumber taken) {
     SenderOf({taken.epoch, id}).taken = taken.seq;
   });
+  // The log has no deadlines of senders, so assume the latest that is possible.
   for (auto& [id, sender] : senders_) sender.deadline = clock_.Now() + kDeadlineMax;
 }
 
@@ -160,8 +169,10 @@ bool ClientCalls::Admit(kj::Own<InboundCall>& call, Effect effect) {
   const auto out_of_order = [&call] {
     return TurnAway(*call, Moved{0, "an earlier call of its caller was sent back"});
   };
-  // The call comes from the mailbox of an activation that has ended.
+  // This sending was admitted before, and returns from the mailbox of an activation that has ended.
   if (std::exchange(sending.taken, true)) return IsNext(sender, sending) || out_of_order();
+  // A late sending may belong to a call whose answer is already deleted, and would run it again
+  // (C7).
   if (sender.id.hi != sending.sender.hi ||
       ((sending.number <= sender.taken || sending.sequence < sender.first_open) &&
        !Mutated(kLateSendingTaken)))
@@ -174,7 +185,8 @@ bool ClientCalls::Admit(kj::Own<InboundCall>& call, Effect effect) {
   Slot& slot = SlotOf(sender, sending);
   slot.admitted = true;
   if (effect != Effect::kNone) {
-    // The id names the run, and must be that by which the shard knows the call.
+    // The id will name the run. So replace the id that the client has stated by the one under which
+    // the shard knows the call.
     if (auto* id = std::get_if<ClientCall>(&header.id)) {
       *id = KeyIn(header) == nullptr
                 ? ClientCall{sending.sender, std::min(sending.sequence, kChosenId - 1)}
@@ -185,9 +197,10 @@ bool ClientCalls::Admit(kj::Own<InboundCall>& call, Effect effect) {
       return TurnAway(*call, RetryMismatch(owner_.Describe(*call)));
     Known& known = key != nullptr ? static_cast<Known&>(*key) : slot;
     if (known.open != nullptr || slot.open != nullptr) {
+      // The call is still open, so this arrival is a retry, and waits for the same answer.
       Known& first = known.open != nullptr ? known : slot;
       first.open->ExtendDeadline(call->deadline());  // Its place in the mailbox serves both.
-      // A run may wait for days, while its caller retries again and again.
+      // A run may wait for days while its caller keeps retrying, so drop the retries that are late.
       const auto late = TakeLateCalls(first.retries, clock_.Now());
       first.retries.push_back(kj::mv(call));
       return false;
@@ -201,20 +214,23 @@ bool ClientCalls::Admit(kj::Own<InboundCall>& call, Effect effect) {
   return true;
 }
 
-// It counts as a read, or the next call of its lane would be sent back. On a worker's lane, that is
-// the call of somebody else.
+// A known sender's call is first admitted as a read, or the next call of its lane would be sent
+// back. If the sender is a worker, that next call even belongs to another caller.
 void ClientCalls::Refuse(kj::Own<InboundCall> call, kj::Exception why) {
   if (!senders_.contains(call->header().sending.sender.lo | kClientBit) ||
       Admit(call, Effect::kNone))
     call->Finish(kj::mv(why));
 }
 
+// Returns true if the previous call of the same lane has ended or was admitted, so that this call
+// does not overtake it (C8).
 bool ClientCalls::IsNext(const Sender& sender, const Sending& sending) const {
   if (sending.previous == 0 || sending.previous < sender.first_open) return true;
   const auto previous = FindSlot(sender.slots, sending.previous);
   return (previous != sender.slots.end() && previous->second.admitted) || Mutated(kOvertaking);
 }
 
+// Returns true if the call has a slot, or if the sender's quota allows one more. Charges for it.
 bool ClientCalls::HasRoom(Sender& sender, const Sending& sending) {
   const size_t slots = sender.slots.size();
   const size_t cost = CostOf(slots + 1, sender.result_bytes);
@@ -228,6 +244,8 @@ bool ClientCalls::HasRoom(Sender& sender, const Sending& sending) {
   return true;
 }
 
+// Returns true if a later changing call of the same lane was admitted. Usually there are few later
+// slots, and a scan is enough. If there are many, the sender gets an index.
 bool ClientCalls::IsOvertaken(Sender& sender, const Sending& sending) const {
   if (sender.by_lane == nullptr) {
     auto later = sender.slots.upper_bound(sending.sequence);
@@ -238,7 +256,8 @@ bool ClientCalls::IsOvertaken(Sender& sender, const Sending& sending) const {
     sender.by_lane = std::make_unique<decltype(sender.by_lane)::element_type>();
     for (const auto& [sequence, slot] : sender.slots) sender.by_lane->emplace(slot.lane, sequence);
   }
-  // A slot can only begin to overtake when a call arrives for it, and SlotOf() then lists it again.
+  // Slots that do not overtake are dropped from the index. Such a slot can only begin to overtake
+  // when a call arrives for it, and SlotOf() then lists it again.
   for (auto later = sender.by_lane->upper_bound({sending.lane, sending.sequence});
        later != sender.by_lane->end() && later->first == sending.lane;
        later = sender.by_lane->erase(later)) {
@@ -247,6 +266,7 @@ bool ClientCalls::IsOvertaken(Sender& sender, const Sending& sending) const {
   return false;
 }
 
+// Decides whether a changing call that has not run yet may do so now. Otherwise refuses the call.
 bool ClientCalls::MayBegin(InboundCall& call, Sender& sender) {
   const CallHeader& header = call.header();
   if (!Mutated(kOvertakenRuns) && IsOvertaken(sender, header.sending)) {
@@ -276,6 +296,7 @@ kj::Exception ClientCalls::OverQuota(const InboundCall& call, AnswerQuotas::Use 
                    quotas_.BytesMax(use), " bytes; call again when some have expired"));
 }
 
+// Gives `retry` the stored answer. Returns false if there is none.
 bool ClientCalls::Answer(InboundCall& retry, const Known& known) {
   if (known.stored == nullptr) return false;
   const Ending outcome = known.stored->note<StoredNote>().outcome;
@@ -317,7 +338,8 @@ void ClientCalls::Store(const CallHeader& call, const CallOutcome& outcome,
           ? StoredNote{0, std::get<ClientCall>(call.id), key->checksum, key->principal}
           : StoredNote{0, {sender.id, call.sending.sequence}, call.sending.lane, sender.principal};
   note.outcome = std::holds_alternative<Payload>(outcome) ? Ending::kResults : Ending::kError;
-  // The size of a result was not known when its call was admitted.
+  // The size of a result was not known when its call was admitted. If it does not fit, the shard
+  // stores only that the call has run, and a retry gets ResultGone.
   const auto fits = [&, bytes = params.size_bytes()] {
     const AnswerQuotas::Use use =
         key != nullptr ? AnswerQuotas::Use::kKeys : AnswerQuotas::Use::kAnswers;
@@ -340,12 +362,14 @@ void ClientCalls::Store(const CallHeader& call, const CallOutcome& outcome,
     return;
   }
   stored.deadline = clock_.Now() + idempotency_ttl;
-  // The key also stands in for the answer, as long as this sender may retry the call.
+  // The slot has no answer of its own, so the key must last as long as this sender may retry.
   if (key->open != nullptr)
     stored.deadline = std::max(stored.deadline, key->open->deadline() + kSenderKeptBeyondDeadline);
   Keep(note.call.client, *key, &stored);
 }
 
+// Both forms of Keep() replace a stored answer by `stored`, which may be null, and remove the old
+// one from the log.
 void ClientCalls::Keep(Sender& sender, Slot& slot, HeldLetter* stored) {
   if (stored != nullptr) sender.result_bytes += stored->params_bytes();
   HeldLetter* const before = std::exchange(slot.stored, stored);
@@ -369,6 +393,7 @@ void ClientCalls::Charge(Sender& sender) {
                  CostOf(std::max<size_t>(sender.slots.size(), 1), sender.result_bytes));
 }
 
+// Called when an open call is destroyed, because its answer has left or because it was sent back.
 void ClientCalls::OnClosed(InboundCall& call) {
   Sender& sender = SenderOf(call.header().sending.sender);
   const auto at = FindSlot(sender.slots, call.header().sending.sequence);
@@ -380,7 +405,8 @@ void ClientCalls::OnClosed(InboundCall& call) {
   Known& known = key != nullptr ? static_cast<Known&>(*key) : slot;
   slot.open = known.open = nullptr;
   slot.admitted &= !call.sent_back();
-  // An answer may cause the next call at once, so the retries end last. Dropping sends them back.
+  // Answering a retry may cause the next call at once, so the retries are answered last, from a
+  // copy of the answer. Those that get no answer are sent back when they are destroyed.
   const auto strays = key != nullptr ? std::move(slot.retries) : decltype(slot.retries)();
   auto retries = std::move(known.retries);
   std::optional<HeldLetter> answer;
@@ -406,6 +432,7 @@ absl::Time ClientCalls::EndLateRetries(InboundCall& call,
 
 // ---- Forgetting
 
+// Ends the slots of all calls that the sender has finished with, according to this sending.
 void ClientCalls::Release(Sender& sender, const Sending& sending) {
   for (auto at = sender.slots.lower_bound(sender.first_open);
        at != sender.slots.end() && at->first < sending.first_open;)
@@ -418,7 +445,9 @@ void ClientCalls::Release(Sender& sender, const Sending& sending) {
     Charge(sender);
 }
 
-// Returns the next slot. All sendings of the call are older than `taken`, which keeps them out.
+// Deletes a slot, or lets OnClosed() do so if its call is open. Returns the next slot. A late
+// sending cannot run the call again, because `taken` is higher than its number. So `taken` goes
+// into the log in the batch that removes the answer (C7).
 ClientCalls::Slots::iterator ClientCalls::End(Sender& sender, Slots::iterator at) {
   Slot& slot = at->second;
   slot.ended = true;

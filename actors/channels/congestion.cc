@@ -6,7 +6,8 @@ namespace troupe {
 namespace {
 
 constexpr absl::Duration kCongestionLasts = absl::Milliseconds(500);
-constexpr size_t kFeedersMax = 1 << 14;  // Further ones go on until memory is full (P3.26).
+// Further feeders are not noted, and so go on until memory is full (P3.26).
+constexpr size_t kFeedersMax = 1 << 14;
 
 }  // namespace
 
@@ -32,7 +33,8 @@ void Congestion::Note(absl::Time now, Place congested) {
 }
 
 void Congestion::NoteFeeder(Place method, Place congested) {
-  // A method has one cause. A flood comes first, because only that stops it.
+  // A feeder has only one cause. A flooded place replaces an earlier cause, because only a flood
+  // stops the feeder.
   if (Has(method) ? Has(OfFlood(congested)) : places_.size() < kFeedersMax)
     places_[method] = {congested, absl::InfiniteFuture(), true};
 }
@@ -44,6 +46,7 @@ std::string Congestion::Announce(absl::Time now) {
   std::string out;
   for (auto& [place, known] : places_) {
     if (!known.announce) continue;
+    // A congestion is announced once for each Note(), and a feeder for as long as it is known.
     known.announce = place != known.cause;
     AppendFlat(place, out);
     AppendFlat(known.cause, out);

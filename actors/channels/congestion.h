@@ -1,8 +1,17 @@
-// Congestion: where in the cluster too many letters wait, as far as one worker knows, and which
-// methods send more letters there (docs/channels.md C5).
+// Congestion: what one worker knows about the places in the cluster where too many letters wait,
+// and about the methods that send more letters there. It is the basis of backpressure
+// (docs/channels.md C5).
 //
-// Does no I/O and reads no clock. No safety depends on it. Each worker announces its own findings
-// to all others, again and again, and forgets what it no longer hears.
+// A *place* is an actor, a channel, a shard, or one method of one actor. Suppose that clients tell
+// Gateway.post, which tells Archive.add, and that the archive is slow. The archive's shard calls
+// Note() for that actor. The gateway's letters cannot be refused any more, so its shard calls
+// NoteFeeder(), and Gateway.post becomes a *feeder*. Now Find() reports the archive for each new
+// letter to Gateway.post, and the turns that would send one are refused.
+//
+// Each worker keeps announcing its own findings to all others, and forgets those that it no longer
+// hears.
+//
+// Does no I/O and reads no clock. Not thread-safe. No safety depends on it.
 #pragma once
 
 #include <cstdint>
@@ -18,13 +27,14 @@ namespace troupe {
 
 // An actor or a channel is congested while so many bytes of letters wait for it.
 inline constexpr size_t kCongestedBytes = 4 << 20;
-// Each caller whose letters wait takes about 1 KiB more. So an actor is also congested by one
-// caller for each so many bytes of its node's memory.
+// Each caller whose letters wait takes about 1 KiB more. So an actor is also congested if it has
+// one waiting caller for each kMemoryPerCaller bytes of its node's memory.
 inline constexpr uint64_t kMemoryPerCaller = 32 << 10;
-// A whole shard is congested by so many while the memory of one of its replicas is full.
+// While the memory of one of its replicas is full, so many waiting bytes congest a whole shard.
 inline constexpr size_t kCongestedBytesWithoutMemory = 16 << 10;
-// An actor or a channel is flooded by so many, or by kCongestedBytes if memory is low.
+// So many waiting bytes flood an actor or a channel. If memory is low, kCongestedBytes already do.
 inline constexpr size_t kFloodedBytes = 64 << 20;
+// How often shards look for congestion.
 inline constexpr absl::Duration kCongestionEvery = absl::Milliseconds(200);
 
 class Congestion {
@@ -34,34 +44,41 @@ class Congestion {
   static Place OfMethod(const ActorId& actor, uint16_t method) {
     return OfActor(actor) + 1 + method;
   }
-  // Pools, children and reads do not say whether a letter waits for their calls.
+  // Stands for the feeder of a call by a pool, a child or a read. Such calls do not say whether the
+  // turn of a letter waits for them.
   static constexpr Place kUnknownMethod = UINT64_MAX;
+  // A place that is flooded is also noted under this second name.
   static Place OfFlood(Place congested) { return ~congested; }
   static Place OfChannel(ShardId from, ShardId to) { return Place{from} << 32 | to; }
   static Place OfShard(ShardId shard) { return OfChannel(shard, shard); }
 
   bool empty() const { return places_.empty(); }
   bool Has(Place place) const { return places_.contains(place); }
-  // A letter is held back if it would feed a congestion, and there is room for it to wait.
+  // Says how fast `shard` may hand letters to this method. A feeder is slowed down, and is stopped
+  // while its cause is flooded. But it keeps its full pace if its own actor is congested, and is
+  // not slowed down if its shard is, because the letters have no room to wait there.
   enum class Pace { kFull, kSlow, kStop };
   Pace PaceOf(ShardId shard, const ActorId& target, uint16_t method) const;
-  // Returns the congested place to which a letter would add, itself or by the letters that it
-  // causes.
+  // Returns the congested place to which a new letter would add, either itself or by the letters
+  // that its method sends.
   std::optional<Place> Find(ShardId from, ShardId to, const ActorId& target, uint16_t method) const;
 
-  void Note(absl::Time now, Place congested);  // Must be repeated every kCongestionEvery.
-  // Notes that the letters for `method` cause letters for `congested`, until that is over.
+  // Notes that a place is congested. This lapses unless it is repeated every kCongestionEvery.
+  void Note(absl::Time now, Place congested);
+  // Notes that the letters for `method` cause letters for `congested`. This lasts as long as that
+  // congestion.
   void NoteFeeder(Place method, Place congested);
 
-  // Must be called at least as often. Returns what all other workers must Hear(), if anything.
+  // Returns the bytes that all other workers must Hear(), which may be none. Must be called at
+  // least every kCongestionEvery.
   std::string Announce(absl::Time now);
   void Hear(absl::Time now, std::string_view announcement);
 
  private:
   struct Known {
-    Place cause = 0;
+    Place cause = 0;  // The place itself, or for a feeder the place that it feeds.
     absl::Time until;
-    bool announce = false;
+    bool announce = false;  // This worker has found it, and must announce it.
   };
 
   std::map<Place, Known> places_;

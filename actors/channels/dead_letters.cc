@@ -49,12 +49,14 @@ DeadLetter Decode(const Letter& letter) {
   return out;
 }
 
-// The first call has had its reply, if it wanted one, so the second has no note.
+// Returns the one-way call for a retry. It asks for no reply, because the first call has had one if
+// it wanted one.
 Letter ToldAgain(const Letter& dead) {
   Letter::Content call = dead.content();
   call.kind = dead.note<DeadNote>().was_returned ? Letter::Kind::kReturned : Letter::Kind::kCall;
   call.note = {};
-  call.descent += 1;  // Or a call that has crashed a node would be refused without a try.
+  // The retry needs another name, or a call that has crashed a node would be refused without a try.
+  call.descent += 1;
   return Letter(call);
 }
 

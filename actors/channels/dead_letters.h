@@ -1,10 +1,13 @@
-// DeadLetters: the work of one shard's actors that has failed while nobody waited for it, kept
-// until an operator retries or discards it (docs/channels.md R7). It is a one-way call that has
-// thrown an undeclared error or was refused for a week, or a run that has thrown after an effect: a
-// reminder, a notice, or a call whose client may not have heard of it.
+// DeadLetters: the work of one shard's actors that has failed while nobody waited for it. It is
+// kept until an operator retries or discards it (docs/channels.md R7).
 //
-// Dead letters are in the shard's log, so they are replicated, on disk and in backups like the
-// calls that still wait. They are erased with their actor. Does no I/O and reads no clock.
+// A one-way call becomes a dead letter if it throws an undeclared error, or is refused for a week.
+// So does a run that throws after an effect, if it is a reminder, a notice, or a call whose client
+// may not hear of the error.
+//
+// Dead letters are in the shard's ChannelLog, so they are replicated, on disk and in backups like
+// the calls that still wait. They are erased with their actor. After a change, the caller must ask
+// for a batch. Does no I/O and reads no clock.
 #pragma once
 
 #include <map>
@@ -23,9 +26,9 @@ struct DeadLetter {
   absl::Time at;     // When it has failed, by the wall clock.
   std::string what;  // Such as "Account.deposit on Account/bob" or "a reminder of Shop/s".
   std::string error;
-  // What its run has changed elsewhere before it failed. A retry would do that a second time.
+  // The changes that its run has made elsewhere before it failed. A retry would repeat them.
   std::vector<std::string> effects = {};
-  // The one-way call. For a reminder or notice, only the target is set.
+  // These describe the call. For a reminder or notice, only `actor` is set.
   ActorId actor, caller = {};
   uint64_t interface_id = 0;
   uint16_t method_id = 0;
@@ -41,16 +44,19 @@ class DeadLetters {
   size_t size() const { return by_actor_.size(); }
   size_t bytes() const { return bytes_; }
   bool HasAnyOf(ActorView actor) const { return by_actor_.contains(actor); }
-  std::string DescribeOne() const;  // Returns its `what` and its error. There must be one.
+  // Returns the `what` and the error of some dead letter. Requires size() > 0.
+  std::string DescribeOne() const;
 
+  // Lists a dead letter that is already in the log.
   void Load(HeldLetter& dead);
-  // The functions that change the log do not ask for a batch.
+  // Stores `call` as a dead letter, with the time and the texts of `dead`. The postmark gives it
+  // its id.
   void Add(const Letter::Postmark& postmark, Letter::Content call, const DeadLetter& dead);
 
-  // Visits them by actor, and then in the order in which they have failed, until `visit` says stop.
   enum class Visit : uint8_t { kKeep, kStop, kDiscard, kRetry };
-  // Removes those for which `visit` returns kDiscard or kRetry, and returns the calls to be told
-  // again. One that may not be retried stays.
+  // Visits the dead letters by actor, and then in the order of their failures, until `visit`
+  // returns kStop. Removes those for which it returns kDiscard or kRetry, and returns the calls
+  // that must be sent again. A dead letter that may not be retried stays in spite of kRetry.
   std::vector<Letter> ForEach(absl::FunctionRef<Visit(const DeadLetter&)> visit);
   size_t DiscardAllOf(ActorView actor);  // Returns how many there were.
 

@@ -17,7 +17,8 @@ void Floors::Hear(const ClusterState& map, std::string_view announcement) {
   for (Floor floor; TakeFlat(announcement, floor) && floor.shard < map.shards.size();) {
     SenderId& sender = senders_[floor.shard];
     if (floor.number <= Of(sender)) continue;
-    // An earlier sender's epochs are past, so its letters are refused without a floor.
+    // If the shard has a new sender id, the old one needs no floor any more. Its letters are from
+    // past epochs, and so are refused anyway.
     floors_.erase(std::exchange(sender, floor.sender));
     floors_[sender] = floor.number;
   }

@@ -1,6 +1,7 @@
-// HeldLetter: a letter for which a shard is responsible. LetterQueue: such letters in order.
+// HeldLetter: a letter for which a shard is responsible. LetterQueue: a queue of such letters.
 //
-// The shard's ChannelLog owns the letters. Each is in at most one queue.
+// The shard's ChannelLog owns the letters. A queue only links them, without allocating, so each
+// letter can be in at most one queue at a time.
 #pragma once
 
 #include <cstdint>
@@ -15,19 +16,19 @@ class HeldLetter : public Letter {
  public:
   explicit HeldLetter(Letter letter) : Letter(std::move(letter)) {}
 
-  absl::Time deadline = absl::InfiniteFuture();  // If it is timed(), by the clock of this node.
-  bool has_run = false;                          // Its outcome is its method's, and no refusal.
-  bool dropped = false;      // By an operator or an erasure, so it does not become a dead letter.
-  uint32_t waits_since = 0;  // For its actor. In milliseconds, which wrap.
+  absl::Time deadline = absl::InfiniteFuture();  // For a timed() letter, by this node's clock.
+  bool has_run = false;      // Its method has run, so an error is the method's own and no refusal.
+  bool dropped = false;      // An operator or an erasure has ended it, so it leaves no dead letter.
+  uint32_t waits_since = 0;  // When it began to wait for its actor, in milliseconds that wrap.
 
  private:
   friend class ChannelLog;
   friend class LetterQueue;
 
-  HeldLetter* next_ = nullptr;
-  RecycledList<HeldLetter>::iterator place_;
+  HeldLetter* next_ = nullptr;                // In its LetterQueue.
+  RecycledList<HeldLetter>::iterator place_;  // In the list of the ChannelLog that owns it.
   uint64_t serial_ = 0;   // Rises in the order in which the shard has got its letters.
-  uint64_t segment_ = 0;  // Of the log. 0 if the letter is not in the log yet.
+  uint64_t segment_ = 0;  // The segment of the log that has it, or 0 if it is not written yet.
 };
 
 class LetterQueue {
@@ -56,7 +57,7 @@ class LetterQueue {
     ++size_;
     bytes_ += letter.bytes().size();
   }
-  // Puts a letter back among those that the shard has got before and after it.
+  // Puts a letter back at its place, in the order in which the shard has got its letters.
   void Insert(HeldLetter& letter) {
     LetterQueue earlier;
     while (!empty() && first_->serial_ < letter.serial_) earlier.Push(Pop());

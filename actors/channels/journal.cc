@@ -26,8 +26,9 @@ constexpr absl::Duration kPausedAfter = absl::Seconds(1);
 constexpr size_t kEffectsDescribedMax = 16;
 constexpr size_t kClaimedListedMax = 64;
 
-// The place of an outcome says when the run has heard it. These two are never recorded for an
-// outcome that was heard in its turn.
+// The place of an outcome says in which order the run has heard it, and counts from 1. Two values
+// are special. An outcome at kAtOnce has no place in the order, and is handed out before all
+// others. One at kAfterAll is handed out only when no other is left.
 constexpr uint32_t kAtOnce = 0, kAfterAll = UINT32_MAX;
 
 // The first halves of the names of the journal's own steps, which have no callee.
@@ -121,6 +122,7 @@ void Journal::Detach() {
   if (awaits_settling_.waiting()) awaits_settling_.Reject(ExecutionEnded());
 }
 
+// Ends the execution and cuts the journal off from its shard, but leaves its steps in the log.
 void Journal::Close() {
   Detach();
   shard_ = nullptr;
@@ -149,6 +151,7 @@ kj::Promise<void> Journal::WhenSettled(const kj::Maybe<kj::Exception>& failure) 
 
 void Journal::Refuse(kj::Exception why) {
   if (execution_ == nullptr || refusal_) return;
+  // This is no TROUPE_INVARIANT, because a module can cause it (CallScope::RefuseMethod()).
   KJ_ASSERT(!has_effects() || kHasMutations);
   refusal_.emplace(kj::mv(why));
   execution_->OnRefused();
@@ -162,15 +165,18 @@ Journal::Step* Journal::Find(Id128 id, ActorView callee) {
   return at == steps_.end() || at->second.note.outcome == Ending::kRefusal ? nullptr : &at->second;
 }
 
-// Returns the step of an earlier execution that this one is making again, or null if it is new.
+// Returns the recorded step that this execution is making again, and notes that it has made it.
+// Returns null if the step is new. An effect with other arguments counts as new, so the recorded
+// one stays unmade, and the run is paused (R6). May change the id in `key`.
 Journal::Step* Journal::Match(StepKey& key, bool is_effect) {
   if (!replays_) return nullptr;
   const auto differs = [&key](const Step* step) {
     return step != nullptr && step->checksum.value() != key.checksum.value();
   };
   Step* step = Find(key.id, key.callee);
-  // A replay may read something else. The next one may need the first record, so both are kept.
-  // But the calls of a module lead up to its effect, so they are accepted with it.
+  // A replay may make a query with other arguments. The next replay may need the first record
+  // again, so the new query gets another id, and both are kept. But the calls of a module lead up
+  // to its effect, so they match regardless if an operator has accepted that effect.
   const bool is_accepted =
       accepts_ && key.callee.type != 0 && key.interface_id == kActivationInterface;
   if (differs(step) && !step->note.is_effect && !is_accepted) {
@@ -187,7 +193,8 @@ Journal::Step* Journal::Match(StepKey& key, bool is_effect) {
   return step;
 }
 
-// Returns the earliest one, among those that call the same method as `like` unless that is null.
+// Returns the earliest recorded effect that this execution has not made, or null. If `like` is set,
+// only calls of the same method count.
 Journal::Step* Journal::FindUnmadeEffect(const StepKey* like) {
   Step* found = nullptr;
   for (auto& [name, step] : steps_) {
@@ -201,6 +208,8 @@ Journal::Step* Journal::FindUnmadeEffect(const StepKey* like) {
   return found;
 }
 
+// Adds a step that this execution has made, or overwrites the step of that name. The step is no
+// effect until SetEffect() says so.
 Journal::Step& Journal::Record(StepKey&& key, Ending outcome, Payload params) {
   auto& [name, step] = *steps_.try_emplace(steps_.end(), Name{key.id, std::move(key.callee)});
   SetEffect(step, false);
@@ -224,6 +233,7 @@ void Journal::SetEffect(Step& step, bool is_effect) {
   TROUPE_INVARIANT(unmade_effects_ <= effects_, unmade_effects_, effects_);
 }
 
+// Notes that the step has changed, so that the next Write() puts it into the log.
 void Journal::Enlist(Step& step) {
   unwritten_bytes_ += step.outcome.size_bytes();
   if (std::exchange(step.unwritten, true)) return;
@@ -286,6 +296,7 @@ void Journal::Load(HeldLetter& entry) {
   open_effects_ += step.note.is_effect;
 }
 
+// Returns the error for a new call or effect if the journal has reached one of its limits (R5).
 std::optional<kj::Exception> Journal::WhyFull() const {
   if (!lacks_queries_ && steps_.size() + open_effects_ < kStepsMax &&
       outcome_bytes_ <= kJournalBytesMax && open_bytes_ < kOpenAskBytesMax)
@@ -311,7 +322,7 @@ std::optional<uint64_t> Journal::RecallOrNote(Id128 name, uint64_t choice) {
 
 absl::Time Journal::Now(absl::FunctionRef<absl::Time()> clock) {
   if (now_ && now_->first == last_place_) return now_->second;
-  // The clock of a new primary may be behind.
+  // The time of a run never goes back, although the clock of a new primary may be behind.
   const absl::Time read = std::max(clock(), now_ ? now_->second : absl::InfinitePast());
   uint64_t nanos = static_cast<uint64_t>(absl::ToUnixNanos(read));
   if (shard_ != nullptr && !Mutated(kClockNotRecorded))
@@ -408,7 +419,7 @@ void Journal::SendReady(Lanes::iterator at) {
   if (settled()) awaits_settling_.Fulfill();
 }
 
-// Returns false if the call must go on waiting.
+// Sends the call, or ends it if it cannot leave in time. Returns false if it must go on waiting.
 bool Journal::TrySend(Lane& lane, Wait& wait) {
   const Ask& ask = wait.ask;
   if (lane.open_reads > 0 || lane.lone_effect_is_open) return false;
@@ -416,6 +427,8 @@ bool Journal::TrySend(Lane& lane, Wait& wait) {
     NoteHeldBack("calls " + Describe(ask.key));
     return false;
   }
+  // Only a first effect inherits the deadline of its run. A later one must not be refused, because
+  // the run can no longer be undone (R2).
   const bool is_lone = ask.is_effect && (!has_effects() || Mutated(kDeadlineAfterEffect));
   const absl::Time deadline =
       ask.has_own_deadline || is_lone ? ask.deadline : absl::InfiniteFuture();
@@ -428,7 +441,7 @@ bool Journal::TrySend(Lane& lane, Wait& wait) {
     Send(lane, std::move(wait), to, deadline);
     return true;
   }
-  // The call stays here, where it is certain that it has not run, until its shard is there.
+  // Until its callee has a shard, the call stays here, where it is certain that it has not run.
   const absl::Time gives_up =
       ask.has_own_deadline || !is_lone ? deadline : std::min(deadline, wait.since + kBeginsAnew);
   if (shard_->host_.clock().Now() < gives_up) {
@@ -465,7 +478,8 @@ void Journal::Send(Lane& lane, Wait&& wait, ShardId to, absl::Time deadline) {
   step.waits.push_back(std::move(wait));
 }
 
-// Ends a call that has not left, and never will.
+// Ends a call that has not left, and never will. The method hears the error only if it has set the
+// deadline itself. Otherwise the whole run is refused (R2).
 void Journal::Decline(Wait&& wait, kj::Exception why) {
   open_effects_ -= wait.ask.is_effect;
   open_bytes_ -= wait.ask.params.size_bytes();
@@ -479,6 +493,7 @@ void Journal::Decline(Wait&& wait, kj::Exception why) {
 
 void Journal::Hear(ActorView callee, const StepNote& answer, Payload params) {
   Step* const step = Find(answer.step, callee);
+  // The answer may be for an earlier letter of this step, or for a run that has ended.
   if (step == nullptr || !step->awaits_answer() || step->note.ask != answer.ask) return;
   Conclude(*step, answer.outcome, answer.is_effect != 0, std::move(params));
 }
@@ -494,6 +509,8 @@ void Journal::Conclude(Step& step, Ending outcome, bool is_effect, Payload param
   open_effects_ -= step.note.is_effect;
   if (!is_effect) SetEffect(step, false);
   RecycledList<Wait> waits = std::exchange(step.waits, {});
+  // A refusal reaches the method only if the method has set the deadline itself. Otherwise the call
+  // is sent again, or the whole run is refused (R2).
   const bool is_heard =
       outcome != Ending::kRefusal ||
       (!waits.empty() && (waits.front().ask.has_own_deadline || Mutated(kRefusalReachesMethod)));
@@ -522,7 +539,8 @@ void Journal::Conclude(Step& step, Ending outcome, bool is_effect, Payload param
   if (was_catching_up) GoOn();
 }
 
-// A lost shard answers no more calls, and nobody knows whether they have run.
+// Ends the open calls to shards that are lost: these answer no more, and nobody knows whether the
+// calls have run (C9). Then sends the calls that have waited for a shard.
 void Journal::LookAtMap() {
   const ClusterState& map = shard_->map();
   for (auto& [name, step] : steps_) {
@@ -548,6 +566,8 @@ kj::Promise<Payload> Journal::Make(StepKey&& key, Query&& query) {
   return Perform(std::move(key), std::move(query), known);
 }
 
+// Does the work of a query or request that has no recorded outcome, and hands out its outcome in
+// order. `known` is its step, if an earlier execution has begun it or could not keep its result.
 Task<Payload> Journal::Perform(StepKey&& key, Query&& query, const Step* known) {
   OpenQuery open(*this, std::move(key), std::move(query), known);
   if (open.query.kind == Query::Kind::kEffect && known == nullptr) {
@@ -597,10 +617,11 @@ Task<Payload> Journal::Perform(StepKey&& key, Query&& query, const Step* known) 
   co_return std::move(got.value());
 }
 
-// Returns the place of the outcome.
+// Records the outcome of Perform(), as far as the journal has room. Returns its place.
 uint32_t Journal::RecordQuery(const StepKey& key, Query::Kind kind, const CallOutcome& outcome) {
   using enum Query::Kind;
-  // What only this replay waits for must not change the course of the next one.
+  // A sleep that ends while the replay is catching up had not ended in the earlier execution. It is
+  // not recorded, or it would change the course of the next replay.
   if (kind == kSleep && (catching_up() || Mutated(kWaitForgotten))) return kAfterAll;
   const uint32_t place = catching_up() && kind != kEffect ? kAtOnce : ++places_;
   const Payload params = EncodeOutcome(outcome);
@@ -629,7 +650,7 @@ void Journal::NoteHeldBack(std::string what) {
   held_back_ = std::move(what);
 }
 
-// Lets go of what was held back, if the replay has made all recorded effects by now.
+// Releases all that was held back, if the replay has made all recorded effects by now.
 void Journal::GoOn() {
   if (catching_up() || held_since_ == absl::InfiniteFuture()) return;
   held_since_ = absl::InfiniteFuture();
@@ -639,9 +660,11 @@ void Journal::GoOn() {
   if (settled()) awaits_settling_.Fulfill();
 }
 
+// Hands out the recorded outcome of a step.
 kj::Promise<Payload> Journal::Replay(const Step& step) {
   const uint32_t place = step.note.heard;
-  // A direct read has not let the run's other tasks go on, so its replay must not either.
+  // A direct read has returned without letting the run's other tasks go on, so its replay must do
+  // the same.
   if (place == kAtOnce && step.note.outcome == Ending::kResults && !heard_.contains(kAtOnce))
     return step.outcome;
   return InOrder(place, DecodeOutcome(step.note.outcome, step.outcome));
@@ -659,8 +682,9 @@ void Journal::HandOut(uint32_t place, Fulfiller<Payload>&& fulfiller, CallOutcom
   settle_next_.RequestBeforeLast();
 }
 
-// Hands out one outcome at a time, when all that follows from the last one is done. The first
-// execution needs that, too, or its tasks would interleave otherwise than in a replay.
+// Hands out the outcome with the lowest place. The next one follows only when the run has done all
+// that follows from this one. The first execution needs that, too, or its tasks would interleave
+// differently than in a replay (C10).
 void Journal::SettleNext() {
   if (heard_.empty() || refusal_) return;
   if (!pending_places_.empty() && *pending_places_.begin() < heard_.begin()->first) return;

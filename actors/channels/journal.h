@@ -3,12 +3,22 @@
 //
 // A *run* is a call, one-way call, reminder or notice, through all failovers. Each time that its
 // code starts is an *execution*. Whatever an execution waits for or draws at random is a *step*. A
-// step that may change something outside the actor is an *effect*; the others are *queries*.
+// step that may change something outside the actor is an *effect*; the others are *queries*. Each
+// outcome has a *place*, which says in which order the run has heard it. For example:
 //
-// The journal stays in this process until the run's first letter or request leaves. From then on it
-// is *shared*: its steps are in the shard's log, and so on all replicas. A replay gets the recorded
-// outcome of each step that it makes again, in the recorded order. Its new effects are held back
-// until it has made all recorded ones. If it never does, the run is *paused*.
+//   the method                        its step
+//   price = co_await shop.price()     a query with the outcome 30, at place 1
+//   co_await bank.withdraw(price)     an effect with an empty outcome, at place 2
+//   co_await post.ship(item)          an effect that is still open when the node dies
+//
+// The journal stays in this process until the run's first letter or request leaves, here the
+// withdrawal. From then on it is *shared*: its steps are in the shard's log, and so on all
+// replicas. The next primary runs the method again. This replay gets the recorded outcome of each
+// step that it makes again, in the recorded order. So it sees the price 30, withdraws nothing, and
+// waits for the answer to the call of ship() that has already left.
+//
+// A replay is *catching up* until it has made all recorded effects again. Meanwhile its new effects
+// are held back, because it may have gone another way. If it never catches up, the run is *paused*.
 //
 // Used on one event loop only. Source: the journals of Restate, and the histories of Temporal.
 #pragma once
@@ -31,10 +41,13 @@ namespace troupe {
 
 class Journals;
 
-// Says what a step does. A replay recognizes the step by `id` and `callee`.
+// Says what a step does. A replay recognizes the step by `id` and `callee`, and then compares the
+// checksum.
 struct StepKey {
-  Id128 id;        // Counts the run's earlier steps with the same callee and method.
-  ActorId callee;  // If its type is 0, the key describes the step, as "POST https://pay.example".
+  Id128 id;  // Derived from the run, and from its count of steps with this callee and method.
+  // If the step calls no actor, the type is 0, and the key describes it: "POST
+  // https://pay.example".
+  ActorId callee;
   uint64_t interface_id = 0;
   uint16_t method_id = 0;
   LazyChecksum checksum = {};  // Of the arguments.
@@ -45,24 +58,26 @@ struct Ask {
   StepKey key;
   CallHeader header;  // Its id is an ActorCall, and its chain ends with the calling run.
   Payload params;
-  // Until when the call may begin. It counts only if the method has set it (`has_own_deadline`), or
-  // if the call is the run's only effect.
+  // Until when the call may begin. It applies only if the method has set it, or if the call is the
+  // run's only effect (R2).
   absl::Time deadline;
-  bool has_own_deadline = false;  // Then the method wants to hear of a refusal.
+  bool has_own_deadline = false;  // The method has set it, and so wants to hear of a refusal.
   bool is_effect = true;          // False for a read, and for the calls in a transaction's body.
   bool has_begun = false;         // It runs already, as a direct call, so it must leave at once.
 };
 
 // A step that needs no letter, such as a read, a sleep or an HTTP request.
 struct Query {
-  // Does the work. Empty results cannot be recorded, so a replay does the work again.
+  // Does the work. If its result is empty, only the place is recorded, and a replay does the work
+  // again.
   RecycledFunction<kj::Promise<Payload>()> attempt;
-  // Returns true if troupe has declined to do the work. The method never hears such an error: the
-  // attempt is retried if the run has an effect, and otherwise the whole run is refused.
+  // Returns true if the error says that troupe has declined to do the work. The method never hears
+  // such an error: the attempt is retried if the run has an effect, and otherwise the whole run is
+  // refused. Null if there are no such errors.
   bool (*is_refusal)(const kj::Exception& error) = nullptr;
   enum class Kind : uint8_t {
     kOther,
-    kRead,  // Of an actor. Later letters to that actor must not overtake it.
+    kRead,  // A read of an actor. Later letters to that actor must not overtake it.
     kSleep,
     kEffect,  // A request that changes something outside the cluster.
   } kind = Kind::kOther;
@@ -73,10 +88,12 @@ class Journal : public std::enable_shared_from_this<Journal> {
   // The turn that executes the run.
   class Execution {
    public:
-    // The journal goes into the next batch, so the note that names this run must go there, too.
+    // Called when the journal is first shared. It goes into the next batch, so the actor's
+    // BegunTurn, which names this run, must go there, too.
     virtual void OnShared() = 0;
-    // Something that the run needs was refused, and the run has no effect. It hears nothing more,
-    // and must be undone with refusal(). Its code may be on the stack.
+    // Called when something that the run needs was refused, and the run has no effect. The run
+    // hears no more outcomes, and must be undone with the error refusal(). Its code may be on the
+    // stack.
     virtual void OnRefused() = 0;
 
    protected:
@@ -89,8 +106,10 @@ class Journal : public std::enable_shared_from_this<Journal> {
 
   // ---- Beginning and end
 
+  // Begins an execution. Each one after the first is a replay.
   void Attach(Execution& execution);
-  // Ends the execution, whose open steps fail. The record stays for the next one.
+  // Ends the execution, and rejects the promises of its open steps. The record stays for the next
+  // one.
   void Detach();
   // Ends the run, and deletes the record. Letters that have left still run.
   void Forget();
@@ -104,46 +123,56 @@ class Journal : public std::enable_shared_from_this<Journal> {
   // Returns true if the turn may end: all its calls that are effects are answered, and a replay has
   // made all recorded effects.
   bool settled() const { return open_effects_ == 0 && !catching_up(); }
-  kj::Promise<void> WhenSettled(const kj::Maybe<kj::Exception>& failure);  // That of the code.
+  // Resolves when settled() becomes true. Call it when the method has ended, with its error if it
+  // has thrown one.
+  kj::Promise<void> WhenSettled(const kj::Maybe<kj::Exception>& failure);
 
-  // ---- Steps. Their promises end as that of CallOrigin::Call() does.
+  // ---- Steps. Their promises resolve and reject like that of CallOrigin::Call().
 
+  // Makes a step that is a letter, or one that is not. If an earlier execution has recorded the
+  // step's outcome, these only hand that out.
   kj::Promise<Payload> Call(Ask&& ask);
   kj::Promise<Payload> Make(StepKey&& key, Query&& query);
   // Returns true if a call to `callee` could overtake an earlier one unless it goes by Call().
   bool HasLettersFor(const ActorId& callee) const;
-  // Returns true if the next step may run as a direct call, which one of these two then records.
+  // Returns true if the next step may run as a direct call (C12). One of the next two functions
+  // must then record it.
   bool MayCallDirectly(const ActorId& callee) const;
   void NoteDirectRead(StepKey&& key, const Payload& results);
   kj::Promise<Payload> NoteDirectChange(StepKey&& key, Payload results);
   // Says that an answered call has changed nothing after all, such as a commit that was denied.
   void NoteNoEffect(Id128 step, const ActorId& callee);
 
-  // Returns the value that an earlier execution has chosen under this name, if any. Otherwise
-  // records `choice`.
+  // Returns the value that was recorded under this name, such as by an earlier execution. If there
+  // is none, records `choice` and returns nullopt.
   std::optional<uint64_t> RecallOrNote(Id128 name, uint64_t choice);
   // Returns the same time until the run hears its next outcome. `clock` reads the wall clock.
   absl::Time Now(absl::FunctionRef<absl::Time()> clock);
-  uint64_t Random();  // Nobody who lacks the journal can predict it.
+  // Returns the same numbers in each execution. Nobody who lacks the journal can predict them.
+  uint64_t Random();
 
-  // Gives the record so far to the replicas. Steps that are effects do this themselves.
+  // Puts the record so far into the next batch. Steps that are effects do this themselves.
   void Share();
-  // A client sends its call again only until its deadline, so the journal keeps the parameters.
+  // Records the parameters of a client's call. The client sends them again only until its deadline,
+  // and a replay may come later.
   void KeepParams(const Payload& params);
-  Payload KeptParams() const;      // Empty if there are none.
-  void Refuse(kj::Exception why);  // Only for a run without effects.
+  Payload KeptParams() const;  // Empty if there are none.
+  // Refuses the whole run (see Execution::OnRefused()). Throws if the run has an effect.
+  void Refuse(kj::Exception why);
 
   // ---- For operators
 
   // Returns how the replay differs from the record, if it has been held back for a while.
   std::string WhyPaused(absl::Time now) const;
-  // Lets each recorded effect stand for the replay's call of the same method, whatever its callee
-  // and arguments are. Those that the replay omits stay as they are. Call it before Attach().
+  // Lets a paused run go on. Each recorded effect then stands for the replay's call of the same
+  // method, whatever its callee and arguments are. Effects that the replay omits stay as they are.
+  // Call it before Attach().
   void AcceptRecordedEffects() { accepts_ = true; }
   bool accepts_recorded_effects() const { return accepts_; }
   std::vector<std::string> DescribeEffects() const;  // The first few, and the number of the rest.
   std::string DescribeWait() const;                  // Empty if no step is open.
-  // Returns the last few actors that a module has called for the run, and may so have claimed.
+  // Returns the last few actors that a module has called for this run. The module may hold a claim
+  // on them, such as the lock of a transaction.
   std::vector<ActorId> ListClaimed() const;
 
  private:
@@ -159,33 +188,38 @@ class Journal : public std::enable_shared_from_this<Journal> {
     }
   };
 
-  struct Wait {  // Of the execution for a letter.
+  // A call of the present execution that has no answer yet.
+  struct Wait {
     Ask ask;
     absl::Time since;
     Fulfiller<Payload> fulfiller = {};
   };
   struct Step {
     StepNote note;
-    const ActorId* callee = nullptr;
+    const ActorId* callee = nullptr;  // Points into the step's key in steps_.
     uint64_t interface_id = 0;
     uint16_t method_id = 0;
     LazyChecksum checksum;  // Write() puts it into `note`.
     Payload outcome;
-    HeldLetter* entry = nullptr;  // In the log.
-    bool unwritten = false;
-    bool made = true;  // By this execution.
+    HeldLetter* entry = nullptr;  // The step in the shard's log, or null.
+    bool unwritten = false;       // The step has changed since, and is in unwritten_.
+    bool made = true;             // The present execution has made this step.
     RecycledList<Wait> waits;
 
     bool awaits_answer() const { return note.outcome == Ending::kOpen && note.ask != Id128(); }
   };
-  // What is under way to one actor. It keeps the run's calls to that actor in order.
+  // The run's open calls to one actor. A letter waits in `unsent` while it could overtake an
+  // earlier call, while a replay is catching up, or while its callee has no shard.
   struct Lane {
     size_t open_reads = 0;
     size_t open_letters = 0;
-    bool lone_effect_is_open = false;  // It may be refused and sent again, so the others wait.
+    // A *lone* effect has left as the run's only one, and so with a deadline. It may be refused and
+    // sent again, so later letters wait for its answer (R2).
+    bool lone_effect_is_open = false;
     RecycledList<Wait> unsent;
   };
   using Lanes = RecycledMap<ActorId, Lane>;
+  // An outcome that is known, and waits for its turn to be handed to the run.
   struct Heard {
     Fulfiller<Payload> fulfiller;
     CallOutcome outcome;
@@ -238,34 +272,37 @@ class Journal : public std::enable_shared_from_this<Journal> {
 
   RecycledMap<Name, Step, ByName> steps_;
   RecycledVector<Step*> unwritten_;
-  size_t unwritten_bytes_ = 0;  // Of those that Journals has not counted yet.
+  size_t unwritten_bytes_ = 0;  // The part of their size that Journals has not counted yet.
   size_t outcome_bytes_ = 0;
   size_t open_bytes_ = 0;       // The parameters of calls without an answer.
   uint32_t places_ = 0;         // The last place that an outcome has got.
-  bool lacks_queries_ = false;  // Some had no room, so no further effect could be replayed.
+  bool lacks_queries_ = false;  // A query had no room, so no later effect could be replayed.
   bool has_called_ = false;
   bool shared_ = false;
-  bool listed_ = false;        // For the next batch.
+  bool listed_ = false;        // Journals will call Write() for the next batch.
   size_t effects_ = 0;         // The steps that are effects.
-  size_t open_effects_ = 0;    // The calls among them that have no answer, and the unsent ones.
-  size_t unmade_effects_ = 0;  // The steps among them that this execution has not made yet.
+  size_t open_effects_ = 0;    // The letters that are effects and are unsent or unanswered.
+  size_t unmade_effects_ = 0;  // The recorded effects that this execution has not made yet.
   Lanes lanes_;
-  RecycledList<ActorId> claimed_;
+  RecycledList<ActorId> claimed_;  // See ListClaimed().
 
-  // ---- Of the present execution
+  // ---- The present execution
   Execution* execution_ = nullptr;
-  uint32_t executions_ = 0;  // Rises when one ends.
+  uint32_t executions_ = 0;  // How many executions have ended in this process.
   bool replays_ = false;
-  bool accepts_ = false;
+  bool accepts_ = false;  // See AcceptRecordedEffects().
   std::optional<kj::Exception> refusal_;
   RecycledList<OpenQuery*> open_queries_;
   RecycledMultimap<uint32_t, Heard> heard_;  // By place.
-  std::multiset<uint32_t> pending_places_;   // Of queries that are made again. Later ones wait.
-  uint32_t last_place_ = 0;                  // Of the outcome that the run has heard last.
-  std::optional<std::pair<uint32_t, absl::Time>> now_;  // With the place at which it was read.
+  // The recorded places of the queries that this replay does again. Outcomes with later places
+  // wait.
+  std::multiset<uint32_t> pending_places_;
+  uint32_t last_place_ = 0;  // Of the outcome that the run has heard last.
+  std::optional<std::pair<uint32_t, absl::Time>> now_;  // With last_place_ at that reading.
   std::optional<Id128> seed_;
-  uint64_t draws_ = 0;
-  std::string held_back_;  // What the replay has done before it had made all recorded effects.
+  uint64_t draws_ = 0;  // How often this execution has called Random().
+  // For WhyPaused(): what the replay first tried to do while it was catching up, and when.
+  std::string held_back_;
   absl::Time held_since_ = absl::InfiniteFuture();
   RecycledList<Fulfiller<void>> await_catching_up_;
   Fulfiller<void> awaits_settling_;

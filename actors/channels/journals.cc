@@ -7,7 +7,8 @@
 namespace troupe {
 namespace {
 
-// Answers that a lost shard has sent may still be on their way.
+// Open calls end only this long after a map shows that their shard is lost, because its last
+// answers may still be on their way.
 constexpr absl::Duration kLookAfterMap = absl::Milliseconds(100);
 
 }  // namespace
@@ -33,7 +34,7 @@ const Journal* Journals::FindWithEffects(const Letter& letter) const {
 }
 
 void Journals::Add(std::shared_ptr<Journal> journal) {
-  // A restore can bring back a journal without its actor.
+  // A restore can bring back a journal without its actor. The actor's next run replaces it.
   if (const auto orphan = Find(journal->actor_)) orphan->Forget();
   const ActorView actor = journal->actor_;
   shared_.emplace(actor, std::move(journal));
@@ -79,7 +80,7 @@ void Journals::LookAt(absl::Time time) {
   if (time < next_look_) owner_.TickAt(next_look_ = time);
 }
 
-// Only shared journals are known here, and so get the next maps.
+// For a journal whose call waits for a shard. It must be shared, because Tick() knows no others.
 void Journals::LookAt(absl::Time time, Journal& journal) {
   if (!journal.shared()) journal.Share();
   LookAt(time);

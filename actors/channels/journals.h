@@ -1,5 +1,6 @@
-// Journals: the journals of one shard's runs. Writes them into the shard's log, loads them on the
-// next primary, and passes on the answers to their calls, also while no execution waits for them.
+// Journals: the journals of one shard's runs (journal.h). Writes them into the shard's log, loads
+// them on the next primary, and passes the answers to their calls on to them, even while no
+// execution is waiting.
 //
 // Used on one event loop only. An actor has one run at a time, and so at most one journal.
 #pragma once
@@ -20,8 +21,10 @@ class Journals {
    public:
     virtual const ClusterState& map() const = 0;
     virtual void MarkDirty() = 0;  // Asks for a batch.
+    // Asks for a call of Tick() no later than `time`.
     virtual void TickAt(absl::Time time) = 0;
-    // Returns the id of the letter, which does not run before the event loop goes on.
+    // Sends a letter, and returns its id. The letter does not run before this call has returned to
+    // the event loop.
     virtual Id128 PostTo(ShardId to, Letter letter, absl::Time deadline) = 0;
     // Returns a text such as "Account.deposit on Account/bob".
     virtual std::string NameOfCall(const ActorId& callee, uint64_t interface_id,
@@ -40,15 +43,20 @@ class Journals {
 
   // Returns an empty journal. Call Forget() or Detach() on it before this object is destroyed.
   std::shared_ptr<Journal> Begin(const ActorId& actor, Id128 run);
-  std::shared_ptr<Journal> Find(ActorView actor) const;  // Null unless its run has shared one.
+  // Returns the journal of the actor's run, or null unless that journal is shared.
+  std::shared_ptr<Journal> Find(ActorView actor) const;
 
   // ---- For the shard
 
+  // Takes one step that a new primary has found in the log.
   void Load(HeldLetter& step);
+  // Takes the answer to a call that `caller` has made to `callee`. Ignores it if no step is open
+  // for it.
   void Hear(ActorView caller, ActorView callee, const StepNote& answer, Payload params);
   // Returns the journal of the run of this letter, if that run has effects. Otherwise null.
   const Journal* FindWithEffects(const Letter& letter) const;
-  void Write();  // Adds the new steps to the log.
+  // Adds the new and changed steps to the log. Must be called before the log is written.
+  void Write();
   size_t unwritten_bytes() const { return unwritten_bytes_; }
   void OnMap(absl::Time now);
   absl::Time Tick(absl::Time now);  // Returns when it must be called again.
@@ -67,10 +75,11 @@ class Journals {
   Host& host_;
   ChannelLog& log_;
   Owner& owner_;
-  RecycledMap<ActorView, std::shared_ptr<Journal>, ActorView::Less> shared_;  // Which own the keys.
-  std::vector<std::shared_ptr<Journal>> unwritten_;
+  // The shared journals by actor. The keys point into the journals.
+  RecycledMap<ActorView, std::shared_ptr<Journal>, ActorView::Less> shared_;
+  std::vector<std::shared_ptr<Journal>> unwritten_;  // The journals with steps for the next batch.
   size_t unwritten_bytes_ = 0;
-  absl::Time next_look_ = absl::InfiniteFuture();
+  absl::Time next_look_ = absl::InfiniteFuture();  // When Tick() must look at the cluster map.
 };
 
 }  // namespace troupe

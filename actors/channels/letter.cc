@@ -78,6 +78,7 @@ Letter::Letter(const Content& content) {
   char* const begin = Allocate(head.letter_bytes());
   char* const end_of_note = begin + bytes_.size() - params.size();
   char* const note = end_of_note - head.note_words * kWord;
+  // Zeroes the two words that may end in padding. The contents then overwrite the rest of them.
   for (char* const padded : {note, end_of_note}) std::memset(padded - kWord, 0, kWord);
   new (begin) Head(head);
   const auto put = [](const auto& text, char* at) {
@@ -110,6 +111,7 @@ void Letter::Check() const {
                                                     : sizeof(StoredNote);
   ExpectOfLetter(in.note.size() >= note_bytes && asks == ((head().lane & kAwaitedLane) != 0));
   if (kind() == Kind::kHasRun) return ExpectOfLetter(params_bytes() == sizeof(LetterNumber));
+  // The result does not matter here. CallsBack() throws if the chain is malformed.
   if (asks) CallsBack(in, note<AskNote>());
   if (travels() || params_bytes() > 0) CheckMessage(in.params);
 }

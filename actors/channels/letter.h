@@ -1,7 +1,11 @@
-// Letter: a call or an answer as bytes, which are the same in memory, on the wire and on the
-// replicas.
+// Letter: a message from one actor to another, such as a call or an answer (docs/channels.md). A
+// shard also uses letters for the other records of its ChannelLog.
 //
-// A plain value. Copies share the bytes. Rules: docs/channels.md.
+// A letter is one block of bytes, which is the same in memory, on the wire and on the replicas. It
+// has a head, the names of both actors, metadata, a *note* whose form depends on its kind
+// (notes.h), and the parameters.
+//
+// A plain value. Copies share the bytes.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +22,8 @@ namespace troupe {
 
 // The epoch in which the sender has numbered a letter, and a counter within that epoch (C2).
 using LetterNumber = Version;
-// Names a shard for as long as it keeps its letters. Random, so it is new after a loss (C2).
+// The id under which a shard numbers its letters. It is random and is kept in the shard's log, so a
+// shard that has lost its letters has a new one (C2).
 using SenderId = uint64_t;
 inline constexpr SenderId kClientBit = SenderId{1} << 63;  // Is set in the ids of clients only.
 
@@ -26,15 +31,15 @@ class Letter {
  public:
   enum class Kind : uint8_t {
     kCall,      // A one-way call.
-    kReturned,  // A call of a part that has failed, on its way back. See kWhyReturned.
-    kHasRun,    // For a shard, not an actor. Its parameters are the number of a letter (C18).
+    kReturned,  // A part's one-way call that has failed, on its way back. See kWhyReturned.
+    kHasRun,  // Tells a shard that one of its letters has run. The parameters are its number (C18).
     // The others always have a note (notes.h).
-    kAsk,  // A call whose caller waits.
-    kAnswer,
+    kAsk,     // A call whose caller waits.
+    kAnswer,  // The answer to a kAsk.
     // These never leave their shard.
-    kStep,    // Of a journal.
-    kStored,  // The answer for a client.
-    kKey,     // The answer to a call with an id that its user has chosen.
+    kStep,    // One step of a journal.
+    kStored,  // The stored answer to a client's call.
+    kKey,     // The stored answer to a call with an idempotency key.
     kDead,    // See dead_letters.h.
   };
   // Written by the shard that sends the letter.
@@ -52,7 +57,8 @@ class Letter {
     kj::ArrayPtr<const capnp::word> params = nullptr;
     CallMetadata metadata = {};
     Kind kind = Kind::kCall;
-    // Unlike id(), stays the same if a crash undoes the telling turn, and that runs again (P8.4).
+    // Names a one-way call by the call that has sent it. Unlike id(), it stays the same if a crash
+    // undoes the sending turn and that turn runs again. So a crash can be blamed on it (P8.4).
     uint64_t descent = 0;
     std::string_view note = {};
   };
@@ -63,7 +69,7 @@ class Letter {
   static Letter Take(std::string_view& in);
   void Check() const;   // Throws kj::Exception if any part is malformed.
   Letter Copy() const;  // Returns a letter with bytes of its own.
-  // Only for a letter with bytes of its own.
+  // Changes the bytes in place, so the letter must not borrow them.
   void Stamp(const Postmark& postmark) { const_cast<Head&>(head()).postmark = postmark; }
 
   std::string_view bytes() const { return bytes_; }
@@ -71,24 +77,30 @@ class Letter {
   LetterNumber number() const { return postmark().number; }
   Id128 id() const { return {postmark().sender + number().epoch, number().seq}; }  // Unique.
   Kind kind() const { return head().kind; }
+  // Returns true if the letter is one-way, so that no answer follows.
   bool told() const { return kind() < Kind::kAsk; }
+  // Returns true for calls and answers, and false for the records that stay in their shard.
   bool travels() const { return kind() < Kind::kStep; }
-  bool urgent() const {  // See kUrgent.
+  // Returns true if a shard takes the letter even while its disks are full. See also kUrgent.
+  bool urgent() const {
     return (head().lane & kUrgentLane) != 0 || kind() == Kind::kHasRun || kind() == Kind::kAnswer;
   }
   bool has_note() const { return head().note_words > 0; }
+  // The caller must know from kind() which note the letter has. Check() has verified its size.
   template <typename Note>
   const Note& note() const {
     return *reinterpret_cast<const Note*>(words().begin() - head().note_words);
   }
-  // True if the note begins with a deadline in milliseconds. In a parcel they count from the
-  // sending, and in a ChannelLog by its clock.
+  // Returns true if the note begins with a deadline in milliseconds, which time() returns. In a
+  // parcel it counts from the sending, and in a ChannelLog by the clock of the log.
   bool timed() const {
     return kind() == Kind::kKey || (kind() == Kind::kAsk && note<int64_t>() != INT64_MAX);
   }
   // True for an awaited call without a deadline. Its shard retries it like a one-way call.
   bool patient() const { return kind() == Kind::kAsk && !timed(); }
   absl::Duration time() const { return absl::Milliseconds(note<int64_t>()); }
+  // Sets the deadline in a copy of bytes() that was just appended to the buffer `ends_with_copy`.
+  // The letter itself does not change.
   void SetTimeInCopy(absl::Duration time, std::span<char> ends_with_copy) const;
   size_t params_bytes() const { return head().params_bytes; }
   ActorView target() const {
@@ -96,8 +108,8 @@ class Letter {
   }
   Content content() const;  // Borrows from this letter.
   Payload params() const { return {owner_, words()}; }
-  // Letters run in order if these bytes are equal: they have one caller, target and urgency, and
-  // are all one-way or all awaited.
+  // Returns bytes that name the letter's lane. Letters of one lane run in order. They have the same
+  // caller, target and urgency, and are all one-way or all awaited.
   std::string_view lane() const;
 
  private:
@@ -113,7 +125,7 @@ class Letter {
     uint16_t metadata_bytes;
     uint16_t note_words;
     Kind kind;
-    uint8_t lane;  // lane() begins here.
+    uint8_t lane;  // kUrgentLane and kAwaitedLane. lane() is the bytes from here through both keys.
     uint16_t target_bytes;
     uint16_t caller_bytes;
     uint64_t target_type;

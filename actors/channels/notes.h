@@ -1,5 +1,5 @@
-// The notes of letters: what a Letter has beside its parameters. These structs are
-// the bytes as they are sent and stored.
+// The notes of letters: the data that a Letter has beside its parameters, with one struct for each
+// kind of letter. The structs are sent and stored as they lie in memory, so they have no padding.
 #pragma once
 
 #include <cstdint>
@@ -9,10 +9,11 @@
 
 namespace troupe {
 
-// An operator has so long to fix what keeps a one-way call from running. Then it is a dead letter.
+// A one-way call that is refused for this long becomes a dead letter. Until then, an operator can
+// fix the cause (C22).
 inline constexpr absl::Duration kRefusedCallWaits = absl::Hours(7 * 24);
 
-// Says what the parameters of an answer are.
+// Says how a call has ended, and so what the parameters of its answer or step contain.
 enum class Ending : uint8_t {
   kOpen,     // Nothing: the call has not ended.
   kResults,  // Its results.
@@ -21,20 +22,22 @@ enum class Ending : uint8_t {
   kGone,     // Nothing: the results are too large to keep.
 };
 
-// Of a one-way call whose outcome is told back to a part of its caller, and of that reply (C21).
-// What follows is the part's own.
+// The note of a one-way call whose outcome goes back to a module's part of the caller, and the note
+// of that *reply* (C21). The part's own bytes follow, and return with the reply.
 struct ReplyNote {
-  uint16_t method = 0;             // Of the part.
-  Ending outcome = Ending::kOpen;  // Is set in the reply. kGone in a call that wants none.
-  // A call whose callee has no such method waits for a newer program, unless it is `optional`, or
-  // until it lapses. That time is in seconds since 1970.
+  uint16_t method = 0;  // The method of the part that gets the reply.
+  // In a call, kOpen asks for a reply, and kGone for none. In a reply, says how the call has ended.
+  Ending outcome = Ending::kOpen;
+  // If the callee lacks the method, an `optional` call ends at once. Any other waits for a newer
+  // program until the time `lapses`, in seconds since 1970.
   uint8_t optional = false;
   uint32_t lapses = UINT32_MAX;
-  // If set, the reply is a *receipt*: a call of `method` without the outcome, so an error is
-  // treated like that of any one-way call. Its parameters follow.
+  // If set, the reply is a *receipt*: a call of `method` whose parameters are the part's own bytes.
+  // It does not have the outcome, so an error is treated like that of any one-way call.
   uint64_t receipt = false;
 
   bool wanted() const { return outcome == Ending::kOpen; }
+  // Returns true if an error goes to the caller's part, and so leaves no dead letter.
   bool takes_errors() const { return wanted() && !receipt; }
 };
 
@@ -42,54 +45,57 @@ struct ReplyNote {
 // not allowed to call it.
 inline constexpr char kReceiptOfRefusal[] = "troupe-refused";
 
-// Of Kind::kAsk. The chain of the call follows.
+// The note of Kind::kAsk. The chain of the call follows, with `chain_links` entries.
 struct AskNote {
   static constexpr int64_t kNoDeadline = INT64_MAX;  // The call waits for as long as it takes.
 
-  int64_t time_ms = 0;  // See Letter::timed().
-  Id128 step;
-  Id128 id;
-  uint64_t lineage = 0;  // Of the called shard. No other lineage runs the call.
-  uint64_t relay = 0;
+  int64_t time_ms = 0;          // See Letter::timed().
+  Id128 step;                   // The caller's step (StepKey::id), which the answer names again.
+  Id128 id;                     // ActorCall::id.
+  uint64_t lineage = 0;         // Of the called shard. No other lineage runs the call.
+  uint64_t relay = 0;           // See ActorCall.
   uint32_t unattended = false;  // See ActorCall.
   uint32_t chain_links = 0;
 };
 
-// Of Kind::kAnswer and Kind::kStep. The `target` of both is the actor that has asked.
+// The note of Kind::kAnswer and Kind::kStep. In both, the letter's `target` is the actor that has
+// made the call, and its `caller` is the actor that was called.
 struct StepNote {
   Id128 run = {};  // Only in a step.
   Id128 step = {};
   Id128 ask = {};  // Letter::id() of the call, if it is a letter.
   Ending outcome = Ending::kOpen;
-  // In an answer: the call has changed something. In a step: it has or may have.
+  // In an answer, says that the call has changed something. In a step, says that it has or may
+  // have.
   uint8_t is_effect = false;
   // Only a step has the rest.
   uint8_t is_lone = false;  // The call has left as its run's only effect, with a deadline.
   uint8_t unused = 0;
-  uint32_t heard = 0;  // Its outcome's place among those of the run. 0 for one that came at once.
-  uint64_t checksum = 0;
-  uint64_t lineage = 0;
+  uint32_t heard = 0;     // The place of its outcome (journal.h), or 0 if it has none.
+  uint64_t checksum = 0;  // Of the arguments, or the value of Journal::RecallOrNote().
+  uint64_t lineage = 0;   // Of the called shard, when the call left.
 };
 
-// Of Kind::kDead. Texts follow (dead_letters.cc).
+// The note of Kind::kDead. Texts follow (dead_letters.cc).
 struct DeadNote {
-  int64_t at_ms = 0;  // Since 1970.
-  uint32_t effects = 0;
+  int64_t at_ms = 0;              // Since 1970.
+  uint32_t effects = 0;           // How many of the texts describe effects.
   uint32_t was_returned = false;  // The call was of Kind::kReturned.
 };
 
-// Of Kind::kStored and Kind::kKey.
+// The note of Kind::kStored and Kind::kKey.
 struct StoredNote {
   int64_t time_ms = 0;  // See Letter::timed().
   ClientCall call;
-  uint64_t lane_or_checksum = 0;
-  uint64_t principal = 0;
+  uint64_t lane_or_checksum = 0;  // The lane for kStored, the arguments' checksum for kKey.
+  uint64_t principal = 0;         // The account that pays for the answer (AnswerQuotas).
   Ending outcome = Ending::kOpen;
   uint8_t unused[7] = {};
 };
 
-// Returns the target of such a letter, by which a restore finds its actor and shard. The actor's
-// own key must not outlast its erasure.
+// Returns the name that a letter of Kind::kKey has as its target. It consists of hashes, by which a
+// restore finds the actor and its shard. The actor's own key cannot be used, because it must not
+// outlast the actor's erasure.
 ActorId Pseudonym(const ActorId& actor);
 
 template <typename Note>
@@ -98,12 +104,15 @@ std::string_view BytesOfNote(const Note& note) {
   return {reinterpret_cast<const char*>(&note), sizeof note};
 }
 
-// Takes the rest of `note` from `header`, whose id is an ActorCall.
+// Returns the letter for an awaited call. Fills in `id` and the fields from `relay` on of `note`
+// from `header`, whose id must be an ActorCall.
 Letter MakeAsk(const CallHeader& header, const Payload& params, AskNote note);
+// For a letter without a ReplyNote, returns one that asks for no reply.
 ReplyNote ReplyNoteOf(const Letter& letter);
+// Returns the reply or the receipt for a one-way call that has asked for it.
 Letter MakeReply(const Letter::Content& told, const CallOutcome& outcome);
-// Returns true if the target of an awaited letter waits for it. Throws FAILED if its chain
-// is malformed.
+// Returns true if the target of an awaited call is in its chain, and so waits for this very call.
+// Throws FAILED if the chain is malformed.
 bool CallsBack(const Letter::Content& ask, const AskNote& note);
 // Returns the call that a letter makes. Throws FAILED if its note is malformed.
 CallHeader HeaderOf(const Letter& letter);

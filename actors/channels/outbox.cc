@@ -90,6 +90,7 @@ void Outbox::GoOn(absl::Time now, Channel& channel) {
   channels_.erase(parcel.to);
 }
 
+// Begins a new attempt, in which all unconfirmed letters count as unsent.
 void Outbox::GoBack(Channel& channel) {
   channel.attempt = ++attempts_;
   channel.unsent.PushFront(std::exchange(channel.sent, {}));
@@ -100,6 +101,8 @@ void Outbox::NoteProgress(absl::Time now, Channel& channel) {
   channel.next_probe = now + kProbePauseMin;
 }
 
+// Removes the letters up to `confirmed` from the queues, and from the log unless they must be held
+// until they have run. After GoBack(), a late confirmation may also cover unsent letters.
 void Outbox::Discard(absl::Time now, Channel& channel, LetterNumber confirmed) {
   const size_t before = channel.sent.bytes();
   for (LetterQueue* queue : {&channel.sent, &channel.unsent}) {
@@ -115,6 +118,8 @@ void Outbox::Discard(absl::Time now, Channel& channel, LetterNumber confirmed) {
   if (channel.sent.bytes() < before) NoteProgress(now, channel);
 }
 
+// Returns null if the channel has ended, or if the parcel comes from another lineage of the
+// receiver.
 Outbox::Channel* Outbox::ChannelOf(const Parcel& from_receiver) {
   const auto at = channels_.find(from_receiver.from);
   const bool fits = at != channels_.end() && at->second.lineage == from_receiver.from_lineage;
@@ -126,7 +131,8 @@ void Outbox::OnReply(absl::Time now, const Parcel& reply) {
   if (channel == nullptr || reply.sender != log_.sender()) return;
   const bool all_run = reply.kind == Parcel::Kind::kAllRun;
   if (all_run || reply.kind == Parcel::Kind::kConfirmation) Discard(now, *channel, reply.number);
-  // A sender whose disk was set back (P3.27) has forgotten some letters of the kind kHasRun.
+  // Usually a letter of the kind kHasRun ends each of these. But a sender whose disk was set back
+  // has forgotten some that it had taken, and would hold their letters for ever (P3.27).
   for (auto& held = channel->not_run;
        all_run && !held.empty() && held.begin()->first <= reply.number;)
     log_.Remove(*held.extract(held.begin()).mapped());
@@ -148,6 +154,7 @@ void Outbox::OnMap(absl::Time now, const ClusterState& map) {
     const bool lost = std::exchange(channel.lineage, receiver.lineage) != receiver.lineage;
     if (std::exchange(channel.epoch, receiver.epoch) == receiver.epoch && !lost) continue;
     GoBack(channel);
+    // A receiver that was lost has also lost the letters that it had confirmed (C18).
     while (lost && !channel.not_run.empty())
       channel.unsent.PushFront(*channel.not_run.extract(std::prev(channel.not_run.end())).mapped());
     NoteProgress(now, channel);

@@ -1,7 +1,18 @@
 // Outbox: sends the safe letters of one shard to other shards, until these have confirmed them
 // (docs/channels.md C3, C4, C6, C18).
 //
-// Does no I/O and reads no clock. An empty channel takes no memory. Source: the go-back-N protocol.
+// All letters of a shard are numbered from one counter, so the numbers on one channel have gaps.
+// Each parcel therefore names the letter that precedes it, by which the receiver notices a loss:
+//
+//   letters 4 and 7, after none    -->  taken; "confirmed up to 7" once that is safe
+//   letter 9, after 7              -->  (lost)
+//   letter 12, after 9             -->  "gap", because the receiver has taken only 7
+//   letters 9 and 12, after none   -->  taken; the outbox has discarded 4 and 7 by now
+//
+// If the last parcel or its reply is lost, a *probe* finds out, which is a parcel without letters.
+//
+// Does no I/O and reads no clock. Not thread-safe. An empty channel takes no memory. Source: the
+// go-back-N protocol.
 #pragma once
 
 #include <cstdint>
@@ -19,9 +30,11 @@ namespace troupe {
 // How many bytes a channel sends without a confirmation. One letter may go beyond that.
 inline constexpr size_t kChannelWindowBytes = 256 << 10;
 
-// Returns true if the sender holds its one-way calls until they have run, not only until they are
-// taken. It does so if its own state survives more than that of the receiver (C18).
+// Returns true if the sender holds its one-way calls until they have run, and not only until they
+// are taken. A durable sender does so for a receiver that is only in memory, which would lose the
+// calls in a restart of all nodes (C18).
 inline bool HoldsUntilRun(const ClusterState& map, ShardId from, ShardId to) {
+  // A shortcut for the usual case: the shards of one set are all stored in the same way.
   if (std::max(from, to) < map.roles[0].shards) return false;
   return map.IsDurable(from) && !map.IsDurable(to);
 }
@@ -36,11 +49,16 @@ class Outbox {
   // Takes letters in the order of their numbers. They leave with the next Flush().
   void Add(absl::Time now, const ClusterState& map, HeldLetter& letter);
   void Flush(absl::Time now);
+  // Returns the size of the letters for `to` that are not confirmed.
   size_t BytesFor(ShardId to) const;
-  LetterNumber Floor() const;  // Each letter that it holds or will get has a higher number.
+  // Returns a number below those of all letters that the outbox holds or will get (floors.h).
+  LetterNumber Floor() const;
 
+  // Takes a confirmation, or the report of a gap.
   void OnReply(absl::Time now, const Parcel& reply);
+  // Called when a letter in `parcel` says that the letter `number` of this shard has run (C18).
   void OnHasRun(absl::Time now, const Parcel& parcel, LetterNumber number);
+  // Sends the letters of a channel again if its receiver has a new epoch or lineage.
   void OnMap(absl::Time now, const ClusterState& map);
   // Asks the receivers that have confirmed nothing for a while whether they lack letters.
   void Probe(absl::Time now);
@@ -58,15 +76,16 @@ class Outbox {
  private:
   struct Channel {
     ShardId to = 0;
-    uint16_t attempt = 0;  // Changes whenever the letters are sent again.
+    // Changes whenever the letters are sent again, so that a gap in an earlier attempt is ignored.
+    uint16_t attempt = 0;
     bool holds_until_run = false;
-    uint64_t lineage = 0;  // Of the receiver, like the epoch.
+    uint64_t lineage = 0;  // Of the receiver, like `epoch`.
     Epoch epoch = 0;
-    absl::Time progress;
+    absl::Time progress;  // When a letter was last confirmed, or the wait began.
     absl::Time next_probe;
-    std::map<LetterNumber, HeldLetter*> not_run;  // Confirmed, and still held.
-    LetterQueue sent;
-    LetterQueue unsent;
+    std::map<LetterNumber, HeldLetter*> not_run;  // Confirmed, but held until they have run.
+    LetterQueue sent;                             // Not confirmed yet.
+    LetterQueue unsent;                           // They wait for room in the window.
   };
 
   Channel* ChannelOf(const Parcel& from_receiver);
@@ -82,8 +101,9 @@ class Outbox {
   ChannelLog& log_;
   ParcelSink& sink_;
   RecycledMap<ShardId, Channel> channels_;
-  absl::InlinedVector<Channel*, 2> to_flush_;
-  LetterNumber newest_{epoch_, 0};
+  absl::InlinedVector<Channel*, 2>
+      to_flush_;                    // The channels that Add() has given something to send.
+  LetterNumber newest_{epoch_, 0};  // Of the last letter that was added.
   uint16_t attempts_ = 0;
 };
 

@@ -1,4 +1,5 @@
-// Parcel: one message on a channel. This struct is its head as it is sent, and a body follows.
+// Parcel: what one shard sends to another in one piece: some letters of their channel, or a reply
+// to these. The struct is the head as it is sent, and a body follows. outbox.h has an example.
 //
 // Parcels may be lost or duplicated. Rules: docs/channels.md C3 to C6.
 #pragma once
@@ -18,23 +19,25 @@ struct Parcel {
   enum class Kind : uint8_t {
     kLetters,       // The body has the letters that follow `number`. Without any, it is a probe.
     kConfirmation,  // The letters up to `number` are safe at their receiver.
-    kAllRun,        // Likewise, and they have run.
+    kAllRun,        // The letters up to `number` are safe, and have also run.
     kGap,           // The receiver lacks a letter that was sent in `attempt`.
     kCongestion,    // For all workers, not a shard. The body is from Congestion::Announce().
-    kFloors,        // Likewise, from Floors::Announce().
+    kFloors,        // For all workers, too. The body is from Floors::Announce().
   };
 
   Kind kind = Kind::kLetters;
   uint8_t hurry = false;  // The confirmation must not wait for other traffic.
-  uint16_t attempt = 0;
+  uint16_t attempt = 0;   // Changes whenever the sender goes back. A reply repeats it.
   uint32_t body_bytes = 0;
   ShardId from = 0;
   ShardId to = 0;
   uint64_t from_lineage = 0;
   uint64_t to_lineage = 0;
-  SenderId sender = 0;  // Of the letters, also in a reply.
+  SenderId sender = 0;  // The shard that has numbered the letters, also in a reply.
   LetterNumber number = {};
-  Epoch from_epoch = 0;  // Both only for kLetters.
+  // Only for kLetters. The receiver drops letters from a past epoch of the sender, or for another
+  // epoch of its own (C6).
+  Epoch from_epoch = 0;
   Epoch to_epoch = 0;
 
   bool is_announcement() const { return kind == Kind::kCongestion || kind == Kind::kFloors; }

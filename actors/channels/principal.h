@@ -1,7 +1,7 @@
-// Principal: a hash of a caller's credentials. It owns idempotency keys, and pays for what a shard
-// stores for its calls (answer_quotas.h).
+// Principal: a hash of a caller's credentials. It owns idempotency keys, and pays for the answers
+// that a shard stores for its calls (answer_quotas.h).
 //
-// Pure.
+// Pure functions.
 #pragma once
 
 #include <cstdint>
@@ -10,11 +10,14 @@
 
 namespace troupe {
 
-// Zero without credentials. Nobody can choose a name or a token that has the hash of another.
+// Returns zero for a call without credentials. Nobody can choose a name or a token that has the
+// hash of another.
 Id128 PrincipalOf(const CallHeader& call);
-// Who pays for the call: its principal, or its group of anonymous users.
+// Returns the account that pays for the call: that of its principal, or of its group of anonymous
+// users.
 uint64_t AccountOf(const CallHeader& call);
-// The name under which a shard stores `key`. A key belongs to one actor and one principal.
+// Returns the name under which a shard stores the idempotency key `key`. Equal keys for different
+// actors, or of different principals, get different names.
 Id128 NameOfKey(const Id128& key, const CallHeader& call);
 
 }  // namespace troupe
