@@ -1,9 +1,10 @@
-# The messages between the replicas of a shard. The rules are in docs/protocol.md, P3 and P4.
+# The frame that carries messages between replicas, and two records that replicas store for an
+# actor. The rules are in docs/protocol.md: P3 and P4, and for the records P6.15 and P6.21.
 #
 # A ReplicaFrame (frame kind 52 on data links) goes from one worker to another node. Each worker
-# has only one frame with batches in flight to a node at a time.
-# Heartbeats and acknowledgements do not wait for this frame. A message that is malformed, over a
-# limit or of an unknown kind ends the link.
+# has only one frame with batches in flight to a node at a time. Heartbeats and acknowledgements do
+# not wait for this frame. A message that is malformed, over a limit or of an unknown kind ends the
+# link.
 
 @0xb40ef457a8000fc5;
 
@@ -38,15 +39,15 @@ struct ReplicaFrame {
 }
 
 struct Savepoint {
-  # The head row of table 0: what the actor goes back to if a module undoes its tentative calls. Row
-  # 1 has the state, and row 2 the letters that are held back. The old value of another row has that
-  # row's id with the highest bit set.
+  # Describes the state to which an actor returns if a module undoes its tentative calls. This is
+  # the head row of table 0. Row 1 has the actor's old state, and row 2 the letters that are held
+  # back. The old value of any other row is stored under that row's id with the highest bit set.
 
-  holder @0 :UInt8;  # The table of the module.
+  holder @0 :UInt8;  # The table of the module that holds the savepoint.
   claim @1 :Wire.Id128;
   note @2 :Data;     # Only the module reads this.
-  turn @3 :UInt64;   # The first tentative turn.
-  changed @4 :List(UInt64);  # The ids of the rows that were changed since.
+  turn @3 :UInt64;   # The number of the first tentative turn.
+  changed @4 :List(UInt64);  # The ids of the rows that have changed since that turn.
   bytes @5 :UInt64;          # The size of their old values.
 }
 

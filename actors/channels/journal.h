@@ -45,8 +45,7 @@ class Journals;
 // checksum.
 struct StepKey {
   Id128 id;  // Derived from the run, and from its count of steps with this callee and method.
-  // If the step calls no actor, the type is 0, and the key describes it: "POST
-  // https://pay.example".
+  // For a step without a callee, the type is 0 and the key is a text: "POST https://pay.example".
   ActorId callee;
   uint64_t interface_id = 0;
   uint16_t method_id = 0;
@@ -129,8 +128,8 @@ class Journal : public std::enable_shared_from_this<Journal> {
 
   // ---- Steps. Their promises resolve and reject like that of CallOrigin::Call().
 
-  // Makes a step that is a letter, or one that is not. If an earlier execution has recorded the
-  // step's outcome, these only hand that out.
+  // Call() makes a step that travels as a letter, and Make() any other step. If an earlier
+  // execution has recorded the outcome, they hand that out instead of doing the work.
   kj::Promise<Payload> Call(Ask&& ask);
   kj::Promise<Payload> Make(StepKey&& key, Query&& query);
   // Returns true if a call to `callee` could overtake an earlier one unless it goes by Call().
@@ -202,7 +201,7 @@ class Journal : public std::enable_shared_from_this<Journal> {
     LazyChecksum checksum;  // Write() puts it into `note`.
     Payload outcome;
     HeldLetter* entry = nullptr;  // The step in the shard's log, or null.
-    bool unwritten = false;       // The step has changed since, and is in unwritten_.
+    bool unwritten = false;       // The log lacks its newest form, so it is in unwritten_.
     bool made = true;             // The present execution has made this step.
     RecycledList<Wait> waits;
 
@@ -272,7 +271,7 @@ class Journal : public std::enable_shared_from_this<Journal> {
 
   RecycledMap<Name, Step, ByName> steps_;
   RecycledVector<Step*> unwritten_;
-  size_t unwritten_bytes_ = 0;  // The part of their size that Journals has not counted yet.
+  size_t unwritten_bytes_ = 0;  // The size of those steps that Journals has not counted yet.
   size_t outcome_bytes_ = 0;
   size_t open_bytes_ = 0;       // The parameters of calls without an answer.
   uint32_t places_ = 0;         // The last place that an outcome has got.

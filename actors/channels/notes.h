@@ -104,8 +104,8 @@ std::string_view BytesOfNote(const Note& note) {
   return {reinterpret_cast<const char*>(&note), sizeof note};
 }
 
-// Returns the letter for an awaited call. Fills in `id` and the fields from `relay` on of `note`
-// from `header`, whose id must be an ActorCall.
+// Returns the letter for an awaited call. The id in `header` must be an ActorCall. The caller sets
+// only the time, the step and the lineage in `note`.
 Letter MakeAsk(const CallHeader& header, const Payload& params, AskNote note);
 // For a letter without a ReplyNote, returns one that asks for no reply.
 ReplyNote ReplyNoteOf(const Letter& letter);

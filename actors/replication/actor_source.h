@@ -1,4 +1,5 @@
-// ActorSource: what the primary of a shard asks the actor layer. ActorChange: what it gets.
+// ActorSource: the interface through which the primary of a shard gets the changes of its actors,
+// each as an ActorChange.
 #pragma once
 
 #include <string>
@@ -13,19 +14,19 @@ namespace troupe {
 
 // What has changed in an actor since its last ActorChange.
 struct ActorChange {
-  bool removed = false;  // Nothing is left of the actor.
+  bool removed = false;  // The actor has no state and no books any more.
   Row state = nullptr;   // Null if unchanged.
   RecycledString books = {};
-  std::string_view appended = {};  // If set, the books grow by this, and `books` does not count.
+  std::string_view appended = {};  // If set, this is appended to the books, and `books` is ignored.
   RowChanges rows = {};
 };
 
 class ActorSource {
  public:
   virtual ~ActorSource() = default;
-  // Gives `take` all that has changed since the last batch, each actor at most once. If that is
-  // nothing, no batch is made.
   using Take = absl::FunctionRef<void(const ActorId& actor, ActorChange&& change)>;
+  // Gives `take` all that has changed since the last batch, each actor at most once. `batch` is the
+  // number that the new batch gets. If nothing has changed, no batch is made.
   virtual void TakeChanges(uint64_t batch, Take take) = 0;
   virtual size_t ChangedBytes() const { return 0; }  // About the size of these changes.
   // Returns true if an actor of the shard runs a method or, unless the shard is closed for a move,

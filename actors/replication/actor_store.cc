@@ -16,6 +16,7 @@ using BooksForm = ActorUpdate::BooksForm;
 
 size_t BytesOf(const StoredActor& actor) { return SizeOfRow(actor.state) + actor.books.size(); }
 
+// Returns the outcome that applying `update` to `held` would have. `held` may be null.
 ActorStore::Outcome Judge(const StoredActor* held, const ActorUpdate& update) {
   using enum ActorStore::Outcome;
   if (update.version <= (held == nullptr ? Version() : held->version)) return kOlder;
@@ -106,13 +107,16 @@ void ActorStore::Erase(Entry* entry) {
   actors_.erase(actors_.find(entry->first));
 }
 
+// Prepares a change of an actor: adds its entry if `found` is null, gives the old value to the open
+// views, sets the version, and notes the change in recent_.
 StoredActor& ActorStore::Stamp(Entry* found, ActorView actor, Version version, bool tombstone) {
   if (found == nullptr) {
     found = &Insert(actor);
   } else if (!views_.empty()) {
     Preserve(*found);
   }
-  // RaiseMark() erases a tombstone at the entry with its version, so there must be only one.
+  // PassMark() erases a tombstone when it passes the change with the tombstone's version. So
+  // recent_ must have only one such change, or the second would point to the erased entry.
   if (std::exchange(found->second.version, version) == version) return found->second;
   sorted_ &= recent_.empty() || recent_.back().version <= version;
   recent_.push_back({version, found, tombstone});
@@ -212,6 +216,7 @@ std::shared_ptr<ActorStore::View> ActorStore::OpenView(Version last_batch) {
   return view;
 }
 
+// Gives the value of an entry that is about to change to each open view that still needs it.
 void ActorStore::Preserve(const Entry& entry) {
   std::erase_if(views_, [](const auto& view) { return view.expired(); });
   const auto& [actor, stored] = entry;
@@ -248,13 +253,15 @@ void ActorStore::Scan(const View& view,
 // ---- The mark
 
 void ActorStore::RaiseMark(Version mark) {
-  // A mark names a batch that all replicas have confirmed, or P3.27 would take whole disks for
-  // faulty.
+  // Batch 0 of an epoch does not exist. As a mark, it would claim that all replicas have everything
+  // from earlier epochs, and one that lacks an unacknowledged batch would count as set back
+  // (P3.27).
   if (mark <= mark_ || mark.seq == 0) return;
   mark_ = mark;
   PassMark();
 }
 
+// Forgets the changes up to the mark, and erases their tombstones.
 void ActorStore::PassMark() {
   if (!std::exchange(sorted_, true))
     std::ranges::sort(recent_.begin() + passed_, recent_.end(), {}, &Change::version);

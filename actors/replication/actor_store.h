@@ -1,7 +1,7 @@
-// ActorStore: the actors of one shard, as one replica of the shard has them. The primary
-// sends changes in numbered batches, and the store has each actor as it was after the last batch
-// that changed it. The store also keeps the mark, the number of a batch: all in-sync replicas are
-// known to have every change up to this batch.
+// ActorStore: the actors of one shard, as one replica of the shard has them. The primary sends
+// changes in numbered batches, and the store has each actor as it was after the last batch that
+// changed it. The store also keeps the *mark*: the last batch that all in-sync replicas are known
+// to have. A deleted actor leaves a *tombstone* until the mark has passed it.
 //
 // Does no I/O and reads no clock. Not thread-safe. The primary has a store, too, and applies the
 // same updates to it that it sends to the other replicas. If another replica needs the whole state
@@ -12,7 +12,8 @@
 // row (names/row_id.h, P6.26).
 //
 // The store of a durable replica may be *partial*: it then lacks entries that only the disk has.
-// Its user must have read an entry from there before it concludes that there is none (P3.29).
+// Its user must try to read a missing entry from the disk before it concludes that there is none
+// (P3.29).
 #pragma once
 
 #include <cstddef>
@@ -72,12 +73,14 @@ class ActorStore {
   Outcome Apply(absl::Time now, const ActorUpdate& update) {
     return ApplyTo(EntryOf(update.actor), now, update, nullptr);
   }
-  // Apply() in two steps. The entry may be null or a tombstone. A caller that has the resulting
-  // state passes it as `state`, and the store shares it.
+  // Apply() in two steps, for a caller that looks at the entry first. EntryOf() returns null if
+  // there is none, and also finds tombstones. A caller that already has the resulting state passes
+  // it as `state`, and the store then shares it instead of making a copy.
   using Entry = std::pair<const ActorId, StoredActor>;
   Entry* EntryOf(ActorView actor);
   Outcome ApplyTo(Entry* found, absl::Time now, const ActorUpdate& update, Row state);
-  // For an image that all in-sync replicas have, and that no new primary needs to hear of.
+  // Like Apply(), for an image that all in-sync replicas have. If the actor is new to the store, it
+  // does not appear in ListAboveMark(), and so may leave memory before the mark has passed it.
   Outcome ApplyAcknowledged(absl::Time now, const ActorUpdate& image);
   // Applies all updates, or none if one does not fit or has another version (P3.3).
   bool ApplyBatch(absl::Time now, Version version, const Updates& updates);
@@ -86,8 +89,10 @@ class ActorStore {
 
   bool partial() const { return partial_; }
   void SetPartial() { partial_ = true; }
-  void Fill(absl::Time now, const ActorUpdate& image);  // From the disk, unless the store has it.
-  void Evict(const ActorId& actor);                     // It must not be in ListAboveMark().
+  // Adds an image that was read from the disk, unless the store has an entry for the actor.
+  void Fill(absl::Time now, const ActorUpdate& image);
+  // Removes an entry from memory, and makes the store partial. It must not be in ListAboveMark().
+  void Evict(const ActorId& actor);
 
   // ListAboveMark() returns the actors with changes that some in-sync replica may lack. ListAll()
   // returns all actors. Both lists include tombstones and are sorted by actor.
@@ -116,19 +121,23 @@ class ActorStore {
   }
 
   // Shows the store of a primary as it was after one batch, for as long as that epoch lasts. A view
-  // costs nothing until an actor changes, and then keeps its old value. One of a partial store
-  // has a snapshot of the disk instead. Read that into a new store, and pass the view to this one.
+  // costs nothing until an actor changes, and then keeps the actor's old value.
+  //
+  // The view of a partial store also has a snapshot of the disk. To use it, read images from that
+  // snapshot into a new ActorStore, and pass the view to Find() or Scan() of the new store.
   class View {
    public:
     explicit View(Version batch, std::shared_ptr<RecordReader> disk = nullptr)
         : batch_(batch), disk_(std::move(disk)) {}
     const std::shared_ptr<RecordReader>& disk() const { return disk_; }
-    // For a view that the store has not opened. Null stands for an actor that was erased.
+    // Gives an actor's value to a view that OpenView() has not made, and that the store therefore
+    // does not update. Null stands for an actor that was erased.
     void Keep(const ActorId& actor, const StoredActor* stored) {
       old_.emplace(actor, stored == nullptr ? StoredActor() : *stored);
     }
     Version batch() const { return batch_; }
-    void ForgetBefore(const ActorId& first);  // These actors are not read any more.
+    // Frees the old values of the actors before `first`, which must not be read any more.
+    void ForgetBefore(const ActorId& first);
 
    private:
     friend class ActorStore;
@@ -139,7 +148,8 @@ class ActorStore {
   };
   std::shared_ptr<View> OpenView(Version last_batch);
   const StoredActor* Find(const View& view, const ActorId& actor) const;
-  // Like Scan(), from the view's first actor on. Passes null for what the view does not have.
+  // Like the other Scan(), but begins at the view's first actor. Passes null for an actor that did
+  // not exist at the time of the view.
   void Scan(const View& view,
             absl::FunctionRef<bool(const ActorId&, const StoredActor*)> visit) const;
 
@@ -172,17 +182,19 @@ class ActorStore {
 
   Table actors_;
   absl::btree_set<const Entry*, ById> in_order_;  // All entries of actors_.
-  // The changes that the mark has not passed yet.
   struct Change {
     Version version;
     Entry* entry;
     bool leaves_tombstone = false;
   };
+  // The changes that the mark has not passed yet, from the index passed_ on. The earlier ones are
+  // erased in bulk.
   std::vector<Change> recent_;
-  size_t passed_ = 0;  // So many of the first are outdated.
+  size_t passed_ = 0;
   // The entry whose books were last appended to. Nearly every batch appends to it again.
   Entry* appended_ = nullptr;
-  bool sorted_ = true;  // By version. Snapshots and disks bring versions in any order.
+  // Whether recent_ is sorted by version. Snapshots and disks bring versions in any order.
+  bool sorted_ = true;
   bool partial_ = false;
   Version mark_;
   std::vector<std::weak_ptr<View>> views_;

@@ -47,7 +47,8 @@ size_t ActorUpdate::encoded_bytes() const {
 template <typename String>
 void ActorUpdate::AppendTo(String& out) const {
   const int forms = 2 * static_cast<int>(state_form) + static_cast<int>(books_form);
-  // Otherwise the books would double the room that a large state has just taken.
+  // Reserves all at once, or appending the books would double the room that a large state has
+  // taken.
   if (out.size() + encoded_bytes() > out.capacity())
     out.reserve(std::max(kUsualUpdatesBytes, out.size() + encoded_bytes()));
   AppendFlat(UpdateHead{actor.type, version, base, age_ms, static_cast<uint32_t>(state.size()),

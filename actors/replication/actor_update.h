@@ -29,7 +29,7 @@ struct Version {
   friend auto operator<=>(const Version&, const Version&) = default;
 };
 
-// Borrows all its bytes.
+// The change of one actor. It borrows all its bytes.
 struct ActorUpdate {
   enum class Kind : uint8_t {
     kImage,      // The whole actor.
@@ -48,7 +48,9 @@ struct ActorUpdate {
   std::string_view state = {};
   BooksForm books_form = BooksForm::kWhole;
   std::string_view books = {};
-  uint32_t age_ms = 0;  // Since the books were written. The clocks of two nodes cannot be compared.
+  // How long ago the books were written. This is an age and not a time, because the clocks of two
+  // nodes cannot be compared.
+  uint32_t age_ms = 0;
 
   size_t encoded_bytes() const;
   template <typename String>  // std::string or RecycledString

@@ -7,8 +7,8 @@ namespace troupe {
 namespace {
 
 constexpr size_t kLogEntryBytes = 80;  // What an entry costs beside its updates.
-// A restart copies the whole state for each patch in the log, so a patch counts as this fraction of
-// it.
+// A start copies the whole state for each patch in the log. So the cost of a patch includes this
+// fraction of the state, and so many patches cost as much as a new image.
 constexpr size_t kLoggedPatchesMax = 256;
 
 bool ErasesActor(const ActorUpdate& update) {

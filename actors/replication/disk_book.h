@@ -17,22 +17,23 @@ class DiskBook {
  public:
   // Notes that the log has an entry with these updates. `store` has just applied them.
   void OnEntry(const Updates& updates, const ActorStore& store);
-  // Notes that the disk has a checkpoint with these unacknowledged actors.
+  // Notes that the disk has a new checkpoint, which carries these unacknowledged actors.
   void OnCheckpoint(const Updates& carried);
-  // Sets the contents of a checkpoint, and calls OnCheckpoint().
+  // Fills `write` with the contents of the next checkpoint, and calls OnCheckpoint().
   void PlanCheckpoint(absl::Time now, const ActorStore& store, DiskWrite& write);
 
-  // Returns true if the actor's image on disk, or the lack of one, is outdated.
+  // Returns true if the actor has changed in the log or is carried, so that its image on disk, or
+  // the lack of one, is outdated.
   bool IsInLog(ActorView actor) const { return changed_.contains(actor); }
   void ForEachInLog(absl::FunctionRef<void(const ActorId&)> visit) const {  // In no certain order.
     for (const auto& [actor, bytes] : changed_) visit(actor);
   }
   bool has_changes() const { return !changed_.empty(); }
   bool has_erasures() const { return has_erasures_; }
-  // About the size of the next checkpoint, and the part of it that entries have caused.
+  // The approximate size of the next checkpoint, and the part of it that is due to log entries.
   size_t image_bytes() const { return carried_bytes_ + changed_bytes_; }
   size_t changed_bytes() const { return changed_bytes_; }
-  // What it would cost to replay the entries, in bytes.
+  // The cost of replaying the log entries at a start, in bytes.
   size_t replay_bytes() const { return replay_bytes_; }
 
  private:

@@ -1,11 +1,11 @@
-// DiskWrite, DiskRead: what a replica of a durable shard asks of its disk (docs/protocol.md P3.19,
-// P3.29).
+// DiskWrite, DiskRead: the work that a replica of a durable shard asks of its disk
+// (docs/protocol.md P3.19, P3.29).
 //
 // ShardReplica asks for them (shard_replica.h), and the owner of the disk performs them. Each batch
-// is an *entry* of the node's write-ahead log. Now and then a *checkpoint* makes the entries
-// needless. It has *images* of the acknowledged actors that have changed, and *carries* those that
-// are not acknowledged yet. While the shard lacks a replica, the disk also has a *list* of the
-// images that change.
+// is an *entry* of the node's write-ahead log. Now and then, a *checkpoint* replaces the entries.
+// It has an *image* of each changed actor that all in-sync replicas have. The other changed actors
+// are *carried*: they are stored apart, because a start must report them to the next primary. While
+// the shard lacks a replica, the disk also has a *list* of the images that change (change_list.h).
 #pragma once
 
 #include <cstdint>
@@ -46,16 +46,17 @@ struct DiskRead {
   size_t bytes_max = SIZE_MAX;  // The image that reaches this size is the last.
   bool versions_only = false;   // Leaves out states and books.
   bool urgent = false;          // The whole shard waits for it.
-  // If set, the read goes on in the list, from this id. Only that part counts for `bytes_max`.
+  // If set, the read continues after the ranges with the list of changes, from this id on. Only
+  // that part counts for `bytes_max`.
   std::optional<ActorId> list_from = std::nullopt;
-  // If set, the read is of this snapshot, and the store does not get its images.
+  // If set, the images come from this snapshot of the disk, and do not enter the replica's store.
   std::shared_ptr<RecordReader> snapshot = nullptr;
   uint64_t number = 0;
 };
 struct ReadImages {
   Updates images = {};
-  std::optional<ActorId> rest = std::nullopt;  // Where the read has ended, if it has ended early.
-  bool snapshot_lost = false;
+  std::optional<ActorId> rest = std::nullopt;  // Where to continue, if `bytes_max` was reached.
+  bool snapshot_lost = false;  // The record store was opened again, which ends its snapshots.
 };
 
 }  // namespace troupe

@@ -101,14 +101,16 @@ void Follower::OnBatch(absl::Time now, const Batch& batch) {
   TakeOrPutOff(now, batch.seq, Updates(std::move(whole)));
 }
 
-// The primary's limit for unacknowledged batches also holds for those that are put off.
+// Applies the batch, unless it or an earlier one must wait for a read of the disk. No more batches
+// wait than the primary may leave unacknowledged. It sends the others again.
 void Follower::TakeOrPutOff(absl::Time now, uint64_t seq, const Updates& updates) {
   if (put_off_.empty() && !ReadBases(updates)) return Take(now, seq, updates);
   if (put_off_.size() < replica_.options.unacknowledged_batches_max)
     put_off_.push_back(updates.Owned());
 }
 
-// Returns false if all that the deltas change is in memory.
+// Begins to read the cold actors to which the deltas in `updates` apply. Returns false if there are
+// none.
 bool Follower::ReadBases(const Updates& updates) {
   if (!replica_.store.partial()) return false;
   DiskRead read{.urgent = true};
@@ -121,7 +123,7 @@ bool Follower::ReadBases(const Updates& updates) {
   return reading_ != nullptr;
 }
 
-// OnWritten() acknowledges them.
+// Applies the waiting batches, up to the next one that needs a read. OnWritten() acknowledges them.
 void Follower::TakePutOff(absl::Time now) {
   reading_ = nullptr;
   do {
@@ -186,7 +188,7 @@ void Follower::OnSnapshot(absl::Time now, const ReplicaMessage& message, const S
            (message.mark > 0 && update.version <= Version{epoch_, message.mark});
   };
   const auto take = [&](const ActorUpdate& update) {
-    // This lets a durable learner's actors go to the disk at once.
+    // A durable learner need not hold acknowledged actors in memory until the snapshot ends.
     const bool taken = (replica_.disk && acknowledged(update)
                             ? replica_.store.ApplyAcknowledged(now, update)
                             : replica_.store.Apply(now, update)) == ActorStore::Outcome::kApplied;
@@ -238,7 +240,7 @@ Ack Follower::WhatItHas(absl::Time now) const {
 }
 
 // Acknowledges the newest message again, because more batches are on disk now. The acknowledgement
-// retries the time stamp of that message, so the primary's lease does not get longer.
+// repeats the time stamp of that message, so the primary's lease does not get longer.
 void Follower::OnWritten(absl::Time now, ReplicaEffects& out) {
   if (!asked_.has_value() || epoch_ != replica_.promised) return;
   const Ack ack = WhatItHas(now);

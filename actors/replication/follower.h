@@ -1,10 +1,14 @@
 // Follower: a replica of a shard that gets all changes from the primary. It is either an in-sync
 // replica, or a learner, which is still catching up. Part of ShardReplica.
 //
-// Does no I/O and reads no clock. In each epoch an in-sync replica goes from kIdle to kReported to
-// kSynced (P3.9), and a learner from kIdle to kLearning to kSynced (P3.8). A replica in kLost could
-// not apply a batch. It applies no more batches of this epoch, unless the primary brings it up to
-// date as a learner. Updates only replace older versions by newer ones (P3.3).
+// Does no I/O and reads no clock. Each epoch begins in the mode kIdle:
+//
+//   in sync (P3.9):  kIdle --report--> kReported --batch 1--> kSynced
+//   learner (P3.8):  any mode --report--> kLearning --last chunk of a snapshot--> kSynced
+//
+// In kSynced, the replica applies the batches in order. If one does not fit its data, it enters
+// kLost, and applies no more batches of this epoch unless it catches up as a learner. Updates only
+// replace older versions by newer ones (P3.3).
 #pragma once
 
 #include <cstddef>
@@ -66,8 +70,11 @@ class Follower {
   // While this replica catches up from a snapshot: the updates that are not acknowledged yet. They
   // are applied together, when the last chunk arrives (P6.24).
   std::string deferred_;
+  // The pending read of the disk: of all versions for a report, or of the bases of deltas.
   OwnedRead reading_;
-  std::deque<Updates> put_off_;  // The batches after seq_, while the bases of the first are read.
+  // The batches after seq_. They wait while the disk reads the actors that the first one changes
+  // (P3.29).
+  std::deque<Updates> put_off_;
 };
 
 }  // namespace troupe

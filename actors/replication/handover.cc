@@ -29,7 +29,9 @@ constexpr absl::Duration kMoveFlushMin = absl::Milliseconds(200);  // After the 
 // If a method has already run for this long, a node that is leaving the cluster first waits for the
 // method (up to move_limit), and only then closes the shard for new calls.
 constexpr absl::Duration kDelaysMove = absl::Milliseconds(100);
+// The pause after a move for balance was given up.
 constexpr Backoff kMovePause{absl::Seconds(5), absl::Minutes(10)};
+// Until a move is proposed, NextDeadline() is this long after the move began.
 constexpr absl::Duration kMoveLook = absl::Milliseconds(20);
 
 }  // namespace
@@ -87,7 +89,7 @@ void Handover::Proceed(absl::Time now, ReplicaEffects& out) {
     if (move_->endless_turn) {
       drain_closed_ = std::min(drain_closed_, kDrainClosed.max);
     } else if (!leisurely) {
-      // The methods that run now will need about as long as those that it has just waited for.
+      // The methods that run now will probably take about as long as those that have just ended.
       drain_closed_ = std::clamp(2 * (now - move_->since), drain_closed_, kDrainClosedOfSlow.max);
     }
     move_->stage = Move::Stage::kDraining;

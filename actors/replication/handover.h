@@ -58,8 +58,8 @@ class Handover {
       kProposed,
     } stage = Stage::kWaiting;
     MovePrimary command;
-    absl::Time since;
-    absl::Time sent;
+    absl::Time since;           // When the present stage began.
+    absl::Time sent;            // When the command was last proposed, or else when the move began.
     bool endless_turn = false;  // A method that ran before the move began has not ended in time.
   };
 

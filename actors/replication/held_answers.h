@@ -1,7 +1,7 @@
 // HeldAnswers: the answers and calls that must not leave a primary yet, because a failover could
 // still undo what they say (docs/protocol.md P3.5, P4.2).
 //
-// Does no I/O and reads no clock. All that is held belongs to one epoch.
+// Does no I/O and reads no clock. Everything that it holds belongs to one epoch.
 #pragma once
 
 #include <map>
@@ -17,10 +17,10 @@ struct ReadTicket {
   uint64_t confirmation = 0;
 };
 
-// How far a primary has come in its epoch, or must have come for an answer.
+// How far a primary has come in its epoch, or how far it must come before an answer may leave.
 struct SafePoint {
-  uint64_t batch = 0;  // All in-sync replicas have it.
-  uint64_t confirmation = 0;
+  uint64_t batch = 0;         // All in-sync replicas have the batches up to this one.
+  uint64_t confirmation = 0;  // See ReadTicket.
 
   bool Covers(SafePoint needed) const {
     return needed.batch <= batch && needed.confirmation <= confirmation;
@@ -29,15 +29,16 @@ struct SafePoint {
 
 class HeldAnswers {
  public:
-  using Done =
-      RecycledFunction<void(bool)>;  // Gets true if the answer may leave. It may hold further ones.
+  // Is called with true if the answer may leave, and with false by FailAll(). It may call Hold().
+  using Done = RecycledFunction<void(bool)>;
 
   bool empty() const { return by_batch_.empty() && by_confirmation_.empty(); }
   void Hold(SafePoint needed, Done done) {
     by_batch_.emplace_hint(by_batch_.end(), needed.batch,
                            std::pair(needed.confirmation, std::move(done)));
   }
-  bool Release(SafePoint reached) { return End(reached, true); }  // Returns true if any has left.
+  // Releases the answers that `reached` covers. Returns true if there were any.
+  bool Release(SafePoint reached) { return End(reached, true); }
   void FailAll() { End({UINT64_MAX, UINT64_MAX}, false); }
 
  private:
@@ -54,8 +55,9 @@ class HeldAnswers {
     return any;
   }
 
+  // An answer waits first for its batch, and then, if it needs one, for its confirmation.
   RecycledMultimap<uint64_t, std::pair<uint64_t, Done>> by_batch_;
-  std::multimap<uint64_t, Done> by_confirmation_;  // Their batches are safe.
+  std::multimap<uint64_t, Done> by_confirmation_;
 };
 
 }  // namespace troupe

@@ -106,7 +106,7 @@ bool InSyncReplicas::EnoughWouldHaveRoom() const {
 
 // ---- Slow nodes (P3.25).
 
-// Counts the in-sync replicas, without `but`, that are prompt and will stay.
+// Counts the in-sync replicas other than `but` that are not slow, have room, and are not draining.
 size_t InSyncReplicas::CountPrompt(ReplicaId but) const {
   return static_cast<size_t>(std::ranges::count_if(entry().isr, [&](ReplicaId id) {
     return id != but && replica_.view.IsUp(id) && HasRoom(id) && !replica_.IsSlow(id);
@@ -121,7 +121,8 @@ bool InSyncReplicas::IsSlowItself() const {
   };
   if (health == nullptr || !std::ranges::all_of(entry().isr, agrees)) return false;
   const size_t followers = CountPrompt(replica_.self);
-  // Even if this replica must stay in sync, the next primary would not wait for its reads.
+  // While this replica waits for a read of its disk, it counts itself, too. Even if it must stay in
+  // sync, a new primary would not have to wait for these reads.
   const bool reads = replica_.disk.has_value() && replica_.disk->IsReading();
   return followers > 0 && followers + (reads ? 1 : 0) >= replica_.view.min_isr;
 }
@@ -317,7 +318,8 @@ std::optional<ReplicaId> InSyncReplicas::Successor(absl::Time now) const {
   // The next primary, or 0 if the coordinator should choose one. If the disk of this replica is
   // full, the next primary must have room on its disk.
   ReplicaId to = 0;
-  // A replica that is paused would keep the shard, and no other replica could catch up from it.
+  // A replica whose process is paused must not become the primary, because it would keep the shard,
+  // and no other replica could catch up from it.
   const auto stands_still = [health = replica_.options.health](ReplicaId id) {
     return health != nullptr && health->StandsStill(id);
   };

@@ -41,7 +41,8 @@ class InSyncReplicas {
 
   // Returns the other replicas that must have a batch before the batch counts as complete.
   absl::InlinedVector<ReplicaId, 8> Needed() const;
-  // Returns the last batch that may count as complete without leaving a learner behind for good.
+  // Returns the last batch that may count as complete now. Answers are slowed down for a learner
+  // that could otherwise never catch up (P3.8).
   uint64_t PaceOfLearner() const;
   bool Enough() const { return entry().isr.size() >= replica_.view.min_isr; }
   // Returns true if there are enough in-sync replicas with room on their disks. The shard can then
@@ -77,8 +78,8 @@ class InSyncReplicas {
   struct Admission {
     ReplicaId id = 0;
     uint64_t acked = 0;         // The last batch that it had acknowledged at `since`.
-    absl::Time since;           // When it last came closer, or had nothing to catch up on.
-    uint64_t half_batches = 0;  // By how much answers may be ahead of it.
+    absl::Time since;           // When it last made progress, or had nothing to catch up on.
+    uint64_t half_batches = 0;  // The lead that answers may have over it, in halves of batches.
   };
 
   const ShardEntry& entry() const { return replica_.view.entry; }

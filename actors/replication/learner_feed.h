@@ -22,7 +22,8 @@ class LearnerFeed {
               std::vector<Report::Entry> actors);
 
   bool HasUnsent() const { return sent_ < window_.size() || (HasRoom() && !view_->disk()); }
-  // If this is true, perform NextRead(), and call AddChunk() with its images and its `rest`.
+  // Returns true if the next chunk must come from the disk. The caller then performs NextRead(),
+  // and passes the images and the `rest` of the result to AddChunk().
   bool WantsRead() const { return HasRoom() && view_->disk(); }
   DiskRead NextRead() const;
   void AddChunk(absl::Time now, const ActorStore& store, Version mark,
@@ -37,7 +38,7 @@ class LearnerFeed {
 
   uint64_t request() const { return request_; }
   uint64_t seq() const { return view_->batch().seq; }
-  bool waiting() const { return sent_ > 0; }
+  bool waiting() const { return sent_ > 0; }  // True while a sent chunk is unacknowledged.
 
  private:
   static constexpr size_t kWindow = 4;
@@ -49,7 +50,7 @@ class LearnerFeed {
   std::shared_ptr<ActorStore::View> view_;
   struct Unread {
     Report::Entry entry;
-    bool erased;  // The store may drop its tombstone.
+    bool erased;  // Noted at the start, because the store may drop the tombstone meanwhile.
   };
   std::deque<Unread> unread_;  // The actors that are not in a chunk yet.
   // Chunks that are not acknowledged yet. The first has the number acknowledged_.

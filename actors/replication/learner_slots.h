@@ -2,8 +2,9 @@
 //
 // Not thread-safe; one per worker. A node that comes back has a learner of every shard. If the
 // worker sent data to all these learners at once, calls, leases and heartbeats would be delayed the
-// whole time. But a small shard costs mostly round trips, so more of these go at once, and then
-// share a new map. Shards that cannot answer calls without another replica come first.
+// whole time. But a small shard costs mostly round trips, so more of these go at once, and one new
+// cluster map can then admit them all. Shards that cannot answer calls without another replica come
+// first.
 #pragma once
 
 #include <functional>
@@ -19,7 +20,7 @@ namespace troupe {
 class LearnerSlots {
  public:
   static constexpr int kPerNode = 4;  // Of large shards.
-  // The value says how much of a node's room a slot takes.
+  // The value is the weight of a slot: eight small shards count as one large shard.
   enum class Size : uint8_t { kSmall = 1, kLarge = 8 };
 
   // Why a shard needs the learner. kToAnswer: the shard cannot answer calls without another

@@ -1,9 +1,9 @@
-// Log format: how a node's write-ahead log lies in its files.
+// The format of the files of a node's write-ahead log.
 //
-// A file is a row of *blocks*, each a head with checksums and a body. The first block says which
-// log the file belongs to and how long the file before it is. A block is flushed before the next is
-// written, so a crash can tear only the last one. That tells a torn block, which was never
-// acknowledged, from damage (docs/protocol.md P3.28).
+// A file is a sequence of *blocks*, each with a head of checksums and a body. The first block says
+// which log the file belongs to, and how long the previous file is. A block is flushed before the
+// next is written, so a crash can tear only the last one. So a bad last block is a torn write that
+// was never acknowledged, and any other bad block is damage (docs/protocol.md P3.28).
 //
 // Pure functions.
 #pragma once
@@ -21,15 +21,16 @@ namespace troupe {
 
 inline constexpr size_t kLogBlockHeadBytes = 16;
 
-// Where a block lies. The checksum of its head covers this, so that neither a block from another
-// place nor the state of an actor can pass for it.
+// The place of a block. The checksum of a block's head includes its place. So neither a block from
+// elsewhere nor bytes that a caller has put into an actor's state can pass for a block here.
 struct LogPlace {
-  Id128 log;  // A random id, which callers never learn.
+  Id128 log;  // The random id of the log, which callers never learn.
   uint64_t file = 0;
   uint64_t offset = 0;
 };
 
-// Fills in the first kLogBlockHeadBytes of `block`. The size of the rest is a multiple of 8.
+// Writes the head into the first kLogBlockHeadBytes of `block`. The rest is the body, whose size
+// must be a positive multiple of 8.
 void SealLogBlock(const LogPlace& place, std::string& block);
 
 struct LogFileHead {

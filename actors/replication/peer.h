@@ -32,11 +32,11 @@ struct Peer {
   // answered.
   std::optional<Version> position;
   std::optional<bool> began_empty;  // Whether its first report as a learner had no actor.
-  std::optional<LearnerFeed> feed;
-  OwnedRead listing, reading;  // Of this primary's own disk, for this learner.
-  LearnerSlots::Slot slot;     // Permission to send this learner its snapshot (see LearnerSlots).
-  uint64_t sent = 0;           // The last batch that was sent.
-  uint64_t acked = 0;
+  std::optional<LearnerFeed> feed;  // Set in the stage kSnapshot.
+  OwnedRead listing, reading;       // This primary's reads of its own disk for this learner.
+  LearnerSlots::Slot slot;  // Permission to send this learner its snapshot (see LearnerSlots).
+  uint64_t sent = 0;        // The last batch that was sent.
+  uint64_t acked = 0;       // The last batch that the replica has acknowledged.
   // The last batch that the replica has in memory. May be above `acked`, because its disk may lag
   // behind (P3.19).
   uint64_t taken = 0;
@@ -45,9 +45,9 @@ struct Peer {
   absl::Time progress = absl::InfinitePast();
   // When this primary last sent the replica a message whose answer can grant a lease.
   absl::Time asked = absl::InfinitePast();
-  bool asked_short = false;  // That message asked for a short lease (P4.7).
-  uint64_t mark = 0;         // The ReplicaMessage::mark of that message.
-  absl::Time lease_until = absl::InfinitePast();
+  bool asked_short = false;                       // That message asked for a short lease (P4.7).
+  uint64_t mark = 0;                              // The ReplicaMessage::mark of that message.
+  absl::Time lease_until = absl::InfinitePast();  // Until when this primary relies on its lease.
   // When the oldest unanswered message was sent to the replica, by the clock
   // ReplicaState::RunTime() (P3.10). nullopt if the replica has answered everything.
   std::optional<absl::Duration> unanswered;
@@ -87,6 +87,7 @@ struct Peer {
   // Returns the last batch of this epoch that the replica has acknowledged, or 0 if the replica
   // does not get batches yet.
   uint64_t held() const { return stage == Stage::kStreaming ? acked : 0; }
+  // Returns true if the replica has yet to acknowledge a batch or a chunk that was sent to it.
   bool awaited() const {
     return stage == Stage::kStreaming ? acked < sent : feed.has_value() && feed->waiting();
   }

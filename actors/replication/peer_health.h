@@ -2,10 +2,11 @@
 // answer and to write to their disks, and whether they are silent or slow.
 //
 // Does no I/O and reads no clock. Not thread-safe. One per worker, shared by its shards, so that
-// all of them know what one shard learns. It describes the one linked worker of each node.
+// all of them know what one shard learns. Of each node, it sees only the worker that it is linked
+// to.
 //
 // A node is *silent* if it does not answer at all. The time limit follows its recent answers,
-// because a busy node that lost its replicas would have to get them again, and be even busier. A
+// because a busy node that is removed from the ISR must catch up, and so gets even busier. A
 // node is *slow* if it does answer, but again and again much later than the other nodes. If all
 // nodes are late, none is slow. Rules: docs/protocol.md P3.10, P3.24 and P3.25.
 #pragma once
@@ -54,9 +55,9 @@ class PeerHealth {
     absl::Duration length;
     bool vanished = false;  // Not even the node's kernel acknowledges what is sent.
   };
-  // Called before each heartbeat to `replica`. `ran` is a clock that stops while this worker is
-  // blocked. `acknowledged` is Delivery::acknowledged of the link, or 0. Returns a silence once
-  // when it is found, and once more if the node then vanishes.
+  // Called before each heartbeat to `replica`. `ran` is the reading of a clock that stops while
+  // this worker is blocked. `acknowledged` is Delivery::acknowledged of the link, or 0. Returns a
+  // Silence once when the node is found silent, and once more if it then vanishes.
   std::optional<Silence> OnHeartbeat(absl::Time now, absl::Duration ran, ReplicaId replica,
                                      uint64_t acknowledged);
   // Returns true if the worker of `replica` is silent, although its kernel gets what is sent.
@@ -71,7 +72,8 @@ class PeerHealth {
   HealthReport ReportFor(ReplicaId to) const;
   // Returns true if the node has just begun to find this one slow.
   bool OnReport(absl::Time now, ReplicaId from, const HealthReport& report);
-  // Call this at least once a heartbeat. Returns the nodes that have become slow, or prompt again.
+  // Ends the round of measurements if that is due, and returns the nodes that have become slow, or
+  // prompt again. Must be called at least once per heartbeat.
   std::vector<ReplicaId> Judge(absl::Time now);
 
   // A slow disk matters only to the replicas that are on it.
@@ -79,7 +81,8 @@ class PeerHealth {
   bool IsSlow(ReplicaId replica, Kept kept) const;
   // Returns true if `replica` finds this node slow, for a reason that would not move with a shard.
   bool FindsUsSlow(ReplicaId replica, Kept kept) const;
-  // Says what is slow about `replica`, in words that follow its name. Empty if nothing is.
+  // Returns a text that can follow the node's name, such as "is much slower than the other nodes:
+  // its disk takes 300 ms". It is empty if the node is not slow.
   std::string WhySlow(ReplicaId replica) const;
   // Returns how long a write to the disk of `replica`, which may be this node, can take before the
   // disk counts as hanging. That is longer while the other disks are slow, too.
@@ -88,9 +91,9 @@ class PeerHealth {
  private:
   // Measures one kind of wait in rounds of two heartbeats. Only the longest wait of a round counts.
   struct Gauge {
-    std::optional<absl::Duration> open;  // Of the present round.
-    std::optional<absl::Duration> last;  // Of the round that has just ended.
-    absl::Duration newest, before;       // Of the last two rounds that had a wait.
+    std::optional<absl::Duration> open;  // The longest wait of the present round.
+    std::optional<absl::Duration> last;  // That of the round that has just ended.
+    absl::Duration newest, before;       // Those of the last two rounds that had a wait.
     absl::Time measured = absl::InfinitePast();
 
     void Add(absl::Duration wait) { open = std::max(open.value_or(wait), wait); }
@@ -101,7 +104,7 @@ class PeerHealth {
     bool slow = false;
     absl::Duration wait;                     // Of the last bad round.
     absl::Time last = absl::InfinitePast();  // When the score was last at its limit.
-    int relapses = 0;
+    int relapses = 0;  // Each doubles the time for which the node counts as slow.
   };
   struct Peer {
     absl::Time window_began = absl::InfinitePast();
@@ -115,7 +118,7 @@ class PeerHealth {
     std::optional<absl::Duration> unanswered;
     absl::Duration delivered;
     uint64_t acknowledged = 0;
-    std::optional<Silence> told;
+    std::optional<Silence> told;  // What OnHeartbeat() has returned for the present silence.
     bool stands_still = false;
 
     Gauge answers, disk;

@@ -12,14 +12,19 @@
 
 namespace troupe {
 namespace {
+
+using Scope = ReportRequest::Scope;
+
 // A batch has all changes of the shard (P6.24). Once they reach this size, calls that would change
 // an actor wait until it is made.
 constexpr size_t kChangedBytesMax = 8 << 20;
-// The store copies so small a state. The actor and the store can then overwrite theirs.
+// The store copies a state up to this size, instead of sharing it with the actor. Both can then
+// overwrite their bytes in place, without allocating.
 constexpr size_t kCopiedStateBytesMax = 256;
-constexpr size_t kResentStateBytesMax = 1 << 10;  // Of a durable actor, even if it is unchanged.
+// A durable actor with a smaller state is sent as a whole, even if only its books have changed.
+constexpr size_t kResentStateBytesMax = 1 << 10;
+// How often the primary checks whether a learner may join the ISR, or a slow replica must leave it.
 constexpr absl::Duration kPlanEvery = absl::Milliseconds(20);
-using Scope = ReportRequest::Scope;
 // Limit for the total size of the batches that one call of CollectFor() returns.
 constexpr size_t kCollectBytesMax = 4 << 20;
 // How many bytes of batches a primary whose memory is full keeps for a learner.
@@ -30,6 +35,7 @@ LearnerSlots::Size SizeForLearner(const ActorStore& store) {
   const bool small = !store.partial() && store.size() <= 256 && store.bytes() <= 64 << 10;
   return small ? LearnerSlots::Size::kSmall : LearnerSlots::Size::kLarge;
 }
+
 }  // namespace
 
 Primary::Primary(ReplicaState& replica, ActorSource& source, absl::Time now, ReplicaEffects& out)
@@ -83,7 +89,8 @@ void Primary::TryReconcile(absl::Time now, ReplicaEffects& out) {
   Progress(now, out);
 }
 
-// Returns true while the disk reads them. Otherwise a cold actor would count as erased (P3.29).
+// Reads the reported actors from the disk, or a cold one would count as erased (P3.29). Returns
+// true until the read is done, which then calls TryReconcile() again.
 bool Primary::ReadReported(const std::vector<ReplicaReport>& reports) {
   if (!replica_.store.partial() || Mutated(kColdTakenForAbsent)) return false;
   if (reading_ != nullptr) return !reading_->done;
@@ -105,6 +112,7 @@ bool Primary::ReadReported(const std::vector<ReplicaReport>& reports) {
 void Primary::Progress(absl::Time now, ReplicaEffects& out) {
   if (led_.collecting()) return;
   uint64_t acked = replica_.Kept(led_.epoch, led_.log.newest());
+  // In the usual case, all other replicas are in sync, and no learner or pending command matters.
   const bool needs_all_peers = peers_.empty() || steady();
   if (needs_all_peers) {
     for (const auto& [id, peer] : peers_) acked = std::min(acked, peer.held());
@@ -174,8 +182,8 @@ absl::Status Primary::Admit(CallKind kind) const {
     return absl::UnavailableError(absl::StrCat(
         "the primary of shard ", replica_.shard,
         " was read from a disk, and waits to be compared with another replica: start the nodes "
-        "that "
-        "are down; start one whose disk is lost under its old name, on an empty data directory"));
+        "that are down; start one whose disk is lost under its old name, on an empty data "
+        "directory"));
   }
   if (!serving()) {
     return absl::UnavailableError(
@@ -256,7 +264,8 @@ void Primary::Write(absl::Time now, const ActorId& actor, ActorChange&& change,
   }
   const bool shares = actor.type == kRowType || SizeOfRow(change.state) > kCopiedStateBytesMax;
   replica_.store.ApplyTo(found, now, update, shares ? change.state : nullptr);
-  // A follower would have to read the base of a delta from its disk.
+  // A durable follower may have to read the base of a delta from its disk. So send an image unless
+  // the delta is much smaller.
   if (replica_.disk && update.kind == ActorUpdate::Kind::kDelta && !appends &&
       (update.state_form == StateForm::kWhole || held->state->size() < kResentStateBytesMax))
     update = held->Whole(now, actor);
@@ -293,7 +302,8 @@ void Primary::EndBatch(absl::Time now) {
 }
 
 void Primary::EndLoopTurn(absl::Time now, ReplicaEffects& out) {
-  // Usually the next batch is made when another replica, or else the disk, has taken the last one.
+  // Usually CollectFor() makes the next batch, when another replica is ready for it. If no other
+  // replica is needed, the batch is made here, as soon as the disk has the last one.
   if ((peers_.empty() || in_sync_.Needed().empty()) && !replica_.DiskIsBusy()) Cut(now);
   Progress(now, out);
   PlanMove(now, out);
@@ -367,7 +377,7 @@ void Primary::PlanMove(absl::Time now, ReplicaEffects& out) {
   if (flushed && !in_sync_.pending()) handover_.Propose(now, out);
 }
 
-// ---- Sends messages to the other replicas, and handles their answers.
+// ---- Messages to the other replicas, and their answers.
 
 // Updates the list of the other replicas, and the role of each of them. Uses the newest map and, if
 // this primary has proposed other in-sync replicas (AlterIsr), this proposal.
@@ -422,9 +432,11 @@ void Primary::BeginLearners() {
   }
 }
 
-// A node that returns needs as much memory as its peers, which have stopped growing at kFull. So
-// new replicas stop only at a higher level. Last of all stop those without which a shard cannot
-// answer, and those that have most of the data: only by catching up do they learn what was erased.
+// Returns true if the learner's node has enough memory to get a snapshot (P3.26). A node that
+// returns needs as much memory as its peers, which have stopped growing at kFull, so the limit is
+// higher than that. It is kOverfull for a new, spare replica. It is kExhausted if the shard cannot
+// answer without the learner, or if the learner has old data, because only by catching up does it
+// learn which of these were erased.
 bool Primary::HasMemoryToLearn(ReplicaId learner) const {
   const bool spare = in_sync_.Enough() && peers_.at(learner).began_empty.value_or(false);
   return replica_.MemoryOf(learner) < (spare ? MemoryLevel::kOverfull : MemoryLevel::kExhausted);
@@ -462,6 +474,8 @@ void Primary::StartLearner(absl::Time now, Peer& peer) {
                    peer.stage);
   const auto again = [this, &peer](absl::Time later, auto&&...) { StartLearner(later, peer); };
   const ReplicaReport& theirs = peer.report.report();
+  // A learner of a partial store first reports only what is above its mark. That is enough if the
+  // list of changes reaches back to its position. Otherwise it must report everything (P3.30).
   const Version mark = peer.scope == Scope::kAll ? Version() : theirs.mark;
   if (peer.scope != Scope::kAll) {
     if (!replica_.disk->changes().Covers(mark, theirs.position))
@@ -739,9 +753,9 @@ void Primary::CollectFor(absl::Time now, ReplicaId replica, size_t learner_bytes
   Cut(now);
   if (!peer.awaited()) peer.progress = now;
   if (!peer.owes.has_value() && peer.sent < led_.log.newest()) peer.owes = replica_.RunTime(now);
-  // The log keeps each batch that a replica may need again, and the replica has not acknowledged a
-  // batch that does not exist (P3.3).
+  // The log keeps each batch that a replica may need again (P3.3).
   TROUPE_INVARIANT(led_.log.oldest() <= peer.acked + 1, led_.log.oldest(), peer.acked);
+  // Sending resumes after the acknowledged batches, and covers only batches that exist (P3.3).
   TROUPE_INVARIANT(peer.acked <= peer.sent && peer.sent <= led_.log.newest(), peer.acked, peer.sent,
                    led_.log.newest());
   const size_t bytes_max =

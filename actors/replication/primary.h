@@ -11,7 +11,7 @@
 //
 // Primary makes the batches, sends them to the other replicas, and says which are safe. Its parts
 // do the rest:
-//   InSyncReplicas       decides which replicas should be in sync
+//   InSyncReplicas     decides which replicas should be in sync
 //   Handover           moves the role of primary to another replica
 //   ReadConfirmations  asks the voters whether this replica is still the primary
 #pragma once
@@ -54,6 +54,7 @@ class Primary {
   void Tick(absl::Time now, ReplicaEffects& out);
   absl::Time NextDeadline() const;
 
+  // ShardReplica explains the functions that it passes on to this class.
   absl::Status Admit(CallKind kind) const;
   // If no change can be acknowledged because disks are full, returns an error message about this.
   // Otherwise returns an empty string.
@@ -96,7 +97,7 @@ class Primary {
  private:
   const ShardEntry& entry() const { return replica_.view.entry; }
 
-  // ---- primary.cc: epochs, completion, answers, batches
+  // ---- Reconciliation, batches, and which of them are safe
   void Progress(absl::Time now, ReplicaEffects& out);
   void TryReconcile(absl::Time now, ReplicaEffects& out);
   bool ReadReported(const std::vector<ReplicaReport>& reports);
@@ -108,7 +109,7 @@ class Primary {
   void PlanIsr(absl::Time now, ReplicaEffects& out);
   void PlanMove(absl::Time now, ReplicaEffects& out);
 
-  // ---- primary_peers.cc: messages to the other replicas
+  // ---- Messages to the other replicas, and their answers
   void SyncPeers();
   void BeginLearners();
   bool HasMemoryToLearn(ReplicaId learner) const;
@@ -128,10 +129,11 @@ class Primary {
   ReplicaState& replica_;
   ActorSource& source_;
   LedEpoch led_;
-  std::map<ReplicaId, Peer> peers_;
-  uint64_t last_request_ = 0;
-  bool dirty_ = false;  // The source may have changes that are in no batch.
-  OwnedRead reading_;   // Of the actors that the in-sync replicas have reported.
+  std::map<ReplicaId, Peer> peers_;  // All other replicas: ISR, ELR and learners.
+  uint64_t last_request_ = 0;        // The number of the newest ReportRequest.
+  bool dirty_ = false;               // The source may have changes that are in no batch.
+  // The read of the cold actors that the in-sync replicas have reported.
+  OwnedRead reading_;
   InSyncReplicas in_sync_;
   Handover handover_;
   ReadConfirmations confirmations_;

@@ -64,8 +64,9 @@ struct LearnerDifference {
   // Each has the version of the primary.
   std::vector<Report::Entry> restamp;
 };
-// Both lists are sorted, and so are those of the result. They may leave out actors that are equal
-// and no newer than `mark`. In `own`, the version (0, 0) stands for an actor that was erased.
+// Compares the versions of the primary (`own`) with those of a learner. Both lists are sorted, and
+// so are those of the result. The lists may leave out actors that are equal on both and no newer
+// than `mark`. In `own`, the version (0, 0) stands for an actor that was erased.
 LearnerDifference CompareLearner(std::vector<Report::Entry> own,
                                  const std::vector<Report::Entry>& theirs, Version mark = {});
 

@@ -89,7 +89,7 @@ void ReplicaDisk::Take(absl::Duration now, ReplicaEffects& out) {
 void ReplicaDisk::OnWritten(uint64_t number) {
   const bool checkpoint = std::ranges::count(begun_checkpoints_, number, &Begun::number) > 0;
   auto& begun = checkpoint ? begun_checkpoints_ : begun_entries_;
-  // On a busy loop, a later receipt can overtake this one, and has then done its work.
+  // On a busy loop, the notice of a later write can arrive first, and has then covered this one.
   if (std::ranges::find(begun, number, &Begun::number) == begun.end()) return;
   for (; !begun.empty() && begun.front().number <= number; begun.pop_front()) {
     if (!checkpoint) written_ = begun.front().position;
@@ -139,8 +139,9 @@ void ReplicaDisk::OnRead(absl::Time now, uint64_t number, const ReadImages& read
       pending->versions.push_back(read.images);
       if (read.rest)
         return unbegun_reads_.push_back(PageOfVersions(pending->of, *read.rest, number));
-      break;  // It stays in reads_, so that the store keeps what changes while the versions are
-              // used.
+      // The read stays in reads_, so that actors that change remain shadowed while its owner uses
+      // the versions.
+      break;
     case PendingRead::Of::kImages:
       for (const ActorUpdate& image : read.images) {
         if (Shadows(image.actor)) continue;
@@ -212,6 +213,7 @@ void ReplicaDisk::Release(const IdRange& range, const ActorStore& store) {
   });
 }
 
+// Releases the actors whose images were written before the oldest pending read began.
 void ReplicaDisk::Settle() {
   while (!reads_.empty() && reads_.begin()->second.expired()) reads_.erase(reads_.begin());
   const uint64_t settled = reads_.empty() ? last_done_ : reads_.begin()->second.lock()->last_write;

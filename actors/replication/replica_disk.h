@@ -1,9 +1,13 @@
 // ReplicaDisk: keeps track of the disk writes and reads of one replica of a durable shard, and
-// decides what may leave its memory. Part of ShardReplica.
+// decides which actors may leave its memory. Part of ShardReplica.
 //
-// Does no I/O: the caller performs them. A follower acknowledges a batch only once the batch is on
-// its disk. The primary waits for its own disk in the same way before it answers a call
-// (docs/protocol.md P3.19, P3.29).
+// Does no I/O: the caller performs the writes and reads. A follower acknowledges a batch only once
+// the batch is on its disk. The primary waits for its own disk in the same way before it answers a
+// call (docs/protocol.md P3.19).
+//
+// An actor that has changed is *shadowed*: only the store has its present value, so it must stay in
+// memory, and a read must not replace it. That ends when a checkpoint has written its image, and
+// all reads that began before that write have ended. The image is then *settled* (P3.29).
 #pragma once
 
 #include <cstdint>
@@ -25,13 +29,14 @@ namespace troupe {
 
 // A read of the disk. Dropping its last owner cancels it.
 struct PendingRead {
-  // All that the read has covered is in the store during this call.
+  // Is called when the read is done. For a read of images, all actors in its ranges are in the
+  // store during this call.
   using Then = std::function<void(absl::Time now, const ReadImages& read, ReplicaEffects& out)>;
   Then then;
   uint64_t last_write = 0;  // The last checkpoint that was done when the read began.
   enum class Of : uint8_t { kImages, kSnapshot, kAllVersions, kChanges } of = Of::kImages;
   bool done = false;
-  std::vector<Updates> versions = {};
+  std::vector<Updates> versions = {};  // The pages that a read of versions has got so far.
 };
 using OwnedRead = std::shared_ptr<PendingRead>;
 
@@ -44,13 +49,15 @@ struct RestoredReplica {
   ChangeList changes;
 };
 
-// Images of this size are written at once, because more would block the event loop for too long. A
-// single actor, which may change little with each call, never reaches it.
+// A replica writes a checkpoint as soon as its changed actors reach this size, because a larger one
+// would block the event loop for too long. A single actor never reaches it, or each small change of
+// that actor would cause a checkpoint.
 inline constexpr size_t kUnwrittenImageBytesMax = 16 << 20;
 
 class ReplicaDisk {
  public:
-  // All but the first are what was read from the disk.
+  // A store of up to `resident_bytes` stays in memory as a whole. The other arguments are what a
+  // start has read from the disk.
   explicit ReplicaDisk(size_t resident_bytes, DiskBook book = {}, Version written = {},
                        ChangeList changes = {})
       : resident_bytes_(resident_bytes),
@@ -89,17 +96,21 @@ class ReplicaDisk {
                                       PendingRead::Then then);
   void OnRead(absl::Time now, uint64_t number, const ReadImages& read, ActorStore& store,
               ReplicaEffects& out);
-  bool IsReading() const;  // Whether anybody waits for a read.
+  // Returns true if somebody waits for a read.
+  bool IsReading() const;
   // Returns the present versions of the store's entries, and of those in a finished read of
   // versions. After ReadChanges(), the result also names what was erased, with the version (0, 0).
   std::vector<Report::Entry> ListAll(const PendingRead& listing, const ActorStore& store) const;
-  // Returns a view that needs nothing of the store any more, so its entries may leave memory, or
-  // change unread. `records` is used only for a partial store.
+  // Returns a view that does not depend on the store, whose entries may therefore leave memory, or
+  // change without being read. `records` is used only for a partial store.
   std::shared_ptr<ActorStore::View> OpenView(Version last_batch, const ActorStore& store,
                                              RecordStore* records) const;
   // Returns true if the store alone knows the actor, and a read may show an outdated image.
   bool Shadows(ActorView actor) const { return book_.IsInLog(actor) || unsettled_.contains(actor); }
-  void Release(const IdRange& range, const ActorStore& store);  // These may not be in use any more.
+  // Notes that these entries may no longer be in use, so that the next Evict() looks at them.
+  void Release(const IdRange& range, const ActorStore& store);
+  // If the store is large, removes the released entries from it, unless they are shadowed or belong
+  // to the shard itself. Of an actor for which `in_use` returns true, only cold rows are removed.
   void Evict(ActorStore& store, absl::FunctionRef<bool(ActorView owner)> in_use);
 
   ChangeList& changes() { return changes_; }
@@ -110,9 +121,10 @@ class ReplicaDisk {
   std::optional<absl::Duration> waiting_since() const;
   // The approximate size of all unfinished writes.
   size_t waiting_bytes() const { return waiting_bytes_; }
-  size_t image_bytes() const { return book_.image_bytes(); }  // Of the next checkpoint, about.
+  size_t image_bytes() const { return book_.image_bytes(); }  // About the next checkpoint's size.
 
  private:
+  // A write that the caller is performing.
   struct Begun {
     uint64_t number;
     Version position;
@@ -120,6 +132,7 @@ class ReplicaDisk {
     absl::Duration since;
   };
 
+  // The actors whose images a checkpoint writes or erases.
   struct Imaged {
     uint64_t number;  // Of the write.
     std::vector<ActorId> actors;
@@ -139,17 +152,16 @@ class ReplicaDisk {
   uint64_t last_number_ = 0;
   size_t waiting_bytes_ = 0;
   Version written_;
-  uint64_t last_done_ = 0;  // Of the checkpoints.
-  uint64_t last_at_tidy_ = 0;
+  uint64_t last_done_ = 0;     // The number of the last checkpoint that is done.
+  uint64_t last_at_tidy_ = 0;  // The value of last_number_ at the last Tidy().
 
   std::vector<DiskRead> unbegun_reads_;
   std::map<uint64_t, std::weak_ptr<PendingRead>> reads_;
   uint64_t last_read_ = 0;
-  // An image is *settled* when its write was done before every pending read began. Only then does
-  // each read show it.
+  // The checkpoints whose images are not settled yet, and for each of their actors the newest one.
   std::deque<Imaged> imaged_;
   absl::flat_hash_map<ActorId, uint64_t, ActorView::Hash, ActorView::Equal> unsettled_;
-  std::vector<ActorId> released_;
+  std::vector<ActorId> released_;  // The candidates for the next Evict().
   bool swept_ = false;  // All entries were released once, when the store had become large.
 };
 

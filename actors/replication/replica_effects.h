@@ -17,7 +17,7 @@ enum class ServingChange : uint8_t {
   kAdmit,      // The move was given up: admit calls again.
 };
 
-// What the caller must do. `serving` comes last, because it may call the replica again.
+// The caller must handle `serving` last, because that may call the replica again.
 struct ReplicaEffects {
   struct Outgoing {
     ReplicaId to;

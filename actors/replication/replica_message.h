@@ -1,9 +1,11 @@
 // ReplicaMessage: the messages between the replicas of a shard (docs/protocol.md P3 and P4).
 //
-// A message is sent as the fields of its head, the index of its body, and the fields of that.
-// Numbers are little-endian, lists and bytes follow their count, and zeros fill the last word. A
-// replica that knows a higher epoch answers with a Reject. Otherwise it rejects lower epochs from
-// now on.
+// A replica that knows a higher epoch than that of a message answers with a Reject. Otherwise it
+// rejects all lower epochs from now on.
+//
+// A message is sent as the fields of its head, the index of its body in ReplicaBody, and the fields
+// of the body. Numbers are little-endian, lists and bytes follow their count, and zeros fill the
+// last word.
 #pragma once
 
 #include <compare>
@@ -42,9 +44,9 @@ struct Batch {
   Updates updates;
 };
 
-// Asks for a Report, at the start of an epoch. With the other scopes, the replica becomes a learner
-// instead, which gets no batches before its snapshot. The primary retries the request until the
-// report is whole.
+// Asks for a Report. With kAboveMark, a new primary asks an in-sync replica. With the other scopes,
+// the replica becomes a learner, which gets no batches before its snapshot. The primary retries the
+// request until it has the whole report.
 struct ReportRequest {
   enum class Scope : uint8_t { kAboveMark, kAll, kLearnerAboveMark } scope = Scope::kAboveMark;
   uint64_t request = 0;  // A request with a higher number replaces earlier requests.
@@ -58,11 +60,12 @@ struct Snapshot {
   uint32_t chunk = 0;
   bool last = false;
   Updates updates;
-  Version mark = {};  // The primary's. It may be of an earlier epoch.
+  Version mark = {};  // The primary's mark, which may be of an earlier epoch.
 };
 
 // ---- Messages to the primary.
 
+// kNone: the replica lacks its first batch or its snapshot. kLost: it could not apply a batch.
 enum class SyncState : uint8_t { kNone, kSynced, kLost };
 
 struct Ack {
@@ -87,10 +90,12 @@ struct Ack {
   Version position = {};     // The last batch that the replica has, of whichever epoch (P3.27).
 };
 
+// The replica knows of the higher epoch `promised`, so the primary must stop.
 struct Reject {
   Epoch promised = 0;
 };
 
+// One chunk of a replica's list of its actors and their versions.
 struct Report {
   uint64_t request = 0;
   uint32_t chunk = 0;

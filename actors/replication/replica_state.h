@@ -83,6 +83,7 @@ struct ReplicaState {
     lineage = its_lineage;
   }
 
+  // Sets the position. A replica that gets or makes a batch has been compared with another (P3.27).
   void MoveTo(Version batch) {
     position = batch;
     if (std::exchange(unchecked, false) && disk.has_value()) disk->changes().OnChecked(batch);
@@ -98,7 +99,8 @@ struct ReplicaState {
   std::shared_ptr<ActorStore::View> OpenView() {
     return disk ? disk->OpenView(position, store, options.records) : store.OpenView(position);
   }
-  // Begins a read, unless these actors are in memory. All of them are while `then` runs.
+  // Returns null if all these actors are in memory, and does not call `then`. Otherwise begins a
+  // read, and all of them are in memory while `then` runs.
   [[nodiscard]] OwnedRead ReadIfCold(DiskRead actors, PendingRead::Then then) {
     const auto in_memory = [this](const IdRange& one) {
       return store.FindWithTombstones(one.first);
@@ -106,8 +108,8 @@ struct ReplicaState {
     if (!store.partial() || std::ranges::all_of(actors.ranges, in_memory)) return nullptr;
     return disk->Read(std::move(actors), std::move(then));
   }
-  // Returns the versions of all entries. A partial store needs `listing`: if that is null, begins a
-  // read, and returns nothing until the read has called `then`.
+  // Returns the versions of all entries. A partial store must read them from the disk first: the
+  // function then keeps that read in `listing`, and returns nullopt. Call it again from `then`.
   std::optional<std::vector<Report::Entry>> ListAll(OwnedRead& listing, PendingRead::Then then) {
     if (!store.partial()) return store.ListAll();
     if (listing == nullptr) listing = disk->ReadVersions(std::move(then));

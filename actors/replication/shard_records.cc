@@ -18,9 +18,9 @@ namespace {
 // other keys are "s", the shard and one of the letters below. Numbers are big-endian.
 constexpr char kHeads = 'c';
 constexpr char kShards = 's';
-constexpr char kCarried = 'C';  // The value is any updates.
-constexpr char kImage = 'I';    // The actor follows. The value is one update.
-constexpr char kListed = 'K';   // Likewise, but without contents. It may be a tombstone.
+constexpr char kCarried = 'C';  // The value is the updates of all carried actors.
+constexpr char kImage = 'I';    // The actor's id follows. The value is its image.
+constexpr char kListed = 'K';   // The actor's id follows. The value has only its version.
 
 // The head of a checkpoint, and of an entry of the log.
 struct ReplicaHead {
@@ -29,9 +29,9 @@ struct ReplicaHead {
   Version position;
   Version mark;
   Version listed_since;
-  uint64_t update_bytes;  // That follow the head of an entry.
+  uint64_t update_bytes;  // The size of the updates, which follow the head of an entry.
   ShardId shard;
-  uint32_t has_cold_actors;  // Then a start need not try whether all images fit into memory.
+  uint32_t has_cold_actors;  // If set, a start need not try to read all images.
 };
 
 ReplicaHead HeadOf(ShardId shard, uint64_t sequence, const DiskWrite& write) {
@@ -189,7 +189,7 @@ class Reading {
     replica_.book.OnCheckpoint(updates);
   }
 
-  // Reads the images that the deltas change.
+  // Reads the images to which the deltas in `updates` apply, unless the store knows these actors.
   void ReadBases(absl::Time now, const Updates& updates) {
     for (const ActorUpdate& update : updates) {
       if (update.kind != ActorUpdate::Kind::kDelta || replica_.book.IsInLog(update.actor) ||

@@ -1,5 +1,5 @@
-// ShardRecords: how one durable shard lies on the node's disk, as a checkpoint in the RecordStore
-// and as later entries of the write-ahead log. A plain value.
+// ShardRecords: the format of one durable shard on the node's disk, which is a checkpoint in the
+// RecordStore and later entries in the write-ahead log. A plain value.
 //
 // Checkpoints and entries have rising *sequence numbers*. A checkpoint includes all entries of its
 // shard up to its number, so a start skips these (docs/protocol.md P3.28).
@@ -17,18 +17,19 @@
 
 namespace troupe {
 
-// What a start has found of one shard.
+// The data of one shard that a starting node has found.
 struct StoredShard {
   uint64_t sequence = 0;  // Of its checkpoint, or of a later erasure.
   enum class Checkpoint : uint8_t {
     kNone,
     kValid,
-    kErased,  // The log says so, but the record store still has it.
+    kErased,  // The log has the shard's erasure, but the record store may still have its data.
   } checkpoint = Checkpoint::kNone;
-  std::string entries = {};  // That came after `sequence`.
+  std::string entries = {};  // The entries of the log after `sequence`.
 };
 
-// What a start has found of all shards. Errors: DataLoss, and those of the records.
+// Collects the StoredShard of all shards at a start. Errors: DataLoss, and those of the record
+// store.
 class StoredShards {
  public:
   absl::Status ReadCheckpoints(RecordReader& records);  // Blocks. Must be called first.
@@ -52,8 +53,9 @@ class ShardRecords {
   // to do.
   kj::Promise<RestoredReplica> Load(Host& host, RecordStore& records, StoredShard stored,
                                     size_t resident_bytes) const;
+  // These two block, and throw the errors with which Load() rejects.
   RestoredReplica Read(absl::Time now, RecordReader& records, const StoredShard& stored,
-                       size_t resident_bytes) const;  // These two block, and throw likewise.
+                       size_t resident_bytes) const;
   ReadImages Read(RecordReader& records, const DiskRead& read) const;
 
   // These append to their last argument. An erasure needs both an entry and a checkpoint, with the

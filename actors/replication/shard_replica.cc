@@ -10,8 +10,8 @@
 namespace troupe {
 namespace {
 
-// A write that takes long counts before it is done, or a slow disk would be noticed only after
-// several writes (P3.25).
+// Reports a long write while it is still under way. Otherwise a slow disk would be noticed only
+// after several writes (P3.25).
 void ReportLongWrite(const ReplicaState& replica, absl::Time now) {
   if (replica.options.health == nullptr || !replica.DiskIsBusy()) return;
   const absl::Duration age = replica.DiskOwes(now);
@@ -24,8 +24,10 @@ void ShardReplica::Stop(ReplicaEffects& out) {
   if (serving()) out.serving.push_back(ServingChange::kStop);
   primary_.reset();
 }
-// The map names this replica as primary, but some replica knows a higher epoch. Usually a newer map
-// is on its way, and the command is refused. If voters were set back, none would ever come (P3.27).
+
+// Resigns if the map names this replica as the primary, although some replica knows a higher epoch.
+// Usually a newer map is on its way, and the command is refused. But if the disks of the voters
+// were set back, no such map would ever come (P3.27).
 void ShardReplica::ResignIfOutdated(ReplicaEffects& out) const {
   const ShardEntry& entry = replica_.view.entry;
   if (!replica_.on_disk() || entry.epoch >= replica_.promised) return;

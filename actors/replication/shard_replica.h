@@ -42,11 +42,12 @@ class ShardReplica {
   // Called when the write `number` is done (DiskWrite).
   void OnWritten(absl::Time now, uint64_t number, ReplicaEffects& out);
   void OnRead(absl::Time now, uint64_t number, const ReadImages& read, ReplicaEffects& out);
-  // Only for a partial store. See ReplicaDisk.
+  // Reads cold actors. Only for a partial store. See ReplicaDisk.
   [[nodiscard]] OwnedRead Read(absl::Time now, DiskRead read, PendingRead::Then then,
                                ReplicaEffects& out);
-  // Only for a durable replica. Tidy() must be called about once a second, and Evict() after
-  // writes, reads and Release(), when nobody has a pointer into the store.
+  // These four are only for a durable replica. Tidy() must be called about once a second. Evict()
+  // must be called after writes, reads and Release(), at a time when nobody has a pointer into the
+  // store.
   void Tidy(absl::Time now, ReplicaEffects& out);
   void Checkpoint(absl::Time now, ReplicaEffects& out);
   void Release(const IdRange& range) { replica_.disk->Release(range, replica_.store); }
@@ -61,8 +62,8 @@ class ShardReplica {
 
   // ---- Maps, messages, time. A map that is older than the newest one seen is ignored.
   void OnMap(absl::Time now, const ShardView& view, ReplicaEffects& out);
-  // A cheaper OnMap(), for a map that gives the same view as version `before`. Returns false if
-  // OnMap() must be called after all.
+  // A cheaper OnMap(), for a map that says the same about this shard as the version `before` did.
+  // Returns false if OnMap() must be called after all.
   bool OnSameView(uint64_t before, uint64_t map_version);
   void OnMessage(absl::Time now, ReplicaId from, const ReplicaMessage& message,
                  ReplicaEffects& out);
@@ -96,17 +97,18 @@ class ShardReplica {
   // A faster form of StartRead() for the usual case. Returns true if the read needs no
   // confirmation. Otherwise StartRead() must be called.
   bool StartLocalRead(absl::Time now) { return serving() && primary_->StartLocalRead(now); }
-  // Asks for a batch, and returns its number.
+  // Says that the ActorSource has changes. Returns the number of the batch that will have them.
   uint64_t MarkDirty() { return serving() ? primary_->MarkDirty() : UINT64_MAX; }
-  // Returns the batch that makes this version of an actor safe. For one of an earlier epoch, that
-  // is the first, which brings all replicas to the same state.
+  // Returns the batch that makes this version of an actor safe. For a version of an earlier epoch,
+  // that is batch 1, which brings all replicas to the same state.
   uint64_t BatchOf(Version version) const { return version.epoch == epoch() ? version.seq : 1; }
-  // Says which answers may leave. Seldom asks for the time.
+  // Says which answers may leave. Calls `now` only if this is the only in-sync replica (P3.13).
   SafePoint Safe(absl::FunctionRef<absl::Time()> now) const {
     return serving() ? primary_->Safe(now) : SafePoint();
   }
-  // Returns a view of the last batch. No later batch becomes safe until EndHold(), as if a replica
-  // were slow. So nothing leaves the shard that the view does not explain (P6.23).
+  // Returns a view of the shard after its last batch, for a backup. No later batch becomes safe
+  // until EndHold(), as if a replica were slow. So no effect of a later change leaves the shard
+  // (P6.23).
   std::shared_ptr<ActorStore::View> HoldBack() { return primary_->HoldBack(); }
   void EndHold(absl::Time now, ReplicaEffects& out) { primary_->EndHold(now, out); }
   // Begins to hand the shard over to the in-sync replica `to`. The shard stops admitting calls
@@ -120,7 +122,7 @@ class ShardReplica {
   // replica to wait for.
   void EndLoopTurn(absl::Time now, ReplicaEffects& out);
   bool HasUnsent(ReplicaId peer) const { return primary_ && primary_->HasUnsent(peer); }
-  // A batch or a part of a snapshot, for any replica.
+  // Returns true if any replica can be sent a batch or a part of a snapshot.
   bool HasAnythingUnsent() const { return primary_ && primary_->HasAnythingUnsent(); }
   // Makes a batch if anything has changed, and appends all batches that were not sent to `peer`
   // yet. A learner, which may be far behind, gets only about `learner_bytes` of them.
@@ -139,8 +141,9 @@ class ShardReplica {
 
   // ---- Getters.
   bool serving() const { return primary_ && primary_->serving(); }
-  // True for a primary with enough other replicas, all of which are in sync and stay so. Only their
-  // acknowledgements make it go on, so it needs no EndLoopTurn().
+  // True for a serving primary with enough other replicas, all of which are in sync, and with no
+  // change of the ISR or move under way. Its progress depends only on acknowledgements, so it needs
+  // no EndLoopTurn().
   bool steady() const { return serving() && primary_->steady(); }
   ShardId shard() const { return replica_.shard; }
   ReplicaId self() const { return replica_.self; }

@@ -28,14 +28,15 @@ absl::Status WriteAheadLog::Read(uint64_t first,
   if (!all.ok()) return all.status();
   uint64_t expected = first;
   for (const uint64_t file : *all) {
-    if (file < first) continue;  // A crash has come before its removal.
+    if (file < first) continue;  // The process has crashed before it could remove this file.
     if (file != expected++) return LogIsDamaged(expected - 1, "it is missing");
     const auto whole = ReadFile(file, all->back(), take);
     if (!whole.ok()) return whole.status();
     if (*whole) file_ = file;
   }
   flushed_ = {id_, file_, offset_};
-  // A killed process may have left its last block unflushed. It counts from now on.
+  // A killed process may have left its last block unflushed. This process will rely on that block,
+  // so it must flush it.
   return file_ == 0 ? absl::OkStatus() : files_.Flush(file_);
 }
 
@@ -46,7 +47,7 @@ absl::StatusOr<bool> WriteAheadLog::ReadFile(
   if (!bytes.ok()) return bytes.status();
   const auto head = DecodeLogFileHead(file, *bytes);
   if (!head) {
-    // A file grows only when its head is flushed.
+    // A file grows only after its head is flushed, so a longer file with a bad head is damaged.
     if (file == last && bytes->size() <= EncodeLogFileHead(file, {}).size()) return false;
     return LogIsDamaged(file, "its head has a wrong checksum");
   }

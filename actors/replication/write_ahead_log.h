@@ -30,7 +30,7 @@ class WriteAheadLog final : public std::enable_shared_from_this<WriteAheadLog> {
   // `files` outlives all calls. The log gets `new_id` unless Read() finds a file.
   WriteAheadLog(LogFiles& files, Id128 new_id) : files_(files), id_(new_id) {}
 
-  // Passes all that was appended, from the file `first` on, to `take`. Blocks, and must be the
+  // Passes the bytes of each block to `take`, from the file `first` on. Blocks, and must be the
   // first call. Errors: those of `take` and of the files; DataLoss for a damaged or missing file.
   absl::Status Read(uint64_t first, absl::FunctionRef<absl::Status(std::string_view)> take);
 
@@ -38,12 +38,14 @@ class WriteAheadLog final : public std::enable_shared_from_this<WriteAheadLog> {
   kj::Promise<void> Append(Host& host, std::string_view bytes);
   // Resolves when a new file exists. Does not wait behind appended bytes that lack room.
   kj::Promise<void> BeginFile(Host& host);
-  // Drops all that waits. Resolves when the files may be read again.
+  // Drops all unfinished writes. Resolves when the files may be read again.
   kj::Promise<void> Close(Host& host);
 
   Id128 id() const { return id_; }
-  uint64_t file() const { return file_; }    // Gets all later blocks. 0 if there is no file yet.
-  uint64_t bytes() const { return bytes_; }  // That were read or appended since BeginFile().
+  // Returns the number of the newest file, which gets the next blocks, or 0 if there is none yet.
+  uint64_t file() const { return file_; }
+  // Returns how many bytes were read or appended since the last BeginFile().
+  uint64_t bytes() const { return bytes_; }
   // Returns the place before which all blocks are flushed.
   LogPlace flushed() const;
   bool lacks_room() const { return lacks_room_; }
@@ -57,7 +59,7 @@ class WriteAheadLog final : public std::enable_shared_from_this<WriteAheadLog> {
     std::weak_ptr<kj::Own<kj::PromiseFulfiller<void>>> fulfiller;
   };
   struct Block {
-    std::string bytes = {};  // Empty, or with room for the head.
+    std::string bytes = {};  // Empty, or room for the head and then the body.
     std::vector<Waiter> waiters = {};
     absl::Time since = absl::InfiniteFuture();
   };
@@ -78,16 +80,16 @@ class WriteAheadLog final : public std::enable_shared_from_this<WriteAheadLog> {
   std::atomic<bool> lacks_room_ = false;
 
   // These belong to the thread of files_.
-  uint64_t offset_ = 0;  // Where the next block goes.
-  Block writing_;        // But mutex_ guards its `since`.
-  std::vector<Waiter> creating_;
+  uint64_t offset_ = 0;           // Where the next block goes.
+  Block writing_;                 // Only its `since` is shared, and guarded by mutex_.
+  std::vector<Waiter> creating_;  // They wait for the file that is being created.
   absl::Status failed_;
 
   mutable std::mutex mutex_;  // For all that follows. Never held while the disk is used.
   LogPlace flushed_;
-  Block next_;
+  Block next_;  // Collects what is appended while writing_ is written and flushed.
   std::vector<Waiter> want_file_;
-  bool running_ = false;  // The thread has a step of this log, and will look for more.
+  bool running_ = false;  // The thread has a step of this log to do, and will then look for more.
   bool closed_ = false;
 };
 

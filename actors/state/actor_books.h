@@ -1,5 +1,6 @@
-// ActorBooks: what troupe itself keeps for an actor, beside its state and its rows. The replicas of
-// the shard store these bytes unread.
+// ActorBooks: the data that troupe itself keeps for an actor, beside its state and its rows: the
+// run that it is in, its agenda, and when it was last used. The replicas of the shard store these
+// bytes without reading them.
 //
 // Does no I/O and reads no clock.
 #pragma once
@@ -29,10 +30,11 @@ using SharedAgenda = std::shared_ptr<const Agenda>;
 // The books begin with a summary, so a shard can look through its actors without reading more.
 struct BooksSummary {
   Agenda agenda = {};
-  bool has_begun = false;  // Only set by reading.
+  bool has_begun = false;  // There is a BegunTurn. Encode() ignores this field.
   // About when the actor was last called, by the wall clock. Only for types that expire.
   absl::Time used = absl::InfinitePast();
-  absl::Duration life = {};  // The type's expire_after at that time, which says how exact it is.
+  // The type's expire_after when `used` was written. The longer it is, the less exact is `used`.
+  absl::Duration life = {};
 
   // Returns the defaults if `books` are empty or malformed.
   static BooksSummary Of(std::string_view books);

@@ -49,8 +49,8 @@ Row ActorRows::Keep(uint64_t id) {
   return known_[id].row;
 }
 
-// The store or saved_ holds each row that the disk lacks. A savepoint may need the old values of
-// unsaved rows.
+// A row that only known_ holds is on the disk, because the store or saved_ holds each row that the
+// disk lacks. The old value of an unsaved row stays, because a savepoint may need it.
 void ActorRows::ForgetCold(size_t bytes_max) {
   constexpr size_t kBytesPerLook = 64;  // So that the search takes a constant time for each row.
   if (cold_bytes_ <= std::max(bytes_max, kBytesPerLook * known_.size())) return;
@@ -102,7 +102,7 @@ void ActorRows::Save() {
   if (known_.size() >= forget_at_) ForgetDeleted();
 }
 
-// A deleted row must be remembered until the store has lost it, too.
+// Forgets the deleted rows that the store no longer has. Until then, known_ must hide them.
 void ActorRows::ForgetDeleted() {
   absl::erase_if(known_, [this](const auto& entry) {
     const auto& [id, known] = entry;

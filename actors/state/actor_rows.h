@@ -31,27 +31,35 @@ class ActorRows {
       TableSet tables, Stored stored, std::function<bool()> partial = [] { return false; })
       : tables_(tables), stored_(std::move(stored)), partial_(std::move(partial)) {}
 
+  // Returns the row as the running turn sees it, or null if it does not exist or `is_sound` rejects
+  // it. Each stored row is checked only once.
   Row Read(uint64_t id, Rows::IsSound is_sound = nullptr);
   Row Saved(uint64_t id) const;  // Ignores the changes of the running turn, and checks nothing.
-  // A null `row` deletes the row. kUnchecked: Read() must check it like a row of the store.
   enum class Trust : uint8_t { kChecked, kUnchecked };
+  // A null `row` deletes the row. With kUnchecked, Read() checks the row once it is saved, as it
+  // does a row from the store.
   void Set(uint64_t id, Row row, Trust trust = Trust::kChecked);
   Rows::Room CheckRoom() const;
 
+  // Returns true if this is a cold row that must be fetched from the disk before it is read
+  // (P3.29).
   bool IsOnDiskOnly(uint64_t id) const;
-  Row Keep(uint64_t id);  // Call it while the store has a row that was fetched, if it exists.
-  // Forgets the cold rows that nobody else holds, if more than `bytes_max` of them may be here.
+  // Remembers a row that the store has just read from the disk, and may evict again. Returns the
+  // row, or null if it does not exist.
+  Row Keep(uint64_t id);
+  // Forgets the cold rows that nobody else holds, if more than `bytes_max` of them have come since
+  // the last time.
   void ForgetCold(size_t bytes_max);
 
   void Save();
   void Undo();
   RowChanges TakeChanges() { return std::exchange(saved_, {}); }
 
-  TableSet tables() const { return tables_; }  // Those whose head row is saved.
+  TableSet tables() const { return tables_; }  // The tables whose head row is saved.
   const RowChanges& unsaved() const { return unsaved_; }
   int64_t UnsavedGrowth() const;  // By how many bytes Save() would make all rows larger.
   const RowChanges& saved() const { return saved_; }  // What TakeChanges() would return.
-  uint64_t writes() const { return writes_; }
+  uint64_t writes() const { return writes_; }  // Rises whenever the turn's view of a row changes.
   // Returns true if Save() has saved anything since the last call.
   bool TakeNews() { return std::exchange(news_, false); }
 
@@ -68,11 +76,11 @@ class ActorRows {
   const std::function<bool()> partial_;
   RowChanges unsaved_;
   RowChanges saved_;
-  std::vector<uint64_t> unchecked_;  // Of unsaved_.
+  std::vector<uint64_t> unchecked_;  // The rows of unsaved_ that were set as kUnchecked.
   // The rows that were read or saved. The bytes are shared with the shard's store.
   absl::flat_hash_map<uint64_t, Known> known_;
   size_t forget_at_ = 0;   // The size of known_ at which ForgetDeleted() is due.
-  size_t cold_bytes_ = 0;  // By which known_ has grown since it last forgot cold rows.
+  size_t cold_bytes_ = 0;  // The growth of the cold rows in known_ since they were last forgotten.
   uint64_t writes_ = 0;
   bool news_ = false;
 };

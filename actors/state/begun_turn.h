@@ -1,5 +1,5 @@
-// BegunTurn: says which run an actor is executing, that of a call or of a part. The replicas get it
-// together with the run's journal, before its first effect leaves.
+// BegunTurn: says which run an actor is executing. The replicas get it together with the run's
+// journal, before its first effect leaves.
 //
 // Plain value. After a failover, the next primary replays this run before any other turn. So the
 // run starts from the same state as the first time (docs/protocol.md P6.21).
@@ -23,10 +23,10 @@ struct BegunTurn {
     kLetter,  // Runs a letter, whose parameters the shard has.
   };
   Kind kind = Kind::kCall;
-  CallHeader header = {};
+  CallHeader header = {};  // This and the deadline are for kCall and kLetter.
   absl::Time deadline = absl::InfinitePast();
-  uint8_t table = 0;      // Of the part.
-  std::string note = {};  // See PartTurn.
+  uint8_t table = 0;      // For kPart: the table of the part's module.
+  std::string note = {};  // For kPart: see PartTurn.
 };
 using SharedBegun = std::shared_ptr<const BegunTurn>;
 

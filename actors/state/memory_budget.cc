@@ -16,20 +16,23 @@ constexpr uint64_t kLevelEndPercent = 1;
 constexpr uint64_t kResidentPercent = 88;
 constexpr uint64_t kReusablePercent = 5;
 
-// As long as a topic keeps its messages. Not while memory is low, or a patient payer could fill it.
+// The counts of StorageQuotas halve this often, which is as long as a topic keeps its messages.
+// They do not halve while memory is low, or a patient payer could fill it.
 constexpr absl::Duration kHalveStorageUseEvery = absl::Hours(24);
 constexpr absl::Duration kReadLimitEvery = absl::Seconds(1);
 // The pause after tidying the heap, as a multiple of the time that it took. Workers may have to
 // wait during that time.
 constexpr int kTidyingPauses = 20;
 
-// What clients may make a node hold: in unfinished transfers, and again in unanswered calls.
+// Clients may make a node hold one part in so many of its limit for unfinished transfers, and as
+// much again for unanswered calls.
 constexpr uint64_t kClientsShare = 16;
 constexpr uint64_t kBuffersBytesMin = 20 << 20;  // Room for the largest frame.
 constexpr uint64_t kBuffersOfWorkerBytesMax = 128 << 20;
 constexpr uint64_t kHeldCallBytesMin = 1 << 20;
 constexpr size_t kSmallCallBytes = 4 << 10;
-// One connection is allowed for this much of the limit. Most need less than a tenth of it.
+// A node allows one connection for each so many bytes of its limit. Most connections need less than
+// a tenth of that.
 constexpr uint64_t kBytesPerConnection = 256 << 10;
 constexpr uint64_t kConnectionsMin = 64;
 

@@ -40,7 +40,8 @@ enum class MemoryLevel : uint8_t {
 // Applications", 2005.
 class StorageQuotas {
  public:
-  // `payer` is a hash. Nobody saves up by shrinking actors.
+  // `payer` is a hash, and `bytes` may be negative. A count stops at zero, so that nobody gains
+  // credit by shrinking actors.
   void Charge(uint64_t payer, int64_t bytes) {
     for (const size_t index : IndexesOf(payer)) {
       if ((counts_[index] += bytes) < 0) counts_[index] = 0;
@@ -55,7 +56,9 @@ class StorageQuotas {
   }
 
  private:
-  static constexpr size_t kWidth = 2048;  // Modest payers fill a counter to 1/32 of a quota.
+  // The table is so wide that the modest payers who share a counter fill only about 1/32 of a
+  // quota.
+  static constexpr size_t kWidth = 2048;
   static std::array<size_t, 2> IndexesOf(uint64_t payer) {
     return {payer % kWidth, kWidth + (payer >> 32) % kWidth};
   }
@@ -92,8 +95,8 @@ class MemoryBudget {
   // Returns how many bytes of unanswered calls a worker may hold before it refuses a call of
   // `call_bytes`, at the present level.
   size_t HeldCallBytesMax(size_t call_bytes) const;
-  // Returns the limit for each account in the AnswerQuotas of a worker: its part of a quarter of
-  // all.
+  // Returns the highest quota of one account in the AnswerQuotas of a worker: a quarter of the
+  // limit, divided among the workers.
   size_t AnswerQuotaBytes() const { return limit_ == 0 ? SIZE_MAX : limit_ / 4 / workers_; }
   PeerBuffers::Room& buffers() { return buffers_; }
   StorageQuotas& storage_quotas() { return storage_quotas_; }
@@ -143,19 +146,22 @@ class WorkerMemory {
   MemoryLevel LevelOf(Boot node) const;
   // Returns true if this node or any other one has reached `level`.
   bool AnyAt(MemoryLevel level) const { return std::max(budget_.level(), highest_other_) >= level; }
-  // State on a disk that is nearly full may grow as little as state in overfull memory.
+  // Returns true if a disk that is nearly full refuses the same growth as memory at `level` does.
+  // It counts like overfull memory (P3.32).
   static bool LowDiskReaches(MemoryLevel level) {
     return level == MemoryLevel::kFull || level == MemoryLevel::kOverfull;
   }
   void SetLowDisks(bool any) { low_disks_ = any; }
-  // Returns false if no shard refuses the growth that is refused at `level`.
+  // Returns true if some shard may have to refuse the growth that `level` forbids. This is a quick
+  // test before the one for a particular shard.
   bool MayRefuse(MemoryLevel level) const {
     return AnyAt(level) || (low_disks_ && LowDiskReaches(level));
   }
 
-  // The methods, reminders and the like that have grown an actor beyond kOverfull, in a turn that
-  // could not be undone. Forgotten when there is room again.
-  using Code = std::pair<uint64_t, const char*>;  // The actor type, and the place (UserCode).
+  // Remembers the methods, reminders and the like that have grown an actor beyond kOverfull in a
+  // turn that could not be undone, so that their next runs can be refused. They are forgotten when
+  // there is room again. A Code is the actor type and the place (UserCode).
+  using Code = std::pair<uint64_t, const char*>;
   void NoteOvergrowth(Code code) { overgrown_.insert(code); }
   bool HasOvergrown(Code code) {
     if (!overgrown_.empty() && !MayRefuse(MemoryLevel::kOverfull)) overgrown_.clear();

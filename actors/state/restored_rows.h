@@ -1,5 +1,6 @@
-// RestoredRows: a second base class for a module whose rows tell of the world outside their actor,
-// which a restore does not set back.
+// RestoredRows: lets a module correct its rows when they are restored from a backup. A module
+// derives from it, too, if its rows describe something outside their actor, which a restore does
+// not set back.
 #pragma once
 
 #include <string>

@@ -13,9 +13,11 @@
 
 namespace troupe {
 
-// Gives `row` these bytes. Uses its memory again, unless somebody else holds it.
+// Sets `row` to these bytes. Reuses the row's memory if the size is the same and nobody else holds
+// it.
 inline void Overwrite(Row& row, std::string_view bytes) {
-  // A short string has its bytes within itself, where they may be constant.
+  // A short string has its bytes inside the constant string object, so they must not be
+  // overwritten.
   if (row.use_count() == 1 && row->size() == bytes.size() &&
       bytes.size() > std::string().capacity()) {
     bytes.copy(const_cast<char*>(row->data()), bytes.size());
