@@ -120,8 +120,10 @@ struct CallFrame {
   # Method 25 asks for the actor's state. Answered with the state struct, or with an empty message
   # if the actor has no state yet.
   #
-  # Methods 26 and 27: see export.capnp. Method 28: see trace.capnp. Both are in modules/ops.
-  # Method 29: see modules/queries/queries.capnp. Method 30: see WaitersRequest.
+  # Method 30: see WaitersRequest. Method 31: see repair.capnp.
+  #
+  # Modules may take the other numbers (activation/framework_methods.h). A node that lacks the
+  # module answers FAILED.
 
   metadata @16 :List(Metadatum);
   # `metadata` is sorted by key and has at most 16 entries, with 4 KiB in all. While the callee runs

@@ -26,6 +26,7 @@
 namespace troupe {
 
 class ActivationShard;
+class FrameworkMethods;
 class Host;
 class InboundCall;
 class Registry;
@@ -83,8 +84,8 @@ class Module {
   virtual std::shared_ptr<ShardPart> StartShard(ActivationShard&) const { return nullptr; }
   // True if the index of a durable shard must list the actors that have rows of this module.
   virtual bool lists_actors() const { return false; }
-  // Names a method of the module's parts for operators (calls/part_method.h).
-  virtual const char* NameOfMethod(uint16_t) const { return "a module's method"; }
+  // Enters the module's methods with their names and flags (activation/framework_methods.h).
+  virtual void AddMethods(FrameworkMethods&) const {}
   // Takes a call of a method with the flag kWraps (calls/part_method.h), and returns the call
   // within. Returns null if it has answered the call. Sets `why_later` if the call must be sent
   // again later.

@@ -42,7 +42,9 @@ struct ActorType {
   uint64_t id = 0;
   std::string name;                                             // For example "Counter".
   std::map<std::pair<uint64_t, uint16_t>, MethodInfo> methods;  // With inherited methods.
-  MethodInfo list, erase;  // "Counter.$list", "Counter.$erase": see modules/queries.
+  MethodInfo erase;                                             // "Counter.$erase".
+  // The names under which interceptors see the methods of modules, by their numbers.
+  std::map<uint16_t, std::string> rights;
   std::function<kj::Own<ActorBase>()> make;
   ActorTypeOptions options;
   absl::Duration idle_timeout = kIdleTimeoutDefault;  // From `options`, the schema or the default.
@@ -140,6 +142,7 @@ class TypeTable {
 
   const std::vector<std::shared_ptr<Module>>& modules() const { return modules_; }
   const Module* ModuleOf(TableId table) const;  // Null if there is none.
+  const FrameworkMethods& framework_methods() const { return *framework_methods_; }
 
   const ActorType* Find(uint64_t type) const;
   const ActorType* FindDurable() const;  // Any durable type, or null.
@@ -149,15 +152,17 @@ class TypeTable {
 
  private:
   friend class Registry;
-  TypeTable() = default;
+  TypeTable() { ListFrameworkMethods(); }
   const Registry& AsRegistry() const;
 
   void Add(capnp::InterfaceSchema schema, ActorType type);
   void AddModule(std::shared_ptr<Module> module);
+  void ListFrameworkMethods();
 
   std::map<uint64_t, ActorType> types_;
   std::map<uint64_t, capnp::InterfaceSchema> languages_;
   std::vector<std::shared_ptr<Module>> modules_;
+  std::shared_ptr<const FrameworkMethods> framework_methods_;
   std::shared_ptr<Interceptors> interceptors_ = std::make_shared<Interceptors>();
 };
 

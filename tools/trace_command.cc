@@ -12,6 +12,7 @@
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/http/json/json_calls.h"
+#include "troupe/ops/backup/shard_calls.h"
 #include "troupe/ops/trace.capnp.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/flags.h"

@@ -4,6 +4,7 @@
 #include <bit>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/activation/framework_methods.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -161,7 +162,10 @@ void ActorParts::Deliver(kj::Own<InboundCall> call, size_t waiting_max,
   const auto refuse = [&call](kj::Exception why) { call->Finish(std::move(why)); };
   DeepPart* part = FindDeep(TableOf(header));
   const bool erasure = IsErase(header);
-  if (erasure ? self.worker.registry().ModuleOf(kEraseTable) == nullptr : part == nullptr) {
+  const bool is_entered =
+      self.worker.registry().framework_methods().Find(header.method_id) != nullptr;
+  if (erasure && !is_entered) return refuse(LacksModule(self.worker.node(), "erasing actors"));
+  if (!erasure && part == nullptr) {
     const auto why =
         absl::StrCat("the program that hosts ", Name(), " lacks the module with table ",
                      TableOf(header), ", which its caller uses");
@@ -169,7 +173,7 @@ void ActorParts::Deliver(kj::Own<InboundCall> call, size_t waiting_max,
   }
   // The flags of a method are part of its number, which the caller has chosen. So they can be
   // trusted only after this check.
-  if (!erasure && !part->Has(header.method_id)) {
+  if (!is_entered || HasFlag(header, kWraps)) {
     return refuse(
         Failed(absl::StrCat(self.Describe(*call), ": there is no method ", header.method_id)));
   }

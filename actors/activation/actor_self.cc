@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/actor_parts.h"
+#include "troupe/actors/activation/framework_methods.h"
 #include "troupe/runtime/cluster_clock.h"
 #include "troupe/runtime/exception_words.h"
 #include "troupe/runtime/printable.h"
@@ -54,8 +55,11 @@ bool ActorSelf::IsRead(const InboundCall& call) const {
 }
 
 std::string ActorSelf::Describe(const InboundCall& call) const {
-  const DeepPart* part = parts == nullptr ? nullptr : parts->FindDeep(TableOf(call.header()));
-  return absl::StrCat(part != nullptr ? part->NameOfCalls() : InfoOf(call).name, " on ", Name());
+  const CallHeader& header = call.header();
+  if (header.interface_id != kActivationInterface || call.method != nullptr)
+    return absl::StrCat(InfoOf(call).name, " on ", Name());
+  return absl::StrCat(worker.registry().framework_methods().NameOf(header.method_id), " on ",
+                      Name());
 }
 
 void ActorSelf::OnBug(kj::Exception&& exception) const {

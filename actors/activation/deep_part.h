@@ -22,9 +22,8 @@ class DeepPart : public ActorPart {
 
   // Runs a call of one of the module's methods (calls/part_method.h), between turns and without the
   // actor's object. Rows that it writes are committed, and the answer waits for the replicas.
+  // The module has entered the method (framework_methods.h), which must be kRecorded or kUrgent.
   virtual Payload Handle(InboundCall& call) = 0;
-  virtual bool Has(uint16_t method) const = 0;  // Each of its methods is kRecorded or kUrgent.
-  virtual const char* NameOfCalls() const = 0;  // For errors, such as "a watch".
 
   virtual void BetweenTurns() {}
   virtual bool busy() const { return false; }  // Keeps the activation, unless its shard moves.
@@ -58,6 +57,10 @@ class ShardPart {
  public:
   virtual ~ShardPart() = default;
   virtual void OnMap() = 0;  // Also called once at the start.
+  // Gets the calls of the methods below 256 that the module has entered (framework_methods.h), and
+  // takes them by emptying the argument. The part is destroyed when its shard stops serving, which
+  // sends the calls that it holds back to their callers.
+  virtual void OnShardCall(kj::Own<InboundCall>&) {}
 };
 
 // The ShardPart of the module that serves kWaitMethod (calls/wait_method.h). It ends when its shard

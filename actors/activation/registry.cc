@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/activation/framework_methods.h"
 #include "troupe/actors/authorizer.h"
 #include "troupe/actors/calls/part_method.h"
 #include "troupe/membership/map/outline.h"
@@ -56,7 +57,6 @@ const Registry& TypeTable::AsRegistry() const { return static_cast<const Registr
 void TypeTable::Add(capnp::InterfaceSchema schema, ActorType type) {
   type.id = schema.getProto().getId();
   type.name = ShortName(schema);
-  type.list = {type.name + ".$list"};
   type.erase = {type.name + ".$erase"};
   type.interface = schema;
   type.interceptors = interceptors_;
@@ -119,7 +119,10 @@ void TypeTable::AddModule(std::shared_ptr<Module> module) {
     const Module& other = *present;
     return typeid(other) == typeid(added);
   });
-  if (same != modules_.end()) return same->swap(module);
+  if (same != modules_.end()) {
+    same->swap(module);
+    return ListFrameworkMethods();
+  }
   const bool reserved = added.table() != 0 && added.table() < kFirstOwnTable && !added.built_in();
   if (reserved || added.table() >= kTablesMax || ModuleOf(added.table()) != nullptr) {
     kj::throwFatalException(Failed(absl::StrCat(
@@ -127,6 +130,14 @@ void TypeTable::AddModule(std::shared_ptr<Module> module) {
         " to ", kTablesMax - 1, " that no other module of the program has")));
   }
   modules_.push_back(std::move(module));
+  ListFrameworkMethods();
+}
+
+// Makes a new table, because copies of this registry share the old one.
+void TypeTable::ListFrameworkMethods() {
+  auto methods = std::make_shared<FrameworkMethods>();
+  for (const auto& module : modules_) module->AddMethods(*methods);
+  framework_methods_ = std::move(methods);
 }
 
 const Module* TypeTable::ModuleOf(TableId table) const {
@@ -142,10 +153,14 @@ void TypeTable::Extend(NodeSelf& node, NodeExtensions& extensions) {
   }
   for (auto& [id, type] : types_) {
     type.extensions = &extensions;
-    if (!type.options.expire_after || ModuleOf(kEraseTable) != nullptr) continue;
-    kj::throwFatalException(Failed(absl::StrCat(type.name,
-                                                " has expire_after, but no module erases it: link "
-                                                "troupe::all, or add With<troupe::Queries>()")));
+    for (const auto& [number, method] : framework_methods_->all()) {
+      if (method.right != nullptr) type.rights[number] = absl::StrCat(type.name, ".", method.right);
+    }
+    if (!type.options.expire_after || framework_methods_->Find(kEraseMethod) != nullptr) continue;
+    kj::throwFatalException(Failed(absl::StrCat(
+        type.name,
+        " has expire_after, but no module erases it: link troupe::all, or add the module "
+        "for erasing actors (docs/guide/modules.md)")));
   }
 }
 
@@ -160,6 +175,7 @@ Registry TypeTable::OfRoles(const std::vector<std::string>& roles) const {
   out.interceptors_ = interceptors_;
   out.languages_ = languages_;
   out.modules_ = modules_;
+  out.framework_methods_ = framework_methods_;
   for (const auto& [id, type] : types_) {
     const auto& role = type.options.role;
     if (roles.empty() || std::find(roles.begin(), roles.end(), role) != roles.end()) {

@@ -209,8 +209,8 @@ class InboundCall : public Recycled {
 };
 
 // Calls with this interface id are handled by troupe itself, not by a method of the actor
-// (call.capnp, CallFrame). No actor has an interface with this id. For its methods from 256 on, see
-// part_method.h.
+// (call.capnp, CallFrame). No actor has an interface with this id. Here are the methods of the
+// core. Modules add others (activation/framework_methods.h).
 inline constexpr uint64_t kActivationInterface = 0;
 inline constexpr uint16_t kUnsuspendMethod = 1;
 // Methods for programs that know an actor's schema only at run time (schemas.capnp).
@@ -218,13 +218,6 @@ inline constexpr uint16_t kUnsuspendMethod = 1;
 // an empty message if it has none.
 inline constexpr uint16_t kSchemaMethod = 24;
 inline constexpr uint16_t kStateMethod = 25;
-// Methods for `troupe backup` and `troupe restore` (export.capnp).
-inline constexpr uint16_t kExportMethod = 26;
-inline constexpr uint16_t kImportMethod = 27;
-// Returns the calls that the actor has answered lately (trace.capnp).
-inline constexpr uint16_t kTraceMethod = 28;
-// Looks through a part of the actors of the called actor's type and shard (queries.capnp).
-inline constexpr uint16_t kScanMethod = 29;
 // Returns the calls that wait for a turn of the actor, to find cycles (call.capnp, WaitersRequest).
 inline constexpr uint16_t kWaitersMethod = 30;
 // Lists, retries or ends the paused runs and dead letters of the actor's shard (repair.capnp).

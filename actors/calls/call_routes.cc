@@ -28,7 +28,6 @@ std::string WhatWasAsked(const CallHeader& header) {
   if (header.method_id == kSchemaMethod) return "asked for the schema of its type";
   if (header.method_id == kStateMethod) return "asked for its state";
   if (IsErase(header)) return "asked to erase it, which waits for the end of its transaction";
-  if (header.method_id == kScanMethod) return "asked for the actors of its shard";
   return absl::StrCat("troupe's own method ", header.method_id);
 }
 
@@ -55,9 +54,8 @@ std::optional<kj::Exception> WhyNotCallable(const CallHeader& header, const Payl
                      " is called from outside: only its parent's object and the other children of "
                      "that object can call it; do not store or send its ref"));
   }
-  const bool imports =
-      header.interface_id == kActivationInterface && header.method_id == kImportMethod;
-  if (params.size_bytes() > (imports ? kStoredBytesMax : kCallBytesMax)) {
+  // A client does not know which methods of modules take large parameters. The node decides that.
+  if (params.size_bytes() > (IsOrdered(header) ? kCallBytesMax : kStoredBytesMax)) {
     return Failed(absl::StrCat("the parameters of the call to ", NameOf(header.actor, map), " are ",
                                params.size_bytes(), " bytes; at most ", kCallBytesMax,
                                " can be sent"));

@@ -28,10 +28,10 @@ constexpr uint16_t PartMethod(TableId table, uint8_t number, unsigned flags) {
   return static_cast<uint16_t>(table << 8 | flags | number);
 }
 
-// Erases the called actor (docs/protocol.md P6.30). The core runs it, if the program has the module
-// with this table. The results are empty if the actor had no state, and else an empty struct.
-inline constexpr TableId kEraseTable = 6;
-inline constexpr uint16_t kEraseMethod = PartMethod(kEraseTable, 0, kRecorded | kForClients);
+// Erases the called actor (docs/protocol.md P6.30). The results are empty if the actor had no
+// state, and else an empty struct. The core runs this method, but only if a module has entered it
+// (activation/framework_methods.h). The table in its number belongs to no module, and has no rows.
+inline constexpr uint16_t kEraseMethod = PartMethod(6, 0, kRecorded | kForClients);
 inline bool IsErase(const CallHeader& call) {
   return call.interface_id == kActivationInterface && call.method_id == kEraseMethod;
 }

@@ -1,20 +1,33 @@
 #include "troupe/actors/node.h"
 
 #include <algorithm>
+#include <memory>
+#include <set>
 #include <span>
+#include <string>
 #include <utility>
 
+#include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "kj/async.h"
 #include "troupe/actors/authorizer.h"
 #include "troupe/actors/call.capnp.h"
 #include "troupe/actors/names/actor_name.h"
-#include "troupe/actors/node/empty_starts.h"
-#include "troupe/actors/node/node_impl.h"
+#include "troupe/actors/node/node_disk.h"
+#include "troupe/actors/node/node_listener.h"
+#include "troupe/actors/node/node_troubles.h"
+#include "troupe/actors/node/node_workers.h"
+#include "troupe/actors/node/primary_mover.h"
 #include "troupe/actors/node/status_of_node.h"
+#include "troupe/actors/node/watchdog.h"
+#include "troupe/actors/node/worker_requests.h"
 #include "troupe/membership/map/placement.h"
+#include "troupe/membership/membership.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/host.h"
 #include "troupe/runtime/kj_time.h"
+#include "troupe/runtime/tasks.h"
 #include "troupe/runtime/tls/certificate_notices.h"
 #include "troupe/runtime/version.h"
 
@@ -55,7 +68,7 @@ absl::Status CheckDisk(Machine& machine, const Registry& registry) {
           ? " is $Troupe.durable, so its state is kept on disk, but this node has no data "
             "directory: set --data-dir PATH"
           : " is to be kept in the data directory, but this program lacks the module for that: "
-            "link troupe::all, or add With<troupe::Disk>()"));
+            "link troupe::all, or add that module (docs/guide/modules.md)"));
 }
 
 // A node that is not ready gets no calls at all. So a few shards do not count, and neither do
@@ -79,6 +92,27 @@ std::string WhyMostShardsFail(const ClusterState& map, const NodeEntry& node) {
     if (set.durable || ++failing == roles.size()) return why;
   }
   return "";
+}
+
+// Returns the commands by which LOST shards start again without an operator: those whose types all
+// start empty, or have no state (docs/protocol.md P3.21). A type that `registry` does not know may
+// have state, unless it is retired.
+std::vector<Recover> ShardsThatStartEmpty(const ClusterState& map, const Registry& registry) {
+  std::vector<bool> hosted(map.roles.size()), stateful(map.roles.size());
+  for (const HostedType& type : map.types) {
+    const size_t role = map.RoleOfType(type.id);
+    const ActorType* known = registry.Find(type.id);
+    hosted[role] = true;
+    if (!type.starts_empty && (known == nullptr ? !type.retired : known->has_state))
+      stateful[role] = true;
+  }
+  std::vector<Recover> lost;
+  for (ShardId id = 0; id < map.shards.size(); ++id) {
+    const size_t role = map.RoleOf(id);
+    if (map.shards[id].state != ShardState::kLost || !hosted[role] || stateful[role]) continue;
+    lost.push_back({id, map.shards[id].lineage});
+  }
+  return lost;
 }
 
 constexpr absl::Duration kDrainAskLimit = absl::Seconds(2);
@@ -147,6 +181,123 @@ void WriteTally(const Tally& tally, wire::StatusFrame::Tally::Builder out) {
 }
 
 }  // namespace
+
+// Tells the program of a node when the node is ready, and why the node has to end.
+class NodeOutcome {
+ public:
+  kj::Promise<void> Ready() { return ready_.promise.addBranch(); }    // Resolves after SetReady().
+  kj::Promise<void> Failed() { return failed_.promise.addBranch(); }  // Rejects after Fail().
+
+  // Only the first call of each function has an effect.
+  void SetReady() { ready_.fulfiller->fulfill(); }
+  void Fail(std::string_view why) { failed_.fulfiller->reject(troupe::Failed(why)); }
+
+ private:
+  struct Event {
+    Event() : Event(kj::newPromiseAndFulfiller<void>()) {}
+    explicit Event(kj::PromiseFulfillerPair<void> pair)
+        : fulfiller(kj::mv(pair.fulfiller)), promise(pair.promise.fork()) {}
+    kj::Own<kj::PromiseFulfiller<void>> fulfiller;
+    kj::ForkedPromise<void> promise;
+  };
+  Event ready_;
+  Event failed_;
+};
+
+// One node of the cluster. Connects the node's membership with its workers, and decides
+// when the node serves calls, leaves the cluster or joins it again.
+//
+// Used on the control loop only. Its members are:
+//   NodeListener    accepts connections, and hands them to the membership or to a worker
+//   NodeDisk        opens the state on disk, and replaces its log by checkpoints
+//   NodeWorkers     starts and stops the workers, and runs functions on their event loops
+//   WorkerRequests  does what the workers ask of the rest of the node
+//   PrimaryMover    moves primaries to other nodes
+//   NodeTroubles    notices a full disk and the like
+//   Watchdog        deals with workers that an actor blocks
+class Node::Impl final : private Membership::Watcher, private NodeSelf {
+ public:
+  Impl(Machine& machine, const Registry& registry, NodeOptions options);
+  ~Impl() noexcept(false);
+  KJ_DISALLOW_COPY(Impl);
+
+  // Each of these functions does the work of the function of Node with the same name (node.h).
+  absl::Status Start();
+  kj::Promise<void> Ready() { return outcome_.Ready(); }
+  kj::Promise<void> Failed() { return outcome_.Failed(); }
+  // With kRemoval, an operator has asked the node to leave, and it waits until all is handed over.
+  enum class Departure : uint8_t { kStop, kLeave, kRemoval };
+  Task<void> End(Departure departure, absl::Duration limit);
+  bool will_return() const { return machine_.data_directory() != nullptr; }
+  const std::string& address() const { return listener_.address(); }
+  Membership& membership() override { return *membership_; }
+  bool ready() const;
+  bool blocked() const { return workers_.AnyBlocked(); }
+  void ForEachReplica(const std::function<void(const ShardReplica&)>& look) const {
+    workers_.ForEachReplica(look);
+  }
+  size_t primaries() const;
+
+ private:
+  // Implements Membership::Watcher.
+  void OnMap(const SharedMap& map) override;
+  void OnJoined(Boot boot) override;
+  void OnOutcast(const Outcast& outcast) override;
+  void OnUnfit(const std::string& why) override { outcome_.Fail(why); }
+  void OnCrash(const Bug& bug) override { workers_.OnCrash(bug); }
+  void OnClock() override { workers_.OnClock(); }
+  // Implements NodeSelf.
+  Machine& machine() override { return machine_; }
+  const Registry& registry() const override { return registry_; }
+  const NodeOptions& options() const override { return options_; }
+  NodeWorkers& workers() override { return workers_; }
+  uint64_t boot() const override { return boot_; }
+  void Fail(std::string_view why) override { outcome_.Fail(why); }
+  void OnDiskFailure(std::string_view why) override;
+  DiskFigures disk_figures() const override { return troubles_.disk_figures(); }
+  kj::Promise<Payload> CollectStatus() override;
+  std::string WhyNotReady() const override;
+
+  absl::Status StartMembership();
+  void PublishMap();
+  kj::Own<Tasks> NewTasks() const {
+    return kj::heap<Tasks>(machine_.control().log(), "node task failed");
+  }
+  Task<void> StartWorkers();
+  kj::Promise<void> OrDiskFailure(kj::Promise<void> work);
+  Task<void> WatchDisk();
+  bool ReplaceDamagedFiles();
+  Task<void> Depart(Departure departure, absl::Time deadline);
+  Task<void> HandOver(Departure departure, absl::Time deadline);
+  void LeaveIfRemoved(const ClusterState& map);
+  Task<void> JoinAnew(Outcast outcast);
+
+  Machine& machine_;
+  const std::set<std::string> roles_known_;  // The roles of all actor types in this program.
+  Registry registry_;                        // The actor types that this node hosts.
+  NodeExtensions extensions_;
+  const NodeOptions options_;
+  const std::unique_ptr<NodeDisk> disk_;  // Null if the node stores no actors.
+  NodeWorkers workers_;
+  NodeListener listener_;
+  std::unique_ptr<Membership> membership_;
+  std::unique_ptr<WorkerRequests> requests_;  // Null before this process has joined.
+  NodeTroubles troubles_;
+  // True if this process has received a map in which no voter was missing, since it joined the
+  // cluster.
+  bool saw_whole_voters_ = false;
+  Boot boot_ = 0;
+  bool draining_ = false;
+  PrimaryMover mover_;
+  NodeOutcome outcome_;
+  std::unique_ptr<Watchdog> watchdog_;  // Null unless the workers run.
+  uint64_t bugs_logged_ = 0;            // The version of the map up to which its bugs are logged.
+  kj::Own<Tasks> tasks_;
+  bool joining_anew_ = false;
+  kj::Promise<void> rejoin_ = nullptr;
+  kj::Promise<void> removal_ = nullptr;
+  bool departed_ = false;
+};
 
 Node::Impl::Impl(Machine& machine, const Registry& registry, NodeOptions options)
     : machine_(machine),

@@ -98,7 +98,8 @@ absl::Status NodeDisk::CheckUnused(DataDirectory& directory) {
   if (!seal_file.ok() || seal_file->empty()) return seal_file.status();
   return absl::FailedPreconditionError(
       "the data directory has durable actors, but this program lacks the module for that: link "
-      "troupe::all, or add With<troupe::Disk>(). Or start the node on an empty data directory");
+      "troupe::all, or add that module (docs/guide/modules.md). Or start the node on an empty "
+      "data directory");
 }
 
 void NodeDisk::Reset() {

@@ -1,7 +1,7 @@
 #include "troupe/actors/shard/call_rights.h"
 
+#include "troupe/actors/activation/framework_methods.h"
 #include "troupe/actors/calls/part_method.h"
-#include "troupe/actors/calls/wait_method.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
@@ -73,24 +73,25 @@ std::optional<kj::Exception> CallRights::WhyNot(const CallMetadata& caller, cons
   return call.claim == nullptr ? std::nullopt : WhyNotOwn(call, right);
 }
 
-// For the framework's own methods, and for the lock that a call with a claim takes.
+// Judges a method of the framework, or the lock that a call with a claim takes.
 std::optional<kj::Exception> CallRights::WhyNotOwn(const CallHeader& call, Right right) const {
   if (Credentials(call.metadata).empty()) return std::nullopt;  // Only a node has none.
+  const FrameworkMethod* method =
+      IsOrdered(call) ? nullptr : registry_.framework_methods().Find(call.method_id);
+  if (method != nullptr && method->Is(FrameworkMethod::kTypeWide)) right.key.reset();
   std::string name(right.type_name);
   if (IsErase(call)) {
     right.method = name += ".$erase";
   } else if (call.claim != nullptr || TableOf(call) != 0) {
     right.method = name += ".$lock";
-  } else if (call.method_id == kScanMethod) {
-    right.method = name += ".$list";
-    right.key.reset();
-  } else if (IsWait(call)) {
-    right.method = name += ".read";
   } else if (call.method_id == kSchemaMethod) {
-    right.key.reset();
     right.kind = Right::Kind::kType;
+  } else if (call.method_id == kStateMethod) {
+    right.kind = Right::Kind::kState;
+  } else if (method != nullptr && method->Is(FrameworkMethod::kOpenToClients)) {
+    right.method = name.append(".").append(method->right);
   } else {
-    right.kind = call.method_id == kStateMethod ? Right::Kind::kState : Right::Kind::kOperator;
+    right.kind = Right::Kind::kOperator;  // Also for a method that this node does not know.
   }
   return authorizer_->WhyNot(call.metadata, right);
 }

@@ -2,13 +2,19 @@
 // replica in sync with the other replicas. While this replica is the primary, also contains the
 // activations of the shard's actors.
 //
-// Used on one event loop only. Passes cluster maps, messages and the time to the ShardReplica, and
-// does what the ShardReplica asks for. Admits calls. Keeps each answer until the ShardReplica says
-// that it may be sent.
+// Passes cluster maps, messages and the time to the ShardReplica, and does what the ShardReplica
+// asks for. Admits calls, or *parks* them while the shard moves to another primary. Keeps each
+// answer until the ShardReplica says that it may be sent. Its other members are:
+//   Activations         the actors that are active
+//   ShardChannels       the messages from and to other shards, and the calls of clients
+//   ShardStorage        the disk, and which actors are in memory
+//   Waker               activates the actors for which no caller waits
+//   NewerProgramSearch  finds a primary for actors that need a newer program
+//
+// Used on one event loop only.
 #pragma once
 
 #include <deque>
-#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -17,20 +23,22 @@
 #include "troupe/actors/activation/activation.h"
 #include "troupe/actors/activation/long_turn.h"
 #include "troupe/actors/registry.h"
-#include "troupe/actors/replication/shard_records.h"
 #include "troupe/actors/replication/shard_replica.h"
 #include "troupe/actors/shard/activations.h"
 #include "troupe/actors/shard/call_rights.h"
+#include "troupe/actors/shard/newer_program.h"
 #include "troupe/actors/shard/shard_channels.h"
-#include "troupe/actors/shard/wake_list.h"
-#include "troupe/actors/worker/worker_disk.h"
-#include "troupe/actors/worker/worker_extension.h"
+#include "troupe/actors/shard/shard_storage.h"
+#include "troupe/actors/shard/waker.h"
 #include "troupe/runtime/host.h"
 #include "troupe/runtime/log_throttle.h"
 
 namespace troupe {
 
-class LocalShard final : private ActorSource, private ShardChannels::Shard {
+class LocalShard final : private ActorSource,
+                         private ShardChannels::Shard,
+                         private ShardStorage::Owner,
+                         private Waker::Owner {
  public:
   // What a replica can ask of its worker. The worker outlives the replica.
   class Owner : public ActivationWorker, public ShardChannels::Owner {
@@ -51,11 +59,17 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
     virtual void Wake() = 0;
     // Makes the worker's next tick visit the replica, because NextWork() may have become earlier.
     virtual void MarkDue(ShardId shard) = 0;
+    // Counts the call, and measures the time until its answer, for `troupe status`.
     virtual void Measure(InboundCall& call, absl::Time now) = 0;
-    OpenWakes open_wakes;
-    virtual WorkerDisk& disk() = 0;
-    virtual const WorkerExtensions& extensions() const = 0;
-    virtual WorkerExtension* TracerOf(const ActorId& actor) const = 0;  // Mostly null.
+    virtual ShardDisk& disk() = 0;
+    virtual const OpenWakes& open_wakes() const = 0;  // Of all shards of the worker.
+    // Offers the call to what `module` has added to the worker. Sets `call` to null if it is taken.
+    virtual void OnShardCall(const Module& module, LocalShard& shard,
+                             kj::Own<InboundCall>& call) = 0;
+    // An operator may be watching the calls of an actor. Trace() then wraps each of these calls,
+    // so none of them may be a direct call. Trace() leaves the calls of other actors as they are.
+    virtual bool Traces(const ActorId& actor) const = 0;
+    virtual void Trace(kj::Own<InboundCall>& call) = 0;
 
    protected:
     ~Owner() = default;
@@ -69,23 +83,24 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
 
   // `before` is the previous map if it has the same nodes and shard sets, or else null.
   void OnMap(const ClusterState& map, const ClusterState* before = nullptr);
-  void OnMessage(absl::Time now, ReplicaId from,
-                 const ReplicaMessage& message);  // Not restoring().
-  void OnConfirmed(uint64_t id, const ClusterState& map);
+  // Must not be called while restoring().
+  void OnMessage(absl::Time now, ReplicaId from, const ReplicaMessage& message);
+  void OnConfirmed(uint64_t id, const ClusterState& map);  // See Owner::ConfirmRead().
   // Called while this replica serves, when the bugs of one of its actors have changed (P8.4).
   void OnQuarantine(const ActorId& actor);
   // Tells the replica that `peer` has not answered for the time `silence`. The replica reacts at
   // the next tick: see ShardReplica::OnPeerSilent().
   void OnPeerSilent(absl::Time now, ReplicaId peer, absl::Duration silence);
-  void OnWritten(absl::Time now, uint64_t number);
-  void Checkpoint(absl::Time now);  // Only for a durable replica that is not restoring().
+  void OnWritten(absl::Time now, uint64_t number) { storage_.OnWritten(now, number); }
+  void Checkpoint(absl::Time now) { storage_.Checkpoint(now); }
   // `no_room` is true if the disk of this node is full.
   void SetNoRoom(absl::Time now, bool no_room);
+  // `stalled` is the total time for which the event loop has been blocked.
   void Tick(absl::Time now, absl::Duration stalled);
   // Like Tick(), but `replica_` does its regular work even if its next deadline has not passed yet.
   void TickNow(absl::Time now, absl::Duration stalled);
   void EndLoopTurn(absl::Time now);
-  void CheckDeadlines(absl::Time now);
+  void CheckDeadlines(absl::Time now);  // Ends late calls and idle activations.
   // Returns the time at which Tick() or CheckDeadlines() next has work. Until then, the worker
   // calls them only once per second. If earlier work comes up, this object tells the worker by
   // MarkDue(). It also calls Wake() if that work is due before an idle worker would wake up by
@@ -95,8 +110,8 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   // Takes a call to an actor of this shard. The call is answered now or later.
   void Deliver(kj::Own<InboundCall> call);
 
-  bool runs_actors() const { return runs_actors_; }  // It serves.
-  // Only if runs_actors().
+  bool runs_actors() const { return runs_actors_; }  // True for a primary that serves.
+  // Must be called only if runs_actors().
   ShardChannels& channels() { return channels_ != nullptr ? *channels_ : MakeChannels(); }
   void DeliverLetters() {
     if (channels_ != nullptr) channels_->Deliver();
@@ -111,17 +126,18 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   // possible now.
   bool BeginMove(ReplicaId to);
 
-  bool restoring() const { return restoring_; }
-  // True during `troupe restore`. The shard then takes only the calls of that command.
+  bool restoring() const { return storage_.restoring(); }  // True while it reads its disk.
+  // True during `troupe restore`. The shard then runs only the methods with the flag
+  // FrameworkMethod::kWhileClosed, and no actors (docs/protocol.md P6.33).
   bool closed() const { return !restore_note_.empty(); }
-  bool takes_calls() const override { return !closed() && !starting_; }
+  bool takes_calls() const override { return !closed() && !storage_.starting(); }
   // True if this replica has led although it lacked confirmed changes (P3.27).
   bool lost_calls() const { return lost_calls_; }
   ShardReplica& replica() { return replica_; }
   const ShardReplica& replica() const { return replica_; }
   // Lets the replica take a step, and does what it asks for.
-  void Do(absl::FunctionRef<void(ReplicaEffects&)> step);
-  size_t stored_actors() const;
+  void Do(absl::FunctionRef<void(ReplicaEffects&)> step) override;
+  size_t stored_actors() const { return storage_.CountActors(); }
   const Activations& activations() const { return activations_; }
   // Returns for how long this primary has sent no answer although calls wait, or has not begun to
   // serve. Returns zero if the primary answers calls normally.
@@ -130,9 +146,10 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   // wait.
   size_t NoteWaits(absl::Time now, LongestWait& longest) const;
 
-  // ---- For WorkerExtension::OnShardCall()
+  // ---- For the modules that work on whole shards
 
-  // Closes the shard, or opens it if `note` is empty. Answers `call` when the replicas know it.
+  // Closes the shard, or opens it if `note` is empty. The note says which restore is under way.
+  // Answers `call` when the replicas have the note.
   void WriteRestoreNote(std::string note, kj::Own<InboundCall> call);
   const std::string& restore_note() const { return restore_note_; }
   std::string WhyClosed() const;
@@ -140,14 +157,16 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   absl::Time WallNow() const { return owner_.WallNow(); }
   // Calls `then` when the actor is active, perhaps at once. Logs an error instead if its type is
   // not hosted here.
-  void Activate(const ActorId& actor, kj::Function<void(Activation&)> then);
-  bool IsInUse(ActorView actor) const;    // It is active, or about to be.
-  bool Deactivate(const ActorId& actor);  // Begins to do so. Returns false if it was not in use.
+  void Activate(const ActorId& actor, kj::Function<void(Activation&)> then) override;
+  bool IsInUse(ActorView actor) const { return storage_.IsInUse(actor); }
+  // Ends the actor's activation if it is idle. Returns true if the actor was in use, whether or not
+  // it still is.
+  bool Deactivate(const ActorId& actor);
   void Read(DiskRead read, kj::Function<void(const ActorId& end)> then) override {
-    cold_.Read(std::move(read), kj::mv(then));
+    storage_.cold().Read(std::move(read), kj::mv(then));
   }
   void ReadSnapshot(DiskRead read, kj::Function<void(const ReadImages&)> then) {
-    cold_.ReadImagesOf(std::move(read), kj::mv(then));
+    storage_.cold().ReadImagesOf(std::move(read), kj::mv(then));
   }
   // Changes an actor that is not active, or a row. Null erases it.
   void Store(const ActorId& actor, const StoredActor* stored);
@@ -167,13 +186,20 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   }
   bool Busy() const override;
   bool HasTurnSince(absl::Time time) const override { return activations_.AnyTurnSince(time); }
+  // Implements ShardStorage::Owner.
+  void OnRestored() override { OnMap(owner_.map()); }
+  void OnDiskDone() override;
+  // Implements Waker::Owner.
+  void OnWakeEnded() override {
+    if (channels_ != nullptr) owner_.DeliverSoon(shard_);
+  }
   // Implements ShardChannels::Shard.
   void OnEarlierTick() override {
     owner_.MarkDue(shard_);
     owner_.Wake();
   }
   bool AdmitsLetters(LaneKind kind) const override;
-  bool MayTell(ActorView target) const override;
+  bool MayTell(ActorView target) const override { return waker_.MayWakeForLetter(target); }
   bool DeliverLetter(kj::Own<InboundCall>& call) override;
 
   // Implements Activation::Shard.
@@ -213,7 +239,9 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   bool Has(const ActorId& actor) const override;
   bool IsReadOnly(const CallHeader& header) const override;
   ReadTicket StartRead() override;
-  std::string WhyNoRoom() const override { return durable_ ? replica_.WhyNoRoom() : std::string(); }
+  std::string WhyNoRoom() const override {
+    return storage_.durable() ? replica_.WhyNoRoom() : std::string();
+  }
   void LookAfter(Activation& activation) override {
     activations_.LookAfter(activation);
     owner_.MarkDue(shard_);
@@ -221,10 +249,11 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   }
   void Retire(Activation& activation) override;
   void WakeAt(const ActorId& actor, absl::Time due) override {
-    wakes_.Set(actor, due);
+    waker_.WakeAt(actor, due);
     owner_.MarkDue(shard_);
   }
-  void OnWakeRefused() override { wake_refused_ = host_.clock().Now(); }
+  size_t AllowWakes() override { return waker_.Allow(); }
+  void OnWakeRefused() override { waker_.OnRefused(); }
   void OnSuspended(const ActorId& actor, bool suspended) override {
     activations_.SetSuspended(actor, suspended);
   }
@@ -234,43 +263,37 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   void Nudge(const ActorId& actor) override;
 
   ShardChannels& MakeChannels();
-  void Begin(RestoredReplica restored);
   std::string WhyDisksAreLow() const;
   SafePoint Safe() const;
-  bool FindMethod(InboundCall& call, const ActorType* type) const;
+  void MoveToNewerProgram(absl::Time now);
+
   void OnServing(ServingChange change);
   void OnSetBack(ReplicaId id);
   void LogMoveGivenUp();
-  void MoveToNewerProgram(absl::Time now);
   void StartServing();
   void StartActors();
   void StartLoaded();
-  void OnRead(uint64_t number, const ReadImages& read);
-  void Release(const ActorId& actor);
-  size_t IdleObjectsMax() const;
-  void Evict();
-  void TickDisk(absl::Time now);
   void StopServing();
-  void Unpark();
-  std::string WhyParked(const InboundCall& call, absl::Time now) const;
-  void Take(kj::Own<InboundCall> call, const ActorType& type);
+
+  const ActorType* FindHosted(const ActorId& actor) const;
+  // The actor's entries must be in the store.
+  Activation& Activate(const ActorId& id, const ActorType& type);
+
+  // The path of a call, in order.
+  kj::Own<InboundCall> Unwrap(kj::Own<InboundCall> call);
   bool Forbids(kj::Own<InboundCall>& call);
+  bool FindMethod(InboundCall& call, const ActorType* type) const;
   bool Awaited(const InboundCall& call) const;
   bool HoldsUpAMove(const InboundCall& call) const;
-  const ActorType* FindHosted(const ActorId& actor) const;
-  bool IsAtHand(ActorView actor) const {
-    return !store().partial() || (!cold_.IsLoading(actor) && activations_.Find(actor) != nullptr);
-  }
-  Activation& Activate(const ActorId& id, const ActorType& type);  // Its entries must be at hand.
+  bool RunsWhileClosed(const CallHeader& header) const;
+  std::string WhyParked(const InboundCall& call, absl::Time now) const;
+  void Unpark();
+  void Take(kj::Own<InboundCall> call, const ActorType& type);
   void Give(absl::Time now, kj::Own<InboundCall> call, const ActorType& type);
   void Give(absl::Time now, kj::Own<InboundCall> call, Activation& callee);
-  void GiveToExtension(kj::Own<InboundCall> call);
+  void RunInShard(kj::Own<InboundCall> call);
+  void GiveToModule(kj::Own<InboundCall> call);
   void Unsuspend(kj::Own<InboundCall> call);
-  void LoadRestoreNote();
-  void WakeDue();
-  size_t AllowWakes() override;
-  void BeginWake(const ActorId& actor, OpenWakes::By cause, kj::Function<void(Activation&)> wake);
-  kj::Own<InboundCall> Unwrap(kj::Own<InboundCall> call);
 
   Host& host_;
   const Registry& registry_;
@@ -283,41 +306,31 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
   // must be asked for it.
   absl::Time deadline_ = absl::InfinitePast();
   bool runs_actors_ = false;
-  // Null until the shard has calls. It outlives the members that hold calls.
+  // Null until the shard has calls. Declared before the members that hold calls, which use it.
   std::unique_ptr<ShardChannels> channels_;
   Activations activations_;
-  const bool durable_;
-  const ShardIndex index_{registry_};
-  ColdActors cold_;
-  bool starting_ =
-      false;  // It reads the actors that run without a call, and nothing leaves memory.
-  absl::Time next_tidy_ = absl::InfinitePast();
-  bool waits_to_tidy_ = false;
-  const std::shared_ptr<LocalShard*> alive_ =
-      std::make_shared<LocalShard*>(this);  // For its reads.
+  ShardStorage storage_;
 
   // Answers to calls, and calls that actors make. They wait here until all in-sync replicas have
   // the changes on which they depend.
   struct {
     HeldAnswers waiting;
-    Epoch epoch = 0;     // In which the shard has begun to serve, or 0.
+    Epoch epoch = 0;     // The epoch in which this replica serves, or 0.
     bool leads = false;  // The map says that this replica is the primary.
-    // When this primary last sent an answer, or had none to send. Infinite until the next tick.
+    // When this primary last sent an answer, or had none to send. To save reading the clock for
+    // each answer, it is set to InfiniteFuture, and the next tick replaces that by its own time.
     absl::Time went_on = absl::InfinitePast();
   } answers_;
 
   bool lost_calls_ = false;
-  struct {                                 // See SeekNewerProgram().
-    std::map<uint64_t, absl::Time> until;  // By type.
-    absl::Time next_try = absl::InfiniteFuture();
-  } seeks_newer_;
+  NewerProgramSearch newer_program_;
   bool admitting_ = false;  // Calls may run. False while the shard moves.
   // Calls that wait while the shard moves to another primary, and later calls that must not
   // overtake them.
   struct {
     std::deque<kj::Own<InboundCall>> calls;
     absl::Time since = absl::InfiniteFuture();
-    bool emptying = false;
+    bool emptying = false;  // Unpark() is running.
     std::set<ActorId> due;  // Actors that have ended during the move, but want to wake at once.
     // The end of a grace period at the start of a move to another node. Until then, calls from
     // actors still run, while new calls from clients already wait.
@@ -325,15 +338,9 @@ class LocalShard final : private ActorSource, private ShardChannels::Shard {
     LogThrottle give_ups{1, absl::Seconds(10)};  // For the log line about a move that is given up.
   } parked_;
 
-  WakeList wakes_;
-  OpenWakes open_wakes_;
-  Tasks wake_ends_{host_.log(), "waking failed"};
-  absl::Time woke_ = absl::InfinitePast(), wake_refused_ = absl::InfinitePast();
-  absl::Duration wall_offset_ = -absl::InfiniteDuration();  // Wall clock minus steady clock.
-  std::string restore_note_;                                // Empty unless closed.
+  Waker waker_;
+  std::string restore_note_;                                           // Empty unless closed.
   std::vector<std::pair<TableId, std::shared_ptr<ShardPart>>> parts_;  // While actors run.
-  bool restoring_ = durable_;
-  kj::Promise<void> restore_ = nullptr;  // Must stay last: it uses the other members.
 };
 
 }  // namespace troupe

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/activation.h"
+#include "troupe/actors/activation/framework_methods.h"
 #include "troupe/actors/calls/part_method.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/shard_of.h"
@@ -259,10 +260,8 @@ std::string ShardChannels::NameOfCall(const ActorId& callee, uint64_t interface_
   const ActorType* const type = actors_.registry().Find(callee.type);
   const MethodInfo* const method = type ? type->FindMethod(interface_id, method_id) : nullptr;
   std::string name = method != nullptr ? method->name : absl::StrCat("method ", method_id);
-  if (const TableId table = TableOf(CallHeader{{}, interface_id, method_id})) {
-    const Module* const module = actors_.registry().ModuleOf(table);
-    name = module != nullptr ? module->NameOfMethod(method_id) : "a module's method";
-  }
+  if (interface_id == kActivationInterface)
+    name = actors_.registry().framework_methods().NameOf(method_id);
   return absl::StrCat(name, " on ", actors_.NameOf(callee));
 }
 

@@ -5,7 +5,6 @@
 // shard's index as they come near.
 #pragma once
 
-#include <memory>
 #include <optional>
 #include <vector>
 
@@ -13,19 +12,6 @@
 #include "troupe/actors/state/due_heap.h"
 
 namespace troupe {
-
-// Counts the results of Add() that still exist, with their copies as one. They may outlive it.
-class OpenWakes {
- public:
-  enum By : uint8_t { kShard, kLetter };  // Counted apart, so that neither keeps the other out.
-  std::shared_ptr<void> Add(By by) const {
-    return std::make_shared<std::shared_ptr<bool>>(all_[by]);
-  }
-  size_t count(By by) const { return static_cast<size_t>(all_[by].use_count() - 1); }
-
- private:
-  const std::shared_ptr<bool> all_[2] = {std::make_shared<bool>(), std::make_shared<bool>()};
-};
 
 class WakeList {
  public:

@@ -15,7 +15,6 @@
 #include "troupe/actors/channels/floors.h"
 #include "troupe/actors/channels/parcel.h"
 #include "troupe/actors/worker/local_shards.h"
-#include "troupe/actors/worker/shard_list.h"
 #include "troupe/rpc/link_pool.h"
 #include "troupe/runtime/deferred.h"
 

@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/activation/framework_methods.h"
 #include "troupe/actors/calls/call_routes.h"
 #include "troupe/actors/calls/part_method.h"
-#include "troupe/actors/calls/wait_method.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/names/pool_key.h"
@@ -14,7 +14,9 @@
 namespace troupe {
 
 ClientIdentity::ClientIdentity(const std::string& certificate, const Registry& registry)
-    : certificate_(certificate), authorizer_(AuthorizerOf(registry)) {
+    : certificate_(certificate),
+      authorizer_(AuthorizerOf(registry)),
+      methods_(&registry.framework_methods()) {
   if (!certificate.empty()) {
     known_ = unknown_ = {{kCertificate, certificate}};
   } else if (authorizer_ != nullptr) {
@@ -32,7 +34,7 @@ CallMetadata ClientIdentity::Complete(const CallMetadata& sent) const {
 
 std::optional<kj::Exception> ClientIdentity::Adopt(CallHeader& header, const Payload& params,
                                                    const ClusterState* map) {
-  if (const std::string why = WhyNot(header); !why.empty()) {
+  if (const std::string why = WhyNot(header, params); !why.empty()) {
     return Failed(
         absl::StrCat("a client's call to ", NameOf(header.actor, map), " was refused: ", why));
   }
@@ -59,27 +61,25 @@ std::string ClientIdentity::WhyNoOperator() const {
   return WhyNotFor(authorizer_, certificate_, {Right::Kind::kOperator});
 }
 
-std::string ClientIdentity::WhyNot(const CallHeader& header) const {
+std::string ClientIdentity::WhyNot(const CallHeader& header, const Payload& params) const {
   if (std::holds_alternative<ActorCall>(header.id)) {
     return "it carries the id of an actor's call; only nodes send those, and a client gives its "
            "calls ids of its own";
   }
   if (header.interface_id != kActivationInterface || HasFlag(header, kForClients)) return "";
-  switch (header.method_id) {
-    case kSchemaMethod:
-    case kWaitMethod:  // It is judged as the read that it makes.
-    case kScanMethod:
-      return "";
-    case kUnsuspendMethod:
-    case kStateMethod:
-    case kExportMethod:
-    case kImportMethod:
-    case kTraceMethod:
-    case kRepairMethod:
-      return WhyNoOperator();
-    default:
-      return absl::StrCat("only actors send calls of the framework's method ", header.method_id);
+  if (TableOf(header) == 0) {
+    using enum FrameworkMethod::Flags;
+    if (params.size_bytes() > kCallBytesMax && !methods_->Is(header.method_id, kLargeParams)) {
+      return absl::StrCat("its parameters are ", params.size_bytes(), " bytes; at most ",
+                          kCallBytesMax, " can be sent");
+    }
+    // An unknown method cannot run here. Still, leave the refusal to the shard, because another
+    // node may be its primary, and may have the module.
+    const FrameworkMethod* method = methods_->Find(header.method_id);
+    if (method == nullptr || method->Is(kOpenToClients)) return "";
+    if (method->Is(kOpenToOperators)) return WhyNoOperator();
   }
+  return absl::StrCat("only actors send calls of the framework's method ", header.method_id);
 }
 
 }  // namespace troupe

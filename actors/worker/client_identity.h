@@ -17,7 +17,8 @@ namespace troupe {
 
 class ClientIdentity {
  public:
-  // `certificate` is the common name in the client's certificate, or empty.
+  // `certificate` is the common name in the client's certificate, or empty. `registry` must outlive
+  // this object.
   ClientIdentity(const std::string& certificate, const Registry& registry);
   ClientIdentity() = default;
 
@@ -33,11 +34,12 @@ class ClientIdentity {
   std::string WhyNoOperator() const;  // Empty if the client is one now.
 
  private:
-  std::string WhyNot(const CallHeader& header) const;
+  std::string WhyNot(const CallHeader& header, const Payload& params) const;
   Id128 Bind(const Id128& id);
 
   std::string certificate_;
   const Authorizer* authorizer_ = nullptr;
+  const FrameworkMethods* methods_ = nullptr;
   std::optional<std::pair<Id128, Id128>> bound_;  // The last argument and result of Bind().
   CallMetadata known_;    // What the node adds to the client's calls that have a token.
   CallMetadata unknown_;  // What the node adds to the client's calls without a token.

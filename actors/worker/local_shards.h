@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "absl/time/time.h"
@@ -17,10 +18,30 @@
 #include "troupe/actors/replication/learner_slots.h"
 #include "troupe/actors/replication/peer_health.h"
 #include "troupe/actors/shard/local_shard.h"
+#include "troupe/actors/worker/worker_disk.h"
 #include "troupe/actors/worker/worker_self.h"
 #include "troupe/runtime/task.h"
 
 namespace troupe {
+
+// A set of shards that keeps the order of insertion. Allocates only when it grows.
+class ShardList {
+ public:
+  const std::vector<ShardId>& list() const { return list_; }
+  void Insert(ShardId shard) {
+    if (shard >= listed_.size()) listed_.resize(shard + 1);
+    if (!std::exchange(listed_[shard], true)) list_.push_back(shard);
+  }
+  // Calls `goes` for each shard in order, and removes those for which it returns true.
+  template <typename Goes>
+  void EraseIf(Goes goes) {
+    std::erase_if(list_, [&](ShardId shard) { return !(listed_[shard] = !goes(shard)); });
+  }
+
+ private:
+  std::vector<ShardId> list_;
+  std::vector<uint8_t> listed_;
+};
 
 class LocalShards {
  public:

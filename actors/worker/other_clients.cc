@@ -5,7 +5,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/node_extension.h"
-#include "troupe/actors/worker/ask_node.h"
 #include "troupe/actors/worker/client_identity.h"
 #include "troupe/actors/worker/gateway.h"
 #include "troupe/actors/worker/monitors.h"

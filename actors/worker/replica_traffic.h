@@ -23,7 +23,6 @@
 #include "troupe/actors/replication.capnp.h"
 #include "troupe/actors/replication/replica_message.h"
 #include "troupe/actors/worker/local_shards.h"
-#include "troupe/actors/worker/shard_list.h"
 #include "troupe/actors/worker/worker_self.h"
 #include "troupe/rpc/link_pool.h"
 #include "troupe/rpc/small_message.h"

@@ -8,8 +8,8 @@ namespace {
 kj::Promise<void> TellNoHttp(kj::Timer& timer, kj::Own<kj::AsyncIoStream> stream) {
   return SendAndClose(timer, kj::mv(stream),
                       "HTTP/1.1 501 Not Implemented\r\nConnection: close\r\n\r\n"
-                      "this program has no module for HTTP: link troupe::all, or link troupe::http "
-                      "and add With<troupe::Http>()\n");
+                      "this program has no module for HTTP: link troupe::all, or add that module "
+                      "(docs/guide/modules.md)\n");
 }
 
 class NoHttp final : public TextProtocol {

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "troupe/actors/activation/framework_methods.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/actors/replication.capnp.h"
@@ -55,7 +56,10 @@ Worker::Worker(Host& host, const Registry& registry, WorkerControl& control, Wor
     times_.emplace(id, CallTimes(host.clock(), host.log(), type.name));
   const WorkerParts parts{self_, links_, router_, slice_, local_shards_, times_};
   for (const auto& module : registry.modules()) {
-    if (auto extension = module->StartWorker(parts)) extensions_.push_back(std::move(extension));
+    auto extension = module->StartWorker(parts);
+    if (extension == nullptr) continue;
+    extension_of_[module.get()] = extension.get();
+    extensions_.push_back(std::move(extension));
   }
   ticker_.Start();
 }
@@ -256,7 +260,12 @@ void Worker::CallPool(kj::Own<InboundCall> call) {
     extension->OnPoolCall(call);
     if (call.get() == nullptr) return;
   }
-  call->Finish(LacksModule(node(), "pools", "troupe::Pools"));
+  call->Finish(LacksModule(node(), "pools"));
+}
+
+void Worker::OnShardCall(const Module& module, LocalShard& shard, kj::Own<InboundCall>& call) {
+  const auto found = extension_of_.find(&module);
+  if (found != extension_of_.end()) found->second->OnShardCall(shard, call);
 }
 
 // ---- Time

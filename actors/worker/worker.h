@@ -31,6 +31,7 @@
 #include "troupe/actors/worker/replica_traffic.h"
 #include "troupe/actors/worker/ticker.h"
 #include "troupe/actors/worker/top_entry.h"
+#include "troupe/actors/worker/worker_extension.h"
 #include "troupe/actors/worker/worker_self.h"
 #include "troupe/membership/map/plan.h"
 #include "troupe/rpc/link_pool.h"
@@ -155,7 +156,8 @@ class Worker final : public WorkerBody,
   }
   void Propose(Command command) override { self_.control.Propose(std::move(command)); }
   void ConfirmRead(ShardId shard, uint64_t id) override { local_shards_.ConfirmRead(shard, id); }
-  WorkerDisk& disk() override { return local_shards_.disk(); }
+  ShardDisk& disk() override { return local_shards_.disk(); }
+  const OpenWakes& open_wakes() const override { return open_wakes_; }
   void Touch(ShardId shard) override { traffic_.Touch(shard); }
   void Measure(InboundCall& call, absl::Time now) override;
   void OnToldCallFailed() override { ++told_failures_; }
@@ -168,9 +170,12 @@ class Worker final : public WorkerBody,
   const Registry& registry() const override { return self_.registry; }
   Router& router() override { return router_; }
   CallTimes& TimesOf(uint64_t type) override { return times_.at(type); }
-  const WorkerExtensions& extensions() const override { return extensions_; }
-  WorkerExtension* TracerOf(const ActorId& actor) const override {
-    return self_.tracer != nullptr && self_.tracer->Traces(actor) ? self_.tracer : nullptr;
+  void OnShardCall(const Module& module, LocalShard& shard, kj::Own<InboundCall>& call) override;
+  bool Traces(const ActorId& actor) const override {
+    return self_.tracer != nullptr && self_.tracer->Traces(actor);
+  }
+  void Trace(kj::Own<InboundCall>& call) override {
+    if (Traces(call->header().actor)) self_.tracer->Trace(call);
   }
   void OnTurn(ShardId shard, const ActorId& actor) override {
     for (const auto& extension : extensions_) extension->OnTurn(shard, actor, slice_.asked());
@@ -206,11 +211,13 @@ class Worker final : public WorkerBody,
   AnswerQuotas quotas_{*self_.options.memory};
   Router::Caller own_caller_;
   kj::Own<CallOrigin> own_origin_;
+  OpenWakes open_wakes_;
   LocalShards local_shards_;
   ReplicaTraffic traffic_;
   ChannelTraffic channels_;
   InboundLinks inbound_;
-  WorkerExtensions extensions_;
+  std::vector<std::shared_ptr<WorkerExtension>> extensions_;
+  absl::flat_hash_map<const Module*, WorkerExtension*> extension_of_;
   Admission admission_ = Admission::kTakesCalls;
   // CountRefused() at the beginnings of the last two seconds.
   struct {

@@ -12,12 +12,13 @@
 #include <vector>
 
 #include "troupe/actors/replication/shard_records.h"
+#include "troupe/actors/shard/shard_storage.h"
 #include "troupe/actors/worker/worker_self.h"
 #include "troupe/runtime/deferred.h"
 
 namespace troupe {
 
-class WorkerDisk {
+class WorkerDisk final : public ShardDisk {
  public:
   // Gets DiskWrite::number when that write is done, unless the shard was erased meanwhile.
   using OnWritten = kj::Function<void(absl::Time now, ShardId shard, uint64_t number)>;
@@ -26,23 +27,21 @@ class WorkerDisk {
 
   // Returns the shards that an earlier process has left, and that were neither restored nor erased.
   std::vector<ShardId> Unclaimed() const;
-  // Reads a few shards at a time, and passes each to its `begin`.
-  kj::Promise<void> Restore(ShardId shard, kj::Function<void(RestoredReplica&&)> begin);
-  void Write(ShardId shard, const DiskWrite& write);
-  using OnRead = kj::Function<void(const ReadImages& read)>;
-  void Read(ShardId shard, DiskRead read, OnRead then);
-  void Erase(ShardId shard);
+
+  // Implements ShardDisk. Restore() reads only a few shards at a time.
+  kj::Promise<void> Restore(ShardId shard, kj::Function<void(RestoredReplica&&)> begin) override;
+  void Write(ShardId shard, const DiskWrite& write) override;
+  void Read(ShardId shard, DiskRead read, OnRead then) override;
+  void Erase(ShardId shard) override;
+  bool WritesManyImages() const override { return unwritten_image_bytes_ > 1 << 20; }
+  size_t open_reads() const override { return open_reads_; }
 
   size_t shard_count() const { return shards_.size(); }  // The disk has none beyond it.
   // Returns true if the log has entries of the shard that no checkpoint includes.
   bool IsLogged(ShardId shard) const { return shard < shards_.size() && shards_[shard].logged; }
   // Resolves when the record store has all checkpoints that were passed in so far.
   kj::Promise<void> WriteCheckpoints();
-  // Images that can wait should do so while this is true. On their way to the disk they are copied
-  // three times, and many shards may have them at once.
-  bool WritesManyImages() const { return unwritten_image_bytes_ > 1 << 20; }
   bool IsFull() const;
-  size_t open_reads() const { return open_reads_; }
   // Returns for how long the oldest read has been on its thread, while the event loop ran.
   absl::Duration ReadsOwe(absl::Time now) const {
     return reads_began_.empty() ? absl::ZeroDuration() : now - self_.stalled - reads_began_.front();

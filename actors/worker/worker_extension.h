@@ -3,16 +3,12 @@
 // Made, used and destroyed on the worker's event loop.
 #pragma once
 
-#include <memory>
-#include <string>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/membership/map/cluster_state.h"
 #include "troupe/membership/map/plan.h"
-#include "troupe/rpc/status.h"
 
 namespace troupe {
 
@@ -39,16 +35,18 @@ class WorkerExtension {
  public:
   virtual ~WorkerExtension() noexcept(false) = default;
 
-  // ---- What the core does not serve itself. An extension takes it by leaving the argument empty.
+  // ---- Work that the core leaves to modules. An extension takes it by emptying the argument.
 
-  virtual void OnPoolCall(kj::Own<InboundCall>&) {}  // This node hosts its type.
-  // A call for a whole shard, which serves here and has admitted the call.
+  virtual void OnPoolCall(kj::Own<InboundCall>&) {}  // This node hosts the type of the pool.
+  // Gets the calls of the methods below 256 that this module has entered (framework_methods.h).
+  // The shard is a primary that serves, and has checked the caller's right.
   virtual void OnShardCall(LocalShard&, kj::Own<InboundCall>&) {}
-  // A frame of a kind unknown to the core, from another node. Either side has opened the link.
+  // Gets a frame from another node whose kind the core does not know, on any link.
   virtual void OnFrame(Link&, kj::Own<Frame>&) {}
+  // May remove moves of primaries that the node is about to begin.
   virtual void OnPlannedMoves(std::vector<WantedMove>&) {}
 
-  // ---- Looking on
+  // ---- Observing calls
 
   virtual void OnTurn(ShardId, const ActorId&, absl::Time /*now*/) {}  // A turn begins.
   // Called only for WorkerSelf::tracer. If Traces() returns true, the actor's calls pass through
@@ -63,14 +61,5 @@ class WorkerExtension {
   virtual bool has_deadlines() const { return false; }
   virtual void AddStatus(WorkerStatus&) const {}
 };
-
-using WorkerExtensions = std::vector<std::shared_ptr<WorkerExtension>>;
-
-// Returns the error for a call that no extension has taken.
-inline kj::Exception LacksModule(const std::string& node, const char* purpose, const char* module) {
-  return Failed(absl::StrCat("the program of node ", node, " lacks the module for ", purpose,
-                             ": link troupe::all, or add With<", module, ">()"),
-                ErrorCode::kNoSuchModule);
-}
 
 }  // namespace troupe

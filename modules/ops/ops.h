@@ -17,6 +17,7 @@ class Ops final : public Module {
   void AddSettings(std::vector<SettingInfo>& table, SettingSources& sources) const override;
   absl::Status Configure(const Settings& settings, ProgramSetup& setup) override;
   std::unique_ptr<NodeExtension> Extend(NodeSelf& node) const override;
+  void AddMethods(FrameworkMethods& methods) const override;
   std::shared_ptr<WorkerExtension> StartWorker(const WorkerParts& worker) const override;
 
  private:

@@ -113,6 +113,7 @@ class Topics final : public Module, public RestoredRows {
   bool built_in() const override { return true; }
   std::unique_ptr<NodeExtension> Extend(NodeSelf& node) const override;
   std::unique_ptr<ActorPart> MakePart(ActorAccess& actor) const override;
+  void AddMethods(FrameworkMethods& methods) const override;
   std::shared_ptr<ShardPart> StartShard(ActivationShard& shard) const override;
   std::string RestoredHead(std::string_view row) const override;
 };

@@ -52,6 +52,7 @@ class Presence final : public Module, public RestoredRows {
   TableId table() const override { return kTable; }
   bool built_in() const override { return true; }
   std::unique_ptr<ActorPart> MakePart(ActorAccess& actor) const override;
+  void AddMethods(FrameworkMethods& methods) const override;
   std::shared_ptr<ShardPart> StartShard(ActivationShard& shard) const override;
   bool lists_actors() const override { return true; }
   std::string RestoredHead(std::string_view row) const override;

@@ -33,8 +33,7 @@ class IncomingMessage;
 // The module, for the nodes.
 class Queries final : public Module {
  public:
-  TableId table() const override;  // It has no rows, but the number names its calls.
-  bool built_in() const override { return true; }
+  void AddMethods(FrameworkMethods& methods) const override;
   std::shared_ptr<WorkerExtension> StartWorker(const WorkerParts& worker) const override;
 };
 

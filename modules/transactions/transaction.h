@@ -133,7 +133,7 @@ class Transactions final : public Module {
   TableId table() const override { return kTable; }
   bool built_in() const override { return true; }
   std::unique_ptr<ActorPart> MakePart(ActorAccess& actor) const override;
-  const char* NameOfMethod(uint16_t method_id) const override;
+  void AddMethods(FrameworkMethods& methods) const override;
   kj::Own<InboundCall> Unwrap(kj::Own<InboundCall> call, const ClusterState& map,
                               std::string& why_later) const override;
 };

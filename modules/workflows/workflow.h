@@ -244,6 +244,7 @@ class Workflows final : public Module {
   TableId table() const override { return kTable; }
   bool built_in() const override { return true; }
   std::unique_ptr<ActorPart> MakePart(ActorAccess& actor) const override;
+  void AddMethods(FrameworkMethods& methods) const override;
   std::unique_ptr<NodeExtension> Extend(NodeSelf& node) const override;
 
  private:

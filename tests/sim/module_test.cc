@@ -2,6 +2,7 @@
 #include "cluster_fixture.h"
 #include "seeds.h"
 #include "tinker.troupe.h"
+#include "troupe/actors/activation/framework_methods.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/calls/part_method.h"
 #include "troupe/actors/client_access.h"
@@ -230,13 +231,14 @@ TEST_P(ModuleTest, AProgramWithoutItSaysSoAndLeavesItsDataAlone) {
   EXPECT_EQ(Read("x"), "-x");
 }
 
-TEST_P(ModuleTest, ACallForAMissingModuleOfTroupeNamesIt) {
+TEST_P(ModuleTest, ACallForAMissingModuleSaysWhatIsMissing) {
   Start({"a"});
   EXPECT_THAT(ErrorOf(client_->Pool<Tinker>().Run().AsPromise()),
               HasSubstr("the program of node a lacks the module for pools"));
-  auto asked = ClientAccess(*client_).Origin()->Call(CounterId("x"), kActivationInterface,
-                                                     kExportMethod, EmptyResults(), {});
-  EXPECT_THAT(ErrorOf(asked.ignoreResult()), HasSubstr("add With<troupe::Ops>()"));
+  auto asked = ClientAccess(*client_).Origin()->Call(CounterId("x"), kActivationInterface, 99,
+                                                     EmptyResults(), {});
+  EXPECT_THAT(ErrorOf(asked.ignoreResult()),
+              HasSubstr("lacks the module for troupe's own method 99"));
   const Payload status = cluster_->Await(client_->Status("a", absl::Seconds(2)));
   EXPECT_THAT(
       capnp::FlatArrayMessageReader(status.words()).getRoot<wire::StatusFrame>().getNotice().cStr(),
@@ -248,6 +250,15 @@ TEST_P(ModuleTest, AUsersModuleCannotTakeATableOfTroupe) {
     TableId table() const override { return kFirstOwnTable - 1; }
   };
   EXPECT_THROW(registry_.With<Low>(), kj::Exception);
+}
+
+TEST_P(ModuleTest, AModuleCannotEnterAMethodOfTheCore) {
+  struct Thief : Module {
+    void AddMethods(FrameworkMethods& methods) const override {
+      methods.Add(*this, {kStateMethod, "a look", FrameworkMethod::kOpenToClients, "look"});
+    }
+  };
+  EXPECT_THROW(Registry().With<Thief>(), kj::Exception);
 }
 
 TEST_P(ModuleTest, TwoModulesCannotShareATable) {

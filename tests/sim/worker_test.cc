@@ -363,7 +363,7 @@ TEST_F(WorkerLimitsTest, AnOperatorsCommandPassesWhileCallsHaveTakenAllRoom) {
   for (uint64_t i = 1; i <= 3; ++i) SendCall(*client.link, i, 1, kAdd);
   world_.RunFor(absl::Milliseconds(100));
   SendCall(*admin.link, 4, 1, kAdd);
-  SendCall(*admin.link, 5, 1, kTraceMethod, kActivationInterface);
+  SendCall(*admin.link, 5, 1, kRepairMethod, kActivationInterface);
   world_.RunFor(absl::Milliseconds(100));
   EXPECT_THAT(control_.forwarded, ElementsAre(1, 2, 3, 5));
 }

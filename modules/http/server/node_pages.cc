@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "troupe/actors/worker/ask_node.h"
+#include "troupe/actors/worker/worker_self.h"
 
 namespace troupe {
 

@@ -13,6 +13,12 @@
 
 namespace troupe {
 
+// The methods of the framework that this module adds.
+inline constexpr uint16_t kExportMethod = 26;  // For `troupe backup` (export.capnp).
+inline constexpr uint16_t kImportMethod = 27;  // For `troupe restore` (export.capnp).
+inline constexpr uint16_t kTraceMethod =
+    28;  // For an actor's latest calls, and for waits (trace.capnp).
+
 class ShardCalls {
  public:
   // `client` must have a map. Throws FAILED if the actors of a type are only on nodes that are

@@ -1,9 +1,11 @@
 #include "troupe/ops/ops.h"
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/activation/framework_methods.h"
 #include "troupe/actors/node/status_of_node.h"
 #include "troupe/actors/registry.h"
 #include "troupe/actors/worker/worker.h"
+#include "troupe/ops/backup/shard_calls.h"
 #include "troupe/ops/backup/shard_import.h"
 #include "troupe/ops/backup/worker_cuts.h"
 #include "troupe/ops/config/settings_file.h"
@@ -55,7 +57,6 @@ class OpsOfWorker final : public WorkerExtension {
 
  private:
   void OnShardCall(LocalShard& shard, kj::Own<InboundCall>& offered) override {
-    if (offered->header().method_id == kScanMethod) return;
     auto call = kj::mv(offered);
     if (call->header().method_id == kExportMethod)
       return FailIfMalformed(call, [&] { cuts_.Answer(shard, call); });
@@ -125,6 +126,13 @@ absl::Status Ops::Configure(const Settings& settings, ProgramSetup& setup) {
 
 std::unique_ptr<NodeExtension> Ops::Extend(NodeSelf& node) const {
   return std::make_unique<OpsOfNode>(node, spans_.get());
+}
+
+void Ops::AddMethods(FrameworkMethods& methods) const {
+  using enum FrameworkMethod::Flags;
+  methods.Add(*this, {kExportMethod, "a backup", kOpenToOperators | kWhileClosed | kReadOnly});
+  methods.Add(*this, {kImportMethod, "a restore", kOpenToOperators | kWhileClosed | kLargeParams});
+  methods.Add(*this, {kTraceMethod, "a trace", kOpenToOperators});
 }
 
 std::shared_ptr<WorkerExtension> Ops::StartWorker(const WorkerParts& worker) const {

@@ -2,6 +2,7 @@
 #include "clerk_fixture.h"
 #include "seeds.h"
 #include "troupe/actors/client_access.h"
+#include "troupe/ops/backup/shard_calls.h"
 #include "troupe/ops/trace.capnp.h"
 
 namespace troupe {

@@ -5,8 +5,9 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/any_ref.h"
 #include "troupe/actors/calls/ref_message.h"
-#include "troupe/actors/module_context.h"
+#include "troupe/actors/calls/wait_method.h"
 #include "troupe/actors/channels/notes.h"
+#include "troupe/actors/module_context.h"
 #include "troupe/patterns/topics/named_key.h"
 #include "troupe/patterns/topics/topic_waits.h"
 #include "troupe/rpc/status.h"
@@ -88,11 +89,6 @@ void TopicPart::OnErase() {
 }
 
 // ---- Calls that need no turn
-
-bool TopicPart::Has(uint16_t method) const {
-  return method == kReceiptMethod || method == kSurviveMethod || method == kListSubscribersMethod ||
-         method == kRemoveSubscriberMethod;
-}
 
 Payload TopicPart::Handle(InboundCall& call) {
   IncomingMessage params(call.params(), {});

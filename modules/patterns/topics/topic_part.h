@@ -39,8 +39,6 @@ class TopicPart final : public DeepPart {
   void Wake(absl::Time now, std::optional<std::string_view> cut) override;
   Names names() const override { return {"a delivery", "a topic"}; }
   void OnErase() override;
-  bool Has(uint16_t method) const override;
-  const char* NameOfCalls() const override { return "a call about subscribers"; }
   Payload Handle(InboundCall& call) override;
 
   void Confirm(schema::TopicReceipt::Reader receipt, const CallMetadata& metadata);

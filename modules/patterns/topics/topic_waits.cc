@@ -16,7 +16,6 @@
 namespace troupe {
 namespace {
 
-static_assert(Topics::kTable == kWaitTable);
 constexpr size_t kWaitBytesMax = 128;
 
 bool HasNewsFor(TopicPlace place, const Payload& results) {
@@ -26,14 +25,15 @@ bool HasNewsFor(TopicPlace place, const Payload& results) {
 
 // All that a waiting call learns is the answer of an ordinary Topic.read. So it is judged like one,
 // and sees nothing that could still be undone.
-class TopicWaits final : public WaitingPart {
+class TopicWaits final : public ShardPart {
  public:
   explicit TopicWaits(ActivationShard& shard) : shard_(shard) {}
   ~TopicWaits() noexcept override {}
 
   void OnMap() override {}
 
-  void Take(kj::Own<InboundCall> call) override {
+  void OnShardCall(kj::Own<InboundCall>& offered) override {
+    auto call = kj::mv(offered);
     auto served = kj::evalNow([&] { return Begin(*call); });
     InboundCall& open = *call;
     tasks_.add(served

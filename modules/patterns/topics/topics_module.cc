@@ -1,5 +1,9 @@
 // The module Topics, which topic_actor.h declares.
+#include "troupe/actors/activation/framework_methods.h"
+#include "troupe/actors/calls/wait_method.h"
+#include "troupe/actors/channels/notes.h"
 #include "troupe/patterns/topic_actor.h"
+#include "troupe/patterns/topics/topic_methods.h"
 #include "troupe/patterns/topics/topic_part.h"
 #include "troupe/patterns/topics/topic_troubles.h"
 #include "troupe/patterns/topics/topic_waits.h"
@@ -13,6 +17,14 @@ std::unique_ptr<NodeExtension> Topics::Extend(NodeSelf&) const {
 std::shared_ptr<ShardPart> Topics::StartShard(ActivationShard& shard) const {
   if (shard.worker().registry().Find(capnp::typeId<schema::Topic>()) == nullptr) return nullptr;
   return MakeTopicWaits(shard);
+}
+
+void Topics::AddMethods(FrameworkMethods& methods) const {
+  using enum FrameworkMethod::Flags;
+  methods.Add(*this, {kWaitMethod, "a read that waits", kOpenToClients | kReadOnly, "read"});
+  for (const uint16_t id :
+       {kReceiptMethod, kSurviveMethod, kListSubscribersMethod, kRemoveSubscriberMethod})
+    methods.Add(*this, {id, "a call about subscribers"});
 }
 
 // A caller can name this table in a call to any actor.

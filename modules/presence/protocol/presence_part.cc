@@ -6,6 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/actor_parts.h"
+#include "troupe/actors/activation/framework_methods.h"
 #include "troupe/actors/activation/storage_quota.h"
 #include "troupe/actors/module_context.h"
 #include "troupe/actors/program/settings.h"
@@ -61,8 +62,6 @@ class PresencePart final : public DeepPart {
   };
 
   Payload Handle(InboundCall& call) override;
-  bool Has(uint16_t method) const override { return method == kSeatMethod; }
-  const char* NameOfCalls() const override { return "a user's presence"; }
   void BetweenTurns() override;
   WakeTime NextWake() const override { return Book().NextWake(); }
   void Wake(absl::Time, std::optional<std::string_view>) override;
@@ -213,6 +212,10 @@ void Presence::AddSettings(std::vector<SettingInfo>& settings, SettingSources&) 
 absl::Status Presence::Configure(const Settings& settings, ProgramSetup&) {
   grace_ = absl::Seconds(settings.Number("presence-grace"));
   return absl::OkStatus();
+}
+
+void Presence::AddMethods(FrameworkMethods& methods) const {
+  methods.Add(*this, {kSeatMethod, "a user's presence"});
 }
 
 std::unique_ptr<ActorPart> Presence::MakePart(ActorAccess& actor) const {

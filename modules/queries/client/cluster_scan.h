@@ -14,6 +14,10 @@
 
 namespace troupe {
 
+// The method of the framework that looks through some actors of the called actor's type and shard
+// (queries.capnp).
+inline constexpr uint16_t kScanMethod = 29;
+
 class ClusterScan {
  public:
   enum class Wanted : uint8_t { kPage, kCount };

@@ -1,5 +1,8 @@
 // What the module Queries adds to each worker.
+#include "troupe/actors/activation/framework_methods.h"
+#include "troupe/actors/calls/part_method.h"
 #include "troupe/actors/worker/worker.h"
+#include "troupe/queries/client/cluster_scan.h"
 #include "troupe/queries/queries.h"
 #include "troupe/queries/shard/expiry.h"
 #include "troupe/queries/shard/shard_scans.h"
@@ -15,7 +18,7 @@ class QueriesOfWorker final : public WorkerExtension {
 
  private:
   void OnShardCall(LocalShard& shard, kj::Own<InboundCall>& call) override {
-    if (call->header().method_id == kScanMethod) scans_.Add(shard.replica().shard(), kj::mv(call));
+    scans_.Add(shard.replica().shard(), kj::mv(call));
   }
   void Tick(absl::Time now) override {
     expiry_.Tick(now);
@@ -31,7 +34,11 @@ class QueriesOfWorker final : public WorkerExtension {
 
 }  // namespace
 
-TableId Queries::table() const { return kEraseTable; }
+void Queries::AddMethods(FrameworkMethods& methods) const {
+  using enum FrameworkMethod::Flags;
+  methods.Add(*this, {kScanMethod, "a query", kOpenToClients | kTypeWide | kReadOnly, "$list"});
+  methods.Add(*this, {kEraseMethod, "an erasure"});
+}
 
 std::shared_ptr<WorkerExtension> Queries::StartWorker(const WorkerParts& worker) const {
   return std::make_shared<QueriesOfWorker>(worker);

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/interception.h"
+#include "troupe/queries/client/cluster_scan.h"
 #include "troupe/queries/queries.capnp.h"
 #include "troupe/queries/shard/condition.h"
 #include "troupe/rpc/message_bytes.h"
@@ -116,7 +117,8 @@ void ShardScans::Add(ShardId shard, kj::Own<InboundCall> call) {
   const ActorType& type = *self_.registry.Find(call->header().actor.type);
   const UserCode code = CodeOfActor(self_.host, type, call->header().actor.key);
   if (!type.interceptors->empty() &&
-      !Intercept(*call, type, code.For({type.list.name.c_str()}), self_.introduction.node))
+      !Intercept(*call, type, code.For({type.rights.at(kScanMethod).c_str()}),
+                 self_.introduction.node))
     return;
   if (waiting_.size() >= kWaitingScansMax) {
     return call->Finish(Overloaded(absl::StrCat("too many queries wait on node ",

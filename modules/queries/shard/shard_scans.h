@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "troupe/actors/worker/local_shards.h"
+#include "troupe/actors/worker/worker_extension.h"
 #include "troupe/actors/worker/worker_self.h"
 
 namespace troupe {

@@ -4,6 +4,7 @@
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/client_access.h"
 #include "troupe/permissions/authorization.h"
+#include "troupe/queries/client/cluster_scan.h"
 #include "troupe/queries/queries.capnp.h"
 
 namespace troupe {
@@ -102,7 +103,7 @@ TEST_P(QueryTest, APrimaryThatWasReplacedDoesNotAnswer) {
   cluster_->Partition({{primary, "client"}, rest});
   cluster_->Await(other.Get<Docket>("x").Place(1, 0));
   EXPECT_THAT(ErrorOf(Actors().Count<Docket>({}, {.deadline = absl::Seconds(1)}).ignoreResult()),
-              HasSubstr("asked for the actors of its shard"));
+              HasSubstr("troupe's own method 29"));
 }
 
 TEST_P(QueryTest, DoesNotSeeOpenTransactions) {

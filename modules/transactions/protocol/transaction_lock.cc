@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/actor_parts.h"
+#include "troupe/actors/activation/framework_methods.h"
 #include "troupe/actors/shard/call_rights.h"
 #include "troupe/rpc/message_bytes.h"
 #include "troupe/rpc/status.h"
@@ -56,11 +57,6 @@ class TransactionLock final : public Holder {
   kj::Exception Forbid(std::string_view called) const override;
   kj::Exception ForbidCall(const ActorId& callee) const override;
   Payload Handle(InboundCall& call) override;
-  bool Has(uint16_t method) const override {
-    return method == kCommitMethod || method == kReleaseMethod || method == kFinishMethod ||
-           method == kAskMethod || method == kOverMethod;
-  }
-  const char* NameOfCalls() const override { return "the outcome of a transaction"; }
 
   bool locked() const { return lock_ != nullptr; }
   bool asking() const { return patience_ > absl::ZeroDuration(); }
@@ -414,10 +410,11 @@ std::unique_ptr<ActorPart> Transactions::MakePart(ActorAccess& actor) const {
   return std::make_unique<TransactionLock>(ActorParts::Of(actor));
 }
 
-const char* Transactions::NameOfMethod(uint16_t method_id) const {
-  return method_id == kCommitMethod       ? "the commit of a transaction"
-         : method_id == kTransactedMethod ? "a method within a transaction"
-                                          : "the end of a transaction";
+void Transactions::AddMethods(FrameworkMethods& methods) const {
+  methods.Add(*this, {kTransactedMethod, "a method within a transaction"});
+  methods.Add(*this, {kCommitMethod, "the commit of a transaction"});
+  for (const uint16_t id : {kReleaseMethod, kFinishMethod, kAskMethod, kOverMethod})
+    methods.Add(*this, {id, "the end of a transaction"});
 }
 
 kj::Own<InboundCall> Transactions::Unwrap(kj::Own<InboundCall> call, const ClusterState& map,

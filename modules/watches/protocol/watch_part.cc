@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/actor_parts.h"
+#include "troupe/actors/activation/framework_methods.h"
 #include "troupe/actors/calls/ref_message.h"
 #include "troupe/actors/module_context.h"
 #include "troupe/actors/names/child_key.h"
@@ -61,10 +62,6 @@ class WatchPart final : public DeepPart {
   Names names() const override { return {"a notice", "OnNotice"}; }
   void OnErase() override;
   Payload Handle(InboundCall& call) override;
-  bool Has(uint16_t method) const override {
-    return method == kWatchMethod || method == kUnwatchMethod || method == kNoticeMethod;
-  }
-  const char* NameOfCalls() const override { return "a watch"; }
   void BetweenTurns() override;
   void OnEnd(ActorEnd end, const std::string& why) override {
     TellWatchers(end == ActorEnd::kStopped ? Notice::Why::kStopped : Notice::Why::kSuspended, why);
@@ -283,6 +280,11 @@ kj::Promise<void> WithWatches::Notify(ActorBase& object, const Notice& notice) {
   if (auto* watching = dynamic_cast<WithWatches*>(&object)) return watching->OnNotice(notice);
   return Failed(absl::StrCat("the actor's class has no OnNotice() for what it watches (",
                              Name(notice.why), "): derive it from troupe::WithWatches, too"));
+}
+
+void Watches::AddMethods(FrameworkMethods& methods) const {
+  for (const uint16_t id : {kWatchMethod, kUnwatchMethod, kNoticeMethod})
+    methods.Add(*this, {id, "a watch"});
 }
 
 std::unique_ptr<ActorPart> Watches::MakePart(ActorAccess& actor) const {

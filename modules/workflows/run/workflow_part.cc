@@ -1,5 +1,6 @@
 #include "troupe/workflows/run/workflow_part.h"
 
+#include "troupe/actors/activation/framework_methods.h"
 #include "troupe/actors/channels/held_letter.h"
 #include "troupe/rpc/flat_bytes.h"
 #include "troupe/runtime/backoff.h"
@@ -142,6 +143,10 @@ void WorkflowPart::OnAttemptEnd(const std::string& id) {
 }
 
 }  // namespace troupe::workflows
+
+void troupe::Workflows::AddMethods(FrameworkMethods& methods) const {
+  methods.Add(*this, {workflows::kReplyMethod, "an answer for a workflow"});
+}
 
 std::unique_ptr<troupe::ActorPart> troupe::Workflows::MakePart(ActorAccess& actor) const {
   return std::make_unique<workflows::WorkflowPart>(actor, kept_);

@@ -34,8 +34,6 @@ class WorkflowPart final : public DeepPart, private Execution::Owner {
   Names names() const override { return {"a workflow", "a workflow"}; }
 
   Payload Handle(InboundCall& reply) override;
-  bool Has(uint16_t method) const override { return method == kReplyMethod; }
-  const char* NameOfCalls() const override { return "an answer for a workflow"; }
   void OnAttemptEnd(const std::string& id) override;
   void Warn(const char* what, const std::string& id, const std::string& why) override;
   void CountIfStuck(const std::string& id);

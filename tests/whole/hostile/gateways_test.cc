@@ -5,6 +5,7 @@
 #include "seeds.h"
 #include "troupe/actors/calls/capnp_version.h"
 #include "troupe/actors/gateway.capnp.h"
+#include "troupe/ops/backup/shard_calls.h"
 #include "troupe/queries/queries.h"
 
 namespace troupe {

@@ -7,6 +7,7 @@
 #include "troupe/actors/names/child_key.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/patterns/topics/named_key.h"
+#include "troupe/queries/client/cluster_scan.h"
 #include "troupe/queries/queries.capnp.h"
 #include "troupe/rpc/message_bytes.h"
 #include "troupe/rpc/wire_id.h"
