@@ -12,7 +12,8 @@ namespace troupe {
 
 class CertificateRenewal {
  public:
-  static constexpr kj::Duration kPause = 2 * kj::SECONDS;  // A revocation takes so long.
+  // The time between two looks, and so the longest that a revocation takes to have an effect.
+  static constexpr kj::Duration kPause = 2 * kj::SECONDS;
 
   // `current` are the certificates that `machine` has now. `machine` must outlive this object.
   CertificateRenewal(UvMachine& machine, std::string directory, Certificates current,
@@ -24,8 +25,7 @@ class CertificateRenewal {
   KJ_DISALLOW_COPY(CertificateRenewal);
 
   // Reads the certificates in the directory. If they have changed, new connections of this process
-  // use them. If `check` refuses them, logs a warning, and the current certificates stay
-  // in use.
+  // use them. If `check` refuses them, logs a warning, and the current certificates stay in use.
   kj::Promise<void> Look();
   // Calls Look() again and again. Never resolves.
   kj::Promise<void> Run();

@@ -39,9 +39,9 @@ class Client::Impl::ClientOrigin final : public CallOrigin {
   Impl& client_;
 };
 
-// Sends the calls of one CallScope at a time, under a caller identity separate from the client's.
-// Calls of one caller run in order, so they could otherwise be stuck behind an ordinary call of the
-// client that waits for the end of their claim.
+// Sends the calls of one CallScope at a time, as a caller that is separate from the client. The
+// calls of one caller run in order. So a scope's call could otherwise wait behind an ordinary call
+// of the client, which in turn waits until the scope releases the actor.
 class Client::Impl::ScopeCaller final : public kj::Refcounted {
  public:
   class Scope;
@@ -72,7 +72,8 @@ class Client::Impl::ScopeCaller::Scope final : public CallScope {
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                             Payload params, const CallOptions& options) override {
     if (host() == nullptr) return Disconnected("the client has ended");
-    // Ids are for the journals of actors, and work that has begun is not refused as overload.
+    // Pass on only the deadline and the metadata. The ids in `options` are for the journals of
+    // actors, and a scope that has begun must not fail fast on overload.
     return caller_->caller_->Call({target, interface_id, method_id}, std::move(params),
                                   {.deadline = options.TimeLimit(), .metadata = options.metadata},
                                   caller_->client_->options_.metadata);
@@ -239,7 +240,8 @@ void Client::Impl::TakeMap(const std::string& node, Frame& frame) {
   Spend(host_.clock(), Work::kShard, state->shards.size());
   auto fresh = std::make_shared<const ClusterState>(std::move(*state));
   if (!map()) return finder_.OnOffer(node, std::move(fresh));
-  // The link was opened before the client or the node knew its cluster.
+  // This node is in another cluster. That can happen if the link was opened before the client or
+  // the node knew its cluster.
   if (fresh->cluster != map()->cluster) return links_.Forget(node);
   if (fresh->version > map()->version) UseMap(fresh);
 }

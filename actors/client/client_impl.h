@@ -1,7 +1,7 @@
 // Client::Impl: has the links of a client to all nodes, the newest cluster map, and the calls that
 // are under way.
 //
-// Used on one event loop only. The parts around it:
+// Used on one event loop only. Among its members are:
 //   ClusterFinder    finds the cluster, and changes to another one when the cluster has ended
 //   ClientObservers  takes the calls to the client's observers
 #pragma once
@@ -76,7 +76,7 @@ class Client::Impl final : private LinkPool::Watcher, private Router::Surroundin
   kj::Function<void(const ClusterState&)> on_map_ = [](const ClusterState&) {};
   std::map<std::string, std::string> troubles_;  // For each unreachable node, the reason.
   std::vector<kj::Own<kj::PromiseFulfiller<void>>> waiting_;
-  kj::Canceler status_calls_;  // They end with the client.
+  kj::Canceler status_calls_;  // Cancels the requests for a status when the client ends.
   absl::Time asked_ = absl::InfinitePast();
   // Counts the requests for a newer map. The requests go to the links in turn.
   size_t next_asked_ = 0;

@@ -55,6 +55,8 @@ void Client::Thread::Run(ClientOptions options) {
 void Client::Thread::Stop() {
   stop_.Set();
   if (std::this_thread::get_id() != id_) return thread_.join();
+  // The client is being destroyed on its own thread, which cannot join itself. Keep this object
+  // alive until that thread has ended.
   thread_local std::shared_ptr<Thread> until_the_thread_ends;
   until_the_thread_ends = shared_from_this();
   thread_.detach();

@@ -1,6 +1,8 @@
-// Client::Thread: the event loop of a Client that any thread may use, and the way of calls to it.
+// Client::Thread: the thread and event loop of a Client that any thread may use. It passes calls
+// from other threads to that loop.
 //
-// Thread-safe. Refs share it, so it may outlive its Client. Their calls then fail.
+// Thread-safe. Refs keep this object alive, so it may outlive its Client. Calls through these refs
+// then fail.
 #pragma once
 
 #include <future>
@@ -22,7 +24,8 @@ class Client::Thread final : public CallOrigin, public std::enable_shared_from_t
 
   std::thread::id id() const { return id_; }
   Impl& impl() const;  // Throws FAILED on another thread.
-  // Runs `work` on the loop, and keeps its task until that ends. Returns why not, if it cannot.
+  // Runs `work` on the loop, and keeps its task until that ends. Returns an error instead if the
+  // client has ended, or if the loop's inbox is full.
   kj::Maybe<kj::Exception> Post(kj::Function<Task<void>()> work);
   bool Knows(uint64_t type);
   void Know(capnp::InterfaceSchema schema);
@@ -41,8 +44,8 @@ class Client::Thread final : public CallOrigin, public std::enable_shared_from_t
 
   std::promise<void> started_;
   Completion stop_;
-  std::shared_mutex mutex_;  // For the next two.
-  Loop* loop_ = nullptr;     // Null after the end. Only its own thread sets it.
+  std::shared_mutex mutex_;  // Guards `loop_` and `known_`.
+  Loop* loop_ = nullptr;     // Null after the end. Only the client's thread sets it.
   std::set<uint64_t> known_;
   std::thread thread_;
   std::thread::id id_;

@@ -53,6 +53,9 @@ void ClusterFinder::OnOffer(const std::string& node, SharedMap map) {
   Choose();
 }
 
+// Chooses the client's cluster among the maps that the seeds have offered. Waits a moment for
+// further seeds, unless the chosen map lists them. If the offers are from two clusters, the client
+// refuses all calls, because it could otherwise use the wrong one.
 void ClusterFinder::Choose() {
   if (map() || offers_.empty()) return;
   const auto all_offers = [this](auto holds) { return std::ranges::all_of(offers_, holds); };
@@ -153,7 +156,8 @@ void ClusterFinder::OnOtherCluster(const std::string& node) {
   if (!map()) return;
   const bool gone = host_.clock().Now() - unlinked_since_ >= kGivesUpCluster;
   if (map()->FindNode(node) != nullptr) {
-    // From here, the node's address may always have led to another cluster.
+    // If the client has never reached the node at this address, the address may always have led to
+    // another cluster from where the client is. That says nothing about the node.
     if (!links_.HasReachedDirectly(node)) return;
     estranged_.insert(node);
   } else if (links_.HasLink() && !ListsAddress(*map(), node) && !links_.IsRelay(node)) {

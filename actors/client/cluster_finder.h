@@ -66,7 +66,7 @@ class ClusterFinder {
   std::set<std::string> awaited_;
   std::optional<kj::Promise<void>> patience_;
   bool patient_ = true;
-  Id128 ended_;                    // The cluster that the client has left last, or zero.
+  Id128 ended_;                    // The last cluster that the client has left, or zero.
   std::set<std::string> foreign_;  // Seeds that were in another cluster while ours answered.
   // Names of nodes that are in map(), but have said that they are in another cluster now.
   std::set<std::string> estranged_;

@@ -16,10 +16,12 @@ namespace {
 // Each connection has two buffers, so all together take at most 64 MB.
 constexpr size_t kPassedMax = 1024;
 constexpr size_t kPassedBufferBytes = 32 << 10;
-// A closed connection keeps its port for a minute, and this node needs ports for its own links.
+// The rate of dials is limited, because a closed connection keeps its port for a minute, and this
+// node needs ports for its own links.
 constexpr absl::Duration kTimePerDial = absl::Milliseconds(10);
 constexpr absl::Duration kMemberDialLimit = absl::Seconds(1);  // The client waits twice as long.
-// Longer than a member keeps a silent connection, so it ends only those whose ends have vanished.
+// A member closes a silent connection sooner than this. So this limit ends only connections whose
+// two ends have both vanished.
 constexpr absl::Duration kPassedIdleLimit = absl::Minutes(2);
 constexpr absl::Duration kLastBytesLimit = absl::Seconds(5);  // After one side has closed.
 
@@ -93,7 +95,8 @@ Task<std::optional<Greeting>> ConnectionRelay::Answer(Accepted& client,
 
   auto reading = ReadGreeting(host_, *client.stream);
   const Greeting greeting = co_await reading;
-  // Otherwise one connection could take all places, by going from relay to relay.
+  // Refuse a request for another relay, because one connection could otherwise take all places by
+  // going from relay to relay.
   if (greeting.kind != Greeting::Kind::kTroupe || greeting.link_kind == LinkKind::kRelay) {
     co_await Fail(Failed("a relay passes on only links and bulk connections"));
   }
@@ -107,7 +110,8 @@ Task<std::optional<Greeting>> ConnectionRelay::Answer(Accepted& client,
   co_return std::nullopt;
 }
 
-// The last quarter of a burst is for addresses that have dialed little.
+// Allows bursts of kPassedMax dials. The last quarter of a burst is reserved for addresses that
+// have had few dials.
 bool ConnectionRelay::MayDialFor(const std::string& address) {
   constexpr size_t kFewDials = 64;
   const absl::Duration burst = kPassedMax * kTimePerDial;

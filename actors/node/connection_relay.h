@@ -1,8 +1,9 @@
 // ConnectionRelay: connects clients to members of the cluster that they cannot reach themselves
 // (rpc/route.h).
 //
-// It dials only addresses of the map, and with certificates only for a peer that has one. The bytes
-// pass unchanged, so the member checks the client's certificate and permissions as always.
+// The relay dials only addresses that are in the cluster map. In a cluster with certificates, it
+// serves only peers that have one. It passes the bytes on unchanged, so the member checks the
+// client's certificate and permissions as usual.
 //
 // Used on the control loop only. Must outlive its tasks.
 #pragma once
@@ -37,8 +38,10 @@ class ConnectionRelay {
   Host& host_;
   NodeWorkers& workers_;
   AddressCounts open_;  // Connections that are passed on, or wait for that.
-  absl::Time dials_paid_ = absl::InfinitePast();  // Each dial moves this time on.
-  AddressCounts dials_of_;                        // Since `dials_counted_`.
+  // Limits the rate of dials. Each dial adds kTimePerDial, and none is allowed while this time is
+  // in the future.
+  absl::Time dials_paid_ = absl::InfinitePast();
+  AddressCounts dials_of_;  // The dials for each address since `dials_counted_`.
   absl::Time dials_counted_ = absl::InfinitePast();
 };
 

@@ -34,6 +34,8 @@
 namespace troupe {
 namespace {
 
+// Adds to the options what the membership needs to know of the registry: the actor types, their
+// roles, and who is an operator.
 NodeOptions Announcing(NodeOptions options, const Registry& registry) {
   if (const Authorizer* authorizer = AuthorizerOf(registry)) {
     options.membership.why_no_operator = [authorizer](const std::string& certificate) {
@@ -71,8 +73,9 @@ absl::Status CheckDisk(Machine& machine, const Registry& registry) {
             "link troupe::all, or add that module (docs/guide/modules.md)"));
 }
 
-// A node that is not ready gets no calls at all. So a few shards do not count, and neither do
-// memory-only types while others work.
+// Returns why the node should report that it is not ready, or an empty text. Load balancers send no
+// calls at all to such a node. So this takes at least half of the shards of a shard set, and a
+// memory-only set counts only if all other sets of the node fail, too.
 std::string WhyMostShardsFail(const ClusterState& map, const NodeEntry& node) {
   std::set<size_t> roles;
   for (const uint64_t type : node.types) roles.insert(map.RoleOfType(type));
@@ -117,9 +120,11 @@ std::vector<Recover> ShardsThatStartEmpty(const ClusterState& map, const Registr
 
 constexpr absl::Duration kDrainAskLimit = absl::Seconds(2);
 constexpr absl::Duration kMovePoll = absl::Milliseconds(20);
-// So much of the time of a stop is kept for telling the cluster that the node is down.
+// This part of the time limit of a stop is kept for telling the cluster that the node is down.
 constexpr absl::Duration kLastWords = absl::Seconds(1);
-constexpr absl::Duration kRemovalPatience = absl::Seconds(20);  // For modules and the voters.
+// How long a removed node waits for its modules and the voters, after it has handed over its
+// shards.
+constexpr absl::Duration kRemovalPatience = absl::Seconds(20);
 
 // How many shards a draining node still has to hand over. All are 0 if the cluster has no other
 // node.
@@ -225,7 +230,8 @@ class Node::Impl final : private Membership::Watcher, private NodeSelf {
   absl::Status Start();
   kj::Promise<void> Ready() { return outcome_.Ready(); }
   kj::Promise<void> Failed() { return outcome_.Failed(); }
-  // With kRemoval, an operator has asked the node to leave, and it waits until all is handed over.
+  // After kStop, the cluster expects the node back, and after kLeave it does not. With kRemoval, an
+  // operator has removed the node, which then hands over its shards without a time limit.
   enum class Departure : uint8_t { kStop, kLeave, kRemoval };
   Task<void> End(Departure departure, absl::Duration limit);
   bool will_return() const { return machine_.data_directory() != nullptr; }
@@ -411,7 +417,8 @@ kj::Promise<void> Node::Impl::OrDiskFailure(kj::Promise<void> work) {
   });
 }
 
-// The shards of a node that ends go on from their replicas on other nodes.
+// If the files are damaged, the node joins again without them. Otherwise it ends, and its shards go
+// on from their replicas on other nodes.
 void Node::Impl::OnDiskFailure(std::string_view why) {
   if (ReplaceDamagedFiles()) return;
   outcome_.Fail(
@@ -505,7 +512,7 @@ void Node::ForEachReplica(const std::function<void(const ShardReplica&)>& look) 
 }
 size_t Node::primaries() const { return impl_->primaries(); }
 
-// ---- The orderly shutdown of a node (docs/protocol.md P2.13).
+// ---- Shutting down in order (docs/protocol.md P2.13)
 
 // Waits until other nodes have taken over the shards of this node. After the deadline, continues to
 // wait only if shards would be lost without this node.
@@ -516,7 +523,7 @@ Task<void> Node::Impl::HandOver(Departure departure, absl::Time deadline) {
                         : departure == Departure::kLeave ? Others::kAny
                                                          : Others::kWhole;
   for (;;) {
-    // A node that is marked down and readmitted is UP again.
+    // Ask again whenever the node is up, because a readmission also makes a draining node up.
     if (membership_->map()->IsUp(boot_) && !membership_->IsStranded()) {
       const auto limit = std::clamp(deadline - host.clock().Now(), kMovePoll, kDrainAskLimit);
       auto asked = membership_->Submit(troupe::Drain{options_.membership.node, boot_, stops}, limit)
@@ -563,8 +570,8 @@ Task<void> Node::Impl::Depart(Departure departure, absl::Time deadline) {
   host.log().Info(stops ? "stopped: the cluster expects this node back" : "left the cluster");
 }
 
-// A request to join cannot be taken back, and others may need this node's vote in order to end.
-// So a process that is joining tries to finish that first.
+// A process that is joining first tries to finish that. Its request to join cannot be taken back,
+// and other nodes may need its vote in order to shut down.
 Task<void> Node::Impl::End(Departure departure, absl::Duration limit) {
   auto& host = machine_.control();
   draining_ = true;
@@ -582,8 +589,8 @@ Task<void> Node::Impl::End(Departure departure, absl::Duration limit) {
   workers_.Stop();  // Nothing is awaited after this, because the node's tasks use the workers.
 }
 
-// A removed node idles instead of ending, because whoever runs it would start it again, and it
-// would join again.
+// Begins to leave if an operator has removed this node. Afterwards the process idles instead of
+// ending, because its supervisor would start it again, and it would then join again.
 void Node::Impl::LeaveIfRemoved(const ClusterState& map) {
   const NodeEntry* self = map.FindBoot(boot_);
   if (draining_ || self == nullptr || self->state != NodeState::kDraining) return;
@@ -600,9 +607,11 @@ void Node::Impl::LeaveIfRemoved(const ClusterState& map) {
                  });
 }
 
-// ---- Joins a cluster as if this process were new, after the old cluster has marked this
-// node down or forgotten it, after the node has given up a cluster that it had founded alone, or
-// after it has found its files damaged (docs/protocol.md P2.11, P2.12, P2.14, P3.31).
+// ---- Joining again
+//
+// A node joins a cluster as if its process were new, after the old cluster has marked it down or
+// forgotten it, after it has given up a cluster that it had founded alone, or after it has found
+// its files damaged (docs/protocol.md P2.11, P2.12, P2.14, P3.31).
 
 // Called by membership_ when this node must leave its cluster and join again. JoinAnew() destroys
 // membership_, so it must not run within this call, and is deferred to a promise.
@@ -670,7 +679,7 @@ Task<void> Node::Impl::JoinAnew(Outcast outcast) {
   if (!started.ok()) co_await troupe::Fail(troupe::Failed(std::string(started.message())));
 }
 
-// ---- Collects the status of the node for `troupe status`.
+// ---- The answer to `troupe status`
 
 kj::Promise<Payload> Node::Impl::CollectStatus() {
   return workers_.SumOfStatus().then([this](WorkerStatus&& sum) {
@@ -748,8 +757,9 @@ kj::Promise<Payload> Node::Impl::CollectStatus() {
     auto list = out.initMembers(static_cast<unsigned>(members.size()));
     for (unsigned i = 0; i < list.size(); ++i) {
       list[i].setName(members[i].name.c_str());
-      // A new process that has not joined yet is alive, but does not stand in for the old one.
-      // One that has joined is not dead, though gossip may still know only the old one.
+      // Gossip and the map may mean different processes of a node. A new process that has not
+      // joined yet is alive, but does not replace the old one. A process that has joined is not
+      // dead, although gossip may know only the old one. Both are shown as starting.
       const NodeEntry* entry = membership_->map()->FindNode(members[i].name);
       const Boot boot = members[i].boot;
       const bool up = entry != nullptr && entry->state == NodeState::kUp;

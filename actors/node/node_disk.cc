@@ -18,15 +18,16 @@ namespace {
 constexpr uint32_t kDiskFormat = 16;
 
 constexpr char kSealKey[] = "i";  // The keys of shards begin with other letters.
-// This file of the data directory has the id of the log, or kErasing. It is written before the node
-// acknowledges its first change, so without it nothing can have been lost.
+// This file of the data directory contains the id of the log, or kErasing. It is written before the
+// node acknowledges its first change. So if the file is missing, no acknowledged change can have
+// been lost.
 constexpr char kSealFile[] = "records-seal";
 constexpr std::string_view kErasing = "erasing";
-// Says how far the log was flushed a moment ago.
+// This file says how far the log was flushed a moment ago.
 constexpr char kLogEndFile[] = "log-end";
 constexpr absl::Duration kLogLook = absl::Seconds(2);
 
-// So that erased state leaves the disk, also of a node that has little to do.
+// Even a node that writes little makes checkpoints, so that erased state leaves its disk.
 constexpr absl::Duration kCheckpointEvery = absl::Minutes(30);
 constexpr absl::Duration kCheckpointEveryWithoutRoom = absl::Seconds(2);
 
@@ -85,7 +86,8 @@ std::optional<std::string> ScrubStep(RecordReader& records, const std::string& f
   const auto note = [&](std::string_view key, std::string_view value) {
     if ((bytes += value.size()) >= kScrubStepBytes) next = std::string(key) + '\0';
   };
-  // The store remembers damage. Other errors end the node when a call meets them.
+  // An error only ends this scrub. The store itself remembers damage, and any other error ends the
+  // node when a call meets it.
   return records.Scan(first, "\xff", note, kScrubStepBytes).ok() ? next : std::nullopt;
 }
 
@@ -151,7 +153,8 @@ absl::Status NodeDisk::Read() {
                                           "does not belong to the folder \"records\""));
 }
 
-// The note is only a further check, so one that cannot be read is ignored.
+// Returns DataLoss if the log is shorter than kLogEndFile says. That file is only an additional
+// check, so it is ignored if it cannot be read.
 absl::Status NodeDisk::CheckEndOfLog() const {
   const auto note = machine_.data_directory()->Read(kLogEndFile);
   LogPlace noted;
@@ -209,7 +212,8 @@ kj::Promise<void> NodeDisk::Sleep(absl::Duration time) const {
   return host_.timer().afterDelay(ToKj(time));
 }
 
-// A checkpoint that is smaller than the log which it replaces at most doubles what the disk writes.
+// A large log is replaced only once it is as large as the checkpoint would be. So checkpoints at
+// most double what the disk has to write.
 Task<bool> NodeDisk::IsCheckpointDue(NodeWorkers& workers, absl::Duration age) {
   if (deleted_file_ >= first_file_) co_return true;
   const uint64_t logged = log_->bytes();
@@ -252,8 +256,8 @@ Task<void> NodeDisk::KeepScrubbing() {
   }
 }
 
-// A cleaner of old files may delete the log. All that it had is still in this process, so a
-// checkpoint repairs that.
+// Notices if another program, such as a cleaner of old files, has deleted a file of the log. This
+// process still has all changes from that file, so a checkpoint repairs the damage.
 Task<void> NodeDisk::KeepWatchingLog() {
   for (;;) {
     co_await Sleep(kLogLook);
@@ -296,12 +300,15 @@ absl::Duration NodeDisk::Unfinished() const {
 
 Task<void> NodeDisk::Close() {
   co_await log_->Close(host_);
-  auto written = records_.Write(host_, {}).catch_([](kj::Exception&&) {});  // Open() meets it, too.
+  // Waits for earlier writes. An error can be ignored, because Open() will meet it again.
+  auto written = records_.Write(host_, {}).catch_([](kj::Exception&&) {});
   co_await written;
 }
 
 Task<void> NodeDisk::Erase() {
-  co_await WriteSealFile(kErasing);  // A crash must not leave what looks like damage.
+  // Marks the erasure first, so that a start after a crash continues it, instead of reporting
+  // damage.
+  co_await WriteSealFile(kErasing);
   co_await records_.Clear(host_);
   co_await RemoveLogFilesBefore(machine_, UINT64_MAX);
   co_await WriteSealFile("");

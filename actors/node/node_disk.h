@@ -34,24 +34,25 @@ class NodeDisk {
   // joins. Damage is no error, but sets damage(). Errors: FailedPrecondition for another
   // format; Unavailable.
   absl::Status Open();
-  // Says what is damaged, or is empty. The node must then join without its replicas.
+  // Says what is damaged, or is empty if nothing is. A node with damage must join without its
+  // replicas.
   const std::string& damage() const { return damage_; }
-  // Call it when the node has joined, and before its workers start. Erases what is damaged, and
-  // seals a new disk.
+  // Call it when the node has joined, and before its workers start. Erases all actors if files are
+  // damaged, and seals a new disk.
   Task<void> Prepare(Id128 cluster);
   WriteAheadLog& log() { return *log_; }
   StoredShards& stored() { return stored_; }  // The workers take their shards out.
 
   // These three never resolve. Call them while the workers run.
   Task<void> KeepCheckpointing(NodeWorkers& workers);
-  Task<void> KeepScrubbing();  // RecordStore::damage() has the result.
+  Task<void> KeepScrubbing();  // Damage that it finds appears in RecordStore::damage().
   Task<void> KeepWatchingLog();
   // Notes how far the log is flushed, so that a start can tell damage from a torn write.
   Task<void> NoteEndOfLog();
 
   // Call it when the workers have ended. Resolves when Open() may be called again.
   Task<void> Close();
-  Task<void> Erase();  // All state of actors. Only while no worker runs.
+  Task<void> Erase();  // Erases all actors. No worker may be running.
 
   // Returns for how long the oldest change has waited for the log, unless the disk is full.
   absl::Duration Unfinished() const;
@@ -73,9 +74,9 @@ class NodeDisk {
   std::shared_ptr<WriteAheadLog> log_;
   StoredShards stored_;
   Id128 cluster_;            // Zero until the record store has a seal.
-  uint64_t first_file_ = 1;  // Of the log. A start needs it and all later ones.
+  uint64_t first_file_ = 1;  // The oldest file of the log that a start needs.
   LogPlace noted_end_;
-  uint64_t deleted_file_ = 0;  // The last one that somebody else has deleted.
+  uint64_t deleted_file_ = 0;  // The newest log file that another program has deleted.
   bool has_seal_file_ = false;
   bool must_erase_ = false;
   std::string damage_;

@@ -108,7 +108,7 @@ Task<void> NodeListener::Greet(Accepted accepted, Membership& membership, kj::Ta
   }
   auto handing =
       HandOver(kj::mv(accepted.stream), accepted.peer_address, std::move(*greeting), membership);
-  // To throw would be a third of what a refused connection costs.
+  // Do not throw here. An exception would be a third of the cost of a refused connection.
   auto handed = co_await Settled(handing);
   if (!handed.ok()) LogRefusal(host_, accepted.peer_address, Words(handed.exception()));
 }
@@ -166,8 +166,8 @@ kj::Promise<void> NodeListener::HandOver(kj::Own<kj::AsyncIoStream> stream, cons
   return kj::READY_NOW;
 }
 
-// Answers a connection for which no worker is there. `blocked` says what blocks the worker, and is
-// empty if the workers do not run yet.
+// Answers a connection that no worker can take. `blocked` says what blocks the worker, and is empty
+// if the workers do not run yet.
 kj::Promise<void> NodeListener::TurnAway(kj::Own<kj::AsyncIoStream> stream, Greeting greeting,
                                          const Membership& membership, const std::string& blocked) {
   if (greeting.kind == Greeting::Kind::kTroupe) {
@@ -178,7 +178,8 @@ kj::Promise<void> NodeListener::TurnAway(kj::Own<kj::AsyncIoStream> stream, Gree
         blocked.empty()
             ? absl::StrCat("node ", ours.node, " is no member of a cluster yet: ", notice)
             : absl::StrCat("on node ", ours.node, ", ", blocked);
-    const std::string in_short =  // `blocked` names an actor.
+    // `blocked` names an actor, which only operators may see.
+    const std::string in_short =
         blocked.empty() ? why : absl::StrCat("a worker of node ", ours.node, " is blocked");
     return TellNotReady(
         host_, kj::mv(stream), ours,

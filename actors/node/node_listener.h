@@ -76,7 +76,7 @@ class NodeListener {
   // How many connections were given to a worker that has not taken them yet.
   std::shared_ptr<std::atomic<size_t>> handed_over_ = std::make_shared<std::atomic<size_t>>(0);
   ConnectionRelay relay_;
-  PeerBuffers buffers_;  // Of clients' links to the membership.
+  PeerBuffers buffers_;  // For the control links of clients.
 };
 
 }  // namespace troupe

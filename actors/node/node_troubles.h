@@ -64,7 +64,8 @@ class NodeTroubles {
   // The highest level of memory that the log has named within the last minute.
   MemoryLevel told_memory_ = MemoryLevel::kEnough;
   absl::Time say_memory_again_ = absl::InfinitePast();
-  uint64_t told_transfers_ = 0;  // How many ended transfers the log has named.
+  // How many connections ended for slow transfers the log has reported.
+  uint64_t told_transfers_ = 0;
   absl::Time say_transfers_again_ = absl::InfinitePast();
   bool looks_at_memory_ = false;
   kj::Promise<void> memory_look_ = nullptr;

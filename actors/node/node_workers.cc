@@ -109,7 +109,7 @@ void NodeWorkers::Forward(size_t from, size_t to, kj::Own<InboundCall> call) {
     target->Deliver(kj::mv(forwarded));
   };
   // A full inbox destroys `forwarded`, which sends the call back. Calls to observers would lose
-  // their order by that, so only the limits of their senders bound them.
+  // their order that way. So they bypass the limit of the inbox, and only their senders limit them.
   if (to_observer) return (void)machine_.worker(to).PostControl(kj::mv(deliver));
   (void)machine_.worker(to).Post(kj::mv(deliver));
 }
@@ -121,7 +121,8 @@ void NodeWorkers::ForwardParcels(size_t to, std::string parcels) {
 }
 
 void NodeWorkers::ForwardMessages(size_t to, ReplicaId from, std::string messages) {
-  // Their frame is acknowledged already, so nothing else slows down the sender.
+  // The frame of these messages is acknowledged already, so nothing else slows their sender down.
+  // Messages beyond this limit are dropped, and the sender resends them.
   constexpr size_t kForwardedBytesMax = 16 << 20;
   std::atomic<size_t>& waiting = (*forwarded_bytes_)[to];
   if (waiting >= kForwardedBytesMax) return;

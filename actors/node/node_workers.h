@@ -86,7 +86,8 @@ class NodeWorkers {
   // Each worker's event loop sets its own pointer. The pointers are valid while running_ is true.
   std::vector<Worker*> workers_;
   std::vector<std::string> blocked_;
-  // Of the messages in each worker's inbox, which may outlive this object.
+  // The size of the forwarded messages in each worker's inbox. It is shared, because the inboxes
+  // may outlive this object.
   const std::shared_ptr<ByteCounts> forwarded_bytes_;
   bool running_ = false;
 };

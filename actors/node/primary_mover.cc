@@ -10,8 +10,8 @@ namespace troupe {
 namespace {
 
 struct MovePace {
-  absl::Duration delay;  // From a new map to the plan, because maps come in bursts.
-  size_t one_in;         // This part of all shards moves at a time.
+  absl::Duration delay;  // How long after a new map the plan is made, because maps come in bursts.
+  size_t one_in;         // One in this many shards may move at a time.
   absl::Duration stuck;  // A move that takes longer lets one more begin.
 };
 constexpr MovePace kBalancePace{absl::Milliseconds(250), 64, absl::Seconds(2)};

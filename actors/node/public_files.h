@@ -16,7 +16,8 @@ class Host;
 struct PublicFiles {
   explicit PublicFiles(Host&) {}
 
-  // Returns a reason if `descriptor` is in the last quarter of what the public leaves to clients.
+  // Returns why the node is short of descriptors for its clients, or an empty text. It is short if
+  // `descriptor` is in the last quarter of the descriptors that the public port does not hold.
   std::string WhyShort(const FileBudget& budget, uint64_t descriptor) const {
     return budget.WhyNoClient(descriptor - std::min(descriptor, open / 4), SIZE_MAX);
   }

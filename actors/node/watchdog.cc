@@ -11,8 +11,8 @@ namespace troupe {
 namespace {
 
 constexpr absl::Duration kLookEvery = absl::Milliseconds(100);
-// From this time on, the worker gets no new connections, and the log and the status say so. An idle
-// worker wakes up much more often (Ticker::kRestMax).
+// A worker that has been busy for this long counts as blocked. It gets no new connections, and the
+// log and the status say so. An idle worker wakes up much more often (Ticker::kRestMax).
 constexpr absl::Duration kBlockedFrom = absl::Milliseconds(500);
 constexpr absl::Duration kWatchdogSubmitLimit = absl::Seconds(1);
 constexpr size_t kSuspectsMax = 16;
@@ -111,8 +111,9 @@ std::string Watchdog::Culprit(const Blockage& blockage) const {
                       NameOf({owner.type, owner.key}, membership_.map().get()));
 }
 
-// Code without a caller has to run again after its shard has moved. If it were cut short at its
-// limit each time, it would never get done.
+// Returns true if this code has no caller, and has blocked a worker before but has then returned.
+// Such code runs again after its shard has failed over. If it caused a failover at its limit each
+// time, it would never get done.
 bool Watchdog::EndedBefore(const UserCode& code) const {
   const SharedMap map = membership_.map();
   return code.occasion().caller == Caller::kNone &&
@@ -148,7 +149,9 @@ void Watchdog::Judge(size_t worker, Suspect& suspect) {
   });
   const bool ends = stuck && MayEnd();
   const bool down = self->state == NodeState::kDown;
-  // A node that the shards have called back (Readmission) stays, unless this worker leads again.
+  // Report a bug that the map does not have yet. If the node has been readmitted since the report,
+  // because shards needed it, mark it down again only if it must end, or if this worker has a
+  // primary again.
   if (!recorded || (!down && (ends || Leads(worker, *map)))) {
     const auto grounds = ends ? MarkDown::Grounds::kStuck : MarkDown::Grounds::kEvidence;
     Submit(MarkDown{self->name, self->boot, self->readmissions, grounds, bug});
@@ -177,7 +180,8 @@ bool Watchdog::MayEnd() const {
   return machine_.data_directory() != nullptr || 2 * others > voters.size();
 }
 
-// The node asks to come back only when its bugs are forgiven (Readmission).
+// Asks the cluster to forgive the bugs of this process whose code has returned. The node asks for
+// its readmission only when they are forgiven.
 void Watchdog::ForgiveWhatHasEnded() {
   const SharedMap map = membership_.map();
   for (const Bug& bug : map->bugs) {

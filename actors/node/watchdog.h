@@ -1,6 +1,7 @@
-// Watchdog: notices a worker that is blocked, and names the code that blocks it. If one piece of an
-// actor's code blocks it for the block_limit of its type, has the node's shards taken away, and at
-// last ends the node (docs/protocol.md P8.3).
+// Watchdog: notices a worker that is blocked, and names the code that blocks it. If one run of an
+// actor's code blocks the worker for the block_limit of its type, the watchdog has the node marked
+// down, so that its shards fail over. If the code still does not return, the watchdog ends the node
+// (docs/protocol.md P8.3).
 //
 // Looks at each worker ten times a second, so calls pay nothing for it. Time in which the worker
 // waits for a processor, or in which the whole process is paused, does not count.
@@ -40,7 +41,7 @@ class Watchdog {
     absl::Duration time = {};
     uint32_t number = 0;  // Bug::number, once the time has reached the limit.
   };
-  // What is known of a worker since its event loop last ran out of work.
+  // The watchdog's observations of a worker since its event loop last ran out of work.
   struct Blockage {
     uint64_t pauses = 0;  // See LoopSample.
     absl::Duration waited = {};

@@ -7,7 +7,7 @@
 
 namespace troupe {
 
-// What the node's thread shares with the program.
+// The state that the node's thread shares with the program's threads.
 class EmbeddedNode::Guest final : public NodeOwner {
  public:
   enum class Stage : uint8_t { kStarting, kListening, kReady, kEnded };

@@ -65,7 +65,7 @@ std::string StartComplaint(const absl::Status& status) {
   return text;
 }
 
-// Does what a module wants to do instead of running a node.
+// Runs the function that a module has set in ProgramSetup::instead. Returns the exit code.
 int RunInstead(const ProgramSetup& setup, const std::optional<Certificates>& certificates) {
   UvMachineOptions options;
   options.node = "probe";
@@ -78,6 +78,7 @@ int RunInstead(const ProgramSetup& setup, const std::optional<Certificates>& cer
   return setup.instead((*machine)->control()).wait((*machine)->wait_scope()) ? 0 : 1;
 }
 
+// The owner of a node that has its process to itself. It handles signals and crashes.
 class WholeProcess final : public NodeOwner {
  public:
   explicit WholeProcess(std::string program) : program_(std::move(program)) {
@@ -102,7 +103,8 @@ class WholeProcess final : public NodeOwner {
   const std::string program_;
 };
 
-// Gossip keys change together with certificates, so they need no signal either.
+// Rereads the gossip keys regularly. They are renewed together with the certificates, which need no
+// signal either.
 kj::Promise<void> FollowGossipKeys(Host& host, Node& node, const std::string& path) {
   auto read = [path] {
     std::error_code error;  // The file may be gone, or a pipe that can be read only once.

@@ -1,4 +1,5 @@
-// NodeOwner: for whom Main runs a node: a process that does nothing else, or an EmbeddedNode.
+// NodeOwner: the program for which Main runs a node. It is either a process that does nothing else,
+// or an EmbeddedNode within another program.
 //
 // Called on the control loop.
 #pragma once
@@ -15,15 +16,17 @@ class NodeOwner {
  public:
   virtual bool handles_crashes() const = 0;
 
-  virtual kj::Promise<std::string> AskedToLeave(UvMachine& machine) = 0;  // Says by what.
+  // Resolves to the name of the cause, such as "SIGTERM", when the node should leave its cluster.
+  virtual kj::Promise<std::string> AskedToLeave(UvMachine& machine) = 0;
   virtual kj::Promise<void> AskedToEndAtOnce() { return kj::NEVER_DONE; }
   virtual kj::Promise<void> AskedToReloadKeys(UvMachine&) { return kj::NEVER_DONE; }
 
   virtual void OnRefused(const std::string& complaint) = 0;  // The node cannot start.
   virtual void OnListening(const std::string& /*address*/) {}
   virtual void OnReady() {}
-  virtual void OnFailure(const std::string& /*why*/) {}  // The log has it, too.
-  // The node has ended, but a worker is blocked, for which its destructor will wait.
+  virtual void OnFailure(const std::string& /*why*/) {}  // The reason is in the log already.
+  // Called if the node has ended while a worker is blocked. The destructor of the node will wait
+  // for that worker, perhaps for ever.
   virtual void OnBlockedEnd(int exit_code) = 0;
 
  protected:

@@ -226,8 +226,7 @@ std::vector<SettingInfo> NodeSettingTable(const NodeDefaults& defaults) {
        [](const std::string& v) { return CountWithin(v, 1, kReplicasMax); }},
       {"min-isr", kNumber, "N", "0", "a number from 0 to replicas",
        "The number of replicas that must have a change before the caller gets its answer. 0 means "
-       "2 "
-       "replicas, or 1 replica while the cluster has only one or two nodes. Used only when a new "
+       "2 replicas, or 1 replica while the cluster has only one or two nodes. Used only when a new "
        "cluster starts.",
        [](const std::string& v) { return CountWithin(v, 0, kReplicasMax); }},
       {"shards", kNumber, "N", "256", "a number from 1 to 65536",
@@ -246,8 +245,7 @@ std::vector<SettingInfo> NodeSettingTable(const NodeDefaults& defaults) {
        "other device between the nodes can refuse connections.",
        IsSwitch},
       {"forget-after", kText, "DURATION", "15m", "a time of at least 1s, such as 15m, or never",
-       "The cluster forgets a node that has been down for this long, if it is whole without "
-       "the "
+       "The cluster forgets a node that has been down for this long, if it is whole without the "
        "node. A node that a new one has replaced is forgotten within seconds, unless this is "
        "never. Set the same time on all nodes.",
        [](const std::string& v) { return ToTimeOrNever(v).has_value(); }},
@@ -279,9 +277,7 @@ std::vector<SettingInfo> NodeSettingTable(const NodeDefaults& defaults) {
       {"drain-limit", kText, "DURATION", "30s", "a time from 0s to 24h, such as 30s or 2m",
        "After SIGTERM or SIGINT, the node hands over its shards before it exits. This is the "
        "longest time for that, but a node with the last replica of a shard in memory waits longer. "
-       "A "
-       "second "
-       "signal stops the node at once.",
+       "A second signal stops the node at once.",
        IsDrainLimit},
       {"log-level", kText, "LEVEL", "info", "debug, info, warning or error",
        "The node logs messages of this level and of more important levels to standard error.",

@@ -1,4 +1,5 @@
-// ReadyLine: what modules add to the log line "ready". It is among the control loop's LoopServices.
+// ReadyLine: the fields that modules add to the log line "ready". One of the LoopServices of the
+// control loop.
 #pragma once
 
 #include <vector>

@@ -9,7 +9,7 @@ namespace {
 // How many idle activations one call of Look() ends at most, so that it does not block the event
 // loop for long.
 constexpr size_t kRetiredAtOnce = 1024;
-constexpr size_t kRetiredEarlyAtOnce = 16;  // All shards do this at the same time.
+constexpr size_t kRetiredEarlyAtOnce = 16;  // Lower, because all shards do this at once.
 // While memory is low: how soon an idle activation that could not end is checked again.
 constexpr absl::Duration kRetireAgain = absl::Seconds(1);
 
@@ -18,7 +18,8 @@ constexpr absl::Duration kRetireAgain = absl::Seconds(1);
 // the memory.
 constexpr size_t kManyActivations = 64;
 constexpr absl::Duration kStatelessTimeout = absl::Seconds(5);
-constexpr absl::Duration kSurplusTimeout = absl::Seconds(1);  // See Look().
+// The idle timeout while there are more activations than `idle_objects_max`.
+constexpr absl::Duration kSurplusTimeout = absl::Seconds(1);
 
 }  // namespace
 
@@ -82,7 +83,8 @@ void Activations::LookAt(size_t index, absl::Time now) {
   }
   looked_after_[index] = {};
   activation.looked_after.state = Entry::kUnlisted;
-  // A later end is noticed when the earlier one is due.
+  // An idle end that has become later needs no update: RetireIdle() calculates it again when the
+  // earlier one is due.
   if (const absl::Time end = IdleEnd(activation); end < activation.looked_after.idle_end)
     SetIdleEnd(activation, end);
 }

@@ -31,10 +31,12 @@ class Activations {
 
   Activation* Find(ActorView actor) const;  // Null if the actor is not active.
   Activation& Add(kj::Own<Activation> activation);
-  size_t looked_after() const { return looked_after_.size(); }  // Those that are not idle, about.
+  // Roughly the number of activations that are not idle.
+  size_t looked_after() const { return looked_after_.size(); }
   size_t size() const { return by_actor_.size(); }
   std::vector<Activation*> List() const;  // In the order of their ids.
 
+  // Makes the next Look() visit the activation, which then says when it needs the visit after that.
   void LookAfter(Activation& activation);
   // Must be called regularly. Answers the calls whose deadlines have passed. Ends activations that
   // have been idle for as long as their idle timeout, or for `idle_max`. When `idle_max` falls,
@@ -76,7 +78,8 @@ class Activations {
   void DropRemovedEntries();
   void RetireIdle(absl::Time now);
 
-  // Its order differs from run to run, so whatever has an effect goes by List().
+  // The order of this map differs from process to process. To keep simulations repeatable, any loop
+  // with an effect uses List() instead.
   absl::flat_hash_map<ActorId, kj::Own<Activation>, ActorView::Hash, ActorView::Equal> by_actor_;
   std::vector<Looked> looked_after_;  // The activations that may have unfinished work.
   // When each idle activation reaches its idle timeout, unless it was used since.

@@ -33,11 +33,14 @@ std::optional<kj::Exception> CallRights::AdmitOfClient(CallHeader& call,
   return std::nullopt;
 }
 
-// The marks go from a client's call through the topic to its subscribers, and no further.
+// Judges a call that a relaying actor, such as a topic, makes on behalf of a client. The clients
+// that have published and subscribed must both have the right to make this call themselves. Their
+// credentials are then removed, so that the callee does not pass them on.
 std::optional<kj::Exception> CallRights::AdmitRelayed(CallHeader& call,
                                                       const ClusterState& map) const {
   CallMetadata& sent = call.metadata;
-  // An observer has asked for its messages, and a receipt is the topic's own.
+  // No right is needed to call an observer, which has asked for its messages, or the relaying actor
+  // itself, or a method of the framework.
   if (!IsObserverKey(call.actor.key) && !authorizer_->Relays(call.actor.type) &&
       call.interface_id != kActivationInterface) {
     for (const CallMetadata& client : {sent, SubscriberIn(sent)}) {
@@ -60,11 +63,12 @@ std::optional<kj::Exception> CallRights::WhyNot(const CallMetadata& caller, cons
   if (const auto* method = type ? type->FindMethod(call.interface_id, call.method_id) : nullptr) {
     right.method = method->name;
   } else if (!IsObserverKey(actor.key)) {
-    right.kind = Right::Kind::kType;  // It cannot run on this node.
+    right.kind = Right::Kind::kType;  // This node lacks the method, so it cannot run.
   }
   if (auto why = authorizer_->WhyNot(caller, right)) {
     if (right.method.empty() || !WhyNotKnow(caller, actor.type, map)) return why;
-    // The names of the methods are a part of the schema.
+    // The refusal names the method, which is a part of the schema. This caller may not see the
+    // schema, so it gets a refusal without that name.
     right.kind = Right::Kind::kType;
     right.method = {};
     auto nameless = authorizer_->WhyNot(caller, right);

@@ -36,9 +36,12 @@ void ColdActors::LoadRows(const ActorId& actor) {
   Read({index_.RangesOf(actor, stored->books)}, [this, actor](const ActorId&) { EndLoad(actor); });
 }
 
-// A callback may add further ones, or clear all.
+// Runs the callbacks that wait for the actor. A callback may add further ones or call Clear(), so
+// the loop looks the actor up again after each.
 void ColdActors::EndLoad(const ActorId& actor) {
-  KJ_ON_SCOPE_FAILURE(loads_.erase(actor));  // Their calls go back, and come again.
+  // If a callback throws, the others are dropped. That sends their calls back to their callers,
+  // which retry them.
+  KJ_ON_SCOPE_FAILURE(loads_.erase(actor));
   for (auto load = loads_.find(actor); load != loads_.end(); load = loads_.find(actor)) {
     if (load->second.empty()) return (void)loads_.erase(load);
     auto then = kj::mv(load->second.front());
@@ -50,7 +53,7 @@ void ColdActors::EndLoad(const ActorId& actor) {
 void ColdActors::Clear() {
   reads_.clear();
   for (auto& [actor, waiting] : std::exchange(loads_, {})) {
-    while (!waiting.empty()) waiting.pop_front();  // Their calls go back in order.
+    while (!waiting.empty()) waiting.pop_front();  // Sends their calls back in order.
   }
 }
 

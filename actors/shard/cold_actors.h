@@ -1,8 +1,9 @@
-// ColdActors: brings the actors of a durable shard into the memory of its primary, and says which
-// of them must stay there (docs/protocol.md P3.29).
+// ColdActors: reads the actors of a durable shard from the disk into the store of its primary
+// (docs/protocol.md P3.29).
 //
-// Used on one event loop only. A callback runs at once if the store is not partial. All that it has
-// asked for is in the store while it runs. Clear() drops the callbacks that wait.
+// Used on one event loop only. While a callback runs, the store has all entries that it has asked
+// for. Afterwards, they may be evicted again. If the store is not partial, it has all entries
+// anyway, and callbacks run at once. Clear() drops the callbacks that wait.
 #pragma once
 
 #include <list>
@@ -23,9 +24,10 @@ class ColdActors {
   ColdActors(const ActorStore& store, const ShardIndex& index, BeginRead begin)
       : store_(store), index_(index), begin_(kj::mv(begin)) {}
 
-  // `then` gets the id before which the read has ended.
+  // A read may stop early, at its limit of bytes. `then` gets the first id that was not read.
   void Read(DiskRead read, kj::Function<void(const ActorId& end)> then);
-  void ReadImagesOf(DiskRead read, kj::Function<void(const ReadImages&)> then);  // Always waits.
+  // Passes the images that were read to `then`, which never runs at once.
+  void ReadImagesOf(DiskRead read, kj::Function<void(const ReadImages&)> then);
   // Reads an actor with its rows. The callbacks for one actor run in order.
   void Load(const ActorId& actor, kj::Function<void()> then);
   bool IsLoading(ActorView actor) const { return loads_.contains(actor); }

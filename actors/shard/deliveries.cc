@@ -24,15 +24,19 @@ LaneKind KindOf(const Letter& letter) {
   return letter.told() ? LaneKind::kTold : LaneKind::kAwaited;
 }
 
-// Returns how much of its lane's room the letter takes while it is handed over.
+// Returns how much of its lane's room the letter takes while it is open. A letter without a
+// deadline takes all the room, so that no later letter can overtake it.
 int RoomOf(const Letter& letter) { return letter.patient() ? kAwaitedAtOnceMax : 1; }
 
-// Returns false for the outcomes that modules wait for, such as that of a transaction.
+// Returns false for a letter that a module relies on, such as the outcome of a transaction.
 bool MayBeDropped(const Letter& told) {
   const Letter::Content call = told.content();
   return TableOf(call) == 0 || (HasFlag(call, kReturns) && !told.urgent());
 }
 
+// Returns true if this error ends the one-way call, instead of leading to a retry. UNIMPLEMENTED is
+// retried, because a node with a newer program may still come, unless the sender has marked the
+// call as optional or its time has lapsed.
 bool EndsForGood(const Letter& told, kj::Exception::Type error, absl::Time wall_now) {
   if (error != kj::Exception::Type::UNIMPLEMENTED) return error == kj::Exception::Type::FAILED;
   const ReplyNote note = ReplyNoteOf(told);
@@ -113,7 +117,8 @@ Deliveries::Lane* Deliveries::TakeReady(LaneKind kind) {
   return lane;
 }
 
-// Lists the lane if its next letter may be handed over. Destroys it if it is empty.
+// Marks the lane as ready if its next letter may be handed over. Destroys the lane if it has no
+// letters left.
 void Deliveries::GoOn(Lane& lane) {
   if (lane.listed || lane.room <= 0) return;
   if (!lane.waiting.empty()) {
@@ -133,7 +138,8 @@ void Deliveries::Run() {
   bool interrupted = false;
   KJ_DEFER(running_ = interrupted);
   TurnSlice& slice = worker_.slice();
-  // In a mailbox, a one-way letter would wait just as long as here, and then cost much more.
+  // If the time slice is used up, new one-way letters stay here. In a mailbox they would wait just
+  // as long, and would then be much more expensive than as direct calls.
   const bool told_wait = slice.used_up();
   bool goes_on = true;
   for (int count = 1; goes_on && !stopped_; ++count) {
@@ -149,7 +155,9 @@ void Deliveries::Run() {
 }
 
 void Deliveries::OnSlice() {
-  if (running_) AllLanes();  // One slice was too short, so the callers must take turns.
+  // If a slice has ended before all letters had run, sort them into lanes, so that their callers
+  // take turns.
+  if (running_) AllLanes();
   running_ = false;
   Run();
 }
@@ -185,7 +193,8 @@ bool Deliveries::RunWithoutLane(HeldLetter& letter) {
 }
 
 bool Deliveries::HasRoomFor(const Letter& awaited) const {
-  // A call without a deadline takes its memory anyway, and those that run may be waiting for it.
+  // A letter without a deadline takes its memory whether it is open or not, and the calls that are
+  // open may be waiting for it. So it is never held back.
   return awaited.urgent() || awaited.patient() ||
          open_awaited_bytes_ < worker_.memory().budget().HeldCallBytesMax(awaited.bytes().size());
 }
@@ -223,7 +232,8 @@ void Deliveries::HandOver(Lane& lane) {
   if (!stopped_) GoOn(lane);
 }
 
-// Returns true if the lane pauses. Only a flood stops it, because a congestion may wait for it.
+// Returns true if the lane must pause because of a congestion. A mere congestion delays each letter
+// once, because it may end only when these letters have run. Only a flood stops the lane.
 bool Deliveries::SlowDown(Lane& lane) {
   using enum Congestion::Pace;
   const Letter& letter = lane.waiting.front();
@@ -309,7 +319,7 @@ void Deliveries::End(Lane& lane, HeldLetter& letter, const CallOutcome& outcome)
   if (moved != nullptr || again) {
     lane.waiting.Insert(letter);
     lane.trouble = moved != nullptr ? moved->text : Words(*error).substr(0, kLaneTroubleBytesMax);
-    // Without a reason, it is only the activation that has ended.
+    // Moved without a text only means that the activation has ended, so retry at once.
     return moved != nullptr && moved->text.empty() ? GoOn(lane) : Pause(lane, error);
   }
   lane.pause = absl::ZeroDuration();
@@ -326,7 +336,8 @@ bool Deliveries::IsRetried(const HeldLetter& letter, const kj::Exception& error)
            !EndsForGood(letter, error.getType(), worker_.WallNow());
   }
   if (letter.has_run || error.getType() == kj::Exception::Type::FAILED) return false;
-  // A refusal says that nothing has happened, and goes only to a caller that can still be undone.
+  // A refusal tells the caller that nothing has happened. So it is not passed on if the run has had
+  // effects, or if the caller has set no deadline because it cannot be undone any more.
   return (letter.patient() && !Mutated(kRefusalReachesMethod)) || owner_.HasEffects(letter);
 }
 
@@ -336,7 +347,8 @@ bool Deliveries::HasWaitedTooLong(Lane& lane) {
   return now - lane.refused_since >= kRefusedCallWaits;
 }
 
-// Logs the error with which the pause reaches its maximum. A retry that soon succeeds is no news.
+// Pauses the lane, for longer each time. Logs the error only when the pause reaches its maximum,
+// because a retry that soon succeeds is of no interest.
 void Deliveries::Pause(Lane& lane, const kj::Exception* error) {
   const absl::Time now = host_.clock().Now();
   const Backoff& backoff =
@@ -413,7 +425,8 @@ std::vector<Deliveries::Waiting> Deliveries::ListTold() {
   return out;
 }
 
-// The lane is listed or has an open letter, so GoOn() will destroy it later.
+// The lane may become empty here. But it is listed or has an open letter, so GoOn() will destroy it
+// later.
 size_t Deliveries::Drop(const Waiting& waiting, const kj::Exception& why) {
   const auto found = lanes_.find(waiting.lane);
   if (found == lanes_.end()) return 0;

@@ -1,10 +1,16 @@
 // Deliveries: the letters that wait in a shard for their actors, or for pools and observers. Hands
-// them over in order, and again after a pause if they are refused (docs/channels.md C5, C9, R1).
+// them over in order, and retries them after a pause if they are refused (docs/channels.md C5, C9,
+// R1).
 //
-// Used on one event loop only. Most letters run at once, as direct calls (C12). Those of one caller
-// that must wait for one target form a *lane*. Only the first one-way letter of a lane is in the
-// actor's mailbox, so a flood keeps no other caller waiting. The same holds for awaited letters
-// without a deadline: they are retried like one-way letters, and must not be overtaken meanwhile.
+// Most letters run at once, as direct calls (C12). The letters of one caller that must wait for one
+// target form a *lane*. A letter is *open* from when it is handed over until its call has ended.
+//
+// Only one one-way letter of a lane is open at a time. So a caller that floods an actor takes only
+// one place in its mailbox, and keeps no other caller waiting. Awaited letters without a deadline
+// are also open one at a time, because they are retried like one-way letters, and must not be
+// overtaken meanwhile.
+//
+// Used on one event loop only.
 #pragma once
 
 #include <map>
@@ -24,6 +30,7 @@ namespace troupe {
 // Returns true for a pool or an observer, which belong to no shard.
 bool IsOutsideOfShards(ActorView target);
 
+// kTold is for one-way calls, and kAwaited for calls whose caller waits for the answer.
 enum class LaneKind : uint8_t { kTold, kAwaited };
 
 class Deliveries final : private TurnSlice::Waiter {
@@ -33,15 +40,20 @@ class Deliveries final : private TurnSlice::Waiter {
     virtual void DeliverSoon() = 0;  // Asks for a call of Run().
     virtual void TickAt(absl::Time time) = 0;
     virtual bool AdmitsLetters(LaneKind kind) const = 0;
-    // Returns false while too many cold actors are being woken to add this one. Run() follows.
+    // Returns false if the target is cold, and too many actors are being woken already. The owner
+    // calls Run() when that may have changed.
     virtual bool MayTell(ActorView target) const = 0;
-    // Gives the call to its actor, which finishes it in the same change as its effect.
+    // Gives the call to its actor. The actor finishes the call in the same batch as the changes
+    // that the call has made.
     virtual void Deliver(const Letter& letter, kj::Own<InboundCall> call) = 0;
-    // Does nothing, and returns nothing, unless the letter can run as a direct call. The results
-    // are empty if it has become an ordinary one.
+    // Runs the letter as a direct call, and returns its results. Returns nullopt, without any
+    // effect, if a direct call is not possible. Returns empty results if the call has begun, but
+    // could not end at once. It then goes on as an ordinary call, which `make_call` has made.
     virtual std::optional<Payload> RunDirectly(
         const HeldLetter& letter, absl::FunctionRef<kj::Own<InboundCall>()> make_call) = 0;
-    virtual bool HasEffects(const Letter& letter) const = 0;  // Its run has begun, and has some.
+    // Returns true if the run of the letter has begun, and has had effects.
+    virtual bool HasEffects(const Letter& letter) const = 0;
+    // Called when the letter has its final outcome, and will not be retried.
     virtual void OnDone(HeldLetter& letter, const CallOutcome& outcome) = 0;
 
    protected:
@@ -56,24 +68,29 @@ class Deliveries final : private TurnSlice::Waiter {
   bool has_ready() const {
     return !running_ && (!pressing_.empty() || !arrived_.empty() || has_ready_lane());
   }
-  size_t bytes() const { return bytes_; }  // Of the one-way letters.
+  size_t bytes() const { return bytes_; }  // The size of all one-way letters.
 
   bool has_waiting_asks() const { return awaited_bytes_ > open_awaited_bytes_; }
-  // Returns the call of the awaited letter that was just added, if no other one waits.
+  // Opens the awaited letter that was just added, and returns its call. No other awaited letter may
+  // be waiting.
   kj::Own<InboundCall> OpenNewest();
+  // Hands over the letters that are ready, for as long as the worker's time slice lasts.
   void Run();
   void Tick(absl::Time now);
-  void Stop();  // From now on, nothing happens.
+  void Stop();  // Ends all handing over, and ignores the outcomes of open letters.
 
-  // Returns the call of the letter whose turn a failover has cut short, or null if it is gone.
+  // Opens the letter whose run a failover has interrupted, and returns its call. Returns null if
+  // the letter is gone or already open.
   kj::Own<InboundCall> Reopen(CallHeader cut);
-  const Letter* FindRefused() const;  // Returns one that has been refused for seconds, or null.
-  // Returns one letter of each target for which at least `bytes` wait, and their sum, by its place.
-  // Each lane counts as `lane_bytes` more.
+  // Returns a letter that has been refused for seconds, or null.
+  const Letter* FindRefused() const;
+  // Finds the targets for which at least `bytes` of one-way letters wait, where each lane counts as
+  // `lane_bytes` more. Returns for each target one of its letters, and the sum of the bytes.
   std::map<Congestion::Place, std::pair<const Letter*, size_t>> FindBacklogs(size_t bytes,
                                                                              size_t lane_bytes);
 
-  // Returns how many one-way letters wait. Those that are refused do not count for `longest`.
+  // Returns how many one-way letters wait, and replaces `longest` if one has waited longer. Letters
+  // that are being refused do not count for `longest`.
   size_t NoteWaits(LongestWait& longest) const;
 
   // ---- For operators: the letters of one lane that are not handed over, and have no deadline.
@@ -84,7 +101,8 @@ class Deliveries final : private TurnSlice::Waiter {
     std::string trouble;
   };
   std::vector<Waiting> ListTold();
-  size_t Drop(const Waiting& waiting, const kj::Exception& why);  // Returns how many have failed.
+  // Makes the letters fail with `why`, except those that must not be lost. Returns how many fail.
+  size_t Drop(const Waiting& waiting, const kj::Exception& why);
 
  private:
   struct Lane;
@@ -94,14 +112,16 @@ class Deliveries final : private TurnSlice::Waiter {
     RecycledString name;
     Lanes::iterator place;
     LetterQueue waiting;
-    const Letter* opened = nullptr;  // The last one. It may be gone unless it is the only open one.
+    // The letter that was opened last. Valid only while it is the only open one.
+    const Letter* opened = nullptr;
     LaneKind kind = LaneKind::kTold;
-    int room = 1;         // How many more letters may be handed over.
-    uint16_t open = 0;    // How many are.
-    bool listed = false;  // Ready, cold or paused.
+    int room = 1;         // How many more letters may be opened.
+    uint16_t open = 0;    // How many letters are open.
+    bool listed = false;  // The lane is in a ready list, `cold_` or `paused_`.
     bool slowed = false;  // Its next letter has waited because of a congestion.
     absl::Duration pause;
-    absl::Time refused_since = absl::InfiniteFuture();  // Without a success in between.
+    // When the first refusal since the last success came.
+    absl::Time refused_since = absl::InfiniteFuture();
     std::string trouble;                     // Why a letter was last sent back or refused.
     Congestion::Place target = 0;            // 0 until it is needed.
     std::unique_ptr<Router::Caller> caller;  // Only for a pool or an observer.
@@ -110,10 +130,11 @@ class Deliveries final : private TurnSlice::Waiter {
   bool has_ready_lane() const {
     return !(ready_told_.empty() && ready_awaited_.empty() && cold_.empty());
   }
-  uint32_t Milliseconds() const;       // Of the loop's timer, which costs no reading of the clock.
-  Lane& LaneOf(const Letter& letter);  // Makes it if necessary.
+  // Returns the time of the loop's timer, which is cheaper than reading the clock.
+  uint32_t Milliseconds() const;
+  Lane& LaneOf(const Letter& letter);  // Creates the lane if necessary.
   void Enqueue(HeldLetter& letter);
-  Lanes& AllLanes();  // Enqueues the letters that have arrived.
+  Lanes& AllLanes();  // First moves the letters that have arrived into their lanes.
   void OnSlice() override;
   bool HandOverNext(LetterQueue& arrived);
   bool HandOverNext(LaneKind kind);
@@ -135,11 +156,12 @@ class Deliveries final : private TurnSlice::Waiter {
   Host& host_;
   ActivationWorker& worker_;
   Owner& owner_;
-  // These are younger than all letters in lanes. Awaited and urgent ones are pressing.
+  // The letters that have arrived, but are in no lane yet. They are younger than all letters in
+  // lanes. Awaited and urgent letters are in `pressing_`.
   LetterQueue pressing_, arrived_;
   Lanes lanes_;
   RecycledList<Lane*> ready_told_, ready_awaited_;
-  RecycledList<Lane*> cold_;  // These wait for Owner::MayTell().
+  RecycledList<Lane*> cold_;  // Lanes that wait until Owner::MayTell() allows their target.
   std::multimap<absl::Time, Lane*> paused_;
   size_t bytes_ = 0;
   size_t awaited_bytes_ = 0;

@@ -20,17 +20,18 @@ namespace troupe {
 namespace {
 
 constexpr absl::Duration kChannelsTick = absl::Milliseconds(20);
-// If no other batch tells the replicas of discarded letters within this time, one is made for them.
+// Discarded letters need no batch of their own, unless no other batch is made for this long.
 constexpr absl::Duration kTidyAfter = absl::Milliseconds(500);
 // The bytes of a letter that is gone stay in the log for at most this long (P6.32).
 constexpr absl::Duration kRenewLogEvery = absl::Minutes(5);
 constexpr absl::Duration kChannelStuck = absl::Seconds(2);
-// On full disks, a shard still takes so many bytes, because an urgent letter may be behind them.
+// While its disks are full, a shard still takes this many bytes of letters, because an urgent
+// letter may be behind them on the channel.
 constexpr size_t kHeldBytesWithoutRoom = 16 << 10;
 constexpr size_t kWhyReturnedBytesMax = 1024;
 
-// Returns true if an untrusted caller may have chosen the call's target or method, and it could not
-// run. To keep such calls would let anybody fill the memory.
+// Returns true if the call could not run, and an untrusted caller may have chosen its target or
+// method. Such a call leaves no dead letter, because anybody could otherwise fill the memory.
 bool MayBeMadeUp(const HeldLetter& told, const kj::Exception& failure) {
   const ErrorCode code = ErrorCodeOf(failure);
   return ReplyNoteOf(told).lapses != ReplyNote().lapses && !told.has_run &&
@@ -52,7 +53,8 @@ ShardChannels::ShardChannels(Host& host, Owner& owner, Shard& shard)
   last_.seq = log_.sender() / 2;  // Random, because nothing is loaded yet (C2).
 }
 
-// All is safe, because the primary has reconciled its replicas (P3.9).
+// The loaded letters may leave at once, because a new primary serves only after it has brought all
+// in-sync replicas to its own state (P3.9).
 void ShardChannels::Load(const ChannelLog::Segments& segments) {
   ChannelLog::Loaded loaded =
       log_.Load(segments, shard_.store().Find(segments.rbegin()->first)->written);
@@ -101,8 +103,8 @@ void ShardChannels::LoadKept(HeldLetter& letter) {
 
 // ---- Letters that leave
 
-// The shard of an actor is known only once some node hosts its type. Until then its letters wait
-// here, and so do later ones that would overtake them.
+// The shard of an actor is known only once some node hosts its type. Until then, letters to that
+// actor wait in this shard as *strays*, and so do later letters that would overtake them.
 void ShardChannels::Post(Letter letter) {
   const ActorView target = letter.target();
   const HostedType* const type = map().FindType(target.type);
@@ -170,7 +172,7 @@ void ShardChannels::OnParcel(absl::Time now, const Parcel& parcel, std::string_v
   const bool outdated =
       parcel.from_epoch < map().shards[parcel.from].epoch || parcel.to_epoch != epoch();
   if (outdated && !Mutated(kForgottenLetterTaken)) return;
-  if (!AdmitsLetters(LaneKind::kAwaited)) return;  // The sender will probe.
+  if (!AdmitsLetters(LaneKind::kAwaited)) return;  // The sender will ask again.
   LetterNumber before = log_.TakenFrom(parcel.sender);
   if (before == LetterNumber() && !Mutated(kForgottenLetterTaken))
     before = owner_.floors().Of(parcel.sender);
@@ -198,7 +200,8 @@ void ShardChannels::Take(absl::Time now, const Parcel& parcel, Letter letter) {
     return journals_.Hear(letter.target(), letter.content().caller, letter.note<StepNote>(),
                           letter.params());
   if (letter.kind() == Letter::Kind::kAsk) {
-    if (letter.note<AskNote>().lineage != lineage_) return;  // Its sender sees that in the map.
+    // The call is for a lost lineage of this shard. Its sender learns that from the cluster map.
+    if (letter.note<AskNote>().lineage != lineage_) return;
     HeldLetter& ask = log_.Add(std::move(letter));
     if (ask.timed()) ask.deadline = DeadlineHere(now, ask.time());
     return deliveries_.Add(ask);
@@ -270,7 +273,8 @@ kj::Own<InboundCall> ShardChannels::Reopen(const BegunTurn& cut) {
   const auto journal = journals_.Find(cut.header.actor);
   const Payload params = journal == nullptr ? Payload() : journal->KeptParams();
   if (params.empty()) return {};
-  // The answer goes to nobody. The client sends the call again, and gets the stored one.
+  // The client's connection was to the old primary, so this call has nobody to answer. The client
+  // sends it again, and gets the stored answer.
   auto call = kj::heap<InboundCall>(cut.header, params, cut.deadline, [](CallOutcome&&) {});
   if (!clients_.Reopen(*call)) return {};
   return call;
@@ -293,7 +297,7 @@ void ShardChannels::Answer(const HeldLetter& ask, const CallOutcome& outcome) {
   const auto* error = std::get_if<kj::Exception>(&outcome);
   const bool is_refusal =
       error != nullptr && !ask.has_run && error->getType() != kj::Exception::Type::FAILED;
-  // A read has results, too, but never `has_run`.
+  // A call that has succeeded is an effect only if `has_run` is set, which it never is for a read.
   const StepNote note{.step = asked.step,
                       .ask = ask.id(),
                       .outcome = error == nullptr ? Ending::kResults
@@ -336,7 +340,7 @@ void ShardChannels::OnDone(HeldLetter& letter, const CallOutcome& outcome) {
 
 void ShardChannels::OnFailure(const HeldLetter& letter, const kj::Exception& failure) {
   Letter::Content call = letter.content();
-  if (IsObserverKey(call.target.key)) return;  // It may miss calls anyway.
+  if (IsObserverKey(call.target.key)) return;  // Calls to observers may be lost anyway.
   if (HasFlag(call, kReturns) && call.kind != Letter::Kind::kReturned) {
     std::swap(call.caller, call.target);
     call.kind = Letter::Kind::kReturned;
@@ -454,9 +458,11 @@ void ShardChannels::Tick(absl::Time now) {
   deliveries_.Tick(now);
 }
 
-// The next batch tells the replicas of all letters that the outbox has discarded.
+// Raises this shard's floor. The new floor is announced only when the next batch is safe, because
+// that batch tells the replicas which letters the outbox has discarded. Until then, a new primary
+// could still resend these letters.
 void ShardChannels::LookAtFloors(absl::Time now) {
-  floors_at_ = now + owner_.floors().every() * (64 + id_ % 17) / 64;  // Not all in one tick.
+  floors_at_ = now + owner_.floors().every() * (64 + id_ % 17) / 64;  // Spread over ticks.
   log_.ForgetTaken(owner_.floors());
   const LetterNumber floor = outbox_.Floor();
   if (floor <= floor_ || !AdmitsLetters(LaneKind::kTold)) return;

@@ -1,6 +1,6 @@
 // ShardChannels: the channels of a primary, for one epoch. Numbers the letters that its actors
-// send, takes those of other shards, and lets letters and confirmations leave when they are safe
-// (docs/channels.md C2 to C4, C6).
+// send, and takes those of other shards. Holds each letter and each confirmation back until the
+// replicas have the batch on which it depends (docs/channels.md C2 to C4, C6).
 //
 // Used on one event loop only. A letter passes through these parts:
 //   ChannelLog      owns it in each of the two shards, and replicates it
@@ -43,7 +43,7 @@ class ShardChannels final : private Deliveries::Owner,
   };
   class Shard : public ActivationShard {
    public:
-    virtual void OnEarlierTick() = 0;      // next_tick() has changed.
+    virtual void OnEarlierTick() = 0;      // next_tick() has become earlier.
     virtual bool takes_calls() const = 0;  // False during a restore, and while it starts.
     virtual bool AdmitsLetters(LaneKind kind) const = 0;
     virtual bool MayTell(ActorView target) const = 0;  // See Deliveries::Owner.
@@ -56,10 +56,11 @@ class ShardChannels final : private Deliveries::Owner,
 
   // The references outlive this object. It must outlive the calls that it gives to `shard`.
   ShardChannels(Host& host, Owner& owner, Shard& shard);
-  // Takes over what an earlier primary has left.
+  // Takes over the letters that an earlier primary has left in the store.
   void Load(const ChannelLog::Segments& segments);
-  // Takes over a letter of a backup, like one that an earlier primary has left, unless it has taken
-  // this `number` of the backup before. Throws FAILED if the letter is for another shard.
+  // Takes over a letter from a backup, as if an earlier primary had left it. Ignores the letter if
+  // it has taken this `number` of this backup before. Throws FAILED if the letter is for another
+  // shard.
   void Restore(SenderId backup, uint64_t number, HeldLetter letter);
   void Stop() { deliveries_.Stop(); }
 
@@ -81,19 +82,22 @@ class ShardChannels final : private Deliveries::Owner,
   // ---- For operators
 
   const DeadLetters& dead_letters() const { return dead_; }
-  // As DeadLetters::ForEach(), but also tells the retried calls again, and asks for a batch.
+  // Like DeadLetters::ForEach(), but also sends the calls that are to be retried, and asks for a
+  // batch.
   void ForEachDeadLetter(absl::FunctionRef<DeadLetters::Visit(const DeadLetter&)> visit);
 
   // ---- For replication
 
+  // Adds the changes of the channel log to the batch with this number.
   void Write(uint64_t batch, ActorSource::Take take);
   size_t fresh_bytes() const { return log_.fresh_bytes() + journals_.unwritten_bytes(); }
-  // Also called whenever the shard may admit letters again.
+  // Releases all that has waited for the batches up to `batch`. Must also be called whenever the
+  // shard may admit letters again.
   void OnSafe(uint64_t batch);
 
   // ---- For the worker
 
-  // The letters in `body` are checked.
+  // The caller has checked that the letters in `body` are well-formed.
   void OnParcel(absl::Time now, const Parcel& parcel, std::string_view body);
   void Deliver() { deliveries_.Run(); }
   Deliveries& deliveries() { return deliveries_; }
@@ -106,7 +110,7 @@ class ShardChannels final : private Deliveries::Owner,
   const std::string& trouble() const { return trouble_; }
 
  private:
-  // What may leave when a batch is safe.
+  // The letters, confirmations and floor that may leave the shard when `batch` is safe.
   struct Held {
     uint64_t batch = 0;
     LetterQueue letters;
@@ -149,6 +153,7 @@ class ShardChannels final : private Deliveries::Owner,
   ActivationWorker& actors_ = shard_.worker();
   const ShardId id_ = shard_.shard_id();
   const uint64_t lineage_ = shard_.lineage();
+  // The number of the newest letter that this primary has sent.
   LetterNumber last_{shard_.epoch(), 0};
   ChannelLog log_;
   Outbox outbox_;
@@ -157,11 +162,11 @@ class ShardChannels final : private Deliveries::Owner,
   bool dirty_ = false;
   bool has_strays_ = false;  // Letters may wait here because the shard of their target was unknown.
   absl::Time next_tick_ = absl::InfiniteFuture();
-  absl::Time next_look_ = absl::InfinitePast();  // For congestion.
+  absl::Time next_look_ = absl::InfinitePast();  // When to look for congestion again.
   absl::Time tidy_at_ = absl::InfiniteFuture();
   absl::Time renew_at_ = absl::InfiniteFuture();
   absl::Time floors_at_ = absl::InfinitePast();
-  LetterNumber floor_;  // It is safe, or waits in a Held.
+  LetterNumber floor_;  // The newest floor, which is either safe or waits in a Held.
   std::string trouble_;
   Journals journals_;
   DeadLetters dead_{log_};

@@ -1,5 +1,5 @@
-// ShardIndex: the rows by which the primary of a durable shard knows of its actors without reading
-// them: when they want to wake, and how many they are (docs/protocol.md P6.34).
+// ShardIndex: the rows that tell the primary of a durable shard when its actors want to wake, and
+// how many actors it has, so that it need not read the actors themselves (docs/protocol.md P6.34).
 //
 // Does no I/O and reads no clock.
 #pragma once
@@ -28,10 +28,11 @@ class ShardIndex {
  public:
   explicit ShardIndex(const Registry& registry);
 
+  // The index has a row for each wake time. These two make its id, and read its value.
   static ActorId RowOf(const ActorId& actor, absl::Time wake);
   static WakeTime WakeOf(const StoredActor& row);
-  // Returns where an actor with these books has rows, of its own and in the index, but not cold
-  // ones.
+  // Returns the ids of the rows that are read and evicted together with an actor that has these
+  // books: its own rows, except the cold ones, and its rows in the index.
   std::vector<IdRange> RangesOf(const ActorId& actor, std::string_view books) const;
 
   // Passes the changes of `source` on to `take`, together with those of the index.

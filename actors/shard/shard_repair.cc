@@ -81,8 +81,9 @@ class ShardRepair {
     return which_ == "*" || which_ == id.ToString() || FitsPattern(NameOf(actor, &map_), which_);
   }
 
-  // A pattern would also end the runs that only wait for a paused one, and would go on by
-  // themselves.
+  // Returns false if the action was not applied to the run. A run that is not paused is ended only
+  // by its id, and not by a pattern. It may merely be waiting for a paused run, and would then go
+  // on by itself.
   bool Apply(Activation& actor, const RunReport& run) const {
     using enum Activation::Recorded;
     if (action_ == Action::LIST || action_ == Action::SHOW) return true;

@@ -11,8 +11,8 @@ namespace troupe {
 
 class LocalShard;
 
-// Returns the results of kRepairMethod, which may leave once the shard's next batch is safe. Throws
-// kj::Exception if `request` is malformed.
+// Returns the results of kRepairMethod. The caller must hold them back until the shard's next batch
+// is safe. Throws kj::Exception if `request` is malformed.
 Payload AnswerRepair(LocalShard& shard, const ClusterState& map, absl::Time now,
                      const Payload& request);
 

@@ -5,7 +5,8 @@
 namespace troupe {
 namespace {
 
-constexpr absl::Duration kListedAhead = absl::Seconds(3);  // So a shard seldom reads more often.
+// Wake times are read this far in advance, so that a shard seldom needs to read more often.
+constexpr absl::Duration kListedAhead = absl::Seconds(3);
 constexpr size_t kListedBytesAtOnce = 16 << 10;
 
 IdRange TimedRows() { return IdRange::WakeRows(WakeRowId::kFirstTime, UINT64_MAX); }

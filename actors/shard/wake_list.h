@@ -19,13 +19,14 @@ class WakeList {
   WakeList(const ActorStore& store, ColdActors* cold, kj::Function<void()> on_listed)
       : store_(store), cold_(cold), on_listed_(kj::mv(on_listed)) {}
 
-  void List(absl::Time now);  // Forgets all, and takes the times from the store.
+  void List(absl::Time now);  // Replaces all times by those in the store.
   void Clear();
-  // Reads one more page of the index, if that is due and no earlier actor waits. So a million
-  // actors that are due at once need no more memory than a few.
+  // Reads one more page of the index if it is due, but only when all earlier actors have been
+  // taken. So a million actors that are due at once need no more memory than a few.
   void ListMore(absl::Time now);
 
   void Set(const ActorId& actor, absl::Time due) { due_.Set(actor, due); }
+  // Called when an actor is no longer active. Forgets its time if the index will supply it again.
   void OnRetired(absl::Time now, const ActorId& actor, const WakeTime& wake);
   // When ListMore() or TakeDue() next has work.
   absl::Time next() const { return std::min(due_.next(), NextListing()); }
@@ -41,11 +42,12 @@ class WakeList {
   ColdActors* const cold_;
   kj::Function<void()> on_listed_;
   DueHeap due_;
-  ActorId listed_;                               // The rows before this one have been in due_.
-  absl::Time look_at_ = absl::InfiniteFuture();  // No later row is due earlier.
-  // After a clock was ahead, any row may be due. So all are looked at once, from this one on.
+  ActorId listed_;                               // The rows before this id have been read.
+  absl::Time look_at_ = absl::InfiniteFuture();  // No row from `listed_` on is due before this.
+  // If a clock was ahead when wake times were calculated, any row may be due, whatever its place in
+  // the index. All rows are then checked once. This is the next row to check.
   std::optional<ActorId> unchecked_;
-  uint64_t round_ = 0;  // Rises with each Clear().
+  uint64_t round_ = 0;  // Rises with each Clear(), so that reads from before it are ignored.
   bool reading_ = false;
 };
 

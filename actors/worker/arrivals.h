@@ -1,7 +1,8 @@
 // Arrivals: lets an event loop take only a few new connections in each round.
 //
-// A loop sends its answers and changes when it has run out of events. In a flood of connections,
-// that would never happen. Each loop has one in its LoopServices. Callers limit how many wait.
+// A loop sends its answers and changes only when it has run out of events. In a flood of
+// connections, it would never run out. Each loop has one Arrivals in its LoopServices. The callers
+// must limit how many connections wait.
 #pragma once
 
 #include <deque>
@@ -17,7 +18,8 @@ class Arrivals {
 
   // Runs `take` now, or in a later round. Call it on the loop of `host`.
   static void Admit(Host& host, kj::Function<void()> take) {
-    if (host.thread_time().ran == absl::ZeroDuration()) return take();  // Simulated work is free.
+    // In a simulation, work takes no time, so nothing needs to wait.
+    if (host.thread_time().ran == absl::ZeroDuration()) return take();
     Arrivals& self = host.services().Get<Arrivals>(host);
     self.waiting_.push_back(kj::mv(take));
     if (self.waiting_.size() == 1) self.TakeSome();
@@ -25,7 +27,8 @@ class Arrivals {
 
  private:
   static constexpr int kPerRound = 64;
-  // A loop that other work keeps busy must still let some in.
+  // A new round begins after this time at the latest, so that a loop which is busy with other work
+  // still takes some connections.
   static constexpr absl::Duration kRoundMax = absl::Milliseconds(100);
 
   void TakeSome() {

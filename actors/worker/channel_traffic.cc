@@ -6,7 +6,7 @@
 namespace troupe {
 namespace {
 
-constexpr size_t kParcelsFrameBytes = 256 << 10;  // The parcel that reaches this size is the last.
+constexpr size_t kParcelsFrameBytes = 256 << 10;  // A frame ends once it has reached this size.
 // Batches and heartbeats share the link, and must not wait behind more than this.
 constexpr size_t kParcelsBacklogMax = 4 << 20;
 
@@ -41,7 +41,7 @@ void ChannelTraffic::SendSoon(Bundle& bundle) {
 void ChannelTraffic::PassOn(size_t worker, const Parcel& parcel, std::string_view body) {
   const Address to{self_.introduction.boot, worker};
   Append(to, parcel) += body;
-  SendSoon(bundles_.at(to));  // A confirmation has waited already.
+  SendSoon(bundles_.at(to));  // Even a confirmation, because it has waited on its node.
 }
 
 void ChannelTraffic::PassOnToAll(const Parcel& parcel, std::string_view body) {
@@ -130,7 +130,7 @@ void ChannelTraffic::Tick(absl::Time now) {
   }
   std::erase_if(bundles_, [](const auto& entry) { return entry.second.frame.empty(); });
   for (auto& [to, bundle] : bundles_) SendSoon(bundle);
-  if (!due_.empty()) run_.Request();  // Also if an error has ended the last run.
+  if (!due_.empty()) run_.Request();  // An exception may have ended the last Run() early.
 }
 
 void ChannelTraffic::Announce(Parcel::Kind kind, const std::string& body) {

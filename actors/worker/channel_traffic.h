@@ -1,8 +1,9 @@
 // ChannelTraffic: carries parcels between the shards of this worker and all others.
 //
-// Used on one event loop only. All parcels from the same turn of the event loop for another node,
-// or for another worker of this one, travel together. A confirmation waits for other parcels, or
-// for the next tick. What cannot be sent now is dropped, because its shard sends it again.
+// Used on one event loop only. All parcels of one turn of the event loop that go to the same node,
+// or to the same worker of this node, travel together. A confirmation waits for other parcels, or
+// for the next tick. A parcel that cannot be sent now is dropped, because its shard will send it
+// again.
 #pragma once
 
 #include <map>
@@ -29,15 +30,16 @@ class ChannelTraffic final : public ParcelSink {
   std::string* Send(const Parcel& parcel) override;
   void DeliverSoon(ShardId shard);
 
-  // Takes well-formed parcels. Those of another node may be for any worker of this one. Returns
-  // true if they may have left work for the next tick.
+  // Takes well-formed parcels. Parcels from another node are passed on if they are for another
+  // worker. Returns true if they may have left work for the next tick.
   enum class From : uint8_t { kThisNode, kAnotherNode };
   bool Take(From from, std::string_view parcels);
   void Tick(absl::Time now);
   Floors& floors() { return floors_; }
 
  private:
-  // A process and, if it is this one, a worker. Another node knows best which worker has a shard.
+  // The boot number of a node, and the number of a worker if that node is this one. For other nodes
+  // the worker is 0, because only they know which of their workers has a shard.
   using Address = std::pair<Boot, size_t>;
   struct Bundle {
     Address to;
@@ -64,7 +66,7 @@ class ChannelTraffic final : public ParcelSink {
   ShardList delivering_;
   Deferred run_{[this] { Run(); }};
   Floors floors_{self_.options.replica.floors_every};
-  absl::Time next_congestion_ = absl::InfinitePast();  // When each is announced.
+  absl::Time next_congestion_ = absl::InfinitePast();  // When congestion is announced next.
   absl::Time next_floors_ = absl::InfinitePast();
 };
 

@@ -43,7 +43,8 @@ std::optional<kj::Exception> ClientIdentity::Adopt(CallHeader& header, const Pay
   if (auto why = WhyNotCallable(header, params, map)) return why;
   header.sending.sender = Bind(header.sending.sender);
   auto& id = std::get<ClientCall>(header.id);
-  // A shard binds keys to their principal.
+  // An idempotency key must stay the same across clients, so it is not hashed here. The shard binds
+  // it to the principal instead. Pools have no shard.
   if (id.sequence != kChosenId || IsPoolKey(header.actor.key)) id.client = Bind(id.client);
   if (header.metadata.empty() && unknown_.empty()) return std::nullopt;
   KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { header.metadata = Complete(header.metadata); }))
@@ -51,7 +52,8 @@ std::optional<kj::Exception> ClientIdentity::Adopt(CallHeader& header, const Pay
   return std::nullopt;
 }
 
-// Whatever id a client states, it becomes neither that of a node nor that of another certificate.
+// Hashes the client's id with its certificate, so that a client cannot pose as a node or as a
+// client with another certificate.
 Id128 ClientIdentity::Bind(const Id128& id) {
   if (!bound_ || bound_->first != id) bound_.emplace(id, DerivedId(id, {0, certificate_}, 0, 0, 0));
   return bound_->second;

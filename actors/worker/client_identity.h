@@ -26,12 +26,13 @@ class ClientIdentity {
   // FAILED if the entries that the node adds make the metadata too large.
   CallMetadata Complete(const CallMetadata& sent) const;
 
-  // Replaces all in a call frame that is not the client's to say. Returns the refusal if no client
-  // may send such a call, or only an operator. CallRights judges the rest.
+  // Overwrites the parts of a client's call header that a client could forge, such as its ids and
+  // credentials. Returns the refusal if no client may send such a call, or if only an operator may
+  // and this client is none. CallRights later checks all other rights.
   std::optional<kj::Exception> Adopt(CallHeader& header, const Payload& params,
                                      const ClusterState* map);
 
-  std::string WhyNoOperator() const;  // Empty if the client is one now.
+  std::string WhyNoOperator() const;  // Empty if the client has an operator's rights now.
 
  private:
   std::string WhyNot(const CallHeader& header, const Payload& params) const;

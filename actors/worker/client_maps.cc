@@ -9,7 +9,8 @@ bool HasSamePrimary(const ShardEntry& a, const ShardEntry& b) {
   return a.primary == b.primary && a.state == b.state;
 }
 
-// Returns true if the nodes at which the map `a` points still answer, or send calls back.
+// Returns true if a client can go on with the map `a` although `b` is the newest, because each
+// primary in `a` is either still the primary, or has handed over and sends calls back.
 bool StillWorks(const ClusterState& a, const ClusterState& b) {
   auto same = [](const ShardEntry& x, const ShardEntry& y) {
     return HasSamePrimary(x, y) || (x.primary != 0 && y.no_wait == x.primary && x.state == y.state);

@@ -53,8 +53,9 @@ class FileBudget {
                         " for itself; raise the limit (ulimit -n, LimitNOFILE=)");
   }
 
-  // Returns how many connections of unknown peers each of `threads` may hold, at most `most`. A
-  // node has four such places, which together get half of its own descriptors.
+  // Returns how many connections of unauthenticated peers each of `threads` may hold, at most
+  // `most`. A node holds such connections in four places, which together get half of the
+  // descriptors that it keeps for itself.
   size_t Strangers(size_t most, size_t threads = 1) const {
     return limit_ == 0 ? most : std::clamp<size_t>(Own() / 8 / threads, 2, most);
   }

@@ -99,10 +99,6 @@ class NodeServer final : public gateway::Node::Server {
   kj::Function<SharedMap()> map_;
 };
 
-}  // namespace
-
-namespace {
-
 // Gives the whole pages of an unfilled buffer back to the system. They may be resident from their
 // last use, and a peer could pin them by only announcing a large message.
 void ReleasePages(void* buffer, size_t bytes) {
@@ -140,8 +136,8 @@ class FairStream final : public kj::AsyncIoStream {
   void shutdownWrite() override { stream_->shutdownWrite(); }
 
  private:
-  // Cap'n Proto asks for a whole message at once. Reads it in parts, so that only the bytes count
-  // that have really come.
+  // Cap'n Proto asks for a whole message at once. This function reads it in parts, so that only the
+  // bytes that have arrived are counted.
   kj::Promise<size_t> ReadOn(kj::byte* buffer, size_t done, size_t least, size_t most) {
     in_.Hold(done);
     if (least <= kReadAtOnceBytes) return stream_->tryRead(buffer, least, most);

@@ -173,7 +173,7 @@ void InboundLinks::OnFrame(Link& link, kj::Own<Frame> frame) {
       if (link.peer().role == Role::kClient) schemas_.OnFrame(id, link, *frame);
       return;
     case wire::KIND_RPC:
-      if (!link.rpc().serves()) {  // Few links ever need it.
+      if (!link.rpc().serves()) {  // Created on demand, because few links need it.
         link.rpc().Serve(kj::heap<Reporter>(*this, id), self_.options.limits.status_pulls);
       }
       return link.rpc().Take(kj::mv(frame));
@@ -191,7 +191,8 @@ kj::Promise<Payload> InboundLinks::StatusFor(uint64_t id) {
   return kj::mv(answer.promise);
 }
 
-// A status costs all threads of the node some time, so those who ask soon after one share the next.
+// Collecting a status takes time on all threads of the node. So it is done at most every 10 ms, and
+// the requests that arrive meanwhile share the next result.
 void InboundLinks::CollectStatus() {
   if (status_wanted_.empty() || std::exchange(collects_status_, true)) return;
   auto answer = [this, ids = std::exchange(status_wanted_, {})](Payload status) {
@@ -245,7 +246,8 @@ void InboundLinks::OnCallFrame(uint64_t id, Session& session, kj::Own<Frame> fra
       of_client && IsCommand(in, bytes) && session.identity.WhyNoOperator().empty();
   size_t* const held = command ? nullptr : session.held_bytes;
   size_t& room = command ? held_command_bytes_ : held_call_bytes_;
-  // One certificate gets three quarters of the room that the others leave.
+  // A certificate's own calls count a third more, so it gets only three quarters of the room that
+  // other clients leave.
   if (auto full = NoRoomFor(session, bytes, room + (held == nullptr ? 0 : *held / 3)))
     return refuse(Overloaded(*full));
   auto header = DecodeCall(in);  // Only now, so that a refusal is cheap.
@@ -261,13 +263,15 @@ void InboundLinks::OnCallFrame(uint64_t id, Session& session, kj::Own<Frame> fra
   if (schema.kind == Agreement::kConflict) return refuse(SchemaConflict(header, schema.conflict));
   absl::Time deadline =
       DeadlineHere(self_.Recent(), absl::Milliseconds(in.getTimeLeftMs()) - frame->transit());
-  // Waiting calls get half of the room, and those of clients a quarter.
+  // Reads that wait for news may fill only half of the room, or a quarter if they are from clients.
+  // Beyond that, they are answered without waiting.
   if (IsWait(header) && self_.WhyNoMemoryFor(bytes, (of_client ? 4 : 2) * held_call_bytes_))
     deadline = std::min(deadline, self_.Now() + kDeadlineWithoutWait);
   room += bytes;
   if (held != nullptr) *held += bytes;
   self_.memory.OnTaken(bytes);
-  // A frame keeps the whole buffer that it was read into, which may be much more than is counted.
+  // A frame keeps alive the whole buffer into which it was read, which may be much larger than the
+  // call. So copy the parameters if memory is low, or if the call will wait for long.
   const bool copies = self_.memory.level() >= MemoryLevel::kLow || IsWait(header);
   Payload params = copies ? Payload::Copy(frame->payload()) : Payload::Of(kj::mv(frame));
   auto call = kj::heap<InboundCall>(std::move(header), std::move(params), deadline,
@@ -282,7 +286,7 @@ void InboundLinks::OnCallFrame(uint64_t id, Session& session, kj::Own<Frame> fra
   owner_.OnCall(kj::mv(call));
 }
 
-// The conflict quotes the schema.
+// The text of the conflict quotes the schema, so only a caller that may see the schema gets it.
 kj::Exception InboundLinks::SchemaConflict(const CallHeader& call,
                                            const std::string& conflict) const {
   const bool shown =

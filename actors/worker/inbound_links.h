@@ -77,7 +77,8 @@ class InboundLinks final : private Link::Receiver {
     bool wants_map = false;
     size_t calls = 0;              // Unanswered calls.
     size_t* held_bytes = nullptr;  // In `held_of_`. Null unless a client has shown a certificate.
-    // The calls that wait for the node's status. They stay here, as only this thread may drop them.
+    // The requests that wait for the node's status. They stay here while the control loop collects
+    // it, because only this thread may destroy them.
     std::list<kj::Own<kj::PromiseFulfiller<Payload>>> status_calls;
   };
 
@@ -108,10 +109,13 @@ class InboundLinks final : private Link::Receiver {
   AddressCounts clients_;
   NewConnections newcomers_;
   OtherClients others_;
-  size_t held_command_bytes_ = 0;  // The commands of operators have room of their own.
+  // The memory of unanswered calls. The commands of operators are counted apart, so that they get
+  // through when other calls have taken all the room.
+  size_t held_command_bytes_ = 0;
   size_t held_call_bytes_ = 0;
-  std::map<std::string, size_t> held_of_;  // The part of each certificate in that.
-  std::vector<uint64_t> status_wanted_;    // A session for each call that the next status answers.
+  std::map<std::string, size_t> held_of_;  // Each certificate's part of `held_call_bytes_`.
+  // The session of each request that the next status will answer.
+  std::vector<uint64_t> status_wanted_;
   bool collects_status_ = false;
   uint64_t answered_ = 0;
   ClientMaps client_maps_;

@@ -53,8 +53,9 @@ void LocalShards::OnMap(const ClusterState* before) {
   due_.resize(shards_.size(), absl::InfiniteFuture());
   Spend(self_.host.clock(), Work::kShard, shards.size() / count);
   CountPrimaries();
-  // A replica that the map does not list stays for a while, too, and needs less if it is added
-  // again. Only `troupe recover` can make the map forget a whole shard.
+  // Read even the replicas on disk that the map does not list. They stay for a while like any
+  // unlisted replica, and have less to fetch if they are listed again. Erase only the data of
+  // shards that the map does not know as durable, which only `troupe recover` can cause.
   for (const ShardId shard : disk_.Unclaimed())
     shard < shards.size() && self_.map->IsDurable(shard) ? (void)MakeReplica(shard)
                                                          : disk_.Erase(shard);
@@ -126,8 +127,8 @@ void LocalShards::TakeShard(ShardId shard, const ClusterState* before) {
 
 void LocalShards::Tick(absl::Time now, Deadlines deadlines) {
   LookAtDisk(now);
-  // Many reads share a trip, so only a very long one says that the disk is at fault (P3.25).
-  // With the time that the others need to judge, that makes the limit for writes.
+  // Many reads share one trip to the disk's thread, so only a very long trip shows that the disk
+  // hangs. The other nodes need the remaining third of `disk_hangs` to react (P3.25).
   if (const auto owed = disk_.ReadsOwe(now); owed > self_.options.replica.times.disk_hangs * 2 / 3)
     health_.OnOwnDisk(owed);
   if (deadlines == Deadlines::kCheck) {
@@ -138,7 +139,7 @@ void LocalShards::Tick(absl::Time now, Deadlines deadlines) {
   const bool all = now >= all_due_;
   if (all) {
     all_due_ = now + kAllDueEvery;
-    Recycled::ReleaseFreeBlocks();  // They would keep the pages of a burst in use.
+    Recycled::ReleaseFreeBlocks();  // Free blocks would keep the pages of a burst in use.
   }
   for (size_t shard = self_.options.index; shard < due_.size(); shard += self_.options.count) {
     if (!all && due_[shard] > now) continue;
@@ -222,7 +223,8 @@ void LocalShards::Look(absl::Time now) {
   });
 }
 
-// A durable replica may be the last one that an operator can still use, if other disks fail next.
+// A durable replica stays until the shard has enough in-sync replicas on nodes that are up. If
+// other disks fail before that, it may be the last replica that an operator can use.
 bool LocalShards::MayDrop(const ClusterState& map, ShardId shard) const {
   const ShardEntry& entry = map.shards[shard];
   const ReplicaId self = self_.introduction.boot;

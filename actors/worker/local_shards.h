@@ -45,7 +45,7 @@ class ShardList {
 
 class LocalShards {
  public:
-  // The replicas use `worker` to send messages and to reach the rest of the node.
+  // The replicas use `owner` to send messages and to reach the rest of the node.
   LocalShards(WorkerSelf& self, LocalShard::Owner& owner);
   KJ_DISALLOW_COPY(LocalShards);
 
@@ -71,7 +71,7 @@ class LocalShards {
 
   // See Worker::WriteCheckpoints(). Takes a few replicas at a time, so that calls go on meanwhile.
   Task<void> WriteCheckpoints();
-  uint64_t SumOfImageBytes() const;  // About what that would write.
+  uint64_t SumOfImageBytes() const;  // Roughly the size of these checkpoints.
 
   // Asks a majority of the voters whether this replica of the shard is still the primary. Some
   // reads wait for the answer (P4.2). The requests of many shards are combined into one.

@@ -14,7 +14,7 @@
 namespace troupe {
 namespace {
 
-constexpr size_t kMonitorLineBytes = 1024;  // The path begins within them.
+constexpr size_t kMonitorLineBytes = 1024;  // Enough for the method and the path.
 constexpr char kHowToConnect[] =
     "this port uses TLS, and all but /health and /ready needs a client certificate: "
     "curl --cacert ca.crt --cert tls.crt --key tls.key https://...";
@@ -58,7 +58,7 @@ Task<void> TellMonitor(kj::Timer& timer, kj::Own<kj::AsyncIoStream> stream,
     std::string answer = LastHttpAnswer(status, state + kHowToConnect);
     if (line.starts_with("HEAD ")) answer.resize(answer.find("\r\n\r\n") + 4);
     auto sending = SendAndClose(timer, kj::mv(stream), std::move(answer));
-    co_await Settled(sending);  // Many monitors hang up without a word.
+    co_await Settled(sending);  // Ignores errors, because many monitors just disconnect.
   }
   if (!allowed) co_await Fail(Failed("the peer has shown no certificate"));
 }

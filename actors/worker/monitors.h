@@ -1,5 +1,6 @@
-// What a node with certificates tells HTTP callers that have none, with or without TLS: whether it
-// runs (/health), whether it serves (/ready), and how to connect for anything else.
+// AnswerMonitor(): answers an HTTP caller without a certificate on a node that requires one. With
+// or without TLS, such a caller learns only whether the node runs (/health), whether it serves
+// (/ready), and how to connect for anything else.
 #pragma once
 
 #include "kj/async-io.h"
@@ -8,8 +9,8 @@
 
 namespace troupe {
 
-// Answers one request and closes the connection, within 5 seconds. Rejects if the peer has wanted
-// more than a monitor may know.
+// Answers one request and closes the connection, within 5 seconds. Rejects if the peer has asked
+// for anything but /health or /ready.
 kj::Promise<void> AnswerMonitor(kj::Timer& timer, kj::Own<kj::AsyncIoStream> stream,
                                 kj::Function<kj::Promise<bool>()> is_ready);
 

@@ -58,7 +58,9 @@ class NewConnections {
   uint64_t last_number_ = 0;
   std::map<uint64_t, Entry> waiting_;  // The oldest connection is first.
   std::map<std::string, std::set<uint64_t>> of_address_;
-  std::set<std::pair<int64_t, uint64_t>> order_;  // The address that has to give way is first.
+  // For each address, its negated number of connections and its oldest connection. So the first
+  // entry names the connection to close.
+  std::set<std::pair<int64_t, uint64_t>> order_;
 };
 
 }  // namespace troupe

@@ -34,7 +34,8 @@ void OtherClients::Accept(kj::Own<DetachedStream> stream, std::string peer_addre
                       }));
 }
 
-// A peer without a certificate stays unauthenticated until its connection ends.
+// Serves the peer if it shows a certificate. Any other peer is answered as a monitor within this
+// task, so that it counts among the new connections until its connection ends.
 Task<void> OtherClients::Identify(kj::Own<kj::AsyncIoStream> stream, char first,
                                   std::string peer_address) {
   const uint64_t file = FileBudget::DescriptorOf(*stream);

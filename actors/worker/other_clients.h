@@ -23,8 +23,8 @@ namespace troupe {
 class OtherClients {
  public:
   using NewOrigin = std::function<kj::Own<CallOrigin>()>;
-  // `origin` makes what sends the clients' calls to their actors. The references outlive this
-  // object.
+  // `origin` returns the object that sends the clients' calls to their actors. The references
+  // outlive this object.
   OtherClients(WorkerSelf& self, NewConnections& newcomers, NewOrigin origin)
       : self_(self), newcomers_(newcomers), origin_(std::move(origin)) {}
   KJ_DISALLOW_COPY(OtherClients);

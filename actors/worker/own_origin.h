@@ -1,8 +1,8 @@
 // OwnOrigin: sends calls from a worker for its clients of HTTP and standard Cap'n Proto RPC, and
 // shares the room for unanswered calls among their principals.
 //
-// Used on one event loop only. It and its promises may outlive the worker, but it then takes no
-// call.
+// Used on one event loop only. This object and its promises may outlive the worker, but Call() must
+// not be called then.
 #pragma once
 
 #include <algorithm>
@@ -29,7 +29,8 @@ class OwnOrigin final : public CallOrigin {
     CallHeader header{target, interface_id, method_id};
     uint64_t principal = 0;
     if (self_.rights.authorizer() != nullptr && self_.map) {
-      // The actor's node judges the call. But what is clearly forbidden takes no room here.
+      // The node of the actor judges the call. Still, a call that is clearly forbidden is refused
+      // here already, so that it takes no room.
       CallHeader copy = header;
       copy.metadata = options.metadata;
       if (auto why = self_.rights.Admit(copy, *self_.map)) return *std::move(why);
@@ -48,10 +49,11 @@ class OwnOrigin final : public CallOrigin {
   }
 
  private:
-  // Small calls count as this, because the router also limits the number of calls.
+  // A smaller call counts as this size, because the router also limits the number of calls.
   static constexpr size_t kCountedBytesMin = 4 << 10;
 
-  // A principal's own calls count three times, so it leaves room for others and for the public.
+  // A principal's own calls count three times, so that it leaves room for other principals and for
+  // the public port.
   size_t BytesHeldAgainst(uint64_t principal) const {
     const auto own = bytes_of_.find(principal);
     return router_.outstanding_bytes() + router_.outstanding() * kWaitingCallBytes +
@@ -61,7 +63,7 @@ class OwnOrigin final : public CallOrigin {
   WorkerSelf& self_;
   const Router& router_;
   Router::Caller& caller_;
-  std::map<uint64_t, size_t> bytes_of_;  // The unanswered calls of each principal.
+  std::map<uint64_t, size_t> bytes_of_;  // The size of each principal's unanswered calls.
 };
 
 }  // namespace troupe

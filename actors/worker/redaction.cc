@@ -5,7 +5,8 @@
 
 namespace troupe {
 
-// Cap'n Proto fills what is replaced with zeros.
+// The old texts do not stay in the message, because Cap'n Proto overwrites replaced values with
+// zeros.
 Payload RedactStatus(const Payload& status) {
   capnp::MallocMessageBuilder message;
   capnp::initMessageBuilderFromFlatArrayCopy(status.words(), message);

@@ -26,8 +26,9 @@ constexpr int kPauses = 2;
 // time of sending, in nanoseconds. The answer to the heartbeat carries the same number.
 constexpr uint64_t kHeartbeatBit = uint64_t{1} << 63;
 
-// Appends the message. Returns how many bytes before it must now be sent as a frame, or 0. If
-// messages need several frames, the acknowledgement of the last one covers them all.
+// Appends the message to the queue. If the queue is now too large for one frame, returns its
+// previous size, and the caller must send that many bytes as a frame. Otherwise returns 0. If
+// messages need several frames, the acknowledgement of the last frame covers all of them.
 size_t Enqueue(const ReplicaMessage& message, std::string& queue) {
   const size_t before = queue.size();
   message.AppendTo(queue);
@@ -72,8 +73,8 @@ void ReplicaTraffic::OnMap() {
     }
     if (node.addresses.empty()) continue;
     links_.Want(node.name, node.addresses.front(), node.boot);
-    // The fault for which a node was marked down may have broken the link, which nothing has used
-    // since.
+    // When a node that was marked down is back, replace the link. The same fault may have broken
+    // the link, and nothing has used it since, so nobody would have noticed.
     const bool apart = down || node.state == NodeState::kDown;
     if (std::exchange(peer.apart, apart) && !apart)
       links_.Replace(node.name, "replaced after a node was down");
@@ -155,14 +156,15 @@ void ReplicaTraffic::SendHeartbeats(absl::Time now) {
   end_turn_.RequestLast();
 }
 
-// The primaries need to be told only once, because each of them then sends its own heartbeats to
-// the node until it gets an answer.
+// Reports the node if it has not answered this worker's heartbeats. The primaries are told only
+// once, because each of them then sends its own heartbeats to the node until it gets an answer.
 void ReplicaTraffic::LookForSilence(absl::Time now, const std::string& node, ReplicaId replica) {
   Link* link = links_.Find(node);
   const Delivery delivery =
       link == nullptr ? Delivery() : self_.host.network().DeliveryOf(link->stream().raw());
   const absl::Duration ran = now - absl::UnixEpoch() - self_.stalled;
-  // A blocked worker's socket fills up. Unlike in a network partition, nothing is then sent again.
+  // If the peer's worker is blocked, its socket fills up, and TCP stops acknowledging. A network
+  // partition looks the same, except that TCP then retransmits.
   const bool full = local_shards_.health().StandsStill(replica) && delivery.retransmits == 0;
   const auto silence =
       local_shards_.health().OnHeartbeat(now, ran, replica, full ? 0 : delivery.acknowledged);
@@ -250,7 +252,8 @@ void ReplicaTraffic::EndTurn() {
   ending_.EraseIf([&](ShardId shard) {
     Spend(self_.host.clock(), Work::kShard);
     if (auto* local_shard = local_shards_.Find(shard)) local_shard->EndLoopTurn(now);
-    if (!early_.empty()) AnswerEarlyRequest(shard);  // Its first map touches a replica.
+    // A new replica is touched when it gets its first map, so it comes here in time.
+    if (!early_.empty()) AnswerEarlyRequest(shard);
     unsent_.Insert(shard);
     return true;
   });
@@ -334,7 +337,8 @@ void ReplicaTraffic::OnFrame(Link& link, ReplicaId from, Frame& frame, bool answ
   KJ_DEFER(replies_.clear(); asker_ = {});  // Runs even if a malformed message throws.
   const auto payload = frame.payload().asChars();
   HandleMessages({payload.begin(), payload.size()}, from);
-  // The reports of several workers would contradict each other.
+  // Several workers of the peer may have links to this worker, and their reports on health would
+  // contradict each other. So only one worker's reports count.
   const bool counterpart = !answer || in.getWorker() == self_.options.index;
   if (auto* const peer = PeerOf(from)) {
     const absl::Time now = self_.Now();
@@ -348,7 +352,9 @@ void ReplicaTraffic::OnFrame(Link& link, ReplicaId from, Frame& frame, bool answ
 }
 
 void ReplicaTraffic::OnForwarded(ReplicaId from, std::string_view messages) {
-  if (PeerOf(from) == nullptr) return;  // Its links are closed (P1.6), or will come with a map.
+  // Ignore a sender that this worker's map does not list. Either it is a former process, whose
+  // messages must have no effect (P1.6), or it is new and will resend them.
+  if (PeerOf(from) == nullptr) return;
   asker_ = {from};
   KJ_DEFER(replies_.clear(); asker_ = {});
   HandleMessages(messages, from);
@@ -401,9 +407,10 @@ void ReplicaTraffic::HandleMessages(std::string_view messages, ReplicaId from) {
         early_.insert_or_assign(message.shard, EarlyRequest{asker_, message});
       continue;
     }
-    if (!early_.empty()) early_.erase(message.shard);  // It must not follow a newer message.
-    // A lease may be granted from any time after it was asked for, but it is relied on only by the
-    // present time (P4.1).
+    // A waiting request must not be handled after this newer message.
+    if (!early_.empty()) early_.erase(message.shard);
+    // A follower may count a lease from any time after the primary has asked for it, so the time of
+    // arrival will do. A primary must check its leases against the present time (P4.1).
     local_shard->OnMessage(message.primary == from ? arrived : self_.Now(), from, message);
   }
   for (auto& [worker, theirs] : of_others)

@@ -50,7 +50,8 @@ class ReplicaTraffic {
   void OnOwnFrame(const std::string& node, Link& link, Frame& frame) {
     OnFrame(link, peers_[node].replica, frame, /*answer=*/false);
   }
-  void OnForwarded(ReplicaId from, std::string_view messages);  // By another worker.
+  // Takes messages that another worker of this node has received.
+  void OnForwarded(ReplicaId from, std::string_view messages);
   void OnClosed(Link& link);  // For a link that another node has opened.
   void OnLinkUp(const std::string& node);
   Boot OnLinkDown(const std::string& node);  // Returns the node's boot number, or 0 if unknown.
@@ -60,7 +61,7 @@ class ReplicaTraffic {
   void SendHeartbeats(absl::Time now);
   // Tells the primaries which nodes have become slow or prompt. `late` is the delay of this tick.
   void JudgePeers(absl::Time now, absl::Duration late);
-  std::map<std::string, std::string> SlowNodes() const;  // The reason for each name.
+  std::map<std::string, std::string> SlowNodes() const;  // Why each slow node is slow, by its name.
   // Returns the time at which SendHeartbeats() has something to do.
   absl::Time NextWork() const;
 
@@ -78,10 +79,11 @@ class ReplicaTraffic {
     absl::Time snapshots_sent;
     absl::Time batches_sent;
     bool heartbeat_due = false;  // The next frame is a heartbeat of the worker.
-    bool apart = false;          // That node or this one is marked down.
+    bool apart = false;          // The peer or this node is marked down.
     bool no_room = false;        // The node's last answer said that its disk is full.
-    // How many bytes of batches each learner gets in one frame. It follows what the link carries,
-    // so that a backlog holds up neither heartbeats nor the batches of other shards.
+    // How many bytes of batches each learner gets in one frame. The value adapts to the speed of
+    // the link, so that a learner's backlog delays neither heartbeats nor the batches of other
+    // shards.
     size_t learner_bytes = kLearnerBytesAtFirst;
     bool has_backlog = false;  // The frame in flight has left batches behind.
     absl::Duration fastest_answer = absl::InfiniteDuration();
@@ -91,13 +93,16 @@ class ReplicaTraffic {
   };
   using Peers = std::map<std::string, Peer>;  // By node name.
 
+  // The node whose messages are being handled, and which gets the replies.
   struct Asker {
     ReplicaId replica = 0;  // 0 if nobody expects replies.
-    Link* link = nullptr;   // Which that node has opened. Null if its messages were forwarded.
+    // The link that the node has opened. Null if another worker has forwarded the messages.
+    Link* link = nullptr;
   };
 
-  // A primary may ask a new replica before this node has made it, or has read it from the disk. The
-  // request then waits, because it would be repeated only after `resend_after`.
+  // A primary may ask a new replica for its report before this node has created that replica, or
+  // has read it from the disk. The request then waits here, because the primary would retry it only
+  // after `resend_after`.
   struct EarlyRequest {
     Asker from;
     ReplicaMessage message;
@@ -109,7 +114,8 @@ class ReplicaTraffic {
   void OnAnswer(absl::Time now, Peer& peer, Frame& frame);
   void Flush(const std::string& node, Peer& peer);
   void SendSnapshots(absl::Time now, const std::string& node, Peer& peer);
-  Peers::value_type* PeerOf(ReplicaId replica);  // Null unless it is a peer's present process.
+  // Null unless `replica` is the current process of another node.
+  Peers::value_type* PeerOf(ReplicaId replica);
   void Reply(size_t bytes, uint64_t acknowledges);
   void SendFrame(Link& link, std::string& queue, size_t bytes, uint64_t number,
                  uint64_t acknowledges = 0);
@@ -121,14 +127,14 @@ class ReplicaTraffic {
   LinkPool& links_;
   LocalShards& local_shards_;
   Peers peers_;
-  Asker asker_;  // While this worker handles its messages.
+  Asker asker_;  // Set only while this worker handles messages.
   std::string replies_;
   std::map<ShardId, EarlyRequest> early_;
-  SmallMessage header_;  // Of all frames.
+  SmallMessage header_;  // Reused for all frames.
   wire::ReplicaFrame::Builder frame_ = header_.initRoot<wire::ReplicaFrame>();
   bool collecting_ = false;  // True while EndTurn() runs, which sends new messages itself.
   ShardList touched_;
-  ShardList ending_;  // What `touched_` had when EndTurn() began.
+  ShardList ending_;  // The contents of `touched_` when EndTurn() began.
   // Shards that may have messages for a node which is not ready for more.
   ShardList unsent_;
   Deferred end_turn_{[this] { EndTurn(); }};

@@ -30,8 +30,9 @@ class TextProtocol {
   virtual std::unique_ptr<Server> StartServer(WorkerSelf& worker,
                                               kj::Own<CallOrigin> origin) const = 0;
 
-  // Tell a client why it is not served, and close the connection: because its worker has too many
-  // connections, or because no worker runs.
+  // These two tell a client why it is not served, and close the connection. Refuse() is for a
+  // worker that has too many connections, and TurnAway() for a node on which no worker is
+  // available.
   virtual kj::Promise<void> Refuse(kj::Timer& timer, kj::Own<kj::AsyncIoStream> stream,
                                    std::string why) const = 0;
   virtual kj::Promise<void> TurnAway(kj::Timer& timer, kj::Own<kj::AsyncIoStream> stream,
@@ -41,7 +42,8 @@ class TextProtocol {
   ~TextProtocol() = default;
 };
 
-// Returns the protocol of one of the modules. If none has one, the result tells each client so.
+// Returns the protocol of the first module that has one. Without such a module, returns a protocol
+// that tells each client that the module is missing.
 const TextProtocol& TextProtocolOf(const Registry& registry);
 
 }  // namespace troupe

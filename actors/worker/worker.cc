@@ -167,7 +167,7 @@ void Worker::OnOtherFrame(Link& link, kj::Own<Frame> frame) {
 
 // ---- Calls
 
-// Returns nothing for a call to an observer or a pool, which belong to no shard.
+// Returns nullopt for a call to an observer or a pool, which belong to no shard.
 std::optional<ShardId> Worker::ShardFor(const CallHeader& header) const {
   if (header.local_epoch != 0) return header.local_shard;
   if (IsObserverKey(header.actor.key) || IsPoolKey(header.actor.key)) return std::nullopt;
@@ -191,7 +191,8 @@ void Worker::DispatchHere(kj::Own<InboundCall> call) {
   self_.control.Forward(self_.options.index, owner, kj::mv(call));
 }
 
-// The caller sends the call again. But nothing would keep later calls to an observer behind it.
+// Makes the caller send the call again. A call to an observer fails instead, because later calls
+// could overtake its retry.
 void Worker::SendBack(InboundCall& call, std::string why) {
   if (IsObserverKey(call.header().actor.key)) return call.Finish(Disconnected(why));
   call.Finish(Moved{self_.map_version(), std::move(why)});
@@ -210,7 +211,7 @@ void Worker::Deliver(kj::Own<InboundCall> call, std::optional<ShardId> shard) {
   if (call->deadline() <= now) return call->Finish(ArrivedLate(NameOf(actor)));
   const bool asks_schema = call->header().interface_id == kActivationInterface &&
                            call->header().method_id == kSchemaMethod;
-  if (asks_schema || !shard) {  // A shard judges its own calls.
+  if (asks_schema || !shard) {  // The rights for all other calls are checked by the shard.
     if (auto why = self_.rights.Admit(call->ChangeHeader(), map()))
       return call->Finish(*std::move(why));
   }
@@ -222,7 +223,8 @@ void Worker::Deliver(kj::Own<InboundCall> call, std::optional<ShardId> shard) {
   if (local_shard == nullptr || admission_ == Admission::kTakesNone) {
     return SendBack(*call, absl::StrCat("node ", node(), " holds no replica of shard ", *shard));
   }
-  // Only the sender knows whether the call may have run in a former lineage (C9).
+  // A call that was meant for another lineage goes back, because only its sender knows whether it
+  // may have run before the shard was lost (C9).
   if (const uint64_t lineage = call->header().sending.lineage;
       lineage != 0 && lineage != map().shards[*shard].lineage)
     return SendBack(*call, absl::StrCat("shard ", *shard, " has restarted empty"));

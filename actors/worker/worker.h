@@ -1,10 +1,10 @@
 // Worker: one of a node's event loops that run actors. Has replicas of shards, links to clients and
 // other nodes, and the calls that arrive and leave on these links.
 //
-// Everything is used on the worker's own event loop. A shard belongs to the worker with the
-// number `shard % count`. A worker has one link to each other node, to the worker `index % count`
-// there, which passes on what belongs to others. The worker reaches the rest of its own node
-// through WorkerControl.
+// Everything is used on the worker's own event loop. A shard belongs to the worker with the number
+// `shard % count`. A worker has one link to each other node. That link leads to the worker `index %
+// count` of the other node, which forwards messages for shards that it does not own. The worker
+// reaches the rest of its own node through WorkerControl.
 //
 // A call passes through these parts:
 //   InboundLinks   reads it from a link, and sends its answer back
@@ -59,14 +59,15 @@ struct WorkerStatus {
   std::vector<LongTurn> long_turns = {};  // At most kLongTurnsShown for each worker.
   std::vector<TopEntry> top = {};
   LongestWait longest_wait = {};
-  std::string stuck_letters = {};  // See ShardChannels::trouble().
-  uint64_t refused_lately = 0;     // Calls that got an error which is not the actor's answer.
+  std::string stuck_letters = {};                // See ShardChannels::trouble().
+  uint64_t refused_lately = 0;                   // Calls that were refused or late in the last 2 s.
   std::map<std::string, std::string> slow = {};  // Why other nodes are slow, by their names.
   Tally paused_runs = {};
   Tally dead_letters = {};
-  absl::Time last_backup = absl::UnixEpoch();  // The newest that a replica on this worker knows of.
-  std::set<std::string> awaited = {};          // The nodes for whose replicas the `unchecked` wait.
-  uint64_t told_waiting = 0;   // One-way calls that wait in the shards of their actors.
+  // The time of the newest backup that a replica on this worker knows of.
+  absl::Time last_backup = absl::UnixEpoch();
+  std::set<std::string> awaited = {};  // The nodes for whose replicas the `unchecked` wait.
+  uint64_t told_waiting = 0;           // One-way calls that wait in the shards of their actors.
   uint64_t told_failures = 0;  // How many one-way calls of this worker have failed for good.
   uint64_t failovers = 0;      // Shards that the worker has taken over from nodes that have failed.
   Latencies flushes = {};      // See WorkerSelf::flushes.
@@ -109,7 +110,7 @@ class Worker final : public WorkerBody,
   }
   // Takes a call for a shard of this worker. Another worker of this node may have received it.
   void Deliver(kj::Own<InboundCall> call);
-  // These two take what another worker of this node has forwarded (WorkerControl).
+  // These two take the data that another worker of this node has forwarded (see WorkerControl).
   void OnForwardedParcels(std::string_view parcels) {
     if (channels_.Take(ChannelTraffic::From::kThisNode, parcels)) Wake();
   }

@@ -26,12 +26,13 @@ class WorkerControl {
   // See NodeSelf::OnDiskFailure().
   virtual void OnDiskFailure(std::string why) = 0;
   // Passes a call from worker `from` to worker `to`, which owns the shard of the call. The call is
-  // answered on the event loop of `from`. If the inbox of `to` is full, the call
-  // goes back to its caller, perhaps a little later, and the caller sends it again.
+  // answered on the event loop of `from`. If the inbox of `to` is full, the call goes back to its
+  // caller, perhaps a little later, and the caller sends it again.
   virtual void Forward(size_t from, size_t to, kj::Own<InboundCall> call) = 0;
   // Passes parcels to the worker that has their shards. They are lost if its inbox is full.
   virtual void ForwardParcels(size_t to, std::string parcels) = 0;
-  // Likewise for the encoded ReplicaMessages of the node `from`. They are also lost if many wait.
+  // Passes encoded ReplicaMessages from the node `from` to the worker that has their shards. They
+  // are lost if its inbox is full, or if many such messages wait for it.
   virtual void ForwardMessages(size_t to, ReplicaId from, std::string messages) = 0;
   // Passes the encoded StatusFrame of the whole node to `done`.
   virtual void Status(size_t worker, kj::Function<void(Payload)> done) = 0;

@@ -20,7 +20,7 @@ namespace troupe {
 
 class WorkerDisk final : public ShardDisk {
  public:
-  // Gets DiskWrite::number when that write is done, unless the shard was erased meanwhile.
+  // Called with DiskWrite::number when a write is done, unless its shard was erased meanwhile.
   using OnWritten = kj::Function<void(absl::Time now, ShardId shard, uint64_t number)>;
   // Takes this worker's shards out of WorkerOptions::stored.
   WorkerDisk(WorkerSelf& self, OnWritten written);
@@ -36,13 +36,14 @@ class WorkerDisk final : public ShardDisk {
   bool WritesManyImages() const override { return unwritten_image_bytes_ > 1 << 20; }
   size_t open_reads() const override { return open_reads_; }
 
-  size_t shard_count() const { return shards_.size(); }  // The disk has none beyond it.
+  size_t shard_count() const { return shards_.size(); }  // The disk has no shard from this id on.
   // Returns true if the log has entries of the shard that no checkpoint includes.
   bool IsLogged(ShardId shard) const { return shard < shards_.size() && shards_[shard].logged; }
   // Resolves when the record store has all checkpoints that were passed in so far.
   kj::Promise<void> WriteCheckpoints();
   bool IsFull() const;
-  // Returns for how long the oldest read has been on its thread, while the event loop ran.
+  // Returns for how long the oldest read has been running, without the time in which this event
+  // loop was blocked.
   absl::Duration ReadsOwe(absl::Time now) const {
     return reads_began_.empty() ? absl::ZeroDuration() : now - self_.stalled - reads_began_.front();
   }
@@ -51,7 +52,8 @@ class WorkerDisk final : public ShardDisk {
   struct Shard {
     bool exists = false;  // The disk has data of it.
     bool logged = false;
-    uint32_t erasures = 0;  // Tells the writes of a replica from those of the replica before it.
+    // Distinguishes the writes of a replica from those of an erased earlier one.
+    uint32_t erasures = 0;
   };
   struct Receipt {
     ShardId shard;
@@ -66,8 +68,8 @@ class WorkerDisk final : public ShardDisk {
   // Calls must not wait behind the long reads of scans and snapshots.
   struct ReadQueue {
     std::deque<WaitingRead> waiting = {};
-    size_t at_once;    // So many reads share one trip to another thread.
-    int free_threads;  // Of this worker's share.
+    size_t at_once;    // How many reads share one trip to another thread.
+    int free_threads;  // How many more trips this worker may begin.
   };
 
   Shard& At(ShardId shard);
@@ -82,16 +84,19 @@ class WorkerDisk final : public ShardDisk {
   std::map<ShardId, StoredShard> unclaimed_;
   std::vector<Shard> shards_;
   uint64_t last_sequence_ = 0;
-  // What this round of the event loop has written, and for whom.
+  // The log entries and checkpoints of this round of the event loop, and the writes that they
+  // belong to.
   std::string entries_;
   std::vector<Receipt> entry_receipts_;
   std::vector<RecordChange> changes_;
   std::vector<Receipt> checkpoint_receipts_;
   size_t unwritten_image_bytes_ = 0;
-  size_t gathered_image_bytes_ = 0;         // Those in changes_.
-  std::deque<kj::Promise<void>> restores_;  // The ends of the last that were asked for.
+  size_t gathered_image_bytes_ = 0;  // The part of these that is still in `changes_`.
+  // Each resolves when one of the latest restores has ended.
+  std::deque<kj::Promise<void>> restores_;
   size_t open_reads_ = 0;
-  std::list<absl::Time> reads_began_;  // Each less WorkerSelf::stalled at that time.
+  // When each running trip began, minus WorkerSelf::stalled at that time.
+  std::list<absl::Time> reads_began_;
   ReadQueue short_reads_{.at_once = 32, .free_threads = 2};
   ReadQueue long_reads_{.at_once = 1, .free_threads = 1};
   Deferred read_{[this] {

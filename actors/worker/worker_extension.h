@@ -1,4 +1,5 @@
-// WorkerExtension: what one of troupe's own modules adds to each worker (Module::StartWorker()).
+// WorkerExtension: the object that one of troupe's own modules adds to each worker, in
+// Module::StartWorker().
 //
 // Made, used and destroyed on the worker's event loop.
 #pragma once
@@ -21,7 +22,7 @@ class TurnSlice;
 struct WorkerSelf;
 struct WorkerStatus;
 
-// What an extension may use. All of these outlive it.
+// The parts of a worker that an extension may use. All of them outlive the extension.
 struct WorkerParts {
   WorkerSelf& self;
   LinkPool& links;
@@ -43,7 +44,7 @@ class WorkerExtension {
   virtual void OnShardCall(LocalShard&, kj::Own<InboundCall>&) {}
   // Gets a frame from another node whose kind the core does not know, on any link.
   virtual void OnFrame(Link&, kj::Own<Frame>&) {}
-  // May remove moves of primaries that the node is about to begin.
+  // May change the moves of primaries that the worker is about to begin.
   virtual void OnPlannedMoves(std::vector<WantedMove>&) {}
 
   // ---- Observing calls

@@ -40,7 +40,8 @@ struct WorkerOptions {
   // These two store durable shards, and outlive the worker. Null if this node stores no actors.
   RecordStore* records = nullptr;
   WriteAheadLog* log = nullptr;
-  StoredShards* stored = nullptr;  // What they had at the start. Valid while the worker is made.
+  // The shards that these two had at the start. Valid only while the worker is being constructed.
+  StoredShards* stored = nullptr;
   size_t index = 0;
   size_t count = 1;
   uint64_t build = 0;  // See MembershipOptions.

@@ -78,7 +78,8 @@ kj::Promise<T> AskNode(WorkerSelf& worker, Ask ask) {
   auto pair = kj::newPromiseAndFulfiller<T>();
   auto fulfiller = std::make_shared<Fulfiller>(kj::mv(pair.fulfiller));
   auto answer = std::make_shared<T>();
-  // The control loop may destroy both functions, so they must not own the fulfiller.
+  // Both functions may be destroyed on the control loop. So they must not own the fulfiller, which
+  // belongs to this loop.
   worker.control.OnNode(
       worker.options.index,
       [answer, ask = std::move(ask)](NodeSelf& node) {
