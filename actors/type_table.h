@@ -30,6 +30,7 @@
 
 namespace troupe {
 
+class FrameworkMethods;
 class Registry;
 
 struct MethodInfo {

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/program/settings.h"
 #include "troupe/actors/worker/local_shards.h"
+#include "troupe/actors/worker/worker_extension.h"
 #include "troupe/ops/balance.h"
 #include "troupe/ops/load/load_codec.h"
 #include "troupe/rpc/link_pool.h"
