@@ -15,7 +15,7 @@ $Cxx.namespace("troupe::wire");
 
 const kindCall :UInt16 = 48;      # Header: CallFrame. Payload: the parameters.
 const kindAnswer :UInt16 = 49;    # Header: AnswerFrame. Payload: the results, if any.
-const kindMapPull :UInt16 = 50;   # Header: MapPull. Answered by kindMap, at once and after changes.
+const kindMapPull :UInt16 = 50;   # Header: MapPull. Answered by kindMap.
 const kindMap :UInt16 = 51;       # Header: MapFrame. Payload: ClusterState of
                                   # membership/cluster.capnp.
 # Kind 52 is kindReplica in replication.capnp.
@@ -52,7 +52,7 @@ struct Chain {
   struct Link {
     actor @0 :ActorName;
     turn @1 :UInt64;      # LinkOf() in actors/calls/call.h, or 0 for a $readOnly method.
-    hasEffects @2 :Bool;  # The turn has other effects than this call, so it cannot begin again.
+    hasEffects @2 :Bool;  # The turn has had other effects than this call, so it cannot be undone.
   }
 }
 
@@ -63,8 +63,9 @@ struct WaitersRequest {
 
   turn @0 :UInt64;
   victim @1 :UInt64;  # If not 0, the waiting call with this id is refused to break a cycle.
-  isFinal @2 :Bool;   # The refusal is an error for the calling method, which cannot begin again.
-  cycle @3 :Text;     # The actors of the cycle, for that error.
+  isFinal @2 :Bool;   # True if the method that has made this call cannot be undone and run again,
+                      # so that it gets the refusal as an error.
+  cycle @3 :Text;     # The names of the actors in the cycle, for the error message.
 }
 
 struct Waiters {
@@ -80,9 +81,12 @@ struct Waiters {
 
 struct CallFrame {
   # A CallFrame is one call. The receiver must answer by the deadline, with results, a failure or a
-  # redirection (`moved`). Changing calls of actors to actors are letters instead (ParcelsFrame).
+  # redirection (`moved`). A call by which one actor changes another is not sent like this, but as a
+  # letter (ParcelsFrame).
 
-  number @0 :UInt64;   # Rises with each frame of one sender. The answer echoes it.
+  number @0 :UInt64;   # Names this sending, and rises with each frame of one sender. The answer
+                       # repeats it. The caller ignores an answer with a number that it does not
+                       # wait for.
   actor @1 :ActorName;
   interface @2 :UInt64;
   method @3 :UInt16;
@@ -106,9 +110,10 @@ struct CallFrame {
   idLo @13 :UInt64;
 
   chain @14 :Chain;
-  onlyReads @15 :Bool;  # The caller may not await a change, so any other method is refused.
+  onlyReads @15 :Bool;  # True if the caller may not await a change. The receiver then refuses the
+                        # call unless its method is $readOnly.
 
-  # Calls with interface 0 are for the framework: they run no method of the actor.
+  # Calls with interface 0 are for the framework, and run no method of the actor.
   #
   # Method 1, from a client: lets a suspended actor run again at once. FAILED if it is not
   # suspended.
@@ -120,7 +125,7 @@ struct CallFrame {
   # Method 25 asks for the actor's state. Answered with the state struct, or with an empty message
   # if the actor has no state yet.
   #
-  # Method 30: see WaitersRequest. Method 31: see repair.capnp.
+  # Method 30: see WaitersRequest. Method 31: see repair.capnp. Method 40: see calls/wait_method.h.
   #
   # Modules may take the other numbers (activation/framework_methods.h). A node that lacks the
   # module answers FAILED.
@@ -134,16 +139,18 @@ struct CallFrame {
   # methods, objects of pools, and children make such calls. Ignored if a client sets it.
 
   sending :group {
-    # Lets a shard run the call once and in order (docs/channels.md C7, C8). Not set for pools,
-    # observers, and the methods of interface 0 below 256.
-    senderHi @18 :UInt64;   # A random secret of the sending client or worker.
+    # These fields let a shard run the call once and in order (docs/channels.md C7, C8). They are
+    # not set for pools, observers, and the methods of interface 0 below 256.
+    senderHi @18 :UInt64;   # The sender's id, which is a secret of the sending client or worker.
     senderLo @19 :UInt64;
-    sequence @20 :UInt64;   # Rises with each call of the sender, and stays if it is sent again.
-    lane @21 :UInt64;       # Is the same for the calls of one caller to one actor.
-    previous @22 :UInt64;   # The sequence of the last unanswered one of these, or 0.
-    firstOpen @23 :UInt64;  # The sender will not send calls with a lower sequence again,
-    ended @24 :List(UInt64);  # nor these. At most 1024.
-    lineage @26 :UInt64;    # Of the shard, by the sender's map. Any other one sends the call back.
+    sequence @20 :UInt64;   # Rises with each call of the sender. A retry has the same sequence.
+    lane @21 :UInt64;       # The open calls of one caller to one actor have the same lane.
+    previous @22 :UInt64;   # The sequence of the lane's previous unanswered call, or 0.
+    firstOpen @23 :UInt64;  # The sender will never again send a call with a lower sequence, so the
+                            # shard may drop the stored answers of such calls.
+    ended @24 :List(UInt64);  # Further sequences that will never be sent again. At most 1024.
+    lineage @26 :UInt64;    # The shard's lineage according to the sender's map. A shard with
+                            # another lineage sends the call back.
   }
 
   patience @25 :Patience;
@@ -151,10 +158,12 @@ struct CallFrame {
 
 enum Patience {
   # What an overloaded worker does with a client's call (docs/channels.md C20).
-  willWait @0;    # Sends it back, and says when its turn will come.
-  hasWaited @1;   # Admits it if its turn has come, unless its answer would be late.
-  failFast @2;    # Refuses it.
-  mayHaveRun @3;  # As hasWaited, but never refuses it: an earlier sending may have run (C7).
+  willWait @0;    # The worker sends the call back, and says when to send it again.
+  hasWaited @1;   # The caller has waited as it was told. The worker admits the call if its time has
+                  # come, unless the answer would miss the deadline.
+  failFast @2;    # The worker refuses the call.
+  mayHaveRun @3;  # Like hasWaited, but an earlier sending may have run. So the worker never refuses
+                  # the call, because a refusal means that it has had no effect (C7).
 }
 
 struct Metadatum {
@@ -176,14 +185,16 @@ struct AnswerFrame {
                             # caller asks for a newer one.
     text @1 :Text;          # Why the call was sent back. If its deadline passes, the error
                             # message contains this text.
-    comeBackInMs @2 :UInt32;  # Not 0 if the worker is overloaded.
+    comeBackInMs @2 :UInt32;  # If not 0, the worker is overloaded, and the caller is to wait this
+                              # long before it sends the call again.
     mayHaveRun @3 :Bool;      # If false, this sending has had no effect.
   }
 }
 
 struct ParcelsFrame {
-  # Letters between shards, and their confirmations. Only nodes send it, and nothing answers it. The
-  # worker that reads it passes each parcel on to the worker of its shard.
+  # A ParcelsFrame carries letters between shards, and their confirmations. Only nodes send it, and
+  # it gets no answer. The worker that reads it passes each parcel on to the worker that has the
+  # parcel's shard.
 }
 
 struct ObserveFrame {
@@ -199,7 +210,7 @@ struct ObserveFrame {
 struct MapPull {
   # A client sends a MapPull to ask for the map. The node sends its map at once if a change since
   # version `have` affects where calls must go. From then on, the node sends the map again after
-  # each change: at once if a node may have failed, else later (node/client_maps.h).
+  # each change: at once if a node may have failed, else later (worker/client_maps.h).
   have @0 :UInt64;
 }
 
@@ -258,7 +269,7 @@ struct StatusFrame {
   callFigures @15 :List(CallFigures);  # The calls to actors on this node, by method.
   blockedMs @16 :UInt64;     # How long event loops of the node have been blocked since its start.
   longTurns @17 :List(LongTurn);  # Some methods that have been running for long.
-  deadLetters @18 :Tally;    # In the shards that the node serves.
+  deadLetters @18 :Tally;    # The dead letters in the shards that the node serves.
   top @19 :List(TopEntry);
   serving @20 :UInt64;       # How many shards the node serves as their primary.
   pausedRuns @21 :Tally;
@@ -286,8 +297,8 @@ struct StatusFrame {
     failed @2 :UInt64;        # Calls that have failed with an undeclared error.
     refused @3 :UInt64;       # Calls that troupe has refused, or that have missed their deadlines.
     unanswered @4 :UInt64;    # Calls that are waiting or running now.
-    method @5 :Text;          # Such as "Counter.add". Empty for calls that have not reached one.
-    recentCalls @6 :UInt64;   # These three count the last 30 s.
+    method @5 :Text;          # Such as "Counter.add". Empty for calls that reached no method.
+    recentCalls @6 :UInt64;   # The three recent numbers count only the last 30 s.
     recentFailed @7 :UInt64;
     recentRefused @8 :UInt64;
     lastFailure @9 :Text;     # The actor and the error of a recent failure.
@@ -312,6 +323,7 @@ struct StatusFrame {
     name @0 :Text;
     state @1 :Text;     # State of the node according to gossip: alive, suspect, down, left.
     address @2 :Text;
-    trouble @3 :Text;   # Why the member gets no work although it runs, or empty. Follows its name.
+    trouble @3 :Text;   # Why the member gets no work although it runs, or empty. The text continues
+                        # a sentence that begins with the member's name.
   }
 }

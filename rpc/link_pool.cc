@@ -75,12 +75,18 @@ void LinkPool::Forget(const std::string& node) {
 }
 
 void LinkPool::Retire(Peer& peer) {
-  if (peer.link.get() != nullptr) retired_links_.add(kj::mv(peer.link));
+  if (peer.link.get() != nullptr) RetireLink(peer);
   retired_tasks_.add(kj::mv(peer.task));
   peer.task = nullptr;
   peer.dial = 0;
   peer.waits = false;
   EndDetour(peer);
+  sweep_.Request();
+}
+
+void LinkPool::RetireLink(Peer& peer) {
+  ++links_ended_;
+  retired_links_.add(kj::mv(peer.link));
   sweep_.Request();
 }
 
@@ -185,8 +191,7 @@ void LinkPool::Dialed(const std::string& node, DialedLink&& dialed) {
 
 void LinkPool::Use(const std::string& node, kj::Own<Link> link, Route route) {
   if (Find(node) != nullptr) {
-    retired_links_.add(kj::mv(peers_.at(node)->link));
-    sweep_.Request();
+    RetireLink(*peers_.at(node));
     const uint64_t dial = peers_.at(node)->dial;
     watcher_.OnLinkDown(node,
                         {.was_up = true, .replaced = true, .detail = "replaced by a direct link"});
@@ -297,8 +302,7 @@ void LinkPool::OnEnd(Link& link, LinkEnd end, std::string detail) {
   const auto* node = KeyOf(link);
   if (node == nullptr) return;  // The link was replaced or forgotten meanwhile.
   const std::string key = *node;
-  retired_links_.add(kj::mv(peers_.at(key)->link));
-  sweep_.Request();
+  RetireLink(*peers_.at(key));
   peers_.at(key)->backoff = absl::ZeroDuration();
   DetourAfter(key, kDialAgain.Next(absl::ZeroDuration()));
   LinkLoss loss;

@@ -71,7 +71,10 @@ class LinkPool final : private Link::Receiver {
   std::vector<std::string> wanted() const;
 
   Link* Find(std::string_view node);  // Null while there is no link.
-  bool HasLink() const;               // True if there is a link to any node.
+  // Counts the links that have ended, or were replaced or forgotten. A pointer from Find() may be
+  // kept for as long as this number stays the same.
+  uint64_t links_ended() const { return links_ended_; }
+  bool HasLink() const;  // True if there is a link to any node.
   // Returns the route of the newest link to `node`, even if that link has ended.
   std::optional<Route> RouteTo(std::string_view node) const;
   bool HasReachedDirectly(std::string_view node) const;
@@ -115,6 +118,7 @@ class LinkPool final : private Link::Receiver {
   void EndDetour(Peer& peer);
   void Lost(const std::string& node, LinkLoss loss);
   void Retire(Peer& peer);
+  void RetireLink(Peer& peer);
   const std::string* KeyOf(const Link& link) const;
 
   Host& host_;
@@ -124,6 +128,7 @@ class LinkPool final : private Link::Receiver {
   Watcher& watcher_;
   std::map<std::string, std::unique_ptr<Peer>, std::less<>> peers_;
   uint64_t last_dial_ = 0;
+  uint64_t links_ended_ = 0;
   bool of_client_ = false;  // Known from the first dial on.
   // Links and tasks that are no longer used. They are destroyed on the next turn of the loop, not
   // at once, because one of them may be running the current code.

@@ -7,7 +7,8 @@ namespace {
 
 constexpr uint64_t kOdd[] = {0x9E3779B97F4A7C15, 0xA0761D6478BD642F};
 
-// A factor of zero must not erase the other one, so the factors stay in the result.
+// Mixes two numbers by multiplying them. The factors themselves are mixed in, too, because
+// otherwise a factor of zero would erase the other one.
 uint64_t Fold(uint64_t a, uint64_t b) {
   __extension__ const auto product = static_cast<unsigned __int128>(a) * b;
   return a ^ b ^ static_cast<uint64_t>(product) ^ static_cast<uint64_t>(product >> 64);

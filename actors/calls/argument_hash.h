@@ -1,5 +1,6 @@
-// ArgumentHash(): a hash of the method and the parameters of a call. By it, a shard notices
-// if a step or a key comes again with other arguments (docs/channels.md C11, C19).
+// ArgumentHash(): a hash of the method and the parameters of a call. A shard compares these
+// hashes to notice if a replayed call, or a retry with an idempotency key, has other arguments than
+// the first time (docs/channels.md C11, C19).
 //
 // Pure. It finds mistakes, and does not resist attacks. Source: the mixing step of Wang Yi, wyhash.
 #pragma once
@@ -13,7 +14,8 @@ namespace troupe {
 
 uint64_t ArgumentHash(uint64_t interface_id, uint16_t method_id, const Payload& params);
 
-// An ArgumentHash() that is only computed if somebody asks for it. Keeps the parameters alive.
+// An ArgumentHash() that is only computed when value() is called, and until then keeps the
+// parameters alive. It can also hold a checksum that the caller has given.
 class LazyChecksum {
  public:
   LazyChecksum(uint64_t value = 0) : number_(value) {}
@@ -27,7 +29,7 @@ class LazyChecksum {
 
  private:
   Payload params_;
-  uint64_t number_;  // The id of the interface if there is a method, and else the value.
+  uint64_t number_;  // The id of the interface if method_id_ is set, and otherwise the checksum.
   std::optional<uint16_t> method_id_;
 };
 

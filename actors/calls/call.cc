@@ -171,7 +171,8 @@ absl::Time DeadlineHere(absl::Time now, absl::Duration time_left) {
 const char* InboundCall::WhyTooLate(absl::Time now) {
   if (deadline_ <= now) return " waited for its turn past its deadline";
   if (times_ == nullptr || now <= arrived_ || now - arrived_ <= deadline_ - now) return nullptr;
-  // A call that may have done half of its work gets every chance to end.
+  // The call has waited for more than half of its time. If an earlier sending may have done a part
+  // of its work, it runs in any case.
   if (header_.patience != wire::Patience::MAY_HAVE_RUN &&
       times_->needed().IsTooLittle(now, {header_.interface_id, header_.method_id}, deadline_ - now))
     return " waited for its turn until it had too little time to end";
@@ -186,7 +187,8 @@ void InboundCall::NoteTime(const CallOutcome& outcome) {
   const absl::Time now = times_->Note(arrived_, method);
   if (error != nullptr) times_->NoteError(now, header_, method, *error);
   if (begun_late_ > now) return;
-  // The calls that it makes fail somewhat before its own deadline.
+  // An error shortly before the deadline also counts as running out of time, because the calls that
+  // a method makes time out a little earlier than the method's own call.
   const absl::Duration took = now - begun_late_;
   if (now >= deadline_ || (error != nullptr && took > deadline_ - now))
     times_->needed().OnTimeRanOut(now, {header_.interface_id, header_.method_id}, took);

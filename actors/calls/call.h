@@ -38,7 +38,7 @@ struct MethodInfo;
 struct ChainLink {
   ActorId actor;
   uint64_t turn = 0;         // Which of its turns waits (see LinkOf()). 0 for a $readOnly method.
-  bool has_effects = false;  // That turn has other effects, so it cannot begin again.
+  bool has_effects = false;  // True if the turn has had other effects, and so cannot be undone.
 };
 using CallChain = RecycledVector<ChainLink>;
 
@@ -46,10 +46,11 @@ using CallChain = RecycledVector<ChainLink>;
 // succeeded. From the first such call until the module decides, the actor has a savepoint, and runs
 // only calls with the same claim.
 struct Claim {
-  uint8_t table = 0;  // Of the module, which derives from this struct.
+  uint8_t table = 0;  // Names the module, which derives its own claim from this struct.
   Id128 id;
 };
 
+// All that belongs to a call, except for its parameters and its deadline.
 struct CallHeader {
   ActorId actor;
   uint64_t interface_id = 0;
@@ -69,15 +70,17 @@ struct CallHeader {
   wire::Patience patience = wire::Patience::WILL_WAIT;
   // Not 0 for a local call: a call between two actors of one shard that does not wait for
   // replication (P6.24). The value is the shard's epoch. The call may depend on changes that only
-  // this primary has, so it never leaves the process, and does not run in another epoch. (If it
-  // comes from a letter, the next primary makes a new call of that letter.)
+  // this primary has, so it never leaves the process, and does not run in another epoch. (If the
+  // call was made for a letter, the next primary makes a new call for that letter.)
   Epoch local_epoch = 0;
   ShardId local_shard = 0;  // The shard of a local call.
 
+  // Returns true if the called actor itself waits for this call, which is then a cycle.
   bool calls_back() const { return std::ranges::count(chain, actor, &ChainLink::actor) > 0; }
 };
 
-// A caller that an overloaded worker has put off asks again after at most this time (C20).
+// An overloaded worker tells a caller when to come back. The caller waits at most this long,
+// because the overload may end sooner (C20).
 inline constexpr absl::Duration kRestMax = absl::Seconds(2);
 
 // The answer that makes a caller send its call again, for example to another primary.
@@ -90,9 +93,11 @@ struct Moved {
 
 using CallOutcome = std::variant<Payload, kj::Exception, Moved>;
 
-// Returns `why`, which says that a call has had no effect, or Moved if that may be untrue (C7).
+// Returns the outcome for a call that a node cannot take. That is normally the refusal `why`. But a
+// refusal promises that the call has had no effect, so if an earlier sending may have run, the
+// outcome is Moved, and the caller tries again (C7).
 CallOutcome RefusalOf(wire::Patience call, kj::Exception why);
-// Ends the promise of a caller. Moved becomes DISCONNECTED.
+// Fulfills or rejects the promise of a caller. Moved becomes the error DISCONNECTED.
 void Settle(Fulfiller<Payload>& caller, CallOutcome&& outcome);
 
 // Returns true if no client waits for the call, not even through other actors.
@@ -100,7 +105,7 @@ inline bool IsUnattended(const CallId& id) {
   const auto* call = std::get_if<ActorCall>(&id);
   return call != nullptr && (call->told || call->unattended);
 }
-// Returns true for a temporary error, which is any but FAILED.
+// Returns true for a temporary error, which is an error of any type except FAILED.
 inline bool IsPassing(const kj::Maybe<kj::Exception>& failure) {
   KJ_IF_MAYBE (e, failure) return e->getType() != kj::Exception::Type::FAILED;
   return false;
@@ -121,11 +126,12 @@ class CallHook {
 class InboundCall : public Recycled {
  public:
   using Answer = RecycledFunction<void(CallOutcome&&)>;
+  // Keeps track of the call while it is open, and of the retries that wait for its answer.
   class Watcher {
    public:
-    virtual void OnClosed(InboundCall& call) = 0;  // It is being destroyed.
-    // Retries of the call wait for its answer. Ends those that are late with `error()`, and returns
-    // the first deadline of the others.
+    virtual void OnClosed(InboundCall& call) = 0;  // Called by the call's destructor.
+    // Answers those retries of the call whose deadlines have passed with `error()`. Returns the
+    // first deadline of the other retries.
     virtual absl::Time EndLateRetries(InboundCall& call,
                                       absl::FunctionRef<kj::Exception()> error) = 0;
 
@@ -150,7 +156,7 @@ class InboundCall : public Recycled {
   absl::Time deadline() const { return deadline_; }
   absl::Time arrived() const { return arrived_; }  // Set by Measure().
   bool answered() const { return answered_; }
-  bool sent_back() const { return sent_back_; }  // The answer was Moved.
+  bool sent_back() const { return sent_back_; }  // True if the answer was Moved.
 
   // Answers the call. Does nothing if the call was already answered, for example because its
   // deadline has passed.
@@ -170,8 +176,8 @@ class InboundCall : public Recycled {
     times.OnArrival();
   }
 
-  // Call this when its turn has come. Returns null if it should run, else words that follow its
-  // name.
+  // Call this when the call is about to run. Returns null if it still has enough time. Otherwise
+  // returns the end of an error message, which is to follow the name of the call.
   const char* WhyTooLate(absl::Time now);
 
   void SetMetadata(CallMetadata metadata) { header_.metadata = std::move(metadata); }
@@ -203,7 +209,8 @@ class InboundCall : public Recycled {
   std::unique_ptr<CallHook> hook_;  // Null if the call has no hook.
   CallTimes* times_ = nullptr;      // Null if the call is not measured.
   absl::Time arrived_;
-  absl::Time begun_late_ = absl::InfiniteFuture();  // If it has waited for half of its time.
+  // When the call began to run, if it had waited for more than half of its time by then.
+  absl::Time begun_late_ = absl::InfiniteFuture();
   bool answered_ = false;
   bool sent_back_ = false;
 };
@@ -223,7 +230,9 @@ inline constexpr uint16_t kWaitersMethod = 30;
 // Lists, retries or ends the paused runs and dead letters of the actor's shard (repair.capnp).
 inline constexpr uint16_t kRepairMethod = 31;
 
-// Runs `answer`, which takes `call`. If it throws before that, the call fails.
+// Runs `answer`, which reads the parameters of `call`, and then answers it or takes it over. If
+// `answer` throws before it has done either, the call fails with that error. A later exception is
+// passed on.
 void FailIfMalformed(kj::Own<InboundCall>& call, kj::FunctionParam<void()> answer);
 
 void EncodeActor(const ActorId& actor, wire::ActorName::Builder out);
@@ -239,14 +248,16 @@ CallHeader DecodeCall(wire::CallFrame::Reader in);
 // Errors of calls. `what` names the call.
 kj::Exception ResultsTooLarge(const std::string& what, size_t bytes);
 kj::Exception RetryMismatch(const std::string& what);
-inline constexpr char kWhereNoEffectIsAllowed[] =  // Follows the words for what an actor has done.
+// The end of an error message. Its beginning says which change an actor has tried to await.
+inline constexpr char kWhereNoEffectIsAllowed[] =
     " in a timer, OnActivate(), OnDeactivate() or a $Troupe.readOnly method. These are not "
     "replayed after a failover, so the change could happen twice or be left half done: make it in "
     "an ordinary method, which a timer or OnActivate() can reach by Tell()";
 kj::Exception ArrivedLate(const std::string& actor);
 
-// Returns when a node ends a call that has arrived. That is a little earlier than the caller's
-// deadline, so that the caller gets the error of this node, which says more than its own.
+// Returns the deadline that a node uses for a call that has arrived. It is a little earlier than
+// the caller's deadline, so that the caller gets the error of this node, which says more than its
+// own.
 absl::Time DeadlineHere(absl::Time now, absl::Duration time_left);
 
 // Sends the answer frame. `map_version` is the version of this node's cluster map. It is only sent
@@ -255,10 +266,11 @@ void SendAnswer(FrameStream& stream, uint64_t number, CallOutcome&& outcome, uin
 // Decodes an answer frame.
 CallOutcome ReadAnswer(kj::Own<Frame> frame);
 
-// Returns an id that is the same when the run `inbound` is retried, such as that of a transaction.
+// Returns an id for something that the run `inbound` begins, such as a transaction. A retry of the
+// run gets the same id. `ordinal` tells apart the ids that one run derives from equal arguments.
 Id128 DerivedId(const Id128& inbound, const ActorId& callee, uint64_t interface_id,
                 uint16_t method_id, uint64_t ordinal);
-// Returns the name of the run that a call begins, whether a client or an actor has made it.
+// Returns the id of the run that a call begins, whether a client or an actor has made it.
 Id128 InboundId(const CallHeader& call);
 // Returns the number that identifies a turn in CallHeader::chain. `inbound` is the id of the call
 // that the turn runs. Never 0.

@@ -23,6 +23,10 @@ size_t Spread(uint64_t number, size_t count) {
   return static_cast<size_t>(((number * kGoldenRatio) >> 32) * count >> 32);
 }
 
+CallRoutes::Destination Nowhere(std::string why) {
+  return {.place = CallRoutes::Place::kNowhere, .why = std::move(why)};
+}
+
 std::string WhatWasAsked(const CallHeader& header) {
   if (header.interface_id != kActivationInterface) return absl::StrCat("method ", header.method_id);
   if (header.method_id == kSchemaMethod) return "asked for the schema of its type";
@@ -86,16 +90,16 @@ kj::Exception NoAnswer(const CallHeader& header, const ClusterState* map, absl::
 }
 
 void CallRoutes::SetMap(SharedMap map) {
+  link_of_shard_.clear();
   hosting_nodes_.clear();
   map_ = std::move(map);
 }
 
-CallRoutes::Destination CallRoutes::Find(const ActorId& actor, const std::string& before,
-                                         int attempts) {
+CallRoutes::Destination CallRoutes::Find(const ActorId& actor, Boot before, int attempts) {
   if (IsObserverKey(actor.key)) return FindObserver(actor, before);
   if (!map_) {
-    return {Place::kNowhere, "",
-            absl::StrCat("no node of the cluster has answered yet", surroundings_.Troubles())};
+    return Nowhere(
+        absl::StrCat("no node of the cluster has answered yet", surroundings_.Troubles()));
   }
   return IsPoolKey(actor.key) ? FindPool(actor, attempts) : FindPrimary(actor);
 }
@@ -103,38 +107,53 @@ CallRoutes::Destination CallRoutes::Find(const ActorId& actor, const std::string
 CallRoutes::Destination CallRoutes::FindPrimary(const ActorId& actor) {
   const ShardId shard = ShardOf(actor, *map_);
   const auto& entry = map_->shards[shard];
-  if (entry.state == ShardState::kLost) return {Place::kLost, "", Words(StateLost(shard, *map_))};
-  const NodeEntry* primary = entry.primary == 0 ? nullptr : map_->FindBoot(entry.primary);
+  if (Link* link = LinkOfShard(shard)) return {Place::kNode, entry.primary, link, shard};
+  if (entry.state == ShardState::kLost)
+    return {.place = Place::kLost, .why = Words(StateLost(shard, *map_))};
+  const NodeEntry* primary = map_->FindBoot(entry.primary);
   if (primary == nullptr) {
-    return {Place::kNowhere, "",
-            absl::StrCat("shard ", shard, " has no primary in cluster map ", map_->version)};
+    return Nowhere(absl::StrCat("shard ", shard, " has no primary in cluster map ", map_->version));
   }
   if (primary->boot == self_) return {.place = Place::kHere, .shard = shard};
-  const std::string& node = primary->name;
-  if (links_.Find(node) == nullptr) {
-    links_.Want(node, primary->addresses.empty() ? "" : primary->addresses.front(), primary->boot);
-    return {Place::kNowhere, "",
-            absl::StrCat("no connection to node ", node, surroundings_.TroubleWith(node))};
+  if (Link* link = LinkTo(*primary))
+    return {Place::kNode, primary->boot, LinkOfShard(shard) = link, shard};
+  return Nowhere(absl::StrCat("no connection to node ", primary->name,
+                              surroundings_.TroubleWith(primary->name)));
+}
+
+Link*& CallRoutes::LinkOfShard(ShardId shard) {
+  if (link_of_shard_.empty() || links_ended_ != links_.links_ended()) {
+    link_of_shard_.assign(map_->shards.size(), nullptr);
+    links_ended_ = links_.links_ended();
   }
-  return {.place = Place::kNode, .node = node, .shard = shard};
+  return link_of_shard_[shard];
+}
+
+// Returns the link to the node. If there is none, asks for one and returns null.
+Link* CallRoutes::LinkTo(const NodeEntry& node) {
+  Link* const link = links_.Find(node.name);
+  if (link == nullptr)
+    links_.Want(node.name, node.addresses.empty() ? "" : node.addresses.front(), node.boot);
+  return link;
 }
 
 // Finds the destination of a call to an observer, which is an object in a client. If this process
 // is a node, it forwards the call to the observer's client. If it is another client, it sends the
-// call to any node to which it has a link.
-CallRoutes::Destination CallRoutes::FindObserver(const ActorId& actor, const std::string& before) {
+// call to any node to which it has a link. It prefers the node `before`, because a lane that
+// changes its node has to stall.
+CallRoutes::Destination CallRoutes::FindObserver(const ActorId& actor, Boot before) {
   if (self_ != 0 || surroundings_.HasObserver(actor)) return {Place::kHere};
   if (map_) {
-    if (map_->FindNode(before) != nullptr && links_.Find(before) != nullptr) {
-      return {Place::kNode, before};
+    if (const NodeEntry* entry = map_->FindBoot(before)) {
+      if (Link* link = links_.Find(entry->name)) return {Place::kNode, before, link};
     }
     for (const auto& entry : map_->nodes) {
-      if (entry.state != NodeState::kUp || links_.Find(entry.name) == nullptr) continue;
-      return {Place::kNode, entry.name};
+      if (entry.state != NodeState::kUp) continue;
+      if (Link* link = links_.Find(entry.name)) return {Place::kNode, entry.boot, link};
     }
   }
-  return {Place::kNowhere, "",
-          absl::StrCat("no connection to any node of the cluster", surroundings_.Troubles())};
+  return Nowhere(
+      absl::StrCat("no connection to any node of the cluster", surroundings_.Troubles()));
 }
 
 // Returns the nodes that are UP and host the type.
@@ -157,9 +176,9 @@ CallRoutes::Destination CallRoutes::FindPool(const ActorId& actor, int attempts)
     const bool may_come = std::ranges::any_of(map_->nodes, [&](const auto& node) {
       return node.state != NodeState::kLeft && std::ranges::binary_search(node.types, actor.type);
     });
-    if (!may_come) return {Place::kLost, "", WhyNotHosted(actor, "", *map_)};
-    return {Place::kNowhere, "",
-            absl::StrCat("no node that is up hosts the type, in cluster map ", map_->version)};
+    if (!may_come) return {.place = Place::kLost, .why = WhyNotHosted(actor, "", *map_)};
+    return Nowhere(
+        absl::StrCat("no node that is up hosts the type, in cluster map ", map_->version));
   }
   const size_t tries = static_cast<size_t>(attempts);
   const size_t first = Spread(*NumberOfPoolKey(actor.key), nodes.size()) + tries;
@@ -167,12 +186,10 @@ CallRoutes::Destination CallRoutes::FindPool(const ActorId& actor, int attempts)
   for (size_t i = 0; i < nodes.size(); ++i) {
     const auto& node = *nodes[(first + i) % nodes.size()];
     if (node.boot == self_) return {Place::kHere};
-    if (links_.Find(node.name) != nullptr) return {Place::kNode, node.name};
-    links_.Want(node.name, node.addresses.empty() ? "" : node.addresses.front(), node.boot);
+    if (Link* link = LinkTo(node)) return {Place::kNode, node.boot, link};
   }
-  return {Place::kNowhere, "",
-          absl::StrCat("no connection to any of the ", nodes.size(), " nodes that host the type",
-                       surroundings_.Troubles())};
+  return Nowhere(absl::StrCat("no connection to any of the ", nodes.size(),
+                              " nodes that host the type", surroundings_.Troubles()));
 }
 
 }  // namespace troupe

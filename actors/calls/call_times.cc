@@ -13,7 +13,9 @@ namespace troupe {
 namespace {
 
 constexpr absl::Duration kSnapshotEvery = absl::Seconds(5);
-constexpr size_t kFailureBytesMax = 300;  // It stands in the first sentence of `troupe status`.
+constexpr size_t kFailureBytesMax = 300;  // The text must fit into `troupe status`.
+// NeededTimes forgets a need that has not stopped any call for this long.
+constexpr absl::Duration kNeedLasts = absl::Seconds(10);
 
 // Returns the counter for a call with this error.
 uint64_t CallTotals::*CounterFor(const kj::Exception& error) {
@@ -64,13 +66,27 @@ void MethodCalls::Add(const MethodCalls& more) {
   recent += more.recent;
 }
 
+void NeededTimes::OnTimeRanOut(absl::Time now, Method method, absl::Duration took) {
+  Need& need = needs_[method];
+  need = {std::max(2 * took, now < need.until ? need.time : absl::ZeroDuration()),
+          now + kNeedLasts};
+}
+
+bool NeededTimes::IsTooLittle(absl::Time now, Method method, absl::Duration left) {
+  const auto need = needs_.find(method);
+  if (need == needs_.end() || now >= need->second.until || left >= need->second.time) return false;
+  need->second.until = now + kNeedLasts;
+  return true;
+}
+
 void CallTimes::NoteError(absl::Time now, const CallHeader& call, const MethodInfo* method,
                           const kj::Exception& error) {
   Method& figures = Of(method);
   const auto counter = CounterFor(error);
   ++(figures.totals.*counter);
   const bool failed = counter == &CallTotals::failed;
-  // A method may also throw a temporary error of its own.
+  // Logs only errors that come from the actor's code. Among the temporary errors, these are the
+  // ones that the method itself has thrown.
   if (!failed && !(counter == &CallTotals::refused && IsFromCallee(error))) return;
   const std::string actor = absl::StrCat(type_name_, "/", Printable(call.actor.key));
   const std::string words = Words(error);

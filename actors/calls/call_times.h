@@ -15,7 +15,6 @@
 
 #include "absl/time/time.h"
 #include "kj/exception.h"
-#include "troupe/actors/calls/needed_times.h"
 #include "troupe/runtime/clock.h"
 #include "troupe/runtime/log.h"
 #include "troupe/runtime/log_throttle.h"
@@ -36,7 +35,7 @@ struct Latencies {
   std::array<uint64_t, kLimits.size() + 1> took = {};
   absl::Duration all;  // The sum of all times.
 
-  // Returns `time` in seconds.
+  // Adds `time` to the histogram, and returns it in seconds.
   double Note(absl::Duration time) {
     const double seconds = static_cast<double>(absl::ToInt64Nanoseconds(time)) / 1e9;
     size_t place = 0;
@@ -53,7 +52,7 @@ struct Latencies {
 // service.
 struct CallCounts {
   uint64_t calls = 0;
-  uint64_t failed = 0;  // These two are as in CallTotals.
+  uint64_t failed = 0;  // CallTotals explains `failed` and `refused`.
   uint64_t refused = 0;
 
   CallCounts& operator+=(const CallCounts& more);
@@ -61,12 +60,13 @@ struct CallCounts {
 };
 
 struct CallTotals : Latencies {
-  // Errors that say nothing against the service: those that the schema declares, and calls that the
-  // caller had no right to make, or made with a used idempotency key.
+  // These two count errors that are no fault of the service. `declared` counts those that the
+  // schema declares. `denied` counts calls without permission, or with a wrongly reused idempotency
+  // key.
   uint64_t declared = 0;
   uint64_t denied = 0;
   uint64_t failed = 0;      // Any other error that a retry would not fix, such as an exception.
-  uint64_t refused = 0;     // Any other error, for example because of the call's deadline.
+  uint64_t refused = 0;     // The remaining errors, such as overload or a missed deadline.
   uint64_t unanswered = 0;  // Calls that are waiting or running now.
 
   void Add(const CallTotals& more);
@@ -86,6 +86,29 @@ struct MethodCalls {
 // The key is the id of an actor type and the name of a method, such as "Counter.add". Each type has
 // an entry with an empty name, for unanswered calls and for those that never reached a method.
 using CallsByMethod = std::map<std::pair<uint64_t, std::string>, MethodCalls>;
+
+// Learns, for each method, how much time a call must have left to be worth starting.
+//
+// If a queue never gets shorter, each call gets its turn just before its deadline, and all calls
+// would fail halfway. So when a call that has waited long runs out of time, later such calls of its
+// method start only if they have twice as much time left (docs/channels.md C20).
+class NeededTimes {
+ public:
+  using Method = std::pair<uint64_t, uint16_t>;  // The ids of the interface and of the method.
+
+  // Notes that a call has run out of time after running for `took`.
+  void OnTimeRanOut(absl::Time now, Method method, absl::Duration took);
+  // Returns true if a call with only `left` until its deadline should not start.
+  bool IsTooLittle(absl::Time now, Method method, absl::Duration left);
+
+ private:
+  struct Need {
+    absl::Duration time;
+    absl::Time until = absl::InfinitePast();  // When the need is forgotten.
+  };
+
+  std::map<Method, Need> needs_;
+};
 
 class CallTimes {
  public:
@@ -120,7 +143,7 @@ class CallTimes {
   NeededTimes& needed() { return needed_; }
 
  private:
-  static constexpr double kSlowSeconds = 0.01;
+  static constexpr double kSlowSeconds = 0.01;  // TakeSlow() reports the calls that take longer.
 
   struct Method {
     CallTotals totals;

@@ -60,7 +60,8 @@ StartedCall OutCall::Begin() {
   return origin->Start(ref_.actor_, interface_id_, method_id_, std::move(params), options);
 }
 
-// Returns null if the call comes from Cap'n Proto itself. An AnyCall is only a pointer to its hook.
+// Returns null if Cap'n Proto itself has dispatched the call, and not troupe. Cap'n Proto keeps the
+// hook of an AnyCall private, but an AnyCall consists of nothing but the pointer to its hook.
 static MethodContext* ContextOf(AnyCall call) {
   auto* const hook = std::bit_cast<capnp::CallContextHook*>(call);
   return typeid(*hook) == typeid(MethodContext) ? static_cast<MethodContext*>(hook) : nullptr;

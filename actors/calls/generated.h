@@ -39,7 +39,8 @@ class OutCall {
     message_.root().setAs<capnp::FromReader<Reader>>(params);
   }
 
-  // Lets the caller catch these classes (declared_error.h).
+  // Names the errors that the method declares, so that the caller can catch them by their C++
+  // classes (declared_error.h).
   template <typename... Errors>
   void Throws() {
     static constexpr const internal::ErrorClass* kClasses[] = {&Errors::kClass...};
@@ -51,6 +52,7 @@ class OutCall {
 
   // Sends the call. May be called only once. Rejects if the call cannot be sent.
   Task<void> Send();
+  // `read` converts the results to a value.
   template <typename T>
   Task<T> Send(T (*read)(capnp::AnyStruct::Reader)) {
     StartedCall call = Start();
@@ -63,6 +65,7 @@ class OutCall {
     IncomingMessage results(std::move(call.results), Origin());
     return Decode(read, results);
   }
+  // Returns the results as a message.
   template <typename Struct>
   Task<capnp::Response<Struct>> SendForResponse() {
     auto decode = [origin = Origin()](Payload&& payload) mutable {
@@ -75,6 +78,7 @@ class OutCall {
   }
 
  private:
+  // This is a coroutine so that an exception of `read` rejects the task, instead of being thrown.
   template <typename T>
   static Task<T> Decode(T (*read)(capnp::AnyStruct::Reader), IncomingMessage& results) {
     co_return read(results.Struct());
@@ -93,9 +97,12 @@ class OutCall {
   OutgoingMessage message_;
 };
 
+// These two read the parameters of a call, and write its results. For a call through troupe, they
+// avoid setting up a Cap'n Proto message where they can (plain_message.h).
 capnp::AnyStruct::Reader ParamsOf(AnyCall call);
 void WriteResults(AnyCall call, kj::FunctionParam<void(MessageRoot&)> write);
 
+// The functions below turn the task that a method has returned into the answer to its call.
 inline Dispatched Answer(Task<void> task) {
   if (task.Returned() != nullptr) return {ReadyNow(), false};
   return {kj::mv(task), false};

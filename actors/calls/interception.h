@@ -12,7 +12,7 @@
 namespace troupe {
 
 // Runs Before() of the interceptors. If one of them refuses the call, answers the call and returns
-// false. The interceptors run as `code`, that of the called method.
+// false. `code` stands for the called method, which is blamed if an interceptor crashes or blocks.
 bool Intercept(InboundCall& call, const ActorType& type, const UserCode& code,
                const std::string& node);
 

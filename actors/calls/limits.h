@@ -25,12 +25,12 @@ inline constexpr size_t kCallBytesMax = 8 << 20;  // Limit for the parameters, a
 inline constexpr size_t kOneWayCallBytesMax = 4 << 20;
 inline constexpr size_t kOneWayBytesMax = 64 << 20;
 
-// Larger results are not stored for a client's retry: one result, and all of one client in a
-// shard.
+// A shard stores the results of a client's calls, in case the client retries them. These are the
+// limits for one result, and for all results of one client. Beyond them, a retry gets ResultGone.
 inline constexpr size_t kStoredResultBytesMax = 64 << 10;
 inline constexpr size_t kStoredResultsBytesMax = 4 << 20;
-// Limits for the steps of one run, and for the results that its journal keeps. Beyond them, it can
-// have no further effect.
+// Limits for the steps of one run, and for the results that its journal keeps. A run that has
+// reached one of them can have no further effect.
 inline constexpr size_t kStepsMax = 1 << 18;
 inline constexpr size_t kJournalBytesMax = 64 << 20;
 

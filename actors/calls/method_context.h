@@ -47,8 +47,8 @@ class MethodContext final : public CallContextHook, public kj::Refcounted, publi
   // that cannot be sent, sets `failure` instead. `describe` returns the name of the call for that
   // error.
   CallOutcome Outcome(kj::Maybe<kj::Exception>& failure, absl::FunctionRef<std::string()> describe);
-  // Takes the results and returns true if the method has returned without waiting. An error of
-  // Outcome() becomes that of `running`.
+  // Returns true if the method, whose promise is `running`, has succeeded without waiting, and puts
+  // its results into `out`. If the results cannot be sent, rejects `running` and returns false.
   bool Succeeded(kj::Promise<void>& running, absl::FunctionRef<std::string()> describe,
                  CallOutcome& out);
 

@@ -12,18 +12,20 @@
 namespace troupe {
 
 enum PartMethodFlags : uint8_t {
-  // If the call is one-way and fails, it goes back to the part that has told it.
+  // If the call is one-way and fails, it goes back to the part that has made it.
   kReturns = 1 << 3,
   // The call runs once, even if a client retries it.
   kRecorded = 1 << 4,
-  // The call ends a claim. It runs while the actor has a savepoint, needs no room, and if it is
-  // one-way, overtakes other one-way calls.
+  // The call ends a claim. So it runs while the actor has a savepoint, and is not refused for lack
+  // of
+  // room. If it is one-way, it overtakes other one-way calls.
   kUrgent = 1 << 5,
-  kForClients = 1 << 6,  // Not only actors may make the call.
+  kForClients = 1 << 6,  // Clients may make the call, too.
   kWraps = 1 << 7,       // The call contains one of the actor's own methods: see Module::Unwrap().
 };
 
-// `number` is below 8.
+// Returns the id of a method. `table` names the module, and `number`, which must be below 8, tells
+// its methods apart.
 constexpr uint16_t PartMethod(TableId table, uint8_t number, unsigned flags) {
   return static_cast<uint16_t>(table << 8 | flags | number);
 }
@@ -46,7 +48,8 @@ bool HasFlag(const Call& call, PartMethodFlags flag) {
   return TableOf(call) != 0 && (call.method_id & flag) != 0;
 }
 
-// Returns false for a method of the framework itself, which may run twice and in any order.
+// Returns true if the call must run once, and in the order of its lane. Only the framework's own
+// methods, which have ids below 256, may run twice and in any order.
 inline bool IsOrdered(const CallHeader& call) {
   return call.interface_id != kActivationInterface || TableOf(call) != 0;
 }

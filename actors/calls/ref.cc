@@ -11,7 +11,8 @@ namespace {
 
 using capnp::AnyPointer;
 
-// The results of a call, from which Cap'n Proto takes the refs that were called before they came.
+// For promise pipelining: a caller may call a ref in the results of a call before these have
+// arrived. When they have, Cap'n Proto finds that ref through this class.
 class ArrivedResults final : public capnp::PipelineHook, public kj::Refcounted {
  public:
   ArrivedResults(Payload results, kj::Own<CallOrigin> origin)
@@ -33,6 +34,7 @@ kj::Own<capnp::PipelineHook> PipelineOf(kj::Promise<Payload> results, kj::Own<Ca
       }));
 }
 
+// A request that is made through Cap'n Proto's own API. It is sent through the ref's CallOrigin.
 class ActorRequest final : public PlainRequestHook {
  public:
   ActorRequest(kj::Own<CallOrigin> origin, ActorId actor, CallOptions options,
@@ -82,6 +84,7 @@ class ActorRequest final : public PlainRequestHook {
   OutgoingMessage message_;
 };
 
+// A ref of an actor in the form of a Cap'n Proto capability.
 class ActorHook final : public PlainClientHook, public kj::Refcounted {
  public:
   ActorHook(kj::Own<CallOrigin> origin, ActorId actor, CallOptions options)

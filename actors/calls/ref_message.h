@@ -42,7 +42,8 @@ class OutgoingMessage final : public MessageRoot {
   // (ActorTypeOptions::state_version). Throws FAILED if a capability in the message is not a ref of
   // an actor, or if there are too many refs.
   kj::Array<capnp::word> ToWords(uint32_t state_version = 0);
-  // After these two, the message must not be used. The result of Borrow() may end with it.
+  // These two also encode the message, which must not be changed afterwards. The payload of Take()
+  // owns its bytes. The payload of Borrow() may be valid only as long as this object exists.
   Payload Take();
   Payload Borrow(uint32_t state_version = 0);
 
@@ -56,7 +57,7 @@ class OutgoingMessage final : public MessageRoot {
   capnp::AnyStruct::Builder InitStruct(uint16_t data_words, uint16_t pointers) override;
 
   const unsigned first_segment_words_;
-  PlainMessage::Borrowed plain_;  // At most one of these two is set.
+  PlainMessage::Borrowed plain_;  // A message is in `plain_` or in `arena_`, never in both.
   kj::Own<Arena> arena_;
 };
 
@@ -70,7 +71,7 @@ class IncomingMessage {
 
   // Throws FAILED if the refs are malformed. The result is valid as long as this object exists.
   capnp::AnyPointer::Reader root();
-  capnp::AnyStruct::Reader Struct();  // Likewise, but faster.
+  capnp::AnyStruct::Reader Struct();  // Returns root() as a struct, and is faster.
   // Returns the state_version with which a snapshot was written. 0 for other messages.
   uint32_t state_version();
 

@@ -5,9 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/part_method.h"
-#include "troupe/actors/calls/relayed_call.h"
+#include "troupe/actors/calls/proxied_call.h"
 #include "troupe/actors/calls/wait_method.h"
-#include "troupe/actors/calls/worker_sender.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
@@ -23,71 +22,53 @@ namespace {
 // reached, further calls get OVERLOADED.
 constexpr size_t kOutstandingMax = 1 << 16;
 constexpr size_t kOutstandingBytesMax = 256 << 20;
+// A lane has at most so many calls in flight, so that one caller cannot fill an actor's mailbox.
+// Its further calls wait in the Router.
+constexpr size_t kLaneWindow = 256;
+// One timer looks at the deadlines of all calls, so a call may fail up to this much too late.
 constexpr absl::Duration kDeadlineCheck = absl::Milliseconds(20);
-constexpr int kQuickRelayedAttempts = 8;
 
+// Stalled lanes are tried again after this pause.
 constexpr absl::Duration kRetryPause = absl::Milliseconds(5);
 // With many stalled lanes, the pause is longer, so that the attempts leave time for other work.
 constexpr absl::Duration kRetryPausePerLane = absl::Microseconds(5);
+// After so many attempts, the pauses of a proxied call grow with its age.
+constexpr int kQuickProxiedAttempts = 8;
+
+// Returns the sequence of the nearest earlier call of the lane that a shard keeps in order, or 0.
+uint64_t PreviousSequence(const OpenCalls::Call& call) {
+  for (auto* at = call.earlier_in_lane(); at != nullptr; at = at->earlier_in_lane()) {
+    if (at->header.sending.sequence != 0) return at->header.sending.sequence;
+  }
+  return 0;
+}
 
 }  // namespace
 
 Router::Router(Host& host, LinkPool& links, Surroundings& surroundings, Boot self)
     : host_(host),
-      links_(links),
       surroundings_(surroundings),
       routes_(links, surroundings, self),
       next_pooled_(host.RandomId().lo),
       id_(self == 0 ? host.RandomId() : Id128{kWorkerSender, host.RandomId().lo}),
       tasks_(host.log(), "routing task failed") {}
 
+// ---- Beginning and sending calls
+
 Router::Caller::~Caller() noexcept(false) {
-  for (auto& [actor, lane] : lanes_) {
-    const auto why = absl::StrCat("the caller of ", NameOf(actor, router_.map().get()),
-                                  " has ended, so it is not known whether the call took effect");
-    for (auto* calls : {&lane->sent, &lane->waiting}) {
-      while (!calls->empty()) router_.Complete(*calls->begin()->second, Disconnected(why));
+  while (Lane* lane = owner_.first_lane()) {
+    while (OpenCalls::Call* call = lane->first()) {
+      const auto why =
+          absl::StrCat("the caller of ", NameOf(call->header.actor, router_.map().get()),
+                       " has ended, so it is not known whether the call took effect");
+      router_.Complete(*call, Disconnected(why));
     }
-    router_.stalled_.erase(lane->number);
+    router_.DropIfEmpty(*lane);
   }
 }
 
 kj::Promise<Payload> Router::Caller::Call(CallHeader header, Payload params, absl::Time deadline) {
-  KJ_IF_MAYBE (refusal, router_.Refuse(header, params)) return kj::mv(*refusal);
-  if (IsPoolKey(header.actor.key)) header.actor.key = PoolKey(router_.next_pooled_++);
-  const uint64_t serial = router_.next_serial_++;
-  // A waiting call has a lane of its own, because a stalled lane waits for all its answers.
-  const bool waits = IsWait(header);
-  if (waits && router_.outstanding() >= kOutstandingMax / 2)
-    deadline = std::min(deadline, router_.host_.clock().Now() + kDeadlineWithoutWait);
-  const auto [place, is_new] = waits ? lanes_.try_emplace(ActorId{0, absl::StrCat(serial)})
-                                     : lanes_.try_emplace(header.actor);
-  if (is_new) place->second.reset(new Lane{{}, this, place, serial});
-  Lane& lane = *place->second;
-  const bool to_observer = IsObserverKey(header.actor.key);
-  if (to_observer && lane.sent.size() + lane.waiting.size() >= kLaneWindow) {
-    return Overloaded(absl::StrCat(kLaneWindow, " calls of this caller to observer ",
-                                   NameOf(header.actor, router_.map().get()),
-                                   " are unanswered; call it later"));
-  }
-  // The client of an observer must not learn the id, with which it could call in this one's name.
-  if (auto* id = std::get_if<ClientCall>(&header.id); id && id->sequence == 0 && !to_observer)
-    *id = {router_.id_, serial};
-  Outgoing& call =
-      router_.open_.try_emplace(router_.open_.end(), serial, std::move(header), std::move(params))
-          ->second;
-  call.serial = serial;
-  call.may_have_run = call.header.patience == wire::Patience::MAY_HAVE_RUN;
-  call.lane = &lane;
-  call.started = router_.host_.clock().Recent();
-  call.deadline = deadline;
-  auto answer = call.fulfiller.MakePromise();
-  router_.outstanding_bytes_ += call.params.size_bytes();
-  router_.first_deadline_ = std::min(router_.first_deadline_, deadline);
-  router_.WatchDeadlines();
-  lane.waiting.emplace_hint(lane.waiting.end(), serial, &call);
-  lane.stalled ? router_.RefuseIfImpatient(call) : router_.Pump(lane);
-  return answer;
+  return router_.Begin(owner_, std::move(header), std::move(params), deadline);
 }
 
 kj::Promise<Payload> Router::Caller::Call(CallHeader header, Payload params,
@@ -98,29 +79,180 @@ kj::Promise<Payload> Router::Caller::Call(CallHeader header, Payload params,
   if (options.id) header.id = ClientCall{*options.id, kChosenId};
   const absl::Time deadline =
       router_.host_.clock().Now() + std::min(options.TimeLimit(), kDeadlineMax);
-  return Call(std::move(header), std::move(params), deadline);
+  return router_.Begin(owner_, std::move(header), std::move(params), deadline);
 }
 
-kj::Maybe<kj::Exception> Router::Refuse(const CallHeader& header, const Payload& params) const {
+kj::Promise<Payload> Router::Begin(OpenCalls::Owner& owner, CallHeader&& header, Payload&& params,
+                                   absl::Time deadline) {
   if (!refusal_.empty()) return Failed(refusal_);
   if (auto why = WhyNotCallable(header, params, map().get())) return *std::move(why);
+  if (auto why = WhyNoRoomFor(owner, header, params)) return *std::move(why);
+  if (IsPoolKey(header.actor.key)) header.actor.key = PoolKey(next_pooled_++);
+  // A call to an observer gets no id, because the observer's client could use the id to make calls
+  // in this Router's name.
+  if (auto* id = std::get_if<ClientCall>(&header.id);
+      id != nullptr && id->sequence == 0 && !IsObserverKey(header.actor.key))
+    *id = {id_, calls_.next_serial()};
+  // A call that waits for an actor's news stays in flight for long. It gets a lane of its own,
+  // because a stalled lane could not go on until that call is answered.
+  const bool waits_for_news = IsWait(header);
+  if (waits_for_news && outstanding() >= kOutstandingMax / 2)
+    deadline = std::min(deadline, host_.clock().Now() + kDeadlineWithoutWait);
+
+  Call& call = calls_.Add(owner, std::move(header), std::move(params),
+                          waits_for_news ? OpenCalls::Order::kAlone : OpenCalls::Order::kInLane);
+  call.may_have_run = call.header.patience == wire::Patience::MAY_HAVE_RUN;
+  call.started = host_.clock().Recent();
+  call.deadline = deadline;
+  auto answer = call.fulfiller.MakePromise();
+  first_deadline_ = std::min(first_deadline_, deadline);
+  WatchDeadlines();
+  if (const Stall* stall = StallOf(call.lane())) {
+    RefuseIfImpatient(call, *stall);
+  } else {
+    Pump(call.lane());
+  }
+  return answer;
+}
+
+std::optional<kj::Exception> Router::WhyNoRoomFor(const OpenCalls::Owner& owner,
+                                                  const CallHeader& header,
+                                                  const Payload& params) const {
+  const auto name = [&] { return NameOf(header.actor, map().get()); };
   if (outstanding() >= kOutstandingMax) {
     return Overloaded(absl::StrCat("more than ", kOutstandingMax, " calls are unanswered; call ",
-                                   NameOf(header.actor, map().get()), " later"));
+                                   name(), " later"));
   }
-  if (outstanding_bytes_ + params.size_bytes() > kOutstandingBytesMax) {
+  if (outstanding_bytes() + params.size_bytes() > kOutstandingBytesMax) {
     return Overloaded(absl::StrCat("too many calls are unanswered: their parameters take ",
-                                   outstanding_bytes_, " bytes; at most ", kOutstandingBytesMax,
-                                   " are allowed; call ", NameOf(header.actor, map().get()),
-                                   " later"));
+                                   outstanding_bytes(), " bytes; at most ", kOutstandingBytesMax,
+                                   " are allowed; call ", name(), " later"));
   }
-  return nullptr;
+  // A client that is slow to answer for its observer must not use up the Router's room.
+  if (IsObserverKey(header.actor.key) && !IsWait(header)) {
+    const Lane* lane = calls_.FindLane(owner, header.actor);
+    if (lane != nullptr && lane->size() >= kLaneWindow) {
+      return Overloaded(absl::StrCat(kLaneWindow, " calls of this caller to observer ", name(),
+                                     " are unanswered; call it later"));
+    }
+  }
+  return std::nullopt;
 }
 
 bool Router::nearly_full() const {
   return outstanding() >= kOutstandingMax / 4 * 3 ||
-         outstanding_bytes_ >= kOutstandingBytesMax / 4 * 3;
+         outstanding_bytes() >= kOutstandingBytesMax / 4 * 3;
 }
+
+// Sends as many waiting calls of the lane as it may. Destroys the lane if it has no calls left.
+void Router::Pump(Lane& lane) {
+  // A call to this process can end while it is being sent. The loop below then goes on by itself,
+  // whereas a recursion could overflow the stack.
+  if (lane.pumping) return;
+  if (const Stall* stall = StallOf(lane); stall && !stall->rests_until && lane.in_flight() == 0)
+    stalled_.erase(lane.id());
+  while (lane.first_waiting() != nullptr && lane.in_flight() < kLaneWindow && !StallOf(lane)) {
+    lane.pumping = true;
+    KJ_DEFER(lane.pumping = false);
+    if (!SendNext(lane)) MarkStalled(lane);
+  }
+  DropIfEmpty(lane);
+}
+
+// Sends the first waiting call of the lane, or ends it if it can never be sent. Returns false if
+// the call must go on waiting.
+bool Router::SendNext(Lane& lane) {
+  using enum CallRoutes::Place;
+  Call& call = *lane.first_waiting();
+  if (call.attempts > 0 && !call.fulfiller.waiting()) {
+    Complete(call, Disconnected("cancelled"));
+    return true;
+  }
+  const CallHeader& header = call.header;
+  CallRoutes::Destination to =
+      header.local_epoch != 0 ? CallRoutes::Destination{.place = kHere, .shard = header.local_shard}
+                              : routes_.Find(header.actor, lane.boot, call.attempts);
+  // If this call went to another node than the calls in flight, or failed, it would overtake them.
+  if (lane.in_flight() > 0 && (to.boot != lane.boot || to.place == kNowhere || to.place == kLost))
+    return false;
+  const auto is_pooled = [&] { return IsPoolKey(header.actor.key); };
+  if (to.place == kNowhere ||
+      (to.place == kLost && !is_pooled() && host_.clock().Now() - call.started < kBeginsAnew)) {
+    call.trouble = std::move(to.why);
+    return false;
+  }
+  if (to.place == kLost) {
+    Complete(call, is_pooled() ? Unimplemented(to.why) : Overloaded(to.why, ErrorCode::kStateLost));
+    return true;
+  }
+  // A shard that has restarted empty does not know whether an earlier sending has run, nor which
+  // calls its method has made. So the call must not run there.
+  const uint64_t lineage = to.shard ? map()->shards[*to.shard].lineage : 0;
+  if (lineage != call.lineage && call.may_have_run && call.attempts > 0) {
+    Complete(call, StateLost(*to.shard, *map()));
+    return true;
+  }
+  call.shard = to.shard;
+  call.lineage = lineage;
+  lane.boot = to.boot;
+  Transmit(call, to.link);
+  return true;
+}
+
+// Sends the call by `link`, or hands it to this process if `link` is null. All earlier calls of its
+// lane are in flight.
+void Router::Transmit(Call& call, Link* link) {
+  uint64_t number = next_number_++;
+  if (IsProxied(call.header, id_)) {
+    number = DescribeProxiedSending(call, number);
+  } else if (call.shard && IsOrdered(call.header)) {
+    DescribeOwnSending(call, number);
+  }
+  call.header.sending.lineage = call.lineage;
+  if (call.may_have_run) call.header.patience = wire::Patience::MAY_HAVE_RUN;
+  ++call.attempts;
+  calls_.MarkSent(call, number);
+  if (link == nullptr) {
+    const auto answer = [this, number](CallOutcome&& outcome) {
+      OnOutcome(number, std::move(outcome));
+    };
+    return surroundings_.DispatchHere(
+        kj::heap<InboundCall>(call.header, call.params, call.deadline, answer));
+  }
+  SmallMessage message;
+  EncodeCall(number, call.header, call.deadline - host_.clock().Recent(),
+             message.initRoot<wire::CallFrame>());
+  link->stream().Send(wire::KIND_CALL, message, call.params);
+}
+
+// Fills in the fields by which the shard runs the call once and in order (C7, C8).
+void Router::DescribeOwnSending(Call& call, uint64_t number) {
+  Sending& sending = call.header.sending;
+  sending = {.sender = id_,
+             .number = number,
+             .sequence = call.serial(),
+             .lane = call.lane().id(),
+             .previous = PreviousSequence(call),
+             .first_open = calls_.oldest()->serial()};
+  for (auto& ended = UnreportedTo(*call.shard);
+       !ended.empty() && sending.ended.size() < kEndedCallsMax; ended.pop_back()) {
+    if (ended.back() >= sending.first_open) sending.ended.push_back(ended.back());
+  }
+}
+
+// Completes the fields that the sender of a proxied call has set. Returns the sending's number.
+uint64_t Router::DescribeProxiedSending(Call& call, uint64_t own_number) {
+  constexpr uint64_t kOwnBits = (uint64_t{1} << kProxyShift) - 1;
+  Sending& sending = call.header.sending;
+  sending.number = (sending.number & ~kOwnBits) | (own_number & kOwnBits);
+  // The shard must not forget a call that this Router may send again, whatever the sender says.
+  sending.first_open = std::min(sending.first_open, call.lane().first()->header.sending.sequence);
+  const Call* earlier = call.earlier_in_lane();
+  sending.previous = earlier == nullptr ? 0 : earlier->header.sending.sequence;
+  return sending.number;
+}
+
+// ---- Ending calls
 
 void Router::OnAnswer(kj::Own<Frame> frame) {
   const uint64_t number = frame->header<wire::AnswerFrame>().getNumber();
@@ -128,42 +260,97 @@ void Router::OnAnswer(kj::Own<Frame> frame) {
 }
 
 void Router::OnOutcome(uint64_t number, CallOutcome&& outcome) {
-  auto it = in_flight_.find(number);
-  if (it == in_flight_.end()) return;  // The call has ended, or was sent again.
-  Outgoing& call = *it->second;
-  Lane& lane = *call.lane;
-  // This error does not say why the call took so long, nor whether an earlier sending has run.
-  if (const auto* late = std::get_if<kj::Exception>(&outcome);
-      late && !call.trouble.empty() && ErrorCodeOf(*late) == ErrorCode::kArrivedLate)
-    return;  // Expire() says both.
-  auto* const moved = std::get_if<Moved>(&outcome);
-  if (moved == nullptr) return End(call, std::move(outcome));
+  Call* const call = calls_.FindInFlight(number);
+  if (call == nullptr) return;  // The call has ended, has been sent again, or has never existed.
+  if (auto* moved = std::get_if<Moved>(&outcome)) return OnSentBack(*call, std::move(*moved));
+  // The error "arrived late" does not say why the call took so long, nor whether an earlier sending
+  // has run. If the Router knows more, the call stays open until Expire() gives a better error.
+  if (const auto* error = std::get_if<kj::Exception>(&outcome);
+      error && !call->trouble.empty() && ErrorCodeOf(*error) == ErrorCode::kArrivedLate)
+    return;
+  End(*call, std::move(outcome));
+}
 
-  if (map() && moved->map_version > map()->version) surroundings_.NeedNewerMap(map()->version);
-  if (moved->come_back_in > absl::ZeroDuration() && !lane.rests_until)
-    Rest(lane, std::min(moved->come_back_in, kRestMax));
-  // Its sender can make the shard send it back for ever, which must not keep two nodes busy.
-  if (call.attempts > kQuickRelayedAttempts && !lane.rests_until && IsRelayed(call.header, id_))
-    lane.rests_until = host_.clock().Now() + (host_.clock().Now() - call.started) / 8;
-  call.may_have_run |= moved->may_have_run;
-  Stall(lane);
+// Makes a call in flight wait for its next sending.
+void Router::OnSentBack(Call& call, Moved&& moved) {
+  if (map() && moved.map_version > map()->version) surroundings_.NeedNewerMap(map()->version);
+  // `call` is still in flight, and so keeps its lane stalled and alive while other calls end here.
+  Stall& stall = MarkStalled(call.lane());
+  if (moved.come_back_in > absl::ZeroDuration() && !stall.rests_until) {
+    stall.rests_until = stall.busy_until =
+        host_.clock().Now() + std::min(moved.come_back_in, kRestMax);
+    for (Call* next = call.lane().first_waiting(); next != nullptr;) {
+      Call& other = *std::exchange(next, next->later_in_lane());
+      if (!other.in_flight()) RefuseIfImpatient(other, stall);
+    }
+  }
+  // The sender of a proxied call can number it so that the shard always sends it back. That must
+  // not keep two nodes busy.
+  if (call.attempts > kQuickProxiedAttempts && !stall.rests_until && IsProxied(call.header, id_))
+    stall.rests_until = host_.clock().Now() + (host_.clock().Now() - call.started) / 8;
+  call.may_have_run |= moved.may_have_run;
   if (!call.fulfiller.waiting()) return End(call, Disconnected("cancelled"));
-  in_flight_.erase(std::exchange(call.number, 0));
-  call.trouble = std::move(moved->text);
-  lane.waiting.insert(lane.sent.extract(call.serial));
-  RefuseIfImpatient(call);
+  calls_.MarkWaiting(call);
+  call.trouble = std::move(moved.text);
+  RefuseIfImpatient(call, stall);
 }
 
-// The lane must have a call in flight, which keeps it alive.
-void Router::Rest(Lane& lane, absl::Duration time) {
-  lane.rests_until = lane.busy_until = host_.clock().Now() + time;
-  for (auto at = lane.waiting.begin(); at != lane.waiting.end();) RefuseIfImpatient(*at++->second);
+// Ends the call, and lets its lane go on. May destroy the lane.
+void Router::End(Call& call, CallOutcome&& outcome) {
+  Lane& lane = call.lane();
+  Complete(call, std::move(outcome));
+  Pump(lane);
 }
 
-// A call that fails fast does not wait behind a patient one, which may be another user's (C20).
-void Router::RefuseIfImpatient(Outgoing& call) {
+// Gives the outcome to the caller, and destroys the call. The lane stays.
+void Router::Complete(Call& call, CallOutcome&& outcome) {
+  // The shard learns of the end of the oldest call by Sending::first_open, and of any other by
+  // Sending::ended. It then drops the stored answer (C7).
+  if (call.shard && call.header.sending.sender == id_ && &call != calls_.oldest() &&
+      !MayHaveOvertaken(call, outcome))
+    UnreportedTo(*call.shard).push_back(call.serial());
+  const auto removed = calls_.Remove(call);
+  Settle(removed->fulfiller, std::move(outcome));
+}
+
+// Returns true if the call may have run before an earlier call of its lane that is still open. The
+// shard must then remember it, to refuse that earlier call when it is sent again (C8).
+bool Router::MayHaveOvertaken(const Call& call, const CallOutcome& outcome) const {
+  if (call.earlier_in_lane() == nullptr) return false;
+  const Call* waiting = call.lane().first_waiting();
+  if (waiting != nullptr && waiting->serial() < call.serial()) return true;
+  // All earlier calls are in flight. If the shard had sent one of them back, that would have
+  // arrived before this call's answer. But a time-out can come first, or the link may have lost it.
+  return !std::holds_alternative<Payload>(outcome) && call.deadline <= host_.clock().Now();
+}
+
+std::vector<uint64_t>& Router::UnreportedTo(ShardId shard) {
+  if (shard >= unreported_.size()) unreported_.resize(shard + 1);
+  return unreported_[shard];
+}
+
+void Router::DropIfEmpty(Lane& lane) {
+  if (lane.size() == 0 && StallOf(lane) != nullptr) stalled_.erase(lane.id());
+  calls_.DropIfEmpty(lane);
+}
+
+// ---- Stalled lanes
+
+Router::Stall* Router::StallOf(const Lane& lane) {
+  const auto found = stalled_.find(lane.id());
+  return found == stalled_.end() ? nullptr : &found->second;
+}
+
+Router::Stall& Router::MarkStalled(Lane& lane) {
+  RetryLater(0);
+  return stalled_.try_emplace(lane.id(), Stall{&lane}).first->second;
+}
+
+// Ends a waiting call that is to fail fast, if its lane rests because of overload. The call that
+// has caused the rest may be patient, and may even be another user's (C20).
+void Router::RefuseIfImpatient(Call& call, const Stall& stall) {
   if (call.header.patience != wire::Patience::FAIL_FAST || call.may_have_run) return;
-  const absl::Duration left = call.lane->busy_until - host_.clock().Now();
+  const absl::Duration left = stall.busy_until - host_.clock().Now();
   if (left <= absl::ZeroDuration()) return;
   End(call, Overloaded(absl::StrCat("a call to ", NameOf(call.header.actor, map().get()),
                                     " did not run: its node has more work than it can do; "
@@ -172,251 +359,37 @@ void Router::RefuseIfImpatient(Outgoing& call) {
                        ErrorCode::kBusy));
 }
 
-// Destroys the call.
-void Router::Complete(Outgoing& call, CallOutcome&& outcome) {
-  const auto owned = open_.extract(call.serial);
-  Lane& lane = *call.lane;
-  (in_flight_.erase(call.number) > 0 ? lane.sent : lane.waiting).erase(call.serial);
-  outstanding_bytes_ -= call.params.size_bytes();
-  // The next call to the same shard lets that drop the stored answer (C7). But it needs the answer
-  // to see that an earlier call which comes again was overtaken (C8).
-  const auto has_earlier = [&call](const auto& calls) {
-    return !calls.empty() && calls.begin()->first < call.serial;
-  };
-  // A time-out, which the shard may report too, can come ahead of an earlier call's lost refusal.
-  const auto timed_out = [&] {
-    return !std::holds_alternative<Payload>(outcome) && call.deadline <= host_.clock().Now();
-  };
-  const bool may_have_overtaken =
-      has_earlier(lane.waiting) || (has_earlier(lane.sent) && timed_out());
-  if (call.header.sending.sender == id_ && has_earlier(open_) && !may_have_overtaken)
-    unreported_[*call.shard].push_back(call.serial);
-  Settle(call.fulfiller, std::move(outcome));
-}
-
-void Router::End(Outgoing& call, CallOutcome&& outcome) {
-  Lane& lane = *call.lane;
-  Complete(call, std::move(outcome));
-  Pump(lane);
-}
-
-// `act` may begin and end any calls.
-void Router::ForEach(Matches matches, absl::FunctionRef<void(Outgoing&)> act) {
-  std::vector<uint64_t> serials;
-  for (const auto& [serial, call] : open_) {
-    if (matches(call)) serials.push_back(serial);
-  }
-  for (const uint64_t serial : serials) {
-    if (const auto at = open_.find(serial); at != open_.end()) act(at->second);
-  }
-}
-
-void Router::WatchDeadlines() {
-  if (std::exchange(watching_deadlines_, true)) return;
-  tasks_.add(host_.timer().afterDelay(ToKj(kDeadlineCheck)).then([this] {
-    watching_deadlines_ = false;
-    if (!open_.empty()) WatchDeadlines();
-    if (const absl::Time now = host_.clock().Now(); now >= first_deadline_) Expire(now);
-  }));
-}
-
-void Router::Expire(absl::Time now) {
-  const auto end = [&](Outgoing& call) {
-    const std::string where = call.attempts == 0        ? "not sent"
-                              : call.number == 0        ? "waiting to be sent again"
-                              : call.lane->node.empty() ? "waiting at this node"
-                                                        : "sent to node " + call.lane->node;
-    End(call, NoAnswer(call.header, map().get(), now - call.started,
-                       absl::StrCat(where, ", attempt ", call.attempts,
-                                    call.trouble.empty() ? ""
-                                    : call.number == 0   ? "; "
-                                                         : "; before that: ",
-                                    call.trouble)));
-  };
-  const auto is_late = [&](const Outgoing& call) {
-    if (call.deadline > now) first_deadline_ = std::min(first_deadline_, call.deadline);
-    return call.deadline <= now;
-  };
-  first_deadline_ = absl::InfiniteFuture();
-  ForEach(is_late, end);
-}
-
-void Router::OnMap(SharedMap map) {
-  if (routes_.map() && map->version <= routes_.map()->version) return;
-  routes_.SetMap(std::move(map));
-  refusal_.clear();
-  // Processes that have ended, according to the map, will never answer. Send the calls that they
-  // have not answered to other nodes.
-  RetractWhere(
-      [this](const Outgoing& call) {
-        const ClusterState& newest = *routes_.map();
-        const auto& actor = call.header.actor;
-        // A call that has stayed on this node may wait for a worker that is blocked (P8.3).
-        const bool here = call.lane->node.empty();
-        if (here && (call.header.local_epoch != 0 || IsObserverKey(actor.key))) return false;
-        const auto* node =
-            here ? newest.FindBoot(routes_.self()) : newest.FindNode(call.lane->node);
-        // The process to which the call was sent has ended: the node is not in the map any more, or
-        // has a new process. Do not wait for the end of the link, which may not be reported (P1.6).
-        if (node == nullptr) return !here;
-        if (!here && node->boot != call.lane->boot) return true;
-        return !node->alive() && (IsObserverKey(actor.key) || IsPoolKey(actor.key) ||
-                                  newest.shards[ShardOf(actor, newest)].primary != node->boot);
-      },
-      "the node was given up by the cluster");
-  PumpStalled();
-}
-
-void Router::ForgetMap(const std::string& why) {
-  routes_.SetMap(nullptr);
-  ForEach([](const Outgoing& call) { return call.attempts > 0 && !call.lane->node.empty(); },
-          [&](Outgoing& call) { End(call, Disconnected(why)); });
-}
-
-void Router::RefuseCalls(const std::string& why) {
-  refusal_ = why;
-  ForEach([](const Outgoing&) { return true; }, [&](Outgoing& call) { End(call, Failed(why)); });
-}
-
-void Router::RetractWhere(Matches matches, const std::string& why) {
-  const auto retract = [&](Outgoing& call) {
-    if (!IsObserverKey(call.header.actor.key))
-      return OnOutcome(call.number, Moved{0, why, {}, true});
-    // It must not run twice (P6.14).
-    End(call,
-        Disconnected(absl::StrCat("the call to observer ", NameOf(call.header.actor, map().get()),
-                                  " may not have reached it: ", why)));
-  };
-  ForEach([&](const Outgoing& call) { return call.number != 0 && matches(call); }, retract);
-}
-
-void Router::OnLinkDown(const std::string& node, const std::string& detail) {
-  RetractWhere([&node](const Outgoing& call) { return call.lane->node == node; },
-               absl::StrCat("the connection to node ", node, " broke: ", detail));
-}
-
-// ---- Sends the calls of each lane in order, and again after a pause if they come back.
-
-// Sends what may be sent. Destroys the lane if it has no calls left.
-void Router::Pump(Lane& lane) {
-  if (lane.pumping) return;  // A call to this node has ended at once.
-  if (!lane.rests_until && (!lane.stalled || lane.sent.empty())) {
-    lane.pumping = true;
-    KJ_DEFER(lane.pumping = false);
-    lane.stalled = false;
-    while (!lane.stalled && !lane.waiting.empty() && lane.sent.size() < kLaneWindow) {
-      if (!SendNext(lane)) Stall(lane);
-    }
-  }
-  const bool idle = lane.sent.empty() && lane.waiting.empty();
-  if (idle || !lane.stalled) stalled_.erase(lane.number);
-  if (idle) lane.caller->lanes_.erase(lane.place);
-}
-
-// Returns false if the first waiting call must go on waiting.
-bool Router::SendNext(Lane& lane) {
-  using enum CallRoutes::Place;
-  Outgoing& call = *lane.waiting.begin()->second;
-  if (call.attempts > 0 && !call.fulfiller.waiting()) {
-    Complete(call, Disconnected("cancelled"));
-    return true;
-  }
-  const CallHeader& header = call.header;
-  const auto [place, node, why, shard] =
-      header.local_epoch != 0 ? CallRoutes::Destination{.place = kHere, .shard = header.local_shard}
-                              : routes_.Find(header.actor, lane.node, call.attempts);
-  const Boot boot = place == kNode ? map()->FindNode(node)->boot : 0;
-  if (!lane.sent.empty() && (boot != lane.boot || place > kNode)) return false;
-  const bool pooled = IsPoolKey(header.actor.key);
-  if (place == kNowhere ||
-      (place == kLost && !pooled && host_.clock().Now() - call.started < kBeginsAnew)) {
-    call.trouble = why;
-    return false;
-  }
-  const uint64_t lineage = shard ? map()->shards[*shard].lineage : 0;
-  if (place == kLost) {
-    Complete(call, pooled ? Unimplemented(why) : Overloaded(why, ErrorCode::kStateLost));
-  } else if (std::exchange(call.lineage, lineage) != lineage && call.may_have_run &&
-             call.attempts > 0) {
-    // A shard that has restarted empty does not know the call, nor the calls that its method has
-    // made.
-    Complete(call, StateLost(*shard, *map()));
-  } else {
-    call.shard = shard;
-    lane.node = node;
-    lane.boot = boot;
-    Transmit(call, place == kNode ? links_.Find(node) : nullptr);
-  }
-  return true;
-}
-
-// A null `link` leads to this node.
-void Router::Transmit(Outgoing& call, Link* link) {
-  Lane& lane = *call.lane;
-  Sending& sending = call.header.sending;
-  const bool relayed = IsRelayed(call.header, id_);
-  call.number = next_number_++;
-  if (relayed) {
-    constexpr uint64_t kOwnBits = (uint64_t{1} << kRelayShift) - 1;
-    call.number = sending.number = (sending.number & ~kOwnBits) | (call.number & kOwnBits);
-  }
-  in_flight_[call.number] = &call;
-  ++call.attempts;
-  if (call.may_have_run) call.header.patience = wire::Patience::MAY_HAVE_RUN;
-  if (relayed) {
-    const Outgoing& oldest = lane.sent.empty() ? call : *lane.sent.begin()->second;
-    sending.first_open = std::min(sending.first_open, oldest.header.sending.sequence);
-    sending.previous = lane.sent.empty() ? 0 : lane.sent.rbegin()->second->header.sending.sequence;
-  } else if (call.shard && IsOrdered(call.header)) {
-    sending = {id_, call.number, call.serial, lane.number, 0, open_.begin()->first};
-    for (auto at = lane.sent.rbegin(); at != lane.sent.rend() && sending.previous == 0; ++at)
-      sending.previous = at->second->header.sending.sequence;
-    for (auto& ended = unreported_[*call.shard];
-         !ended.empty() && sending.ended.size() < kEndedCallsMax; ended.pop_back()) {
-      if (ended.back() >= sending.first_open) sending.ended.push_back(ended.back());
-    }
-  }
-  sending.lineage = call.lineage;
-  lane.sent.insert(lane.sent.end(), lane.waiting.extract(lane.waiting.begin()));
-  if (link == nullptr) {
-    const auto answer = [this, number = call.number](CallOutcome&& outcome) {
-      OnOutcome(number, std::move(outcome));
-    };
-    return surroundings_.DispatchHere(
-        kj::heap<InboundCall>(call.header, call.params, call.deadline, answer));
-  }
-  SmallMessage message;
-  EncodeCall(call.number, call.header, call.deadline - host_.clock().Recent(),
-             message.initRoot<wire::CallFrame>());
-  link->stream().Send(wire::KIND_CALL, message, call.params);
-}
-
-void Router::Stall(Lane& lane) {
-  lane.stalled = true;
-  stalled_[lane.number] = &lane;
-  RetryLater(0);
-}
-
-// Returns how many lanes it has tried for which a newer map could help.
+// Tries all stalled lanes that neither rest nor have a call in flight. Returns how many of them had
+// not rested before; for these, a newer map could help.
 size_t Router::PumpStalled() {
   const absl::Time now = host_.clock().Now();
   size_t tried = 0;
-  for (auto at = stalled_.begin(); at != stalled_.end();) {
-    const auto [number, lane] = *at++;
-    if (!lane->sent.empty() || lane->rests_until > now) continue;
-    size_t admitted = std::exchange(lane->rests_until, std::nullopt) ? kLaneWindow : 0;
-    tried += admitted == 0;
-    for (auto call = lane->waiting.begin(); call != lane->waiting.end() && admitted-- > 0; ++call) {
-      wire::Patience& patience = call->second->header.patience;
-      if (patience != wire::Patience::FAIL_FAST) patience = wire::Patience::HAS_WAITED;
+  // Pump() changes stalled_, so each step looks up the next lane by its id.
+  uint64_t id = 0;
+  for (auto at = stalled_.begin(); at != stalled_.end(); at = stalled_.upper_bound(id)) {
+    id = at->first;
+    Stall& stall = at->second;
+    Lane& lane = *stall.lane;
+    if (lane.in_flight() > 0 || stall.rests_until > now) continue;
+    if (std::exchange(stall.rests_until, std::nullopt)) {
+      // The calls that go out now tell the worker that they have waited for their turn (C20).
+      Call* call = lane.first();
+      for (size_t i = 0; i < kLaneWindow && call != nullptr; ++i, call = call->later_in_lane()) {
+        wire::Patience& patience = call->header.patience;
+        if (patience != wire::Patience::FAIL_FAST) patience = wire::Patience::HAS_WAITED;
+      }
+    } else {
+      ++tried;
     }
-    KJ_IF_MAYBE (e, kj::runCatchingExceptions([this, lane = lane] { Pump(*lane); }))
-      host_.log().Error("calls could not be sent", {{"lane", number}, {"error", Words(*e)}});
-    at = stalled_.upper_bound(number);
+    KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { Pump(lane); })) {
+      host_.log().Error("calls could not be sent", {{"lane", id}, {"error", Words(*e)}});
+      if (lane.in_flight() == 0) MarkStalled(lane);  // Nothing else would try it again.
+    }
   }
   return tried;
 }
 
+// Makes sure that PumpStalled() runs after a pause, and again for as long as lanes are stalled.
 void Router::RetryLater(size_t lanes) {
   if (std::exchange(retrying_, true)) return;
   const absl::Duration pause = std::max(kRetryPause, lanes * kRetryPausePerLane);
@@ -425,6 +398,110 @@ void Router::RetryLater(size_t lanes) {
     KJ_DEFER(retrying_ = false; if (stalled > 0) RetryLater(stalled));
     if (PumpStalled() > 0 && map()) surroundings_.NeedNewerMap(map()->version);
   }));
+}
+
+// ---- Events that concern many calls
+
+// Runs `act` for each call that matches now, the oldest first. `act` may begin and end any calls.
+void Router::ForEach(Matches matches, absl::FunctionRef<void(Call&)> act) {
+  std::vector<uint64_t> serials;
+  for (const Call* call = calls_.oldest(); call != nullptr; call = call->later()) {
+    if (matches(*call)) serials.push_back(call->serial());
+  }
+  for (const uint64_t serial : serials) {
+    if (Call* call = calls_.FindBySerial(serial)) act(*call);
+  }
+}
+
+void Router::OnMap(SharedMap map) {
+  if (routes_.map() && map->version <= routes_.map()->version) return;
+  routes_.SetMap(std::move(map));
+  refusal_.clear();
+  RetractWhere([this](const Call& call) { return IsGivenUp(call); },
+               "the node was given up by the cluster");
+  PumpStalled();
+}
+
+// Returns true if the map says that no answer is to be expected for this call in flight.
+bool Router::IsGivenUp(const Call& call) const {
+  const ActorId& actor = call.header.actor;
+  // A call to this node can be given up, too, because it may wait for a blocked worker (P8.3). But
+  // local calls and calls to observers have no other place to go.
+  const bool here = call.lane().boot == 0;
+  if (here && (call.header.local_epoch != 0 || IsObserverKey(actor.key))) return false;
+  const NodeEntry* node = map()->FindBoot(here ? routes_.self() : call.lane().boot);
+  // If the process is no longer in the map, it has ended. Do not wait for the end of its link,
+  // which may never be reported (P1.6).
+  if (node == nullptr) return !here;
+  return !node->alive() && (IsObserverKey(actor.key) || IsPoolKey(actor.key) ||
+                            map()->shards[ShardOf(actor, *map())].primary != node->boot);
+}
+
+void Router::OnLinkDown(const std::string& node, const std::string& detail) {
+  // Calls to processes that are not in the map have been retracted already, by OnMap().
+  const NodeEntry* entry = map() ? map()->FindNode(node) : nullptr;
+  if (entry == nullptr) return;
+  RetractWhere([boot = entry->boot](const Call& call) { return call.lane().boot == boot; },
+               absl::StrCat("the connection to node ", node, " broke: ", detail));
+}
+
+// Stops waiting for the answers of the matching calls in flight, and sends these calls again.
+void Router::RetractWhere(Matches matches, const std::string& why) {
+  const auto retract = [&](Call& call) {
+    if (!IsObserverKey(call.header.actor.key))
+      return OnOutcome(call.number(), Moved{.text = why, .may_have_run = true});
+    // An observer stores no answers, so a second sending could run the call twice (P6.14).
+    End(call,
+        Disconnected(absl::StrCat("the call to observer ", NameOf(call.header.actor, map().get()),
+                                  " may not have reached it: ", why)));
+  };
+  ForEach([&](const Call& call) { return call.in_flight() && matches(call); }, retract);
+}
+
+void Router::ForgetMap(const std::string& why) {
+  routes_.SetMap(nullptr);
+  ForEach([](const Call& call) { return call.attempts > 0 && call.lane().boot != 0; },
+          [&](Call& call) { End(call, Disconnected(why)); });
+}
+
+void Router::RefuseCalls(const std::string& why) {
+  refusal_ = why;
+  ForEach([](const Call&) { return true; }, [&](Call& call) { End(call, Failed(why)); });
+}
+
+// Makes sure that deadlines are checked for as long as calls are open.
+void Router::WatchDeadlines() {
+  if (std::exchange(watching_deadlines_, true)) return;
+  tasks_.add(host_.timer().afterDelay(ToKj(kDeadlineCheck)).then([this] {
+    watching_deadlines_ = false;
+    if (calls_.size() > 0) WatchDeadlines();
+    if (const absl::Time now = host_.clock().Now(); now >= first_deadline_) Expire(now);
+  }));
+}
+
+// Ends the calls whose deadlines have passed, and finds the first deadline of the others.
+void Router::Expire(absl::Time now) {
+  const auto is_late = [&](const Call& call) {
+    if (call.deadline > now) first_deadline_ = std::min(first_deadline_, call.deadline);
+    return call.deadline <= now;
+  };
+  first_deadline_ = absl::InfiniteFuture();
+  ForEach(is_late, [&](Call& call) {
+    End(call, NoAnswer(call.header, map().get(), now - call.started, Whereabouts(call)));
+  });
+}
+
+// For error texts: says how far the call has come, and what has held it up.
+std::string Router::Whereabouts(const Call& call) const {
+  const NodeEntry* node = map() ? map()->FindBoot(call.lane().boot) : nullptr;
+  std::string text = call.attempts == 0  ? "not sent"
+                     : !call.in_flight() ? "waiting to be sent again"
+                     : node == nullptr   ? "waiting at this node"
+                                         : "sent to node " + node->name;
+  absl::StrAppend(&text, ", attempt ", call.attempts);
+  if (!call.trouble.empty())
+    absl::StrAppend(&text, call.in_flight() ? "; before that: " : "; ", call.trouble);
+  return text;
 }
 
 }  // namespace troupe

@@ -1,28 +1,30 @@
-// Router: sends a client's calls (C7) to the node that has the actor. If the actor moves or the
-// node fails, sends the call again, until it is answered or its deadline passes.
+// Router: sends a client's calls to the nodes that have their actors. If an actor moves or its node
+// fails, it sends the call again, until the call is answered or its deadline passes
+// (docs/channels.md C7).
 //
-// Each worker and each client has one Router, for its event loop only. The calls of one caller to
-// one actor form a Lane, and run in order (docs/protocol.md P6.9). At any time, all calls of a lane
-// go to the same node. If this node fails or the actor moves, all unanswered calls are sent again
-// to the new node, in order, and new calls follow them. A call to an observer (P6.14) is not sent
-// again if it may have run. Calls to a pool (P6.18) have no order, and are sent again to another
-// node.
+// Each worker and each client has one Router, for its event loop only.
+//
+// The calls of one caller to one actor form a lane, and must run in order (C8, P6.9). So all calls
+// of a lane that are in flight have gone to the same node. If one of them is sent back, or the next
+// one cannot go to that node, the lane *stalls*: it sends nothing until no call is in flight. Then
+// it sends its unanswered calls again, in order. A stalled lane *rests* if it also has to wait for
+// a certain time, for example because the node is overloaded.
+//
+// A call to an observer is not sent again if it may have run (P6.14). Calls to a pool have no
+// order, and are sent again to another node (P6.18).
 #pragma once
 
-#include <map>
-#include <memory>
+#include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
-#include <string_view>
-#include <utility>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
 #include "absl/functional/function_ref.h"
 #include "kj/async.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/calls/call_routes.h"
-#include "troupe/actors/calls/router_surroundings.h"
+#include "troupe/actors/calls/open_calls.h"
 #include "troupe/membership/map/cluster_state.h"
 #include "troupe/rpc/link_pool.h"
 #include "troupe/runtime/host.h"
@@ -31,8 +33,6 @@
 namespace troupe {
 
 class Router {
-  struct Lane;
-
  public:
   using Surroundings = RouterSurroundings;
 
@@ -49,17 +49,21 @@ class Router {
     ~Caller() noexcept(false);
     KJ_DISALLOW_COPY(Caller);
 
-    // Sends a call. Gives it an id, unless `header` has one.
+    // Sends a call. Gives it an id, unless `header` has one. If the promise is dropped, the call
+    // may still run, but it is not sent again.
     kj::Promise<Payload> Call(CallHeader header, Payload params, absl::Time deadline);
-    // Likewise for a client, whose `metadata` and `fail_fast` count beside those in `options`.
+    // Sends a call with the options of a ref. `metadata` and `fail_fast` are the settings of the
+    // whole client, which apply in addition to `options`.
     kj::Promise<Payload> Call(CallHeader header, Payload params, const CallOptions& options,
                               const CallMetadata& metadata = {}, bool fail_fast = false);
-    bool IsIdle(const ActorId& actor) const { return !lanes_.contains(actor); }
+    // Returns true if a new call to `actor` would not have to follow an open call of this caller.
+    bool IsIdle(const ActorId& actor) const {
+      return router_.calls_.FindLane(owner_, actor) == nullptr;
+    }
 
    private:
-    friend class Router;
     Router& router_;
-    RecycledMap<ActorId, std::unique_ptr<Lane>> lanes_;  // Each has an open call.
+    OpenCalls::Owner owner_;
   };
 
   void OnMap(SharedMap map);
@@ -76,83 +80,74 @@ class Router {
   void OnAnswer(kj::Own<Frame> frame);
 
   const SharedMap& map() const { return routes_.map(); }
-  size_t outstanding() const { return open_.size(); }
-  size_t outstanding_bytes() const { return outstanding_bytes_; }  // Of their parameters.
+  size_t outstanding() const { return calls_.size(); }
+  size_t outstanding_bytes() const { return calls_.params_bytes(); }  // Of their parameters.
   // Returns true if three quarters of the room for unanswered calls are in use. Calls that can wait
   // should then leave the rest to those that cannot.
   bool nearly_full() const;
 
  private:
-  static constexpr size_t kLaneWindow = 256;  // Calls in flight per lane. Further calls wait.
+  using Call = OpenCalls::Call;
+  using Lane = OpenCalls::Lane;
+  using Matches = absl::FunctionRef<bool(const Call&)>;
 
-  struct Outgoing {
-    Outgoing(CallHeader&& header, Payload params)
-        : header(std::move(header)), params(std::move(params)) {}
-
-    CallHeader header;
-    Payload params;
-    uint64_t serial = 0;
-    uint64_t number = 0;  // Changes each time the call is sent. 0 unless it is in flight.
-    Lane* lane = nullptr;
-    absl::Time started, deadline;
-    Fulfiller<Payload> fulfiller;
-    std::optional<ShardId> shard;  // To which it was sent.
-    uint64_t lineage = 0;          // Of that shard.
-    bool may_have_run = false;     // A sending has got no answer.
-    int attempts = 0;
-    std::string trouble;  // For error texts: why the call is not answered yet.
+  // What the Router knows about a lane while that is stalled.
+  struct Stall {
+    Lane* lane;
+    std::optional<absl::Time> rests_until = {};    // Nothing is sent before this time.
+    absl::Time busy_until = absl::InfinitePast();  // The end of a rest because of overload.
   };
-  struct Lane : Recycled {
-    Caller* caller;
-    decltype(Caller::lanes_)::iterator place;
-    uint64_t number;
-    RecycledMap<uint64_t, Outgoing*> sent = {}, waiting = {};  // By serial.
-    std::string node = {};  // To which the calls were sent. Empty for this one.
-    Boot boot = 0;          // Of its process.
-    bool stalled = false;   // A call has come back, so the others must come back, too.
-    bool pumping = false;
-    std::optional<absl::Time> rests_until = {};    // Nothing is sent before then.
-    absl::Time busy_until = absl::InfinitePast();  // An overloaded worker has asked for that rest.
-  };
-  using Matches = absl::FunctionRef<bool(const Outgoing&)>;
 
-  // ---- router.cc: how calls begin and end
-  kj::Maybe<kj::Exception> Refuse(const CallHeader& header, const Payload& params) const;
-  void OnOutcome(uint64_t number, CallOutcome&& outcome);
-  void Rest(Lane& lane, absl::Duration time);
-  void RefuseIfImpatient(Outgoing& call);
-  void Complete(Outgoing& call, CallOutcome&& outcome);
-  void End(Outgoing& call, CallOutcome&& outcome);  // Also lets its lane go on.
-  void ForEach(Matches matches, absl::FunctionRef<void(Outgoing&)> act);
-  void RetractWhere(Matches matches, const std::string& why);
-  void WatchDeadlines();
-  void Expire(absl::Time now);
-  // ---- router_sending.cc
+  // Beginning and sending calls.
+  kj::Promise<Payload> Begin(OpenCalls::Owner& owner, CallHeader&& header, Payload&& params,
+                             absl::Time deadline);
+  std::optional<kj::Exception> WhyNoRoomFor(const OpenCalls::Owner& owner, const CallHeader& header,
+                                            const Payload& params) const;
   void Pump(Lane& lane);
   bool SendNext(Lane& lane);
-  void Transmit(Outgoing& call, Link* link);
-  void Stall(Lane& lane);
+  void Transmit(Call& call, Link* link);
+  void DescribeOwnSending(Call& call, uint64_t number);
+  static uint64_t DescribeProxiedSending(Call& call, uint64_t own_number);
+
+  // Ending calls.
+  void OnOutcome(uint64_t number, CallOutcome&& outcome);
+  void OnSentBack(Call& call, Moved&& moved);
+  void End(Call& call, CallOutcome&& outcome);
+  void Complete(Call& call, CallOutcome&& outcome);
+  bool MayHaveOvertaken(const Call& call, const CallOutcome& outcome) const;
+  std::vector<uint64_t>& UnreportedTo(ShardId shard);
+  void DropIfEmpty(Lane& lane);
+
+  // Stalled lanes.
+  Stall* StallOf(const Lane& lane);  // Null unless the lane is stalled.
+  Stall& MarkStalled(Lane& lane);
+  void RefuseIfImpatient(Call& call, const Stall& stall);
   size_t PumpStalled();
   void RetryLater(size_t lanes);
 
+  // Events that concern many calls.
+  void ForEach(Matches matches, absl::FunctionRef<void(Call&)> act);
+  bool IsGivenUp(const Call& call) const;
+  void RetractWhere(Matches matches, const std::string& why);
+  void WatchDeadlines();
+  void Expire(absl::Time now);
+  std::string Whereabouts(const Call& call) const;
+
   Host& host_;
-  LinkPool& links_;
   Surroundings& surroundings_;
   CallRoutes routes_;
   std::string refusal_;
-  uint64_t next_number_ = 1;
-  uint64_t next_serial_ = 1;
+  uint64_t next_number_ = 1;  // For the next sending.
   // Number of the next call to a pool. Starts at random, so that clients begin at different nodes.
   uint64_t next_pooled_;
-  const Id128 id_;
-  // The calls that have ended before an older one, and of which their shards know nothing yet.
-  absl::flat_hash_map<ShardId, std::vector<uint64_t>> unreported_;
-  RecycledMap<uint64_t, Outgoing> open_;                // By serial.
-  absl::flat_hash_map<uint64_t, Outgoing*> in_flight_;  // By number.
-  absl::Time first_deadline_ = absl::InfiniteFuture();  // No open call has an earlier one.
-  size_t outstanding_bytes_ = 0;                        // Size of the parameters of all open calls.
-  std::map<uint64_t, Lane*> stalled_;                   // Lanes to try again, by number.
-  bool retrying_ = false;
+  const Id128 id_;  // Shards know the Router by this id: see Sending::sender.
+  OpenCalls calls_;
+  RecycledMap<uint64_t, Stall> stalled_;  // By the id of the lane.
+  // For each shard, the serials of calls that have ended while an older call was open. The next
+  // call to that shard reports them, so that the shard can drop their stored answers.
+  std::vector<std::vector<uint64_t>> unreported_;
+  absl::Time first_deadline_ = absl::InfiniteFuture();  // No open call has an earlier deadline.
+  bool retrying_ = false;                               // True while RetryLater() has a timer.
   bool watching_deadlines_ = false;
   Tasks tasks_;
 };

@@ -51,7 +51,8 @@ void SchemaLinks::OnFrame(uint64_t session, Link& link, Frame& frame) {
     const auto ours = ours_.find(theirs.getId());
     if (ours == ours_.end()) continue;
     const std::pair key(session, theirs.getId());
-    // A comparison costs far more than its request, so a link gets one for each type.
+    // Comparing texts costs this node far more than sending them costs the client. So each link
+    // gets only one comparison for each type.
     const auto known = others_.find(key);
     if (known != others_.end() && known->second.kind != Verdict::Kind::kNotKnownYet) continue;
     if (theirs.getHash() == ours->second.hash) {

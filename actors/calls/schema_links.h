@@ -1,5 +1,5 @@
 // SchemaLinks: checks whether the clients that call a worker were built from schemas that fit the
-// schemas of this node. The voters check those of other nodes (P1.9).
+// schemas of this node. The voters check the schemas of other nodes (P1.9).
 //
 // Schemas with equal hashes fit. For all others, SchemaLinks compares the texts, and stores the
 // result for each link and type. See schemas.capnp.
@@ -47,8 +47,8 @@ class SchemaLinks {
  private:
   const Outlines ours_;
   const std::string node_;
-  std::map<std::pair<uint64_t, uint64_t>, Verdict> others_;  // Keys: session of the link, id of the
-                                                             // type.
+  // The verdicts on schemas whose hashes differ from ours, by the link's session and the type's id.
+  std::map<std::pair<uint64_t, uint64_t>, Verdict> others_;
 };
 
 }  // namespace troupe

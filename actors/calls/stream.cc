@@ -80,7 +80,7 @@ void Stream::Proceed() {
     const UserCode::Scope scope(std::move(writer_));
     Launch(kj::mv(next_));
   } else if (calls_ > 0) {
-    return;  // After an error, too: the method must know which of its calls have run.
+    return;  // Waits even after an error, because the writer must know which calls have run.
   }
   auto waiter = kj::mv(waiter_);
   next_ = nullptr;

@@ -38,8 +38,9 @@ void Fill(Builder out, const std::vector<T>& items) {
   }
 }
 
-// Bounds the memory of a list together with those inside it, because a message of a few bytes can
-// claim millions of empty items. The constructor throws FAILED.
+// Limits the memory that ToVector() takes for a list and all lists inside it, because a message of
+// a few bytes can claim to have millions of empty items. The constructor throws FAILED at the
+// limit.
 class ListBudget {
  public:
   explicit ListBudget(size_t bytes);
@@ -66,7 +67,8 @@ Vector ToVector(Reader in) {
   return items;
 }
 
-// Throws FAILED. `member` is of a union, such as "Shape.circle".
+// Throws FAILED because a member of a union is set, although `which` names another member. `member`
+// is its name, such as "Shape.circle".
 [[noreturn]] void ThrowNotChosen(const char* member);
 
 }  // namespace troupe

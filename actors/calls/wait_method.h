@@ -1,7 +1,7 @@
-// The framework's method for a read that waits until an actor has news. The module that has
-// entered the method (activation/framework_methods.h) holds the call beside the actor, so the call
-// takes no turn and delays no move. Its number is the core's, because its sender treats it
-// differently from other calls.
+// The framework's method for a long poll, that is, a read that waits until an actor has news. The
+// module that has entered the method (activation/framework_methods.h) holds the call outside the
+// actor's mailbox. So the call does not occupy the actor, and does not delay a move of its shard.
+// The number belongs to the core, because the sender treats such a call differently from others.
 //
 // Pure.
 #pragma once
@@ -13,8 +13,9 @@ namespace troupe {
 
 inline constexpr uint16_t kWaitMethod = 40;
 
-// A call stops waiting so long before its deadline. A process that has too many open calls cuts the
-// deadline to this, so that waiting calls never take the room of others.
+// A long poll is answered when only this much time is left until its deadline. A process that has
+// too many open calls shortens the deadline to this time. The poll then does not wait at all, and
+// so does not take the room of other calls.
 inline constexpr absl::Duration kDeadlineWithoutWait = absl::Seconds(10);
 
 inline bool IsWait(const CallHeader& call) {

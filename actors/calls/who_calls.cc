@@ -12,7 +12,8 @@ namespace troupe {
 namespace {
 
 constexpr std::string_view kUserPrefix = "user:";
-constexpr size_t kPassedClaimsBytesMax = kCallMetadataBytesMax / 2;  // Leaves room for the rest.
+// The claims of a user must leave room for the other metadata of a call.
+constexpr size_t kPassedClaimsBytesMax = kCallMetadataBytesMax / 2;
 
 }  // namespace
 
@@ -28,6 +29,7 @@ CallerInfo WhoCalls(const CallMetadata& metadata) {
   out.is_public = !user.empty();
   if (!user.starts_with(kUserPrefix)) return out;
   out.user = user.substr(kUserPrefix.size());
+  // Each claim is two escaped lines, its name and its value: see MetadataOfUser().
   const std::vector<std::string> lines =
       absl::StrSplit(std::string(metadata.Find(kUserClaims)), '\n');
   for (size_t i = 0; i + 1 < lines.size(); i += 2) {

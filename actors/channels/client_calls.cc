@@ -3,7 +3,6 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/argument_hash.h"
 #include "troupe/actors/calls/late_calls.h"
-#include "troupe/actors/calls/worker_sender.h"
 #include "troupe/actors/channels/principal.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/state/replica_mutations.h"

@@ -118,6 +118,7 @@ Client::Impl::Impl(Host& host, ClientOptions options)
           host, LinkKind::kData, worker_, [this] { return Introduce(); }, *this),
       router_(host, links_, *this, 0),
       caller_(router_),
+      origin_(kj::refcounted<ClientOrigin>(*this)),
       observers_(host, links_, worker_),
       finder_(host, options_.nodes, links_, router_, troubles_,
               [this](SharedMap map) { OnChoice(std::move(map)); }) {
@@ -147,7 +148,7 @@ Introduction Client::Impl::Introduce() const {
   return out;
 }
 
-kj::Own<CallOrigin> Client::Impl::Origin() { return kj::refcounted<ClientOrigin>(*this); }
+kj::Own<CallOrigin> Client::Impl::Origin() { return kj::addRef(*origin_); }
 
 kj::Promise<void> Client::Impl::Connected(absl::Duration limit) {
   if (map()) return kj::READY_NOW;

@@ -72,6 +72,7 @@ class Client::Impl final : private LinkPool::Watcher, private Router::Surroundin
   LinkPool links_;
   Router router_;
   Router::Caller caller_;
+  kj::Own<CallOrigin> origin_;  // All refs of the client share it.
   Outlines schemas_;
   kj::Function<void(const ClusterState&)> on_map_ = [](const ClusterState&) {};
   std::map<std::string, std::string> troubles_;  // For each unreachable node, the reason.

@@ -5,7 +5,7 @@ set_source_files_properties(socket/socket_message.cc PROPERTIES
 troupe_module(public_port MODULES fetch http permissions presence
   DEPENDS PkgConfig::CJOSE PACKAGES cjose jansson
   ROOMS . limits users worker socket server
-  PRIVATE_INCLUDES actors/calls/relayed_call.h actors/calls/router.h
+  PRIVATE_INCLUDES actors/calls/proxied_call.h actors/calls/router.h
     actors/channels/anonymous_group.h actors/node/node_workers.h actors/node/public_files.h
     actors/program/node_settings.h actors/program/ready_line.h actors/worker/address_counts.h
     actors/worker/arrivals.h actors/worker/inbound_links.h actors/worker/new_connections.h

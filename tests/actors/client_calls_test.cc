@@ -4,8 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "mutating.h"
-#include "troupe/actors/calls/relayed_call.h"
-#include "troupe/actors/calls/worker_sender.h"
+#include "troupe/actors/calls/proxied_call.h"
 #include "troupe/actors/channels/anonymous_group.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/rpc/status.h"
@@ -164,9 +163,9 @@ TEST_F(ClientCallsTest, AKeyLastsItsTimeThroughFailovers) {
 
 TEST_F(ClientCallsTest, AShortLivedKeyStaysWhileItsCallMayArriveAgain) {
   idempotency_ttl_ = absl::Seconds(5);
-  for (const bool relayed : {false, true}) {
-    const Id128 client{1, relayed};
-    const uint64_t step = relayed ? uint64_t{1} << kRelayShift : 1;
+  for (const bool proxied : {false, true}) {
+    const Id128 client{1, proxied};
+    const uint64_t step = proxied ? uint64_t{1} << kProxyShift : 1;
     const CallHeader keyed{.actor = {}, .id = ClientCall{client, kChosenId}};
     EXPECT_EQ(Send({.sender = client, .number = step, .sequence = 1}, keyed), "ran");
     Pass(kDeadlineDefault + absl::Seconds(25));

@@ -130,6 +130,44 @@ TEST_F(RouterTest, LetsAShardForgetARefusedCallButNotOneThatRunsAtItsDeadline) {
   }
 }
 
+TEST_F(RouterTest, SendsCallsThatCameBackInOrderOnceNoneIsInFlight) {
+  for (int i = 0; i < 3; ++i) Call(absl::Seconds(30));
+  auto first = std::exchange(arrived_, {});
+  for (const size_t i : {2, 0}) first[i]->Finish(Moved{0, "not now"});
+  Call(absl::Seconds(30));
+  world_.RunFor(absl::Milliseconds(100));
+  EXPECT_TRUE(arrived_.empty());
+  first[1]->Finish(Moved{0, "not now"});
+  world_.RunFor(absl::Milliseconds(100));
+  ASSERT_EQ(arrived_.size(), 4u);
+  for (uint64_t i = 0; i < 4; ++i) {
+    const Sending& sending = arrived_[i]->header().sending;
+    EXPECT_EQ(sending.sequence, i + 1);
+    EXPECT_EQ(sending.previous, i);
+    EXPECT_EQ(sending.number, i + 4);
+    EXPECT_EQ(sending.lane, 1u);
+  }
+}
+
+TEST_F(RouterTest, EndsOnlyTheCallsOfACallerThatEnds) {
+  Call(absl::Seconds(30));
+  std::vector<kj::Promise<Payload>> calls;
+  {
+    Router::Caller other(router_);
+    const auto call = [&](const char* key) {
+      calls.push_back(other.Call({{kType, key}, 1}, EmptyResults(), absl::InfiniteFuture()));
+    };
+    call("k"), call("l");
+    MoveTo(kElsewhere);
+    call("k"), call("m");  // These lanes stall.
+    EXPECT_EQ(router_.outstanding(), 5u);
+  }
+  EXPECT_EQ(router_.outstanding(), 1u);
+  world_.RunFor(absl::Milliseconds(100));
+  AnswerFirst();
+  EXPECT_EQ(outcomes_[0]->text, "answered");
+}
+
 TEST_F(RouterTest, IsAtRestWhenAllThatWaitedHasEnded) {
   MoveTo(kElsewhere);
   Call(absl::Seconds(30));

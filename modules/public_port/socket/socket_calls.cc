@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "troupe/actors/calls/relayed_call.h"
+#include "troupe/actors/calls/proxied_call.h"
 #include "troupe/http/json/json_message.h"
 #include "troupe/patterns/topics/named_key.h"
 #include "troupe/patterns/topics/topic_message.h"
@@ -176,12 +176,12 @@ void SocketCalls::Send(const SocketMessage& message, uint64_t sequence, HttpCall
 
 void SocketCalls::Number(const SocketMessage& message, uint64_t sequence,
                          CallHeader& header) const {
-  Relay({.sender = SenderOfSession(self_, header.actor),
-         .relay = self_.connection,
-         .sequence = sequence,
-         .first_open = self_.resumable ? message.oldest : sequence,
-         .may_have_run = message.retried},
-        header);
+  SetProxied({.sender = SenderOfSession(self_, header.actor),
+              .proxy = self_.connection,
+              .sequence = sequence,
+              .first_open = self_.resumable ? message.oldest : sequence,
+              .may_have_run = message.retried},
+             header);
 }
 
 std::string SocketCalls::ResultsOf(SocketRequest type, const TypeSchema::Method& method,

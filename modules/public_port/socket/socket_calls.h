@@ -1,5 +1,5 @@
-// SocketCalls: relays the calls of one socket, so that each runs once and in order, through however
-// many nodes its client retries it (README.md S1 to S6).
+// SocketCalls: proxies the calls of one socket, so that each runs once and in order, through
+// however many nodes its client retries it (README.md S1 to S6).
 //
 // For one event loop only. Its end drops the answers of open calls, which count for their user
 // until they end.

@@ -10,7 +10,7 @@
 #include "absl/strings/str_split.h"
 #include "kj/encoding.h"
 #include "rapidjson/error/en.h"
-#include "troupe/actors/calls/relayed_call.h"
+#include "troupe/actors/calls/proxied_call.h"
 #include "troupe/http/json/parse_json.h"
 
 namespace troupe {
@@ -120,7 +120,7 @@ class SocketMessageReader {
   void ReadHello() {
     out_.token = Text("token");
     out_.session = Text("session");
-    out_.connection = Count("connection", kRelaysMax);
+    out_.connection = Count("connection", kProxyMax);
     if (out_.session.empty() && out_.connection == 0) return;
     if (out_.session.size() < 16 || out_.session.size() > 128)
       Expected("session", "16 to 128 random characters");
