@@ -5,6 +5,11 @@ troupe_program(troupe-bench-league SOURCES league_node.cc DEPENDS troupe::all)
 troupe_schema(troupe-bench-league league.capnp)
 troupe_program(troupe-bench-orders SOURCES order_node.cc DEPENDS troupe::all)
 troupe_schema(troupe-bench-orders order.capnp)
+troupe_program(troupe-bench-load
+  SOURCES restate/load_main.cc restate/workload.cc restate/socket_load.cc restate/client_load.cc
+  DEPENDS troupe::client troupe::workflows)
+troupe_schema(troupe-bench-load order.capnp)
+troupe_schema(troupe-bench-load ${PROJECT_SOURCE_DIR}/samples/counter/counter.capnp)
 troupe_program(troupe-bench-peer
   SOURCES peers/main.cc peers/capnp_echo_server.cc peers/libuv_echo_server.cc
   SCHEMAS bench.capnp DEPENDS troupe::actors CapnProto::capnp-rpc PkgConfig::UV)
@@ -16,7 +21,7 @@ troupe_program(troupe-bench
           bench_cluster.cc actor_pair.cc inside_bench.cc idle_node.cc
           growth_bench.cc growth_of_clusters.cc
           instructions_bench.cc counted_cluster.cc peers/libuv_sink.cc
-          peers_bench.cc peers/clerk_cluster.cc peers/savina_peer.cc peers/redis_peer.cc
+          peers_bench.cc peers/clerk_cluster.cc peers/caf_peer.cc peers/redis_peer.cc
   SCHEMAS bench.capnp
   DEPENDS troupe_lab troupe::all CapnProto::capnp-rpc PkgConfig::UV)
 troupe_schema(troupe-bench league.capnp order.capnp inside.capnp savina.capnp)
@@ -37,15 +42,12 @@ set_target_properties(troupe-bench-callgrind PROPERTIES LIBRARY_OUTPUT_DIRECTORY
 # The programs of `./dev bench peers`. They need the packages that `./dev bench --setup` installs,
 # so only the target troupe-bench-peers builds them. CMake does not look for these packages, because
 # they may be installed after CMake has run.
-set(peers ${CMAKE_CURRENT_SOURCE_DIR}/peers)
 set(bin ${PROJECT_BINARY_DIR}/bin)
-add_custom_command(OUTPUT ${bin}/erlang_peer.beam DEPENDS peers/erlang_peer.erl VERBATIM
-  COMMAND erlc -o ${bin} ${peers}/erlang_peer.erl)
 # Debian's package redis-server would start a service. The package redis-tools has the same program
 # under another name, and the program is a server if its name is redis-server.
-add_custom_target(troupe-bench-peers DEPENDS ${bin}/erlang_peer.beam VERBATIM
+add_custom_target(troupe-bench-peers VERBATIM
   COMMAND ${CMAKE_COMMAND} -E create_symlink /usr/bin/redis-check-rdb ${bin}/redis-server)
-add_executable(troupe-bench-caf EXCLUDE_FROM_ALL peers/caf_peer.cc)
+add_executable(troupe-bench-caf EXCLUDE_FROM_ALL peers/caf_main.cc)
 target_include_directories(troupe-bench-caf PRIVATE .)
 target_compile_definitions(troupe-bench-caf PRIVATE NDEBUG)
 target_link_libraries(troupe-bench-caf PRIVATE caf_core Threads::Threads)

@@ -45,10 +45,11 @@ constexpr char kUsage[] =
     "  scale-out     three nodes become six and three again under load; what six do more\n"
     "  memory        bytes of an actor that is active, idle, and reminded\n"
     "Without a name all of these are run. The following run only if you name them:\n"
-    "  peers         calls beside CAF, Erlang and Redis; `./dev bench --setup` installs them\n"
+    "  peers         calls beside CAF and Redis; `./dev bench --setup` installs them\n"
     "  state         more durable actors than fit into memory; takes 12 GB of disk\n"
     "  instructions  what three nodes and a client run for a call, counted by valgrind\n"
-    "`./dev bench field` measures teams, blobs, bags and MapReduce, and has a --help of its own.\n"
+    "`./dev bench field` measures teams, blobs, bags and MapReduce, and `./dev bench restate`\n"
+    "three nodes beside Restate, etcd and Redis. Each has a --help of its own.\n"
     "\n";
 
 enum class Runs { kByDefault, kIfNamed };

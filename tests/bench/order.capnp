@@ -1,4 +1,4 @@
-# Durable actors for the benchmarks `state` and `workflows`.
+# Durable actors for the benchmarks `state`, `workflows` and `restate`.
 
 @0xa9d5f31c7e804b62;
 
@@ -18,5 +18,13 @@ struct OrderState {
 interface Shop extends(HasWorkflows) $Troupe.actor(state = "ShopState") $Troupe.durable {
   sell @0 (id :Text) -> () $Troupe.workflow;
   sold @1 () -> (count :UInt64) $Troupe.readOnly;
+  sellThree @2 (id :Text) -> () $Troupe.workflow;
+  # Has three effects, each of which does nothing and returns 1. Adds their sum to `sold`.
 }
 struct ShopState { sold @0 :UInt64; }
+
+interface DurableCounter $Troupe.actor(state = "DurableCounterState") $Troupe.durable {
+  add @0 (by :UInt64) -> (value :UInt64);
+  value @1 () -> (value :UInt64) $Troupe.readOnly;
+}
+struct DurableCounterState { value @0 :UInt64; }

@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "absl/strings/str_format.h"
+#include "peers/caf_peer.h"
 #include "peers/clerk_cluster.h"
 #include "peers/redis_peer.h"
-#include "peers/savina_peer.h"
 #include "rounds.h"
 
 namespace {
@@ -62,11 +62,6 @@ class PeersBench {
     if (Row("caf/ring")) BesideCaf(kRing);
     if (Row("caf/counting")) BesideCaf(kCounting);
     if (Row("caf/fork_join")) BesideCaf(kForkJoin);
-    if (Row("erlang/counting")) BesideErlang(kCounting);
-    if (Row("erlang/fork_join")) BesideErlang(kForkJoin);
-    if (Row("erlang/bank")) BesideErlang(kBank);
-    if (Row("erlang/big")) BesideErlang(kBig);
-    if (Row("erlang/ring")) BesideErlang(kRing);
     if (Row("redis/1_caller", 1)) BesideRedis({1, 1, 1}, kP50);
     if (Row("redis/64_callers", 1.6)) BesideRedis({64, 1, 1}, kRate);
     if (Row("redis/256_callers", 4)) BesideRedis({256, 1, 1}, kRate);
@@ -94,15 +89,8 @@ class PeersBench {
 
   void BesideCaf(const Jobs& jobs) {
     ClerkCluster ours(settings_, {.nodes = 1, .clerks = jobs.clerks});
-    auto caf = SavinaPeer::Caf(settings_);
+    CafPeer caf(settings_);
     Compare({"troupe", RoundOf(ours, jobs)}, {"CAF", RoundOf(caf, jobs)});
-    ours.Check();
-  }
-
-  void BesideErlang(const Jobs& jobs) {
-    auto erlang = SavinaPeer::Erlang(settings_, jobs.clerks);
-    ClerkCluster ours(settings_, {.clerks = jobs.clerks});
-    Compare({"troupe", RoundOf(ours, jobs)}, {"Erlang", RoundOf(erlang, jobs)});
     ours.Check();
   }
 

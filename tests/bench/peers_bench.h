@@ -1,4 +1,4 @@
-// PeersBench: runs the same work in troupe and in CAF, Erlang or Redis, and compares them.
+// PeersBench: runs the same work in troupe and in CAF or Redis, and compares them.
 // docs/performance.md describes the rows.
 #pragma once
 

@@ -1,5 +1,5 @@
-# Workloads after the Savina suite, for the benchmarks peers and instructions. peers/caf_peer.cc and
-# peers/erlang_peer.erl send the same messages.
+# Workloads after the Savina suite, for the benchmarks peers and instructions. peers/caf_main.cc sends
+# the same messages for the kinds ring and fork.
 #
 # A Boss hands out jobs to numbered Clerks, and starts a new job whenever one is finished. Savina
 # sends all messages at once, which would measure how queues grow. All calls between actors are
@@ -18,7 +18,7 @@ enum JobKind {
   fork @1;  # The Boss calls one Clerk many times.
   big @2;   # One Clerk pings random Clerks, one after the other.
   bank @3;  # A random Clerk calls another one, and waits for the answer.
-  relay @4; # Like ring, but each Clerk first awaits a call of a Target. The peers lack this kind.
+  relay @4; # Like ring, but each Clerk first awaits a call of a Target.
 }
 
 interface Boss $Troupe.actor(state = "BossState") {
