@@ -13,8 +13,8 @@ using Cxx = import "/capnp/c++.capnp";
 using Wire = import "/troupe/rpc/wire.capnp";
 $Cxx.namespace("troupe::wire");
 
-const kindCall :UInt16 = 48;      # Header: CallFrame. Payload: the parameters.
-const kindAnswer :UInt16 = 49;    # Header: AnswerFrame. Payload: the results, if any.
+const kindCall :UInt16 = 48;      # Header: flat (calls/call_wire.h). Payload: the parameters.
+const kindAnswer :UInt16 = 49;    # Header: flat, too. Payload: the results, or an AnswerError.
 const kindMapPull :UInt16 = 50;   # Header: MapPull. Answered by kindMap.
 const kindMap :UInt16 = 51;       # Header: MapFrame. Payload: ClusterState of
                                   # membership/cluster.capnp.
@@ -79,82 +79,55 @@ struct Waiters {
   }
 }
 
-struct CallFrame {
-  # A CallFrame is one call. The receiver must answer by the deadline, with results, a failure or a
-  # redirection (`moved`). A call by which one actor changes another is not sent like this, but as a
-  # letter (ParcelsFrame).
-
-  number @0 :UInt64;   # Names this sending, and rises with each frame of one sender. The answer
-                       # repeats it. The caller ignores an answer with a number that it does not
-                       # wait for.
-  actor @1 :ActorName;
-  interface @2 :UInt64;
-  method @3 :UInt16;
-  timeLeftMs @4 :UInt32;  # Time from sending the frame to the deadline. The receiver subtracts the
-                          # transit time. At most 300,000.
-
-  id :union {              # See calls/call_id.h.
-    client :group {
-      sequence @5 :UInt64;
-    }
-    actor :group {         # A client that sends this gets the answer FAILED.
-      caller @6 :ActorName;
-      told @7 :Bool;
-      unattended @8 :Bool;
-      era @9 :UInt64;
-      number @10 :UInt64;
-      relay @11 :UInt64;
-    }
-  }
-  idHi @12 :UInt64;
-  idLo @13 :UInt64;
-
-  chain @14 :Chain;
-  onlyReads @15 :Bool;  # True if the caller may not await a change. The receiver then refuses the
-                        # call unless its method is $readOnly.
-
-  # Calls with interface 0 are for the framework, and run no method of the actor.
-  #
-  # Method 1, from a client: lets a suspended actor run again at once. FAILED if it is not
-  # suspended.
-  #
-  # Methods from 256 on belong to modules: see calls/part_method.h.
-  #
-  # Method 24 asks for the schema of the actor's type. Answered with a TypeSchema (schemas.capnp).
-  #
-  # Method 25 asks for the actor's state. Answered with the state struct, or with an empty message
-  # if the actor has no state yet.
-  #
-  # Method 30: see WaitersRequest. Method 31: see repair.capnp. Method 40: see calls/wait_method.h.
-  #
-  # Modules may take the other numbers (activation/framework_methods.h). A node that lacks the
-  # module answers FAILED.
-
-  metadata @16 :List(Metadatum);
-  # `metadata` is sorted by key and has at most 16 entries, with 4 KiB in all. While the callee runs
-  # this call, it passes the metadata on with all calls that it makes.
-
-  byActor @17 :Bool;
-  # `byActor` is true if an actor's object makes the call, but under a client's id. `$readOnly`
-  # methods, objects of pools, and children make such calls. Ignored if a client sets it.
-
-  sending :group {
-    # These fields let a shard run the call once and in order (docs/channels.md C7, C8). They are
-    # not set for pools, observers, and the methods of interface 0 below 256.
-    senderHi @18 :UInt64;   # The sender's id, which is a secret of the sending client or worker.
-    senderLo @19 :UInt64;
-    sequence @20 :UInt64;   # Rises with each call of the sender. A retry has the same sequence.
-    lane @21 :UInt64;       # The open calls of one caller to one actor have the same lane.
-    previous @22 :UInt64;   # The sequence of the lane's previous unanswered call, or 0.
-    firstOpen @23 :UInt64;  # The sender will never again send a call with a lower sequence, so the
-                            # shard may drop the stored answers of such calls.
-    ended @24 :List(UInt64);  # Further sequences that will never be sent again. At most 1024.
-    lineage @26 :UInt64;    # The shard's lineage according to the sender's map. A shard with
-                            # another lineage sends the call back.
-  }
-
-  patience @25 :Patience;
-}
+# ---- Calls
+#
+# A call frame is one call. The receiver must answer by the deadline, with results, a failure or a
+# redirection (`moved`). A call by which one actor changes another is not sent like this, but as a
+# letter (ParcelsFrame). calls/call_wire.h has the layout of the following fields.
+#
+#   number       Names this sending, and rises with each frame of one sender. The answer repeats it.
+#                The caller ignores an answer with a number that it does not wait for.
+#   time left    From sending the frame to the deadline. The receiver subtracts the transit time. At
+#                most 300,000 ms.
+#   id           See calls/call_id.h. A client that sends an actor's id gets the answer FAILED.
+#   chain        See Chain.
+#   metadata     At most 16 entries, with 4 KiB in all. A key has 1 to 64 bytes. While the callee
+#                runs this call, it passes the metadata on with all calls that it makes.
+#   only reads   Set if the caller may not await a change. The receiver then refuses the call unless
+#                its method is $readOnly.
+#   by actor     Set if an actor's object makes the call, but under a client's id. `$readOnly`
+#                methods, objects of pools, and children make such calls. Ignored if a client sets
+#                it.
+#   patience     See Patience.
+#
+# The next fields let a shard run the call once and in order (docs/channels.md C7, C8). They are not
+# set for pools, observers, and the methods of interface 0 below 256.
+#
+#   sender       The sender's id, which is a secret of the sending client or worker.
+#   sequence     Rises with each call of the sender. A retry has the same sequence.
+#   lane         The open calls of one caller to one actor have the same lane.
+#   previous     The sequence of the lane's previous unanswered call, or 0.
+#   first open   The sender will never again send a call with a lower sequence, so the shard may
+#                drop the stored answers of such calls.
+#   ended calls  Further sequences that will never be sent again. At most 1024.
+#   lineage      The shard's lineage according to the sender's map. A shard with another lineage
+#                sends the call back.
+#
+# Calls with interface 0 are for the framework, and run no method of the actor.
+#
+# Method 1, from a client: lets a suspended actor run again at once. FAILED if it is not suspended.
+#
+# Methods from 256 on belong to modules: see calls/part_method.h.
+#
+# Method 24 asks for the schema of the actor's type. Answered with a TypeSchema (schemas.capnp).
+#
+# Method 25 asks for the actor's state. Answered with the state struct, or with an empty message if
+# the actor has no state yet.
+#
+# Method 30: see WaitersRequest. Method 31: see repair.capnp. Method 40: see calls/wait_method.h.
+#
+# Modules may take the other numbers (activation/framework_methods.h). A node that lacks the module
+# answers FAILED.
 
 enum Patience {
   # What an overloaded worker does with a client's call (docs/channels.md C20).
@@ -166,17 +139,11 @@ enum Patience {
                   # the call, because a refusal means that it has had no effect (C7).
 }
 
-struct Metadatum {
-  key @0 :Text;    # 1 to 64 bytes.
-  value @1 :Text;
-}
-
-struct AnswerFrame {
-  number @0 :UInt64;
+struct AnswerError {
+  # The answer to a call that has no results.
   union {
-    results @1 :Void;          # The call succeeded. Its results are the payload.
-    failure @2 :Wire.Failure;
-    moved @3 :Moved;           # Send the call again: the answering node is not the shard's
+    failure @0 :Wire.Failure;
+    moved @1 :Moved;           # Send the call again: the answering node is not the shard's
                                # primary, or cannot run the call now.
   }
 

@@ -1,5 +1,5 @@
 # The messages with which an operator deals with runs that cannot go on, and with dead letters
-# (docs/guarantee.md). Method 31 of interface 0 (see CallFrame in call.capnp) asks one shard. Only
+# (docs/guarantee.md). Method 31 of interface 0 (see "Calls" in call.capnp) asks one shard. Only
 # operators may ask.
 
 @0xe1b7c02f8d5a4936;

@@ -9,7 +9,6 @@
 @0xb40ef457a8000fc5;
 
 using Cxx = import "/capnp/c++.capnp";
-using Call = import "/troupe/actors/call.capnp";
 using Wire = import "/troupe/rpc/wire.capnp";
 $Cxx.namespace("troupe::wire");
 
@@ -58,7 +57,7 @@ struct BegunTurn {
   kind @0 :UInt8;           # 0: a client's `call`, whose parameters are in the journal.
                             # 1: a turn of the part with the table `table`.
                             # 2: a letter, which `call` names and which has the parameters.
-  call @1 :Call.CallFrame;
+  call @1 :Data;            # The header of a call frame (calls/call_wire.h).
   note @2 :Data;            # See PartTurn in actor_part.h.
   table @3 :UInt8;
 }

@@ -31,7 +31,7 @@ struct SchemasPull {
 }
 
 struct TypeSchema {
-  # The schema of an actor type. Method 24 of interface 0 (see CallFrame in call.capnp) returns it,
+  # The schema of an actor type. Method 24 of interface 0 (see "Calls" in call.capnp) returns it,
   # so that programs can call actors although they were built without their schema.
   interface @0 :UInt64;          # Id of the actor's interface.
   state @1 :UInt64;              # Id of the struct for the actor's state. 0 if it keeps no state.

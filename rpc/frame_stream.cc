@@ -36,11 +36,29 @@ static_assert(sizeof(Prefix) == kPrefixBytes);
 
 }  // namespace
 
+Frame::Message::Message(kj::ArrayPtr<const capnp::word> words)
+    : reader(FewSegments(words), {.traversalLimitInWords = kReadingsMax * words.size() + 1024}) {}
+
+Frame::Message& Frame::HeaderMessage() {
+  if (message_.get() == nullptr) message_ = kj::heap<Message>(header_);
+  return *message_;
+}
+
+kj::Own<Frame> Frame::Keep() const {
+  struct Kept : Recycled {
+    explicit Kept(const Frame& from)
+        : buffer(from.buffer_),
+          frame(from.kind_, from.timing_, buffer, from.header_, from.payload_) {}
+    const std::shared_ptr<const void> buffer;
+    Frame frame;
+  };
+  auto kept = kj::heap<Kept>(*this);
+  Frame& frame = kept->frame;
+  return kj::attachRef(frame, kj::mv(kept));
+}
+
 FrameStream::FrameStream(kj::Own<kj::AsyncIoStream> stream, Clock& clock, ReadWhen reads)
-    : stream_(kj::mv(stream)),
-      clock_(clock),
-      reads_(reads),
-      chunk_(kj::atomicRefcounted<ReadChunk>(kChunkBytes / kWord)) {}
+    : stream_(kj::mv(stream)), clock_(clock), reads_(reads) {}
 
 FrameStream::~FrameStream() noexcept(false) = default;
 
@@ -52,10 +70,13 @@ void FrameStream::BeginFrame(uint16_t kind, size_t header_words, size_t payload_
   KJ_REQUIRE((header_words + payload_words) * kWord <= kFrameBytesMax,
              "the frame is larger than the size limit", kind, header_words, payload_words);
   Spend(clock_, Work::kMessage);
-  const absl::Time now = clock_.Recent();
-  if (first_sent_ == absl::InfinitePast()) first_sent_ = now;
+  if (const absl::Time now = clock_.Recent(); now != last_sent_) {
+    if (first_sent_ == absl::InfinitePast()) first_sent_ = now;
+    last_sent_ = now;
+    last_sent_ms_ = static_cast<uint32_t>(absl::ToInt64Milliseconds(now - first_sent_));
+  }
   const Prefix prefix{static_cast<uint32_t>(header_words), static_cast<uint32_t>(payload_words),
-                      kind, 0, static_cast<uint32_t>(absl::ToInt64Milliseconds(now - first_sent_))};
+                      kind, 0, last_sent_ms_};
   gathering_.Append(&prefix, sizeof prefix);
   if (kind >= kFirstNews && awaits_send_.get() != nullptr) {
     awaits_send_->fulfill();
@@ -139,56 +160,60 @@ kj::Promise<void> FrameStream::NextSend() {
 void FrameStream::EnsureRoom(size_t frame_words) {
   const size_t tail = filled_bytes_ - parsed_bytes_;
   const size_t wanted = std::max(frame_words * kWord, kPrefixBytes);
-  const size_t capacity = chunk_->words().size() * kWord;
+  const size_t capacity = chunk_bytes_.size();
   // The memory of an untrusted peer is counted only until its frame is complete. So a large buffer
   // must be replaced after that frame.
   const bool oversized = counted_ && capacity > kChunkBytes && parsed_bytes_ > 0;
   if (!oversized && capacity - parsed_bytes_ >= wanted && capacity > filled_bytes_) return;
   // The next frame does not fit into the current read buffer, so moves the unparsed bytes to a new
-  // buffer. Frames that were returned earlier keep the old buffer alive.
-  auto fresh =
-      kj::atomicRefcounted<ReadChunk>(std::max(kChunkBytes, wanted + kPrefixBytes) / kWord);
-  std::memcpy(fresh->words().begin(),
-              reinterpret_cast<const kj::byte*>(chunk_->words().begin()) + parsed_bytes_, tail);
-  chunk_ = kj::mv(fresh);
+  // buffer. Kept frames and shared payloads keep the old buffer alive.
+  const size_t words = std::max(kChunkBytes, wanted + kPrefixBytes) / kWord;
+  std::shared_ptr<void> fresh = SharedWords(words);
+  if (tail > 0) std::memcpy(fresh.get(), chunk_bytes_.begin() + parsed_bytes_, tail);
+  chunk_bytes_ = {static_cast<kj::byte*>(fresh.get()), words * kWord};
+  chunk_ = std::move(fresh);
   parsed_bytes_ = 0;
   filled_bytes_ = tail;
 }
 
-// Returns how much longer this frame was in transit than the fastest frame so far, whose lag is in
-// least_lag_ms_. `sent_ms` is the send time by the sender's clock. It wraps around after 49 days,
-// so differences are taken modulo 2^32. If the sender's clock runs slower than ours, frames seem to
-// take longer and longer. To compensate, least_lag_ms_ rises steadily, at the rate kClockDrift.
-absl::Duration FrameStream::TransitOf(uint32_t sent_ms) {
+// Finds out how much longer this frame was in transit than the fastest frame so far, whose lag is
+// in least_lag_ms_. `sent_ms` is the send time by the sender's clock. It wraps around after 49
+// days, so differences are taken modulo 2^32. If the sender's clock runs slower than ours, frames
+// seem to take longer and longer. To compensate, least_lag_ms_ rises steadily, at the rate
+// kClockDrift.
+Frame::Timing FrameStream::TimingOf(uint32_t sent_ms) {
   if (first_received_ == absl::InfinitePast()) {
-    first_received_ = clock_.Now();
+    first_received_ = taken_at_ = clock_.Now();
     least_lag_ms_ = 0 - sent_ms;
   }
   const auto ms_at = [this](absl::Time now) {
     return absl::ToInt64Milliseconds(now - first_received_);
   };
-  const int64_t received_ms = ms_at(clock_.Recent());
+  const int64_t received_ms = ms_at(taken_at_);
   if (const int64_t drift_ms = (received_ms - judged_ms_) / kClockDrift; drift_ms > 0) {
     least_lag_ms_ += static_cast<uint32_t>(drift_ms);
     judged_ms_ = received_ms;
   }
   const uint32_t lag_ms = static_cast<uint32_t>(received_ms) - sent_ms;
   const auto late_ms = static_cast<int32_t>(lag_ms - least_lag_ms_);
-  if (late_ms >= 0) return absl::Milliseconds(late_ms);
+  if (late_ms >= 0) return {absl::Milliseconds(late_ms), taken_at_ - absl::Milliseconds(late_ms)};
   // This frame is the fastest so far. Reads the exact time for it, because Recent() may be from
   // before the frame arrived, and all later frames would then seem late.
+  taken_at_ = clock_.Now();
   least_lag_ms_ +=
-      static_cast<uint32_t>(std::min<int64_t>(late_ms + ms_at(clock_.Now()) - received_ms, 0));
-  return absl::ZeroDuration();
+      static_cast<uint32_t>(std::min<int64_t>(late_ms + ms_at(taken_at_) - received_ms, 0));
+  return {absl::ZeroDuration(), taken_at_};
 }
 
-kj::Own<Frame> FrameStream::NextFrame(size_t bytes_max) {
+void FrameStream::BeginTaking() {
+  taken_at_ = clock_.Recent();
+  timed_ms_.reset();
+}
+
+bool FrameStream::TakeFrame(size_t bytes_max, FrameSink& sink) {
   const size_t available = filled_bytes_ - parsed_bytes_;
-  if (available < kPrefixBytes) {
-    EnsureRoom(0);
-    return {};
-  }
-  auto* base = reinterpret_cast<const kj::byte*>(chunk_->words().begin()) + parsed_bytes_;
+  if (available < kPrefixBytes) return false;
+  const kj::byte* const base = chunk_bytes_.begin() + parsed_bytes_;
   Prefix prefix;
   std::memcpy(&prefix, base, sizeof prefix);
   const uint64_t words = uint64_t{prefix.header_words} + prefix.payload_words;
@@ -196,31 +221,46 @@ kj::Own<Frame> FrameStream::NextFrame(size_t bytes_max) {
              "the peer sent something that is not a frame, or a frame over the size limit",
              prefix.header_words, prefix.payload_words, bytes_max);
   if (available < kPrefixBytes + words * kWord) {
-    // An untrusted peer's buffer only doubles as its bytes arrive. It could otherwise pin memory
-    // that is not counted, by only announcing a large frame.
-    const size_t earned = counted_ ? std::bit_ceil(std::max(available, kChunkBytes) + 1) : SIZE_MAX;
-    EnsureRoom(std::min<uint64_t>(words + kPrefixBytes / kWord, earned / kWord));
-    if (counted_) counted_->in.Hold(available);
-    return {};
+    AwaitRest(words + kPrefixBytes / kWord);
+    return false;
   }
   if (counted_) counted_->in.Hold(0);
-  auto* body = reinterpret_cast<const capnp::word*>(base + kPrefixBytes);
   Spend(clock_, Work::kMessage);
-  const absl::Duration transit = TransitOf(prefix.sent_ms);
+  if (std::exchange(timed_ms_, prefix.sent_ms) != prefix.sent_ms)
+    timing_ = TimingOf(prefix.sent_ms);
   parsed_bytes_ += kPrefixBytes + words * kWord;
-  return kj::heap<Frame>(prefix.kind, transit, kj::atomicAddRef(*chunk_),
-                         FewSegments(kj::arrayPtr(body, prefix.header_words)),
-                         kj::arrayPtr(body + prefix.header_words, prefix.payload_words));
+  const auto* body = reinterpret_cast<const capnp::word*>(base + kPrefixBytes);
+  Frame frame(prefix.kind, timing_, chunk_, {body, prefix.header_words},
+              {body + prefix.header_words, prefix.payload_words});
+  sink.OnFrame(frame);
+  return true;
+}
+
+// Makes room for more of a frame of which only a part has arrived.
+void FrameStream::AwaitRest(size_t frame_words) {
+  const size_t available = filled_bytes_ - parsed_bytes_;
+  // An untrusted peer's buffer only doubles as its bytes arrive. It could otherwise pin memory
+  // that is not counted, by only announcing a large frame.
+  const size_t earned = counted_ ? std::bit_ceil(std::max(available, kChunkBytes) + 1) : SIZE_MAX;
+  EnsureRoom(std::min(frame_words, earned / kWord));
+  if (counted_) counted_->in.Hold(available);
+}
+
+bool FrameStream::IsChunkShared() const {
+  if (chunk_.use_count() > 1) return true;
+  // use_count() does not wait for the reads of another thread that has just dropped its share.
+  // Dropping a share here does.
+  std::shared_ptr(chunk_).reset();
+  return false;
 }
 
 kj::Promise<size_t> FrameStream::ReadMore() {
-  if (parsed_bytes_ == filled_bytes_ && !chunk_->isShared()) {
-    parsed_bytes_ = filled_bytes_ = 0;  // No frame uses the chunk any more, so read into it again.
-  }
   EnsureRoom(0);
-  auto* base = reinterpret_cast<kj::byte*>(chunk_->words().begin());
-  const size_t room = chunk_->words().size() * kWord - filled_bytes_;
-  return stream_->tryRead(base + filled_bytes_, 1, room);
+  if (parsed_bytes_ == filled_bytes_ && !IsChunkShared()) {
+    parsed_bytes_ = filled_bytes_ = 0;  // Nobody uses the chunk any more, so read into it again.
+  }
+  return stream_->tryRead(chunk_bytes_.begin() + filled_bytes_, 1,
+                          chunk_bytes_.size() - filled_bytes_);
 }
 
 // Returns false at the end of the stream.
@@ -233,8 +273,12 @@ bool FrameStream::OnRead(size_t bytes) {
 }
 
 kj::Promise<kj::Own<Frame>> FrameStream::ReadOne(size_t bytes_max) {
-  auto frame = NextFrame(bytes_max);
-  if (frame.get() != nullptr) return kj::mv(frame);
+  struct Keeper final : FrameSink {
+    void OnFrame(Frame& frame) override { kept = frame.Keep(); }
+    kj::Own<Frame> kept;
+  } keeper;
+  BeginTaking();
+  if (TakeFrame(bytes_max, keeper)) return kj::mv(keeper.kept);
   return ReadMore().then([this, bytes_max](size_t bytes) -> kj::Promise<kj::Own<Frame>> {
     if (!OnRead(bytes)) return KJ_EXCEPTION(DISCONNECTED, "end of stream");
     return ReadOne(bytes_max);
@@ -258,12 +302,11 @@ Task<void> FrameStream::ReadLoop(FrameSink& sink) {
 // Passes the received frames to `sink`. Returns false if more bytes are needed. Otherwise sets
 // `pause_` to what the next frame must wait for.
 bool FrameStream::TakeFrames(FrameSink& sink) {
+  BeginTaking();
   // Stops reading while the peer does not read our answers. Checks MayRead() after every frame,
   // because many small requests can have large answers.
   for (int taken = 0; taken < kFramesAtOnce && MayRead(); ++taken) {
-    auto frame = NextFrame(kFrameBytesMax);
-    if (frame.get() == nullptr) return false;
-    sink.OnFrame(kj::mv(frame));
+    if (!TakeFrame(kFrameBytesMax, sink)) return false;
     if (pause_) return true;
   }
   pause_ = MayRead() ? ReadyNow() : Flushed();

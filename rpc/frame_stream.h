@@ -2,15 +2,16 @@
 //
 // Use a FrameStream only on one event loop. Sends never block: frames are collected in a buffer,
 // which is written just before the loop sleeps, or earlier if it has many frames. While a write is
-// under way, new frames are collected in a second buffer. Each received frame keeps the buffer
-// alive that it was read into, and may outlive the stream.
+// under way, new frames are collected in a second buffer. A received frame is not copied, but
+// points into the buffer that it was read into.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 #include <memory>
 #include <optional>
-#include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/time/time.h"
@@ -19,7 +20,6 @@
 #include "capnp/serialize.h"
 #include "kj/async-io.h"
 #include "kj/async.h"
-#include "kj/refcount.h"
 #include "troupe/rpc/limits.h"
 #include "troupe/rpc/payload.h"
 #include "troupe/rpc/peer_buffers.h"
@@ -38,67 +38,78 @@ inline constexpr size_t kBacklogPause = 8 << 20;
 // handled by class Link itself. Link passes frames of all other kinds to its receiver.
 inline constexpr uint16_t kFirstNews = 16;
 
-// A buffer of received bytes, into which frames point. It is freed when no frame and no stream uses
-// it any more.
-class ReadChunk : public kj::AtomicRefcounted {
- public:
-  explicit ReadChunk(size_t words) : words_(kj::heapArray<capnp::word>(words)) {}
-  kj::ArrayPtr<capnp::word> words() { return words_; }
-
- private:
-  kj::Array<capnp::word> words_;
-};
-
-// One received frame. A frame may move to another thread, but only one thread at a time may read
-// it.
-class Frame : public Recycled {
+// One received frame, as a view of its stream's read buffer. It is valid only while its receiver
+// runs, which can use Keep() or SharePayload() to have the bytes for longer.
+class Frame {
  public:
   // Cap'n Proto's traversal limit for a frame's header, as a multiple of the header's size. It
   // protects against a short header that claims to contain very long lists.
   static constexpr size_t kReadingsMax = 8;
 
-  Frame(uint16_t kind, absl::Duration transit, kj::Own<ReadChunk> chunk,
+  struct Timing {
+    absl::Duration transit;
+    absl::Time sent;
+  };
+
+  // `buffer` owns the header and the payload, and must outlive this object.
+  Frame(uint16_t kind, const Timing& timing, const std::shared_ptr<const void>& buffer,
         kj::ArrayPtr<const capnp::word> header, kj::ArrayPtr<const capnp::word> payload)
-      : kind_(kind),
-        transit_(transit),
-        chunk_(kj::mv(chunk)),
-        payload_(payload),
-        header_(header, {.traversalLimitInWords = kReadingsMax * header.size() + 1024}) {}
+      : kind_(kind), timing_(timing), buffer_(buffer), header_(header), payload_(payload) {}
+  KJ_DISALLOW_COPY(Frame);
 
   uint16_t kind() const { return kind_; }
 
   // How much longer this frame was on its way than the fastest frame before it, for example because
-  // it waited in buffers. This delay counts against a call's deadline.
-  absl::Duration transit() const { return transit_; }
+  // it waited in buffers.
+  absl::Duration transit() const { return timing_.transit; }
+  // When the frame was sent, by this process's clock, if the fastest frame has taken no time. A
+  // time limit in the frame counts from then.
+  absl::Time sent() const { return timing_.sent; }
 
   // Returns the root of the header. Throws kj::Exception if the bytes are not a message with such a
   // root. If the receiver of the frame does not catch this exception, the link ends.
   template <typename T>
   typename T::Reader header() {
+    Message& message = HeaderMessage();
     if constexpr (std::is_same_v<T, capnp::AnyPointer>) {
-      return header_.getRoot<T>();
+      return message.reader.getRoot<T>();
     } else {
-      if (!root_) root_ = header_.getRoot<capnp::AnyStruct>();
-      return root_->as<T>();
+      if (!message.root) message.root = message.reader.getRoot<capnp::AnyStruct>();
+      return message.root->as<T>();
     }
+  }
+  // The header of a kind that has a format of its own, with its padding.
+  std::string_view flat_header() const {
+    return {header_.asChars().begin(), header_.asChars().size()};
   }
 
   // The payload, for most kinds a message in standard framing; empty if there is none.
   kj::ArrayPtr<const capnp::word> payload() const { return payload_; }
 
+  // These two do not copy the bytes. So their results keep the whole read buffer in memory, which
+  // may be much larger than the frame. The results may outlive the stream.
+  Payload SharePayload() const { return {buffer_, payload_}; }
+  kj::Own<Frame> Keep() const;
+
  private:
-  uint16_t kind_;
-  absl::Duration transit_;
-  kj::Own<ReadChunk> chunk_;
-  kj::ArrayPtr<const capnp::word> payload_;
-  capnp::FlatArrayMessageReader header_;
-  std::optional<capnp::AnyStruct::Reader> root_;
+  struct Message : Recycled {
+    explicit Message(kj::ArrayPtr<const capnp::word> words);
+    capnp::FlatArrayMessageReader reader;
+    std::optional<capnp::AnyStruct::Reader> root;
+  };
+  Message& HeaderMessage();
+
+  const uint16_t kind_;
+  const Timing timing_;
+  const std::shared_ptr<const void>& buffer_;
+  const kj::ArrayPtr<const capnp::word> header_, payload_;
+  kj::Own<Message> message_;  // Null until header() is called.
 };
 
 // Receives the frames that arrive on a stream. An exception thrown by OnFrame ends the stream.
 class FrameSink {
  public:
-  virtual void OnFrame(kj::Own<Frame> frame) = 0;
+  virtual void OnFrame(Frame& frame) = 0;
 
  protected:
   ~FrameSink() = default;
@@ -122,6 +133,19 @@ class FrameStream {
   void Send(uint16_t kind, capnp::MessageBuilder& header, capnp::MessageBuilder& payload);
   // Does not copy a large payload, but keeps it until it is written.
   void Send(uint16_t kind, capnp::MessageBuilder& header, const Payload& payload);
+  // Sends a frame whose header has a format of its own. `write(char* to)` must write exactly
+  // `header_bytes`, which is not 0, and they are padded with zeros to a whole word.
+  template <typename Write>
+  void SendFlat(uint16_t kind, size_t header_bytes, const Payload& payload, Write write) {
+    if (broken_) return;
+    const size_t words = (header_bytes + sizeof(capnp::word) - 1) / sizeof(capnp::word);
+    BeginFrame(kind, words, payload.words().size());
+    char* const header = gathering_.Extend(words * sizeof(capnp::word));
+    std::memset(header + (words - 1) * sizeof(capnp::word), 0, sizeof(capnp::word));
+    write(header);
+    gathering_.Append(payload);
+    ScheduleFlush();
+  }
   void SendPreamble(kj::ArrayPtr<const kj::byte> preamble);
 
   size_t backlog() const { return gathering_.size() + writing_.size(); }  // Bytes not yet written.
@@ -158,7 +182,11 @@ class FrameStream {
   void OnWritten();
   kj::Promise<size_t> ReadMore();
   bool OnRead(size_t bytes);
-  kj::Own<Frame> NextFrame(size_t bytes_max);  // Null when more bytes are needed.
+  void BeginTaking();
+  bool TakeFrame(size_t bytes_max, FrameSink& sink);  // False when more bytes are needed.
+  void AwaitRest(size_t frame_words);
+  Frame::Timing TimingOf(uint32_t sent_ms);
+  bool IsChunkShared() const;
   void EnsureRoom(size_t frame_words);
   Task<void> ReadLoop(FrameSink& sink);
   bool TakeFrames(FrameSink& sink);
@@ -184,15 +212,23 @@ class FrameStream {
   Deferred flush_{[this] { WriteGathered(); }};
   bool broken_ = false;
   absl::Time first_sent_ = absl::InfinitePast();
+  absl::Time last_sent_ = absl::InfinitePast();
+  uint32_t last_sent_ms_ = 0;  // `last_sent_`, in milliseconds since `first_sent_`.
   kj::Own<kj::PromiseFulfiller<void>> awaits_send_;
 
   std::optional<Task<void>> pause_;
-  kj::Own<ReadChunk> chunk_;
+  // The read buffer. Kept frames and shared payloads own it, too, even on other threads.
+  std::shared_ptr<const void> chunk_;
+  kj::ArrayPtr<kj::byte> chunk_bytes_;
   size_t filled_bytes_ = 0;  // Bytes received into chunk_.
   size_t parsed_bytes_ = 0;
   uint64_t bytes_read_ = 0;  // Bytes read since the stream began.
-  absl::Duration TransitOf(uint32_t sent_ms);
 
+  // The frames that are taken in a row share one reading of the clock. Those that were sent in the
+  // same millisecond also share their Timing.
+  absl::Time taken_at_;
+  std::optional<uint32_t> timed_ms_;
+  Frame::Timing timing_;
   absl::Time first_received_ = absl::InfinitePast();
   // The smallest difference so far between a frame's receive time and its send time. Both times are
   // in milliseconds since the first frame.

@@ -404,14 +404,14 @@ kj::Promise<Link::Ending> Link::ReadAll() {
       });
 }
 
-void Link::OnFrame(kj::Own<Frame> frame) {
-  if (frame->kind() == wire::KIND_SIGN) {
-    if (frame->header<wire::Sign>().getQuestion()) SendSign(/*question=*/false);
+void Link::OnFrame(Frame& frame) {
+  if (frame.kind() == wire::KIND_SIGN) {
+    if (frame.header<wire::Sign>().getQuestion()) SendSign(/*question=*/false);
     return;
   }
-  KJ_REQUIRE(frame->kind() >= kFirstNews,
-             "the peer sent a kind of frame that may not follow the hello", frame->kind());
-  receiver_->OnFrame(*this, kj::mv(frame));
+  KJ_REQUIRE(frame.kind() >= kFirstNews,
+             "the peer sent a kind of frame that may not follow the hello", frame.kind());
+  receiver_->OnFrame(*this, frame);
 }
 
 void Link::SendSign(bool question) {

@@ -21,7 +21,7 @@
 namespace troupe {
 
 // Rises with each change of a message. A peer with another version is refused.
-inline constexpr uint16_t kProtocolVersion = 24;
+inline constexpr uint16_t kProtocolVersion = 25;
 // A connection is closed if the peer has not sent its hello within this time.
 inline constexpr absl::Duration kHelloLimit = absl::Seconds(5);
 inline constexpr size_t kHelloBytesMax = 64 << 10;  // The largest hello that is accepted.
@@ -83,7 +83,7 @@ class Link final : private FrameSink {
   // first.
   class Receiver {
    public:
-    virtual void OnFrame(Link& link, kj::Own<Frame> frame) = 0;
+    virtual void OnFrame(Link& link, Frame& frame) = 0;
     // OnEnd() is the last call for this link. The receiver may destroy the link within OnEnd().
     virtual void OnEnd(Link& link, LinkEnd end, std::string detail) = 0;
 
@@ -114,7 +114,7 @@ class Link final : private FrameSink {
     LinkEnd how;
     std::string detail;
   };
-  void OnFrame(kj::Own<Frame> frame) override;
+  void OnFrame(Frame& frame) override;
   kj::Promise<Ending> ReadAll();
   kj::Promise<Ending> Watch();
   std::optional<Ending> Look();

@@ -86,6 +86,7 @@ void LinkPool::Retire(Peer& peer) {
 
 void LinkPool::RetireLink(Peer& peer) {
   ++links_ended_;
+  reading_ = nullptr;
   retired_links_.add(kj::mv(peer.link));
   sweep_.Request();
 }
@@ -290,12 +291,14 @@ const std::string* LinkPool::KeyOf(const Link& link) const {
   return nullptr;
 }
 
-void LinkPool::OnFrame(Link& link, kj::Own<Frame> frame) {
-  if (const auto* node = KeyOf(link)) {
-    // Copies the name, because the watcher may call Forget(), which destroys `*node`.
-    const std::string key = *node;
-    watcher_.OnLinkFrame(key, link, kj::mv(frame));
+void LinkPool::OnFrame(Link& link, Frame& frame) {
+  if (&link != reading_) {
+    const auto* node = KeyOf(link);
+    if (node == nullptr) return;
+    reading_ = &link;
+    reading_node_ = *node;
   }
+  watcher_.OnLinkFrame(reading_node_, link, frame);
 }
 
 void LinkPool::OnEnd(Link& link, LinkEnd end, std::string detail) {

@@ -42,7 +42,7 @@ class LinkPool final : private Link::Receiver {
   class Watcher {
    public:
     virtual void OnLinkUp(const std::string& node, Link& link) = 0;
-    virtual void OnLinkFrame(const std::string& node, Link& link, kj::Own<Frame> frame) = 0;
+    virtual void OnLinkFrame(const std::string& node, Link& link, Frame& frame) = 0;
     virtual void OnLinkDown(const std::string& node, const LinkLoss& loss) = 0;
 
    protected:
@@ -103,7 +103,7 @@ class LinkPool final : private Link::Receiver {
     Detour detour;
   };
 
-  void OnFrame(Link& link, kj::Own<Frame> frame) override;
+  void OnFrame(Link& link, Frame& frame) override;
   void OnEnd(Link& link, LinkEnd end, std::string detail) override;
   void DialAfter(const std::string& node, absl::Duration wait);
   // `dial` is the number of one attempt to connect to `node`. Returns the node's Peer, or null if
@@ -129,6 +129,10 @@ class LinkPool final : private Link::Receiver {
   std::map<std::string, std::unique_ptr<Peer>, std::less<>> peers_;
   uint64_t last_dial_ = 0;
   uint64_t links_ended_ = 0;
+  // The link of the last frame, or null, and its node. The name is a copy, because the watcher may
+  // call Forget() while it handles a frame.
+  const Link* reading_ = nullptr;
+  std::string reading_node_;
   bool of_client_ = false;  // Known from the first dial on.
   // Links and tasks that are no longer used. They are destroyed on the next turn of the loop, not
   // at once, because one of them may be running the current code.

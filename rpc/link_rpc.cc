@@ -25,15 +25,15 @@ class LinkRpc::Connection final : public capnp::TwoPartyVatNetworkBase::Connecti
   void Serve(uint32_t calls_max) { id_max_ = calls_max; }  // The bootstrap takes an id, too.
   void Close() { stream_ = nullptr; }
 
-  void Take(kj::Own<Frame> frame) {
-    const auto message = frame->header<RpcMessage>();
+  void Take(Frame& frame) {
+    const auto message = frame.header<RpcMessage>();
     const char* fault = id_max_ ? FaultOfCaller(message) : FaultOfCallee(message);
     if (stream_ == nullptr) fault = "a message after the end of RPC";
     if (fault != nullptr) kj::throwFatalException(Failed(absl::StrCat("the peer sent ", fault)));
     auto taken = kj::newPromiseAndFulfiller<void>();
     stream_->PauseUntil(kj::mv(taken.promise));
     taken_ = kj::mv(taken.fulfiller);
-    next_ = kj::heap<Incoming>(kj::mv(frame));
+    next_ = kj::heap<Incoming>(frame);
     if (reader_.get() != nullptr) reader_->fulfill(kj::mv(next_));
   }
 
@@ -41,7 +41,7 @@ class LinkRpc::Connection final : public capnp::TwoPartyVatNetworkBase::Connecti
   using Received = kj::Maybe<kj::Own<capnp::IncomingRpcMessage>>;
 
   struct Incoming final : capnp::IncomingRpcMessage {
-    explicit Incoming(kj::Own<Frame> from) : frame(kj::mv(from)) {}
+    explicit Incoming(const Frame& from) : frame(from.Keep()) {}
     capnp::AnyPointer::Reader getBody() override { return frame->header<capnp::AnyPointer>(); }
     size_t sizeInWords() override { return 0; }  // Only a flow limit needs it, and none is set.
     kj::Own<Frame> frame;
@@ -196,11 +196,11 @@ capnp::Capability::Client LinkRpc::Bootstrap() {
   return object_;
 }
 
-void LinkRpc::Take(kj::Own<Frame> frame) {
+void LinkRpc::Take(Frame& frame) {
   if (network_.get() == nullptr) {
     kj::throwFatalException(Failed("the peer sent an RPC message that nobody has asked for"));
   }
-  connection_->Take(kj::mv(frame));
+  connection_->Take(frame);
 }
 
 // ---- Calls with deadlines
@@ -219,8 +219,8 @@ kj::Exception internal::NameBrokenLink(const std::string& node, kj::Exception&& 
 namespace {
 
 struct VisitedLink final : Link::Receiver {
-  void OnFrame(Link& from, kj::Own<Frame> frame) override {
-    if (frame->kind() == wire::KIND_RPC) from.rpc().Take(kj::mv(frame));
+  void OnFrame(Link& from, Frame& frame) override {
+    if (frame.kind() == wire::KIND_RPC) from.rpc().Take(frame);
   }
   void OnEnd(Link& from, LinkEnd, std::string detail) override {
     end = absl::StrCat("node ", from.peer().node, " ended the link before it answered: ", detail);

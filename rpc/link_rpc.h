@@ -40,7 +40,7 @@ class LinkRpc {
 
   // The link's receiver passes each frame of the kind kindRpc to this function, within OnFrame().
   // Throws if the peer may not send the message, which ends the link.
-  void Take(kj::Own<Frame> frame);
+  void Take(Frame& frame);
 
  private:
   class Connection;

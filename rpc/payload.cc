@@ -4,7 +4,6 @@
 #include <array>
 #include <cstring>
 
-#include "troupe/rpc/frame_stream.h"
 #include "troupe/rpc/small_message.h"
 
 namespace troupe {
@@ -43,11 +42,6 @@ Payload Payload::Of(capnp::MessageBuilder& message) {
                 to += bytes;
               });
   return Payload(std::move(words), view);
-}
-
-Payload Payload::Of(kj::Own<Frame> frame) {
-  const auto view = frame->payload();
-  return Payload(std::allocate_shared<kj::Own<Frame>>(Recycler<char>(), kj::mv(frame)), view);
 }
 
 }  // namespace troupe

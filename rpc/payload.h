@@ -18,8 +18,6 @@
 
 namespace troupe {
 
-class Frame;
-
 // Returns memory for so many words, which is not cleared.
 std::shared_ptr<void> SharedWords(size_t count);
 
@@ -37,12 +35,8 @@ class Payload {
     return Payload(std::move(words), view);
   }
 
-  // Returns the frame's payload without copying. The returned payload keeps the whole buffer in
-  // memory that the frame was read into.
-  static Payload Of(kj::Own<Frame> frame);
-
-  // Copies the bytes. Use this for a received payload that is kept for long. A payload made with
-  // Of() would keep the frame's whole read buffer in memory.
+  // Copies the bytes. Use this for a received payload that is kept for long, which would otherwise
+  // keep the frame's whole read buffer in memory.
   static Payload Copy(kj::ArrayPtr<const capnp::word> from);
 
   bool empty() const { return words_.size() == 0; }

@@ -1,36 +1,47 @@
 #include "troupe/rpc/send_buffer.h"
 
+#include <algorithm>
+
 #include "kj/vector.h"
 
 namespace troupe {
 
-void SendBuffer::Append(const Payload& payload) {
-  const size_t bytes = payload.size_bytes();
-  if (bytes < kSharedFromBytes) return Append(payload.words().begin(), bytes);
-  shared_.push_back({copied_.size(), payload});
-  shared_bytes_ += bytes;
+void SendBuffer::Grow(size_t more_bytes) {
+  const size_t capacity = copied_bytes_ + std::max(copied_bytes_, more_bytes);
+  auto larger = std::make_unique_for_overwrite<char[]>(capacity);
+  std::copy_n(copied_.get(), copied_bytes_, larger.get());
+  copied_ = std::move(larger);
+  capacity_ = capacity;
+}
+
+void SendBuffer::Share(const Payload& payload) {
+  shared_.push_back({copied_bytes_, payload});
+  shared_bytes_ += payload.size_bytes();
 }
 
 kj::Promise<void> SendBuffer::WriteTo(kj::AsyncOutputStream& stream) {
-  if (shared_.empty()) return stream.write(copied_.data(), copied_.size());
+  if (shared_.empty()) return stream.write(copied_.get(), copied_bytes_);
   kj::Vector<kj::ArrayPtr<const kj::byte>> pieces(2 * shared_.size() + 1);
   size_t taken = 0;
   const auto take_until = [&](size_t end) {
-    if (end > taken) pieces.add(copied_.data() + taken, end - taken);
+    if (end > taken) pieces.add(kj::arrayPtr(copied_.get() + taken, end - taken).asBytes());
     taken = end;
   };
   for (const Shared& shared : shared_) {
     take_until(shared.after);
     pieces.add(shared.payload.words().asBytes());
   }
-  take_until(copied_.size());
+  take_until(copied_bytes_);
   auto written = stream.write(pieces.asPtr().asConst());
   return written.attach(kj::mv(pieces));
 }
 
 void SendBuffer::Clear(size_t kept_bytes_max) {
-  if (copied_.capacity() > kept_bytes_max) std::vector<kj::byte>().swap(copied_);
-  copied_.clear();
+  if (capacity_ > kept_bytes_max) {
+    copied_.reset();
+    capacity_ = 0;
+  }
+  copied_bytes_ = 0;
   shared_.clear();
   shared_bytes_ = 0;
 }

@@ -5,6 +5,9 @@
 #pragma once
 
 #include <cstddef>
+#include <cstring>
+#include <memory>
+#include <utility>
 #include <vector>
 
 #include "kj/async-io.h"
@@ -17,13 +20,20 @@ class SendBuffer {
   // Payloads of this size or more are not copied.
   static constexpr size_t kSharedFromBytes = 16 << 10;
 
-  void Append(const void* data, size_t bytes) {
-    const auto* from = static_cast<const kj::byte*>(data);
-    copied_.insert(copied_.end(), from, from + bytes);
+  // Appends so many bytes, which the caller must write before it uses the buffer again.
+  char* Extend(size_t bytes) {
+    if (bytes > capacity_ - copied_bytes_) Grow(bytes);
+    return copied_.get() + std::exchange(copied_bytes_, copied_bytes_ + bytes);
   }
-  void Append(const Payload& payload);
+  void Append(const void* data, size_t bytes) {
+    if (bytes > 0) std::memcpy(Extend(bytes), data, bytes);
+  }
+  void Append(const Payload& payload) {
+    if (payload.size_bytes() >= kSharedFromBytes) return Share(payload);
+    Append(payload.words().begin(), payload.size_bytes());
+  }
 
-  size_t size() const { return copied_.size() + shared_bytes_; }
+  size_t size() const { return copied_bytes_ + shared_bytes_; }
 
   // Writes all bytes in the order in which they were appended. The buffer must not be changed or
   // destroyed before the promise has resolved or is dropped.
@@ -38,7 +48,11 @@ class SendBuffer {
     Payload payload;
   };
 
-  std::vector<kj::byte> copied_;
+  void Grow(size_t more_bytes);
+  void Share(const Payload& payload);
+
+  std::unique_ptr<char[]> copied_;  // Unlike a vector, it need not clear what Extend() adds.
+  size_t copied_bytes_ = 0, capacity_ = 0;
   std::vector<Shared> shared_;
   size_t shared_bytes_ = 0;
 };

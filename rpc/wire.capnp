@@ -12,8 +12,8 @@
 #
 # All numbers are little-endian. Header and payload are whole Cap'n Proto messages in standard
 # framing (segment table and segments). The kind says which struct the header's root is, and the
-# header says what the payload's root is. Only the payload of a ReplicaFrame has
-# a format of its own.
+# header says what the payload's root is. A few kinds have a flat header or payload instead, and
+# name the file that specifies it.
 #
 # The dialer sends the preamble and one hello frame. It then waits for the answer, which is a
 # welcome or a refusal. A frame over the size limit, an unknown kind below 16, or anything that

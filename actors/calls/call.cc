@@ -5,8 +5,6 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/names/hash_input.h"
 #include "troupe/actors/names/pool_key.h"
-#include "troupe/rpc/frame_stream.h"
-#include "troupe/rpc/small_message.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -14,31 +12,6 @@ namespace {
 
 HashInput HashOfId(const Id128& id) {
   return HashInput(0x74726f7570652069, 0x6473206f6620636c).Add(id.hi).Add(id.lo);
-}
-
-void EncodeSending(const Sending& from, wire::CallFrame::Sending::Builder out) {
-  out.setSenderHi(from.sender.hi);
-  out.setSenderLo(from.sender.lo);
-  out.setSequence(from.sequence);
-  out.setLane(from.lane);
-  out.setPrevious(from.previous);
-  out.setFirstOpen(from.first_open);
-  out.setLineage(from.lineage);
-  if (!from.ended.empty()) out.setEnded(kj::arrayPtr(from.ended.data(), from.ended.size()));
-}
-
-Sending DecodeSending(uint64_t number, wire::CallFrame::Sending::Reader in) {
-  Sending out{{in.getSenderHi(), in.getSenderLo()},
-              number,
-              in.getSequence(),
-              in.getLane(),
-              in.getPrevious(),
-              in.getFirstOpen()};
-  out.lineage = in.getLineage();
-  if (!in.hasEnded()) return out;
-  KJ_REQUIRE(in.getEnded().size() <= kEndedCallsMax, "a call names too many calls that have ended");
-  for (const uint64_t sequence : in.getEnded()) out.ended.push_back(sequence);
-  return out;
 }
 
 }  // namespace
@@ -75,73 +48,6 @@ CallChain DecodeChain(wire::Chain::Reader in) {
   CallChain out;
   for (const auto link : in.getLinks())
     out.push_back({DecodeActor(link.getActor()), link.getTurn(), link.getHasEffects()});
-  return out;
-}
-
-void EncodeCall(uint64_t number, const CallHeader& header, absl::Duration time_left,
-                wire::CallFrame::Builder out) {
-  out.setNumber(number);
-  EncodeActor(header.actor, out.initActor());
-  out.setInterface(header.interface_id);
-  out.setMethod(header.method_id);
-  out.setTimeLeftMs(static_cast<uint32_t>(std::clamp<int64_t>(
-      absl::ToInt64Milliseconds(time_left), 0, absl::ToInt64Milliseconds(kDeadlineMax))));
-  const auto* client = std::get_if<ClientCall>(&header.id);
-  const Id128& name = client != nullptr ? client->client : std::get<ActorCall>(header.id).id;
-  out.setIdHi(name.hi);
-  out.setIdLo(name.lo);
-  if (client != nullptr) {
-    out.getId().initClient().setSequence(client->sequence);
-  } else {
-    const auto& call = std::get<ActorCall>(header.id);
-    auto id = out.getId().initActor();
-    EncodeActor(call.caller, id.initCaller());
-    id.setTold(call.told);
-    id.setUnattended(call.unattended);
-    id.setEra(call.era);
-    id.setNumber(call.number);
-    id.setRelay(call.relay);
-  }
-  EncodeSending(header.sending, out.getSending());
-  out.setPatience(header.patience);
-  out.setByActor(header.by_actor);
-  out.setOnlyReads(header.only_reads);
-  if (!header.metadata.empty()) {
-    EncodeMetadata(header.metadata,
-                   out.initMetadata(static_cast<unsigned>(header.metadata.entries().size())));
-  }
-  if (!header.chain.empty()) EncodeChain(header.chain, out.initChain());
-}
-
-CallHeader DecodeCall(wire::CallFrame::Reader in) {
-  CallHeader out;
-  out.actor = DecodeActor(in.getActor());
-  out.interface_id = in.getInterface();
-  out.method_id = in.getMethod();
-  const Id128 name{in.getIdHi(), in.getIdLo()};
-  if (in.getId().isClient()) {
-    out.id = ClientCall{name, in.getId().getClient().getSequence()};
-  } else {
-    auto id = in.getId().getActor();
-    out.id = ActorCall{DecodeActor(id.getCaller()),
-                       name,
-                       id.getTold(),
-                       id.getUnattended(),
-                       id.getEra(),
-                       id.getNumber(),
-                       id.getRelay()};
-  }
-  out.sending = DecodeSending(in.getNumber(), in.getSending());
-  out.patience = in.getPatience();
-  out.by_actor = in.getByActor();
-  out.only_reads = in.getOnlyReads();
-  if (in.hasMetadata()) {
-    KJ_REQUIRE(in.getMetadata().size() <= kMetadataMax,
-               "a call has more than 16 entries of metadata");
-    static_assert(kMetadataMax == 16);
-    out.metadata = DecodeMetadata(in.getMetadata());
-  }
-  if (in.hasChain()) out.chain = DecodeChain(in.getChain());
   return out;
 }
 
@@ -203,44 +109,6 @@ void Settle(Fulfiller<Payload>& caller, CallOutcome&& outcome) {
   if (auto* results = std::get_if<Payload>(&outcome)) return caller.Fulfill(std::move(*results));
   if (auto* error = std::get_if<kj::Exception>(&outcome)) return caller.Reject(kj::mv(*error));
   caller.Reject(Disconnected("the calling actor has been deactivated"));
-}
-
-void SendAnswer(FrameStream& stream, uint64_t number, CallOutcome&& outcome, uint64_t map_version) {
-  if (const auto* results = std::get_if<Payload>(&outcome)) {
-    thread_local SmallMessage header;  // Setting up a message costs more than sending it.
-    thread_local auto with_results = header.initRoot<wire::AnswerFrame>();
-    with_results.setNumber(number);
-    return stream.Send(wire::KIND_ANSWER, header, *results);
-  }
-  SmallMessage message;
-  auto answer = message.initRoot<wire::AnswerFrame>();
-  answer.setNumber(number);
-  if (const auto* error = std::get_if<kj::Exception>(&outcome)) {
-    EncodeFailure(*error, answer.initFailure());
-  } else {
-    const auto& moved = std::get<Moved>(outcome);
-    auto out = answer.initMoved();
-    out.setMapVersion(std::max(moved.map_version, map_version));
-    out.setComeBackInMs(static_cast<uint32_t>(absl::ToInt64Milliseconds(moved.come_back_in)));
-    out.setMayHaveRun(moved.may_have_run);
-    out.setText(kj::StringPtr(moved.text.c_str(), moved.text.size()));
-  }
-  stream.Send(wire::KIND_ANSWER, message);
-}
-
-CallOutcome ReadAnswer(kj::Own<Frame> frame) {
-  auto answer = frame->header<wire::AnswerFrame>();
-  switch (answer.which()) {
-    case wire::AnswerFrame::RESULTS:
-      return Payload::Of(kj::mv(frame));
-    case wire::AnswerFrame::FAILURE:
-      return DecodeFailure(answer.getFailure());
-    case wire::AnswerFrame::MOVED:
-      break;
-  }
-  auto moved = answer.getMoved();
-  return Moved{moved.getMapVersion(), std::string(moved.getText().begin(), moved.getText().size()),
-               absl::Milliseconds(moved.getComeBackInMs()), moved.getMayHaveRun()};
 }
 
 [[gnu::flatten]] Id128 DerivedId(const Id128& inbound, const ActorId& callee, uint64_t interface_id,

@@ -1,7 +1,7 @@
 // Call: a call on its way between a caller and an actor, in one process or between two.
 //
 // Calls are plain values with one owner each. A call that goes to another worker of the same
-// process is moved, and a call that goes to another process is encoded (call.capnp). Within a
+// process is moved, and a call that goes to another process is encoded (call_wire.h). Within a
 // process, a deadline is a time of Clock::Now(). Between processes, the time left until the
 // deadline is sent instead.
 #pragma once
@@ -30,8 +30,6 @@
 
 namespace troupe {
 
-class Frame;
-class FrameStream;
 struct MethodInfo;
 
 // An actor that waits for the answer to a call.
@@ -216,7 +214,7 @@ class InboundCall : public Recycled {
 };
 
 // Calls with this interface id are handled by troupe itself, not by a method of the actor
-// (call.capnp, CallFrame). No actor has an interface with this id. Here are the methods of the
+// (see "Calls" in call.capnp). No actor has an interface with this id. Here are the methods of the
 // core. Modules add others (activation/framework_methods.h).
 inline constexpr uint64_t kActivationInterface = 0;
 inline constexpr uint16_t kUnsuspendMethod = 1;
@@ -240,10 +238,6 @@ ActorId DecodeActor(wire::ActorName::Reader in);  // Throws if the key is too lo
 
 void EncodeChain(const CallChain& chain, wire::Chain::Builder out);
 CallChain DecodeChain(wire::Chain::Reader in);  // Throws if it is too long.
-void EncodeCall(uint64_t number, const CallHeader& header, absl::Duration time_left,
-                wire::CallFrame::Builder out);
-// Throws kj::Exception if a limit is exceeded.
-CallHeader DecodeCall(wire::CallFrame::Reader in);
 
 // Errors of calls. `what` names the call.
 kj::Exception ResultsTooLarge(const std::string& what, size_t bytes);
@@ -259,12 +253,6 @@ kj::Exception ArrivedLate(const std::string& actor);
 // the caller's deadline, so that the caller gets the error of this node, which says more than its
 // own.
 absl::Time DeadlineHere(absl::Time now, absl::Duration time_left);
-
-// Sends the answer frame. `map_version` is the version of this node's cluster map. It is only sent
-// if `outcome` is Moved, so that the caller can ask for a newer map.
-void SendAnswer(FrameStream& stream, uint64_t number, CallOutcome&& outcome, uint64_t map_version);
-// Decodes an answer frame.
-CallOutcome ReadAnswer(kj::Own<Frame> frame);
 
 // Returns an id for something that the run `inbound` begins, such as a transaction. A retry of the
 // run gets the same id. `ordinal` tells apart the ids that one run derives from equal arguments.

@@ -64,7 +64,7 @@ inline HeldLetter* LetterOf(const CallId& id) {
 inline bool IsLetter(const CallId& id) { return LetterOf(id) != nullptr; }
 inline bool IsToldLetter(const CallId& id) { return IsLetter(id) && std::get<ActorCall>(id).told; }
 
-// CallFrame in call.capnp explains the fields.
+// The section "Calls" of call.capnp explains the fields.
 struct Sending {
   Id128 sender = {};
   uint64_t number = 0;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/call_wire.h"
 #include "troupe/actors/calls/part_method.h"
 #include "troupe/actors/calls/proxied_call.h"
 #include "troupe/actors/calls/wait_method.h"
@@ -11,7 +12,6 @@
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/names/shard_of.h"
-#include "troupe/rpc/small_message.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
 
@@ -219,10 +219,8 @@ void Router::Transmit(Call& call, Link* link) {
     return surroundings_.DispatchHere(
         kj::heap<InboundCall>(call.header, call.params, call.deadline, answer));
   }
-  SmallMessage message;
-  EncodeCall(number, call.header, call.deadline - host_.clock().Recent(),
-             message.initRoot<wire::CallFrame>());
-  link->stream().Send(wire::KIND_CALL, message, call.params);
+  SendCall(link->stream(), number, call.header, call.deadline - host_.clock().Recent(),
+           call.params);
 }
 
 // Fills in the fields by which the shard runs the call once and in order (C7, C8).
@@ -254,9 +252,9 @@ uint64_t Router::DescribeProxiedSending(Call& call, uint64_t own_number) {
 
 // ---- Ending calls
 
-void Router::OnAnswer(kj::Own<Frame> frame) {
-  const uint64_t number = frame->header<wire::AnswerFrame>().getNumber();
-  OnOutcome(number, ReadAnswer(kj::mv(frame)));
+void Router::OnAnswer(Frame& frame) {
+  ReceivedAnswer answer = ReadAnswer(frame);
+  OnOutcome(answer.number, std::move(answer.outcome));
 }
 
 void Router::OnOutcome(uint64_t number, CallOutcome&& outcome) {

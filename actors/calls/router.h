@@ -77,7 +77,7 @@ class Router {
   const std::string& refusal() const { return refusal_; }  // Empty if calls are not refused.
   void OnLinkUp() { PumpStalled(); }
   void OnLinkDown(const std::string& node, const std::string& detail);
-  void OnAnswer(kj::Own<Frame> frame);
+  void OnAnswer(Frame& frame);
 
   const SharedMap& map() const { return routes_.map(); }
   size_t outstanding() const { return calls_.size(); }

@@ -212,18 +212,18 @@ void Client::Impl::Know(capnp::InterfaceSchema schema) {
   }
 }
 
-void Client::Impl::OnLinkFrame(const std::string& node, Link& link, kj::Own<Frame> frame) {
-  switch (frame->kind()) {
+void Client::Impl::OnLinkFrame(const std::string& node, Link& link, Frame& frame) {
+  switch (frame.kind()) {
     case wire::KIND_CALL:
-      return observers_.OnCall(node, kj::mv(frame));
+      return observers_.OnCall(node, frame);
     case wire::KIND_ANSWER:
-      return router_.OnAnswer(kj::mv(frame));
+      return router_.OnAnswer(frame);
     case wire::KIND_MAP:
-      return TakeMap(node, *frame);
+      return TakeMap(node, frame);
     case wire::KIND_SCHEMAS_PULL:
-      return AnswerSchemasPull(link, schemas_, *frame);
+      return AnswerSchemasPull(link, schemas_, frame);
     case wire::KIND_RPC:
-      return link.rpc().Take(kj::mv(frame));
+      return link.rpc().Take(frame);
     default:
       return;
   }

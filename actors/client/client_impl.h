@@ -51,7 +51,7 @@ class Client::Impl final : private LinkPool::Watcher, private Router::Surroundin
   class ScopeCaller;
 
   void OnLinkUp(const std::string& node, Link& link) override;
-  void OnLinkFrame(const std::string& node, Link& link, kj::Own<Frame> frame) override;
+  void OnLinkFrame(const std::string& node, Link& link, Frame& frame) override;
   void OnLinkDown(const std::string& node, const LinkLoss& loss) override;
   // A client hosts no actors. The only calls that it can run itself are those to its own observers.
   void DispatchHere(kj::Own<InboundCall> call) override { observers_.Deliver(kj::mv(call)); }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "troupe/actors/calls/call.h"
+#include "troupe/actors/calls/call_wire.h"
 #include "troupe/actors/calls/ref_message.h"
 
 namespace troupe {
@@ -38,17 +39,15 @@ void ClientObservers::Announce(const std::string& node, Link& link, const Shared
   link.stream().Send(wire::KIND_OBSERVE, message);
 }
 
-void ClientObservers::OnCall(const std::string& node, kj::Own<Frame> frame) {
+void ClientObservers::OnCall(const std::string& node, Frame& frame) {
   if (!observers_) return;  // This client has no observers.
-  auto in = frame->header<wire::CallFrame>();
-  auto header = DecodeCall(in);
-  CheckMessage(frame->payload());
-  const absl::Time deadline = host_.clock().Now() +
-                              std::min(absl::Milliseconds(in.getTimeLeftMs()), kDeadlineMax) -
-                              frame->transit();
+  const CallReader in(frame.flat_header());
+  auto header = in.ReadHeader();
+  CheckMessage(frame.payload());
+  const absl::Time deadline = frame.sent() + std::min(in.time_left(), kDeadlineMax);
   observers_->Deliver(kj::heap<InboundCall>(
-      std::move(header), Payload::Of(kj::mv(frame)), deadline,
-      [this, node, up = ups_[node], number = in.getNumber()](CallOutcome&& outcome) {
+      std::move(header), frame.SharePayload(), deadline,
+      [this, node, up = ups_[node], number = in.number()](CallOutcome&& outcome) {
         Answer(node, up, number, std::move(outcome));
       }));
 }

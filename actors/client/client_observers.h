@@ -37,7 +37,7 @@ class ClientObservers {
 
   bool Owns(const ActorId& name) const { return observers_ && observers_->Owns(name); }
   // Takes a call that a node has sent.
-  void OnCall(const std::string& node, kj::Own<Frame> frame);
+  void OnCall(const std::string& node, Frame& frame);
   // Takes a call that this client makes to one of its own observers.
   void Deliver(kj::Own<InboundCall> call) { observers_->Deliver(kj::mv(call)); }
 

@@ -1,5 +1,6 @@
 #include "troupe/actors/state/begun_turn.h"
 
+#include "troupe/actors/calls/call_wire.h"
 #include "troupe/actors/replication.capnp.h"
 #include "troupe/actors/rows.h"
 #include "troupe/rpc/message_bytes.h"
@@ -12,7 +13,7 @@ Payload EncodeBegun(const BegunTurn& from, absl::Time now) {
   out->setTable(from.table);
   if (!from.note.empty()) out->setNote(DataOf(from.note));
   if (from.kind == BegunTurn::Kind::kPart) return out.ToPayload();
-  EncodeCall(0, from.header, from.deadline - now, out->initCall());
+  out->setCall(DataOf(BytesOfCall(0, from.header, from.deadline - now)));
   return out.ToPayload();
 }
 
@@ -27,8 +28,10 @@ SharedBegun DecodeBegun(std::string_view bytes, absl::Time now) {
              "a begun turn has an unknown table");
   out->note = TextOf(in->getNote());
   if (out->kind == BegunTurn::Kind::kPart) return out;
-  out->header = DecodeCall(in->getCall());
-  out->deadline = now + absl::Milliseconds(in->getCall().getTimeLeftMs());
+  const auto call_bytes = in->getCall().asChars();
+  const CallReader call({call_bytes.begin(), call_bytes.size()});
+  out->header = call.ReadHeader();
+  out->deadline = now + call.time_left();
   return out;
 }
 

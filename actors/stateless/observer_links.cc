@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/calls/call_wire.h"
 #include "troupe/actors/calls/ref_message.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/rpc/status.h"
@@ -109,9 +110,7 @@ void ObserverLinks::Call(kj::Own<InboundCall> call, const ObserverKey& key) {
   // The call has inherited the credentials of the client that has caused it. The observer's client
   // must not see them.
   call->SetMetadata(WithoutCredentials(call->header().metadata));
-  capnp::MallocMessageBuilder message;
-  EncodeCall(number, call->header(), time_left, message.initRoot<wire::CallFrame>());
-  link.link->stream().Send(wire::KIND_CALL, message, call->params());
+  SendCall(link.link->stream(), number, call->header(), time_left, call->params());
   link.calls.insert(number);
   link.bytes += bytes;
   bytes_ += bytes;
@@ -139,11 +138,10 @@ kj::Own<InboundCall> ObserverLinks::Take(uint64_t number) {
   return kj::mv(sent.call);
 }
 
-void ObserverLinks::OnAnswer(uint64_t session, kj::Own<Frame> frame) {
-  const uint64_t number = frame->header<wire::AnswerFrame>().getNumber();
+void ObserverLinks::OnAnswer(uint64_t session, Frame& frame) {
+  auto [number, outcome] = ReadAnswer(frame);
   auto it = calls_.find(number);
   if (it == calls_.end() || it->second.session != session) return;  // The answer is too late.
-  auto outcome = ReadAnswer(kj::mv(frame));
   const std::string name = it->second.call->header().actor.ToString();
   if (const auto* results = std::get_if<Payload>(&outcome)) {
     CheckMessage(results->words());

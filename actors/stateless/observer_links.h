@@ -69,7 +69,7 @@ class ObserverLinks {
   void Call(kj::Own<InboundCall> call, const ObserverKey& key);
   // Handles an answer frame of the client. Throws if the frame cannot be read. The link must then
   // be closed.
-  void OnAnswer(uint64_t session, kj::Own<Frame> frame);
+  void OnAnswer(uint64_t session, Frame& frame);
   // Answers the calls for which the client has taken too long. Must be called at NextDeadline().
   void EndLate(absl::Time now);
   absl::Time NextDeadline() const {

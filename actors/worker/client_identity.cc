@@ -47,8 +47,12 @@ std::optional<kj::Exception> ClientIdentity::Adopt(CallHeader& header, const Pay
   // it to the principal instead. Pools have no shard.
   if (id.sequence != kChosenId || IsPoolKey(header.actor.key)) id.client = Bind(id.client);
   if (header.metadata.empty() && unknown_.empty()) return std::nullopt;
-  KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { header.metadata = Complete(header.metadata); }))
-    return *e;
+  // Compares the addresses, because equal metadata of one link shares its storage (LastMetadata).
+  if (!completed_ || &completed_->first.entries() != &header.metadata.entries()) {
+    const auto complete = [&] { completed_ = {header.metadata, Complete(header.metadata)}; };
+    KJ_IF_MAYBE (e, kj::runCatchingExceptions(complete)) return *e;
+  }
+  header.metadata = completed_->second;
   return std::nullopt;
 }
 

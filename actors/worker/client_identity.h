@@ -42,6 +42,8 @@ class ClientIdentity {
   const Authorizer* authorizer_ = nullptr;
   const FrameworkMethods* methods_ = nullptr;
   std::optional<std::pair<Id128, Id128>> bound_;  // The last argument and result of Bind().
+  // The argument and result of Adopt()'s last Complete(), which later calls share.
+  std::optional<std::pair<CallMetadata, CallMetadata>> completed_;
   CallMetadata known_;    // What the node adds to the client's calls that have a token.
   CallMetadata unknown_;  // What the node adds to the client's calls without a token.
 };

@@ -22,10 +22,10 @@ namespace troupe {
 namespace {
 
 // Returns true for the small calls by which an operator finds and ends trouble.
-bool IsCommand(wire::CallFrame::Reader in, size_t bytes) {
+bool IsCommand(const CallReader& in, size_t bytes) {
   constexpr size_t kCommandBytesMax = 4 << 10;
-  if (in.getInterface() != kActivationInterface || bytes > kCommandBytesMax) return false;
-  const CallHeader call{{}, kActivationInterface, in.getMethod()};
+  if (in.interface_id() != kActivationInterface || bytes > kCommandBytesMax) return false;
+  const CallHeader call{{}, kActivationInterface, in.method_id()};
   return IsErase(call) || (TableOf(call) == 0 && !IsWait(call));
 }
 
@@ -102,8 +102,8 @@ void InboundLinks::Open(kj::Own<Link> link, const std::string& address) {
     return;
   }
   const uint64_t id = next_session_++;
-  session_of_[link.get()] = id;
-  auto& session = sessions_[id];
+  const auto place = session_of_[link.get()] = sessions_.try_emplace(id).first;
+  Session& session = place->second;
   if (link->peer().role == Role::kClient) {
     clients_.Add(address);
     session.address = address;
@@ -136,49 +136,48 @@ void InboundLinks::OnEnd(Link& link, LinkEnd end, std::string detail) {
   } else if (end == LinkEnd::kSilent) {
     StrangerLog(self_.host).Info("link ended", {{"peer", link.peer().node}, {"detail", detail}});
   }
-  Close(sessions_.find(known->second));
+  Close(known->second);
 }
 
-void InboundLinks::OnFrame(Link& link, kj::Own<Frame> frame) {
+void InboundLinks::OnFrame(Link& link, Frame& frame) {
   auto known = session_of_.find(&link);
   if (known == session_of_.end()) return;
-  const uint64_t id = known->second;
-  auto& session = sessions_.at(id);
-  switch (frame->kind()) {
+  auto& [id, session] = *known->second;
+  switch (frame.kind()) {
     case wire::KIND_CALL:
-      return OnCallFrame(id, session, kj::mv(frame));
+      return OnCallFrame(id, session, frame);
     case wire::KIND_REPLICA:
       if (link.peer().role == Role::kNode && link.peer().boot != 0) {
-        owner_.OnReplicaFrame(link, *frame);
+        owner_.OnReplicaFrame(link, frame);
       }
       return;
     case wire::KIND_PARCELS:
-      if (link.peer().role == Role::kNode) OnParcels(*frame);
+      if (link.peer().role == Role::kNode) OnParcels(frame);
       return;
     case wire::KIND_MAP_PULL:
       session.wants_map = true;
-      if (self_.map && client_maps_.IsNewsFor(frame->header<wire::MapPull>().getHave())) {
+      if (self_.map && client_maps_.IsNewsFor(frame.header<wire::MapPull>().getHave())) {
         SendMap(session);
       }
       return;
     case wire::KIND_OBSERVE:
       if (link.peer().role == Role::kClient) {
-        const auto secret = frame->header<wire::ObserveFrame>().getSecret();
+        const auto secret = frame.header<wire::ObserveFrame>().getSecret();
         observers_.Claim(id, link, {secret.getHi(), secret.getLo()});
       }
       return;
     case wire::KIND_ANSWER:
-      return observers_.OnAnswer(id, kj::mv(frame));
+      return observers_.OnAnswer(id, frame);
     case wire::KIND_SCHEMAS:
-      if (link.peer().role == Role::kClient) schemas_.OnFrame(id, link, *frame);
+      if (link.peer().role == Role::kClient) schemas_.OnFrame(id, link, frame);
       return;
     case wire::KIND_RPC:
       if (!link.rpc().serves()) {  // Created on demand, because few links need it.
         link.rpc().Serve(kj::heap<Reporter>(*this, id), self_.options.limits.status_pulls);
       }
-      return link.rpc().Take(kj::mv(frame));
+      return link.rpc().Take(frame);
     default:
-      if (link.peer().role == Role::kNode) owner_.OnOtherFrame(link, kj::mv(frame));
+      if (link.peer().role == Role::kNode) owner_.OnOtherFrame(link, frame);
   }
 }
 
@@ -219,6 +218,7 @@ void InboundLinks::OnParcels(Frame& frame) {
   const auto all = frame.payload().asChars();
   std::string parcels;
   parcels.reserve(all.size());
+  const absl::Duration age = std::max(self_.Recent() - frame.sent(), absl::ZeroDuration());
   ForEachParcel({all.begin(), all.size()}, [&](const Parcel& parcel, std::string_view body) {
     AppendFlat(parcel, parcels);
     while (parcel.kind == Parcel::Kind::kLetters && !body.empty()) {
@@ -228,19 +228,19 @@ void InboundLinks::OnParcels(Frame& frame) {
                      letter.postmark().from == parcel.from && letter.postmark().to == parcel.to,
                  "a message is on the wrong channel");
       parcels += letter.bytes();
-      if (letter.timed()) letter.SetTimeInCopy(letter.time() - frame.transit(), parcels);
+      if (letter.timed()) letter.SetTimeInCopy(letter.time() - age, parcels);
     }
     parcels += body;
   });
   owner_.OnParcels(parcels);
 }
 
-void InboundLinks::OnCallFrame(uint64_t id, Session& session, kj::Own<Frame> frame) {
-  auto in = frame->header<wire::CallFrame>();
-  const uint64_t number = in.getNumber();
-  const size_t bytes = frame->payload().size() * sizeof(capnp::word) + kWaitingCallBytes;
+void InboundLinks::OnCallFrame(uint64_t id, Session& session, Frame& frame) {
+  const CallReader in(frame.flat_header());
+  const uint64_t number = in.number();
+  const size_t bytes = frame.payload().size() * sizeof(capnp::word) + kWaitingCallBytes;
   ++session.calls;
-  const auto refuse = [&](auto why) { Answer(id, number, RefusalOf(in.getPatience(), why)); };
+  const auto refuse = [&](auto why) { Answer(id, number, RefusalOf(in.patience(), why)); };
   const bool of_client = session.link->peer().role == Role::kClient;
   const bool command =
       of_client && IsCommand(in, bytes) && session.identity.WhyNoOperator().empty();
@@ -250,19 +250,18 @@ void InboundLinks::OnCallFrame(uint64_t id, Session& session, kj::Own<Frame> fra
   // other clients leave.
   if (auto full = NoRoomFor(session, bytes, room + (held == nullptr ? 0 : *held / 3)))
     return refuse(Overloaded(*full));
-  auto header = DecodeCall(in);  // Only now, so that a refusal is cheap.
+  auto header = in.ReadHeader(session.last_metadata);  // Only now, so that a refusal is cheap.
   // Throws if the payload is not a valid message. So actors never get a message that cannot be
   // read.
-  CheckMessage(frame->payload());
+  CheckMessage(frame.payload());
   if (of_client) {
-    if (auto why = session.identity.Adopt(header, {nullptr, frame->payload()}, self_.map.get()))
+    if (auto why = session.identity.Adopt(header, {nullptr, frame.payload()}, self_.map.get()))
       return refuse(*why);
   }
   using Agreement = SchemaLinks::Verdict::Kind;
   const auto& schema = schemas_.Judge(id, header.actor.type);
   if (schema.kind == Agreement::kConflict) return refuse(SchemaConflict(header, schema.conflict));
-  absl::Time deadline =
-      DeadlineHere(self_.Recent(), absl::Milliseconds(in.getTimeLeftMs()) - frame->transit());
+  absl::Time deadline = DeadlineHere(frame.sent(), in.time_left());
   // Reads that wait for news may fill only half of the room, or a quarter if they are from clients.
   // Beyond that, they are answered without waiting.
   if (IsWait(header) && self_.WhyNoMemoryFor(bytes, (of_client ? 4 : 2) * held_call_bytes_))
@@ -273,7 +272,7 @@ void InboundLinks::OnCallFrame(uint64_t id, Session& session, kj::Own<Frame> fra
   // A frame keeps alive the whole buffer into which it was read, which may be much larger than the
   // call. So copy the parameters if memory is low, or if the call will wait for long.
   const bool copies = self_.memory.level() >= MemoryLevel::kLow || IsWait(header);
-  Payload params = copies ? Payload::Copy(frame->payload()) : Payload::Of(kj::mv(frame));
+  Payload params = copies ? Payload::Copy(frame.payload()) : frame.SharePayload();
   auto call = kj::heap<InboundCall>(std::move(header), std::move(params), deadline,
                                     [this, id, number, bytes, held, &room](CallOutcome&& outcome) {
                                       room -= bytes;

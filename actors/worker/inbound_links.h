@@ -14,6 +14,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/time/time.h"
 #include "kj/async.h"
+#include "troupe/actors/calls/call_wire.h"
 #include "troupe/actors/calls/schema_links.h"
 #include "troupe/actors/stateless/observer_links.h"
 #include "troupe/actors/worker/address_counts.h"
@@ -38,7 +39,7 @@ class InboundLinks final : private Link::Receiver {
     virtual void OnReplicaFrame(Link& link, Frame& frame) = 0;
     virtual void OnClosed(Link& link) = 0;
     virtual void OnParcels(std::string_view parcels) = 0;
-    virtual void OnOtherFrame(Link& link, kj::Own<Frame> frame) = 0;  // From a node.
+    virtual void OnOtherFrame(Link& link, Frame& frame) = 0;  // From a node.
     // Returns an object that sends calls from this node for its clients.
     virtual kj::Own<CallOrigin> origin() = 0;
 
@@ -74,6 +75,7 @@ class InboundLinks final : private Link::Receiver {
     kj::Own<Link> link;
     ClientIdentity identity;  // Only set if the link is a client's.
     std::string address;      // For a client: its address, as CountedPart() returns it.
+    LastMetadata last_metadata;
     bool wants_map = false;
     size_t calls = 0;              // Unanswered calls.
     size_t* held_bytes = nullptr;  // In `held_of_`. Null unless a client has shown a certificate.
@@ -83,7 +85,7 @@ class InboundLinks final : private Link::Receiver {
   };
 
   // Implements Link::Receiver.
-  void OnFrame(Link& link, kj::Own<Frame> frame) override;
+  void OnFrame(Link& link, Frame& frame) override;
   void OnEnd(Link& link, LinkEnd end, std::string detail) override;
 
   // Returns the reason why this node refuses a link to the peer that has sent `theirs`, or nullopt.
@@ -91,7 +93,7 @@ class InboundLinks final : private Link::Receiver {
   std::optional<RefusalReason> Judge(const Introduction& theirs, const std::string& address) const;
   void Open(kj::Own<Link> link, const std::string& address);
   void Close(std::map<uint64_t, Session>::iterator session);
-  void OnCallFrame(uint64_t id, Session& session, kj::Own<Frame> frame);
+  void OnCallFrame(uint64_t id, Session& session, Frame& frame);
   std::optional<std::string> NoRoomFor(const Session& session, size_t call_bytes,
                                        size_t held_bytes) const;
   void Answer(uint64_t session, uint64_t number, CallOutcome&& outcome);
@@ -104,7 +106,7 @@ class InboundLinks final : private Link::Receiver {
   WorkerSelf& self_;
   Owner& owner_;
   std::map<uint64_t, Session> sessions_;
-  absl::flat_hash_map<const Link*, uint64_t> session_of_;
+  absl::flat_hash_map<const Link*, std::map<uint64_t, Session>::iterator> session_of_;
   uint64_t next_session_ = 1;
   AddressCounts clients_;
   NewConnections newcomers_;

@@ -133,14 +133,14 @@ void Worker::OnLinkUp(const std::string& node, Link& link) {
   router_.OnLinkUp();
 }
 
-void Worker::OnLinkFrame(const std::string& node, Link& link, kj::Own<Frame> frame) {
-  switch (frame->kind()) {
+void Worker::OnLinkFrame(const std::string& node, Link& link, Frame& frame) {
+  switch (frame.kind()) {
     case wire::KIND_ANSWER:
-      return router_.OnAnswer(kj::mv(frame));
+      return router_.OnAnswer(frame);
     case wire::KIND_REPLICA:
-      return traffic_.OnOwnFrame(node, link, *frame);
+      return traffic_.OnOwnFrame(node, link, frame);
     default:
-      return OnOtherFrame(link, kj::mv(frame));
+      return OnOtherFrame(link, frame);
   }
 }
 
@@ -159,9 +159,9 @@ void Worker::OnReplicaFrame(Link& link, Frame& frame) {
   traffic_.OnFrame(link, link.peer().boot, frame, /*answer=*/true);
 }
 
-void Worker::OnOtherFrame(Link& link, kj::Own<Frame> frame) {
+void Worker::OnOtherFrame(Link& link, Frame& frame) {
   for (const auto& extension : extensions_) {
-    if (self_.map && frame.get() != nullptr) extension->OnFrame(link, frame);
+    if (self_.map) extension->OnFrame(link, frame);
   }
 }
 

@@ -140,7 +140,7 @@ class Worker final : public WorkerBody,
  private:
   // Implements LinkPool::Watcher, for links that this node has opened.
   void OnLinkUp(const std::string& node, Link& link) override;
-  void OnLinkFrame(const std::string& node, Link& link, kj::Own<Frame> frame) override;
+  void OnLinkFrame(const std::string& node, Link& link, Frame& frame) override;
   void OnLinkDown(const std::string& node, const LinkLoss& loss) override;
   // Implements InboundLinks::Owner.
   void OnCall(kj::Own<InboundCall> call) override { DispatchHere(kj::mv(call)); }
@@ -150,7 +150,7 @@ class Worker final : public WorkerBody,
     if (channels_.Take(ChannelTraffic::From::kAnotherNode, parcels)) Wake();
   }
   void OnClosed(Link& link) override { traffic_.OnClosed(link); }
-  void OnOtherFrame(Link& link, kj::Own<Frame> frame) override;
+  void OnOtherFrame(Link& link, Frame& frame) override;
   // Implements LocalShard::Owner.
   void SendTo(ReplicaId replica, const ReplicaMessage& message) override {
     traffic_.SendTo(replica, message);

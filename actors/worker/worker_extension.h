@@ -43,7 +43,7 @@ class WorkerExtension {
   // The shard is a primary that serves, and has checked the caller's right.
   virtual void OnShardCall(LocalShard&, kj::Own<InboundCall>&) {}
   // Gets a frame from another node whose kind the core does not know, on any link.
-  virtual void OnFrame(Link&, kj::Own<Frame>&) {}
+  virtual void OnFrame(Link&, Frame&) {}
   // May change the moves of primaries that the worker is about to begin.
   virtual void OnPlannedMoves(std::vector<WantedMove>&) {}
 

@@ -107,13 +107,13 @@ LinkNumber ControlLinks::NumberOf(const Link& link) const {
   return 0;
 }
 
-void ControlLinks::OnFrame(Link& link, kj::Own<Frame> frame) {
+void ControlLinks::OnFrame(Link& link, Frame& frame) {
   if (NumberOf(link) == 0) return;
   if (IsNode(link)) watcher_.OnTraffic(link.peer());
-  if (frame->kind() == wire::KIND_RPC) return link.rpc().Take(kj::mv(frame));
+  if (frame.kind() == wire::KIND_RPC) return link.rpc().Take(frame);
   KJ_REQUIRE(IsNode(link), "a client may send only the requests of an operator on a control link",
-             frame->kind());
-  watcher_.OnNotice(link.peer(), *frame);
+             frame.kind());
+  watcher_.OnNotice(link.peer(), frame);
 }
 
 void ControlLinks::OnEnd(Link& link, LinkEnd end, std::string detail) {
@@ -178,9 +178,9 @@ void ControlLinks::OnLinkUp(const std::string& node, Link& link) {
   watcher_.OnDialedUp(node);
 }
 
-void ControlLinks::OnLinkFrame(const std::string&, Link& link, kj::Own<Frame> frame) {
+void ControlLinks::OnLinkFrame(const std::string&, Link& link, Frame& frame) {
   watcher_.OnTraffic(link.peer());
-  if (frame->kind() == wire::KIND_RPC) link.rpc().Take(kj::mv(frame));
+  if (frame.kind() == wire::KIND_RPC) link.rpc().Take(frame);
 }
 
 void ControlLinks::OnLinkDown(const std::string& node, const LinkLoss& loss) {

@@ -102,10 +102,10 @@ class ControlLinks final : private LinkPool::Watcher, private Link::Receiver {
  private:
   // Overrides of LinkPool::Watcher, for links that this node dialed.
   void OnLinkUp(const std::string& node, Link& link) override;
-  void OnLinkFrame(const std::string& node, Link& link, kj::Own<Frame> frame) override;
+  void OnLinkFrame(const std::string& node, Link& link, Frame& frame) override;
   void OnLinkDown(const std::string& node, const LinkLoss& loss) override;
   // Overrides of Link::Receiver, for accepted links.
-  void OnFrame(Link& link, kj::Own<Frame> frame) override;
+  void OnFrame(Link& link, Frame& frame) override;
   void OnEnd(Link& link, LinkEnd end, std::string detail) override;
 
   void DropOlder(const Introduction& peer);

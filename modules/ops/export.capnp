@@ -1,7 +1,7 @@
 # The messages for `troupe backup` and `troupe restore` (docs/protocol.md P6.23, P6.33), and the
 # manifest of a backup.
 #
-# Both commands make calls with interface 0 (see CallFrame in call.capnp), which only operators may
+# Both commands make calls with interface 0 (see "Calls" in call.capnp), which only operators may
 # make. A call names any actor of the shard that it is for. Method 26 takes an ExportRequest, and
 # method 27 an ImportRequest. Actors and rows are in the format of
 # actors/replication/actor_update.cc, as images without versions.

@@ -1,5 +1,5 @@
 # The messages for `troupe trace`, which shows the calls of an actor as they happen. Method 28 of
-# interface 0 (see CallFrame in call.capnp) asks for the calls that were answered since the last
+# interface 0 (see "Calls" in call.capnp) asks for the calls that were answered since the last
 # question. Only operators may ask.
 
 @0xc45b0a97ed31f826;

@@ -1,6 +1,6 @@
 # The messages by which a client lists and counts actors. See README.md for the rules.
 #
-# A ScanRequest is the parameter of method 29 of interface 0 (see CallFrame in call.capnp). The call
+# A ScanRequest is the parameter of method 29 of interface 0 (see "Calls" in call.capnp). The call
 # goes to any key of the wanted type and shard. The shard looks at a bounded number of actors, in
 # the order of their keys, and says where the next request must go on. It remembers nothing.
 

@@ -1,7 +1,7 @@
 # The messages of a transaction to its participants, which are the actors that it calls
 # (docs/protocol.md P6.15).
 #
-# These messages are calls with interface 0 (see CallFrame in call.capnp). Each struct below has the
+# These messages are calls with interface 0 (see "Calls" in call.capnp). Each struct below has the
 # parameters or the results of one method of this interface. protocol/transaction_message.h has the
 # numbers of the methods.
 

@@ -4,8 +4,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "absl/strings/str_cat.h"
-#include "troupe/actors/calls/call.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -45,29 +43,6 @@ TEST(CallMetadata, IsBounded) {
   EXPECT_THAT(ErrorOf([] { (void)CallMetadata().With("", "v"); }), HasSubstr("a key has 0 bytes"));
   EXPECT_THAT(ErrorOf([] { (void)CallMetadata().With("k", std::string(5000, 'v')); }),
               HasSubstr("5001 bytes with k, expected at most 4096"));
-}
-
-TEST(CallMetadata, TravelsWithACallAndCostsNothingWhereThereIsNone) {
-  CallHeader header{
-      .actor = {1, "x"}, .interface_id = 2, .method_id = 3, .id = ClientCall{{4, 5}, 6}};
-  capnp::MallocMessageBuilder bare;
-  EncodeCall(1, header, absl::Seconds(1), bare.initRoot<wire::CallFrame>());
-  EXPECT_TRUE(DecodeCall(bare.getRoot<wire::CallFrame>()).metadata.empty());
-  header.metadata = {{"user", "ann"}, {"z", std::string("\0\xff", 2)}};
-  capnp::MallocMessageBuilder message;
-  EncodeCall(1, header, absl::Seconds(1), message.initRoot<wire::CallFrame>());
-  EXPECT_EQ(DecodeCall(message.getRoot<wire::CallFrame>()).metadata, header.metadata);
-}
-
-TEST(CallMetadata, FromAFrameIsBoundedToo) {
-  capnp::MallocMessageBuilder message;
-  auto frame = message.initRoot<wire::CallFrame>();
-  auto list = frame.initMetadata(kMetadataMax + 1);
-  for (unsigned i = 0; i < list.size(); ++i) {
-    list[i].setKey(absl::StrCat("k", i).c_str());
-    list[i].setValue("v");
-  }
-  EXPECT_THAT(ErrorOf([&] { (void)DecodeCall(frame); }), HasSubstr("more than 16 entries"));
 }
 
 }  // namespace

@@ -64,7 +64,7 @@ class RouterTest : public ::testing::Test, private LinkPool::Watcher, private Ro
   }
 
   void OnLinkUp(const std::string&, Link&) override {}
-  void OnLinkFrame(const std::string&, Link&, kj::Own<Frame>) override {}
+  void OnLinkFrame(const std::string&, Link&, Frame&) override {}
   void OnLinkDown(const std::string&, const LinkLoss&) override {}
   void DispatchHere(kj::Own<InboundCall> call) override {
     if (refuses_at_once_) return call->Finish(Overloaded("full"));

@@ -9,6 +9,7 @@
 #include "fuzz.h"
 #include "troupe/actors/calls/argument_hash.h"
 #include "troupe/actors/calls/call.h"
+#include "troupe/actors/calls/call_wire.h"
 #include "troupe/actors/calls/ref_message.h"
 #include "troupe/actors/replication.capnp.h"
 #include "troupe/actors/replication/replica_message.h"
@@ -47,34 +48,33 @@ class FixedStream final : public kj::AsyncIoStream {
 // Decodes the header of each frame. Throws if a header is malformed.
 class HeaderReader final : public FrameSink {
  public:
-  void OnFrame(kj::Own<Frame> frame) override {
+  void OnFrame(Frame& frame) override {
     ++frames;
-    switch (frame->kind()) {
+    switch (frame.kind()) {
       case wire::KIND_HELLO: {
-        const auto hello = Decode(frame->header<wire::Hello>());
+        const auto hello = Decode(frame.header<wire::Hello>());
         Judge(Introduction(), hello, kProtocolVersion);
         break;
       }
       case wire::KIND_CALL: {
-        const auto header = DecodeCall(frame->header<wire::CallFrame>());
-        ArgumentHash(header.interface_id, header.method_id, Payload::Copy(frame->payload()));
-        CheckMessage(frame->payload());
+        const auto header = CallReader(frame.flat_header()).ReadHeader();
+        ArgumentHash(header.interface_id, header.method_id, Payload::Copy(frame.payload()));
+        CheckMessage(frame.payload());
         break;
       }
       case wire::KIND_ANSWER: {
-        auto answer = frame->header<wire::AnswerFrame>();
-        if (answer.isFailure()) DecodeFailure(answer.getFailure());
-        if (answer.isResults()) CheckMessage(frame->payload());
+        const CallOutcome outcome = ReadAnswer(frame).outcome;
+        if (const auto* results = std::get_if<Payload>(&outcome)) CheckMessage(results->words());
         break;
       }
       case wire::KIND_REPLICA:
-        for (std::string_view in(frame->payload().asChars().begin(),
-                                 frame->payload().asChars().size());
+        for (std::string_view in(frame.payload().asChars().begin(),
+                                 frame.payload().asChars().size());
              !in.empty();)
           ReplicaMessage::Take(in);
         break;
       default:
-        frame->header<wire::Refusal>().getDetail();
+        frame.header<wire::Refusal>().getDetail();
     }
   }
   size_t frames = 0;

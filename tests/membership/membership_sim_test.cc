@@ -69,7 +69,7 @@ bool TakenOver(MembershipWorld& world, const Names& alive, const std::string& de
 
 // Ignores all frames of a link, and records whether the link has ended.
 struct Deaf final : Link::Receiver {
-  void OnFrame(Link&, kj::Own<Frame>) override {}
+  void OnFrame(Link&, Frame&) override {}
   void OnEnd(Link&, LinkEnd, std::string) override { ended = true; }
   bool ended = false;
 };

@@ -57,6 +57,27 @@ TEST(FrameStream, AStaleTimeMakesNoLaterFrameSeemLate) {
   }
 }
 
+TEST(FrameStream, ASharedPayloadOutlivesLaterReadsAndTheStream) {
+  // One read takes 1,250 of these frames exactly, so that the buffer could then be used again.
+  constexpr uint32_t kFrames = 5000;
+  std::vector<uint32_t> sent;
+  for (uint32_t i = 0; i < kFrames; ++i)
+    sent.insert(sent.end(), {1, 2, kFirstNews, 0, 0, 0, i, 0, 0, 0});
+  struct Sink final : FrameSink {
+    void OnFrame(Frame& frame) override { payloads.push_back(frame.SharePayload()); }
+    std::vector<Payload> payloads;
+  } sink;
+  SimWorld world(1);
+  Host& host = world.AddMachine("node").control();
+  {
+    FrameStream stream(kj::heap<Trickle>(sent), host.clock(), ReadWhen::kAlways);
+    auto reading = stream.Run(sink).eagerlyEvaluate(nullptr);
+    ASSERT_TRUE(world.RunUntil([&] { return sink.payloads.size() == kFrames; }, absl::Seconds(1)));
+  }
+  for (uint32_t i = 0; i < kFrames; ++i)
+    ASSERT_EQ(std::memcmp(sink.payloads[i].words().begin(), &i, sizeof i), 0) << i;
+}
+
 TEST(FrameStream, TakesMemoryOnlyForWhatAClientHasSent) {
   constexpr uint32_t kWords = 100'000;
   std::vector<uint32_t> sent = {1, kWords, kFirstNews, 0, 0, 0};  // A prefix, and an empty header.

@@ -29,12 +29,12 @@ inline Introduction Of(std::string node, uint64_t nonce) {
 // Records the frames and the end of a link.
 class Recorder final : public Link::Receiver {
  public:
-  void OnFrame(Link& link, kj::Own<Frame> frame) override {
-    if (frame->kind() == wire::KIND_RPC && !ignores_rpc) return link.rpc().Take(kj::mv(frame));
-    if (frame->kind() == wire::KIND_RPC) return;
-    sizes.push_back(frame->payload().size());
-    transits.push_back(frame->transit());
-    names.push_back(frame->header<wire::Refusal>().getDetail().cStr());
+  void OnFrame(Link& link, Frame& frame) override {
+    if (frame.kind() == wire::KIND_RPC && !ignores_rpc) return link.rpc().Take(frame);
+    if (frame.kind() == wire::KIND_RPC) return;
+    sizes.push_back(frame.payload().size());
+    transits.push_back(frame.transit());
+    names.push_back(frame.header<wire::Refusal>().getDetail().cStr());
   }
   void OnEnd(Link&, LinkEnd how, std::string text) override {
     end = how;
@@ -114,7 +114,7 @@ class LinkTest : public ::testing::Test {
 class PoolWatcher final : public LinkPool::Watcher {
  public:
   void OnLinkUp(const std::string&, Link&) override { ++ups; }
-  void OnLinkFrame(const std::string&, Link&, kj::Own<Frame>) override {}
+  void OnLinkFrame(const std::string&, Link&, Frame&) override {}
   void OnLinkDown(const std::string&, const LinkLoss& loss) override { losses.push_back(loss); }
   int ups = 0;
   std::vector<LinkLoss> losses;

@@ -7,6 +7,7 @@
 
 #include "capnp/rpc-twoparty.h"
 #include "counter.h"
+#include "troupe/actors/calls/call_wire.h"
 #include "troupe/actors/gateway.capnp.h"
 #include "troupe/rpc/link_rpc.h"
 #include "troupe/rpc/status.h"
@@ -156,14 +157,12 @@ class WorkerLimitsTest : public WorkerTest, private Link::Receiver {
   }
   void SendCall(Link& link, uint64_t number, ShardId shard, uint16_t method,
                 uint64_t interface_id = capnp::typeId<Counter>()) {
-    capnp::MallocMessageBuilder message;
     CallHeader header{.actor = CounterId(KeyIn(shard)),
                       .interface_id = interface_id,
                       .method_id = method,
                       .id = ClientCall{{7, 7}, number},
                       .sending = {{7, 7}, number, number, number}};
-    EncodeCall(number, header, absl::Seconds(20), message.initRoot<wire::CallFrame>());
-    link.stream().Send(wire::KIND_CALL, message, By(number).words());
+    troupe::SendCall(link.stream(), number, header, absl::Seconds(20), By(number));
   }
   std::string TypesThrough(kj::AsyncIoStream& stream) {
     capnp::TwoPartyClient client(stream);
@@ -195,19 +194,20 @@ class WorkerLimitsTest : public WorkerTest, private Link::Receiver {
     world_.RunFor(absl::Milliseconds(100));
     return push;
   }
-  void OnFrame(Link& link, kj::Own<Frame> frame) override {
-    if (frame->kind() == wire::KIND_RPC) return link.rpc().Take(kj::mv(frame));
-    if (frame->kind() == wire::KIND_CALL) {
+  void OnFrame(Link& link, Frame& frame) override {
+    if (frame.kind() == wire::KIND_RPC) return link.rpc().Take(frame);
+    if (frame.kind() == wire::KIND_CALL) {
       ++pushes_[&link];
       if (answers_pushes_) {
-        const uint64_t number = frame->header<wire::CallFrame>().getNumber();
+        const uint64_t number = CallReader(frame.flat_header()).number();
         SendAnswer(link.stream(), number, EmptyResults(), 0);
       }
     }
-    if (frame->kind() != wire::KIND_ANSWER) return;
-    auto answer = frame->header<wire::AnswerFrame>();
-    if (answer.isFailure()) failures_.push_back(answer.getFailure().getText().cStr());
-    results_ += answer.isResults();
+    if (frame.kind() != wire::KIND_ANSWER) return;
+    const CallOutcome outcome = ReadAnswer(frame).outcome;
+    if (const auto* error = std::get_if<kj::Exception>(&outcome))
+      failures_.push_back(Words(*error));
+    results_ += std::holds_alternative<Payload>(outcome);
   }
   void OnEnd(Link&, LinkEnd, std::string) override { ended_ = true; }
   Link::Receiver& receiver() { return *this; }
@@ -291,11 +291,7 @@ TEST_F(WorkerLimitsTest, AClientAnswersOnlyWhatItWasAsked) {
   EXPECT_EQ(pushes_[client.link.get()], 1);
   under_way = CallObserverOf(secret);
   const capnp::word junk[2] = {};
-  capnp::MallocMessageBuilder message;
-  auto answer = message.initRoot<wire::AnswerFrame>();
-  answer.setNumber(2);
-  answer.setResults();
-  client.link->stream().Send(wire::KIND_ANSWER, message, kj::arrayPtr(junk, 2));
+  SendAnswer(client.link->stream(), 2, Payload::Copy(kj::arrayPtr(junk, 2)), 0);
   world_.RunFor(absl::Milliseconds(100));
   EXPECT_TRUE(ended_);
   EXPECT_THAT(under_way->outcome, ::testing::HasSubstr("the call may have reached it"));
@@ -395,13 +391,11 @@ TEST_F(WorkerLimitsTest, AClientThatCallsInAnActorsNameIsRefused) {
   auto dialed = DialAsClient();
   dialed.link->Start(receiver());
   for (uint64_t interface_id : {capnp::typeId<Counter>(), kActivationInterface}) {
-    capnp::MallocMessageBuilder message;
     CallHeader header{.actor = CounterId(KeyIn(1)),
                       .interface_id = interface_id,
                       .method_id = kAdd,
                       .id = ActorCall{CounterId("victim"), {3, 3}}};
-    EncodeCall(1, header, absl::Seconds(20), message.initRoot<wire::CallFrame>());
-    dialed.link->stream().Send(wire::KIND_CALL, message, By(1).words());
+    troupe::SendCall(dialed.link->stream(), 1, header, absl::Seconds(20), By(1));
   }
   world_.RunFor(absl::Milliseconds(100));
   EXPECT_THAT(failures_, ::testing::ElementsAre(::testing::HasSubstr("only nodes send those"),

@@ -11,6 +11,7 @@
 #include "register_bytes.h"
 #include "three_nodes.h"
 #include "troupe/actors/calls/call.h"
+#include "troupe/actors/calls/call_wire.h"
 #include "troupe/actors/channels/channel_log.h"
 #include "troupe/actors/channels/parcel.h"
 #include "troupe/actors/gateway.capnp.h"
@@ -145,9 +146,26 @@ Text Call() {
   header.id = ClientCall{{1, 2}, 3};
   header.actor = {0x1234, "key"};
   header.interface_id = 0x1234;
-  capnp::MallocMessageBuilder message;
-  EncodeCall(1, header, absl::Seconds(3), message.initRoot<wire::CallFrame>());
-  return Of(message);
+  return BytesOfCall(1, header, absl::Seconds(3));
+}
+
+void WriteCalls(Corpus& corpus) {
+  CallHeader header{.actor = {0x1234, "key"},
+                    .id = ClientCall{{1, 2}, 3},
+                    .sending = {{1, 2}, 1, 3, 1, 2, 1, {4, 5}}};
+  corpus.Write("call", "plain", BytesOfCall(1, header, absl::Seconds(3)));
+  header.id = ClientCall{{6, 7}, kChosenId};
+  header.metadata = {{kAuthorization, "token"}, {"user", "ann"}};
+  corpus.Write("call", "key_and_token", BytesOfCall(1, header, absl::Seconds(3)));
+  header.id = ActorCall{{0x5678, "caller"}, {8, 9}, true};
+  header.chain = {{{0x5678, "outer"}, 1, true}, {{0x5678, "caller"}, 3}};
+  corpus.Write("call", "of_actor", BytesOfCall(1, header, absl::Seconds(3)));
+}
+
+Text AnswerOf(AnswerHead::Outcome outcome, const Text& payload) {
+  Text head;
+  AppendFlat(AnswerHead{sizeof(AnswerHead) / 8, outcome, {}, 1}, head);
+  return Text(1, '\0') + fuzz::FrameOf(wire::KIND_ANSWER, head, payload);
 }
 
 void WriteStreams(Corpus& corpus) {
@@ -161,8 +179,9 @@ void WriteStreams(Corpus& corpus) {
   corpus.Write("frame", "hello", Text(1, '\7') + fuzz::FrameOf(wire::KIND_HELLO, Hello()));
   corpus.Write("frame", "call", Text(1, '\0') + fuzz::FrameOf(wire::KIND_CALL, Call(), Hello()));
   capnp::MallocMessageBuilder answer;
-  answer.initRoot<wire::AnswerFrame>().initFailure().setText("no");
-  corpus.Write("frame", "answer", Text(1, '\0') + fuzz::FrameOf(wire::KIND_ANSWER, Of(answer)));
+  answer.initRoot<wire::AnswerError>().initFailure().setText("no");
+  corpus.Write("frame", "answer", AnswerOf(AnswerHead::kError, Of(answer)));
+  corpus.Write("frame", "results", AnswerOf(AnswerHead::kResults, Hello()));
 }
 
 // Writes two sequences of load-balancing messages for load_fuzz.cc. The first makes its busy
@@ -324,9 +343,7 @@ Text CallOf(uint64_t number, uint64_t type, uint16_t method, capnp::MessageBuild
   header.actor = {type, "key"};
   header.interface_id = type;
   header.method_id = method;
-  capnp::MallocMessageBuilder message;
-  EncodeCall(number, header, absl::Seconds(3), message.initRoot<wire::CallFrame>());
-  return Short(wire::KIND_CALL, Of(message), Of(params));
+  return Short(wire::KIND_CALL, BytesOfCall(number, header, absl::Seconds(3)), Of(params));
 }
 
 // Returns the messages of a client that uses standard Cap'n Proto RPC. The client asks the node for
@@ -452,6 +469,7 @@ int main(int argc, char** argv) {
   troupe::WriteDatagrams(corpus);
   troupe::WriteRegister(corpus);
   troupe::WriteStreams(corpus);
+  troupe::WriteCalls(corpus);
   troupe::WriteLoads(corpus);
   troupe::WriteSnapshots(corpus);
   troupe::WritePatches(corpus);

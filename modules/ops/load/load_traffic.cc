@@ -38,7 +38,7 @@ class LoadTraffic final : public WorkerExtension {
 
  private:
   void OnTurn(ShardId shard, const ActorId&, absl::Time now) override { meter_.OnTurn(shard, now); }
-  void OnFrame(Link& link, kj::Own<Frame>& frame) override;
+  void OnFrame(Link& link, Frame& frame) override;
   // Begins these moves, or moves of less busy shards in their place.
   void OnPlannedMoves(std::vector<WantedMove>& planned) override;
 
@@ -53,9 +53,9 @@ class LoadTraffic final : public WorkerExtension {
   LoadBalance balance_;
 };
 
-void LoadTraffic::OnFrame(Link& link, kj::Own<Frame>& frame) {
-  if (frame->kind() != wire::KIND_LOAD) return;
-  const auto message = DecodeLoad(std::exchange(frame, {})->header<wire::LoadFrame>());
+void LoadTraffic::OnFrame(Link& link, Frame& frame) {
+  if (frame.kind() != wire::KIND_LOAD) return;
+  const auto message = DecodeLoad(frame.header<wire::LoadFrame>());
   if (!message) return;
   const absl::Time now = self_.Now();
   meter_.ReportIfDue(now);  // The last measurement is old if no turn has run since then.

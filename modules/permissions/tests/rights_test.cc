@@ -2,6 +2,7 @@
 #include "cluster_fixture.h"
 #include "relay.h"
 #include "seeds.h"
+#include "troupe/actors/calls/call_wire.h"
 #include "troupe/actors/calls/part_method.h"
 #include "troupe/actors/client_access.h"
 #include "troupe/actors/names/observer_key.h"
@@ -177,8 +178,8 @@ TEST_P(RightsTest, OnlyOperatorsSeeKeys) {
 TEST_P(RightsTest, AnObserverIsCalledOnlyByRightAndGetsNoToken) {
   Begin("'Relay'");
   struct Spy final : Link::Receiver {
-    void OnFrame(Link&, kj::Own<Frame> frame) override {
-      seen.push_back(DecodeCall(frame->header<wire::CallFrame>()).metadata);
+    void OnFrame(Link&, Frame& frame) override {
+      seen.push_back(CallReader(frame.flat_header()).ReadHeader().metadata);
     }
     void OnEnd(Link&, LinkEnd, std::string) override {}
     std::vector<CallMetadata> seen;
@@ -234,6 +235,22 @@ TEST(ClientIdentity, GivesNoClientTheIdsOfAnother) {
   EXPECT_EQ(sender_of("ann"), sender_of("ann"));
   EXPECT_NE(sender_of("ann"), sender_of("bob"));
   EXPECT_NE(sender_of(""), 7u);
+}
+
+TEST(ClientIdentity, CallsShareTheirCompletedMetadataUntilTheClientSendsOther) {
+  const Registry registry;
+  ClientIdentity identity("ann", registry);
+  const auto adopted = [&identity](const CallMetadata& sent) {
+    CallHeader call{.actor = {1, "x"}, .interface_id = 1, .metadata = sent};
+    EXPECT_FALSE(identity.Adopt(call, EmptyResults(), nullptr));
+    return call.metadata;
+  };
+  const CallMetadata token{{kAuthorization, "one"}};
+  const CallMetadata first = adopted(token), second = adopted(token);
+  EXPECT_EQ(&first.entries(), &second.entries());
+  EXPECT_EQ(first, token.With(kCertificate, "ann"));
+  EXPECT_EQ(adopted({{kAuthorization, "two"}}).Find(kAuthorization), "two");
+  EXPECT_EQ(adopted({}), (CallMetadata{{kCertificate, "ann"}}));
 }
 
 TEST(ClientMessage, CannotHaveMillionsOfSegments) {

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "troupe/actors/calls/call.h"
+#include "troupe/actors/calls/call_wire.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/rpc/link.h"
@@ -32,13 +33,12 @@ class Liar final : private Link::Receiver {
   }
 
   void Send(const CallHeader& header, const Payload& params, OnResults then = nullptr) {
-    capnp::MallocMessageBuilder frame;
-    EncodeCall(sent_, header, kDeadlineMax, frame.initRoot<wire::CallFrame>());
+    const uint64_t number = sent_;
     Link* const link = LinkTo(cluster_.PrimaryOf(header.actor));
     if (link == nullptr) return;
     // A call to its own observer waits for the liar itself, until its deadline.
-    if (!IsObserverKey(header.actor.key)) open_[sent_] = {link, std::move(then)};
-    link->stream().Send(wire::KIND_CALL, frame, params);
+    if (!IsObserverKey(header.actor.key)) open_[number] = {link, std::move(then)};
+    SendCall(link->stream(), number, header, kDeadlineMax, params);
   }
 
   // Lets time pass if it must dial. Returns null if that fails.
@@ -62,10 +62,10 @@ class Liar final : private Link::Receiver {
   size_t successes() const { return successes_; }
 
  private:
-  void OnFrame(Link&, kj::Own<Frame> frame) override {
-    if (frame->kind() != wire::KIND_ANSWER) return;
-    const auto call = open_.extract(frame->header<wire::AnswerFrame>().getNumber());
-    const CallOutcome outcome = ReadAnswer(kj::mv(frame));
+  void OnFrame(Link&, Frame& frame) override {
+    if (frame.kind() != wire::KIND_ANSWER) return;
+    const auto [number, outcome] = ReadAnswer(frame);
+    const auto call = open_.extract(number);
     const auto* results = std::get_if<Payload>(&outcome);
     successes_ += results != nullptr;
     if (results != nullptr && call && call.mapped().second) call.mapped().second(*results);
