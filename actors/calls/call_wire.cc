@@ -157,15 +157,16 @@ Head NextHead(std::string_view& in) {
   return head;
 }
 
-std::string NextKey(std::string_view& in, size_t size) {
+std::string_view NextKey(std::string_view& in, size_t size) {
   if (size > kKeyBytesMax) ThrowMalformed("an actor's key is too long");
-  return std::string(NextBytes(in, size));
+  return NextBytes(in, size);
 }
 
 CallId NextId(std::string_view& in, const CallHead& head) {
   if (head.flags & CallHead::kHasActorId) {
     const auto id = Next<FlatActorId>(in);
-    return ActorCall{.caller = {id.caller_type, NextKey(in, id.key_bytes)},
+    const std::string_view key = NextKey(in, id.key_bytes);
+    return ActorCall{.caller = {id.caller_type, std::string(key)},
                      .id = id.id,
                      .told = id.told != 0,
                      .unattended = id.unattended != 0,
@@ -187,8 +188,7 @@ RecycledVector<uint64_t> NextEnded(std::string_view& in, size_t count) {
   return ended;
 }
 
-CallMetadata NextMetadata(std::string_view& in, size_t size, LastMetadata& last) {
-  if (size == 0) return {};
+[[gnu::noinline]] CallMetadata NextMetadata(std::string_view& in, size_t size, LastMetadata& last) {
   const std::string_view bytes = NextBytes(in, size);
   if (bytes == last.bytes) return last.metadata;
   CallMetadata metadata;
@@ -205,13 +205,13 @@ CallMetadata NextMetadata(std::string_view& in, size_t size, LastMetadata& last)
   return metadata;
 }
 
-CallChain NextChain(std::string_view& in, size_t links) {
+[[gnu::noinline]] CallChain NextChain(std::string_view& in, size_t links) {
   if (links > kChainMax) ThrowMalformed("the chain of calls within calls is too long");
   CallChain chain;
   for (size_t i = 0; i < links; ++i) {
     const auto link = Next<FlatChainLink>(in);
-    chain.push_back(
-        {{link.actor_type, NextKey(in, link.key_bytes)}, link.turn, link.has_effects != 0});
+    const std::string_view key = NextKey(in, link.key_bytes);
+    chain.push_back({{link.actor_type, std::string(key)}, link.turn, link.has_effects != 0});
   }
   return chain;
 }
@@ -250,27 +250,30 @@ CallReader::CallReader(std::string_view bytes) : head_(NextHead<CallHead>(bytes)
   if (patience() > wire::Patience::MAY_HAVE_RUN) ThrowMalformed("a call has an unknown patience");
 }
 
-CallHeader CallReader::ReadHeader(LastMetadata& last) const {
+[[gnu::flatten]] CallHeader CallReader::ReadHeader(LastMetadata& last) const {
   std::string_view in = parts_;
-  CallId id = NextId(in, head_);
-  RecycledVector<uint64_t> ended = NextEnded(in, head_.ended_calls);
-  CallHeader header{.actor = {head_.actor_type, NextKey(in, head_.key_bytes)},
-                    .interface_id = head_.interface_id,
-                    .method_id = head_.method_id,
-                    .id = std::move(id),
-                    .sending = {.sender = head_.sender,
-                                .number = head_.number,
-                                .sequence = head_.sequence,
-                                .lane = head_.lane,
-                                .previous = head_.previous,
-                                .first_open = head_.first_open,
-                                .ended = std::move(ended),
-                                .lineage = head_.lineage},
-                    .metadata = NextMetadata(in, head_.metadata_bytes, last),
-                    .by_actor = (head_.flags & CallHead::kByActor) != 0,
-                    .only_reads = (head_.flags & CallHead::kOnlyReads) != 0,
-                    .patience = patience()};
+  // These are statements and not one initializer, because g++ 12 destroys the members of a nested
+  // struct twice if a later part of the initializer throws.
+  CallHeader header;
+  header.id = NextId(in, head_);
+  Sending& sending = header.sending;
+  sending.ended = NextEnded(in, head_.ended_calls);
+  header.actor.key.append(NextKey(in, head_.key_bytes));
+  if (head_.metadata_bytes > 0) header.metadata = NextMetadata(in, head_.metadata_bytes, last);
   if (head_.chain_links > 0) header.chain = NextChain(in, head_.chain_links);
+  header.actor.type = head_.actor_type;
+  header.interface_id = head_.interface_id;
+  header.method_id = head_.method_id;
+  header.by_actor = (head_.flags & CallHead::kByActor) != 0;
+  header.only_reads = (head_.flags & CallHead::kOnlyReads) != 0;
+  header.patience = patience();
+  sending.sender = head_.sender;
+  sending.number = head_.number;
+  sending.sequence = head_.sequence;
+  sending.lane = head_.lane;
+  sending.previous = head_.previous;
+  sending.first_open = head_.first_open;
+  sending.lineage = head_.lineage;
   return header;
 }
 
