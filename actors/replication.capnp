@@ -1,10 +1,5 @@
-# The frame that carries messages between replicas, and two records that replicas store for an
-# actor. The rules are in docs/protocol.md: P3 and P4, and for the records P6.15 and P6.21.
-#
-# A ReplicaFrame (frame kind 52 on data links) goes from one worker to another node. Each worker
-# has only one frame with batches in flight to a node at a time. Heartbeats and acknowledgements do
-# not wait for this frame. A message that is malformed, over a limit or of an unknown kind ends the
-# link.
+# The kind of the frames between replicas, and two records that replicas store for an actor. The
+# rules are in docs/protocol.md: P3 and P4, and for the records P6.15 and P6.21.
 
 @0xb40ef457a8000fc5;
 
@@ -12,30 +7,12 @@ using Cxx = import "/capnp/c++.capnp";
 using Wire = import "/troupe/rpc/wire.capnp";
 $Cxx.namespace("troupe::wire");
 
-const kindReplica :UInt16 = 52;  # A frame whose header is a ReplicaFrame.
-
-struct ReplicaFrame {
-  # A ReplicaFrame has messages from the replicas on one worker to the replicas on another node. The
-  # worker of a primary sends the frame on a link that this worker has opened. The other node sends
-  # the replies on the same link, also as a ReplicaFrame. The messages are the payload, in the format
-  # of replication/replica_message.h. If the nodes have unequal numbers of workers, the receiver passes
-  # some messages on to other workers, which reply on their own links.
-  number @0 :UInt64;        # Number of a frame with batches, counted per link. A number with the
-                            # highest bit set: the frame is a worker's heartbeat (P3.24), and may
-                            # have no messages. The receiver answers each frame that has a number.
-  acknowledges @1 :UInt64;  # In an answer: `number` of the frame that is answered. After this
-                            # answer, the next batches may be sent.
-  noRoom @2 :Bool;          # In an answer: the sender's disk is full. When this field becomes true,
-                            # resting primaries ask their replicas (P3.24).
-
-  # The sender's health, and what it thinks of the receiver's (P3.25).
-  writeMicros @3 :UInt32;   # The sender's longest write to disk in its last round, or 0.
-  late @4 :Bool;            # The sender's event loop has been late.
-  yourDiskIsSlow @5 :Bool;
-  yourNetworkIsSlow @6 :Bool;
-  memory @7 :UInt8;         # How full the sender's memory is: a MemoryLevel (P3.26).
-  worker @8 :UInt8;         # The number of the sending worker.
-}
+const kindReplica :UInt16 = 52;
+# A frame from the replicas on one worker to the replicas on another node, on a data link. It is
+# flat: replication/replica_frame.h has the format, and P3.33 the rules. The worker of a primary
+# sends it on a link that this worker has opened, and the other node answers on the same link. If
+# the nodes have unequal numbers of workers, the receiver passes some messages and batches on to
+# other workers, which reply on their own links. A malformed frame ends the link.
 
 struct Savepoint {
   # Describes the state to which an actor returns if a module undoes its tentative calls. This is

@@ -121,7 +121,7 @@ void NodeWorkers::ForwardParcels(size_t to, std::string parcels) {
 }
 
 void NodeWorkers::ForwardMessages(size_t to, ReplicaId from, std::string messages) {
-  // The frame of these messages is acknowledged already, so nothing else slows their sender down.
+  // The frame of these messages is answered already, so nothing else slows their sender down.
   // Messages beyond this limit are dropped, and the sender resends them.
   constexpr size_t kForwardedBytesMax = 16 << 20;
   std::atomic<size_t>& waiting = (*forwarded_bytes_)[to];

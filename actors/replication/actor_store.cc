@@ -149,28 +149,39 @@ void ActorStore::Evict(const ActorId& actor) {
 
 bool ActorStore::ApplyBatch(absl::Time now, Version version, const Updates& updates) {
   absl::InlinedVector<std::pair<Entry*, ActorUpdate>, 4> all;
-  for (const ActorUpdate& update : updates) all.emplace_back(EntryOf(update.actor), update);
-  for (const auto& [found, update] : all) {
-    if (update.version != version ||
-        Judge(found ? &found->second : nullptr, update) != Outcome::kApplied)
-      return false;
+  for (std::string_view rest = updates.bytes(); !rest.empty();) {
+    auto& [found, update] = all.emplace_back();
+    if (!update.TakeFrom(rest) || !update.IsWellFormed() || update.version != version) return false;
+    found = EntryOf(update.actor);
+    if (Judge(found ? &found->second : nullptr, update) != Outcome::kApplied) return false;
   }
-  for (const auto& [found, update] : all)
-    found ? ApplyTo(found, now, update, nullptr) : Apply(now, update);
+  // A faulty primary may name an actor twice. Only the first update was judged against its base.
+  for (const auto& [found, update] : all) {
+    if (found == nullptr) {
+      Apply(now, update);
+    } else if (found->second.version != version) {
+      Commit(found, now, update, nullptr);
+    }
+  }
   return true;
 }
 
 ActorStore::Outcome ActorStore::ApplyTo(Entry* found, absl::Time now, const ActorUpdate& update,
                                         Row state) {
   const Outcome outcome = Judge(found == nullptr ? nullptr : &found->second, update);
-  if (outcome != Outcome::kApplied) return outcome;
+  if (outcome == Outcome::kApplied) Commit(found, now, update, std::move(state));
+  return outcome;
+}
+
+// Applies an update that fits.
+void ActorStore::Commit(Entry* found, absl::Time now, const ActorUpdate& update, Row state) {
   if (update.books_form == BooksForm::kAppended) appended_ = found;
   const bool tombstone = update.kind == ActorUpdate::Kind::kTombstone;
   StoredActor& held = Stamp(found, update.actor, update.version, tombstone);
   bytes_ -= BytesOf(held);
   if (tombstone) {
     held = {.version = update.version};
-    return outcome;
+    return;
   }
   if (state == nullptr) {
     ChangeState(update, held);
@@ -180,7 +191,6 @@ ActorStore::Outcome ActorStore::ApplyTo(Entry* found, absl::Time now, const Acto
   ChangeBooks(update, held.books);
   held.written = update.age_ms == 0 ? now : now - absl::Milliseconds(update.age_ms);
   bytes_ += BytesOf(held);
-  return outcome;
 }
 
 const StoredActor& ActorStore::Restamp(const ActorId& actor, Version version) {

@@ -82,7 +82,7 @@ class ActorStore {
   // Like Apply(), for an image that all in-sync replicas have. If the actor is new to the store, it
   // does not appear in ListAboveMark(), and so may leave memory before the mark has passed it.
   Outcome ApplyAcknowledged(absl::Time now, const ActorUpdate& image);
-  // Applies all updates, or none if one does not fit or has another version (P3.3).
+  // Applies all updates, or none if one is malformed, does not fit or has another version (P3.3).
   bool ApplyBatch(absl::Time now, Version version, const Updates& updates);
   // Gives the actor a higher version. If the store does not have it, makes a tombstone.
   const StoredActor& Restamp(const ActorId& actor, Version version);
@@ -167,6 +167,7 @@ class ActorStore {
   using Table = absl::node_hash_map<ActorId, StoredActor, ActorView::Hash, ActorView::Equal>;
   Entry& Insert(ActorView actor);
   void Erase(Entry* entry);
+  void Commit(Entry* found, absl::Time now, const ActorUpdate& update, Row state);
   void PassMark();
   void Preserve(const Entry& entry);
   StoredActor& Stamp(Entry* found, ActorView actor, Version version, bool tombstone);

@@ -23,21 +23,18 @@ struct UpdateHead {
   uint8_t forms;  // Twice the StateForm, plus the BooksForm.
 };
 
-bool IsWellFormed(const ActorUpdate& update) {
-  using Kind = ActorUpdate::Kind;
-  if (!IsStorable(update.actor)) return false;
-  if (update.state.size() > kStateBytesMax ||
-      update.state.size() + update.books.size() > kStoredBytesMax)
-    return false;
-  if (update.kind == Kind::kDelta) return update.state_form <= ActorUpdate::StateForm::kPatch;
-  return update.kind <= Kind::kTombstone && update.state_form == ActorUpdate::StateForm::kWhole &&
-         update.books_form == ActorUpdate::BooksForm::kWhole;
-}
-
 }  // namespace
 
 bool IsStorable(ActorView actor) {
   return actor.key.size() <= (actor.type == kRowType ? kRowKeyBytesMax : kKeyBytesMax);
+}
+
+bool ActorUpdate::IsWellFormed() const {
+  if (!IsStorable(actor)) return false;
+  if (state.size() > kStateBytesMax || state.size() + books.size() > kStoredBytesMax) return false;
+  if (kind == Kind::kDelta) return state_form <= StateForm::kPatch;
+  return kind <= Kind::kTombstone && state_form == StateForm::kWhole &&
+         books_form == BooksForm::kWhole;
 }
 
 size_t ActorUpdate::encoded_bytes() const {
@@ -62,28 +59,26 @@ void ActorUpdate::AppendTo(String& out) const {
 template void ActorUpdate::AppendTo(std::string&) const;
 template void ActorUpdate::AppendTo(RecycledString&) const;
 
-bool Updates::Take(std::string_view& in, ActorUpdate& update) {
+bool ActorUpdate::TakeFrom(std::string_view& in) {
   UpdateHead head;
   if (!TakeFlat(in, head)) return false;
-  update.actor.type = head.type;
-  update.kind = head.kind;
-  update.version = head.version;
-  update.base = head.base;
-  update.state_form = static_cast<ActorUpdate::StateForm>(head.forms / 2);
-  update.books_form = static_cast<ActorUpdate::BooksForm>(head.forms % 2);
-  update.age_ms = head.age_ms;
-  return TakeBytes(in, head.key_bytes, update.actor.key) &&
-         TakeBytes(in, head.state_bytes, update.state) &&
-         TakeBytes(in, head.books_bytes, update.books);
+  actor.type = head.type;
+  kind = head.kind;
+  version = head.version;
+  base = head.base;
+  state_form = static_cast<StateForm>(head.forms / 2);
+  books_form = static_cast<BooksForm>(head.forms % 2);
+  age_ms = head.age_ms;
+  return TakeBytes(in, head.key_bytes, actor.key) && TakeBytes(in, head.state_bytes, state) &&
+         TakeBytes(in, head.books_bytes, books);
 }
 
 std::optional<Updates> Updates::Check(std::string_view bytes) {
-  Updates checked;
-  checked.bytes_ = bytes;
-  for (ActorUpdate update; !bytes.empty();) {
-    if (!Take(bytes, update) || !IsWellFormed(update)) return std::nullopt;
+  ActorUpdate update;
+  for (std::string_view rest = bytes; !rest.empty();) {
+    if (!update.TakeFrom(rest) || !update.IsWellFormed()) return std::nullopt;
   }
-  return checked;
+  return Unchecked(bytes);
 }
 
 std::vector<Updates> Updates::Split(size_t bytes_max) const {

@@ -52,6 +52,10 @@ struct ActorUpdate {
   // nodes cannot be compared.
   uint32_t age_ms = 0;
 
+  // Removes one update from `in`, whose bytes it borrows. Returns false if `in` is too short.
+  bool TakeFrom(std::string_view& in);
+  // Returns false if the update is over a limit or of an unknown form, as a peer may have sent it.
+  bool IsWellFormed() const;
   size_t encoded_bytes() const;
   template <typename String>  // std::string or RecycledString
   void AppendTo(String& out) const;
@@ -67,6 +71,12 @@ class Updates {
       : Updates(std::make_shared<const std::string>(std::move(bytes))) {}
   // Returns nothing if `bytes` are malformed or over a limit. The result only borrows them.
   static std::optional<Updates> Check(std::string_view bytes);
+  // Borrows `bytes` without a check. Iterating is safe, but may yield malformed updates.
+  static Updates Unchecked(std::string_view bytes) {
+    Updates updates;
+    updates.bytes_ = bytes;
+    return updates;
+  }
   Updates Owned() const { return owner_ != nullptr ? *this : Updates(std::string(bytes_)); }
 
   std::string_view bytes() const { return bytes_; }
@@ -78,7 +88,7 @@ class Updates {
    public:
     explicit Iterator(std::string_view bytes) : rest_(bytes) { ++*this; }
     const ActorUpdate& operator*() const { return update_; }
-    void operator++() { valid_ = Take(rest_, update_); }
+    void operator++() { valid_ = update_.TakeFrom(rest_); }
     bool operator==(std::default_sentinel_t) const { return !valid_; }
 
    private:
@@ -90,8 +100,6 @@ class Updates {
   std::default_sentinel_t end() const { return {}; }
 
  private:
-  static bool Take(std::string_view& in, ActorUpdate& update);
-
   std::string_view bytes_;
   std::shared_ptr<const void> owner_;  // Null if the bytes are borrowed.
 };

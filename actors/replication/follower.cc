@@ -9,11 +9,11 @@
 
 namespace troupe {
 
-void Follower::EnterEpoch(Epoch epoch) {
+void Follower::EnterEpoch(Epoch epoch, ReplicaId primary) {
   epoch_ = epoch;
+  primary_ = primary;
   mode_ = Mode::kIdle;
-  seq_ = synced_at_ = said_ = request_ = assembling_ = 0;
-  asked_.reset();
+  seq_ = synced_at_ = request_ = assembling_ = 0;
   DropReads();
   std::string().swap(deferred_);
   next_chunk_ = 0;
@@ -22,21 +22,34 @@ void Follower::EnterEpoch(Epoch epoch) {
 void Follower::OnMessage(absl::Time now, const ReplicaMessage& message, ReplicaEffects& out) {
   // A replica hears only the primary of the newest epoch that it knows (P3.2).
   TROUPE_INVARIANT(message.epoch == replica_.promised, message.epoch, replica_.promised);
-  if (message.epoch > epoch_) EnterEpoch(message.epoch);
+  if (message.epoch > epoch_) EnterEpoch(message.epoch, message.primary);
   if (const auto* request = std::get_if<ReportRequest>(&message.body)) {
     OnReportRequest(message, *request, out);
     return;
   }
-  if (const auto* batch = std::get_if<Batch>(&message.body)) OnBatch(now, *batch);
   if (const auto* snapshot = std::get_if<Snapshot>(&message.body))
-    OnSnapshot(now, message, *snapshot);
-  if (mode_ == Mode::kSynced) {
-    replica_.store.RaiseMark({epoch_, std::min(message.mark, seq_)});
-  }
+    OnSnapshot(now, message, *snapshot, out);
+  TakeMark(message.mark);
   Acknowledge(now, message, out);
-  if (!replica_.disk.has_value()) return;
-  asked_ = message;
-  asked_->body = Heartbeat{};
+}
+
+bool Follower::OnBatch(absl::Time now, const Batch& batch, ReplicaEffects& out) {
+  const BatchHead& head = batch.head;
+  // A replica takes batches only from the primary of the newest epoch that it knows (P3.2).
+  TROUPE_INVARIANT(head.epoch == replica_.promised, head.epoch, replica_.promised);
+  if (head.epoch > epoch_) EnterEpoch(head.epoch, batch.primary);
+  const bool applied = Receive(now, batch);
+  TakeMark(head.mark);
+  // The answer to the frame can speak for this replica only if the primary is right about it.
+  const bool as_expected = head.request == request_ && (head.durable != 0) == replica_.on_disk();
+  if (applied && batch.answered && as_expected) return true;
+  Acknowledge(now, Envelope(batch.stamp), out);
+  if (applied) AcknowledgeAfterFlush(out);
+  return false;
+}
+
+void Follower::TakeMark(uint64_t mark) {
+  if (mode_ == Mode::kSynced) replica_.store.RaiseMark({epoch_, std::min(mark, seq_)});
 }
 
 void Follower::OnReportRequest(const ReplicaMessage& message, const ReportRequest& request,
@@ -85,28 +98,32 @@ void Follower::SendReport(const ReplicaMessage& message, const std::vector<Repor
   }
 }
 
-void Follower::OnBatch(absl::Time now, const Batch& batch) {
-  if (replica_.DiskIsFull()) return;  // The primary will send the batch again.
-  bool reconciliation = mode_ == Mode::kReported && batch.seq == 1;
-  bool next = mode_ == Mode::kSynced && batch.seq == seq_ + 1 + put_off_.size();
-  if (!reconciliation && !next) return;
-  if (batch.chunks == 1 && batch.chunk == 0) return TakeOrPutOff(now, batch.seq, batch.updates);
-  if (!Assemble(batch)) return;
+// Returns true if the batch is now applied, and was not before.
+bool Follower::Receive(absl::Time now, const Batch& batch) {
+  if (replica_.DiskIsFull()) return false;  // The primary will send the batch again.
+  const uint64_t seq = batch.head.seq;
+  bool reconciliation = mode_ == Mode::kReported && seq == 1;
+  bool next = mode_ == Mode::kSynced && seq == seq_ + 1 + put_off_.size();
+  if (!reconciliation && !next) return false;
+  if (batch.head.chunks == 1 && batch.head.chunk == 0)
+    return TakeOrPutOff(now, seq, Updates::Unchecked(batch.updates));
+  if (!Assemble(batch)) return false;
   size_t bytes = 0;
   for (const auto& [chunk, part] : parts_) bytes += part.size();
   std::string whole;
   whole.reserve(bytes);
   for (; !parts_.empty(); parts_.erase(parts_.begin())) whole += parts_.begin()->second;
   assembling_ = 0;
-  TakeOrPutOff(now, batch.seq, Updates(std::move(whole)));
+  return TakeOrPutOff(now, seq, Updates(std::move(whole)));
 }
 
 // Applies the batch, unless it or an earlier one must wait for a read of the disk. No more batches
 // wait than the primary may leave unacknowledged. It sends the others again.
-void Follower::TakeOrPutOff(absl::Time now, uint64_t seq, const Updates& updates) {
+bool Follower::TakeOrPutOff(absl::Time now, uint64_t seq, const Updates& updates) {
   if (put_off_.empty() && !ReadBases(updates)) return Take(now, seq, updates);
   if (put_off_.size() < replica_.options.unacknowledged_batches_max)
     put_off_.push_back(updates.Owned());
+  return false;
 }
 
 // Begins to read the cold actors to which the deltas in `updates` apply. Returns false if there are
@@ -118,19 +135,21 @@ bool Follower::ReadBases(const Updates& updates) {
     if (update.kind == ActorUpdate::Kind::kDelta && !IsShardsOwn(update.actor))
       read.ranges.push_back(IdRange::Only(update.actor));
   }
-  reading_ =
-      replica_.ReadIfCold(std::move(read), [this](absl::Time now, auto&&...) { TakePutOff(now); });
+  reading_ = replica_.ReadIfCold(
+      std::move(read),
+      [this](absl::Time now, auto&&, ReplicaEffects& out) { TakePutOff(now, out); });
   return reading_ != nullptr;
 }
 
-// Applies the waiting batches, up to the next one that needs a read. OnWritten() acknowledges them.
-void Follower::TakePutOff(absl::Time now) {
+// Applies the waiting batches, up to the next one that needs a read.
+void Follower::TakePutOff(absl::Time now, ReplicaEffects& out) {
   reading_ = nullptr;
   do {
     if (epoch_ != replica_.promised || mode_ != Mode::kSynced) return DropReads();
     Take(now, seq_ + 1, put_off_.front());
     put_off_.pop_front();
   } while (!put_off_.empty() && !ReadBases(put_off_.front()));
+  AcknowledgeAfterFlush(out);
 }
 
 void Follower::DropReads() {
@@ -142,17 +161,18 @@ void Follower::DropReads() {
 // no limit here, because a shard could never begin to serve if a replica refused the first batch of
 // its primary. The primary has the whole batch in memory, too.
 bool Follower::Assemble(const Batch& batch) {
-  if (batch.chunk >= batch.chunks) return false;
-  if (assembling_ != batch.seq || chunks_ != batch.chunks) {
-    assembling_ = batch.seq;
-    chunks_ = batch.chunks;
+  const BatchHead& head = batch.head;
+  if (head.chunk >= head.chunks) return false;
+  if (assembling_ != head.seq || chunks_ != head.chunks) {
+    assembling_ = head.seq;
+    chunks_ = head.chunks;
     parts_.clear();
   }
-  parts_[batch.chunk] = batch.updates.bytes();
+  parts_[head.chunk] = batch.updates;
   return parts_.size() == chunks_ || Mutated(kPartOfBatch);
 }
 
-void Follower::Take(absl::Time now, uint64_t seq, const Updates& updates) {
+bool Follower::Take(absl::Time now, uint64_t seq, const Updates& updates) {
   // Once a replica knows of a newer epoch, the new primary may have its report, so no batch of an
   // older epoch may change its data (P3.9).
   TROUPE_INVARIANT(epoch_ == replica_.promised, epoch_, replica_.promised);
@@ -163,16 +183,18 @@ void Follower::Take(absl::Time now, uint64_t seq, const Updates& updates) {
   const Version version{epoch_, seq};
   if (!replica_.store.ApplyBatch(now, version, updates)) {
     mode_ = Mode::kLost;
-    return;
+    return false;
   }
   if (mode_ != Mode::kSynced) synced_at_ = seq;
   mode_ = Mode::kSynced;
   seq_ = seq;
   replica_.MoveTo(version);
   replica_.Keep(now, updates);
+  return true;
 }
 
-void Follower::OnSnapshot(absl::Time now, const ReplicaMessage& message, const Snapshot& snapshot) {
+void Follower::OnSnapshot(absl::Time now, const ReplicaMessage& message, const Snapshot& snapshot,
+                          ReplicaEffects& out) {
   if (mode_ != Mode::kLearning || snapshot.request != request_ || snapshot.chunk != next_chunk_) {
     return;
   }
@@ -217,14 +239,14 @@ void Follower::OnSnapshot(absl::Time now, const ReplicaMessage& message, const S
     if (replica_.disk) replica_.disk->changes().OnSnapshot(replica_.position);
   }
   replica_.Keep(now, Updates(std::move(for_disk)));
+  if (snapshot.last) AcknowledgeAfterFlush(out);
 }
 
-// Builds an acknowledgement, which tells the primary which batches this replica has. In a durable
-// shard, a batch counts only once it is on disk. The replica counts as in sync only once the batch
-// or snapshot that brought it in sync is on disk (P3.19).
-Ack Follower::WhatItHas(absl::Time now) const {
+// Builds an acknowledgement of the batches up to `kept`. In a durable shard, a batch counts only
+// once it is on disk. The replica counts as in sync only once the batch or snapshot that brought it
+// in sync is on disk (P3.19).
+Ack Follower::WhatItHas(uint64_t kept) const {
   Ack ack;
-  const uint64_t kept = replica_.Kept(epoch_, seq_);
   if (mode_ == Mode::kSynced && kept >= synced_at_) {
     ack.sync = SyncState::kSynced;
     ack.seq = kept;
@@ -234,28 +256,40 @@ Ack Follower::WhatItHas(absl::Time now) const {
   ack.position = replica_.position;
   ack.request = request_;
   ack.next_chunk = next_chunk_;
-  ack.no_room = replica_.no_room;
-  if (replica_.DiskIsBusy()) ack.disk_owes_ms = absl::ToInt64Milliseconds(replica_.DiskOwes(now));
   return ack;
 }
 
-// Acknowledges the newest message again, because more batches are on disk now. The acknowledgement
-// repeats the time stamp of that message, so the primary's lease does not get longer.
-void Follower::OnWritten(absl::Time now, ReplicaEffects& out) {
-  if (!asked_.has_value() || epoch_ != replica_.promised) return;
-  const Ack ack = WhatItHas(now);
-  if (ack.sync == SyncState::kSynced && ack.seq > said_) Acknowledge(now, *asked_, out);
+// Returns a heartbeat of the present primary that asks for no lease, for a reply without a message.
+ReplicaMessage Follower::Envelope(int64_t stamp) const {
+  return {.shard = replica_.shard,
+          .lineage = replica_.lineage,
+          .epoch = epoch_,
+          .primary = primary_,
+          .stamp = stamp,
+          .body = Heartbeat{},
+          .no_lease = true};
+}
+
+// Acknowledges what a durable replica has just applied, if no answer to a frame will do that.
+// Otherwise the primary would learn of the write only by its next heartbeat.
+void Follower::AcknowledgeAfterFlush(ReplicaEffects& out) {
+  if (!replica_.on_disk() || mode_ != Mode::kSynced) return;
+  Ack ack = WhatItHas(seq_);
+  ack.echo = INT64_MAX;
+  ack.no_lease = true;
+  out.send.push_back({.to = primary_, .message = Envelope(0).Reply(ack), .after_flush = true});
 }
 
 void Follower::Acknowledge(absl::Time now, const ReplicaMessage& message, ReplicaEffects& out) {
-  Ack ack = WhatItHas(now);
+  Ack ack = WhatItHas(replica_.Kept(epoch_, seq_));
   // Only the primary of the newest epoch gets acknowledgements and leases (P3.2, P4.3).
   TROUPE_INVARIANT(message.epoch == replica_.promised, message.epoch, replica_.promised);
   // A durable replica acknowledges only batches that would survive a loss of power (P3.19).
   TROUPE_INVARIANT(
       !replica_.on_disk() || ack.seq == 0 || (Version{epoch_, ack.seq}) <= replica_.disk->written(),
       epoch_, ack.seq);
-  if (ack.sync == SyncState::kSynced) said_ = ack.seq;
+  ack.no_room = replica_.no_room;
+  if (replica_.DiskIsBusy()) ack.disk_owes_ms = absl::ToInt64Milliseconds(replica_.DiskOwes(now));
   ack.echo = message.stamp;
   ack.map_version = replica_.view.map_version;
   ack.no_lease = message.no_lease;

@@ -15,10 +15,10 @@
 #include <cstdint>
 #include <deque>
 #include <map>
-#include <optional>
 #include <vector>
 
 #include "absl/time/time.h"
+#include "troupe/actors/replication/replica_frame.h"
 #include "troupe/actors/replication/replica_state.h"
 
 namespace troupe {
@@ -27,41 +27,41 @@ class Follower {
  public:
   explicit Follower(ReplicaState& replica) : replica_(replica) {}
 
-  // Handles a message from the primary. The message must be from the newest epoch that this replica
-  // knows.
+  // These two must be given only what comes from the primary of the newest epoch that this replica
+  // knows. ShardReplica::OnBatch() explains the result.
   void OnMessage(absl::Time now, const ReplicaMessage& message, ReplicaEffects& out);
-  // Called when the disk has finished more writes of this replica.
-  void OnWritten(absl::Time now, ReplicaEffects& out);
+  bool OnBatch(absl::Time now, const Batch& batch, ReplicaEffects& out);
 
  private:
   enum class Mode : uint8_t { kIdle, kReported, kLearning, kSynced, kLost };
 
-  void EnterEpoch(Epoch epoch);
-  void OnBatch(absl::Time now, const Batch& batch);
+  void EnterEpoch(Epoch epoch, ReplicaId primary);
+  bool Receive(absl::Time now, const Batch& batch);
+  void TakeMark(uint64_t mark);
   void OnReportRequest(const ReplicaMessage& message, const ReportRequest& request,
                        ReplicaEffects& out);
-  void OnSnapshot(absl::Time now, const ReplicaMessage& message, const Snapshot& snapshot);
+  void OnSnapshot(absl::Time now, const ReplicaMessage& message, const Snapshot& snapshot,
+                  ReplicaEffects& out);
   void ReportAll(const ReplicaMessage& message, ReplicaEffects& out);
   void SendReport(const ReplicaMessage& message, const std::vector<Report::Entry>& entries,
                   ReplicaEffects& out);
-  void TakeOrPutOff(absl::Time now, uint64_t seq, const Updates& updates);
+  bool TakeOrPutOff(absl::Time now, uint64_t seq, const Updates& updates);
   bool ReadBases(const Updates& updates);
-  void TakePutOff(absl::Time now);
+  void TakePutOff(absl::Time now, ReplicaEffects& out);
   void DropReads();
   bool Assemble(const Batch& batch);
-  void Take(absl::Time now, uint64_t seq, const Updates& updates);
+  bool Take(absl::Time now, uint64_t seq, const Updates& updates);
   void Acknowledge(absl::Time now, const ReplicaMessage& message, ReplicaEffects& out);
-  Ack WhatItHas(absl::Time now) const;
+  void AcknowledgeAfterFlush(ReplicaEffects& out);
+  Ack WhatItHas(uint64_t kept) const;
+  ReplicaMessage Envelope(int64_t stamp) const;
 
   ReplicaState& replica_;
   Epoch epoch_ = 0;
+  ReplicaId primary_ = 0;  // Of that epoch.
   Mode mode_ = Mode::kIdle;
-  uint64_t seq_ = 0;        // In mode kSynced: the last batch that this replica has.
-  uint64_t synced_at_ = 0;  // The batch with which the replica entered mode kSynced.
-  // The newest message of the epoch, without its body. Set only for a durable shard, where the
-  // replica acknowledges the message again when the disk has finished more writes.
-  std::optional<ReplicaMessage> asked_;
-  uint64_t said_ = 0;        // The last batch that this replica has acknowledged.
+  uint64_t seq_ = 0;         // In mode kSynced: the last batch that this replica has.
+  uint64_t synced_at_ = 0;   // The batch with which the replica entered mode kSynced.
   uint64_t request_ = 0;     // Number of the newest ReportRequest of the epoch.
   uint32_t next_chunk_ = 0;  // The snapshot chunk that a learner needs next.
   uint64_t assembling_ = 0;  // The batch whose chunks are collected in parts_, or 0.

@@ -2,9 +2,12 @@
 // The other parts of Primary only read them.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <utility>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "troupe/actors/replication/replica_message.h"
@@ -14,7 +17,7 @@
 namespace troupe {
 
 // The batches of one epoch that some replica may still need, numbered from 1 without gaps. A batch
-// never changes once it is in the log, so the messages to all replicas can share its updates.
+// never changes once it is in the log, so a write to the disk can share its updates.
 class BatchLog {
  public:
   // Returns an empty buffer for the updates of the next batch. Append() then adds them as batch
@@ -24,24 +27,34 @@ class BatchLog {
   }
   void Append() {
     bytes_ += next_->size();
-    entries_.emplace_hint(entries_.end(), newest() + 1, std::move(next_));
+    entries_.push_back(std::move(next_));
+    ++newest_;
   }
   // Forgets the batches up to and including `seq`.
   void TrimTo(uint64_t seq) {
-    for (; !entries_.empty() && trimmed_ < seq; ++trimmed_)
-      bytes_ -= entries_.extract(entries_.begin()).mapped()->size();
+    for (; trimmed_ < std::min(seq, newest_); ++trimmed_)
+      bytes_ -= std::exchange(entries_[IndexOf(oldest())], nullptr)->size();
+    const size_t unused = IndexOf(oldest());
+    if (2 * unused < entries_.size()) return;
+    entries_.erase(entries_.begin(), entries_.begin() + static_cast<ptrdiff_t>(unused));
+    if (entries_.capacity() > 8 * (entries_.size() + 4)) entries_.shrink_to_fit();
   }
 
-  uint64_t newest() const { return trimmed_ + entries_.size(); }
+  uint64_t newest() const { return newest_; }
   uint64_t oldest() const { return trimmed_ + 1; }  // Above newest() if the log is empty.
   size_t bytes() const { return bytes_; }
 
   // `seq` must be in [oldest(), newest()].
-  Updates At(uint64_t seq) const { return Updates(entries_.at(seq)); }
+  Updates At(uint64_t seq) const { return Updates(entries_[IndexOf(seq)]); }
+  std::string_view BytesAt(uint64_t seq) const { return *entries_[IndexOf(seq)]; }
 
  private:
-  RecycledMap<uint64_t, std::shared_ptr<RecycledString>> entries_;
+  size_t IndexOf(uint64_t seq) const { return entries_.size() + seq - newest_ - 1; }
+
+  // Ends with the newest batch. Trimmed batches are null, and are erased in bulk.
+  std::vector<std::shared_ptr<RecycledString>> entries_;
   std::shared_ptr<RecycledString> next_;
+  uint64_t newest_ = 0;
   uint64_t trimmed_ = 0;
   size_t bytes_ = 0;
 };

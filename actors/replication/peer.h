@@ -43,10 +43,11 @@ struct Peer {
   // The time of the last acknowledgement or report from the replica, or the time at which the
   // primary began to wait for one. The timeout for resending messages counts from here.
   absl::Time progress = absl::InfinitePast();
-  // When this primary last sent the replica a message whose answer can grant a lease.
+  // When this primary last sent the replica a message whose answer can grant a lease. While it
+  // wants no leases, a batch counts, too.
   absl::Time asked = absl::InfinitePast();
   bool asked_short = false;                       // That message asked for a short lease (P4.7).
-  uint64_t mark = 0;                              // The ReplicaMessage::mark of that message.
+  uint64_t mark = 0;                              // The last mark that the replica was sent.
   absl::Time lease_until = absl::InfinitePast();  // Until when this primary relies on its lease.
   // When the oldest unanswered message was sent to the replica, by the clock
   // ReplicaState::RunTime() (P3.10). nullopt if the replica has answered everything.

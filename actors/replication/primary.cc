@@ -25,7 +25,7 @@ constexpr size_t kCopiedStateBytesMax = 256;
 constexpr size_t kResentStateBytesMax = 1 << 10;
 // How often the primary checks whether a learner may join the ISR, or a slow replica must leave it.
 constexpr absl::Duration kPlanEvery = absl::Milliseconds(20);
-// Limit for the total size of the batches that one call of CollectFor() returns.
+// Limit for the total size of the batches that one call of CollectFor() adds.
 constexpr size_t kCollectBytesMax = 4 << 20;
 // How many bytes of batches a primary whose memory is full keeps for a learner.
 constexpr size_t kLogOfFullNodeBytesMax = 1 << 20;
@@ -34,6 +34,14 @@ constexpr size_t kLogOfFullNodeBytesMax = 1 << 20;
 LearnerSlots::Size SizeForLearner(const ActorStore& store) {
   const bool small = !store.partial() && store.size() <= 256 && store.bytes() <= 64 << 10;
   return small ? LearnerSlots::Size::kSmall : LearnerSlots::Size::kLarge;
+}
+
+void AddInChunks(const BatchHead& whole, std::string_view updates, Rounds& rounds) {
+  if (updates.size() <= kChunkBytes) return rounds.Add(whole, updates);
+  const std::vector<Updates> chunks = Updates::Unchecked(updates).Split(kChunkBytes);
+  BatchHead head = whole;
+  head.chunks = static_cast<uint32_t>(chunks.size());
+  for (; head.chunk < head.chunks; ++head.chunk) rounds.Add(head, chunks[head.chunk].bytes());
 }
 
 }  // namespace
@@ -563,26 +571,11 @@ void Primary::OnAck(absl::Time now, ReplicaId from, const Ack& ack, ReplicaEffec
   TakePosition(now, from, peer, ack.position, out);
   if (ack.request != peer.request || std::max(ack.seq, ack.taken) > led_.log.newest()) return;
   if (ack.sync == SyncState::kLost) peer.lost = true;
-  if (peer.stage == Peer::Stage::kSnapshot) {
-    if (peer.feed->Acknowledge(ack.next_chunk)) peer.progress = now;
-    if (ack.sync == SyncState::kSynced) {
-      peer.stage = Peer::Stage::kStreaming;
-      peer.feed.reset();
-      peer.slot = nullptr;
-      peer.reading = nullptr;
-    }
-    ReadForLearner(peer);
-  }
-  if (peer.stage == Peer::Stage::kStreaming)
-    peer.taken = std::max({peer.taken, ack.taken, ack.seq});
-  if (peer.stage == Peer::Stage::kStreaming && ack.sync == SyncState::kSynced &&
-      ack.seq > peer.acked) {
-    peer.acked = ack.seq;
-    peer.sent = std::max(peer.sent, peer.acked);
+  if (peer.stage == Peer::Stage::kSnapshot && peer.feed->Acknowledge(ack.next_chunk))
     peer.progress = now;
-    peer.owes.reset();
-    if (peer.awaited()) peer.owes = replica_.RunTime(now);
-  }
+  if (ack.sync == SyncState::kSynced) NoteAcked(now, peer, ack.seq);
+  ReadForLearner(peer);
+  if (peer.stage == Peer::Stage::kStreaming) peer.taken = std::max(peer.taken, ack.taken);
   // The disk of the other replica may have been stuck since before this primary began. Count that
   // time, too.
   if (peer.awaited() && ack.disk_owes_ms > 0) {
@@ -591,6 +584,41 @@ void Primary::OnAck(absl::Time now, ReplicaId from, const Ack& ack, ReplicaEffec
   }
   if (!peer.in_isr) PlanIsr(now, out);  // A learner may have caught up just now.
   Progress(now, out);
+}
+
+void Primary::OnReceipt(absl::Time now, ReplicaId from, const Receipt& receipt,
+                        ReplicaEffects& out) {
+  auto it = peers_.find(from);
+  if (it == peers_.end()) return;
+  Peer& peer = it->second;
+  peer.unanswered.reset();
+  peer.no_room = receipt.no_room && replica_.on_disk();
+  // The replica has begun to catch up again since it got this batch (P3.33).
+  if (receipt.request != peer.request && !Mutated(kCountsAfterReset)) return;
+  if (!receipt.kept) {
+    if (peer.stage == Peer::Stage::kStreaming) peer.taken = std::max(peer.taken, receipt.seq);
+    return;
+  }
+  NoteAcked(now, peer, receipt.seq);
+  if (!peer.in_isr) PlanIsr(now, out);
+  Progress(now, out);
+}
+
+// Notes that the replica has its snapshot, if it needed one, and all batches up to `seq`.
+void Primary::NoteAcked(absl::Time now, Peer& peer, uint64_t seq) {
+  if (peer.stage == Peer::Stage::kSnapshot) {
+    peer.stage = Peer::Stage::kStreaming;
+    peer.feed.reset();
+    peer.slot = nullptr;
+    peer.reading = nullptr;
+  }
+  if (peer.stage != Peer::Stage::kStreaming || seq <= peer.acked) return;
+  peer.acked = seq;
+  peer.taken = std::max(peer.taken, seq);
+  peer.sent = std::max(peer.sent, seq);
+  peer.progress = now;
+  peer.owes.reset();
+  if (peer.awaited()) peer.owes = replica_.RunTime(now);
 }
 
 void Primary::OnPeerConnected(ReplicaId replica) {
@@ -714,24 +742,10 @@ void Primary::TickPeers(absl::Time now, ReplicaEffects& out) {
   }
 }
 
-bool Primary::HasUnsent(ReplicaId replica) const {
-  auto it = peers_.find(replica);
-  if (it == peers_.end()) return false;
-  const Peer& peer = it->second;
-  if (peer.stage != Peer::Stage::kStreaming) return false;
-  return peer.sent < led_.log.newest() || dirty_;
-}
-
 bool Primary::HasUnsentSnapshot(ReplicaId replica) const {
   auto it = peers_.find(replica);
   return it != peers_.end() && it->second.stage == Peer::Stage::kSnapshot &&
          it->second.feed->HasUnsent() && HasMemoryToLearn(replica);
-}
-
-bool Primary::HasAnythingUnsent() const {
-  return std::ranges::any_of(peers_, [this](const auto& peer) {
-    return HasUnsent(peer.first) || HasUnsentSnapshot(peer.first);
-  });
 }
 
 void Primary::CollectSnapshotFor(absl::Time now, ReplicaId replica, size_t bytes,
@@ -744,15 +758,22 @@ void Primary::CollectSnapshotFor(absl::Time now, ReplicaId replica, size_t bytes
   }
 }
 
-void Primary::CollectFor(absl::Time now, ReplicaId replica, size_t learner_bytes,
-                         ReplicaEffects& out) {
-  auto it = peers_.find(replica);
-  if (it == peers_.end()) return;
+bool Primary::CollectFor(absl::Time now, Rounds& rounds, size_t learner_bytes) {
+  auto it = peers_.find(rounds.target());
+  if (it == peers_.end() || !HasUnsent(it->second)) return false;
   Peer& peer = it->second;
-  if (peer.stage != Peer::Stage::kStreaming) return;
   Cut(now);
+  if (peer.sent == led_.log.newest()) return dirty_;
   if (!peer.awaited()) peer.progress = now;
-  if (!peer.owes.has_value() && peer.sent < led_.log.newest()) peer.owes = replica_.RunTime(now);
+  const absl::Duration ran = replica_.RunTime(now);
+  if (!peer.owes.has_value()) peer.owes = ran;
+  if (!peer.unanswered.has_value()) peer.unanswered = ran;
+  peer.mark = led_.complete;
+  // A batch does all that a heartbeat does, except that it brings no lease (P4.6).
+  if (!confirmations_.WantsLeases(now)) {
+    peer.asked = now;
+    peer.asked_short = false;
+  }
   // The log keeps each batch that a replica may need again (P3.3).
   TROUPE_INVARIANT(led_.log.oldest() <= peer.acked + 1, led_.log.oldest(), peer.acked);
   // Sending resumes after the acknowledged batches, and covers only batches that exist (P3.3).
@@ -760,19 +781,19 @@ void Primary::CollectFor(absl::Time now, ReplicaId replica, size_t learner_bytes
                    led_.log.newest());
   const size_t bytes_max =
       peer.in_isr ? kCollectBytesMax : std::min(kCollectBytesMax, learner_bytes);
+  BatchHead head{.shard = replica_.shard,
+                 .lineage = replica_.lineage,
+                 .epoch = led_.epoch,
+                 .mark = led_.complete,
+                 .request = peer.request,
+                 .durable = replica_.on_disk()};
   for (size_t bytes = 0; peer.sent < led_.log.newest() && bytes < bytes_max; ++peer.sent) {
-    uint64_t seq = std::max(peer.sent + 1, led_.log.oldest());
-    Updates updates = led_.log.At(seq);
-    bytes += updates.bytes().size();
-    if (updates.bytes().size() <= kChunkBytes) {
-      Send(now, replica, peer, Batch{seq, 0, 1, std::move(updates)}, out);
-      continue;
-    }
-    const std::vector<Updates> chunks = updates.Split(kChunkBytes);
-    for (uint32_t i = 0; i < chunks.size(); ++i) {
-      Send(now, replica, peer, Batch{seq, i, static_cast<uint32_t>(chunks.size()), chunks[i]}, out);
-    }
+    head.seq = std::max(peer.sent + 1, led_.log.oldest());
+    const std::string_view updates = led_.log.BytesAt(head.seq);
+    bytes += updates.size();
+    AddInChunks(head, updates, rounds);
   }
+  return HasUnsent(peer);
 }
 
 std::vector<ReplicaId> Primary::Peers() const {

@@ -32,6 +32,7 @@
 #include "troupe/actors/replication/peer.h"
 #include "troupe/actors/replication/read_confirmations.h"
 #include "troupe/actors/replication/replica_state.h"
+#include "troupe/actors/replication/rounds.h"
 
 namespace troupe {
 
@@ -46,6 +47,7 @@ class Primary {
   // primary of this epoch.
   void OnMap(absl::Time now, ReplicaEffects& out);
   void OnAck(absl::Time now, ReplicaId from, const Ack& ack, ReplicaEffects& out);
+  void OnReceipt(absl::Time now, ReplicaId from, const Receipt& receipt, ReplicaEffects& out);
   void OnReport(absl::Time now, ReplicaId from, const Report& report, ReplicaEffects& out);
   void OnReadConfirmed(absl::Time now, uint64_t id, ReplicaEffects& out);
   void OnWritten(absl::Time now, ReplicaEffects& out) { Progress(now, out); }
@@ -77,15 +79,20 @@ class Primary {
   absl::Status BeginMove(absl::Time now, ReplicaId to, ReplicaEffects& out);
 
   void EndLoopTurn(absl::Time now, ReplicaEffects& out);
-  bool HasUnsent(ReplicaId peer) const;
-  bool HasAnythingUnsent() const;
-  void CollectFor(absl::Time now, ReplicaId peer, size_t learner_bytes, ReplicaEffects& out);
+  void ForEachUnsent(auto batches, auto snapshot) const {
+    for (const auto& [id, peer] : peers_) {
+      if (HasUnsent(peer)) batches(id);
+      if (peer.stage == Peer::Stage::kSnapshot && HasUnsentSnapshot(id)) snapshot(id);
+    }
+  }
+  bool CollectFor(absl::Time now, Rounds& rounds, size_t learner_bytes);
   bool HasUnsentSnapshot(ReplicaId peer) const;
   void CollectSnapshotFor(absl::Time now, ReplicaId peer, size_t bytes, ReplicaEffects& out);
   std::vector<ReplicaId> Peers() const;
 
   Epoch epoch() const { return led_.epoch; }
   bool serving() const { return led_.serving(); }
+  bool dirty() const { return dirty_; }
   bool steady() const;  // See ShardReplica::steady().
   // Returns the last batch that all in-sync replicas have. Answers may depend on the changes up to
   // this batch. `seq` is 0 if there is no such batch yet.
@@ -117,7 +124,11 @@ class Primary {
   void ReadForLearner(Peer& peer);
   void TakePosition(absl::Time now, ReplicaId from, Peer& peer, Version position,
                     ReplicaEffects& out);
+  void NoteAcked(absl::Time now, Peer& peer, uint64_t seq);
   void TrimLog();
+  bool HasUnsent(const Peer& peer) const {
+    return peer.stage == Peer::Stage::kStreaming && (dirty_ || peer.sent < led_.log.newest());
+  }
   ReplicaMessage Make(absl::Time now, ReplicaId to, ReplicaBody body) const;
   void Send(absl::Time now, ReplicaId to, Peer& peer, ReplicaBody body, ReplicaEffects& out);
   bool WantsShortLease(absl::Time now, ReplicaId from) const;

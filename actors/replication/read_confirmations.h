@@ -16,16 +16,17 @@ namespace troupe {
 
 class ReadConfirmations {
  public:
-  explicit ReadConfirmations(ReplicaState& replica) : replica_(replica) {}
+  explicit ReadConfirmations(ReplicaState& replica) : replica_(replica) {
+    if (replica.options.leases_after_read == absl::InfiniteDuration())
+      leases_until_ = absl::InfiniteFuture();
+  }
 
   // Called at the start of each read.
   void NoteRead(absl::Time now) {
     if (!WantsLeases(now)) replicas_first_until_ = now + replica_.options.lease;
-    last_read_ = now;
+    leases_until_ = now + replica_.options.leases_after_read;
   }
-  bool WantsLeases(absl::Time now) const {
-    return now - last_read_ <= replica_.options.leases_after_read;
-  }
+  bool WantsLeases(absl::Time now) const { return now <= leases_until_; }
   // Returns true if a read has had to wait for the voters within the last second.
   bool AskedVotersLately(absl::Time now) const { return now < voters_asked_ + absl::Seconds(1); }
   // Called for a read that lacks read leases. Returns true if they are missing only because the
@@ -69,7 +70,7 @@ class ReadConfirmations {
   absl::Time confirmed_from_ = absl::InfinitePast();
   uint64_t awaited_ = 0;  // The highest number that ForNewRead() has returned.
   absl::Time voters_asked_ = absl::InfinitePast();  // When a read last needed the voters.
-  absl::Time last_read_ = absl::InfinitePast();
+  absl::Time leases_until_ = absl::InfinitePast();  // Until when the primary asks for leases.
   // An idle primary holds no read leases, so the first read after a pause finds none. If a read
   // finds no leases before this time, that is expected and does not suggest that a replica has
   // failed.

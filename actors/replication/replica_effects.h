@@ -4,9 +4,9 @@
 #include <optional>
 #include <vector>
 
-#include "absl/container/inlined_vector.h"
 #include "troupe/actors/replication/disk_write.h"
 #include "troupe/actors/replication/replica_message.h"
+#include "troupe/runtime/recycled.h"
 
 namespace troupe {
 
@@ -22,10 +22,12 @@ struct ReplicaEffects {
   struct Outgoing {
     ReplicaId to;
     ReplicaMessage message;
+    // Send it only when the log has all entries so far, including those in `write` (OwedAnswers).
+    bool after_flush = false;
   };
-  absl::InlinedVector<Outgoing, 1> send;
+  RecycledVector<Outgoing> send;
   // Write these in order. Call OnWritten() when one is done.
-  std::vector<DiskWrite> write;
+  RecycledVector<DiskWrite> write;
   std::vector<DiskRead> read;  // Call OnRead() with the result of each.
   std::vector<ServingChange> serving;
   // Send these to the coordinator. The replica retries them until their outcome is known.
@@ -38,6 +40,11 @@ struct ReplicaEffects {
   // Log that the disks of these replicas have lost acknowledged batches (P3.27). This replica
   // itself is listed only if it found out too late, when it already served without the batches.
   std::vector<ReplicaId> set_back;
+
+  bool empty() const {
+    return send.empty() && write.empty() && read.empty() && serving.empty() && propose.empty() &&
+           !confirm_read.has_value() && set_back.empty();
+  }
 };
 
 }  // namespace troupe

@@ -12,7 +12,6 @@ void Fields(auto& code, ReplicaMessage& m, uint8_t& index) {
        index);
 }
 void Fields(auto&, Heartbeat&) {}
-void Fields(auto& code, Batch& m) { code(m.seq, m.chunk, m.chunks).Rest(m.updates); }
 void Fields(auto& code, ReportRequest& m) { code(m.scope, m.request); }
 void Fields(auto& code, Snapshot& m) {
   code(m.request, m.seq, m.chunk, m.last, m.mark).Rest(m.updates);

@@ -1,4 +1,5 @@
 // ReplicaMessage: the messages between the replicas of a shard (docs/protocol.md P3 and P4).
+// Batches are no messages: they and their acknowledgements are parts of a frame (replica_frame.h).
 //
 // A replica that knows a higher epoch than that of a message answers with a Reject. Otherwise it
 // rejects all lower epochs from now on.
@@ -33,17 +34,6 @@ inline constexpr size_t kChunkBytes = 256 << 10;
 
 struct Heartbeat {};  // Asks for an Ack, which may grant a read lease.
 
-// For in-sync replicas, and for learners that have their snapshot. A replica applies batches in
-// order, each in one step when it has all chunks, and answers with an Ack.
-struct Batch {
-  // Batch 1 is the reconciliation, which brings all replicas to the same state (P3.9). Later
-  // batches have the changes that the actors' methods have made.
-  uint64_t seq = 0;
-  uint32_t chunk = 0;
-  uint32_t chunks = 1;
-  Updates updates;
-};
-
 // Asks for a Report. With kAboveMark, a new primary asks an in-sync replica. With the other scopes,
 // the replica becomes a learner, which gets no batches before its snapshot. The primary retries the
 // request until it has the whole report.
@@ -68,6 +58,8 @@ struct Snapshot {
 // kNone: the replica lacks its first batch or its snapshot. kLost: it could not apply a batch.
 enum class SyncState : uint8_t { kNone, kSynced, kLost };
 
+// Answers a heartbeat, a chunk of a snapshot, or a batch that the answer to its frame does not
+// acknowledge.
 struct Ack {
   // kSynced means that this replica has all batches of the epoch up to `seq`.
   SyncState sync = SyncState::kNone;
@@ -79,7 +71,8 @@ struct Ack {
   // next.
   uint64_t request = 0;
   uint32_t next_chunk = 0;
-  int64_t echo = 0;          // ReplicaMessage::stamp of the message that this Ack answers.
+  // ReplicaMessage::stamp of the message that this Ack answers. INT64_MAX if it answers none.
+  int64_t echo = 0;
   uint64_t map_version = 0;  // Version of the map that the sender of this Ack has.
   // This replica's disk is full. The replica acknowledges further batches once there is room.
   bool no_room = false;
@@ -110,7 +103,7 @@ struct Report {
   std::vector<Entry> entries;  // Includes tombstones.
 };
 
-using ReplicaBody = std::variant<Heartbeat, Batch, ReportRequest, Snapshot, Ack, Reject, Report>;
+using ReplicaBody = std::variant<Heartbeat, ReportRequest, Snapshot, Ack, Reject, Report>;
 
 struct ReplicaMessage {
   ShardId shard = 0;

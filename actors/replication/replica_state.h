@@ -66,7 +66,9 @@ struct ReplicaState {
   // This replica must not serve as primary before this time. Before its process restarted, it may
   // have granted read leases to another primary, and by this time they have all expired (P4.4).
   absl::Time not_before = absl::InfinitePast();
-  absl::Duration stalled;  // Total time for which the event loop was blocked.
+  // When the clock RunTime() showed zero. It moves on by the time for which the event loop is
+  // blocked.
+  absl::Time run_began = absl::UnixEpoch();
 
   // Notes that `epoch` exists. From now on, this replica rejects messages of lower epochs. If
   // `its_lineage` is higher than `lineage`, the shard has lost its state and has started again
@@ -163,7 +165,7 @@ struct ReplicaState {
   // Converts `now` to the time of a clock that stops while this worker's event loop is blocked.
   // This clock decides whether another replica has been silent for too long, because delays of this
   // worker must not count against that replica (P3.10).
-  absl::Duration RunTime(absl::Time now) const { return now - absl::UnixEpoch() - stalled; }
+  absl::Duration RunTime(absl::Time now) const { return now - run_began; }
 };
 
 }  // namespace troupe

@@ -60,11 +60,7 @@ void ShardReplica::OnWritten(absl::Time now, uint64_t number, ReplicaEffects& ou
   if (replica_.options.health != nullptr)
     replica_.options.health->OnOwnDisk(replica_.DiskOwes(now));
   replica_.disk->OnWritten(number);
-  if (primary_) {
-    primary_->OnWritten(now, out);
-  } else {
-    follower_.OnWritten(now, out);
-  }
+  if (primary_) primary_->OnWritten(now, out);
   ToDisk(now, out);
 }
 
@@ -147,26 +143,44 @@ void ShardReplica::OnMessage(absl::Time now, ReplicaId from, const ReplicaMessag
   if (message.shard != replica_.shard) return;
   if (message.target != replica_.self && !Mutated(kAnyTarget)) return;
   if (message.is_from_primary()) {
-    if (message.primary == from) FromPrimary(now, from, message, out);
+    if (message.primary == from && Follows(from, message.lineage, message.epoch, out))
+      follower_.OnMessage(now, message, out);
   } else if (message.primary == replica_.self) {
     ToPrimary(now, from, message, out);
   }
   ToDisk(now, out);
 }
 
-void ShardReplica::FromPrimary(absl::Time now, ReplicaId from, const ReplicaMessage& message,
-                               ReplicaEffects& out) {
+bool ShardReplica::OnBatch(absl::Time now, const Batch& batch, ReplicaEffects& out) {
+  ReportLongWrite(replica_, now);
+  if (batch.target != replica_.self && !Mutated(kAnyTarget)) return false;
+  const bool counts = Follows(batch.primary, batch.head.lineage, batch.head.epoch, out) &&
+                      follower_.OnBatch(now, batch, out);
+  ToDisk(now, out);
+  return counts;
+}
+
+void ShardReplica::OnReceipt(absl::Time now, ReplicaId from, const Receipt& receipt,
+                             ReplicaEffects& out) {
+  ReportLongWrite(replica_, now);
+  if (primary_ && receipt.epoch == primary_->epoch()) primary_->OnReceipt(now, from, receipt, out);
+  ToDisk(now, out);
+}
+
+// Called for each message and batch of a primary. Returns true if this replica takes it.
+bool ShardReplica::Follows(ReplicaId primary, uint64_t lineage, Epoch epoch, ReplicaEffects& out) {
   // If this replica's cluster map is older than the join of this process, ignore the message
   // (P4.4). The two can be compared because the id of a process (`replica_.self`) is the version of
   // the map in which it joined.
-  if (replica_.view.map_version < replica_.self && !Mutated(kEarlyForOwnMap)) return;
-  if (message.epoch < replica_.promised) {
-    return out.send.push_back({from, message.Reply(Reject{replica_.promised})});
+  if (replica_.view.map_version < replica_.self && !Mutated(kEarlyForOwnMap)) return false;
+  if (epoch < replica_.promised) {
+    const Reject reject{replica_.promised};
+    out.send.push_back({primary, {replica_.shard, lineage, epoch, primary, primary, 0, 0, reject}});
+    return false;
   }
-  if (message.epoch > replica_.promised) Stop(out);
-  replica_.Promise(message.lineage, message.epoch);
-  if (primary_) return;
-  follower_.OnMessage(now, message, out);
+  if (epoch > replica_.promised) Stop(out);
+  replica_.Promise(lineage, epoch);
+  return !primary_;
 }
 
 void ShardReplica::ToPrimary(absl::Time now, ReplicaId from, const ReplicaMessage& message,
@@ -229,10 +243,11 @@ void ShardReplica::EndLoopTurn(absl::Time now, ReplicaEffects& out) {
   ToDisk(now, out);
 }
 
-void ShardReplica::CollectFor(absl::Time now, ReplicaId peer, ReplicaEffects& out,
+bool ShardReplica::CollectFor(absl::Time now, Rounds& rounds, ReplicaEffects& out,
                               size_t learner_bytes) {
-  if (primary_) primary_->CollectFor(now, peer, learner_bytes, out);
+  const bool more = primary_ && primary_->CollectFor(now, rounds, learner_bytes);
   ToDisk(now, out);
+  return more;
 }
 
 void ShardReplica::CollectSnapshotFor(absl::Time now, ReplicaId peer, size_t bytes,

@@ -10,9 +10,11 @@
 //   - The worker passes in every map, message and timer. After each of these calls, the worker
 //     performs the effects.
 //   - At the end of each turn of its event loop, the worker calls EndLoopTurn(). Then it sends one
-//     frame to each node that has acknowledged the last frame. CollectFor() returns the batches for
-//     this frame, from each shard for which HasUnsent() is true. Snapshots for learners
+//     frame to each node that has acknowledged the last frame. CollectFor() adds the batches to
+//     this frame, for each shard that ForEachUnsent() has named. Snapshots for learners
 //     (CollectSnapshotFor()) go in separate frames, so that batches never wait for them.
+//   - The other node passes each batch to OnBatch(), and answers the frame as a whole. Rounds turns
+//     that answer into calls of OnReceipt() (P3.33).
 //   - The actor layer calls Admit() before it runs a call, and MarkDirty() when a method has
 //     changed an actor or its books. It holds each answer until Safe() covers it.
 #pragma once
@@ -67,10 +69,16 @@ class ShardReplica {
   bool OnSameView(uint64_t before, uint64_t map_version);
   void OnMessage(absl::Time now, ReplicaId from, const ReplicaMessage& message,
                  ReplicaEffects& out);
+  // Returns true if the replica has applied the batch, and the answer to its frame shall
+  // acknowledge it. Otherwise the batch is an exception, and the replica may reply with a message.
+  bool OnBatch(absl::Time now, const Batch& batch, ReplicaEffects& out);
+  void OnReceipt(absl::Time now, ReplicaId from, const Receipt& receipt, ReplicaEffects& out);
   // `stalled` is the total time for which the event loop has been blocked since the start. Only
   // blocks of more than 50 ms count. This time does not count as silence of other replicas (P3.10).
   // After such a block, call OnStalled() before you pass in anything else.
-  void OnStalled(absl::Duration stalled) { replica_.stalled = std::max(replica_.stalled, stalled); }
+  void OnStalled(absl::Duration stalled) {
+    replica_.run_began = std::max(replica_.run_began, absl::UnixEpoch() + stalled);
+  }
   void Tick(absl::Time now, absl::Duration stalled, ReplicaEffects& out);
   absl::Time NextDeadline() const {
     return primary_ ? primary_->NextDeadline() : absl::InfiniteFuture();
@@ -121,12 +129,15 @@ class ShardReplica {
   // Must be called at the end of each turn of the event loop. Makes a batch if there is no other
   // replica to wait for.
   void EndLoopTurn(absl::Time now, ReplicaEffects& out);
-  bool HasUnsent(ReplicaId peer) const { return primary_ && primary_->HasUnsent(peer); }
-  // Returns true if any replica can be sent a batch or a part of a snapshot.
-  bool HasAnythingUnsent() const { return primary_ && primary_->HasAnythingUnsent(); }
-  // Makes a batch if anything has changed, and appends all batches that were not sent to `peer`
-  // yet. A learner, which may be far behind, gets only about `learner_bytes` of them.
-  void CollectFor(absl::Time now, ReplicaId peer, ReplicaEffects& out,
+  // Calls batches(ReplicaId) for each replica that can be sent a batch, and snapshot(ReplicaId) for
+  // each that can be sent a part of its snapshot.
+  void ForEachUnsent(auto batches, auto snapshot) const {
+    if (primary_) primary_->ForEachUnsent(batches, snapshot);
+  }
+  // Makes a batch if anything has changed, and adds to `rounds` the batches that its target was not
+  // sent yet. A learner, which may be far behind, gets only about `learner_bytes` of them. Returns
+  // true if batches are left.
+  bool CollectFor(absl::Time now, Rounds& rounds, ReplicaEffects& out,
                   size_t learner_bytes = SIZE_MAX);
   // HasUnsentSnapshot() returns true if `peer` is a learner that can be sent more of its snapshot
   // now. CollectSnapshotFor() appends about `bytes` of this snapshot to `out`.
@@ -145,6 +156,7 @@ class ShardReplica {
   // change of the ISR or move under way. Its progress depends only on acknowledgements, so it needs
   // no EndLoopTurn().
   bool steady() const { return serving() && primary_->steady(); }
+  bool dirty() const { return primary_ && primary_->dirty(); }  // From MarkDirty() to its batch.
   ShardId shard() const { return replica_.shard; }
   ReplicaId self() const { return replica_.self; }
   Epoch promised() const { return replica_.promised; }
@@ -167,8 +179,7 @@ class ShardReplica {
   void Stop(ReplicaEffects& out);
   void ResignIfOutdated(ReplicaEffects& out) const;
   void TakeView(absl::Time now, const ShardView& view, ReplicaEffects& out);
-  void FromPrimary(absl::Time now, ReplicaId from, const ReplicaMessage& message,
-                   ReplicaEffects& out);
+  bool Follows(ReplicaId primary, uint64_t lineage, Epoch epoch, ReplicaEffects& out);
   void ToPrimary(absl::Time now, ReplicaId from, const ReplicaMessage& message,
                  ReplicaEffects& out);
   void ToDisk(absl::Time now, ReplicaEffects& out);  // Moves the prepared writes to `out`.

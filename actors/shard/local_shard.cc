@@ -97,6 +97,35 @@ void LocalShard::OnMessage(absl::Time now, ReplicaId from, const ReplicaMessage&
   if (replica_.epoch() != 0 && !replica_.steady()) owner_.Touch(shard_);
 }
 
+bool LocalShard::OnBatch(absl::Time now, const Batch& batch) {
+  ReplicaEffects effects;
+  const bool counts = replica_.OnBatch(now, batch, effects);
+  if (!effects.empty()) Perform(effects);
+  return counts;
+}
+
+void LocalShard::OnReceipt(absl::Time now, ReplicaId from, const Receipt& receipt) {
+  const uint64_t complete = replica_.complete().seq;
+  ReplicaEffects effects;
+  replica_.OnReceipt(now, from, receipt, effects);
+  if (!effects.empty()) {
+    ForgetDeadline();
+    Perform(effects);
+  }
+  if (!effects.empty() || replica_.complete().seq != complete) ReleaseAnswers();
+  if (replica_.epoch() != 0 && !replica_.steady()) owner_.Touch(shard_);
+}
+
+bool LocalShard::CollectFor(absl::Time now, Rounds& rounds, size_t learner_bytes) {
+  const bool cuts = replica_.dirty();
+  ReplicaEffects effects;
+  const bool more = replica_.CollectFor(now, rounds, effects, learner_bytes);
+  ForgetDeadline();
+  if (!effects.empty()) Perform(effects);
+  if (cuts) ReleaseAnswers();  // What the channels have written may need only earlier batches.
+  return more;
+}
+
 void LocalShard::OnConfirmed(uint64_t id, const ClusterState& map) {
   Do([&](auto& out) {
     replica_.OnReadConfirmed(host_.clock().Now(), id, ViewOf(map, shard_, self_), out);
@@ -230,13 +259,21 @@ void LocalShard::Do(absl::FunctionRef<void(ReplicaEffects&)> step) {
   ReplicaEffects effects;
   step(effects);
   if (answers_.leads) ForgetDeadline();  // Only a primary has a deadline.
+  if (!effects.empty()) Perform(effects);
+  ReleaseAnswers();
+}
+
+void LocalShard::Perform(ReplicaEffects& effects) {
   if (storage_.durable()) storage_.Perform(effects);
   if (!effects.write.empty()) owner_.Wake();  // The next tick notices if the disk is full.
-  for (auto& out : effects.send) owner_.SendTo(out.to, out.message);
+  for (const auto& outgoing : effects.send) owner_.Send(outgoing);
   for (auto& command : effects.propose) owner_.Propose(std::move(command));
   for (ReplicaId replica : effects.set_back) OnSetBack(replica);
   if (effects.confirm_read) owner_.ConfirmRead(shard_, *effects.confirm_read);
   for (const auto& change : effects.serving) OnServing(change);
+}
+
+void LocalShard::ReleaseAnswers() {
   if (answers_.epoch == 0) return;
   const SafePoint safe = Safe();
   if (answers_.waiting.Release(safe)) answers_.went_on = absl::InfiniteFuture();

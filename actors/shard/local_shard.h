@@ -45,7 +45,7 @@ class LocalShard final : private ActorSource,
    public:
     using ActivationWorker::ActivationWorker;
 
-    virtual void SendTo(ReplicaId id, const ReplicaMessage& message) = 0;
+    virtual void Send(const ReplicaEffects::Outgoing& outgoing) = 0;
     // Sends a command that changes the cluster map to the coordinator. The ShardReplica retries the
     // command until the cluster map shows the result.
     virtual void Propose(Command command) = 0;
@@ -83,8 +83,11 @@ class LocalShard final : private ActorSource,
 
   // `before` is the previous map if it has the same nodes and shard sets, or else null.
   void OnMap(const ClusterState& map, const ClusterState* before = nullptr);
-  // Must not be called while restoring().
+  // ShardReplica explains these four. The first two must not be called while restoring().
   void OnMessage(absl::Time now, ReplicaId from, const ReplicaMessage& message);
+  bool OnBatch(absl::Time now, const Batch& batch);
+  void OnReceipt(absl::Time now, ReplicaId from, const Receipt& receipt);
+  bool CollectFor(absl::Time now, Rounds& rounds, size_t learner_bytes);
   void OnConfirmed(uint64_t id, const ClusterState& map);  // See Owner::ConfirmRead().
   // Called while this replica serves, when the bugs of one of its actors have changed (P8.4).
   void OnQuarantine(const ActorId& actor);
@@ -267,6 +270,8 @@ class LocalShard final : private ActorSource,
   SafePoint Safe() const;
   void MoveToNewerProgram(absl::Time now);
 
+  void Perform(ReplicaEffects& effects);
+  void ReleaseAnswers();
   void OnServing(ServingChange change);
   void OnSetBack(ReplicaId id);
   void LogMoveGivenUp();

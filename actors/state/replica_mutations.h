@@ -32,6 +32,12 @@ inline constexpr Mutation kAcknowledgedUnwritten{"acknowledged_unwritten", "P3.1
 inline constexpr Mutation kRestUndisturbed{"rest_undisturbed", "P3.24"};
 // A new primary does not read from its disk the actors that the followers have reported.
 inline constexpr Mutation kColdTakenForAbsent{"cold_taken_for_absent", "P3.29"};
+// The answer to a frame also acknowledges the batches that it lists as exceptions.
+inline constexpr Mutation kExceptionLost{"exception_lost", "P3.33"};
+// The answer to a frame counts for a replica that has begun to catch up again since that frame.
+inline constexpr Mutation kCountsAfterReset{"counts_after_reset", "P3.33"};
+// An acknowledgement of durable batches leaves after the next flush, even if that lacks them.
+inline constexpr Mutation kAnsweredBeforeFlush{"answered_before_flush", "P3.33"};
 // The primary counts a lease although the replica that grants it has a newer cluster map.
 inline constexpr Mutation kLeaseOnOldMap{"lease_on_old_map", "P4.1"};
 // The primary answers reads without a lease from replicas that are being added to the in-sync set.

@@ -30,19 +30,17 @@ bool HasReplica(const ShardEntry& entry, ReplicaId replica) {
 
 }  // namespace
 
-LocalShards::LocalShards(WorkerSelf& self, LocalShard::Owner& owner)
+LocalShards::LocalShards(WorkerSelf& self, LocalShard::Owner& owner, WorkerDisk::OnFlushed flushed)
     : self_(self),
       owner_(owner),
-      disk_(self,
-            [this](absl::Time now, ShardId shard, uint64_t number) {
-              if (auto* local_shard = Find(shard)) local_shard->OnWritten(now, number);
-            }),
+      disk_(
+          self,
+          [this](absl::Time now, ShardId shard, uint64_t number) {
+            if (auto* local_shard = Find(shard)) local_shard->OnWritten(now, number);
+          },
+          kj::mv(flushed)),
       health_(self.options.replica.times),
       learner_slots_([this](ShardId shard) { TickSoon(shard); }) {}
-
-LocalShard* LocalShards::Find(ShardId shard) const {
-  return shard < shards_.size() ? shards_[shard].get() : nullptr;
-}
 
 void LocalShards::OnMap(const ClusterState* before) {
   const bool alike =

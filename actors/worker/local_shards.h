@@ -46,13 +46,16 @@ class ShardList {
 class LocalShards {
  public:
   // The replicas use `owner` to send messages and to reach the rest of the node.
-  LocalShards(WorkerSelf& self, LocalShard::Owner& owner);
+  LocalShards(WorkerSelf& self, LocalShard::Owner& owner, WorkerDisk::OnFlushed flushed);
   KJ_DISALLOW_COPY(LocalShards);
 
   // Returns the replicas, indexed by shard. An entry is null if this worker has no replica of the
   // shard.
   const std::vector<std::unique_ptr<LocalShard>>& all() const { return shards_; }
-  LocalShard* Find(ShardId shard) const;  // Null if this worker has no replica.
+  // Null if this worker has no replica.
+  LocalShard* Find(ShardId shard) const {
+    return shard < shards_.size() ? shards_[shard].get() : nullptr;
+  }
 
   void OnMap(const ClusterState* before);  // Null at the first map.
   // Ticks the replicas that have something to do. With kCheck, they also check the deadlines of

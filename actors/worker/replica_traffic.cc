@@ -1,10 +1,11 @@
 #include "troupe/actors/worker/replica_traffic.h"
 
 #include <algorithm>
+#include <cstring>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/replication/actor_store.h"
+#include "troupe/actors/replication.capnp.h"
 #include "troupe/actors/state/replica_mutations.h"
 #include "troupe/membership/map/limits.h"
 #include "troupe/runtime/kj_time.h"
@@ -13,8 +14,6 @@
 namespace troupe {
 namespace {
 
-constexpr size_t kReplicaFrameBytes = 4 << 20;
-constexpr size_t kKeptQueueBytesMax = 64 << 10;
 // The size of a frame with snapshots for learners. Only one such frame at a time is under way to a
 // node. The event loops of both nodes need less than a millisecond for this frame, and can send
 // batches, calls and heartbeats before the next one.
@@ -22,34 +21,9 @@ constexpr size_t kSnapshotFrameBytes = 256 << 10;
 // The pause after a frame with snapshots, as a multiple of the time from sending the frame until
 // its acknowledgement.
 constexpr int kPauses = 2;
-// This bit in a frame's number marks the frame as a worker's heartbeat. The other bits hold the
-// time of sending, in nanoseconds. The answer to the heartbeat carries the same number.
-constexpr uint64_t kHeartbeatBit = uint64_t{1} << 63;
-
-// Appends the message to the queue. If the queue is now too large for one frame, returns its
-// previous size, and the caller must send that many bytes as a frame. Otherwise returns 0. If
-// messages need several frames, the acknowledgement of the last frame covers all of them.
-size_t Enqueue(const ReplicaMessage& message, std::string& queue) {
-  const size_t before = queue.size();
-  message.AppendTo(queue);
-  return queue.size() > kReplicaFrameBytes ? before : 0;
-}
 
 bool TakesMessages(const LocalShard* local_shard) {
   return local_shard != nullptr && !local_shard->restoring();
-}
-
-void Write(const HealthReport& report, wire::ReplicaFrame::Builder out) {
-  out.setWriteMicros(static_cast<uint32_t>(
-      std::clamp<int64_t>(absl::ToInt64Microseconds(report.write), 0, UINT32_MAX)));
-  out.setLate(report.late);
-  out.setYourDiskIsSlow(report.your_disk);
-  out.setYourNetworkIsSlow(report.your_network);
-}
-
-HealthReport HealthReportOf(wire::ReplicaFrame::Reader in) {
-  return {absl::Microseconds(in.getWriteMicros()), in.getLate(), in.getYourDiskIsSlow(),
-          in.getYourNetworkIsSlow()};
 }
 
 }  // namespace
@@ -60,48 +34,56 @@ void ReplicaTraffic::OnMap() {
   auto& health = local_shards_.health();
   const NodeEntry* own = self_.map->FindBoot(self_.introduction.boot);
   const bool down = own != nullptr && own->state == NodeState::kDown;
-  std::set<std::string> present;
+  std::erase_if(peers_, [&](const auto& peer) {
+    const NodeEntry* node = self_.map->FindNode(peer->node);
+    const bool stays = node != nullptr && node != own && node->state != NodeState::kLeft;
+    if (stays && node->boot == peer->replica()) return false;
+    if (!stays) links_.Forget(peer->node);
+    health.Forget(peer->replica());
+    self_.memory.SetLevelOf(peer->replica(), MemoryLevel::kEnough);
+    return true;
+  });
   for (const auto& node : self_.map->nodes) {
     if (node.boot == self_.introduction.boot || node.state == NodeState::kLeft) continue;
-    present.insert(node.name);
-    auto& peer = peers_[node.name];
-    if (peer.replica != node.boot) {
-      health.Forget(peer.replica);
-      self_.memory.SetLevelOf(peer.replica, MemoryLevel::kEnough);
-      peer = Peer();
-      peer.replica = node.boot;
-    }
+    Peer* peer = PeerOf(node.name);
+    if (peer == nullptr)
+      peer = peers_.emplace_back(std::make_unique<Peer>(*this, node.name, node.boot)).get();
     if (node.addresses.empty()) continue;
     links_.Want(node.name, node.addresses.front(), node.boot);
+    peer->link = links_.Find(node.name);
     // When a node that was marked down is back, replace the link. The same fault may have broken
     // the link, and nothing has used it since, so nobody would have noticed.
     const bool apart = down || node.state == NodeState::kDown;
-    if (std::exchange(peer.apart, apart) && !apart)
+    if (std::exchange(peer->apart, apart) && !apart)
       links_.Replace(node.name, "replaced after a node was down");
-  }
-  for (auto it = peers_.begin(); it != peers_.end();) {
-    if (present.contains(it->first)) {
-      ++it;
-      continue;
-    }
-    links_.Forget(it->first);
-    health.Forget(it->second.replica);
-    self_.memory.SetLevelOf(it->second.replica, MemoryLevel::kEnough);
-    it = peers_.erase(it);
   }
 }
 
-ReplicaTraffic::Peers::value_type* ReplicaTraffic::PeerOf(ReplicaId replica) {
-  for (auto& entry : peers_) {
-    if (entry.second.replica == replica) return &entry;
+ReplicaTraffic::Peer* ReplicaTraffic::PeerOf(ReplicaId replica) {
+  for (const auto& peer : peers_) {
+    if (peer->replica() == replica) return peer.get();
   }
   return nullptr;
 }
 
+ReplicaTraffic::Peer* ReplicaTraffic::PeerOf(const std::string& node) {
+  for (const auto& peer : peers_) {
+    if (peer->node == node) return peer.get();
+  }
+  return nullptr;
+}
+
+// Without a link, a frame is dropped. The replicas send its contents again on a new link.
+ReplicaTraffic::Peer::Peer(ReplicaTraffic& traffic, std::string node_, ReplicaId replica)
+    : node(std::move(node_)),
+      rounds(replica, [this, &traffic](FrameHead& head, std::string_view body) {
+        if (link != nullptr) traffic.SendFrame(*link, head, body);
+      }) {}
+
 void ReplicaTraffic::Peer::Disconnect() {
-  in_flight = snapshots_in_flight = 0;
-  queue.clear();
-  queue_has_batch = false;
+  link = nullptr;
+  rounds.Disconnect();
+  snapshots_in_flight = 0;
   learner_bytes = kLearnerBytesAtFirst;
   fastest_answer = absl::InfiniteDuration();
 }
@@ -109,20 +91,22 @@ void ReplicaTraffic::Peer::Disconnect() {
 void ReplicaTraffic::Peer::OnBatchesAnswered(absl::Duration took) {
   constexpr absl::Duration kQueueing = absl::Milliseconds(50);  // Beyond the link's own latency.
   constexpr size_t kLearnerBytesMin = 4 << 10;
-  in_flight = 0;
+  constexpr size_t kLearnerBytesMax = 4 << 20;
   fastest_answer = std::min(fastest_answer, took);
   const bool had_backlog = std::exchange(has_backlog, false);
-  if (took > 2 * (fastest_answer + kQueueing)) {
+  if (took > kQueueing && took > 2 * (fastest_answer + kQueueing)) {
     learner_bytes = std::max(learner_bytes / 2, kLearnerBytesMin);
   } else if (had_backlog && took < 2 * fastest_answer + kQueueing) {
-    learner_bytes = std::min(2 * learner_bytes, kReplicaFrameBytes);
+    learner_bytes = std::min(2 * learner_bytes, kLearnerBytesMax);
   }
 }
 
-void ReplicaTraffic::OnLinkUp(const std::string& node) {
-  auto& peer = peers_[node];
-  peer.Disconnect();
-  AskAgain(peer.replica);
+void ReplicaTraffic::OnLinkUp(const std::string& node, Link& link) {
+  Peer* const peer = PeerOf(node);
+  if (peer == nullptr) return;
+  peer->Disconnect();
+  peer->link = &link;
+  AskAgain(peer->replica());
 }
 
 // Makes all shard primaries on this worker send a heartbeat to the node `replica`, and resend
@@ -136,10 +120,10 @@ void ReplicaTraffic::AskAgain(ReplicaId replica) {
 }
 
 Boot ReplicaTraffic::OnLinkDown(const std::string& node) {
-  auto peer = peers_.find(node);
-  if (peer == peers_.end()) return 0;
-  peer->second.Disconnect();
-  return peer->second.replica;
+  Peer* const peer = PeerOf(node);
+  if (peer == nullptr) return 0;
+  peer->Disconnect();
+  return peer->replica();
 }
 
 // Sends this worker's heartbeats when the clock reaches a multiple of their interval. Primaries
@@ -148,18 +132,19 @@ void ReplicaTraffic::SendHeartbeats(absl::Time now) {
   if (now < next_heartbeats_ || local_shards_.partners().empty()) return;
   const absl::Duration every = self_.options.replica.times.heartbeat;
   next_heartbeats_ = absl::UnixEpoch() + absl::Floor(now - absl::UnixEpoch(), every) + every;
-  for (auto& [node, peer] : peers_) {
-    if (!local_shards_.partners().contains(peer.replica)) continue;
-    peer.heartbeat_due = true;
-    LookForSilence(now, node, peer.replica);
+  for (const auto& peer : peers_) {
+    if (!local_shards_.partners().contains(peer->replica())) continue;
+    peer->heartbeat_due = true;
+    LookForSilence(now, *peer);
   }
   end_turn_.RequestLast();
 }
 
 // Reports the node if it has not answered this worker's heartbeats. The primaries are told only
 // once, because each of them then sends its own heartbeats to the node until it gets an answer.
-void ReplicaTraffic::LookForSilence(absl::Time now, const std::string& node, ReplicaId replica) {
-  Link* link = links_.Find(node);
+void ReplicaTraffic::LookForSilence(absl::Time now, const Peer& peer) {
+  const ReplicaId replica = peer.replica();
+  Link* const link = peer.link;
   const Delivery delivery =
       link == nullptr ? Delivery() : self_.host.network().DeliveryOf(link->stream().raw());
   const absl::Duration ran = now - absl::UnixEpoch() - self_.stalled;
@@ -169,7 +154,7 @@ void ReplicaTraffic::LookForSilence(absl::Time now, const std::string& node, Rep
   const auto silence =
       local_shards_.health().OnHeartbeat(now, ran, replica, full ? 0 : delivery.acknowledged);
   if (!silence) return;
-  self_.control.OnEvidence(node, replica,
+  self_.control.OnEvidence(peer.node, replica,
                            silence->vanished ? Evidence::VANISHED : Evidence::UNREACHABLE);
   for (const auto& local_shard : local_shards_.all()) {
     if (local_shard && !Mutated(kRestUndisturbed))
@@ -195,9 +180,9 @@ void ReplicaTraffic::JudgePeers(absl::Time now, absl::Duration late) {
 
 std::map<std::string, std::string> ReplicaTraffic::SlowNodes() const {
   std::map<std::string, std::string> slow;
-  for (const auto& [node, peer] : peers_) {
-    if (auto why = local_shards_.health().WhySlow(peer.replica); !why.empty())
-      slow[node] = std::move(why);
+  for (const auto& peer : peers_) {
+    if (auto why = local_shards_.health().WhySlow(peer->replica()); !why.empty())
+      slow[peer->node] = std::move(why);
   }
   return slow;
 }
@@ -213,33 +198,35 @@ void ReplicaTraffic::Touch(ShardId shard) {
   end_turn_.RequestLast();
 }
 
+void ReplicaTraffic::Send(const ReplicaEffects::Outgoing& outgoing) {
+  if (outgoing.after_flush) return owed_.Add(local_shards_.disk().last_entry(), outgoing);
+  SendTo(outgoing.to, outgoing.message);
+}
+
 void ReplicaTraffic::SendTo(ReplicaId replica, const ReplicaMessage& message) {
-  if (asker_.replica != 0 && asker_.replica == replica && message.primary == replica) {
-    if (const size_t full = Enqueue(message, replies_)) Reply(full, 0);
-    return;
-  }
-  auto* const found = PeerOf(replica);
-  if (found == nullptr) return;
-  auto& [node, peer] = *found;
-  peer.queue_has_batch |= std::holds_alternative<Batch>(message.body);
-  if (const size_t full = Enqueue(message, peer.queue)) {
-    Link* const link = links_.Find(node);
-    link == nullptr ? peer.queue.clear() : SendFrame(*link, peer.queue, full, 0);
-  }
+  if (asker_.replica != 0 && asker_.replica == replica && message.primary == replica)
+    return replies_.Add(message);
+  Peer* const peer = PeerOf(replica);
+  if (peer == nullptr) return;
+  peer->rounds.Add(message);
   if (!collecting_) Touch(message.shard);
 }
 
-// Sends the first `bytes` of the replies, and removes them. Without a link, they are dropped, and
-// the primaries ask again.
-void ReplicaTraffic::Reply(size_t bytes, uint64_t acknowledges) {
-  const auto* peer = asker_.link == nullptr ? PeerOf(asker_.replica) : nullptr;
-  if (Link* const link = peer == nullptr ? asker_.link : links_.Find(peer->first))
-    return SendFrame(*link, replies_, bytes, 0, acknowledges);
-  replies_.erase(0, bytes);
+// Without a link, the replies are dropped, and the primaries ask again.
+void ReplicaTraffic::SendReplies(FrameHead& head, std::string_view body) {
+  const Peer* peer = asker_.link == nullptr ? PeerOf(asker_.replica) : nullptr;
+  if (Link* const link = peer == nullptr ? asker_.link : peer->link) SendFrame(*link, head, body);
+}
+
+void ReplicaTraffic::OnFlushed(uint64_t entry) {
+  owed_.OnFlushed(
+      entry, [this](Link* link, FrameHead head) { SendFrame(*link, head, {}); },
+      [this](const auto& ack) { SendTo(ack.to, ack.message); });
 }
 
 void ReplicaTraffic::OnClosed(Link& link) {
   std::erase_if(early_, [&link](const auto& entry) { return entry.second.from.link == &link; });
+  owed_.Forget(&link);
 }
 
 // Called at the end of a turn of the event loop. Makes batches for the nodes that are ready for
@@ -251,170 +238,203 @@ void ReplicaTraffic::EndTurn() {
   std::swap(touched_, ending_);
   ending_.EraseIf([&](ShardId shard) {
     Spend(self_.host.clock(), Work::kShard);
-    if (auto* local_shard = local_shards_.Find(shard)) local_shard->EndLoopTurn(now);
+    LocalShard* const local_shard = local_shards_.Find(shard);
+    if (local_shard == nullptr) return true;
+    local_shard->EndLoopTurn(now);
     // A new replica is touched when it gets its first map, so it comes here in time.
     if (!early_.empty()) AnswerEarlyRequest(shard);
-    unsent_.Insert(shard);
+    const auto insert_into = [this, shard](ShardList Peer::*list) {
+      return [this, shard, list](ReplicaId replica) {
+        if (Peer* const peer = PeerOf(replica)) (peer->*list).Insert(shard);
+      };
+    };
+    local_shard->replica().ForEachUnsent(insert_into(&Peer::batches),
+                                         insert_into(&Peer::snapshots));
     return true;
   });
-  for (auto& [node, peer] : peers_) {
-    const bool linked = links_.Find(node) != nullptr;
-    if (peer.in_flight == 0 && linked) {
-      for (ShardId shard : unsent_.list()) {
-        auto* local_shard = local_shards_.Find(shard);
-        if (local_shard != nullptr && local_shard->replica().HasUnsent(peer.replica)) {
-          Spend(self_.host.clock(), Work::kShard);
-          local_shard->Do([&, &peer = peer](auto& out) {
-            local_shard->replica().CollectFor(now, peer.replica, out, peer.learner_bytes);
-          });
-          peer.has_backlog |= local_shard->replica().HasUnsent(peer.replica);
-        }
-      }
-    }
-    Flush(node, peer);
-    if (peer.snapshots_in_flight == 0 && linked) SendSnapshots(now, node, peer);
+  for (const auto& peer : peers_) {
+    const bool linked = peer->link != nullptr;
+    if (linked && !peer->rounds.under_way()) AddBatches(now, *peer);
+    std::exchange(peer->heartbeat_due, false) ? (void)peer->rounds.Ask() : peer->rounds.Flush();
+    if (linked && peer->snapshots_in_flight == 0) SendSnapshots(now, *peer);
   }
-  unsent_.EraseIf([this](ShardId shard) {
-    const auto* local_shard = local_shards_.Find(shard);
-    return local_shard == nullptr || !local_shard->replica().HasAnythingUnsent();
+}
+
+void ReplicaTraffic::AddBatches(absl::Time now, Peer& peer) {
+  peer.batches.EraseIf([&](ShardId shard) {
+    Spend(self_.host.clock(), Work::kShard);
+    LocalShard* const local_shard = local_shards_.Find(shard);
+    return local_shard == nullptr || !local_shard->CollectFor(now, peer.rounds, peer.learner_bytes);
   });
+  peer.has_backlog = !peer.batches.list().empty();
 }
 
-void ReplicaTraffic::SendSnapshots(absl::Time now, const std::string& node, Peer& peer) {
-  for (ShardId shard : unsent_.list()) {
-    auto* local_shard = local_shards_.Find(shard);
-    if (local_shard == nullptr || !local_shard->replica().HasUnsentSnapshot(peer.replica)) continue;
-    local_shard->Do([&](auto& out) {
-      local_shard->replica().CollectSnapshotFor(now, peer.replica,
-                                                kSnapshotFrameBytes - peer.queue.size(), out);
-    });
-    if (peer.queue.size() >= kSnapshotFrameBytes) break;
-  }
-  if (peer.queue.empty()) return;
-  peer.snapshots_in_flight = peer.next_number++;
-  peer.snapshots_sent = now;
-  SendFrame(*links_.Find(node), peer.queue, peer.queue.size(), peer.snapshots_in_flight);
+void ReplicaTraffic::SendSnapshots(absl::Time now, Peer& peer) {
+  if (peer.snapshots.list().empty()) return;
+  peer.snapshots.EraseIf([&](ShardId shard) {
+    LocalShard* const local_shard = local_shards_.Find(shard);
+    if (local_shard == nullptr) return true;
+    ShardReplica& replica = local_shard->replica();
+    const size_t bytes = peer.rounds.unsent_bytes();
+    if (bytes < kSnapshotFrameBytes && replica.HasUnsentSnapshot(peer.replica())) {
+      local_shard->Do([&](auto& out) {
+        replica.CollectSnapshotFor(now, peer.replica(), kSnapshotFrameBytes - bytes, out);
+      });
+    }
+    return !replica.HasUnsentSnapshot(peer.replica());
+  });
+  if (peer.rounds.unsent_bytes() > 0) peer.snapshots_in_flight = peer.rounds.Ask();
 }
 
-void ReplicaTraffic::Flush(const std::string& node, Peer& peer) {
-  const bool heartbeat = std::exchange(peer.heartbeat_due, false);
-  if (peer.queue.empty() && !heartbeat) return;
-  const bool has_batch = std::exchange(peer.queue_has_batch, false);
-  auto* link = links_.Find(node);
-  if (link == nullptr) return peer.queue.clear();  // The replicas send these again on a new link.
-  uint64_t number = 0;
-  if (has_batch) {
-    number = peer.in_flight = peer.next_number++;
-    peer.batches_sent = self_.Now();
-  } else if (heartbeat) {
-    number = kHeartbeatBit | static_cast<uint64_t>(absl::ToUnixNanos(self_.Now()));
-  }
-  SendFrame(*link, peer.queue, peer.queue.size(), number);
-}
-
-// Sends the first `bytes` of the queue, and removes them.
-void ReplicaTraffic::SendFrame(Link& link, std::string& queue, size_t bytes, uint64_t number,
-                               uint64_t acknowledges) {
-  frame_.setNumber(number);
-  frame_.setAcknowledges(acknowledges);
-  frame_.setNoRoom(local_shards_.no_room());
-  Write(local_shards_.health().ReportFor(link.peer().boot), frame_);
-  frame_.setMemory(static_cast<uint8_t>(self_.memory.level()));
-  frame_.setWorker(static_cast<uint8_t>(self_.options.index));
-  Spend(self_.host.clock(), Work::kState, bytes);
-  link.stream().Send(wire::KIND_REPLICA, header_,
-                     kj::arrayPtr(reinterpret_cast<const capnp::word*>(queue.data()),
-                                  bytes / sizeof(capnp::word)));
-  queue.erase(0, bytes);
-  if (queue.empty() && queue.capacity() > kKeptQueueBytesMax) queue.shrink_to_fit();
+void ReplicaTraffic::SendFrame(Link& link, FrameHead& head, std::string_view body) {
+  if (head.number != 0) head.stamp = absl::ToUnixNanos(self_.Now());
+  head.worker = static_cast<uint8_t>(self_.options.index);
+  head.memory = static_cast<uint8_t>(self_.memory.level());
+  head.no_room = local_shards_.no_room();
+  const HealthReport report = local_shards_.health().ReportFor(link.peer().boot);
+  head.late = report.late;
+  head.your_disk = report.your_disk;
+  head.your_network = report.your_network;
+  head.write_micros = static_cast<uint32_t>(
+      std::clamp<int64_t>(absl::ToInt64Microseconds(report.write), 0, UINT32_MAX));
+  Spend(self_.host.clock(), Work::kState, body.size());
+  link.stream().SendFlat(wire::KIND_REPLICA, sizeof head + body.size(), {}, [&](char* to) {
+    std::memcpy(to, &head, sizeof head);
+    std::ranges::copy(body, to + sizeof head);
+  });
 }
 
 // ---- Messages that this node receives
 
-void ReplicaTraffic::OnFrame(Link& link, ReplicaId from, Frame& frame, bool answer) {
-  auto in = frame.header<wire::ReplicaFrame>();
-  if (answer) asker_ = {from, &link};
-  KJ_DEFER(replies_.clear(); asker_ = {});  // Runs even if a malformed message throws.
-  const auto payload = frame.payload().asChars();
-  HandleMessages({payload.begin(), payload.size()}, from);
-  // Several workers of the peer may have links to this worker, and their reports on health would
-  // contradict each other. So only one worker's reports count.
-  const bool counterpart = !answer || in.getWorker() == self_.options.index;
-  if (auto* const peer = PeerOf(from)) {
-    const absl::Time now = self_.Now();
-    if (counterpart && local_shards_.health().OnReport(now, from, HealthReportOf(in)))
-      AskAgain(from);
-    self_.memory.SetLevelOf(from, static_cast<MemoryLevel>(in.getMemory()));
-    if (!answer) OnAnswer(now, peer->second, frame);
+void ReplicaTraffic::OnFrame(Link& link, Frame& bytes) {
+  const ReplicaFrame frame(bytes.flat_header());
+  const FrameHead& head = frame.head();
+  const ReplicaId from = link.peer().boot;
+  const absl::Time now = self_.Now();
+  asker_ = {from, &link};
+  KJ_DEFER(replies_.Clear(); asker_ = {});  // Runs even if a malformed message throws.
+  const TakenBatches taken = TakeBody(now, from, frame);
+  if (PeerOf(from) != nullptr) {
+    // Several workers of the peer may have links to this worker, and their reports on health would
+    // contradict each other. So only one worker's reports count.
+    if (head.worker == self_.options.index) TakeHealth(now, from, head);
+    self_.memory.SetLevelOf(from, static_cast<MemoryLevel>(head.memory));
   }
-  const bool expected = !replies_.empty() || in.getNumber() != 0;
-  if (answer && expected) Reply(replies_.size(), in.getNumber());
+  if (head.number != 0 || replies_.bytes() > 0) replies_.Answer(head, taken);
+  if (taken.durable) owed_.Add(local_shards_.disk().last_entry(), &link, head);
 }
 
-void ReplicaTraffic::OnForwarded(ReplicaId from, std::string_view messages) {
+void ReplicaTraffic::OnOwnFrame(const std::string& node, Frame& bytes) {
+  const ReplicaFrame frame(bytes.flat_header());
+  Peer* const peer = PeerOf(node);
+  if (peer == nullptr) return;
+  const absl::Time now = self_.Now();
+  TakeBody(now, peer->replica(), frame);
+  TakeHealth(now, peer->replica(), frame.head());
+  self_.memory.SetLevelOf(peer->replica(), static_cast<MemoryLevel>(frame.head().memory));
+  OnAnswer(now, *peer, frame);
+}
+
+void ReplicaTraffic::OnForwarded(ReplicaId from, std::string_view frame) {
   // Ignore a sender that this worker's map does not list. Either it is a former process, whose
   // messages must have no effect (P1.6), or it is new and will resend them.
   if (PeerOf(from) == nullptr) return;
   asker_ = {from};
-  KJ_DEFER(replies_.clear(); asker_ = {});
-  HandleMessages(messages, from);
-  if (!replies_.empty()) Reply(replies_.size(), 0);
+  KJ_DEFER(replies_.Clear(); asker_ = {});
+  TakeBody(self_.Now(), from, ReplicaFrame(frame));
+  if (replies_.bytes() > 0) replies_.Flush();
 }
 
-// Handles the header of a frame that has come on a link which this worker has opened.
-void ReplicaTraffic::OnAnswer(absl::Time now, Peer& peer, Frame& frame) {
-  auto in = frame.header<wire::ReplicaFrame>();
+void ReplicaTraffic::TakeHealth(absl::Time now, ReplicaId from, const FrameHead& head) {
+  const HealthReport report{absl::Microseconds(head.write_micros), head.late != 0,
+                            head.your_disk != 0, head.your_network != 0};
+  if (local_shards_.health().OnReport(now, from, report)) AskAgain(from);
+}
+
+// Handles what a frame on a link that this worker has opened says about the frames before it.
+void ReplicaTraffic::OnAnswer(absl::Time now, Peer& peer, const ReplicaFrame& frame) {
+  const FrameHead& head = frame.head();
+  const ReplicaId from = peer.replica();
+  const bool had_room = !std::exchange(peer.no_room, head.no_room != 0);
+  if (had_room && peer.no_room && !Mutated(kRestUndisturbed)) AskAgain(from);
+  const bool was_under_way = peer.rounds.under_way();
+  peer.rounds.OnAnswer(frame, [&](const Receipt& receipt) {
+    Spend(self_.host.clock(), Work::kShard);
+    if (auto* local_shard = local_shards_.Find(receipt.shard))
+      local_shard->OnReceipt(now, from, receipt);
+  });
+  const bool round_has_ended = was_under_way && !peer.rounds.under_way();
+  if (round_has_ended && !peer.batches.list().empty()) end_turn_.RequestLast();
+
   PeerHealth& health = local_shards_.health();
-  health.OnFrameAnswered(peer.replica, std::nullopt);
-  const bool had_room = !std::exchange(peer.no_room, in.getNoRoom());
-  if (had_room && peer.no_room && !Mutated(kRestUndisturbed)) AskAgain(peer.replica);
-  const uint64_t number = in.getAcknowledges();
-  if (number == 0) return;
-  if ((number & kHeartbeatBit) != 0) {
-    const absl::Time sent = absl::FromUnixNanos(static_cast<int64_t>(number & ~kHeartbeatBit));
-    if (sent > now) return;
-    health.OnAnswer(now, peer.replica, now - sent);
-    health.OnFrameAnswered(peer.replica, now - sent);
+  if (head.taken == 0) return health.OnFrameAnswered(from, std::nullopt);
+  const absl::Duration took = now - std::min(now, absl::FromUnixNanos(head.stamp));
+  health.OnAnswer(now, from, took);
+  if (round_has_ended) {
+    peer.OnBatchesAnswered(took);
+    health.OnBatchesAnswered(from, took);
+  } else if (head.taken == peer.snapshots_in_flight) {
+    health.OnFrameAnswered(from, std::nullopt);
+    OnSnapshotsTaken(peer, took);
+  } else {
+    health.OnFrameAnswered(from, took);
+  }
+}
+
+// Passes each message and batch to this node's replica of its shard.
+TakenBatches ReplicaTraffic::TakeBody(absl::Time arrived, ReplicaId from,
+                                      const ReplicaFrame& frame) {
+  if (frame.head().message_bytes == 0 && frame.head().batch_bytes == 0) return {};
+  self_.memory.OnTaken(size_t{frame.head().message_bytes} + frame.head().batch_bytes);
+  std::map<size_t, FrameWriter> of_others;  // By worker.
+  const auto frame_of_other = [&](ShardId shard) -> FrameWriter* {
+    const size_t worker = self_.WorkerOf(shard);
+    if (worker == self_.options.index) return nullptr;
+    const auto forward = [&, worker](FrameHead& head, std::string_view body) {
+      head.target = frame.head().target;
+      head.stamp = frame.head().stamp;
+      self_.control.ForwardMessages(worker, from, ReplicaFrame::Join(head, body));
+    };
+    return &of_others.try_emplace(worker, forward).first->second;
+  };
+  frame.TakeMessages([&](const ReplicaMessage& message, size_t bytes) {
+    Spend(self_.host.clock(), Work::kState, bytes);
+    FrameWriter* const other = frame_of_other(message.shard);
+    other != nullptr ? other->Add(message) : TakeMessage(arrived, from, message);
+  });
+  TakenBatches taken = frame.TakeBatches(from, [&](const Batch& batch) {
+    const ShardId shard = batch.head.shard;
+    Spend(self_.host.clock(), Work::kState, batch.updates.size());
+    LocalShard* const local_shard = local_shards_.Find(shard);
+    if (local_shard == nullptr) {
+      if (FrameWriter* const other = frame_of_other(shard)) other->Add(batch.head, batch.updates);
+      return false;
+    }
+    local_shards_.HearFromPrimary(shard);
+    if (local_shard->restoring()) return false;
+    if (!early_.empty()) early_.erase(shard);
+    return local_shard->OnBatch(arrived, batch);
+  });
+  for (auto& [worker, theirs] : of_others) theirs.Flush();
+  return taken;
+}
+
+void ReplicaTraffic::TakeMessage(absl::Time arrived, ReplicaId from,
+                                 const ReplicaMessage& message) {
+  LocalShard* const local_shard = local_shards_.Find(message.shard);
+  if (message.primary == from) local_shards_.HearFromPrimary(message.shard);
+  if (!TakesMessages(local_shard)) {  // The sender resends what is dropped here.
+    const bool may_wait =
+        asker_.replica != 0 && message.primary == from && message.shard < kShardsMax;
+    if (may_wait && std::holds_alternative<ReportRequest>(message.body))
+      early_.insert_or_assign(message.shard, EarlyRequest{asker_, message});
     return;
   }
-  if (peer.snapshots_in_flight == number) OnSnapshotsTaken(peer);
-  if (peer.in_flight != number) return;
-  peer.OnBatchesAnswered(now - peer.batches_sent);
-  health.OnBatchesAnswered(peer.replica, now - peer.batches_sent);
-  if (!unsent_.list().empty()) end_turn_.RequestLast();
-}
-
-// Passes each message to this node's replica of its shard.
-void ReplicaTraffic::HandleMessages(std::string_view messages, ReplicaId from) {
-  const absl::Time arrived = self_.Now();
-  std::map<size_t, std::string> of_others;  // By worker.
-  while (!messages.empty()) {
-    const std::string_view before = messages;
-    const auto message = ReplicaMessage::Take(messages);
-    const size_t bytes = before.size() - messages.size();
-    Spend(self_.host.clock(), Work::kState, bytes);
-    self_.memory.OnTaken(bytes);
-    auto* local_shard = local_shards_.Find(message.shard);
-    if (local_shard == nullptr && self_.WorkerOf(message.shard) != self_.options.index) {
-      of_others[self_.WorkerOf(message.shard)] += before.substr(0, bytes);
-      continue;
-    }
-    if (message.primary == from) local_shards_.HearFromPrimary(message.shard);
-    if (!TakesMessages(local_shard)) {  // The sender resends what is dropped here.
-      const bool may_wait =
-          asker_.replica != 0 && message.primary == from && message.shard < kShardsMax;
-      if (may_wait && std::holds_alternative<ReportRequest>(message.body))
-        early_.insert_or_assign(message.shard, EarlyRequest{asker_, message});
-      continue;
-    }
-    // A waiting request must not be handled after this newer message.
-    if (!early_.empty()) early_.erase(message.shard);
-    // A follower may count a lease from any time after the primary has asked for it, so the time of
-    // arrival will do. A primary must check its leases against the present time (P4.1).
-    local_shard->OnMessage(message.primary == from ? arrived : self_.Now(), from, message);
-  }
-  for (auto& [worker, theirs] : of_others)
-    self_.control.ForwardMessages(worker, from, std::move(theirs));
+  // A waiting request must not be handled after this newer message.
+  if (!early_.empty()) early_.erase(message.shard);
+  // A follower may count a lease from any time after the primary has asked for it, so the time of
+  // arrival will do. A primary must check its leases against the present time (P4.1).
+  local_shard->OnMessage(message.primary == from ? arrived : self_.Now(), from, message);
 }
 
 void ReplicaTraffic::AnswerEarlyRequest(ShardId shard) {
@@ -425,25 +445,24 @@ void ReplicaTraffic::AnswerEarlyRequest(ShardId shard) {
   const auto& [from, message] = early.mapped();
   if (from.link == nullptr && PeerOf(from.replica) == nullptr) return;
   asker_ = from;
-  KJ_DEFER(replies_.clear(); asker_ = {});
+  KJ_DEFER(replies_.Clear(); asker_ = {});
   local_shard->OnMessage(self_.Now(), message.primary, message);
-  if (!replies_.empty()) Reply(replies_.size(), 0);
+  if (replies_.bytes() > 0) replies_.Flush();
 }
 
 // Called when a node has acknowledged a frame with snapshots for learners. The next such frame is
 // sent after a pause that is twice as long as the acknowledgement of this frame took (P3.8). So
 // both nodes have two thirds of their time for calls and heartbeats. The pause has a limit, because
 // a frame that took very long has waited for the network or for a stopped node, not caused work.
-void ReplicaTraffic::OnSnapshotsTaken(Peer& peer) {
-  const absl::Duration took = self_.Now() - peer.snapshots_sent;
+void ReplicaTraffic::OnSnapshotsTaken(Peer& peer, absl::Duration took) {
   const uint64_t number = peer.snapshots_in_flight;
   const absl::Duration pause = std::min(kPauses * took, self_.options.replica.times.silence);
   auto paused = self_.host.timer().afterDelay(ToKj(pause));
-  self_.tasks.add(paused.then([this, replica = peer.replica, number] {
-    auto* const same = PeerOf(replica);
-    if (same == nullptr || same->second.snapshots_in_flight != number) return;
-    same->second.snapshots_in_flight = 0;
-    if (!unsent_.list().empty()) end_turn_.RequestLast();
+  self_.tasks.add(paused.then([this, replica = peer.replica(), number] {
+    Peer* const same = PeerOf(replica);
+    if (same == nullptr || same->snapshots_in_flight != number) return;
+    same->snapshots_in_flight = 0;
+    if (!same->snapshots.list().empty()) end_turn_.RequestLast();
   }));
 }
 

@@ -2,30 +2,28 @@
 // replicas of the same shards on other nodes.
 //
 // Used on one event loop only. All messages to one node from the same turn of the event loop go
-// into one frame. A node gets new batches of changes only when it has acknowledged the previous
-// ones. So a slow node gets fewer and larger batches.
+// into one frame. A node gets new batches of changes only when it has answered the previous frame
+// with batches (docs/protocol.md P3.33). So a slow node gets fewer and larger batches.
 //
-// If nodes have unequal numbers of workers, a frame also has messages for other workers. They are
-// passed on, and those workers reply on their own links.
+// If nodes have unequal numbers of workers, a frame also has messages and batches for other
+// workers. They are passed on, and those workers reply on their own links.
 //
 // Primaries that have nothing to do send no heartbeats. Instead, the worker sends one heartbeat for
 // all of them to each node that has a replica, and tells them if this node does not answer
-// (docs/protocol.md P3.24).
+// (P3.24).
 #pragma once
 
 #include <map>
-#include <optional>
-#include <set>
+#include <memory>
 #include <string>
 #include <vector>
 
 #include "absl/time/time.h"
-#include "troupe/actors/replication.capnp.h"
-#include "troupe/actors/replication/replica_message.h"
+#include "troupe/actors/replication/owed_answers.h"
+#include "troupe/actors/replication/rounds.h"
 #include "troupe/actors/worker/local_shards.h"
 #include "troupe/actors/worker/worker_self.h"
 #include "troupe/rpc/link_pool.h"
-#include "troupe/rpc/small_message.h"
 #include "troupe/runtime/deferred.h"
 
 namespace troupe {
@@ -41,19 +39,18 @@ class ReplicaTraffic {
   // Notes that the replica of `shard` may have messages to send. They are sent at the end of this
   // turn of the event loop.
   void Touch(ShardId shard);
-  void SendTo(ReplicaId replica, const ReplicaMessage& message);
+  void Send(const ReplicaEffects::Outgoing& outgoing);
+  // Sends the answers that have waited until the log has this entry (WorkerDisk::last_entry()).
+  void OnFlushed(uint64_t entry);
 
-  // Handles a frame of messages between replicas. `answer` is true if the other node has opened the
-  // link. The replies then go back on the same link.
-  void OnFrame(Link& link, ReplicaId from, Frame& frame, bool answer);
+  // Handles a frame on a link that another node has opened. The replies go back on the same link.
+  void OnFrame(Link& link, Frame& frame);
   // Handles a frame on a link that this node has opened to `node`.
-  void OnOwnFrame(const std::string& node, Link& link, Frame& frame) {
-    OnFrame(link, peers_[node].replica, frame, /*answer=*/false);
-  }
-  // Takes messages that another worker of this node has received.
-  void OnForwarded(ReplicaId from, std::string_view messages);
+  void OnOwnFrame(const std::string& node, Frame& frame);
+  // Takes the part of a frame that another worker of this node has passed on.
+  void OnForwarded(ReplicaId from, std::string_view frame);
   void OnClosed(Link& link);  // For a link that another node has opened.
-  void OnLinkUp(const std::string& node);
+  void OnLinkUp(const std::string& node, Link& link);
   Boot OnLinkDown(const std::string& node);  // Returns the node's boot number, or 0 if unknown.
 
   // Sends the worker's heartbeats at the end of this turn of the event loop, if they are due.
@@ -69,15 +66,16 @@ class ReplicaTraffic {
   static constexpr size_t kLearnerBytesAtFirst = 16 << 10;
 
   struct Peer {
-    ReplicaId replica = 0;
-    std::string queue;
-    bool queue_has_batch = false;
-    uint64_t next_number = 1;
-    uint64_t in_flight = 0;  // Number of the unacknowledged frame with batches, or 0.
-    // Number of the unacknowledged frame with snapshots for learners, or 0.
+    Peer(ReplicaTraffic& traffic, std::string node, ReplicaId replica);
+    ReplicaId replica() const { return rounds.target(); }
+
+    const std::string node;
+    Link* link = nullptr;  // The link that this worker has opened, while it is up.
+    Rounds rounds;
+    // The shards that may have batches for the node, and those that may have parts of snapshots.
+    ShardList batches, snapshots;
+    // Number of the frame with snapshots that is unanswered or causes a pause, or 0.
     uint64_t snapshots_in_flight = 0;
-    absl::Time snapshots_sent;
-    absl::Time batches_sent;
     bool heartbeat_due = false;  // The next frame is a heartbeat of the worker.
     bool apart = false;          // The peer or this node is marked down.
     bool no_room = false;        // The node's last answer said that its disk is full.
@@ -91,7 +89,6 @@ class ReplicaTraffic {
     void OnBatchesAnswered(absl::Duration took);
     void Disconnect();
   };
-  using Peers = std::map<std::string, Peer>;  // By node name.
 
   // The node whose messages are being handled, and which gets the replies.
   struct Asker {
@@ -110,33 +107,33 @@ class ReplicaTraffic {
 
   void EndTurn();
   void AskAgain(ReplicaId replica);
-  void LookForSilence(absl::Time now, const std::string& node, ReplicaId replica);
-  void OnAnswer(absl::Time now, Peer& peer, Frame& frame);
-  void Flush(const std::string& node, Peer& peer);
-  void SendSnapshots(absl::Time now, const std::string& node, Peer& peer);
+  void LookForSilence(absl::Time now, const Peer& peer);
+  void AddBatches(absl::Time now, Peer& peer);
+  void SendSnapshots(absl::Time now, Peer& peer);
   // Null unless `replica` is the current process of another node.
-  Peers::value_type* PeerOf(ReplicaId replica);
-  void Reply(size_t bytes, uint64_t acknowledges);
-  void SendFrame(Link& link, std::string& queue, size_t bytes, uint64_t number,
-                 uint64_t acknowledges = 0);
-  void HandleMessages(std::string_view messages, ReplicaId from);
+  Peer* PeerOf(ReplicaId replica);
+  Peer* PeerOf(const std::string& node);
+  void SendTo(ReplicaId replica, const ReplicaMessage& message);
+  void SendReplies(FrameHead& head, std::string_view body);
+  void SendFrame(Link& link, FrameHead& head, std::string_view body);
+  void TakeHealth(absl::Time now, ReplicaId from, const FrameHead& head);
+  void OnAnswer(absl::Time now, Peer& peer, const ReplicaFrame& frame);
+  TakenBatches TakeBody(absl::Time arrived, ReplicaId from, const ReplicaFrame& frame);
+  void TakeMessage(absl::Time arrived, ReplicaId from, const ReplicaMessage& message);
   void AnswerEarlyRequest(ShardId shard);
-  void OnSnapshotsTaken(Peer& peer);
+  void OnSnapshotsTaken(Peer& peer, absl::Duration took);
 
   WorkerSelf& self_;
   LinkPool& links_;
   LocalShards& local_shards_;
-  Peers peers_;
+  std::vector<std::unique_ptr<Peer>> peers_;
   Asker asker_;  // Set only while this worker handles messages.
-  std::string replies_;
+  FrameWriter replies_{[this](FrameHead& head, std::string_view body) { SendReplies(head, body); }};
+  OwedAnswers<Link*> owed_;
   std::map<ShardId, EarlyRequest> early_;
-  SmallMessage header_;  // Reused for all frames.
-  wire::ReplicaFrame::Builder frame_ = header_.initRoot<wire::ReplicaFrame>();
   bool collecting_ = false;  // True while EndTurn() runs, which sends new messages itself.
   ShardList touched_;
   ShardList ending_;  // The contents of `touched_` when EndTurn() began.
-  // Shards that may have messages for a node which is not ready for more.
-  ShardList unsent_;
   Deferred end_turn_{[this] { EndTurn(); }};
   absl::Time next_heartbeats_ = absl::InfinitePast();
 };

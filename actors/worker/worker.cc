@@ -44,7 +44,7 @@ Worker::Worker(Host& host, const Registry& registry, WorkerControl& control, Wor
       router_(host, links_, *this, self_.introduction.boot),
       own_caller_(router_),
       own_origin_(kj::refcounted<OwnOrigin>(self_, router_, own_caller_)),
-      local_shards_(self_, *this),
+      local_shards_(self_, *this, [this](uint64_t entry) { traffic_.OnFlushed(entry); }),
       traffic_(self_, links_, local_shards_),
       channels_(self_, links_, local_shards_),
       inbound_(self_, *this),
@@ -128,7 +128,7 @@ void Worker::MovePrimaries(std::vector<WantedMove> moves) {
 
 void Worker::OnLinkUp(const std::string& node, Link& link) {
   Wake();
-  traffic_.OnLinkUp(node);
+  traffic_.OnLinkUp(node, link);
   self_.control.OnTraffic(node, link.peer().boot);
   router_.OnLinkUp();
 }
@@ -138,7 +138,7 @@ void Worker::OnLinkFrame(const std::string& node, Link& link, Frame& frame) {
     case wire::KIND_ANSWER:
       return router_.OnAnswer(frame);
     case wire::KIND_REPLICA:
-      return traffic_.OnOwnFrame(node, link, frame);
+      return traffic_.OnOwnFrame(node, frame);
     default:
       return OnOtherFrame(link, frame);
   }
@@ -155,9 +155,7 @@ void Worker::OnLinkDown(const std::string& node, const LinkLoss& loss) {
   if (!loss.replaced) self_.control.OnEvidence(node, boot, EvidenceOf(loss));
 }
 
-void Worker::OnReplicaFrame(Link& link, Frame& frame) {
-  traffic_.OnFrame(link, link.peer().boot, frame, /*answer=*/true);
-}
+void Worker::OnReplicaFrame(Link& link, Frame& frame) { traffic_.OnFrame(link, frame); }
 
 void Worker::OnOtherFrame(Link& link, Frame& frame) {
   for (const auto& extension : extensions_) {

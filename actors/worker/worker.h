@@ -152,9 +152,7 @@ class Worker final : public WorkerBody,
   void OnClosed(Link& link) override { traffic_.OnClosed(link); }
   void OnOtherFrame(Link& link, Frame& frame) override;
   // Implements LocalShard::Owner.
-  void SendTo(ReplicaId replica, const ReplicaMessage& message) override {
-    traffic_.SendTo(replica, message);
-  }
+  void Send(const ReplicaEffects::Outgoing& outgoing) override { traffic_.Send(outgoing); }
   void Propose(Command command) override { self_.control.Propose(std::move(command)); }
   void ConfirmRead(ShardId shard, uint64_t id) override { local_shards_.ConfirmRead(shard, id); }
   ShardDisk& disk() override { return local_shards_.disk(); }

@@ -31,8 +31,8 @@ class WorkerControl {
   virtual void Forward(size_t from, size_t to, kj::Own<InboundCall> call) = 0;
   // Passes parcels to the worker that has their shards. They are lost if its inbox is full.
   virtual void ForwardParcels(size_t to, std::string parcels) = 0;
-  // Passes encoded ReplicaMessages from the node `from` to the worker that has their shards. They
-  // are lost if its inbox is full, or if many such messages wait for it.
+  // Passes messages and batches from the node `from`, as a ReplicaFrame, to the worker that has
+  // their shards. They are lost if its inbox is full, or if many such frames wait for it.
   virtual void ForwardMessages(size_t to, ReplicaId from, std::string messages) = 0;
   // Passes the encoded StatusFrame of the whole node to `done`.
   virtual void Status(size_t worker, kj::Function<void(Payload)> done) = 0;

@@ -5,8 +5,8 @@
 
 namespace troupe {
 
-WorkerDisk::WorkerDisk(WorkerSelf& self, OnWritten written)
-    : self_(self), written_(kj::mv(written)) {
+WorkerDisk::WorkerDisk(WorkerSelf& self, OnWritten written, OnFlushed flushed)
+    : self_(self), written_(kj::mv(written)), flushed_(kj::mv(flushed)) {
   if (self.options.stored == nullptr) return;
   last_sequence_ = self.options.stored->last_sequence();
   for (auto& [shard, stored] : self.options.stored->shards()) {
@@ -78,6 +78,7 @@ void WorkerDisk::Write(ShardId shard, const DiskWrite& write) {
   if (state.logged) {
     ShardRecords(shard).WriteEntry(++last_sequence_, write, entries_);
     entry_receipts_.push_back(receipt);
+    ++last_entry_;
   } else {
     ShardRecords(shard).WriteCheckpoint(++last_sequence_, write, changes_);
     checkpoint_receipts_.push_back(receipt);
@@ -107,11 +108,12 @@ void WorkerDisk::AppendEntries() {
   auto flushed = self_.options.log->Append(self_.host, entries_);
   entries_.clear();
   if (entries_.capacity() > kKeptBytesMax) entries_.shrink_to_fit();
-  self_.tasks.add(OrEnd(
-      flushed.then([this, began = self_.Now(), receipts = std::exchange(entry_receipts_, {})] {
-        self_.flushes.Note(self_.Now() - began);
-        Report(receipts);
-      })));
+  self_.tasks.add(OrEnd(flushed.then([this, began = self_.Now(), last = last_entry_,
+                                      receipts = std::exchange(entry_receipts_, {})] {
+    self_.flushes.Note(self_.Now() - began);
+    Report(receipts);
+    flushed_(last);
+  })));
 }
 
 kj::Promise<void> WorkerDisk::WriteCheckpoints() {

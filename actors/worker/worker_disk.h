@@ -22,8 +22,10 @@ class WorkerDisk final : public ShardDisk {
  public:
   // Called with DiskWrite::number when a write is done, unless its shard was erased meanwhile.
   using OnWritten = kj::Function<void(absl::Time now, ShardId shard, uint64_t number)>;
+  // Called after those calls for one flush of the log, with the last_entry() that it includes.
+  using OnFlushed = kj::Function<void(uint64_t entry)>;
   // Takes this worker's shards out of WorkerOptions::stored.
-  WorkerDisk(WorkerSelf& self, OnWritten written);
+  WorkerDisk(WorkerSelf& self, OnWritten written, OnFlushed flushed);
 
   // Returns the shards that an earlier process has left, and that were neither restored nor erased.
   std::vector<ShardId> Unclaimed() const;
@@ -36,6 +38,8 @@ class WorkerDisk final : public ShardDisk {
   bool WritesManyImages() const override { return unwritten_image_bytes_ > 1 << 20; }
   size_t open_reads() const override { return open_reads_; }
 
+  // Counts the log entries that Write() has been given.
+  uint64_t last_entry() const { return last_entry_; }
   size_t shard_count() const { return shards_.size(); }  // The disk has no shard from this id on.
   // Returns true if the log has entries of the shard that no checkpoint includes.
   bool IsLogged(ShardId shard) const { return shard < shards_.size() && shards_[shard].logged; }
@@ -81,9 +85,11 @@ class WorkerDisk final : public ShardDisk {
 
   WorkerSelf& self_;
   OnWritten written_;
+  OnFlushed flushed_;
   std::map<ShardId, StoredShard> unclaimed_;
   std::vector<Shard> shards_;
   uint64_t last_sequence_ = 0;
+  uint64_t last_entry_ = 0;
   // The log entries and checkpoints of this round of the event loop, and the writes that they
   // belong to.
   std::string entries_;

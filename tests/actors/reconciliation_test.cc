@@ -99,18 +99,17 @@ TEST(ReportAssembly, IsWholeWithAllChunksInOrderAndWithNothingElse) {
 TEST_F(Reconciliation, AReplicaTakesABatchWithAnyNumberOfChunksOnlyAsAWhole) {
   ReplicaState replica(0, 2, {});
   Follower follower(replica);
-  const auto send = [&](ReplicaBody body) {
-    ReplicaEffects out;
-    follower.OnMessage(absl::UnixEpoch(),
-                       {.epoch = 1, .primary = 1, .target = 2, .body = std::move(body)}, out);
-  };
-  send(ReportRequest{.request = 1});
+  replica.Promise(1, 1);
+  ReplicaEffects out;
+  const ReplicaMessage request{.epoch = 1, .primary = 1, .body = ReportRequest{.request = 1}};
+  follower.OnMessage(absl::UnixEpoch(), request, out);
   constexpr uint32_t kChunks = 5000;
   for (uint32_t chunk = 0; chunk < kChunks; ++chunk) {
     ASSERT_EQ(replica.store.size(), 0u);
     const Updates update = UpdatesOf({.actor = Named(std::to_string(chunk)), .version = {1, 1}});
-    send(Batch{1, chunk, kChunks, update});
-    send(Batch{1, chunk, kChunks, update});  // A duplicate chunk does not count twice.
+    const Batch batch{{.epoch = 1, .seq = 1, .chunk = chunk, .chunks = kChunks}, update.bytes()};
+    follower.OnBatch(absl::UnixEpoch(), batch, out);
+    follower.OnBatch(absl::UnixEpoch(), batch, out);  // A duplicate chunk does not count twice.
   }
   EXPECT_EQ(replica.store.size(), kChunks);
 }

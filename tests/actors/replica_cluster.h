@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "capnp/message.h"
+#include "frame_port.h"
 #include "gtest/gtest.h"
 #include "some_updates.h"
 #include "troupe/actors/replication/actor_store.h"
@@ -64,6 +65,7 @@ class ReplicaCluster {
   struct Member {
     std::unique_ptr<WordActors> actors = std::make_unique<WordActors>();
     std::unique_ptr<ShardReplica> replica;
+    std::unique_ptr<FramePort> port;
     HeldTokens tokens;
     std::vector<ServingChange> serving;
     std::optional<uint64_t> confirm;
@@ -92,6 +94,10 @@ class ReplicaCluster {
   void AddReplica(ReplicaId id) {
     Member& member = members[id];
     member.replica = std::make_unique<ShardReplica>(0, id, options_, *member.actors);
+    member.port =
+        std::make_unique<FramePort>(*member.replica, [this, id](ReplicaId to, std::string frame) {
+          network.push_back({id, to, {}, std::move(frame)});
+        });
   }
 
   void SetPace(HeartbeatPace pace) {
@@ -150,7 +156,7 @@ class ReplicaCluster {
       ReplicaEffects out;
       member.replica->EndLoopTurn(now, out);
       for (ReplicaId peer : member.replica->Peers()) {
-        if (member.replica->HasUnsent(peer)) member.replica->CollectFor(now, peer, out);
+        member.port->SendBatches(now, peer, out);
         member.replica->CollectSnapshotFor(now, peer, kChunkBytes, out);
       }
       Take(id, out);
@@ -181,7 +187,7 @@ class ReplicaCluster {
   }
 
   void DeliverOne() {
-    auto [from, to, message] = std::move(network.front());
+    auto [from, to, message, frame] = std::move(network.front());
     network.pop_front();
     if (cut_off.contains(from) || cut_off.contains(to) || !members.contains(to)) return;
     ++delivered;
@@ -189,7 +195,11 @@ class ReplicaCluster {
     message.AppendTo(bytes);
     std::string_view in = bytes;
     ReplicaEffects out;
-    members.at(to).replica->OnMessage(now, from, ReplicaMessage::Take(in), out);
+    if (frame.empty()) {
+      members.at(to).replica->OnMessage(now, from, ReplicaMessage::Take(in), out);
+    } else {
+      members.at(to).port->Receive(now, from, frame, out);
+    }
     Take(to, out);
   }
 
@@ -252,6 +262,7 @@ class ReplicaCluster {
     ReplicaId from;
     ReplicaId to;
     ReplicaMessage message;
+    std::string frame = {};  // A frame with batches or its answer, in place of the message.
   };
   absl::Time now = absl::UnixEpoch() + absl::Hours(1);
   ClusterState state;

@@ -2,15 +2,11 @@
 #pragma once
 
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/replication/replica_message.h"
+#include "troupe/actors/replication/replica_frame.h"
 
 namespace troupe {
 
 inline std::string DescribeBody(const Heartbeat&) { return "heartbeat"; }
-inline std::string DescribeBody(const Batch& batch) {
-  return absl::StrCat("batch ", batch.seq, " chunk ", batch.chunk, "/", batch.chunks, " of ",
-                      batch.updates.bytes().size(), " bytes");
-}
 inline std::string DescribeBody(const ReportRequest& request) {
   bool all = request.scope == ReportRequest::Scope::kAll;
   return absl::StrCat("report request ", request.request, all ? " for all" : " above the mark");
@@ -38,6 +34,17 @@ inline std::string Describe(const ReplicaMessage& message) {
       "shard ", message.shard, " epoch ", message.epoch, " of ", message.primary, " to ",
       message.target, ": ",
       std::visit([](const auto& body) { return DescribeBody(body); }, message.body));
+}
+
+inline std::string Describe(const ReplicaFrame& frame) {
+  const FrameHead& head = frame.head();
+  std::string text = absl::StrCat("frame ", head.number, " taken ", head.taken, " with ",
+                                  head.exceptions, " exceptions, written ", head.written);
+  frame.TakeBatches(0, [&text](const Batch& batch) {
+    absl::StrAppend(&text, ", batch (", batch.head.epoch, ",", batch.head.seq, ")");
+    return true;
+  });
+  return text;
 }
 
 }  // namespace troupe

@@ -361,28 +361,27 @@ TEST_P(ShardModelWithout, IsFoundOut) {
   EXPECT_NE(totals.violation, "");
 }
 
-INSTANTIATE_TEST_SUITE_P(Rule, ShardModelWithout,
-                         testing::Values(BrokenRule{&kAcceptOldEpochs, -1, 3'000'000},
-                                         BrokenRule{&kLeaseFromReceipt, 5, 3'000'000},
-                                         BrokenRule{&kGrowBeforeTail, -1, 3'000'000},
-                                         BrokenRule{&kGrowInLeaseWait, 9, 3'000'000},
-                                         BrokenRule{&kRecordOutsideBatch, -1, 3'000'000},
-                                         BrokenRule{&kNoUnion, 6, 3'000'000},
-                                         BrokenRule{&kReleasedByShrink, -1, 3'000'000},
-                                         BrokenRule{&kMinIsrAtAdmission, -1, 3'000'000},
-                                         BrokenRule{&kAnswerBeforeReconciled, 8, 3'000'000},
-                                         BrokenRule{&kNoLeaseWait, 0, 3'000'000},
-                                         BrokenRule{&kUngrantedLeaseCounts, 0, 3'000'000},
-                                         BrokenRule{&kShortLeaseCountsLong, 0, 3'000'000},
-                                         BrokenRule{&kFirstAnswerConfirms, 12, 3'000'000},
-                                         BrokenRule{&kMoveWhileServing, 3, 3'000'000},
-                                         BrokenRule{&kPendingNotElectable, 7, 3'000'000},
-                                         BrokenRule{&kMarkAhead, -1, 3'000'000},
-                                         BrokenRule{&kNoRestamp, -1, 3'000'000},
-                                         BrokenRule{&kAcknowledgedUnwritten, -1, 3'000'000, true},
-                                         BrokenRule{&kSyncedUnwritten, 10, 3'000'000, true},
-                                         BrokenRule{&kLeadsAtOnce, 11, 3'000'000, true}),
-                         [](const auto& info) { return std::string(info.param.mutation->name); });
+INSTANTIATE_TEST_SUITE_P(
+    Rule, ShardModelWithout,
+    testing::Values(
+        BrokenRule{&kAcceptOldEpochs, -1, 3'000'000}, BrokenRule{&kLeaseFromReceipt, 5, 3'000'000},
+        BrokenRule{&kGrowBeforeTail, -1, 3'000'000}, BrokenRule{&kGrowInLeaseWait, 9, 3'000'000},
+        BrokenRule{&kRecordOutsideBatch, -1, 3'000'000}, BrokenRule{&kNoUnion, 6, 3'000'000},
+        BrokenRule{&kReleasedByShrink, -1, 3'000'000},
+        BrokenRule{&kMinIsrAtAdmission, -1, 3'000'000},
+        BrokenRule{&kAnswerBeforeReconciled, 8, 3'000'000}, BrokenRule{&kNoLeaseWait, 0, 3'000'000},
+        BrokenRule{&kUngrantedLeaseCounts, 0, 3'000'000},
+        BrokenRule{&kShortLeaseCountsLong, 0, 3'000'000},
+        BrokenRule{&kFirstAnswerConfirms, 12, 3'000'000},
+        BrokenRule{&kMoveWhileServing, 3, 3'000'000},
+        BrokenRule{&kPendingNotElectable, 7, 3'000'000}, BrokenRule{&kMarkAhead, -1, 3'000'000},
+        BrokenRule{&kNoRestamp, -1, 3'000'000}, BrokenRule{&kExceptionLost, -1, 3'000'000},
+        BrokenRule{&kEarlierLinkCounts, -1, 3'000'000},
+        BrokenRule{&kAnsweredBeforeFlush, -1, 3'000'000, true},
+        BrokenRule{&kAcknowledgedUnwritten, -1, 3'000'000, true},
+        BrokenRule{&kSyncedUnwritten, 10, 3'000'000, true},
+        BrokenRule{&kLeadsAtOnce, 11, 3'000'000, true}),
+    [](const auto& info) { return std::string(info.param.mutation->name); });
 
 }  // namespace
 }  // namespace troupe

@@ -240,9 +240,16 @@ TEST(ShardReplica, RefusesWhatIsMeantForAnotherProcess) {
   cluster.Collect();
   for (auto& sent : cluster.network) {
     if (sent.to != follower) continue;
-    sent.message.target = 99;  // The boot number of an earlier process of this node.
     ReplicaEffects out;
-    cluster.members.at(follower).replica->OnMessage(cluster.now, primary, sent.message, out);
+    ShardReplica& replica = *cluster.members.at(follower).replica;
+    constexpr ReplicaId kEarlier = 99;  // The boot number of an earlier process of this node.
+    ReplicaFrame(sent.frame).TakeBatches(primary, [&](Batch batch) {
+      batch.target = kEarlier;
+      EXPECT_FALSE(replica.OnBatch(cluster.now, batch, out));
+      return false;
+    });
+    const ReplicaMessage heartbeat{0, 1, 1, primary, kEarlier, 0, 0, Heartbeat{}};
+    replica.OnMessage(cluster.now, primary, heartbeat, out);
     EXPECT_TRUE(out.send.empty());
   }
   EXPECT_EQ(cluster.Words(follower, "a"), "-");
@@ -493,6 +500,17 @@ absl::Duration WaitForLeases(ReplicaCluster& cluster) {
   return cluster.now - begun;
 }
 
+// Batches bring no leases, so they must not put off the heartbeats that do.
+TEST(ShardReplica, KeepsItsLeasesWhileWritesGoOn) {
+  ReplicaCluster cluster(3);
+  BeginToRead(cluster);
+  for (uint64_t i = 1; i <= 100; ++i) {
+    cluster.Write(cluster.primary(), "a", "x", i);
+    cluster.Advance(absl::Milliseconds(10), absl::Milliseconds(10));
+    ASSERT_TRUE(cluster.Leader().replica->MayReadLocally(cluster.now));
+  }
+}
+
 TEST(ShardReplica, KeepsShortLeasesWithoutAGapAndWaitsOnlyForThem) {
   ReplicaCluster cluster(3);
   cluster.SetPace({.short_leases = true});
@@ -635,7 +653,8 @@ TEST(ShardReplica, AppliesNoPartOfABatch) {
     cluster.Write(cluster.primary(), "a", "half", 1);
     cluster.Collect();
     const ReplicaId follower = cluster.network.at(0).to;
-    std::get<Batch>(cluster.network.at(0).message.body).chunks = 2;
+    std::string& frame = cluster.network.at(0).frame;
+    frame = ChangeBatches(frame, [](BatchHead& head) { head.chunks = 2; });
     cluster.DeliverOne();
     EXPECT_EQ(cluster.Words(follower, "a"), broken ? "half" : "-");
   }
@@ -650,7 +669,9 @@ TEST(ShardReplica, AnswersNoPrimaryBeforeItsMapListsItsProcess) {
     cluster.network.resize(1);
     cluster.AddReplica(cluster.network.front().to);  // It has seen no map.
     cluster.DeliverOne();
-    EXPECT_EQ(cluster.network.empty(), !broken);
+    // The answer to the frame lists the batch as an exception, but the replica says nothing.
+    EXPECT_EQ(ReplicaFrame(cluster.network.front().frame).head().exceptions, 1u);
+    EXPECT_EQ(cluster.network.size(), broken ? 2u : 1u);
   }
 }
 
@@ -792,6 +813,34 @@ TEST(ShardReplica, AnAckOfAnEarlierRequestDoesNotBringALearnerIn) {
   EXPECT_EQ(cluster.Words(learner, "a"), "x");
 }
 
+// The answer to a frame is delayed while its replica leaves the ISR, misses a write, and returns as
+// a learner. The answer must not be taken for the acknowledgement of the snapshot.
+TEST(ShardReplica, TheAnswerToAnEarlierFrameDoesNotBringALearnerIn) {
+  for (const bool broken : MutationOffAndOn()) {
+    const Mutating mutating(kCountsAfterReset, broken);
+    ReplicaCluster cluster(3, 3);
+    const ReplicaId primary = cluster.primary(), left = cluster.Follower();
+    cluster.Write(primary, "a", "x", 1);
+    cluster.Collect();
+    std::erase_if(cluster.network, [&](const auto& sent) { return sent.to != left; });
+    cluster.DeliverOne();
+    const auto delayed = std::exchange(cluster.network, {});
+    cluster.MarkNodeDown(left);
+    cluster.ShowMap();
+    cluster.Write(primary, "a", "y", 2);
+    cluster.Advance(absl::Seconds(1));
+    const NodeEntry node = *cluster.state.FindBoot(left);
+    ASSERT_TRUE(cluster.Do(Readmit{node.name, node.boot, node.readmissions}));
+    ASSERT_TRUE(cluster.Do(AddLearner{0, cluster.entry().epoch, left}));
+    cluster.ShowMap();
+    while (!cluster.network.empty()) cluster.DeliverOne();  // The report, but no snapshot yet.
+    cluster.network = delayed;
+    cluster.DeliverOne();
+    EXPECT_EQ(cluster.Words(left, "a"), "x");
+    EXPECT_EQ(cluster.proposed.empty(), !broken);
+  }
+}
+
 TEST(ShardReplica, BringsALearnerUpWhileWritesGoOn) {
   ReplicaCluster cluster(4);
   ReplicaId primary = cluster.primary(), learner = NotInSync(cluster);
@@ -906,7 +955,7 @@ TEST(ShardReplica, ReplacesWhatALearnerHoldsBeyondByTheSnapshotAlone) {
     cluster.Take(cluster.primary(), out);
     cluster.Collect();
     while (!cluster.network.empty()) {
-      if (std::holds_alternative<Batch>(cluster.network.front().message.body)) {
+      if (!cluster.network.front().frame.empty()) {
         cluster.network.pop_front();
       } else {
         cluster.DeliverOne();

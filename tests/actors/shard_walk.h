@@ -2,7 +2,8 @@
 // the answers.
 //
 // The register, which holds the cluster map, is atomic and applies real commands. Nodes get new
-// maps late, and miss some of them. Messages are lost, duplicated and reordered. Nodes crash, come
+// maps late, and miss some of them. Messages, and whole frames with batches and their answers,
+// are lost, duplicated and reordered. Nodes crash, come
 // back empty, pause, are cut off, or are marked down although they live. Clocks differ by 1 %.
 //
 // The state of an actor is the list of calls applied to it, so any two answers can be compared. All
@@ -23,6 +24,7 @@
 #include <string>
 #include <vector>
 
+#include "frame_port.h"
 #include "replica_words.h"
 #include "some_updates.h"
 #include "troupe/actors/replication/actor_store.h"
@@ -109,6 +111,7 @@ class ShardWalk {
     ReplicaId from = 0;
     ReplicaMessage message;
     std::optional<Request> request;
+    std::string frame = {};  // If set, only the target of `message` counts.
   };
   struct Held {
     int call;
@@ -141,6 +144,7 @@ class ShardWalk {
     absl::Time paused_at;
     std::unique_ptr<Actors> actors;
     std::unique_ptr<ShardReplica> replica;
+    std::unique_ptr<FramePort> port;
     std::map<HoldToken, Held> held;
     std::optional<uint64_t> confirm;
   };
@@ -190,7 +194,8 @@ class ShardWalk {
   // ---- Checks of answers and replicas
   void Fail(const std::string& what);
   void CheckStore(int node);
-  void CheckSynced(int node, const ReplicaMessage& ack);
+  void CheckSynced(int node, ReplicaId of_primary, Version batch);
+  void CheckReceipt(ReplicaId from, const Receipt& receipt);
   void Say(const std::string& what) const;
 
   ReplicaOptions options_;

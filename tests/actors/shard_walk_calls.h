@@ -218,14 +218,24 @@ inline void ShardWalk::CheckStore(int node) {
   }
 }
 
-// `message` is an ack from the replica on `node`. If it acknowledges the primary's newest batch of
-// changes, checks that the replica and the primary have the same version of every actor.
-inline void ShardWalk::CheckSynced(int node, const ReplicaMessage& message) {
-  const Ack& ack = std::get<Ack>(message.body);
-  int leader = NodeOf(message.primary);
-  if (ack.sync != SyncState::kSynced || leader < 0) return;
+// Callers seldom see a false receipt, because the replica gets the batch later, or because P3.27
+// repairs a single disk. So this checks P3.33 itself.
+inline void ShardWalk::CheckReceipt(ReplicaId from, const Receipt& receipt) {
+  const int node = NodeOf(from);
+  if (node < 0) return;
+  const Version batch{receipt.epoch, receipt.seq};
+  if (nodes_[node].replica->position() < batch) Fail("a batch counts that its replica lacks");
+  if (durable_ && receipt.kept && disks_[node].position < batch)
+    Fail("a batch counts that is not on the disk of its replica");
+}
+
+// The replica on `node` acknowledges `batch`. If that is the primary's newest one, checks that the
+// replica and the primary have the same version of every actor.
+inline void ShardWalk::CheckSynced(int node, ReplicaId of_primary, Version batch) {
+  int leader = NodeOf(of_primary);
+  if (leader < 0) return;
   const ShardReplica& primary = *nodes_[leader].replica;
-  if (primary.position() != Version{message.epoch, ack.seq}) return;
+  if (primary.position() != batch) return;
   const ActorStore& ours = nodes_[node].replica->store();
   auto check = [&](const ActorId& id) {
     bool neither = ours.Find(id) == nullptr && primary.store().Find(id) == nullptr;

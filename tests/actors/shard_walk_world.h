@@ -59,6 +59,14 @@ inline void ShardWalk::Boots(int node, Boot boot) {
   n.actors = std::make_unique<Actors>();
   n.replica = std::make_unique<ShardReplica>(0, boot, options_, *n.actors);
   n.replica->SetPace(pace_);
+  n.port = std::make_unique<FramePort>(*n.replica, [this, boot](ReplicaId to, std::string frame) {
+    if (!owner_.contains(to)) return;
+    Post({boot, {.target = to, .body = {}}, std::nullopt, std::move(frame)});
+  });
+  n.port->on_applied = [this, node](const Batch& batch) {
+    CheckSynced(node, batch.primary, {batch.head.epoch, batch.head.seq});
+  };
+  n.port->on_receipt = [this](ReplicaId from, const Receipt& got) { CheckReceipt(from, got); };
   if (!durable_ || disks_[node].lineage == 0) return;
   ++restores;
   n.replica->Restore(Clock(node), disks_[node].Read(Clock(node)));
@@ -101,6 +109,7 @@ inline void ShardWalk::WriteToDisk(int node, size_t most) {
     Say("node " + std::to_string(node) + " has written " + std::to_string(write.number));
     ReplicaEffects out;
     nodes_[node].replica->OnWritten(Clock(node), write.number, out);
+    if (write.kind == DiskWrite::Kind::kEntry) nodes_[node].port->OnFlushed(write.number, out);
     if (write.number % 5 == 0) nodes_[node].replica->Checkpoint(Clock(node), out);
     Take(node, out);
   }
@@ -238,9 +247,17 @@ inline void ShardWalk::Deliver(const Sent& sent) {
   int node = OwnerOf(sent.message.target);
   Node& n = nodes_[node];
   if (!Runs(node) || n.replica == nullptr) return;
-  if (verbose_) Say(std::to_string(sent.from) + " -> " + Describe(sent.message));
   ReplicaEffects out;
-  n.replica->OnMessage(Clock(node), sent.from, sent.message, out);
+  if (sent.frame.empty()) {
+    if (verbose_) Say(std::to_string(sent.from) + " -> " + Describe(sent.message));
+    n.replica->OnMessage(Clock(node), sent.from, sent.message, out);
+  } else {
+    const ReplicaFrame frame(sent.frame);
+    // An answer comes on the link of its frame, so it cannot reach a later process.
+    if (frame.head().number == 0 && sent.message.target != n.boot) return;
+    if (verbose_) Say(absl::StrCat(sent.from, " -> ", n.boot, ": ", Describe(frame)));
+    n.port->Receive(Clock(node), sent.from, sent.frame, out);
+  }
   Take(node, out);
   CheckStore(node);
 }
@@ -251,9 +268,11 @@ inline void ShardWalk::Take(int node, ReplicaEffects& out) {
   Node& n = nodes_[node];
   for (const DiskWrite& write : out.write)
     disks_[node].waiting.emplace_back(write).updates = write.updates.Owned();
+  n.port->HoldBack(out);
   for (auto& sent : out.send) {
     if (const auto* ack = std::get_if<Ack>(&sent.message.body)) {
-      CheckSynced(node, sent.message);
+      if (ack->sync == SyncState::kSynced)
+        CheckSynced(node, sent.message.primary, {sent.message.epoch, ack->seq});
       // Checks P3.19 itself. Callers seldom see a breach, because P3.27 repairs a single disk.
       const bool written = disks_[node].position >= Version{sent.message.epoch, ack->seq};
       if (durable_ && ack->sync == SyncState::kSynced && !written) {
@@ -308,7 +327,7 @@ inline void ShardWalk::CollectAll(int node) {
   if (!Runs(node) || n.replica == nullptr) return;
   ReplicaEffects out;
   for (ReplicaId peer : n.replica->Peers()) {
-    n.replica->CollectFor(Clock(node), peer, out);
+    n.port->SendBatches(Clock(node), peer, out);
     n.replica->CollectSnapshotFor(Clock(node), peer, kChunkBytes, out);
   }
   n.replica->EndLoopTurn(Clock(node), out);
@@ -430,7 +449,7 @@ inline void ShardWalk::Do(const Step& step) {
           CollectAll(which);
         } else if (auto peers = replica->Peers(); !peers.empty()) {
           ReplicaEffects out;
-          replica->CollectFor(Clock(which), Pick(peers, b), out);
+          nodes_[which].port->SendBatches(Clock(which), Pick(peers, b), out);
           replica->CollectSnapshotFor(Clock(which), Pick(peers, b), kChunkBytes, out);
           Take(which, out);
         }
@@ -580,7 +599,7 @@ inline void ShardWalk::Do(const Step& step) {
       return;
     case Act::kReconnect:
       if (Runs(node) && n.replica != nullptr) {
-        for (ReplicaId peer : n.replica->Peers()) n.replica->OnPeerConnected(peer);
+        for (ReplicaId peer : n.replica->Peers()) n.port->Reconnect(peer);
       }
       return;
     case Act::kPassivate:

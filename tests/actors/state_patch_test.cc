@@ -72,9 +72,9 @@ TEST(StatePatch, GoesToTheReplicasInPlaceOfTheState) {
   cluster.Run();
   cluster.Write(cluster.primary(), "a", "y", 2);
   cluster.Collect();
-  std::string bytes;
-  cluster.network.front().message.AppendTo(bytes);
-  EXPECT_LT(bytes.size(), 1000u);
+  const uint32_t bytes = ReplicaFrame(cluster.network.front().frame).head().batch_bytes;
+  EXPECT_GT(bytes, 0u);
+  EXPECT_LT(bytes, 1000u);
   cluster.Run();
   EXPECT_EQ(cluster.Words(cluster.Follower(), "a"), std::string(100'000, 'x') + "y");
 }

@@ -12,7 +12,7 @@
 #include "troupe/actors/calls/call_wire.h"
 #include "troupe/actors/calls/ref_message.h"
 #include "troupe/actors/replication.capnp.h"
-#include "troupe/actors/replication/replica_message.h"
+#include "troupe/actors/replication/rounds.h"
 #include "troupe/rpc/link.h"
 #include "troupe/rpc/status.h"
 #include "troupe/sim/sim_world.h"
@@ -45,6 +45,25 @@ class FixedStream final : public kj::AsyncIoStream {
   size_t portion_;
 };
 
+// Reads all parts of the frame, and takes it for the answer to a frame with some batches.
+void ReadReplicaFrame(std::string_view bytes) {
+  const ReplicaFrame frame(bytes);
+  frame.TakeMessages([](const ReplicaMessage&, size_t) {});
+  frame.TakeBatches(1,
+                    [](const Batch& batch) { return Updates::Check(batch.updates).has_value(); });
+  Rounds rounds(frame.head().target, [](auto&&...) {});
+  constexpr ShardId kBatches = 4;
+  for (ShardId shard = 0; shard < kBatches; ++shard)
+    rounds.Add({.shard = shard, .durable = shard % 2}, "");
+  rounds.Flush();
+  int kept[kBatches] = {};
+  for (int repeats = 0; repeats < 2; ++repeats) {
+    rounds.OnAnswer(frame, [&kept](const Receipt& receipt) {
+      fuzz::Require(!receipt.kept || ++kept[receipt.shard] == 1, "a batch is acknowledged once");
+    });
+  }
+}
+
 // Decodes the header of each frame. Throws if a header is malformed.
 class HeaderReader final : public FrameSink {
  public:
@@ -68,10 +87,7 @@ class HeaderReader final : public FrameSink {
         break;
       }
       case wire::KIND_REPLICA:
-        for (std::string_view in(frame.payload().asChars().begin(),
-                                 frame.payload().asChars().size());
-             !in.empty();)
-          ReplicaMessage::Take(in);
+        ReadReplicaFrame(frame.flat_header());
         break;
       default:
         frame.header<wire::Refusal>().getDetail();

@@ -1,11 +1,11 @@
-// Fuzzes the snapshots, batches and reports that the replicas of a shard send each other. A
-// follower and a primary must survive these messages, and must be able to encode again whatever
+// Fuzzes the frames with snapshots, batches and reports that the replicas of a shard send each
+// other. A follower and a primary must survive them, and must be able to encode again whatever
 // they have stored. A batch may have patches in place of states.
 #include "capnp/serialize.h"
 #include "fuzz.h"
 #include "three_nodes.h"
 #include "troupe/actors/replication/actor_store.h"
-#include "troupe/actors/replication/replica_message.h"
+#include "troupe/actors/replication/replica_frame.h"
 #include "troupe/actors/replication/shard_replica.h"
 #include "troupe/actors/replication/state_patch.h"
 #include "troupe/actors/state/actor_books.h"
@@ -20,18 +20,30 @@ class NoActors final : public ActorSource {
   bool Busy() const override { return false; }
 };
 
-// Returns nullopt if the bytes cannot be decoded.
-std::optional<ReplicaMessage> Read(std::span<const std::byte> bytes) {
-  std::string_view in(reinterpret_cast<const char*>(bytes.data()), bytes.size());
-  std::optional<ReplicaMessage> out;
-  kj::runCatchingExceptions([&] { out = ReplicaMessage::Take(in); });
+struct Contents {
+  std::vector<ReplicaMessage> messages;
+  std::vector<Batch> batches;
+};
+
+// Returns what a frame has before its first malformed part.
+Contents Read(std::span<const std::byte> bytes) {
+  Contents out;
+  kj::runCatchingExceptions([&] {
+    const ReplicaFrame frame({reinterpret_cast<const char*>(bytes.data()), bytes.size()});
+    frame.TakeMessages([&](const auto& message, size_t) { out.messages.push_back(message); });
+    frame.TakeBatches(0, [&](const Batch& batch) { return out.batches.push_back(batch), true; });
+  });
   return out;
 }
 
 void EncodeAgain(const ReplicaMessage& message) {
-  std::string bytes;
-  message.AppendTo(bytes);
-  fuzz::Require(Read(std::as_bytes(std::span(bytes))).has_value(), "a message survives encoding");
+  FrameWriter writer([](FrameHead& head, std::string_view body) {
+    const std::string bytes = ReplicaFrame::Join(head, body);
+    fuzz::Require(Read(std::as_bytes(std::span(bytes))).messages.size() == 1,
+                  "a message survives encoding");
+  });
+  writer.Add(message);
+  writer.Flush();
 }
 
 // Applies a received patch to `before`, even if the patch was made for another version. Then checks
@@ -97,15 +109,22 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   ThreeReplicas three(now);
   ActorStore store;
   while (!input.empty()) {
-    const auto message = Read(fuzz::TakePiece(input));
+    auto [messages, batches] = Read(fuzz::TakePiece(input));
     now += absl::Milliseconds(60);
-    if (message) {
-      EncodeAgain(*message);
-      if (auto* batch = std::get_if<Batch>(&message->body)) Store(store, batch->updates);
-      if (auto* part = std::get_if<Snapshot>(&message->body)) Store(store, part->updates);
+    const auto sender = [&](ReplicaId to) {
+      return to == three.primary ? to % 3 + 1 : three.primary;
+    };
+    for (const ReplicaMessage& message : messages) {
+      EncodeAgain(message);
+      if (auto* part = std::get_if<Snapshot>(&message.body)) Store(store, part->updates);
+      for (ReplicaId to = 1; to <= 3; ++to)
+        three.replicas[to - 1]->OnMessage(now, sender(to), message, three.effects);
+    }
+    for (Batch& batch : batches) {
+      if (const auto updates = Updates::Check(batch.updates)) Store(store, *updates);
       for (ReplicaId to = 1; to <= 3; ++to) {
-        const ReplicaId from = to == three.primary ? to % 3 + 1 : three.primary;
-        three.replicas[to - 1]->OnMessage(now, from, *message, three.effects);
+        batch.primary = sender(to);
+        three.replicas[to - 1]->OnBatch(now, batch, three.effects);
       }
     }
     for (auto& replica : three.replicas) {

@@ -75,6 +75,8 @@ inline constexpr Mutation kNoCollection{"no_collection", "P3.9"};
 inline constexpr Mutation kMoveWhileServing{"move_while_serving", "P3.14"};
 // A durable replica says that it is in sync before its data is on its disk.
 inline constexpr Mutation kSyncedUnwritten{"synced_unwritten", "P3.19"};
+// The answer to a frame of an earlier link counts for a frame of the present link.
+inline constexpr Mutation kEarlierLinkCounts{"earlier_link_counts", "P3.33"};
 // The primary counts a lease from the arrival of the answer, and not from its own request.
 inline constexpr Mutation kLeaseFromReceipt{"lease_from_receipt", "P4.1"};
 // The primary counts a lease for ten times its length.

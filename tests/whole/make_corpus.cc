@@ -17,7 +17,7 @@
 #include "troupe/actors/gateway.capnp.h"
 #include "troupe/actors/names/big_endian.h"
 #include "troupe/actors/replication.capnp.h"
-#include "troupe/actors/replication/replica_message.h"
+#include "troupe/actors/replication/replica_frame.h"
 #include "troupe/actors/replication/shard_records.h"
 #include "troupe/actors/replication/state_patch.h"
 #include "troupe/actors/state/actor_books.h"
@@ -224,26 +224,50 @@ Updates Update(ActorUpdate::Kind kind, Version version = {2, 2}) {
                     .books = std::move(books).Encode(absl::FromUnixSeconds(1000))});
 }
 
+// Returns the frame for the replica `target` that `fill` makes by calling Flush().
+Text ReplicaFrameOf(ReplicaId target, std::function<void(FrameWriter&)> fill) {
+  Text out;
+  FrameWriter writer([&](FrameHead& head, std::string_view body) {
+    head.target = target;
+    out = ReplicaFrame::Join(head, body);
+  });
+  fill(writer);
+  return out;
+}
+Text ReplicaFrameOf(const ReplicaMessage& message) {
+  return ReplicaFrameOf(message.target, [&](FrameWriter& writer) {
+    writer.Add(message);
+    writer.Flush();
+  });
+}
+Text ReplicaFrameOf(ReplicaId target, const BatchHead& head, const Updates& updates) {
+  return ReplicaFrameOf(target, [&](FrameWriter& writer) {
+    writer.Add(head, updates.bytes());
+    writer.Flush({.number = 1});
+  });
+}
+
 void WriteSnapshots(Corpus& corpus) {
-  auto write = [&](const Text& name, ReplicaBody body) {
-    ReplicaMessage message;
-    message.lineage = 1;
-    message.epoch = 1;
-    message.primary = 1;
-    message.target = 2;
-    message.body = std::move(body);
-    Text out;
-    message.AppendTo(out);
-    corpus.Write("snapshot", name, Piece(out));
-    capnp::MallocMessageBuilder frame;
-    frame.initRoot<wire::ReplicaFrame>();
+  auto write_frame = [&](const Text& name, const Text& frame) {
+    corpus.Write("snapshot", name, Piece(frame));
     corpus.Write("frame", "replica_" + name,
-                 Text(1, '\0') + fuzz::FrameOf(wire::KIND_REPLICA, Of(frame), out));
+                 Text(1, '\0') + fuzz::FrameOf(wire::KIND_REPLICA, frame));
   };
+  auto write = [&](const Text& name, ReplicaBody body) {
+    write_frame(
+        name, ReplicaFrameOf(
+                  {.lineage = 1, .epoch = 1, .primary = 1, .target = 2, .body = std::move(body)}));
+  };
+  auto write_batch = [&](const Text& name, uint64_t seq, ActorUpdate::Kind kind) {
+    write_frame(name, ReplicaFrameOf(2, {.lineage = 1, .epoch = 1, .seq = seq}, Update(kind)));
+  };
+  write_frame("answer", ReplicaFrameOf(2, [](FrameWriter& writer) {
+                writer.Flush({.taken = 1, .written = 1}, std::vector<uint32_t>{0, 3});
+              }));
   write("heartbeat", Heartbeat{});
-  write("batch", Batch{2, 0, 1, Update(ActorUpdate::Kind::kImage)});
-  write("delta", Batch{3, 0, 1, Update(ActorUpdate::Kind::kDelta)});
-  write("tombstone", Batch{1, 0, 1, Update(ActorUpdate::Kind::kTombstone)});
+  write_batch("batch", 2, ActorUpdate::Kind::kImage);
+  write_batch("delta", 3, ActorUpdate::Kind::kDelta);
+  write_batch("tombstone", 1, ActorUpdate::Kind::kTombstone);
   write("report_request", ReportRequest{ReportRequest::Scope::kAll, 1});
   write("snapshot", Snapshot{1, 2, 0, true, Update(ActorUpdate::Kind::kImage)});
   write("ack", Ack{SyncState::kSynced, 1, 0, 0, 5, 1});
@@ -254,15 +278,15 @@ void WriteSnapshots(Corpus& corpus) {
 // Writes the messages that bring a follower in sync, followed by a batch with a patch.
 void WritePatches(Corpus& corpus) {
   const ShardEntry shard = fuzz::ThreeNodes(1).shards[0];
-  auto piece = [&shard](ReplicaBody body) {
-    const ReplicaMessage message{.lineage = shard.lineage,
-                                 .epoch = shard.epoch,
-                                 .primary = shard.primary,
-                                 .target = shard.primary % 3 + 1,
-                                 .body = std::move(body)};
-    Text out;
-    message.AppendTo(out);
-    return Piece(out);
+  const ReplicaId target = shard.primary % 3 + 1;
+  const ReplicaMessage request{.lineage = shard.lineage,
+                               .epoch = shard.epoch,
+                               .primary = shard.primary,
+                               .target = target,
+                               .body = ReportRequest{ReportRequest::Scope::kAboveMark, 1}};
+  auto batch = [&](uint64_t seq, const Updates& updates) {
+    const BatchHead head{.lineage = shard.lineage, .epoch = shard.epoch, .seq = seq, .request = 1};
+    return Piece(ReplicaFrameOf(target, head, updates));
   };
   const Text before = Text(512, 'a') + Text(512, 'b');
   auto write = [&](const Text& name, const Text& after) {
@@ -275,8 +299,7 @@ void WritePatches(Corpus& corpus) {
                                      ActorUpdate::StateForm::kPatch,
                                      MakePatch(before, after).value()});
     corpus.Write("snapshot", name,
-                 piece(ReportRequest{ReportRequest::Scope::kAboveMark, 1}) +
-                     piece(Batch{1, 0, 1, image}) + piece(Batch{2, 0, 1, delta}));
+                 Piece(ReplicaFrameOf(request)) + batch(1, image) + batch(2, delta));
   };
   write("patch_in_place", Text(before).replace(0, 1, "x").replace(700, 1, "y"));
   write("patch_grows", Text(before).insert(512, "inserted"));
