@@ -175,8 +175,11 @@ std::vector<ReplicaId> PeerHealth::Judge(absl::Time now) {
 }
 
 HealthReport PeerHealth::ReportFor(ReplicaId to) const {
-  HealthReport report{.write = own_disk_.last.value_or(absl::ZeroDuration()),
-                      .late = std::max(own_loop_.open, Recent(own_loop_)) > times_.prompt / 2};
+  // This runs for each frame, so it avoids multiplying and dividing durations, which is slow.
+  const auto is_late = [this](absl::Duration wait) { return wait + wait > times_.prompt; };
+  HealthReport report{.write = own_disk_.last.value_or(absl::ZeroDuration())};
+  report.late = is_late(own_loop_.open.value_or(absl::ZeroDuration())) ||
+                (is_late(std::max(own_loop_.newest, own_loop_.before)) && Recent(own_loop_));
   if (const auto found = peers_.find(to); found != peers_.end()) {
     report.your_disk = found->second.of_disk.slow;
     report.your_network = found->second.of_answers.slow && !found->second.loop_is_cause;
