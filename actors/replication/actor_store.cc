@@ -14,10 +14,14 @@ namespace {
 using StateForm = ActorUpdate::StateForm;
 using BooksForm = ActorUpdate::BooksForm;
 
+// Each update passes through the functions that are marked `always_inline`, on every replica. Their
+// usual case is a few instructions, which is less than a call costs.
+
 size_t BytesOf(const StoredActor& actor) { return SizeOfRow(actor.state) + actor.books.size(); }
 
 // Returns the outcome that applying `update` to `held` would have. `held` may be null.
-ActorStore::Outcome Judge(const StoredActor* held, const ActorUpdate& update) {
+[[gnu::always_inline]] inline ActorStore::Outcome Judge(const StoredActor* held,
+                                                        const ActorUpdate& update) {
   using enum ActorStore::Outcome;
   if (update.version <= (held == nullptr ? Version() : held->version)) return kOlder;
   if (update.kind != ActorUpdate::Kind::kDelta) return kApplied;
@@ -29,10 +33,14 @@ ActorStore::Outcome Judge(const StoredActor* held, const ActorUpdate& update) {
   return state_fits && books_fit ? kApplied : kWrongBase;
 }
 
-void ChangeState(const ActorUpdate& update, StoredActor& held) {
+[[gnu::noinline]] void PatchState(std::string_view patch, Row& state) {
+  state = std::make_shared<std::string>(ApplyPatch(*state, patch));
+}
+
+[[gnu::always_inline]] inline void ChangeState(const ActorUpdate& update, StoredActor& held) {
   if (update.state_form == StateForm::kSame) return;
   if (update.state_form == StateForm::kPatch) {
-    held.state = std::make_shared<std::string>(ApplyPatch(*held.state, update.state));
+    PatchState(update.state, held.state);
   } else if (update.state.empty()) {
     static const std::string kEmpty;
     held.state = Row(Row(), &kEmpty);
@@ -41,7 +49,7 @@ void ChangeState(const ActorUpdate& update, StoredActor& held) {
   }
 }
 
-void ChangeBooks(const ActorUpdate& update, RecycledString& books) {
+[[gnu::always_inline]] inline void ChangeBooks(const ActorUpdate& update, RecycledString& books) {
   if (update.books_form == BooksForm::kAppended) {
     books += update.books;
   } else if (books.empty() && update.books.empty()) {
@@ -109,7 +117,8 @@ void ActorStore::Erase(Entry* entry) {
 
 // Prepares a change of an actor: adds its entry if `found` is null, gives the old value to the open
 // views, sets the version, and notes the change in recent_.
-StoredActor& ActorStore::Stamp(Entry* found, ActorView actor, Version version, bool tombstone) {
+[[gnu::always_inline]] inline StoredActor& ActorStore::Stamp(Entry* found, ActorView actor,
+                                                             Version version, bool tombstone) {
   if (found == nullptr) {
     found = &Insert(actor);
   } else if (!views_.empty()) {
@@ -147,6 +156,27 @@ void ActorStore::Evict(const ActorId& actor) {
   Erase(entry);
 }
 
+// Applies an update that fits.
+[[gnu::always_inline]] inline void ActorStore::Commit(Entry* found, absl::Time now,
+                                                      const ActorUpdate& update, Row state) {
+  if (update.books_form == BooksForm::kAppended) appended_ = found;
+  const bool tombstone = update.kind == ActorUpdate::Kind::kTombstone;
+  StoredActor& held = Stamp(found, update.actor, update.version, tombstone);
+  bytes_ -= BytesOf(held);
+  if (tombstone) {
+    held = {.version = update.version};
+    return;
+  }
+  if (state == nullptr) {
+    ChangeState(update, held);
+  } else {
+    held.state = std::move(state);
+  }
+  ChangeBooks(update, held.books);
+  held.written = update.age_ms == 0 ? now : now - absl::Milliseconds(update.age_ms);
+  bytes_ += BytesOf(held);
+}
+
 bool ActorStore::ApplyBatch(absl::Time now, Version version, const Updates& updates) {
   absl::InlinedVector<std::pair<Entry*, ActorUpdate>, 4> all;
   for (std::string_view rest = updates.bytes(); !rest.empty();) {
@@ -171,26 +201,6 @@ ActorStore::Outcome ActorStore::ApplyTo(Entry* found, absl::Time now, const Acto
   const Outcome outcome = Judge(found == nullptr ? nullptr : &found->second, update);
   if (outcome == Outcome::kApplied) Commit(found, now, update, std::move(state));
   return outcome;
-}
-
-// Applies an update that fits.
-void ActorStore::Commit(Entry* found, absl::Time now, const ActorUpdate& update, Row state) {
-  if (update.books_form == BooksForm::kAppended) appended_ = found;
-  const bool tombstone = update.kind == ActorUpdate::Kind::kTombstone;
-  StoredActor& held = Stamp(found, update.actor, update.version, tombstone);
-  bytes_ -= BytesOf(held);
-  if (tombstone) {
-    held = {.version = update.version};
-    return;
-  }
-  if (state == nullptr) {
-    ChangeState(update, held);
-  } else {
-    held.state = std::move(state);
-  }
-  ChangeBooks(update, held.books);
-  held.written = update.age_ms == 0 ? now : now - absl::Milliseconds(update.age_ms);
-  bytes_ += BytesOf(held);
 }
 
 const StoredActor& ActorStore::Restamp(const ActorId& actor, Version version) {

@@ -300,7 +300,7 @@ void ReplicaTraffic::SendFrame(Link& link, FrameHead& head, std::string_view bod
   Spend(self_.host.clock(), Work::kState, body.size());
   link.stream().SendFlat(wire::KIND_REPLICA, sizeof head + body.size(), {}, [&](char* to) {
     std::memcpy(to, &head, sizeof head);
-    std::ranges::copy(body, to + sizeof head);
+    body.copy(to + sizeof head, body.size());
   });
 }
 
