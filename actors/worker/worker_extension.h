@@ -13,6 +13,7 @@
 
 namespace troupe {
 
+class Frame;
 class Link;
 class LinkPool;
 class LocalShard;
