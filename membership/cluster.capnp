@@ -151,6 +151,7 @@ struct Node $Codec.type("NodeEntry") {
   # For each of `types`, a number that is higher if the node can run actors that others cannot
   # (P6.8). A missing number counts as 0.
   build @14 :UInt64;            # Identifies the build of the program that its process runs.
+  workers @15 :UInt16;          # Shard s belongs to the worker s mod `workers` of its process.
 }
 
 enum ShardState { active @0; noPrimary @1; lost @2; }
@@ -243,6 +244,7 @@ struct Command $Codec.type("Command") {
     build @11 :UInt64;
     timeMs @12 :UInt64;         # The wall clock of the new process, in Unix time. The epochs of the
                                 # shards on its disk are raised to it (map/shard_rules.h).
+    workers @13 :UInt16;
   }
   struct Drain $Codec.type("Drain") {
     node @0 :Text;

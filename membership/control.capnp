@@ -178,6 +178,7 @@ struct Founder $Codec.type("Founder") {
   storage @5 :Wire.Id128;
   types @6 :List(Cluster.OutlinedType) $Codec.max("kTypesMax");
   build @7 :UInt64;
+  workers @8 :UInt16;
 }
 
 struct OperatorAnswer $Codec.type("OperatorReply") {

@@ -48,6 +48,7 @@ struct MembershipOptions {
   std::vector<std::string> retires;
   ClusterConfig config;  // Settings of the cluster, if this node creates it.
   uint64_t build = 0;    // Tells one build of the program from another (runtime/program_build.h).
+  uint16_t workers = 1;  // For the cluster map. A Node sets it from NodeOptions::workers.
   SwimOptions swim;
   FailureTimes times;  // If you change `swim`, use FailureTimes::For(swim).
   // The flag --forget-after: for how long a node must be down until the coordinator forgets it, if

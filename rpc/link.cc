@@ -47,6 +47,7 @@ void Encode(const Introduction& from, wire::Hello::Builder out) {
   out.setAddress(Ptr(from.address));
   out.setTarget(Ptr(from.target));
   out.setMapVersion(from.map_version);
+  out.setIsExtra(from.is_extra);
   auto process = out.initProcess();
   process.setPid(from.process.pid);
   process.setStartTime(from.process.start_time);
@@ -66,6 +67,7 @@ Introduction Decode(wire::Hello::Reader in) {
   out.address = Text(in.getAddress());
   out.target = Text(in.getTarget());
   out.map_version = in.getMapVersion();
+  out.is_extra = in.getIsExtra();
   auto process = in.getProcess();
   out.process = {process.getPid(), process.getStartTime(), process.getPidNamespace(),
                  process.getBootIdHash()};

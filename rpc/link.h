@@ -21,7 +21,7 @@
 namespace troupe {
 
 // Rises with each change of a message. A peer with another version is refused.
-inline constexpr uint16_t kProtocolVersion = 25;
+inline constexpr uint16_t kProtocolVersion = 26;
 // A connection is closed if the peer has not sent its hello within this time.
 inline constexpr absl::Duration kHelloLimit = absl::Seconds(5);
 inline constexpr size_t kHelloBytesMax = 64 << 10;  // The largest hello that is accepted.
@@ -45,6 +45,7 @@ struct Introduction {
   std::string target;
   ProcessIdentity process;
   uint64_t map_version = 0;
+  bool is_extra = false;  // True if the dialer has another link to this node, and can do without.
   // The common name in the certificate of this side. Empty if it has shown no certificate. The
   // hello does not contain this name: the side that receives the hello reads it from the
   // certificate.

@@ -77,6 +77,8 @@ struct Hello {
                           # (docs/protocol.md P5).
   mapVersion @11 :UInt64; # Version of the sender's newest cluster map. The side with the older map
                           # asks for the newer map.
+  isExtra @12 :Bool;      # The client has another link to this node, and can do without this one.
+                          # The acceptor refuses it if half of its room for clients is taken.
 
   enum Role { node @0; client @1; }
   struct Process {

@@ -38,6 +38,10 @@ class RouterSurroundings {
   virtual void DispatchHere(kj::Own<InboundCall> call) = 0;
   // Returns true if this process is a client and has this observer.
   virtual bool HasObserver(const ActorId&) const { return false; }
+  // Counts a call to `shard` at the process `primary`. Returns a link to the shard's own worker, or
+  // null if the call is to go by the LinkPool's link. Before such a link is destroyed,
+  // Router::OnWorkerLinkDown() must be called.
+  virtual Link* WorkerLinkFor(ShardId /*shard*/, Boot /*primary*/) { return nullptr; }
   // Asks for a map that is newer than version `than`. Called if another node has a newer map, or if
   // calls cannot be sent with the present map.
   virtual void NeedNewerMap(uint64_t than) = 0;

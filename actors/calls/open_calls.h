@@ -25,6 +25,8 @@
 
 namespace troupe {
 
+class Link;
+
 class OpenCalls {
  public:
   class Lane;
@@ -80,7 +82,9 @@ class OpenCalls {
     Call* first_waiting() const { return first_waiting_; }
 
     // The table does not use the following members, which are for the Router.
-    Boot boot = 0;         // The process to which a call was last sent, or 0 for this process.
+    Boot boot = 0;  // The process to which a call was last sent, or 0 for this process.
+    // The extra link by which that call went, or null. Valid only while a call is in flight.
+    Link* worker_link = nullptr;
     bool pumping = false;  // True while Router::Pump() works on the lane.
 
    private:

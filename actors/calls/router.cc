@@ -195,8 +195,21 @@ bool Router::SendNext(Lane& lane) {
   call.shard = to.shard;
   call.lineage = lineage;
   lane.boot = to.boot;
-  Transmit(call, to.link);
+  Transmit(call, ChooseLink(call, to));
   return true;
+}
+
+// Returns the link to the worker that has the call's shard, if there is one, and else `to.link`. A
+// lane changes its link only while it has no call in flight, because MayHaveOvertaken() relies on
+// the order of its answers (C8).
+Link* Router::ChooseLink(Call& call, const CallRoutes::Destination& to) {
+  Lane& lane = call.lane();
+  // A call that waits for news would keep an extra link open for ever.
+  Link* const best = to.link != nullptr && to.shard && !IsWait(call.header)
+                         ? surroundings_.WorkerLinkFor(*to.shard, to.boot)
+                         : nullptr;
+  if (lane.in_flight() == 0) lane.worker_link = best;
+  return lane.worker_link != nullptr ? lane.worker_link : to.link;
 }
 
 // Sends the call by `link`, or hands it to this process if `link` is null. All earlier calls of its
@@ -439,8 +452,22 @@ void Router::OnLinkDown(const std::string& node, const std::string& detail) {
   // Calls to processes that are not in the map have been retracted already, by OnMap().
   const NodeEntry* entry = map() ? map()->FindNode(node) : nullptr;
   if (entry == nullptr) return;
-  RetractWhere([boot = entry->boot](const Call& call) { return call.lane().boot == boot; },
-               absl::StrCat("the connection to node ", node, " broke: ", detail));
+  const auto went_by_it = [boot = entry->boot](const Call& call) {
+    return call.lane().boot == boot && call.lane().worker_link == nullptr;
+  };
+  RetractWhere(went_by_it, absl::StrCat("the connection to node ", node, " broke: ", detail));
+}
+
+void Router::OnWorkerLinkDown(const Link& link, const std::string& detail) {
+  RetractWhere([&link](const Call& call) { return call.lane().worker_link == &link; },
+               absl::StrCat("the connection to node ", link.peer().node, " broke: ", detail));
+}
+
+bool Router::HasCallsOn(const Link& link) const {
+  for (const Call* call = calls_.oldest(); call != nullptr; call = call->later()) {
+    if (call->in_flight() && call->lane().worker_link == &link) return true;
+  }
+  return false;
 }
 
 // Stops waiting for the answers of the matching calls in flight, and sends these calls again.

@@ -5,7 +5,7 @@
 // Each worker and each client has one Router, for its event loop only.
 //
 // The calls of one caller to one actor form a lane, and must run in order (C8, P6.9). So all calls
-// of a lane that are in flight have gone to the same node. If one of them is sent back, or the next
+// of a lane that are in flight have gone by the same link. If one of them is sent back, or the next
 // one cannot go to that node, the lane *stalls*: it sends nothing until no call is in flight. Then
 // it sends its unanswered calls again, in order. A stalled lane *rests* if it also has to wait for
 // a certain time, for example because the node is overloaded.
@@ -77,6 +77,9 @@ class Router {
   const std::string& refusal() const { return refusal_; }  // Empty if calls are not refused.
   void OnLinkUp() { PumpStalled(); }
   void OnLinkDown(const std::string& node, const std::string& detail);
+  // These two are for the links that Surroundings::WorkerLinkFor() has returned.
+  void OnWorkerLinkDown(const Link& link, const std::string& detail);
+  bool HasCallsOn(const Link& link) const;
   void OnAnswer(Frame& frame);
 
   const SharedMap& map() const { return routes_.map(); }
@@ -105,6 +108,7 @@ class Router {
                                             const Payload& params) const;
   void Pump(Lane& lane);
   bool SendNext(Lane& lane);
+  Link* ChooseLink(Call& call, const CallRoutes::Destination& to);
   void Transmit(Call& call, Link* link);
   void DescribeOwnSending(Call& call, uint64_t number);
   static uint64_t DescribeProxiedSending(Call& call, uint64_t own_number);

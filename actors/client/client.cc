@@ -116,6 +116,7 @@ Client::Impl::Impl(Host& host, ClientOptions options)
       worker_(static_cast<uint16_t>(host.random().Below(256))),
       links_(
           host, LinkKind::kData, worker_, [this] { return Introduce(); }, *this),
+      worker_links_(host, links_, worker_, *this),
       router_(host, links_, *this, 0),
       caller_(router_),
       origin_(kj::refcounted<ClientOrigin>(*this)),
@@ -210,6 +211,15 @@ void Client::Impl::Know(capnp::InterfaceSchema schema) {
   for (const auto& node : links_.wanted()) {
     if (Link* link = links_.Find(node)) SendSchemas(*link, fresh);
   }
+  worker_links_.ForEach([&fresh](Link& link) { SendSchemas(link, fresh); });
+}
+
+// An extra link carries only calls. But a node compares the schemas for each link.
+void Client::Impl::OnWorkerLinkUp(Link& link) { SendSchemas(link, schemas_); }
+
+void Client::Impl::OnWorkerLinkFrame(Link& link, Frame& frame) {
+  if (frame.kind() == wire::KIND_ANSWER) return router_.OnAnswer(frame);
+  if (frame.kind() == wire::KIND_SCHEMAS_PULL) AnswerSchemasPull(link, schemas_, frame);
 }
 
 void Client::Impl::OnLinkFrame(const std::string& node, Link& link, Frame& frame) {
@@ -261,6 +271,7 @@ void Client::Impl::UseMap(const SharedMap& fresh) {
       links_.Want(node.name, node.addresses.front(), node.boot);
     }
   }
+  worker_links_.OnMap(*fresh);
   router_.OnMap(fresh);
   for (auto& waiting : std::exchange(waiting_, {})) waiting->fulfill();
   on_map_(*fresh);

@@ -4,6 +4,7 @@
 // Used on one event loop only. Among its members are:
 //   ClusterFinder    finds the cluster, and changes to another one when the cluster has ended
 //   ClientObservers  takes the calls to the client's observers
+//   WorkerLinks      dials further workers of the nodes while the client is busy
 #pragma once
 
 #include <map>
@@ -17,13 +18,16 @@
 #include "troupe/actors/client.h"
 #include "troupe/actors/client/client_observers.h"
 #include "troupe/actors/client/cluster_finder.h"
+#include "troupe/actors/client/worker_links.h"
 #include "troupe/actors/schemas/schema_outline.h"
 #include "troupe/rpc/link_pool.h"
 #include "troupe/runtime/host.h"
 
 namespace troupe {
 
-class Client::Impl final : private LinkPool::Watcher, private Router::Surroundings {
+class Client::Impl final : private LinkPool::Watcher,
+                           private WorkerLinks::Owner,
+                           private Router::Surroundings {
  public:
   Impl(Host& host, ClientOptions options);
   ~Impl() noexcept(false);
@@ -53,6 +57,15 @@ class Client::Impl final : private LinkPool::Watcher, private Router::Surroundin
   void OnLinkUp(const std::string& node, Link& link) override;
   void OnLinkFrame(const std::string& node, Link& link, Frame& frame) override;
   void OnLinkDown(const std::string& node, const LinkLoss& loss) override;
+  void OnWorkerLinkUp(Link& link) override;
+  void OnWorkerLinkFrame(Link& link, Frame& frame) override;
+  void OnWorkerLinkDown(const Link& link, const std::string& detail) override {
+    router_.OnWorkerLinkDown(link, detail);
+  }
+  bool HasCallsOn(const Link& link) const override { return router_.HasCallsOn(link); }
+  Link* WorkerLinkFor(ShardId shard, Boot primary) override {
+    return worker_links_.NoteCall(shard, primary);
+  }
   // A client hosts no actors. The only calls that it can run itself are those to its own observers.
   void DispatchHere(kj::Own<InboundCall> call) override { observers_.Deliver(kj::mv(call)); }
   bool HasObserver(const ActorId& name) const override { return observers_.Owns(name); }
@@ -63,13 +76,14 @@ class Client::Impl final : private LinkPool::Watcher, private Router::Surroundin
   kj::Promise<Payload> AskStatus(const std::string& node);
   void OnChoice(SharedMap map);
   void UseMap(const SharedMap& fresh);
-  Introduction Introduce() const;
+  Introduction Introduce() const override;
 
   Host& host_;
   ClientOptions options_;
   Id128 nonce_;
-  const uint16_t worker_;  // On each node, the client's links go to the worker with this number.
+  const uint16_t worker_;  // On each node, the first link goes to the worker with this number.
   LinkPool links_;
+  WorkerLinks worker_links_;
   Router router_;
   Router::Caller caller_;
   kj::Own<CallOrigin> origin_;  // All refs of the client share it.

@@ -34,14 +34,15 @@
 namespace troupe {
 namespace {
 
-// Adds to the options what the membership needs to know of the registry: the actor types, their
-// roles, and who is an operator.
+// Adds to the options what the membership needs to know: the number of workers, the actor types,
+// their roles, and who is an operator.
 NodeOptions Announcing(NodeOptions options, const Registry& registry) {
   if (const Authorizer* authorizer = AuthorizerOf(registry)) {
     options.membership.why_no_operator = [authorizer](const std::string& certificate) {
       return WhyNotFor(authorizer, certificate, {Right::Kind::kOperator});
     };
   }
+  options.membership.workers = static_cast<uint16_t>(options.workers);
   options.membership.types.clear();
   for (const auto& [id, type] : registry.types()) {
     options.membership.types.push_back({id, type.name, type.options.role, type.durable, false,

@@ -29,6 +29,10 @@ bool IsCommand(const CallReader& in, size_t bytes) {
   return IsErase(call) || (TableOf(call) == 0 && !IsWait(call));
 }
 
+// The link is accepted only while less than one part in so many of the room for clients is taken.
+// So the extra links of busy clients (client/worker_links.h) leave half of it to first links.
+size_t ShareOf(const Introduction& peer) { return peer.is_extra ? 2 : 1; }
+
 }  // namespace
 
 class InboundLinks::Reporter final : public wire::Reporter::Server {
@@ -60,7 +64,8 @@ InboundLinks::InboundLinks(WorkerSelf& self, Owner& owner)
 std::optional<RefusalReason> InboundLinks::Judge(const Introduction& theirs,
                                                  const std::string& address) const {
   const size_t most =
-      std::min(self_.options.limits.client_sessions, self_.options.memory->ConnectionsMax());
+      std::min(self_.options.limits.client_sessions, self_.options.memory->ConnectionsMax()) /
+      ShareOf(theirs);
   const bool full = clients_.total() >= most || clients_.Of(address) >= MostOfOneAddress(most);
   if (theirs.role == Role::kClient && full) {
     return RefusalReason{wire::Refusal::Reason::BUSY,
@@ -81,7 +86,8 @@ void InboundLinks::Accept(kj::Own<DetachedStream> stream, std::string peer_addre
   const std::string address = CountedPart(peer_address);
   auto judge = [this, address, file = FileBudget::DescriptorOf(*attached)](
                    const Introduction& theirs) -> std::optional<RefusalReason> {
-    const auto why = self_.options.limits.files.WhyNoClient(file, clients_.Of(address));
+    const auto why =
+        self_.options.limits.files.WhyNoClient(file * ShareOf(theirs), clients_.Of(address));
     if (theirs.role != Role::kClient || why.empty()) return Judge(theirs, address);
     return RefusalReason{wire::Refusal::Reason::BUSY,
                          absl::StrCat("node ", self_.introduction.node, " ", why)};

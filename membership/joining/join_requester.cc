@@ -157,6 +157,7 @@ Join JoinRequester::Command() const {
   command.node = self_.name();
   command.nonce = self_.nonce;
   command.build = self_.options.build;
+  command.workers = self_.options.workers;
   command.addresses = {self_.address};
   command.zone = self_.options.zone;
   command.roles = self_.options.roles;

@@ -57,8 +57,9 @@ struct Self {
 
   // Returns this process as one of the founders of a cluster.
   Founder AsFounder() const {
-    return {name(),  nonce,         {address},       options.zone,         options.roles,
-            storage, options.types, options.retires, !disk_damage.empty(), options.build};
+    return {name(),         nonce,         {address},       options.zone,         options.roles,
+            storage,        options.types, options.retires, !disk_damage.empty(), options.build,
+            options.workers};
   }
 
   Introduction Introduce() const {

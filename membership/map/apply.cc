@@ -203,6 +203,7 @@ Result MapChange::operator()(const Join& c) {
   node->boot = before_.version + 1;
   node->nonce = c.nonce;
   node->build = c.build;
+  node->workers = c.workers;
   node->addresses = c.addresses;
   node->zone = c.zone;
   node->roles = c.roles;

@@ -92,6 +92,7 @@ ClusterState Found(Id128 cluster, ClusterConfig config, std::vector<Founder> fou
     node.boot = ++boot;
     node.nonce = founder.nonce;
     node.build = founder.build;
+    node.workers = founder.workers;
     node.addresses = std::move(founder.addresses);
     node.zone = std::move(founder.zone);
     node.roles = std::move(founder.roles);

@@ -87,7 +87,8 @@ struct NodeEntry {
   bool disk_is_low = false;  // Its disk is nearly full, so durable shards avoid it (P3.32).
   // For each of `types`, how new the node's schema of its state is: see RankOf() in outline.h.
   std::vector<uint64_t> schema_ranks = {};
-  uint64_t build = 0;  // The build that its process runs (runtime/program_build.h).
+  uint64_t build = 0;    // The build that its process runs (runtime/program_build.h).
+  uint16_t workers = 1;  // Shard s belongs to the worker s mod `workers` of its process.
 
   // A draining node either stops and will be back, or leaves for good.
   bool stopping() const { return state == NodeState::kDraining && will_return; }
@@ -231,6 +232,7 @@ struct Join {
   // The wall clock of the new process, in Unix time. The epochs of the shards on its disk are
   // raised to it (see kEpochSpan in shard_rules.h, and P3.27).
   uint64_t time_ms = 0;
+  uint16_t workers = 1;
   friend bool operator==(const Join&, const Join&) = default;
 };
 
@@ -407,6 +409,7 @@ struct Founder {
   std::vector<std::string> retires = {};
   bool disk_is_damaged = false;
   uint64_t build = 0;
+  uint16_t workers = 1;
 };
 
 // Returns the first map of a new cluster with n founders. The founders get the boot numbers 1 to n

@@ -137,6 +137,7 @@ absl::StatusOr<ClusterState> NextGeneration(const ClusterState& newest, uint64_t
                  founder.retires,
                  founder.disk_is_damaged,
                  founder.build};
+    command.workers = founder.workers;
     auto joined = Apply(next, command);
     if (!joined.ok()) return joined.status();
     next = std::move(joined->state);

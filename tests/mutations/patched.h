@@ -130,6 +130,8 @@ inline constexpr Mutation kGapIgnored{"gap_ignored", "C3"};
 inline constexpr Mutation kConfirmedEarly{"confirmed_early", "C4"};
 // A one-way call runs although the one before it has failed and will be retried.
 inline constexpr Mutation kRetryOvertaken{"retry_overtaken", "C5"};
+// A call goes by an extra link although earlier calls of its lane are in flight on another link.
+inline constexpr Mutation kLaneChangesLink{"lane_changes_link", "C8"};
 // A floor covers letters that their sender still holds.
 inline constexpr Mutation kFloorTooHigh{"floor_too_high", "C6"};
 // The followers do not get the answers for clients, nor their idempotency keys.

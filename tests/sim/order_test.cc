@@ -49,9 +49,9 @@ class DoorActor final : public Actor<Doorkeeper, DoorkeeperState> {
 
 class OrderTest : public ClusterFixture {
  protected:
-  void StartDoors() {
+  void StartDoors(size_t workers = 1) {
     registry_.Host<DoorActor>([this] { return kj::heap<DoorActor>(door_); });
-    Start({"a", "b", "c"});
+    Start({"a", "b", "c"}, {.seed = GetParam(), .workers = workers});
     primary_ = cluster_->PrimaryOf({capnp::typeId<Doorkeeper>(), "x"});
   }
   // Makes three calls: the first one occupies the actor, the second one has a short deadline, and
@@ -67,8 +67,8 @@ class OrderTest : public ClusterFixture {
     begun_ = cluster_->world().Now();
     cluster_->Run(absl::Milliseconds(100));
   }
-  kj::Promise<uint64_t> Add(uint64_t by, absl::Duration deadline) {
-    auto request = client_->Get<Doorkeeper>("x", {.deadline = deadline}).addRequest();
+  kj::Promise<uint64_t> Add(uint64_t by, absl::Duration deadline, const std::string& key = "x") {
+    auto request = client_->Get<Doorkeeper>(key, {.deadline = deadline}).addRequest();
     request.setBy(by);
     return request.send().then([](auto&& reply) { return reply.getValue(); });
   }
@@ -97,6 +97,38 @@ class OrderTest : public ClusterFixture {
     cluster_->Heal();
     ExpectAnswered(late_);
     ExpectAnswered(early_);
+  }
+  // Like RefuseFirst(), for several actors, but between the two calls the client becomes busy and
+  // opens extra links, which lose nothing. Returns how many first calls ran after the second.
+  size_t RefuseFirstAndOpenExtraLinks() {
+    StartDoors(/*workers=*/3);
+    cluster_->Run(absl::Milliseconds(100));
+    std::vector<std::string> early(12), late(early.size());
+    const auto call_each = [&](uint64_t by, std::vector<std::string>& answers) {
+      for (size_t i = 0; i < answers.size(); ++i)
+        Note(Add(by, kShort, std::to_string(i)), answers[i]);
+      cluster_->Run(absl::Milliseconds(50));
+    };
+    const auto read_counters = [&](const std::string& prefix, int count) {
+      for (int i = 0; i < count; ++i) {
+        auto counter = client_->Get<Counter>(prefix + std::to_string(i % 200));
+        tasks_.add(counter.getRequest().send().ignoreResult());
+      }
+      cluster_->Run(absl::Milliseconds(50));
+    };
+    for (const auto& node : cluster_->names())
+      cluster_->world().ForgetConnections(node, "client", SimWays::kOne);
+    door_.refuses = true;
+    call_each(10, early);
+    door_.refuses = false;
+    read_counters("busy", 6000);
+    cluster_->Run(absl::Milliseconds(300));
+    call_each(100, late);
+    read_counters("report", 200);  // These calls tell the shards which calls have ended.
+    for (const auto& node : cluster_->names()) cluster_->world().ResetConnections("client", node);
+    for (auto& answer : early) ExpectAnswered(answer);
+    for (auto& answer : late) ExpectAnswered(answer);
+    return static_cast<size_t>(std::ranges::count(early, "110"));
   }
   // Runs the cluster until `left` remains before the deadline of the second call.
   void RunUntilLeft(absl::Duration left) {
@@ -183,6 +215,16 @@ TEST_P(OrderTest, WhatIsRunBehindWhatWasSentBehindItIsFoundOut) {
   RefuseFirst();
   EXPECT_EQ(early_, "110");
   EXPECT_EQ(late_, "100");
+}
+
+TEST_P(OrderTest, ACallDoesNotOvertakeARefusedOneByAnExtraLink) {
+  EXPECT_EQ(RefuseFirstAndOpenExtraLinks(), 0u);
+}
+
+TEST_P(OrderTest, ALaneThatChangesItsLinkWithCallsInFlightIsFoundOut) {
+  REQUIRE_MUTATIONS();
+  const Mutating mutating(kLaneChangesLink);
+  EXPECT_GT(RefuseFirstAndOpenExtraLinks(), 0u);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, OrderTest, ::testing::Range<uint64_t>(1, 4));

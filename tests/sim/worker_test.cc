@@ -149,8 +149,7 @@ class WorkerLimitsTest : public WorkerTest, private Link::Receiver {
     EXPECT_TRUE(world_.RunUntil([&] { return result.has_value(); }, absl::Seconds(10)));
     return kj::mv(*result);
   }
-  DialedLink DialAsClient() {
-    Introduction ours;
+  DialedLink DialAsClient(Introduction ours = {}) {
     ours.role = Role::kClient;
     ours.node = "client";
     return Await(DialLink(*client_, Address(), LinkKind::kData, 0, ours, absl::Seconds(2)));
@@ -307,6 +306,15 @@ TEST_F(WorkerLimitsTest, AClientTooManyIsRefusedAndTold) {
   world_.RunFor(absl::Milliseconds(100));
   EXPECT_NE(DialAsClient().link.get(), nullptr)
       << "a client that disconnects must make room for another one";
+}
+
+TEST_F(WorkerLimitsTest, ExtraLinksLeaveHalfOfTheRoomToFirstLinks) {
+  Introduction extra;
+  extra.is_extra = true;
+  auto first = DialAsClient(extra), second = DialAsClient(extra), third = DialAsClient();
+  EXPECT_NE(first.link.get(), nullptr);
+  EXPECT_EQ(second.refused, wire::Refusal::Reason::BUSY);
+  EXPECT_NE(third.link.get(), nullptr);
 }
 
 TEST_F(WorkerLimitsTest, AGatewayConnectionTooManyIsTold) {

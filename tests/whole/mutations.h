@@ -171,6 +171,8 @@ inline std::vector<BrokenRule> AllMutations() {
       {&kOvertaking, FoundBy::kMargin,
        "a client's call is refused once a later call of this client has begun"},
       {&kOvertakenRuns, FoundBy::kModel, "OrderTest.WhatIsRunBehindWhatWasSentBehindItIsFoundOut"},
+      {&kLaneChangesLink, FoundBy::kModel,
+       "OrderTest.ALaneThatChangesItsLinkWithCallsInFlightIsFoundOut"},
       {&kReadsInsideTurns},
       {&kPassivatedEarly, FoundBy::kTrial,
        "LifeTest.AnObjectThatGoesBeforeItsChangesAreSafeIsFoundOut"},
