@@ -71,7 +71,7 @@ std::optional<kj::Exception> WhyNotCallable(const CallHeader& header, const Payl
   return std::nullopt;
 }
 
-kj::Exception StateLost(ShardId shard, const ClusterState& map) {
+[[gnu::noinline]] kj::Exception StateLost(ShardId shard, const ClusterState& map) {
   return Overloaded(
       map.shards[shard].state == ShardState::kLost
           ? absl::StrCat("StateLost: no replica of shard ", shard,
@@ -141,7 +141,8 @@ Link* CallRoutes::LinkTo(const NodeEntry& node) {
 // is a node, it forwards the call to the observer's client. If it is another client, it sends the
 // call to any node to which it has a link. It prefers the node `before`, because a lane that
 // changes its node has to stall.
-CallRoutes::Destination CallRoutes::FindObserver(const ActorId& actor, Boot before) {
+[[gnu::noinline]] CallRoutes::Destination CallRoutes::FindObserver(const ActorId& actor,
+                                                                   Boot before) {
   if (self_ != 0 || surroundings_.HasObserver(actor)) return {Place::kHere};
   if (map_) {
     if (const NodeEntry* entry = map_->FindBoot(before)) {
@@ -170,7 +171,7 @@ const std::vector<const NodeEntry*>& CallRoutes::NodesHosting(uint64_t type) {
 
 // Chooses the node for a call to a pool (P6.18). The first choice is this node, if it hosts the
 // type. Each time that the call has to be sent again, chooses the next node that hosts the type.
-CallRoutes::Destination CallRoutes::FindPool(const ActorId& actor, int attempts) {
+[[gnu::noinline]] CallRoutes::Destination CallRoutes::FindPool(const ActorId& actor, int attempts) {
   const auto& nodes = NodesHosting(actor.type);
   if (nodes.empty()) {
     const bool may_come = std::ranges::any_of(map_->nodes, [&](const auto& node) {

@@ -216,7 +216,7 @@ RecycledVector<uint64_t> NextEnded(std::string_view& in, size_t count) {
   return chain;
 }
 
-CallOutcome ReadError(kj::ArrayPtr<const capnp::word> words) {
+[[gnu::noinline]] CallOutcome ReadError(kj::ArrayPtr<const capnp::word> words) {
   capnp::FlatArrayMessageReader message(FewSegments(words));
   const auto error = message.getRoot<wire::AnswerError>();
   if (error.isFailure()) return DecodeFailure(error.getFailure());

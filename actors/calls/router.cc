@@ -68,7 +68,8 @@ Router::Caller::~Caller() noexcept(false) {
 }
 
 kj::Promise<Payload> Router::Caller::Call(CallHeader header, Payload params, absl::Time deadline) {
-  return router_.Begin(owner_, std::move(header), std::move(params), deadline);
+  return router_.Begin(owner_, std::move(header), std::move(params), router_.host_.clock().Recent(),
+                       deadline);
 }
 
 kj::Promise<Payload> Router::Caller::Call(CallHeader header, Payload params,
@@ -77,13 +78,16 @@ kj::Promise<Payload> Router::Caller::Call(CallHeader header, Payload params,
   header.metadata = metadata.And(options.metadata);
   if (fail_fast || options.fail_fast) header.patience = wire::Patience::FAIL_FAST;
   if (options.id) header.id = ClientCall{*options.id, kChosenId};
-  const absl::Time deadline =
-      router_.host_.clock().Now() + std::min(options.TimeLimit(), kDeadlineMax);
-  return router_.Begin(owner_, std::move(header), std::move(params), deadline);
+  const absl::Time now = router_.host_.clock().Now();
+  return router_.Begin(owner_, std::move(header), std::move(params), now,
+                       now + std::min(options.TimeLimit(), kDeadlineMax));
 }
 
-kj::Promise<Payload> Router::Begin(OpenCalls::Owner& owner, CallHeader&& header, Payload&& params,
-                                   absl::Time deadline) {
+// A call passes some twenty small functions here, and as many in OnAnswer(). Both are flattened,
+// because entering and leaving those functions would cost about as much as their work.
+[[gnu::flatten]] kj::Promise<Payload> Router::Begin(OpenCalls::Owner& owner, CallHeader&& header,
+                                                    Payload&& params, absl::Time now,
+                                                    absl::Time deadline) {
   if (!refusal_.empty()) return Failed(refusal_);
   if (auto why = WhyNotCallable(header, params, map().get())) return *std::move(why);
   if (auto why = WhyNoRoomFor(owner, header, params)) return *std::move(why);
@@ -97,12 +101,12 @@ kj::Promise<Payload> Router::Begin(OpenCalls::Owner& owner, CallHeader&& header,
   // because a stalled lane could not go on until that call is answered.
   const bool waits_for_news = IsWait(header);
   if (waits_for_news && outstanding() >= kOutstandingMax / 2)
-    deadline = std::min(deadline, host_.clock().Now() + kDeadlineWithoutWait);
+    deadline = std::min(deadline, now + kDeadlineWithoutWait);
 
   Call& call = calls_.Add(owner, std::move(header), std::move(params),
                           waits_for_news ? OpenCalls::Order::kAlone : OpenCalls::Order::kInLane);
   call.may_have_run = call.header.patience == wire::Patience::MAY_HAVE_RUN;
-  call.started = host_.clock().Recent();
+  call.started = now;
   call.deadline = deadline;
   auto answer = call.fulfiller.MakePromise();
   first_deadline_ = std::min(first_deadline_, deadline);
@@ -265,7 +269,7 @@ uint64_t Router::DescribeProxiedSending(Call& call, uint64_t own_number) {
 
 // ---- Ending calls
 
-void Router::OnAnswer(Frame& frame) {
+[[gnu::flatten]] void Router::OnAnswer(Frame& frame) {
   ReceivedAnswer answer = ReadAnswer(frame);
   OnOutcome(answer.number, std::move(answer.outcome));
 }
@@ -283,7 +287,7 @@ void Router::OnOutcome(uint64_t number, CallOutcome&& outcome) {
 }
 
 // Makes a call in flight wait for its next sending.
-void Router::OnSentBack(Call& call, Moved&& moved) {
+[[gnu::noinline]] void Router::OnSentBack(Call& call, Moved&& moved) {
   if (map() && moved.map_version > map()->version) surroundings_.NeedNewerMap(map()->version);
   // `call` is still in flight, and so keeps its lane stalled and alive while other calls end here.
   Stall& stall = MarkStalled(call.lane());
@@ -352,14 +356,14 @@ Router::Stall* Router::StallOf(const Lane& lane) {
   return found == stalled_.end() ? nullptr : &found->second;
 }
 
-Router::Stall& Router::MarkStalled(Lane& lane) {
+[[gnu::noinline]] Router::Stall& Router::MarkStalled(Lane& lane) {
   RetryLater(0);
   return stalled_.try_emplace(lane.id(), Stall{&lane}).first->second;
 }
 
 // Ends a waiting call that is to fail fast, if its lane rests because of overload. The call that
 // has caused the rest may be patient, and may even be another user's (C20).
-void Router::RefuseIfImpatient(Call& call, const Stall& stall) {
+[[gnu::noinline]] void Router::RefuseIfImpatient(Call& call, const Stall& stall) {
   if (call.header.patience != wire::Patience::FAIL_FAST || call.may_have_run) return;
   const absl::Duration left = stall.busy_until - host_.clock().Now();
   if (left <= absl::ZeroDuration()) return;

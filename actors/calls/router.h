@@ -103,7 +103,7 @@ class Router {
 
   // Beginning and sending calls.
   kj::Promise<Payload> Begin(OpenCalls::Owner& owner, CallHeader&& header, Payload&& params,
-                             absl::Time deadline);
+                             absl::Time now, absl::Time deadline);
   std::optional<kj::Exception> WhyNoRoomFor(const OpenCalls::Owner& owner, const CallHeader& header,
                                             const Payload& params) const;
   void Pump(Lane& lane);
