@@ -289,7 +289,8 @@ void ActorStore::PassMark() {
     const auto& [version, entry, tombstone] = recent_[passed_];
     if (tombstone && entry->second.version == version) Erase(entry);
   }
-  if (2 * passed_ < recent_.size()) return;
+  constexpr size_t kErasedAtOnce = 8;  // Fewer are not worth moving the others.
+  if (passed_ < kErasedAtOnce || 2 * passed_ < recent_.size()) return;
   recent_.erase(recent_.begin(), recent_.begin() + std::exchange(passed_, 0));
   if (recent_.capacity() > 8 * (recent_.size() + 4)) recent_.shrink_to_fit();
 }

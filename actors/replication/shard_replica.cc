@@ -163,8 +163,8 @@ bool ShardReplica::OnBatch(absl::Time now, const Batch& batch, ReplicaEffects& o
 void ShardReplica::OnReceipt(absl::Time now, ReplicaId from, const Receipt& receipt,
                              ReplicaEffects& out) {
   ReportLongWrite(replica_, now);
+  // A receipt causes no write and no read, so there is nothing for ToDisk().
   if (primary_ && receipt.epoch == primary_->epoch()) primary_->OnReceipt(now, from, receipt, out);
-  ToDisk(now, out);
 }
 
 // Called for each message and batch of a primary. Returns true if this replica takes it.
