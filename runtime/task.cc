@@ -40,7 +40,7 @@ void AwaitedNode::Trace(kj::_::TraceBuilder& builder, bool stop_at_next_event) {
   if (node_.get() != nullptr) node_->tracePromise(builder, stop_at_next_event);
 }
 
-void TaskFrameBase::destroy() {
+[[gnu::flatten]] void TaskFrameBase::destroy() {
   if (running_) {
     dropped_while_running_ = true;
     on_ready_.init(nullptr);  // The event that waits for this task may be gone.

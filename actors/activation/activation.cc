@@ -170,9 +170,11 @@ bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
   if (call->header().claim != nullptr && Parts().RefusesClaim(call)) return true;
   if (auto why = WhyNotAdmitted(*call)) return refuse(*std::move(why));
 
-  if (!self_.shard.moving() && MayRunAtOnce(now, self_.IsRead(*call))) {
-    RunAtOnce(now, [&] { RunCall(kj::mv(call)); });
+  if (!self_.shard.moving() && IsFreeFor(now, self_.IsRead(*call)) &&
+      !self_.worker.slice().over(now)) {
+    RunAtOnce(now, kj::mv(call));
   } else {
+    call->Keep();
     mailbox_.Put(kj::mv(call));
     NoteArrival();
   }
@@ -180,7 +182,7 @@ bool Activation::Deliver(absl::Time now, kj::Own<InboundCall>& call) {
 }
 
 // Returns the refusal if there is no room for the call: on disk, in memory, or in the mailbox.
-std::optional<kj::Exception> Activation::WhyNotAdmitted(const InboundCall& call) const {
+inline std::optional<kj::Exception> Activation::WhyNotAdmitted(const InboundCall& call) const {
   const bool from_actor = IsFromActor(call);
   if (!self_.IsRead(call)) {
     if (const std::string full = WhyNoRoomForCall(self_, kept_); !full.empty())
@@ -192,7 +194,8 @@ std::optional<kj::Exception> Activation::WhyNotAdmitted(const InboundCall& call)
     }
   }
   const size_t waiting = from_actor ? mailbox_.size() : mailbox_.calls_of_clients();
-  if (waiting < MailboxLimitFor(call) || kept_.IsOfSavepoint(call)) return std::nullopt;
+  if (waiting < kMailboxMax || waiting < MailboxLimitFor(call) || kept_.IsOfSavepoint(call))
+    return std::nullopt;
   return Overloaded(absl::StrCat("the mailbox of ", self_.Name(), " is full (", waiting,
                                  " calls wait; running: ", monitor_.Running(), monitor_.WhoHolds(),
                                  "); call again later"));
@@ -243,53 +246,39 @@ void Activation::DeliverAskState(kj::Own<InboundCall> call) {
   KeepLooking();
 }
 
-// ---- Calls to a free actor, which skip the mailbox (docs/channels.md C12)
+// ---- Calls to a free actor, which skip the mailbox
 
 // Returns true if nothing but other reads is ahead of a new call.
-bool Activation::IsFree() const {
+[[gnu::always_inline]] inline bool Activation::IsFree() const {
   return pace_ == Pace::kFree && turn_ == nullptr && mailbox_.empty() && !tentative() &&
          object_.ready() && !self_.stopped && !leaving() && self_.supervisor == nullptr &&
          !replay_.pending() && !object_.restart_is_due() && !parts_wait() && !self_.unfit() &&
          !self_.worker.quarantine().Concerns(self_.id) && self_.worker.suspects().empty();
 }
 
-bool Activation::MayRunAtOnce(absl::Time now, bool read_only) {
+[[gnu::always_inline]] inline bool Activation::IsFreeFor(absl::Time now, bool read_only) const {
   if (!IsFree() || TooDeep() || kept_.reads >= (read_only ? kReadersMax : 1)) return false;
   WorkerMemory& memory = self_.worker.memory();
-  if (!read_only && (memory.level() > MemoryLevel::kEnough || memory.WaitToCopy(now, 0)))
-    return false;
-  return !self_.worker.slice().over(now);
+  return read_only || (memory.level() <= MemoryLevel::kEnough && !memory.WaitToCopy(now, 0));
+}
+
+bool Activation::WouldReadAtOnce(absl::Time now) const {
+  return !self_.shard.moving() && IsFreeFor(now, /*read_only=*/true) &&
+         !self_.worker.slice().would_be_over(now);
 }
 
 // Runs a call without the mailbox. If its method does not wait, the shard never has to check this
 // actor's deadlines.
-void Activation::RunAtOnce(absl::Time now, absl::FunctionRef<void()> start) {
+inline void Activation::RunAtOnce(absl::Time now, kj::Own<InboundCall> call) {
   self_.active_at = now;
   self_.worker.slice().OnTurn();
   self_.worker.OnTurn(self_.shard.shard_id(), self_.id);
   {
     pace_ = Pace::kBusy;
     KJ_DEFER(pace_ = Pace::kFree);
-    start();
+    RunCall(kj::mv(call));
   }
   if (!IsFree() || kept_.reads > 0 || parts_ != nullptr) NoteArrival();
-}
-
-// A direct call bypasses Deliver(). So this function must exclude each case in which Deliver() or
-// the ordinary StartMutating() would refuse the call or treat it specially.
-bool Activation::MayRunDirectly(absl::Time now, const MethodInfo& method,
-                                const CallMetadata& metadata) {
-  if (!self_.type.interceptors->empty()) return false;
-  if (!metadata.empty() && IsRelayed(metadata)) return false;
-  const bool may_fail_to_save =
-      !method.read_only &&
-      (self_.worker.memory().MayRefuse(MemoryLevel::kFull) || !self_.shard.WhyNoRoom().empty());
-  return !may_fail_to_save && MayRunAtOnce(now, method.read_only);
-}
-
-void Activation::RunDirectly(DirectCall& call) {
-  kept_.has_local_calls |= call.local;
-  RunAtOnce(call.began, [&] { call.method.read_only ? reads_.Start(call) : StartMutating(call); });
 }
 
 // ---- What runs next
@@ -458,14 +447,14 @@ void Activation::OnQuarantine() {
 
 void Activation::RunEntry(size_t index) {
   auto entry = mailbox_.Take(index);
-  if (entry.call.get() != nullptr) return RunCall(kj::mv(entry.call));
   if (entry.timer.get() != nullptr) return StartTimerTurn(kj::mv(entry.timer));
-  WakePart(entry.part);
+  if (entry.call.get() == nullptr) return WakePart(entry.part);
+  // The call may have waited since before the bug was known.
+  if (auto why = self_.WhyQuarantined(*entry.call)) return entry.call->Finish(*std::move(why));
+  RunCall(kj::mv(entry.call));
 }
 
-void Activation::RunCall(kj::Own<InboundCall> call) {
-  // The call may have waited since before the bug was known.
-  if (auto refusal = self_.WhyQuarantined(*call)) return call->Finish(*std::move(refusal));
+[[gnu::always_inline]] inline void Activation::RunCall(kj::Own<InboundCall> call) {
   if (calls_.WaitedInVain(*call, self_.worker.slice().asked())) return;
   if (self_.IsRead(*call)) {
     reads_.Start(kj::mv(call));
@@ -575,11 +564,11 @@ void Activation::RefuseWaiting(const kj::Exception& why) {
 
 // ---- Turns that run a call
 
-void Activation::BeginTurn(TurnKind kind, UserCode code, absl::Time deadline) {
-  turn_ = std::make_unique<Turn>(kind, std::move(code));
+[[gnu::always_inline]] inline void Activation::BeginTurn(TurnKind kind, UserCode code,
+                                                         absl::Time deadline) {
+  turn_ = std::make_unique<Turn>(kind, std::move(code), deadline);
   kept_.turn = turn_.get();
   turn_->number = self_.shard.next_turn++;
-  turn_->frame.deadline = deadline;
   // No other run begins before an interrupted one, so this turn is its replay.
   if (!replay_.pending() || !kept_.in_run()) return;
   turn_->is_replay = true;
@@ -588,26 +577,14 @@ void Activation::BeginTurn(TurnKind kind, UserCode code, absl::Time deadline) {
 }
 
 void Activation::StartMutating(kj::Own<InboundCall> call) {
-  const auto& header = call->header();
+  const CallHeader& header = call->header();
   BeginTurn(TurnKind::kCall, self_.CodeFor(*call), call->deadline());
   turn_->unattended = IsUnattended(header.id);
-  turn_->unread_call = &header;
-  if (header.claim != nullptr) {
-    // If the actor was to be deactivated because its shard is moving, cancel that. OnDeactivate()
-    // could not run before the savepoint ends, and the move need not wait that long, because the
-    // next primary has the savepoint, too.
-    if (!tentative()) retirement_.CancelMove();
-    kept_.Stage();  // The savepoint must not reach the replicas before the end of its turn.
-    if (!tentative())
-      Parts().claim_waits = {header.chain.empty() ? std::nullopt
-                                                  : std::optional(header.chain.back().turn)};
-    Parts().HolderOf(*header.claim).OnTurn(*header.claim);
-    turn_->tentative = true;
-  }
-  turn_->context = kj::refcounted<MethodContext>(call->params(), origins_.OfTurns());
-  turn_->frame.metadata = header.metadata;
-  call->NoteBegin();
+  turn_->metadata = header.metadata;
+  turn_->context.emplace(call->params(), origins_.OfTurns());
   turn_->call = kj::mv(call);
+  if (header.claim != nullptr) BeginTentative(header);
+  turn_->call->NoteBegin();
   auto refusal = WhyTurnIsPutOff(self_, kept_);
   if (header.claim != nullptr && refusal == nullptr && kept_.state->empty() &&
       self_.InfoOf(*turn_->call).read_only) {
@@ -618,38 +595,26 @@ void Activation::StartMutating(kj::Own<InboundCall> call) {
     KJ_IF_MAYBE (e, kj::runCatchingExceptions(encode))
       refusal = std::make_unique<kj::Exception>(*e);
   }
-  auto running = refusal != nullptr ? kj::Promise<void>(kj::mv(*refusal))
-                                    : object_.Dispatch(*turn_->call, *turn_->context);
-  AwaitMethod(kj::mv(running));
+  AwaitMethod(refusal != nullptr ? kj::Promise<void>(kj::mv(*refusal))
+                                 : object_.Dispatch(turn_->code, header, *turn_->context));
 }
 
-// A direct call stays one if its method succeeds without waiting. Otherwise it gets an InboundCall,
-// and ends like any other call.
-void Activation::StartMutating(DirectCall& call) {
-  BeginTurn(TurnKind::kCall, self_.code.For(call.occasion), call.deadline);
-  turn_->unattended = call.unattended;
-  turn_->direct = &call;
-  turn_->frame.metadata = std::move(call.metadata);
-  turn_->context = kj::refcounted<MethodContext>(call.params, origins_.OfTurns());
-  auto running = object_.Dispatch(call, *turn_->context);
-
-  CallOutcome outcome;
-  if (call.ordinary.get() != nullptr ||
-      !turn_->context->Succeeded(
-          running, [&] { return self_.Describe(call); }, outcome)) {
-    kept_.Frame();
-    turn_->call = kj::mv(std::exchange(turn_->direct, nullptr)->ordinary);
-    return AwaitMethod(kj::mv(running));
-  }
-  kj::Maybe<kj::Exception> failure;
-  const TurnEnd end = CloseTurn(failure);
-  if (failure != nullptr || call.ordinary.get() != nullptr)
-    return Answer(kj::mv(self_.OrdinaryOf(call)), std::move(outcome), failure, end);
-  self_.End(call, std::move(outcome));
+// Prepares the turn of a call with a claim, whose changes a module may undo later.
+void Activation::BeginTentative(const CallHeader& call) {
+  // If the actor was to be deactivated because its shard is moving, cancel that. OnDeactivate()
+  // could not run before the savepoint ends, and the move need not wait that long, because the next
+  // primary has the savepoint, too.
+  if (!tentative()) retirement_.CancelMove();
+  kept_.Stage();  // The savepoint must not reach the replicas before the end of its turn.
+  if (!tentative())
+    Parts().claim_waits = {call.chain.empty() ? std::nullopt
+                                              : std::optional(call.chain.back().turn)};
+  Parts().HolderOf(*call.claim).OnTurn(*call.claim);
+  turn_->tentative = true;
 }
 
 // Ends the turn at once if the method has succeeded and has no open effects, and otherwise later.
-void Activation::AwaitMethod(kj::Promise<void> running) {
+inline void Activation::AwaitMethod(kj::Promise<void> running) {
   const Journal* const journal = turn_->journal.get();
   if (IsReadyNow(running) && (journal == nullptr || (journal->settled() && !journal->refusal())))
     return AnswerTurn(nullptr);
@@ -661,83 +626,83 @@ void Activation::AwaitMethod(kj::Promise<void> running) {
 
 // Closes the turn of a call, and answers the call.
 void Activation::AnswerTurn(kj::Maybe<kj::Exception> failure) {
-  auto call = kj::mv(turn_->call);
   if (self_.stopped) return;
-  call->NoteEnd();
-  auto context = kj::mv(turn_->context);
-  CallOutcome outcome = context->Outcome(failure, [&] { return self_.Describe(*call); });
-  if (IsToldLetter(call->header().id))
-    turn_->frees_bytes = static_cast<uint32_t>(sizeof(HeldLetter) + call->params().size_bytes());
-  const bool dropped = turn_->dropped, was_replay = turn_->is_replay;
-  if (dropped) MarkAsDropped(*call);
-  const std::shared_ptr<Journal> journal = turn_->journal;
-  if (journal != nullptr && journal->has_called())
-    self_.worker.slice().overload().OnAwaits(call->method);
-  const TurnEnd end = CloseTurn(failure);
-  if (end == TurnEnd::kFailedAfterEffect && !IsLetter(call->header().id) && !dropped)
-    calls_.ReportHalfDone(*call, KJ_ASSERT_NONNULL(failure), *journal, was_replay);
-  Answer(kj::mv(call), std::move(outcome), failure, end);
-  if (journal != nullptr) journal->Forget();  // The answer to a letter still needs it.
+  InboundCall& call = *turn_->call;
+  call.NoteEnd();
+  CallOutcome results = turn_->context->Outcome(failure, [&] { return self_.Describe(call); });
+  if (turn_->journal != nullptr && turn_->journal->has_called())
+    self_.worker.slice().overload().OnAwaits(call.method);
+  const auto [turn, end] = CloseTurn(failure);
+  KJ_IF_MAYBE (e, failure) {
+    AnswerFailure(*turn, end, *e);
+  } else {
+    Answer(kj::mv(turn->call), std::move(results), CallAnswers::Retry::kGetsThisAnswer);
+  }
+  if (turn->journal != nullptr) turn->journal->Forget();  // The answer to a letter has needed it.
 }
 
-// Answers a call whose turn has ended, and decides what happens if that call arrives again.
-void Activation::Answer(kj::Own<InboundCall> call, CallOutcome&& outcome,
-                        kj::Maybe<kj::Exception>& failure, TurnEnd end) {
+// Answers the call of a turn that has failed, and decides what happens if that call arrives again.
+void Activation::AnswerFailure(Turn& turn, TurnEnd end, const kj::Exception& cause) {
   using enum CallAnswers::Retry;
+  auto call = kj::mv(turn.call);
+  call->Keep();  // Only its letter can say whether a direct call has failed or was refused.
   const CallHeader& header = call->header();
+  if (turn.dropped) MarkAsDropped(*call);
+  const bool is_passing = cause.getType() != kj::Exception::Type::FAILED;
+  std::optional<kj::Exception> failure = cause;
   auto retry = kGetsThisAnswer;
   switch (end) {
     case TurnEnd::kSucceeded:
-      break;
+      KJ_UNREACHABLE;
     case TurnEnd::kRefused:
       // The run has given way to break a deadlock (R8). A calling actor retries after such a
       // refusal, but a client would get the error. So its call begins again here.
-      if (ErrorCodeOf(KJ_ASSERT_NONNULL(failure)) == ErrorCode::kCallCycle && !IsFromActor(*call))
+      if (ErrorCodeOf(cause) == ErrorCode::kCallCycle && !IsFromActor(*call))
         return mailbox_.PutBack(kj::mv(call));
       retry = kRunsAgain;
       break;
     case TurnEnd::kFailed:
       // One-way calls and calls with an idempotency key are retried under the same id. If a
       // temporary error were stored, each retry would get it again.
-      if (IsPassing(failure) && (ToldCall(header.id) != nullptr || HasKey(header.id)))
-        retry = kRunsAgain;
+      if (is_passing && (ToldCall(header.id) != nullptr || HasKey(header.id))) retry = kRunsAgain;
       break;
     case TurnEnd::kFailedAfterEffect:
+      if (!IsLetter(header.id) && !turn.dropped)
+        calls_.ReportHalfDone(*call, cause, *turn.journal, turn.is_replay);
       // A temporary error would invite a retry, which would have the effect a second time.
-      if (!IsPassing(failure)) break;
-      failure =
-          Failed(absl::StrCat(self_.Describe(*call),
-                              " has failed after it had changed something else, which stays: ",
-                              Words(KJ_ASSERT_NONNULL(failure))),
-                 ErrorCode::kFailedAfterEffect);
+      if (!is_passing) break;
+      failure.emplace(Failed(
+          absl::StrCat(
+              self_.Describe(*call),
+              " has failed after it had changed something else, which stays: ", Words(cause)),
+          ErrorCode::kFailedAfterEffect));
       break;
   }
-  KJ_IF_MAYBE (e, failure) {
-    outcome.emplace<kj::Exception>(kj::cp(*e));
-    // A one-way call that has failed for good may be kept as a dead letter, which takes memory.
-    if (ToldCall(header.id) != nullptr && retry == kGetsThisAnswer)
-      ChargeStorageQuota(self_, header.metadata,
-                         kNewActorBytes + std::ssize(call->params().bytes()));
-  }
-  if (header.claim != nullptr) {  // Even an error goes back as results, which name the lock.
-    outcome.emplace<Payload>(parts_->holder()->Wrap(outcome));
-    retry = kGetsThisAnswer;
-  }
-  calls_.Answer(kj::mv(call), std::move(outcome), retry);
-  if (end == TurnEnd::kRefused) return;
-  KJ_IF_MAYBE (e, failure) React(failures_.OnFailedCall(*e), *e);
+  // A one-way call that has failed for good may be kept as a dead letter, which takes memory.
+  if (ToldCall(header.id) != nullptr && retry == kGetsThisAnswer)
+    ChargeStorageQuota(self_, header.metadata, kNewActorBytes + std::ssize(call->params().bytes()));
+  Answer(kj::mv(call), kj::cp(*failure), retry);
+  if (end != TurnEnd::kRefused) React(failures_.OnFailedCall(*failure), *failure);
+}
+
+[[gnu::always_inline]] inline void Activation::Answer(kj::Own<InboundCall> call,
+                                                      CallOutcome&& outcome,
+                                                      CallAnswers::Retry retry) {
+  if (call->header().claim == nullptr)
+    return calls_.Answer(kj::mv(call), std::move(outcome), retry);
+  // With a claim, even an error goes back as results, which name the lock.
+  calls_.Answer(kj::mv(call), parts_->holder()->Wrap(outcome));
 }
 
 CallMetadata Activation::MetadataOfCall() {
   if (!kept_.open()) return reads_.Metadata();
-  return MetadataForMethod(turn_->frame.metadata, turn_->call.get());
+  return MetadataForMethod(turn_->metadata, turn_->call.get());
 }
 
 // The run's journal goes to the replicas, so they must also learn which run it belongs to (P6.21).
 void Activation::OnShared() {
   if (kept_.begun != nullptr || Mutated(kBegunOutsideBatch)) return;
-  DirectCall* const direct = turn_->direct;
-  kept_.NoteBegunTurn((direct != nullptr ? self_.OrdinaryOf(*direct) : turn_->call).get());
+  kept_.NoteBegunTurn(turn_->call.get());
 }
 
 // ---- The actor's own turns, which no call has started
@@ -745,7 +710,9 @@ void Activation::OnShared() {
 void Activation::BeginOwnTurn(TurnKind kind, const char* place, Id128 id,
                               const CallChain& callers) {
   BeginTurn(kind, self_.CodeFor(place), absl::InfiniteFuture());
-  turn_->frame.Identify(self_.id, id, callers);
+  turn_->frame = std::make_unique<TurnFrame>(self_.id, id, callers);
+  // All letters for an actor wait for its OnActivate(), which so counts as a method of its own.
+  if (kind == TurnKind::kActivate) turn_->frame->relay = Congestion::OfMethod(self_.id, UINT16_MAX);
 }
 
 // Runs `work` as a turn. If a part has asked for the turn, `part` and `note` are as in Turn.
@@ -819,7 +786,10 @@ void Activation::EndOwn(kj::Maybe<kj::Exception> failure) {
   const bool dropped = turn_->dropped;
   auto timer = kj::mv(turn_->timer);
   const std::shared_ptr<Journal> journal = turn_->journal;
-  const TurnEnd end = CloseTurn(failure);
+  auto [turn, end] = CloseTurn(failure);
+  // The turn's work may own objects that the user has captured. Their destructors must not run in
+  // the middle of this bookkeeping.
+  DestroyLater(self_.tasks, std::move(turn));
   if (timer.get() != nullptr) timers_.Ended(*timer);
   switch (end) {
     case TurnEnd::kSucceeded:
@@ -900,11 +870,9 @@ void Activation::OnCodeEnded(kj::Maybe<kj::Exception> failure) {
   Journal* const journal = turn_->journal.get();
   if (journal != nullptr && journal->refusal()) return EndTurn(kj::cp(*journal->refusal()));
   if (journal == nullptr || journal->settled()) return EndTurn(kj::mv(failure));
-  turn_->failure = kj::mv(failure);
   turn_->running =
-      self_.WhenOver(journal->WhenSettled(turn_->failure), [this](kj::Maybe<kj::Exception>) {
-        if (!self_.stopped) OnCodeEnded(kj::mv(turn_->failure));
-      });
+      self_.WhenOver(journal->WhenSettled(failure),
+                     [this, failure](kj::Maybe<kj::Exception>) { OnCodeEnded(failure); });
 }
 
 // The turn's code may be on the stack, so the turn is undone a little later.
@@ -927,7 +895,7 @@ void Activation::EndTurn(kj::Maybe<kj::Exception> failure) {
 
 // Saves what the turn has changed, or undoes it if the turn has failed. Changes that cannot be
 // saved fail the turn, and set `failure`.
-Activation::TurnEnd Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
+Activation::ClosedTurn Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
   if (turn_->journal != nullptr) turn_->journal->Detach();
   const bool was_run = turn_->kind == TurnKind::kCall || turn_->kind == TurnKind::kPart;
   turn_->tentative = false;
@@ -953,15 +921,11 @@ Activation::TurnEnd Activation::CloseTurn(kj::Maybe<kj::Exception>& failure) {
   // A caller in this shard may pass the answer on once the changes of all actors are safe (P6.24).
   const bool local = closed->kind == TurnKind::kCall && kept_.has_local_calls;
   if (kept_.NoteMoved(*closed) || local || kept_.state_changed) kept_.MarkDirty();
-  // The turn's work may own objects that the user has captured. Their destructors must not run in
-  // the middle of this bookkeeping.
-  if (closed->waits && closed->kind != TurnKind::kCall)
-    DestroyLater(self_.tasks, std::move(closed));
-  return end;
+  return {std::move(closed), end};
 }
 
 // Saves what the turn has changed. Returns the error if that is not possible.
-kj::Maybe<kj::Exception> Activation::KeepChanges() {
+inline kj::Maybe<kj::Exception> Activation::KeepChanges() {
   if (turn_->part != 0) {
     KJ_IF_MAYBE (e, parts_->OnTurnEnd(turn_->part, ActorPart::Next::kGoOn)) return kj::mv(*e);
   }
@@ -977,7 +941,7 @@ kj::Maybe<kj::Exception> Activation::KeepChanges() {
   return nullptr;
 }
 
-Activation::TurnEnd Activation::EndOf(const kj::Maybe<kj::Exception>& failure) const {
+inline Activation::TurnEnd Activation::EndOf(const kj::Maybe<kj::Exception>& failure) const {
   if (failure == nullptr) return TurnEnd::kSucceeded;
   if (kept_.has_effects() && !Mutated(kRetriedAfterEffect)) return TurnEnd::kFailedAfterEffect;
   const bool lacks_memory = ErrorCodeOf(KJ_ASSERT_NONNULL(failure)) == ErrorCode::kMemoryFull;

@@ -6,7 +6,8 @@
 // such a turn. A turn that has begun goes on even if the link to its caller is lost. The state is
 // encoded at the end of each turn, so a turn that fails undoes only its own changes.
 //
-// A call takes this path:
+// Every call takes this path, whether it comes from a client, in a letter, or from within the
+// shard:
 //   Deliver()        refuses the call, runs it at once, or puts it into the Mailbox
 //   RunReady()       picks what runs next, and creates the ActorObject if there is none
 //   ReadTurns        runs a $readOnly method
@@ -89,6 +90,7 @@ class Activation final : private ActorTurns,
 
   const ActorId& id() const { return self_.id; }
   const ActorType& type() const { return self_.type; }
+  CallTimes& times() const { return self_.times; }
   bool stateless() const { return kept_.state->empty(); }  // No state has been saved yet.
   bool running() const { return turn_ != nullptr || kept_.reads > 0; }
   bool idle() const;  // Nothing runs, and nothing waits to run.
@@ -99,9 +101,8 @@ class Activation final : private ActorTurns,
   // activation has ended or the Quarantine holds the method back. The call must then be sent again
   // later.
   bool Deliver(absl::Time now, kj::Own<InboundCall>& call);
-  // RunDirectly() may be called only right after MayRunDirectly() has returned true.
-  bool MayRunDirectly(absl::Time now, const MethodInfo& method, const CallMetadata& metadata);
-  void RunDirectly(DirectCall& call);
+  // Returns true if Deliver() would run or refuse a read at once, instead of queueing it.
+  bool WouldReadAtOnce(absl::Time now) const;
   // Answers a call that asks for the actor's state. The answer is the state that was saved last,
   // without tentative changes.
   void DeliverAskState(kj::Own<InboundCall> call);
@@ -195,6 +196,10 @@ class Activation final : private ActorTurns,
     kFailed,   // It has failed with an error of its own, and has had no effect.
     kFailedAfterEffect,
   };
+  struct ClosedTurn {
+    std::unique_ptr<Turn> turn;
+    TurnEnd end;
+  };
   enum class Dropped : uint8_t { kNo, kYes };  // See Turn::dropped.
 
   bool tentative() const { return kept_.savepoint != nullptr; }
@@ -205,8 +210,8 @@ class Activation final : private ActorTurns,
   bool RefusesAsOverload(InboundCall& call);
   void NoteArrival();
   bool IsFree() const;
-  bool MayRunAtOnce(absl::Time now, bool read_only);
-  void RunAtOnce(absl::Time now, absl::FunctionRef<void()> start);
+  bool IsFreeFor(absl::Time now, bool read_only) const;
+  void RunAtOnce(absl::Time now, kj::Own<InboundCall> call);
 
   // ---- What runs next
   void RunReadySoon();
@@ -232,11 +237,11 @@ class Activation final : private ActorTurns,
   // ---- Turns that run a call
   void BeginTurn(TurnKind kind, UserCode code, absl::Time deadline);
   void StartMutating(kj::Own<InboundCall> call);
-  void StartMutating(DirectCall& call);
+  void BeginTentative(const CallHeader& call);
   void AwaitMethod(kj::Promise<void> running);
   void AnswerTurn(kj::Maybe<kj::Exception> failure);
-  void Answer(kj::Own<InboundCall> call, CallOutcome&& outcome, kj::Maybe<kj::Exception>& failure,
-              TurnEnd end);
+  void AnswerFailure(Turn& turn, TurnEnd end, const kj::Exception& cause);
+  void Answer(kj::Own<InboundCall> call, CallOutcome&& outcome, CallAnswers::Retry retry);
 
   // ---- The actor's own turns, which no call has started
   void BeginOwnTurn(TurnKind kind, const char* place, Id128 id, const CallChain& callers);
@@ -249,7 +254,7 @@ class Activation final : private ActorTurns,
   // ---- The end of a turn
   void OnCodeEnded(kj::Maybe<kj::Exception> failure);
   void EndTurn(kj::Maybe<kj::Exception> failure);
-  TurnEnd CloseTurn(kj::Maybe<kj::Exception>& failure);
+  ClosedTurn CloseTurn(kj::Maybe<kj::Exception>& failure);
   kj::Maybe<kj::Exception> KeepChanges();
   TurnEnd EndOf(const kj::Maybe<kj::Exception>& failure) const;
   void EndOpenTurn(const kj::Exception& why, Dropped dropped = Dropped::kNo);

@@ -75,7 +75,7 @@ class ActivationShard {
   virtual void Post(Letter letter) = 0;
   virtual Journals& journals() = 0;  // Not for an activation that has stopped.
   virtual void StoreOutcome(const CallHeader& call, const CallOutcome& outcome,
-                            absl::Duration idempotency_ttl) = 0;  // For a retry of the call.
+                            absl::Duration idempotency_ttl) = 0;  // For a client's retry.
   // Returns the call of a run that must be replayed. Returns null if the call is no longer stored,
   // or is already on its way to the actor.
   virtual kj::Own<InboundCall> Reopen(const BegunTurn& cut) = 0;
@@ -104,13 +104,12 @@ class ActivationShard {
   // Returns true if a running method of an actor in this shard may be waiting for one of the calls
   // in `mailbox`.
   virtual bool TurnsNeed(const Mailbox& mailbox) const = 0;
-  // For direct calls (direct_call.h). FindForDirectCall() returns null unless the actor is active
-  // here. AdmitsDirectCall() says whether the shard admits such a call now. OpenNewestAsk() returns
-  // the call of the letter that the caller's journal has just made, when a direct call becomes an
-  // ordinary one.
-  virtual Activation* FindForDirectCall(ActorView actor) = 0;
-  virtual bool AdmitsDirectCall(absl::Time now, const MethodInfo& method) = 0;
-  virtual kj::Own<InboundCall> OpenNewestAsk() = 0;
+  // For direct calls (docs/channels.md C12). FindActive() returns null unless the actor is active
+  // here. AdmitsAtOnce() says whether the shard admits such a call now. OpenNewestAsk() ties a call
+  // that has begun to the letter that its caller's journal has just made for it.
+  virtual Activation* FindActive(ActorView actor) = 0;
+  virtual bool AdmitsAtOnce(absl::Time now, const MethodInfo& method) = 0;
+  virtual InboundCall::Answer OpenNewestAsk(CallHeader& call) = 0;
   // Registers the activation for deadline checks. The shard calls activation.Look() at its next
   // check. Each Look() returns the time at which the shard must call it again.
   virtual void LookAfter(Activation& activation) = 0;

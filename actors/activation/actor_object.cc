@@ -137,15 +137,18 @@ void ActorObject::Drop() {
   DestroyLater(self_.tasks, kj::mv(actor_));
 }
 
-kj::Promise<void> ActorObject::Dispatch(UserCode code, uint64_t interface_id, uint16_t method_id,
-                                        MethodContext& context) {
-  return RunAs(std::move(code), [&] {
+[[gnu::flatten]] kj::Promise<void> ActorObject::Dispatch(const UserCode& code,
+                                                         const CallHeader& call,
+                                                         MethodContext& context) {
+  return RunAs(code, [&] {
     Spend(self_.host.clock(), troupe::Work::kTurn);
-    return actor_->server().dispatchCall(interface_id, method_id, AnyCall(context)).promise;
+    return actor_->server()
+        .dispatchCall(call.interface_id, call.method_id, AnyCall(context))
+        .promise;
   });
 }
 
-Payload ActorObject::Encode(OutgoingMessage& message) const {
+[[gnu::flatten]] Payload ActorObject::Encode(OutgoingMessage& message) const {
   const UserCode::Scope scope(kept_.open() ? kept_.turn->code : self_.CodeFor(place::kSave));
   kept_fields_ == nullptr ? actor_->SaveState(message) : kept_fields_->SaveWith(*actor_, message);
   return message.Borrow(self_.type.options.state_version);
@@ -156,7 +159,7 @@ std::string ActorObject::Encode() const {
   return std::string(Encode(message).bytes());
 }
 
-void ActorObject::SaveOrThrow(const std::string& before, Admit admit) {
+inline void ActorObject::SaveOrThrow(const std::string& before, Admit admit) {
   OutgoingMessage message;
   const Payload encoded = Encode(message);
   const std::string_view bytes = encoded.bytes();
@@ -182,9 +185,8 @@ void ActorObject::SaveOrThrow(const std::string& before, Admit admit) {
   kept_.SaveRows();
   // A tentative turn gets no credit for the bytes that it frees, because it may be undone.
   const bool counts = growth > 0 || (growth < 0 && kept_.savepoint == nullptr);
-  if (counts && kept_.open() && !kept_.turn->frame.metadata.empty())
-    ChargeStorageQuota(self_, kept_.turn->frame.metadata,
-                       growth + (old.empty() ? kNewActorBytes : 0));
+  if (counts && kept_.open() && !kept_.turn->metadata.empty())
+    ChargeStorageQuota(self_, kept_.turn->metadata, growth + (old.empty() ? kNewActorBytes : 0));
   if (bytes == old) return;
   Overwrite(kept_.state, bytes);
   kept_.state_changed = true;

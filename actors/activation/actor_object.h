@@ -46,16 +46,8 @@ class ActorObject {
   void CancelRestart() { restarts_due_ = 0; }
   bool restart_is_due() const { return restarts_due_ > 0; }
 
-  // Runs the method that `call` names.
-  kj::Promise<void> Dispatch(const InboundCall& call, MethodContext& context) {
-    return Dispatch(self_.CodeFor(call), call.header().interface_id, call.header().method_id,
-                    context);
-  }
-  kj::Promise<void> Dispatch(const DirectCall& call, MethodContext& context) {
-    return Dispatch(self_.code.For(call.occasion), call.interface_id, call.method_id, context);
-  }
-  kj::Promise<void> Dispatch(UserCode code, uint64_t interface_id, uint16_t method_id,
-                             MethodContext& context);
+  // Runs the method that `call` names, as `code`.
+  kj::Promise<void> Dispatch(const UserCode& code, const CallHeader& call, MethodContext& context);
 
   std::string Encode() const;  // Returns the object's present state, without saving it.
   // Encodes the object's state, and puts it into KeptState if it differs from `before`. Also saves

@@ -219,11 +219,11 @@ void ActorParts::RunFirst(Queue& queue) {
   if (!HasFlag(call->header(), kUrgent) && calls.WaitedInVain(*call, self.Now())) return;
   const CallHeader& header = call->header();
   CallOutcome outcome;
-  const auto handle = [&] { outcome.emplace<Payload>(Handle(*call)); };
+  const auto handle = [&] { outcome = Handle(*call); };
   const auto failure = kj::runCatchingExceptions(handle);
   KJ_IF_MAYBE (e, failure) {
     kept.Rows().Undo();
-    outcome.emplace<kj::Exception>(*e);
+    outcome = *e;
   }
   Commit();
   if (!IsLetter(header.id) && !HasFlag(header, kRecorded)) {

@@ -36,24 +36,6 @@ const MethodInfo& ActorSelf::FindMethod(const CallHeader& call) const {
   return type.methods.at({call.interface_id, call.method_id});
 }
 
-kj::Own<InboundCall>& ActorSelf::OrdinaryOf(DirectCall& call) const {
-  if (call.ordinary.get() != nullptr) return call.ordinary;
-  call.ordinary = call.make_ordinary();
-  call.ordinary->method = &call.method;
-  call.ordinary->Measure(times, call.began);
-  if (call.local) call.ordinary->ChangeHeader().local_epoch = shard.epoch();
-  return call.ordinary;
-}
-
-void ActorSelf::End(DirectCall& call, CallOutcome&& results) const {
-  call.results = std::get<Payload>(std::move(results));
-  times.Note(call.began, &call.method);
-}
-
-bool ActorSelf::IsRead(const InboundCall& call) const {
-  return call.header().claim == nullptr && InfoOf(call).read_only;
-}
-
 std::string ActorSelf::Describe(const InboundCall& call) const {
   const CallHeader& header = call.header();
   if (header.interface_id != kActivationInterface || call.method != nullptr)

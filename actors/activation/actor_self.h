@@ -12,7 +12,6 @@
 #include "absl/time/time.h"
 #include "kj/async.h"
 #include "troupe/actors/activation/activation_shard.h"
-#include "troupe/actors/activation/direct_call.h"
 #include "troupe/actors/activation/supervisor.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/calls/router.h"
@@ -79,19 +78,16 @@ struct ActorSelf {
     return call.method != nullptr ? *call.method : FindMethod(call.header());
   }
   const MethodInfo& FindMethod(const CallHeader& call) const;
-  // Returns the InboundCall that stands for a direct call, and makes it if necessary.
-  kj::Own<InboundCall>& OrdinaryOf(DirectCall& call) const;
-  // Answers a direct call that has never needed an InboundCall.
-  void End(DirectCall& call, CallOutcome&& results) const;
   // Returns true if the call runs as a read. With a claim, even a $readOnly method does not,
   // because it takes a lock.
-  bool IsRead(const InboundCall& call) const;
+  bool IsRead(const InboundCall& call) const {
+    return call.header().claim == nullptr && InfoOf(call).read_only;
+  }
   // Return the note that says whose code runs, so that a crash can be blamed on it (P8.1).
   UserCode CodeFor(const InboundCall& call) const {
     return code.For(OccasionOf(call.header(), InfoOf(call)));
   }
   UserCode CodeFor(const char* place) const { return code.For({place}); }
-  std::string Describe(const DirectCall& call) const { return call.method.name + " on " + Name(); }
   std::string Describe(const InboundCall& call) const;  // "Counter.add on Counter/alice"
 
   // When `running` has ended, calls `end` with its error or with null. Dropping the result cancels

@@ -78,12 +78,18 @@ void CallAnswers::ReportHalfDone(const InboundCall& call, const kj::Exception& w
 }
 
 void CallAnswers::Answer(kj::Own<InboundCall> call, CallOutcome&& outcome, Retry retry) {
-  if (retry == Retry::kGetsThisAnswer)
-    self_.shard.StoreOutcome(call->header(), outcome, self_.type.options.idempotency_ttl);
-  // The answer to a letter is a letter, too, which leaves the shard only when it is safe.
-  if (IsLetter(call->header().id)) return call->Finish(std::move(outcome));
+  const CallHeader& header = call->header();
+  if (HeldLetter* letter = LetterOf(header.id)) {
+    // The answer to a letter is a letter, too, which leaves the shard only when it is safe.
+    letter->has_run |= retry == Retry::kGetsThisAnswer;
+    return call->Finish(std::move(outcome));
+  }
+  if (header.local_epoch != 0) {  // Nobody retries a local call.
+    if (!kept_.open()) return call->Finish(std::move(outcome));
+  } else if (retry == Retry::kGetsThisAnswer) {
+    self_.shard.StoreOutcome(header, outcome, self_.type.options.idempotency_ttl);
+  }
   kept_.MarkDirty();  // The answer waits for the batch that stores it.
-  if (call->header().local_epoch != 0 && !kept_.open()) return call->Finish(std::move(outcome));
   FinishWhenSafe(kj::mv(call), std::move(outcome));
 }
 

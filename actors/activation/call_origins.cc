@@ -11,6 +11,7 @@
 #include "troupe/actors/calls/call_routes.h"
 #include "troupe/actors/calls/limits.h"
 #include "troupe/actors/calls/part_method.h"
+#include "troupe/actors/credentials.h"
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/names/shard_of.h"
@@ -55,8 +56,7 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
 
   StartedCall Start(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                     Payload params, const CallOptions& options) override {
-    Activation* const callee =
-        calls_ == nullptr ? nullptr : calls_->self_.shard.FindForDirectCall(target);
+    Activation* const callee = calls_ == nullptr ? nullptr : calls_->self_.shard.FindActive(target);
     StartedCall call;
     if (callee == nullptr ||
         !calls_->CallDirectly({*callee, interface_id, method_id, params, options}, call))
@@ -159,7 +159,7 @@ class CallOrigins::TurnScope final : public CallScope {
   std::optional<absl::Time> latest() const override {
     if (journal() == nullptr) return absl::InfinitePast();
     if (journal()->has_effects()) return std::nullopt;
-    return turns_->calls()->kept_.turn->frame.deadline;
+    return turns_->calls()->kept_.turn->deadline;
   }
   void RefuseMethod(const kj::Exception& why) override {
     if (journal() != nullptr) journal()->Refuse(kj::cp(why));
@@ -204,7 +204,7 @@ Journal& CallOrigins::JournalOfRun() {
   TurnFrame& frame = kept_.Frame();
   Journal& journal = *(kept_.turn->journal = self_.shard.journals().Begin(self_.id, frame.inbound));
   journal.Attach(self_.turns);
-  if (frame.early_now) journal.Now([&frame] { return *frame.early_now; });
+  if (const auto early = kept_.turn->early_now) journal.Now([early] { return *early; });
   for (; !frame.early_reads.empty(); frame.early_reads.pop_front()) {
     const auto& read = frame.early_reads.front();
     journal.NoteDirectRead(
@@ -249,7 +249,7 @@ absl::Time CallOrigins::DeadlineOf(const CallOptions& options, absl::Time now,
                                    const InboundCall* read) const {
   const absl::Time own = now + std::min(options.TimeLimit(), kDeadlineMax);
   if (!kept_.open()) return read == nullptr ? own : std::min(own, read->deadline());
-  return options.deadline || kept_.has_effects() ? own : std::min(own, kept_.turn->frame.deadline);
+  return options.deadline || kept_.has_effects() ? own : std::min(own, kept_.turn->deadline);
 }
 
 // Reads may nest deeper than a chain can be long. A cycle through the reads that are missing from
@@ -260,8 +260,9 @@ CallChain CallOrigins::ChainOfRead(const InboundCall* read) const {
   return chain;
 }
 
-CallHeader CallOrigins::HeaderOfTurn(const ActorId& callee, uint64_t interface_id,
-                                     uint16_t method_id, Id128 step, const CallOptions& options) {
+[[gnu::flatten]] CallHeader CallOrigins::HeaderOfTurn(const ActorId& callee, uint64_t interface_id,
+                                                      uint16_t method_id, Id128 step,
+                                                      const CallOptions& options) {
   const TurnFrame& frame = kept_.Frame();
   return {.actor = callee,
           .interface_id = interface_id,
@@ -271,7 +272,7 @@ CallHeader CallOrigins::HeaderOfTurn(const ActorId& callee, uint64_t interface_i
                           .unattended = kept_.turn->unattended,
                           .relay = frame.relay},
           .chain = frame.chain,
-          .metadata = frame.metadata.And(options.metadata)};
+          .metadata = kept_.turn->metadata.And(options.metadata)};
 }
 
 // Makes the call *local* if it may be: delivered within the shard, without waiting for
@@ -469,7 +470,7 @@ absl::Time CallOrigins::Now() {
   const auto clock = [this] { return self_.worker.WallNow(); };
   if (!records()) return clock();
   if (kept_.turn->journal != nullptr) return kept_.turn->journal->Now(clock);
-  std::optional<absl::Time>& early = kept_.turn->frame.early_now;
+  std::optional<absl::Time>& early = kept_.turn->early_now;
   if (!early) early = absl::FromUnixNanos(absl::ToUnixNanos(clock()));  // As the journal keeps it.
   return *early;
 }
@@ -478,12 +479,12 @@ uint64_t CallOrigins::Random() {
   return records() ? JournalOfRun().Random() : self_.host.RandomId().lo;
 }
 
-// ---- Direct calls, which run as C++ calls (docs/channels.md C12)
+// ---- Direct calls, which need neither a letter nor the Router to begin (docs/channels.md C12)
 
-// Returns false, without running the call, if it must go the ordinary way: because the callee is
-// not free, because the call would fail, or because it could overtake an earlier call to that
-// actor.
-bool CallOrigins::CallDirectly(Nearby call, StartedCall& out) {
+// Returns false, without making the call, if it must travel in another way: because the callee is
+// not free, because the call would fail or its rights must be checked, or because it could overtake
+// an earlier call to that actor.
+inline bool CallOrigins::CallDirectly(Nearby call, StartedCall& out) {
   const ActorId& target = call.callee.id();
   const MethodInfo* const method = call.method =
       call.callee.type().FindMethod(call.interface_id, call.method_id);
@@ -495,54 +496,69 @@ bool CallOrigins::CallDirectly(Nearby call, StartedCall& out) {
   const Journal* const journal = kept_.open() ? kept_.turn->journal.get() : nullptr;
   if ((journal != nullptr && !journal->MayCallDirectly(target)) || !self_.caller.IsIdle(target))
     return false;
-  if (!method->read_only) {
-    const auto& chain = kept_.Frame().chain;
-    if (call.options.id || call.options.checksum || chain.size() > kChainMax ||
-        std::ranges::count(chain, target, &ChainLink::actor) > 0)
-      return false;
-  }
-  if (!kept_.open()) call.read = self_.turns.CallOfRead();
-  const absl::Time now = call.now = self_.Now();
-  call.deadline = DeadlineOf(call.options, now, call.read);
-  call.metadata = kept_.open() ? &kept_.turn->frame.metadata
-                  : call.read  ? &call.read->header().metadata
-                               : &call.options.metadata;
-  if (call.deadline <= now || !self_.shard.AdmitsDirectCall(now, *method) ||
-      !call.callee.MayRunDirectly(now, *method, *call.metadata))
+  if (!method->read_only &&
+      (call.options.id || call.options.checksum || kept_.Frame().chain.size() > kChainMax))
     return false;
+  if (!kept_.open()) call.read = self_.turns.CallOfRead();
+  const CallMetadata& metadata = kept_.open() ? kept_.turn->metadata
+                                 : call.read  ? call.read->header().metadata
+                                              : call.options.metadata;
+  if (!metadata.empty() && IsRelayed(metadata)) return false;
+  const absl::Time now = call.now = self_.Now();
+  // Only a first effect inherits the deadline of its run, as if it had left in a letter (R2).
+  const bool is_patient = !method->read_only && kept_.has_effects() && !call.options.deadline;
+  call.deadline = is_patient ? absl::InfiniteFuture() : DeadlineOf(call.options, now, call.read);
+  if (call.deadline <= now || !self_.shard.AdmitsAtOnce(now, *method)) return false;
+  // A change may have to wait after all, because it then gets a letter. Nothing would send a read
+  // again if its activation ended, so a read must not get into a mailbox.
+  if (!(method->read_only ? call.callee.WouldReadAtOnce(now) : call.callee.idle())) return false;
   kept_.has_local_calls = true;
   if (!method->read_only) {
     ChangeDirectly(call, out);
   } else {
-    ReadDirectly(call, out);
+    ReadDirectly(call, metadata, out);
     if (records()) RecordDirectRead(call, out);
   }
   return true;
 }
 
-void CallOrigins::ReadDirectly(const Nearby& call, StartedCall& out) {
-  const auto make_ordinary = [&] {
-    CallHeader header{call.callee.id(), call.interface_id, call.method_id};
-    header.chain = kept_.open() ? kept_.Frame().chain : ChainOfRead(call.read);
-    header.chain.back().has_effects |= kept_.has_effects();
-    header.metadata = *call.metadata;
-    header.by_actor = true;
+// Gives the call to its actor. See InboundCall::Attend() for `keep` and for the result.
+[[gnu::always_inline]] inline std::optional<Payload> CallOrigins::Deliver(
+    const Nearby& nearby, kj::Own<InboundCall> call, InboundCall::Keeper keep) {
+  CallHeader& header = call->ChangeHeader();
+  header.chain.back().has_effects |= kept_.has_effects();
+  header.local_epoch = self_.shard.epoch();
+  call->method = nearby.method;
+  call->Measure(nearby.callee.times(), nearby.now);
+  const auto deliver = [&](kj::Own<InboundCall> call) { nearby.callee.Deliver(nearby.now, call); };
+  return InboundCall::Attend(kj::mv(call), deliver, keep);
+}
+
+void CallOrigins::ReadDirectly(const Nearby& call, const CallMetadata& metadata, StartedCall& out) {
+  const auto header = [&] {
+    return CallHeader{.actor = call.callee.id(),
+                      .interface_id = call.interface_id,
+                      .method_id = call.method_id,
+                      .chain = kept_.open() ? kept_.Frame().chain : ChainOfRead(call.read),
+                      .metadata = metadata,
+                      .by_actor = true};
+  };
+  const auto keep = [&](CallHeader& read) -> InboundCall::Answer {
     const absl::Duration time = call.deadline - call.now;
-    auto late =
-        self_.host.timer().afterDelay(ToKj(time)).then([&worker = self_.worker, header, time] {
-          return kj::Promise<Payload>(
-              NoAnswer(header, &worker.map(), time, "running at this node"));
-        });
+    auto late = self_.host.timer()
+                    .afterDelay(ToKj(time))
+                    .then([&worker = self_.worker, header = read, time] {
+                      return kj::Promise<Payload>(
+                          NoAnswer(header, &worker.map(), time, "running at this node"));
+                    });
     Fulfiller<Payload> answer;
     out.later = answer.MakePromise().exclusiveJoin(kj::mv(late));
-    return kj::heap<InboundCall>(std::move(header), call.params, call.deadline,
-                                 [caller = kj::mv(answer)](CallOutcome&& outcome) mutable {
-                                   Settle(caller, std::move(outcome));
-                                 });
+    return [caller = kj::mv(answer)](CallOutcome&& outcome) mutable {
+      Settle(caller, std::move(outcome));
+    };
   };
-  DirectCall direct = call.As(Caller::kAnonymous, 0, make_ordinary);
-  call.callee.RunDirectly(direct);
-  out.results = std::move(direct.results);
+  if (auto results = Deliver(call, kj::heap<InboundCall>(header, call.params, call.deadline), keep))
+    out.results = *std::move(results);
 }
 
 // Records a direct read as a step of the run. A few small ones wait in the turn's frame instead, so
@@ -550,7 +566,7 @@ void CallOrigins::ReadDirectly(const Nearby& call, StartedCall& out) {
 void CallOrigins::RecordDirectRead(const Nearby& call, StartedCall& out) {
   constexpr size_t kEarlyReadsMax = 1024, kEarlyReadBytesMax = 4 << 10;
   const ActorId& target = call.callee.id();
-  auto& early_reads = kept_.turn->frame.early_reads;
+  auto& early_reads = kept_.Frame().early_reads;
   if (out.later == nullptr && kept_.turn->journal == nullptr &&
       early_reads.size() < kEarlyReadsMax &&
       call.params.size_bytes() + out.results.size_bytes() <= kEarlyReadBytesMax)
@@ -563,27 +579,26 @@ void CallOrigins::RecordDirectRead(const Nearby& call, StartedCall& out) {
       ReadInRun(std::move(key), std::move(header), call.params, call.options, kj::mv(out.later));
 }
 
-void CallOrigins::ChangeDirectly(const Nearby& call, StartedCall& out) {
+inline void CallOrigins::ChangeDirectly(const Nearby& call, StartedCall& out) {
   if (IsRefusedForLoad()) return (void)out.later.emplace(kj::NEVER_DONE);
   const ActorId& target = call.callee.id();
   Journal& journal = JournalOfRun();
   StepKey key = TakeStep(target, call.interface_id, call.method_id, call.params, call.options);
   self_.worker.memory().OnTaken(sizeof(Ask));
-  const auto make_ordinary = [&] {
-    out.later = journal.Call(
-        {.key = key,
-         .header = HeaderOfTurn(target, call.interface_id, call.method_id, key.id, call.options),
-         .params = call.params,
-         .deadline = call.deadline,
-         .has_own_deadline = call.options.deadline.has_value(),
-         .has_begun = true});
-    return self_.shard.OpenNewestAsk();
+  const auto header = [&] {
+    return HeaderOfTurn(target, call.interface_id, call.method_id, key.id, call.options);
   };
-  DirectCall direct = call.As(Caller::kKnown, HashOfCall(key.id), make_ordinary);
-  if (journal.has_effects() && !call.options.deadline) direct.deadline = absl::InfiniteFuture();
-  direct.unattended = kept_.turn->unattended;
-  call.callee.RunDirectly(direct);
-  if (direct.ended()) out.later = journal.NoteDirectChange(std::move(key), direct.results);
+  const auto keep = [&](CallHeader& change) {
+    out.later = journal.Call({.key = key,
+                              .header = header(),
+                              .params = call.params,
+                              .deadline = call.deadline,
+                              .has_own_deadline = call.options.deadline.has_value(),
+                              .has_begun = true});
+    return self_.shard.OpenNewestAsk(change);
+  };
+  if (auto results = Deliver(call, kj::heap<InboundCall>(header, call.params, call.deadline), keep))
+    out.later = journal.NoteDirectChange(std::move(key), *std::move(results));
 }
 
 }  // namespace troupe

@@ -1,6 +1,6 @@
 // CallOrigins: sends the calls that an actor makes, each in the first way that fits.
 //   a one-way call                   as a letter, if the turn succeeds (docs/channels.md C2)
-//   to a free actor of this shard    directly, as a C++ call (C12)
+//   to a free actor of this shard    directly, to its Activation (C12)
 //   a change, made by a run          as a letter, by the run's Journal (C9)
 //   most reads, and all others       as a client's call, by the Router (C7)
 // It also records a run's sleeps, HTTP requests, offloads, times and random numbers in the journal,
@@ -13,13 +13,13 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "absl/time/time.h"
 #include "kj/async.h"
 #include "troupe/actors/activation/actor_self.h"
-#include "troupe/actors/activation/direct_call.h"
 #include "troupe/actors/activation/kept_state.h"
 #include "troupe/actors/call_scope.h"
 #include "troupe/actors/module_context.h"
@@ -93,16 +93,11 @@ class CallOrigins {
     const InboundCall* read = nullptr;  // The call of the $readOnly method that is calling, if any.
     absl::Time now = {}, deadline = {};
     const MethodInfo* method = nullptr;
-    const CallMetadata* metadata = nullptr;
-
-    DirectCall As(Caller caller, uint64_t hash,
-                  absl::FunctionRef<kj::Own<InboundCall>()> make) const {
-      const UserCode::Occasion occasion{method->name.c_str(), hash, caller};
-      return {now, interface_id, method_id, *method, params, occasion, make, deadline, *metadata};
-    }
   };
   bool CallDirectly(Nearby call, StartedCall& out);
-  void ReadDirectly(const Nearby& call, StartedCall& out);
+  std::optional<Payload> Deliver(const Nearby& nearby, kj::Own<InboundCall> call,
+                                 InboundCall::Keeper keep);
+  void ReadDirectly(const Nearby& call, const CallMetadata& metadata, StartedCall& out);
   void RecordDirectRead(const Nearby& call, StartedCall& out);
   void ChangeDirectly(const Nearby& call, StartedCall& out);
 

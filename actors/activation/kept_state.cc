@@ -114,20 +114,21 @@ ActorRows& KeptState::Rows() {
 
 // ---- Turns
 
-TurnFrame& KeptState::Frame() {
-  if (turn->direct != nullptr && turn->frame.chain.empty())
-    turn->unread_call = &self_.OrdinaryOf(*turn->direct)->header();
-  if (const CallHeader* call = std::exchange(turn->unread_call, nullptr)) {
-    turn->frame.Identify(self_.id, InboundId(*call), call->chain);
-    if (const auto* by = std::get_if<ActorCall>(&call->id))
-      turn->frame.relay =
-          IsToldLetter(call->id) ? Congestion::OfMethod(self_.id, call->method_id) : by->relay;
-    if (call->by_actor) turn->frame.relay = Congestion::kUnknownMethod;
+// For the turn of a call. The actor's own turns begin with a frame.
+TurnFrame& KeptState::MakeFrame() {
+  if (turn->call.get() == nullptr)  // The activation has stopped, so nothing leaves this turn.
+    return *(turn->frame = std::make_unique<TurnFrame>(self_.id, OwnTurnId(), CallChain()));
+  const CallHeader& call = turn->call->header();
+  // The turn may now have effects, so its caller's journal must have a direct call as a step (C12).
+  if (!IsLetter(call.id)) turn->call->Keep();
+  turn->frame = std::make_unique<TurnFrame>(self_.id, InboundId(call), call.chain);
+  if (call.by_actor) {
+    turn->frame->relay = Congestion::kUnknownMethod;
+  } else if (const auto* by = std::get_if<ActorCall>(&call.id)) {
+    turn->frame->relay =
+        IsToldLetter(call.id) ? Congestion::OfMethod(self_.id, call.method_id) : by->relay;
   }
-  // All letters for an actor wait for its OnActivate(), which so counts as a method of its own.
-  if (turn->kind == TurnKind::kActivate)
-    turn->frame.relay = Congestion::OfMethod(self_.id, UINT16_MAX);
-  return turn->frame;
+  return *turn->frame;
 }
 
 void KeptState::GoBack(Turn& failed) {
@@ -334,7 +335,7 @@ void KeptState::Tell(const ActorId& target, uint64_t interface_id, uint16_t meth
   const uint64_t descent = (std::rotl(parent, 29) + turn->letters.size() + 1) * 0xBF58476D1CE4E5B9;
   Letter letter = MakeToldLetter(
       self_.worker, {self_.id, target, interface_id, method_id, params.words(),
-                     turn->frame.metadata.And(metadata), Letter::Kind::kCall, descent, reply_note});
+                     turn->metadata.And(metadata), Letter::Kind::kCall, descent, reply_note});
   const size_t bytes = turn->letter_bytes + letter.bytes().size();
   limit("the one-way calls of this turn", bytes, kOneWayBytesMax);
   if (savepoint != nullptr)
@@ -375,9 +376,9 @@ Congestion::Place KeptState::PlaceOfMethod(uint64_t actor_or_type) const {
   return HashInput(actor_or_type, 0).Hash(turn->code.occasion().place);
 }
 
-bool KeptState::FeedsCongestion() const {
+bool KeptState::FeedsCongestion() {
   const Congestion& congestion = self_.worker.congestion();
-  return !congestion.empty() && turn->frame.relay == 0 &&
+  return !congestion.empty() && Frame().relay == 0 &&
          (congestion.Has(PlaceOfMethod(self_.key_hash)) ||
           congestion.Has(PlaceOfMethod(self_.id.type)));
 }

@@ -37,9 +37,8 @@ class KeptState {
   Turn* turn = nullptr;  // The running turn that may change the actor, or null.
   size_t reads = 0;      // How many $readOnly methods run now.
   bool open() const { return turn != nullptr; }
-  // Returns the frame of the running turn. Calculates the id and the chain of the turn when they
-  // are first needed, because most turns make no calls.
-  TurnFrame& Frame();
+  // Returns the frame of the running turn, and makes it if necessary.
+  TurnFrame& Frame() { return turn->frame != nullptr ? *turn->frame : MakeFrame(); }
   // Returns true in a call, one-way call, reminder or notice, which a failover would replay. Only
   // such a turn may have effects.
   bool in_run() const {
@@ -92,7 +91,7 @@ class KeptState {
   void Post(Letter letter);
   // Returns true if the running turn should be refused before its first effect, because earlier
   // runs of its method have told a congested actor after their effects (R3).
-  bool FeedsCongestion() const;
+  bool FeedsCongestion();
   // Returns true if an untrusted caller may have chosen the callee, and the callee seems to lack
   // the method.
   bool MayBeFalseRef(const CallHeader& call) const;
@@ -148,6 +147,7 @@ class KeptState {
   std::shared_ptr<const std::string> state;
 
  private:
+  TurnFrame& MakeFrame();
   Congestion::Place PlaceOfMethod(uint64_t actor_or_type) const;
   void AddToTurn(Letter letter);
 

@@ -17,37 +17,18 @@ void ReadTurns::Start(kj::Own<InboundCall> call) {
   Read begun{kj::mv(call), self_.shard.StartRead()};
   const CallHeader& header = begun.call->header();
   begun.call->NoteBegin();
-  begun.context = kj::refcounted<MethodContext>(begun.call->params(), origins_.OfTurns());
+  begun.context = std::make_unique<MethodContext>(begun.call->params(), origins_.OfTurns());
   starting_ = begun.call.get();
   UserCode::Occasion occasion = OccasionOf(header, self_.InfoOf(*begun.call));
   begun.code = occasion.call = UnusedCode(occasion.call);
-  auto running = object_.Dispatch(self_.code.For(occasion), header.interface_id, header.method_id,
-                                  *begun.context);
-  starting_ = {};
+  auto running = object_.Dispatch(self_.code.For(occasion), header, *begun.context);
+  starting_ = nullptr;
   if (IsReadyNow(running)) return End(begun, nullptr);
   WaitFor(std::move(begun), kj::mv(running));
 }
 
-void ReadTurns::Start(DirectCall& call) {
-  ++kept_.reads;
-  auto context = kj::refcounted<MethodContext>(call.params, origins_.OfTurns());
-  call.occasion.call = UnusedCode(next_);
-  starting_ = &call;
-  auto running = object_.Dispatch(call, *context);
-  starting_ = {};
-  if (CallOutcome results; call.ordinary.get() == nullptr &&
-                           context->Succeeded(
-                               running, [&] { return self_.Describe(call); }, results)) {
-    --kept_.reads;
-    return self_.End(call, std::move(results));
-  }
-  WaitFor({kj::mv(self_.OrdinaryOf(call)), ReadTicket(), call.occasion.call, kj::mv(context)},
-          kj::mv(running));
-}
-
 const InboundCall* ReadTurns::Current() {
-  if (auto* direct = std::get_if<DirectCall*>(&starting_)) return self_.OrdinaryOf(**direct).get();
-  if (const InboundCall* call = std::get<0>(starting_)) return call;
+  if (starting_ != nullptr) return starting_;
   const auto at = by_code_.find(UserCode::Current().occasion().call);
   return at == by_code_.end() ? nullptr : reads_.at(at->second)->call.get();
 }
@@ -60,8 +41,6 @@ uint64_t ReadTurns::UnusedCode(uint64_t wanted) {
 }
 
 CallMetadata ReadTurns::Metadata() {
-  if (auto* direct = std::get_if<DirectCall*>(&starting_))
-    return MetadataForMethod((*direct)->metadata, nullptr);
   if (const InboundCall* call = Current()) return MetadataForMethod(call->header().metadata, call);
   for (const auto& [number, read] : reads_) {
     if (read->call.get() == nullptr || read->call->header().metadata.empty()) continue;

@@ -8,7 +8,6 @@
 #include <map>
 #include <memory>
 #include <string>
-#include <variant>
 
 #include "absl/container/btree_map.h"
 #include "absl/time/time.h"
@@ -28,7 +27,6 @@ class ReadTurns {
   KJ_DISALLOW_COPY(ReadTurns);
 
   void Start(kj::Own<InboundCall> call);
-  void Start(DirectCall& call);
   // Returns the call of the method whose code runs now. Returns null if that is not known, as in
   // the callback of a promise.
   const InboundCall* Current();
@@ -54,7 +52,7 @@ class ReadTurns {
     kj::Own<InboundCall> call;
     ReadTicket ticket;
     uint64_t code = 0;  // Its UserCode::Occasion::call.
-    kj::Own<MethodContext> context = {};
+    std::unique_ptr<MethodContext> context = {};
     absl::Time seen = absl::InfiniteFuture();
     Continuation running = {};
   };
@@ -72,7 +70,7 @@ class ReadTurns {
   absl::btree_map<uint64_t, uint64_t> by_code_;      // Their numbers, by Read::code.
   uint64_t next_ = 1;
   // The call whose method has been started, and has neither returned nor waited yet.
-  std::variant<const InboundCall*, DirectCall*> starting_;
+  const InboundCall* starting_ = nullptr;
 };
 
 }  // namespace troupe

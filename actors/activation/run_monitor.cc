@@ -36,7 +36,7 @@ Id128 RunMonitor::IdOfRun() const {
   if (const Journal* journal = JournalOfRun()) return journal->run();
   if (replay_.pending()) return InboundId(kept_.begun->header);
   const InboundCall* const call = CallOfRun();
-  return call != nullptr ? InboundId(call->header()) : kept_.turn->frame.inbound;
+  return call != nullptr ? InboundId(call->header()) : kept_.Frame().inbound;
 }
 
 std::string RunMonitor::NameOfRun() const {

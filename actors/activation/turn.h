@@ -1,5 +1,6 @@
 // Turn: a running turn that may change its actor. An actor has at most one such turn.
-// TurnFrame: the data that this turn passes on to the calls that it makes.
+// TurnFrame: the data that this turn needs once it waits or makes a step, which most turns never
+// do.
 //
 // Used on one event loop only. The Activation owns the turn, and its other members and the actor's
 // parts find it in KeptState::turn.
@@ -16,7 +17,6 @@
 #include "absl/time/time.h"
 #include "kj/async.h"
 #include "troupe/actors/activation/actor_timers.h"
-#include "troupe/actors/activation/direct_call.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/calls/method_context.h"
 #include "troupe/actors/channels/journal.h"
@@ -34,21 +34,21 @@ enum class TurnKind : uint8_t {
   kPart  // A turn that a part has started, such as a reminder (actor_part.h).
 };
 
-struct TurnFrame {
-  Id128 inbound;  // The id of the run. The ids of its steps are derived from it.
+struct TurnFrame : Recycled {
+  // For the run `id` of the actor `self`. `callers` are the actors that wait for this run.
+  TurnFrame(const ActorId& self, Id128 id, const CallChain& callers);
+
+  const Id128 inbound;  // The id of the run. The ids of its steps are derived from it.
   // The actors that wait for this method, the first caller first. The running actor itself is last.
   CallChain chain;
-  absl::Time deadline;
-  CallMetadata metadata = {};
   // Not 0 if a one-way call waits for this turn, directly or through other calls. The value is the
   // Congestion::Place of that call's method, which is slowed down if the turn feeds a congestion.
   uint64_t relay = 0;
   // How many calls the running method has made so far to each method of each callee.
   RecycledMap<std::tuple<ActorId, uint64_t, uint16_t>, uint64_t> ordinals = {};
 
-  // The time and the results of direct reads that the run has seen before it had a journal. They
-  // enter the journal when that is created, which most runs never need.
-  std::optional<absl::Time> early_now = std::nullopt;
+  // The direct reads that the run has made before it had a journal. They enter the journal when
+  // that is created, which most runs never need.
   struct EarlyRead {
     ActorId callee;
     uint64_t interface_id;
@@ -64,28 +64,28 @@ struct TurnFrame {
   // The id of a step is unique only together with its callee. This function returns one that is
   // unique by itself, as an idempotency key for Fetch() must be.
   Id128 TakeId(const ActorId& callee, uint64_t interface_id, uint16_t method_id);
-  // Sets `inbound` and `chain` for the call `id` to the actor `self`. `callers` are the actors that
-  // are waiting for this call.
-  void Identify(const ActorId& self, Id128 id, const CallChain& callers);
+
+ private:
+  uint64_t TakeOrdinal(const ActorId& callee, uint64_t interface_id, uint16_t method_id);
 };
 
 // Members are destroyed in reverse order, so `running`, which holds the user's code, ends before
 // the call and the work that this code uses.
 struct Turn : Recycled {
-  Turn(TurnKind kind, UserCode code) : kind(kind), code(std::move(code)) {}
+  Turn(TurnKind kind, UserCode code, absl::Time deadline)
+      : kind(kind), code(std::move(code)), deadline(deadline) {}
 
   const TurnKind kind;
   uint64_t number = 0;  // No other turn of the actor has the same.
   UserCode code;        // Is blamed for a crash in the turn, also in Save() at its end.
-  // `frame.inbound` and `frame.chain` are computed on first use, so read them only through
-  // KeptState::Frame(). Until then, `unread_call` points to the call from which they are computed.
-  TurnFrame frame;
-  const CallHeader* unread_call = nullptr;
-  // Set instead of `unread_call` and `call` for a direct call, until its method returns or waits.
-  DirectCall* direct = nullptr;
+  // The turn passes these two on to the calls that it makes.
+  const absl::Time deadline;
+  CallMetadata metadata;
+  std::unique_ptr<TurnFrame> frame;        // Null until KeptState::Frame() is called.
   absl::InlinedVector<Letter, 1> letters;  // The turn's one-way calls.
   size_t letter_bytes = 0;
-  std::shared_ptr<Journal> journal;  // Null until a run has a step.
+  std::shared_ptr<Journal> journal;     // Null until a run has a step.
+  std::optional<absl::Time> early_now;  // The time that the run has seen before it had a journal.
 
   bool unattended = false;  // No client waits for the turn.
   // troupe has refused something in the turn. So if the turn ends with a temporary error, it counts
@@ -99,23 +99,19 @@ struct Turn : Recycled {
   TableId part = 0;             // The table of the part that has started the turn, or 0.
   std::string note;             // See PartTurn.
 
-  // Used in turns that run a call. `call` is null in other turns, and when the method has ended.
+  // Used in turns that run a call. `call` is null in other turns, and after Activation::Stop().
   kj::Own<InboundCall> call;
-  kj::Own<MethodContext> context;
+  std::optional<MethodContext> context;
 
   // Used in turns that no call has started, such as the turn of a timer.
   kj::Function<kj::Promise<void>()> work;
   kj::Own<ActorTimer::Entry> timer;
 
-  uint32_t frees_bytes =
-      0;  // For a one-way call: the size of its letter, which ends with the turn.
   // The encoded state before the turn. If it is not set, KeptState::state is that state.
   std::optional<std::string> state_before;
   absl::Time seen = absl::InfiniteFuture();  // When Activation::Look() first saw the turn.
   bool waits = false;  // True if `running` is set. A method that never waits needs no promise.
   Continuation running = {};
-  // The error with which the code has ended, while the turn waits for the answers to its effects.
-  kj::Maybe<kj::Exception> failure;
   kj::Own<void> counted;  // Set while the run counts among the worker's WaitingRuns.
   bool dropped = false;   // An operator or an erasure has ended it, so it leaves no dead letter.
   bool is_replay = false;

@@ -19,10 +19,9 @@ const Log& TurnContext::log() const {
   if (log_ != nullptr && log_turn_ == turn) return *log_;
   std::vector<LogField> fields = {{"actor", self_.Name()}};
   if (kept_.open()) {
-    const TurnFrame& frame = kept_.Frame();
-    fields.emplace_back("call", frame.inbound.ToString());
+    fields.emplace_back("call", kept_.Frame().inbound.ToString());
     constexpr size_t kTraceAt = 3, kTraceSize = 32;  // In a W3C traceparent.
-    const std::string_view trace = frame.metadata.Find("traceparent");
+    const std::string_view trace = kept_.turn->metadata.Find("traceparent");
     if (trace.size() > kTraceAt + kTraceSize) {
       fields.emplace_back("trace", trace.substr(kTraceAt, kTraceSize));
     }
@@ -92,10 +91,9 @@ ParentSide::Within TurnContext::CallsWithin() const {
     const InboundCall* read = kept_.reads > 0 ? self_.turns.CallOfRead() : nullptr;
     return read == nullptr ? Within() : Within{.metadata = read->header().metadata};
   }
-  const TurnFrame& frame = kept_.Frame();
   // A child's time-out reaches the method, so it must not depend on the deadline of the method's
   // caller. Otherwise an impatient caller could make the method fail halfway.
-  return {frame.chain, absl::InfiniteFuture(), frame.metadata};
+  return {kept_.Frame().chain, absl::InfiniteFuture(), kept_.turn->metadata};
 }
 
 void TurnContext::RunLater(kj::Function<void()> work) {

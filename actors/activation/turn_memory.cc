@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/channels/congestion.h"
+#include "troupe/actors/channels/held_letter.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -56,9 +57,10 @@ std::string WhyNoRoomForCall(const ActorSelf& self, const KeptState& kept) {
   std::string why = self.shard.WhyNoRoom();
   constexpr auto level = MemoryLevel::kFull;
   // An actor with a change in this epoch exists, even if the store does not have it yet.
-  if (!why.empty() || !self.type.state || kept.batch > 1 || !self.worker.memory().MayRefuse(level))
-    return why;
-  return self.shard.store().Has(self.id) || IsCongested(self) ? "" : self.shard.WhyNoMemory(level);
+  if (why.empty() && self.type.state && kept.batch <= 1 && self.worker.memory().MayRefuse(level) &&
+      !self.shard.store().Has(self.id) && !IsCongested(self))
+    why = self.shard.WhyNoMemory(level);
+  return why;
 }
 
 std::unique_ptr<kj::Exception> WhyTurnIsPutOff(const ActorSelf& self, const KeptState& kept) {
@@ -72,7 +74,8 @@ std::unique_ptr<kj::Exception> WhyTurnIsPutOff(const ActorSelf& self, const Kept
 void CheckGrowth(const ActorSelf& self, const KeptState& kept, int64_t growth_bytes) {
   const Turn& turn = *kept.turn;
   growth_bytes += GrowthByLetters(turn);
-  if (IsCongested(self)) growth_bytes -= turn.frees_bytes;
+  if (turn.call.get() != nullptr && IsToldLetter(turn.call->header().id) && IsCongested(self))
+    growth_bytes -= static_cast<int64_t>(sizeof(HeldLetter) + turn.call->params().size_bytes());
   const std::optional<MemoryLevel> level = LevelThatUndoes(turn, growth_bytes);
   const std::string why = level ? self.shard.WhyNoMemory(*level) : "";
   if (why.empty()) return;

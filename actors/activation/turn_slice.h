@@ -53,6 +53,12 @@ class TurnSlice {
     if (std::exchange(turn_promised_, false)) return false;
     return asked_ > ends_ || turns_in_no_time_ > kTurnsInNoTimeMax;
   }
+  // Returns what over(now) would return, but counts no turn.
+  bool would_be_over(absl::Time now) const {
+    if (turn_promised_) return false;
+    if (now == asked_ && turns_in_no_time_ >= kTurnsInNoTimeMax) return true;
+    return now > ends_ && (waking_ || host_.timer().now() == look_);
+  }
   // Returns the time at which over() was last called, that is, at which the latest turn began.
   // Costs less than reading the clock.
   absl::Time asked() const { return asked_; }

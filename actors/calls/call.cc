@@ -74,9 +74,8 @@ absl::Time DeadlineHere(absl::Time now, absl::Duration time_left) {
   return now + absl::Microseconds(micros - std::min<int64_t>(micros / 20, 100'000));
 }
 
-const char* InboundCall::WhyTooLate(absl::Time now) {
-  if (deadline_ <= now) return " waited for its turn past its deadline";
-  if (times_ == nullptr || now <= arrived_ || now - arrived_ <= deadline_ - now) return nullptr;
+const char* InboundCall::WhyTooLittleIsLeft(absl::Time now) {
+  if (now - arrived_ <= deadline_ - now) return nullptr;
   // The call has waited for more than half of its time. If an earlier sending may have done a part
   // of its work, it runs in any case.
   if (header_.patience != wire::Patience::MAY_HAVE_RUN &&
@@ -88,8 +87,8 @@ const char* InboundCall::WhyTooLate(absl::Time now) {
 
 void InboundCall::NoteTime(const CallOutcome& outcome) {
   times_->OnEnd();
-  if (std::holds_alternative<Moved>(outcome)) return;  // The call runs elsewhere or later.
-  const auto* error = std::get_if<kj::Exception>(&outcome);
+  if (outcome.moved() != nullptr) return;  // The call runs elsewhere or later.
+  const auto* error = outcome.error();
   const absl::Time now = times_->Note(arrived_, method);
   if (error != nullptr) times_->NoteError(now, header_, method, *error);
   if (begun_late_ > now) return;
@@ -106,8 +105,8 @@ CallOutcome RefusalOf(wire::Patience call, kj::Exception why) {
 }
 
 void Settle(Fulfiller<Payload>& caller, CallOutcome&& outcome) {
-  if (auto* results = std::get_if<Payload>(&outcome)) return caller.Fulfill(std::move(*results));
-  if (auto* error = std::get_if<kj::Exception>(&outcome)) return caller.Reject(kj::mv(*error));
+  if (auto* results = outcome.results()) return caller.Fulfill(std::move(*results));
+  if (auto* error = outcome.error()) return caller.Reject(kj::mv(*error));
   caller.Reject(Disconnected("the calling actor has been deactivated"));
 }
 

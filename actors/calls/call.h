@@ -7,8 +7,10 @@
 #pragma once
 
 #include <algorithm>
+#include <concepts>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
@@ -20,6 +22,7 @@
 #include "troupe/actors/call.capnp.h"
 #include "troupe/actors/call_metadata.h"
 #include "troupe/actors/calls/call_id.h"
+#include "troupe/actors/calls/call_outcome.h"
 #include "troupe/actors/calls/call_times.h"
 #include "troupe/actors/calls/limits.h"
 #include "troupe/actors/calls/ref_message.h"
@@ -81,16 +84,6 @@ struct CallHeader {
 // because the overload may end sooner (C20).
 inline constexpr absl::Duration kRestMax = absl::Seconds(2);
 
-// The answer that makes a caller send its call again, for example to another primary.
-struct Moved {
-  uint64_t map_version = 0;
-  std::string text;
-  absl::Duration come_back_in = absl::ZeroDuration();  // Not zero if the worker is overloaded.
-  bool may_have_run = false;
-};
-
-using CallOutcome = std::variant<Payload, kj::Exception, Moved>;
-
 // Returns the outcome for a call that a node cannot take. That is normally the refusal `why`. But a
 // refusal promises that the call has had no effect, so if an earlier sending may have run, the
 // outcome is Moved, and the caller tries again (C7).
@@ -119,8 +112,9 @@ class CallHook {
   virtual void OnFinish(const CallOutcome& outcome) = 0;  // Called last, when the call is answered.
 };
 
-// A call that has arrived at the node that is to run it. An InboundCall is answered exactly once.
-// If it is destroyed without an answer, it answers Moved, and the caller sends the call again.
+// A call that has arrived at the node that is to run it, whether from a client, in a letter, or
+// from an actor of the same shard. An InboundCall is answered exactly once. If it is destroyed
+// without an answer, it answers Moved, and the caller sends the call again.
 class InboundCall : public Recycled {
  public:
   using Answer = RecycledFunction<void(CallOutcome&&)>;
@@ -143,6 +137,9 @@ class InboundCall : public Recycled {
         params_(std::move(params)),
         deadline_(deadline),
         answer_(kj::mv(answer)) {}
+  // Makes a call that has no Answer yet, and must be passed to Attend().
+  InboundCall(std::invocable auto make_header, Payload params, absl::Time deadline)
+      : header_(make_header()), params_(std::move(params)), deadline_(deadline) {}
   ~InboundCall() noexcept(false) {
     if (!answered_) Finish(Moved{0, "the node stopped serving before it answered", {}, true});
     if (watcher != nullptr) watcher->OnClosed(*this);
@@ -161,10 +158,29 @@ class InboundCall : public Recycled {
   void Finish(CallOutcome&& outcome) {
     if (answered_) return;
     answered_ = true;
-    sent_back_ = std::holds_alternative<Moved>(outcome);
+    sent_back_ = outcome.moved() != nullptr;
     if (times_ != nullptr) NoteTime(outcome);
     if (hook_) hook_->OnFinish(outcome);
-    answer_(std::move(outcome));
+    if (outcome.results() == nullptr) Keep();
+    if (attendant_ == nullptr) return (*answer_)(std::move(outcome));
+    Dismiss().results = std::move(*outcome.results());
+  }
+
+  // Passes `call` to `deliver`, and returns its results if it has them by the time that `deliver`
+  // returns. Most calls between actors do, and so need nothing that remembers them, such as a lane
+  // or a letter. Any other call is *kept*: `keep` sets up what remembers it, and returns the
+  // function that is to take its outcome. Attend() then returns nullopt.
+  using Keeper = absl::FunctionRef<Answer(CallHeader&)>;
+  static std::optional<Payload> Attend(kj::Own<InboundCall> call, auto deliver, Keeper keep) {
+    Attendant attendant{call.get(), keep};
+    call->attendant_ = &attendant;
+    KJ_DEFER(if (attendant.call != nullptr) attendant.call->Keep());
+    deliver(kj::mv(call));
+    return std::move(attendant.results);
+  }
+  // Makes Attend() keep the call now. Does nothing to a call that has its Answer.
+  void Keep() {
+    if (attendant_ != nullptr) answer_.emplace(Dismiss().keep(header_));
   }
 
   // Counts the call, and measures the time from `now` to its answer. `times` outlives this object.
@@ -176,7 +192,10 @@ class InboundCall : public Recycled {
 
   // Call this when the call is about to run. Returns null if it still has enough time. Otherwise
   // returns the end of an error message, which is to follow the name of the call.
-  const char* WhyTooLate(absl::Time now);
+  const char* WhyTooLate(absl::Time now) {
+    if (deadline_ <= now) return " waited for its turn past its deadline";
+    return times_ == nullptr || now <= arrived_ ? nullptr : WhyTooLittleIsLeft(now);
+  }
 
   void SetMetadata(CallMetadata metadata) { header_.metadata = std::move(metadata); }
   void ExtendDeadline(absl::Time deadline) { deadline_ = std::max(deadline_, deadline); }
@@ -195,15 +214,31 @@ class InboundCall : public Recycled {
   Watcher* watcher = nullptr;
 
   // Drops the call without an answer, because the event loop of its caller has ended.
-  void Abandon() { answered_ = true; }
+  void Abandon() {
+    Keep();
+    answered_ = true;
+  }
 
  private:
+  // Lives on the stack of Attend(). It and the call point to each other until the call is answered
+  // or kept. One of these happens before either is destroyed, so neither pointer can dangle.
+  struct Attendant {
+    InboundCall* call;
+    Keeper keep;
+    std::optional<Payload> results = std::nullopt;
+  };
+  Attendant& Dismiss() {
+    attendant_->call = nullptr;
+    return *std::exchange(attendant_, nullptr);
+  }
+  const char* WhyTooLittleIsLeft(absl::Time now);
   void NoteTime(const CallOutcome& outcome);
 
   CallHeader header_;
   Payload params_;
   absl::Time deadline_;
-  Answer answer_;
+  std::optional<Answer> answer_;
+  Attendant* attendant_ = nullptr;  // Takes the place of `answer_` within Attend().
   std::unique_ptr<CallHook> hook_;  // Null if the call has no hook.
   CallTimes* times_ = nullptr;      // Null if the call is not measured.
   absl::Time arrived_;

@@ -283,14 +283,14 @@ CallHeader CallReader::ReadHeader() const {
 }
 
 void SendAnswer(FrameStream& stream, uint64_t number, CallOutcome&& outcome, uint64_t map_version) {
-  if (const auto* results = std::get_if<Payload>(&outcome))
+  if (const auto* results = outcome.results())
     return SendAnswerFrame(stream, number, AnswerHead::kResults, *results);
   SmallMessage message;
   auto answer = message.initRoot<wire::AnswerError>();
-  if (const auto* error = std::get_if<kj::Exception>(&outcome)) {
+  if (const auto* error = outcome.error()) {
     EncodeFailure(*error, answer.initFailure());
   } else {
-    const auto& moved = std::get<Moved>(outcome);
+    const auto& moved = *outcome.moved();
     auto out = answer.initMoved();
     out.setMapVersion(std::max(moved.map_version, map_version));
     out.setComeBackInMs(static_cast<uint32_t>(absl::ToInt64Milliseconds(moved.come_back_in)));

@@ -34,8 +34,8 @@ class Interception final : public CallHook {
     const absl::Time now = host_.clock().Now();
     const absl::Time begun = std::min(begun_, now), ended = std::min(ended_, now);
     CallResult result;
-    result.error = std::get_if<kj::Exception>(&outcome);
-    result.moved = std::holds_alternative<Moved>(outcome);
+    result.error = outcome.error();
+    result.moved = outcome.moved() != nullptr;
     result.queued = begun - arrived_;
     result.ran = std::max(ended, begun) - begun;
     result.held = now - std::max(ended, begun);

@@ -15,14 +15,4 @@ CallOutcome MethodContext::Outcome(kj::Maybe<kj::Exception>& failure,
   }
 }
 
-bool MethodContext::Succeeded(kj::Promise<void>& running, absl::FunctionRef<std::string()> describe,
-                              CallOutcome& out) {
-  if (!IsReadyNow(running)) return false;
-  kj::Maybe<kj::Exception> failure;
-  CallOutcome outcome = Outcome(failure, describe);
-  KJ_IF_MAYBE (e, failure) running = kj::mv(*e);
-  if (failure == nullptr) out = std::get<Payload>(std::move(outcome));
-  return failure == nullptr;
-}
-
 }  // namespace troupe

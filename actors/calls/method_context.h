@@ -9,6 +9,7 @@
 #include <string>
 
 #include "absl/functional/function_ref.h"
+#include "kj/debug.h"
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/calls/capnp_version.h"
 #include "troupe/actors/calls/ref_message.h"
@@ -16,7 +17,7 @@
 
 namespace troupe {
 
-class MethodContext final : public CallContextHook, public kj::Refcounted, public Recycled {
+class MethodContext final : public CallContextHook, public Recycled {
  public:
   MethodContext(const Payload& params, kj::Own<CallOrigin> origin)
       : params_(params, kj::mv(origin)) {}
@@ -41,16 +42,13 @@ class MethodContext final : public CallContextHook, public kj::Refcounted, publi
     return {kj::mv(done),
             capnp::newBrokenPipeline(Unimplemented("pipelining is not possible here"))};
   }
-  kj::Own<capnp::CallContextHook> addRef() override { return kj::addRef(*this); }
+  // Only Cap'n Proto's own RPC system shares a context, and it never sees this one.
+  kj::Own<capnp::CallContextHook> addRef() override { KJ_UNIMPLEMENTED("a context has one owner"); }
 
   // Returns `failure`, or else the method's results. If these are too large, or contain something
   // that cannot be sent, sets `failure` instead. `describe` returns the name of the call for that
   // error.
   CallOutcome Outcome(kj::Maybe<kj::Exception>& failure, absl::FunctionRef<std::string()> describe);
-  // Returns true if the method, whose promise is `running`, has succeeded without waiting, and puts
-  // its results into `out`. If the results cannot be sent, rejects `running` and returns false.
-  bool Succeeded(kj::Promise<void>& running, absl::FunctionRef<std::string()> describe,
-                 CallOutcome& out);
 
  private:
   IncomingMessage params_;

@@ -277,10 +277,10 @@ uint64_t Router::DescribeProxiedSending(Call& call, uint64_t own_number) {
 void Router::OnOutcome(uint64_t number, CallOutcome&& outcome) {
   Call* const call = calls_.FindInFlight(number);
   if (call == nullptr) return;  // The call has ended, has been sent again, or has never existed.
-  if (auto* moved = std::get_if<Moved>(&outcome)) return OnSentBack(*call, std::move(*moved));
+  if (auto* moved = outcome.moved()) return OnSentBack(*call, std::move(*moved));
   // The error "arrived late" does not say why the call took so long, nor whether an earlier sending
   // has run. If the Router knows more, the call stays open until Expire() gives a better error.
-  if (const auto* error = std::get_if<kj::Exception>(&outcome);
+  if (const auto* error = outcome.error();
       error && !call->trouble.empty() && ErrorCodeOf(*error) == ErrorCode::kArrivedLate)
     return;
   End(*call, std::move(outcome));
@@ -336,7 +336,7 @@ bool Router::MayHaveOvertaken(const Call& call, const CallOutcome& outcome) cons
   if (waiting != nullptr && waiting->serial() < call.serial()) return true;
   // All earlier calls are in flight. If the shard had sent one of them back, that would have
   // arrived before this call's answer. But a time-out can come first, or the link may have lost it.
-  return !std::holds_alternative<Payload>(outcome) && call.deadline <= host_.clock().Now();
+  return outcome.results() == nullptr && call.deadline <= host_.clock().Now();
 }
 
 std::vector<uint64_t>& Router::UnreportedTo(ShardId shard) {

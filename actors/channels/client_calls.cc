@@ -336,7 +336,7 @@ void ClientCalls::Store(const CallHeader& call, const CallOutcome& outcome,
       key != nullptr
           ? StoredNote{0, std::get<ClientCall>(call.id), key->checksum, key->principal}
           : StoredNote{0, {sender.id, call.sending.sequence}, call.sending.lane, sender.principal};
-  note.outcome = std::holds_alternative<Payload>(outcome) ? Ending::kResults : Ending::kError;
+  note.outcome = outcome.results() != nullptr ? Ending::kResults : Ending::kError;
   // The size of a result was not known when its call was admitted. If it does not fit, the shard
   // stores only that the call has run, and a retry gets ResultGone.
   const auto fits = [&, bytes = params.size_bytes()] {

@@ -529,7 +529,7 @@ void Journal::Conclude(Step& step, Ending outcome, bool is_effect, Payload param
       for (const Wait& wait : waits) open_effects_ += wait.ask.is_effect;
       lane->second.unsent.splice(lane->second.unsent.begin(), waits);
     } else if (!waits.empty()) {
-      Refuse(std::get<kj::Exception>(DecodeOutcome(outcome, params)));
+      Refuse(kj::mv(*DecodeOutcome(outcome, params).error()));
       HandOut(kAfterAll, kj::mv(waits.front().fulfiller), Payload());  // Keeps the method waiting.
     }
   }
@@ -587,11 +587,11 @@ Task<Payload> Journal::Perform(StepKey&& key, Query&& query, const Step* known) 
     auto got = co_await Settled(attempt);
     if (open.is_stale()) co_await Fail(ExecutionEnded());
     if (got.ok()) {
-      outcome.emplace<Payload>(std::move(got.value()));
+      outcome = std::move(got.value());
       break;
     }
     if (open.query.is_refusal == nullptr || !open.query.is_refusal(got.exception())) {
-      outcome.emplace<kj::Exception>(kj::mv(got.exception()));
+      outcome = kj::mv(got.exception());
       break;
     }
     if (!has_effects()) {
@@ -630,9 +630,9 @@ uint32_t Journal::RecordQuery(const StepKey& key, Query::Kind kind, const CallOu
     lacks_queries_ = true;
     return place;
   }
-  const Ending ending = !is_kept                                   ? Ending::kGone
-                        : std::holds_alternative<Payload>(outcome) ? Ending::kResults
-                                                                   : Ending::kError;
+  const Ending ending = !is_kept                       ? Ending::kGone
+                        : outcome.results() != nullptr ? Ending::kResults
+                                                       : Ending::kError;
   // A received payload would keep the whole buffer of its connection.
   Step& step = Record(StepKey(key), ending, is_kept ? Payload::Copy(params.words()) : Payload());
   step.note.heard = place;

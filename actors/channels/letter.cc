@@ -111,8 +111,7 @@ void Letter::Check() const {
                                                     : sizeof(StoredNote);
   ExpectOfLetter(in.note.size() >= note_bytes && asks == ((head().lane & kAwaitedLane) != 0));
   if (kind() == Kind::kHasRun) return ExpectOfLetter(params_bytes() == sizeof(LetterNumber));
-  // The result does not matter here. CallsBack() throws if the chain is malformed.
-  if (asks) CallsBack(in, note<AskNote>());
+  if (asks) CheckChain(in, note<AskNote>());
   if (travels() || params_bytes() > 0) CheckMessage(in.params);
 }
 

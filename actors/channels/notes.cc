@@ -68,14 +68,14 @@ Letter MakeReply(const Letter::Content& told, const CallOutcome& outcome) {
   ReplyNote note;
   TakeFlat(rest, note);
   if (note.receipt) {
-    const auto* error = std::get_if<kj::Exception>(&outcome);
+    const auto* error = outcome.error();
     const bool refused = error && (error->getType() == kj::Exception::Type::UNIMPLEMENTED ||
                                    ErrorCodeOf(*error) == ErrorCode::kNotAllowed ||
                                    ErrorCodeOf(*error) == ErrorCode::kNeedsToken);
     return Letter({told.target, told.caller, kActivationInterface, note.method, CopyWords(rest),
                    refused ? CallMetadata{{kReceiptOfRefusal, "true"}} : CallMetadata()});
   }
-  note.outcome = std::holds_alternative<Payload>(outcome) ? Ending::kResults : Ending::kError;
+  note.outcome = outcome.results() != nullptr ? Ending::kResults : Ending::kError;
   return Letter({.caller = told.target,
                  .target = told.caller,
                  .interface_id = kActivationInterface,
@@ -84,12 +84,8 @@ Letter MakeReply(const Letter::Content& told, const CallOutcome& outcome) {
                  .note = std::string(BytesOfNote(note)).append(rest)});
 }
 
-bool CallsBack(const Letter::Content& ask, const AskNote& note) {
-  bool found = false;
-  ForEachLink(ask, note, [&](ActorView actor, const ChainLinkHead&) {
-    found |= ActorView::Equal()(actor, ask.target);
-  });
-  return found;
+void CheckChain(const Letter::Content& ask, const AskNote& note) {
+  ForEachLink(ask, note, [](ActorView, const ChainLinkHead&) {});
 }
 
 CallHeader HeaderOf(const Letter& letter) {
@@ -119,9 +115,9 @@ CallHeader HeaderOf(const Letter& letter) {
 }
 
 Payload EncodeOutcome(const CallOutcome& outcome) {
-  if (const auto* results = std::get_if<Payload>(&outcome)) return *results;
+  if (const auto* results = outcome.results()) return *results;
   SmallMessage message;
-  EncodeFailure(std::get<kj::Exception>(outcome), message.initRoot<wire::Failure>());
+  EncodeFailure(*outcome.error(), message.initRoot<wire::Failure>());
   return Payload::Of(message);
 }
 

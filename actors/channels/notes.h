@@ -111,9 +111,8 @@ Letter MakeAsk(const CallHeader& header, const Payload& params, AskNote note);
 ReplyNote ReplyNoteOf(const Letter& letter);
 // Returns the reply or the receipt for a one-way call that has asked for it.
 Letter MakeReply(const Letter::Content& told, const CallOutcome& outcome);
-// Returns true if the target of an awaited call is in its chain, and so waits for this very call.
-// Throws FAILED if the chain is malformed.
-bool CallsBack(const Letter::Content& ask, const AskNote& note);
+// Throws FAILED if the chain of an awaited call is malformed.
+void CheckChain(const Letter::Content& ask, const AskNote& note);
 // Returns the call that a letter makes. Throws FAILED if its note is malformed.
 CallHeader HeaderOf(const Letter& letter);
 

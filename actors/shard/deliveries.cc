@@ -28,6 +28,9 @@ LaneKind KindOf(const Letter& letter) {
 // deadline takes all the room, so that no later letter can overtake it.
 int RoomOf(const Letter& letter) { return letter.patient() ? kAwaitedAtOnceMax : 1; }
 
+// Lets the actor find the letter that stands for its call.
+void Tie(CallHeader& call, HeldLetter& letter) { std::get<ActorCall>(call.id).letter = &letter; }
+
 // Returns false for a letter that a module relies on, such as the outcome of a transaction.
 bool MayBeDropped(const Letter& told) {
   const Letter::Content call = told.content();
@@ -139,7 +142,7 @@ void Deliveries::Run() {
   KJ_DEFER(running_ = interrupted);
   TurnSlice& slice = worker_.slice();
   // If the time slice is used up, new one-way letters stay here. In a mailbox they would wait just
-  // as long, and would then be much more expensive than as direct calls.
+  // as long, and each would need a lane.
   const bool told_wait = slice.used_up();
   bool goes_on = true;
   for (int count = 1; goes_on && !stopped_; ++count) {
@@ -165,7 +168,8 @@ void Deliveries::OnSlice() {
 // These two return false if no letter was ready.
 bool Deliveries::HandOverNext(LetterQueue& arrived) {
   if (arrived.empty()) return false;
-  if (HeldLetter& letter = arrived.Pop(); !RunWithoutLane(letter)) Enqueue(letter);
+  HeldLetter& letter = arrived.Pop();
+  MustWait(letter) ? Enqueue(letter) : HandOver(letter);
   return true;
 }
 
@@ -175,21 +179,29 @@ bool Deliveries::HandOverNext(LaneKind kind) {
   return lane != nullptr;
 }
 
-// Returns false if the letter has not begun to run.
-bool Deliveries::RunWithoutLane(HeldLetter& letter) {
-  if (!lanes_.empty() && lanes_.contains(letter.lane())) return false;
-  if (letter.told() ? !worker_.congestion().empty() : !HasRoomFor(letter)) return false;
-  if (!owner_.AdmitsLetters(KindOf(letter))) return false;
-  auto results = owner_.RunDirectly(letter, [&] {
+// Returns true if a letter that has just arrived cannot be handed over right now.
+bool Deliveries::MustWait(const Letter& letter) const {
+  if (!lanes_.empty() && lanes_.contains(letter.lane())) return true;
+  if (!owner_.AdmitsLetters(KindOf(letter))) return true;
+  if (!letter.told()) return !HasRoomFor(letter);
+  return !worker_.congestion().empty() || IsOutsideOfShards(letter.target()) || !cold_.empty() ||
+         !owner_.MayTell(letter.target());
+}
+
+// Hands over a letter that has no lane. It gets one unless its call ends at once with results.
+void Deliveries::HandOver(HeldLetter& letter) {
+  auto call =
+      kj::heap<InboundCall>([&] { return HeaderOf(letter); }, letter.params(), letter.deadline);
+  Tie(call->ChangeHeader(), letter);
+  const auto deliver = [&](kj::Own<InboundCall> call) { owner_.Deliver(letter, kj::mv(call)); };
+  auto results = InboundCall::Attend(kj::mv(call), deliver, [&](CallHeader&) {
     Lane& lane = LaneOf(letter);
     lane.waiting.PushFront(letter);
-    return CallOf(lane, Open(lane));
+    return AnswerOf(lane, Open(lane));
   });
-  if (!results || results->empty()) return results.has_value();
+  if (!results || stopped_) return;
   (letter.told() ? bytes_ : awaited_bytes_) -= letter.bytes().size();
-  letter.has_run = true;
   owner_.OnDone(letter, *std::move(results));
-  return true;
 }
 
 bool Deliveries::HasRoomFor(const Letter& awaited) const {
@@ -207,10 +219,7 @@ void Deliveries::HandOver(Lane& lane) {
     lane.listed = !owner_.MayTell(lane.waiting.front().target());
     if (lane.listed) return cold_.push_back(&lane);
     HeldLetter& letter = Open(lane);
-    auto results = owner_.RunDirectly(letter, [&] { return CallOf(lane, letter); });
-    if (!results) return owner_.Deliver(letter, CallOf(lane, letter));
-    if (!results->empty()) End(lane, letter, *std::move(results));
-    return;
+    return owner_.Deliver(letter, CallOf(lane, letter));
   }
   const size_t held_bytes = open_awaited_bytes_;
   const bool has_room = HasRoomFor(lane.waiting.front());
@@ -253,18 +262,23 @@ HeldLetter& Deliveries::Open(Lane& lane) {
   return lane.waiting.Pop();
 }
 
+InboundCall::Answer Deliveries::AnswerOf(Lane& lane, HeldLetter& letter) {
+  return [this, &lane, &letter](CallOutcome&& outcome) { End(lane, letter, outcome); };
+}
+
 kj::Own<InboundCall> Deliveries::CallOf(Lane& lane, HeldLetter& letter) {
-  auto call = kj::heap<InboundCall>(
-      HeaderOf(letter), letter.params(), letter.deadline,
-      [this, &lane, &letter](CallOutcome&& outcome) { End(lane, letter, outcome); });
-  std::get<ActorCall>(call->ChangeHeader().id).letter = &letter;
+  auto call = kj::heap<InboundCall>(HeaderOf(letter), letter.params(), letter.deadline,
+                                    AnswerOf(lane, letter));
+  Tie(call->ChangeHeader(), letter);
   return call;
 }
 
-kj::Own<InboundCall> Deliveries::OpenNewest() {
+InboundCall::Answer Deliveries::OpenNewest(CallHeader& call) {
   const Letter& newest = pressing_.back();
   Lane& lane = *AllLanes().at(newest.lane());
-  return CallOf(lane, Open(lane));
+  HeldLetter& letter = Open(lane);
+  Tie(call, letter);
+  return AnswerOf(lane, letter);
 }
 
 kj::Own<InboundCall> Deliveries::Reopen(CallHeader cut) {
@@ -305,8 +319,8 @@ void Deliveries::CallOutside(Lane& lane) {
 
 void Deliveries::End(Lane& lane, HeldLetter& letter, const CallOutcome& outcome) {
   if (stopped_) return;
-  const auto* error = std::get_if<kj::Exception>(&outcome);
-  const auto* moved = std::get_if<Moved>(&outcome);
+  const auto* error = outcome.error();
+  const auto* moved = outcome.moved();
   const bool again = error != nullptr && IsRetried(letter, *error);
   if (again && letter.told() && HasWaitedTooLong(lane) && MayBeDropped(letter)) {
     return End(

@@ -2,8 +2,9 @@
 // them over in order, and retries them after a pause if they are refused (docs/channels.md C5, C9,
 // R1).
 //
-// Most letters run at once, as direct calls (C12). The letters of one caller that must wait for one
-// target form a *lane*. A letter is *open* from when it is handed over until its call has ended.
+// The letters of one caller for one target form a *lane*. A letter is *open* from when it is handed
+// over until its call has ended. Most calls end at once, so a lane is made only when a letter waits
+// or stays open.
 //
 // Only one one-way letter of a lane is open at a time. So a caller that floods an actor takes only
 // one place in its mailbox, and keeps no other caller waiting. Awaited letters without a deadline
@@ -15,11 +16,9 @@
 
 #include <map>
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
-#include "absl/functional/function_ref.h"
 #include "troupe/actors/activation/activation_worker.h"
 #include "troupe/actors/activation/long_turn.h"
 #include "troupe/actors/calls/router.h"
@@ -46,11 +45,6 @@ class Deliveries final : private TurnSlice::Waiter {
     // Gives the call to its actor. The actor finishes the call in the same batch as the changes
     // that the call has made.
     virtual void Deliver(const Letter& letter, kj::Own<InboundCall> call) = 0;
-    // Runs the letter as a direct call, and returns its results. Returns nullopt, without any
-    // effect, if a direct call is not possible. Returns empty results if the call has begun, but
-    // could not end at once. It then goes on as an ordinary call, which `make_call` has made.
-    virtual std::optional<Payload> RunDirectly(
-        const HeldLetter& letter, absl::FunctionRef<kj::Own<InboundCall>()> make_call) = 0;
     // Returns true if the run of the letter has begun, and has had effects.
     virtual bool HasEffects(const Letter& letter) const = 0;
     // Called when the letter has its final outcome, and will not be retried.
@@ -71,9 +65,9 @@ class Deliveries final : private TurnSlice::Waiter {
   size_t bytes() const { return bytes_; }  // The size of all one-way letters.
 
   bool has_waiting_asks() const { return awaited_bytes_ > open_awaited_bytes_; }
-  // Opens the awaited letter that was just added, and returns its call. No other awaited letter may
-  // be waiting.
-  kj::Own<InboundCall> OpenNewest();
+  // Opens the awaited letter that was just added, for a call that has begun without it. Returns the
+  // function that takes the call's outcome. No other awaited letter may be waiting.
+  InboundCall::Answer OpenNewest(CallHeader& call);
   // Hands over the letters that are ready, for as long as the worker's time slice lasts.
   void Run();
   void Tick(absl::Time now);
@@ -138,14 +132,16 @@ class Deliveries final : private TurnSlice::Waiter {
   void OnSlice() override;
   bool HandOverNext(LetterQueue& arrived);
   bool HandOverNext(LaneKind kind);
-  bool RunWithoutLane(HeldLetter& letter);
+  bool MustWait(const Letter& letter) const;
   bool HasRoomFor(const Letter& awaited) const;
   void MakeReady(Lane& lane);
   Lane* TakeReady(LaneKind kind);
+  void HandOver(HeldLetter& letter);
   void HandOver(Lane& lane);
   void GoOn(Lane& lane);
   bool SlowDown(Lane& lane);
   HeldLetter& Open(Lane& lane);
+  InboundCall::Answer AnswerOf(Lane& lane, HeldLetter& letter);
   kj::Own<InboundCall> CallOf(Lane& lane, HeldLetter& letter);
   void CallOutside(Lane& lane);
   void End(Lane& lane, HeldLetter& letter, const CallOutcome& outcome);

@@ -518,12 +518,12 @@ bool LocalShard::IsReadOnly(const CallHeader& header) const {
   return method != nullptr && method->read_only;
 }
 
-Activation* LocalShard::FindForDirectCall(ActorView actor) {
+Activation* LocalShard::FindActive(ActorView actor) {
   Activation* const activation = admitting_ ? activations_.Find(actor) : nullptr;
   return activation == nullptr || owner_.Traces(activation->id()) ? nullptr : activation;
 }
 
-bool LocalShard::AdmitsDirectCall(absl::Time now, const MethodInfo& method) {
+bool LocalShard::AdmitsAtOnce(absl::Time now, const MethodInfo& method) {
   if (method.read_only) return replica_.StartLocalRead(now);
   return AdmitsLetters(LaneKind::kAwaited) && !channels().has_waiting_asks();
 }
@@ -577,7 +577,7 @@ bool LocalShard::DeliverLetter(kj::Own<InboundCall>& call) {
   const ActorType* type = active != nullptr ? &active->type() : registry_.Find(actor.type);
   const bool known = type != nullptr || owner_.map().FindType(actor.type) != nullptr;
   if (known && active == nullptr && ShardOf(actor, owner_.map()) != shard_) return false;
-  const absl::Time now = host_.clock().Now();
+  const absl::Time now = host_.clock().Recent();
   owner_.Measure(*call, now);
   if (HasFlag(call->header(), kWraps)) call = Unwrap(kj::mv(call));
   if (call.get() == nullptr || !FindMethod(*call, type)) return true;
@@ -592,7 +592,7 @@ bool LocalShard::DeliverLetter(kj::Own<InboundCall>& call) {
   return true;
 }
 
-void LocalShard::Deliver(kj::Own<InboundCall> call) {
+void LocalShard::Deliver(absl::Time now, kj::Own<InboundCall> call) {
   if (const Epoch local = call->header().local_epoch; local != 0 && local != epoch()) {
     return call->Finish(Disconnected("the calling actor has been deactivated"));
   }
@@ -608,11 +608,11 @@ void LocalShard::Deliver(kj::Own<InboundCall> call) {
   const bool waits = (!admitting_ || parked_.emptying) && !HoldsUpAMove(*call);
   const bool parks = closed() ? !RunsWhileClosed(header) : waits || storage_.starting();
   if (replica_.serving() && parks) {
-    if (parked_.calls.empty()) parked_.since = host_.clock().Now();
+    if (parked_.calls.empty()) parked_.since = now;
     if (parked_.calls.size() < kParkedMax) return parked_.calls.push_back(kj::mv(call));
     return SendBack(*call, closed() ? WhyClosed() : absl::StrCat("shard ", shard_, " is moving"));
   }
-  Take(kj::mv(call), *type);
+  Take(now, kj::mv(call), *type);
 }
 
 bool LocalShard::RunsWhileClosed(const CallHeader& header) const {
@@ -655,13 +655,13 @@ void LocalShard::Unpark() {
     auto call = kj::mv(parked_.calls.front());
     parked_.calls.pop_front();
     const ActorType& type = *registry_.Find(call->header().actor.type);
-    Take(kj::mv(call), type);
+    Take(host_.clock().Recent(), kj::mv(call), type);
   }
 }
 
 // Passes a call to its actor, if the replica admits it. The actor's type must have the method of
 // the call.
-void LocalShard::Take(kj::Own<InboundCall> call, const ActorType& type) {
+void LocalShard::Take(absl::Time now, kj::Own<InboundCall> call, const ActorType& type) {
   const auto& header = call->header();
   const bool to_actor = header.interface_id != kActivationInterface;
   // The call of a run that is replayed has not come through Deliver().
@@ -678,7 +678,7 @@ void LocalShard::Take(kj::Own<InboundCall> call, const ActorType& type) {
   }
   if (IsOrdered(header)) {
     if (!channels().clients().Admit(call, EffectOf(*call))) return;
-    return Give(host_.clock().Recent(), kj::mv(call), type);
+    return Give(now, kj::mv(call), type);
   }
   RunInShard(kj::mv(call));
 }
@@ -736,11 +736,13 @@ bool LocalShard::TurnsNeed(const Mailbox& mailbox) const {
 
 void LocalShard::Give(absl::Time now, kj::Own<InboundCall> call, const ActorType& type) {
   const ActorId& actor = call->header().actor;
-  if (storage_.IsAtHand(actor)) {
-    Activation& callee = Activate(actor, type);
-    return Give(now, kj::mv(call), callee);
-  }
-  const ActorId cold = actor;  // A copy, because `call` is moved below.
+  if (!storage_.IsAtHand(actor)) return GiveWhenLoaded(kj::mv(call));
+  Activation& callee = Activate(actor, type);
+  Give(now, kj::mv(call), callee);
+}
+
+void LocalShard::GiveWhenLoaded(kj::Own<InboundCall> call) {
+  const ActorId cold = call->header().actor;  // A copy, because `call` is moved below.
   // Nobody waits for a one-way call, so only the Waker limits how many cold actors they activate.
   const bool wakes = IsToldLetter(call->header().id) && !storage_.cold().IsLoading(cold);
   auto give = [this, call = kj::mv(call)](Activation& callee) mutable {

@@ -111,7 +111,7 @@ class LocalShard final : private ActorSource,
   absl::Time NextWork(absl::Time now) const;
 
   // Takes a call to an actor of this shard. The call is answered now or later.
-  void Deliver(kj::Own<InboundCall> call);
+  void Deliver(absl::Time now, kj::Own<InboundCall> call);
 
   bool runs_actors() const { return runs_actors_; }  // True for a primary that serves.
   // Must be called only if runs_actors().
@@ -236,9 +236,11 @@ class LocalShard final : private ActorSource,
   void Hold(SafePoint needed, HeldAnswers::Done done) override;
   bool moving() const override { return !admitting_; }
   bool TurnsNeed(const Mailbox& mailbox) const override;
-  Activation* FindForDirectCall(ActorView actor) override;
-  bool AdmitsDirectCall(absl::Time now, const MethodInfo& method) override;
-  kj::Own<InboundCall> OpenNewestAsk() override { return channels().OpenNewestAsk(); }
+  Activation* FindActive(ActorView actor) override;
+  bool AdmitsAtOnce(absl::Time now, const MethodInfo& method) override;
+  InboundCall::Answer OpenNewestAsk(CallHeader& call) override {
+    return channels().deliveries().OpenNewest(call);
+  }
   bool Has(const ActorId& actor) const override;
   bool IsReadOnly(const CallHeader& header) const override;
   ReadTicket StartRead() override;
@@ -293,9 +295,10 @@ class LocalShard final : private ActorSource,
   bool RunsWhileClosed(const CallHeader& header) const;
   std::string WhyParked(const InboundCall& call, absl::Time now) const;
   void Unpark();
-  void Take(kj::Own<InboundCall> call, const ActorType& type);
+  void Take(absl::Time now, kj::Own<InboundCall> call, const ActorType& type);
   void Give(absl::Time now, kj::Own<InboundCall> call, const ActorType& type);
   void Give(absl::Time now, kj::Own<InboundCall> call, Activation& callee);
+  void GiveWhenLoaded(kj::Own<InboundCall> call);
   void RunInShard(kj::Own<InboundCall> call);
   void GiveToModule(kj::Own<InboundCall> call);
   void Unsuspend(kj::Own<InboundCall> call);

@@ -213,35 +213,6 @@ void ShardChannels::Take(absl::Time now, const Parcel& parcel, Letter letter) {
   if (TakeFlat(in, number)) outbox_.OnHasRun(now, parcel, number);
 }
 
-std::optional<Payload> ShardChannels::RunDirectly(
-    const HeldLetter& letter, absl::FunctionRef<kj::Own<InboundCall>()> make_call) {
-  Letter::Content in = letter.content();
-  const AskNote* const ask = letter.told() ? nullptr : &letter.note<AskNote>();
-  if (ask != nullptr && CallsBack(in, *ask)) return std::nullopt;
-  Activation* const callee = shard_.FindForDirectCall(in.target);
-  const MethodInfo* const method =
-      callee == nullptr ? nullptr : callee->type().FindMethod(in.interface_id, in.method_id);
-  if (method == nullptr || method->read_only) return std::nullopt;
-  const absl::Time now = host_.clock().Recent();
-  if (letter.deadline <= now || !callee->MayRunDirectly(now, *method, in.metadata))
-    return std::nullopt;
-  const Payload params = letter.params();
-  DirectCall call{.began = now,
-                  .interface_id = in.interface_id,
-                  .method_id = in.method_id,
-                  .method = *method,
-                  .params = params,
-                  .occasion = {method->name.c_str(), ask ? HashOfCall(ask->id) : in.descent,
-                               ask ? Caller::kKnown : Caller::kNone},
-                  .make_ordinary = make_call,
-                  .deadline = letter.deadline,
-                  .metadata = std::move(in.metadata),
-                  .unattended = ask == nullptr || ask->unattended,
-                  .local = letter.postmark().from == id_};
-  callee->RunDirectly(call);
-  return std::move(call.results);
-}
-
 void ShardChannels::Deliver(const Letter& letter, kj::Own<InboundCall> call) {
   if (letter.postmark().from == id_) call->ChangeHeader().local_epoch = last_.epoch;
   if (shard_.DeliverLetter(call)) return;
@@ -284,17 +255,13 @@ kj::Own<InboundCall> ShardChannels::Reopen(const BegunTurn& cut) {
 
 void ShardChannels::StoreOutcome(const CallHeader& call, const CallOutcome& outcome,
                                  absl::Duration idempotency_ttl) {
-  if (IsLetter(call.id)) {
-    std::get<ActorCall>(call.id).letter->has_run = true;
-  } else if (call.local_epoch == 0) {  // Nobody retries a local call.
-    clients_.Store(call, outcome, idempotency_ttl);
-  }
+  clients_.Store(call, outcome, idempotency_ttl);
   MarkDirty();
 }
 
 void ShardChannels::Answer(const HeldLetter& ask, const CallOutcome& outcome) {
   const auto& asked = ask.note<AskNote>();
-  const auto* error = std::get_if<kj::Exception>(&outcome);
+  const auto* error = outcome.error();
   const bool is_refusal =
       error != nullptr && !ask.has_run && error->getType() != kj::Exception::Type::FAILED;
   // A call that has succeeded is an effect only if `has_run` is set, which it never is for a read.
@@ -316,7 +283,7 @@ void ShardChannels::Answer(const HeldLetter& ask, const CallOutcome& outcome) {
 }
 
 void ShardChannels::OnDone(HeldLetter& letter, const CallOutcome& outcome) {
-  const auto* error = std::get_if<kj::Exception>(&outcome);
+  const auto* error = outcome.error();
   const ReplyNote reply = ReplyNoteOf(letter);
   if (!letter.told()) {
     Answer(letter, outcome);
@@ -325,7 +292,7 @@ void ShardChannels::OnDone(HeldLetter& letter, const CallOutcome& outcome) {
     if (lapsed || error->getType() == kj::Exception::Type::FAILED) OnFailure(letter, *error);
   }
   // The results are empty if Deliver() has passed the letter on.
-  if (reply.wanted() && (error != nullptr || !std::get<Payload>(outcome).empty()))
+  if (reply.wanted() && (error != nullptr || !outcome.results()->empty()))
     Post(MakeReply(letter.content(), outcome));
   if (const Letter::Postmark& postmark = letter.postmark();
       letter.told() && HoldsUntilRun(map(), postmark.from, id_)) {

@@ -73,7 +73,6 @@ class ShardChannels final : private Deliveries::Owner,
                     absl::Duration idempotency_ttl);
   kj::Own<InboundCall> Reopen(const BegunTurn& cut);
   bool has_waiting_asks() const { return deliveries_.has_waiting_asks(); }
-  kj::Own<InboundCall> OpenNewestAsk() { return deliveries_.OpenNewest(); }
 
   void KeepDeadLetter(const ActorId& actor, std::string what, const kj::Exception& error,
                       std::vector<std::string> effects, const InboundCall* call);
@@ -123,8 +122,6 @@ class ShardChannels final : private Deliveries::Owner,
   bool AdmitsLetters(LaneKind kind) const override { return shard_.AdmitsLetters(kind); }
   bool MayTell(ActorView target) const override { return shard_.MayTell(target); }
   void Deliver(const Letter& letter, kj::Own<InboundCall> call) override;
-  std::optional<Payload> RunDirectly(const HeldLetter& letter,
-                                     absl::FunctionRef<kj::Own<InboundCall>()> make_call) override;
   bool HasEffects(const Letter& letter) const override {
     return journals_.FindWithEffects(letter) != nullptr;
   }

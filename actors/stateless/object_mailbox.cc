@@ -104,7 +104,7 @@ Task<void> ObjectMailbox::RunAll() {
 }
 
 Task<void> ObjectMailbox::RunOne(InboundCall& call, const UserCode& code) {
-  auto context = kj::refcounted<MethodContext>(call.params(), kj::addRef(*origin_));
+  auto context = kj::heap<MethodContext>(call.params(), kj::addRef(*origin_));
   auto done = RunAs(code, [&] {
     const auto& header = call.header();
     return object_->server()
@@ -121,7 +121,7 @@ void ObjectMailbox::Finish(CallOutcome&& outcome) {
   if (open_.get() == nullptr) return;  // End() has already answered the call.
   auto call = kj::mv(open_);
   call->NoteEnd();
-  if (const auto* failure = std::get_if<kj::Exception>(&outcome)) {
+  if (const auto* failure = outcome.error()) {
     const auto error = kj::cp(*failure);
     call->Finish(std::move(outcome));
     if (!ended_) owner_.OnError(call.get(), error);

@@ -143,17 +143,15 @@ void ObserverLinks::OnAnswer(uint64_t session, Frame& frame) {
   auto it = calls_.find(number);
   if (it == calls_.end() || it->second.session != session) return;  // The answer is too late.
   const std::string name = it->second.call->header().actor.ToString();
-  if (const auto* results = std::get_if<Payload>(&outcome)) {
+  if (const auto* results = outcome.results()) {
     CheckMessage(results->words());
     if (results->size_bytes() > kCallBytesMax) {
-      outcome.emplace<kj::Exception>(
-          ResultsTooLarge(absl::StrCat("observer ", name), results->size_bytes()));
+      outcome = ResultsTooLarge(absl::StrCat("observer ", name), results->size_bytes());
     }
-  } else if (std::holds_alternative<Moved>(outcome)) {
+  } else if (outcome.moved() != nullptr) {
     // The answer Moved means that the client did not run the call. The caller must not get this
     // answer, because it would then send the call again. So it gets an error.
-    outcome.emplace<kj::Exception>(
-        Disconnected(absl::StrCat("the client of observer ", name, " did not take the call")));
+    outcome = Disconnected(absl::StrCat("the client of observer ", name, " did not take the call"));
   }
   Take(number)->Finish(std::move(outcome));
 }

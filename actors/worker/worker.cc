@@ -226,7 +226,7 @@ void Worker::Deliver(kj::Own<InboundCall> call, std::optional<ShardId> shard) {
   if (const uint64_t lineage = call->header().sending.lineage;
       lineage != 0 && lineage != map().shards[*shard].lineage)
     return SendBack(*call, absl::StrCat("shard ", *shard, " has restarted empty"));
-  local_shard->Deliver(kj::mv(call));
+  local_shard->Deliver(now, kj::mv(call));
 }
 
 void Worker::Measure(InboundCall& call, absl::Time now) {

@@ -419,7 +419,7 @@ kj::Promise<void> WatchedActor::Dispatch(uint64_t interface_id, uint16_t method_
   if (!probe_ || call.getParams().targetSize().capCount == 0)
     return object_->server().dispatchCall(interface_id, method_id, call).promise;
   auto params = kj::heap<Payload>(CopyOf(call.getParams()));
-  auto tapped = kj::refcounted<MethodContext>(*params, Tap(ContextOf(*this).Origin()));
+  auto tapped = kj::heap<MethodContext>(*params, Tap(ContextOf(*this).Origin()));
   auto running = object_->server().dispatchCall(interface_id, method_id, AnyCall(*tapped)).promise;
   auto answered = running.then([call, &results = tapped->results()]() mutable {
     call.getResults().set(results.root().asReader());

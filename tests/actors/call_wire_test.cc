@@ -200,7 +200,7 @@ std::string AnswerIn(const std::string& header_hex, std::string_view payload) {
   const std::shared_ptr<const void> buffer;
   try {
     const auto [number, outcome] = ReadAnswer(Frame(wire::KIND_ANSWER, {}, buffer, header, words));
-    return std::to_string(number) + " " + std::string(std::get<Payload>(outcome).bytes());
+    return std::to_string(number) + " " + std::string(outcome.results()->bytes());
   } catch (const kj::Exception& error) {
     return Words(error);
   }

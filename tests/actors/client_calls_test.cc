@@ -45,8 +45,8 @@ class ClientCallsTest : public ::testing::Test, private ClientCalls::Owner, priv
     std::string& out = last_outcome_;
     auto call = kj::heap<InboundCall>(
         header, EmptyResults(), now_ + kDeadlineDefault, [&out](CallOutcome&& got) {
-          const auto* error = std::get_if<kj::Exception>(&got);
-          out = error ? Words(*error) : std::holds_alternative<Moved>(got) ? "sent back" : "stored";
+          const auto* error = got.error();
+          out = error ? Words(*error) : got.moved() != nullptr ? "sent back" : "stored";
         });
     if (!calls_->Admit(call, ClientCalls::Effect::kOnce)) return std::exchange(out, "");
     if (keeps_open_) {

@@ -83,7 +83,7 @@ class HeaderReader final : public FrameSink {
       }
       case wire::KIND_ANSWER: {
         const CallOutcome outcome = ReadAnswer(frame).outcome;
-        if (const auto* results = std::get_if<Payload>(&outcome)) CheckMessage(results->words());
+        if (const auto* results = outcome.results()) CheckMessage(results->words());
         break;
       }
       case wire::KIND_REPLICA:

@@ -128,9 +128,9 @@ class WorkerTest : public ::testing::Test {
         .sending = {{7, 7}, ++sendings_, sequence, ActorKeyHash(CounterId(key)), previous}};
     worker_->Deliver(kj::heap<InboundCall>(
         header, By(1), host_.clock().Now() + limit, [&outcome](CallOutcome&& got) {
-          outcome = std::holds_alternative<Payload>(got) ? "results"
-                    : std::holds_alternative<Moved>(got) ? "moved"
-                                                         : Words(std::get<kj::Exception>(got));
+          outcome = got.results() != nullptr ? "results"
+                    : got.moved() != nullptr ? "moved"
+                                             : Words(*got.error());
         }));
   }
 

@@ -204,9 +204,9 @@ class WorkerLimitsTest : public WorkerTest, private Link::Receiver {
     }
     if (frame.kind() != wire::KIND_ANSWER) return;
     const CallOutcome outcome = ReadAnswer(frame).outcome;
-    if (const auto* error = std::get_if<kj::Exception>(&outcome))
+    if (const auto* error = outcome.error())
       failures_.push_back(Words(*error));
-    results_ += std::holds_alternative<Payload>(outcome);
+    results_ += outcome.results() != nullptr;
   }
   void OnEnd(Link&, LinkEnd, std::string) override { ended_ = true; }
   Link::Receiver& receiver() { return *this; }

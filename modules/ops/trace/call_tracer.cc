@@ -48,10 +48,10 @@ kj::Own<InboundCall> CallTracer::Trace(kj::Own<InboundCall> call, std::string ca
       std::move(header), std::move(params), deadline,
       [this, begun, seen = at->second, noted = std::move(noted),
        call = kj::mv(call)](CallOutcome&& outcome) mutable {
-        if (!std::holds_alternative<Moved>(outcome)) {
+        if (outcome.moved() == nullptr) {
           noted.took = clock_.Now() - begun;
-          if (const auto* results = std::get_if<Payload>(&outcome)) noted.results = Kept(*results);
-          if (const auto* error = std::get_if<kj::Exception>(&outcome)) noted.error = Words(*error);
+          if (const auto* results = outcome.results()) noted.results = Kept(*results);
+          if (const auto* error = outcome.error()) noted.error = Words(*error);
           seen->bytes += noted.bytes();
           seen->calls.push_back(std::move(noted));
           ++seen->answered;

@@ -271,9 +271,9 @@ kj::Promise<Payload> ChildSet::Call(const ActorId& target, uint64_t interface_id
   header.metadata = within.metadata.And(options.metadata);
   auto paf = kj::newPromiseAndFulfiller<Payload>();
   auto answer = [fulfiller = kj::mv(paf.fulfiller), whole](CallOutcome&& outcome) mutable {
-    if (auto* results = std::get_if<Payload>(&outcome)) {
+    if (auto* results = outcome.results()) {
       fulfiller->fulfill(std::move(*results));
-    } else if (auto* error = std::get_if<kj::Exception>(&outcome)) {
+    } else if (auto* error = outcome.error()) {
       fulfiller->reject(kj::mv(*error));
     } else {
       fulfiller->reject(Disconnected(absl::StrCat(whole, " has ended")));

@@ -20,11 +20,8 @@ EntryOwner OwnerWith(const CallMetadata& credentials) {
 
 ListCaller ListCaller::Of(ActorContext& context) {
   const Turn& turn = *ActorParts::Of(ModuleContext::Of(context).Access("a list")).kept.turn;
-  const CallHeader* const call = turn.unread_call;
-  const bool by_actor =
-      turn.direct != nullptr ||
-      (call != nullptr && (call->by_actor || std::holds_alternative<ActorCall>(call->id)));
-  if (by_actor) return {};
+  const CallHeader* const call = turn.call.get() != nullptr ? &turn.call->header() : nullptr;
+  if (call != nullptr && (call->by_actor || std::holds_alternative<ActorCall>(call->id))) return {};
   return {true, OwnerWith(Credentials(context.Metadata()))};
 }
 

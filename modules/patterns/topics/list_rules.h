@@ -22,7 +22,7 @@ struct ListCaller {
   bool is_client = false;
   EntryOwner owner = kProgramOwns;
 
-  // Call it first in a method that may change the actor.
+  // Call it in a method that may change the actor.
   static ListCaller Of(ActorContext& context);
 
   bool MayChange(EntryOwner entry) const { return owner == kProgramOwns || owner == entry; }

@@ -46,7 +46,7 @@ class TopicTelling {
   TopicTelling(TopicPart& topic, const TopicOptions& options) : topic_(topic), options_(options) {}
 
   void Run() {
-    kept_.Frame().metadata = {};  // Each message has the rights of its own publisher.
+    kept_.turn->metadata = {};  // Each message has the rights of its own publisher.
     std::vector<TopicSubscriber> holders;
     Untold untold = Untold::kNothing;
     for (TopicSubscriber& one : subscribers_.List()) {

@@ -224,10 +224,10 @@ void TransactionLock::OnTurn(const Claim& claim) {
 // So the answer is sent only when all in-sync replicas have the tentative state and the lock.
 Payload TransactionLock::Wrap(const CallOutcome& outcome) const {
   TransactedAnswer::Done done{lock_->grant, Payload()};
-  if (const auto* results = std::get_if<Payload>(&outcome)) {
+  if (const auto* results = outcome.results()) {
     done.outcome.emplace<Payload>(*results);
   } else {
-    done.outcome.emplace<kj::Exception>(kj::cp(std::get<kj::Exception>(outcome)));
+    done.outcome.emplace<kj::Exception>(kj::cp(*outcome.error()));
   }
   return Encode(TransactedAnswer{std::move(done)});
 }

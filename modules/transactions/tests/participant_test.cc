@@ -16,7 +16,7 @@ class ParticipantTest : public WorkerTest {
     worker_->Deliver(kj::heap<InboundCall>(
         header, std::move(params), host_.clock().Now() + absl::Seconds(10),
         [&outcome, method](CallOutcome&& got) {
-          const auto* results = std::get_if<Payload>(&got);
+          const auto* results = got.results();
           outcome = results != nullptr ? NameOf(method, *results) : "no results";
         }));
     world_.RunFor(absl::Milliseconds(100));

@@ -27,9 +27,7 @@ kj::Own<InboundCall> Inbound(Payload params, std::optional<CallOutcome>& out) {
                                [&out](CallOutcome&& outcome) { out.emplace(std::move(outcome)); });
 }
 std::string ErrorIn(const std::optional<CallOutcome>& outcome) {
-  return outcome && std::holds_alternative<kj::Exception>(*outcome)
-             ? Words(std::get<kj::Exception>(*outcome))
-             : "no error";
+  return outcome && outcome->error() != nullptr ? Words(*outcome->error()) : "no error";
 }
 
 TEST(TransactionMessage, CarriesACallWithWhatItSaysOfItsTransaction) {
@@ -90,7 +88,7 @@ TEST(TransactionMessage, IsUnwrappedToTheCallWithinAndAnsweredAsTheOneThatCame) 
   EXPECT_EQ(StampOf(*inner->header().claim).grant, (Grant{6, 7}));
   inner->Finish(EmptyResults());
   ASSERT_TRUE(out.has_value());
-  EXPECT_TRUE(std::holds_alternative<Payload>(*out));
+  EXPECT_NE(out->results(), nullptr);
 }
 
 TEST(TransactionMessage, ThatIsMalformedIsAnsweredSo) {

@@ -40,7 +40,7 @@ bool Execution::Matches(const workflows::Record& stored) const {
 Task<void> Execution::Advance(ActorBase& object, absl::Duration kept) {
   object_ = &object;
   has_changes_ = false;
-  actor_.kept.turn->frame.metadata = metadata_;
+  actor_.kept.turn->metadata = metadata_;
   try {
     histories_.RequireRoom();
     while (!stopped_) {
@@ -70,7 +70,7 @@ Task<void> Execution::Advance(ActorBase& object, absl::Duration kept) {
 void Execution::Hear(Input input) {
   using enum Input::Kind;
   if (input.kind == kStart) {
-    actor_.kept.turn->frame.metadata = metadata_ = DecodeEntries(input.name);
+    actor_.kept.turn->metadata = metadata_ = DecodeEntries(input.name);
     return Begin(input.value);
   }
   if (input.kind == kSignal) {

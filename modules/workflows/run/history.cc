@@ -60,8 +60,7 @@ std::string EncodeError(const kj::Exception& error) {
 }
 
 kj::Exception DecodeError(const std::string& bytes) {
-  return std::get<kj::Exception>(
-      DecodeOutcome(Ending::kError, Payload::Own(CopyWords(std::string_view(bytes)))));
+  return *DecodeOutcome(Ending::kError, Payload::Own(CopyWords(std::string_view(bytes)))).error();
 }
 
 Input Input::Value(uint32_t step, std::string value) {

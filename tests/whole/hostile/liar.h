@@ -66,7 +66,7 @@ class Liar final : private Link::Receiver {
     if (frame.kind() != wire::KIND_ANSWER) return;
     const auto [number, outcome] = ReadAnswer(frame);
     const auto call = open_.extract(number);
-    const auto* results = std::get_if<Payload>(&outcome);
+    const auto* results = outcome.results();
     successes_ += results != nullptr;
     if (results != nullptr && call && call.mapped().second) call.mapped().second(*results);
   }
