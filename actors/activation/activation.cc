@@ -344,8 +344,9 @@ bool Activation::HasWork() const {
   if (parts_ != nullptr && parts_->has_urgent()) return true;
   if (replay_.pending()) return !self_.unfit();
   if (tentative()) return NextEntry().has_value();
+  if (retirement_.deactivated()) return false;  // No turn follows OnDeactivate().
   if (object_.restart_is_due()) return true;
-  if (!NextEntry().has_value() || retirement_.deactivated()) return false;
+  if (!NextEntry().has_value()) return false;
   // If the actor has asked to be deactivated, its calls wait for the next activation. But they run
   // here while unfinished work keeps this activation from ending.
   return !retirement_.asked() || HasUnfinishedWork();

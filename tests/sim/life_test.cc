@@ -1,8 +1,11 @@
 // Tests of actors that are activated, deactivated (when idle or on request) and erased.
 #include "clerk_fixture.h"
 #include "mutating.h"
+#include "puppet.h"
 #include "seeds.h"
 #include "troupe/actors/calls/call.h"
+#include "troupe/actors/module_context.h"
+#include "troupe/runtime/work.h"
 
 namespace troupe {
 namespace {
@@ -179,6 +182,50 @@ TEST_P(LifeTest, OnDeactivateIsCutShortIfItNeverEnds) {
   EXPECT_EQ(Add("x"), 1u);
   cluster_->Kill(cluster_->PrimaryOf(ClerkId("x")));
   EXPECT_EQ(Add("x"), 2u);
+}
+
+// An object that replaces a failed one is deactivated before its busy worker has given it any turn
+// after OnActivate().
+TEST_P(LifeTest, NoCallRunsAfterOnDeactivateOfARestartedActor) {
+  std::vector<std::string> events;
+  PuppetStrings strings;
+  strings.on_activate = [&](ActorContext& context) {
+    if (context.key() != "x") return;
+    events.push_back("activate");
+    if (events.size() != 3) return;
+    context.Deactivate();
+    Spend(ModuleContext::Of(context).node().host.clock(), Work::kTurn);  // Uses up the time slice.
+  };
+  strings.method = [&](ActorContext&) {
+    events.push_back("act");
+    if (events.size() == 2) throw std::runtime_error("the first call fails");
+  };
+  strings.on_deactivate = [&](ActorContext& context) -> Task<void> {
+    if (context.key() != "x") co_return;
+    events.push_back("deactivate");
+    co_await context.Sleep(absl::Seconds(3));
+  };
+  strings.other = [&](ActorContext& context) -> Task<void> {  // Keeps the worker busy.
+    if (events.size() < 4) context.Tell<Puppet>(std::string(context.key())).Other();
+    co_return;
+  };
+  registry_.Host<PuppetActor>([&strings] { return kj::heap<PuppetActor>(strings); });
+  auto options = Options();
+  options.workers = 1;
+  options.world.work = SimWork::Typical();
+  options.world.work.turn = absl::Milliseconds(10);
+  Start({"a"}, options);
+  for (int i = 0; i < 50; ++i) cluster_->Await(client_->Get<Puppet>(std::to_string(i)).Count());
+  std::vector<Task<void>> load;
+  for (int i = 0; i < 50; ++i) load.push_back(client_->Get<Puppet>(std::to_string(i)).Other());
+  for (auto& call : load) cluster_->Await(kj::mv(call));
+
+  EXPECT_THAT(ErrorOf(client_->Get<Puppet>("x").Act()), ::testing::HasSubstr("first call fails"));
+  ASSERT_TRUE(cluster_->RunUntil([&] { return events.size() == 4; }));
+  cluster_->Await(client_->Get<Puppet>("x").Act());
+  EXPECT_THAT(events, ::testing::ElementsAre("activate", "act", "activate", "deactivate",
+                                             "activate", "act"));
+  cluster_.reset();  // It uses `strings`.
 }
 
 TEST_P(LifeTest, AMoveDeactivatesInOrder) {
