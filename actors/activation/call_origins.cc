@@ -199,8 +199,7 @@ kj::Own<CallOrigin> CallOrigins::OfTurns() { return kj::addRef(*of_turns_); }
 
 // ---- What all calls need
 
-Journal& CallOrigins::JournalOfRun() {
-  if (kept_.turn->journal != nullptr) return *kept_.turn->journal;
+Journal& CallOrigins::BeginJournal() {
   TurnFrame& frame = kept_.Frame();
   Journal& journal = *(kept_.turn->journal = self_.shard.journals().Begin(self_.id, frame.inbound));
   journal.Attach(self_.turns);

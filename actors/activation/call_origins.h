@@ -61,7 +61,9 @@ class CallOrigins {
   static kj::Exception Deactivated();
   // Returns true if the running turn is a run, whose steps go into a journal.
   bool records() const { return kept_.in_run() && !self_.stopped; }
-  Journal& JournalOfRun();  // Makes the journal if necessary. Requires records().
+  // Makes the journal if necessary. Requires records().
+  Journal& JournalOfRun() { return kept_.turn->journal ? *kept_.turn->journal : BeginJournal(); }
+  Journal& BeginJournal();
   StepKey TakeStep(const ActorId& callee, uint64_t interface_id, uint16_t method_id,
                    const Payload& params, const CallOptions& options);
   bool IsRefusedForLoad();

@@ -59,6 +59,7 @@ Worker::Worker(Host& host, const Registry& registry, WorkerControl& control, Wor
     auto extension = module->StartWorker(parts);
     if (extension == nullptr) continue;
     extension_of_[module.get()] = extension.get();
+    if (extension->watches_turns()) turn_watchers_.push_back(extension.get());
     extensions_.push_back(std::move(extension));
   }
   ticker_.Start();
@@ -69,6 +70,7 @@ Worker::~Worker() noexcept(false) {
   // through the other members.
   local_shards_.Clear();
   self_.tracer = nullptr;
+  turn_watchers_.clear();
   std::exchange(extensions_, {}).clear();
   inbound_.observers().CloseAll();
 }

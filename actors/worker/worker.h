@@ -177,7 +177,8 @@ class Worker final : public WorkerBody,
     if (Traces(call->header().actor)) self_.tracer->Trace(call);
   }
   void OnTurn(ShardId shard, const ActorId& actor) override {
-    for (const auto& extension : extensions_) extension->OnTurn(shard, actor, slice_.asked());
+    for (WorkerExtension* extension : turn_watchers_)
+      extension->OnTurn(shard, actor, slice_.asked());
   }
   LogThrottle& retry_warnings() override { return self_.retry_warnings; }
   absl::Time WallNow() const override { return cluster_clock_.Now(); }
@@ -217,6 +218,7 @@ class Worker final : public WorkerBody,
   InboundLinks inbound_;
   std::vector<std::shared_ptr<WorkerExtension>> extensions_;
   absl::flat_hash_map<const Module*, WorkerExtension*> extension_of_;
+  std::vector<WorkerExtension*> turn_watchers_;
   Admission admission_ = Admission::kTakesCalls;
   // CountRefused() at the beginnings of the last two seconds.
   struct {

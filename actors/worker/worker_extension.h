@@ -50,7 +50,9 @@ class WorkerExtension {
 
   // ---- Observing calls
 
-  virtual void OnTurn(ShardId, const ActorId&, absl::Time /*now*/) {}  // A turn begins.
+  // If watches_turns() returns true, OnTurn() is called whenever a turn begins.
+  virtual bool watches_turns() const { return false; }
+  virtual void OnTurn(ShardId, const ActorId&, absl::Time /*now*/) {}
   // Called only for WorkerSelf::tracer. If Traces() returns true, the actor's calls pass through
   // Trace(), which may wrap them.
   virtual bool Traces(const ActorId&) const { return false; }

@@ -204,8 +204,7 @@ class WorkerLimitsTest : public WorkerTest, private Link::Receiver {
     }
     if (frame.kind() != wire::KIND_ANSWER) return;
     const CallOutcome outcome = ReadAnswer(frame).outcome;
-    if (const auto* error = outcome.error())
-      failures_.push_back(Words(*error));
+    if (const auto* error = outcome.error()) failures_.push_back(Words(*error));
     results_ += outcome.results() != nullptr;
   }
   void OnEnd(Link&, LinkEnd, std::string) override { ended_ = true; }

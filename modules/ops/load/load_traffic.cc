@@ -37,6 +37,7 @@ class LoadTraffic final : public WorkerExtension {
         balance_(self_.introduction.boot, self_.options.index, self_.options.count) {}
 
  private:
+  bool watches_turns() const override { return true; }
   void OnTurn(ShardId shard, const ActorId&, absl::Time now) override { meter_.OnTurn(shard, now); }
   void OnFrame(Link& link, Frame& frame) override;
   // Begins these moves, or moves of less busy shards in their place.

@@ -24,6 +24,7 @@ class QueriesOfWorker final : public WorkerExtension {
     expiry_.Tick(now);
     top_.Tick(now);
   }
+  bool watches_turns() const override { return true; }
   void OnTurn(ShardId, const ActorId& actor, absl::Time) override { top_.OnTurn(actor); }
   void AddStatus(WorkerStatus& status) const override { top_.AddTo(status.top); }
 
