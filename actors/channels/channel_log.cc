@@ -4,17 +4,19 @@
 
 #include "troupe/actors/calls/limits.h"
 #include "troupe/actors/names/row_id.h"
+#include "troupe/actors/names/varint.h"
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/rpc/flat_bytes.h"
 #include "troupe/runtime/invariant.h"
 
 namespace troupe {
 
-// An entry is a LogEntryHead and a body. The log knows each letter by its *serial*, which counts
-// the letters in the order in which the shard has got them.
-enum class ChannelLog::EntryKind : uint32_t {
+// An entry is three varints and a body. The varints are its kind, its key and the size of the body.
+// The log knows each letter by its *serial*, which counts the letters in the order in which the
+// shard has got them.
+enum class ChannelLog::EntryKind : uint8_t {
   kSender,   // Begins each segment. The key is this shard's SenderId.
-  kLetter,   // The key is the serial, and the body the letter.
+  kLetter,   // The key is the serial, and the body the letter, with a PackedHead.
   kRemoved,  // The key is the serial.
   kTaken,    // The key is a SenderId, and the body a LetterNumber.
   kClock,    // Ends a batch while letters are timed. The key is the time in milliseconds.
@@ -22,12 +24,7 @@ enum class ChannelLog::EntryKind : uint32_t {
 
 namespace {
 
-struct LogEntryHead {
-  uint32_t kind;
-  uint32_t body_bytes;
-  uint64_t key;
-};
-
+constexpr size_t kTakenEntryBytes = 2 + kVarintBytesMax + sizeof(LetterNumber);
 constexpr size_t kSegmentBytes = 64 << 10;  // The entry that reaches this size is the last.
 static_assert(kSegmentBytes + kCallBytesMax + 4 * kFrameRestBytes <= kStoredBytesMax);
 constexpr size_t kOutdatedBytesKept = 8 << 10;  // So few outdated bytes are not worth a cleaning.
@@ -38,7 +35,49 @@ ActorId RowOfSegment(uint64_t number) {
   return RowId{{0, std::string(kOwnerOfSegments)}, number}.Encode();
 }
 
-size_t EntryBytes(const Letter& letter) { return sizeof(LogEntryHead) + letter.bytes().size(); }
+// The head of a letter without its words that are zero. Two bytes come first, whose bits say which
+// words follow. A stored answer has no postmark, method or actors, so 8 of its 10 words are zero.
+class PackedHead {
+ public:
+  explicit PackedHead(const Letter& letter) {
+    uint16_t present = 0;
+    size_t size = sizeof present;
+#pragma GCC unroll 10
+    for (size_t i = 0; i < kWords; ++i) {
+      uint64_t word;
+      std::memcpy(&word, letter.bytes().data() + i * sizeof word, sizeof word);
+      if (word == 0) continue;
+      std::memcpy(bytes_ + size, &word, sizeof word);
+      size += sizeof word;
+      present |= 1 << i;
+    }
+    std::memcpy(bytes_, &present, sizeof present);
+    size_ = size;
+  }
+  std::string_view bytes() const { return {bytes_, size_}; }
+
+  // Returns the letter whose packed head and other bytes are in `body`. Throws if it is malformed.
+  static Letter Unpack(std::string_view body) {
+    uint16_t present;
+    KJ_REQUIRE(TakeFlat(body, present));
+    std::vector<uint64_t> words(kWords + body.size() / sizeof(uint64_t));
+    for (size_t i = 0; i < kWords; ++i)
+      KJ_REQUIRE((present >> i & 1) == 0 || TakeFlat(body, words[i]));
+    KJ_REQUIRE(body.size() % sizeof(uint64_t) == 0);
+    char* const bytes = reinterpret_cast<char*>(words.data());
+    std::string_view whole(bytes,
+                           Letter::kHeadBytes + body.copy(bytes + Letter::kHeadBytes, body.size()));
+    const Letter letter = Letter::Take(whole);
+    KJ_REQUIRE(whole.empty());
+    letter.Check();
+    return letter.Copy();
+  }
+
+ private:
+  static constexpr size_t kWords = Letter::kHeadBytes / sizeof(uint64_t);
+  char bytes_[2 + Letter::kHeadBytes];
+  size_t size_;
+};
 
 }  // namespace
 
@@ -84,31 +123,29 @@ ChannelLog::Loaded ChannelLog::Load(const Segments& segments, absl::Time written
 void ChannelLog::Replay(std::string_view bytes, std::map<uint64_t, HeldLetter*>& letters) {
   using enum EntryKind;
   const uint64_t segment = segments_.back().number;
-  while (!bytes.empty()) {
-    LogEntryHead head;
-    std::string_view body;
-    KJ_REQUIRE(TakeFlat(bytes, head) && head.body_bytes % sizeof(capnp::word) == 0 &&
-               TakeBytes(bytes, head.body_bytes, body));
-    const EntryKind kind{head.kind};
+  for (VarintReader in(bytes); !in.rest().empty();) {
+    const uint64_t number_of_kind = in.Number(), key = in.Number();
+    std::string_view body = in.Bytes(in.Number());
+    KJ_REQUIRE(in.ok() && number_of_kind <= static_cast<uint64_t>(kClock));
+    const auto kind = static_cast<EntryKind>(number_of_kind);
     if (kind == kSender) {
-      sender_ = head.key;
+      sender_ = key;
     } else if (kind == kClock) {
-      origin_ = absl::Time() - absl::Milliseconds(static_cast<int64_t>(head.key));
+      origin_ = absl::Time() - absl::Milliseconds(static_cast<int64_t>(key));
     } else if (LetterNumber number; kind == kTaken) {
       KJ_REQUIRE(TakeFlat(body, number));
-      taken_[head.key] = {number, segment};
+      taken_[key] = {number, segment};
     } else {
-      serials_ = std::max(serials_, head.key);
+      serials_ = std::max(serials_, key);
       // A letter is in the log twice if it was appended again while its old segment still existed.
-      if (auto earlier = letters.extract(head.key)) Forget(*earlier.mapped());
+      if (auto earlier = letters.extract(key)) Forget(*earlier.mapped());
       if (kind == kRemoved) continue;
-      const Letter read = Letter::Take(body);
-      read.Check();
-      HeldLetter& letter = *(letters[head.key] = &logged_.emplace_back(read.Copy()));
+      HeldLetter& letter = *(letters[key] = &logged_.emplace_back(PackedHead::Unpack(body)));
       letter.place_ = std::prev(logged_.end());
-      letter.serial_ = head.key;
+      letter.serial_ = key;
       letter.segment_ = segment;
-      letter_bytes_ += EntryBytes(letter);
+      letter.logged_bytes_ = static_cast<uint32_t>(body.size());
+      letter_bytes_ += letter.logged_bytes_;
     }
   }
 }
@@ -144,7 +181,7 @@ void ChannelLog::Remove(HeldLetter& letter) {
 // Destroys a letter that is in a segment.
 void ChannelLog::Forget(HeldLetter& letter) {
   has_gone_ = true;
-  letter_bytes_ -= EntryBytes(letter);
+  letter_bytes_ -= letter.logged_bytes_;
   logged_.erase(letter.place_);
 }
 
@@ -176,16 +213,20 @@ void ChannelLog::BeginSegment() {
 
 // Appends one entry to the newest segment, or to a new one if that is full. Returns the number of
 // the segment.
-uint64_t ChannelLog::Append(EntryKind kind, uint64_t key, std::string_view body) {
+uint64_t ChannelLog::Append(EntryKind kind, uint64_t key, std::string_view body,
+                            std::string_view rest_of_body) {
   constexpr size_t kUsualBatchBytes = 400;
   if (segments_.empty() || segments_.back().bytes >= kSegmentBytes) BeginSegment();
   Segment& segment = segments_.back();
   if (segment.unwritten.empty())
     segment.unwritten.reserve(kUsualBatchBytes + std::min(fresh_bytes_ * 5 / 4, kSegmentBytes));
-  AppendFlat(LogEntryHead{static_cast<uint32_t>(kind), static_cast<uint32_t>(body.size()), key},
-             segment.unwritten);
+  char head[3 * kVarintBytesMax];
+  const size_t body_bytes = body.size() + rest_of_body.size();
+  const size_t head_bytes = PutVarints(head, static_cast<uint8_t>(kind), key, body_bytes) - head;
+  segment.unwritten.append(head, head_bytes);
   if (!body.empty()) segment.unwritten += body;
-  const size_t bytes = sizeof(LogEntryHead) + body.size();
+  if (!rest_of_body.empty()) segment.unwritten += rest_of_body;
+  const size_t bytes = head_bytes + body_bytes;
   segment.bytes += bytes;
   bytes_ += bytes;
   unwritten_ += bytes;
@@ -193,9 +234,13 @@ uint64_t ChannelLog::Append(EntryKind kind, uint64_t key, std::string_view body)
 }
 
 void ChannelLog::Append(HeldLetter& letter) {
-  if (letter.segment_ == 0) letter_bytes_ += EntryBytes(letter);
+  const PackedHead head(letter);
+  const std::string_view rest = letter.bytes().substr(Letter::kHeadBytes);
+  letter_bytes_ -= letter.logged_bytes_;
+  letter.logged_bytes_ = static_cast<uint32_t>(head.bytes().size() + rest.size());
+  letter_bytes_ += letter.logged_bytes_;
   logged_.splice(logged_.end(), letter.segment_ == 0 ? fresh_ : logged_, letter.place_);
-  letter.segment_ = Append(EntryKind::kLetter, letter.serial_, letter.bytes());
+  letter.segment_ = Append(EntryKind::kLetter, letter.serial_, head.bytes(), rest);
   if (letter.timed()) letter.SetTimeInCopy(letter.deadline - origin_, segments_.back().unwritten);
 }
 
@@ -211,7 +256,7 @@ void ChannelLog::Renew() {
 
 bool ChannelLog::MustDropOldest() const {
   if (!segments_.empty() && segments_.front().number <= renewed_) return true;
-  const size_t taken_bytes = taken_.size() * (sizeof(LogEntryHead) + sizeof(LetterNumber));
+  const size_t taken_bytes = taken_.size() * kTakenEntryBytes;
   return bytes_ > 2 * (letter_bytes_ + taken_bytes) + kOutdatedBytesKept;
 }
 

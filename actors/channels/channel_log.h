@@ -94,7 +94,7 @@ class ChannelLog {
   void Renew();
 
  private:
-  enum class EntryKind : uint32_t;
+  enum class EntryKind : uint8_t;
   struct Segment {
     uint64_t number = 0;
     ActorId row;
@@ -110,7 +110,8 @@ class ChannelLog {
   void Count(const Letter& letter, int change);
   void Forget(HeldLetter& letter);
   void BeginSegment();
-  uint64_t Append(EntryKind kind, uint64_t key, std::string_view body = {});
+  uint64_t Append(EntryKind kind, uint64_t key, std::string_view body = {},
+                  std::string_view rest_of_body = {});
   void Append(HeldLetter& letter);
   void Append(SenderId sender, Taken& taken);
   bool MustDropOldest() const;
@@ -135,7 +136,7 @@ class ChannelLog {
   bool has_gone_ = false;                         // A logged letter has gone since Renew().
   uint64_t renewed_ = 0;                          // The segments up to this number must be dropped.
   size_t bytes_ = 0;                              // Of all segments.
-  size_t letter_bytes_ = 0;                       // Of the entries of logged_.
+  size_t letter_bytes_ = 0;                       // Of the letters in logged_, as they are stored.
   size_t unwritten_ = 0;  // The bytes that were appended since the last batch.
 };
 

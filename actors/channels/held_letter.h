@@ -25,6 +25,7 @@ class HeldLetter : public Letter {
   friend class ChannelLog;
   friend class LetterQueue;
 
+  uint32_t logged_bytes_ = 0;                 // Its size in the segment that has it.
   HeldLetter* next_ = nullptr;                // In its LetterQueue.
   RecycledList<HeldLetter>::iterator place_;  // In the list of the ChannelLog that owns it.
   uint64_t serial_ = 0;   // Rises in the order in which the shard has got its letters.

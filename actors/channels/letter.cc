@@ -44,7 +44,7 @@ CallMetadata DecodeEntries(std::string_view in) {
 }
 
 size_t Letter::Head::letter_bytes() const {
-  static_assert(Flat<Head>);
+  static_assert(Flat<Head> && sizeof(Head) == kHeadBytes);
   const size_t names = size_t{target_bytes} + caller_bytes + metadata_bytes;
   return sizeof(Head) + (names + kWord - 1) / kWord * kWord + note_words * kWord + params_bytes;
 }

@@ -63,6 +63,8 @@ class Letter {
     std::string_view note = {};
   };
 
+  static constexpr size_t kHeadBytes = 80;  // bytes() begins with the head.
+
   explicit Letter(const Content& content);  // The keys must be within their limit.
   // Removes one letter from `in`, which is aligned to words. The letter borrows its bytes. Throws
   // FAILED if its sizes do not fit.

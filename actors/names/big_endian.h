@@ -2,16 +2,21 @@
 // with the same width, their bytes are sorted like the numbers.
 #pragma once
 
+#include <bit>
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 #include <string>
 #include <string_view>
 
 namespace troupe {
 
-// Overwrites the `width` bytes at `out`.
+static_assert(std::endian::native == std::endian::little, "These functions swap the bytes");
+
+// Overwrites the `width` bytes at `out`, which are at most 8.
 inline void SetBigEndian(char* out, uint64_t number, size_t width) {
-  for (size_t i = 0; i < width; ++i) out[i] = static_cast<char>(number >> (8 * (width - 1 - i)));
+  const uint64_t swapped = __builtin_bswap64(number);
+  std::memcpy(out, reinterpret_cast<const char*>(&swapped) + 8 - width, width);
 }
 
 // Returns the number as 8 bytes.
@@ -21,9 +26,15 @@ inline std::string ToBigEndian(uint64_t number) {
   return out;
 }
 
+// Of more than 8 bytes, only the last 8 count.
 inline uint64_t FromBigEndian(std::string_view bytes) {
   uint64_t number = 0;
-  for (const char byte : bytes) number = number << 8 | static_cast<unsigned char>(byte);
+  if (bytes.size() >= 8) {
+    std::memcpy(&number, bytes.data() + bytes.size() - 8, 8);
+    return __builtin_bswap64(number);
+  }
+#pragma GCC unroll 4
+  for (size_t i = 0; i < bytes.size(); ++i) number = number << 8 | static_cast<uint8_t>(bytes[i]);
   return number;
 }
 

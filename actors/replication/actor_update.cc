@@ -2,6 +2,7 @@
 
 #include "troupe/actors/calls/limits.h"
 #include "troupe/actors/names/row_id.h"
+#include "troupe/actors/names/varint.h"
 #include "troupe/rpc/flat_bytes.h"
 #include "troupe/runtime/recycled.h"
 
@@ -10,18 +11,33 @@ namespace {
 
 constexpr size_t kUsualUpdatesBytes = 500;
 
-// An encoded update is this head, the key, the state and the books, without padding.
-struct UpdateHead {
-  uint64_t type;
-  Version version;
-  Version base;
-  uint32_t age_ms;
-  uint32_t state_bytes;
-  uint32_t books_bytes;
-  uint16_t key_bytes;
-  ActorUpdate::Kind kind;
-  uint8_t forms;  // Twice the StateForm, plus the BooksForm.
-};
+// An encoded update is a head, the key, the state and the books, without padding. The head has:
+//
+//   flags         the kind (bits 0 and 1), the forms of state (2, 3) and books (4), and kIsRow
+//   type          8 bytes, unless the update is for a row
+//   version       epoch and seq
+//   base          only in a delta: how far its epoch and seq are below those of the version
+//   age_ms, and the sizes of key, state and books
+//
+// All but the type are varints. Most updates are small, and fixed sizes would double them.
+constexpr uint64_t kIsRow = 1 << 5;
+constexpr size_t kUpdateHeadBytesMax = 1 + 8 + 8 * kVarintBytesMax;
+
+// Returns the size of the head.
+size_t PutHead(const ActorUpdate& update, char (&head)[kUpdateHeadBytesMax]) {
+  const bool is_row = update.actor.type == kRowType;
+  head[0] =
+      static_cast<char>(static_cast<int>(update.kind) | static_cast<int>(update.state_form) << 2 |
+                        static_cast<int>(update.books_form) << 4 | is_row * kIsRow);
+  std::memcpy(head + 1, &update.actor.type, 8);
+  const auto [epoch, seq] = update.version;
+  char* end = PutVarints(head + (is_row ? 1 : 9), epoch, seq);
+  if (update.kind == ActorUpdate::Kind::kDelta)
+    end = PutVarints(end, epoch - update.base.epoch, seq - update.base.seq);
+  return PutVarints(end, update.age_ms, update.actor.key.size(), update.state.size(),
+                    update.books.size()) -
+         head;
+}
 
 }  // namespace
 
@@ -38,20 +54,19 @@ bool ActorUpdate::IsWellFormed() const {
 }
 
 size_t ActorUpdate::encoded_bytes() const {
-  return sizeof(UpdateHead) + actor.key.size() + state.size() + books.size();
+  char head[kUpdateHeadBytesMax];
+  return PutHead(*this, head) + actor.key.size() + state.size() + books.size();
 }
 
 template <typename String>
 void ActorUpdate::AppendTo(String& out) const {
-  const int forms = 2 * static_cast<int>(state_form) + static_cast<int>(books_form);
+  char head[kUpdateHeadBytesMax];
+  const size_t head_bytes = PutHead(*this, head);
   // Reserves all at once, or appending the books would double the room that a large state has
   // taken.
-  if (out.size() + encoded_bytes() > out.capacity())
-    out.reserve(std::max(kUsualUpdatesBytes, out.size() + encoded_bytes()));
-  AppendFlat(UpdateHead{actor.type, version, base, age_ms, static_cast<uint32_t>(state.size()),
-                        static_cast<uint32_t>(books.size()),
-                        static_cast<uint16_t>(actor.key.size()), kind, static_cast<uint8_t>(forms)},
-             out);
+  const size_t bytes = out.size() + head_bytes + actor.key.size() + state.size() + books.size();
+  if (bytes > out.capacity()) out.reserve(std::max(kUsualUpdatesBytes, bytes));
+  out.append(head, head_bytes);
   out += actor.key;
   if (!state.empty()) out += state;
   if (!books.empty()) out += books;
@@ -60,17 +75,26 @@ template void ActorUpdate::AppendTo(std::string&) const;
 template void ActorUpdate::AppendTo(RecycledString&) const;
 
 bool ActorUpdate::TakeFrom(std::string_view& in) {
-  UpdateHead head;
-  if (!TakeFlat(in, head)) return false;
-  actor.type = head.type;
-  kind = head.kind;
-  version = head.version;
-  base = head.base;
-  state_form = static_cast<StateForm>(head.forms / 2);
-  books_form = static_cast<BooksForm>(head.forms % 2);
-  age_ms = head.age_ms;
-  return TakeBytes(in, head.key_bytes, actor.key) && TakeBytes(in, head.state_bytes, state) &&
-         TakeBytes(in, head.books_bytes, books);
+  std::string_view rest = in;
+  uint8_t flags;
+  if (!TakeFlat(rest, flags) || flags >= 2 * kIsRow) return false;
+  kind = static_cast<Kind>(flags & 3);
+  state_form = static_cast<StateForm>(flags >> 2 & 3);
+  books_form = static_cast<BooksForm>(flags >> 4 & 1);
+  actor.type = kRowType;
+  if ((flags & kIsRow) == 0 && !TakeFlat(rest, actor.type)) return false;
+  VarintReader reader(rest);
+  const uint64_t epoch = reader.Number(), seq = reader.Number();
+  version = {epoch, seq};
+  base = kind == Kind::kDelta ? Version{epoch - reader.Number(), seq - reader.Number()} : Version();
+  age_ms = static_cast<uint32_t>(reader.Number());
+  const uint64_t key_bytes = reader.Number(), state_bytes = reader.Number(),
+                 books_bytes = reader.Number();
+  actor.key = reader.Bytes(key_bytes);
+  state = reader.Bytes(state_bytes);
+  books = reader.Bytes(books_bytes);
+  in = reader.rest();
+  return reader.ok();
 }
 
 std::optional<Updates> Updates::Check(std::string_view bytes) {
@@ -84,13 +108,11 @@ std::optional<Updates> Updates::Check(std::string_view bytes) {
 std::vector<Updates> Updates::Split(size_t bytes_max) const {
   std::vector<Updates> parts;
   Updates rest = *this;
-  size_t size = 0;
-  for (const ActorUpdate& update : *this) {
-    if (size > 0 && size + update.encoded_bytes() > bytes_max) {
+  std::string_view unread = bytes_;
+  size_t size = 0;  // Of the updates that were read, and are still in `rest`.
+  for (ActorUpdate update; update.TakeFrom(unread); size = rest.bytes_.size() - unread.size()) {
+    if (size > 0 && rest.bytes_.size() - unread.size() > bytes_max)
       TakeBytes(rest.bytes_, size, parts.emplace_back(rest).bytes_);
-      size = 0;
-    }
-    size += update.encoded_bytes();
   }
   parts.push_back(std::move(rest));
   return parts;

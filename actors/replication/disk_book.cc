@@ -6,7 +6,7 @@
 namespace troupe {
 namespace {
 
-constexpr size_t kLogEntryBytes = 80;  // What an entry costs beside its updates.
+constexpr size_t kLogEntryBytes = 16;  // About what an entry costs beside its updates.
 // A start copies the whole state for each patch in the log. So the cost of a patch includes this
 // fraction of the state, and so many patches cost as much as a new image.
 constexpr size_t kLoggedPatchesMax = 256;
@@ -15,8 +15,12 @@ bool ErasesActor(const ActorUpdate& update) {
   return update.kind == ActorUpdate::Kind::kTombstone && update.actor.type != kRowType;
 }
 
-size_t ImageBytesAfter(const ActorUpdate& update, const ActorStore& store) {
+// `before` is the size of the previous image, or 0 if that is not known.
+size_t ImageBytesAfter(const ActorUpdate& update, size_t before, const ActorStore& store) {
   if (update.kind != ActorUpdate::Kind::kDelta) return update.encoded_bytes();
+  if (before > 0 && update.state_form == ActorUpdate::StateForm::kSame &&
+      update.books_form == ActorUpdate::BooksForm::kAppended)
+    return before + update.books.size();
   const StoredActor* held = store.FindWithTombstones(update.actor);
   if (held == nullptr || held->tombstone()) return 0;
   return ActorUpdate{.actor = update.actor, .state = *held->state, .books = held->books}
@@ -29,10 +33,11 @@ void DiskBook::OnEntry(const Updates& updates, const ActorStore& store) {
   replay_bytes_ += kLogEntryBytes + updates.bytes().size();
   for (const ActorUpdate& update : updates) {
     has_erasures_ |= ErasesActor(update);
-    const size_t bytes = ImageBytesAfter(update, store);
+    size_t& noted = changed_[update.actor];
+    const size_t bytes = ImageBytesAfter(update, noted, store);
     if (update.state_form == ActorUpdate::StateForm::kPatch)
       replay_bytes_ += bytes / kLoggedPatchesMax;
-    changed_bytes_ += bytes - std::exchange(changed_[update.actor], bytes);
+    changed_bytes_ += bytes - std::exchange(noted, bytes);
   }
 }
 

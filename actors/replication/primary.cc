@@ -21,8 +21,6 @@ constexpr size_t kChangedBytesMax = 8 << 20;
 // The store copies a state up to this size, instead of sharing it with the actor. Both can then
 // overwrite their bytes in place, without allocating.
 constexpr size_t kCopiedStateBytesMax = 256;
-// A durable actor with a smaller state is sent as a whole, even if only its books have changed.
-constexpr size_t kResentStateBytesMax = 1 << 10;
 // How often the primary checks whether a learner may join the ISR, or a slow replica must leave it.
 constexpr absl::Duration kPlanEvery = absl::Milliseconds(20);
 // Limit for the total size of the batches that one call of CollectFor() adds.
@@ -42,6 +40,15 @@ void AddInChunks(const BatchHead& whole, std::string_view updates, Rounds& round
   BatchHead head = whole;
   head.chunks = static_cast<uint32_t>(chunks.size());
   for (; head.chunk < head.chunks; ++head.chunk) rounds.Add(head, chunks[head.chunk].bytes());
+}
+
+// Returns true if an update should refer to the stored state `base`, instead of repeating its
+// bytes. In memory, a state below 1 KiB is copied faster than it is patched. On disks, the bytes
+// count for more, but a follower may have to read a base that has not changed since the last
+// checkpoint.
+bool IsWorthADelta(const ReplicaState& replica, ActorView actor, const std::string& base) {
+  return base.size() >= 1 << 10 ||
+         (base.size() >= kPatchedStateBytesMin && replica.disk && replica.disk->Shadows(actor));
 }
 
 }  // namespace
@@ -256,6 +263,7 @@ void Primary::Write(absl::Time now, const ActorId& actor, ActorChange&& change,
   ActorUpdate update{
       .actor = actor, .version = NextVersion(), .books = appends ? change.appended : change.books};
   if (change.state != nullptr) update.state = *change.state;
+  const bool refers = needed && held != nullptr && IsWorthADelta(replica_, actor, *held->state);
   std::optional<std::string> patch;
   if (change.removed) {
     if (held == nullptr && !(replica_.store.partial() && IsColdRow(actor))) return;
@@ -264,7 +272,7 @@ void Primary::Write(absl::Time now, const ActorId& actor, ActorChange&& change,
     update.kind = ActorUpdate::Kind::kDelta;
     update.base = held->version;
     if (appends) update.books_form = ActorUpdate::BooksForm::kAppended;
-    if (needed) patch = MakePatch(*held->state, update.state);
+    if (refers) patch = MakePatch(*held->state, update.state);
     if (patch) update.state = *patch;
     update.state_form = patch          ? StateForm::kPatch
                         : change.state ? StateForm::kWhole
@@ -275,7 +283,7 @@ void Primary::Write(absl::Time now, const ActorId& actor, ActorChange&& change,
   // A durable follower may have to read the base of a delta from its disk. So send an image unless
   // the delta is much smaller.
   if (replica_.disk && update.kind == ActorUpdate::Kind::kDelta && !appends &&
-      (update.state_form == StateForm::kWhole || held->state->size() < kResentStateBytesMax))
+      (update.state_form == StateForm::kWhole || !refers))
     update = held->Whole(now, actor);
   if (needed) update.AppendTo(batch);
 }

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/names/big_endian.h"
+#include "troupe/actors/names/varint.h"
 #include "troupe/membership/map/limits.h"
 #include "troupe/rpc/flat_bytes.h"
 #include "troupe/rpc/status.h"
@@ -22,30 +23,45 @@ constexpr char kCarried = 'C';  // The value is the updates of all carried actor
 constexpr char kImage = 'I';    // The actor's id follows. The value is its image.
 constexpr char kListed = 'K';   // The actor's id follows. The value has only its version.
 
-// The head of a checkpoint, and of an entry of the log.
+// The head of a checkpoint as it is stored. An entry of the log has most of these fields, too.
 struct ReplicaHead {
   uint64_t sequence;
   uint64_t lineage;  // 0 if the shard is erased.
   Version position;
   Version mark;
   Version listed_since;
-  uint64_t update_bytes;  // The size of the updates, which follow the head of an entry.
   ShardId shard;
   uint32_t has_cold_actors;  // If set, a start need not try to read all images.
 };
 
 ReplicaHead HeadOf(ShardId shard, uint64_t sequence, const DiskWrite& write) {
-  return {sequence,   write.lineage,        write.position,
-          write.mark, write.listed_since,   write.updates.bytes().size(),
-          shard,      write.has_cold_actors};
+  return {sequence,           write.lineage, write.position,       write.mark,
+          write.listed_since, shard,         write.has_cold_actors};
 }
 
-size_t PaddingAfter(size_t bytes) { return -bytes % 8; }  // The log takes whole words.
+// An entry is ten varints, and then its updates. The first is its sequence number, which is never
+// 0. So a zero byte in its place is padding.
+void AppendEntry(const ReplicaHead& head, std::string_view updates, std::string& log) {
+  char bytes[10 * kVarintBytesMax];
+  const char* const end =
+      PutVarints(bytes, head.sequence, head.shard, head.lineage, head.position.epoch,
+                 head.position.seq, head.mark.epoch, head.mark.seq, head.listed_since.epoch,
+                 head.listed_since.seq, updates.size());
+  log.append(bytes, end - bytes);
+  log += updates;
+}
 
-bool TakeEntry(std::string_view& in, ReplicaHead& head, std::string_view& updates) {
-  std::string_view padding;
-  return TakeFlat(in, head) && TakeBytes(in, head.update_bytes, updates) &&
-         TakeBytes(in, PaddingAfter(updates.size()), padding);
+bool TakeEntry(std::string_view& entries, ReplicaHead& head, std::string_view& updates) {
+  VarintReader in(entries);
+  head.sequence = in.Number();
+  const uint64_t shard = in.Number();
+  head.shard = static_cast<ShardId>(shard);
+  head.lineage = in.Number();
+  for (Version* version : {&head.position, &head.mark, &head.listed_since})
+    *version = {in.Number(), in.Number()};
+  updates = in.Bytes(in.Number());
+  entries = in.rest();
+  return in.ok() && shard < kShardsMax;
 }
 
 template <typename Number>
@@ -241,9 +257,13 @@ absl::Status StoredShards::ReadCheckpoints(RecordReader& records) {
 absl::Status StoredShards::TakeEntries(std::string_view entries) {
   using enum StoredShard::Checkpoint;
   while (!entries.empty()) {
+    if (entries.front() == '\0') {
+      entries.remove_prefix(1);
+      continue;
+    }
     const std::string_view before = entries;
     ReplicaHead head;
-    if (std::string_view updates; !TakeEntry(entries, head, updates) || head.shard >= kShardsMax)
+    if (std::string_view updates; !TakeEntry(entries, head, updates))
       return absl::DataLossError("an entry is malformed");
     last_sequence_ = std::max(last_sequence_, head.sequence);
     StoredShard& shard = shards_[head.shard];
@@ -286,9 +306,7 @@ ReadImages ShardRecords::Read(RecordReader& records, const DiskRead& read) const
 }
 
 void ShardRecords::WriteEntry(uint64_t sequence, const DiskWrite& write, std::string& log) const {
-  AppendFlat(HeadOf(shard_, sequence, write), log);
-  log += write.updates.bytes();
-  log.append(PaddingAfter(write.updates.bytes().size()), '\0');
+  AppendEntry(HeadOf(shard_, sequence, write), write.updates.bytes(), log);
 }
 
 void ShardRecords::WriteCheckpoint(uint64_t sequence, const DiskWrite& write,

@@ -33,7 +33,8 @@ struct StoredShard {
 class StoredShards {
  public:
   absl::Status ReadCheckpoints(RecordReader& records);  // Blocks. Must be called first.
-  absl::Status TakeEntries(std::string_view entries);   // From the log, in order.
+  // Takes entries of the log, in order. Zero bytes between them are padding.
+  absl::Status TakeEntries(std::string_view entries);
 
   bool HasData() const;
   uint64_t last_sequence() const { return last_sequence_; }

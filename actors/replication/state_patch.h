@@ -2,8 +2,9 @@
 // of the new state, so that a small change of a large state takes few bytes (docs/protocol.md
 // P3.3).
 //
-// A patch finds bytes that have stayed at their place, counted from the beginning or
-// from the end of the state. It does not find bytes that have moved in another way.
+// A patch copies the bytes that have stayed at their place, counted from the previous change or
+// from the end of the state, and most longer runs that have moved by up to 4 KiB. So a change to a
+// page of a StateMap costs the changed entries and their offsets, and not the whole page.
 #pragma once
 
 #include <cstddef>
@@ -13,8 +14,10 @@
 
 namespace troupe {
 
+inline constexpr size_t kPatchedStateBytesMin = 256;
+
 // Returns the patch that turns `before` into `after`. Returns nullopt if a patch is not worthwhile:
-// the state is small, or the patch would be more than half as large as the state.
+// a state is small, or the patch would be more than half as large as the state.
 std::optional<std::string> MakePatch(std::string_view before, std::string_view after);
 
 // Returns false if `patch` is malformed, or cannot be one for a state of this size.

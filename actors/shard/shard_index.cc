@@ -72,12 +72,11 @@ std::vector<IdRange> ShardIndex::RangesOf(const ActorId& actor, std::string_view
 
 void ShardIndex::Add(const ActorStore& store, absl::FunctionRef<void(ActorSource::Take)> source,
                      ActorSource::Take take) const {
-  const ShardSummary before = ShardSummary::Of(store);
-  ShardSummary summary = before;
+  int64_t new_actors = 0, reckoned_ms = 0;
   source([&](const ActorId& actor, ActorChange&& change) {
     if (actor.type == kRowType) return take(actor, std::move(change));
     const StoredActor* stored = store.Find(actor);
-    summary.actors += !change.removed - (stored != nullptr);
+    new_actors += !change.removed - (stored != nullptr);
     const BooksSummary was = stored == nullptr ? BooksSummary() : BooksSummary::Of(stored->books);
     const BooksSummary is = change.removed ? BooksSummary() : BooksSummary::Of(change.books);
     take(actor, std::move(change));
@@ -87,12 +86,15 @@ void ShardIndex::Add(const ActorStore& store, absl::FunctionRef<void(ActorSource
       if (std::ranges::count(new_rows, row) == 0) take(row, {.removed = true});
     }
     const WakeTime& wake = is.agenda.wake;
-    summary.reckoned_ms = std::max(summary.reckoned_ms, absl::ToUnixMillis(wake.reckoned));
+    reckoned_ms = std::max(reckoned_ms, absl::ToUnixMillis(wake.reckoned));
     for (const ActorId& row : new_rows) {
       if (std::ranges::count(old_rows, row) == 0 || was.agenda.wake != wake)
         take(row, ChangeTo(FlatWake{absl::ToUnixNanos(wake.at), absl::ToUnixNanos(wake.reckoned)}));
     }
   });
+  if (new_actors == 0 && reckoned_ms == 0) return;
+  const ShardSummary before = ShardSummary::Of(store);
+  const ShardSummary summary{before.actors + new_actors, std::max(before.reckoned_ms, reckoned_ms)};
   if (summary != before) take(RowOfSummary(), ChangeTo(summary));
 }
 

@@ -105,6 +105,7 @@ void WorkerDisk::EraseData(ShardId shard) {
 
 void WorkerDisk::AppendEntries() {
   constexpr size_t kKeptBytesMax = 256 << 10;
+  entries_.append(-entries_.size() % 8, '\0');  // The log takes whole words.
   auto flushed = self_.options.log->Append(self_.host, entries_);
   entries_.clear();
   if (entries_.capacity() > kKeptBytesMax) entries_.shrink_to_fit();

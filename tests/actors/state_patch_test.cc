@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "replica_cluster.h"
-#include "troupe/rpc/flat_bytes.h"
+#include "troupe/actors/names/varint.h"
 #include "troupe/runtime/random.h"
 
 namespace troupe {
@@ -15,11 +15,13 @@ std::string NoiseOf(Random& random, size_t size) {
   return out;
 }
 
-// `numbers` are the sizes of the front and the back, and then the offset and size of a run.
-std::string PatchOf(std::initializer_list<uint32_t> numbers, const char* run = "") {
+// `numbers` are the size of the new state, and for each piece how many bytes it adds, from where it
+// copies, and how many. Only the last piece may add bytes.
+std::string PatchOf(std::initializer_list<uint64_t> numbers, const char* added = "") {
   std::string out;
-  for (const uint32_t number : numbers) AppendFlat(number, out);
-  return out + run;
+  char bytes[kVarintBytesMax];
+  for (const uint64_t number : numbers) out.append(bytes, PutVarint(bytes, number));
+  return out + added;
 }
 
 TEST(StatePatch, MakesTheLaterStateOfTheEarlierOne) {
@@ -40,7 +42,35 @@ TEST(StatePatch, MakesTheLaterStateOfTheEarlierOne) {
     }
     before = after;
   }
-  EXPECT_GT(patches, 700);
+  EXPECT_EQ(patches, 1000);
+}
+
+TEST(StatePatch, FitsWhateverBytesRepeatInTheStates) {
+  Random random(1);
+  const std::string parts[] = {std::string(40, '\0'), NoiseOf(random, 90), NoiseOf(random, 17),
+                               "x"};
+  const auto make = [&] {
+    std::string state;
+    for (uint64_t left = random.Below(400); left > 0; --left) state += parts[random.Below(4)];
+    return state;
+  };
+  int patches = 0;
+  for (int i = 0; i < 2000; ++i) {
+    const std::string before = make(), after = make();
+    if (const auto patch = MakePatch(before, after)) {
+      ASSERT_TRUE(PatchFits(before.size(), *patch)) << i;
+      ASSERT_EQ(ApplyPatch(before, *patch), after) << i;
+      ++patches;
+    }
+  }
+  EXPECT_GT(patches, 200);
+}
+
+TEST(StatePatch, DoesNotRepeatTheBytesThatMoveBetweenTwoChanges) {
+  Random random(1);
+  const std::string before = NoiseOf(random, 4000);
+  const std::string after = std::string(before).insert(3000, NoiseOf(random, 100)).erase(200, 30);
+  EXPECT_LT(MakePatch(before, after).value().size(), 130u);
 }
 
 TEST(StatePatch, IsNotMadeForASmallOrAWhollyNewState) {
@@ -51,15 +81,18 @@ TEST(StatePatch, IsNotMadeForASmallOrAWhollyNewState) {
 }
 
 TEST(StatePatch, ThatDoesNotFitIsRefused) {
-  EXPECT_TRUE(PatchFits(3, PatchOf({3, 0, 1, 2}, "xy")));
-  EXPECT_FALSE(PatchFits(3, PatchOf({3, 0, 1, 2}, "x")));
-  EXPECT_FALSE(PatchFits(3, PatchOf({0, 4})));
-  EXPECT_FALSE(PatchFits(3, PatchOf({3, 0, 2, 2}, "xy")));
-  EXPECT_FALSE(PatchFits(3, PatchOf({3, 0, 4, 0})));
+  EXPECT_TRUE(PatchFits(3, PatchOf({4, 2, 1, 2}, "xy")));
+  EXPECT_EQ(ApplyPatch("abc", PatchOf({4, 2, 1, 2}, "xy")), "xybc");
+  EXPECT_FALSE(PatchFits(3, PatchOf({4, 2, 1, 2}, "x")));
+  EXPECT_FALSE(PatchFits(3, PatchOf({5, 2, 1, 2}, "xy")));
+  EXPECT_FALSE(PatchFits(3, PatchOf({4, 2, 2, 2}, "xy")));
+  EXPECT_FALSE(PatchFits(3, PatchOf({0, 0, 4, 0})));
+  EXPECT_FALSE(PatchFits(3, PatchOf({1, 2, 1, UINT64_MAX}, "xy")));
+  EXPECT_FALSE(PatchFits(3, ""));
 }
 
 TEST(StatePatch, CannotAddMoreBytesThanItHas) {
-  EXPECT_FALSE(PatchFits(3, PatchOf({3, 3})));
+  EXPECT_FALSE(PatchFits(3, PatchOf({6, 0, 0, 3, 0, 0, 3})));
   const std::string before(8192, '\0'), after(9000, '\0');
   const auto patch = MakePatch(before, after);
   ASSERT_TRUE(patch && PatchFits(before.size(), *patch));

@@ -48,6 +48,17 @@ troupe_add_test(whole_load_full_test COMMAND whole_process_tests TIMEOUT 900 LAB
 set_tests_properties(whole_load_full_test PROPERTIES RUN_SERIAL ON)
 set_property(TEST whole_load_full_test APPEND PROPERTY ENVIRONMENT LOAD_SIZE=full)
 
+troupe_test_node(troupe-test-log-cost
+  SOURCES log_cost/log_cost_node.cc DEPENDS troupe::all)
+troupe_test(whole_log_cost_test SOURCES log_cost/log_cost_test.cc
+  DEPENDS troupe_lab troupe::workflows TIMEOUT 300)
+troupe_schema(troupe-test-log-cost log_cost/log_cost.capnp)
+troupe_schema(whole_log_cost_test log_cost/log_cost.capnp)
+target_compile_definitions(whole_log_cost_test
+  PRIVATE TROUPE_LOG_COST_NODE="$<TARGET_FILE:troupe-test-log-cost>")
+add_dependencies(whole_log_cost_test troupe-test-log-cost)
+troupe_real_nodes(whole_log_cost_test)
+
 troupe_fuzz(node "troupe::sim;troupe_test_actors;fetch_test_actors;transactions_test_actors")
 
 # This program writes the first inputs of each corpus, using troupe's own encoders. To build

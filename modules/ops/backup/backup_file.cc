@@ -19,7 +19,7 @@
 namespace troupe {
 namespace {
 
-constexpr uint32_t kBackupFormat = 20;
+constexpr uint32_t kBackupFormat = 21;
 constexpr uint64_t kFooterMark = 0x6b6265'70756f7274;  // The text "troupebk".
 
 struct BackupFooter {

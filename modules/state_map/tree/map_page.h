@@ -48,6 +48,9 @@ class MapPage {
   Entry at(size_t index) const;
   std::vector<Entry> Entries() const;
   const Row& bytes() const { return page_; }
+  // Returns the bytes of a page in which `added` takes the place of `removed` entries from `index`
+  // on. The other entries are copied in bulk, without being decoded.
+  std::string Splice(size_t index, size_t removed, std::span<const Entry> added) const;
 
   // For leaves: returns how many entries have a lower key than `key`.
   size_t CountBelow(std::string_view key) const;
@@ -59,7 +62,9 @@ class MapPage {
   uint64_t child(size_t index) const;
 
  private:
-  uint64_t NumberAt(size_t offset, size_t width) const;
+  template <size_t kWidth>
+  size_t NumberAt(size_t offset) const;
+  size_t BeginOf(size_t index) const;  // The offset of an entry's key. `index` may be size().
 
   Row page_;
 };

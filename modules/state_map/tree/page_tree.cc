@@ -2,9 +2,12 @@
 
 #include <algorithm>
 #include <charconv>
+#include <tuple>
 #include <utility>
 
+#include "absl/container/inlined_vector.h"
 #include "absl/strings/str_cat.h"
+#include "kj/common.h"
 #include "troupe/actors/names/big_endian.h"
 #include "troupe/actors/names/row_id.h"
 
@@ -189,8 +192,13 @@ void PageTree::Put(std::string_view key, std::string_view value, uint32_t value_
     throw Error{absl::StrCat("a value of the map would take ", value.size(), " bytes; at most ",
                              kStateMapValueBytesMax, " are allowed: divide it among several keys")};
   }
-  value_fields_ = std::max(value_fields_, value_fields);
-  const Entry entry{key, value};
+  Together([&] {
+    value_fields_ = std::max(value_fields_, value_fields);
+    PutEntry({key, value});
+  });
+}
+
+void PageTree::PutEntry(Entry entry) {
   if (size_ == 0) {
     const Row head = pages_.Read(kHeadRow);
     if (head != nullptr && MapPage(head).size() > kStateMapsMax) {
@@ -199,8 +207,7 @@ void PageTree::Put(std::string_view key, std::string_view value, uint32_t value_
     }
     root_ = next_number_++;
     size_ = 1;
-    pages_.Write(root_, MapPage::Encode(0, {&entry, 1}));
-    return WriteHead();
+    return pages_.Write(root_, MapPage::Encode(0, {&entry, 1}));
   }
   const MapPage root = Read(root_);
   std::vector<Sibling> siblings = PutInto(root_, root, entry, Place::kLast);
@@ -210,7 +217,6 @@ void PageTree::Put(std::string_view key, std::string_view value, uint32_t value_
     for (const Sibling& sibling : siblings) children.push_back({sibling.key, sibling.number});
     siblings = WriteOrSplit(root_, level, children, Place::kInside);
   }
-  WriteHead();
 }
 
 // Puts the entry into the page, or into a page below it. Returns the pages that were split off.
@@ -218,14 +224,15 @@ std::vector<PageTree::Sibling> PageTree::PutInto(uint64_t number, const MapPage&
                                                  Place place) {
   if (page.level() == 0) {
     const size_t index = page.CountBelow(entry.key);
-    std::vector<Entry> entries = page.Entries();
-    if (page.HasAt(index, entry.key)) {
-      entries[index] = entry;
-    } else {
-      entries.insert(entries.begin() + static_cast<ptrdiff_t>(index), entry);
-      ++size_;
+    const bool replaces = page.HasAt(index, entry.key);
+    size_ += !replaces;
+    std::string bytes = page.Splice(index, replaces, {&entry, 1});
+    if (bytes.size() <= kPageBytes) {
+      pages_.Write(number, std::move(bytes));
+      return {};
     }
-    return WriteOrSplit(number, 0, entries, index == page.size() ? place : Place::kInside);
+    const MapPage full(std::make_shared<const std::string>(std::move(bytes)));
+    return WriteOrSplit(number, 0, full.Entries(), index == page.size() ? place : Place::kInside);
   }
   size_t index = page.IndexOfChildFor(entry.key);
   if (index + 1 < page.size()) place = Place::kInside;
@@ -265,17 +272,14 @@ std::vector<PageTree::Sibling> PageTree::WriteOrSplit(uint64_t number, int level
 
 bool PageTree::Erase(std::string_view key) {
   if (!Find(key)) return false;
-  if (EraseFrom(root_, Read(root_), key)) {
-    --size_;
-    while ((root_ & kColdRow) == 0) {
+  Together([&] {
+    size_ = EraseFrom(root_, Read(root_), key) ? size_ - 1 : 0;
+    while (size_ > 0 && (root_ & kColdRow) == 0) {
       const MapPage root = Read(root_);
       if (root.level() == 0 || root.size() > 1) break;
       pages_.Delete(std::exchange(root_, root.child(0)));
     }
-  } else {
-    size_ = 0;
-  }
-  WriteHead();
+  });
   return true;
 }
 
@@ -295,9 +299,7 @@ bool PageTree::EraseFrom(uint64_t number, const MapPage& page, std::string_view 
     pages_.Delete(number);
     return false;
   }
-  std::vector<Entry> entries = page.Entries();
-  entries.erase(entries.begin() + static_cast<ptrdiff_t>(gone));
-  pages_.Write(number, MapPage::Encode(page.level(), entries));
+  pages_.Write(number, page.Splice(gone, 1, {}));
   return true;
 }
 
@@ -325,9 +327,10 @@ bool PageTree::Merge(const MapPage& parent, size_t left) {
 
 void PageTree::Clear() {
   if (size_ == 0) return;
-  DeletePageAndChildren(pages_, root_);
-  size_ = 0;
-  WriteHead();
+  Together([this] {
+    DeletePageAndChildren(pages_, root_);
+    size_ = 0;
+  });
 }
 
 void PageTree::ClearAll(Rows pages) {
@@ -343,11 +346,27 @@ void PageTree::ClearAll(Rows pages) {
 
 // ---- The head page
 
+void PageTree::Together(absl::FunctionRef<void()> changes) {
+  if (std::exchange(within_changes_, true)) return changes();
+  KJ_DEFER(within_changes_ = false);
+  const auto listed = [this] { return std::tuple(root_, size_, value_fields_, next_number_); };
+  const auto before = listed();
+  changes();
+  if (listed() != before) WriteHead();
+}
+
 void PageTree::WriteHead() {
   const Row head = pages_.Read(kHeadRow);
-  std::vector<Entry> entries = head == nullptr ? std::vector<Entry>(1) : MapPage(head).Entries();
+  absl::InlinedVector<Entry, 4> entries(1);
+  if (head != nullptr) {
+    const MapPage maps(head);
+    for (size_t i = 1; i < maps.size(); ++i) entries.push_back(maps.at(i));
+  }
   const std::string next = ToBigEndian(next_number_);
-  std::string listed = ToBigEndian(root_) + ToBigEndian(size_) + std::string(types_);
+  std::string listed(16 + types_.size(), '\0');
+  SetBigEndian(&listed[0], root_, 8);
+  SetBigEndian(&listed[8], size_, 8);
+  types_.copy(&listed[16], types_.size());
   if (value_fields_ > 0) absl::StrAppend(&listed, ":", value_fields_);
   entries[0].value = next;
   auto at = std::ranges::lower_bound(entries, name_, {}, &Entry::key);

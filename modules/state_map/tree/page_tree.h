@@ -1,9 +1,9 @@
 // PageTree: one StateMap of an actor, stored as a tree of pages. Keys and values are bytes.
 //
-// Does no I/O. Not thread-safe. A PageTree is made for one operation: all lasting data are in the
-// Rows. map_page.h describes the pages. A change of an entry writes the entry's leaf, and the
-// head page if the number of entries changes. Only if a leaf is split or merged, the change writes
-// pages of higher levels, too.
+// Does no I/O. Not thread-safe. All lasting data are in the Rows, and a PageTree is valid only
+// until somebody else changes them. map_page.h describes the pages. A change of an entry writes the
+// entry's leaf, and the head page if the number of entries changes. Only if a leaf is split or
+// merged, the change writes pages of higher levels, too.
 //
 // The head page is a leaf that lists the maps of the actor which have entries. The key of a map is
 // its name. The value consists of the number of the map's root page, the number of its entries (8
@@ -23,6 +23,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "troupe/actors/rows.h"
 #include "troupe/state_map/tree/map_page.h"
 #include "troupe/state_map/untyped_state_map.h"
@@ -30,7 +31,7 @@
 namespace troupe {
 
 // A page is split when its entries take more bytes than this. The size is a trade-off: each change
-// replicates a whole page, but each page costs a few hundred bytes of overhead in the store.
+// copies a whole page, but each page costs a few hundred bytes of overhead in the store.
 inline constexpr size_t kPageBytes = 4096;
 
 class PageTree {
@@ -58,6 +59,8 @@ class PageTree {
   void Put(std::string_view key, std::string_view value, uint32_t value_fields = 0);
   bool Erase(std::string_view key);
   void Clear();
+  // Runs `changes`, which may use the functions above, and writes the head page only once for all.
+  void Together(absl::FunctionRef<void()> changes);
 
   // Returns the highest `value_fields` since the map was last empty. Never throws.
   static uint32_t ValueFieldsOf(Rows pages, std::string_view name);
@@ -83,6 +86,7 @@ class PageTree {
                                     Place added);
   bool EraseFrom(uint64_t number, const MapPage& page, std::string_view key);
   bool Merge(const MapPage& parent, size_t left);
+  void PutEntry(Entry entry);
   void WriteHead();
 
   Rows pages_;
@@ -92,6 +96,7 @@ class PageTree {
   size_t size_ = 0;
   uint32_t value_fields_ = 0;
   uint64_t next_number_ = 1;
+  bool within_changes_ = false;  // Of Together().
 };
 
 }  // namespace troupe

@@ -10,7 +10,8 @@ namespace troupe::workflows {
 namespace {
 
 // The replicas do not know of attempts. So a workflow with one is due this often, in case it was
-// lost.
+// lost. Further attempts share that time until half of it has passed, because each new time changes
+// the actor's tree and the shard's index.
 constexpr absl::Duration kAttemptLease = absl::Seconds(2);
 
 // Ends a function that is thrown away. It is no error, so that the function does not catch it.
@@ -25,8 +26,9 @@ Step NamedStep(Step::Kind kind, const char* word, std::string_view name, std::st
 
 kj::Exception Cancelled() { return Failed("the workflow was cancelled", kWorkflowCancelled); }
 
-Execution::Execution(ActorParts& actor, Owner& owner, std::string id, uint32_t alone)
-    : actor_(actor), owner_(owner), id_(std::move(id)), alone_(alone) {}
+Execution::Execution(ActorParts& actor, Histories& histories, Owner& owner, std::string id,
+                     uint32_t alone)
+    : actor_(actor), owner_(owner), histories_(histories), id_(std::move(id)), alone_(alone) {}
 
 Execution::~Execution() noexcept {
   running_.reset();
@@ -188,9 +190,11 @@ void Execution::Store(absl::Duration kept) {
   record_.due = ended_ ? Now(kept) : kNever;
   record_.detail = error_;
   if (ended_) return histories_.Write(id_, record_);
+  const int64_t now = Now(), lease = absl::ToInt64Nanoseconds(kAttemptLease);
+  if (lease_end_ < now + lease / 2 || lease_end_ > now + lease) lease_end_ = now + lease;
   for (const auto& [number, open] : open_) {
-    const bool attempted_now = open.attempt && open.step.due <= Now();
-    record_.due = std::min(record_.due, attempted_now ? Now(kAttemptLease) : open.step.due);
+    const bool attempted_now = open.attempt && open.step.due <= now;
+    record_.due = std::min(record_.due, attempted_now ? lease_end_ : open.step.due);
   }
   absl::StrAppend(&record_.detail, error_.empty() ? "" : "; compensates, and ", "waits for ",
                   Describe(open_.begin()->second.step));

@@ -39,7 +39,7 @@ class Execution final : private AnyWorkflow::Steps {
   };
 
   // The step `alone` has thrown before, so it runs only as the first change of a turn (W2).
-  Execution(ActorParts& actor, Owner& owner, std::string id, uint32_t alone);
+  Execution(ActorParts& actor, Histories& histories, Owner& owner, std::string id, uint32_t alone);
   ~Execution() noexcept;
   KJ_DISALLOW_COPY(Execution);
 
@@ -122,7 +122,7 @@ class Execution final : private AnyWorkflow::Steps {
 
   ActorParts& actor_;
   Owner& owner_;
-  Histories histories_{actor_};
+  Histories& histories_;
   const std::string id_;
   workflows::Record record_;
   CallMetadata metadata_;        // Of the call that has started the workflow.
@@ -140,6 +140,7 @@ class Execution final : private AnyWorkflow::Steps {
   Status outcome_ = Status::RUNNING;  // Of the function. Its compensations may still run.
   std::string error_;
   bool ended_ = false;
+  int64_t lease_end_ = 0;  // When the workflow is due if an attempt is lost.
   std::list<Input> signals_;
   std::map<uint32_t, Open> open_;
   std::vector<kj::Function<kj::Promise<void>()>> compensations_;

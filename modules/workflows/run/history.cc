@@ -3,30 +3,40 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/channels/notes.h"
 #include "troupe/rpc/flat_bytes.h"
-#include "troupe/state_map/tree/page_tree.h"
 
 namespace troupe::workflows {
 namespace {
 
 // The keys of a workflow are neighbours, because no id contains a zero byte.
 constexpr char kDueMark = 'd', kWorkflowMark = 'w';
-std::string KeyOf(const std::string& id) { return kWorkflowMark + id + '\0'; }
-std::string KeyOfInput(const std::string& id, uint32_t n) {
-  return KeyOf(id) + 'i' + ToBigEndian(n);
+std::string KeyOf(const std::string& id) {
+  std::string key(id.size() + 2, '\0');
+  key[0] = kWorkflowMark;
+  id.copy(&key[1], id.size());
+  return key;
 }
-std::string KeyOfStep(const std::string& id, uint32_t n) {
-  return KeyOf(id) + 's' + ToBigEndian(n);
+std::string KeyOfEntry(const std::string& id, char kind, uint32_t n) {
+  char suffix[9] = {kind};
+  SetBigEndian(suffix + 1, n, 8);
+  return std::move(KeyOf(id).append(suffix, sizeof suffix));
 }
+std::string KeyOfInput(const std::string& id, uint32_t n) { return KeyOfEntry(id, 'i', n); }
+std::string KeyOfStep(const std::string& id, uint32_t n) { return KeyOfEntry(id, 's', n); }
 std::string KeyOfDue(const std::string& id, int64_t at) {
-  return kDueMark + ToBigEndian(std::max<int64_t>(at, 0)) + id;
+  std::string key(9 + id.size(), kDueMark);
+  SetBigEndian(&key[1], std::max<int64_t>(at, 0), 8);
+  id.copy(&key[9], id.size());
+  return key;
 }
 
 template <typename Head>
-std::string Pack(const Head& head, const std::string& text, const std::string& value) {
+std::string Pack(const Head& head, std::string_view text, std::string_view value) {
   std::string out;
+  out.reserve(sizeof head + sizeof(uint32_t) + text.size() + value.size());
   AppendFlat(head, out);
   AppendFlat(static_cast<uint32_t>(text.size()), out);
-  return out.append(text).append(value);
+  out.append(text).append(value);
+  return out;
 }
 
 // Returns the value.
@@ -45,6 +55,15 @@ std::optional<Record> FindRecord(PageTree& tree, const std::string& id) {
   Record record;
   Unpack<RecordHead>(found, record, record.detail);
   return record;
+}
+
+void PutRecordOf(PageTree& tree, const std::string& id, const Record& record) {
+  const int64_t before = FindRecord(tree, id).value_or(Record()).due;
+  const auto detail = std::string_view(record.detail).substr(0, kFailureTextBytesMax);
+  tree.Put(KeyOf(id), Pack<RecordHead>(record, detail, ""));
+  if (record.due == before) return;
+  if (before != kNever) tree.Erase(KeyOfDue(id, before));
+  if (record.due != kNever) tree.Put(KeyOfDue(id, record.due), "");
 }
 
 }  // namespace
@@ -86,11 +105,22 @@ std::string Describe(const Step& step) {
 Histories::Histories(ActorAccess& actor)
     : rows_(actor.rows(Workflows::kTable, MapPage::IsWellFormed)) {}
 
+// Work that returns nothing changes the tree, and all other work only reads it.
 template <typename Work>
 auto Histories::OnTree(Work work) const {
   try {
-    PageTree tree(rows_, "w", "1");  // The name, and the version of the format.
-    return work(tree);
+    if (!tree_ || tree_writes_ != rows_.writes())
+      tree_.emplace(rows_, "w", "1");  // The name, and the version of the format.
+    // After an error, the tree may differ from its rows.
+    tree_writes_ = UINT64_MAX;
+    if constexpr (std::is_void_v<decltype(work(*tree_))>) {
+      tree_->Together([&] { work(*tree_); });
+      tree_writes_ = rows_.writes();
+    } else {
+      auto result = work(*tree_);
+      tree_writes_ = rows_.writes();
+      return result;
+    }
   } catch (const PageTree::Error& error) {
     Throw(Failed("the workflows of an actor: " + error.what));
   }
@@ -112,9 +142,9 @@ std::optional<std::string> Histories::IdAfter(const std::string& id) const {
 Histories::Due Histories::FirstDue() const {
   const MapPosition first =
       OnTree([](PageTree& tree) { return tree.Seek({}, MapSearch::kAtOrAbove); });
-  if (!first || !first.key().starts_with(kDueMark)) return {};
-  return {static_cast<int64_t>(FromBigEndian(first.key().substr(1, 8))),
-          std::string(first.key().substr(9))};
+  const std::string_view key = first ? first.key() : "";
+  if (!key.starts_with(kDueMark)) return {};
+  return {static_cast<int64_t>(FromBigEndian(key.substr(1, 8))), std::string(key.substr(9))};
 }
 
 Input Histories::ReadInput(const std::string& id, uint32_t number) const {
@@ -139,14 +169,7 @@ void Histories::RequireRoom() const {
 }
 
 void Histories::Write(const std::string& id, const Record& record) {
-  OnTree([&](PageTree& tree) {
-    const int64_t before = FindRecord(tree, id).value_or(Record()).due;
-    tree.Put(KeyOf(id),
-             Pack<RecordHead>(record, record.detail.substr(0, kFailureTextBytesMax), ""));
-    if (record.due == before) return;
-    if (before != kNever) tree.Erase(KeyOfDue(id, before));
-    if (record.due != kNever) tree.Put(KeyOfDue(id, record.due), "");
-  });
+  OnTree([&](PageTree& tree) { PutRecordOf(tree, id, record); });
 }
 
 void Histories::Write(const std::string& id, uint32_t number, const Step& step) {
@@ -156,12 +179,12 @@ void Histories::Write(const std::string& id, uint32_t number, const Step& step) 
 }
 
 void Histories::Add(const std::string& id, Record record, const Input& input, absl::Time now) {
-  OnTree([&](PageTree& tree) {
-    tree.Put(KeyOfInput(id, record.inputs++), Pack<InputHead>(input, input.name, input.value));
-  });
   record.bytes += input.name.size() + input.value.size();
   record.due = std::min(record.due, absl::ToUnixNanos(now));
-  Write(id, record);
+  OnTree([&](PageTree& tree) {
+    tree.Put(KeyOfInput(id, record.inputs++), Pack<InputHead>(input, input.name, input.value));
+    PutRecordOf(tree, id, record);
+  });
 }
 
 void Histories::EraseHistory(const std::string& id, Record& record) {

@@ -11,6 +11,7 @@
 #include <string>
 
 #include "troupe/actors/actor_part.h"
+#include "troupe/state_map/tree/page_tree.h"
 #include "troupe/workflows/workflow.h"
 
 namespace troupe::workflows {
@@ -102,6 +103,9 @@ class Histories {
   auto OnTree(Work work) const;
 
   const Rows rows_;
+  // A turn uses the tree many times, so it stays open while Rows::writes() is `tree_writes_`.
+  mutable std::optional<PageTree> tree_;
+  mutable uint64_t tree_writes_ = 0;
 };
 
 }  // namespace troupe::workflows

@@ -33,7 +33,8 @@ void WorkflowPart::Wake(absl::Time now, std::optional<std::string_view>) {
   const auto alone = alone_.extract(id);
   Execution::Owner& owner = *this;
   Execution& execution =
-      executions_.try_emplace(id, actor, owner, id, alone ? alone.mapped() : kNoStep).first->second;
+      executions_.try_emplace(id, actor, histories, owner, id, alone ? alone.mapped() : kNoStep)
+          .first->second;
   turn_ = id;
   Review(id);
   actor.StartTurn(
