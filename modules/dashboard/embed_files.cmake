@@ -1,5 +1,5 @@
 # Writes the C++ source OUT, whose function DashboardFiles() returns the files FILES with their
-# contents (actors/http/dashboard_files.h).
+# contents (server/dashboard_files.h).
 #
 #   cmake -D OUT=x.cc -D "FILES=a.html b.js" -P embed_files.cmake
 separate_arguments(FILES)

@@ -1,4 +1,4 @@
-// A node whose actors really crash and block (tests/sim/buggy.h).
+// A node whose actors really crash and block (tests/whole/buggy.h).
 #include <sys/mman.h>
 #include <unistd.h>
 

@@ -72,7 +72,7 @@ class BagBook {
   using Worker = LeaseList::Worker;
   enum class Parting : uint8_t { kLeft, kDied };
 
-  // ---- In bag_book.cc: workers and their results.
+  // ---- Workers and their results
   std::string WhyRefused(const WorkerReport& report);
   Worker& Admit(absl::Time now, const WorkerReport& report);
   void Dismiss(Worker& worker, Parting parting);
@@ -86,7 +86,7 @@ class BagBook {
   void Store(uint64_t number, TaskRecord& record);
   void EndTurn();
 
-  // ---- In bag_book_orders.cc: handing tasks out.
+  // ---- Handing tasks out
   struct Handout;
   void GiveOrders(absl::Time now, Worker& worker, const WorkerReport& report, WorkerOrders& orders);
   void NoteOverdueTasks(absl::Time now);

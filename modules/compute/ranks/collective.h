@@ -94,7 +94,7 @@ class Collective {
     std::byte bytes[64];
   };
 
-  // ---- Planning (collective_plans.cc)
+  // ---- Planning
   void Begin(Kind kind, const Reduction* reduction = nullptr);
   Collective& Send(int to, ConstBytes data);
   Collective& Receive(int from, MutableBytes data);

@@ -188,7 +188,7 @@ class Messenger {
   void OnLongWait(Waiting& waiting);
   std::string Describe(const Waiting& waiting) const;
 
-  // messenger_receive.cc
+  // ---- Receiving
   Found FindEarly(Envelope from) const;
   Transfer* TakeReceive(Peer& peer);
   void Match(Transfer& receive, int from, const Frame& frame);

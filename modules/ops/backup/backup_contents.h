@@ -1,6 +1,6 @@
 // BackupContents: what a backup has, and which of its letters were under way at the cut.
 //
-// Does no I/O of its own. Rules: docs/protocol.md P6.33.
+// Does no I/O of its own. Rules: modules/ops/README.md P6.33.
 #pragma once
 
 #include <cstdint>

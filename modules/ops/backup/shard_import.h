@@ -1,6 +1,6 @@
 // Import: answers the requests of `troupe restore` (export.capnp) for one shard.
 //
-// Used on the event loop of its worker. Rules: docs/protocol.md P6.33.
+// Used on the event loop of its worker. Rules: modules/ops/README.md P6.33.
 #pragma once
 
 #include "absl/time/time.h"

@@ -1,4 +1,4 @@
-// A restore lets no actor run before all are in, and nothing runs twice (docs/protocol.md P6.33).
+// A restore lets no actor run before all are in, and nothing runs twice (../README.md P6.33).
 #include "exported_actors.h"
 #include "seeds.h"
 #include "topic_fixture.h"

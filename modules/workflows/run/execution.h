@@ -81,7 +81,7 @@ class Execution final : private AnyWorkflow::Steps {
     bool is_new;
   };
 
-  // ---- execution.cc: what the workflow hears
+  // ---- What the workflow hears
   void Hear(Input input);
   void Begin(const std::string& params);
   Task<void> Finish(Task<void> function);
@@ -94,7 +94,7 @@ class Execution final : private AnyWorkflow::Steps {
   void Abort(kj::Exception why);
   void Diverge(const std::string& instead);
 
-  // ---- execution_steps.cc: what the workflow does
+  // ---- What the workflow does
   const std::string& id() const override { return id_; }
   const ActorId& actor() const override { return actor_.id(); }
   kj::Own<CallOrigin> Origin() override;
