@@ -89,8 +89,8 @@ class ChannelLog {
   // Returns true if a batch is worthwhile even without new letters, because the replicas still have
   // letters that are gone, or because a segment is due to be deleted.
   bool IsUntidy() const { return unwritten_ || !removed_.empty() || MustDropOldest(); }
-  // Makes the next batches replace all present segments, if a letter in them has gone since the
-  // last call. Otherwise a quiet shard would keep the bytes of old calls for ever (P6.32).
+  // Makes the next batches replace all present segments, if a letter in them has been removed since
+  // the last Renew(). Else a quiet shard would keep the bytes of old calls for ever (P6.32).
   void Renew();
 
  private:
@@ -124,7 +124,7 @@ class ChannelLog {
   absl::InlinedVector<uint64_t, 4> removed_;  // Serials of logged letters gone since that batch.
   size_t fresh_bytes_ = 0;
   uint64_t serials_ = 0;   // The highest serial so far.
-  size_t travelling_ = 0;  // How many letters travel(), and how many are timed().
+  size_t travelling_ = 0;  // How many letters have travels() true, and how many timed().
   size_t timed_ = 0;
   // The clocks of two nodes cannot be compared, so deadlines are written by a clock of the log's
   // own, which goes on through failovers. This is the time of this node at which that clock showed

@@ -44,8 +44,8 @@ class Congestion {
   static Place OfMethod(const ActorId& actor, uint16_t method) {
     return OfActor(actor) + 1 + method;
   }
-  // Stands for the feeder of a call by a pool, a child or a read. Such calls do not say whether the
-  // turn of a letter waits for them.
+  // Takes the place of the feeder for a call that a pool, a child or a read makes. Such a call does
+  // not say whether a turn that a letter has started is waiting for it.
   static constexpr Place kUnknownMethod = UINT64_MAX;
   // A place that is flooded is also noted under this second name.
   static Place OfFlood(Place congested) { return ~congested; }

@@ -27,7 +27,7 @@ struct Parcel {
 
   Kind kind = Kind::kLetters;
   uint8_t hurry = false;  // The confirmation must not wait for other traffic.
-  uint16_t attempt = 0;   // Changes whenever the sender goes back. A reply repeats it.
+  uint16_t attempt = 0;   // Changes when the sender starts to resend. A reply echoes it.
   uint32_t body_bytes = 0;
   ShardId from = 0;
   ShardId to = 0;

@@ -14,8 +14,8 @@ namespace troupe {
 
 namespace {
 
-// Usually the coordinator puts a bug into the map, with the MarkDown. If that has not happened
-// after this time, each voter that knows of the bug reports it.
+// Usually the coordinator records a crash in the cluster map, as the Bug of its MarkDown command.
+// If that has not happened after this time, each voter that knows of the crash reports it.
 constexpr absl::Duration kReportCrashAfter = absl::Milliseconds(100);
 constexpr absl::Duration kReportCrashLimit = absl::Seconds(2);
 

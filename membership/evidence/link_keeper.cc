@@ -17,9 +17,10 @@ namespace control = wire::control;
 
 constexpr absl::Duration kRoundTripLimit = absl::Seconds(5);
 
+// How long `troupe status` reports a node whose links have stopped in several incidents.
 constexpr absl::Duration kTold = absl::Minutes(1);
 // Links that stop within this time count as one incident, which `troupe status` reports for this
-// long. Repeated incidents are reported for kTold.
+// long.
 constexpr absl::Duration kIncident = absl::Seconds(10);
 
 }  // namespace

@@ -17,7 +17,8 @@
 
 namespace troupe {
 
-// How many records the map keeps. Forgiven and unproven ones go first, then the oldest.
+// How many Bug records the cluster map keeps. To make room, Apply() drops a forgiven record, or
+// else one whose blame is not proven (Bug::is_proven()), or else the oldest.
 inline constexpr size_t kBugsMax = 256;
 // How many records may be of crashes for which no code is proven guilty. A crash loop must not push
 // out the records that keep actors suspended.

@@ -228,7 +228,8 @@ class OutlineMerge {
   const OutlineParts older_, newer_;
   const OutlineSides& sides_;
   OutlineParts merged_;
-  std::vector<Pair> pairs_;  // The sources of each declaration of `merged_`.
+  // For each declaration of `merged_`, the older and the newer declaration that it is made from.
+  std::vector<Pair> pairs_;
   std::map<Pair, size_t> indexes_;
 };
 
