@@ -38,7 +38,7 @@ add_custom_target(whole_hashes_test ALL DEPENDS troupe-sim)
 
 troupe_test_node(troupe-test-buggy SOURCES buggy_node.cc DEPENDS whole_test_actors)
 if(NOT TROUPE_SANITIZE)  # A sanitizer ends a crashing process in its own way.
-  troupe_script_test(whole_bugs_test bugs_test.sh troupe troupe-test-buggy TIMEOUT 300)
+  troupe_script_test(whole_bugs_test bugs_test.sh troupe troupe-test-buggy TIMEOUT 600)
 endif()
 
 # Real nodes get more load than they can serve.

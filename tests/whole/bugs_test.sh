@@ -28,8 +28,9 @@ for i in 1 2 3; do
 done
 trap 'kill "${pids[@]}"; wait; end 2>/dev/null' EXIT
 
+# An endless loop ends its node after 9 s of processor time, which a busy machine grants only slowly.
 eventually() {
-  for _ in {1..300}; do ! "$@" || return 0; sleep 0.1; done
+  for _ in {1..1500}; do ! "$@" || return 0; sleep 0.1; done
   echo "never true: $*" >&2
   return 1
 }
