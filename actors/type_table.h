@@ -36,7 +36,9 @@ class Registry;
 struct MethodInfo {
   std::string name;  // For example "Counter.add".
   bool read_only = false;
-  bool workflow = false;
+  // The method's annotations in its schema. Modules look for their own here.
+  capnp::List<capnp::schema::Annotation>::Reader annotations = {};
+  bool HasAnnotation(uint64_t id) const;
 };
 
 struct ActorType {

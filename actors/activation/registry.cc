@@ -14,7 +14,6 @@ namespace {
 
 // Ids of the annotations, as in troupe.capnp.
 constexpr uint64_t kReadOnly = 0xc0f8a7b2d3e41596ull;
-constexpr uint64_t kWorkflow = 0xdb47f2a0c8196e53ull;
 constexpr uint64_t kIdleTimeout = 0x8f61d2c95be7a340ull;
 constexpr uint64_t kDurable = 0xf30a7bd1524e9c68ull;
 constexpr uint64_t kMemoryOnly = 0x9b5e3c7a1d84f260ull;
@@ -38,7 +37,7 @@ void AddMethods(capnp::InterfaceSchema schema, ActorType& type) {
     const auto annotations = method.getProto().getAnnotations();
     type.methods[{schema.getProto().getId(), method.getOrdinal()}] =
         MethodInfo{absl::StrCat(ShortName(schema), ".", std::string(name.begin(), name.size())),
-                   Has(annotations, kReadOnly), Has(annotations, kWorkflow)};
+                   Has(annotations, kReadOnly), annotations};
   }
   for (auto parent : schema.getSuperclasses()) AddMethods(parent, type);
 }
@@ -51,6 +50,8 @@ void CountStoredFields(ActorType& type) {
 }
 
 }  // namespace
+
+bool MethodInfo::HasAnnotation(uint64_t id) const { return Has(annotations, id); }
 
 const Registry& TypeTable::AsRegistry() const { return static_cast<const Registry&>(*this); }
 

@@ -17,8 +17,7 @@ enum PartMethodFlags : uint8_t {
   // The call runs once, even if a client retries it.
   kRecorded = 1 << 4,
   // The call ends a claim. So it runs while the actor has a savepoint, and is not refused for lack
-  // of
-  // room. If it is one-way, it overtakes other one-way calls.
+  // of room. If it is one-way, it overtakes other one-way calls.
   kUrgent = 1 << 5,
   kForClients = 1 << 6,  // Clients may make the call, too.
   kWraps = 1 << 7,       // The call contains one of the actor's own methods: see Module::Unwrap().

@@ -132,10 +132,10 @@ kj::Promise<void> NodeListener::HandOver(kj::Own<kj::AsyncIoStream> stream, cons
   }
   if (greeting.kind == Greeting::Kind::kTroupe && greeting.link_kind == LinkKind::kBulk) {
     const auto taker = std::ranges::find_if(extensions_, &NodeExtension::takes_bulk);
-    if (taker == extensions_.end()) return Failed("this node has no blobs and no ranks");
+    if (taker == extensions_.end()) return Failed("no module of this node takes bulk connections");
     // The peer may be a client, or not authenticated at all. If it is a node, it tries again.
     if (workers_.files().IsOwn(FileBudget::DescriptorOf(*stream))) {
-      return Failed("this node has no file descriptors left for blobs and ranks");
+      return Failed("this node has no file descriptors left for bulk connections");
     }
     return (*taker)->OnBulkStream(kj::mv(stream), peer);
   }

@@ -131,7 +131,7 @@ class LocalShard final : private ActorSource,
 
   bool restoring() const { return storage_.restoring(); }  // True while it reads its disk.
   // True during `troupe restore`. The shard then runs only the methods with the flag
-  // FrameworkMethod::kWhileClosed, and no actors (docs/protocol.md P6.33).
+  // FrameworkMethod::kWhileClosed, and no actors (modules/ops/README.md P6.33).
   bool closed() const { return !restore_note_.empty(); }
   bool takes_calls() const override { return !closed() && !storage_.starting(); }
   // True if this replica has led although it lacked confirmed changes (P3.27).

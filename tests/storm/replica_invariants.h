@@ -2,18 +2,15 @@
 // (docs/protocol.md P3, P4, P6).
 //
 // - The epoch that a replica has promised (the replica refuses older epochs) never decreases. A
-// replica
-//   never goes back to an earlier batch. In each epoch of a shard, at most one replica is the
-//   primary.
+//   replica never goes back to an earlier batch. In each epoch of a shard, at most one replica is
+//   the primary.
 // - Every replica that could become primary (in the ISR or ELR of the newest map) has the changes
-// of
-//   all answered calls, and all changes that a primary counts as stored by all in-sync replicas.
+//   of all answered calls, and all changes that a primary counts as stored by all in-sync replicas.
 // - An in-sync replica has the same versions, states and books as the primary, up to the last
 //   batch that the replica has.
 // - No replica may answer reads on its own while another replica is the primary of a later epoch.
 // - No replica stores the changes of a method that is still running, and no replica has the same
-// change
-//   twice.
+//   change twice.
 //
 // The class Invariants runs these checks. They change nothing in the cluster.
 #pragma once

@@ -133,7 +133,7 @@ TEST_P(EraseTest, WaitsUntilTheTransactionIsDecided) {
   // One that has timed out must not take effect later.
   EXPECT_THAT(
       ErrorOf(Actors().Erase<Purse>("p1", {.deadline = absl::Milliseconds(300)}).ignoreResult()),
-      HasSubstr("waits for the end of its transaction"));
+      HasSubstr("waits until its changes are final"));
   EXPECT_TRUE(Erase<Purse>("p0"));
   EXPECT_EQ(ErrorOf(kj::mv(open)), "no error");
   EXPECT_EQ(Balance("p0"), 0);

@@ -96,7 +96,8 @@ void Execution::Hear(Input input) {
 void Execution::Begin(const std::string& params) {
   auto* const owner = dynamic_cast<WorkflowOwner*>(object_);
   const MethodInfo* method = actor_.type().FindMethod(record_.interface_id, record_.method_id);
-  if (owner == nullptr || method == nullptr || !method->workflow)
+  constexpr uint64_t kWorkflowAnnotation = 0xdb47f2a0c8196e53ull;  // As in troupe.capnp.
+  if (owner == nullptr || method == nullptr || !method->HasAnnotation(kWorkflowAnnotation))
     return Abort(Failed("its method is no workflow in this program"));
   params_.emplace(Payload::Own(CopyWords(std::string_view(params))), Origin());
   auto function = RunAs(UserCode::Current(), [&] {
