@@ -31,6 +31,11 @@ class DefaultProcessTest : public DiskProcessFixture {
   void RestartAll() {
     for (size_t i = 0; i < 3; ++i) nodes_->Start(i);
   }
+  // Waits for the end of the process, which holds the lock of its data directory until then.
+  void StopNode(size_t node) {
+    nodes_->Kill(node, SIGTERM);
+    for (int i = 0; i < 300 && !nodes_->Ended(node); ++i) Wait(absl::Milliseconds(100));
+  }
   void StartAgain(size_t node) {
     const size_t before = TimesReady(node);
     nodes_->Start(node);
@@ -89,7 +94,7 @@ TEST_F(DefaultProcessTest, ALogThatIsDeletedUnderItsNodeIsReplaced) {
 TEST_F(DefaultProcessTest, ALoneNodeDoesNotGoOnFromALogThatWasCutShortAfterItsStop) {
   Start(1);
   for (int i = 0; i < 50; ++i) Greet("k");
-  nodes_->Kill(0, SIGTERM);
+  StopNode(0);
   const std::string log = DataOf(0) + "/log/000000000001.wal";
   std::filesystem::copy_file(log, directory_ + "/whole");
   std::filesystem::resize_file(log, 3000);
@@ -104,7 +109,7 @@ TEST_F(DefaultProcessTest, ALoneNodeDoesNotGoOnFromALogThatWasCutShortAfterItsSt
 TEST_F(DefaultProcessTest, ANodeThatWasStoppedMakesAMajorityWithAnyOther) {
   Start(3);
   EXPECT_EQ(Greet("k"), 1u);
-  nodes_->Kill(0, SIGTERM);
+  StopNode(0);
   AwaitLogOf(0, "the cluster expects this node back");
   EXPECT_EQ(Greet("k"), 2u);
   nodes_->Kill(1, SIGKILL);
