@@ -4,7 +4,7 @@ set -euo pipefail
 grep -rl '^interface' --include='*.capnp' --exclude-dir=tests --exclude-dir=samples "$1" |
   while read -r schema; do
     id=$(sed -n 's/^@\(0x[0-9a-f]*\);.*/\1/p' "$schema")
-    grep -q "$id" "$1/permissions/rules_parser.cc" || {
+    grep -q "$id" "$1/permissions/rules.cc" || {
       echo "FAIL: kOwnSchemaFiles lacks $id of $schema"
       exit 1
     }
