@@ -17,7 +17,7 @@ namespace troupe {
 
 // A call to a lost shard waits this long before it fails, because the cluster restarts such a shard
 // at once if none of its types has state (P3.21).
-inline constexpr absl::Duration kBeginsAnew = absl::Seconds(1);
+inline constexpr absl::Duration kRestartsEmptyWithin = absl::Seconds(1);
 
 // Returns an error if the call can never be sent, because of its key or its size. `map` only
 // provides the name of the actor's type, and may be null.

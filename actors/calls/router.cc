@@ -180,8 +180,8 @@ bool Router::SendNext(Lane& lane) {
   if (lane.in_flight() > 0 && (to.boot != lane.boot || to.place == kNowhere || to.place == kLost))
     return false;
   const auto is_pooled = [&] { return IsPoolKey(header.actor.key); };
-  if (to.place == kNowhere ||
-      (to.place == kLost && !is_pooled() && host_.clock().Now() - call.started < kBeginsAnew)) {
+  if (to.place == kNowhere || (to.place == kLost && !is_pooled() &&
+                               host_.clock().Now() - call.started < kRestartsEmptyWithin)) {
     call.trouble = std::move(to.why);
     return false;
   }

@@ -442,8 +442,9 @@ bool Journal::TrySend(Lane& lane, Wait& wait) {
     return true;
   }
   // Until its callee has a shard, the call stays here, where it is certain that it has not run.
-  const absl::Time gives_up =
-      ask.has_own_deadline || !is_lone ? deadline : std::min(deadline, wait.since + kBeginsAnew);
+  const absl::Time gives_up = ask.has_own_deadline || !is_lone
+                                  ? deadline
+                                  : std::min(deadline, wait.since + kRestartsEmptyWithin);
   if (shard_->host_.clock().Now() < gives_up) {
     shard_->LookAt(gives_up, *this);
     return false;

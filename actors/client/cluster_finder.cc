@@ -171,13 +171,13 @@ void ClusterFinder::OnOtherCluster(const std::string& node) {
   const auto members = std::count_if(map()->nodes.begin(), map()->nodes.end(),
                                      [](const auto& n) { return n.state != NodeState::kLeft; });
   if (!gone && 2 * estranged_.size() <= static_cast<size_t>(members)) return;
-  // Call BeginAnew() later: it changes links_, and links_ is calling this function now.
+  // Call StartOver() later: it changes links_, and links_ is calling this function now.
   seeking_.push_back(kj::evalLater([this, gone] {
-                       if (map() && (gone ? !links_.HasLink() : !estranged_.empty())) BeginAnew();
+                       if (map() && (gone ? !links_.HasLink() : !estranged_.empty())) StartOver();
                      }).eagerlyEvaluate(nullptr));
 }
 
-void ClusterFinder::BeginAnew() {
+void ClusterFinder::StartOver() {
   const std::string why =
       absl::StrCat("the nodes have lost cluster ", map()->cluster.ToString(),
                    " and are in another one: the state that actors kept in memory is lost, and it "

@@ -52,7 +52,7 @@ class ClusterFinder {
   Task<void> Seek(std::string node);
   void TakeAddresses(const std::string& node, std::vector<std::string> found,
                      std::vector<std::string>& before);
-  void BeginAnew();
+  void StartOver();
 
   Host& host_;
   const std::vector<std::string>& seeds_;
@@ -71,7 +71,7 @@ class ClusterFinder {
   // Names of nodes that are in map(), but have said that they are in another cluster now.
   std::set<std::string> estranged_;
   absl::Time unlinked_since_ = absl::InfiniteFuture();  // Since when the client has no link.
-  // Unfinished look-ups of host names, and scheduled calls of BeginAnew(), which changes to another
+  // Unfinished look-ups of host names, and scheduled calls of StartOver(), which changes to another
   // cluster.
   std::vector<kj::Promise<void>> seeking_;
 };

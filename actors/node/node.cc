@@ -277,7 +277,7 @@ class Node::Impl final : private Membership::Watcher, private NodeSelf {
   Task<void> Depart(Departure departure, absl::Time deadline);
   Task<void> HandOver(Departure departure, absl::Time deadline);
   void LeaveIfRemoved(const ClusterState& map);
-  Task<void> JoinAnew(Outcast outcast);
+  Task<void> Rejoin(Outcast outcast);
 
   Machine& machine_;
   const std::set<std::string> roles_known_;  // The roles of all actor types in this program.
@@ -300,7 +300,7 @@ class Node::Impl final : private Membership::Watcher, private NodeSelf {
   std::unique_ptr<Watchdog> watchdog_;  // Null unless the workers run.
   uint64_t bugs_logged_ = 0;            // The version of the map up to which its bugs are logged.
   kj::Own<Tasks> tasks_;
-  bool joining_anew_ = false;
+  bool rejoining_ = false;
   kj::Promise<void> rejoin_ = nullptr;
   kj::Promise<void> removal_ = nullptr;
   bool departed_ = false;
@@ -433,7 +433,7 @@ bool Node::Impl::ReplaceDamagedFiles() {
   if (damage.ok() || membership_->HasLastReplica()) return false;
   OnOutcast({Outcast::Kind::kDamaged, std::string(damage.message()),
              AddressesOfNodes(*membership_->map(), options_.membership.node)});
-  return joining_anew_;
+  return rejoining_;
 }
 
 // Tells the cluster whether the disk is nearly full, and acts on damage that a scrub has found.
@@ -614,15 +614,15 @@ void Node::Impl::LeaveIfRemoved(const ClusterState& map) {
 // forgotten it, after it has given up a cluster that it had founded alone, or after it has found
 // its files damaged (docs/protocol.md P2.11, P2.12, P2.14, P3.31).
 
-// Called by membership_ when this node must leave its cluster and join again. JoinAnew() destroys
+// Called by membership_ when this node must leave its cluster and join again. Rejoin() destroys
 // membership_, so it must not run within this call, and is deferred to a promise.
 void Node::Impl::OnOutcast(const Outcast& outcast) {
-  if (draining_ || joining_anew_) return;
+  if (draining_ || rejoining_) return;
   // If the workers do not run yet, do nothing. membership_ calls this function again later.
   if (outcast.kind != Outcast::Kind::kPutOut && !workers_.running()) return;
   // A blocked worker cannot be stopped. The watchdog ends the process if it stays blocked.
   if (outcast.keeps_vote() && workers_.AnyBlocked()) return;
-  joining_anew_ = true;
+  rejoining_ = true;
   auto& host = machine_.control();
   auto idle =
       outcast.kind != Outcast::Kind::kAlone
@@ -632,7 +632,7 @@ void Node::Impl::OnOutcast(const Outcast& outcast) {
                      sum.restoring == 0;
             });
   rejoin_ = idle.then([this, outcast, &host](bool idle) -> kj::Promise<void> {
-                  if (idle && !draining_) return JoinAnew(outcast).AsPromise();
+                  if (idle && !draining_) return Rejoin(outcast).AsPromise();
                   if (outcast.kind != Outcast::Kind::kAlone) return kj::READY_NOW;
                   const std::string notice = absl::StrCat(
                       outcast.why,
@@ -644,14 +644,14 @@ void Node::Impl::OnOutcast(const Outcast& outcast) {
                   membership_->SetNotice(notice);
                   return workers_.SumOfStatus(Worker::Admission::kTakesCalls).ignoreResult();
                 })
-                .then([this] { joining_anew_ = false; })
+                .then([this] { rejoining_ = false; })
                 .eagerlyEvaluate([this](kj::Exception&& e) {
                   outcome_.Fail(absl::StrCat("joining again failed: ", Words(e)));
                 });
 }
 
 // Joins the cluster like a new process, but keeps the port and the lock of the data directory.
-Task<void> Node::Impl::JoinAnew(Outcast outcast) {
+Task<void> Node::Impl::Rejoin(Outcast outcast) {
   machine_.control().log().Warning(
       "stops serving and joins again",
       {{"reason", outcast.why}, {"by", absl::StrJoin(outcast.addresses, ",")}});

@@ -24,7 +24,8 @@ class RecordReader;
 // would survive a loss of power, and a checkpoint when reads show it.
 struct DiskWrite {
   enum class Kind : uint8_t { kEntry, kCheckpoint } kind = Kind::kEntry;
-  bool anew = false;    // First delete the shard's old data on disk: the shard starts again empty.
+  // First delete the shard's old data on disk: the shard starts again empty.
+  bool starts_over = false;
   uint64_t number = 0;  // Number of this write, counted from 1 by each replica.
   uint64_t lineage = 0;
   Version position;      // The last batch that the replica has after this write.

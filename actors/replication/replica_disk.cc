@@ -25,7 +25,7 @@ DiskRead PageOfVersions(PendingRead::Of of, ActorId first = {}, uint64_t number 
 DiskWrite& ReplicaDisk::BeginWrite(const ActorStore& store, uint64_t lineage, Version position) {
   DiskWrite& write = unbegun_.emplace_back();
   write.number = ++last_number_;
-  write.anew = std::exchange(anew_, false);
+  write.starts_over = std::exchange(starts_over_, false);
   write.lineage = lineage;
   write.position = position;
   write.mark = store.mark();
@@ -65,10 +65,10 @@ void ReplicaDisk::Checkpoint(absl::Time now, const ActorStore& store, uint64_t l
   write.listed_since = changes_.since_on_disk();
 }
 
-void ReplicaDisk::BeginAnew() {
+void ReplicaDisk::StartOver() {
   book_ = DiskBook();
   changes_ = ChangeList();
-  anew_ = true;
+  starts_over_ = true;
   reads_.clear();
   swept_ = false;
 }

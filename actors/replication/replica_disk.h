@@ -79,7 +79,7 @@ class ReplicaDisk {
             Memory memory);
   // Called when the shard has lost its state and starts again empty. The next write then first
   // erases the old records on disk.
-  void BeginAnew();
+  void StartOver();
 
   // Appends the prepared writes and reads to `out`. The caller must perform them. `now` is the
   // present time by the clock ReplicaState::RunTime().
@@ -146,7 +146,7 @@ class ReplicaDisk {
   size_t resident_bytes_;
   DiskBook book_;
   ChangeList changes_;
-  bool anew_ = false;
+  bool starts_over_ = false;
   std::vector<DiskWrite> unbegun_;
   std::deque<Begun> begun_entries_, begun_checkpoints_;
   uint64_t last_number_ = 0;

@@ -80,7 +80,7 @@ struct ReplicaState {
     if (lineage != 0) {
       store = ActorStore();
       position = Version();
-      if (disk.has_value()) disk->BeginAnew();
+      if (disk.has_value()) disk->StartOver();
     }
     lineage = its_lineage;
   }

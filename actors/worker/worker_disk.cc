@@ -70,7 +70,7 @@ kj::Promise<void> WorkerDisk::Restore(ShardId shard, kj::Function<void(RestoredR
 // ---- Writing
 
 void WorkerDisk::Write(ShardId shard, const DiskWrite& write) {
-  if (write.anew) EraseData(shard);
+  if (write.starts_over) EraseData(shard);
   Shard& state = At(shard);
   state.exists = true;
   state.logged = write.kind == DiskWrite::Kind::kEntry;

@@ -312,16 +312,16 @@ TEST(ReplicaDisk, OfANewLineageErasesWhatThereIsWithItsFirstWrite) {
   ActorStore store;
   ReplicaDisk disk(1000);
   disk.Record({}, {}, store, 1, {1, 1});
-  disk.BeginAnew();
+  disk.StartOver();
   disk.Record({}, {}, store, 2, {2, 1});
   disk.Record({}, {}, store, 2, {2, 2});
   ReplicaEffects out;
   disk.Take(absl::ZeroDuration(), out);
   const auto& writes = out.write;
   ASSERT_EQ(writes.size(), 3u);
-  EXPECT_FALSE(writes[0].anew);
-  EXPECT_TRUE(writes[1].anew);
-  EXPECT_FALSE(writes[2].anew);
+  EXPECT_FALSE(writes[0].starts_over);
+  EXPECT_TRUE(writes[1].starts_over);
+  EXPECT_FALSE(writes[2].starts_over);
 }
 
 }  // namespace

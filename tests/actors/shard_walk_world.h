@@ -77,9 +77,9 @@ inline void ShardWalk::Boots(int node, Boot boot) {
 inline void ShardWalk::Disk::Do(const DiskWrite& write) {
   position = write.position;
   lineage = write.lineage;
-  if (write.anew || write.kind == DiskWrite::Kind::kCheckpoint) log.clear();
+  if (write.starts_over || write.kind == DiskWrite::Kind::kCheckpoint) log.clear();
   log.push_back(write);
-  if (write.anew) images.clear();
+  if (write.starts_over) images.clear();
   for (const ActorUpdate& image : write.images) images[ActorId(image.actor)] = UpdatesOf(image);
   for (const ActorId& gone : write.erased) images.erase(gone);
 }

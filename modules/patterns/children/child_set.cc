@@ -194,18 +194,18 @@ void ChildSet::OnFailed(Run& run, const kj::Exception& error) {
                                  options_.restarts_max, " failures of children within ",
                                  absl::FormatDuration(options_.window), ": ", words));
   }
-  std::vector<Slot*> anew;
+  std::vector<Slot*> restarted;
   for (auto it = slots_.begin(); it != slots_.end(); ++it) {
     const bool with_it = it == failed || options_.strategy == Strategy::kOneForAll ||
                          (options_.strategy == Strategy::kRestForOne && it > failed);
-    if (with_it && (*it)->run.get() != nullptr) anew.push_back(it->get());
+    if (with_it && (*it)->run.get() != nullptr) restarted.push_back(it->get());
   }
-  for (auto it = anew.rbegin(); it != anew.rend(); ++it) {
+  for (auto it = restarted.rbegin(); it != restarted.rend(); ++it) {
     EndSlot(**it, absl::StrCat("child ", slot.name, " failed: ", words),
             Disconnected(absl::StrCat(Name(**it), " is restarted, and a call to it is lost: child ",
                                       slot.name, " failed: ", words)));
   }
-  for (Slot* each : anew) {
+  for (Slot* each : restarted) {
     if (each->options.restart == ChildOptions::Restart::kTemporary) continue;
     Renew(*each, supervisor_.not_before());
   }
