@@ -337,7 +337,9 @@ void WritePages(Corpus& corpus) {
 
 void WriteDisk(Corpus& corpus) {
   const ShardRecords shard_records(0);
-  DiskWrite write{.lineage = 1, .position = {2, 1}, .mark = {2, 1}};
+  DiskWrite write;
+  write.lineage = 1;
+  write.position = write.mark = {2, 1};
   write.images = Update(ActorUpdate::Kind::kImage, {2, 1});
   std::vector<RecordChange> changes;
   shard_records.WriteCheckpoint(1, write, changes);
