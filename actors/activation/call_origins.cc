@@ -492,6 +492,8 @@ inline bool CallOrigins::CallDirectly(Nearby call, StartedCall& out) {
     return false;
   if (kept_.open() ? kept_.turn->tentative : kept_.reads == 0) return false;
   if (!method->read_only && !records()) return false;
+  // Interceptors may judge a turn's call by its caller, whom a direct read does not name.
+  if (method->read_only && kept_.open() && !call.callee.type().interceptors->empty()) return false;
   const Journal* const journal = kept_.open() ? kept_.turn->journal.get() : nullptr;
   if ((journal != nullptr && !journal->MayCallDirectly(target)) || !self_.caller.IsIdle(target))
     return false;

@@ -189,6 +189,9 @@ RecycledVector<uint64_t> NextEnded(std::string_view& in, size_t count) {
 }
 
 [[gnu::noinline]] CallMetadata NextMetadata(std::string_view& in, size_t size, LastMetadata& last) {
+  // With() does not count entries that repeat a key, but `last` would keep their bytes.
+  if (size > kCallMetadataBytesMax + kMetadataMax * sizeof(FlatMetadatum))
+    ThrowMalformed("a call's metadata is too large");
   const std::string_view bytes = NextBytes(in, size);
   if (bytes == last.bytes) return last.metadata;
   CallMetadata metadata;

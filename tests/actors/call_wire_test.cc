@@ -166,6 +166,7 @@ TEST(CallWire, MetadataIsBoundedEvenIfItRepeatsAKey) {
   EXPECT_THAT(with(kMetadataMax + 1, "k", "v"), HasSubstr("more than 16 entries"));
   EXPECT_THAT(with(1, "", "v"), HasSubstr("a key has 0 bytes"));
   EXPECT_THAT(with(1, "k", std::string(kCallMetadataBytesMax, 'v')), HasSubstr("at most 4096"));
+  EXPECT_THAT(with(2, "k", std::string(4000, 'v')), HasSubstr("metadata is too large"));
 }
 
 TEST(CallWire, CallsWithEqualMetadataShareIt) {

@@ -23,6 +23,8 @@ interface Relay $Troupe.actor(state = "RelayState") {
   passWith @10 (to :Text, key :Text, value :Text) -> ();
   passLater @11 (to :Text) -> ();
   # passLater() waits for a second, and then calls add() of the relay `to`.
+  readNeighbour @12 () -> ();
+  # readNeighbour() calls value() of a relay in the same shard.
 }
 
 struct RelayState {

@@ -29,6 +29,10 @@ class RelayActor : public Relay::Actor {
     co_return;
   }
   Task<void> PassInRead(std::string to) override { co_await context().Get<Relay>(to).Value(); }
+  Task<void> ReadNeighbour() override {
+    auto read = context().Get<Relay>(context().KeyBeside("neighbour")).Value();
+    co_await read;
+  }
   Task<void> ByPool(std::string to) override { return context().Pool<Hand>().Touch(to); }
   Task<void> ByChild(std::string to) override { return hand_.Touch(to); }
   Task<void> Later(std::string to) override {

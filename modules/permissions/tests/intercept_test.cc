@@ -43,6 +43,7 @@ class Witness final : public Interceptor {
     seen_.push_back(absl::StrCat(name_, "before ", call.method, " of ", call.actor.key, " for ",
                                  std::string(call.received.Find("user")),
                                  call.by_actor ? " by an actor" : ""));
+    last_caller_ = call.caller.key;
     if (refused_.contains(call.method)) {
       kj::throwFatalException(KJ_EXCEPTION(OVERLOADED, "not now"));
     }
@@ -62,6 +63,7 @@ class Witness final : public Interceptor {
   const std::string name_;
   std::set<std::string> refused_;
   std::string adds_;
+  std::string last_caller_;
   int64_t open_ = 0;
   CallResult last_;
 };
@@ -174,6 +176,15 @@ TEST_P(InterceptTest, AReadHandsItsMetadataOn) {
   Begin();
   cluster_->Await(At("x").PassInRead("read"));
   EXPECT_TRUE(Sees("before Relay.value of read for ann by an actor"));
+}
+
+TEST_P(InterceptTest, SeesWhichActorReadsEvenIfBothShareAShard) {
+  Begin();
+  // The first read activates the neighbour, so only the second finds it free.
+  for (int i = 0; i < 2; ++i) {
+    cluster_->Await(At("x").ReadNeighbour());
+    EXPECT_EQ(witness_->last_caller_, "x");
+  }
 }
 
 TEST_P(InterceptTest, WhatATurnOrAnInterceptorAddsIsHandedOnFromThere) {

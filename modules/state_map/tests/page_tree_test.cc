@@ -95,6 +95,18 @@ class PageTreeTest : public ::testing::Test {
   std::unique_ptr<ActorRows> pages_;
 };
 
+TEST_F(PageTreeTest, KeepsTheChangesThatWereDoneBeforeAnErrorAmongSeveral) {
+  PageTree tree = Tree();
+  const auto changes = [&] {
+    tree.Put("a", "value");
+    tree.Put(std::string(kStateMapKeyBytesMax + 1, 'k'), "value");
+  };
+  EXPECT_THAT(ErrorOf([&] { tree.Together(changes); }), HasSubstr("a key of the map"));
+  Replicate();
+  Activate();
+  EXPECT_EQ(Tree().size(), 1u);
+}
+
 TEST_F(PageTreeTest, BehavesLikeAStdMapUnderRandomOperations) {
   for (uint64_t seed = 1; seed <= 8; ++seed) {
     SCOPED_TRACE(seed);

@@ -351,7 +351,13 @@ void PageTree::Together(absl::FunctionRef<void()> changes) {
   KJ_DEFER(within_changes_ = false);
   const auto listed = [this] { return std::tuple(root_, size_, value_fields_, next_number_); };
   const auto before = listed();
-  changes();
+  try {
+    changes();
+  } catch (const Error&) {
+    // The actor may catch the error and go on, so the head must cover the changes that are done.
+    if (listed() != before) WriteHead();
+    throw;
+  }
   if (listed() != before) WriteHead();
 }
 
