@@ -1,5 +1,5 @@
-# Annotations for the schemas of your actors, and the struct ActorRef, which names an actor in a
-# message.
+# Annotations for the schemas of your actors, and types that Cap'n Proto lacks: maps, sets,
+# optionals, times and durations.
 #
 #   using Troupe = import "/troupe/actors/troupe.capnp";
 #
@@ -45,17 +45,17 @@ annotation throws @0xa6e83c51f09d27b4 (method) :List(Text);
 # `$Troupe.throws(["Overdrawn"])`, the method throws an Overdrawn::Error, and callers catch one. See
 # declared_error.h.
 
-annotation deadline @0x97d3f1a86c2e4b05 (method) :Duration;
+annotation deadline @0x97d3f1a86c2e4b05 (method) :Timeout;
 # The annotation `deadline` says how long a call of the method may take, counted from when the call
 # is made. At most 5 minutes. The caller can set another deadline. Only generated refs use the
 # annotation. Calls by a plain Cap'n Proto client have a deadline of 30 s.
 
-annotation idleTimeout @0x8f61d2c95be7a340 (interface) :Duration;
+annotation idleTimeout @0x8f61d2c95be7a340 (interface) :Timeout;
 # An actor that nobody has called for its idleTimeout is removed from memory until it is called
 # again. The actor's state is kept. If the program that hosts the type sets
 # ActorTypeOptions::idle_timeout, that value is used instead.
 
-struct Duration {
+struct Timeout {
   milliseconds @0 :UInt32;
 }
 
@@ -78,6 +78,93 @@ annotation memoryOnly @0x9b5e3c7a1d84f260 (interface) :Void;
 annotation startsEmpty @0xc47d29e6b0a3158f (interface) :Void;
 # If all replicas of such an actor are lost, it starts again with empty state. Calls to other actors
 # then fail with StateLost, until an operator runs `troupe recover`.
+
+annotation reader @0xd3b8e61f7a4c9025 (param, struct) :Void;
+# Parameters, results and state are plain C++ values, which are copied out of their message. For
+# large data, this annotation avoids the copy. Such a parameter is a Cap'n Proto reader, which is
+# valid until the method ends. With such a result, the method writes all its results into a builder.
+# On a struct, the annotation holds wherever the struct is used, and for whatever contains it. It
+# changes only C++ signatures, so you may add and remove it at any time.
+
+# ---- Maps, sets, optionals, times and durations
+#
+#   struct TwinState {
+#     reported @0 :Troupe.Map(Text, Troupe.BoxedFloat64);  # std::map of std::string to double
+#     tags @1 :Troupe.Set(Text);                           # std::set of std::string
+#     lastSeen @2 :Troupe.Optional(Troupe.Time);           # std::optional<absl::Time>
+#     period @3 :Troupe.Duration = (seconds = 30);         # absl::Duration
+#   }
+#
+# You can use these types wherever you can use a struct: in fields, parameters, results and lists,
+# and in each other. They are ordinary structs on the wire, so any Cap'n Proto library reads them.
+
+struct Map @0xe8a1c5d27b3f6001 (Key, Value) {
+  # A key is a Text, Data, Time, Duration or ref of an actor, or a boxed integer, Bool or enum.
+  # troupe writes the entries in the order of their keys, and reads them in any order. If a key
+  # occurs twice, its last entry counts.
+
+  entries @0 :List(Entry);
+
+  struct Entry @0xe8a1c5d27b3f6002 {
+    key @0 :Key;
+    value @1 :Value;
+  }
+}
+
+struct Set @0xe8a1c5d27b3f6003 (Key) {
+  # A set has the same kinds of keys as a map, in the same order. A repeated key counts once.
+
+  entries @0 :List(Entry);
+
+  struct Entry @0xe8a1c5d27b3f6004 {
+    key @0 :Key;
+  }
+}
+
+struct Optional @0xe8a1c5d27b3f6005 (Value) {
+  # A field of this type that was never set is `none`. So it differs from a zero or an empty text.
+
+  union {
+    none @0 :Void;
+    some @1 :Value;
+  }
+}
+
+struct Time @0xe8a1c5d27b3f6006 {
+  # A point in time, as the Duration since 1970-01-01 00:00:00 UTC, which is also its default.
+
+  seconds @0 :Int64;
+  nanoseconds @1 :UInt32;
+}
+
+struct Duration @0xe8a1c5d27b3f6007 {
+  # The sum of both fields. troupe writes fewer than 1,000,000,000 nanoseconds, so -0.5 s is -1 s
+  # and 500,000,000 ns. The largest and the smallest Int64 as `seconds` stand for the infinities.
+
+  seconds @0 :Int64;
+  nanoseconds @1 :UInt32;
+}
+
+annotation boxed @0xd3b8e61f7a4c9026 (struct) :Void;
+# Cap'n Proto does not allow numbers, Bool and enums in the parentheses of Map, Set and Optional. So
+# they go into a box, which is a struct with the one field `value`. C++ and JSON do not show the
+# box: a Troupe.Optional(Troupe.BoxedUInt32) is a std::optional<uint32_t>. For an enum, write
+#
+#   struct BoxedColor $Troupe.boxed { value @0 :Color; }
+
+struct BoxedBool $boxed { value @0 :Bool; }
+struct BoxedInt8 $boxed { value @0 :Int8; }
+struct BoxedInt16 $boxed { value @0 :Int16; }
+struct BoxedInt32 $boxed { value @0 :Int32; }
+struct BoxedInt64 $boxed { value @0 :Int64; }
+struct BoxedUInt8 $boxed { value @0 :UInt8; }
+struct BoxedUInt16 $boxed { value @0 :UInt16; }
+struct BoxedUInt32 $boxed { value @0 :UInt32; }
+struct BoxedUInt64 $boxed { value @0 :UInt64; }
+struct BoxedFloat32 $boxed { value @0 :Float32; }
+struct BoxedFloat64 $boxed { value @0 :Float64; }
+
+# ---- Other structs
 
 struct ActorRef {
   # An ActorRef is a ref as plain data, for messages that must name an actor of any type: see

@@ -68,7 +68,7 @@ void TypeTable::Add(capnp::InterfaceSchema schema, ActorType type) {
   CountStoredFields(type);
   for (auto annotation : schema.getProto().getAnnotations()) {
     if (annotation.getId() != kIdleTimeout) continue;
-    const auto duration = annotation.getValue().getStruct().getAs<schema::Duration>();
+    const auto duration = annotation.getValue().getStruct().getAs<schema::Timeout>();
     type.idle_timeout = absl::Milliseconds(duration.getMilliseconds());
   }
   if (type.options.idle_timeout) type.idle_timeout = *type.options.idle_timeout;

@@ -611,7 +611,7 @@ std::optional<Method> Analysis::MethodOf(Node of, const Bindings& within, Node a
     out.remarks.push_back("Read-only.");
   }
   if (auto found = Find(method.getAnnotations(), annotation::kDeadline); found.times > 0) {
-    out.deadline_ms = found.value.getStruct().getAs<schema::Duration>().getMilliseconds();
+    out.deadline_ms = found.value.getStruct().getAs<schema::Timeout>().getMilliseconds();
     out.remarks.push_back("Deadline: " + std::to_string(out.deadline_ms) + " ms.");
   }
   if (method.getResultStructType() == kStreamResult) {
@@ -791,7 +791,7 @@ void Analysis::CheckDuration(Node node, std::string_view member, Annotations ann
                              uint64_t id, const char* name) {
   const auto found = Find(annotations, id);
   if (found.times == 0) return;
-  const uint32_t ms = found.value.getStruct().getAs<schema::Duration>().getMilliseconds();
+  const uint32_t ms = found.value.getStruct().getAs<schema::Timeout>().getMilliseconds();
   const std::string whose = "$Troupe." + std::string(name) + " of `" +
                             (member.empty() ? schema_.ShortName(node) : std::string(member)) +
                             "` is ";

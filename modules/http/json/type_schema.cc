@@ -218,7 +218,7 @@ void TypeSchema::AddMethods(capnp::InterfaceSchema interface) {
     for (auto annotation : method.getProto().getAnnotations()) {
       if (annotation.getId() == kReadOnlyMark) out.read_only = true;
       if (annotation.getId() == kDeadlineMark) {
-        const auto duration = annotation.getValue().getStruct().getAs<schema::Duration>();
+        const auto duration = annotation.getValue().getStruct().getAs<schema::Timeout>();
         out.deadline = absl::Milliseconds(duration.getMilliseconds());
       }
     }
