@@ -54,4 +54,10 @@ inline bool SaysTryLater(const WebAnswer& answer) {
   return answer.status == 408 || answer.status == 429 || answer.status >= 500;
 }
 
+// Returns how long the answer's header Retry-After asks to wait, or nothing if there is no such
+// header or it is malformed. The header has seconds or a date (RFC 9110, 10.2.3). A date counts
+// from the answer's header Date, because the service's clock may be wrong, and else from `now`. A
+// past date gives zero. The service chooses the result, so limit how long you wait.
+std::optional<absl::Duration> RetryAfter(const WebAnswer& answer, absl::Time now);
+
 }  // namespace troupe
