@@ -71,6 +71,7 @@ endif()
 
 # The order is the layering: a folder sees only those above it in this list.
 add_subdirectory(runtime)
+add_subdirectory(tools/await_check)
 add_subdirectory(rpc)
 add_subdirectory(membership)
 add_subdirectory(actors)

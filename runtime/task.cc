@@ -46,8 +46,20 @@ void AwaitedNode::Trace(kj::_::TraceBuilder& builder, bool stop_at_next_event) {
     on_ready_.init(nullptr);  // The event that waits for this task may be gone.
   } else {
     const UserCode::Scope scope(code_);
-    handle_.destroy();
+    functions_offset_ == 0 ? handle_.destroy() : functions()[1](handle_.address());
   }
+}
+
+void TaskFrameBase::CorrectHandle(std::coroutine_handle<> handle) noexcept {
+  // The old handle was computed from the address of this object, which follows the two functions.
+  const auto* functions = static_cast<const FrameFunction*>(handle_.address());
+  if (functions[1] == nullptr) --functions;
+  handle_ = handle;
+  functions_offset_ = (functions - static_cast<FrameFunction*>(handle.address())) * sizeof(void*);
+}
+
+const TaskFrameBase::FrameFunction* TaskFrameBase::functions() const {
+  return static_cast<FrameFunction*>(handle_.address()) + functions_offset_ / sizeof(void*);
 }
 
 void TaskFrameBase::unhandled_exception() noexcept { result_.addException(CaughtException()); }
@@ -83,7 +95,9 @@ kj::Maybe<kj::Own<kj::_::Event>> TaskFrameBase::fire() {
   running_ = true;
   const UserCode::Scope scope(code_);
   std::exchange(awaited_, nullptr)->TakeResult();
-  if (!dropped_while_running_) handle_.resume();
+  if (!dropped_while_running_) {
+    functions_offset_ == 0 ? handle_.resume() : functions()[0](handle_.address());
+  }
   running_ = false;
   if (!dropped_while_running_) return nullptr;
   return kj::Own<kj::_::Event>(this, kNodeDisposer);
@@ -93,7 +107,7 @@ void TaskFrameBase::tracePromise(kj::_::TraceBuilder& builder, bool stop_at_next
   if (stop_at_next_event) return;
   if (awaited_ != nullptr) awaited_->Trace(builder, false);
   // The address of the coroutine's resume function.
-  builder.add(*static_cast<void**>(handle_.address()));
+  builder.add(reinterpret_cast<void*>(functions()[0]));
 }
 
 namespace {
@@ -111,7 +125,7 @@ UserCode CodeThatAwaitsThisEvent() {
 void TaskFrameBase::traceEvent(kj::_::TraceBuilder& builder) {
   if (first_traced == nullptr && code_) first_traced = &code_;
   if (awaited_ != nullptr) awaited_->Trace(builder, true);
-  builder.add(*static_cast<void**>(handle_.address()));
+  builder.add(reinterpret_cast<void*>(functions()[0]));
   on_ready_.traceEvent(builder);
 }
 

@@ -156,34 +156,12 @@ kj::Promise<void> RunAs(UserCode code, Work&& work) {
   return running;
 }
 
-// The return type of functions that take a lambda or a struct. Store the NamedTask in a variable
-// before you await it:
-//
-//   auto dug = context().Offload([depth] { return Ore(depth); });
-//   co_await dug;
-//
-// With `co_await context().Offload([text] {...})` g++ 12 destroys the lambda's captures twice (GCC
-// bug 99576), and the program may crash much later. That is why this form does not compile. The
-// same bug hits the members of every struct that is written in braces after co_await.
 template <typename T>
-class [[nodiscard]] NamedTask : public Task<T> {
- public:
-  NamedTask(Task<T>&& task) : Task<T>(kj::mv(task)) {}
-  NamedTask(kj::Promise<T>&& promise) : Task<T>(kj::mv(promise)) {}
-};
-
-// Generated methods take structs as forwarding references. They return a NamedTask only with a
-// compiler and with arguments for which that bug could strike.
+using NamedTask = Task<T>;
 template <typename Argument, typename Value>
 concept ArgumentOf = std::is_same_v<std::remove_cvref_t<Argument>, Value>;
-#if defined(__clang__) || __GNUC__ > 12
 template <typename T, typename...>
 using TaskAfter = Task<T>;
-#else
-template <typename T, typename... Values>
-using TaskAfter =
-    std::conditional_t<(std::is_trivially_destructible_v<Values> && ...), Task<T>, NamedTask<T>>;
-#endif
 
 template <typename T>
 Task<T> AsTask(kj::Promise<T>&& promise) {
@@ -235,14 +213,6 @@ internal::SettledPromise<T> Settled(Task<T>&& task) {
 template <typename T>
 internal::SettledPromise<T> Settled(Task<T>& task) {
   return Settled(kj::mv(task));
-}
-template <typename T>
-internal::SettledPromise<T> Settled(NamedTask<T>&& task) {
-  static_assert(
-      internal::kNever<T>,
-      "store this task in a variable first, because its function was called with a "
-      "lambda or a temporary struct: auto done = F([] {...}); then co_await Settled(done);");
-  return Settled(kj::mv(task).AsPromise());
 }
 
 inline Task<void> internal::TaskFrame<void>::get_return_object() {

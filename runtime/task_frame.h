@@ -10,6 +10,8 @@
 #pragma once
 
 #include <coroutine>
+#include <cstdint>
+#include <cstring>
 #include <memory>
 #include <type_traits>
 #include <utility>
@@ -26,8 +28,6 @@ namespace troupe {
 
 template <typename T>
 class Task;
-template <typename T>
-class NamedTask;
 template <typename T>
 class Outcome;
 
@@ -80,7 +80,16 @@ class TaskFrameBase : public FrameNode, public FrameEvent, public Recycled {
       : handle_(handle), result_(result) {}
   ~TaskFrameBase() noexcept {}
 
-  std::suspend_never initial_suspend() noexcept { return {}; }
+  // The coroutine starts at once. This awaiter only learns where the coroutine's frame begins.
+  struct Start : std::suspend_always {
+    TaskFrameBase& frame;
+    bool await_suspend(std::coroutine_handle<> handle) const noexcept {
+      if (handle != frame.handle_) [[unlikely]]
+        frame.CorrectHandle(handle);
+      return false;
+    }
+  };
+  Start initial_suspend() noexcept { return {{}, *this}; }
   auto final_suspend() noexcept {
     on_ready_.arm();
     return std::suspend_always{};
@@ -108,6 +117,13 @@ class TaskFrameBase : public FrameNode, public FrameEvent, public Recycled {
   [[gnu::cold]] void ExpectException() noexcept;
 
  private:
+  // A coroutine's frame should begin with the addresses of its functions to resume and to destroy
+  // it. But if a function has no local variable, g++ 12.2 puts the value of `if (co_await x)` in
+  // front of them (GCC bug 106188), and a std::coroutine_handle would jump to that value.
+  using FrameFunction = void (*)(void* frame);
+  [[gnu::cold]] void CorrectHandle(std::coroutine_handle<> handle) noexcept;
+  const FrameFunction* functions() const;
+
   std::coroutine_handle<> handle_;
   kj::_::ExceptionOrValue& result_;
   AwaitedNode* awaited_ = nullptr;
@@ -115,6 +131,7 @@ class TaskFrameBase : public FrameNode, public FrameEvent, public Recycled {
   const UserCode code_ = UserCode::Current();
   bool running_ = false;
   bool dropped_while_running_ = false;
+  uint16_t functions_offset_ = 0;  // In bytes, from the beginning of the frame.
 };
 
 // Also holds the value of the promise. The value must be in the frame, because if one expression
@@ -174,9 +191,6 @@ class FailureAwaiter {
   std::unique_ptr<kj::Exception> exception_;
 };
 
-template <typename>
-inline constexpr bool kNever = false;
-
 // Defines what co_await accepts inside a Task.
 class TaskFrameAwaits : public TaskFrameBase {
  public:
@@ -192,13 +206,6 @@ class TaskFrameAwaits : public TaskFrameBase {
   }
   template <typename U>
   Awaiter<U> await_transform(Task<U>&& task) {
-    return await_transform(kj::mv(task).AsPromise());
-  }
-  template <typename U>
-  Awaiter<U> await_transform(NamedTask<U>&& task) {
-    static_assert(kNever<U>,
-                  "store this task in a variable first, because its function was called with a "
-                  "lambda or a temporary struct: auto done = F([] {...}); co_await done;");
     return await_transform(kj::mv(task).AsPromise());
   }
   template <typename U>
@@ -235,6 +242,16 @@ class TaskFrame final : public TaskFrameAwaits {
  public:
   TaskFrame() : TaskFrameAwaits(std::coroutine_handle<TaskFrame>::from_promise(*this), result_) {}
   ~TaskFrame() noexcept {}
+
+  // Padding may lie in front of a promise object with a large alignment. CorrectHandle() knows it
+  // by its zeros.
+  [[gnu::always_inline]] static void* operator new(size_t bytes) {
+    void* const frame = Recycled::operator new(bytes);
+    return alignof(T) > alignof(void*) ? std::memset(frame, 0, bytes) : frame;
+  }
+  [[gnu::always_inline]] static void operator delete(void* frame, size_t bytes) {
+    Recycled::operator delete(frame, bytes);
+  }
 
   Task<T> get_return_object() { return Task<T>(Owned(), *this); }
   T* Returned() { return ValueOf(result_); }

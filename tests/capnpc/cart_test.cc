@@ -29,12 +29,6 @@ class CartActor final : public Cart::Actor {
   }
 };
 
-#if !defined(__clang__) && __GNUC__ == 12  // It would crash in `co_await cart.Swap({...})`.
-static_assert(std::is_same_v<decltype(Cart::Ref().Swap({})), troupe::NamedTask<CartState::Value>>);
-#endif
-static_assert(std::is_same_v<decltype(Cart::Ref().Swap(std::declval<CartState::Value&>())),
-                             troupe::Task<CartState::Value>>);
-
 class CartTest : public ::testing::Test {
  protected:
   static troupe::Registry Hosted() {

@@ -142,25 +142,6 @@ TEST_F(TaskTest, LongLoopsDoNotGrowTheStack) {
   EXPECT_LT(highest - lowest, 4096u);
 }
 
-TEST_F(TaskTest, AwaitsInConditionalsRangesAndSwitches) {
-  auto body = [&](bool left) -> Task<std::string> {
-    size_t count = left ? co_await Immediate(2) : co_await AddLater(1, 2);
-    std::string out(count, left ? 'l' : 'r');
-    for (int n : std::vector<int>{1, 2, 3}) {
-      switch (co_await Immediate(n)) {
-        case 2:
-          out += co_await Immediate(1) == 1 && co_await Immediate(0) == 0 ? "two" : "?";
-          break;
-        default:
-          out += "x";
-      }
-    }
-    co_return out;
-  };
-  EXPECT_EQ(body(true).Wait(scope_), "llxtwox");
-  EXPECT_EQ(body(false).Wait(scope_), "rrrxtwox");
-}
-
 TEST_F(TaskTest, ExceptionsOfPromisesArriveInside) {
   auto body = []() -> Task<std::string> {
     kj::Promise<int> p = KJ_EXCEPTION(DISCONNECTED, "gone");

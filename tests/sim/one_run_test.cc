@@ -426,7 +426,7 @@ TEST_P(CycleTest, ALongChainOfWaitsIsNoCycle) {
   strings_.task = [](ActorContext& context) -> Task<void> {
     const int own = std::stoi(std::string(context.key()));
     co_await context.Get<Neighbor>("from").Add(1);
-    co_await context.Sleep(own == 5 ? absl::Seconds(15) : absl::Milliseconds(100));
+    co_await context.Sleep(absl::Milliseconds(own == 5 ? 15'000 : 100));
     if (own < 5) co_await context.Get<Puppet>(std::to_string(own + 1)).Count();
   };
   std::vector<kj::Promise<void>> acts;

@@ -3,6 +3,11 @@
 # troupe-MODULE for each module.
 file(RELATIVE_PATH include /${CMAKE_INSTALL_LIBDIR}/pkgconfig /${CMAKE_INSTALL_INCLUDEDIR})
 function(troupe_pkg_config name description requires libraries)
+  if(name STREQUAL actors)  # The others require this one.
+    set(options " -B\${libdir}/troupe/await_check")
+  else()
+    set(options "")
+  endif()
   set(file ${PROJECT_BINARY_DIR}/pkgconfig/troupe-${name}.pc)
   configure_file(${PROJECT_SOURCE_DIR}/tools/cmake/troupe.pc.in ${file} @ONLY)
   install(FILES ${file} DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT troupe)

@@ -1,0 +1,40 @@
+#!/usr/bin/env python3
+"""forms_test.py COMPILER... -- OPTION...: each form of forms.cc works, or is rejected with advice.
+
+The options compile and link a program with troupe's runtime. So with a second compiler, this also
+tests that its coroutines run in a library which the first has built.
+"""
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+
+
+def test(compiler, options, folder):
+    lines = (pathlib.Path(__file__).parent / "forms.cc").read_text().split("\n")
+    source, program = folder / "forms.cc", folder / "forms"
+    rejected = 0
+    while True:
+        source.write_text("\n".join(lines))
+        build = subprocess.run([compiler, "-std=c++20", "-w", source, "-o", program, *options],
+                               capture_output=True, text=True)
+        if build.returncode == 0:
+            break
+        named = re.findall(r"forms\.cc:(\d+):.*(?:error:|in expansion of)", build.stderr)
+        errors = {int(n) for n in named if lines[int(n) - 1].startswith(("WORKS", "MAY_FAIL"))}
+        has_advice = "clang++-16" in build.stderr
+        if not has_advice or not errors or any(lines[n - 1].startswith("WORKS") for n in errors):
+            sys.exit(f"{compiler} rejects a form that must work, or gives no advice:\n{build.stderr}")
+        for n in errors:
+            lines[n - 1] = ""
+        rejected += len(errors)
+    if subprocess.run([program]).returncode != 0:
+        sys.exit(f"{compiler} miscompiles a form, and nothing has rejected it")
+    print(f"{compiler}: {rejected} forms are rejected, and all others work")
+
+
+split = sys.argv.index("--")
+with tempfile.TemporaryDirectory() as work:
+    for name in sys.argv[1:split]:
+        test(name, sys.argv[split + 1:], pathlib.Path(work))
