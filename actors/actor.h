@@ -25,6 +25,7 @@
 #include <string>
 #include <string_view>
 #include <type_traits>
+#include <typeinfo>
 #include <utility>
 
 #include "capnp/any.h"
@@ -38,20 +39,21 @@
 #include "troupe/actors/names/actor_id.h"
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/ref.h"
+#include "troupe/runtime/error.h"
+#include "troupe/runtime/log.h"
 #include "troupe/runtime/task.h"
 
 namespace troupe {
 
-class Log;  // Defined in runtime/log.h.
-
 // What an actor can ask of troupe, through context(). Use it only on the actor's event loop. An
-// ActorContext is valid as long as the actor object exists.
+// ActorContext is valid as long as the actor object exists. A $readOnly method is const, and so can
+// use only the const functions.
 class ActorContext {
  public:
   virtual ~ActorContext() noexcept(false) = default;
 
   virtual const ActorId& id() const = 0;
-  std::string_view key() const { return id().key; }
+  const std::string& key() const { return id().key; }
 
   // Returns the metadata of the call that the actor runs now. It is empty in turns that no call has
   // started, such as timers. WhoCalls() in who_calls.h reads the caller from it.
@@ -65,12 +67,12 @@ class ActorContext {
   // Timers, OnActivate(), OnDeactivate() and $readOnly methods are not replayed. An effect in them
   // fails with FAILED. Timers and OnActivate() can use Tell() instead. See docs/guarantee.md.
   template <typename Interface>
-  RefOf<Interface> Get(std::string_view key, CallOptions options = {}) {
-    return Refer<Interface>(Origin(), key, options);
+  RefOf<Interface> Get(std::string_view key, CallOptions options = {}) const {
+    return Refer<Interface>(self().Origin(), key, options);
   }
   template <HasRef Interface>
-  RefOf<Interface> Get(schema::ActorRef::Reader ref, CallOptions options = {}) {
-    return Refer<Interface>(Origin(), ref, options);
+  RefOf<Interface> Get(schema::ActorRef::Reader ref, CallOptions options = {}) const {
+    return Refer<Interface>(self().Origin(), ref, options);
   }
 
   // Returns a ref to the pool of a type that keeps no state. The objects of a pool are
@@ -79,8 +81,8 @@ class ActorContext {
   // node, so a call may run more than once. Calls to a pool run in no particular order. The nodes
   // need the module Pools. See docs/guide/calls.md.
   template <typename Interface>
-  RefOf<Interface> Pool(CallOptions options = {}) {
-    return ReferTo<Interface>(Origin(), {capnp::typeId<Interface>(), PoolKey()}, options);
+  RefOf<Interface> Pool(CallOptions options = {}) const {
+    return ReferTo<Interface>(self().Origin(), {capnp::typeId<Interface>(), PoolKey()}, options);
   }
 
   // Returns a key for another actor, made from this actor's key and `name`. An actor with the
@@ -139,13 +141,14 @@ class ActorContext {
   // of up to 8 MiB. Otherwise `work` runs again, and must return the same if an effect depends on
   // it.
   template <typename Work>
-  NamedTask<std::invoke_result_t<Work&>> Offload(Work work) {
+  NamedTask<std::invoke_result_t<Work&>> Offload(Work work) const {
     using Result = std::invoke_result_t<Work&>;
     if constexpr (std::is_void_v<Result>) {
-      return RunElsewhere(kj::mv(work), nullptr);
+      return self().RunElsewhere(kj::mv(work), nullptr);
     } else if constexpr (std::is_same_v<Result, std::string>) {
       auto text = std::make_shared<std::string>();
-      return RunElsewhere([text, work = kj::mv(work)]() mutable { *text = work(); }, text)
+      return self()
+          .RunElsewhere([text, work = kj::mv(work)]() mutable { *text = work(); }, text)
           .then([text] { return std::move(*text); });
     } else if constexpr (std::is_arithmetic_v<Result> || std::is_enum_v<Result>) {
       auto bytes = std::make_shared<std::string>();
@@ -153,22 +156,23 @@ class ActorContext {
         const Result result = work();
         bytes->assign(reinterpret_cast<const char*>(&result), sizeof result);
       };
-      return RunElsewhere(kj::mv(run), bytes).then([bytes] {
+      return self().RunElsewhere(kj::mv(run), bytes).then([bytes] {
         Result result = {};
         bytes->copy(reinterpret_cast<char*>(&result), sizeof result);
         return result;
       });
     } else {
       auto result = std::make_shared<std::optional<Result>>();
-      return RunElsewhere([result, work = kj::mv(work)]() mutable { result->emplace(work()); },
-                          nullptr)
+      return self()
+          .RunElsewhere([result, work = kj::mv(work)]() mutable { result->emplace(work()); },
+                        nullptr)
           .then([result]() -> Result { return kj::mv(**result); });
     }
   }
 
   // Pauses the method. The actor runs nothing else meanwhile. To let the actor run other calls
   // during the pause, use a timer instead.
-  virtual Task<void> Sleep(absl::Duration duration) = 0;
+  virtual Task<void> Sleep(absl::Duration duration) const = 0;
 
   // Destroys the actor object once the changes of the current turn are replicated. The actor keeps
   // its state. Waiting and later calls run in a new object. May only be called within a turn.
@@ -185,16 +189,26 @@ class ActorContext {
   // with absl::Now().
   virtual absl::Time Now() const = 0;
   // Returns 64 random bits that outsiders cannot predict. A replay gets the same ones.
-  virtual uint64_t Random() = 0;
+  virtual uint64_t Random() const = 0;
   // Returns 128 bits from Random() as 32 hexadecimal digits, for example as the key of a new actor.
-  std::string RandomId() { return Id128{Random(), Random()}.ToString(); }
+  std::string RandomId() const { return Id128{Random(), Random()}.ToString(); }
 
-  virtual const Log& log() const = 0;  // Defined in runtime/log.h.
+  virtual const Log& log() const = 0;
+
+  // Returns the object of class `T` that the program has provided (Main::Provide()), such as its
+  // configuration or a pool of connections. Throws if there is none.
+  template <typename T>
+  T& Use() const {
+    return *static_cast<T*>(FindProvided(typeid(T)));
+  }
 
  private:
   friend class ModuleContext;  // Every ActorContext is one of these.
   ActorContext() = default;
+  // The const functions leave the actor as it is, but troupe still notes what they do.
+  ActorContext& self() const { return const_cast<ActorContext&>(*this); }
 
+  virtual void* FindProvided(const std::type_info& type) const = 0;
   virtual kj::Own<CallOrigin> Origin() = 0;
   virtual kj::Own<CallOrigin> OneWayOrigin() = 0;
   virtual ActorTimer AddTimer(TimerOptions options, ActorTimer::Work work) = 0;
@@ -220,6 +234,7 @@ class ActorBase : public ActorHooks {
  protected:
   // Throws FAILED in the constructor, where the object does not know yet which actor it belongs to.
   ActorContext& context() { return AttachedContext(); }
+  const ActorContext& context() const { return AttachedContext(); }
 };
 
 // Adds the actor's interface. Derive from a generated class or from Actor below, not from this one.
@@ -235,7 +250,7 @@ class ActorOf : public Interface::Server, public ActorBase {
   // Returns a ref to this actor. Calls by this ref wait in the mailbox like the calls of any other
   // caller. If a turn calls its own actor and waits for the answer, that is a call cycle, and the
   // call fails. Do not call Self() in the constructor.
-  RefOf<Interface> Self() { return context().template Get<Interface>(context().key()); }
+  RefOf<Interface> Self() const { return context().template Get<Interface>(context().key()); }
   typename Interface::Client thisCap() { return Self(); }
 
  private:
@@ -264,9 +279,10 @@ class Actor<Interface, void> : public ActorOf<Interface> {
  private:
   void SaveState(MessageRoot&) const final {}
   void LoadState(capnp::AnyPointer::Reader in) final {
-    KJ_REQUIRE(in.isNull(),
-               "it has a state, but its type has none in this program: name the struct of the "
-               "state again, or erase the actor");
+    if (in.isNull()) return;
+    internal::ThrowFailed(
+        "it has a state, but its type has none in this program: name the struct of the "
+        "state again, or erase the actor");
   }
 };
 

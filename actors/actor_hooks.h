@@ -9,7 +9,7 @@
 
 #include "capnp/any.h"
 #include "capnp/capability.h"
-#include "kj/debug.h"
+#include "troupe/runtime/error.h"
 
 namespace troupe {
 
@@ -49,14 +49,14 @@ class ActorHooks {
 
  private:
   friend class ActorBase;
-  friend ModuleContext& ContextOf(ActorBase& actor);
+  friend ModuleContext& ContextOf(const ActorBase& actor);
   ActorHooks() = default;
 
-  ActorContext& AttachedContext() {
-    KJ_REQUIRE(context_ != nullptr,
-               "context() cannot be used in the constructor of an actor, nor in an observer: use "
-               "it in OnActivate() or a later method");
-    return *context_;
+  ActorContext& AttachedContext() const {
+    if (context_ != nullptr) return *context_;
+    internal::ThrowFailed(
+        "context() cannot be used in the constructor of an actor, nor in an observer: use "
+        "it in OnActivate() or a later method");
   }
 
   ActorContext* context_ = nullptr;

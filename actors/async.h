@@ -21,7 +21,7 @@ template <typename T>
 std::exception_ptr ErrorOf(Outcome<T>& outcome) {
   if (outcome.ok()) return nullptr;
   try {
-    Throw(outcome.exception());
+    Throw(outcome.error());
   } catch (...) {
     return std::current_exception();
   }

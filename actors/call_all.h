@@ -4,7 +4,7 @@
 //   auto asked = CallAll(refs, [](auto& ref) { return ref.Ping(); });
 //   auto outcomes = co_await asked;
 //   for (size_t i = 0; i < refs.size(); ++i) {
-//     if (!outcomes[i].ok()) Note(refs[i], Words(outcomes[i].exception()));
+//     if (!outcomes[i].ok()) Note(refs[i], Words(outcomes[i].error()));
 //   }
 //
 // If the returned task is dropped, no more calls are made. Calls that are under way still run, but

@@ -14,7 +14,7 @@
 #include "capnp/message.h"
 #include "capnp/schema.h"
 #include "kj/function.h"
-#include "troupe/runtime/call_error.h"
+#include "troupe/runtime/error.h"
 
 namespace troupe {
 namespace internal {
@@ -28,10 +28,10 @@ void ReadDeclared(const kj::Exception& error, uint64_t id,
 }  // namespace internal
 
 template <typename Self, typename Struct, typename Value>
-class DeclaredError : public CallError {
+class DeclaredError : public Error {
  public:
   // Throws FAILED if the value has more than 4 KiB, or a ref.
-  explicit DeclaredError(Value value = {}) : CallError(Encode(value)), value_(std::move(value)) {}
+  explicit DeclaredError(Value value = {}) : Error(Encode(value)), value_(std::move(value)) {}
 
   const Value& value() const { return value_; }
 

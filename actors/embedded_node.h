@@ -34,7 +34,7 @@ struct EmbeddedNodeOptions {
 
 class EmbeddedNode {
  public:
-  // Returns when the node listens. Throws a CallError that names the setting if it cannot start.
+  // Returns when the node listens. Throws an Error that names the setting if it cannot start.
   explicit EmbeddedNode(Main main, EmbeddedNodeOptions options = {});
   ~EmbeddedNode() { Stop().IgnoreError(); }
   KJ_DISALLOW_COPY(EmbeddedNode);

@@ -55,6 +55,13 @@ class Main {
     return *this;
   }
 
+  // Lets actors and workflows reach `object`: see Registry::Provide().
+  template <typename T>
+  Main& Provide(std::shared_ptr<T> object) {
+    registry_.Provide(std::move(object));
+    return *this;
+  }
+
   // Adds a module: see Registry::With().
   template <typename ModuleClass, typename... Args>
   Main& With(Args&&... args) {

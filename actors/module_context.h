@@ -4,7 +4,7 @@
 //   ActorAccess& actor = ModuleContext::Of(context).Access("SetReminder()");
 //
 // Used on the actor's event loop, as long as the actor's object exists. Errors are thrown as
-// kj::Exception. The parameter `called` names the module's function that the actor has called, so
+// troupe::Error. The parameter `called` names the module's function that the actor has called, so
 // that an error can say what was not allowed.
 #pragma once
 
@@ -43,7 +43,10 @@ std::string_view UnpackBytes(const Payload& packed);
 
 class ModuleContext : public ActorContext {
  public:
-  static ModuleContext& Of(ActorContext& context) { return static_cast<ModuleContext&>(context); }
+  // A module's function takes a const context if $readOnly methods may call it.
+  static ModuleContext& Of(const ActorContext& context) {
+    return static_cast<ModuleContext&>(context.self());
+  }
 
   // Returns the actor's rows and parts. Throws FAILED in pools and children, which have none.
   virtual ActorAccess& Access(std::string_view called) = 0;
@@ -94,6 +97,7 @@ class ModuleContext : public ActorContext {
 
   // ---- For modules that run objects by themselves, and so implement or wrap a context
 
+  void* FindProvided(const std::type_info& type) const override = 0;  // Implements Use().
   virtual ParentSide& AsParent() = 0;  // What the actor's children need of their parent.
   ActorTimer AddTimer(TimerOptions options, ActorTimer::Work work) override = 0;
   // Implements Offload(). If `result` is not null, `work` writes its whole result there. A replay
@@ -103,7 +107,7 @@ class ModuleContext : public ActorContext {
 };
 
 // Returns the context of an actor's object. Throws FAILED while its constructor runs.
-inline ModuleContext& ContextOf(ActorBase& actor) {
+inline ModuleContext& ContextOf(const ActorBase& actor) {
   return ModuleContext::Of(actor.AttachedContext());
 }
 

@@ -55,6 +55,12 @@ class Registry : public TypeTable {
     HostWrapped<ActorClass>(std::move(make), std::move(options), std::move(stored));
   }
 
+  // Lets actors and workflows reach `object` by Use<T>().
+  template <typename T>
+  void Provide(std::shared_ptr<T> object) {
+    provided_->Add(typeid(T), std::move(object));
+  }
+
   // Adds an interface that no actor of this program implements. Example: the interface of a topic's
   // subscribers, if all subscribers are clients. Clients that use HTTP can then refer to the
   // interface by its name. One-way calls and watches wait for such a type to start (C22).

@@ -24,6 +24,7 @@
 #include "troupe/actors/actor_options.h"
 #include "troupe/actors/interceptor.h"
 #include "troupe/actors/module.h"
+#include "troupe/actors/provided.h"
 #include "troupe/actors/schemas/encode_schema.h"
 #include "troupe/actors/schemas/schema_outline.h"
 #include "troupe/actors/stored_structs.h"
@@ -62,6 +63,7 @@ struct ActorType {
   bool activates = true;
   bool deactivates = true;
   std::shared_ptr<const Interceptors> interceptors;  // The program's interceptors. Never null.
+  std::shared_ptr<const Provided> provided;          // The program's own objects. Never null.
   SchemaOutline interface_outline;  // Clients compare their schemas with this outline.
   std::string outline;              // The outline of all that is stored, for the cluster map.
   const NodeExtensions* extensions = nullptr;  // The extensions of the node.
@@ -167,6 +169,7 @@ class TypeTable {
   std::vector<std::shared_ptr<Module>> modules_;
   std::shared_ptr<const FrameworkMethods> framework_methods_;
   std::shared_ptr<Interceptors> interceptors_ = std::make_shared<Interceptors>();
+  std::shared_ptr<Provided> provided_ = std::make_shared<Provided>();
 };
 
 }  // namespace troupe

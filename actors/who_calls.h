@@ -1,7 +1,8 @@
 // WhoCalls(): tells a method for whom it works.
 //
 //   const troupe::CallerInfo caller = troupe::WhoCalls(context());
-//   KJ_REQUIRE(caller.user == state_.owner || caller.HasClaim("roles", "admin"));
+//   if (caller.user != state_.owner && !caller.HasClaim("roles", "admin"))
+//     throw troupe::Error("only the owner may do this");
 //
 // The nodes set this information themselves, so a client cannot forge it. It stays the same along a
 // chain of calls and one-way calls, and is empty in turns that no call has started, such as timers.

@@ -266,7 +266,7 @@ kj::Promise<size_t> FrameStream::ReadMore() {
 // Returns false at the end of the stream.
 bool FrameStream::OnRead(size_t bytes) {
   if (bytes == 0 && filled_bytes_ != parsed_bytes_)
-    kj::throwFatalException(Failed("the stream ended within a frame"));
+    Throw(Failed("the stream ended within a frame"));
   filled_bytes_ += bytes;
   bytes_read_ += bytes;
   return bytes > 0;
@@ -290,7 +290,7 @@ Task<void> FrameStream::ReadLoop(FrameSink& sink) {
     if (!TakeFrames(sink)) {
       auto read = Settled(ReadMore());
       auto bytes = co_await read;
-      if (!bytes.ok()) co_await Fail(kj::mv(bytes.exception()));
+      if (!bytes.ok()) co_await Fail(kj::mv(bytes.error()));
       if (!OnRead(bytes.value())) co_return;
     } else {
       Task<void> pause = *std::exchange(pause_, std::nullopt);

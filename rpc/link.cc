@@ -298,7 +298,7 @@ kj::Promise<kj::Own<Link>> AnswerHello(Host& host, Encrypted connection, Introdu
     stream->Send(wire::KIND_REFUSAL, message);
     auto flushed = stream->Flushed();
     return flushed.then([stream = std::move(stream), refusal = *refusal]() -> kj::Own<Link> {
-      kj::throwFatalException(Failed(refusal.detail));
+      Throw(Failed(refusal.detail));
     });
   });
 }

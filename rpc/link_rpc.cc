@@ -29,7 +29,7 @@ class LinkRpc::Connection final : public capnp::TwoPartyVatNetworkBase::Connecti
     const auto message = frame.header<RpcMessage>();
     const char* fault = id_max_ ? FaultOfCaller(message) : FaultOfCallee(message);
     if (stream_ == nullptr) fault = "a message after the end of RPC";
-    if (fault != nullptr) kj::throwFatalException(Failed(absl::StrCat("the peer sent ", fault)));
+    if (fault != nullptr) Throw(Failed(absl::StrCat("the peer sent ", fault)));
     auto taken = kj::newPromiseAndFulfiller<void>();
     stream_->PauseUntil(kj::mv(taken.promise));
     taken_ = kj::mv(taken.fulfiller);
@@ -96,7 +96,7 @@ class LinkRpc::Connection final : public capnp::TwoPartyVatNetworkBase::Connecti
     }
     // A call keeps its id until the peer answers, even after its time is up.
     if (message.isCall() && message.getCall().getQuestionId() > kRpcCallsMax) {
-      kj::throwFatalException(Overloaded("too many control calls under way"));
+      Throw(Overloaded("too many control calls under way"));
     }
     stream_->Send(wire::KIND_RPC, builder);
   }
@@ -136,7 +136,7 @@ class LinkRpc::Gate final : public capnp::Capability::Server {
   DispatchCallResult dispatchCall(
       uint64_t interface_id, uint16_t method_id,
       capnp::CallContext<capnp::AnyPointer, capnp::AnyPointer> context) override {
-    if (server_.get() == nullptr) kj::throwFatalException(Ended());
+    if (server_.get() == nullptr) Throw(Ended());
     KJ_DEFER(context.releaseParams());  // The parameters keep a whole read buffer alive.
     auto result = server_->dispatchCall(interface_id, method_id, context);
     result.promise = running_.wrap(kj::mv(result.promise));
@@ -198,7 +198,7 @@ capnp::Capability::Client LinkRpc::Bootstrap() {
 
 void LinkRpc::Take(Frame& frame) {
   if (network_.get() == nullptr) {
-    kj::throwFatalException(Failed("the peer sent an RPC message that nobody has asked for"));
+    Throw(Failed("the peer sent an RPC message that nobody has asked for"));
   }
   connection_->Take(frame);
 }

@@ -1,20 +1,12 @@
 #include "troupe/rpc/status.h"
 
-#include <cstring>
-
 #include "kj/string.h"
-#include "troupe/runtime/call_error.h"
+#include "troupe/runtime/error.h"
 
 namespace troupe {
 namespace {
 
 using Type = kj::Exception::Type;
-
-// troupe puts one of these texts into the file name field of a kj::Exception, to record where the
-// error comes from: from troupe itself, or from the called method (the callee). The line number of
-// an error of troupe is its ErrorCode.
-constexpr char kTroupe[] = "troupe";
-constexpr char kCallee[] = "callee";
 
 constexpr std::string_view kEllipsis = "\u2026";
 
@@ -31,12 +23,6 @@ void Bound(std::string& text) {
 }
 
 }  // namespace
-
-bool IsFromCallee(const kj::Exception& error) { return std::strcmp(error.getFile(), kTroupe) != 0; }
-
-ErrorCode ErrorCodeOf(const kj::Exception& error) {
-  return IsFromCallee(error) ? ErrorCode::kNone : static_cast<ErrorCode>(error.getLine());
-}
 
 kj::Exception ToException(const absl::Status& status) {
   const std::string_view text(status.message().data(), status.message().size());
@@ -96,27 +82,6 @@ kj::Exception DecodeFailure(wire::Failure::Reader in) {
   if (in.getDeclared() != 0 && value.size() <= internal::kErrorValueBytesMax)
     internal::AttachValue(error, {in.getDeclared(), {value.begin(), value.size()}});
   return error;
-}
-
-kj::Exception CalleeError(Type type, std::string_view text) {
-  return kj::Exception(type, kCallee, 0, kj::heapString(text.data(), text.size()));
-}
-kj::Exception TroupeError(Type type, std::string_view text, ErrorCode code) {
-  return kj::Exception(type, kTroupe, static_cast<int>(code),
-                       kj::heapString(text.data(), text.size()));
-}
-kj::Exception Failed(std::string_view text, ErrorCode code) {
-  return TroupeError(Type::FAILED, text, code);
-}
-kj::Exception Overloaded(std::string_view text, ErrorCode code) {
-  return TroupeError(Type::OVERLOADED, text, code);
-}
-kj::Exception Disconnected(std::string_view text) { return TroupeError(Type::DISCONNECTED, text); }
-kj::Exception Unimplemented(std::string_view text) {
-  return TroupeError(Type::UNIMPLEMENTED, text);
-}
-kj::Exception WithPrefix(std::string_view prefix, const kj::Exception& cause) {
-  return TroupeError(cause.getType(), std::string(prefix) + Words(cause), ErrorCodeOf(cause));
 }
 
 }  // namespace troupe

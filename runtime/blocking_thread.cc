@@ -1,6 +1,6 @@
 #include "troupe/runtime/blocking_thread.h"
 
-#include "troupe/runtime/exception_words.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/runtime/host.h"
 
 namespace troupe::internal {

@@ -66,7 +66,7 @@ class BlockingThread {
     std::optional<Outcome<T>> outcome;
     auto waiting = Settle(promise, outcome).AsPromise().eagerlyEvaluate(nullptr);
     while (!outcome) Park();
-    if (!outcome->ok()) kj::throwFatalException(kj::mv(outcome->exception()));
+    if (!outcome->ok()) Throw(kj::mv(outcome->error()));
     if constexpr (!std::is_void_v<T>) return kj::mv(outcome->value());
   }
   template <typename T>

@@ -8,7 +8,7 @@
 
 #include "kj/debug.h"
 #include "kj/list.h"
-#include "troupe/runtime/call_error.h"
+#include "troupe/runtime/error.h"
 #include "troupe/runtime/kj_version.h"
 #include "troupe/runtime/recycled.h"
 

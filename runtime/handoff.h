@@ -57,7 +57,7 @@ class Handoff {
   // Sends the outcome of `promise`.
   static Task<void> Forward(Handoff to, Task<T> promise) {
     auto outcome = co_await Settled(promise);
-    outcome.ok() ? to.Send(kj::mv(outcome.value())) : to.Send({false, kj::mv(outcome.exception())});
+    outcome.ok() ? to.Send(kj::mv(outcome.value())) : to.Send({false, kj::mv(outcome.error())});
   }
 
  private:

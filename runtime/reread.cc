@@ -1,6 +1,6 @@
 #include "troupe/runtime/reread.h"
 
-#include "troupe/runtime/exception_words.h"
+#include "troupe/runtime/fail.h"
 
 namespace troupe {
 

@@ -3,6 +3,8 @@
 #include <array>
 #include <typeinfo>
 
+#include "troupe/runtime/fail.h"
+
 namespace troupe::internal {
 
 AwaitedNode::AwaitedNode(TaskFrameBase& frame, OwnPromiseNode node)
@@ -19,13 +21,10 @@ void AwaitedNode::await_suspend(std::coroutine_handle<>) noexcept {
 
 void AwaitedNode::TakeResultInto(kj::_::ExceptionOrValue& result) noexcept {
   TakeResultOf(node_, result);
-  KJ_IF_MAYBE (e, result.exception) error_ = std::make_unique<kj::Exception>(kj::mv(*e));
+  KJ_IF_MAYBE (e, result.exception) error_ = std::make_unique<Error>(kj::mv(*e));
 }
 
-void AwaitedNode::ThrowError() {
-  ThrowIfDeclared(*error_);
-  kj::throwFatalException(kj::mv(*error_));
-}
+void AwaitedNode::ThrowError() { Throw(*error_); }
 
 void TakeResultOf(OwnPromiseNode& node, kj::_::ExceptionOrValue& result) noexcept {
   node->get(result);
@@ -66,8 +65,7 @@ void TaskFrameBase::unhandled_exception() noexcept { result_.addException(Caught
 
 void TaskFrameBase::ExpectException() noexcept {
   if (result_.exception != nullptr) return;
-  result_.addException(
-      KJ_EXCEPTION(FAILED, "a coroutine with a result has ended without co_return"));
+  result_.addException(Error("a coroutine with a result has ended without co_return"));
 }
 
 class ReadyNode final : public FrameNode {
@@ -133,7 +131,7 @@ void TaskFrameBase::traceEvent(kj::_::TraceBuilder& builder) {
 
 troupe::Task<void> troupe::internal::AsCurrentCode(kj::Promise<void>& promise) {
   auto outcome = co_await Settled(promise);
-  if (!outcome.ok()) co_await Fail(kj::mv(outcome.exception()));
+  if (!outcome.ok()) co_await Fail(kj::mv(outcome.error()));
 }
 
 kj::Promise<void> troupe::ReadyNow() {

@@ -8,11 +8,10 @@
 // A coroutine starts at once and runs until it first waits. Dropping the Task, or the kj::Promise
 // made from it, cancels the coroutine: its locals and the awaited promise are destroyed. A
 // coroutine that drops its own Task runs on to its next co_await and ends there. An exception
-// thrown inside reaches the awaiting side as a kj::Exception.
+// thrown inside reaches the awaiting side as a troupe::Error (error.h).
 //
 // co_await takes a kj::Promise, a Task or a kj::ForkedPromise (one branch of it); an lvalue is
-// moved from. `co_await Settled(p)` waits without throwing. `co_await Fail(e)` ends the task with
-// an error without throwing. A throw costs 12-17 us, Settled() and Fail() cost a tenth of that.
+// moved from. `co_await Settled(p)` waits without throwing, and returns an Outcome.
 // Some ways to write co_await fail on some compilers (g++ 14). This way works on all compilers:
 // `auto p = F(); auto r = co_await p;`. Store the result in a variable (r) even if you do not use
 // it, when it is a capnp::Response or a kj::Own. If a coroutine has parameters of kj types, take
@@ -32,7 +31,7 @@
 // destructor that may throw (GCC bug 102051).
 #pragma once
 
-#include <source_location>
+#include <memory>
 #include <string_view>
 #include <type_traits>
 #include <utility>
@@ -43,7 +42,7 @@
 #include "kj/exception.h"
 #include "kj/function.h"
 #include "kj/memory.h"
-#include "troupe/runtime/call_error.h"
+#include "troupe/runtime/error.h"
 #include "troupe/runtime/task_frame.h"
 
 namespace troupe {
@@ -81,18 +80,17 @@ class [[nodiscard]] Task {
     try {
       return kj::mv(*this).AsPromise().wait(scope);
     } catch (const kj::Exception& error) {
-      internal::ThrowIfDeclared(error);
-      throw;
+      Throw(error);
     }
   }
 
   // These two are for the calls of a Client with its own thread, and throw FAILED for any other
-  // task. Both consume the task. Wait() blocks, and throws a CallError if the call fails.
+  // task. Both consume the task. Wait() blocks, and throws an Error if the call fails.
   // `callback` gets an Outcome<T>, on the client's thread, or at once if the call has ended. It
   // must not block.
   T Wait() {
     internal::WaitFor(completion());
-    return TakeOutcome().Get();
+    return TakeOutcome().value();
   }
   template <typename Callback>
   void Then(Callback callback) {
@@ -113,7 +111,8 @@ class [[nodiscard]] Task {
   Task(internal::OwnPromiseNode node, internal::TaskFrame<T>& frame)
       : node_(kj::mv(node)), frame_(&frame) {}
   Completion* completion() {
-    KJ_REQUIRE(node_.get() != nullptr, "the result of a task can be taken only once");
+    if (node_.get() == nullptr)
+      internal::ThrowFailed("the result of a task can be taken only once");
     return completion_;
   }
   Outcome<T> TakeOutcome() {
@@ -168,33 +167,41 @@ Task<T> AsTask(kj::Promise<T>&& promise) {
   return Task<T>(kj::mv(promise));
 }
 
-// The result of a promise: a value or an exception.
+// How a task has ended: with a value, or with an error.
 template <typename T>
 class Outcome {
  public:
-  explicit Outcome(kj::_::ExceptionOr<kj::_::FixVoid<T>>&& result) : result_(kj::mv(result)) {}
+  explicit Outcome(kj::_::ExceptionOr<kj::_::FixVoid<T>>&& result) : value_(kj::mv(result.value)) {
+    KJ_IF_MAYBE (error, result.exception) error_ = std::make_unique<Error>(kj::mv(*error));
+  }
   Outcome(Outcome&&) = default;
   Outcome& operator=(Outcome&&) = default;
   ~Outcome() noexcept {}
 
-  bool ok() const { return result_.exception == nullptr; }
-  // Moves the value out, or throws the error (call_error.h).
-  T Get() {
-    if (!ok()) Throw(exception());
-    return kj::_::returnMaybeVoid(kj::mv(value()));
+  bool ok() const { return error_ == nullptr; }
+  // Returns the value, or throws the error, as co_await would have done.
+  std::add_lvalue_reference_t<T> value() & {
+    if (!ok()) Throw(*error_);
+    if constexpr (!std::is_void_v<T>) return *kj::_::readMaybe(value_);
   }
-  // Call only when ok().
-  kj::_::FixVoid<T>& value() {
-    return KJ_REQUIRE_NONNULL(result_.value, "value() was called, but the outcome is an error");
+  T value() && {
+    if (!ok()) Throw(*error_);
+    return kj::_::returnMaybeVoid(kj::mv(*kj::_::readMaybe(value_)));
   }
-  // Call only when not ok().
-  kj::Exception& exception() {
-    return KJ_REQUIRE_NONNULL(result_.exception,
-                              "exception() was called, but the outcome is a value");
+  // Throws if ok(). To get the value of a declared error, see DeclaredError::In().
+  Error& error() const {
+    if (ok()) internal::ThrowFailed("error() was called, but the outcome is a value");
+    return *error_;
   }
 
  private:
-  kj::_::ExceptionOr<kj::_::FixVoid<T>> result_;
+  friend class internal::SettledAwaiter<T>;
+  using Value = decltype(kj::_::ExceptionOr<kj::_::FixVoid<T>>::value);
+  Outcome(Value&& value, std::unique_ptr<Error> error)
+      : value_(kj::mv(value)), error_(std::move(error)) {}
+
+  Value value_;
+  std::unique_ptr<Error> error_;
 };
 
 // Waits without throwing: Outcome<T> r = co_await Settled(promise);
@@ -217,22 +224,6 @@ internal::SettledPromise<T> Settled(Task<T>& task) {
 
 inline Task<void> internal::TaskFrame<void>::get_return_object() {
   return Task<void>(Owned(), *this);
-}
-
-// `co_await Fail("sold out")` ends the task with this error. The code after it does not run.
-inline internal::TaskFailure Fail(kj::Exception&& exception) {
-  return internal::TaskFailure{std::make_unique<kj::Exception>(kj::mv(exception))};
-}
-// The type of the error tells the caller what to do. FAILED: report the error. OVERLOADED: retry
-// later. DISCONNECTED: retry elsewhere. UNIMPLEMENTED: give up.
-inline internal::TaskFailure Fail(kj::Exception::Type type, std::string_view text,
-                                  std::source_location at = std::source_location::current()) {
-  return Fail(kj::Exception(type, at.file_name(), static_cast<int>(at.line()),
-                            kj::heapString(text.data(), text.size())));
-}
-inline internal::TaskFailure Fail(std::string_view text,
-                                  std::source_location at = std::source_location::current()) {
-  return Fail(kj::Exception::Type::FAILED, text, at);
 }
 
 // Calls `make`, a function object that returns a Task. Keeps `make` alive as long as the returned

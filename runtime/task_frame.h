@@ -19,7 +19,7 @@
 #include "kj/async.h"
 #include "kj/exception.h"
 #include "kj/memory.h"
-#include "troupe/runtime/call_error.h"
+#include "troupe/runtime/error.h"
 #include "troupe/runtime/kj_version.h"
 #include "troupe/runtime/recycled.h"
 #include "troupe/runtime/user_code.h"
@@ -67,7 +67,7 @@ class AwaitedNode {
   void TakeResultInto(kj::_::ExceptionOrValue& result) noexcept;  // Moves its error to error_.
   [[noreturn]] void ThrowError();
 
-  std::unique_ptr<kj::Exception> error_;
+  std::unique_ptr<Error> error_;
 
  private:
   TaskFrameBase& frame_;
@@ -169,12 +169,7 @@ template <typename T>
 class SettledAwaiter final : public AwaiterBase<T> {
  public:
   using AwaiterBase<T>::AwaiterBase;
-  Outcome<T> await_resume() {
-    typename AwaiterBase<T>::Result result;
-    if (this->error_ != nullptr) result.exception = kj::mv(*this->error_);
-    result.value = kj::mv(this->value_);
-    return Outcome<T>(kj::mv(result));
-  }
+  Outcome<T> await_resume() { return Outcome<T>(kj::mv(this->value_), std::move(this->error_)); }
 };
 
 class FailureAwaiter {

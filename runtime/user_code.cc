@@ -2,7 +2,7 @@
 
 #include <mutex>
 
-#include "troupe/runtime/exception_words.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/runtime/host.h"
 
 namespace troupe {

@@ -735,7 +735,7 @@ void Activation::StartOwn(TurnKind kind, Id128 id, kj::Function<kj::Promise<void
   turn_->work = kj::mv(work);
   turn_->waits = true;
   auto running = RunAs(turn_->code, [this] {
-    if (auto refusal = WhyTurnIsPutOff(self_, kept_)) kj::throwFatalException(kj::mv(*refusal));
+    if (auto refusal = WhyTurnIsPutOff(self_, kept_)) Throw(kj::mv(*refusal));
     // A new object may encode to a non-empty state although nothing has changed. Keep
     // this encoding, and compare the state with it after the turn. So a turn that
     // changes nothing saves nothing.
@@ -833,7 +833,7 @@ bool Activation::Erase() {
   if (self_.unfit()) parts_->DeleteStoredRows();
   kj::Maybe<kj::Exception> failure;
   CloseTurn(failure);
-  KJ_IF_MAYBE (e, failure) kj::throwFatalException(kj::mv(*e));
+  KJ_IF_MAYBE (e, failure) Throw(kj::mv(*e));
 
   if (parts_ != nullptr) parts_->SetFit();
   self_.supervisor = nullptr;

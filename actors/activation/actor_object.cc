@@ -178,9 +178,9 @@ inline void ActorObject::SaveOrThrow(const std::string& before, Admit admit) {
   // memory four times: in the object, in the store, and in the frames for two followers.
   if (growth > 0) memory.WaitToCopy(self_.Now(), 4 * static_cast<size_t>(growth));
   if (bytes.size() > kStateBytesMax) {
-    kj::throwFatalException(Failed(absl::StrCat("the state of ", self_.Name(), " would be ",
-                                                bytes.size(), " bytes; at most ", kStateBytesMax,
-                                                " can be kept, so the turn has been undone")));
+    Throw(Failed(absl::StrCat("the state of ", self_.Name(), " would be ", bytes.size(),
+                              " bytes; at most ", kStateBytesMax,
+                              " can be kept, so the turn has been undone")));
   }
   kept_.SaveRows();
   // A tentative turn gets no credit for the bytes that it frees, because it may be undone.

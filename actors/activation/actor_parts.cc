@@ -57,9 +57,9 @@ void ActorParts::Load() {
     const TableSet held = kept.savepoint == nullptr ? 0 : SetOf(kept.savepoint->holder);
     ForEachTable(kept.agenda->tables | held, [this](TableId table) {
       if (self.worker.registry().ModuleOf(table) == nullptr) {
-        kj::throwFatalException(Failed(absl::StrCat(
-            "it has data of the module with table ", table, ", which the program on node ",
-            self.worker.node(), " lacks: run a program with that module")));
+        Throw(Failed(absl::StrCat("it has data of the module with table ", table,
+                                  ", which the program on node ", self.worker.node(),
+                                  " lacks: run a program with that module")));
       }
       // NextWake() makes troupe's own parts read their rows, so that malformed ones are noticed
       // now. The parts of users' modules run only when they are needed, because they may crash.
@@ -119,12 +119,11 @@ std::string ActorParts::FindUnknownField(const UnknownFields& unknown) const {
 
 ActorPart& ActorParts::Part(TableId table, std::string_view module, std::string_view called) {
   if (ActorPart* part = Find(table)) return *part;
-  kj::throwFatalException(
-      Failed(absl::StrCat("actor ", Name(), " called ", std::string(called),
-                          ", but this program lacks the module: add ", "With<", std::string(module),
-                          ">() to its Main or Registry",
-                          table < kFirstOwnTable ? ", or link troupe::all" : ""),
-             ErrorCode::kNoSuchModule));
+  Throw(Failed(absl::StrCat("actor ", Name(), " called ", std::string(called),
+                            ", but this program lacks the module: add ", "With<",
+                            std::string(module), ">() to its Main or Registry",
+                            table < kFirstOwnTable ? ", or link troupe::all" : ""),
+               ErrorCode::kNoSuchModule));
 }
 
 kj::Promise<Row> ActorParts::Fetch(TableId table, uint64_t number) {
@@ -299,12 +298,11 @@ std::optional<PartTurn> ActorParts::Wake(TableId table, std::optional<std::strin
 
 void ActorParts::StartTurn(PartTurn turn) {
   if (asked_turn_ == nullptr || asked_turn_->has_value()) {
-    kj::throwFatalException(Failed("a module may call StartTurn() only once, in Wake()"));
+    Throw(Failed("a module may call StartTurn() only once, in Wake()"));
   }
   if (turn.note.size() > kBegunBytesMax) {
-    kj::throwFatalException(
-        Failed(absl::StrCat("the note of a module's turn has ", turn.note.size(),
-                            " bytes; at most ", kBegunBytesMax, " are allowed")));
+    Throw(Failed(absl::StrCat("the note of a module's turn has ", turn.note.size(),
+                              " bytes; at most ", kBegunBytesMax, " are allowed")));
   }
   *asked_turn_ = std::move(turn);
 }
@@ -373,13 +371,13 @@ bool ActorParts::UpdateAgenda() {
 }
 
 void ActorParts::Commit() {
-  if (kept.open()) kj::throwFatalException(Failed("a module may call Commit() only between turns"));
+  if (kept.open()) Throw(Failed("a module may call Commit() only between turns"));
   if (kept.rows == nullptr) return;
   // Calls for parts are checked for room when they arrive, so only Wake() needs a check here.
   if (asked_turn_ != nullptr && kept.rows->UnsavedGrowth() > 0) {
     self.worker.memory().OnTaken(kept.rows->unsaved().bytes());
     const std::string why = self.shard.WhyNoMemory(MemoryLevel::kFull);
-    if (!why.empty()) kj::throwFatalException(Overloaded(why, ErrorCode::kMemoryFull));
+    if (!why.empty()) Throw(Overloaded(why, ErrorCode::kMemoryFull));
   }
   kept.rows->Save();
   if (NoteSavedRows()) kept.MarkDirty();

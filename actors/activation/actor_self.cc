@@ -4,7 +4,7 @@
 #include "troupe/actors/activation/actor_parts.h"
 #include "troupe/actors/activation/framework_methods.h"
 #include "troupe/runtime/cluster_clock.h"
-#include "troupe/runtime/exception_words.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/runtime/printable.h"
 
 namespace troupe {

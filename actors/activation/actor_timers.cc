@@ -51,7 +51,7 @@ bool ActorTimer::running() const { return entry_.get() != nullptr && entry_->tim
 ActorTimer ActorTimers::Start(TimerOptions options, ActorTimer::Work work) {
   const absl::Duration after = options.after.value_or(options.every);
   if (auto complaint = Complaint(entries_.size(), after, options.every); !complaint.empty()) {
-    kj::throwFatalException(Failed(complaint));
+    Throw(Failed(complaint));
   }
   auto entry = kj::refcounted<ActorTimer::Entry>(*this, options, kj::mv(work));
   entry->due_ = timer_.now() + ToKj(after);

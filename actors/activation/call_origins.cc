@@ -73,7 +73,7 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
       KJ_DEFER(--held_);
       auto safe = co_await Settled(calls_->kept_.EarlierSafe());
       if (!safe.ok()) {
-        answer = kj::mv(safe.exception());
+        answer = kj::mv(safe.error());
       } else if (calls_ == nullptr) {
         answer = Deactivated();
       } else {
@@ -81,7 +81,7 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
       }
     }
     auto outcome = co_await Settled(answer);
-    if (!outcome.ok()) co_await Fail(kj::mv(outcome.exception()));
+    if (!outcome.ok()) co_await Fail(kj::mv(outcome.error()));
     co_return std::move(outcome.value());
   }
 
@@ -108,9 +108,7 @@ class CallOrigins::OneWayOrigin final : public CallOrigin {
     kept_.Tell(target, interface_id, method_id, params, options.metadata);
     return {EmptyResults()};
   }
-  kj::Promise<Payload> Refuse(kj::Exception&& why) override {
-    kj::throwFatalException(kj::mv(why));
-  }
+  kj::Promise<Payload> Refuse(kj::Exception&& why) override { Throw(kj::mv(why)); }
 
  private:
   KeptState& kept_;
@@ -403,7 +401,7 @@ kj::Promise<Payload> CallOrigins::CallWithoutTurn(CallHeader header, Payload par
 
 kj::Own<CallScope> CallOrigins::BeginScope(std::string_view called) {
   kept_.RequireRun(called);
-  if (self_.stopped) kj::throwFatalException(Deactivated());
+  if (self_.stopped) Throw(Deactivated());
   // A one-way call that is retried has the same run id, but its scopes need new ids. A replay needs
   // the old ones. So half of the id is random, and the journal records it.
   const Id128 name = kept_.Frame().TakeId(self_.id, kActivationInterface, 0);

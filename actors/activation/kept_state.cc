@@ -146,10 +146,9 @@ void KeptState::Erase() {
 void KeptState::SaveRows() {
   if (!has_unsaved_rows()) return;
   if (savepoint != nullptr && !savepoint->Cover(*rows)) {
-    kj::throwFatalException(
-        Failed(absl::StrCat("calls that can still be undone would change more than ",
-                            kSavepointBytesMax >> 20, " MiB or ", kSavepointRowsMax, " rows of ",
-                            self_.Name(), ", so the turn has been undone")));
+    Throw(Failed(absl::StrCat("calls that can still be undone would change more than ",
+                              kSavepointBytesMax >> 20, " MiB or ", kSavepointRowsMax, " rows of ",
+                              self_.Name(), ", so the turn has been undone")));
   }
   rows->Save();
 }
@@ -168,7 +167,7 @@ bool KeptState::NoteMoved(Turn& saved) {
 
 void KeptState::RequireTurn(std::string_view called) const {
   if (open()) return;
-  kj::throwFatalException(Failed(absl::StrCat(
+  Throw(Failed(absl::StrCat(
       "actor ", self_.Name(), " called ", std::string(called),
       reads > 0 ? " in a $Troupe.readOnly method" : " outside of its turns",
       ": call it in a turn that may change the actor, such as a method without $Troupe.readOnly")));
@@ -177,7 +176,7 @@ void KeptState::RequireTurn(std::string_view called) const {
 void KeptState::RequireTurnThatGoesOn(std::string_view called) const {
   RequireTurn(called);
   if (turn->kind != TurnKind::kDeactivate) return;
-  kj::throwFatalException(Failed(
+  Throw(Failed(
       absl::StrCat("actor ", self_.Name(), " called ", std::string(called),
                    " in OnDeactivate(), its object's last turn: call it in an earlier one")));
 }
@@ -185,12 +184,12 @@ void KeptState::RequireTurnThatGoesOn(std::string_view called) const {
 void KeptState::RequireRun(std::string_view called) const {
   RequireFinal(called);
   if (in_run()) return;
-  kj::throwFatalException(Failed(absl::StrCat("actor ", self_.Name(), " called ",
-                                              std::string(called), kWhereNoEffectIsAllowed)));
+  Throw(Failed(absl::StrCat("actor ", self_.Name(), " called ", std::string(called),
+                            kWhereNoEffectIsAllowed)));
 }
 
 void KeptState::RequireFinal(std::string_view called) const {
-  if (open() && turn->tentative) kj::throwFatalException(self_.parts->holder()->Forbid(called));
+  if (open() && turn->tentative) Throw(self_.parts->holder()->Forbid(called));
 }
 
 Id128 KeptState::OwnTurnId() const {
@@ -308,11 +307,11 @@ void KeptState::Tell(const ActorId& target, uint64_t interface_id, uint16_t meth
                      std::string_view reply_note, Pacing pacing) {
   RequireTurnThatGoesOn("Tell()");
   if (target.type == 0) {
-    kj::throwFatalException(
+    Throw(
         Failed("Tell() was called with an empty ref, for example of a parameter that was not set"));
   }
   if (IsChildKey(target.key)) {
-    kj::throwFatalException(
+    Throw(
         Failed(absl::StrCat("actor ", self_.Name(), " cannot use Tell() for its child ",
                             std::string(NameOfChildKey(target.key)),
                             ", because the child may end before the call is sent: make an ordinary "
@@ -320,9 +319,8 @@ void KeptState::Tell(const ActorId& target, uint64_t interface_id, uint16_t meth
   }
   const auto limit = [this](const char* what, size_t bytes, size_t most) {
     if (bytes <= most) return;
-    kj::throwFatalException(
-        Failed(absl::StrCat("actor ", self_.Name(), " cannot make this one-way call: ", what,
-                            " would take ", bytes, " bytes; at most ", most, " are allowed")));
+    Throw(Failed(absl::StrCat("actor ", self_.Name(), " cannot make this one-way call: ", what,
+                              " would take ", bytes, " bytes; at most ", most, " are allowed")));
   };
   limit("the key of the called actor", target.key.size(), kKeyBytesMax);
   limit("its parameters", params.size_bytes(), kOneWayCallBytesMax);
@@ -364,11 +362,11 @@ void KeptState::CheckCongestion(const ActorId& target, uint16_t method_id) {
     return congestion.NoteFeeder(PlaceOfMethod(self_.key_hash), *place);
   }
   RefuseTurn();
-  kj::throwFatalException(Overloaded(
-      absl::StrCat(
-          "actor ", self_.Name(), " cannot make another one-way call now: too many wait for ",
-          self_.worker.NameOf(target), ", or for an actor that it tells; call again later"),
-      ErrorCode::kCongested));
+  Throw(Overloaded(absl::StrCat("actor ", self_.Name(),
+                                " cannot make another one-way call now: too many wait for ",
+                                self_.worker.NameOf(target),
+                                ", or for an actor that it tells; call again later"),
+                   ErrorCode::kCongested));
 }
 
 // Returns the place that stands for this turn's method at one actor, or at all actors of a type.

@@ -44,7 +44,7 @@ CallMetadata ReadTurns::Metadata() {
   if (const InboundCall* call = Current()) return MetadataForMethod(call->header().metadata, call);
   for (const auto& [number, read] : reads_) {
     if (read->call.get() == nullptr || read->call->header().metadata.empty()) continue;
-    kj::throwFatalException(Failed(
+    Throw(Failed(
         "cannot tell to which $readOnly call this code belongs: ask who calls in the method or "
         "in a coroutine, not in a callback of a promise"));
   }

@@ -61,6 +61,7 @@ void TypeTable::Add(capnp::InterfaceSchema schema, ActorType type) {
   type.erase = {type.name + ".$erase"};
   type.interface = schema;
   type.interceptors = interceptors_;
+  type.provided = provided_;
   AddMethods(schema, type);
   type.interface_outline = OutlineOf(schema);
   type.outline = OutlineOfType(schema, type.state, type.stored.by_name, type.stored.maps,
@@ -74,9 +75,8 @@ void TypeTable::Add(capnp::InterfaceSchema schema, ActorType type) {
   if (type.options.idle_timeout) type.idle_timeout = *type.options.idle_timeout;
   if (const auto life = type.options.expire_after) {
     if (*life < absl::Seconds(5) || *life == absl::InfiniteDuration()) {
-      kj::throwFatalException(
-          Failed(absl::StrCat("expire_after of ", type.name, " is ", absl::FormatDuration(*life),
-                              "; expected a finite time of at least 5s")));
+      Throw(Failed(absl::StrCat("expire_after of ", type.name, " is ", absl::FormatDuration(*life),
+                                "; expected a finite time of at least 5s")));
     }
     type.options.expire_after = absl::Ceil(*life, absl::Milliseconds(1));  // As it is stored.
     if (type.idle_timeout <= absl::ZeroDuration() || type.idle_timeout > *life)
@@ -89,13 +89,13 @@ void TypeTable::Add(capnp::InterfaceSchema schema, ActorType type) {
   type.memory_only = type.options.memory_only || Has(annotations, kMemoryOnly);
   type.starts_empty = !type.durable && Has(annotations, kStartsEmpty);
   if (type.durable && type.memory_only) {
-    kj::throwFatalException(Failed(absl::StrCat(
-        "actor type ", type.name, " is both durable and memory-only: choose one of the two")));
+    Throw(Failed(absl::StrCat("actor type ", type.name,
+                              " is both durable and memory-only: choose one of the two")));
   }
   if (!types_.emplace(type.id, type).second) {
-    kj::throwFatalException(Failed(absl::StrCat("actor type ", type.name,
-                                                " is hosted twice: call Host() once for it, or "
-                                                "give the second interface an id of its own")));
+    Throw(Failed(absl::StrCat("actor type ", type.name,
+                              " is hosted twice: call Host() once for it, or "
+                              "give the second interface an id of its own")));
   }
 }
 
@@ -126,9 +126,9 @@ void TypeTable::AddModule(std::shared_ptr<Module> module) {
   }
   const bool reserved = added.table() != 0 && added.table() < kFirstOwnTable && !added.built_in();
   if (reserved || added.table() >= kTablesMax || ModuleOf(added.table()) != nullptr) {
-    kj::throwFatalException(Failed(absl::StrCat(
-        "a module cannot have table ", added.table(), ": expected a number from ", kFirstOwnTable,
-        " to ", kTablesMax - 1, " that no other module of the program has")));
+    Throw(Failed(absl::StrCat("a module cannot have table ", added.table(),
+                              ": expected a number from ", kFirstOwnTable, " to ", kTablesMax - 1,
+                              " that no other module of the program has")));
   }
   modules_.push_back(std::move(module));
   ListFrameworkMethods();
@@ -158,7 +158,7 @@ void TypeTable::Extend(NodeSelf& node, NodeExtensions& extensions) {
       if (method.right != nullptr) type.rights[number] = absl::StrCat(type.name, ".", method.right);
     }
     if (!type.options.expire_after || framework_methods_->Find(kEraseMethod) != nullptr) continue;
-    kj::throwFatalException(Failed(absl::StrCat(
+    Throw(Failed(absl::StrCat(
         type.name,
         " has expire_after, but no module erases it: link troupe::all, or add the module "
         "for erasing actors (docs/guide/modules.md)")));

@@ -56,7 +56,7 @@ ModuleContext::Effect TurnContext::BeginEffect(std::string_view called) {
 ActorAccess& TurnContext::Access(std::string_view) {
   // A stopped activation must not read its rows. Another node may have become the primary, and the
   // store may then mix that node's newer rows with those that this activation remembers.
-  if (self_.stopped) kj::throwFatalException(Disconnected("the actor has been deactivated"));
+  if (self_.stopped) Throw(Disconnected("the actor has been deactivated"));
   return self_.turns.Parts();
 }
 

@@ -33,14 +33,14 @@ class TurnContext final : public ModuleContext, private ParentSide {
   CallMetadata Metadata() const override { return self_.turns.MetadataOfCall(); }
   const Log& log() const override;
   absl::Time Now() const override { return origins_.Now(); }
-  uint64_t Random() override { return origins_.Random(); }
+  uint64_t Random() const override { return origins_.Random(); }
   std::string KeyBeside(std::string_view name) const override;
   kj::Own<CallOrigin> Origin() override { return origins_.OfTurns(); }
   kj::Own<CallOrigin> OneWayOrigin() override { return origins_.Told(); }
   kj::Own<CallScope> BeginScope(std::string_view called) override {
     return origins_.BeginScope(called);
   }
-  Task<void> Sleep(absl::Duration duration) override { return origins_.Sleep(duration); }
+  Task<void> Sleep(absl::Duration duration) const override { return origins_.Sleep(duration); }
   kj::Promise<void> RunElsewhere(kj::Function<void()> work,
                                  std::shared_ptr<std::string> result) override {
     return origins_.Offload(kj::mv(work), std::move(result));
@@ -52,6 +52,9 @@ class TurnContext final : public ModuleContext, private ParentSide {
     return origins_.Request(request, kj::mv(send));
   }
   NodeParts node() override;
+  void* FindProvided(const std::type_info& type) const override {
+    return self_.type.provided->Find(type);
+  }
   ActorTimer AddTimer(TimerOptions options, ActorTimer::Work work) override;
   void Deactivate() override;
   void Erase() override;

@@ -84,8 +84,7 @@ void CheckGrowth(const ActorSelf& self, const KeptState& kept, int64_t growth_by
   if (kept.has_effects()) return self.worker.memory().NoteOvergrowth(MethodOfTurn(self, turn));
   const std::string needs =
       growth_bytes == 0 ? "room for its answer" : absl::StrCat(growth_bytes, " more bytes");
-  kj::throwFatalException(
-      NoMemoryForTurn(self, " has been undone, because it needs " + needs, why));
+  Throw(NoMemoryForTurn(self, " has been undone, because it needs " + needs, why));
 }
 
 std::optional<absl::Time> CopyPacer::WaitUntil(const ActorSelf& self, const KeptState& kept,

@@ -32,7 +32,7 @@ AnyRef AnyRef::Of(capnp::Capability::Client capability) {
   if (hook->isNull()) return AnyRef();
   auto ref = FindRef(*hook);
   if (!ref) {
-    kj::throwFatalException(Failed("a capability is not a ref of an actor; ask for it with Get()"));
+    Throw(Failed("a capability is not a ref of an actor; ask for it with Get()"));
   }
   return *std::move(ref);
 }

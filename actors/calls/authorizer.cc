@@ -2,7 +2,7 @@
 
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/registry.h"
-#include "troupe/runtime/exception_words.h"
+#include "troupe/runtime/fail.h"
 
 namespace troupe {
 

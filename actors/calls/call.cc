@@ -18,7 +18,7 @@ HashInput HashOfId(const Id128& id) {
 
 void FailIfMalformed(kj::Own<InboundCall>& call, kj::FunctionParam<void()> answer) {
   KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { answer(); })) {
-    if (call.get() == nullptr || call->answered()) kj::throwFatalException(kj::mv(*e));
+    if (call.get() == nullptr || call->answered()) Throw(kj::mv(*e));
     call->Finish(Failed(Words(*e)));
   }
 }

@@ -9,7 +9,7 @@ namespace troupe {
 namespace {
 
 [[noreturn]] void Refuse(const std::string& why) {
-  kj::throwFatalException(Failed(absl::StrCat("metadata of a call: ", why)));
+  Throw(Failed(absl::StrCat("metadata of a call: ", why)));
   KJ_UNREACHABLE;
 }
 

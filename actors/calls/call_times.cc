@@ -6,7 +6,7 @@
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/registry.h"
 #include "troupe/rpc/status.h"
-#include "troupe/runtime/call_error.h"
+#include "troupe/runtime/error.h"
 #include "troupe/runtime/printable.h"
 
 namespace troupe {

@@ -130,9 +130,7 @@ void SendAnswerFrame(FrameStream& stream, uint64_t number, AnswerHead::Outcome o
 
 // ---- Reading
 
-[[noreturn, gnu::cold]] void ThrowMalformed(const char* what) {
-  kj::throwFatalException(Failed(what));
-}
+[[noreturn, gnu::cold]] void ThrowMalformed(const char* what) { Throw(Failed(what)); }
 
 // Each of the following functions removes what it has read from `in`.
 std::string_view NextBytes(std::string_view& in, size_t size) {

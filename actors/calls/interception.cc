@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "troupe/actors/interceptor.h"
-#include "troupe/runtime/exception_words.h"
+#include "troupe/runtime/fail.h"
 
 namespace troupe {
 namespace {

@@ -16,22 +16,21 @@ using Table = kj::ArrayPtr<kj::Maybe<kj::Own<capnp::ClientHook>>>;
 
 void EncodeRefs(Table table, wire::RefTable::Builder out) {
   if (table.size() > kRefsMax) {
-    kj::throwFatalException(Failed(absl::StrCat("a message holds ", table.size(), " refs; at most ",
-                                                kRefsMax, " are possible")));
+    Throw(Failed(absl::StrCat("a message holds ", table.size(), " refs; at most ", kRefsMax,
+                              " are possible")));
   }
   auto refs = out.initRefs(static_cast<unsigned>(table.size()));
   for (unsigned i = 0; i < refs.size(); ++i) {
     KJ_IF_MAYBE (hook, table[i]) {
       const ActorId* actor = FindActor(**hook);
       if (actor == nullptr) {
-        kj::throwFatalException(
+        Throw(
             Failed("a capability that is not a ref of an actor cannot be sent or kept: parameters, "
                    "results and state outlive the process that it lives in"));
       }
       if (actor->key.size() > kKeyBytesMax) {
-        kj::throwFatalException(
-            Failed(absl::StrCat("a ref cannot be sent or kept: its key has ", actor->key.size(),
-                                " bytes; at most ", kKeyBytesMax, " are allowed")));
+        Throw(Failed(absl::StrCat("a ref cannot be sent or kept: its key has ", actor->key.size(),
+                                  " bytes; at most ", kKeyBytesMax, " are allowed")));
       }
       EncodeActor(*actor, refs[i]);
     }

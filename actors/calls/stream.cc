@@ -10,9 +10,9 @@ Stream::Stream(const AnyRef& to, StreamOptions options)
     : to_(to), options_(options), tasks_(errors_) {
   if (options.calls < 1 || options.calls > kStreamCallsMax || options.bytes < 1 ||
       options.bytes > kStreamBytesMax) {
-    kj::throwFatalException(Failed(absl::StrCat(
-        "the window of a stream is ", options.calls, " calls and ", options.bytes,
-        " bytes, expected 1 to ", kStreamCallsMax, " calls and 1 to ", kStreamBytesMax, " bytes")));
+    Throw(Failed(absl::StrCat("the window of a stream is ", options.calls, " calls and ",
+                              options.bytes, " bytes, expected 1 to ", kStreamCallsMax,
+                              " calls and 1 to ", kStreamBytesMax, " bytes")));
   }
 }
 

@@ -2,7 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/rpc/status.h"
-#include "troupe/runtime/call_error.h"
+#include "troupe/runtime/error.h"
 
 namespace troupe {
 namespace {

@@ -53,9 +53,8 @@ CallMetadata MetadataOfUser(std::string_view name, const Claims& claims) {
   for (const auto& [claim, value] : claims)
     absl::StrAppend(&lines, absl::Utf8SafeCEscape(claim), "\n", absl::Utf8SafeCEscape(value), "\n");
   if (lines.size() > kPassedClaimsBytesMax) {
-    kj::throwFatalException(
-        Failed(absl::StrCat("the claims to pass on have ", lines.size(),
-                            " bytes, expected at most ", kPassedClaimsBytesMax)));
+    Throw(Failed(absl::StrCat("the claims to pass on have ", lines.size(),
+                              " bytes, expected at most ", kPassedClaimsBytesMax)));
   }
   return CallMetadata().With(kUser, std::string(kUserPrefix).append(name)).With(kUserClaims, lines);
 }

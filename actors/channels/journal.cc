@@ -591,15 +591,15 @@ Task<Payload> Journal::Perform(StepKey&& key, Query&& query, const Step* known) 
       outcome = std::move(got.value());
       break;
     }
-    if (open.query.is_refusal == nullptr || !open.query.is_refusal(got.exception())) {
-      outcome = kj::mv(got.exception());
+    if (open.query.is_refusal == nullptr || !open.query.is_refusal(got.error())) {
+      outcome = kj::mv(got.error());
       break;
     }
     if (!has_effects()) {
-      Refuse(kj::mv(got.exception()));
+      Refuse(kj::mv(got.error()));
       break;
     }
-    open.trouble = Words(got.exception());
+    open.trouble = Words(got.error());
     auto later = shard_->host_.timer().afterDelay(ToKj(pause = kQueryAgain.Next(pause)));
     co_await later;
     if (open.is_stale()) co_await Fail(ExecutionEnded());
@@ -614,7 +614,7 @@ Task<Payload> Journal::Perform(StepKey&& key, Query&& query, const Step* known) 
   }
   open.Close();
   auto got = co_await Settled(heard);
-  if (!got.ok()) co_await Fail(kj::mv(got.exception()));
+  if (!got.ok()) co_await Fail(kj::mv(got.error()));
   co_return std::move(got.value());
 }
 

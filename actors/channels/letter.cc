@@ -18,7 +18,7 @@ namespace {
 constexpr size_t kWord = sizeof(capnp::word);
 
 void ExpectOfLetter(bool holds) {
-  if (!holds) kj::throwFatalException(Failed("a message between shards is malformed"));
+  if (!holds) Throw(Failed("a message between shards is malformed"));
 }
 
 }  // namespace

@@ -22,7 +22,7 @@ void ForEachLink(const Letter::Content& ask, const AskNote& note, auto visit) {
     std::string_view key;
     if (links > kChainMax || !TakeFlat(in, head) || head.key_bytes > kKeyBytesMax ||
         !TakeBytes(in, head.key_bytes, key))
-      kj::throwFatalException(Failed("the chain of a call is malformed"));
+      Throw(Failed("the chain of a call is malformed"));
     visit(ActorView(head.type, key), head);
   }
 }

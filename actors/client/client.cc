@@ -101,9 +101,9 @@ kj::Own<CallScope> Client::Impl::BeginScope(std::string_view what) {
     }
   }
   if (scopes_.size() >= kScopesMax) {
-    kj::throwFatalException(Overloaded(
-        absl::StrCat("this client already has the maximum of ", kScopesMax, " open ",
-                     std::string(what), "; begin another one when one of them has ended")));
+    Throw(Overloaded(absl::StrCat("this client already has the maximum of ", kScopesMax, " open ",
+                                  std::string(what),
+                                  "; begin another one when one of them has ended")));
   }
   scopes_.push_back(kj::refcounted<ScopeCaller>(*this));
   return kj::refcounted<ScopeCaller::Scope>(kj::addRef(*scopes_.back()));
@@ -123,15 +123,15 @@ Client::Impl::Impl(Host& host, ClientOptions options)
       observers_(host, links_, worker_),
       finder_(host, options_.nodes, links_, router_, troubles_,
               [this](SharedMap map) { OnChoice(std::move(map)); }) {
-  KJ_REQUIRE(!options_.nodes.empty(),
-             "ClientOptions::nodes is empty: a client needs the host:port of at least one node");
+  Require(!options_.nodes.empty(),
+          "ClientOptions::nodes is empty: a client needs the host:port of at least one node");
   for (const auto& node : options_.nodes) {
     if (IsDialAddress(node)) continue;
-    kj::throwFatalException(Failed(absl::StrCat(
+    Throw(Failed(absl::StrCat(
         "ClientOptions::nodes has \"", node,
         "\"; expected host:port, such as 10.0.0.1:7100, node1.example:7100 or [::1]:7100")));
   }
-  KJ_REQUIRE(options_.certs.empty(), "a client with a Host has the certificates of its UvMachine");
+  Require(options_.certs.empty(), "a client with a Host has the certificates of its UvMachine");
   finder_.Start();
 }
 
@@ -338,7 +338,7 @@ Client::~Client() {
 
 Client::Impl& Client::impl() const { return thread_ ? thread_->impl() : *impl_; }
 std::thread::id Client::thread_id() const {
-  KJ_REQUIRE(thread_ != nullptr, "a client with a Host needs no Run(): call the function itself");
+  Require(thread_ != nullptr, "a client with a Host needs no Run(): call the function itself");
   return thread_->id();
 }
 void Client::Post(kj::Function<Task<void>()> work) {

@@ -22,7 +22,7 @@ Client::Thread::Thread(ClientOptions options) {
   std::future<void> started = started_.get_future();
   thread_ = StartGuestThread("troupe-client", [this, options = std::move(options)] {
     KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { Run(options); }))
-      started_.set_exception(std::make_exception_ptr(CallError(kj::mv(*e))));
+      started_.set_exception(std::make_exception_ptr(Error(kj::mv(*e))));
   });
   id_ = thread_.get_id();
   KJ_ON_SCOPE_FAILURE(thread_.join());
@@ -30,6 +30,7 @@ Client::Thread::Thread(ClientOptions options) {
 }
 
 void Client::Thread::Run(ClientOptions options) {
+  const ThrowsErrors throws_errors;
   UvMachineOptions wanted{.node = options.name};
   const std::string certs = std::exchange(options.certs, "");
   if (!certs.empty()) {

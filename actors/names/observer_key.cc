@@ -60,17 +60,17 @@ bool IsObserverKey(std::string_view key) { return key.starts_with(kObserverPrefi
 
 std::string_view CheckUserKey(std::string_view key) {
   if (IsObserverKey(key)) {
-    kj::throwFatalException(Failed(
+    Throw(Failed(
         "a key cannot begin with the bytes \"\\x00troupe observer\\x00\", which are reserved for "
         "observers; use the ref that Client::Observe() returned, or another key"));
   }
   if (IsPoolKey(key)) {
-    kj::throwFatalException(
+    Throw(
         Failed("a key cannot begin with the bytes \"\\x00troupe pool\\x00\", which are reserved "
                "for pools; use Pool<...>(), or another key"));
   }
   if (IsChildKey(key)) {
-    kj::throwFatalException(
+    Throw(
         Failed("a key cannot begin with the bytes \"\\x00troupe child\\x00\", which are reserved "
                "for children; use Children::Ref<...>(name)"));
   }

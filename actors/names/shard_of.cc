@@ -32,9 +32,8 @@ std::map<ShardId, ActorId> ShardAddresses(const ClusterState& map) {
   }
   for (const uint64_t type : down) {
     if (IsRetired(map, type) || out.contains(map.FirstShardOf(map.RoleOfType(type)))) continue;
-    kj::throwFatalException(
-        Failed(absl::StrCat("no running node hosts the actors ", NameOf({type, "*"}, &map),
-                            ": start the nodes that are down first")));
+    Throw(Failed(absl::StrCat("no running node hosts the actors ", NameOf({type, "*"}, &map),
+                              ": start the nodes that are down first")));
   }
   return out;
 }

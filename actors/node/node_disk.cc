@@ -75,7 +75,7 @@ absl::StatusOr<DiskSeal> ReadSeal(RecordReader& records) {
 kj::Promise<void> RemoveLogFilesBefore(Machine& machine, uint64_t first) {
   return machine.Offload([&files = *machine.log_files(), first] {
     if (const absl::Status done = files.RemoveBefore(first); !done.ok())
-      kj::throwFatalException(Failed(std::string(done.message())));
+      Throw(Failed(std::string(done.message())));
   });
 }
 

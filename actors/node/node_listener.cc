@@ -110,7 +110,7 @@ Task<void> NodeListener::Greet(Accepted accepted, Membership& membership, kj::Ta
       HandOver(kj::mv(accepted.stream), accepted.peer_address, std::move(*greeting), membership);
   // Do not throw here. An exception would be a third of the cost of a refused connection.
   auto handed = co_await Settled(handing);
-  if (!handed.ok()) LogRefusal(host_, accepted.peer_address, Words(handed.exception()));
+  if (!handed.ok()) LogRefusal(host_, accepted.peer_address, Words(handed.error()));
 }
 
 kj::Promise<void> NodeListener::HandOver(kj::Own<kj::AsyncIoStream> stream, const std::string& peer,

@@ -142,6 +142,7 @@ int Main::Run() {
 int Main::RunFor(NodeOwner& owner) {
   owner_ = &owner;
   KJ_DEFER(owner_ = nullptr);
+  const ThrowsErrors throws_errors;
   try {
     return ReadSettingsAndRun();
   } catch (const kj::Exception& e) {

@@ -35,9 +35,7 @@ std::string ReplicaFrame::Join(const FrameHead& head, std::string_view body) {
   return bytes;
 }
 
-void ReplicaFrame::Refuse() {
-  kj::throwFatalException(Failed("a frame between replicas is malformed"));
-}
+void ReplicaFrame::Refuse() { Throw(Failed("a frame between replicas is malformed")); }
 
 void FrameWriter::Add(const ReplicaMessage& message) {
   const size_t before = messages_.size();

@@ -53,7 +53,7 @@ struct FieldReader {
       Refuse();
   }
   [[noreturn, gnu::cold, gnu::noinline]] static void Refuse() {
-    kj::throwFatalException(Failed("a message between replicas is malformed"));
+    Throw(Failed("a message between replicas is malformed"));
   }
   void Read(Flat auto& field) { Expect(TakeFlat(in, field)); }
   void Read(bool& field) { field = Next<uint8_t>() != 0; }

@@ -108,7 +108,7 @@ void AddToList(ShardId shard, const DiskWrite& write, std::vector<RecordChange>&
 }
 
 [[noreturn]] void RefuseReplica(ShardId shard, const std::string& problem) {
-  kj::throwFatalException(Failed(absl::StrCat(
+  Throw(Failed(absl::StrCat(
       "the replica of shard ", shard, " on disk cannot be used: ", problem,
       ". If other nodes have replicas in sync, start this node on an empty data directory")));
 }
@@ -167,8 +167,8 @@ class Reading {
     const absl::Status scanned = records_.Scan(begin, end, show, bytes_max);
     aborted_ |= absl::IsAborted(scanned);
     if (scanned.ok() || aborted_) return;
-    kj::throwFatalException(Failed(absl::StrCat("the replica of shard ", shard_,
-                                                " on disk cannot be used: ", scanned.message())));
+    Throw(Failed(absl::StrCat("the replica of shard ", shard_,
+                              " on disk cannot be used: ", scanned.message())));
   }
   std::optional<std::string> First(const EraseRecords& range) {
     std::optional<std::string> first;

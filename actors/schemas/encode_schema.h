@@ -8,7 +8,7 @@
 
 #include "capnp/schema.h"
 #include "troupe/rpc/payload.h"
-#include "troupe/runtime/call_error.h"
+#include "troupe/runtime/error.h"
 
 namespace troupe {
 

@@ -14,7 +14,7 @@
 #include "troupe/actors/state/begun_turn.h"
 #include "troupe/actors/state/replica_mutations.h"
 #include "troupe/rpc/status.h"
-#include "troupe/runtime/call_error.h"
+#include "troupe/runtime/error.h"
 
 namespace troupe {
 namespace {

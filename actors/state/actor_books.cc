@@ -52,7 +52,7 @@ ActorBooks ActorBooks::Read(std::string_view in, absl::Time written) {
   std::string_view begun;
   if (!TakeSummary(in, out.summary) ||
       (out.summary.has_begun && !(TakeFlat(in, size) && TakeBytes(in, size, begun))))
-    kj::throwFatalException(Failed("its books are malformed"));
+    Throw(Failed("its books are malformed"));
   if (out.summary.has_begun) out.begun = DecodeBegun(begun, written);
   return out;
 }

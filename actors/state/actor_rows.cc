@@ -137,10 +137,10 @@ bool Rows::IsOnDiskOnly(uint64_t number) const {
 void Rows::Write(uint64_t number, std::string bytes) {
   if (!IsRowNumber(number) || bytes.size() > kStateBytesMax ||
       all_->unsaved().bytes() > kWaitingRowBytesMax) {
-    kj::throwFatalException(Failed(
-        absl::StrCat("row ", number, " of table ", table_, " with ", bytes.size(),
-                     " bytes cannot be written: expected a number below 2^56, at most ",
-                     kStateBytesMax, " bytes, and a turn that stops when CheckRoom() says so")));
+    Throw(Failed(absl::StrCat("row ", number, " of table ", table_, " with ", bytes.size(),
+                              " bytes cannot be written: expected a number below 2^56, at most ",
+                              kStateBytesMax,
+                              " bytes, and a turn that stops when CheckRoom() says so")));
   }
   all_->Set(IdOfRow(table_, number), std::make_shared<const std::string>(std::move(bytes)));
 }

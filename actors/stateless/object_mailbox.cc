@@ -86,7 +86,7 @@ Task<void> ObjectMailbox::RunAll() {
     if (item.call.get() == nullptr) {
       auto done = kj::evalNow([&] { return item.work(); });
       auto settled = co_await Settled(done);
-      if (!settled.ok() && !ended_) owner_.OnError(nullptr, settled.exception());
+      if (!settled.ok() && !ended_) owner_.OnError(nullptr, settled.error());
       continue;
     }
     waiting_bytes_ -= item.call->params().size_bytes();
@@ -113,7 +113,7 @@ Task<void> ObjectMailbox::RunOne(InboundCall& call, const UserCode& code) {
   });
   auto settled = co_await Settled(done);
   kj::Maybe<kj::Exception> failure;
-  if (!settled.ok()) failure = kj::mv(settled.exception());
+  if (!settled.ok()) failure = kj::mv(settled.error());
   Finish(context->Outcome(failure, [&] { return absl::StrCat("a call to ", name_); }));
 }
 

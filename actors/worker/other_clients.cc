@@ -9,7 +9,7 @@
 #include "troupe/actors/worker/gateway.h"
 #include "troupe/actors/worker/monitors.h"
 #include "troupe/rpc/link.h"
-#include "troupe/runtime/exception_words.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/tls/strangers.h"
 #include "troupe/runtime/tls/wrong_protocol.h"
@@ -43,7 +43,7 @@ Task<void> OtherClients::Identify(kj::Own<kj::AsyncIoStream> stream, char first,
   if (BeginsTls(first)) {
     auto encrypting = EncryptForAnyone(self_.host, kj::mv(connection.stream));
     auto encrypted = co_await Settled(encrypting);
-    if (!encrypted.ok()) co_await Fail(kj::cp(encrypted.exception()));  // Cheaper than to throw.
+    if (!encrypted.ok()) co_await Fail(kj::cp(encrypted.error()));  // Cheaper than to throw.
     connection = kj::mv(encrypted.value());
   }
   if (connection.peer.empty()) {

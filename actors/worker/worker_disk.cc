@@ -1,7 +1,7 @@
 #include "troupe/actors/worker/worker_disk.h"
 
 #include "troupe/actors/replication/write_ahead_log.h"
-#include "troupe/runtime/exception_words.h"
+#include "troupe/runtime/fail.h"
 
 namespace troupe {
 

@@ -414,7 +414,7 @@ class Membership::Impl::PeerServer final : public control::Peer::Server {
  private:
   // A call begins a moment after it was read. Its process may have been replaced meanwhile (P1.6).
   Impl& node() {
-    if (!node_.links.IsOpen(link_)) kj::throwFatalException(Disconnected("the link has ended"));
+    if (!node_.links.IsOpen(link_)) Throw(Disconnected("the link has ended"));
     return node_;
   }
   kj::Promise<void> exchange(ExchangeContext call) override {

@@ -53,7 +53,7 @@ class Blobs {
   explicit Blobs(Client& client);
   // Throws FAILED if the actor's node runs no troupe::Program, or if the actor is a child of
   // another actor.
-  explicit Blobs(ActorContext& context);
+  explicit Blobs(const ActorContext& context);
   explicit Blobs(std::shared_ptr<BlobBackend> backend) : backend_(std::move(backend)) {}
 
   // Stores the bytes, and resolves when all replicas exist. The blob stays until Erase(), unless

@@ -301,7 +301,7 @@ class GroupingJob : public PartitionedJob<Key> {
     if constexpr (std::is_same_v<Output, Pairs<Key, Value>>) {
       while (const auto value = values.Take()) results.Add(key, *value);
     } else {
-      KJ_FAIL_REQUIRE("this job must override Reduce(), because its output has other types");
+      throw Error("this job must override Reduce(), because its output has other types");
     }
   }
 

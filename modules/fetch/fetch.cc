@@ -29,21 +29,21 @@ OutsideRequest ForJournal(const WebRequest& request) {
 
 // Throws FAILED if the request needs a key, and the calling code has none that would be the same
 // whenever it runs again.
-void AddKey(ActorContext& context, const OutsideRequest& outside, WebRequest& request) {
+void AddKey(const ActorContext& context, const OutsideRequest& outside, WebRequest& request) {
   if (!FindHeader(request.headers, kKeyHeader).empty()) return;
   if (const auto id = ModuleContext::Of(context).TakeEffectId(outside.target))
     return (void)request.headers.emplace_back(kKeyHeader, id->ToString());
   const bool is_idempotent = request.method == "PUT" || request.method == "DELETE";
   // An actor's code that is not replayed gets a better error from Request().
   if (!outside.has_effect || is_idempotent || !IsChildKey(context.id().key)) return;
-  kj::throwFatalException(Failed(
+  Throw(Failed(
       absl::StrCat("Fetch(): this ", outside.target,
                    " needs a header Idempotency-Key that names the work, such as the number "
                    "of an order, because "
                    "in a child troupe has no idempotency key that would be the same in a retry")));
 }
 
-kj::Promise<Payload> Send(ActorContext& context, WebRequest request) {
+kj::Promise<Payload> Send(const ActorContext& context, WebRequest request) {
   ModuleContext::Effect effect = ModuleContext::Of(context).BeginEffect("Fetch()");
   if (effect.should_persist && !request.give_up_after) request.give_up_after = kPersistsFor;
   auto send = [&host = ModuleContext::Of(context).node().host,
@@ -57,7 +57,7 @@ kj::Promise<Payload> Send(ActorContext& context, WebRequest request) {
 
 }  // namespace
 
-NamedTask<WebAnswer> Fetch(ActorContext& context, WebRequest request) {
+NamedTask<WebAnswer> Fetch(const ActorContext& context, WebRequest request) {
   const OutsideRequest outside = ForJournal(request);
   AddKey(context, outside, request);
   auto send = [&context, request = std::move(request)] { return Send(context, request); };

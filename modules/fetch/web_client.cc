@@ -10,7 +10,7 @@
 #include "kj/compat/url.h"
 #include "kj/exception.h"
 #include "troupe/runtime/backoff.h"
-#include "troupe/runtime/exception_words.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/runtime/kj_time.h"
 
 namespace troupe {
@@ -21,17 +21,11 @@ constexpr absl::Duration kIdleLimit = absl::Seconds(20);
 constexpr size_t kIdleMax = 64;
 constexpr size_t kOpenMax = 4096;
 constexpr size_t kAnswerBytesMax = 8 << 20;
-constexpr char kFile[] =
-    "troupe";  // The file name that marks errors made by troupe itself (see rpc/status.h).
-
-kj::Exception Error(kj::Exception::Type type, const std::string& text) {
-  return kj::Exception(type, kFile, 0, kj::heapString(text.data(), text.size()));
-}
 
 // Returns true if WebClient itself has rejected the request or the answer, for example because the
 // answer is too large. Returns false if the connection has failed.
 bool IsOwn(const kj::Exception& error) {
-  return error.getType() == kj::Exception::Type::FAILED && std::strcmp(error.getFile(), kFile) == 0;
+  return error.getType() == kj::Exception::Type::FAILED && !IsFromCallee(error);
 }
 
 }  // namespace
@@ -74,7 +68,7 @@ struct WebClient::Place {
         return out;
       }
     }
-    kj::throwFatalException(Error(
+    Throw(TroupeError(
         kj::Exception::Type::FAILED,
         absl::StrCat("expected a URL such as https://pay.example/charges, got \"", url, "\"")));
     KJ_UNREACHABLE;
@@ -106,7 +100,7 @@ Task<WebAnswer> WebClient::SendWithRetries(WebRequest request) {
     auto tried = TryInTime(place, request, attempt);
     auto outcome = co_await Settled(tried);
     const bool failed = !outcome.ok();
-    const bool malformed = failed && IsOwn(outcome.exception());
+    const bool malformed = failed && IsOwn(outcome.error());
     const bool again = (request.may_retry || !attempt.has_begun) && !malformed &&
                        (failed || SaysTryLater(outcome.value()));
     // A connection that was kept from an earlier request has failed. Most likely the service had
@@ -126,11 +120,11 @@ Task<WebAnswer> WebClient::SendWithRetries(WebRequest request) {
       if (attempt.is_late) {
         const absl::Duration limit =
             again ? request.give_up_after.value_or(request.timeout) : request.timeout;
-        co_await Fail(Error(
+        co_await Fail(TroupeError(
             OVERLOADED, absl::StrCat(url, " did not answer within ", absl::FormatDuration(limit))));
       }
       const auto type = malformed ? FAILED : attempt.has_begun ? DISCONNECTED : OVERLOADED;
-      co_await Fail(Error(type, absl::StrCat(url, ": ", Words(outcome.exception()))));
+      co_await Fail(TroupeError(type, absl::StrCat(url, ": ", Words(outcome.error()))));
     }
     auto waited = host_.timer().afterDelay(ToKj(wait));
     co_await waited;
@@ -141,14 +135,15 @@ kj::Promise<WebAnswer> WebClient::TryInTime(const Place& place, const WebRequest
                                             Attempt& attempt) {
   using enum kj::Exception::Type;
   if (open_ >= kOpenMax)
-    return Error(OVERLOADED, absl::StrCat(kOpenMax, " requests to other services are under way"));
+    return TroupeError(OVERLOADED,
+                       absl::StrCat(kOpenMax, " requests to other services are under way"));
   ++open_;
   attempt.has_begun = true;
   auto counted = kj::defer([this] { --open_; });
   auto late =
       host_.timer().afterDelay(ToKj(attempt.limit)).then([&attempt]() -> kj::Promise<WebAnswer> {
         attempt.is_late = true;
-        return Error(OVERLOADED, "no answer");
+        return TroupeError(OVERLOADED, "no answer");
       });
   auto tried = fake_ ? fake_(request) : Try(place, request, attempt.reused);
   return kj::mv(tried).AsPromise().exclusiveJoin(kj::mv(late)).attach(kj::mv(counted));
@@ -189,7 +184,7 @@ Task<kj::Own<WebClient::Connection>> WebClient::Connect(const Place& place) {
     out->client = kj::newHttpClient(table_, *out->stream);
     co_return kj::mv(out);
   }
-  co_await Fail(Error(kj::Exception::Type::DISCONNECTED, trouble));
+  co_await Fail(TroupeError(kj::Exception::Type::DISCONNECTED, trouble));
   KJ_UNREACHABLE;
 }
 
@@ -209,8 +204,8 @@ Task<WebAnswer> WebClient::Try(const Place& place, const WebRequest& request, bo
   KJ_IF_MAYBE (known, kj::tryParseHttpMethod(name.c_str())) {
     method = *known;
   } else {
-    co_await Fail(
-        Error(kj::Exception::Type::FAILED, absl::StrCat("there is no HTTP method \"", name, "\"")));
+    co_await Fail(TroupeError(kj::Exception::Type::FAILED,
+                              absl::StrCat("there is no HTTP method \"", name, "\"")));
   }
   kj::HttpHeaders headers(table_);
   headers.set(kj::HttpHeaderId::HOST, kj::heapString(place.host.c_str()));
@@ -237,11 +232,12 @@ Task<WebAnswer> WebClient::Try(const Place& place, const WebRequest& request, bo
   });
   auto reading = response.body->readAllBytes(kAnswerBytesMax);
   auto read = co_await Settled(reading);
-  if (!read.ok() && read.exception().getType() == kj::Exception::Type::FAILED) {
-    co_await Fail(Error(kj::Exception::Type::FAILED,
-                        absl::StrCat("the answer has more than ", kAnswerBytesMax, " bytes")));
+  if (!read.ok() && read.error().getType() == kj::Exception::Type::FAILED) {
+    co_await Fail(
+        TroupeError(kj::Exception::Type::FAILED,
+                    absl::StrCat("the answer has more than ", kAnswerBytesMax, " bytes")));
   } else if (!read.ok()) {
-    co_await Fail(kj::mv(read.exception()));
+    co_await Fail(kj::mv(read.error()));
   }
   const auto& body = read.value();
   answer.body.assign(reinterpret_cast<const char*>(body.begin()), body.size());

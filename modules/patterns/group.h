@@ -93,7 +93,7 @@ class GroupOf : public AnyGroup {
 // Returns the group with this name. `caller` is an actor's context, or a Client, which must outlive
 // the group.
 template <HasRef Language>
-GroupOf<Language> GetGroup(ActorContext& caller, std::string_view name) {
+GroupOf<Language> GetGroup(const ActorContext& caller, std::string_view name) {
   return GroupOf<Language>(ModuleContext::Of(caller).Origin(), name);
 }
 template <HasRef Language>

@@ -37,7 +37,7 @@ class WithPresence {
 
 // Returns the users who are present, without copying them. A user is among them from the start of
 // OnJoin() to the start of OnLeave(). The result is valid until the method ends or waits.
-const std::set<std::string>& PresentUsers(ActorContext& context);
+const std::set<std::string>& PresentUsers(const ActorContext& context);
 
 class Presence final : public Module, public RestoredRows {
  public:

@@ -39,20 +39,19 @@ class Awaiting {
   // succeeds.
   template <typename Awaitable>
   std::string Fails(Awaitable call) {
-    auto error = Error(kj::mv(call));
-    return error ? Words(*error) : "(no error)";
+    auto error = ErrorOf(kj::mv(call));
+    return error ? error->what() : "(no error)";
   }
-  // Waits for a call that must fail, and returns the error, or nullopt if the call succeeds. The
-  // type of the error tells the caller what to do (rpc/status.h).
+  // Waits for a call that must fail, and returns the error, or nullopt if the call succeeds.
   template <typename T>
-  std::optional<kj::Exception> Error(kj::Promise<T> promise) {
-    using Maybe = std::optional<kj::Exception>;
+  std::optional<Error> ErrorOf(kj::Promise<T> promise) {
+    using Maybe = std::optional<Error>;
     return Await(promise.then([](auto&&...) -> Maybe { return std::nullopt; },
-                              [](kj::Exception&& e) -> Maybe { return kj::mv(e); }));
+                              [](kj::Exception&& e) -> Maybe { return Error(kj::mv(e)); }));
   }
   template <typename T>
-  std::optional<kj::Exception> Error(Task<T> task) {
-    return Error(kj::mv(task).AsPromise());
+  std::optional<Error> ErrorOf(Task<T> task) {
+    return ErrorOf(kj::mv(task).AsPromise());
   }
 
  private:

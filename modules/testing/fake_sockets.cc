@@ -6,6 +6,7 @@
 
 #include "troupe/actors/worker/worker_extension.h"
 #include "troupe/presence/protocol/visitor.h"
+#include "troupe/runtime/fail.h"
 
 namespace troupe::testing {
 
@@ -16,7 +17,7 @@ struct FakeSockets::Sessions {
   };
 
   Visitor& Connect(const std::string& user) {
-    KJ_REQUIRE(!workers.empty(), "make FakeSockets before the first Get(), and keep a node alive");
+    Require(!workers.empty(), "make FakeSockets before the first Get(), and keep a node alive");
     Session& session = of_user[user];
     if (session.connection) return *session.connection;
     session.connection.emplace(*workers.front(), user, "", ++connections);

@@ -16,7 +16,7 @@
 //
 // Each seed runs in a child process, and several times there. So keep all that changes in
 // Scenario::model(), and have no Harness or other thread meanwhile. docs/guide/testing.md lists
-// what a Fuzzer notices without any condition. Misuse throws kj::Exception. Source: Zeller &
+// what a Fuzzer notices without any condition. Misuse throws an Error. Source: Zeller &
 // Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", 2002.
 #pragma once
 

@@ -30,7 +30,7 @@ constexpr absl::Duration kDown = absl::Seconds(1);  // How long a killed node st
 constexpr absl::Duration kPatience = absl::Minutes(1);
 
 [[noreturn]] void Refuse(const std::string& why) {
-  kj::throwFatalException(Failed(why));
+  Throw(Failed(why));
   KJ_UNREACHABLE;
 }
 
@@ -373,7 +373,7 @@ void Harness::Notify(const ActorId& watcher, const ActorId& who, Notice::Why why
   const auto* watch = lists == nullptr ? nullptr : WatchTable(lists).Find(who);
   if (watch == nullptr) {
     const auto others = Watched(watcher);
-    kj::throwFatalException(Failed(
+    Throw(Failed(
         absl::StrCat("Notify: ", watch_.NameOf(watcher), " does not watch ",
                      who.type == 0 ? absl::StrCat("node ", who.key) : watch_.NameOf(who),
                      "; it watches: ", others.empty() ? "nothing" : absl::StrJoin(others, ", "))));

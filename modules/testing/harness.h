@@ -21,7 +21,7 @@
 // Threads: use a Harness only on the thread that created it. The harness makes the thread's KJ
 // event loop, so a thread can have only one Harness at a time. Destroy all references to actors and
 // all promises before the harness. Times are absl types, in virtual time. Misuse throws
-// kj::Exception with an explanation. See docs/guide/testing.md.
+// an Error with an explanation. See docs/guide/testing.md.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -151,7 +151,7 @@ class Harness : public Awaiting<Harness> {
     return client().Observe<T>(kj::fwd<Args>(args)...);
   }
 
-  // The base class Awaiting has the functions Await(call), Fails(call) and Error(call).
+  // The base class Awaiting has the functions Await(call), Fails(call) and ErrorOf(call).
   static constexpr absl::Duration kAwaitLimit = absl::Minutes(6);  // Longer than any call can take.
 
   // ---- Time

@@ -36,7 +36,7 @@ LocalNode::~LocalNode() noexcept {
 
 void LocalNode::RequireNotStarted() const {
   if (node_.get() == nullptr) return;
-  kj::throwFatalException(
+  Throw(
       Failed("LocalNode: Host() comes before the first Get(), because a node cannot host further "
              "types after it has started"));
 }
@@ -48,14 +48,14 @@ void LocalNode::Start() {
   if (registry_.FindDurable() != nullptr) {
     data_directory_ = (std::filesystem::temp_directory_path() / "troupe-test-XXXXXX").string();
     if (mkdtemp(data_directory_.data()) == nullptr) {
-      kj::throwFatalException(Failed(absl::StrCat("LocalNode: cannot make ", data_directory_, ": ",
-                                                  std::system_category().message(errno))));
+      Throw(Failed(absl::StrCat("LocalNode: cannot make ", data_directory_, ": ",
+                                std::system_category().message(errno))));
     }
     machine_options.disk = MachineDisk{data_directory_};
     for (const auto& module : registry_.modules()) module->AddStores(*machine_options.disk, 0);
   }
   auto machine = UvMachine::Create(std::move(machine_options));
-  if (!machine.ok()) kj::throwFatalException(ToException(machine.status()));
+  if (!machine.ok()) Throw(ToException(machine.status()));
   machine_ = std::move(*machine);
   NodeOptions options;
   options.workers = workers_;
@@ -63,14 +63,14 @@ void LocalNode::Start() {
   options.membership.listen = "127.0.0.1:0";
   options.membership.config.shards = 4;
   node_ = kj::heap<Node>(*machine_, registry_, options);
-  if (auto started = node_->Start(); !started.ok()) kj::throwFatalException(ToException(started));
+  if (auto started = node_->Start(); !started.ok()) Throw(ToException(started));
   auto failure = kj::runCatchingExceptions(
       [this] { node_->Ready().exclusiveJoin(node_->Failed()).wait(machine_->wait_scope()); });
   // The node may fail to get ready, for example because it hosts no actor types.
   KJ_IF_MAYBE (e, failure) {
     node_ = nullptr;
     machine_ = nullptr;
-    kj::throwFatalException(kj::mv(*e));
+    Throw(kj::mv(*e));
   }
   client_ = kj::heap<Client>(machine_->control(), ClientOptions{.nodes = {node_->address()}});
 }
@@ -91,7 +91,7 @@ UvMachine& LocalNode::machine() {
 }
 
 void LocalNode::ThrowStillWaiting(absl::Duration limit) const {
-  kj::throwFatalException(Overloaded(
+  Throw(Overloaded(
       absl::StrCat("Await: no answer after ", absl::FormatDuration(limit),
                    ", although every call with the default deadline has ended by then: the awaited "
                    "promise is not a call, or its call has a longer deadline")));

@@ -30,10 +30,10 @@ class Bounds {
     auto outcome = co_await Settled(call);
     if (outcome.ok()) {
       inner += amount;
-    } else if (IsFromCallee(outcome.exception())) {
+    } else if (outcome.error().from_callee()) {
       outer -= amount;
     }
-    co_return outcome.Get();
+    co_return std::move(outcome).value();
   }
 
   int64_t least() const { return least_; }

@@ -13,9 +13,8 @@ void RequireMethod(capnp::InterfaceSchema schema, const std::string& actor,
   if (schema.findMethodByName(std::string(method).c_str()) != nullptr) return;
   std::vector<std::string> names;
   for (auto known : schema.getMethods()) names.push_back(known.getProto().getName().cStr());
-  kj::throwFatalException(
-      Failed(absl::StrCat(actor, " has no method \"", std::string(method),
-                          "\"; it has, as in the schema: ", absl::StrJoin(names, ", "))));
+  Throw(Failed(absl::StrCat(actor, " has no method \"", std::string(method),
+                            "\"; it has, as in the schema: ", absl::StrJoin(names, ", "))));
 }
 
 std::string Watch::NameOf(const ActorId& actor) const {

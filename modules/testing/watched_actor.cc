@@ -41,7 +41,7 @@ class WatchedActor::Context final : public ModuleContext {
   const ActorId& id() const override { return real_.id(); }
   CallMetadata Metadata() const override { return real_.Metadata(); }
   std::string KeyBeside(std::string_view name) const override { return real_.KeyBeside(name); }
-  Task<void> Sleep(absl::Duration duration) override {
+  Task<void> Sleep(absl::Duration duration) const override {
     owner_.Note(Deed::Kind::kOther, "sleeps");
     return real_.Sleep(duration);
   }
@@ -50,9 +50,10 @@ class WatchedActor::Context final : public ModuleContext {
     owner_.Note(Deed::Kind::kResult, "erases itself");
     real_.Erase();
   }
-  uint64_t Random() override { return real_.Random(); }
+  uint64_t Random() const override { return real_.Random(); }
   absl::Time Now() const override { return real_.Now(); }
   const Log& log() const override { return real_.log(); }
+  void* FindProvided(const std::type_info& type) const override { return real_.FindProvided(type); }
   NodeParts node() override { return real_.node(); }
   ActorAccess& Access(std::string_view called) override { return real_.Access(called); }
   kj::Own<CallOrigin> Origin() override { return owner_.Tap(real_.Origin()); }
@@ -124,7 +125,7 @@ ActorBase* WatchedActor::object() const {
     fake_ = stand_in->second.fake.get();
   } else if (!type_.make) {
     met_ = false;
-    kj::throwFatalException(
+    Throw(
         Unimplemented(absl::StrCat("the test has no class and no fake for ", watch_.NameOf(id_),
                                    "; call harness.Fake<", type_.name, ">(\"", id_.key,
                                    "\"), or host a class: harness.Host<", type_.name, "Actor>()")));

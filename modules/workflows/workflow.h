@@ -210,12 +210,12 @@ class WithWorkflows : public Interface::Actor, public WorkflowOwner {
 
  private:
   Task<void> ListWorkflows(std::string after, uint16_t limit,
-                           workflows::Admin::ListWorkflowsResults::Builder out) final {
+                           workflows::Admin::ListWorkflowsResults::Builder out) const final {
     workflows::List(this->context(), after, limit, out);
     return kj::READY_NOW;
   }
   Task<void> DescribeWorkflow(std::string id,
-                              workflows::Admin::DescribeWorkflowResults::Builder out) final {
+                              workflows::Admin::DescribeWorkflowResults::Builder out) const final {
     workflows::Describe(this->context(), id, out);
     return kj::READY_NOW;
   }

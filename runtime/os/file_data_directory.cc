@@ -132,7 +132,7 @@ struct FileDataDirectory::Files {
     if (error == 0 && ::fsync(directory.get()) != 0) error = errno;
     if (error == 0) return KeepBallast();
     ::unlinkat(directory.get(), temporary.c_str(), 0);
-    kj::throwFatalException(SystemFailure(absl::StrCat("write ", path, "/", name), error));
+    Throw(SystemFailure(absl::StrCat("write ", path, "/", name), error));
   }
 
   int WriteTemporary(const std::string& temporary, const std::string& name,

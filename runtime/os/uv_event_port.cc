@@ -14,6 +14,7 @@
 #include "kj/debug.h"
 #include "kj/exception.h"
 #include "kj/time.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/runtime/os/boot_clock.h"
 
 namespace troupe {
@@ -128,8 +129,7 @@ struct UvEventPort::Handles {
 };
 
 UvEventPort::UvEventPort(Inbox& inbox) : inbox_(inbox), timer_(Now()), handles_(new Handles) {
-  KJ_REQUIRE(current_port == nullptr,
-             "this thread has an event port already, and can have only one");
+  Require(current_port == nullptr, "this thread has an event port already, and can have only one");
   [[maybe_unused]] static const int hooked = ::pthread_atfork(nullptr, nullptr, &DisownPort);
   port_is_inherited = false;
   // A write to a closed connection must not end the process. A guest thread blocks that signal.
@@ -223,9 +223,9 @@ bool UvEventPort::BeginRound(Sleep sleep) {
 }
 
 bool UvEventPort::Turn(Sleep sleep) {
-  KJ_REQUIRE(!port_is_inherited,
-             "this UvMachine was made before fork(), and belongs to the parent process: make the "
-             "machine and its clients after fork()");
+  Require(!port_is_inherited,
+          "this UvMachine was made before fork(), and belongs to the parent process: make the "
+          "machine and its clients after fork()");
   ArmTimer();
   const bool may_sleep = sleep == Sleep::kAllowed && inbox_.TrySleep();
   uv_run(&handles_->loop, may_sleep ? UV_RUN_ONCE : UV_RUN_NOWAIT);

@@ -13,6 +13,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "kj/debug.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/runtime/os/crash_handler.h"
 #include "troupe/runtime/os/file_data_directory.h"
 #include "troupe/runtime/os/memory_guard.h"
@@ -197,6 +198,7 @@ kj::Promise<void> UvMachine::StartWorkers(
 
 void UvMachine::RunWorker(size_t index) {
   SetThreadName(absl::StrCat("worker-", index));
+  const ThrowsErrors throws_errors;
   Worker& self = *workers_[index];
   self.host.Enter();
   {

@@ -126,7 +126,7 @@ kj::Own<ThreadHandle> UvThreads::Start(ThreadOptions options, ThreadBody body) {
     std::thread(&Thread::Run, thread, std::move(options), std::move(entered)).detach();
     ++shared_->running;
   }
-  KJ_IF_MAYBE (e, error.get()) kj::throwFatalException(kj::mv(*e));
+  KJ_IF_MAYBE (e, error.get()) Throw(kj::mv(*e));
   return kj::heap<Handle>(std::move(thread));
 }
 

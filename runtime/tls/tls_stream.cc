@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "kj/debug.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/runtime/socket_address.h"
 #include "troupe/runtime/tls/wrong_protocol.h"
 
@@ -47,12 +48,10 @@ kj::Promise<void> TlsStream::Receive(size_t min_bytes) {
   if (received.size() != room) received = kj::heapArray<kj::byte>(room);
   return socket_->tryRead(received.begin(), min_bytes, room).then([this](size_t size) {
     if (peer_ != nullptr && peer_->fault() != nullptr) {
-      kj::throwFatalException(
-          kj::Exception(kj::Exception::Type::DISCONNECTED, __FILE__, __LINE__,
-                        kj::str("the TLS peer's certificate ", peer_->fault())));
+      Throw(kj::Exception(kj::Exception::Type::DISCONNECTED, __FILE__, __LINE__,
+                          kj::str("the TLS peer's certificate ", peer_->fault())));
     }
-    if (size == 0)
-      kj::throwFatalException(KJ_EXCEPTION(DISCONNECTED, "the TLS peer has disconnected"));
+    if (size == 0) Throw(KJ_EXCEPTION(DISCONNECTED, "the TLS peer has disconnected"));
     flowing_ = size == session_->received.size();
     session_->unread = session_->received.slice(0, size);
   });
@@ -179,7 +178,7 @@ Task<void> TlsStream::Accept(StrangerThreads& strangers, Inbox& inbox) {
                                    SSL_get0_peer_certificate(session->ssl()) != nullptr);
     });
     auto stepped = co_await Settled(stepping);
-    if (!stepped.ok()) co_await Fail(kj::cp(stepped.exception()));  // Cheaper than to throw.
+    if (!stepped.ok()) co_await Fail(kj::cp(stepped.error()));  // Cheaper than to throw.
     spent = stepped.value();
     auto ending = EndStep();
     co_await ending;

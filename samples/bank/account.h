@@ -11,5 +11,5 @@ class AccountActor final : public Account::Actor {
     context().Tell(to).Deposit(amount);
     co_return state_.balance;
   }
-  Task<uint64_t> Balance() override { co_return state_.balance; }
+  Task<uint64_t> Balance() const override { co_return state_.balance; }
 };

@@ -20,7 +20,7 @@ class RoomActor final : public Room::Actor, public troupe::WithPresence {
     Events().Tell([&](auto& all) { all.Posted(posts.back()); });
     co_return;
   }
-  Task<RoomView::Value> Look() override {
+  Task<RoomView::Value> Look() const override {
     const auto& users = troupe::PresentUsers(context());
     co_return {state_.posts, {users.begin(), users.end()}};
   }

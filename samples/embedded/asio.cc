@@ -23,7 +23,7 @@ int main(int argc, char** argv) try {
     });
   }
   io.run();
-} catch (const troupe::CallError& error) {
+} catch (const troupe::Error& error) {
   std::cerr << "failed: " << error.what() << "\n";
   return 1;
 }

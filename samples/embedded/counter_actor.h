@@ -4,5 +4,5 @@
 
 class CounterActor final : public Counter::Actor {
   Task<uint64_t> Add(uint64_t by) override { co_return state_.value += by; }
-  Task<uint64_t> Value() override { co_return state_.value; }
+  Task<uint64_t> Value() const override { co_return state_.value; }
 };

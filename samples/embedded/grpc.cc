@@ -20,7 +20,7 @@ class VisitsService final : public visits::Visits::CallbackService {
     grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
     client_.Get<Counter>("page/" + page->name()).Add(1).Then([=](troupe::Outcome<uint64_t> added) {
       if (!added.ok())
-        return reactor->Finish({grpc::UNAVAILABLE, added.exception().getDescription().cStr()});
+        return reactor->Finish({grpc::UNAVAILABLE, added.error().getDescription().cStr()});
       total->set_value(added.value());
       reactor->Finish(grpc::Status::OK);
     });

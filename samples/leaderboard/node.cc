@@ -19,8 +19,10 @@ class LeaderboardActor final : public Leaderboard::Actor {
     scores_.Erase(player);
     co_return;
   }
-  Task<int64_t> Score(std::string player) override { co_return scores_.Get(player).value_or(0); }
-  Task<void> Top(uint16_t count, Leaderboard::TopResults::Builder out) override {
+  Task<int64_t> Score(std::string player) const override {
+    co_return scores_.Get(player).value_or(0);
+  }
+  Task<void> Top(uint16_t count, Leaderboard::TopResults::Builder out) const override {
     out.setPlayers(scores_.size());
     auto places = out.initPlaces(std::min<size_t>(count, scores_.size()));
     unsigned next = 0;

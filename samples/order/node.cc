@@ -21,7 +21,7 @@ class CustomerActor final : public troupe::WithWorkflows<Customer, CustomerActor
 class WalletActor final : public Wallet::Actor {
   Task<uint64_t> Deposit(uint64_t amount) override { co_return state_.balance += amount; }
   Task<void> Withdraw(uint64_t amount) override {
-    if (amount > state_.balance) co_await troupe::Fail("the balance is too small");
+    if (amount > state_.balance) throw troupe::Error("the balance is too small");
     state_.balance -= amount;
   }
 };

@@ -6,9 +6,9 @@
 class WallActor final : public Wall::Actor {
   Task<void> Post(std::string text, uint32_t seconds) override {
     Recent::Of(context()).Add(text, absl::Seconds(seconds));
-    if (text == "spam") co_await troupe::Fail("no spam");  // Undoes Add().
+    if (text == "spam") throw troupe::Error("no spam");  // Undoes Add().
   }
-  Task<std::string> Read() override {
+  Task<std::string> Read() const override {
     std::string all;
     for (const std::string& text : Recent::Of(context()).List()) all += text + ";";
     co_return all;

@@ -5,10 +5,10 @@
 class SavingsActor final : public Savings::Actor {
   Task<uint64_t> Deposit(uint64_t amount) override { co_return state_.balance += amount; }
   Task<uint64_t> Withdraw(uint64_t amount) override {
-    if (amount > state_.balance) co_await troupe::Fail("the balance is too small");
+    if (amount > state_.balance) throw troupe::Error("the balance is too small");
     co_return state_.balance -= amount;
   }
-  Task<uint64_t> Balance() override { co_return state_.balance; }
+  Task<uint64_t> Balance() const override { co_return state_.balance; }
 };
 
 int main(int argc, char** argv) { return troupe::Main(argc, argv).Host<SavingsActor>().Run(); }

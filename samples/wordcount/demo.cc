@@ -18,7 +18,6 @@
 #include "absl/strings/str_join.h"
 #include "kill_run.h"
 #include "text.h"
-#include "troupe/rpc/status.h"
 #include "troupe/runtime/flags.h"
 #include "troupe/runtime/json_text.h"
 #include "troupe/runtime/task.h"
@@ -278,8 +277,8 @@ int main(int argc, char** argv) {
     const int code = demo.Run();
     if (code == 0 && !options.keep) std::filesystem::remove_all(directory);
     return code;
-  } catch (kj::Exception& e) {
-    Die(absl::StrCat(troupe::Words(e), "; the logs of the nodes are in ", directory), 1);
+  } catch (const troupe::Error& e) {
+    Die(absl::StrCat(e.what(), "; the logs of the nodes are in ", directory), 1);
   } catch (std::exception& e) {
     Die(absl::StrCat(e.what(), "; the logs of the nodes are in ", directory), 1);
   }

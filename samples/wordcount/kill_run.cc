@@ -10,7 +10,6 @@
 #include "capnp/serialize.h"
 #include "troupe/actors/call.capnp.h"
 #include "troupe/actors/names/shard_of.h"
-#include "troupe/rpc/status.h"
 
 namespace {
 
@@ -93,7 +92,7 @@ troupe::Task<void> KillRun::Crash(size_t victim) {
   say_(absl::StrCat("calling crash() of Word/", actor.key, ", which reads from a null pointer"));
   auto call = client_->Get<Word>(actor.key).Crash();
   auto answer = co_await troupe::Settled(call);
-  if (!answer.ok()) say_(absl::StrCat("the caller is told: ", troupe::Words(answer.exception())));
+  if (!answer.ok()) say_(absl::StrCat("the caller is told: ", answer.error().what()));
   auto ended =
       WaitFor("the end of the crashed node", kRecoveryLimit,
               [this, victim](const Coverage&) { return cluster_.Ended(victim).has_value(); });
@@ -137,7 +136,7 @@ troupe::Task<void> KillRun::WaitFor(std::string what, absl::Duration limit,
     if (host_.clock().Now() > deadline) {
       auto failure = troupe::Overloaded(
           absl::StrCat("waited ", absl::FormatDuration(limit), " in vain for ", what));
-      co_await troupe::Fail(kj::mv(failure));
+      throw troupe::Error(kj::mv(failure));
     }
     auto slept = Sleep(absl::Milliseconds(5));
     co_await slept;

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "troupe/rpc/status.h"
-
 namespace {
 
 constexpr absl::Duration kCallLimit = absl::Seconds(60);
@@ -66,7 +64,7 @@ void Load::Answered(size_t slot, kj::Maybe<kj::Exception> failure) {
   free_slots_.push_back(slot);
   KJ_IF_MAYBE (e, failure) {
     ++errors_;
-    last_error_ = troupe::Words(*e);
+    last_error_ = troupe::Error(kj::cp(*e)).what();
   } else {
     ++answered_;
   }

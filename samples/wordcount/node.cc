@@ -4,7 +4,7 @@
 
 class WordActor final : public Word::Actor {
   Task<uint64_t> Add(uint64_t occurrences) override { co_return count_ += occurrences; }
-  Task<uint64_t> Count() override { co_return count_; }
+  Task<uint64_t> Count() const override { co_return count_; }
   Task<void> Crash() override {
     uint64_t* volatile nowhere = nullptr;
     count_ = *nowhere;

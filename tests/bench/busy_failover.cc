@@ -119,7 +119,7 @@ class BusyFailover {
         ++totals_[player];
         answered_.push_back({begun, Now()});
       } else {
-        if (errors_++ == 0) first_error_ = outcome.exception().getDescription().cStr();
+        if (errors_++ == 0) first_error_ = outcome.error().getDescription().cStr();
       }
     }
   }

@@ -6,13 +6,14 @@
 #include "inside.troupe.h"
 #include "troupe/patterns/children.h"
 #include "troupe/patterns/topic_actor.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/watches/watches.h"
 
 namespace {
 
 class TargetActor final : public Target::Actor {
   Task<uint64_t> Add(uint64_t by) override { co_return value_ += by; }
-  Task<uint64_t> Look() override { co_return value_; }
+  Task<uint64_t> Look() const override { co_return value_; }
   Task<void> Take(uint64_t by) override {
     value_ += by;
     co_return;
@@ -86,7 +87,7 @@ class DriverActor final : public Driver::Actor, public troupe::WithWatches {
     if (notice.why == troupe::Notice::Why::kRefused) refusal_ = notice.text;
     co_return;
   }
-  Task<uint64_t> Notices() override {
+  Task<uint64_t> Notices() const override {
     if (!refusal_.empty()) co_await troupe::Fail(refusal_);
     co_return notices_;
   }

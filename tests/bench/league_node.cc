@@ -17,7 +17,7 @@ class PlayerActor final : public Player::Actor {
         std::to_string(std::hash<std::string_view>()(context().key()) % kTables);
     co_await context().Get<Table>(table).Submit(total_);
   }
-  Task<uint64_t> Total() override { co_return total_; }
+  Task<uint64_t> Total() const override { co_return total_; }
   void Save(PlayerState::Builder out) const override {
     out.setTotal(total_);
     out.initProfile(kProfileBytes);

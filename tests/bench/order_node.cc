@@ -46,12 +46,12 @@ class ShopActor final : public troupe::WithWorkflows<Shop, ShopActor> {
     }
     flow.Step("sell", [sold](ShopActor& shop) { shop.state_.sold += sold; });
   }
-  Task<uint64_t> Sold() override { co_return state_.sold; }
+  Task<uint64_t> Sold() const override { co_return state_.sold; }
 };
 
 class DurableCounterActor final : public DurableCounter::Actor {
   Task<uint64_t> Add(uint64_t by) override { co_return state_.value += by; }
-  Task<uint64_t> Value() override { co_return state_.value; }
+  Task<uint64_t> Value() const override { co_return state_.value; }
 };
 
 }  // namespace

@@ -122,7 +122,7 @@ class StateBench {
         auto placing = At(number).Place(number);
         auto placed = co_await troupe::Settled(placing);
         if (placed.ok()) break;
-        if (refused_ > orders) co_await troupe::Fail(kj::mv(placed.exception()));
+        if (refused_ > orders) co_await troupe::Fail(kj::mv(placed.error()));
         auto waiting = cluster_.client().timer().afterDelay(100 * kj::MILLISECONDS);
         co_await waiting;
       }

@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 
 #include "cart.troupe.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/sim/cluster.h"
 
 namespace carts {
@@ -59,7 +60,7 @@ TEST_F(CartTest, APlainStateSurvivesItsNode) {
 
 TEST_F(CartTest, AMemberOfAUnionIsNotDroppedInSilence) {
   EXPECT_THAT([&] { (void)cart_.Swap({.payment = {.card = "1234"}}); },
-              ThrowsMessage<troupe::CallError>(HasSubstr("of its union names another member")));
+              ThrowsMessage<troupe::Error>(HasSubstr("of its union names another member")));
 }
 
 TEST(Values, AFewBytesCannotClaimMuchMemory) {
@@ -69,7 +70,7 @@ TEST(Values, AFewBytesCannotClaimMuchMemory) {
       .getPointerSection()[0]
       .initAsListOfAnyStruct(0, 0, 8'000'000);
   EXPECT_THAT([&] { CartState::Value::Read(root); },
-              ThrowsMessage<troupe::CallError>(HasSubstr("a list would take more than ")));
+              ThrowsMessage<troupe::Error>(HasSubstr("a list would take more than ")));
 }
 
 TEST_F(CartTest, ADeclaredErrorArrivesAsItsClassAndUndoesTheTurn) {

@@ -6,29 +6,30 @@
 
 #include "kinds.troupe.h"
 #include "kj/debug.h"
+#include "troupe/runtime/fail.h"
 
 namespace kinds {
 
 class KindsActor final : public Kinds::Actor {
-  Task<std::string> Name() override { co_return context().id().key; }
+  Task<std::string> Name() const override { co_return context().id().key; }
   Task<Kinds::CloseReply> Close() override { co_return {++calls_, friend_.ToString()}; }
-  Task<bool> IsClosed() override { co_return calls_ > 0; }
+  Task<bool> IsClosed() const override { co_return calls_ > 0; }
   Task<void> Nothing() override {
     ++calls_;
     co_return;
   }
   Task<double> Numbers(int8_t a, int16_t b, int32_t c, int64_t d, uint8_t e, uint16_t f, uint32_t g,
-                       uint64_t h, float i, double j, bool k) override {
+                       uint64_t h, float i, double j, bool k) const override {
     const double whole = double(a) + b + c + double(d) + e + f + g + double(h);
     co_return k ? whole + double(i) + j : 0;
   }
-  Task<Kinds::TextsReply> Texts(std::string text, std::string data) override {
+  Task<Kinds::TextsReply> Texts(std::string text, std::string data) const override {
     co_return {data, text};
   }
-  Task<std::string> Optional(uint64_t by, std::string name, Colour colour) override {
+  Task<std::string> Optional(uint64_t by, std::string name, Colour colour) const override {
     co_return name + " " + std::to_string(by) + " " + std::to_string(static_cast<int>(colour));
   }
-  Task<Kinds::MoveReply> Move(Point::Value from, Colour colour) override {
+  Task<Kinds::MoveReply> Move(Point::Value from, Colour colour) const override {
     std::swap(from.x, from.y);
     co_return {from, colour};
   }
@@ -36,33 +37,33 @@ class KindsActor final : public Kinds::Actor {
     money.units *= 2;
     co_return money;
   }
-  Task<uint64_t> Sum(capnp::List<uint64_t>::Reader numbers, uint64_t scale) override {
+  Task<uint64_t> Sum(capnp::List<uint64_t>::Reader numbers, uint64_t scale) const override {
     uint64_t sum = 0;
     for (auto number : numbers) sum += number;
     co_return sum* scale;
   }
-  Task<void> Count(uint32_t to, Kinds::CountResults::Builder results) override {
+  Task<void> Count(uint32_t to, Kinds::CountResults::Builder results) const override {
     auto numbers = results.initNumbers(to);
     for (uint32_t i = 0; i < to; ++i) numbers.set(i, i);
     results.setNote("counted");
     co_return;
   }
   Task<void> Draw(Shape::Reader shape, capnp::List<Shape>::Reader more,
-                  Kinds::DrawResults::Builder results) override {
+                  Kinds::DrawResults::Builder results) const override {
     results.setShape(more.size() > 0 ? more[0] : shape);
     co_return;
   }
   Task<void> Echo(capnp::AnyPointer::Reader anything,
-                  Kinds::EchoResults::Builder results) override {
+                  Kinds::EchoResults::Builder results) const override {
     results.initAnything().set(anything);
     co_return;
   }
-  Task<void> Reshape(Shape::Reader shape, Shape::Builder results) override {
+  Task<void> Reshape(Shape::Reader shape, Shape::Builder results) const override {
     results.setSquare(shape.getCircle());
     co_return;
   }
-  Task<uint32_t> Audit(Ledger::Reader ledger) override { co_return ledger.getLines(); }
-  Task<Kinds::ClassReply> Class(uint64_t new_, std::string delete_) override {
+  Task<uint32_t> Audit(Ledger::Reader ledger) const override { co_return ledger.getLines(); }
+  Task<Kinds::ClassReply> Class(uint64_t new_, std::string delete_) const override {
     co_return {new_, delete_};
   }
   Task<Kinds::Ref> Befriend(Kinds::Ref friend_ref) override {
@@ -102,7 +103,7 @@ class KindsActor final : public Kinds::Actor {
     text_ += label + std::to_string(points.size());
     co_return;
   }
-  Task<std::string> Written() override { co_return text_; }
+  Task<std::string> Written() const override { co_return text_; }
 
   void Save(KindsState::Builder out) const override {
     out.setCalls(calls_);

@@ -230,7 +230,7 @@ Task<std::string> ChaosCluster::Trouble() {
   for (size_t i = 0; i < size(); ++i) {
     auto asked = watcher_->Status(name(i), kAnswerLimit);
     auto answer = co_await Settled(asked);
-    if (!answer.ok()) co_return Words(answer.exception());
+    if (!answer.ok()) co_return Words(answer.error());
     capnp::FlatArrayMessageReader reader(answer.value().words());
     auto status = reader.getRoot<wire::StatusFrame>();
     if (status.getMapVersion() < watcher_->map()->version) {

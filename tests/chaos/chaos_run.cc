@@ -44,7 +44,7 @@ void ChaosRun::Run() {
 bool ChaosRun::Found() {
   for (size_t i = 0; i < cluster_.size(); ++i) cluster_.Start(i);
   if (const std::string trouble = cluster_.Healthy(kFoundingLimit); !trouble.empty()) {
-    kj::throwFatalException(Overloaded("the nodes did not form a cluster: " + trouble));
+    Throw(Overloaded("the nodes did not form a cluster: " + trouble));
   }
   Say(absl::StrCat("founded: ", cluster_.size(), " nodes, ready"));
   using namespace sim;

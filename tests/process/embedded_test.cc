@@ -19,7 +19,7 @@ using ::testing::ThrowsMessage;
 
 class CrashingWord final : public Word::Actor {
   Task<uint64_t> Add(uint64_t) override { co_return 0; }
-  Task<uint64_t> Count() override { co_return 0; }
+  Task<uint64_t> Count() const override { co_return 0; }
   Task<void> Crash() override { std::abort(); }
 };
 
@@ -29,7 +29,7 @@ class Embedded : public ::testing::Test {
     more.insert(more.end(), {"--listen", "127.0.0.1:0", "--shards", "8", "--log-level", "error"});
     return Main(more).Host<CounterActor>();
   }
-  static auto FailsWith(const char* text) { return ThrowsMessage<CallError>(HasSubstr(text)); }
+  static auto FailsWith(const char* text) { return ThrowsMessage<Error>(HasSubstr(text)); }
   static constexpr absl::Duration kLimit = absl::Seconds(30);
   static constexpr char kNobody[] = "127.0.0.1:1";
 };
@@ -98,10 +98,10 @@ TEST_F(Embedded, EveryCallEndsEvenIfItsClientDoes) {
     Client client({kNobody});
     counter = client.Get<Counter>("a");
     auto late = std::async([&] { counter.WithDeadline(absl::Milliseconds(50)).Add().Wait(); });
-    EXPECT_THROW(late.get(), CallError);
+    EXPECT_THROW(late.get(), Error);
     for (int i = 0; i < 1000; ++i) open.push_back(AsFuture(counter.Add()));
   }
-  for (auto& call : open) EXPECT_THROW(call.get(), CallError);
+  for (auto& call : open) EXPECT_THROW(call.get(), Error);
   EXPECT_THAT([&] { counter.Add().Wait(); }, FailsWith("the client has ended"));
 }
 

@@ -13,7 +13,7 @@ TEST_F(RereadTest, GoesOnAfterAFailedRead) {
   int reads = 0;
   std::vector<int> taken;
   const auto read = [&reads] {
-    if (++reads == 2) kj::throwFatalException(KJ_EXCEPTION(OVERLOADED, "no thread"));
+    if (++reads == 2) Throw(KJ_EXCEPTION(OVERLOADED, "no thread"));
     return reads;
   };
   Pending<void> following(KeepRereading(host("a"), 1 * kj::SECONDS, [&] {

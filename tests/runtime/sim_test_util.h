@@ -118,7 +118,7 @@ class SimTest : public testing::Test {
     Pending<T> pending(kj::mv(promise));
     bool settled = world_.RunUntil([&]() { return pending.done() || pending.failed(); }, limit);
     KJ_REQUIRE(settled, "still pending after its limit");
-    if (pending.failed()) kj::throwFatalException(kj::mv(pending.error()));
+    if (pending.failed()) Throw(kj::mv(pending.error()));
     if constexpr (!std::is_void_v<T>) return kj::mv(pending.value());
   }
 

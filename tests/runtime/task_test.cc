@@ -1,6 +1,7 @@
 // Tests of Task, the coroutine of the KJ event loop: results, errors that a task throws or catches,
 // and cancellation at every stage.
 #include "troupe/runtime/task.h"
+#include "troupe/runtime/fail.h"
 
 #include <stdexcept>
 #include <string>
@@ -161,7 +162,7 @@ TEST_F(TaskTest, ExceptionsInsideArriveOutside) {
     Tracker tracker(live);
     if (how == 0) KJ_FAIL_REQUIRE("before the first await");
     co_await Nothing();
-    if (how == 1) kj::throwFatalException(KJ_EXCEPTION(OVERLOADED, "busy"));
+    if (how == 1) Throw(KJ_EXCEPTION(OVERLOADED, "busy"));
     throw std::runtime_error("plain");
   };
   auto fails = [&](int how) {
@@ -184,7 +185,7 @@ TEST_F(TaskTest, SettledYieldsValueOrErrorWithoutThrowing) {
     auto done = co_await Settled(Nothing());
     EXPECT_TRUE(value.ok());
     EXPECT_FALSE(error.ok());
-    EXPECT_EQ(error.exception().getType(), kj::Exception::Type::DISCONNECTED);
+    EXPECT_EQ(error.error().getType(), kj::Exception::Type::DISCONNECTED);
     EXPECT_TRUE(done.ok());
     co_return value.value();
   };
@@ -203,7 +204,7 @@ TEST_F(TaskTest, FailEndsWithoutThrowing) {
   };
   auto outer = [&]() -> Task<bool> {
     auto outcome = co_await Settled(body());
-    co_return !outcome.ok() && outcome.exception().getType() == kj::Exception::Type::OVERLOADED;
+    co_return !outcome.ok() && outcome.error().getType() == kj::Exception::Type::OVERLOADED;
   };
   EXPECT_TRUE(outer().Wait(scope_));
   EXPECT_FALSE(after);

@@ -61,14 +61,14 @@ class ClerkActor : public Clerk::Actor {
                                                      : kj::Promise<void>(kj::READY_NOW);
   }
 
-  Task<void> Dream() override { return kj::Promise<void>(kj::NEVER_DONE); }
+  Task<void> Dream() const override { return kj::Promise<void>(kj::NEVER_DONE); }
   Task<void> Doze(uint64_t by) override {
     value_ += by;
     auto year = context().Sleep(absl::Hours(24 * 365));
     co_await year;
   }
   Task<uint64_t> Add(uint64_t by) override { co_return value_ += by; }
-  Task<void> Look(Clerk::LookResults::Builder results) override {
+  Task<void> Look(Clerk::LookResults::Builder results) const override {
     Save(results.initState());
     results.setTicks(ticks_);
     results.setObject(object_);

@@ -316,7 +316,7 @@ TEST_P(ClusterTest, CallsOfAClientThatEndsAreDisconnected) {
     auto type = kj::Exception::Type::FAILED;
     EXPECT_THAT(ErrorOf(call->catch_([&](kj::Exception&& e) {
                   type = e.getType();
-                  kj::throwFatalException(kj::mv(e));
+                  Throw(kj::mv(e));
                 })),
                 HasSubstr("the caller of Counter/x has ended"));
     EXPECT_EQ(type, kj::Exception::Type::DISCONNECTED);

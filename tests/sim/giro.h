@@ -6,6 +6,7 @@
 #include <string>
 
 #include "giro.troupe.h"
+#include "troupe/runtime/fail.h"
 
 namespace troupe {
 
@@ -49,7 +50,7 @@ class GiroActor final : public Giro::Actor {
     }
     co_return;
   }
-  Task<Giro::LookReply> Look() override { co_return {balance_, paid_, out_of_order_}; }
+  Task<Giro::LookReply> Look() const override { co_return {balance_, paid_, out_of_order_}; }
 
   void PayOne(const std::string& to, uint64_t amount) {
     balance_ -= static_cast<int64_t>(amount);

@@ -6,6 +6,7 @@
 #include "seeds.h"
 #include "troupe/actors/module_context.h"
 #include "troupe/membership/service/operator_call.h"
+#include "troupe/runtime/fail.h"
 
 namespace troupe {
 namespace {

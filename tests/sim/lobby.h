@@ -28,7 +28,7 @@ class LobbyActor final : public Lobby::Actor {
       auto outcome = co_await Settled(said);
       if (outcome.ok()) {
         ++heard;
-      } else if (outcome.exception().getType() == kj::Exception::Type::DISCONNECTED) {
+      } else if (outcome.error().getType() == kj::Exception::Type::DISCONNECTED) {
         gone.push_back(name);
       }
     }
@@ -45,7 +45,7 @@ class LobbyActor final : public Lobby::Actor {
     co_return;
   }
 
-  Task<std::string> Members() override {
+  Task<std::string> Members() const override {
     std::string names;
     for (const auto& [name, guest] : guests_) {
       absl::StrAppend(&names, names.empty() ? "" : ",", name);
@@ -60,8 +60,8 @@ class LobbyActor final : public Lobby::Actor {
     if (outcome.ok()) {
       reply.heard = outcome.value();
     } else {
-      reply.error = absl::StrCat(kj::str(outcome.exception().getType()).cStr(), ": ",
-                                 Words(outcome.exception()));
+      reply.error =
+          absl::StrCat(kj::str(outcome.error().getType()).cStr(), ": ", Words(outcome.error()));
     }
     co_return reply;
   }
@@ -77,8 +77,8 @@ class LobbyActor final : public Lobby::Actor {
         ++reply.answered;
         continue;
       }
-      reply.refused += outcome.exception().getType() == kj::Exception::Type::OVERLOADED;
-      reply.error = Words(outcome.exception());
+      reply.refused += outcome.error().getType() == kj::Exception::Type::OVERLOADED;
+      reply.error = Words(outcome.error());
     }
     co_return reply;
   }

@@ -10,6 +10,7 @@
 #include "counter.capnp.h"
 #include "mill.troupe.h"
 #include "troupe/actors/module_context.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/runtime/kj_time.h"
 
 namespace troupe {

@@ -9,6 +9,7 @@
 #include "neighbor.troupe.h"
 #include "troupe/actors/module_context.h"
 #include "troupe/actors/names/shard_of.h"
+#include "troupe/runtime/fail.h"
 
 namespace troupe {
 
@@ -39,7 +40,7 @@ class NeighborActor final : public Neighbor::Actor {
     log_.added[Key()] += by;
     co_return value_ += by;
   }
-  Task<uint64_t> Look(std::string how) override {
+  Task<uint64_t> Look(std::string how) const override {
     if (how == "slowly" || how == "hastily") co_await context().Sleep(absl::Seconds(1));
     if (how == "fail") co_await Fail("told to fail");
     if (how.starts_with("+")) log_.added[Key()] += std::stoull(how);
@@ -57,7 +58,7 @@ class NeighborActor final : public Neighbor::Actor {
     const uint64_t value = co_await At(to).Add(1);
     co_await At(report).Add(value);
   }
-  Task<uint64_t> Peek(std::string at, std::string how, std::string report) override {
+  Task<uint64_t> Peek(std::string at, std::string how, std::string report) const override {
     const auto limit = how == "hastily" ? absl::Milliseconds(500) : absl::Seconds(20);
     const uint64_t value = co_await At(at).WithDeadline(limit).Look(how);
     if (!report.empty()) co_await At(report).Look("+" + std::to_string(value));
@@ -73,7 +74,7 @@ class NeighborActor final : public Neighbor::Actor {
     co_await context().Sleep(absl::Milliseconds(10));
     ++value_;
   }
-  Task<uint64_t> Descend(uint64_t depth) override {
+  Task<uint64_t> Descend(uint64_t depth) const override {
     if (depth == 0) co_return 0;
     const auto next = At("{chain}" + std::to_string(depth));
     co_return 1 + co_await next.Descend(depth - 1);
@@ -172,7 +173,7 @@ class NeighborActor final : public Neighbor::Actor {
   }
 
   void Save(NeighborState::Builder out) const override {
-    if (log_.save_fails) kj::throwFatalException(Failed("told not to save"));
+    if (log_.save_fails) Throw(Failed("told not to save"));
     out.setValue(value_);
     out.initFiller(filler_bytes_);
   }

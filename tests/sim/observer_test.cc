@@ -5,6 +5,7 @@
 #include "kj/timer.h"
 #include "lobby.h"
 #include "troupe/actors/client_access.h"
+#include "troupe/runtime/fail.h"
 
 namespace troupe {
 namespace {

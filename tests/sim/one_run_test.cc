@@ -5,6 +5,7 @@
 #include "journal_fixture.h"
 #include "mutating.h"
 #include "seeds.h"
+#include "troupe/runtime/fail.h"
 
 namespace troupe {
 namespace {
@@ -132,7 +133,7 @@ TEST_P(OneRunTest, AMethodThatSetsADeadlineHearsThatItsCallHasNotRun) {
     co_await context.Get<Neighbor>("from").Add(1);
     auto adding = context.Get<Neighbor>("to").WithDeadline(absl::Seconds(1)).Add(1);
     auto added = co_await Settled(adding);
-    if (!added.ok()) error = Words(added.exception());
+    if (!added.ok()) error = Words(added.error());
   });
   ASSERT_TRUE(Succeeds());
   EXPECT_THAT(error, HasSubstr("deadline"));
@@ -293,7 +294,7 @@ TEST_P(OneRunTest, CodeThatIsNotReplayedMayReadAndTellButHasNoEffects) {
       timer = context.StartTimer({.after = absl::Milliseconds(1)}, [&]() -> Task<void> {
         auto adding = strings_.read(context);
         auto added = co_await Settled(adding);
-        if (!added.ok()) error = Words(added.exception());
+        if (!added.ok()) error = Words(added.error());
         context.Tell<Neighbor>(callee).Add(10);
       });
     };

@@ -28,7 +28,9 @@ class RelayActor : public Relay::Actor {
     context().Tell<Relay>(to).Add(1);
     co_return;
   }
-  Task<void> PassInRead(std::string to) override { co_await context().Get<Relay>(to).Value(); }
+  Task<void> PassInRead(std::string to) const override {
+    co_await context().Get<Relay>(to).Value();
+  }
   Task<void> ReadNeighbour() override {
     auto read = context().Get<Relay>(context().KeyBeside("neighbour")).Value();
     co_await read;
@@ -42,7 +44,7 @@ class RelayActor : public Relay::Actor {
     co_return;
   }
   Task<void> Fail() override { co_await ::troupe::Fail("told to fail"); }
-  Task<uint64_t> Value() override { co_return value_; }
+  Task<uint64_t> Value() const override { co_return value_; }
   Task<uint64_t> AddLater(uint64_t ms) override {
     auto slept = context().Sleep(absl::Milliseconds(static_cast<int64_t>(ms)));
     co_await slept;

@@ -5,6 +5,7 @@
 #include "journal_fixture.h"
 #include "mutating.h"
 #include "seeds.h"
+#include "troupe/runtime/fail.h"
 
 namespace troupe {
 namespace {

@@ -16,6 +16,7 @@
 #include "seeds.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/membership/service/operator_call.h"
+#include "troupe/runtime/fail.h"
 
 namespace troupe {
 namespace {
@@ -35,7 +36,7 @@ class MimeActor : public Mime::Actor {
 
  private:
   Task<std::string> Newer(std::string script) override { return Play(script); }
-  Task<std::string> Read(std::string script) override {
+  Task<std::string> Read(std::string script) const override {
     book_.read.insert(script);
     return Play(script);
   }

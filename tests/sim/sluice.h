@@ -6,6 +6,7 @@
 #include <string>
 
 #include "sluice.troupe.h"
+#include "troupe/runtime/fail.h"
 
 namespace troupe {
 
@@ -56,7 +57,7 @@ class SluiceActor final : public Sluice::Actor {
     if (works_.greeting.contains(key)) context().Tell<Sluice>(key).Meet(Self());
     co_return;
   }
-  Task<Sluice::LookReply> Look() override { co_return {taken_, out_of_order_}; }
+  Task<Sluice::LookReply> Look() const override { co_return {taken_, out_of_order_}; }
 
   void Save(SluiceState::Builder out) const override {
     out.setPoured(poured_);

@@ -49,7 +49,7 @@ class UploadActor final : public Upload::Actor {
     ++chunks_;
     bytes_ += chunk.size();
   }
-  Task<Upload::LookReply> Look() override { co_return {chunks_, bytes_, office_.refused}; }
+  Task<Upload::LookReply> Look() const override { co_return {chunks_, bytes_, office_.refused}; }
 
   Task<std::string> Read(Sink::Ref to, uint64_t lines, uint32_t bytes) override {
     Sink::Writer out(to, office_.window);
@@ -57,11 +57,11 @@ class UploadActor final : public Upload::Actor {
     for (uint64_t i = 0; i < lines && error.empty(); ++i) {
       auto written = out.Line(i, std::string(bytes, 'x'));
       auto outcome = co_await Settled(written);
-      if (!outcome.ok()) error = Words(outcome.exception());
+      if (!outcome.ok()) error = Words(outcome.error());
     }
     auto done = out.Done();
     auto outcome = co_await Settled(done);
-    if (!outcome.ok()) error = Words(outcome.exception());
+    if (!outcome.ok()) error = Words(outcome.error());
     co_return error;
   }
 

@@ -14,7 +14,7 @@ class VaultActor final : public Vault::Actor {
     context().Tell(to).Deposit(amount);
     co_return balance_;
   }
-  Task<uint64_t> Balance() override { co_return balance_; }
+  Task<uint64_t> Balance() const override { co_return balance_; }
   Task<void> Fill(uint32_t bytes) override {
     ballast_ = bytes;
     co_return;

@@ -24,7 +24,7 @@ class FakeControl final : public WorkerControl {
   void Forward(size_t, size_t, kj::Own<InboundCall> call) override {
     if (throw_next) {
       throw_next = false;
-      kj::throwFatalException(Failed("told to throw"));
+      Throw(Failed("told to throw"));
     }
     capnp::FlatArrayMessageReader reader(call->params().words());
     const uint64_t by = reader.getRoot<Counter::AddParams>().getBy();

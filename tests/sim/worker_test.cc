@@ -36,9 +36,8 @@ TEST_F(WorkerTest, GoesOnWhenOneTickThrows) {
                     .method_id = kNever,
                     .id = ClientCall{{8, 8}, 1},
                     .sending = {{8, 8}, 1, 1}};
-  worker_->Deliver(kj::heap<InboundCall>(
-      header, By(1), host_.clock().Now() + absl::Seconds(1),
-      [](CallOutcome&&) { kj::throwFatalException(Failed("told to throw")); }));
+  worker_->Deliver(kj::heap<InboundCall>(header, By(1), host_.clock().Now() + absl::Seconds(1),
+                                         [](CallOutcome&&) { Throw(Failed("told to throw")); }));
   // When the call's deadline passes, the worker calls the lambda above, which throws.
   world_.RunFor(absl::Seconds(2));
   std::string outcome;

@@ -225,7 +225,7 @@ std::optional<T> Cluster::TryAwait(kj::Promise<T> promise, absl::Duration limit)
                          },
                          [&done](kj::Exception&& e) -> T {
                            done = true;
-                           kj::throwFatalException(kj::mv(e));
+                           Throw(kj::mv(e));
                          })
                      .eagerlyEvaluate(nullptr);
   if (!RunUntil([&done] { return done; }, limit)) return std::nullopt;

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "kj/debug.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/sim/sim_fabric.h"
 #include "troupe/sim/sim_log_files.h"
 #include "troupe/sim/sim_machine.h"
@@ -154,6 +155,7 @@ class SimWorld::Impl {
     return true;
   }
   void Drain() {
+    const ThrowsErrors throws_errors;
     loop_.run(kTurnsMax);
     KJ_REQUIRE(!loop_.isRunnable(), "a promise chain never ends while time stands still");
   }

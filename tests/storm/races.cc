@@ -132,9 +132,9 @@ Task<bool> Races::Perform(std::string client, Subject& subject, Action action,
     history_.Return(bed_.Now(), number, outcome.value());
     co_return true;
   }
-  const std::string words = Words(outcome.exception());
-  if (IsWrong(outcome.exception(), words)) Report("a call failed: " + words);
-  if (IsRefusal(outcome.exception(), words)) {
+  const std::string words = Words(outcome.error());
+  if (IsWrong(outcome.error(), words)) Report("a call failed: " + words);
+  if (IsRefusal(outcome.error(), words)) {
     history_.Refuse(bed_.Now(), number);
   } else {
     ++subject.unknown;

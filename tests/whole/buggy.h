@@ -62,8 +62,8 @@ class BuggyActor final : public Buggy::Actor, public WithReminders {
   Buggy::Ref Neighbour() { return context().Get<Buggy>(context().KeyBeside("neighbour")); }
 
   Task<uint64_t> Add(uint64_t by) override { co_return value_ += by; }
-  Task<uint64_t> Value() override { co_return value_; }
-  Task<void> Peek(std::string bug) override { return commit_(bug); }
+  Task<uint64_t> Value() const override { co_return value_; }
+  Task<void> Peek(std::string bug) const override { return commit_(bug); }
 
   Task<void> Hit(std::string place, std::string bug) override {
     value_ += 1000;

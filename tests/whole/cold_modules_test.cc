@@ -35,7 +35,7 @@ class DormouseActor final : public Dormouse::Actor, public WithReminders, public
   Task<void> Follow(std::string mouse) override {
     co_return WatchActor(context(), context().Get<Dormouse>(mouse));
   }
-  Task<uint64_t> Naps() override { co_return naps_; }
+  Task<uint64_t> Naps() const override { co_return naps_; }
   Task<void> OnReminder(const DueReminder&) override {
     ++woken_[std::string(context().key())];
     for (int left = woken_.contains("heavily") ? 3 : 1; left > 0; --left)

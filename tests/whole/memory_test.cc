@@ -30,7 +30,7 @@ class HoardActor final : public Hoard::Actor, public WithReminders {
     filling_.assign(bytes, 'x');
     co_return;
   }
-  Task<uint64_t> Size() override { co_return filling_.size(); }
+  Task<uint64_t> Size() const override { co_return filling_.size(); }
   Task<uint64_t> Count() override { co_return ++count_; }
   Task<void> Erase() override {
     context().Erase();

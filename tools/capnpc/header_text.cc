@@ -153,7 +153,7 @@ std::string ActorText(const Interface& interface) {
       continue;
     }
     out += Listed("  virtual ::troupe::Task<" + ActorResult(method) + "> " + method.name,
-                  ActorParameters(method), " = 0;") +
+                  ActorParameters(method), method.read_only ? " const = 0;" : " = 0;") +
            "\n";
   }
   if (!interface.methods.empty()) out += "\n";

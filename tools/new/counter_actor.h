@@ -6,8 +6,8 @@
 
 class CounterActor final : public Counter::Actor {
   Task<uint64_t> Add(uint64_t by) override {
-    KJ_REQUIRE(by > 0, "nothing to add");  // The caller gets this error. Nothing changes.
+    if (by == 0) throw troupe::Error("nothing to add");  // The caller gets it. Nothing changes.
     co_return state_.value += by;
   }
-  Task<uint64_t> Value() override { co_return state_.value; }
+  Task<uint64_t> Value() const override { co_return state_.value; }
 };

@@ -13,7 +13,7 @@ class FaultyCounter final : public Counter::Actor {
     if (fault != nullptr && std::string_view(fault) == "crash") std::raise(SIGSEGV);
     throw std::runtime_error("a bad build");
   }
-  Task<uint64_t> Value() override { co_return state_.value; }
+  Task<uint64_t> Value() const override { co_return state_.value; }
 };
 
 int main(int argc, char** argv) { return troupe::Main(argc, argv).Host<FaultyCounter>().Run(); }

@@ -34,7 +34,7 @@ class BagWatcherObject final : public compute::BagWatcher::Actor {
 
 void ThrowIfBagRefused(const BagRef& bag, const std::string& refusal) {
   if (refusal.empty()) return;
-  kj::throwFatalException(Failed(absl::StrCat("bag \"", bag.id().key, "\": ", refusal)));
+  Throw(Failed(absl::StrCat("bag \"", bag.id().key, "\": ", refusal)));
 }
 
 Task<void> OpenBag(BagRef bag, uint64_t id, BagOptions options) {
@@ -84,8 +84,8 @@ Task<std::vector<TaskEnd>> AwaitEnds(Client& client, BagRef bag,
     auto asking = ask(watcher.ref());
     auto answer = co_await Settled(asking);
     // A failover may lose a large answer. To ask again does no harm.
-    if (!answer.ok() && ErrorCodeOf(answer.exception()) == ErrorCode::kResultGone) continue;
-    if (!answer.ok()) co_await Fail(kj::mv(answer.exception()));
+    if (!answer.ok() && ErrorCodeOf(answer.error()) == ErrorCode::kResultGone) continue;
+    if (!answer.ok()) co_await Fail(kj::mv(answer.error()));
     EndBatch batch = FromWire(answer.value());
     ThrowIfBagRefused(bag, batch.refusal);
     if (!batch.wait) co_return std::move(batch.ends);

@@ -7,7 +7,7 @@
 #include "troupe/compute/bags/bag_book.h"
 #include "troupe/compute/bags/bag_codec.h"
 #include "troupe/compute/node/jobs.h"
-#include "troupe/runtime/exception_words.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/runtime/host.h"
 #include "troupe/state_map/state_map.h"
 #include "troupe/watches/watches.h"
@@ -94,11 +94,11 @@ class TaskBagActor final : public compute::TaskBag::Actor, public WithWatches {
     Answer(book_ ? EndsByNumber(tables_, first, count) : EndBatch{kBagNotOpen}, watcher, out);
     return kj::READY_NOW;
   }
-  Task<void> Failures(uint64_t first, compute::BagEnds::Builder out) override {
+  Task<void> Failures(uint64_t first, compute::BagEnds::Builder out) const override {
     ToWire(book_ ? FailedEnds(tables_, first) : EndBatch{kBagNotOpen}, out);
     return kj::READY_NOW;
   }
-  Task<void> Status(compute::BagFigures::Builder out) override {
+  Task<void> Status(compute::BagFigures::Builder out) const override {
     if (book_) {
       ToWire(book_->Status(), out);
     } else {

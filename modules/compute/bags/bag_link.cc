@@ -4,7 +4,7 @@
 #include "bags/bag.troupe.h"
 #include "troupe/compute/bags/bag_codec.h"
 #include "troupe/rpc/status.h"
-#include "troupe/runtime/exception_words.h"
+#include "troupe/runtime/fail.h"
 
 namespace troupe {
 namespace {
@@ -76,8 +76,7 @@ Task<bool> BagLink::Report(WorkerReport report) {
   asked_ = 0;
   if (!answer.ok()) {
     // A failover may lose a large answer. That is no refusal, and the next report makes up for it.
-    if (ErrorCodeOf(answer.exception()) != ErrorCode::kResultGone)
-      OnRefusal(Words(answer.exception()));
+    if (ErrorCodeOf(answer.error()) != ErrorCode::kResultGone) OnRefusal(Words(answer.error()));
   } else if (!report.leaving) {
     Obey(report, FromWire(answer.value()));
   }

@@ -29,9 +29,9 @@ void TaskContext::Sleep(absl::Duration time) {
 }
 
 void internal::ThrowWrongSize(size_t bytes, size_t element_bytes) {
-  kj::throwFatalException(Failed(absl::StrCat(
-      "an input or a result of ", bytes, " bytes does not fit its type, whose elements have ",
-      element_bytes, " bytes: the driver and the task function must use the same types")));
+  Throw(Failed(absl::StrCat("an input or a result of ", bytes,
+                            " bytes does not fit its type, whose elements have ", element_bytes,
+                            " bytes: the driver and the task function must use the same types")));
 }
 
 RunOutcome RunTask(const TaskFunctions& functions, const std::string& function, TaskContext& task,

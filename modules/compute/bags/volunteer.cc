@@ -10,7 +10,7 @@ constexpr absl::Duration kVolunteerListsEvery = absl::Seconds(1);
 
 ClientOptions WithVolunteerName(ClientOptions client) {
   const std::string why = WhyNoVolunteerName(client.name);
-  if (!why.empty()) kj::throwFatalException(Failed(why));
+  if (!why.empty()) Throw(Failed(why));
   return client;
 }
 
@@ -22,7 +22,7 @@ Task<void> FollowJobsAsVolunteer(Client& client, BagWorker& worker) {
     if (jobs.ok()) {
       worker.OnJobs(jobs.value());
       complaint.clear();
-    } else if (std::exchange(complaint, Words(jobs.exception())).empty()) {
+    } else if (std::exchange(complaint, Words(jobs.error())).empty()) {
       client.host().log().Warning("the cluster gives no list of bags", {{"reason", complaint}});
     }
     auto pause = client.timer().afterDelay(ToKj(kVolunteerListsEvery));

@@ -253,7 +253,7 @@ Task<Blob> BlobAccess::Put(SharedBytes bytes, PutOptions options) {
   if (outcome.ok()) co_return info.blob;
   auto erasing = upload.TakeBack();
   co_await erasing;
-  co_await Fail(kj::mv(outcome.exception()));
+  co_await Fail(kj::mv(outcome.error()));
   co_return Blob();
 }
 

@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/compute/blobs/blob_placement.h"
 #include "troupe/compute/node/jobs.h"
-#include "troupe/runtime/exception_words.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/runtime/kj_time.h"
 
 namespace troupe {
@@ -143,7 +143,7 @@ Task<uint64_t> BlobBackup::ListNode(const NodeEntry& node, std::map<Id128, BlobI
 Task<SharedBytes> BlobBackup::Read(Blob blob, uint64_t offset, uint64_t size) {
   auto getting = access_.Get(blob, offset, size, hold_);
   auto got = co_await Settled(getting);
-  if (!got.ok()) co_await Fail(Failed("the backup cannot copy a blob: " + Words(got.exception())));
+  if (!got.ok()) co_await Fail(Failed("the backup cannot copy a blob: " + Words(got.error())));
   co_return std::move(got.value());
 }
 

@@ -1,6 +1,6 @@
 #include "troupe/compute/blobs/blob_fetcher.h"
 
-#include "troupe/runtime/exception_words.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/runtime/kj_time.h"
 
 namespace troupe {
@@ -80,7 +80,7 @@ Task<void> BlobFetcher::Work() {
     }
     auto outcome = co_await Settled(working);
     if (!outcome.ok() && !access_.store->IsErased(id)) {
-      access_.host.log().Warning("blob is not copied", {{"reason", Words(outcome.exception())}});
+      access_.host.log().Warning("blob is not copied", {{"reason", Words(outcome.error())}});
     }
   }
   --workers_;

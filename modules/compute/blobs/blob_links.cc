@@ -62,11 +62,11 @@ Task<BlobVerdict> BlobLinks::Run(const NodeEntry& node, Talk talk) {
     }
     // The other idle connections to this node are probably broken too.
     std::erase_if(idle_, [&](const Idle& idle) { return idle.boot == node.boot; });
-    const bool silent = outcome.exception().getType() == kj::Exception::Type::OVERLOADED;
+    const bool silent = outcome.error().getType() == kj::Exception::Type::OVERLOADED;
     if (was_idle && !silent) continue;  // A new connection may work.
     peer->failed_at = now;
     peer->silences += silent;
-    co_return BlobVerdict{BlobAnswer::kLater, Words(outcome.exception())};
+    co_return BlobVerdict{BlobAnswer::kLater, Words(outcome.error())};
   }
   co_return BlobVerdict{BlobAnswer::kLater, kBlobNodeGone};
 }

@@ -65,7 +65,7 @@ Task<void> BlobServer::Serve(BulkArrival& arrival) {
   auto outcome = co_await Settled(serving);
   if (outcome.ok()) co_return;
   access_.host.log().Debug("blob connection ended",
-                           {{"peer", peer}, {"reason", Words(outcome.exception())}});
+                           {{"peer", peer}, {"reason", Words(outcome.error())}});
 }
 
 // Resolves when the connection should be closed.

@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/compute/blobs/blob_placement.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/runtime/kj_time.h"
 
 namespace troupe {
@@ -244,7 +245,7 @@ Task<void> BlobStore::Offload(std::function<void()> work) {
     auto working = host_.Offload([shared] { std::exchange(*shared, nullptr)(); });
     auto outcome = co_await Settled(working);
     if (outcome.ok()) co_return;
-    if (*shared == nullptr) co_await Fail(kj::mv(outcome.exception()));
+    if (*shared == nullptr) co_await Fail(kj::mv(outcome.error()));
     // The queue of Host::Offload() is full of other work. Tries again soon.
     auto sleep = host_.timer().afterDelay(10 * kj::MILLISECONDS);
     co_await sleep;

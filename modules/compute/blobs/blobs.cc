@@ -46,7 +46,8 @@ class ClientBlobs final : public BlobBackend {
 // Each Put() makes a new id. A replay of the method must get the first, to pass on the same blob.
 class RecordedBlobs final : public BlobBackend {
  public:
-  RecordedBlobs(ActorContext& context, Blobs blobs) : context_(context), blobs_(std::move(blobs)) {}
+  RecordedBlobs(const ActorContext& context, Blobs blobs)
+      : context_(context), blobs_(std::move(blobs)) {}
 
  private:
   kj::Promise<Blob> Put(SharedBytes bytes, PutOptions options) override {
@@ -71,7 +72,7 @@ class RecordedBlobs final : public BlobBackend {
   }
   kj::Promise<void> Erase(Blob blob) override { return blobs_.Erase(blob).AsPromise(); }
 
-  ActorContext& context_;
+  const ActorContext& context_;
   const Blobs blobs_;
 };
 
@@ -85,11 +86,11 @@ Task<T> StartBlobWork(kj::Promise<T> work, std::shared_ptr<BlobBackend> backend)
 
 Blobs::Blobs(Client& client) : Blobs(BlobsBeside(client, 0)) {}
 
-Blobs::Blobs(ActorContext& context) {
+Blobs::Blobs(const ActorContext& context) {
   const auto node = ModuleContext::Of(context).node();
   auto* compute = node.Find<BlobsOfNode>();
   if (compute == nullptr) {
-    kj::throwFatalException(
+    Throw(
         Failed("an actor can use blobs only on a node that troupe::Program runs, and only if the "
                "actor is no child"));
   }

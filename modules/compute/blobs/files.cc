@@ -53,7 +53,7 @@ Task<uint32_t> AddFileParts(const compute::StoredFiles::Ref& names, const Blobs&
       if (added.ok()) continue;
       auto erasing = blobs.Erase(part);
       co_await Settled(erasing);
-      co_await Fail(kj::mv(added.exception()));
+      co_await Fail(kj::mv(added.error()));
     }
   }
   co_return count;
@@ -69,7 +69,7 @@ Task<void> PutStoredFile(Client& client, Blobs blobs, std::string name, Files::S
   if (!count.ok()) {
     auto discarding = names.Discard(content);
     co_await Settled(discarding);
-    co_await Fail(kj::mv(count.exception()));
+    co_await Fail(kj::mv(count.error()));
   }
   auto committing = names.Commit(name, content, count.value());
   co_await committing;
@@ -112,14 +112,14 @@ Task<void> ReadFileParts(Client& client, const Blobs& blobs, const FileInfo& fil
   for (const Blob& blob : file.parts) {
     auto getting = blobs.Get(blob);
     auto part = co_await Settled(getting);
-    if (!part.ok() && IsBlobLost(part.exception())) {
+    if (!part.ok() && IsBlobLost(part.error())) {
       auto finding = FindStoredFile(client, file.name);
       if (const auto now = co_await finding; !now || now->parts != file.parts) {
         co_await Fail(Failed(absl::StrCat("the file \"", file.name,
                                           "\" was replaced or removed while it was read")));
       }
     }
-    if (!part.ok()) co_await Fail(kj::mv(part.exception()));
+    if (!part.ok()) co_await Fail(kj::mv(part.error()));
     sink(part.value());
   }
 }

@@ -8,6 +8,7 @@
 #include "troupe/actors/module_context.h"
 #include "troupe/compute/files.h"
 #include "troupe/reminders/reminders.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/state_map/state_map.h"
 
 namespace troupe {
@@ -74,7 +75,7 @@ class StoredFilesActor final : public compute::StoredFiles::Actor, public WithRe
     co_return files_.Erase(name);
   }
 
-  Task<void> Find(std::string name, compute::StoredFiles::FindResults::Builder out) override {
+  Task<void> Find(std::string name, compute::StoredFiles::FindResults::Builder out) const override {
     auto file = files_.Get(name);
     if (!file) co_return;
     file->name = name;
@@ -85,7 +86,7 @@ class StoredFilesActor final : public compute::StoredFiles::Actor, public WithRe
   }
 
   Task<void> List(std::string prefix, std::string after,
-                  compute::StoredFiles::ListResults::Builder out) override {
+                  compute::StoredFiles::ListResults::Builder out) const override {
     std::vector<compute::StoredFile::Value> found;
     for (auto [name, file] : files_.From(std::max(prefix, after))) {
       if (!name.starts_with(prefix) || found.size() == kFilesListedMax) break;

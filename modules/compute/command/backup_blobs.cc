@@ -125,7 +125,7 @@ Task<void> RunBlobLane(std::span<const BlobInfo>& left, BlobCount& count, const 
     auto outcome = co_await Settled(stepping);
     if (!outcome.ok()) {
       left = {};
-      co_await Fail(kj::mv(outcome.exception()));
+      co_await Fail(kj::mv(outcome.error()));
     }
     count.Add(info.blob);
   }

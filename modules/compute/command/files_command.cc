@@ -36,8 +36,7 @@ struct CloseLocalFile {
 using LocalFile = std::unique_ptr<FILE, CloseLocalFile>;
 
 [[noreturn]] void ThrowLocalFileError(const char* doing, const std::string& path) {
-  kj::throwFatalException(
-      Failed(absl::StrCat("cannot ", doing, " ", path, ": ", std::strerror(errno))));
+  Throw(Failed(absl::StrCat("cannot ", doing, " ", path, ": ", std::strerror(errno))));
 }
 
 std::string LastPartOf(const std::string& path) { return std::filesystem::path(path).filename(); }

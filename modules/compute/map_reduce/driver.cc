@@ -196,7 +196,7 @@ class JobDriver {
   }
   std::string_view ResultOf(Step step, uint32_t index) const {
     const std::string* result = bag_.ResultOf({round_, step, index});
-    if (result == nullptr) kj::throwFatalException(Failed("the job's bag has foreign tasks"));
+    if (result == nullptr) Throw(Failed("the job's bag has foreign tasks"));
     return *result;
   }
   static std::vector<uint32_t> Missing(const std::vector<std::vector<Blob>>& blobs) {
@@ -251,7 +251,7 @@ Task<MapReduceResult> RunMapReduce(Client& client, std::string name, JobShape sh
     auto erasing = bag.EraseAll();
     co_await Settled(erasing);
   }
-  co_await Fail(WithPrefix(prefix, outcome.exception()));
+  co_await Fail(WithPrefix(prefix, outcome.error()));
   KJ_UNREACHABLE;
 }
 

@@ -45,7 +45,7 @@ constexpr struct {
 
 template <typename... Texts>
 [[noreturn]] void RefuseInput(const Texts&... texts) {
-  kj::throwFatalException(Failed(absl::StrCat(texts...)));
+  Throw(Failed(absl::StrCat(texts...)));
 }
 
 // Returns null if the format may be a right one.

@@ -7,6 +7,7 @@
 #include "troupe/actors/client.h"
 #include "troupe/compute/map_reduce/patience.h"
 #include "troupe/compute/map_reduce/splits.h"
+#include "troupe/runtime/fail.h"
 
 namespace troupe::map_reduce {
 namespace {
@@ -113,8 +114,8 @@ Task<void> JobBag::EraseEach(std::vector<Blob> blobs) {
 Task<void> JobBag::EraseAll() {
   auto asking = Patiently(timer_, [this] { return bag_.Status(); });
   auto status = co_await Settled(asking);
-  if (!status.ok() && status.exception().getType() != kj::Exception::Type::FAILED) {
-    co_await Fail(kj::mv(status.exception()));
+  if (!status.ok() && status.error().getType() != kj::Exception::Type::FAILED) {
+    co_await Fail(kj::mv(status.error()));
   }
   while (status.ok() && cursor_ < status.value().done + status.value().failed) {
     auto reading = ReadMore();

@@ -14,7 +14,7 @@ constexpr size_t kTaskBlobsMax = (kTaskBytesMax - sizeof(Report)) / sizeof(Blob)
 Task<std::optional<SharedBytes>> UnlessLost(Task<SharedBytes> read) {
   auto outcome = co_await Settled(read);
   if (outcome.ok()) co_return std::move(outcome.value());
-  if (!IsBlobLost(outcome.exception())) co_await Fail(kj::mv(outcome.exception()));
+  if (!IsBlobLost(outcome.error())) co_await Fail(kj::mv(outcome.error()));
   co_return std::nullopt;
 }
 
@@ -40,7 +40,7 @@ std::optional<SharedBytes> JobTask::NextUnlessLost(ReadAhead& reads) const {
 }
 
 void JobTask::Put(SharedBytes bytes, int replicas) const {
-  if (context.stopped()) kj::throwFatalException(Failed("the task was stopped"));
+  if (context.stopped()) Throw(Failed("the task was stopped"));
   settings.memory.Check("all pairs of one task", (made.size() + 1) * settings.memory.Eighths(1),
                         kTaskBlobsMax);
   const auto put = [&] { return context.blobs().Put(bytes, settings.Replicas(replicas)); };
@@ -96,7 +96,7 @@ static std::string RunJobTask(internal::JobShape shape, internal::MakeJob make,
                               TaskContext& context, std::string_view input) {
   const auto settings = HeadOf<Settings>(context.common());
   if (settings.shape != shape) {
-    kj::throwFatalException(
+    Throw(
         Failed("the class that the node has registered under this function name has other types "
                "than the class in MapReduce<>"));
   }

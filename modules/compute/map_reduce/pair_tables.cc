@@ -44,9 +44,7 @@ uint64_t PrefixOf(std::string_view key) {
   return bytes | key.size();
 }
 
-void ThrowBadPairs() {
-  kj::throwFatalException(Failed("these bytes are no pairs with the types of this job"));
-}
+void ThrowBadPairs() { Throw(Failed("these bytes are no pairs with the types of this job")); }
 
 void AppendPair(std::string& bytes, std::string_view key, std::string_view value) {
   char sizes[20];
@@ -57,8 +55,8 @@ void AppendPair(std::string& bytes, std::string_view key, std::string_view value
 
 void TaskMemory::Check(const char* what, uint64_t bytes, int eighths) const {
   if (bytes <= Eighths(eighths)) return;
-  kj::throwFatalException(Failed(absl::StrCat("more than ", Eighths(eighths), " bytes for ", what,
-                                              ": raise task_bytes_max, which is ", bytes_max)));
+  Throw(Failed(absl::StrCat("more than ", Eighths(eighths), " bytes for ", what,
+                            ": raise task_bytes_max, which is ", bytes_max)));
 }
 
 uint64_t KeyDigest::HashOfLong(std::string_view key) {
@@ -141,7 +139,7 @@ size_t PartWriter::PartOf(std::string_view key) const {
 
 void PartWriter::Add(size_t part, std::string_view key, std::string_view value) {
   if (part >= parts_.size()) {
-    kj::throwFatalException(Failed(
+    Throw(Failed(
         absl::StrCat("PartOf() returned ", part, ", but the parts are 0 to ", parts_.size() - 1)));
   }
   const uint64_t bytes = key.size() + value.size() + kBytesPerSortedPair;

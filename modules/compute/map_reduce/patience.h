@@ -13,6 +13,7 @@
 #include "troupe/compute/blobs.h"
 #include "troupe/compute/node/temporary_error.h"
 #include "troupe/runtime/backoff.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/task.h"
 
@@ -38,8 +39,8 @@ Task<T> Retry(kj::Timer& timer, std::function<Task<T>()> start) {
       }
     }
     if (!first_failure) first_failure = timer.now();
-    if (!MayBeTemporary(outcome.exception()) || timer.now() - *first_failure > kPatience) {
-      co_await Fail(kj::mv(outcome.exception()));
+    if (!MayBeTemporary(outcome.error()) || timer.now() - *first_failure > kPatience) {
+      co_await Fail(kj::mv(outcome.error()));
     }
     auto pause = timer.afterDelay(ToKj(kPauseBeforeRetry.Doubled(failures)));
     co_await pause;

@@ -39,7 +39,7 @@ void AddFilesAt(const fs::path& path, std::set<std::string>& seen, std::vector<P
   }
   // The files of /proc have bytes, but the size 0.
   if (fs::is_other(path) || (fs::file_size(path) == 0 && std::ifstream(path).peek() != EOF)) {
-    kj::throwFatalException(Failed(path.string() + " has no fixed size. Copy it into a file"));
+    Throw(Failed(path.string() + " has no fixed size. Copy it into a file"));
   }
   inputs.push_back({.name = path, .input_bytes = fs::file_size(path)});
 }
@@ -52,7 +52,7 @@ void AddInputFiles(const std::string& path, std::vector<Piece>& inputs) {
     AddFilesAt(path, seen, inputs);
     std::ranges::sort(inputs.begin() + first, inputs.end(), {}, &Piece::name);
   } catch (const fs::filesystem_error& error) {
-    kj::throwFatalException(Failed(absl::StrCat(
+    Throw(Failed(absl::StrCat(
         "cannot read the input ", error.path1().empty() ? path : error.path1().string(), ": ",
         error.code().message(), ". All nodes must see the files under the same paths")));
   }

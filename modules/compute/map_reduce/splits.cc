@@ -104,9 +104,8 @@ std::vector<Split> CutIntoSplits(const std::vector<Piece>& inputs, uint64_t spli
   uint64_t room = 0;  // In the last split.
   for (const Piece& input : inputs) {
     if (record_bytes > 0 && input.input_bytes % record_bytes != 0 && !input.named_as_gzip()) {
-      kj::throwFatalException(
-          Failed(absl::StrCat(input.name, " has ", input.input_bytes,
-                              " bytes, which is no multiple of record_bytes = ", record_bytes)));
+      Throw(Failed(absl::StrCat(input.name, " has ", input.input_bytes,
+                                " bytes, which is no multiple of record_bytes = ", record_bytes)));
     }
     for (uint64_t at = 0; at < input.input_bytes;) {
       if (room == 0) {
@@ -175,7 +174,7 @@ SharedBytes ReadPiece(const Piece& piece, uint32_t record_bytes, uint64_t line_b
     if (to == piece.input_bytes) return all.Slice(begin, all.size() - begin);
     if (beyond >= line_bytes_max) break;
   }
-  kj::throwFatalException(Failed(absl::StrCat(
+  Throw(Failed(absl::StrCat(
       "the line at offset ", piece.end - 1, " has more than ", line_bytes_max,
       " bytes. If the input has no lines, set record_bytes, else raise task_bytes_max")));
 }

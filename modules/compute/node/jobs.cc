@@ -6,7 +6,7 @@
 #include "node/jobs.troupe.h"
 #include "troupe/actors/client.h"
 #include "troupe/compute/node/wakeup.h"
-#include "troupe/runtime/exception_words.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/watches/watches.h"
 
 namespace troupe {
@@ -44,7 +44,7 @@ class JobsActor final : public compute::Jobs::Actor, public WithWatches {
     watchers_.erase(notice.node);
     co_return;
   }
-  Task<void> List(std::string node, compute::Jobs::ListResults::Builder out) override {
+  Task<void> List(std::string node, compute::Jobs::ListResults::Builder out) const override {
     Write(out.initJobs(jobs_.size()));
     if (auto it = watchers_.find(node); it != watchers_.end()) out.setWatcher(it->second);
     co_return;
@@ -156,10 +156,10 @@ Task<void> WatchJobs(Client& client, std::string node,
   while (true) {
     auto listing = jobs.List(node);
     auto list = co_await Settled(listing);
-    const bool refused = !list.ok() && list.exception().getType() == kj::Exception::Type::FAILED;
+    const bool refused = !list.ok() && list.error().getType() == kj::Exception::Type::FAILED;
     if (refused && !std::exchange(warned, true)) {
       client.host().log().Warning("this node runs no teams and bags",
-                                  {{"reason", Words(list.exception())}});
+                                  {{"reason", Words(list.error())}});
     }
     if (list.ok()) {
       on_list(ReadJobs(list.value().getJobs()));

@@ -67,7 +67,7 @@ class LoopRef {
   static Task<void> Serve(Work work, Reply<T> reply) {
     auto outcome = co_await Settled(kj::evalNow(work));
     reply.Send([outcome = kj::mv(outcome)](kj::PromiseFulfiller<T>& to) mutable {
-      if (!outcome.ok()) return to.reject(kj::mv(outcome.exception()));
+      if (!outcome.ok()) return to.reject(kj::mv(outcome.error()));
       to.fulfill(kj::mv(outcome.value()));
     });
   }

@@ -87,8 +87,8 @@ std::string SharedPath(const std::string& path) {
   const absl::Status shared = JudgePath(path, real);
   if (shared.ok()) return real.value_or(path);
   // The file name marks errors made by troupe itself (see rpc/status.h).
-  kj::throwFatalException(kj::Exception(kj::Exception::Type::FAILED, "troupe", 0,
-                                        kj::str(std::string(shared.message()).c_str())));
+  Throw(kj::Exception(kj::Exception::Type::FAILED, "troupe", 0,
+                      kj::str(std::string(shared.message()).c_str())));
 }
 
 absl::Status CheckShared(const std::string& path, int fd) {

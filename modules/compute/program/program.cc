@@ -60,11 +60,10 @@ Program::Program() {
 
 Program& Program::AddTeam(std::string name, RankCode code) {
   if (!code.function && code.command.empty()) {
-    kj::throwFatalException(Failed(absl::StrCat("the team \"", name, "\" has nothing to run")));
+    Throw(Failed(absl::StrCat("the team \"", name, "\" has nothing to run")));
   }
   if (std::ranges::count(functions_->teams, name, [](const auto& team) { return team.first; })) {
-    kj::throwFatalException(
-        Failed(absl::StrCat("the program has two team functions with the name \"", name, "\"")));
+    Throw(Failed(absl::StrCat("the program has two team functions with the name \"", name, "\"")));
   }
   functions_->teams.emplace_back(std::move(name), std::move(code));
   return *this;
@@ -77,8 +76,7 @@ Program& Program::Files() {
 
 Program& Program::AddTasks(std::string name, TaskFunction function) {
   if (!functions_->tasks.emplace(name, std::move(function)).second) {
-    kj::throwFatalException(
-        Failed(absl::StrCat("the program has two task functions with the name \"", name, "\"")));
+    Throw(Failed(absl::StrCat("the program has two task functions with the name \"", name, "\"")));
   }
   return *this;
 }

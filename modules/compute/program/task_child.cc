@@ -185,10 +185,10 @@ class ParentsBlobs final : public BlobBackend {
   ChildMessage Ask(const ChildHead& head, std::string_view bytes = "") {
     std::optional<ChildMessage> answer;
     if (pipe_.Send(head, bytes)) answer = pipe_.Receive();
-    if (!answer) kj::throwFatalException(Disconnected("the parent process has exited"));
+    if (!answer) Throw(Disconnected("the parent process has exited"));
     if (answer->head.kind == ChildKind::kBlobDone) return *std::move(answer);
-    kj::throwFatalException(TroupeError(static_cast<kj::Exception::Type>(answer->head.number),
-                                        answer->bytes, answer->head.code));
+    Throw(TroupeError(static_cast<kj::Exception::Type>(answer->head.number), answer->bytes,
+                      answer->head.code));
   }
 
   const ChildPipe& pipe_;

@@ -12,7 +12,7 @@
 #include "troupe/compute/ranks/flush_output.h"
 #include "troupe/compute/shared_dirs.h"
 #include "troupe/compute/volunteer.h"
-#include "troupe/runtime/exception_words.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/runtime/flags.h"
 #include "troupe/runtime/usable_cores.h"
 #include "troupe/runtime/uv_machine.h"

@@ -122,7 +122,7 @@ Task<void> LocalTeam::Run() {
     } else if (clock.Now() - answered > kTeamActorSilence) {
       answered = absl::InfiniteFuture();
       loop_.host.log().Warning("the team can neither save nor start again until its actor answers",
-                               {{"team", name_}, {"reason", Words(answer.exception())}});
+                               {{"team", name_}, {"reason", Words(answer.error())}});
     }
     auto sleep = wakeup_.Sleep(pause);
     co_await sleep;
@@ -262,7 +262,7 @@ Task<void> LocalTeam::DoChore(DiskChore chore) {
   if (team->id != team_->id || team->epoch != team_->epoch || !team_->running()) co_return;
   news_.done = done.ok() ? done.value() : chore;
   if (done.ok()) co_return;
-  const auto why = absl::StrCat("save_dir cannot be used: ", Words(done.exception()));
+  const auto why = absl::StrCat("save_dir cannot be used: ", Words(done.error()));
   chore.phase == TeamPhase::kOpening ? Fail(why) : Warn(why);
 }
 
@@ -295,7 +295,7 @@ Task<void> LocalTeam::Store(uint32_t rank, RankPart part, SharedBytes bytes) {
     AskActor();  // When the actor answers, EraseOldParts() erases the part.
   } else if (!blob.ok()) {
     epoch_->OnInterrupted(absl::StrCat("step ", part.step, " of rank ", rank,
-                                       " cannot be stored: ", Words(blob.exception())));
+                                       " cannot be stored: ", Words(blob.error())));
   } else {
     news_.parts[rank] = part;
     asked_if_saved_ = 0;

@@ -38,7 +38,7 @@ std::optional<std::pair<RankReport, std::string>> ErrorOfRank(const std::functio
     try {
       work();
     } catch (const RankError& mistake) {
-      kj::throwFatalException(Failed(mistake.what()));
+      Throw(Failed(mistake.what()));
     }
   });
   KJ_IF_MAYBE (e, error) {

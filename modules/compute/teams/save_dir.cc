@@ -23,7 +23,7 @@ namespace fs = std::filesystem;
 constexpr int kCompleteStepsKept = 2;  // The newest one may turn out to be damaged.
 
 void RequireOfDisk(const absl::Status& status) {
-  if (!status.ok()) kj::throwFatalException(Failed(std::string(status.message())));
+  if (!status.ok()) Throw(Failed(std::string(status.message())));
 }
 
 std::vector<std::string> NamesInFolder(const std::string& path) {
@@ -94,7 +94,7 @@ std::optional<RankPart> SaveDir::Open(std::string& note) const {
       continue;
     }
     if (!IsOurs(folder)) {
-      kj::throwFatalException(
+      Throw(
           Failed(absl::StrCat(dir_, " has the steps of a run with ",
                               folder.program != program_
                                   ? "another program or other arguments"
@@ -192,7 +192,7 @@ std::string SaveDir::NameOf(uint32_t rank, const RankPart& part) const {
 
 void SaveDir::RequireOpened() const {
   if (fs::exists(PathOf(marker_))) return;
-  kj::throwFatalException(Failed(absl::StrCat(
+  Throw(Failed(absl::StrCat(
       dir_, " is not the same directory on all machines, or another run has taken it over")));
 }
 

@@ -44,11 +44,10 @@ SharedBytes FetchPart(BlockingThread& thread, Blobs blobs, const TeamState& team
       on_missing(absl::StrCat("the file with ", data, " is damaged"));
     } else if (auto got = thread.Wait(OutcomeOf(blobs.Get(part.blob))); got.ok()) {
       return std::move(got.value());
-    } else if (IsBlobLost(got.exception())) {
+    } else if (IsBlobLost(got.error())) {
       on_missing(absl::StrCat("no node has the saved step ", part.step, " any more"));
     } else {
-      kj::throwFatalException(
-          Overloaded(absl::StrCat(data, " cannot be read: ", Words(got.exception()))));
+      Throw(Overloaded(absl::StrCat(data, " cannot be read: ", Words(got.error()))));
     }
     thread.Wait(thread.host().timer().afterDelay(ToKj(kLookForLostPartEvery)));
   }
@@ -75,7 +74,7 @@ Task<DiskChore> TeamDisk::Do(std::shared_ptr<const TeamState> team, DiskChore ch
     co_await ending;
   }
   if (!attempt_->done) attempt_->error = team->options.save_dir + " does not answer";
-  if (!attempt_->error.empty()) kj::throwFatalException(Failed(attempt_->error));
+  if (!attempt_->error.empty()) Throw(Failed(attempt_->error));
   co_return *attempt_->done;
 }
 

@@ -40,8 +40,8 @@ Task<TeamStatus> StatusOfTeam(Client& client, std::string name) {
     auto answer = co_await Settled(asked);
     if (answer.ok()) co_return ReadTeam(answer.value().getTeam()).Status();
     // A failover may lose a large answer. To ask again does no harm.
-    if (ErrorCodeOf(answer.exception()) != ErrorCode::kResultGone)
-      co_await Fail(kj::mv(answer.exception()));
+    if (ErrorCodeOf(answer.error()) != ErrorCode::kResultGone)
+      co_await Fail(kj::mv(answer.error()));
   }
 }
 

@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/compute/node/jobs.h"
 #include "troupe/compute/teams/team_codec.h"
+#include "troupe/runtime/fail.h"
 
 namespace troupe {
 namespace {

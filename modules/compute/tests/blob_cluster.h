@@ -15,7 +15,7 @@
 #include "troupe/compute/node/jobs.h"
 #include "troupe/compute/os/sim_blob_files.h"
 #include "troupe/compute/program/compute_node.h"
-#include "troupe/runtime/exception_words.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/sim/cluster.h"
 
 namespace troupe::blob_test {

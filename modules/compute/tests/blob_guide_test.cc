@@ -11,7 +11,7 @@
 #include "troupe/compute/map_file.h"
 #include "troupe/compute/os/disk_blob_files.h"
 #include "troupe/compute/program.h"
-#include "troupe/runtime/exception_words.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/sim/cluster.h"
 
 namespace troupe::blob_test {

@@ -8,7 +8,7 @@
 #include "gtest/gtest.h"
 #include "troupe/compute/map_reduce/splits.h"
 #include "troupe/compute/map_reduce_job.h"
-#include "troupe/runtime/exception_words.h"
+#include "troupe/runtime/fail.h"
 
 namespace troupe::map_reduce::tables_test {
 

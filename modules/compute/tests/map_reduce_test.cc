@@ -21,7 +21,7 @@
 #include "troupe/compute/map_reduce/messages.h"
 #include "troupe/compute/program.h"
 #include "troupe/membership/service/operator_call.h"
-#include "troupe/runtime/exception_words.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/sim/cluster.h"
 
 namespace troupe::map_reduce::cluster_test {

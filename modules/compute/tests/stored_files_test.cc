@@ -38,7 +38,7 @@ TEST(StoredFilesSim, NobodyCanAddAPartToAnEmptyFile) {
 // A fake that reports inconsistent sizes. It says that every file has 4 bytes, but the file's parts
 // add up to 3 + 3 bytes for "long", and to 2^64 + 4 bytes for any other name.
 class LyingFilesActor final : public StoredFiles::Actor {
-  Task<void> Find(std::string name, StoredFiles::FindResults::Builder out) override {
+  Task<void> Find(std::string name, StoredFiles::FindResults::Builder out) const override {
     out.initFile().setSize(4);
     auto parts = out.initParts(2);
     Blob{{1, 2}, name == "long" ? 3 : 5u}.Write(parts[0]);
@@ -49,7 +49,7 @@ class LyingFilesActor final : public StoredFiles::Actor {
   Task<void> Commit(std::string, uint64_t, uint32_t) override { co_return; }
   Task<void> Discard(uint64_t) override { co_return; }
   Task<bool> Remove(std::string) override { co_return false; }
-  Task<void> List(std::string, std::string, StoredFiles::ListResults::Builder) override {
+  Task<void> List(std::string, std::string, StoredFiles::ListResults::Builder) const override {
     co_return;
   }
   void Save(compute::StoredFilesState::Builder) const override {}

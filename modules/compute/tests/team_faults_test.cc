@@ -290,7 +290,7 @@ TEST(TeamFaults, ARankThatCatchesEverythingStillEnds) {
 }
 
 TEST(TeamFaults, ATeamThatNeverGetsOnFailsAndSaysWhy) {
-  TeamWorld world([](Rank&) { kj::throwFatalException(Overloaded("the licence server is busy")); });
+  TeamWorld world([](Rank&) { Throw(Overloaded("the licence server is busy")); });
   const auto error = world.ErrorOf({.restarts_max = 3});
   EXPECT_THAT(error, HasSubstr("the ranks have started again 3 times without saving a step"));
   EXPECT_THAT(error, HasSubstr("the licence server is busy"));
@@ -299,8 +299,7 @@ TEST(TeamFaults, ATeamThatNeverGetsOnFailsAndSaysWhy) {
 TEST(TeamFaults, ALostShardOrBlobFailsTheTeamAtOnce) {
   const std::pair<RankFunction, std::string> cases[] = {
       {[](Rank&) {
-         kj::throwFatalException(
-             Overloaded("StateLost: no replica of shard 7 is left", ErrorCode::kStateLost));
+         Throw(Overloaded("StateLost: no replica of shard 7 is left", ErrorCode::kStateLost));
        },
        "StateLost"},
       {[](Rank& me) {

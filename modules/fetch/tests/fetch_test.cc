@@ -22,7 +22,7 @@ struct Till {
   Task<void> Charge(ActorContext& context) {
     auto sent = kj::evalNow([&] { return Fetch(context, request).AsPromise(); });
     auto answer = co_await Settled(sent);
-    if (!answer.ok()) errors.push_back(Words(answer.exception()));
+    if (!answer.ok()) errors.push_back(Words(answer.error()));
   }
   WebRequest request;
   std::vector<std::string> errors;
@@ -64,7 +64,7 @@ class ChargingKiosk final : public Kiosk::Actor, public WithReminders {
     }
     co_return "";
   }
-  Task<Kiosk::LookReply> Look() override {
+  Task<Kiosk::LookReply> Look() const override {
     auto charged = ChargeIn("read");
     co_await charged;
     co_return Kiosk::LookReply{};

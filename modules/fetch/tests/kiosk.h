@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "kiosk.troupe.h"
 #include "troupe/fetch/fetch.h"
+#include "troupe/runtime/fail.h"
 
 namespace troupe {
 
@@ -13,7 +14,7 @@ class KioskActor final : public Kiosk::Actor {
   Task<std::string> Buy(std::string order, std::string url) override {
     auto sent = Fetch(context(), {.url = url, .body = order, .timeout = absl::Seconds(25)});
     auto answer = co_await sent;
-    if (answer.status != 200) co_await Fail(absl::StrCat("status ", answer.status));
+    if (answer.status != 200) throw troupe::Error(absl::StrCat("status ", answer.status));
     ++paid_;
     co_return answer.body;
   }
@@ -25,7 +26,7 @@ class KioskActor final : public Kiosk::Actor {
     notes_.append(body.begin(), body.size());
     co_return;
   }
-  Task<Kiosk::LookReply> Look() override { co_return Kiosk::LookReply{paid_, notes_}; }
+  Task<Kiosk::LookReply> Look() const override { co_return Kiosk::LookReply{paid_, notes_}; }
 
   Task<Kiosk::Ref> Other(std::string key) override {
     if (key == "closed") co_await Fail("that kiosk is closed");

@@ -15,7 +15,7 @@ constexpr size_t kEventBytesAtOnce = 16 << 10;  // About. A slow reader holds no
 // The start is only an id, with which a client can go on at another node before the first message.
 void AppendEvent(const TopicEvent& event, std::string& out) {
   using enum TopicEvent::Kind;
-  if (event.kind == kFailed) kj::throwFatalException(kj::cp(*event.error));
+  if (event.kind == kFailed) Throw(kj::cp(*event.error));
   absl::StrAppend(&out, "id: ", event.place.log, "-", event.place.next - 1);
   if (event.kind == kMissed)
     absl::StrAppend(&out, "\nevent: missed\ndata: {\"count\":", event.missed, "}");

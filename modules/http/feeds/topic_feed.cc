@@ -170,7 +170,7 @@ Task<void> TopicFeed::Fetch(uint64_t number) {
   if (page.ok() && when_asked.cached_as == 0) tasks_.add(FollowEnd().AsPromise());
   if (number == kLook) {
     looks_ended_ = looks_begun_;
-    look_error_ = page.ok() ? nullptr : std::make_shared<kj::Exception>(page.exception());
+    look_error_ = page.ok() ? nullptr : std::make_shared<kj::Exception>(page.error());
   } else if (!page.ok()) {
     auto pause = shared_.host.timer().afterDelay(1 * kj::SECONDS);
     co_await pause;

@@ -46,7 +46,7 @@ std::unique_ptr<TopicCursor> TopicFeeds::Follow(uint64_t language_id,
                                                 std::function<void()> wake) {
   const ActorId id{capnp::typeId<schema::Topic>(), NamedKey("topic", name, language_id)};
   if (shared_->feeds.size() >= shared_->feeds_max && !shared_->feeds.contains(id))
-    kj::throwFatalException(Overloaded("this node reads too many topics; subscribe later"));
+    Throw(Overloaded("this node reads too many topics; subscribe later"));
   auto& [topic, feed] = *shared_->feeds.try_emplace(id).first;
   if (!feed) feed.emplace(*shared_, topic);
   return feed->Follow(std::move(language), from, std::move(wake));

@@ -137,8 +137,8 @@ class JsonReader {
   };
 
   [[noreturn]] void Throw(const std::string& why) const {
-    kj::throwFatalException(
-        Failed(path_.empty() ? absl::StrCat("the message: ", why)
+    troupe::Throw(Failed(path_.empty()
+                             ? absl::StrCat("the message: ", why)
                              : absl::StrCat("field ", absl::StrJoin(path_, "."), ": ", why)));
     KJ_UNREACHABLE;
   }
@@ -357,12 +357,11 @@ void FromJson(std::string_view json, capnp::DynamicStruct::Builder out,
   const bool readable =
       json.find('\0') == json.npos && !json.starts_with("\xef\xbb\xbf");  // A byte order mark.
   if (!readable) {
-    kj::throwFatalException(
-        Failed("this is not valid JSON: it has a zero byte, or begins with a byte order mark"));
+    Throw(Failed("this is not valid JSON: it has a zero byte, or begins with a byte order mark"));
   }
   JsonDocument document;
   if (const rapidjson::ParseResult parsed = document.Read(json); parsed.IsError()) {
-    kj::throwFatalException(
+    Throw(
         Failed(absl::StrCat("this is not valid JSON: ", rapidjson::GetParseError_En(parsed.Code()),
                             " At byte ", parsed.Offset(), ".")));
   }

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "troupe/rpc/message_bytes.h"
-#include "troupe/runtime/exception_words.h"
+#include "troupe/runtime/fail.h"
 
 namespace troupe {
 

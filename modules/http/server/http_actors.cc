@@ -27,7 +27,7 @@ ListRequest ReadListRequest(const HttpRequest& request) {
     const std::string &name = parameter.first, &value = parameter.second;
     const auto expect = [&](bool holds, const std::string& expected) {
       if (holds) return;
-      kj::throwFatalException(Failed(
+      Throw(Failed(
           absl::StrCat("parameter ", name, ": expected ", expected, ", got \"", value, "\"")));
     };
     if (name == "prefix") {

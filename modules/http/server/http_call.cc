@@ -103,14 +103,14 @@ CallOptions OptionsOf(const HttpRequest& request, const Identify& identify) {
   CallOptions options{
       .deadline = request.timeout, .metadata = identify(metadata), .fail_fast = !request.timeout};
   if (request.idempotency_key.size() > kIdempotencyKeyBytesMax) {
-    kj::throwFatalException(Failed(absl::StrCat("header Idempotency-Key: expected at most ",
-                                                kIdempotencyKeyBytesMax, " bytes")));
+    Throw(Failed(absl::StrCat("header Idempotency-Key: expected at most ", kIdempotencyKeyBytesMax,
+                              " bytes")));
   }
   if (!request.idempotency_key.empty()) {
     if (const CallerInfo caller = WhoCalls(options.metadata);
         caller.is_public && caller.user.empty() &&
         request.idempotency_key.size() < kAnonymousKeyBytesMin) {
-      kj::throwFatalException(Failed(
+      Throw(Failed(
           absl::StrCat("an idempotency key without a token must be secret: expected at least ",
                        kAnonymousKeyBytesMin, " random characters")));
     }
@@ -146,9 +146,8 @@ std::optional<HttpReply> HttpCall::Read(JsonCalls& calls, const HttpRequest& req
                  options = OptionsOf(request, identify);
                  actor = {schema->id(), UserKey(request.path[2])};
                  if (actor.key.size() > kKeyBytesMax) {
-                   kj::throwFatalException(
-                       Failed(absl::StrCat("the key has ", actor.key.size(), " bytes; at most ",
-                                           kKeyBytesMax, " are allowed")));
+                   Throw(Failed(absl::StrCat("the key has ", actor.key.size(), " bytes; at most ",
+                                             kKeyBytesMax, " are allowed")));
                  }
                  params = request.is_webhook()
                               ? WebhookParams(request, body, *method)

@@ -20,7 +20,7 @@ TopicPlace PlaceAfter(const std::string& id) {
   const bool valid = dash != id.npos && absl::SimpleAtoi(id.substr(0, dash), &out.log) &&
                      absl::SimpleAtoi(id.substr(dash + 1), &out.next) && out.next < UINT64_MAX;
   if (!valid) {
-    kj::throwFatalException(Failed(
+    Throw(Failed(
         absl::StrCat("header Last-Event-ID: expected the id of an event, got \"", id, "\"")));
   }
   ++out.next;

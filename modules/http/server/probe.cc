@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "kj/compat/http.h"
 #include "troupe/rpc/status.h"
-#include "troupe/runtime/exception_words.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/runtime/kj_time.h"
 
 namespace troupe {

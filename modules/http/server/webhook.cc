@@ -32,10 +32,9 @@ Payload WebhookParams(const HttpRequest& request, std::string_view body,
     }
     return message.Take();
   }
-  kj::throwFatalException(
-      Failed(absl::StrCat("method ", method.name,
-                          " cannot receive webhooks: it needs a parameter of the type "
-                          "Troupe.HttpRequest")));
+  Throw(Failed(absl::StrCat("method ", method.name,
+                            " cannot receive webhooks: it needs a parameter of the type "
+                            "Troupe.HttpRequest")));
   KJ_UNREACHABLE;
 }
 

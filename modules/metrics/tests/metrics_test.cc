@@ -99,7 +99,7 @@ class ShopActor final : public Counter::Actor {
     orders.With({"de"}).Add();
     co_return 0;
   }
-  Task<uint64_t> Value() override { co_return 0; }
+  Task<uint64_t> Value() const override { co_return 0; }
 };
 
 TEST(Metrics, OfActorsAndOtherThreadsAreServedByTheNode) {

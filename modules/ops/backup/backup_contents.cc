@@ -55,8 +55,7 @@ class Survey {
 
  private:
   [[noreturn]] static void Refuse(ShardId shard, const char* what) {
-    kj::throwFatalException(
-        Failed(absl::StrCat("the backup is malformed: in shard ", shard, ", ", what)));
+    Throw(Failed(absl::StrCat("the backup is malformed: in shard ", shard, ", ", what)));
   }
 
   void ReadShard(ShardId shard) {

@@ -53,10 +53,9 @@ BackupChain OpenChain(const fs::path& newest) {
     const auto base = files.find(--number);
     const auto file = base == files.end() ? nullptr : std::make_shared<BackupFile>(base->second);
     if (file == nullptr || file->manifest().info.id != chain.back()->manifest().base) {
-      kj::throwFatalException(
-          Failed(absl::StrCat(chain.back()->path(),
-                              " has only changes, and the backup before it is missing: put that "
-                              "file beside it")));
+      Throw(Failed(absl::StrCat(chain.back()->path(),
+                                " has only changes, and the backup before it is missing: put that "
+                                "file beside it")));
     }
     chain.push_back(file);
   }
@@ -90,7 +89,7 @@ BackupOnDisk BackupOnDisk::Open(const std::string& path) {
   if (std::error_code error; fs::is_directory(file, error)) {
     const auto files = ListBackups(file);
     if (files.empty() && fs::exists(file / "manifest", error)) RefuseFormat(path, "9 or older");
-    if (files.empty()) kj::throwFatalException(Failed(absl::StrCat(path, " has no whole backup")));
+    if (files.empty()) Throw(Failed(absl::StrCat(path, " has no whole backup")));
     file = files.rbegin()->second;
   }
   return Of(OpenChain(file));
@@ -112,13 +111,13 @@ BackupWriter::BackupWriter(std::string directory, Id128 cluster, Kind kind)
   lock_ = kj::AutoCloseFd(open(directory_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (lock_.get() < 0) ThrowUnwritable(directory_);
   if (flock(lock_.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
-    kj::throwFatalException(Failed(absl::StrCat("another backup is being made in ", directory_)));
+    Throw(Failed(absl::StrCat("another backup is being made in ", directory_)));
   const auto files = ListBackups(directory_);
   for (const auto& entry : fs::directory_iterator(directory_, error)) {
     const fs::path name = entry.path().filename();
     if (!files.empty() || name == kUnfinishedFile || name == "blobs" || name == "lost+found")
       continue;
-    kj::throwFatalException(Failed(
+    Throw(Failed(
         absl::StrCat(directory_, " has other files, such as ", name.string(),
                      ": name a directory of backups, an empty one, or one that can be made")));
   }

@@ -56,9 +56,9 @@ uint32_t ChecksumOfBytes(std::string_view bytes, uint32_t earlier) {
 }
 
 void RefuseFormat(const std::string& path, const std::string& format) {
-  kj::throwFatalException(Failed(
-      absl::StrCat(path, " is a backup of format ", format, ", but this program reads only format ",
-                   kBackupFormat, ": restore it with the version of troupe that made it")));
+  Throw(Failed(absl::StrCat(path, " is a backup of format ", format,
+                            ", but this program reads only format ", kBackupFormat,
+                            ": restore it with the version of troupe that made it")));
 }
 
 bool WriteBackupBytes(int fd, std::string_view bytes) {
@@ -75,7 +75,7 @@ bool WriteBackupBytes(int fd, std::string_view bytes) {
 }
 
 void ThrowUnwritable(const std::string& path) {
-  kj::throwFatalException(Failed(absl::StrCat("cannot write ", path, ": ", strerror(errno))));
+  Throw(Failed(absl::StrCat("cannot write ", path, ": ", strerror(errno))));
 }
 
 std::string Manifest::Encode() const {
@@ -115,7 +115,7 @@ BackupFile::BackupFile(std::string path, kj::AutoCloseFd fd)
     : path_(std::move(path)), fd_(kj::mv(fd)) {
   struct stat status;
   if (fd_.get() < 0 || fstat(fd_.get(), &status) != 0)
-    kj::throwFatalException(Failed(absl::StrCat("cannot read ", path_, ": ", strerror(errno))));
+    Throw(Failed(absl::StrCat("cannot read ", path_, ": ", strerror(errno))));
   size_ = static_cast<uint64_t>(status.st_size);
   BackupFooter footer;
   const std::string end = ReadChecked(size_ - sizeof footer, sizeof footer, std::nullopt);
@@ -127,7 +127,7 @@ BackupFile::BackupFile(std::string path, kj::AutoCloseFd fd)
 }
 
 void BackupFile::ThrowDamaged() const {
-  kj::throwFatalException(Failed(absl::StrCat(
+  Throw(Failed(absl::StrCat(
       path_,
       " is damaged or incomplete: restore from another copy of it, or from another backup")));
 }

@@ -16,9 +16,8 @@ namespace {
 constexpr size_t kReceivedAtOnce = 1 << 20;
 
 [[noreturn]] void ThrowNoTemporaryFile(const std::string& directory) {
-  kj::throwFatalException(
-      Failed(absl::StrCat("cannot keep the backup in ", directory, ": ", strerror(errno),
-                          "; name a directory with room for all of it in --temp-dir")));
+  Throw(Failed(absl::StrCat("cannot keep the backup in ", directory, ": ", strerror(errno),
+                            "; name a directory with room for all of it in --temp-dir")));
 }
 
 kj::AutoCloseFd CopyToTemporaryFile(int input, const std::string& name,
@@ -39,7 +38,7 @@ kj::AutoCloseFd CopyToTemporaryFile(int input, const std::string& name,
     } else if (pollfd ready{input, POLLIN, 0}; errno == EAGAIN || errno == EINTR) {
       poll(&ready, 1, -1);
     } else {
-      kj::throwFatalException(Failed(absl::StrCat("cannot read ", name, ": ", strerror(errno))));
+      Throw(Failed(absl::StrCat("cannot read ", name, ": ", strerror(errno))));
     }
   }
 }
@@ -76,7 +75,7 @@ BackupOnDisk ReceiveBackup(int input, const std::string& name, const std::string
                     : CopyToTemporaryFile(input, name, directory, on_bytes));
   const Manifest& manifest = file->manifest();
   if (manifest.base != Id128() || !manifest.blobs.are_inside()) {
-    kj::throwFatalException(Failed(absl::StrCat(
+    Throw(Failed(absl::StrCat(
         name,
         " is a backup that needs other files of its directory: name that directory instead")));
   }

@@ -27,7 +27,7 @@ constexpr absl::Duration kQuietMax = absl::Minutes(2);
 void RequireAllTypes(const ClusterState& map, const ShardCalls& calls) {
   for (const HostedType& type : map.types) {
     if (type.retired || calls.Has(map.FirstShardOf(map.RoleOfType(type.id)))) continue;
-    kj::throwFatalException(Failed(absl::StrCat(
+    Throw(Failed(absl::StrCat(
         "the backup would lack the actors of ", type.name,
         ", which no node hosts: start one that does, or any node with --retire ", type.name)));
   }
@@ -71,9 +71,9 @@ Task<BackupInfo> ClusterExport::Run() {
     const bool changed = HasChanged(*before, *client_.map());
     failures = changed ? 0 : failures + 1;
     if (!changed && (failures == kExportAttempts ||
-                     outcome.exception().getType() != kj::Exception::Type::DISCONNECTED))
-      co_await Fail(kj::mv(outcome.exception()));
-    const std::string why = Words(outcome.exception());
+                     outcome.error().getType() != kj::Exception::Type::DISCONNECTED))
+      co_await Fail(kj::mv(outcome.error()));
+    const std::string why = Words(outcome.error());
     if (clock.Now() >= late) {
       co_await Fail(absl::StrCat("the backup has begun again and again for ",
                                  absl::FormatDuration(options_.patience),
@@ -113,7 +113,7 @@ Task<BackupInfo> ClusterExport::Try() {
   auto outcome = co_await Settled(copying);
   auto forgetting = AskWorkers([](auto request) { request.setForget(); }, kForgetLimit);
   const Cut forgotten = co_await forgetting;
-  if (!outcome.ok()) co_await Fail(kj::mv(outcome.exception()));
+  if (!outcome.ok()) co_await Fail(kj::mv(outcome.error()));
   auto ending = options_.after_actors();
   co_await ending;
   co_return std::move(outcome.value());

@@ -53,8 +53,7 @@ ClusterRestore::ClusterRestore(Client& client, const StoredBackup& backup, Resto
       contents_(BackupContents::Of(backup)),
       shards_(options_.only ? std::vector{ShardOf(*options_.only, *map_)} : calls_.shards()) {
   if (options_.only && !HasActor(backup, *options_.only)) {
-    kj::throwFatalException(
-        Failed(absl::StrCat("the backup has no actor ", NameOf(*options_.only, map_.get()))));
+    Throw(Failed(absl::StrCat("the backup has no actor ", NameOf(*options_.only, map_.get()))));
   }
   ChooseTypes();
 }
@@ -120,8 +119,8 @@ Task<Payload> ClusterRestore::ImportWhenThereIsRoom(ShardId shard, ShardCalls::W
     auto importing = Import(shard, write);
     auto outcome = co_await Settled(importing);
     if (outcome.ok()) co_return std::move(outcome.value());
-    if (ErrorCodeOf(outcome.exception()) != ErrorCode::kMemoryFull || client_.timer().now() >= late)
-      co_await Fail(kj::mv(outcome.exception()));
+    if (ErrorCodeOf(outcome.error()) != ErrorCode::kMemoryFull || client_.timer().now() >= late)
+      co_await Fail(kj::mv(outcome.error()));
     auto waiting = client_.timer().afterDelay(ToKj(kRoomAgain));
     co_await waiting;
   }
@@ -184,8 +183,8 @@ void ClusterRestore::ChooseTypes() {
     if (std::ranges::count(backup_.info.types, name, &HostedType::name) > 0 ||
         std::ranges::count(all, name, &HostedType::name) > 0)
       continue;
-    kj::throwFatalException(Failed(absl::StrCat("--without: the backup has no actors of the type ",
-                                                name, ", only of ", ListTypes(all))));
+    Throw(Failed(absl::StrCat("--without: the backup has no actors of the type ", name,
+                              ", only of ", ListTypes(all))));
   }
   for (const HostedType& type : all) {
     const bool hosted = !ListHostingNodes(*map_, type.id).empty();
@@ -195,10 +194,10 @@ void ClusterRestore::ChooseTypes() {
     } else if (hosted) {
       types_.push_back(type);
     } else {
-      kj::throwFatalException(Failed(
-          absl::StrCat("the backup has actors of the type ", type.name,
-                       ", and no node of this cluster hosts it. ", HowToRename(type),
-                       ". If its actors are not needed any more, add --without ", type.name)));
+      Throw(Failed(absl::StrCat("the backup has actors of the type ", type.name,
+                                ", and no node of this cluster hosts it. ", HowToRename(type),
+                                ". If its actors are not needed any more, add --without ",
+                                type.name)));
     }
   }
 }

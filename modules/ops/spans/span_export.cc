@@ -58,7 +58,7 @@ kj::Promise<void> SpanExport::Send(Host& host) {
       .Send({.url = url_, .body = std::move(request)})
       .then([](WebAnswer&& answer) {
         if (answer.status / 100 == 2) return;
-        kj::throwRecoverableException(Failed(absl::StrCat("status ", answer.status)));
+        Throw(Failed(absl::StrCat("status ", answer.status)));
       })
       .catch_([this, &host](kj::Exception&& e) {
         host.log().Warning("spans were not taken by the collector",

@@ -10,6 +10,7 @@
 #include "troupe/membership/service/operator_call.h"
 #include "troupe/ops/backup/shard_import.h"
 #include "troupe/queries/repairs.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/transactions/transaction.h"
 
 namespace troupe {
@@ -36,7 +37,7 @@ class CofferActor final : public Coffer::Actor {
     co_await context().Get<Coffer>("slow").Add(0, wait_ms);
     coins_ += 10;
   }
-  Task<int64_t> Count() override { co_return coins_; }
+  Task<int64_t> Count() const override { co_return coins_; }
   Task<void> Erase() override {
     context().Erase();
     co_return;

@@ -84,8 +84,7 @@ size_t ChildSet::size() const {
 
 void ChildSet::Add(std::string_view name, uint64_t type, Make make, ChildOptions options) {
   auto refuse = [&](const std::string& why) {
-    kj::throwFatalException(
-        Failed(absl::StrCat("child ", std::string(name), " of ", parent_name_, why)));
+    Throw(Failed(absl::StrCat("child ", std::string(name), " of ", parent_name_, why)));
   };
   if (name.empty() || name.size() > kChildNameBytesMax) {
     refuse(

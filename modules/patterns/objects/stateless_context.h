@@ -24,12 +24,10 @@ class StatelessContext : public ModuleContext {
   // Returns a FAILED error, which names the function that was called and says why the object cannot
   // use it.
   virtual kj::Exception Refusal(std::string_view asked) const = 0;
-  [[noreturn]] void Refuse(std::string_view asked) const {
-    kj::throwFatalException(Refusal(asked));
-  }
+  [[noreturn]] void Refuse(std::string_view asked) const { Throw(Refusal(asked)); }
 
   std::string KeyBeside(std::string_view) const override { Refuse("KeyBeside()"); }
-  Task<void> Sleep(absl::Duration duration) override {
+  Task<void> Sleep(absl::Duration duration) const override {
     return host_.timer().afterDelay(ToKj(duration));
   }
   kj::Promise<void> RunElsewhere(kj::Function<void()> work, std::shared_ptr<std::string>) override {
@@ -43,8 +41,9 @@ class StatelessContext : public ModuleContext {
   }
   void Erase() override { Refuse("Erase()"); }
   absl::Time Now() const override { return ClusterClock::Of(host_).Now(); }
-  uint64_t Random() override { return host_.RandomId().lo; }
+  uint64_t Random() const override { return host_.RandomId().lo; }
   const Log& log() const override { return host_.log(); }
+  void* FindProvided(const std::type_info&) const override { Refuse("Use()"); }
   NodeParts node() override { return {host_, extensions_}; }
   kj::Own<CallOrigin> OneWayOrigin() override { Refuse("Tell()"); }
   kj::Own<CallScope> BeginScope(std::string_view called) override { Refuse(called); }

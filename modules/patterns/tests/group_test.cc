@@ -86,8 +86,8 @@ TEST_P(GroupTest, AllMembersAreAskedAndEachOutcomeIsTold) {
       cluster_->Await(CallAll(members, [](Reader::Ref& reader) { return reader.Item(7, "news"); }));
   ASSERT_THAT(outcomes, SizeIs(10));
   for (size_t i = 0; i < 10; ++i) EXPECT_EQ(outcomes[i].ok(), i != 3 && i != 4) << i;
-  EXPECT_THAT(Words(outcomes[3].exception()), HasSubstr("not this one"));
-  EXPECT_THAT(Words(outcomes[4].exception()), HasSubstr("not just now"));
+  EXPECT_THAT(Words(outcomes[3].error()), HasSubstr("not this one"));
+  EXPECT_THAT(Words(outcomes[4].error()), HasSubstr("not just now"));
   auto read = cluster_->Await(CallAll(members, [](Reader::Ref& reader) { return reader.Read(); }));
   for (size_t i = 0; i < 10; ++i) {
     EXPECT_EQ(read[i].value().getNumbers().size(), i == 3 || i == 4 ? 0u : 1u) << i;
@@ -140,10 +140,10 @@ TEST_F(CallAllTest, KeepsSoManyUnderWayAndTheOrder) {
 
 TEST_F(CallAllTest, WhatThrowsAtOnceIsAnOutcomeToo) {
   auto outcomes = CallAll(std::vector<int>{1, 2}, [](int& n) -> Task<int> {
-                    if (n == 1) kj::throwFatalException(Failed("thrown"));
+                    if (n == 1) Throw(Failed("thrown"));
                     co_return n;
                   }).Wait(scope_);
-  EXPECT_THAT(Words(outcomes[0].exception()), HasSubstr("thrown"));
+  EXPECT_THAT(Words(outcomes[0].error()), HasSubstr("thrown"));
   EXPECT_EQ(outcomes[1].value(), 2);
   EXPECT_THAT(CallAll(std::vector<int>{}, [](int&) -> Task<void> { co_return; }).Wait(scope_),
               IsEmpty());

@@ -52,7 +52,7 @@ class ReaderActor final : public Reader::Actor {
     missed_ += count;
     co_return;
   }
-  Task<void> Read(Reader::ReadResults::Builder results) override {
+  Task<void> Read(Reader::ReadResults::Builder results) const override {
     auto numbers = results.initNumbers(static_cast<unsigned>(numbers_.size()));
     for (unsigned i = 0; i < numbers.size(); ++i) numbers.set(i, numbers_[i]);
     results.setMissed(missed_);
@@ -110,7 +110,7 @@ class EditorActor final : public Editor::Actor {
     context().Tell<Editor>(editor).Print(topic, 1, false);
     co_return;
   }
-  Task<uint64_t> Printed() override { co_return printed_; }
+  Task<uint64_t> Printed() const override { co_return printed_; }
   void Save(EditorState::Builder out) const override { out.setPrinted(printed_); }
   void Load(EditorState::Reader in) override { printed_ = in.getPrinted(); }
 

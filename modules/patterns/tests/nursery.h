@@ -167,7 +167,7 @@ class NurseryActor final : public Nursery::Actor {
     auto failed = At(fails).Fail("told to fail");
     (void)co_await Settled(failed);
     auto settled = co_await Settled(hangs);
-    co_return settled.ok() ? "nothing" : Words(settled.exception());
+    co_return settled.ok() ? "nothing" : Words(settled.error());
   }
   Task<uint64_t> Touch() override {
     ++touched_;

@@ -3,6 +3,7 @@
 #include "topic_fixture.h"
 #include "troupe/patterns/topics/subscriber_list.h"
 #include "troupe/patterns/topics/topic_window.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/transactions/transaction.h"
 
 namespace troupe {

@@ -11,6 +11,7 @@
 #include "troupe/patterns/topics/topic_window.h"
 #include "troupe/permissions/authorization.h"
 #include "troupe/queries/queries.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/transactions/transaction.h"
 
 namespace troupe {

@@ -12,9 +12,8 @@ namespace troupe {
 
 std::string NamedKey(std::string_view what, std::string_view name, uint64_t language) {
   if (name.empty() || name.size() > kNamedKeyNameMax) {
-    kj::throwFatalException(
-        Failed(absl::StrCat("the name of a ", std::string(what), " has ", name.size(),
-                            " bytes, expected 1 to ", kNamedKeyNameMax)));
+    Throw(Failed(absl::StrCat("the name of a ", std::string(what), " has ", name.size(),
+                              " bytes, expected 1 to ", kNamedKeyNameMax)));
   }
   return UserKey(absl::StrCat(std::string(name), "@", absl::StrFormat("%016x", language)));
 }

@@ -25,9 +25,7 @@ kj::Promise<Payload> AnyTopic::Recorder::Call(const ActorId&, uint64_t interface
   return kj::NEVER_DONE;  // The caller is a TellTo object, which drops this promise.
 }
 
-kj::Promise<Payload> AnyTopic::Recorder::Refuse(kj::Exception&& why) {
-  kj::throwFatalException(kj::mv(why));
-}
+kj::Promise<Payload> AnyTopic::Recorder::Refuse(kj::Exception&& why) { Throw(kj::mv(why)); }
 
 AnyTopic::AnyTopic(kj::Own<CallOrigin> origin, ActorContext* actor, uint64_t language,
                    std::string_view name)

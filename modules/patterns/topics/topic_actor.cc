@@ -123,7 +123,7 @@ void Topic::Admit(const ListCaller& caller, const std::vector<TopicMessage>& mes
   };
   if (has_room()) return;
   kept.RefuseTurn();
-  kj::throwFatalException(Overloaded(absl::StrCat(
+  Throw(Overloaded(absl::StrCat(
       "topic ", std::string(NameInKey(context().key())), " takes no messages now: a subscriber is ",
       backlog.messages, " messages behind, and `troupe status` names it; call again later")));
 }

@@ -27,26 +27,24 @@ Payload EncodeTopicRow(const TopicMessage& message) {
 
 void CheckTopicOptions(const TopicOptions& options) {
   if (options.age_max < 2 * kReminderPeriodMin) {
-    kj::throwFatalException(
-        Failed(absl::StrCat("age_max of a topic is ", absl::FormatDuration(options.age_max),
-                            "; expected at least 2s")));
+    Throw(Failed(absl::StrCat("age_max of a topic is ", absl::FormatDuration(options.age_max),
+                              "; expected at least 2s")));
   }
   auto within = [](size_t value, size_t largest) { return value >= 1 && value <= largest; };
   if (!within(options.backlog_bytes, kTopicLargest.backlog_bytes)) {
-    kj::throwFatalException(
-        Failed(absl::StrCat("backlog_bytes of a topic is ", options.backlog_bytes,
-                            "; expected 1 to ", kTopicLargest.backlog_bytes)));
+    Throw(Failed(absl::StrCat("backlog_bytes of a topic is ", options.backlog_bytes,
+                              "; expected 1 to ", kTopicLargest.backlog_bytes)));
   }
   if (within(options.messages_max, kTopicLargest.messages_max) &&
       within(options.bytes_max, kTopicLargest.bytes_max) &&
       within(options.subscribers_max, kTopicLargest.subscribers_max)) {
     return;
   }
-  kj::throwFatalException(Failed(absl::StrCat(
-      "the log of a topic is ", options.messages_max, " messages and ", options.bytes_max,
-      " bytes for ", options.subscribers_max, " subscribers; expected 1 to ",
-      kTopicLargest.messages_max, " messages, 1 to ", kTopicLargest.bytes_max, " bytes and 1 to ",
-      kTopicLargest.subscribers_max, " subscribers")));
+  Throw(Failed(absl::StrCat("the log of a topic is ", options.messages_max, " messages and ",
+                            options.bytes_max, " bytes for ", options.subscribers_max,
+                            " subscribers; expected 1 to ", kTopicLargest.messages_max,
+                            " messages, 1 to ", kTopicLargest.bytes_max, " bytes and 1 to ",
+                            kTopicLargest.subscribers_max, " subscribers")));
 }
 
 TopicLog::TopicLog(Rows rows) : rows_(rows) {
@@ -105,10 +103,9 @@ TopicLog::Backlog TopicLog::From(uint64_t number) const {
 void TopicLog::CheckSize(Backlog published, const TopicOptions& options) {
   const size_t most = std::min({options.bytes_max, options.lasting_bytes, kPublishedBytesMax});
   if (published.messages <= options.messages_max && published.bytes <= most) return;
-  kj::throwFatalException(
-      Failed(absl::StrCat(published.messages, " messages with ", published.bytes,
-                          " bytes were published at once; the log of this topic holds at most ",
-                          options.messages_max, " messages and ", most, " bytes for long")));
+  Throw(Failed(absl::StrCat(published.messages, " messages with ", published.bytes,
+                            " bytes were published at once; the log of this topic holds at most ",
+                            options.messages_max, " messages and ", most, " bytes for long")));
 }
 
 void TopicLog::Append(const std::vector<TopicMessage>& messages, absl::Time now) {

@@ -58,18 +58,17 @@ void CheckPublishable(const TopicMessage& message) {
   for (const uint64_t own : {kActivationInterface, capnp::typeId<schema::Topic>(),
                              capnp::typeId<schema::Group>(), capnp::typeId<schema::Listener>()}) {
     if (message.interface_id != own) continue;
-    kj::throwFatalException(
-        Failed(absl::StrCat("interface @0x", absl::Hex(own), " is not for messages of topics")));
+    Throw(Failed(absl::StrCat("interface @0x", absl::Hex(own), " is not for messages of topics")));
   }
 }
 
 void CheckMessageOfClient(const TopicMessage& message,
                           const std::optional<capnp::InterfaceSchema>& language) {
   if (language && !IsMethodOf(*language, message)) {
-    kj::throwFatalException(Failed(absl::StrCat(
-        "method ", message.method_id, " of interface @0x", absl::Hex(message.interface_id),
-        " is not a message of this topic; expected a method of ",
-        language->getShortDisplayName().cStr())));
+    Throw(Failed(absl::StrCat("method ", message.method_id, " of interface @0x",
+                              absl::Hex(message.interface_id),
+                              " is not a message of this topic; expected a method of ",
+                              language->getShortDisplayName().cStr())));
   }
   try {
     capnp::ReaderOptions limits;
@@ -77,8 +76,7 @@ void CheckMessageOfClient(const TopicMessage& message,
     capnp::FlatArrayMessageReader reader(message.params.words(), limits);
     VisitPointers(reader.getRoot<capnp::AnyPointer>());
   } catch (const kj::Exception& error) {
-    kj::throwFatalException(
-        Failed(absl::StrCat("the parameters of a message are malformed: ", Words(error))));
+    Throw(Failed(absl::StrCat("the parameters of a message are malformed: ", Words(error))));
   }
 }
 

@@ -110,7 +110,7 @@ Payload TopicPart::Handle(InboundCall& call) {
 // That does no harm to a window, which survives the loss of a receipt.
 void TopicPart::RequireNoSavepoint() const {
   if (actor.kept.savepoint == nullptr) return;
-  kj::throwFatalException(Overloaded(
+  Throw(Overloaded(
       absl::StrCat(actor.Name(), " is locked", actor.holder()->WhoHolds(), "; call again later")));
 }
 

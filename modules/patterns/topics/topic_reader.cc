@@ -65,8 +65,8 @@ Task<TopicPage> TopicReader::Read(TopicPlace from) {
   for (uint64_t failures = 0;; ++failures) {
     auto asked = Ask(from, absl::ZeroDuration());
     auto page = co_await Settled(asked);
-    if (page.ok() || IsFinalForReader(page.exception()) || host_.clock().Now() >= last)
-      co_return page.Get();
+    if (page.ok() || IsFinalForReader(page.error()) || host_.clock().Now() >= last)
+      co_return std::move(page).value();
     auto pause = host_.timer().afterDelay(ToKj(kReadTopicAgain.Doubled(failures)));
     co_await pause;
   }
@@ -82,9 +82,9 @@ Task<TopicPage> TopicReader::Await(TopicPlace from) {
     auto asked = Ask(from, wait);
     auto page = co_await Settled(asked);
     waits_ = false;
-    if (page.ok() && page.value().span.end() != from) co_return page.Get();
-    if (!page.ok() && IsFinalForReader(page.exception()) && !std::exchange(warned, true))
-      WarnOfTopic(host_.log(), topic_, page.exception());
+    if (page.ok() && page.value().span.end() != from) co_return std::move(page).value();
+    if (!page.ok() && IsFinalForReader(page.error()) && !std::exchange(warned, true))
+      WarnOfTopic(host_.log(), topic_, page.error());
     // A node that has no room for waiting calls answers at once. The reader then polls, and pauses
     // even if the answer was slow.
     const bool has_waited = host_.clock().Now() - began > kDeadlineWithoutWait;

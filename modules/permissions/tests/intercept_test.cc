@@ -45,7 +45,7 @@ class Witness final : public Interceptor {
                                  call.by_actor ? " by an actor" : ""));
     last_caller_ = call.caller.key;
     if (refused_.contains(call.method)) {
-      kj::throwFatalException(KJ_EXCEPTION(OVERLOADED, "not now"));
+      Throw(KJ_EXCEPTION(OVERLOADED, "not now"));
     }
     if (!adds_.empty()) call.metadata = call.metadata.With("user", adds_);
     ++open_;
@@ -299,7 +299,7 @@ TEST_P(InterceptTest, AnActorsCallsNeedNoPermissionOfItsCaller) {
 
 class RefusesAdd final : public Interceptor {
   void Before(CallInfo& call) override {
-    if (call.method == "Relay.add") kj::throwFatalException(Failed("this relay is closed"));
+    if (call.method == "Relay.add") Throw(Failed("this relay is closed"));
   }
 };
 

@@ -14,7 +14,7 @@ T DecodeRow(std::string_view row) {
   T value;
   const auto read = [&](capnp::AnyPointer::Reader in) { ReadInto(in.getAs<Root>(), value); };
   const absl::Status status = codec::Parse(std::as_bytes(std::span(row)), kRowBytesMax, read);
-  if (!status.ok()) kj::throwFatalException(ToException(status));
+  if (!status.ok()) Throw(ToException(status));
   return value;
 }
 

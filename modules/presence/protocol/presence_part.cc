@@ -192,7 +192,7 @@ kj::Promise<void> WithPresence::Leave(ActorBase& object, const std::string& user
   return kj::READY_NOW;  // An older program has let the user in.
 }
 
-const std::set<std::string>& PresentUsers(ActorContext& context) {
+const std::set<std::string>& PresentUsers(const ActorContext& context) {
   constexpr char kCalled[] = "PresentUsers()";
   ActorPart& part = ModuleContext::Of(context).Access(kCalled).Part(Presence::kTable,
                                                                     "troupe::Presence", kCalled);

@@ -42,8 +42,10 @@ class HallActor final : public Hall::Actor, public WithPresence {
     state_.events += event;
     co_return;
   }
-  Task<std::string> Events() override { co_return state_.events; }
-  Task<std::string> Present() override { co_return absl::StrJoin(PresentUsers(context()), " "); }
+  Task<std::string> Events() const override { co_return state_.events; }
+  Task<std::string> Present() const override {
+    co_return absl::StrJoin(PresentUsers(context()), " ");
+  }
   Task<void> Erase() override {
     context().Erase();
     co_return;

@@ -41,15 +41,13 @@ PublicNode::PublicNode(NodeSelf& node, const PublicPortOptions& options)
   if (!options.cert.empty()) {
     auto tls = ServerTls::Open(options.cert, options.key);
     if (!tls.ok())
-      kj::throwFatalException(
-          Failed(absl::StrCat(tls.status().message(), " (settings public-cert and public-key)")));
+      Throw(Failed(absl::StrCat(tls.status().message(), " (settings public-cert and public-key)")));
     shared_->tls = *std::move(tls);
     tasks_.add(shared_->tls->Follow(host_));
   }
   auto listener = host_.network().Listen(options.listen);
   if (!listener.ok())
-    kj::throwFatalException(
-        Failed(absl::StrCat(listener.status().message(), " (setting public-listen)")));
+    Throw(Failed(absl::StrCat(listener.status().message(), " (setting public-listen)")));
   listener_ = kj::mv(*listener);
   const std::string url = (options.cert.empty() ? "http://" : "https://") + listener_->address();
   host_.log().Info("the public port is open",
@@ -95,7 +93,7 @@ Task<void> PublicNode::AcceptAll() {
     auto accepted = listener_->Accept().then([this](Accepted&& one) { HandOver(kj::mv(one)); });
     auto result = co_await Settled(accepted);
     if (!result.ok())
-      host_.log().Debug("a public connection has ended", {{"reason", Words(result.exception())}});
+      host_.log().Debug("a public connection has ended", {{"reason", Words(result.error())}});
     if (count % kAcceptsPerMillisecond != 0) continue;
     auto pause = host_.timer().afterDelay(1 * kj::MILLISECONDS);
     co_await pause;

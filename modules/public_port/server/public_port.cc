@@ -123,7 +123,7 @@ absl::Status PublicPort::Configure(const Settings& settings, ProgramSetup& setup
 
 std::unique_ptr<NodeExtension> PublicPort::Extend(NodeSelf& node) const {
   if (options_.listen.empty()) return nullptr;
-  if (const auto why = MistakeIn(options_); !why.empty()) kj::throwFatalException(Failed(why));
+  if (const auto why = MistakeIn(options_); !why.empty()) Throw(Failed(why));
   return std::make_unique<PublicNode>(node, options_);
 }
 

@@ -51,7 +51,7 @@ Task<HttpReply> UserRequest::Answer(Verb verb) {
   if (user.ok()) user_ = user.value();
   if (auto refusal = worker_.limits.Take(worker_.self.Now(), user_name(), address_))
     co_return ProblemOf(*refusal);
-  if (!user.ok()) co_return RefusalByRules(user.exception());
+  if (!user.ok()) co_return RefusalByRules(user.error());
 
   const auto type = worker_.users.TypeNamed(request_.path[1]);
   // For readers, HttpTopics looks the name up again, and must find the type that is judged here.
@@ -87,7 +87,7 @@ Task<HttpReply> UserRequest::Send(JsonCalls::SharedSchema schema, std::string bo
   auto counted = worker_.loads.Count(payer, call.params.size_bytes());
   auto checked = worker_.users.Check(user_, wish_, call.params);
   auto verdict = co_await Settled(checked);
-  if (!verdict.ok()) co_return RefusalByRules(verdict.exception());
+  if (!verdict.ok()) co_return RefusalByRules(verdict.error());
   auto sent = wish_.verb == Verb::kCall ? call.Send(worker_.host, worker_.calls, worker_.node)
                                         : worker_.topics.Publish(request_, std::move(call));
   // The call stays in its mailbox if the connection is pushed out, so it goes on counting.
@@ -102,7 +102,7 @@ Task<HttpReply> UserRequest::Send(JsonCalls::SharedSchema schema, std::string bo
 Task<HttpReply> UserRequest::Stream() {
   auto checked = worker_.users.Check(user_, wish_);
   auto verdict = co_await Settled(checked);
-  if (!verdict.ok()) co_return RefusalByRules(verdict.exception());
+  if (!verdict.ok()) co_return RefusalByRules(verdict.error());
   auto seated = worker_.limits.SeatOfUser(user_->name);
   if (seated.refusal) co_return ProblemOf(*seated.refusal);
   auto end = worker_.users.WhileAllowed(user_, wish_).exclusiveJoin(draining_.addBranch());

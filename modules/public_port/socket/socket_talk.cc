@@ -57,7 +57,7 @@ Task<void> SocketTalk::Take(const std::string& json) {
   auto done = Do(message).AsPromise().exclusiveJoin(KeepSayingWait());
   auto outcome = co_await Settled(done);
   if (!outcome.ok()) {
-    const kj::Exception& error = outcome.exception();  // Its words are not for the public.
+    const kj::Exception& error = outcome.error();  // Its words are not for the public.
     self_.Refuse(message, ProblemOf(TroupeError(error.getType(), Words(error)), false));
   }
 }

@@ -6,7 +6,7 @@
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/presence/protocol/seat_error.h"
 #include "troupe/public_port/worker/public_errors.h"
-#include "troupe/runtime/call_error.h"
+#include "troupe/runtime/error.h"
 
 namespace troupe {
 namespace {
@@ -40,7 +40,7 @@ Task<void> StandingRequests::Add(const SocketMessage& message) {
   auto judged = worker_.users.Judge(self_.user, wish, Payload());
   if (judged && self_.user->is_anonymous()) {  // An entry would give its socket the right to stay.
     auto verdict = co_await Settled(*judged);
-    if (!verdict.ok()) co_return self_.Refuse(id, RefusalByRules(verdict.exception()));
+    if (!verdict.ok()) co_return self_.Refuse(id, RefusalByRules(verdict.error()));
     judged.reset();
   }
   if (auto why = WhyNotAdded(wish)) co_return self_.Refuse(id, *std::move(why));
@@ -142,8 +142,8 @@ Task<void> StandingRequests::CheckOnce(uint64_t id) {
   if (!entries_.contains(id)) co_return;
   Entry& entry = *entries_.at(id);
   entry.failed_checks = checked.ok() ? 0 : entry.failed_checks + 1;
-  if (!checked.ok() && PublicUsers::EndsRight(checked.exception(), entry.failed_checks))
-    Refuse(entry, RefusalByRules(checked.exception()));
+  if (!checked.ok() && PublicUsers::EndsRight(checked.error(), entry.failed_checks))
+    Refuse(entry, RefusalByRules(checked.error()));
 }
 
 // ---- Ending

@@ -15,7 +15,7 @@ class StallActor final : public Stall::Actor, public WithPresence {
   Task<void> OnJoin(std::string user) override { return Say("hall", user + " joins"); }
   Task<void> OnLeave(std::string user) override { return Say("hall", user + " leaves"); }
   Task<uint64_t> Add(uint64_t by) override { co_return state_.value += by; }
-  Task<uint64_t> Value() override { co_return state_.value; }
+  Task<uint64_t> Value() const override { co_return state_.value; }
   Task<void> Say(std::string topic, std::string text) override {
     GetTopic<Crier>(context(), topic).Tell([&](auto& all) { all.Said(text); });
     co_return;
@@ -30,8 +30,8 @@ class StallActor final : public Stall::Actor, public WithPresence {
     KJ_REQUIRE(!text.empty());
     throw NoDeal::Error({text});
   }
-  Task<std::string> Big(uint32_t bytes) override { co_return std::string(bytes, 'x'); }
-  Task<bool> Welcomes(std::string) override { co_return true; }
+  Task<std::string> Big(uint32_t bytes) const override { co_return std::string(bytes, 'x'); }
+  Task<bool> Welcomes(std::string) const override { co_return true; }
   Task<void> Secret() override { co_return; }
   Task<void> Meet(Stall::Ref) override { co_return; }
 };

@@ -123,7 +123,7 @@ std::string ReadClaims(json_t* claims, const JwtOptions& options, absl::Time now
 }
 
 void ExpectToSign(bool holds, const std::string& otherwise) {
-  if (!holds) kj::throwFatalException(Failed("cannot sign a token: " + otherwise));
+  if (!holds) Throw(Failed("cannot sign a token: " + otherwise));
 }
 
 JwtKey SigningKeyOf(const JwtOptions& options) {

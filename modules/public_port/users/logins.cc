@@ -34,8 +34,8 @@ SharedUser MakeKnown(KnownUser user, const std::vector<std::string>& passed_clai
   const auto is_control = [](unsigned char c) { return c < 0x20 || c == 0x7f; };
   if (user.name.empty() || user.name.size() > kUserNameBytesMax ||
       std::ranges::any_of(user.name, is_control)) {
-    kj::throwFatalException(Failed(absl::StrCat("expected a user name of 1 to ", kUserNameBytesMax,
-                                                " bytes without control characters")));
+    Throw(Failed(absl::StrCat("expected a user name of 1 to ", kUserNameBytesMax,
+                              " bytes without control characters")));
   }
   Claims passed;
   for (const std::string& name : passed_claims)

@@ -38,7 +38,7 @@ NodeUsers::NodeUsers(Machine& machine, const Registry& registry, UsersOptions op
     : NodeUsers(registry, std::move(options)) {
   host_ = &machine.control();
   if (const absl::Status loaded = Load(); !loaded.ok())
-    kj::throwFatalException(Failed(std::string(loaded.message())));
+    Throw(Failed(std::string(loaded.message())));
 }
 
 absl::Status NodeUsers::Check(const Registry& registry, const UsersOptions& options) {

@@ -194,7 +194,7 @@ Task<void> PublicUsers::CheckAgain(SharedUser user, Wish wish) {
     auto checking = Check(user, wish);
     auto checked = co_await Settled(checking);
     if (checked.ok()) co_return;
-    if (EndsRight(checked.exception(), tries)) co_await Fail(kj::mv(checked.exception()));
+    if (EndsRight(checked.error(), tries)) co_await Fail(kj::mv(checked.error()));
   }
 }
 

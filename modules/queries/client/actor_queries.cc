@@ -29,8 +29,7 @@ kj::Promise<kj::Own<ClusterScan>> ScanWith(kj::Promise<SharedMap> map, Host& hos
 }  // namespace
 
 capnp::AnyPointer::Reader ListedActor::root() const {
-  if (state_ == nullptr)
-    kj::throwFatalException(Failed("the state was not asked for: set ActorQuery::with_state"));
+  if (state_ == nullptr) Throw(Failed("the state was not asked for: set ActorQuery::with_state"));
   return state_->root();
 }
 

@@ -37,7 +37,7 @@ kj::Promise<void> ClusterScan::Run() {
   while (!askers.isFull()) {
     askers.add(AskNext().eagerlyEvaluate([this](kj::Exception&& e) {
       unfinished_.clear();  // The others need not go on.
-      kj::throwFatalException(kj::mv(e));
+      Throw(kj::mv(e));
     }));
   }
   return kj::joinPromises(askers.finish());

@@ -46,9 +46,8 @@ std::string ListNames(Members members) {
 }
 
 [[noreturn]] void Refuse(const std::string& expected, std::string_view got) {
-  kj::throwFatalException(
-      Failed(absl::StrCat("the condition is wrong: expected ", expected, ", got ",
-                          got.empty() ? "nothing" : absl::StrCat("\"", std::string(got), "\""))));
+  Throw(Failed(absl::StrCat("the condition is wrong: expected ", expected, ", got ",
+                            got.empty() ? "nothing" : absl::StrCat("\"", std::string(got), "\""))));
 }
 
 // One comparison, as it was written.

@@ -39,7 +39,7 @@ bool Meets(const Condition& condition, const ActorType& type, const ActorId& id,
         {reinterpret_cast<const capnp::word*>(state.data()), state.size() / sizeof(capnp::word)});
     return condition(id.key, reader.getRoot<capnp::DynamicStruct>(*type.state));
   } catch (const kj::Exception& e) {
-    kj::throwFatalException(Failed(
+    Throw(Failed(
         absl::StrCat("the state of ", id.ToString(type.name), " cannot be read: ", Words(e))));
   }
 }
@@ -54,8 +54,7 @@ IdRange RangeOf(const ActorType& type, wire::ScanRequest::Reader request) {
 // on.
 Payload Scan(const ActorStore& store, const ActorType& type, wire::ScanRequest::Reader request,
              const ActorId& end, size_t steps, Version& newest) {
-  if (!type.state)
-    kj::throwFatalException(Failed(absl::StrCat("actors of type ", type.name, " keep no state")));
+  if (!type.state) Throw(Failed(absl::StrCat("actors of type ", type.name, " keep no state")));
   const auto where = request.getWhere();
   const Condition condition =
       where.size() == 0 ? nullptr : ParseCondition({where.begin(), where.size()}, *type.state);

@@ -39,7 +39,7 @@ class DocketActor final : public Docket::Actor, public WithReminders {
     auto never = kj::Promise<void>(kj::NEVER_DONE);
     co_await never;
   }
-  Task<int64_t> Total() override { co_return total_; }
+  Task<int64_t> Total() const override { co_return total_; }
   void Save(DocketState::Builder out) const override {
     out.setTotal(total_);
     out.setNote(note_);

@@ -4,6 +4,7 @@
 #include "troupe/queries/queries.h"
 #include "troupe/queries/repairs.h"
 #include "troupe/rpc/message_bytes.h"
+#include "troupe/runtime/fail.h"
 
 namespace troupe {
 namespace {

@@ -78,9 +78,8 @@ class ReminderPart final : public ActorPart {
 
 void ReminderPart::Set(std::string_view name, const ReminderOptions& options) {
   if (options.at && options.after) {
-    kj::throwFatalException(
-        Failed(absl::StrCat("reminder ", std::string(name), " of actor ", actor_.Name(),
-                            " has both `at` and `after`: give one")));
+    Throw(Failed(absl::StrCat("reminder ", std::string(name), " of actor ", actor_.Name(),
+                              " has both `at` and `after`: give one")));
   }
   const Reminder* present = row_.Get().Find(name);
   if (present != nullptr && present->every == options.every &&
@@ -95,7 +94,7 @@ void ReminderPart::Set(std::string_view name, const ReminderOptions& options) {
     const auto set = table.Set({std::string(name), due, options.every, options.catch_up, 0,
                                 actor_.turn_number(), options.at ? absl::UnixEpoch() : now});
     if (set.ok()) return true;
-    kj::throwFatalException(Failed(absl::StrCat("actor ", actor_.Name(), ": ", set.message())));
+    Throw(Failed(absl::StrCat("actor ", actor_.Name(), ": ", set.message())));
   });
 }
 

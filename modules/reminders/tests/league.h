@@ -18,7 +18,7 @@ class BoardActor final : public Board::Actor {
     sum_ += points;
     co_return;
   }
-  Task<Board::LookReply> Look() override { co_return {best_, submitted_, sum_}; }
+  Task<Board::LookReply> Look() const override { co_return {best_, submitted_, sum_}; }
   void Save(BoardState::Builder out) const override {
     out.setBest(best_);
     out.setSubmitted(submitted_);
@@ -62,7 +62,7 @@ class PlayerActor final : public Player::Actor, public WithReminders {
     context().Tell<Board>(board).Add(points);
     co_return;
   }
-  Task<Player::LookReply> Look() override { co_return {total_, trainings_}; }
+  Task<Player::LookReply> Look() const override { co_return {total_, trainings_}; }
   void Save(PlayerState::Builder out) const override {
     out.setTotal(total_);
     out.setTrainings(trainings_);

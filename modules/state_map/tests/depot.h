@@ -32,7 +32,7 @@ class DepotActor final : public Depot::Actor {
 
  private:
   Task<uint64_t> Change(uint32_t step) override { return steps_[step](*this); }
-  Task<uint64_t> Look(uint32_t step) override { return steps_[step](*this); }
+  Task<uint64_t> Look(uint32_t step) const override { return steps_[step](*this); }
   void Save(DepotState::Builder out) const override { out.setRounds(rounds); }
   void Load(DepotState::Reader in) override { rounds = in.getRounds(); }
 

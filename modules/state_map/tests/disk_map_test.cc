@@ -12,6 +12,7 @@
 #include "exported_actors.h"
 #include "seeds.h"
 #include "troupe/actors/replication/shard_replica.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/sim/sim_record_store.h"
 #include "troupe/transactions/transaction.h"
 

@@ -15,6 +15,7 @@
 #include "mutating.h"
 #include "seeds.h"
 #include "troupe/actors/names/row_id.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/storm/invariants.h"
 #include "troupe/storm/nemesis.h"
 #include "troupe/transactions/transaction.h"

@@ -54,9 +54,9 @@ std::string UntypedStateMap::Describe() const {
 }
 
 void UntypedStateMap::ThrowTooWide(const UntypedStateMap* map) {
-  kj::throwFatalException(Failed((map == nullptr ? "" : map->Describe()) +
-                                 "a stored number does not fit its type in this program: use the "
-                                 "wider type that it was stored with"));
+  Throw(Failed((map == nullptr ? "" : map->Describe()) +
+               "a stored number does not fit its type in this program: use the "
+               "wider type that it was stored with"));
 }
 
 // The cluster can only protect a map that the node has told it about when it started.
@@ -68,7 +68,7 @@ void UntypedStateMap::RequireDeclared(const ActorType& type) const {
                     declared->second.getProto().getId() == values_->getProto().getId()
               : stored.maps.contains(name_);
   if (!is_declared) {
-    kj::throwFatalException(Failed(absl::StrCat(
+    Throw(Failed(absl::StrCat(
         Describe(), "the map is not declared: make it a member of the actor's class, or give that ",
         "the public function `static void Declare(troupe::StoredStructs& stored) { stored.Add",
         values_ ? absl::StrCat("<", values_->getShortDisplayName().cStr(), ">") : "", "(\"", name_,
@@ -81,7 +81,7 @@ Rows UntypedStateMap::PagesToRead() const {
   ActorAccess& actor = ContextOf(actor_).Access(kCalled);
   // Otherwise nobody would report its loss, list the actor, or let it expire.
   if (!actor.type().has_state) {
-    kj::throwFatalException(Failed(absl::StrCat(
+    Throw(Failed(absl::StrCat(
         Describe(), "its type says that it has no state: write $Troupe.actor(state = \"",
         actor.type().name, "State\") in the schema; that struct may be empty")));
   }
@@ -96,13 +96,13 @@ Rows UntypedStateMap::PagesToChange() {
   // The limits are checked before a change begins, so that a refused change leaves the map intact.
   const Rows::Room room = pages.CheckRoom();
   if (room == Rows::Room::kTurnIsFull) {
-    kj::throwFatalException(Failed(
+    Throw(Failed(
         absl::StrCat(Describe(), "this turn has changed ", kTurnRowBytesMax >> 20,
                      " MiB of the actor's maps, which is the limit: make the changes in several "
                      "calls")));
   }
   if (room == Rows::Room::kTooManyWait) {
-    kj::throwFatalException(Overloaded(absl::StrCat(
+    Throw(Overloaded(absl::StrCat(
         Describe(), kWaitingRowBytesMax >> 20,
         " MiB of earlier changes of the actor's maps still wait for the replicas; call "
         "again later")));
@@ -117,7 +117,7 @@ auto UntypedStateMap::Run(Rows pages, Operation operation) const {
     PageTree tree(pages, name_, types_);
     return operation(tree);
   } catch (const PageTree::Error& error) {
-    kj::throwFatalException(Failed(Describe() + error.what));
+    Throw(Failed(Describe() + error.what));
   }
 }
 

@@ -239,8 +239,8 @@ Task<bool> Performance::Attempt(const Script::Code& code, Player& player) {
   auto running = kj::evalNow([&] { return code(player).AsPromise(); });
   auto outcome = co_await Settled(running);
   if (outcome.ok()) co_return true;
-  player.error = watch_.Readable(outcome.exception());
-  if (IsFromCallee(outcome.exception()) && !probe_.errors.contains(Words(outcome.exception())))
+  player.error = watch_.Readable(outcome.error());
+  if (IsFromCallee(outcome.error()) && !probe_.errors.contains(Words(outcome.error())))
     Find(failed_condition_, absl::StrCat(player.doer->place, " has thrown: ", player.error));
   co_return false;
 }

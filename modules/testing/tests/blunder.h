@@ -85,7 +85,7 @@ class BlunderActor final : public Blunder::Actor {
     }
     co_return "";
   }
-  Task<void> Look(std::string) override {
+  Task<void> Look(std::string) const override {
     SetReminder(context(), "bell", {.after = absl::Seconds(1)});
     co_return;
   }

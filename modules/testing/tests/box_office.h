@@ -32,7 +32,7 @@ class BoxOfficeActor final : public BoxOffice::Actor, public troupe::WithReminde
     held_ = 0;
     co_return;
   }
-  Task<uint32_t> Left() override { co_return free_; }
+  Task<uint32_t> Left() const override { co_return free_; }
 
   void Save(BoxOfficeState::Builder out) const override {
     out.setFree(free_);

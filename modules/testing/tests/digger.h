@@ -39,7 +39,7 @@ class DiggerActor final : public Digger::Actor {
     auto broken = context().Offload([] { throw std::runtime_error("the spade broke"); });
     co_await broken;
   }
-  Task<void> Rest(uint32_t milliseconds) override {
+  Task<void> Rest(uint32_t milliseconds) const override {
     auto pause = context().Sleep(absl::Milliseconds(milliseconds));
     co_await pause;
   }

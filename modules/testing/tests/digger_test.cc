@@ -51,7 +51,7 @@ class Foreman final : public Digger::Actor {
   Task<void> DigHere(uint32_t) override { co_return; }
   Task<void> DigLater(uint32_t, uint32_t) override { co_return; }
   Task<void> BreakSpade() override { co_return; }
-  Task<void> Rest(uint32_t) override { co_return; }
+  Task<void> Rest(uint32_t) const override { co_return; }
   void Save(DiggerState::Builder) const override {}
   void Load(DiggerState::Reader) override {}
   uint64_t& heard_;

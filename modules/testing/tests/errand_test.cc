@@ -49,19 +49,19 @@ class ErrandActor final : public Errand::Actor {
     context().Tell(Self()).Go();
     co_return;
   }
-  Task<Errand::LookReply> Look() override {
+  Task<Errand::LookReply> Look() const override {
     co_return {state_.over, state_.done, state_.refused, state_.error};
   }
   Task<void> Go() override {
     auto call = context().Get<Shop>("s").Buy();
     auto outcome = co_await troupe::Settled(call);
-    if (!outcome.ok() && outcome.exception().getType() != kj::Exception::Type::FAILED)
-      co_await troupe::Fail(kj::cp(outcome.exception()));
+    if (!outcome.ok() && outcome.error().getType() != kj::Exception::Type::FAILED)
+      co_await troupe::Fail(kj::cp(outcome.error()));
     state_.over = true;
     state_.done = outcome.ok();
     if (outcome.ok()) co_return;
-    state_.refused = IsFromCallee(outcome.exception());
-    state_.error = troupe::Words(outcome.exception());
+    state_.refused = IsFromCallee(outcome.error());
+    state_.error = troupe::Words(outcome.error());
   }
 };
 
@@ -107,7 +107,7 @@ TEST_F(ErrandTest, ARefusalIsTheCalleesOwn) {
 }
 
 TEST_F(ErrandTest, AnErrorTellsWhoSaysSo) {
-  auto error = [this](Task<void> call) { return *harness_.Error(std::move(call)); };
+  auto error = [this](Task<void> call) { return *harness_.ErrorOf(std::move(call)); };
   auto shop = harness_.Get<Shop>("s");
   world_.closed = true;
   EXPECT_TRUE(IsFromCallee(error(shop.Buy())));

@@ -133,7 +133,7 @@ TEST(Errors, OfAnActivationThatFailsNameIt) {
 
 struct Unloadable final : Blunder::Actor {
   Task<std::string> Commit(std::string) override { co_return ""; }
-  Task<void> Look(std::string) override { co_return; }
+  Task<void> Look(std::string) const override { co_return; }
   Task<void> Take(std::string) override { co_return; }
   void Save(BlunderState::Builder out) const override { out.initBytes(1); }
   void Load(BlunderState::Reader) override { KJ_FAIL_REQUIRE("no such format"); }

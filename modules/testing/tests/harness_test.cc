@@ -58,7 +58,7 @@ TEST_F(HarnessTest, CallsAreAnsweredAndErrorsAreTexts) {
   Begin();
   EXPECT_EQ(harness_->Await(office_.Sell(2, "bob")), 8u);
   EXPECT_THAT(harness_->Fails(office_.Sell(9, "bob")), HasSubstr("sold out"));
-  EXPECT_EQ(harness_->Error(office_.Sell(9, "bob"))->getType(), kj::Exception::Type::FAILED);
+  EXPECT_EQ(harness_->ErrorOf(office_.Sell(9, "bob"))->kind(), ErrorKind::kFailed);
   EXPECT_EQ(harness_->Fails(office_.Left()), "(no error)");
   EXPECT_EQ(Left(), 8u);
 }
@@ -318,7 +318,7 @@ struct Forgetful final : BoxOffice::Actor {
     timer = context().StartTimer({.every = absl::Seconds(1)}, [this] { ++free; });
     co_return;
   }
-  Task<uint32_t> Left() override { co_return free; }
+  Task<uint32_t> Left() const override { co_return free; }
   void Save(BoxOfficeState::Builder out) const override {
     if (saves) out.setFree(free);
   }

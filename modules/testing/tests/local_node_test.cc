@@ -38,7 +38,7 @@ struct Elsewhere final : BoxOffice::Actor {
   Task<void> Open(uint32_t) override { co_return; }
   Task<uint32_t> Sell(uint32_t, std::string) override { co_return 0; }
   Task<void> Hold(uint32_t) override { co_return; }
-  Task<uint32_t> Left() override {
+  Task<uint32_t> Left() const override {
     co_return std::hash<std::thread::id>()(std::this_thread::get_id()) == test ? 0 : 1;
   }
   void Save(BoxOfficeState::Builder) const override {}

@@ -50,8 +50,7 @@ class TransactionRun {
   void Begin(uint64_t run);
   Host& host() {
     if (scope_->host() == nullptr) {
-      kj::throwFatalException(
-          Disconnected("the caller that began the transaction has been deactivated"));
+      Throw(Disconnected("the caller that began the transaction has been deactivated"));
     }
     return *scope_->host();
   }
@@ -122,7 +121,7 @@ Task<void> TransactionRun::Run() {
     }
     kj::Maybe<kj::Exception> failure;
     if (!outcome.ok()) {
-      failure = kj::mv(outcome.exception());
+      failure = kj::mv(outcome.error());
     } else {
       KJ_IF_MAYBE (e, origin_->unknown()) failure = kj::cp(*e);
     }
@@ -140,7 +139,7 @@ Task<void> TransactionRun::Run() {
       auto reply = co_await Settled(commit);
       if (!reply.ok()) {
         stage_ = Stage::kOver;
-        co_await Fail(WithPrefix(kNotKnown, reply.exception()));
+        co_await Fail(WithPrefix(kNotKnown, reply.error()));
       }
       if (reply.value().committed) {
         stage_ = Stage::kOver;

@@ -237,8 +237,7 @@ Payload TransactionLock::Wrap(const CallOutcome& outcome) const {
 Payload TransactionLock::Handle(InboundCall& call) {
   Payload results;
   KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { results = Perform(call); })) {
-    kj::throwFatalException(
-        Failed(absl::StrCat("the outcome of a transaction could not be read: ", Words(*e))));
+    Throw(Failed(absl::StrCat("the outcome of a transaction could not be read: ", Words(*e))));
   }
   return results;
 }

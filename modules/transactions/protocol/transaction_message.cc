@@ -108,7 +108,7 @@ TransactedAnswer DecodeTransactedAnswer(const Payload& payload) {
     case wire::TransactedAnswer::GONE:
       return {TransactedAnswer::Gone{Text(in.getGone())}};
   }
-  kj::throwFatalException(Failed("the answer to a call of a transaction has an unknown kind"));
+  Throw(Failed("the answer to a call of a transaction has an unknown kind"));
 }
 
 Payload Encode(const CommitRequest& from) {

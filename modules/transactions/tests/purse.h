@@ -5,6 +5,7 @@
 
 #include "purse.troupe.h"
 #include "troupe/reminders/reminders.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/transactions/transaction.h"
 
 namespace troupe {
@@ -18,7 +19,7 @@ class PurseActor final : public Purse::Actor, public WithReminders {
     if (amount > balance_) co_await Fail("there is less in this purse");
     co_return balance_ -= amount;
   }
-  Task<Purse::LookReply> Look() override { co_return {balance_, deposits_, rings_}; }
+  Task<Purse::LookReply> Look() const override { co_return {balance_, deposits_, rings_}; }
 
   Task<uint64_t> Move(std::string from, std::string to, int64_t amount) override {
     co_await Transfer(from, to, amount);

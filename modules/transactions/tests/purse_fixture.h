@@ -86,7 +86,7 @@ class PurseFixture : public ClusterFixture {
       if (outcome.ok()) {
         ++traffic.moved;
       } else {
-        traffic.NoteError(outcome.exception());
+        traffic.NoteError(outcome.error());
       }
       auto pause = After(absl::Milliseconds(static_cast<int64_t>(random.Below(30))));
       co_await pause;
@@ -120,7 +120,7 @@ class PurseFixture : public ClusterFixture {
       if (outcome.ok()) {
         ++traffic.moved;
       } else {
-        traffic.NoteError(outcome.exception());
+        traffic.NoteError(outcome.error());
       }
       auto pause = After(absl::Milliseconds(static_cast<int64_t>(random.Below(30))));
       co_await pause;

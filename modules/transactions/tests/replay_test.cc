@@ -3,6 +3,7 @@
 #include "purse_fixture.h"
 #include "seeds.h"
 #include "troupe/queries/repairs.h"
+#include "troupe/runtime/fail.h"
 
 namespace troupe {
 namespace {
@@ -45,7 +46,7 @@ class TransactionReplayTest : public PurseFixture {
       });
       auto outcome = co_await Settled(paid);
       if (!outcome.ok()) {
-        if (!fails || IsPassing(outcome.exception())) co_await Fail(kj::mv(outcome.exception()));
+        if (!fails || IsPassing(outcome.error())) co_await Fail(kj::mv(outcome.error()));
         co_await context.Get<Purse>("booked").Deposit(amount);
       }
       co_await context.Get<Purse>("sum").Deposit(amount);
@@ -101,7 +102,7 @@ TEST_P(TransactionReplayTest, AfterAnEffectItWaitsForLocksBeyondAllDeadlines) {
           context, [](Transaction& tx) -> Task<void> { co_await tx.Get<Purse>("p0").Deposit(1); });
       auto outcome = co_await Settled(paid);
       has_heard = true;
-      EXPECT_TRUE(outcome.ok()) << Words(outcome.exception());
+      EXPECT_TRUE(outcome.ok()) << Words(outcome.error());
     };
     const auto hold = [this](Transaction& tx) -> Task<void> {
       co_await tx.Get<Purse>("p0").Look();

@@ -7,6 +7,7 @@
 #include "purse_fixture.h"
 #include "seeds.h"
 #include "troupe/actors/names/shard_of.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/storm/nemesis.h"
 #include "troupe/transactions/protocol/transaction_mutations.h"
 #include "troupe/transactions/transaction.h"

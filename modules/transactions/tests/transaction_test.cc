@@ -7,6 +7,7 @@
 #include "troupe/actors/client_access.h"
 #include "troupe/actors/names/child_key.h"
 #include "troupe/actors/names/pool_key.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/transactions/protocol/transaction_message.h"
 
 namespace troupe {

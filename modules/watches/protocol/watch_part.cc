@@ -101,15 +101,15 @@ class WatchPart final : public DeepPart {
 void WatchPart::Watch(const ActorId& target) {
   if (target.type == 0 || IsObserverKey(target.key) || IsPoolKey(target.key) ||
       IsChildKey(target.key)) {
-    kj::throwFatalException(Failed(
+    Throw(Failed(
         absl::StrCat("actor ", self_.Name(), " cannot watch ",
                      target.type == 0 ? "a ref that refers to nobody" : self_.worker.NameOf(target),
                      ": only actors can be watched; a call to an observer that has ended fails "
                      "with DISCONNECTED")));
   }
   if (target.key.size() > kKeyBytesMax) {
-    kj::throwFatalException(Failed(absl::StrCat(
-        "actor ", self_.Name(), " cannot watch a key of more than ", kKeyBytesMax, " bytes")));
+    Throw(Failed(absl::StrCat("actor ", self_.Name(), " cannot watch a key of more than ",
+                              kKeyBytesMax, " bytes")));
   }
   if (IsWatched(target)) return;
   Watched watch;
@@ -123,9 +123,8 @@ void WatchPart::Watch(const ActorId& target) {
 
 void WatchPart::WatchNode(std::string_view node) {
   if (node.empty() || node.size() > kKeyBytesMax) {
-    kj::throwFatalException(
-        Failed(absl::StrCat("actor ", self_.Name(), " cannot watch a node with a name of ",
-                            node.size(), " bytes, expected 1 to ", kKeyBytesMax)));
+    Throw(Failed(absl::StrCat("actor ", self_.Name(), " cannot watch a node with a name of ",
+                              node.size(), " bytes, expected 1 to ", kKeyBytesMax)));
   }
   Watched watch;
   watch.target.key = std::string(node);
@@ -139,7 +138,7 @@ void WatchPart::Add(Watched watch) {
   Change([&](WatchTable& table) {
     const absl::Status set = table.Watch(std::move(watch));
     if (set.ok()) return;
-    kj::throwFatalException(Failed(absl::StrCat("actor ", self_.Name(), ": ", set.message())));
+    Throw(Failed(absl::StrCat("actor ", self_.Name(), ": ", set.message())));
   });
 }
 
@@ -166,7 +165,7 @@ Payload WatchPart::Handle(InboundCall& call) {
     return EmptyResults();
   }
   if (caller == nullptr) {
-    kj::throwFatalException(Failed("only an actor can watch an actor"));
+    Throw(Failed("only an actor can watch an actor"));
   }
   const Id128 id = ReadId(params.root().getAs<wire::WatchParams>().getId());
   if (method == kUnwatchMethod) {
@@ -183,8 +182,7 @@ Payload WatchPart::Handle(InboundCall& call) {
 void WatchPart::AddWatcher(const ActorCall& caller, Id128 watch) {
   Change([&](WatchTable& table) {
     if (auto added = table.AddWatcher({caller.caller, watch}); !added.ok()) {
-      kj::throwFatalException(
-          Failed(absl::StrCat("actor ", self_.Name(), " cannot be watched: ", added.message())));
+      Throw(Failed(absl::StrCat("actor ", self_.Name(), " cannot be watched: ", added.message())));
     }
   });
   if (self_.suspended()) TellWatchers(Notice::Why::kSuspended, self_.supervisor->last_error());
@@ -208,7 +206,7 @@ void WatchPart::OnErase() {
   constexpr size_t kFewWatchers = 16;  // The notices of more take more memory than is freed.
   if (!row_.Get().empty() && row_.Get().snapshot()->watchers.size() > kFewWatchers) {
     if (const std::string why = self_.shard.WhyNoMemory(MemoryLevel::kFull); !why.empty())
-      kj::throwFatalException(
+      Throw(
           Overloaded(absl::StrCat(self_.Name(),
                                   " is not erased, because its many watchers need notices: ", why),
                      ErrorCode::kMemoryFull));

@@ -92,11 +92,11 @@ class GuardActor final : public Guard::Actor, public WithWatches {
     });
     co_return;
   }
-  Task<void> Peek(Guard::Ref who) override {
+  Task<void> Peek(Guard::Ref who) const override {
     WatchActor(context(), who);
     co_return;
   }
-  Task<void> Notices(Guard::NoticesResults::Builder results) override {
+  Task<void> Notices(Guard::NoticesResults::Builder results) const override {
     Save(results.initState());
     co_return;
   }

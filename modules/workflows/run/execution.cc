@@ -113,11 +113,11 @@ void Execution::Begin(const std::string& params) {
 // what it undoes.
 Task<void> Execution::Finish(Task<void> function) {
   auto outcome = co_await Settled(function);
-  outcome_ = outcome.ok()                                             ? Status::COMPLETED
-             : ErrorCodeOf(outcome.exception()) == kWorkflowCancelled ? Status::CANCELLED
-                                                                      : Status::FAILED;
+  outcome_ = outcome.ok()                                         ? Status::COMPLETED
+             : ErrorCodeOf(outcome.error()) == kWorkflowCancelled ? Status::CANCELLED
+                                                                  : Status::FAILED;
   cancelled_ = false;
-  if (!outcome.ok()) error_ = Words(outcome.exception());
+  if (!outcome.ok()) error_ = Words(outcome.error());
   const auto acts = [](auto& open) { return open.second.step.kind != Step::Kind::kWait; };
   while (std::ranges::any_of(open_, acts)) {
     auto next = kj::newPromiseAndFulfiller<void>();
@@ -129,7 +129,7 @@ Task<void> Execution::Finish(Task<void> function) {
     auto undone = co_await Settled(undoing);
     if (undone.ok()) continue;
     outcome_ = Status::FAILED;
-    error_ += "; a compensation failed, too: " + Words(undone.exception());
+    error_ += "; a compensation failed, too: " + Words(undone.error());
   }
   ended_ = true;
 }
@@ -363,7 +363,7 @@ kj::Exception Execution::WithClass(kj::Exception error) const {
 kj::Promise<std::string> Execution::NotingCancellation(kj::Promise<std::string> outcome) {
   return outcome.catch_([this](kj::Exception&& error) -> std::string {
     cancelled_ &= ErrorCodeOf(error) != kWorkflowCancelled;
-    kj::throwFatalException(kj::mv(error));
+    Throw(kj::mv(error));
   });
 }
 
@@ -466,18 +466,18 @@ void Execution::StoreAttempts() {
     workflows::Record record = histories_.Find(id_).value();
     Step& step = open.step;
     const RetryPolicy& policy = open.policy;
-    const bool again =
-        !outcome.ok() && outcome.exception().getType() != kj::Exception::Type::FAILED &&
-        step.failures + 1 < policy.attempts_max && Now(-policy.give_up_after) < step.began;
+    const bool again = !outcome.ok() && outcome.error().getType() != kj::Exception::Type::FAILED &&
+                       step.failures + 1 < policy.attempts_max &&
+                       Now(-policy.give_up_after) < step.began;
     if (!again) {
       const Input input = outcome.ok() ? Input::Value(number, std::move(outcome.value()))
-                                       : Input::Error(number, outcome.exception());
+                                       : Input::Error(number, outcome.error());
       histories_.Add(id_, record, input, actor_.WallNow());
       continue;
     }
     const Backoff backoff{std::max(policy.pause_min, absl::Milliseconds(1)), policy.pause_max};
     step.due = Now(backoff.Doubled(step.failures++) * (0.5 + actor_.self.host.random().Unit() / 2));
-    step.value = EncodeError(outcome.exception());
+    step.value = EncodeError(outcome.error());
     open.attempting = nullptr;
     if (step.failures >= 5)
       owner_.Warn("an effect of a workflow keeps failing", id_, Describe(step));

@@ -29,7 +29,7 @@ class AgencyActor final : public WithWorkflows<Agency, AgencyActor> {
     state_.notes.push_back(text);
     co_return state_.notes.size();
   }
-  Task<AgencyState::Value> Notes() override { co_return state_; }
+  Task<AgencyState::Value> Notes() const override { co_return state_; }
   Task<void> PassOn(std::string text) override { co_await state_.partner.Note(text); }
 };
 

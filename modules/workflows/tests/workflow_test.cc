@@ -138,7 +138,7 @@ TEST_P(WorkflowTest, AStepThatThrowsIsUndoneAlone) {
           self.state_.notes.clear();
           throw std::runtime_error("sold out");
         });
-      } catch (const CallError&) {
+      } catch (const Error&) {
         if (i == 7) Write(flow, "after");
       }
     }

@@ -71,7 +71,7 @@ class HostileFuzzTest : public HostileFixture {
     while (attacking_) {
       auto call = HonestDeposit(random);
       auto outcome = co_await Settled(call);
-      if (!outcome.ok()) Demand(false, "an honest call has failed: ", Words(outcome.exception()));
+      if (!outcome.ok()) Demand(false, "an honest call has failed: ", Words(outcome.error()));
       ++deposits_;
       auto pause = After(absl::Milliseconds(100));
       co_await pause;

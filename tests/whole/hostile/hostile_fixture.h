@@ -9,6 +9,7 @@
 #include "troupe/patterns/group.h"
 #include "troupe/patterns/topic_actor.h"
 #include "troupe/permissions/authorization.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/transactions/protocol/transaction_message.h"
 #include "troupe/watches/watches.h"
 #include "troupe/workflows/workflow.h"

@@ -56,7 +56,7 @@ class ArchiveActor final : public Archive::Actor {
     const auto seen = co_await Inspect(steps_ % kFiles, 2);
     co_return {steps_, seen.wrong};
   }
-  Task<Archive::InspectReply> Inspect(uint64_t from, uint32_t count) override {
+  Task<Archive::InspectReply> Inspect(uint64_t from, uint32_t count) const override {
     const uint64_t steps = steps_;
     const Files expected = FilesAfter(steps);
     if (files_.size() != expected.size()) co_return {steps, "the size"};

@@ -82,7 +82,7 @@ class ShopActor final : public Shop::Actor {
       while (count-- > 0) NotePaid(first++, amount);
       co_return;
     }
-    const kj::Exception& error = paid.exception();
+    const kj::Exception& error = paid.error();
     const bool is_cycle = ErrorCodeOf(error) == ErrorCode::kCallCycle &&
                           error.getType() == kj::Exception::Type::FAILED;
     if (is_cycle || absl::StrContains(Words(error), kBadBuild)) co_return;
@@ -152,8 +152,8 @@ class ShopActor final : public Shop::Actor {
     co_await PayOne(payment, to, 5);
   }
 
-  Task<int64_t> Balance() override { co_return state_.balance; }
-  Task<ShopState::Value> Show() override { co_return state_; }
+  Task<int64_t> Balance() const override { co_return state_.balance; }
+  Task<ShopState::Value> Show() const override { co_return state_; }
 
   const std::shared_ptr<Street> street_;
 };

@@ -268,7 +268,7 @@ Task<TeamOptions> RunCluster::Start() {
     auto formed = co_await Settled(forming);
     if (last_death_.empty()) {
       if (formed.ok()) break;
-      co_await Fail(kj::mv(formed.exception()));
+      co_await Fail(kj::mv(formed.error()));
     }
     if (last_cause_ == Cause::kOwnFault) co_await Fail(last_death_);
     if (starts == kRunStartsMax) {

@@ -61,7 +61,7 @@ class TeamWatch {
     auto starting = team_.Start(std::move(team));
     auto started = co_await Settled(starting);
     // If deaths have made the call fail, the status shows whether the team runs.
-    if (!started.ok() && cluster_.deaths() == 0) co_await Fail(kj::mv(started.exception()));
+    if (!started.ok() && cluster_.deaths() == 0) co_await Fail(kj::mv(started.error()));
     while (true) {
       // A failed call is simply retried. AwaitLoss() decides when to give up.
       const size_t deaths = cluster_.deaths();
@@ -109,7 +109,7 @@ class TeamWatch {
       auto asking = Team(cluster_.client(), absl::StrCat("probe-", name)).Status();
       auto answer = co_await Settled(asking);
       // Permissions may refuse the question, which is an answer, too.
-      if (!answer.ok() && answer.exception().getType() != kj::Exception::Type::FAILED) continue;
+      if (!answer.ok() && answer.error().getType() != kj::Exception::Type::FAILED) continue;
       probed_ = Now();
       name = (name + 1) % kProbedTeams;
     }

@@ -10,7 +10,7 @@
 #include "absl/strings/str_split.h"
 #include "sky.h"
 #include "troupe/compute/volunteer.h"
-#include "troupe/runtime/exception_words.h"
+#include "troupe/runtime/error.h"
 #include "troupe/runtime/flags.h"
 #include "troupe/runtime/uv_machine.h"
 
@@ -92,8 +92,8 @@ int RunCrowd(int argc, char** argv) {
   std::signal(SIGPIPE, SIG_IGN);
   try {
     RunVolunteers(*UvMachine::Create({.node = "crowd"}).value(), absl::StrSplit(join, ','));
-  } catch (const kj::Exception& error) {
-    std::cerr << "troupe-signals: " << Words(error) << "\n";
+  } catch (const troupe::Error& error) {
+    std::cerr << "troupe-signals: " << error.what() << "\n";
     return 2;
   }
   return 0;

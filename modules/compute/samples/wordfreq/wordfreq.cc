@@ -10,7 +10,6 @@
 #include "../plot.h"
 #include "absl/strings/str_cat.h"
 #include "troupe/compute/program.h"
-#include "troupe/rpc/status.h"
 #include "word_count.h"
 
 namespace troupe::samples {
@@ -26,7 +25,7 @@ void ShowProgress(const MapReduceProgress& progress) {
 void WriteCounts(const Ranking& ranking) {
   std::ofstream file("wordfreq.txt");
   for (const auto& [count, word] : ranking) file << count << ' ' << word << '\n';
-  if (!file.flush()) kj::throwFatalException(Failed("cannot write wordfreq.txt"));
+  if (!file.flush()) throw troupe::Error("cannot write wordfreq.txt");
 }
 
 // By Zipf's law, the word of rank r is about 1/r times as frequent as the first word.

@@ -8,7 +8,7 @@ namespace {
 using ::testing::HasSubstr;
 
 class WardenActor final : public Warden::Actor {
-  Task<bool> Admits(std::string user) override { co_return user == "ann"; }
+  Task<bool> Admits(std::string user) const override { co_return user == "ann"; }
 };
 
 Task<std::optional<User>> AskTheWarden(const LoginAttempt& attempt) {

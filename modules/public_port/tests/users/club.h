@@ -45,7 +45,7 @@ class ClubActor final : public WithWorkflows<Club, ClubActor> {
     state_.member = user;
     co_return;
   }
-  Task<bool> IsMember(std::string user) override {
+  Task<bool> IsMember(std::string user) const override {
     if (context().key() == "broken") throw std::runtime_error("a secret");
     co_return user == state_.member;
   }
@@ -53,8 +53,8 @@ class ClubActor final : public WithWorkflows<Club, ClubActor> {
     state_.noted = co_await Peek(via, 0);
     co_return state_.noted;
   }
-  Task<std::string> Noted() override { co_return state_.noted; }
-  Task<std::string> Peek(std::string via, uint32_t ms) override {
+  Task<std::string> Noted() const override { co_return state_.noted; }
+  Task<std::string> Peek(std::string via, uint32_t ms) const override {
     if (ms > 0) co_await context().Sleep(absl::Milliseconds(ms));
     if (via.empty()) co_return DescribeCaller(context());
     auto answer = AskVia(via, ms);

@@ -9,6 +9,7 @@
 #include "suspect.troupe.h"
 #include "troupe/fetch/fetch.h"
 #include "troupe/reminders/reminders.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/state_map/state_map.h"
 #include "troupe/transactions/transaction.h"
 #include "troupe/workflows/workflow.h"

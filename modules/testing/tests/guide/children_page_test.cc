@@ -24,7 +24,7 @@ class FeedReader final : public Reader::Actor {
 
  private:
   Task<std::string> Next() override {
-    if (lines_ == 2) co_await troupe::Fail(kj::Exception::Type::DISCONNECTED, "connection reset");
+    if (lines_ == 2) throw troupe::Error(troupe::ErrorKind::kDisconnected, "connection reset");
     co_return url_ + " " + std::to_string(++lines_);
   }
   const std::string url_;

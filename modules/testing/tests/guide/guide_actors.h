@@ -30,7 +30,7 @@ class OrderActor final : public Order::Actor, public troupe::WithReminders {
     co_return;
   }
 
-  Task<std::string> Item() override { co_return state_.item; }
+  Task<std::string> Item() const override { co_return state_.item; }
 };
 
 class MeterActor final : public Meter::Actor, public troupe::WithReminders {
@@ -58,7 +58,7 @@ class MeterActor final : public Meter::Actor, public troupe::WithReminders {
     average_ = sum_ / ++count_;
     co_return;
   }
-  Task<uint64_t> Average() override { co_return average_; }
+  Task<uint64_t> Average() const override { co_return average_; }
   Task<void> Close() override {
     context().Deactivate();
     co_return;

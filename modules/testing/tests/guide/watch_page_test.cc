@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "desk.troupe.h"
-#include "troupe/rpc/status.h"
 #include "troupe/testing/harness.h"
 #include "troupe/watches/watches.h"
 
@@ -40,7 +39,7 @@ class DeskActor final : public Desk::Actor, public troupe::WithWatches {
     });
     co_return;
   }
-  Task<void> Waiting(Desk::WaitingResults::Builder out) override {
+  Task<void> Waiting(Desk::WaitingResults::Builder out) const override {
     auto list = out.initJobs(static_cast<unsigned>(waiting_.size()));
     for (unsigned i = 0; i < list.size(); ++i) list.set(i, waiting_[i]);
     out.setNodesGone(nodes_gone_);
@@ -128,8 +127,8 @@ TEST(Harness, NotifiesOnlyOfWhatIsWatched) {
   std::string text;
   try {
     harness.Notify(desk, harness.Get<Worker>("w1"), Notice::Why::kErased);
-  } catch (const kj::Exception& e) {
-    text = troupe::Words(e);
+  } catch (const troupe::Error& e) {
+    text = e.what();
   }
   EXPECT_THAT(text, HasSubstr("Notify: Desk/main does not watch Worker/w1; it watches: node a"));
 }

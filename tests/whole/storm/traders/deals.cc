@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "traders/trade.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/runtime/kj_time.h"
 #include "troupe/transactions/transaction.h"
 

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/patterns/topic.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/transactions/transaction.h"
 #include "troupe/watches/watches.h"
 
@@ -179,7 +180,7 @@ Task<void> TraderActor::OnNotice(const Notice& notice) {
   auto reply = co_await looked;
 }
 
-Task<void> TraderActor::Show(Trader::ShowResults::Builder results) {
+Task<void> TraderActor::Show(Trader::ShowResults::Builder results) const {
   book_.Write(results.initState());
   co_return;
 }

@@ -43,7 +43,7 @@ class TraderActor final : public Trader::Actor, public WithWatches {
   Task<void> End(std::string how, Trader::EndResults::Builder results) override;
   Task<void> OnNotice(const Notice& notice) override;
 
-  Task<void> Show(Trader::ShowResults::Builder results) override;
+  Task<void> Show(Trader::ShowResults::Builder results) const override;
 
   void PayOne(const std::string& to);
   void Save(TraderState::Builder out) const override { book_.Write(out); }
