@@ -84,6 +84,15 @@ class Module {
   virtual std::shared_ptr<ShardPart> StartShard(ActivationShard&) const { return nullptr; }
   // True if the index of a durable shard must list the actors that have rows of this module.
   virtual bool lists_actors() const { return false; }
+  // Names the bits of DeepPart::labels(), by which queries find actors without reading their rows.
+  // With {"$workflows", "stuck", 2}, the condition `$workflows contains stuck` tests the bit with
+  // the value 2. All modules share the 32 bits, which are stored, so their meaning must not change.
+  struct Label {
+    std::string list;
+    std::string name;
+    uint32_t bit = 0;
+  };
+  virtual std::vector<Label> labels() const { return {}; }
   // Enters the module's methods with their names and flags (activation/framework_methods.h).
   virtual void AddMethods(FrameworkMethods&) const {}
   // Takes a call of a method with the flag kWraps (calls/part_method.h), and returns the call

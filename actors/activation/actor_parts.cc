@@ -356,6 +356,9 @@ bool ActorParts::UpdateAgenda() {
   ForEachTable(agenda.tables, [&, may_ask = MayRunHooks()](TableId table) {
     agenda.wake.Add(may_ask || table < kFirstOwnTable ? NextWakeOf(table)
                                                       : WakeTime{absl::UnixEpoch()});
+    // NextWakeOf() has met the same error, if there is one, and has seen to its report.
+    if (DeepPart* part = FindDeep(table))
+      (void)kj::runCatchingExceptions([&] { agenda.labels |= part->labels(); });
   });
   // The replicas get these times as 64-bit nanoseconds. Round them now, so that all replicas have
   // the same agenda.

@@ -25,6 +25,10 @@ class DeepPart : public ActorPart {
   // The module has entered the method (framework_methods.h), which must be kRecorded or kUrgent.
   virtual Payload Handle(InboundCall& call) = 0;
 
+  // Returns the bits of the labels that the actor has now (Module::labels()). Like NextWake(), it
+  // is asked whenever rows have changed, so it must be cheap, and follow from the rows alone.
+  virtual uint32_t labels() const { return 0; }
+
   virtual void BetweenTurns() {}
   virtual bool busy() const { return false; }  // Keeps the activation, unless its shard moves.
   // Called after a turn of this part was undone. If it returns true, the actor has not failed, and

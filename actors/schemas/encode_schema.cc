@@ -1,5 +1,6 @@
 #include "troupe/actors/schemas/encode_schema.h"
 
+#include <algorithm>
 #include <set>
 #include <vector>
 
@@ -27,9 +28,11 @@ class SchemaCollector {
   const std::vector<capnp::Schema>& found() const { return found_; }
 
  private:
+  // A generic struct is listed once, but visited for each list of arguments.
   bool IsNew(capnp::Schema schema) {
-    if (!seen_.insert(schema.getProto().getId()).second) return false;
-    found_.push_back(schema);
+    if (std::find(visited_.begin(), visited_.end(), schema) != visited_.end()) return false;
+    visited_.push_back(schema);
+    if (ids_.insert(schema.getProto().getId()).second) found_.push_back(schema);
     return true;
   }
   void Add(capnp::Type type) {
@@ -39,7 +42,8 @@ class SchemaCollector {
     if (type.isEnum()) IsNew(type.asEnum());
   }
 
-  std::set<uint64_t> seen_;
+  std::vector<capnp::Schema> visited_;
+  std::set<uint64_t> ids_;
   std::vector<capnp::Schema> found_;
 };
 

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "capnp/any.h"
 #include "capnp/message.h"
+#include "troupe/actors/schemas/value_form.h"
 #include "troupe/membership/map/limits.h"
 #include "troupe/membership/map/outline.h"
 
@@ -94,6 +95,10 @@ class Writer {
       for (auto one : schema.asEnum().getEnumerants())
         out.items[one.getOrdinal()] = {one.getProto().getName().cStr()};
     } else {
+      // A box means the same as any other struct with this field.
+      const ValueForm form = FormOf(schema.asStruct());
+      if (form != ValueForm::kPlain && form != ValueForm::kBox)
+        out.name.insert(0, Declaration::kBuiltIn);
       AddFields(schema.asStruct(), "", "", out);
     }
     return out;

@@ -105,6 +105,9 @@ class UnknownFields::Comparison {
         continue;
       }
       if (!ReadType(item.types[0], field)) continue;
+      // Without its empty text or its duration of zero, such a field would have its default again.
+      if (item.value != Item().value && field.kind != Field::Kind::kData)
+        field.kind = Field::Kind::kOtherPointer;
       std::string branch = "/";
       for (const Tag& tag : field.tags) {
         absl::StrAppend(&branch, tag.offset, "=");

@@ -29,9 +29,9 @@ class UnknownFields {
   bool CopyKeepable(capnp::AnyStruct::Reader state, capnp::AnyStruct::Builder to) const;
 
   // Returns the name, such as "Item.discount", of a field that has a value in `state` and cannot be
-  // kept, or "". An empty text or list is no value, and neither is a struct without values. With
-  // kUnionMembers, only looks for a union that is set to a member which this program does not know.
-  // Throws if `state` is malformed.
+  // kept, or "". An empty text or list is no value, and neither is a struct without values, unless
+  // the field has another default. With kUnionMembers, only looks for a union that is set to a
+  // member which this program does not know. Throws if `state` is malformed.
   enum class Search : uint8_t { kAll, kUnionMembers };
   std::string FindUnkeepable(capnp::AnyStruct::Reader state, Search search = Search::kAll) const;
 

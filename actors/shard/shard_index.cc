@@ -54,7 +54,7 @@ WakeTime ShardIndex::WakeOf(const StoredActor& row) {
 
 ShardIndex::IndexRows ShardIndex::RowsOf(const ActorId& actor, const BooksSummary& books) const {
   IndexRows out;
-  const auto& [tables, wake] = books.agenda;
+  const auto& [tables, wake, labels] = books.agenda;
   if (books.MustRun()) out.push_back(WakeRowId{WakeRowId::kAtStart, actor}.Encode());
   if ((tables & listed_) != 0) out.push_back(WakeRowId{WakeRowId::kListed, actor}.Encode());
   if (!wake.never() && !wake.at_once()) out.push_back(RowOf(actor, wake.at));

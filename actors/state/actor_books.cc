@@ -7,7 +7,7 @@ namespace troupe {
 namespace {
 
 // The bytes are these flags, and the parts that they name. Most actors need none.
-enum BooksFlags : uint8_t { kHasAgenda = 1, kHasBegun = 2, kHasUse = 4 };
+enum BooksFlags : uint8_t { kHasAgenda = 1, kHasBegun = 2, kHasUse = 4, kHasLabels = 8 };
 
 struct FlatAgenda {
   uint64_t tables;
@@ -24,7 +24,7 @@ absl::Time TimeOfNanos(int64_t nanos) {
 bool TakeSummary(std::string_view& in, BooksSummary& out) {
   if (in.empty()) return true;
   uint8_t flags;
-  if (!TakeFlat(in, flags) || flags >= 2 * kHasUse) return false;
+  if (!TakeFlat(in, flags) || flags >= 2 * kHasLabels) return false;
   out.has_begun = (flags & kHasBegun) != 0;
   if (int64_t nanos, life_ms; (flags & kHasUse) != 0) {
     if (!TakeFlat(in, nanos) || !TakeFlat(in, life_ms)) return false;
@@ -36,7 +36,7 @@ bool TakeSummary(std::string_view& in, BooksSummary& out) {
   if (!TakeFlat(in, agenda)) return false;
   out.agenda = {static_cast<TableSet>(agenda.tables),
                 {TimeOfNanos(agenda.at_nanos), TimeOfNanos(agenda.reckoned_nanos)}};
-  return true;
+  return (flags & kHasLabels) == 0 || TakeFlat(in, out.agenda.labels);
 }
 
 }  // namespace
@@ -58,12 +58,12 @@ ActorBooks ActorBooks::Read(std::string_view in, absl::Time written) {
 }
 
 RecycledString ActorBooks::Encode(absl::Time now) const {
-  const auto& [tables, wake] = summary.agenda;
+  const auto& [tables, wake, labels] = summary.agenda;
   const bool has_agenda = summary.agenda != Agenda();
   const bool has_use = summary.used != absl::InfinitePast();
   if (!has_agenda && !has_use && begun == nullptr) return {};
   RecycledString out(1, static_cast<char>(has_agenda * kHasAgenda | (begun != nullptr) * kHasBegun |
-                                          has_use * kHasUse));
+                                          has_use * kHasUse | (labels != 0) * kHasLabels));
   if (has_use) {
     AppendFlat(absl::ToUnixNanos(summary.used), out);
     AppendFlat(absl::ToInt64Milliseconds(summary.life), out);
@@ -71,6 +71,7 @@ RecycledString ActorBooks::Encode(absl::Time now) const {
   if (has_agenda)
     AppendFlat(FlatAgenda{tables, absl::ToUnixNanos(wake.at), absl::ToUnixNanos(wake.reckoned)},
                out);
+  if (labels != 0) AppendFlat(labels, out);
   if (begun != nullptr) {
     const Payload message = EncodeBegun(*begun, now);
     AppendFlat(static_cast<uint32_t>(message.size_bytes()), out);

@@ -21,6 +21,7 @@ namespace troupe {
 struct Agenda {
   TableSet tables = 0;  // The tables in which the actor has rows.
   WakeTime wake = {};
+  uint32_t labels = 0;  // The bits by which queries find the actor: see Module::labels().
 
   bool has_savepoint() const { return (tables & SetOf(kSavepointTable)) != 0; }
   friend bool operator==(const Agenda&, const Agenda&) = default;

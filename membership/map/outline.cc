@@ -43,7 +43,12 @@ class OutlineMerge {
     size_t items = 0;
     while (merged_.declarations.size() < pairs_.size() && items < kOutlineBytesMax / kLineMin) {
       const auto [a, b] = pairs_[merged_.declarations.size()];
+      const Origin origin = origins_[merged_.declarations.size()];
+      origin_ = origin;
+      origin_.is_within_built_in |= b != nullptr && b->is_built_in();
       auto both = a != nullptr && b != nullptr ? Merge(*a, *b) : Copy(a, b);
+      if (!both.ok() && (origin.is_within_built_in || b->is_built_in()) && !origin.field.empty())
+        return Conflict("in ", origin.field, ": ", both.status().message());
       if (!both.ok()) return both.status();
       items += 1 + both->items.size();
       merged_.declarations.push_back(*std::move(both));
@@ -60,6 +65,12 @@ class OutlineMerge {
   using Item = OutlineParts::Item;
   using Pair = std::pair<const Declaration*, const Declaration*>;  // One may be null.
   static constexpr size_t kLineMin = 8;                            // No line of an item is shorter.
+  // The field by which a pair was first reached. Below a map or an optional, it stays the field
+  // that has this type, because "`value`, field 1 of Entry" alone would not help the user.
+  struct Origin {
+    std::string field;
+    bool is_within_built_in = false;
+  };
   // Values of capnp::schema::Type::Which.
   static constexpr char kBool[] = "1", kText[] = "12", kData[] = "13", kCapability[] = "17",
                         kAny[] = "18";
@@ -97,6 +108,9 @@ class OutlineMerge {
   }
 
   static bool IsStruct(const Declaration* one) { return one != nullptr && one->kind == 's'; }
+  static bool IsSameKind(const Declaration& a, const Declaration& b) {
+    return a.kind == b.kind && (a.name == b.name || !(a.is_built_in() || b.is_built_in()));
+  }
   static bool IsPointer(const OutlineParts& in, const std::string& type) {
     return IsStruct(in.Find(type)) || type.starts_with('*') || type == kText || type == kData ||
            type == kCapability || type == kAny;
@@ -132,9 +146,12 @@ class OutlineMerge {
     if ((a.empty() || a[0] == '#') && (b.empty() || b[0] == '#')) {
       const Pair pair{older_.Find(a), newer_.Find(b)};
       if (pair == Pair()) return "#";
-      if (pair.first && pair.second && pair.first->kind != pair.second->kind) return "";
+      if (pair.first && pair.second && !IsSameKind(*pair.first, *pair.second)) return "";
       const auto [at, fresh] = indexes_.emplace(pair, pairs_.size());
-      if (fresh) pairs_.push_back(pair);
+      if (fresh) {
+        pairs_.push_back(pair);
+        origins_.push_back(origin_);
+      }
       return absl::StrCat("#", at->second);
     }
     if (a.empty() || b.empty()) return a + b;
@@ -144,7 +161,8 @@ class OutlineMerge {
   // A list of values may become a list of structs whose first field is such a value.
   std::string MergeElements(const std::string& a, const std::string& b) {
     const auto wraps = [](const Declaration* one, const std::string& type) {
-      if (!IsStruct(one) || type == kBool || !one->items.contains(0)) return false;
+      if (!IsStruct(one) || one->is_built_in() || type == kBool || !one->items.contains(0))
+        return false;
       return type.find('#') == type.npos && one->items.at(0).types == std::vector{type};
     };
     if (wraps(older_.Find(a), b)) return MergeTypes(a, "");
@@ -211,6 +229,7 @@ class OutlineMerge {
     const auto differs = [&](const char* how) {
       return Conflict("`", item.name, "`, ", where, ", ", how, InBoth());
     };
+    if (!origin_.is_within_built_in) origin_.field = absl::StrCat("`", item.name, "`, ", where);
     if (old.types.size() != item.types.size()) return differs("has another type");
     for (size_t i = 0; i < item.types.size(); ++i) {
       item.types[i] = MergeTypes(old.types[i], item.types[i]);
@@ -230,6 +249,8 @@ class OutlineMerge {
   OutlineParts merged_;
   // For each declaration of `merged_`, the older and the newer declaration that it is made from.
   std::vector<Pair> pairs_;
+  std::vector<Origin> origins_;  // One for each pair.
+  Origin origin_;                // For the pairs that are found next.
   std::map<Pair, size_t> indexes_;
 };
 

@@ -4,7 +4,8 @@
 //
 // Pure. An outline is a short text, which actors/schemas/schema_outline.h makes from a schema. Two
 // outlines fit if they agree on all items that both have. Structs are compared by where they are
-// used, not by their names or ids. Every function accepts any text. Rules: docs/protocol.md P1.9.
+// used, not by their names or ids, unless they are built in. Every function accepts any text.
+// Rules: docs/protocol.md P1.9.
 #pragma once
 
 #include <cstdint>
@@ -35,6 +36,11 @@ struct OutlineParts {
     char kind = 's';  // 's' for a struct, 'e' for an enum, 'i' for an interface.
     std::string name;
     std::map<unsigned, Item> items = {};
+
+    // Begins the names of the structs that mean more than their fields, such as "Troupe.Time" and
+    // "Troupe.Duration". Such a struct fits no struct of another name.
+    static constexpr char kBuiltIn[] = "Troupe.";
+    bool is_built_in() const { return name.starts_with(kBuiltIn); }
   };
 
   // Map::code stands for the types of a map's keys and values. It has this value, which fits any
