@@ -31,6 +31,10 @@ class Recent final : public troupe::ActorPart {
     troupe::ActorAccess& actor = troupe::ModuleContext::Of(context).Access("Recent");
     return static_cast<Recent&>(actor.Part(kTable, "RecentModule", "Recent"));
   }
+  // For $readOnly methods, whose context is const.
+  static const Recent& Of(const troupe::ActorContext& context) {
+    return Of(troupe::ModuleContext::Of(context));
+  }
 
   void Add(const std::string& text, absl::Duration life) {
     actor_.Require(troupe::ActorAccess::Turn::kChanging, "Recent::Add()");

@@ -33,8 +33,8 @@ class NeighborActor final : public Neighbor::Actor {
   explicit NeighborActor(NeighborLog& log) : log_(log) {}
 
  private:
-  Neighbor::Ref At(const std::string& key) { return context().Get<Neighbor>(key); }
-  std::string Key() { return std::string(context().key()); }
+  Neighbor::Ref At(const std::string& key) const { return context().Get<Neighbor>(key); }
+  std::string Key() const { return context().key(); }
 
   Task<uint64_t> Add(uint64_t by) override {
     log_.added[Key()] += by;

@@ -4,6 +4,7 @@
 #include <functional>
 
 #include "puppet.troupe.h"
+#include "troupe/actors/module_context.h"
 
 namespace troupe {
 
@@ -39,7 +40,7 @@ class PuppetActor : public Puppet::Actor {
   Task<uint64_t> Count() override { co_return ++calls_; }
   Task<void> Other() override { return strings_.other(context()); }
   Task<void> Take(Puppet::Ref) override { co_return; }
-  Task<void> Read() const override { return strings_.read(context()); }
+  Task<void> Read() const override { return strings_.read(ModuleContext::Of(context())); }
   void Save(PuppetState::Builder out) const override { out.setCalls(calls_); }
   void Load(PuppetState::Reader in) override { calls_ = in.getCalls(); }
 

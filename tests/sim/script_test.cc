@@ -38,7 +38,7 @@ class MimeActor : public Mime::Actor {
   Task<std::string> Newer(std::string script) override { return Play(script); }
   Task<std::string> Read(std::string script) const override {
     book_.read.insert(script);
-    return Play(script);
+    return const_cast<MimeActor&>(*this).Play(script);
   }
   Task<std::string> Play(std::string script) override {
     std::istringstream in(script);

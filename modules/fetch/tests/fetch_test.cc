@@ -19,7 +19,7 @@ using ::testing::HasSubstr;
 
 // What the actors below send, and the errors that they get.
 struct Till {
-  Task<void> Charge(ActorContext& context) {
+  Task<void> Charge(const ActorContext& context) {
     auto sent = kj::evalNow([&] { return Fetch(context, request).AsPromise(); });
     auto answer = co_await Settled(sent);
     if (!answer.ok()) errors.push_back(Words(answer.error()));
@@ -43,7 +43,7 @@ class ChargingKiosk final : public Kiosk::Actor, public WithReminders {
   explicit ChargingKiosk(Till& till) : till_(till) {}
 
  private:
-  Task<void> ChargeIn(std::string_view place) {
+  Task<void> ChargeIn(std::string_view place) const {
     return context().key() == place ? till_.Charge(context()) : Task<void>(kj::READY_NOW);
   }
   Task<void> OnActivate() override { return ChargeIn("activate"); }

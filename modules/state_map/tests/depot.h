@@ -32,7 +32,10 @@ class DepotActor final : public Depot::Actor {
 
  private:
   Task<uint64_t> Change(uint32_t step) override { return steps_[step](*this); }
-  Task<uint64_t> Look(uint32_t step) const override { return steps_[step](*this); }
+  // Casts const away, so that tests see what troupe does if a read changes something.
+  Task<uint64_t> Look(uint32_t step) const override {
+    return steps_[step](const_cast<DepotActor&>(*this));
+  }
   void Save(DepotState::Builder out) const override { out.setRounds(rounds); }
   void Load(DepotState::Reader in) override { rounds = in.getRounds(); }
 

@@ -86,7 +86,7 @@ class BlunderActor final : public Blunder::Actor {
     co_return "";
   }
   Task<void> Look(std::string) const override {
-    SetReminder(context(), "bell", {.after = absl::Seconds(1)});
+    SetReminder(const_cast<troupe::ActorContext&>(context()), "bell", {.after = absl::Seconds(1)});
     co_return;
   }
   Task<void> Take(std::string bytes) override {

@@ -93,7 +93,7 @@ class GuardActor final : public Guard::Actor, public WithWatches {
     co_return;
   }
   Task<void> Peek(Guard::Ref who) const override {
-    WatchActor(context(), who);
+    WatchActor(const_cast<ActorContext&>(context()), who);
     co_return;
   }
   Task<void> Notices(Guard::NoticesResults::Builder results) const override {

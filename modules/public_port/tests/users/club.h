@@ -60,7 +60,7 @@ class ClubActor final : public WithWorkflows<Club, ClubActor> {
     auto answer = AskVia(via, ms);
     co_return co_await answer;
   }
-  Task<std::string> AskVia(const std::string& via, uint32_t ms) {
+  Task<std::string> AskVia(const std::string& via, uint32_t ms) const {
     if (via == "pool") return context().Pool<Porter>().Who();
     if (via == "child") return child_.Who();
     if (via == "callback")
