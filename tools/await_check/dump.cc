@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <map>
+#include <set>
 #include <string_view>
 
 namespace troupe::await_check {
@@ -52,17 +53,23 @@ std::string TemporaryAfter(std::string_view before, std::string_view text) {
 
 // Returns the temporary objects that have a destructor, with the name of their class. The dump has
 // "_7 = &frame_ptr->D.1_2;", and then "Name::~Name (_7);".
+//
+// An empty CallMetadata is left out. It is a null pointer, so no harm comes from destroying it
+// twice, and every `co_await context().Get<T>(key).Method()` has one in its CallOptions.
 std::map<std::string, std::string> DestroyedTemporaries(const std::vector<Instruction>& code) {
   std::map<std::string, std::string> addressed, destroyed;
+  std::set<std::string> harmless;
   for (const auto& [text, locations] : code) {
     if (auto object = TemporaryAfter(" = &", text); !object.empty()) {
       addressed[text.substr(0, text.find(' '))] = std::move(object);
     }
     const size_t argument = text.rfind(" (");
-    const size_t name = text.rfind("::~", argument);
-    if (name == text.npos || argument == text.npos || !text.ends_with(");")) continue;
+    if (argument == text.npos || !text.ends_with(");")) continue;
     const auto object = addressed.find(text.substr(argument + 2, text.size() - argument - 4));
     if (object == addressed.end()) continue;
+    if (text.starts_with("troupe::CallMetadata::CallMetadata (")) harmless.insert(object->second);
+    const size_t name = text.rfind("::~", argument);
+    if (name == text.npos || harmless.contains(object->second)) continue;
     const std::string type = text.substr(name + 3, argument - name - 3);
     destroyed[object->second] = type == "basic_string" ? "string" : type;
   }

@@ -5,6 +5,18 @@ set(here ${CMAKE_CURRENT_SOURCE_DIR})
 troupe_add_test(tools_dev_new_test COMMAND ${here}/dev_new_test.sh)
 troupe_add_test(tools_precompiled_header_test
   COMMAND ${here}/precompiled_header_test.sh ${CMAKE_CXX_COMPILER_LAUNCHER} ${CMAKE_CXX_COMPILER})
+# Each way to write co_await works or is rejected, also with Debian's clang and this build's library.
+find_program(PYTHON3 python3)
+if(PYTHON3 AND NOT TROUPE_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
+  find_program(OTHER_COMPILER NAMES clang++-16 clang++-19)
+  set(compilers ${CMAKE_CXX_COMPILER} $<$<BOOL:${OTHER_COMPILER}>:${OTHER_COMPILER}>)
+  troupe_add_test(tools_await_forms_test TIMEOUT 300
+    COMMAND ${PYTHON3} ${PROJECT_SOURCE_DIR}/tools/await_check/tests/forms_test.py ${compilers} --
+            -B${PROJECT_BINARY_DIR}/await_check -I${PROJECT_BINARY_DIR}/include/runtime
+            -I${PROJECT_BINARY_DIR}/include/actors
+            $<$<VERSION_LESS:${CapnProto_VERSION},1.0>:-I${PROJECT_SOURCE_DIR}/tools/cmake/compat>
+            $<TARGET_FILE:troupe_runtime>)
+endif()
 troupe_add_test(tools_command_errors_test
   COMMAND ${here}/command_errors_test.sh $<TARGET_FILE:troupe> $<TARGET_FILE:troupe-hello>)
 troupe_add_test(tools_embed_test COMMAND ${CMAKE_COMMAND} -S ${here}/embed -B embed -G Ninja)
@@ -38,7 +50,6 @@ troupe_process_tests(tools_process PROGRAMS troupe troupe-hello troupe-wordcount
 troupe_schema(tools_process_tests ${PROJECT_SOURCE_DIR}/samples/hello/hello.capnp)
 
 troupe_add_test(docs_blocks_test COMMAND ${here}/docs/check_blocks.sh ${PROJECT_SOURCE_DIR})
-find_program(PYTHON3 python3)
 if(PYTHON3)
   troupe_add_test(docs_links_test COMMAND ${PYTHON3} ${PROJECT_SOURCE_DIR}/docs/site/pages.py)
   troupe_add_test(tools_headers_test COMMAND ${PYTHON3} ${here}/check_headers.py)

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "kj/async.h"
+#include "troupe/actors/call_options.h"
 #include "troupe/runtime/task.h"
 
 namespace {
@@ -56,6 +57,7 @@ Task<int> Offload(Work work) {
 [[maybe_unused]] Task<int> Read(const Text& text) { return Later(text.get()); }
 [[maybe_unused]] Task<int> Send(const Letter& letter = {}) { return Read(letter.text); }
 Task<int> Post(const Letter& letter = Letter()) { return Read(letter.text); }
+Task<int> Call(troupe::CallOptions options = {}) { return Later<int>(options.fail_fast); }
 Task<int> Move(Point to) { return Later(to.x + to.y); }
 [[maybe_unused]] Task<int> Count(std::vector<int> list) { return Later<int>(list.size()); }
 [[maybe_unused]] Task<int> CountTexts(std::vector<Text> list) { return Later<int>(list.size()); }
@@ -124,6 +126,8 @@ MAY_FAIL("2:2") { auto work = [text = co_await GetText(2)] { return text.get(); 
 WORKS("3:") { co_return co_await Move({.x = 1, .y = 2}); }
 WORKS("12:12") { Point p{co_await Int(1), co_await Int(2)}; co_return 10 * p.x + p.y; }
 WORKS("0:") { co_return co_await Post(); }
+WORKS("0:") { co_return co_await Call(); }
+WORKS("1:") { co_return co_await Call({.deadline = absl::Seconds(1), .fail_fast = true}); }
 WORKS("3:") { auto task = Send({.text = 3}); co_return co_await task; }
 WORKS("2:") { auto task = Count({1, 2}); co_return co_await task; }
 MAY_FAIL("3:") { co_return co_await Send({.text = 3, .stamps = 1}); }

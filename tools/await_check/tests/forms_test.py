@@ -2,7 +2,7 @@
 """forms_test.py COMPILER... -- OPTION...: each form of forms.cc works, or is rejected with advice.
 
 The options compile and link a program with troupe's runtime. So with a second compiler, this also
-tests that its coroutines run in a library which the first has built.
+tests that its coroutines run in a library which the first has built. Empty arguments are ignored.
 """
 import pathlib
 import re
@@ -34,7 +34,10 @@ def test(compiler, options, folder):
     print(f"{compiler}: {rejected} forms are rejected, and all others work")
 
 
-split = sys.argv.index("--")
+arguments = [argument for argument in sys.argv[1:] if argument]
+split = arguments.index("--")
+packages = "kj-async kj-tls libuv openssl absl_statusor absl_flat_hash_map absl_symbolize".split()
+libraries = subprocess.check_output(["pkg-config", "--cflags", "--libs", *packages], text=True).split()
 with tempfile.TemporaryDirectory() as work:
-    for name in sys.argv[1:split]:
-        test(name, sys.argv[split + 1:], pathlib.Path(work))
+    for name in dict.fromkeys(arguments[:split]):
+        test(name, arguments[split + 1:] + libraries, pathlib.Path(work))
