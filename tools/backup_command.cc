@@ -35,7 +35,7 @@ constexpr auto kLookAtUploadEvery = 50 * kj::MILLISECONDS;
 // The backup that `restore` or `backup --verify` reads.
 struct BackupSource {
   std::string path;
-  std::string temp_dir = std::getenv("TMPDIR") != nullptr ? std::getenv("TMPDIR") : "/var/tmp";
+  std::string temp_dir = DefaultDirectoryForBackups();
 };
 
 struct BackupRequest {
@@ -43,6 +43,7 @@ struct BackupRequest {
   std::string path;                  // Empty with `pipe_to`.
   std::vector<std::string> pipe_to;  // A program and its arguments.
   bool full = false;
+  bool temporary = false;
   int keep = 0;  // 0 keeps all.
   ExportOptions options;
 };
@@ -160,7 +161,7 @@ int BackUpToDirectory(const BackupRequest& request, const BlobSupport& support) 
   const std::string file = writer->Finish(info, blobs->copied());
   std::cout << "wrote " << Megabytes(std::filesystem::file_size(file)) << " of actors" << std::endl;
   offload([&] { Verify(BackupOnDisk::Open(file), support, progress); });
-  RecordBackup(connection, info);
+  if (!request.temporary) RecordBackup(connection, info);
   if (request.keep > 0)
     PruneBackups(*writer, request.path, static_cast<size_t>(request.keep), support);
   return 0;
@@ -207,7 +208,7 @@ int BackUpToPipe(const BackupRequest& request, const BlobSupport& support) {
           absl::StrCat("the backup is not stored, because ", name, " ", HowItEnded(status)));
   }
   progress.End();
-  RecordBackup(connection, info);
+  if (!request.temporary) RecordBackup(connection, info);
   (uploads ? std::cout : std::cerr)
       << "wrote a full backup to " << name << ": " << actors << " actors, "
       << support.Sum(blobs->copied().list).blobs << " blobs, " << Megabytes(stream->size()) << ", "
@@ -328,6 +329,10 @@ int RunBackup(const std::vector<std::string>& arguments, const BlobSupport& supp
   Flags flags = FlagsWithPath("backup", request.cluster, source);
   flags.Switch("verify", verify, "Reads and checks a backup, and needs no cluster.");
   flags.Switch("full", request.full, "Stores everything, and not only what has changed.");
+  flags.Switch(
+      "temporary", request.temporary,
+      "The backup will not be kept, as one for --check-backup. So it does not count as the "
+      "cluster's last backup, and silences no alert.");
   flags.Number("keep", request.keep, {0, 1'000'000},
                "Once the new backup is checked, deletes all but so many of the newest, and the "
                "files that these need. 0 keeps all.");

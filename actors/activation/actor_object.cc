@@ -7,6 +7,7 @@
 #include "capnp/any.h"
 #include "troupe/actors/activation/actor_parts.h"
 #include "troupe/actors/activation/storage_quota.h"
+#include "troupe/actors/activation/too_new.h"
 #include "troupe/actors/calls/ref_message.h"
 #include "troupe/actors/schemas/unknown_fields.h"
 #include "troupe/rpc/status.h"
@@ -109,26 +110,11 @@ kj::Maybe<kj::Exception> ActorObject::Make(ActorContext& context, kj::Own<CallOr
 
 // Returns why this program would lose a part of `state` by saving it, or an empty string.
 std::string ActorObject::WhyTooNew(IncomingMessage& state, const UnknownFields* unknown) const {
-  const ActorTypeOptions& options = self_.type.options;
-  if (const uint32_t version = state.state_version(); version > options.state_version) {
-    return absl::StrCat("its state has the state_version ", version, ", and node ",
-                        self_.worker.node(), " has only ", options.state_version);
-  }
-  if (unknown == nullptr) return "";
-  const auto lacks = [this](const std::string& field) {
-    return absl::StrCat(" `", field, "`, which the program on node ", self_.worker.node(),
-                        " lacks");
-  };
-  using enum UnknownFields::Search;
-  if (const auto member = unknown->FindUnkeepable(state.Struct(), kUnionMembers); !member.empty())
-    return "a union in its state has the member" + lacks(member);
-  if (options.drop_unknown_fields) return "";
-  const std::string or_drop = absl::StrCat(" (--drop-unknown-fields ", self_.type.name,
-                                           " would let it run, and lose that field)");
-  if (const auto field = unknown->FindUnkeepable(state.Struct()); !field.empty())
-    return "its state has a value in the field" + lacks(field) + or_drop;
-  const std::string field = self_.parts == nullptr ? "" : self_.parts->FindUnknownField(*unknown);
-  return field.empty() ? "" : "one of its maps was written with the field" + lacks(field) + or_drop;
+  if (unknown == nullptr && state.state_version() == 0) return "";
+  const std::string program = absl::StrCat("the program on node ", self_.worker.node());
+  std::string why = WhyStateIsTooNew(self_.type, state, unknown, program);
+  if (!why.empty() || unknown == nullptr || self_.parts == nullptr) return why;
+  return WhyRowsAreTooNew(self_.type, self_.parts->FindUnknownField(*unknown), program);
 }
 
 void ActorObject::Drop() {

@@ -17,6 +17,7 @@
 #include "troupe/actors/program/advertised_address.h"
 #include "troupe/actors/program/node_owner.h"
 #include "troupe/actors/program/node_settings.h"
+#include "troupe/actors/program/program_command.h"
 #include "troupe/actors/program/ready_line.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/os/process_limits.h"
@@ -165,6 +166,11 @@ int Main::ReadSettingsAndRun() {
   if (settings->request() == Settings::Request::kVersion) {
     std::cout << program_ << " on troupe " << kVersion << std::endl;
     return 0;
+  }
+  for (const auto& module : registry_.modules()) {
+    const auto* command = dynamic_cast<const ProgramCommand*>(module.get());
+    if (command == nullptr || settings->request() != Settings::Request::kRun) continue;
+    if (const auto exit_code = command->RunCommand(*settings, registry_)) return *exit_code;
   }
   auto node = ToNodeSettings(*settings);
   if (!node.ok()) return Refuse(std::string(node.status().message()), 2);

@@ -18,6 +18,7 @@
 #include "capnp/capability.h"
 #include "capnp/schema.h"
 #include "kj/function.h"
+#include "troupe/actors/checks_rows.h"
 #include "troupe/actors/module.h"
 #include "troupe/runtime/task.h"
 
@@ -52,12 +53,13 @@ struct MapPosition {
   std::string_view value() const;
 };
 
-class StateMaps final : public Module {
+class StateMaps final : public Module, public ChecksRows {
  public:
   static constexpr TableId kTable = 1;  // Each row is a page of a B+-tree.
   TableId table() const override { return kTable; }
   bool built_in() const override { return true; }
   std::unique_ptr<ActorPart> MakePart(ActorAccess& actor) const override;
+  bool part_needs_only_rows() const override { return true; }
 };
 
 class UntypedStateMap {

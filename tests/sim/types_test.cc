@@ -124,7 +124,7 @@ TEST_P(TypesTest, AnOlderProgramDoesNotRunANewerStateAndLosesNothingOfIt) {
   EXPECT_THAT(
       ErrorOf(AddAtClerk("k")),
       AllOf(HasSubstr("actor Clerk/k is suspended: "), HasSubstr("it waits for a newer program"),
-            HasSubstr("state_version 2, and node " + node + " has only 0")));
+            HasSubstr("state_version 2, and the program on node " + node + " has only 0")));
   EXPECT_EQ(AddToClerk("fresh"), 1u);
   for (const char* name : {"a", "b", "c"}) Replace(name, next);
   EXPECT_EQ(AddToClerk("k"), 2u);

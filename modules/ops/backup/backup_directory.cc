@@ -99,7 +99,8 @@ BackupOnDisk BackupOnDisk::Of(const BackupChain& chain) {
   return {
       DirectoryOf(chain.front()->path()),
       chain.front(),
-      {chain.front()->manifest().info, [chain](ShardId shard) { return PagesOf(chain, shard); }}};
+      {chain.front()->manifest().info, [chain](ShardId shard) { return PagesOf(chain, shard); }},
+      chain};
 }
 
 // ---- BackupWriter

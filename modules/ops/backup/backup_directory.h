@@ -26,6 +26,7 @@ struct BackupOnDisk {
   std::string directory;
   std::shared_ptr<const BackupFile> file;  // The newest of those that it needs.
   StoredBackup backup;
+  BackupChain chain;  // All those files.
 };
 
 class BackupWriter final : public BackupEncoder {

@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstring>
 
 #include "absl/strings/str_cat.h"
@@ -158,13 +159,27 @@ bool MergedShard::Layer::Fill() {
   return at != block.end();
 }
 
-MergedShard::MergedShard(const BackupChain& chain, ShardId shard) {
+void MergedShard::Layer::SkipBlocksBefore(ActorView first) {
+  const auto later = std::ranges::partition_point(unread, [&](const Manifest::Block& listed) {
+    const Updates updates = file->Read(listed);
+    return !updates.empty() && ActorView::Less()((*updates.begin()).actor, first);
+  });
+  if (later != unread.begin()) unread = {later - 1, unread.end()};
+}
+
+MergedShard::MergedShard(const BackupChain& chain, ShardId shard)
+    : MergedShard(chain, shard, ActorView()) {}
+
+MergedShard::MergedShard(const BackupChain& chain, ShardId shard, ActorView first) {
   for (const auto& file : chain) {
     const auto listed = file->manifest().shards.find(shard);
     if (listed == file->manifest().shards.end()) break;
     layers_.push_back({file, listed->second.blocks});
+    if (first.type != 0) layers_.back().SkipBlocksBefore(first);
   }
-  Next();
+  do {
+    Next();
+  } while (current_ != nullptr && ActorView::Less()(current_->actor, first));
 }
 
 void MergedShard::Next() {

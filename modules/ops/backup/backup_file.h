@@ -75,6 +75,8 @@ using BackupChain = std::vector<std::shared_ptr<const BackupFile>>;  // Newest f
 class MergedShard {
  public:
   MergedShard(const BackupChain& chain, ShardId shard);
+  // Begins at `first` or the next one after it, which it finds by a binary search.
+  MergedShard(const BackupChain& chain, ShardId shard, ActorView first);
 
   // Returns the next actor or row, or null at the end. It is valid until Next().
   const ActorUpdate* get() const { return current_; }
@@ -88,6 +90,7 @@ class MergedShard {
     Updates::Iterator at = block.begin();
 
     bool Fill();  // Returns false at the end.
+    void SkipBlocksBefore(ActorView first);
   };
   std::vector<Layer> layers_;
   const ActorUpdate* current_ = nullptr;

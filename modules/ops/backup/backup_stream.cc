@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <cstdlib>
 #include <cstring>
 
 #include "absl/strings/str_cat.h"
@@ -17,7 +18,8 @@ constexpr size_t kReceivedAtOnce = 1 << 20;
 
 [[noreturn]] void ThrowNoTemporaryFile(const std::string& directory) {
   Throw(Failed(absl::StrCat("cannot keep the backup in ", directory, ": ", strerror(errno),
-                            "; name a directory with room for all of it in --temp-dir")));
+                            "; name a directory with room for all of it in TMPDIR, or in "
+                            "--temp-dir of the command `troupe`")));
 }
 
 kj::AutoCloseFd CopyToTemporaryFile(int input, const std::string& name,
@@ -64,6 +66,11 @@ kj::Promise<void> BackupStream::Finish(BackupInfo info, StoredBlobs blobs) {
     if (fsync(pipe_->get()) != 0 && errno != EINVAL && errno != EROFS) ThrowUnwritable(name_);
     *pipe_ = nullptr;
   });
+}
+
+std::string DefaultDirectoryForBackups() {
+  const char* named = std::getenv("TMPDIR");
+  return named != nullptr ? named : "/var/tmp";
 }
 
 BackupOnDisk ReceiveBackup(int input, const std::string& name, const std::string& directory,

@@ -43,5 +43,7 @@ class BackupStream final : public BackupEncoder {
 // Blocks, and throws FAILED.
 BackupOnDisk ReceiveBackup(int input, const std::string& name, const std::string& directory,
                            const std::function<void(uint64_t)>& on_bytes);
+// Returns TMPDIR, or else /var/tmp, because /tmp is often in memory.
+std::string DefaultDirectoryForBackups();
 
 }  // namespace troupe

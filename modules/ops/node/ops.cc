@@ -8,6 +8,7 @@
 #include "troupe/ops/backup/shard_calls.h"
 #include "troupe/ops/backup/shard_import.h"
 #include "troupe/ops/backup/worker_cuts.h"
+#include "troupe/ops/check/backup_check.h"
 #include "troupe/ops/config/settings_file.h"
 #include "troupe/ops/spans/span_export.h"
 #include "troupe/ops/status/cluster_log.h"
@@ -105,6 +106,17 @@ void Ops::AddSettings(std::vector<SettingInfo>& table, SettingSources& sources) 
                    "the path of a file, or http://HOST:4318/v1/traces",
                    "For each call that its caller traces (W3C traceparent), the node writes a span "
                    "to this file, as one line of JSON, or sends it to this collector (OTLP)."});
+  table.push_back({kCheckBackupSetting, SettingKind::kText, "PATH|-", "",
+                   "a directory or file of `troupe backup`, or - for the standard input",
+                   "Does not start a node, but checks whether this build can take over the actors "
+                   "of the backup: it compares the schemas, loads all states, and replays all "
+                   "waiting workflows without effects. The exit code is 0 if so, 1 if not, and 2 "
+                   "if the backup cannot be checked."});
+}
+
+std::optional<int> Ops::RunCommand(const Settings& settings, const Registry& registry) const {
+  if (settings.Text(kCheckBackupSetting).empty()) return std::nullopt;
+  return CheckBackup(settings, registry);
 }
 
 // Tracing begins before the interceptors that the program has so far, so that the calls which they

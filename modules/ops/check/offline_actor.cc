@@ -1,0 +1,78 @@
+#include "troupe/ops/check/offline_actor.h"
+
+#include "absl/strings/str_cat.h"
+#include "troupe/rpc/status.h"
+#include "troupe/runtime/printable.h"
+
+namespace troupe {
+namespace {
+
+kj::Exception NeedsNode(std::string_view called) {
+  return Failed(absl::StrCat("it uses ", std::string(called), ", which needs a running node"));
+}
+
+}  // namespace
+
+class OfflineActor::RefusingOrigin final : public CallOrigin {
+ public:
+  explicit RefusingOrigin(std::shared_ptr<bool> refused) : refused_(std::move(refused)) {}
+
+  kj::Promise<Payload> Call(const ActorId&, uint64_t, uint16_t, Payload,
+                            const CallOptions&) override {
+    *refused_ = true;
+    return NeedsNode("a call");
+  }
+
+ private:
+  const std::shared_ptr<bool> refused_;
+};
+
+OfflineActor::OfflineActor(Host& host, const Registry& registry, const ActorType& type, ActorId id,
+                           absl::Time now, ActorRows::Stored rows)
+    : host_(host),
+      registry_(registry),
+      type_(type),
+      id_(std::move(id)),
+      now_(now),
+      rows_(~TableSet(), std::move(rows)) {}
+
+kj::Own<ActorBase> OfflineActor::MakeObject() {
+  auto object = type_.make();
+  object->Attach(*this);
+  return object;
+}
+
+kj::Own<CallOrigin> OfflineActor::Origin() { return kj::refcounted<RefusingOrigin>(refused_); }
+
+std::string OfflineActor::Name() const { return absl::StrCat(type_.name, "/", Printable(id_.key)); }
+
+std::string OfflineActor::KeyBeside(std::string_view name) const {
+  return troupe::KeyBeside(id_, name);
+}
+
+void OfflineActor::Refuse(std::string_view called) const {
+  *refused_ = true;
+  Throw(NeedsNode(called));
+}
+
+// This is no refusal, because a node throws it, too: Load() does not run in a turn.
+void OfflineActor::Require(Turn, std::string_view called) const {
+  Throw(Failed(absl::StrCat("it called ", std::string(called), " outside of its turns")));
+}
+
+ActorPart* OfflineActor::FindPart(TableId table) {
+  const Module* module = registry_.ModuleOf(table);
+  const auto* checks = dynamic_cast<const ChecksRows*>(module);
+  if (checks == nullptr || !checks->part_needs_only_rows()) return nullptr;
+  auto& part = parts_[table];
+  if (part == nullptr) part = module->MakePart(*this);
+  return part.get();
+}
+
+ActorPart& OfflineActor::Part(TableId table, std::string_view, std::string_view called) {
+  ActorPart* part = FindPart(table);
+  if (part == nullptr) Refuse(called);
+  return *part;
+}
+
+}  // namespace troupe

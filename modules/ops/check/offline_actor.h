@@ -1,0 +1,93 @@
+// OfflineActor: an actor of a backup, as its class and the modules see it while no node runs.
+//
+// It stands in for the actor's context, so that the constructor, Load() and a module's checks can
+// run. It has the actor's name and rows, and refuses all that needs a node: calls, timers, requests
+// and offloads. So troupe has no effect on behalf of such an actor.
+//
+// Used on one event loop.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "troupe/actors/checks_rows.h"
+#include "troupe/actors/module_context.h"
+#include "troupe/actors/registry.h"
+#include "troupe/actors/state/actor_rows.h"
+#include "troupe/runtime/host.h"
+
+namespace troupe {
+
+class OfflineActor final : private ModuleContext, public ActorAccess {
+ public:
+  // The references outlive this object. `now` is the time of the backup.
+  OfflineActor(Host& host, const Registry& registry, const ActorType& type, ActorId id,
+               absl::Time now, ActorRows::Stored rows);
+
+  kj::Own<ActorBase> MakeObject();  // Without its state. Destroy it before this object.
+  kj::Own<CallOrigin> Origin() override;
+  ActorPart* FindPart(TableId table);  // Null if the module's part needs a node.
+  // Returns true if something was refused since the last call. An error is then no fault of the
+  // build.
+  bool TakeRefusal() { return std::exchange(*refused_, false); }
+
+  const ActorId& id() const override { return id_; }
+  const ActorType& type() const override { return type_; }
+  std::string Name() const override;
+
+ private:
+  class RefusingOrigin;
+
+  [[noreturn]] void Refuse(std::string_view called) const;
+
+  // Implements ModuleContext.
+  CallMetadata Metadata() const override { return {}; }
+  std::string KeyBeside(std::string_view name) const override;
+  absl::Time Now() const override { return now_; }
+  uint64_t Random() const override { return host_.random().Next(); }
+  const Log& log() const override { return host_.log(); }
+  void* FindProvided(const std::type_info& wanted) const override {
+    return type_.provided->Find(wanted);
+  }
+  NodeParts node() override { return {host_, nullptr}; }
+  ActorAccess& Access(std::string_view) override { return *this; }
+  kj::Own<CallOrigin> OneWayOrigin() override { return Origin(); }
+  Task<void> Sleep(absl::Duration) const override { Refuse("Sleep()"); }
+  void Deactivate() override { Refuse("Deactivate()"); }
+  void Erase() override { Refuse("Erase()"); }
+  kj::Own<CallScope> BeginScope(std::string_view called) override { Refuse(called); }
+  std::optional<Id128> TakeEffectId(const std::string&) override { Refuse("a request"); }
+  Effect BeginEffect(std::string_view called) override { Refuse(called); }
+  kj::Promise<Payload> Request(const OutsideRequest&,
+                               kj::Function<kj::Promise<Payload>()>) override {
+    Refuse("a request");
+  }
+  ParentSide& AsParent() override { Refuse("a child"); }
+  ActorTimer AddTimer(TimerOptions, ActorTimer::Work) override { Refuse("StartTimer()"); }
+  kj::Promise<void> RunElsewhere(kj::Function<void()>, std::shared_ptr<std::string>) override {
+    Refuse("Offload()");
+  }
+
+  // Implements ActorAccess.
+  absl::Time WallNow() const override { return now_; }
+  uint64_t turn_number() const override { return 0; }
+  ActorPart& Part(TableId table, std::string_view module, std::string_view called) override;
+  Rows rows(TableId table, Rows::IsSound is_sound) override { return {rows_, table, is_sound}; }
+  kj::Promise<Row> Fetch(TableId, uint64_t) override { Refuse("a read from the disk"); }
+  void Require(Turn, std::string_view called) const override;
+  void Commit() override { Refuse("Commit()"); }
+  void StartTurn(PartTurn) override { Refuse("StartTurn()"); }
+
+  Host& host_;
+  const Registry& registry_;
+  const ActorType& type_;
+  const ActorId id_;
+  const absl::Time now_;
+  ActorRows rows_;
+  std::map<TableId, std::unique_ptr<ActorPart>> parts_;
+  const std::shared_ptr<bool> refused_ = std::make_shared<bool>();  // A ref may outlive the actor.
+};
+
+}  // namespace troupe
