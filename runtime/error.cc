@@ -5,6 +5,7 @@
 
 #include "kj/debug.h"
 #include "kj/encoding.h"
+#include "troupe/runtime/caught_observer.h"
 #include "troupe/runtime/fail.h"
 
 namespace troupe {
@@ -73,7 +74,9 @@ void Throw(const kj::Exception& error) {
 
 kj::Exception internal::CaughtException() {
   auto caught = kj::runCatchingExceptions([] { throw; });
-  return kj::mv(KJ_ASSERT_NONNULL(caught));
+  kj::Exception& error = KJ_ASSERT_NONNULL(caught);
+  if (CaughtObserver* observer = CaughtObserver::OfThisThread()) observer->OnCaught(error);
+  return kj::mv(error);
 }
 
 void internal::LogCaughtException() { KJ_LOG(ERROR, CaughtException()); }

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "troupe/actors/ref.h"
+#include "troupe/actors/schemas/value_form.h"
 
 namespace troupe::testing {
 namespace {
@@ -19,7 +20,7 @@ struct Writer {
   std::string Any(capnp::DynamicValue::Reader value) const {
     switch (value.getType()) {
       case capnp::DynamicValue::STRUCT:
-        return Struct(value.as<capnp::DynamicStruct>());
+        return OfForm(value.as<capnp::DynamicStruct>());
       case capnp::DynamicValue::LIST:
         return List(value.as<capnp::DynamicList>());
       case capnp::DynamicValue::CAPABILITY:
@@ -29,6 +30,40 @@ struct Writer {
     }
   }
 
+  // Shows the structs that C++ does not show as the values that they stand for.
+  std::string OfForm(capnp::DynamicStruct::Reader value) const {
+    switch (const ValueForm form = FormOf(value.getSchema())) {
+      case ValueForm::kPlain:
+        break;
+      case ValueForm::kBox:
+        return Any(Unboxed(capnp::DynamicValue::Reader(value)));
+      case ValueForm::kOptional:
+        if (const auto inner = ReadOptional(value)) return Any(*inner);
+        return "none";
+      case ValueForm::kMap:
+      case ValueForm::kSet:
+        return Entries(value, form);
+      case ValueForm::kTime:
+        return FormatSpan(form, ReadSpan(value));
+      case ValueForm::kDuration:
+        return absl::FormatDuration(ReadSpan(value));
+    }
+    return Struct(value);
+  }
+
+  std::string Entries(capnp::DynamicStruct::Reader value, ValueForm form) const {
+    const capnp::StructSchema schema = value.getSchema();
+    std::vector<std::string> entries;
+    for (auto item : value.get(EntriesOf(schema)).as<capnp::DynamicList>()) {
+      const auto entry = item.as<capnp::DynamicStruct>();
+      entries.push_back(Any(entry.get(EntryKeyOf(schema))));
+      if (form == ValueForm::kMap)
+        absl::StrAppend(&entries.back(), ": ", Any(entry.get(EntryValueOf(schema))));
+    }
+    if (order == ListOrder::kSorted) std::sort(entries.begin(), entries.end());
+    return absl::StrCat("{", absl::StrJoin(entries, ", "), "}");
+  }
+
   std::string Struct(capnp::DynamicStruct::Reader value) const {
     std::vector<std::string> fields;
     auto add = [&](capnp::StructSchema::Field field) {
@@ -36,7 +71,7 @@ struct Writer {
           absl::StrCat(field.getProto().getName().cStr(), " = ", Any(value.get(field))));
     };
     for (auto field : value.getSchema().getNonUnionFields()) {
-      if (value.has(field)) add(field);
+      if (value.has(field) || FormOf(field.getType()) != ValueForm::kPlain) add(field);
     }
     KJ_IF_MAYBE (which, value.which()) add(*which);
     return absl::StrCat("(", absl::StrJoin(fields, ", "), ")");

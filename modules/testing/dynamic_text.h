@@ -1,4 +1,5 @@
-// Turns Cap'n Proto messages into text for tests, such as "(by = 2, to = Account/alice)".
+// Turns Cap'n Proto messages into text for tests, such as "(by = 2, to = Account/alice)". Maps,
+// sets, optionals and times look as in "(stock = {"tea": 3}, tags = {"new"}, due = none)".
 //
 // These functions never fail. For a message that is too large, the text only says its size.
 #pragma once

@@ -8,6 +8,22 @@
 
 namespace troupe::testing {
 
+void FakeActor::Convert(const std::string& name, kj::FunctionParam<void()> copy) {
+  KJ_IF_MAYBE (error, kj::runCatchingExceptions([&] { copy(); })) {
+    Throw(Failed(absl::StrCat("the function of the fake for ", name,
+                              " has other types than the method: ", Words(*error))));
+  }
+}
+
+void FakeActor::RequireParameters(std::string_view method, size_t count) const {
+  RequireMethod(schema_, name_, method);
+  const size_t expected =
+      schema_.getMethodByName(std::string(method).c_str()).getParamType().getFields().size();
+  if (count == 0 || count == expected) return;
+  Throw(Failed(absl::StrCat("the function of the fake for ", name_, ".", std::string(method),
+                            " must have ", expected, " parameters or none, but has ", count)));
+}
+
 FakeActor& FakeActor::Set(std::string_view method, Way way) {
   RequireMethod(schema_, name_, method);
   ways_.insert_or_assign(std::string(method), std::make_shared<Way>(kj::mv(way)));

@@ -1,7 +1,7 @@
 // FakeActor: replaces an actor in a test. The test defines how each method answers.
 //
 //   auto& smtp = harness.Fake<Mailer>("smtp");
-//   smtp.On("send", [](auto params, auto results) { results.set("id", 7); });
+//   smtp.On("send", [](std::string to) { return to == "bob" ? 7 : 8; });
 //   smtp.Fails("cancel", "sent already");
 //   ...
 //   EXPECT_THAT(smtp.calls(), ElementsAre("send(to = \"bob\")"));
@@ -29,6 +29,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <type_traits>
 #include <utility>
 #include <vector>
@@ -39,45 +40,26 @@
 #include "kj/function.h"
 #include "troupe/actors/actor.h"
 #include "troupe/actors/registry.h"
+#include "troupe/testing/dynamic_values.h"
 #include "troupe/testing/turn_log.h"
+#include "troupe/testing/version.h"
 
 namespace troupe::testing {
 
 class FakeActor {
  public:
-  using Params = capnp::DynamicStruct::Reader;
-  using Results = capnp::DynamicStruct::Builder;
-
   FakeActor(ActorId id, std::string name, capnp::InterfaceSchema schema, const TurnLog& log)
       : id_(std::move(id)), name_(std::move(name)), schema_(schema), log_(log) {}
   FakeActor(const FakeActor&) = delete;
   FakeActor& operator=(const FakeActor&) = delete;
 
-  // Defines how `method` answers from now on. The function `answer` fills the results. If it
-  // returns a promise or Task, the call is answered when that promise or Task is done. If `answer`
-  // throws, the call fails with this error. On() throws if the interface does not have the method.
+  // Defines how `method` answers from now on. `answer` takes the same values as the method of an
+  // actor would, or none at all, and cannot have `auto` parameters. It returns the result, a Task
+  // of the result, or nothing for default values. If it throws, the call fails with this error.
+  // On() throws if the interface has no such method with so many parameters.
   template <typename Answer>
   FakeActor& On(std::string_view method, Answer answer) {
-    return Set(
-        method,
-        [answer = std::move(answer)](Params params, Results results) mutable -> kj::Promise<void> {
-          if constexpr (std::is_void_v<decltype(answer(params, results))>) {
-            answer(params, results);
-            return kj::READY_NOW;
-          } else {
-            return answer(params, results);
-          }
-        });
-  }
-  // Like On() above, but with the types that Cap'n Proto generates:
-  //   smtp.On<Mailer::SendParams, Mailer::SendResults>("send", [](auto params, auto results) {
-  //     results.setId(params.getTo().size());
-  //   });
-  template <typename ParamsStruct, typename ResultsStruct, typename Answer>
-  FakeActor& On(std::string_view method, Answer answer) {
-    return On(method, [answer = std::move(answer)](Params params, Results results) mutable {
-      return answer(params.as<ParamsStruct>(), results.as<ResultsStruct>());
-    });
+    return Define(method, std::move(answer), SignatureOf(&Answer::operator()));
   }
   FakeActor& Fails(std::string_view method, std::string error);
   // Makes `method` never answer, so that a client's calls fail when their deadlines pass. An
@@ -89,12 +71,62 @@ class FakeActor {
   std::vector<std::string> calls() const { return log_.CallsOf(id_); }
   const ActorId& id() const { return id_; }
 
-  // Called by the harness to answer a call.
-  kj::Promise<void> Answer(const std::string& method, Params params, Results results);
-
  private:
+  friend class WatchedActor;
+  using Params = capnp::DynamicStruct::Reader;
+  using Results = capnp::DynamicStruct::Builder;
   using Way = kj::Function<kj::Promise<void>(Params, Results)>;
+
+  template <typename Result, typename... Arguments>
+  struct Signature {};
+  template <typename Class, typename Result, typename... Arguments>
+  static auto SignatureOf(Result (Class::*)(Arguments...) const) {
+    return Signature<Result, std::decay_t<Arguments>...>();
+  }
+  template <typename Class, typename Result, typename... Arguments>
+  static auto SignatureOf(Result (Class::*)(Arguments...)) {
+    return Signature<Result, std::decay_t<Arguments>...>();
+  }
+
+  template <typename Answer, typename Result, typename... Arguments>
+  FakeActor& Define(std::string_view method, Answer answer, Signature<Result, Arguments...>) {
+    RequireParameters(method, sizeof...(Arguments));
+    const std::string name = name_ + "." + std::string(method);
+    return Set(method, [answer = std::move(answer), name](Params params, Results results) mutable {
+      // The arguments live until the answer, because a coroutine may take them by reference.
+      auto arguments = kj::heap<std::tuple<Arguments...>>();
+      Convert(name, [&] {
+        [[maybe_unused]] unsigned i = 0;
+        *arguments = std::tuple<Arguments...>{
+            internal::ReadPlain<Arguments>(params.get(params.getSchema().getFields()[i++]))...};
+      });
+      if constexpr (std::is_void_v<Result>) {
+        std::apply(answer, *arguments);
+        return ReadyNow();
+      } else {
+        auto done = Deliver(std::apply(answer, *arguments), results, name);
+        return done.attach(kj::mv(arguments));
+      }
+    });
+  }
+  static kj::Promise<void> Deliver(Task<void> task, Results, const std::string&) {
+    return std::move(task).AsPromise();
+  }
+  template <typename T>
+  static kj::Promise<void> Deliver(Task<T> task, Results results, const std::string& name) {
+    return std::move(task).AsPromise().then(
+        [results, name](T&& value) { return Deliver(std::move(value), results, name); });
+  }
+  template <typename T>
+  static kj::Promise<void> Deliver(T value, Results results, const std::string& name) {
+    Convert(name, [&] { internal::WritePlainResults(value, results); });
+    return ReadyNow();
+  }
+  // Runs `copy`, and explains its error.
+  static void Convert(const std::string& name, kj::FunctionParam<void()> copy);
+  void RequireParameters(std::string_view method, size_t count) const;
   FakeActor& Set(std::string_view method, Way way);
+  kj::Promise<void> Answer(const std::string& method, Params params, Results results);
 
   const ActorId id_;
   const std::string name_;
@@ -104,12 +136,6 @@ class FakeActor {
   // function.
   std::map<std::string, std::shared_ptr<Way>, std::less<>> ways_;
 };
-
-namespace internal {
-template <typename ActorClass>
-using StateOfClass =
-    std::remove_pointer_t<decltype(troupe::StateOf(static_cast<const ActorClass*>(nullptr)))>;
-}  // namespace internal
 
 template <typename Interface, typename State = internal::StateOfClass<typename Interface::Actor>>
 class Stateless : public Interface::Actor {

@@ -66,7 +66,7 @@ FakeSockets::FakeSockets(Harness& harness)
   harness_.With<InProgram>(sessions_);
 }
 
-kj::Promise<void> FakeSockets::Join(const std::string& user, const Whom& actor) {
+Task<void> FakeSockets::Join(const std::string& user, const Whom& actor) {
   harness_.cluster();
   return sessions_->Connect(user).Join(actor.id).then(
       [sessions = sessions_, user, actor] { sessions->of_user[user].actors.insert(actor.id); });

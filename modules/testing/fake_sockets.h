@@ -21,8 +21,8 @@ class FakeSockets {
  public:
   explicit FakeSockets(Harness& harness);
 
-  // Rejects with the error of OnJoin().
-  kj::Promise<void> Join(const std::string& user, const Whom& actor);
+  // Fails with the error of OnJoin().
+  Task<void> Join(const std::string& user, const Whom& actor);
   // These two let a moment pass, in which the actors hear of it.
   void Leave(const std::string& user, const Whom& actor);
   void Vanish(const std::string& user);  // The user loses the connection, until the next Join().

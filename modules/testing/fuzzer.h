@@ -37,6 +37,10 @@ struct FuzzerOptions {
   absl::Duration jump = absl::Hours(1);
   bool timeouts = true;     // Some calls get so short a deadline that their outcome is unknown.
   bool power_cuts = false;  // All nodes lose power at once, which only durable actors survive.
+  bool rollbacks = false;   // Updated nodes also go back to the version before (UpdateTo()).
+  // If one call or timer leads to more turns than this, with no pause between them, the actors
+  // count as never coming to rest.
+  size_t chain_limit = 1000;
   // Code that takes so much processor time without waiting counts as an endless loop.
   absl::Duration loop_limit = absl::Seconds(2);
 };
@@ -50,14 +54,22 @@ struct Script {
     Code code;
     unsigned weight;
   };
+  struct AllowedErrors {
+    std::vector<std::string> texts;
+    std::vector<ErrorCode> codes;
+    std::vector<bool (*)()>
+        classes;  // Each says whether the exception being handled has its class.
+  };
 
   FuzzerOptions options;
   std::vector<std::function<void(Harness&)>> preparations;
+  std::vector<Version> updates;
   std::vector<Action> actions;
   std::vector<Code> at_start, always, at_end;
   std::multimap<uint64_t, std::function<void(capnp::AnyPointer::Reader)>> of_states;
   std::function<WebAnswer(Scenario&, const WebRequest&)> web;
   std::vector<std::string> allowed;
+  AllowedErrors allowed_errors;
   // Diverts the failures of GoogleTest, as long as the result lives.
   std::function<std::shared_ptr<void>(OnFailure)> divert;
 };
@@ -78,6 +90,13 @@ class Fuzzer {
   void Host(ActorTypeOptions options = {}) {
     Prepare([=](Harness& harness) { harness.Host<ActorClass>(options); });
   }
+  // Adds the next version of the program. Most runs update their nodes to it, one by one, between
+  // actions and faults. Some runs stop at an earlier version, but all end with one on all nodes.
+  void UpdateTo(Version version) { script_.updates.push_back(std::move(version)); }
+  template <typename... ActorClasses>
+  void UpdateTo() {
+    UpdateTo(Version::Of<ActorClasses...>());
+  }
   // Calls `prepare` before the nodes of each run start, for modules, fakes and factories.
   void Prepare(std::function<void(Harness&)> prepare) { script_.preparations.push_back(prepare); }
   // Answers each attempt of each Fetch(), as Harness::FakeWeb() does.
@@ -88,8 +107,8 @@ class Fuzzer {
   // ---- Calls and conditions. All of these may use EXPECT_EQ and the like, but not ASSERT_EQ.
   // Runs before all actions and faults. Its calls must succeed.
   void AtStart(Script::Code code) { script_.at_start.push_back(code); }
-  // Adds an action, which clients choose in proportion to `weight`. The error of a call just ends
-  // the action, but it must succeed in some run.
+  // Adds an action, which clients choose in proportion to `weight`. An expected error (see
+  // AllowError()) just ends the action, but it must succeed in some run.
   void Do(std::string name, Script::Code code, unsigned weight = 1) {
     script_.actions.push_back({name, code, weight});
   }
@@ -97,15 +116,35 @@ class Fuzzer {
   void Always(Script::Code code) { script_.always.push_back(code); }
   // Sees each state of this struct that a turn leaves behind.
   template <typename State>
-  void Always(std::function<void(typename State::Reader)> check) {
+  void Always(std::function<void(const typename State::Value&)> check) {
     script_.of_states.emplace(capnp::typeId<State>(), [check](capnp::AnyPointer::Reader state) {
-      check(state.getAs<State>());
+      check(State::Value::Read(state.getAs<State>()));
     });
   }
   // Runs when all faults are over and the actors have come to rest. Its calls must succeed.
+  // Afterwards, no workflow may still wait for a signal without a time limit.
   void AtEnd(Script::Code code) { script_.at_end.push_back(code); }
-  // Ignores the findings that contain this text, for what your program does on purpose.
-  void Allow(std::string text) { script_.allowed.push_back(text); }
+
+  // ---- What your program does on purpose
+  // Declared errors are expected, and so are those that faults and fakes cause. Any other error of
+  // a method, timer, reminder, workflow or action is a finding, unless you allow it: by a part of
+  // its message, by its code, or by the class with which it is thrown, or a base of that class.
+  void AllowError(std::string text) { script_.allowed_errors.texts.push_back(std::move(text)); }
+  void AllowError(ErrorCode code) { script_.allowed_errors.codes.push_back(code); }
+  template <typename Class>
+  void AllowError() {
+    script_.allowed_errors.classes.push_back([] {
+      try {
+        throw;
+      } catch (const Class&) {
+        return true;
+      } catch (...) {
+        return false;
+      }
+    });
+  }
+  // Ignores the findings of any kind that contain this text.
+  void Allow(std::string text) { script_.allowed.push_back(std::move(text)); }
 
   // ---- The search
   // Fails the test with the first finding, and the smallest run that shows it.

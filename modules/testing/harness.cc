@@ -29,9 +29,11 @@ constexpr absl::Duration kDown = absl::Seconds(1);  // How long a killed node st
 // Time limit for steps that normally take much less.
 constexpr absl::Duration kPatience = absl::Minutes(1);
 
-[[noreturn]] void Refuse(const std::string& why) {
-  Throw(Failed(why));
-  KJ_UNREACHABLE;
+[[noreturn]] void Refuse(const std::string& why) { Throw(Failed(why)); }
+
+// After a start, a durable shard serves only after one lease. The test must not see that time.
+void AwaitFirstLeases(sim::Cluster& cluster) {
+  cluster.Run(cluster.options().node.replica.lease + absl::Milliseconds(50));
 }
 
 constexpr absl::Duration kNoticeTime = absl::Milliseconds(20);
@@ -54,7 +56,7 @@ Harness::Harness(HarnessOptions options, GoogleTest google_test)
     : options_(std::move(options)),
       google_test_(google_test),
       exceptions_before_(std::uncaught_exceptions()),
-      watch_(registry_, options_.renewal) {
+      watch_(options_.renewal) {
   if (options_.nodes < 1 || options_.nodes > kHarnessNodesMax) {
     Refuse(absl::StrCat("a harness has 1 to ", kHarnessNodesMax, " nodes, got ", options_.nodes));
   }
@@ -102,8 +104,7 @@ sim::Cluster& Harness::cluster() {
   if (!cluster_->AwaitStable()) {
     Refuse(absl::StrCat("the nodes did not found a cluster: ", cluster_->Describe()));
   }
-  // A durable shard serves only after one lease. That time must not count against the first call.
-  cluster_->Run(options.node.replica.lease + absl::Milliseconds(50));
+  AwaitFirstLeases(*cluster_);
   return *cluster_;
 }
 
@@ -114,21 +115,31 @@ Client& Harness::client() {
 
 // ---- Hosted types
 
-Harness::Make Harness::AddType(capnp::InterfaceSchema schema,
-                               std::optional<capnp::StructSchema> state, Make make) {
-  const uint64_t id = schema.getProto().getId();
+void Harness::HostAll(const Version& version) {
+  for (const internal::HostedClass& hosted : version.classes_) AddType(hosted);
+}
+
+void Harness::AddType(internal::HostedClass hosted) {
+  const uint64_t id = hosted.schema.getProto().getId();
+  const std::string name = hosted.schema.getShortDisplayName().cStr();
   if (cluster_) {
-    Refuse(absl::StrCat("the nodes are running already; call Host() or Fake() for ",
-                        schema.getShortDisplayName().cStr(), " before the first Get()"));
+    Refuse(absl::StrCat("the nodes are running already; call Host() or Fake() for ", name,
+                        " before the first Get(), or use Update()"));
   }
-  Watch::Type type{schema.getShortDisplayName().cStr(), schema, state, std::move(make)};
   if (watch_.types.contains(id)) {
     Refuse(absl::StrCat(
-        type.name,
+        name,
         " is hosted already; call Host() before the first Fake() or StandIn() for its interface"));
   }
-  const auto& kept = watch_.types[id] = std::move(type);
-  return [this, &kept] { return kj::heap<WatchedActor>(watch_, kept); };
+  Watch::Type& type = watch_.types[id] = {std::move(hosted), name};
+  KJ_ON_SCOPE_FAILURE(watch_.types.erase(id));
+  AddTo(first_program_, type);
+  type.hosted = registry_.Find(id);
+}
+
+void Harness::AddTo(Program& program, const Watch::Type& type) {
+  type.add_to(program.registry, [this, &type] { return kj::heap<WatchedActor>(watch_, type); });
+  program.classes[type.schema.getProto().getId()] = &type;
 }
 
 FakeActor& Harness::AddFake(ActorId actor) {
@@ -192,9 +203,13 @@ void Harness::Advance(absl::Duration duration) {
 }
 
 void Harness::AdvanceWallClocks(absl::Duration duration) {
-  wall_ahead_ += duration;
+  // An idle shard looks at the wall clock only once a second, so the end of `duration` really
+  // passes.
+  const absl::Duration passing =
+      std::clamp(duration, absl::ZeroDuration(), absl::Milliseconds(1100));
+  wall_ahead_ += duration - passing;
   for (const auto& name : cluster().names()) cluster().world().SetWallClock(name, wall_ahead_);
-  Advance(absl::ZeroDuration());
+  Advance(passing);
 }
 
 // ---- Objects and nodes
@@ -275,6 +290,78 @@ void Harness::CutCallers(const ActorId& actor) {
   world_->After(2 * options_.cluster.world.link.latency_max, [this, name, callers] {
     for (const auto& caller : callers) world_->Heal(caller, name);
   });
+}
+
+// ---- Updates
+
+const Harness::Program& Harness::Derive(const Program& earlier, const Version& version) {
+  // No type has this role, so the copy has all but the types.
+  Program& program =
+      later_programs_.emplace_back(Program{{}, earlier.registry.OfRoles({"no such role"})});
+  for (const internal::HostedClass& hosted : version.classes_) {
+    const uint64_t id = hosted.schema.getProto().getId();
+    Watch::Type& type = watch_.later_classes.emplace_back(
+        Watch::Type{hosted, hosted.schema.getShortDisplayName().cStr()});
+    AddTo(program, type);
+    type.hosted = program.registry.Find(id);
+    watch_.types.try_emplace(id, type);
+  }
+  for (const auto& [id, type] : earlier.classes) {
+    if (!program.classes.contains(id)) AddTo(program, *type);
+  }
+  return program;
+}
+
+void Harness::RestartWith(const std::string& node, const Program& program) {
+  programs_of_nodes_[node] = &program;
+  cluster().SetProgram(node, program.registry);
+  if (const absl::Status started = cluster().TryRestart(node); !started.ok())
+    Refuse(absl::StrCat("node ", node, " does not run the new version: ", started.message()));
+}
+
+void Harness::Update(const Version& version) {
+  for (const std::string& node : std::vector(cluster().names())) UpdateNode(node, version);
+}
+
+void Harness::UpdateNode(const std::string& node, const Version& version) {
+  if (std::ranges::count(cluster().names(), node) == 0) {
+    Refuse(absl::StrCat("there is no node \"", node,
+                        "\" to update; the nodes are: ", absl::StrJoin(cluster().names(), ", ")));
+  }
+  const auto updated = programs_of_nodes_.find(node);
+  const Program& program =
+      Derive(updated == programs_of_nodes_.end() ? first_program_ : *updated->second, version);
+  const auto has_ended = [&] { return !cluster().has(node); };
+  const auto await = [&](const std::function<bool()>& done) {
+    if (cluster().RunUntil(done, kPatience)) return;
+    Refuse(absl::StrCat("the update of node ", node, " does not end: ", cluster().Describe()));
+  };
+  if (!has_ended()) cluster().Stop(node);
+  await(has_ended);
+  RestartWith(node, program);
+  await([&] { return has_ended() || cluster().stable(); });
+  if (has_ended()) {
+    Refuse(
+        absl::StrCat("node ", node, " does not run the new version: ", cluster().WhyEnded(node)));
+  }
+  AwaitFirstLeases(cluster());
+}
+
+std::vector<OpenWorkflow> Harness::OpenWorkflows() {
+  std::vector<OpenWorkflow> all;
+  for (const ActorId& actor : std::set(watch_.with_workflows)) {
+    for (auto& open : Await(AskForOpenWorkflows(client(), actor, watch_.NameOf(actor))))
+      all.push_back(std::move(open));
+  }
+  return all;
+}
+
+std::vector<std::string> Harness::StuckWorkflows() {
+  std::vector<std::string> lines;
+  for (const OpenWorkflow& workflow : OpenWorkflows()) {
+    if (workflow.stuck) lines.push_back(workflow.ToString());
+  }
+  return lines;
 }
 
 // ---- Faults

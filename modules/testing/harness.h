@@ -29,6 +29,8 @@
 
 #include <cstdint>
 #include <functional>
+#include <list>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -44,6 +46,9 @@
 #include "troupe/sim/cluster.h"
 #include "troupe/testing/awaiting.h"
 #include "troupe/testing/fake_actor.h"
+#include "troupe/testing/open_workflows.h"
+#include "troupe/testing/saved_state.h"
+#include "troupe/testing/version.h"
 #include "troupe/testing/watch.h"
 #include "troupe/watches/protocol/watch_table.h"
 #include "troupe/watches/watches.h"
@@ -83,21 +88,13 @@ class Harness : public Awaiting<Harness> {
   // types must be hosted or faked before the first Get().
   template <typename ActorClass>
   void Host(ActorTypeOptions options = {}) {
-    Host<ActorClass>([] { return kj::heap<ActorClass>(); }, options);
+    HostAll(Version().Host<ActorClass>(options));
   }
   // Hosts an actor type whose objects are created by `make`. Use this for actors that need
   // something from the test.
   template <typename ActorClass, std::invocable Factory>
   void Host(Factory make, ActorTypeOptions options = {}) {
-    auto schema = capnp::Schema::from<typename ActorClass::ActorInterface>();
-    std::optional<capnp::StructSchema> state;
-    using State = internal::StateOfClass<ActorClass>;
-    if constexpr (!std::is_void_v<State>) state = capnp::Schema::from<State>();
-    StoredStructs stored = StoredStructs::Of<ActorClass>(make);
-    registry_.HostWrapped<ActorClass>(AddType(schema, state, std::move(make)), options,
-                                      std::move(stored));
-    const std::string_view mangled = typeid(typename ActorClass::ActorInterface).name();
-    watch_.types.at(schema.getProto().getId()).of_troupe = mangled.starts_with("N6troupe6schema");
+    HostAll(Version().Host<ActorClass>(std::move(make), options));
   }
 
   // Adds a module, as Main does. Must be called before the first Get().
@@ -159,8 +156,9 @@ class Harness : public Awaiting<Harness> {
   // deactivated. Advance() and AdvanceWallClocks() add 20 ms, because nodes look for due reminders
   // only every 10 ms.
   void Advance(absl::Duration duration);
-  // Sets only the wall clocks forward. So all reminders that are due within `duration` become due
-  // at once, even if `duration` is years.
+  // Sets the wall clocks forward, so that all reminders and workflows that are due within
+  // `duration` run at once, even if it is years. For timers and deadlines, only about a second
+  // passes.
   void AdvanceWallClocks(absl::Duration duration);
   // Returns the time that actors get from ActorContext::Now().
   absl::Time Now();
@@ -172,6 +170,22 @@ class Harness : public Awaiting<Harness> {
   // Kills (kill -9) the node that runs the actor, and restarts that node. Waits until another node
   // has taken over and the restarted node holds replicas again. Needs 3 nodes.
   void Failover(const Whom& actor);
+
+  // ---- Updates
+  // Gives all nodes another version of the program, as a rolling update does: each node in turn
+  // hands its actors over, ends, and starts with the classes of `version`. To go back, update to
+  // the old classes. Throws if the cluster refuses the new program.
+  void Update(const Version& version);
+  template <typename... ActorClasses>
+  void Update() {
+    Update(Version::Of<ActorClasses...>());
+  }
+  // Updates one node, such as "a", so that two versions run side by side.
+  void UpdateNode(const std::string& node, const Version& version);
+
+  // Returns a line for each workflow that cannot go on, with the reason. A workflow meets new code
+  // only when it next wakes, so first let its time pass, or send its signal.
+  std::vector<std::string> StuckWorkflows();
 
   // ---- Watches and notices
   // Returns the sorted names of the actors and nodes that `watcher` still watches, such as
@@ -212,7 +226,12 @@ class Harness : public Awaiting<Harness> {
   };
   Next NextCall(const Whom& actor, std::string_view method = "");
 
-  // ---- Calls that were made
+  // ---- States, and the calls that were made
+  // Returns the stored state of an actor: Saved<CounterState>(counter).value.
+  template <typename State>
+  typename State::Value Saved(const Whom& actor) {
+    return Await(internal::AskForState<State>(client(), actor.id));
+  }
   // Returns the calls that the actor has received, such as "add(by = 2)", in order. The harness
   // keeps only the last kTurnsKept calls, timers and reminders of all actors together.
   std::vector<std::string> Calls(const Whom& actor) const { return watch_.log.CallsOf(actor.id); }
@@ -235,13 +254,23 @@ class Harness : public Awaiting<Harness> {
   };
 
   Harness(HarnessOptions options, GoogleTest google_test);
-  using Make = std::function<kj::Own<ActorBase>()>;
-  Make AddType(capnp::InterfaceSchema schema, std::optional<capnp::StructSchema> state, Make make);
+  // What a node runs.
+  struct Program {
+    std::map<uint64_t, const Watch::Type*> classes;
+    Registry registry;
+  };
+
+  void HostAll(const Version& version);
+  void AddType(internal::HostedClass hosted);
+  void AddTo(Program& program, const Watch::Type& type);
+  // Returns a new program, which is `earlier` with the classes of `version`.
+  const Program& Derive(const Program& earlier, const Version& version);
+  void RestartWith(const std::string& node, const Program& program);
+  std::vector<OpenWorkflow> OpenWorkflows();
   template <typename Interface>
   void AllowStandIns() {
     if (watch_.types.contains(capnp::typeId<Interface>())) return;
-    auto schema = capnp::Schema::from<Interface>();
-    registry_.HostWrapped<OnlyStandIns<Interface>>(AddType(schema, std::nullopt, nullptr), {}, {});
+    AddType(internal::HostedClass::Of<OnlyStandIns<Interface>>(nullptr, {}, {}));
   }
   FakeActor& AddFake(ActorId actor);
   void AddStandIn(ActorId actor, ActorBase& object);
@@ -265,7 +294,10 @@ class Harness : public Awaiting<Harness> {
   const HarnessOptions options_;
   const GoogleTest google_test_;
   const int exceptions_before_;
-  Registry registry_;
+  Program first_program_;
+  Registry& registry_ = first_program_.registry;
+  std::list<Program> later_programs_;
+  std::map<std::string, const Program*> programs_of_nodes_;  // Only of those that were updated.
   bool admits_users_ = false;
   Watch watch_;
   absl::Time start_;

@@ -18,7 +18,7 @@ class Probe::Tapped : public Base {
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                             Payload params, const CallOptions& given) override {
     Watch& watch = *probe_.watch;
-    const ActorType* type = watch.registry.Find(target.type);
+    const ActorType* type = watch.Find(target.type);
     const MethodInfo* method = type ? type->FindMethod(interface_id, method_id) : nullptr;
     const bool told = kind_ == Deed::Kind::kTells, observer = IsObserverKey(target.key);
     const bool reads = IsPoolKey(target.key) || (method != nullptr && method->read_only);
@@ -27,6 +27,7 @@ class Probe::Tapped : public Base {
                  : watch.NameOf({target.type, IsPoolKey(target.key) ? "" : target.key});
     std::string text = absl::StrCat(told ? "tells " : "calls ", callee);
     if (method != nullptr) text += Describe(*type, interface_id, method_id, params);
+    if (method != nullptr && !observer) probe_.sent_[{callee, method->name}].push_back(by_->chain);
     probe_.Show(*by_, text);
     if (given.checksum) absl::StrAppend(&text, " with the checksum ", *given.checksum);
     probe_.Note(reads ? Deed::Kind::kOther : kind_, *by_, text);
@@ -119,9 +120,29 @@ void Probe::OnError(const Doer& by, const kj::Exception& error) {
   if (IsFromCallee(error)) return;
   // A cycle in which one run could give way is over, and has cost only time.
   const bool is_cycle = ErrorCodeOf(error) == ErrorCode::kCallCycle && !IsPassing(error);
-  if (is_cycle || absl::StrContains(words, "readOnly")) {
-    watch->report(absl::StrCat(by.place, " does what troupe refuses: ", words));
+  if (is_cycle || absl::StrContains(words, "readOnly"))
+    on_error(by.place + " does what troupe refuses", error);
+}
+
+void Probe::OnThrown(const Doer& by, const kj::Exception& error) {
+  OnError(by, error);
+  on_error(by.place + " throws an error that the test has not allowed", error);
+}
+
+// The order of calls can change on their way, which only swaps two chains.
+void Probe::Link(Doer& doer, bool wakes) {
+  constexpr absl::Duration kAtOnce = absl::Milliseconds(15);  // Nodes look for wakes every 10 ms.
+  if (wakes) {
+    const Wake& last = last_wakes_[doer.name];
+    if (watch->now() - last.at < kAtOnce) doer.chain = last.chain;
+  } else if (auto& sent = sent_[{doer.name, doer.place}]; !sent.empty()) {
+    doer.chain = sent.front();
+    sent.pop_front();
   }
+  if (doer.chain == nullptr) doer.chain = std::make_shared<Chain>(Chain{doer.place});
+  ++doer.chain->turns;
+  if (wakes) last_wakes_[doer.name] = {watch->now(), doer.chain};
+  on_link(doer);
 }
 
 std::string Probe::FindDeadlock(absl::Time since) const {

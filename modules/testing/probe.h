@@ -4,6 +4,7 @@
 // Single-threaded. It must outlive the nodes and clients.
 #pragma once
 
+#include <deque>
 #include <list>
 
 #include "troupe/actors/call_scope.h"
@@ -11,12 +12,19 @@
 
 namespace troupe::testing {
 
+// The turns that follow from one call of a client, or from one timer, with no pause between them.
+struct Chain {
+  std::string cause;  // The place of the first turn.
+  size_t turns = 0;
+};
+
 // An actor's object or a client.
 struct Doer {
   enum class Work : uint8_t { kChanges, kReads, kWorkflow, kTest };
   std::string name;        // Such as "Counter/visits".
   std::string place = {};  // The code that began last, such as "Counter.add".
   Work work = Work::kTest;
+  std::shared_ptr<Chain> chain = nullptr;  // Of the turn. Null for a client, and after a pause.
 };
 
 struct Deed {
@@ -40,7 +48,11 @@ class Probe {
   // Note() adds a deed, and Show() a line of the story that users read.
   void Note(Deed::Kind kind, const Doer& by, std::string text);
   void Show(const Doer& by, const std::string& text) { show(by.name + " " + text); }
+  // `by` has thrown the error, or has got it from a call.
+  void OnThrown(const Doer& by, const kj::Exception& error);
   void OnError(const Doer& by, const kj::Exception& error);
+  // Finds the chain of the turn that `doer` begins. `wakes` is true for a reminder or a workflow.
+  void Link(Doer& doer, bool wakes);
 
   // These return an origin that notes the calls of `by`, and shortens their deadlines to `limit`.
   kj::Own<CallOrigin> Tap(kj::Own<CallOrigin> real, std::shared_ptr<Doer> by, Deed::Kind kind,
@@ -58,6 +70,10 @@ class Probe {
   // The running code waits for an effect elsewhere. `callee` is null unless that is a method.
   std::function<void(const ActorId* callee)> on_wait;
   std::function<void(uint64_t struct_id, capnp::AnyPointer::Reader)> on_state;
+  // `what` says who has met the error, and how.
+  std::function<void(const std::string& what, const kj::Exception&)> on_error;
+  std::function<void(const kj::Exception&)> on_error_of_test;  // Such as that of a fake.
+  std::function<void(const Doer&)> on_link;
 
   // ---- What it has seen
   std::vector<Deed> deeds;
@@ -76,7 +92,14 @@ class Probe {
     std::string callee;
     absl::Time since;
   };
+  struct Wake {
+    absl::Time at = absl::InfinitePast();
+    std::shared_ptr<Chain> chain;
+  };
   std::list<Wait> waits_;
+  // The chains of the calls that are on their way, by their actor and method.
+  std::map<std::pair<std::string, std::string>, std::deque<std::shared_ptr<Chain>>> sent_;
+  std::map<std::string, Wake> last_wakes_;  // By actor.
 };
 
 }  // namespace troupe::testing

@@ -15,6 +15,7 @@
 #include "troupe/actors/any_ref.h"
 #include "troupe/actors/client.h"
 #include "troupe/rpc/status.h"
+#include "troupe/testing/saved_state.h"
 
 namespace troupe::testing {
 
@@ -75,14 +76,13 @@ class Scenario {
   }
   // Asks for the stored state of an actor, as `troupe state` does.
   template <typename State>
-  Task<capnp::Response<State>> Saved(const AnyRef& actor) {
-    return AskForState(actor.id()).then([](capnp::Response<capnp::AnyPointer>&& any) {
-      struct Owner final : capnp::ResponseHook {};
-      const auto state = any.getAs<State>();
-      return capnp::Response<State>(state, kj::heap<Owner>().attach(kj::mv(any)));
-    });
+  Task<typename State::Value> Saved(const AnyRef& actor) {
+    return internal::AskForState<State>(client(), actor.id());
   }
   virtual Client& client() = 0;  // For transactions, topics, pools and observers.
+  // Returns the oldest version of the program that a node runs now: 1 until all nodes have got the
+  // first Fuzzer::UpdateTo(). Use it to call what only a later version can do.
+  virtual size_t version() const = 0;
 
   // ---- What the test knows. All clients share it, and each run begins with none.
   template <typename T>
@@ -102,7 +102,6 @@ class Scenario {
  protected:
   ~Scenario() = default;
   virtual kj::Own<CallOrigin> Origin() = 0;
-  virtual kj::Promise<capnp::Response<capnp::AnyPointer>> AskForState(const ActorId& actor) = 0;
   virtual std::vector<std::string> Keys() const = 0;
   virtual std::shared_ptr<void>& Model(std::type_index type) = 0;
 };

@@ -17,6 +17,11 @@ void RequireMethod(capnp::InterfaceSchema schema, const std::string& actor,
                             "\"; it has, as in the schema: ", absl::StrJoin(names, ", "))));
 }
 
+const ActorType* Watch::Find(uint64_t type) const {
+  const auto found = types.find(type);
+  return found == types.end() ? nullptr : found->second.hosted;
+}
+
 std::string Watch::NameOf(const ActorId& actor) const {
   auto type = types.find(actor.type);
   return type == types.end() ? actor.ToString() : absl::StrCat(type->second.name, "/", actor.key);

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <optional>
@@ -23,6 +24,7 @@
 #include "troupe/testing/call_faults.h"
 #include "troupe/testing/fake_actor.h"
 #include "troupe/testing/turn_log.h"
+#include "troupe/testing/version.h"
 
 namespace troupe::testing {
 
@@ -46,13 +48,10 @@ class Probe;
 class WatchedActor;
 
 struct Watch {
-  struct Type {
-    std::string name;  // For example "Counter".
-    capnp::InterfaceSchema schema;
-    std::optional<capnp::StructSchema> state;
-    // Creates an actor object. Empty if the test itself provides all objects of this type.
-    std::function<kj::Own<ActorBase>()> make;
-    bool of_troupe = false;  // Such as Topic.
+  // An actor class, in one version of the program.
+  struct Type : internal::HostedClass {
+    std::string name;                   // For example "Counter".
+    const ActorType* hosted = nullptr;  // In a registry of the harness.
   };
   // What answers an actor's calls in place of the real actor: either an object that the test owns,
   // or a FakeActor.
@@ -61,23 +60,25 @@ struct Watch {
     std::unique_ptr<FakeActor> fake;
   };
 
-  Watch(const Registry& registry, Renewal renewal) : registry(registry), renewal(renewal) {}
+  explicit Watch(Renewal renewal) : renewal(renewal) {}
+  const ActorType* Find(uint64_t type) const;  // Null if no version of the program hosts it.
   // Returns a name such as "Counter/visits".
   std::string NameOf(const ActorId& actor) const;
   // Returns the error message, but with the names of actor types instead of their ids, and with a
   // hint on how to correct the test.
   std::string Readable(const kj::Exception& exception) const;
 
-  const Registry& registry;
   const Renewal renewal;
-  std::map<uint64_t, Type> types;
+  std::map<uint64_t, Type> types;  // The first class of each interface.
+  std::list<Type> later_classes;   // Those that updates have brought.
   std::map<ActorId, StandIn> stand_ins;
   std::set<WatchedActor*> objects;  // The objects that exist now.
   // Actors in which a timer, a reminder or another function without a caller has failed. Normally
   // the harness replaces an actor's object after each call, to test Save() and Load(). It skips
   // these actors, because a new object would know nothing of the failure.
   std::set<ActorId> failed;
-  std::set<ActorId> reported;  // Actors whose state has caused a report.
+  std::set<ActorId> reported;        // Actors whose state has caused a report.
+  std::set<ActorId> with_workflows;  // Actors that have run a workflow.
   TurnLog log;
   CallFaults faults;
   uint64_t objects_made = 0;

@@ -11,6 +11,7 @@
 #include "troupe/fetch/web_client.h"
 #include "troupe/reminders/reminders.h"
 #include "troupe/rpc/status.h"
+#include "troupe/testing/difference.h"
 #include "troupe/testing/dynamic_text.h"
 #include "troupe/watches/watches.h"
 
@@ -21,6 +22,15 @@ Payload CopyOf(capnp::AnyPointer::Reader value) {
   OutgoingMessage copy;
   copy.root().set(value);
   return Payload::Own(copy.ToWords());
+}
+
+// Like kj::evalNow(), but a CaughtObserver sees what `work` throws.
+kj::Promise<void> RunNow(kj::FunctionParam<kj::Promise<void>()> work) {
+  try {
+    return work();
+  } catch (...) {
+    return troupe::internal::CaughtException();
+  }
 }
 
 }  // namespace
@@ -43,6 +53,7 @@ class WatchedActor::Context final : public ModuleContext {
   std::string KeyBeside(std::string_view name) const override { return real_.KeyBeside(name); }
   Task<void> Sleep(absl::Duration duration) const override {
     owner_.Note(Deed::Kind::kOther, "sleeps");
+    owner_.doer_->chain = nullptr;
     return real_.Sleep(duration);
   }
   void Deactivate() override { real_.Deactivate(); }
@@ -152,7 +163,19 @@ ActorBase& WatchedActor::Unwrapped() {
   if (object() == nullptr) return *this;
   Enter("a workflow of " + type_.name, Doer::Work::kWorkflow, "a workflow");
   has_untapped_refs_ = true;
+  if (IsUsers()) watch_.with_workflows.insert(id_);
   return *object_;
+}
+
+void WatchedActor::OnWorkflowError(std::string_view method, std::string_view id,
+                                   const kj::Exception& error) {
+  const std::string what = absl::StrCat("the workflow \"", std::string(id), "\"");
+  const std::string end = "failed: " + watch_.Readable(error);
+  watch_.log.End(watch_.log.Begin(watch_.now(), TurnLog::Kind::kOwn, id_, watch_.NameOf(id_), what),
+                 watch_.now(), end);
+  if (!probe_) return;
+  probe_->Show(*doer_, absl::StrCat("ran ", what, ": ", end));
+  probe_->OnThrown({doer_->name, "the workflow " + std::string(method)}, error);
 }
 
 bool WatchedActor::IsUsers() const { return own_.get() != nullptr && !pooled_ && !type_.of_troupe; }
@@ -178,8 +201,9 @@ Dispatched WatchedActor::Meet(const CallFault& fault, uint64_t interface_id, uin
   switch (fault.kind) {
     case CallFault::Kind::kFails: {
       const auto turn = Begin(method.getProto().getName());
-      return {Logged(turn, method.getProto().getName(),
-                     CalleeError(kj::Exception::Type::FAILED, fault.error),
+      kj::Exception error = CalleeError(kj::Exception::Type::FAILED, fault.error);
+      if (probe_) probe_->on_error_of_test(error);
+      return {Logged(turn, method.getProto().getName(), kj::mv(error),
                      [](ListOrder) { return std::string(); }),
               false};
     }
@@ -210,7 +234,7 @@ Dispatched WatchedActor::Meet(const CallFault& fault, uint64_t interface_id, uin
 
 Dispatched WatchedActor::Run(uint64_t interface_id, uint16_t method_id, AnyCall call,
                              capnp::InterfaceSchema::Method method) {
-  const MethodInfo& info = watch_.registry.Find(id_.type)->methods.at({interface_id, method_id});
+  const MethodInfo& info = type_.hosted->methods.at({interface_id, method_id});
   const bool read_only = info.read_only;
   const std::string what = absl::StrCat(
       method.getProto().getName().cStr(),
@@ -224,7 +248,7 @@ Dispatched WatchedActor::Run(uint64_t interface_id, uint16_t method_id, AnyCall 
     return absl::StrCat(
         "answered ", TextOf(call.getResults().asReader(), method.getResultType(), Namer(), order));
   };
-  auto running = kj::evalNow([&] {
+  auto running = RunNow([&] {
     return fake_ != nullptr ? RunFake(*fake_, call, method).promise
                             : Dispatch(interface_id, method_id, call);
   });
@@ -266,7 +290,8 @@ kj::Promise<void> WatchedActor::Logged(TurnLog::Number turn, std::string what,
         watch_.log.End(turn, watch_.now(), end);
         if (probe_) {
           NoteEnd(by, what, end, end);
-          probe_->OnError(by, e);
+          if (own_.get() == nullptr) probe_->on_error_of_test(e);
+          probe_->OnThrown(by, e);
         }
         return kj::mv(e);
       });
@@ -301,34 +326,34 @@ void WatchedActor::CheckUnchanged(const std::string& method, const std::string& 
   const std::string after = StateText();
   if (before == after || !watch_.reported.insert(id_).second) return;
   watch_.report(absl::StrCat(method, " is $readOnly, but changes the state of ", watch_.NameOf(id_),
-                             " from ", before, " to ", after, ". Such a change can be lost."));
+                             ": ", DescribeChanges(before, after), ". Such a change can be lost."));
 }
 
 void WatchedActor::SaveState(MessageRoot& out) const {
   if (object() == nullptr || own_.get() == nullptr) return;
-  own_->SaveState(out);
+  NoteErrorOf("Save", [&] { own_->SaveState(out); });
   if (probe_ && (unsaved_ || doer_->work == Doer::Work::kWorkflow))
     NoteSaved(out.root().asReader());
   if (!unsaved_ || !type_.state) return;
   auto saved = TextOf(out.root().asReader(), *type_.state, Namer());
-  const bool same = saved == last_saved_;
+  const std::string changes = last_saved_.empty() ? saved : DescribeChanges(last_saved_, saved);
   watch_.log.Saved(*std::exchange(unsaved_, std::nullopt),
-                   same ? absl::StrCat(saved, ", as before") : saved);
+                   changes.empty() ? "the same as before" : changes);
   last_saved_ = std::move(saved);
 }
 
 void WatchedActor::LoadState(capnp::AnyPointer::Reader in) {
   if (object() == nullptr || own_.get() == nullptr) return;
-  LoadOwn(in);
+  NoteErrorOf("Load", [&] { LoadOwn(in); });
   if (!type_.state) return;
-  last_saved_ = TextOf(in, *type_.state, Namer());
+  last_shown_ = last_saved_ = TextOf(in, *type_.state, Namer());
   const auto before = TextOf(in, *type_.state, Namer(), ListOrder::kSorted);
   const auto after = StateText();
   if (before == after || !watch_.reported.insert(id_).second) return;
-  watch_.report(absl::StrCat(watch_.NameOf(id_),
-                             ": Load does not restore everything that Save wrote: ", before,
-                             "; after Load, Save writes ", after,
-                             ". The missing data is lost whenever the actor gets a new object."));
+  watch_.report(absl::StrCat(
+      watch_.NameOf(id_),
+      ": Load does not restore everything that Save wrote: ", DescribeChanges(before, after),
+      ". The missing data is lost whenever the actor gets a new object."));
 }
 
 // ---- Turns without a caller, such as timers
@@ -338,8 +363,7 @@ kj::Promise<void> WatchedActor::RunOwn(std::string what, AndThen then,
   Enter(absl::StrCat(what, " of ", type_.name), Doer::Work::kChanges, what);
   const auto turn =
       watch_.log.Begin(watch_.now(), TurnLog::Kind::kOwn, id_, watch_.NameOf(id_), what);
-  return Logged(turn, what, kj::evalNow([&] { return work(); }),
-                [](ListOrder) { return std::string("done"); })
+  return Logged(turn, what, RunNow(work), [](ListOrder) { return std::string("done"); })
       .then(
           [this, turn, then]() -> kj::Promise<void> {
             unsaved_ = turn;
@@ -434,9 +458,23 @@ void WatchedActor::LoadOwn(capnp::AnyPointer::Reader in) {
   own_->LoadState(tapped.root());
 }
 
+void WatchedActor::NoteErrorOf(const char* function, kj::FunctionParam<void()> work) const {
+  if (!probe_) return work();
+  try {
+    work();
+  } catch (...) {
+    const kj::Exception error = troupe::internal::CaughtException();
+    const std::string after = doer_->place.empty() ? "" : ", after " + doer_->place + ",";
+    probe_->OnThrown({doer_->name, absl::StrCat(function, "() of ", type_.name, after)}, error);
+    Throw(error);
+  }
+}
+
 void WatchedActor::Enter(std::string place, Doer::Work work, std::string text) {
   if (!probe_) return;
   const Doer before = std::exchange(*doer_, {watch_.NameOf(id_), std::move(place), work});
+  probe_->Link(*doer_,
+               IsUsers() && (work == Doer::Work::kWorkflow || text.starts_with("reminder")));
   Note(Deed::Kind::kBegins, std::move(text));
   const bool due = probe_->swap == Swap::kAlways ||
                    (probe_->swap == Swap::kAfterChanges && before.work != Doer::Work::kReads);
@@ -465,7 +503,7 @@ bool WatchedActor::SwapObject() {
   object_ = own_.get();
   AttachObject();
   if (type_.state) LoadState(state.root().asReader());
-  if (!watch_.registry.Find(id_.type)->activates) return true;
+  if (!type_.hosted->activates) return true;
 
   const auto effects = [this] {
     const Rows rows = ContextOf(*this).Access("a test").rows(Reminders::kTable);
@@ -496,12 +534,14 @@ void WatchedActor::NoteEnd(const Doer& by, const std::string& what, const std::s
 void WatchedActor::NoteSaved(capnp::AnyPointer::Reader state) const {
   if (!IsUsers()) return;
   if (type_.state) {
-    std::string text = "saves " + TextOf(state, *type_.state, Namer(), ListOrder::kSorted);
-    Note(Deed::Kind::kResult, text);
-    if (std::exchange(last_shown_, text) != text && !doer_->place.starts_with("OnActivate")) {
-      probe_->Show(*doer_, "saves " + TextOf(state, *type_.state, Namer()));
+    Note(Deed::Kind::kResult, "saves " + TextOf(state, *type_.state, Namer(), ListOrder::kSorted));
+    if (last_shown_.empty())  // Nothing was loaded.
+      last_shown_ = TextOf(capnp::AnyPointer::Reader(), *type_.state, Namer());
+    const std::string text = TextOf(state, *type_.state, Namer());
+    const std::string changes = DescribeChanges(std::exchange(last_shown_, text), text);
+    if (!changes.empty()) probe_->Show(*doer_, "saves " + changes);
+    if (!doer_->place.starts_with("OnActivate"))
       probe_->on_state(type_.state->getProto().getId(), state);
-    }
   }
   ActorAccess& access = ContextOf(*own_).Access("a test");
   const Row row = access.rows(Reminders::kTable).Read(kHeadRow);

@@ -21,6 +21,7 @@
 #include "troupe/testing/dynamic_text.h"
 #include "troupe/testing/probe.h"
 #include "troupe/watches/watches.h"
+#include "troupe/workflows/test_observer.h"
 
 namespace troupe::testing {
 
@@ -28,6 +29,7 @@ class WatchedActor final : public ActorBase,
                            public WithReminders,
                            public WithWatches,
                            public WithPresence,
+                           public workflows::TestObserver,
                            private capnp::Capability::Server {
  public:
   // `watch` must outlive this object.
@@ -60,6 +62,8 @@ class WatchedActor final : public ActorBase,
   Task<void> OnNotice(const Notice& notice) override;
   Task<void> OnJoin(std::string user) override;
   Task<void> OnLeave(std::string user) override;
+  void OnWorkflowError(std::string_view method, std::string_view id,
+                       const kj::Exception& error) override;
 
   // Returns the actor's object, or null for a fake. Creates the object at the first call, because
   // the actor's key is not known earlier.
@@ -88,6 +92,7 @@ class WatchedActor final : public ActorBase,
   kj::Own<CallOrigin> Tap(kj::Own<CallOrigin> origin, Deed::Kind kind = Deed::Kind::kCalls);
   kj::Promise<void> Dispatch(uint64_t interface_id, uint16_t method_id, AnyCall call);
   void LoadOwn(capnp::AnyPointer::Reader in);
+  void NoteErrorOf(const char* function, kj::FunctionParam<void()> work) const;
   void Note(Deed::Kind kind, std::string text) const;
   void NoteEnd(const Doer& by, const std::string& what, const std::string& shown,
                const std::string& compared);
@@ -109,7 +114,8 @@ class WatchedActor final : public ActorBase,
   // The log entry of the last call or timer that may have changed the state, until that state is
   // saved. The next Save() adds the saved state to this entry.
   mutable std::optional<TurnLog::Number> unsaved_;
-  mutable std::string last_saved_, last_shown_;
+  mutable std::string last_saved_;  // As the log has it.
+  mutable std::string last_shown_;  // The state from which the probe's story shows the next change.
   bool activating_ = false, has_children_ = false;
   bool has_untapped_refs_ = false;  // Workflows and notices bring refs whose calls no probe sees.
   std::optional<std::vector<std::weak_ptr<Timer>>> heirs_;  // Set during a swap.

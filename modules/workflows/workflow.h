@@ -211,12 +211,12 @@ class WithWorkflows : public Interface::Actor, public WorkflowOwner {
  private:
   Task<void> ListWorkflows(std::string after, uint16_t limit,
                            workflows::Admin::ListWorkflowsResults::Builder out) const final {
-    workflows::List(this->context(), after, limit, out);
+    workflows::List(const_cast<WithWorkflows*>(this)->context(), after, limit, out);
     return kj::READY_NOW;
   }
   Task<void> DescribeWorkflow(std::string id,
                               workflows::Admin::DescribeWorkflowResults::Builder out) const final {
-    workflows::Describe(this->context(), id, out);
+    workflows::Describe(const_cast<WithWorkflows*>(this)->context(), id, out);
     return kj::READY_NOW;
   }
   Task<void> StartWorkflow(std::string id, uint64_t interface_id, uint16_t method_id,

@@ -17,7 +17,7 @@ TEST(BankSample, LosesNoMoney) {
   fuzzer.Do("transfer", [](Scenario& scenario) -> Task<void> {
     co_await scenario.Any<Account>().Transfer(scenario.Any<Account>(), scenario.Number(1, 100));
   });
-  fuzzer.Always<AccountState>([](auto state) { EXPECT_LT(state.getBalance(), 1'000'000u); });
+  fuzzer.Always<AccountState>([](auto state) { EXPECT_LT(state.balance, 1'000'000u); });
   fuzzer.AtEnd([](Scenario& scenario) -> Task<void> {
     uint64_t sum = 0;
     for (auto account : scenario.All<Account>()) sum += co_await account.Balance();

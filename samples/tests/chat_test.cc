@@ -47,10 +47,8 @@ TEST(ChatSample, ShowsEachLineOnceAndInOneOrder) {
   });
   fuzzer.Do("say", [](Scenario& scenario) -> Task<void> {
     const auto lobby = GetTopic<Guest>(scenario.client(), "lobby");
-    return scenario.bounds()
-        .Add(1, lobby.Publish([&](auto& all) { all.Said("ann", scenario.NewId()); }))
-        .AsPromise()
-        .ignoreResult();
+    auto published = lobby.Publish([&](auto& all) { all.Said("ann", scenario.NewId()); });
+    co_await scenario.bounds().Add(1, std::move(published));
   });
   fuzzer.AtEnd([](Scenario& scenario) -> Task<void> {
     auto& screens = scenario.model<Audience>().screens;

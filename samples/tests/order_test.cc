@@ -18,6 +18,9 @@ TEST(OrderSample, KeepsOnlyTheMoneyOfWhatIsApprovedAndDelivered) {
   Fuzzer fuzzer({.keys = 1, .jump = absl::Hours(73), .power_cuts = true});
   fuzzer.Host<CustomerActor>();
   fuzzer.Host<WalletActor>();
+  for (const char* error : {"the balance is too small", "rejected", "not decided in time",
+                            "has ended already", "was never started"})
+    fuzzer.AllowError(error);
   fuzzer.AtStart(
       [](Scenario& scenario) -> Task<void> { co_await scenario.Any<Wallet>().Deposit(500); });
   fuzzer.Do("order", [](Scenario& scenario) -> Task<void> {
@@ -34,13 +37,13 @@ TEST(OrderSample, KeepsOnlyTheMoneyOfWhatIsApprovedAndDelivered) {
     if (approved) orders.approved.insert(id);
     co_await scenario.Any<Customer>().Decide(id, approved);
   });
-  fuzzer.Always<WalletState>([](auto state) { EXPECT_LE(state.getBalance(), 500u); });
+  fuzzer.Always<WalletState>([](auto state) { EXPECT_LE(state.balance, 500u); });
   fuzzer.AtEnd([](Scenario& scenario) -> Task<void> {
     auto& orders = scenario.model<Orders>();
     uint64_t money = co_await scenario.Any<Wallet>().Deposit(0);
     const auto customer = co_await scenario.Saved<CustomerState>(scenario.Any<Customer>());
-    for (auto item : customer.getBought()) {
-      EXPECT_EQ(orders.approved.erase(item), 1u) << item.cStr();
+    for (const std::string& item : customer.bought) {
+      EXPECT_EQ(orders.approved.erase(item), 1u) << item;
       money += orders.prices[item];
     }
     EXPECT_EQ(money, 500u);
@@ -59,7 +62,6 @@ TEST(OrderSample, TakesAnApprovalForThreeDays) {
     harness.Await(customer.Order("1", wallet, "book", 30));
     harness.Advance(absl::Seconds(5));
     harness.AdvanceWallClocks(absl::Hours(hours));
-    harness.Advance(absl::Seconds(5));
     if (hours < 72) harness.Await(customer.Decide("1", true));
     harness.Advance(absl::Seconds(5));
     EXPECT_EQ(harness.Await(wallet.Deposit(0)), hours < 72 ? 0u : 30u);

@@ -12,6 +12,7 @@ using troupe::testing::Scenario;
 TEST(SavingsSample, LosesNoMoneyWhenThePowerFails) {
   Fuzzer fuzzer({.power_cuts = true});
   fuzzer.Host<SavingsActor>();
+  fuzzer.AllowError("the balance is too small");
   fuzzer.Do("deposit", [](Scenario& scenario) -> Task<void> {
     const auto account = scenario.Any<Savings>();
     const int64_t amount = scenario.Number(0, 1000);

@@ -24,4 +24,5 @@ endif()
 enable_testing()
 add_executable(counter_test counter_test.cc)
 target_link_libraries(counter_test PRIVATE actors troupe::testing GTest::gmock_main)
+target_compile_options(counter_test PRIVATE -g1)  # Lines for the stack of a crash.
 add_test(NAME counter_test COMMAND counter_test)

@@ -24,6 +24,7 @@ TEST(CounterTest, Adds) {
 TEST(CounterTest, CountsEachCallOnce) {
   Fuzzer fuzzer;
   fuzzer.Host<CounterActor>();
+  fuzzer.AllowError("nothing to add");  // Any other error is reported.
   fuzzer.Do("add", [](Scenario& scenario) -> Task<void> {
     const int64_t by = scenario.Number(0, 100);
     co_await scenario.bounds().Add(by, scenario.Any<Counter>().Add(by));

@@ -143,8 +143,9 @@ std::vector<std::string> StoryOf(const Verdict& verdict) {
 std::string ReportOf(const Plan& plan, const Verdict& verdict, const std::string& test) {
   if (verdict.finding == Finding::kNone) return "";
   return absl::StrCat(
-      verdict.what.str(), "\n\nSeed ", plan.seed, ", reduced to ", plan.steps.size(),
-      plan.steps.size() == 1 ? " step:\n" : " steps:\n", absl::StrJoin(StoryOf(verdict), "\n"),
+      verdict.what.str(), verdict.stack.Describe(), "\n\nSeed ", plan.seed, ", reduced to ",
+      plan.steps.size(), plan.steps.size() == 1 ? " step:\n" : " steps:\n",
+      absl::StrJoin(StoryOf(verdict), "\n"),
       "\n\nTo reproduce just this run, in one process:\n  TROUPE_REPLAY=", plan.ToString(), " ",
       program_invocation_name, " --gtest_filter=", test);
 }
@@ -159,6 +160,9 @@ std::string Fuzzer::Search(const std::string& test) const {
   if (std::min({seeds, options.steps, options.clients, options.keys}) == 0 ||
       options.steps > kPlanStepsMax)
     Throw(Failed("a Fuzzer needs at least 1 seed, client and key, and 1 to 1000 steps"));
+  if (std::ranges::count(script_.allowed_errors.codes, ErrorCode::kNone) > 0 ||
+      std::ranges::count(script_.allowed_errors.texts, "") > 0)
+    Throw(Failed("a Fuzzer needs a text or a code in AllowError(), but got an empty one"));
   if (script_.actions.empty() || !std::ranges::all_of(script_.actions, &Script::Action::weight))
     Throw(Failed("a Fuzzer needs actions, each with a weight above 0: call fuzzer.Do()"));
 

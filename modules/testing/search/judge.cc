@@ -4,6 +4,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "troupe/testing/difference.h"
 #include "troupe/testing/search/performance.h"
 #include "troupe/testing/search/real_clock.h"
 
@@ -64,10 +65,26 @@ std::optional<Difference> Compare(const Deeds& one, const Deeds& other) {
   return found;
 }
 
+// Leaves out the fields that are equal in two texts such as "saves (a = 1, b = 2)".
+void KeepDifferingFields(std::string& one, std::string& other) {
+  const size_t start = one.find('(');
+  if (start == one.npos || one.compare(0, start + 1, other, 0, start + 1) != 0) return;
+  const auto fields = DifferingFields(one.substr(start), other.substr(start));
+  if (fields.empty() || fields.front().path.empty()) return;
+  one = other = one.substr(0, start + 1);
+  for (const FieldDifference& field : fields) {
+    absl::StrAppend(&one, field.path, " = ", field.one, ", ");
+    absl::StrAppend(&other, field.path, " = ", field.other, ", ");
+  }
+  one += "...)";
+  other += "...)";
+}
+
 std::string Contrast(const Difference& difference, const char* one, const char* other) {
   const std::string& name = difference.one.by.name;
-  return absl::StrCat("\n  ", one, ", ", name, " ", difference.one.text, "\n  ", other, ", ", name,
-                      " ", difference.other.text);
+  std::string first = difference.one.text, second = difference.other.text;
+  KeepDifferingFields(first, second);
+  return absl::StrCat("\n  ", one, ", ", name, " ", first, "\n  ", other, ", ", name, " ", second);
 }
 
 std::string ExplainChance(const Difference& difference) {

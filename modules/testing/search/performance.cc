@@ -23,18 +23,25 @@ constexpr absl::Duration kWakesWithin = absl::Seconds(2);   // An idle shard see
 constexpr size_t kLineBytesMax = 300;
 constexpr char kTwoBodies[] = " sends two bodies with one Idempotency-Key: ";
 
-// The advice of the nodes is for operators. In a search, no code changes and no disk is lost.
+constexpr size_t kLongChain = 50;  // Turns. Few chains that end are longer.
+constexpr char kStuck[] = "a workflow is stuck";
+
+// The advice of the nodes is for operators. In a search, no disk is lost.
 std::string WithAdviceForTests(const std::string& what) {
-  return absl::StrReplaceAll(
-      what,
-      {{"run the earlier code, or use Patched()",
-        "read clocks, random numbers and state only in flow.Step(), and use only what it returns"},
-       {"start the nodes that had replicas, or see `troupe recover`",
-        "$Troupe.memoryOnly actors do not survive .power_cuts"}});
+  return absl::StrReplaceAll(what, {{"start the nodes that had replicas, or see `troupe recover`",
+                                     "memory-only actors do not survive .power_cuts"}});
+}
+
+// As long as no node was updated, no change of the code can be the cause.
+std::string WithoutAdviceOnUpdates(const std::string& what) {
+  return absl::StrReplaceAll(what, {{"run the earlier code, or use Patched()",
+                                     "read clocks, random numbers and state only in flow.Step(), "
+                                     "and use only what it returns"}});
 }
 
 HarnessOptions OptionsOf(const Plan& plan) {
-  HarnessOptions options{.nodes = 3, .seed = plan.seed, .renewal = Renewal::kAsInProduction};
+  HarnessOptions options{
+      .nodes = kFuzzedNodes, .seed = plan.seed, .renewal = Renewal::kAsInProduction};
   options.cluster.world.log_lines_max = SIZE_MAX;  // The run's time bounds them.
   return options;
 }
@@ -56,7 +63,8 @@ class Performance::Player final : public Scenario {
   }
 
   int64_t Number(int64_t least, int64_t most) override {
-    KJ_REQUIRE(least <= most, "there is nothing to choose from", least, most);
+    if (least > most)
+      Throw(Failed(absl::StrCat("there is nothing to choose from ", least, " to ", most)));
     const uint64_t span = static_cast<uint64_t>(most) - static_cast<uint64_t>(least);
     uint64_t value = span == UINT64_MAX ? random_.Next() : random_.Below(span + 1);
     // Bugs like the ends of a range, and equal values.
@@ -69,6 +77,7 @@ class Performance::Player final : public Scenario {
   }
   std::string NewId() override { return absl::StrCat("id", ++run_.ids_); }
   Client& client() override { return client_; }
+  size_t version() const override { return 1 + std::ranges::min(run_.versions_); }
   absl::Time Now() override { return run_.harness_.client().host().clock().WallNow(); }
   Task<void> Sleep(absl::Duration time) override {
     sleeps_until = run_.Now() + time;
@@ -85,15 +94,6 @@ class Performance::Player final : public Scenario {
  private:
   kj::Own<CallOrigin> Origin() override {
     return run_.probe_.Tap(ClientAccess(client_).Origin(), doer, Deed::Kind::kCalls, limit);
-  }
-  kj::Promise<capnp::Response<capnp::AnyPointer>> AskForState(const ActorId& actor) override {
-    auto asked = ClientAccess(client_).Origin()->Call(actor, kActivationInterface, kStateMethod,
-                                                      EmptyResults(), {});
-    return asked.then([this](Payload&& state) {
-      auto message = kj::heap<ResponseMessage>(std::move(state), Origin());
-      const auto root = message->root();
-      return capnp::Response<capnp::AnyPointer>(root, kj::mv(message));
-    });
   }
   std::vector<std::string> Keys() const override {
     std::vector<std::string> keys;
@@ -137,6 +137,11 @@ Performance::Performance(const Script& script, const Plan& plan, Manner manner, 
     }
   };
   probe_.on_wait = [this](const ActorId* callee) { OnWait(callee); };
+  probe_.on_error = [this](const std::string& what, const kj::Exception& error) {
+    OnError(what, error);
+  };
+  probe_.on_error_of_test = [this](const kj::Exception& error) { errors_.Expect(error); };
+  probe_.on_link = [this](const Doer& doer) { OnLink(doer); };
 }
 
 Performance::~Performance() = default;
@@ -155,7 +160,7 @@ std::vector<Deed> Performance::Run() {
   for (const Deed& deed : probe_.deeds) places.insert(deed.by.place);
   for (const auto& [id, type] : watch_.types) {
     if (!type.make || type.of_troupe) continue;
-    for (const auto& [ids, method] : watch_.registry.Find(id)->methods) {
+    for (const auto& [ids, method] : type.hosted->methods) {
       if (ids.first == id && !places.contains(method.name))
         verdict_.methods_not_run.Append(method.name + "\n");
     }
@@ -165,6 +170,9 @@ std::vector<Deed> Performance::Run() {
 
 void Performance::Start() {
   for (const auto& prepare : script_.preparations) prepare(harness_);
+  programs_ = {&harness_.first_program_};
+  for (const Version& version : script_.updates)
+    programs_.push_back(&harness_.Derive(*programs_.back(), version));
   while (players_.size() < script_.options.clients) {
     const std::string name = absl::StrCat("client", players_.size() + 1);
     players_.push_back(std::make_unique<Player>(*this, name, cluster().AddClient(name)));
@@ -186,12 +194,17 @@ void Performance::Take(const Step& step) {
   ++verdict_.steps_begun;
   if (step.kind != Step::Kind::kAction) return Strike(step);
   Player& player = *players_[step.client];
-  Await([&] { return !player.busy; });
+  AwaitPlayers([&] { return !player.busy; });
   player.task = Act(player, step).AsPromise().eagerlyEvaluate(nullptr);
 }
 
 void Performance::Finish() {
-  Await([&] { return std::ranges::none_of(players_, &Player::busy); });
+  while (last_update_) {
+    Await([this] { return IsWhole(); });
+    if (std::ranges::min(versions_) == std::ranges::max(versions_)) break;
+    UpdateOneNode(*last_update_);
+  }
+  AwaitPlayers([&] { return std::ranges::none_of(players_, &Player::busy); });
   AwaitRest();
   JumpWhileActorsWake(4, absl::ZeroDuration());
   kill_in_call_.reset();
@@ -201,9 +214,11 @@ void Performance::Finish() {
     JumpWhileActorsWake(16, kWakesWithin);
   }
   failed_condition_ = Finding::kAtEnd;
+  if (last_update_) FindStuckWorkflows(ListWorkflows());
   RunAlone(script_.at_end, "AtEnd()");
   if (script_.options.jump > absl::ZeroDuration()) Jump(kLastJump);
   AwaitRest();
+  FindEndlessWaits();
 }
 
 void Performance::JumpWhileActorsWake(int times, absl::Duration wait) {
@@ -236,12 +251,19 @@ Task<void> Performance::Act(Player& player, const Step& step) {
 }
 
 Task<bool> Performance::Attempt(const Script::Code& code, Player& player) {
-  auto running = kj::evalNow([&] { return code(player).AsPromise(); });
-  auto outcome = co_await Settled(running);
-  if (outcome.ok()) co_return true;
-  player.error = watch_.Readable(outcome.error());
-  if (IsFromCallee(outcome.error()) && !probe_.errors.contains(Words(outcome.error())))
-    Find(failed_condition_, absl::StrCat(player.doer->place, " has thrown: ", player.error));
+  try {
+    auto running = code(player);
+    co_await running;
+    co_return true;
+  } catch (...) {
+    const kj::Exception error = troupe::internal::CaughtException();
+    player.error = watch_.Readable(error);
+    if (!IsFromCallee(error) || probe_.errors.contains(Words(error))) {
+      OnError(player.doer->place + " gets an error that the test has not allowed", error);
+    } else if (!errors_.Passes(error)) {
+      Find(failed_condition_, absl::StrCat(player.doer->place, " has thrown: ", player.error));
+    }
+  }
   co_return false;
 }
 
@@ -255,7 +277,7 @@ void Performance::RunAlone(const std::vector<Script::Code>& codes, const char* p
       player.busy = false;
     });
     player.task = ended.eagerlyEvaluate(nullptr);
-    Await([&] { return !player.busy; });
+    AwaitPlayers([&] { return !player.busy; });
   }
 }
 
@@ -272,7 +294,104 @@ WebAnswer Performance::AnswerRequest(const WebRequest& request) {
   if (!key.empty() && first != request.body) {
     Find(Finding::kNoticed, absl::StrCat(by.place, kTwoBodies, first, " and ", request.body));
   }
-  return script_.web(*players_.back(), request);
+  try {
+    return script_.web(*players_.back(), request);
+  } catch (...) {
+    errors_.Expect(troupe::internal::CaughtException());
+    throw;
+  }
+}
+
+// ---- Progress
+
+// A client may wait for a workflow that waits for hours, so the clocks jump while it does.
+void Performance::AwaitPlayers(const std::function<bool()>& done) {
+  constexpr absl::Duration kLong = absl::Seconds(3);  // Longer than any fault lasts.
+  for (int jumps = 0; jumps < 8 && !RunUntil(done, kLong); ++jumps) {
+    if (watch_.with_workflows.empty() || script_.options.jump == absl::ZeroDuration()) break;
+    Jump(script_.options.jump);
+  }
+  Await(done);
+}
+
+void Performance::OnLink(const Doer& doer) {
+  const size_t turns = doer.chain->turns, limit = script_.options.chain_limit;
+  if (turns > kLongChain && turns <= limit) long_chain_at_ = Now();
+  if (turns != limit + 1) return;
+  Find(Finding::kNoticed,
+       absl::StrCat("the actors do not come to rest: ", doer.chain->cause, " has led to more than ",
+                    limit, " turns without a pause, the last of them ", doer.place, " on ",
+                    doer.name),
+       "\nIf so much work is intended, raise .chain_limit.");
+}
+
+std::vector<OpenWorkflow> Performance::ListWorkflows() {
+  listing_ = true;
+  KJ_DEFER(listing_ = false);
+  Trial::NoteProgress();
+  return harness_.OpenWorkflows();
+}
+
+void Performance::FindStuckWorkflows(const std::vector<OpenWorkflow>& open) {
+  for (const OpenWorkflow& workflow : open) {
+    if (workflow.stuck) Find(Finding::kAtEnd, absl::StrCat(kStuck, ": ", workflow.ToString()));
+  }
+}
+
+// A workflow may sleep for longer than any test waits, or run for ever in a monthly loop. So only a
+// wait that no time can end is a finding.
+void Performance::FindEndlessWaits() {
+  const auto is_hopeless = [](const OpenWorkflow& workflow, const std::vector<OpenWorkflow>& all) {
+    return workflow.only_signals || std::ranges::none_of(all, &OpenWorkflow::has_due_time);
+  };
+  std::vector<OpenWorkflow> open = ListWorkflows();
+  // Another workflow may still send the signal, or a call may be on its way.
+  for (int jumps = 0; jumps < 3; ++jumps) {
+    if (std::ranges::none_of(open, [&](auto& one) { return one.stuck || is_hopeless(one, open); }))
+      return;
+    const absl::Time before = probe_.busy_at;
+    if (script_.options.jump > absl::ZeroDuration()) Jump(kLastJump);
+    Pass(kWakesWithin);
+    AwaitRest();
+    const bool at_rest = probe_.busy_at == before;
+    open = ListWorkflows();
+    if (at_rest) break;
+  }
+  FindStuckWorkflows(open);
+  // A workflow that waits for a signal says more than its parent, which waits for it.
+  std::ranges::stable_partition(open, &OpenWorkflow::only_signals);
+  for (const OpenWorkflow& workflow : open) {
+    if (workflow.stuck || !is_hopeless(workflow, open)) continue;
+    const std::string what = absl::StrCat("the workflow ", workflow.method, " waits for ever");
+    Find(Finding::kAtEnd, absl::StrCat(what, ": ", workflow.ToString()),
+         absl::StrCat("\nAll faults and actions are over, and its wait has no time limit. If the "
+                      "test has just not sent its signal, send that in AtEnd(). To accept the "
+                      "wait:\n  fuzzer.Allow(\"",
+                      what, "\");"));
+  }
+}
+
+// ---- Updates
+
+// Only two neighbouring versions ever run side by side.
+void Performance::UpdateOneNode(Direction direction) {
+  const bool forward = direction == Direction::kForward;
+  Await([this] { return IsWhole(); });
+  const auto chosen =
+      forward ? std::ranges::min_element(versions_) : std::ranges::max_element(versions_);
+  if (*chosen == (forward ? programs_.size() - 1 : 0)) return;
+  const size_t version = forward ? *chosen + 1 : *chosen - 1;
+  const std::string node = cluster().options().nodes[chosen - versions_.begin()];
+  last_update_ = direction;
+  cluster().Stop(node);
+  Disturb(absl::StrCat("node ", node, forward ? " is updated" : " goes back", " to version ",
+                       version + 1),
+          absl::ZeroDuration(), [this, node, chosen, version] {
+            *chosen = version;
+            KJ_IF_MAYBE (error, kj::runCatchingExceptions(
+                                    [&] { harness_.RestartWith(node, *programs_[version]); }))
+              Find(Finding::kNoticed, Words(*error));
+          });
 }
 
 // ---- Time
@@ -283,6 +402,11 @@ bool Performance::RunUntil(const std::function<bool()>& done, absl::Duration lim
     Trial::NoteProgress();
     const bool is_done = cluster().RunUntil(done, std::min(kLookEvery, end - Now()));
     ReadLog();
+    for (const auto& [node, program] : harness_.programs_of_nodes_) {
+      if (const std::string why = cluster().WhyEnded(node); !why.empty())
+        Find(Finding::kNoticed,
+             absl::StrCat("node ", node, " does not run the new version: ", why));
+    }
     if (!IsWhole()) whole_since_ = Now();
     if (const absl::Time since = Now() - kDeadlocked; whole_since_ < since) {
       const std::string waits = probe_.FindDeadlock(since);
@@ -318,7 +442,7 @@ void Performance::AwaitRest() {
   Await([&] { return IsWhole(); });
   const absl::Time start = Now();
   RunUntil([&] { return Now() > std::max(start, probe_.busy_at) + kRest; }, absl::Seconds(2));
-  RunUntil([&] { return Now() > retry_by_; }, absl::Seconds(20));
+  RunUntil([&] { return Now() > std::max(retry_by_, long_chain_at_ + kRest); }, absl::Seconds(20));
   const absl::Time now = Now();
   Await([&] { return IsWhole() && !watch_.log.HasOpenSince(now); });
 }
@@ -328,11 +452,15 @@ void Performance::ReadLog() {
   const auto& lines = cluster().world().log().lines();
   while (lines_read_ < lines.size()) {
     const std::string& line = lines[lines_read_++];
-    for (const char* event : {"actor suspended", "a workflow is stuck", "an actor cannot run",
-                              "a subscriber failed", "a turn has not ended", "a run is paused"}) {
+    for (const char* event :
+         {"actor suspended", "an actor cannot run", "a subscriber failed", "a turn has not ended",
+          "a run is paused", "a method of an observer failed", "an interceptor failed"}) {
       if (const size_t at = line.find(event); at != line.npos)
         Find(Finding::kNoticed, line.substr(at));
     }
+    // During an update, a workflow may be stuck on an old node, and go on once that is updated.
+    if (const size_t at = line.find(kStuck); at != line.npos && !last_update_)
+      Find(Finding::kNoticed, WithoutAdviceOnUpdates(line.substr(at)));
     if (absl::StrContains(line, "a turn without a caller failed"))
       retry_by_ = Now() + Supervision().pause_max;
     if (const size_t at = line.find("what="); absl::StrContains(line, "a dead letter is kept"))
@@ -342,7 +470,7 @@ void Performance::ReadLog() {
 }
 
 void Performance::Show(const std::string& line) {
-  if (over_) return;
+  if (over_ || listing_) return;
   std::string text = line.substr(0, kLineBytesMax);
   std::ranges::replace_if(
       text, [](unsigned char c) { return c < ' '; }, ' ');
@@ -355,12 +483,18 @@ void Performance::Show(const std::string& line) {
   if (line.starts_with("* ")) verdict_.faults.Append(text);
 }
 
-void Performance::Find(Finding finding, const std::string& text) {
-  const std::string what = WithAdviceForTests(text);
-  if (over_ || IsAllowed(script_, what)) return;
+void Performance::OnError(const std::string& what, const kj::Exception& error) {
+  if (errors_.Passes(error)) return;
+  Find(Finding::kNoticed, absl::StrCat(what, ": ", errors_.Describe(error)),
+       errors_.HowToAllow(error));
+}
+
+void Performance::Find(Finding finding, const std::string& what, const std::string& advice) {
+  const std::string text = WithAdviceForTests(what);
+  if (over_ || IsAllowed(script_, text)) return;
   over_ = true;
   verdict_.finding = finding;
-  verdict_.what.Set(what);
+  verdict_.what.Set(text + advice);
 }
 
 // ---- The faults. Only one strikes the nodes at a time, so no answered call may be lost.
@@ -372,6 +506,8 @@ void Performance::Strike(const Step& step) {
   Random random(step.seed);
   ShiftRealClockOfActors(absl::Seconds(1));
   if (step.kind == kDeactivate) return DeactivateAll();
+  if (step.kind == kUpdate) return UpdateOneNode(Direction::kForward);
+  if (step.kind == kRollback) return UpdateOneNode(Direction::kBack);
   if (step.kind == kJump)
     return Jump(script_.options.jump / (1 << random.Below(1 + random.Below(12))));
   if (step.kind == kHurry) {

@@ -1,7 +1,9 @@
 // Performance: one run of a plan in a Harness, up to its first finding.
 #pragma once
 
+#include "troupe/testing/open_workflows.h"
 #include "troupe/testing/probe.h"
+#include "troupe/testing/search/error_filter.h"
 #include "troupe/testing/search/verdict.h"
 
 namespace troupe::testing {
@@ -30,6 +32,17 @@ class Performance {
   void RunAlone(const std::vector<Script::Code>& codes, const char* place);
   WebAnswer AnswerRequest(const WebRequest& request);
 
+  // ---- Progress
+  void AwaitPlayers(const std::function<bool()>& done);
+  void OnLink(const Doer& doer);
+  std::vector<OpenWorkflow> ListWorkflows();
+  void FindStuckWorkflows(const std::vector<OpenWorkflow>& open);
+  void FindEndlessWaits();
+
+  // ---- Updates
+  enum class Direction : uint8_t { kForward, kBack };
+  void UpdateOneNode(Direction direction);
+
   // ---- Faults
   void Strike(const Step& step);
   void OnWait(const ActorId* callee);
@@ -46,7 +59,9 @@ class Performance {
   void AwaitRest();
   void ReadLog();
   void Show(const std::string& line);
-  void Find(Finding finding, const std::string& text);
+  // Allow() does not look at `advice`.
+  void Find(Finding finding, const std::string& what, const std::string& advice = "");
+  void OnError(const std::string& what, const kj::Exception& error);
 
   sim::Cluster& cluster() { return harness_.cluster(); }
   absl::Time Now() { return watch_.now(); }
@@ -58,12 +73,19 @@ class Performance {
   bool over_ = false;
   Finding failed_condition_ = Finding::kCondition;
   std::shared_ptr<void> diversion_;
+  ErrorFilter errors_{script_.allowed_errors};
   Probe probe_;
   Harness harness_;
   Watch& watch_ = harness_.watch_;
   std::map<std::type_index, std::shared_ptr<void>> models_;
-  std::vector<std::unique_ptr<Player>> players_;  // The clients, the test itself, and the web.
-  std::map<std::string, std::string> requests_;   // By Idempotency-Key.
+  std::vector<std::unique_ptr<Player>> players_;    // The clients, the test itself, and the web.
+  std::map<std::string, std::string> requests_;     // By Idempotency-Key.
+  std::vector<const Harness::Program*> programs_;   // One for each version.
+  std::array<size_t, kFuzzedNodes> versions_ = {};  // Each node's place in `programs_`.
+  std::optional<Direction> last_update_;
+  absl::Time long_chain_at_ =
+      absl::InfinitePast();  // The last turn of a chain that may be endless.
+  bool listing_ = false;     // The story leaves out the run's own calls.
   std::optional<Random> kill_in_call_;
   absl::Duration next_limit_ = absl::InfiniteDuration();
   enum class Slowed : uint8_t { kOfClient, kOfActor };

@@ -30,6 +30,20 @@ std::vector<uint64_t> ChooseActions(const Script& script, Random& random) {
   return sums;
 }
 
+// Turns some steps into updates. One run in ten stays with the first version.
+void AddUpdates(const Script& script, Plan& plan) {
+  Random random = Random(plan.seed).Fork("updates");
+  if (script.updates.empty() || random.Chance(0.1)) return;
+  const size_t versions = script.updates.size();
+  const size_t updates = random.Chance(0.5) ? versions : 1 + random.Below(versions);
+  const auto add = [&](Step::Kind kind, size_t count) {
+    while (count-- > 0) plan.steps[random.Below(plan.steps.size())].kind = kind;
+  };
+  add(Step::Kind::kUpdate, updates * kFuzzedNodes);
+  if (script.options.rollbacks && random.Chance(0.5))
+    add(Step::Kind::kRollback, 1 + random.Below(kFuzzedNodes));
+}
+
 }  // namespace
 
 Plan Plan::Of(const Script& script, uint64_t seed) {
@@ -49,6 +63,7 @@ Plan Plan::Of(const Script& script, uint64_t seed) {
     step.pause = absl::Microseconds(random.Below(pause_max_us));
     step.seed = random.Next();
   }
+  AddUpdates(script, plan);
   return plan;
 }
 

@@ -9,6 +9,7 @@
 
 namespace troupe::testing {
 
+inline constexpr size_t kFuzzedNodes = 3;
 inline constexpr size_t kPlanStepsMax = 1000;
 inline constexpr size_t kChoicesSimplified = 8;  // Of each step. Later ones stay as they are.
 using Choices = std::array<uint64_t, kChoicesSimplified>;
@@ -25,6 +26,8 @@ struct Step {
     kJump,
     kHurry,  // The next action has a short deadline.
     kPowerCut,
+    kUpdate,    // Of one node, to the next version.
+    kRollback,  // Of one node, to the version before.
   } kind = Kind::kAction;
   size_t number = 0;  // In the whole plan of its seed.
   size_t action = 0, client = 0;

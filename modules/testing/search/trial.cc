@@ -55,6 +55,7 @@ void Trial::BeChild(const Script& script, Output output) noexcept {
   action.sa_flags = SA_ONSTACK;
   for (int number : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGABRT, SIGPROF, SIGALRM})
     sigaction(number, &action, nullptr);
+  Stack::Prepare();
   NoteProgress();
   Judge(script, plan_, shared_->verdict);
   shared_->finished = true;
@@ -80,6 +81,8 @@ void Trial::OnSignal(int number) {
     for (const char* part : {" of ", code.owner().type_name, "/", code.owner().key.c_str()})
       of_child_->culprit.Append(part);
   }
+  // This comes last, because it may crash, too, if the stack is damaged.
+  of_child_->verdict.stack.Capture(__builtin_return_address(0));
   _exit(1);
 }
 
@@ -89,7 +92,8 @@ const Verdict& Trial::verdict() {
   KJ_SYSCALL(waitpid(child_, &status, 0));
   child_ = 0;
   if (shared_->finished) return shared_->verdict;
-  const int number = WIFSIGNALED(status) ? WTERMSIG(status) : shared_->signal;
+  const int number =
+      shared_->signal == 0 && WIFSIGNALED(status) ? WTERMSIG(status) : shared_->signal;
   const std::string how =
       number == SIGPROF || number == SIGALRM ? " is in an endless loop, or blocks its thread"
       : number != 0 ? absl::StrCat(" crashes its node: ", strsignal(number))

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "troupe/testing/search/plan.h"
+#include "troupe/testing/search/stack.h"
 
 namespace troupe::testing {
 
@@ -36,6 +37,7 @@ class FixedText {
 struct Verdict {
   Finding finding = Finding::kNone;
   FixedText what;
+  Stack stack;       // Of a crash.
   FixedText story;   // Each line begins with the seconds since `start`.
   FixedText faults;  // The lines of the story that tell of faults, even those that it has dropped.
   absl::Time start;

@@ -97,6 +97,14 @@ TEST_F(HarnessTest, WallClocksCanGoOnAlone) {
   EXPECT_EQ(Left(), 10u);
 }
 
+TEST_F(HarnessTest, AnIdleActorNoticesThatTheWallClocksHaveGoneOn) {
+  Begin();
+  harness_->Await(office_.Hold(4));
+  harness_->Advance(absl::Seconds(5));
+  harness_->AdvanceWallClocks(absl::Minutes(15));
+  EXPECT_EQ(harness_->Saved<BoxOfficeState>(office_).free, 10u);
+}
+
 TEST_F(HarnessTest, EqualSeedsAreEqualRuns) {
   auto run = [&] {
     Begin({.nodes = 3, .seed = 7});
@@ -140,10 +148,9 @@ TEST_F(HarnessTest, AFakeThatIsToldAgainGoesOnWithWhatItHasBegun) {
   auto begun = kj::newPromiseAndFulfiller<void>();
   auto keep = std::make_unique<uint64_t>(7);
   smtp_->On("send",
-            [keep = std::move(keep), go = kj::mv(begun.promise)](
-                auto, auto results) mutable -> Task<void> {
+            [keep = std::move(keep), go = kj::mv(begun.promise)]() mutable -> Task<uint64_t> {
               co_await go;
-              results.set("number", *keep);
+              co_return *keep;
             });
   auto sent = harness_->Get<Mailer>("smtp").Send("bob", "").AsPromise().eagerlyEvaluate(nullptr);
   harness_->Advance(absl::Seconds(1));
@@ -164,13 +171,9 @@ TEST_F(HarnessTest, AFakeRecordsCallsAndAnswersWithDefaults) {
 TEST_F(HarnessTest, AFakeAnswersFailsAndHangsAsToldToWhileItLasts) {
   Begin();
   auto mail = harness_->Get<Mailer>("smtp");
-  smtp_->On<Mailer::SendParams, Mailer::SendResults>(
-      "send", [](auto params, auto results) { results.setNumber(params.getTo().size()); });
+  smtp_->On("send", [](const std::string& to, std::string) { return to.size(); });
   EXPECT_EQ(harness_->Await(mail.Send("bob", "")), 3u);
-  smtp_->On("send", [](auto, auto results) -> Task<void> {
-    results.set("number", 7);
-    co_return;
-  });
+  smtp_->On("send", []() -> Task<int> { co_return 7; });
   EXPECT_EQ(harness_->Await(mail.Send("bob", "")), 7u);
   smtp_->Fails("send", "no such mailbox");
   EXPECT_THAT(harness_->Fails(mail.Send("bob", "")), HasSubstr("no such mailbox"));
@@ -179,6 +182,15 @@ TEST_F(HarnessTest, AFakeAnswersFailsAndHangsAsToldToWhileItLasts) {
   EXPECT_THAT(harness_->Fails(late.Send("bob", "")), HasSubstr("deadline"));
   EXPECT_THAT(Refused([&] { smtp_->Fails("sent", ""); }),
               AllOf(HasSubstr("Mailer/smtp has no method \"sent\""), HasSubstr("send")));
+}
+
+TEST_F(HarnessTest, AFakeWithOtherTypesThanItsMethodSaysSo) {
+  Begin();
+  EXPECT_THAT(Refused([&] { smtp_->On("send", [](std::string) {}); }),
+              HasSubstr("fake for Mailer/smtp.send must have 2 parameters or none, but has 1"));
+  smtp_->On("send", [](std::string, int) {});
+  EXPECT_THAT(harness_->Fails(office_.Sell(2, "bob")),
+              HasSubstr("has other types than the method"));
 }
 
 TEST_F(HarnessTest, AFailureOfAFakeUndoesTheTurn) {
@@ -357,8 +369,7 @@ TEST_P(ForgetfulTest, WhatLoadDoesNotTakeOnIsAFailureThatNamesTheActor) {
         harness.Restart(office);
         harness.Await(office.Left());
       },
-      "BoxOffice/hamlet: Load does not restore everything that Save wrote: (free = 10, held = 0); "
-      "after Load, Save writes (free = 100, held = 0)");
+      "BoxOffice/hamlet: Load does not restore everything that Save wrote: free: 10 -> 100.");
 }
 
 TEST_P(ForgetfulTest, ATimerKeepsItsObjectUntilItIsRestarted) {
@@ -451,6 +462,7 @@ TEST_F(HarnessTest, AFailedTestPrintsItsLastTurns) {
               AllOf(HasSubstr("the last turns, seed 1:"),
                     HasSubstr("BoxOffice/hamlet: open(seats = 10): answered (); Save wrote (free = "
                               "10, held = 0)\n"),
+                    HasSubstr("Save wrote free: 10 -> 8\n"),
                     HasSubstr("BoxOffice/hamlet: sell(seats = 20, to = \"bob\"): failed: ")));
   EXPECT_THAT(OutputOf("HarnessTest.DISABLED_Throws"), HasSubstr("failed: expected"));
   EXPECT_THAT(OutputOf("HarnessTest.DISABLED_CallsWhomNobodyHosts"),

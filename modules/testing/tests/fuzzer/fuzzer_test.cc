@@ -9,10 +9,11 @@
 #include "suspect.troupe.h"
 #include "troupe/fetch/fetch.h"
 #include "troupe/reminders/reminders.h"
-#include "troupe/runtime/fail.h"
 #include "troupe/state_map/state_map.h"
 #include "troupe/transactions/transaction.h"
 #include "troupe/workflows/workflow.h"
+
+void CrashInLineFour();
 
 namespace troupe::testing {
 namespace {
@@ -28,7 +29,9 @@ struct Self final : WithWorkflows<Suspect, Self>, WithReminders {
   struct Code {
     std::function<Answer(Self&, Other, int64_t)> act;
     std::function<int64_t(Self&)> look;
+    std::function<void(Self&, int64_t)> added;
     std::function<void(Self&)> activate, remind, load;
+    std::function<void(const Self&)> save;
     std::function<Task<void>(Workflow&, Other)> work;
     bool look_adds;
   };
@@ -38,13 +41,16 @@ struct Self final : WithWorkflows<Suspect, Self>, WithReminders {
     if (code.act) co_return co_await code.act(*this, other, n);
     co_return state_.value += n;
   }
-  Answer Look() override {
-    if (code.look_adds) co_await Sink().Add(1);
-    co_return code.look ? code.look(*this) : state_.value;
+  Answer Look() const override {
+    Self& self = const_cast<Self&>(*this);  // Bugs can get around `const`.
+    if (code.look_adds) co_await self.Sink().Add(1);
+    co_return code.look ? code.look(self) : state_.value;
   }
   Task<void> Add(int64_t n) override {
-    if (n == 13) co_await Fail("bad luck");
+    if (n == 13) throw Error("bad luck");
     state_.value += n;
+    if (code.added) code.added(*this, n);
+    co_return;
   }
   static Task<void> Work(Workflow& flow, Other other) { return code.work(flow, other); }
   Task<void> OnActivate() override {
@@ -53,6 +59,7 @@ struct Self final : WithWorkflows<Suspect, Self>, WithReminders {
   }
   Task<void> OnReminder(const DueReminder&) override { co_return code.remind(*this); }
   void Save(SuspectState::Builder out) const override {
+    if (code.save) code.save(*this);
     auto state = state_;
     state.members.assign(members.begin(), members.end());
     state.Write(out);
@@ -136,7 +143,8 @@ TEST_F(FuzzerTest, FindsAnUnsavedMemberThatOnlyDecidesACallBesideATimer) {
 
 TEST_F(FuzzerTest, FindsWhatLoadForgets) {
   code.load = [](Self& self) { self.state_.value = 0; };
-  EXPECT_THAT(Search(), HasSubstr("Load does not restore everything"));
+  EXPECT_THAT(Search(),
+              HasSubstr("Load does not restore everything that Save wrote: value: 1 -> 0."));
 }
 
 TEST_F(FuzzerTest, FindsEachKindOfChangeInARead) {
@@ -194,7 +202,8 @@ TEST_F(FuzzerTest, FindsRealClocksRandomNumbersAndStatics) {
       self.state_.value = source();
       co_return 0;
     };
-    EXPECT_THAT(Search(), AllOf(HasSubstr(kOtherwise), HasSubstr("reduced to 1 step")));
+    EXPECT_THAT(Search(), AllOf(HasSubstr(kOtherwise), HasSubstr("reduced to 1 step"),
+                                Not(HasSubstr("members"))));
   }
 }
 
@@ -274,7 +283,10 @@ TEST_F(FuzzerTest, AcceptsTransactionsRemindersRequestsAndWorkflows) {
     co_await flow.Sleep(absl::Minutes(1));
     co_await flow.Get<Suspect>("left").Add(13);
   };
-  more = AddsUp;
+  more = [](Fuzzer& fuzzer) {
+    fuzzer.AllowError("bad luck");
+    AddsUp(fuzzer);
+  };
   ExpectNoAlarm();
 }
 
@@ -283,22 +295,129 @@ TEST_F(FuzzerTest, AcceptsPoolsAndFakes) {
     Answer Twice(int64_t n) override { co_return 2 * n; }
   };
   code.act = [](Self& self, Other, int64_t n) -> Answer {
-    co_await self.Sink().Add(n);
+    co_await self.Sink(n > 7).Add(n);
     co_return co_await self.context().Pool<Doubler>().Twice(n);
   };
   more = [](Fuzzer& fuzzer) {
     fuzzer.Host<DoublerActor>();
-    fuzzer.Prepare([](Harness& harness) { harness.Fake<Suspect>("sink0"); });
+    fuzzer.Prepare([](Harness& harness) {
+      harness.Fake<Suspect>("sink0");
+      harness.Fake<Suspect>("sink1").Fails("add", "the test has asked for this");
+    });
   };
   ExpectNoAlarm();
+}
+
+// ---- Errors
+
+constexpr char kNotAllowed[] = " throws an error that the test has not allowed: ";
+
+TEST_F(FuzzerTest, FindsAnErrorAndAllowsItAsItAdvises) {
+  code.act = [](Self& self, Other, int64_t n) -> Answer {
+    co_await self.Sink().Add(n);
+    co_return 0;
+  };
+  code.added = [](Self&, int64_t n) {
+    if (n > 5) throw std::out_of_range("no shelf has the number " + std::to_string(n));
+  };
+  EXPECT_THAT(Search(), AllOf(HasSubstr(std::string("Suspect.add") + kNotAllowed +
+                                        "std::out_of_range: no shelf has the number 6"),
+                              HasSubstr("fuzzer.AllowError(\"no shelf has the number\");"),
+                              HasSubstr("fuzzer.AllowError<std::out_of_range>();")));
+  more = [](Fuzzer& fuzzer) { fuzzer.AllowError("no shelf has the number"); };
+  EXPECT_EQ(Search({.seeds = 2}), "");
+  more = [](Fuzzer& fuzzer) { fuzzer.AllowError<std::logic_error>(); };
+  EXPECT_EQ(Search({.seeds = 2}), "");
+  more = [](Fuzzer& fuzzer) {
+    fuzzer.AllowError<std::runtime_error>();
+    fuzzer.AllowError("no rack");
+    fuzzer.AllowError(ErrorCode::kEnded);
+  };
+  EXPECT_THAT(Search({.steps = 4}), HasSubstr(kNotAllowed));
+}
+
+TEST_F(FuzzerTest, AllowsAnErrorByItsCode) {
+  code.act = [](Self&, Other other, int64_t) { return other.Look(); };
+  EXPECT_THAT(Search({.steps = 4, .keys = 1}), HasSubstr("AllowError(troupe::ErrorCode{12});"));
+  more = [](Fuzzer& fuzzer) { fuzzer.AllowError(ErrorCode::kCallCycle); };
+  EXPECT_EQ(Search({.seeds = 2, .steps = 4, .keys = 1}), "");
+}
+
+TEST_F(FuzzerTest, ExpectsADeclaredError) {
+  code.act = [](Self& self, Other, int64_t n) -> Answer {
+    if (n > 5) throw TooMuch::Error({.by = n - 5});
+    co_return self.state_.value += n;
+  };
+  EXPECT_EQ(Search({.seeds = 3}), "");
+}
+
+TEST_F(FuzzerTest, FindsErrorsOfTimersWorkflowsAndSave) {
+  const FuzzerOptions few = {.steps = 4};
+  code.activate = [](Self& self) {
+    self.timer = self.context().StartTimer({.after = absl::Milliseconds(1)},
+                                           []() -> void { throw Error("no power"); });
+  };
+  EXPECT_THAT(Search(few),
+              AllOf(HasSubstr(std::string("a timer of Suspect") + kNotAllowed),
+                    HasSubstr("no power\n  thrown at "), HasSubstr("fuzzer_test.cc:")));
+  code = {};
+  code.save = [](const Self& self) {
+    if (self.state_.value > 5) throw Error("no room");
+  };
+  EXPECT_THAT(Search(few),
+              HasSubstr(std::string("Save() of Suspect, after Suspect.act,") + kNotAllowed));
+}
+
+// ---- Progress
+
+TEST_F(FuzzerTest, FindsAWorkflowThatWaitsForEver) {
+  code.work = [](Workflow<Self>& flow, Other) -> Task<void> { co_await flow.Receive("aproval"); };
+  constexpr char kForEver[] = "the workflow Suspect.work waits for ever";
+  EXPECT_THAT(Search({.steps = 4}), AllOf(HasSubstr(kForEver), HasSubstr("aproval")));
+  more = [&](Fuzzer& fuzzer) { fuzzer.Allow(kForEver); };
+  EXPECT_EQ(Search({.seeds = 2, .steps = 4}), "");
+}
+
+TEST_F(FuzzerTest, AcceptsAWorkflowThatWorksForEver) {
+  code.work = [](Workflow<Self>& flow, Other other) -> Task<void> {
+    for (;;) {
+      co_await flow.Sleep(absl::Hours(24 * 365));
+      co_await other.Add(1);
+    }
+  };
+  EXPECT_EQ(Search({.seeds = 3, .steps = 8}), "");
+}
+
+TEST_F(FuzzerTest, FindsActorsThatNeverComeToRest) {
+  const FuzzerOptions few = {.seeds = 3, .steps = 2, .chain_limit = 100};
+  code.act = [](Self& self, Other, int64_t) -> Answer {
+    self.context().Tell(self.Sink()).Add(160);
+    co_return 0;
+  };
+  code.added = [](Self& self, int64_t n) { self.context().Tell(self.Sink(n % 2)).Add(n + 1); };
+  EXPECT_THAT(Search(few), HasSubstr("do not come to rest: Suspect.act has led to more than 100"));
+  code.added = [](Self& self, int64_t n) {
+    if (n > 100) self.context().Tell(self.Sink(n % 2)).Add(n - 1);
+  };
+  EXPECT_EQ(Search(few), "");
+  code.added = [](Self& self, int64_t) { Self::code.remind(self); };
+  code.remind = [](Self& self) {
+    SetReminder(self.context(), "again", {.after = absl::Milliseconds(1)});
+  };
+  EXPECT_THAT(Search(few), HasSubstr("do not come to rest: reminder \"again\""));
 }
 
 // ---- Failures
 
 TEST_F(FuzzerTest, OutlivesCrashesAndEndlessLoops) {
-  code.act = [](Self&, Other, int64_t n) -> Answer { co_return n > 5 ? std::abort(), 0 : 0; };
+  code.act = [](Self&, Other, int64_t n) -> Answer {
+    if (n > 5) CrashInLineFour();
+    co_return 0;
+  };
   EXPECT_THAT(Search(), AllOf(HasSubstr("Suspect.act of Suspect/k0 crashes its node"),
-                              HasSubstr("n = 6"), HasSubstr("Seed ")));
+                              HasSubstr("n = 6"), HasSubstr("Seed "),
+                              ::testing::ContainsRegex("in CrashInLineFour.. at [^ ]*crash.cc:4\n"),
+                              Not(HasSubstr("in troupe::testing::Performance"))));
   code.act = [](Self&, Other, int64_t) -> Answer {
     for (volatile bool on = true; on;) {
     }
@@ -331,12 +450,16 @@ TEST_F(FuzzerTest, FindsFailuresThatNoCallerSees) {
     self.context().Tell(other).Add(n + 6);
     co_return 0;
   };
+  EXPECT_THAT(Search(), HasSubstr(std::string("Suspect.add") + kNotAllowed + "bad luck"));
+  more = [](Fuzzer& fuzzer) { fuzzer.AllowError("bad luck"); };
   EXPECT_THAT(Search(), AllOf(HasSubstr("becomes a dead letter"), HasSubstr("Suspect.add")));
   code.act = [](Self& self, Other, int64_t) -> Answer {
     SetReminder(self.context(), "bill", {.after = absl::Hours(24 * 30)});
     co_return 0;
   };
   code.remind = [](Self&) { throw std::runtime_error("no address"); };
+  EXPECT_THAT(Search(), HasSubstr(std::string("reminder \"bill\" of Suspect") + kNotAllowed));
+  more = [](Fuzzer& fuzzer) { fuzzer.AllowError("no address"); };
   EXPECT_THAT(Search(), AllOf(HasSubstr("actor suspended"), HasSubstr("no address")));
 }
 
@@ -409,7 +532,7 @@ TEST_F(FuzzerTest, ExplainsALongSleepAndALostState) {
   more = AddsUp;
   EXPECT_EQ(Search({.seeds = 10, .steps = 6, .power_cuts = true}), "");
   type_options_.memory_only = true;
-  EXPECT_THAT(Search({.steps = 6, .power_cuts = true}), HasSubstr("$Troupe.memoryOnly actors do"));
+  EXPECT_THAT(Search({.steps = 6, .power_cuts = true}), HasSubstr("memory-only actors do"));
 }
 
 TEST_F(FuzzerTest, ShowsTheFaultsOfALongStoryButNoIdleTimers) {
@@ -423,7 +546,7 @@ TEST_F(FuzzerTest, ShowsTheFaultsOfALongStoryButNoIdleTimers) {
     };
     fuzzer.AtStart(talk);
     fuzzer.AtEnd(talk);
-    fuzzer.AtEnd([](Scenario&) -> Task<void> { co_await Fail("wrong"); });
+    fuzzer.AtEnd([](Scenario&) -> Task<void> { throw Error("wrong"); });
   };
   EXPECT_THAT(
       Search({.seeds = 1, .steps = 1}),
@@ -432,17 +555,18 @@ TEST_F(FuzzerTest, ShowsTheFaultsOfALongStoryButNoIdleTimers) {
 
 TEST_F(FuzzerTest, ChecksWhatMustAlwaysHold) {
   more = [](Fuzzer& fuzzer) {
-    fuzzer.Always<SuspectState>([](auto state) { EXPECT_NE(state.getValue(), 12); });
+    fuzzer.Always<SuspectState>([](auto state) { EXPECT_NE(state.value, 12); });
   };
-  EXPECT_THAT(Search(), HasSubstr("saves (value = 12"));
+  EXPECT_THAT(Search(), ::testing::ContainsRegex("saves value: [0-9]+ -> 12\n"));
   more = [](Fuzzer& fuzzer) {
-    fuzzer.Always([](Scenario&) -> Task<void> { co_await Fail("wrong"); });
+    fuzzer.Always([](Scenario&) -> Task<void> { throw Error("wrong"); });
   };
   EXPECT_THAT(Search(), HasSubstr("Always() has thrown: wrong"));
 }
 
 TEST_F(FuzzerTest, RefusesATestThatTestsNothing) {
   code.look = [](Self&) -> int64_t { throw std::runtime_error("closed"); };
+  more = [](Fuzzer& fuzzer) { fuzzer.AllowError("closed"); };
   EXPECT_THAT(Search({.seeds = 20}), HasSubstr("the action \"look\" has never succeeded"));
   code.act = [](Self& self, Other, int64_t) {
     return Other(ModuleContext::Of(self.context()).Origin(), {capnp::typeId<SuspectState>(), "x"},
@@ -457,6 +581,9 @@ TEST_F(FuzzerTest, RefusesATestThatTestsNothing) {
   EXPECT_NONFATAL_FAILURE(Fuzzer(), "this Fuzzer has tested nothing");
   EXPECT_THAT(error_of([] { Fuzzer().Run(); }), HasSubstr("a Fuzzer needs actions"));
   EXPECT_THAT(error_of([&] { Search({.clients = 0}); }), HasSubstr("a Fuzzer needs at least 1"));
+  more = [](Fuzzer& fuzzer) { fuzzer.AllowError(""); };
+  EXPECT_THAT(error_of([&] { Search(); }), HasSubstr("a Fuzzer needs a text or a code"));
+  more = nullptr;
   setenv("TROUPE_REPLAY", "1:99", 1);
   KJ_DEFER(unsetenv("TROUPE_REPLAY"));
   EXPECT_THAT(error_of([&] { Search(); }), HasSubstr("TROUPE_REPLAY must be a seed"));

@@ -5,7 +5,7 @@ using Troupe = import "/troupe/actors/troupe.capnp";
 using import "/troupe/workflows/workflows.capnp".HasWorkflows;
 
 interface Suspect extends(HasWorkflows) $Troupe.actor(state = "SuspectState") {
-  act @0 (other :Suspect, n :Int64) -> (value :Int64);
+  act @0 (other :Suspect, n :Int64) -> (value :Int64) $Troupe.throws(["TooMuch"]);
   look @1 () -> (value :Int64) $Troupe.readOnly;
   add @2 (n :Int64) -> ();
   work @3 (id :Text, other :Suspect) -> () $Troupe.workflow;
@@ -13,6 +13,9 @@ interface Suspect extends(HasWorkflows) $Troupe.actor(state = "SuspectState") {
 struct SuspectState {
   value @0 :Int64;
   members @1 :List(Int64);
+}
+struct TooMuch {
+  by @0 :Int64;
 }
 
 interface Doubler $Troupe.actor() {

@@ -45,11 +45,10 @@ TEST(BoxOffice, MailsItsBuyers) {
 TEST(Mailer, NumbersItsLetters) {
   Harness harness;
   uint64_t sent = 0;
-  harness.Fake<Mailer>("smtp").On<Mailer::SendParams, Mailer::SendResults>(
-      "send", [&sent](auto params, auto results) {
-        KJ_REQUIRE(params.getTo().size() > 0, "whom to?");
-        results.setNumber(++sent);
-      });
+  harness.Fake<Mailer>("smtp").On("send", [&sent](std::string to, std::string /*text*/) {
+    if (to.empty()) throw troupe::Error("whom to?");
+    return ++sent;
+  });
   auto mailer = harness.Get<Mailer>("smtp");
   EXPECT_EQ(harness.Await(mailer.Send("bob", "2 seats")), 1u);
   EXPECT_THAT(harness.Fails(mailer.Send("", "2 seats")), HasSubstr("whom to?"));
