@@ -70,9 +70,12 @@ class ActorContext {
   RefOf<Interface> Get(std::string_view key, CallOptions options = {}) const {
     return Refer<Interface>(self().Origin(), key, options);
   }
+  // Returns a ref to the actor that a Troupe.ActorRef names. Nothing checks that the actor has this
+  // interface.
   template <HasRef Interface>
-  RefOf<Interface> Get(schema::ActorRef::Reader ref, CallOptions options = {}) const {
-    return Refer<Interface>(self().Origin(), ref, options);
+  RefOf<Interface> Get(const ActorId& actor, CallOptions options = {}) const {
+    if (actor.type == 0) return RefOf<Interface>();
+    return RefOf<Interface>(self().Origin(), actor, options);
   }
 
   // Returns a ref to the pool of a type that keeps no state. The objects of a pool are

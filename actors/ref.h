@@ -62,14 +62,5 @@ template <typename Interface>
 RefOf<Interface> Refer(kj::Own<CallOrigin> origin, std::string_view key, CallOptions options = {}) {
   return ReferTo<Interface>(kj::mv(origin), {capnp::typeId<Interface>(), UserKey(key)}, options);
 }
-// Returns the ref for an ActorRef in a message, without a check that the actor has this interface.
-template <HasRef Interface>
-RefOf<Interface> Refer(kj::Own<CallOrigin> origin, schema::ActorRef::Reader ref,
-                       CallOptions options = {}) {
-  if (ref.getType() == 0) return RefOf<Interface>();
-  const auto key = ref.getKey().asChars();
-  ActorId actor{ref.getType(), std::string(key.begin(), key.size())};
-  return RefOf<Interface>(kj::mv(origin), std::move(actor), options);
-}
 
 }  // namespace troupe

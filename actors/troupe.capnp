@@ -59,12 +59,6 @@ struct Timeout {
   milliseconds @0 :UInt32;
 }
 
-annotation value @0xb5c91e70d84f2a36 (struct) :Void;
-# For a struct Money, the annotation $Troupe.value generates Money::Value, a plain C++ struct.
-# Actors of other files can use Money::Value, too. Without the annotation, a struct gets a class
-# Value only if an actor of the same file uses it, and methods take that class only if it is small:
-# without lists, unions and groups.
-
 annotation durable @0xf30a7bd1524e9c68 (interface) :Void;
 # Nodes that host such a type do not start without a data directory (--data-dir). With one, every
 # type is durable unless it is memoryOnly: a call is answered once all in-sync replicas have flushed
@@ -85,6 +79,15 @@ annotation reader @0xd3b8e61f7a4c9025 (param, struct) :Void;
 # valid until the method ends. With such a result, the method writes all its results into a builder.
 # On a struct, the annotation holds wherever the struct is used, and for whatever contains it. It
 # changes only C++ signatures, so you may add and remove it at any time.
+
+annotation cppClass @0xd3b8e61f7a4c9027 (struct) :CppClass;
+# Generated code uses an existing class for such a struct, and makes no `Value`. The class needs a
+# default constructor, operator==, `static Class Read(Reader)` and `void Write(Builder) const`.
+
+struct CppClass {
+  name @0 :Text;    # With its namespace, such as "shop::Money".
+  header @1 :Text;  # The header that defines the class, as in an #include.
+}
 
 # ---- Maps, sets, optionals, times and durations
 #
@@ -167,18 +170,19 @@ struct BoxedFloat64 $boxed { value @0 :Float64; }
 # ---- Other structs
 
 struct ActorRef {
-  # An ActorRef is a ref as plain data, for messages that must name an actor of any type: see
-  # AnyRef::Write() and Get<Account>(ActorRef::Reader). For actors of one type, use a field of that
-  # type instead, such as :Account.
+  # An ActorRef names an actor of any type by plain data. In C++, it is a troupe::ActorId, which a
+  # ref's id() returns and Get<Account>() takes. For actors of one type, use a field of that type
+  # instead, such as :Account.
 
   type @0 :UInt64;  # Id of the actor's interface. 0: an empty ref.
   key @1 :Data;
 }
 
-struct HttpRequest {
+struct HttpRequest
+    $cppClass(name = "troupe::WebhookRequest", header = "troupe/actors/webhook_request.h") {
   # An HttpRequest is an HTTP request as it was sent. A method with a parameter of this type can
   # receive webhooks, which are requests in a format that another service has chosen: see
-  # docs/guide/http.md.
+  # docs/guide/web-services.md.
 
   headers @0 :List(Header);  # Names are in lower case.
   query @1 :Text;            # What follows the question mark of the URL.

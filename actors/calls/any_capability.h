@@ -2,8 +2,8 @@
 // holds a ref of an actor of any type.
 //
 // Generated code uses these two functions for such fields, and for fields whose interface has type
-// parameters. (An actor can keep refs of such an interface, but cannot implement it.) For lists of
-// capabilities, call ToRef() and ToCapability() yourself:
+// parameters. (An actor can keep refs of such an interface, but cannot implement it.) With a reader
+// or builder, call ToRef() and ToCapability() yourself:
 //
 //   for (auto each : watchers) watchers_.push_back(troupe::ToRef(each));
 //   Account::Ref account(watchers_[0]);  // Nothing checks that it is an Account.

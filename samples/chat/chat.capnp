@@ -15,7 +15,7 @@ interface Room $Troupe.actor(state = "RoomState") {
   look @1 () -> (view :RoomView) $Troupe.readOnly;
 }
 struct RoomState { posts @0 :List(Post); }
-struct RoomView $Troupe.value {
+struct RoomView {
   posts @0 :List(Post);
   users @1 :List(Text);
 }

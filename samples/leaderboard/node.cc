@@ -1,5 +1,4 @@
 // The node of the leaderboard sample: hosts boards whose players are stored entry by entry.
-#include <algorithm>
 #include <ranges>
 
 #include "leaderboard.troupe.h"
@@ -22,16 +21,13 @@ class LeaderboardActor final : public Leaderboard::Actor {
   Task<int64_t> Score(std::string player) const override {
     co_return scores_.Get(player).value_or(0);
   }
-  Task<void> Top(uint16_t count, Leaderboard::TopResults::Builder out) const override {
-    out.setPlayers(scores_.size());
-    auto places = out.initPlaces(std::min<size_t>(count, scores_.size()));
-    unsigned next = 0;
+  Task<Leaderboard::TopReply> Top(uint16_t count) const override {
+    Leaderboard::TopReply top{.players = scores_.size()};
     for (const auto& entry : ranking_.Descending() | std::views::take(count)) {
       const auto& [score, player] = entry.key;
-      places[next].setPlayer(player.c_str());
-      places[next++].setScore(score);
+      top.places.push_back({player, score});
     }
-    co_return;
+    co_return top;
   }
 
   troupe::StateMap<std::string, int64_t> scores_{*this, "scores"};

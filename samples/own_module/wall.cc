@@ -13,8 +13,6 @@ class WallActor final : public Wall::Actor {
     for (const std::string& text : Recent::Of(context()).List()) all += text + ";";
     co_return all;
   }
-  void Save(WallState::Builder) const override {}
-  void Load(WallState::Reader) override {}
 };
 
 int main(int argc, char** argv) {

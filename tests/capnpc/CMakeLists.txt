@@ -1,7 +1,7 @@
 # Tests of the generator capnpc-troupe: what the generated code does, whether its text is as
 # expected, and which schemas are refused.
-troupe_test(capnpc_kinds_test SOURCES kinds_test.cc cart_test.cc DEPENDS troupe::sim)
-troupe_schema(capnpc_kinds_test kinds.capnp money.capnp cart.capnp)
+troupe_test(capnpc_kinds_test SOURCES kinds_test.cc cart_test.cc twin_test.cc DEPENDS troupe::sim)
+troupe_schema(capnpc_kinds_test kinds.capnp money.capnp cart.capnp twin.capnp)
 
 troupe_test(capnpc_odd_test SOURCES odd_test.cc DEPENDS troupe::actors)
 troupe_schema(capnpc_odd_test odd.capnp)

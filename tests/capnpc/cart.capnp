@@ -11,7 +11,7 @@ interface Cart $Troupe.actor(state = "CartState") {
   buyAt @2 (cart :Cart) -> (item :Text);  # Catches SoldOut.
 }
 
-struct CartState $Troupe.value {
+struct CartState {
   lines @0 :List(Line);
   table @1 :List(List(Text));
   flags @2 :List(Bool);

@@ -52,25 +52,10 @@ TEST_F(CartTest, APlainStateSurvivesItsNode) {
                               .flags = {true, false},
                               .friends = {cart_, {}},
                               .sizes = {CartState::Size::LARGE},
-                              .payment = {.which = CartState::Payment::VALUE, .value = {7}}};
+                              .payment = CartState::Payment::Value_::Value({7})};
   EXPECT_EQ(cluster_.Await(cart_.Swap(full)), CartState::Value());
   cluster_.Kill(cluster_.PrimaryOf(cart_.id()));
   EXPECT_EQ(cluster_.Await(cart_.Swap({})), full);
-}
-
-TEST_F(CartTest, AMemberOfAUnionIsNotDroppedInSilence) {
-  EXPECT_THAT([&] { (void)cart_.Swap({.payment = {.card = "1234"}}); },
-              ThrowsMessage<troupe::Error>(HasSubstr("of its union names another member")));
-}
-
-TEST(Values, AFewBytesCannotClaimMuchMemory) {
-  capnp::MallocMessageBuilder message;
-  auto root = message.initRoot<CartState>();
-  capnp::AnyStruct::Builder(kj::cp(root))
-      .getPointerSection()[0]
-      .initAsListOfAnyStruct(0, 0, 8'000'000);
-  EXPECT_THAT([&] { CartState::Value::Read(root); },
-              ThrowsMessage<troupe::Error>(HasSubstr("a list would take more than ")));
 }
 
 TEST_F(CartTest, ADeclaredErrorArrivesAsItsClassAndUndoesTheTurn) {

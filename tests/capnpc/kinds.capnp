@@ -16,11 +16,19 @@ struct Point {
   colour @3 :Colour;
 }
 
-struct Shape {  # A struct with a union gets no value type.
+struct Shape $Troupe.reader {
   at @0 :Point;
   union {
     circle @1 :Float64;
     square @2 :Float64;
+  }
+}
+
+struct Total {
+  at @0 :Troupe.Time;
+  union {
+    nothing @1 :Void;
+    units @2 :Int64;
   }
 }
 
@@ -52,9 +60,9 @@ interface Kinds extends(Money.Named, Closable)
   pay @5 Money.Money -> Money.Money $Troupe.deadline(milliseconds = 1500);
   # The parameter and the result are structs.
 
-  sum @6 (numbers :List(UInt64), scale :UInt64) -> (sum :UInt64) $Troupe.readOnly;
+  sum @6 (numbers :List(UInt64) $Troupe.reader, scale :UInt64) -> (sum :UInt64) $Troupe.readOnly;
 
-  count @7 (to :UInt32) -> (numbers :List(UInt32), note :Text) $Troupe.readOnly;
+  count @7 (to :UInt32) -> (numbers :List(UInt32) $Troupe.reader, note :Text) $Troupe.readOnly;
 
   draw @8 (shape :Shape, more :List(Shape)) -> (shape :Shape) $Troupe.readOnly;
 
@@ -70,7 +78,8 @@ interface Kinds extends(Money.Named, Closable)
   befriend @13 (friend :Kinds) -> (before :Kinds);
   # Stores the ref, and returns the previous one.
 
-  friends @14 (all :List(Kinds), named :Money.Named) -> (all :List(Kinds), count :UInt32);
+  friends @14 (all :List(Kinds) $Troupe.reader, named :Money.Named)
+      -> (all :List(Kinds) $Troupe.reader, count :UInt32);
   # Stores the refs, too.
 
   askFriend @15 (by :UInt64) -> (friendsName :Text);
@@ -81,9 +90,12 @@ interface Kinds extends(Money.Named, Closable)
   write @17 (chunk :Data, at :UInt64 = 0) -> stream $Troupe.deadline(milliseconds = 2500);
   # Appends a chunk. If `at` is 0, first deletes what was written before.
 
-  plot @18 (points :List(Point), label :Text) -> stream;
+  plot @18 (points :List(Point) $Troupe.reader, label :Text) -> stream;
 
   written @19 () -> (all :Data) $Troupe.readOnly;
+
+  total @20 (prices :Troupe.Map(Text, List(Money.Money)), tip :Troupe.Optional(Money.Money))
+      -> (total :Total);
 }
 
 struct KindsState {

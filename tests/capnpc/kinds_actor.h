@@ -104,6 +104,15 @@ class KindsActor final : public Kinds::Actor {
     co_return;
   }
   Task<std::string> Written() const override { co_return text_; }
+  Task<Total::Value> Total(troupe::Map<std::string, std::vector<Money::Value>> prices,
+                           std::optional<Money::Value> tip) override {
+    if (prices.empty()) co_return Total::Value::Nothing();
+    int64_t units = tip ? tip->units : 0;
+    for (const auto& [item, list] : prices) {
+      for (const auto& price : list) units += price.units;
+    }
+    co_return Total::Value::Units(units);
+  }
 
   void Save(KindsState::Builder out) const override {
     out.setCalls(calls_);
@@ -116,7 +125,7 @@ class KindsActor final : public Kinds::Actor {
     calls_ = in.getCalls();
     friend_ = in.getFriend();
     for (auto one : in.getFriends()) friends_.emplace_back(one);
-    KJ_REQUIRE(context().Get<Kinds>(in.getWritten()) == friend_);
+    KJ_REQUIRE(context().Get<Kinds>(troupe::ReadActor(in.getWritten())) == friend_);
   }
 
   uint32_t calls_ = 0;

@@ -72,14 +72,20 @@ TEST_F(GeneratedCode, HasTheDefaultsOfTheSchema) {
   EXPECT_EQ(Money::Value().currency, "EUR");
 }
 
-TEST_F(GeneratedCode, PassesSmallStructsAsValues) {
+TEST_F(GeneratedCode, PassesStructsAsValues) {
   const Point::Value from{1, 2, "here", Colour::GREEN};
   EXPECT_EQ(Await(Get("a").Move(from, Colour::BLUE)),
             (Kinds::MoveReply{{2, 1, "here", Colour::GREEN}, Colour::BLUE}));
   EXPECT_EQ(Await(Get("a").Pay({21, "CHF"})), (Money::Value{42, "CHF"}));
 }
 
-TEST_F(GeneratedCode, PassesAllElseAsReadersAndBuilders) {
+TEST_F(GeneratedCode, PassesContainersOfStructsOfAnotherFile) {
+  EXPECT_EQ(Await(Get("a").Total({{"tea", {{3}, {4}}}})).units(), 7);
+  EXPECT_EQ(Await(Get("a").Total({{"tea", {{3}}}}, Money::Value{2})).units(), 5);
+  EXPECT_TRUE(Await(Get("a").Total({})).is_nothing());
+}
+
+TEST_F(GeneratedCode, PassesReadersAndBuildersOnRequest) {
   auto ref = Get("a");
   capnp::MallocMessageBuilder message;
   auto shape = message.getRoot<Shape>();

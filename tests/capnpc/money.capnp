@@ -5,13 +5,13 @@ using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("kinds");
 using Troupe = import "/troupe/actors/troupe.capnp";
 
-struct Money $Troupe.value {
+struct Money {
   # An amount in a currency.
   units @0 :Int64;
   currency @1 :Text = "EUR";
 }
 
-struct Ledger {  # Without $Troupe.value there is no copy in C++: the struct is read in the message.
+struct Ledger $Troupe.reader {  # There is no copy in C++: the struct is read in the message.
   lines @0 :UInt32;
 }
 

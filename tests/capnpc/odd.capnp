@@ -31,7 +31,7 @@ interface Bottom extends(Left, Right) $Troupe.actor() { bottom @0 (any :AnyPoint
 interface Flow extends(Task) $Troupe.actor() {
   send @0 (send :Text) -> stream;
   write @1 Renamed -> stream;
-  all @2 (call :List(Renamed), next :Flow) -> stream;
+  all @2 (call :List(Renamed) $Troupe.reader, next :Flow) -> stream;
   empty @3 () -> stream;
   struct Stream { writer @0 :UInt8; }
   take @4 Stream -> (stream :Stream);

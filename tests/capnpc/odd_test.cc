@@ -23,9 +23,8 @@ class InnerActor final : public Outer::Inner::Actor {
 class BottomActor final : public Bottom::Actor {
   Task<void> Left(std::string, std::string, std::string) override { co_return; }
   Task<bool> Done(bool done) override { co_return done; }
-  Task<void> Right(capnp::List<capnp::List<capnp::Text>>::Reader, Named::Value,
-                   odd::troupe::Right::RightResults::Builder) override {
-    co_return;
+  Task<Right::RightReply> Right(std::vector<std::vector<std::string>>, Named::Value) override {
+    co_return {};
   }
   Task<Right::FreshReply> Fresh(Named::Value) override { co_return {}; }
   Task<void> Least(int64_t, uint64_t, double, double) override { co_return; }
@@ -55,7 +54,7 @@ TEST(OddSchema, CompilesAndCanBeHosted) {
   kj::WaitScope scope(loop);
   EXPECT_ANY_THROW(right.Least(1, 2, 3, 4).Wait(scope));
   EXPECT_ANY_THROW(right.Fresh({}).Wait(scope));
-  EXPECT_ANY_THROW(bottom.RightWith([](auto params) { params.initResults(0); }).Wait(scope));
+  EXPECT_ANY_THROW(bottom.Right({}, {}).Wait(scope));
   kj::heap<FlowActor>();
   Flow::Writer out{Flow::Ref()};
   EXPECT_NO_THROW(out.Send("").Wait(scope));

@@ -19,7 +19,7 @@ struct Words {
   concept @12 :Bool; requires @13 :Bool; bitand @14 :Bool; compl @15 :Bool;
 }
 
-struct Defaults $Troupe.value {
+struct Defaults {
   data @0 :Data = 0x"00ff";
   text @1 :Text = "a\x00b";
   kind @2 :Kind = null;
@@ -63,6 +63,11 @@ interface Actor $Troupe.actor() { get @0 () -> (ref :Ref); }
 interface Tell $Troupe.actor() { tell @0 () -> (); }
 interface Writer $Troupe.actor() { write @0 (bytes :Data) -> stream; }
 struct Reader { reader :group { which @0 :Text; builder @1 :Text; } union { eof @2 :Void; null @3 :Void; } }
+struct Unions {
+  which @0 :Text; isRead @1 :Bool;
+  union { read @2 :Text = "first"; write @3 :Void; point @4 :Point; kind @5 :Kind; value @6 :Value;
+          errno @7 :Int8; setRead @8 :Void; unions @9 :List(Unions); }
+}
 interface Reads $Troupe.actor() { read @0 Reader -> (reader :Reader); }
 
 const first :Later = (at = 3);

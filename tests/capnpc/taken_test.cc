@@ -26,7 +26,7 @@ class MethodsActor final : public names::Methods::Actor {
   Task<void> Co_await() override { co_return; }
   Task<void> EOF_() override { co_return; }
   Task<names::Words::Value> Stdin(names::Words::Value words) override { co_return words; }
-  Task<names::Holder::Value_> Save_(capnp::List<names::Value>::Reader) override { co_return {}; }
+  Task<names::Holder::Value_> Save_(std::vector<names::Value::Value_>) override { co_return {}; }
   Task<void> Load_() override { co_return; }
   Task<names::Self::Value> Self_(names::Self::Value self) override { co_return self; }
   Task<void> OnActivate_() override { co_return; }
@@ -129,6 +129,8 @@ TEST(Defaults, AreThoseOfTheSchema) {
   made.no = read.no = 0;
   EXPECT_EQ(made, read);
   EXPECT_EQ(names::Words::Value(), names::Words::Value::Read(names::Words::Reader()));
+  EXPECT_EQ(names::Unions::Value(), names::Unions::Value::Read(names::Unions::Reader()));
+  EXPECT_EQ(names::Unions::Value().read(), "first");
 }
 
 }  // namespace

@@ -5,7 +5,7 @@ using Troupe = import "/troupe/actors/troupe.capnp";
 
 interface Clerk $Troupe.actor(state = "ClerkState") {
   add @0 (by :UInt64) -> (value :UInt64);
-  look @1 () -> (state :ClerkState, ticks :UInt64, object :UInt64) $Troupe.readOnly;
+  look @1 () -> (state :ClerkState $Troupe.reader, ticks :UInt64, object :UInt64) $Troupe.readOnly;
   # In the results of look(), `object` is the number of the current actor object, and `ticks` says
   # how often the timers of this object have fired.
   remind @2 (name :Text, afterMs :UInt64, everyMs :UInt64, catchUp :UInt16) -> ();

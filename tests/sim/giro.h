@@ -21,13 +21,9 @@ class GiroActor final : public Giro::Actor {
   explicit GiroActor(GiroOffice& office) : office_(office) {}
 
  private:
-  Task<uint64_t> Pay(capnp::List<capnp::Text>::Reader to, uint64_t amount) override {
-    uint64_t payments = 0;
-    for (auto payee : to) {
-      PayOne(payee.cStr(), amount);
-      ++payments;
-    }
-    co_return payments;
+  Task<uint64_t> Pay(std::vector<std::string> to, uint64_t amount) override {
+    for (const auto& payee : to) PayOne(payee, amount);
+    co_return to.size();
   }
   Task<void> Receive(std::string from, uint64_t number, uint64_t amount) override {
     balance_ += static_cast<int64_t>(amount);

@@ -20,11 +20,7 @@ class TellTest : public ClusterFixture {
   Giro::Ref At(const std::string& key) { return client_->Get<Giro>(key); }
   Task<uint64_t> Pay(const std::string& from, const std::vector<std::string>& to,
                      uint64_t amount = 1) {
-    return At(from).PayWith([&](Giro::PayParams::Builder params) {
-      auto list = params.initTo(static_cast<unsigned>(to.size()));
-      for (unsigned i = 0; i < list.size(); ++i) list.set(i, to[i]);
-      params.setAmount(amount);
-    });
+    return At(from).Pay(to, amount);
   }
   Giro::LookReply Look(const std::string& key) { return cluster_->Await(At(key).Look()); }
   bool Comes(const std::string& key, int64_t balance, absl::Duration limit = absl::Seconds(20)) {

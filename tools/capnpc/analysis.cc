@@ -49,6 +49,55 @@ bool IsCapability(Type type) {
          type.getAnyPointer().getUnconstrained().isCapability();
 }
 
+// The structs of troupe.capnp that have a plain form of their own.
+constexpr uint64_t kMap = capnp::typeId<schema::Map<>>();
+constexpr uint64_t kSet = capnp::typeId<schema::Set<>>();
+constexpr uint64_t kOptional = capnp::typeId<schema::Optional<>>();
+constexpr uint64_t kTime = capnp::typeId<schema::Time>();
+constexpr uint64_t kDuration = capnp::typeId<schema::Duration>();
+constexpr uint64_t kActorRef = capnp::typeId<schema::ActorRef>();
+
+bool Has(Node node, uint64_t annotation) {
+  return Find(node.getAnnotations(), annotation).times > 0;
+}
+
+bool IsContainer(Node node) {
+  return node.getId() == kMap || node.getId() == kSet || node.getId() == kOptional;
+}
+
+// Returns true if the struct's plain form is not a generated Value.
+bool HasOwnForm(Node node) {
+  return IsContainer(node) || node.getId() == kTime || node.getId() == kDuration ||
+         node.getId() == kActorRef || Has(node, annotation::kBoxed) ||
+         Has(node, annotation::kCppClass);
+}
+
+// Returns the types in the parentheses of a container, such as Text and Money for Map(Text, Money).
+// Without parentheses, the result is empty.
+std::vector<UsedType> ArgumentsOf(Node container, const Bindings& bindings) {
+  if (bindings == nullptr || !bindings->contains(container.getId())) return {};
+  return bindings->at(container.getId());
+}
+
+// Returns the type of the number or enum in a box, or nullopt if the struct is no valid box.
+std::optional<Type> InBox(Node node) {
+  const auto fields = node.getStruct().getFields();
+  if (!Has(node, annotation::kBoxed) || node.getIsGeneric() || fields.size() != 1 ||
+      !fields[0].isSlot() || fields[0].getSlot().getHadExplicitDefault() ||
+      NameOrRenamed(fields[0].getName().cStr(), fields[0].getAnnotations()) != "value")
+    return std::nullopt;
+  const auto type = fields[0].getSlot().getType();
+  if (ScalarName(type) == nullptr && !type.isEnum()) return std::nullopt;
+  return type;
+}
+
+// Returns true if the field's type may mention a generated class. The classes Ref come before
+// these, so their default arguments cannot make a value of such a type.
+bool NamesAClass(const Field& field) {
+  return field.codec.find("::Struct<") != std::string::npos ||
+         field.codec.find("::TypedRef<") != std::string::npos;
+}
+
 struct TakenName {
   uint64_t id;
   const char* name;
@@ -57,7 +106,7 @@ struct TakenName {
 constexpr TakenName kOurs[] = {
     {annotation::kActor, "actor"},           {annotation::kReadOnly, "readOnly"},
     {annotation::kDeadline, "deadline"},     {annotation::kIdleTimeout, "idleTimeout"},
-    {annotation::kValue, "value"},           {annotation::kDurable, "durable"},
+    {annotation::kReader, "reader"},         {annotation::kDurable, "durable"},
     {annotation::kMemoryOnly, "memoryOnly"}, {annotation::kStartsEmpty, "startsEmpty"},
     {annotation::kThrows, "throws"},         {annotation::kWorkflow, "workflow"}};
 
@@ -73,9 +122,7 @@ File Analysis::Run() {
   NoteHiddenNames();
   NoteHiddenNamespaces();
   CheckAnnotations();
-  for (auto node : InFile(&Node::isStruct)) {
-    if (Find(node.getAnnotations(), annotation::kValue).times > 0) NeedValue(node);
-  }
+  AddValues();
   for (auto node : InFile(&Node::isInterface)) {
     if (IsActor(node)) AddInterface(node);
   }
@@ -108,6 +155,12 @@ void Analysis::NoteHiddenNames() {
     if (node.getScopeId() != requested_.getId() &&
         schema_.FileOf(node).getId() == requested_.getId()) {
       hidden_.insert(CppName(node));
+    }
+    if (node.isStruct() && schema_.FileOf(node).getId() == requested_.getId()) {
+      for (auto field : node.getStruct().getFields()) {  // For the functions that make a union.
+        if (field.getDiscriminantValue() != capnp::schema::Field::NO_DISCRIMINANT)
+          hidden_.insert(Pascal(NameOrRenamed(field.getName().cStr(), field.getAnnotations())));
+      }
     }
     if (!node.isInterface()) continue;
     for (auto method : node.getInterface().getMethods()) {
@@ -196,14 +249,13 @@ std::string Analysis::NameOf(Node node, const Bindings& bindings) const {
 void Analysis::Include(Node node) {
   const uint64_t file = schema_.FileOf(node).getId();
   if (file == requested_.getId() || !included_.insert(file).second) return;
+  // A file that only an imported file imports has no name but the compiler's.
+  std::string name = schema_.Get(file).getDisplayName().cStr();
   for (auto import : requested_.getImports()) {
-    if (import.getId() != file) continue;
-    std::string name = import.getName().cStr();
-    name.resize(name.size() - std::string_view(".capnp").size());
-    const bool absolute = name.starts_with("/");
-    out_.includes.push_back(absolute ? "<" + name.substr(1) + ".troupe.h>"
-                                     : "\"" + name + ".troupe.h\"");
+    if (import.getId() == file) name = import.getName().cStr();
   }
+  name = name.substr(0, name.rfind(".capnp")) + ".troupe.h";
+  out_.includes.push_back(name.starts_with("/") ? "<" + name.substr(1) + ">" : '"' + name + '"');
 }
 
 Declarations& Analysis::DeclarationsOf(Node node) {
@@ -261,6 +313,10 @@ std::optional<Node> Analysis::StateOf(Node node) {
   }
   if (found->getIsGeneric()) {
     schema_.Complain(node, "", "the state " + wanted + " has type parameters; a state cannot");
+    return std::nullopt;
+  }
+  if (Has(*found, annotation::kBoxed)) {
+    schema_.Complain(node, "", "the state " + wanted + " is $Troupe.boxed; a state cannot be");
     return std::nullopt;
   }
   Seen seen;
@@ -321,37 +377,19 @@ std::optional<Field> Analysis::FieldOf(const std::string& holder,
   const auto type = used.type;
   if (type.isVoid()) return std::nullopt;
   const std::string name = NameOrRenamed(field.getName().cStr(), field.getAnnotations());
+  std::set<uint64_t> seen;
   Field out;
-  out.name = SnakeCase(name);
-  out.accessor = Pascal(name);
-  out.type = TypeName(used);
-  if (ScalarName(type) != nullptr || type.isEnum()) {
-    out.kind = Kind::kScalar;
-    out.initial = type.isBool() ? "false" : type.isEnum() ? "{}" : "0";
-  } else if (type.isText() || type.isData()) {
-    out.kind = Kind::kBytes;
-    out.type = "::std::string";
-  } else if (type.isInterface() && !IsActor(schema_.Get(type.getInterface().getTypeId()))) {
-    out.kind = Kind::kAnyRef;
-    out.interface = out.type;
-    out.type = "::troupe::AnyRef";
-  } else if (type.isInterface()) {
-    Include(schema_.Get(type.getInterface().getTypeId()));
-    out.kind = Kind::kRef;
-    out.type += "::Ref";
-  } else if (IsCapability(type)) {
-    out.kind = Kind::kAnyRef;
-    out.type = "::troupe::AnyRef";
-  } else if (type.isStruct() && IsValue(schema_.Get(type.getStruct().getTypeId()))) {
-    out.kind = Kind::kValue;
-    out.type = NeedValue(type);
+  if (Find(field.getAnnotations(), annotation::kReader).times == 0 &&
+      WhyNotPlain(used, seen).empty()) {
+    out = PlainForm(used);
   } else {
     const bool any = type.isAnyPointer() && (!type.getAnyPointer().isUnconstrained() ||
                                              type.getAnyPointer().getUnconstrained().isAnyKind());
     out.kind = any ? Kind::kAny : Kind::kReader;
-    out.type += "::Reader";
+    out.type = TypeName(used) + "::Reader";
   }
-  out_.any_refs |= out.kind == Kind::kAnyRef;
+  out.name = SnakeCase(name);
+  out.accessor = Pascal(name);
   SetDefault(holder, field.getSlot(), out);
   return out;
 }
@@ -359,9 +397,10 @@ std::optional<Field> Analysis::FieldOf(const std::string& holder,
 void Analysis::SetDefault(const std::string& holder, capnp::schema::Field::Slot::Reader slot,
                           Field& out) const {
   const auto value = slot.getDefaultValue();
-  if (out.kind == Kind::kValue && slot.getHadExplicitDefault()) {
+  if ((out.kind == Kind::kValue || out.kind == Kind::kList) && slot.getHadExplicitDefault()) {
     // An empty reader returns the default value of the field.
-    out.initial = out.type + "::Read(" + holder + "::Reader().get" + out.accessor + "())";
+    out.initial = out.codec + "::Read(" + holder + "::Reader().get" + out.accessor + "())";
+    out.default_value = NamesAClass(out) ? "" : out.initial;
   }
   if (out.kind != Kind::kScalar && out.kind != Kind::kBytes) return;
   auto literal = Literal(value);
@@ -425,55 +464,236 @@ bool Analysis::Sendable(const UsedType& used, Seen& seen, std::string& why) cons
   }
 }
 
-// ---- Structs
+// ---- Plain values
 
-bool Analysis::Plain(Node node, int& fields, std::set<uint64_t>& within) const {
-  if (!node.isStruct() || node.getIsGeneric() || !within.insert(node.getId()).second) return false;
-  const auto layout = node.getStruct();
-  const bool here = schema_.FileOf(node).getId() == requested_.getId();
-  if (!here && !layout.getIsGroup() && Find(node.getAnnotations(), annotation::kValue).times == 0)
-    return false;
-  if (layout.getDiscriminantCount() > 0 || layout.getIsGroup()) fields += kValueFieldsMax;
-  for (auto field : layout.getFields()) {
-    ++fields;
-    if (layout.getDiscriminantCount() > 0 && field.getName() == "which") return false;
-    if (field.isGroup()) {
-      if (!Plain(schema_.Get(field.getGroup().getTypeId()), fields, within)) return false;
-      continue;
-    }
-    const auto type = field.getSlot().getType();
-    if (type.isList() && field.getSlot().getHadExplicitDefault()) return false;
-    if (!Plain(type, fields, within)) return false;
+Field Analysis::PlainForm(const UsedType& used) {
+  const auto [type, within] = Resolve(used);
+  Field out;
+  const auto set = [&](Kind kind, const std::string& name, const std::string& codec) {
+    out.kind = kind;
+    out.type = name;
+    out.codec = "::troupe::plain::" + codec;
+  };
+  const std::string name = TypeName({type, within});
+  if (type.isStruct()) {
+    return PlainStruct(schema_.Get(type.getStruct().getTypeId()),
+                       Bind(type.getStruct().getBrand(), within));
+  } else if (type.isList()) {
+    const Field item = PlainForm({type.getList().getElementType(), within});
+    set(Kind::kList, "::std::vector<" + item.type + ">", "List<" + item.codec + ">");
+  } else if (type.isText() || type.isData()) {
+    set(Kind::kBytes, "::std::string", "Bytes");
+  } else if (type.isVoid()) {
+    set(Kind::kVoid, "::std::monostate", "Void");
+  } else if (type.isInterface() && IsActor(schema_.Get(type.getInterface().getTypeId()))) {
+    Include(schema_.Get(type.getInterface().getTypeId()));
+    set(Kind::kRef, name + "::Ref", "TypedRef<" + name + "::Ref>");
+  } else if (type.isInterface() || IsCapability(type)) {
+    set(Kind::kAnyRef, "::troupe::AnyRef", "UntypedRef<" + name + ">");
+  } else {
+    set(Kind::kScalar, name, "Scalar<" + name + ">");
+    out.initial = type.isBool() ? "false" : type.isEnum() ? "{}" : "0";
   }
-  within.erase(node.getId());
-  return true;
+  return out;
 }
 
-bool Analysis::Plain(Type type, int& fields, std::set<uint64_t>& within) const {
-  if (type.isStruct()) return Plain(schema_.Get(type.getStruct().getTypeId()), fields, within);
-  if (type.isAnyPointer()) return IsCapability(type);
-  if (type.isList()) {
-    fields += kValueFieldsMax;
-    const auto item = type.getList().getElementType();
-    if (item.isInterface()) return IsActor(schema_.Get(item.getInterface().getTypeId()));
-    return !item.isAnyPointer() && !item.isVoid() && Plain(item, fields, within);
+Field Analysis::PlainStruct(Node node, const Bindings& bindings) {
+  Field out;
+  out.kind = Kind::kValue;
+  const auto set = [&](const std::string& name, const std::string& codec) {
+    out.type = name;
+    out.codec = "::troupe::plain::" + codec;
+  };
+  std::vector<Field> parts;
+  for (const auto& argument : ArgumentsOf(node, bindings)) parts.push_back(PlainForm(argument));
+  if (node.getId() == kMap) {
+    set("::troupe::Map<" + parts[0].type + ", " + parts[1].type + ">",
+        "Map<" + parts[0].codec + ", " + parts[1].codec + ">");
+  } else if (node.getId() == kSet) {
+    set("::troupe::Set<" + parts[0].type + ">", "Set<" + parts[0].codec + ">");
+  } else if (node.getId() == kOptional) {
+    set("::std::optional<" + parts[0].type + ">", "Optional<" + parts[0].codec + ">");
+    out.default_value = NamesAClass(out) ? "::troupe::plain::None<Later_>()" : "::std::nullopt";
+  } else if (node.getId() == kTime) {
+    set("::absl::Time", "Time");
+  } else if (node.getId() == kDuration) {
+    set("::absl::Duration", "Duration");
+  } else if (node.getId() == kActorRef) {
+    set("::troupe::ActorId", "ActorRef");
+  } else if (const auto boxed = InBox(node)) {
+    const std::string name = TypeName({*boxed, nullptr});
+    set(name, "Boxed<" + name + ">");
+  } else if (const auto found = Find(node.getAnnotations(), annotation::kCppClass); found.times) {
+    const auto given = found.value.getStruct().getAs<schema::CppClass>();
+    const std::string name = given.getName().cStr();
+    const std::string qualified = name.starts_with("::") ? name : "::" + name;
+    out_.includes.push_back('"' + std::string(given.getHeader().cStr()) + '"');
+    set(qualified, "Struct<" + qualified + ">");
+  } else {
+    set(NeedValue(node), "Struct<" + NeedValue(node) + ">");
   }
-  Seen seen;
+  return out;
+}
+
+Field Analysis::WholeStruct(Node node, const Bindings& bindings) {
+  std::set<uint64_t> seen;
+  Field out;
+  if (WhyNotPlain(node, bindings, seen).empty()) {
+    out = PlainStruct(node, bindings);
+  } else {
+    out.kind = Kind::kReader;
+    out.type = NameOf(node, bindings) + "::Reader";
+  }
+  out.name = SnakeCase(CppName(node));
+  return out;
+}
+
+std::string Analysis::WhyNotPlain(const UsedType& used, std::set<uint64_t>& seen) const {
+  const auto [type, within] = Resolve(used);
+  if (type.isList()) return WhyNotPlain({type.getList().getElementType(), within}, seen);
+  if (type.isStruct()) {
+    return WhyNotPlain(schema_.Get(type.getStruct().getTypeId()),
+                       Bind(type.getStruct().getBrand(), within), seen);
+  }
+  if (type.isAnyPointer() && !IsCapability(type)) return "is an AnyPointer";
+  Seen names;
   std::string why;
-  return Sendable({type, nullptr}, seen, why);
+  Sendable({type, within}, names, why);
+  return why;
 }
 
-bool Analysis::CanBeValue(Node node) const {
-  int fields = 0;
-  std::set<uint64_t> within;
-  return Plain(node, fields, within);
+std::string Analysis::WhyNotPlain(Node node, const Bindings& bindings,
+                                  std::set<uint64_t>& seen) const {
+  if (Has(node, annotation::kReader)) return "has $Troupe.reader";
+  if (IsContainer(node)) {
+    if (auto wrong = CheckContainers(node, bindings); !wrong.empty()) return wrong;
+    for (const auto& argument : ArgumentsOf(node, bindings)) {
+      if (auto why = WhyNotPlain(argument, seen); !why.empty()) return why;
+    }
+    return "";
+  }
+  if (Has(node, annotation::kBoxed) && !InBox(node)) return "is no valid box";
+  if (HasOwnForm(node) || !seen.insert(node.getId()).second) return "";
+  if (node.getIsGeneric()) return "has type parameters";
+  // capnpc-troupe does not run on the schemas that come with troupe and with Cap'n Proto.
+  const Node file = schema_.FileOf(node);
+  const std::string path = file.getDisplayName().cStr();
+  if (file.getId() != requested_.getId() &&
+      (path.starts_with("troupe/") || path.starts_with("capnp/")))
+    return "is a struct of " + path;
+  if (HoldsItself(node)) return "holds itself other than in a list or a map";
+  for (auto field : node.getStruct().getFields()) {
+    const std::string why =
+        field.isGroup() ? WhyNotPlain(schema_.Get(field.getGroup().getTypeId()), nullptr, seen)
+                        : WhyNotPlain({field.getSlot().getType(), nullptr}, seen);
+    if (!why.empty()) return "holds `" + std::string(field.getName().cStr()) + "`, which " + why;
+  }
+  return "";
 }
 
-bool Analysis::IsValue(Node node) const {
-  int fields = 0;
-  std::set<uint64_t> within;
-  const bool asked = Find(node.getAnnotations(), annotation::kValue).times > 0;
-  return Plain(node, fields, within) && (asked || fields <= kValueFieldsMax);
+std::string Analysis::WhyNoValue(Node node) const {
+  if (HasOwnForm(node)) return "has $Troupe.boxed or $Troupe.cppClass";
+  std::set<uint64_t> seen;
+  return WhyNotPlain(node, nullptr, seen);
+}
+
+std::vector<Node> Analysis::StructsIn(const UsedType& used, Held held) const {
+  const auto [type, within] = Resolve(used);
+  if (type.isList() && held == Held::kAlsoIndirectly)
+    return StructsIn({type.getList().getElementType(), within}, held);
+  if (!type.isStruct()) return {};
+  const Node node = schema_.Get(type.getStruct().getTypeId());
+  if (!HasOwnForm(node)) return {node};
+  const auto arguments = ArgumentsOf(node, Bind(type.getStruct().getBrand(), within));
+  if (arguments.empty() || (held == Held::kDirectly && node.getId() != kOptional)) return {};
+  return StructsIn(arguments.back(), held);  // No key is a generated struct.
+}
+
+std::vector<Node> Analysis::StructsIn(capnp::schema::Field::Reader field, Held held) const {
+  if (field.isGroup()) return {schema_.Get(field.getGroup().getTypeId())};
+  return StructsIn({field.getSlot().getType(), nullptr}, held);
+}
+
+void Analysis::AddAfterItsParts(Node node, Held held, std::set<uint64_t>& seen,
+                                std::vector<Node>& out) const {
+  if (!seen.insert(node.getId()).second) return;
+  for (auto field : node.getStruct().getFields()) {
+    for (auto part : StructsIn(field, held)) AddAfterItsParts(part, held, seen, out);
+  }
+  out.push_back(node);
+}
+
+bool Analysis::HoldsItself(Node node) const {
+  std::set<uint64_t> seen;
+  std::vector<Node> parts;
+  for (auto field : node.getStruct().getFields()) {
+    for (auto part : StructsIn(field, Held::kDirectly))
+      AddAfterItsParts(part, Held::kDirectly, seen, parts);
+  }
+  return seen.contains(node.getId());
+}
+
+// Each struct comes after all that it holds. Where recursion makes this impossible, it still comes
+// after those that it holds directly.
+void Analysis::AddValues() {
+  std::vector<Node> wanted, order;
+  std::set<uint64_t> seen, placed;
+  for (auto node : InFile(&Node::isStruct)) {
+    if (CanBeValue(node)) AddAfterItsParts(node, Held::kAlsoIndirectly, seen, wanted);
+  }
+  for (auto node : wanted) AddAfterItsParts(node, Held::kDirectly, placed, order);
+  for (auto node : order) {
+    if (schema_.FileOf(node).getId() == requested_.getId()) {
+      AddValue(node);
+    } else {
+      values_.insert(node.getId());
+    }
+  }
+}
+
+void Analysis::AddValue(Node node) {
+  values_.insert(node.getId());
+  const auto type = NameOf(node);
+  const auto local = ValueName(node);
+  ValueStruct value{type, Relative(node) + "::" + local, local, schema_.DocOf(node.getId()), {},
+                    true};
+  if (value.doc.empty()) value.doc = schema_.ShortName(node) + " as a C++ value.";
+  value.alternatives.resize(node.getStruct().getDiscriminantCount());
+  for (auto field : node.getStruct().getFields()) {
+    Field member = MemberOf(type, field);
+    for (auto part : StructsIn(field, Held::kAlsoIndirectly))
+      member.incomplete |= !values_.contains(part.getId());
+    if (field.getDiscriminantValue() != capnp::schema::Field::NO_DISCRIMINANT) {
+      const auto name = NameOrRenamed(field.getName().cStr(), field.getAnnotations());
+      auto& alternative = value.alternatives[field.getDiscriminantValue()];
+      alternative.field = member;
+      alternative.label = schema_.PathOf(node) + "." + field.getName().cStr();
+      alternative.enumerator = type + "::" + UpperCase(name);
+    } else if (member.kind != Kind::kVoid) {
+      value.fields.push_back(member);
+    }
+  }
+  NameAlternatives(value);
+  Declare(node, "struct " + local + ";");
+  out_.values.push_back(std::move(value));
+}
+
+// Names the functions of a union's members. A name that the struct has already gets underscores.
+void Analysis::NameAlternatives(ValueStruct& value) const {
+  if (value.alternatives.empty()) return;
+  std::set<std::string> taken = {value.local, "Read", "Write", "which"};
+  const auto take = [&](std::string name) {
+    while (IsMacro(name) || !taken.insert(name).second) name += '_';
+    return name;
+  };
+  for (auto& field : value.fields) field.name = take(field.name);
+  for (auto& one : value.alternatives) one.field.name = take(one.field.name);
+  for (auto& one : value.alternatives) {
+    const auto word = one.field.name.substr(0, one.field.name.find_last_not_of('_') + 1);
+    one.make = take(one.field.accessor);
+    one.is = take("is_" + word);
+    one.set = take("set_" + word);
+  }
 }
 
 // Returns `name`, with underscores added until neither the struct itself nor a type within it has
@@ -496,54 +716,20 @@ std::string Analysis::FreeName(Node node, std::string name) const {
 }
 
 std::string Analysis::NeedValue(Node node) {
-  const auto type = NameOf(node);
-  const auto local = ValueName(node);
   Include(node);
-  const bool here = schema_.FileOf(node).getId() == requested_.getId();
-  // CheckNode() reports a struct that cannot be a value.
-  if (here && values_.insert(node.getId()).second && CanBeValue(node)) {
-    ValueStruct value{type,
-                      Relative(node) + "::" + local,
-                      local,
-                      schema_.DocOf(node.getId()),
-                      {},
-                      true,
-                      node.getStruct().getDiscriminantCount() > 0};
-    if (value.doc.empty()) value.doc = schema_.ShortName(node) + " as a C++ value.";
-    for (auto field : node.getStruct().getFields()) {
-      Field member = MemberOf(type, field);
-      if (member.kind != Kind::kVoid || !member.choice.empty()) value.fields.push_back(member);
-    }
-    Declare(node, "struct " + local + ";");
-    out_.values.push_back(std::move(value));
-  }
-  return type + "::" + local;
+  return NameOf(node) + "::" + ValueName(node);
 }
 
-std::string Analysis::NeedValue(Type type) {
-  if (type.isList()) return "::std::vector<" + NeedValue(type.getList().getElementType()) + ">";
-  if (type.isStruct()) return NeedValue(schema_.Get(type.getStruct().getTypeId()));
-  if (type.isText() || type.isData()) return "::std::string";
-  if (type.isInterface()) Include(schema_.Get(type.getInterface().getTypeId()));
-  return TypeName({type, nullptr}) + (type.isInterface() ? "::Ref" : "");
-}
-
-// Like FieldOf(), but within a value, where nothing can be a reader.
+// Like FieldOf(), but also for a group and for Void.
 Field Analysis::MemberOf(const std::string& holder, capnp::schema::Field::Reader field) {
+  if (field.isSlot()) {
+    if (auto member = FieldOf(holder, field, nullptr)) return *member;
+  }
   const std::string name = NameOrRenamed(field.getName().cStr(), field.getAnnotations());
-  Field out;
+  Field out = field.isSlot() ? PlainForm({field.getSlot().getType(), nullptr})
+                             : PlainStruct(schema_.Get(field.getGroup().getTypeId()), nullptr);
   out.name = SnakeCase(name);
   out.accessor = Pascal(name);
-  out.kind = field.isGroup() ? Kind::kValue : Kind::kVoid;
-  if (field.isGroup()) out.type = NeedValue(schema_.Get(field.getGroup().getTypeId()));
-  if (field.isSlot()) out = FieldOf(holder, field, nullptr).value_or(out);
-  if (out.kind == Kind::kReader) {
-    out.kind = field.getSlot().getType().isList() ? Kind::kList : Kind::kValue;
-    out.type = NeedValue(field.getSlot().getType());
-    SetDefault(holder, field.getSlot(), out);
-  }
-  if (field.getDiscriminantValue() != capnp::schema::Field::NO_DISCRIMINANT)
-    out.choice = holder + "::" + UpperCase(name);
   return out;
 }
 
@@ -564,7 +750,9 @@ void Analysis::AddInterface(Node node) {
   out.doc = schema_.DocOf(node.getId());
   if (const auto state = StateOf(node)) {
     out.state = NameOf(*state);
-    if (CanBeValue(*state)) out.state_value = NeedValue(*state);
+    std::set<uint64_t> checked;
+    out.why_no_state_value = WhyNotPlain(*state, nullptr, checked);
+    if (out.why_no_state_value.empty()) out.state_value = PlainStruct(*state, nullptr).type;
   }
   std::set<uint64_t> seen;
   AddMethods(node, nullptr, node, out, seen);
@@ -643,7 +831,8 @@ void Analysis::AddErrors(Node of, SchemaMethod method, Method& out) {
     if (!here || !CanBeValue(*node)) {
       schema_.Complain(of, out.schema_name,
                        "`" + out.schema_name + "` throws " + name.cStr() +
-                           (here ? kWhatIsNoValue : ", which is not a struct of the actor's file"));
+                           (here ? ", which is no plain value, because it " + WhyNoValue(*node)
+                                 : ", which is not a struct of the actor's file"));
       continue;
     }
     const std::string local = FreeName(*node, "Error");
@@ -691,13 +880,7 @@ bool Analysis::AddParams(Node of, const Bindings& within, SchemaMethod method, M
       schema_.Complain(of, name, "`" + name + "` takes a struct that " + why);
       return false;
     }
-    const bool plain = IsValue(params);
-    if (plain) NeedValue(params);
-    Field field;
-    field.name = SnakeCase(CppName(params));
-    field.kind = plain ? Kind::kValue : Kind::kReader;
-    field.type = out.params_struct + "::" + (plain ? ValueName(params) : "Reader");
-    out.params.push_back(field);
+    out.params.push_back(WholeStruct(params, bindings));
   } else {
     // "<>" leaves the method's own type parameters open, so that they accept any pointer type.
     out.params_struct = NameOf(of, within) + "::" + Pascal(MethodOrRenamed(method)) + "Params" +
@@ -725,8 +908,9 @@ bool Analysis::AddResults(Node of, const Bindings& within, Node actor, SchemaMet
       return false;
     }
     out.results_struct = NameOf(results, bindings);
-    out.results = IsValue(results) ? Results::kWhole : Results::kBuilder;
-    if (out.results == Results::kWhole) out.result_type = NeedValue(results);
+    out.result_fields = {WholeStruct(results, bindings)};
+    out.results = out.result_fields[0].kind == Kind::kValue ? Results::kOne : Results::kBuilder;
+    if (out.results == Results::kOne) out.result_type = out.result_fields[0].type;
     return true;
   }
   out.results_struct = NameOf(of, within) + "::" + Pascal(MethodOrRenamed(method)) + "Results" +
@@ -805,16 +989,83 @@ void Analysis::CheckDuration(Node node, std::string_view member, Annotations ann
   }
 }
 
+void Analysis::CheckStruct(Node node) {
+  const std::string name = schema_.ShortName(node);
+  if (Has(node, annotation::kBoxed) && !InBox(node)) {
+    schema_.Complain(node, "",
+                     name +
+                         " is $Troupe.boxed, so it must have only the field `value`, a number, "
+                         "Bool or enum without a default");
+  }
+  if (const auto found = Find(node.getAnnotations(), annotation::kCppClass); found.times > 0) {
+    const auto given = found.value.getStruct().getAs<schema::CppClass>();
+    if (given.getName().size() == 0 || given.getHeader().size() == 0)
+      schema_.Complain(node, "", "$Troupe.cppClass of " + name + " needs a name and a header");
+  }
+  CheckFields(node, "", node);
+}
+
+void Analysis::CheckFields(Node node, const std::string& member, Node holder) {
+  for (auto field : holder.getStruct().getFields()) {
+    if (field.isGroup()) {
+      CheckFields(node, member, schema_.Get(field.getGroup().getTypeId()));
+      continue;
+    }
+    const auto type = field.getSlot().getType();
+    const std::string name = field.getName().cStr();
+    std::string wrong = CheckContainers({type, nullptr});
+    const bool has_reader = type.isText() || type.isData() || type.isList() || type.isStruct() ||
+                            (type.isAnyPointer() && !IsCapability(type));
+    if (!has_reader && Find(field.getAnnotations(), annotation::kReader).times > 0)
+      wrong = "has $Troupe.reader, which is only for texts, data, lists and structs";
+    if (wrong.empty()) continue;
+    schema_.Complain(node, member.empty() ? name : member, "`" + name + "` " + wrong);
+  }
+}
+
+std::string Analysis::CheckContainers(const UsedType& used) const {
+  const auto [type, within] = Resolve(used);
+  if (type.isList()) return CheckContainers({type.getList().getElementType(), within});
+  if (!type.isStruct()) return "";
+  return CheckContainers(schema_.Get(type.getStruct().getTypeId()),
+                         Bind(type.getStruct().getBrand(), within));
+}
+
+std::string Analysis::CheckContainers(Node node, const Bindings& bindings) const {
+  if (!IsContainer(node)) return "";
+  const auto arguments = ArgumentsOf(node, bindings);
+  const std::string name = "Troupe." + schema_.ShortName(node);
+  if (arguments.empty()) {
+    return "uses " + name + " without types: write, for example, " + name +
+           (node.getId() == kMap ? "(Text, Text)" : "(Text)");
+  }
+  const auto first = Resolve(arguments[0]).type;
+  if (node.getId() != kOptional && !IsKey(arguments[0])) {
+    return "uses a " + name +
+           " whose keys have no order: a key is a Text, Data, Time, Duration or actor, or a boxed "
+           "integer, Bool or enum";
+  }
+  if (node.getId() == kOptional && first.isStruct() && first.getStruct().getTypeId() == kOptional)
+    return "uses an Optional of an Optional, which JSON cannot show: use a union";
+  return CheckContainers(arguments.back());
+}
+
+bool Analysis::IsKey(const UsedType& used) const {
+  const auto type = Resolve(used).type;
+  if (type.isInterface()) return IsActor(schema_.Get(type.getInterface().getTypeId()));
+  // A type parameter is checked where it gets its type.
+  if (type.isAnyPointer()) return !type.getAnyPointer().isUnconstrained();
+  if (!type.isStruct()) return type.isText() || type.isData();
+  const Node node = schema_.Get(type.getStruct().getTypeId());
+  if (const auto boxed = InBox(node)) return !boxed->isFloat32() && !boxed->isFloat64();
+  return node.getId() == kTime || node.getId() == kDuration;
+}
+
 void Analysis::CheckNode(Node node) {
   const auto annotations = node.getAnnotations();
   const std::string name = schema_.ShortName(node);
   Once(node, "", annotations);
-  if (node.isStruct()) {
-    if (Find(annotations, annotation::kValue).times > 0 && !IsValue(node)) {
-      schema_.Complain(node, "", "$Troupe.value of " + name + kWhatIsNoValue);
-    }
-    return;
-  }
+  if (node.isStruct()) return CheckStruct(node);
   CheckDuration(node, "", annotations, annotation::kIdleTimeout, "idleTimeout");
   if (Find(annotations, annotation::kIdleTimeout).times > 0 && !IsActor(node)) {
     schema_.Complain(node, "",
@@ -842,6 +1093,15 @@ void Analysis::CheckNode(Node node) {
     const std::string member = method.getName().cStr();
     const auto of_method = method.getAnnotations();
     Once(node, member, of_method);
+    for (const auto& [id, brand] :
+         {std::pair(method.getParamStructType(), method.getParamBrand()),
+          std::pair(method.getResultStructType(), method.getResultBrand())}) {
+      if (!schema_.Has(id)) continue;
+      const Node holder = schema_.Get(id);
+      if (holder.getScopeId() == 0) CheckFields(node, member, holder);
+      const auto wrong = CheckContainers(holder, Bind(brand, nullptr));
+      if (!wrong.empty()) schema_.Complain(node, member, "a struct of `" + member + "` " + wrong);
+    }
     CheckDuration(node, member, of_method, annotation::kDeadline, "deadline");
     for (const auto& ours : kOurs) {
       if (Find(of_method, ours.id).times == 0 || OfAnActor(node)) continue;

@@ -16,15 +16,6 @@
 
 namespace troupe::capnpc {
 
-// Methods take a struct with at most this many fields as a plain C++ value. The fields of nested
-// structs count, too. A list, a union or a group counts as too many.
-inline constexpr int kValueFieldsMax = 16;
-
-inline constexpr char kWhatIsNoValue[] =
-    ": a value cannot contain itself, type parameters, fields of any type, lists with a default, "
-    "or "
-    "structs from files where they have no $Troupe.value";
-
 class Analysis {
  public:
   // `file` is one of the files for which the compiler's request asks for code.
@@ -50,6 +41,13 @@ class Analysis {
   void Include(Node node);  // Includes the generated code of the node's file.
   void CheckAnnotations();
   void CheckNode(Node node);
+  void CheckStruct(Node node);
+  // Checks the fields of `holder`. Errors name the method `member` of `node`, or else the field.
+  void CheckFields(Node node, const std::string& member, Node holder);
+  // Returns what is wrong with the maps, sets and optionals within the type, or "".
+  std::string CheckContainers(const UsedType& used) const;
+  std::string CheckContainers(Node node, const Bindings& bindings) const;
+  bool IsKey(const UsedType& used) const;
   void CheckDuration(Node node, std::string_view member, Annotations annotations, uint64_t id,
                      const char* name);
   void Once(Node node, std::string_view member, Annotations annotations);
@@ -64,12 +62,31 @@ class Analysis {
                                const Bindings& within);
   void SetDefault(const std::string& holder, capnp::schema::Field::Slot::Reader slot,
                   Field& out) const;
-  bool Plain(Node node, int& fields, std::set<uint64_t>& within) const;
-  bool Plain(capnp::schema::Type::Reader type, int& fields, std::set<uint64_t>& within) const;
-  bool CanBeValue(Node node) const;
-  bool IsValue(Node node) const;     // True if methods take and return it as a value.
-  std::string NeedValue(Node node);  // Generates it, and returns its name.
-  std::string NeedValue(capnp::schema::Type::Reader type);
+  // Returns a Field with the kind, type and codec of the type's plain form, which it must have.
+  Field PlainForm(const UsedType& used);
+  Field PlainStruct(Node node, const Bindings& bindings);
+  // Describes a struct that the schema gives in place of a list of parameters or results.
+  Field WholeStruct(Node node, const Bindings& bindings);
+
+  // These return why the type has no plain form, such as "is an AnyPointer", or "" if it has one.
+  std::string WhyNotPlain(const UsedType& used, std::set<uint64_t>& seen) const;
+  std::string WhyNotPlain(Node node, const Bindings& bindings, std::set<uint64_t>& seen) const;
+  std::string WhyNoValue(Node node) const;  // Also if its plain form is no generated Value.
+  bool CanBeValue(Node node) const { return WhyNoValue(node).empty(); }
+  // A struct holds another one directly if C++ needs the other's size, and indirectly through a
+  // list or a map.
+  enum class Held { kDirectly, kAlsoIndirectly };
+  std::vector<Node> StructsIn(const UsedType& used, Held held) const;
+  std::vector<Node> StructsIn(capnp::schema::Field::Reader field, Held held) const;
+  // Adds to `out` the structs that `node` holds and then `node`, except for those in `seen`.
+  void AddAfterItsParts(Node node, Held held, std::set<uint64_t>& seen,
+                        std::vector<Node>& out) const;
+  bool HoldsItself(Node node) const;
+
+  void AddValues();
+  void AddValue(Node node);
+  void NameAlternatives(ValueStruct& value) const;
+  std::string NeedValue(Node node);  // Includes its header, and returns its name.
   Field MemberOf(const std::string& holder, capnp::schema::Field::Reader field);
   std::string ValueName(Node node) const { return FreeName(node, "Value"); }
   // Returns `name`, with underscores added if the struct uses this name already.
@@ -106,7 +123,7 @@ class Analysis {
   // Names of types that generated code must write with their namespace, because something else has
   // the same name.
   std::set<std::string> hidden_;
-  std::set<uint64_t> values_;
+  std::set<uint64_t> values_;  // The structs whose Value is in `out_` so far.
   std::set<uint64_t> errors_;
   std::set<uint64_t> actors_done_;
   std::set<uint64_t> included_;

@@ -20,19 +20,54 @@ std::string MethodComment(const Method& method) {
   return Comment(text, "  ");
 }
 
+// With an initialiser, compilers do not warn if braces leave the member out. But it may need the
+// definitions of the structs in the member's type.
+std::string MemberText(const Field& field) {
+  const std::string empty = field.incomplete ? "" : " = {}";
+  return "  " + field.type + " " + field.name +
+         (field.initial.empty() ? empty : " = " + field.initial) + ";\n";
+}
+
+std::string UnionText(const ValueStruct& value) {
+  std::string out = value.fields.empty() ? "" : "\n";
+  out += "  // A union: it holds one of these members. The accessor of another one throws.\n";
+  out += "  " + value.type + "::Which which() const;\n";
+  std::string types;
+  for (const auto& one : value.alternatives) {
+    const Field& field = one.field;
+    const bool is_void = field.kind == Kind::kVoid;
+    const std::string parameter = is_void ? "()" : "(" + field.type + " value_)";
+    out += "\n  static " + value.local + " " + one.make + parameter + ";\n";
+    out += "  bool " + one.is + "() const;\n";
+    if (!is_void) {
+      out += "  const " + field.type + "& " + field.name + "() const;\n";
+      out += "  " + field.type + "& " + field.name + "();\n";
+    }
+    out += "  " + (is_void ? "void " : field.type + "& ") + one.set + parameter + ";\n";
+    types += (types.empty() ? "" : ", ") + field.type;
+  }
+  Field storage = value.alternatives.front().field;
+  if (!storage.initial.empty()) storage.initial = "{::std::in_place, " + storage.initial + "}";
+  if (storage.initial == "{::std::in_place, {}}") storage.initial = "";
+  storage.incomplete =
+      std::ranges::any_of(value.alternatives, [](const auto& one) { return one.field.incomplete; });
+  storage.type = "::troupe::plain::Union<" + types + ">";
+  storage.name = "one_of_";
+  return out + "\n  // Public only so that you can initialise the struct with braces.\n" +
+         MemberText(storage);
+}
+
 std::string HeaderValueText(const ValueStruct& value) {
   std::string out = Comment(value.doc, "");
   out += "struct " + value.path + " {\n";
-  if (value.has_union) out += "  " + value.type + "::Which which = {};\n";
-  for (const auto& field : value.fields) {
-    if (field.kind == Kind::kVoid) continue;
-    out += "  " + field.type + " " + field.name + " = " +
-           (field.initial.empty() ? "{}" : field.initial) + ";";
-    out += field.choice.empty() ? "\n" : "  // Only if `which` is " + field.choice + ".\n";
-  }
+  for (const auto& field : value.fields) out += MemberText(field);
+  if (!value.alternatives.empty()) out += UnionText(value);
   if (value.converts) {
     out += "\n  static " + value.local + " Read(" + value.type + "::Reader in_);\n";
     out += "  void Write(" + value.type + "::Builder out_) const;\n";
+    out += "  template <::std::derived_from<::std::ostream> Stream_>\n";
+    out += "  friend Stream_& operator<<(Stream_& out_, const " + value.local + "& value_) {\n";
+    out += "    return ::troupe::plain::Print<" + value.type + ">(out_, value_);\n  }\n";
   }
   out += "  friend bool operator==(const " + value.local + "&, const " + value.local +
          "&) = default;\n};\n\n";
@@ -82,7 +117,7 @@ std::string RefText(const Interface& interface) {
         "  // Makes the same call. `fill` runs at once and writes the parameters into the "
         "message.\n";
     out += "  template <typename = void>\n" +
-           Listed(NamedWith(begin), FillParameters(method), " const;") + "\n";
+           Listed(begin + "With", FillParameters(method), " const;") + "\n";
   }
   return out + "};\n\n";
 }
@@ -98,8 +133,8 @@ std::string TellText(const Interface& interface) {
     std::vector<std::string> arguments;
     for (const auto& field : method.params) arguments.push_back(field.name);
     auto add = [&](const std::string& name, const std::vector<std::string>& parameters) {
-      out += "  template <typename = void>\n" + Listed("  void " + name, parameters, " const {") +
-             "\n" + Listed("    static_cast<void>(ref_." + name, arguments, ");") + "\n  }\n";
+      out += "  " + TemplateHead(method) + Listed("  void " + name, parameters, " const {") + "\n" +
+             Listed("    static_cast<void>(ref_." + name, arguments, ");") + "\n  }\n";
     };
     add(method.name, RefParameters(method, Defaults::kShown));
     if (!method.in_place) continue;
@@ -122,8 +157,8 @@ std::string WriterText(const Interface& interface) {
     out += "\n" + MethodComment(method) +
            CallingHead(method, Defaults::kShown, "  ", "void", method.name, ";");
     if (!method.in_place) continue;
-    out += "  template <typename = void>\n" +
-           Listed(NamedWith(begin), FillParameters(method), ";") + "\n";
+    out += "  template <typename = void>\n" + Listed(begin + "With", FillParameters(method), ";") +
+           "\n";
   }
   return out + "};\n\n";
 }
@@ -136,7 +171,8 @@ std::string ActorText(const Interface& interface) {
          (interface.state.empty() ? "The actor has no stored state."
           : !interface.state_value.empty()
               ? "Its member state_ is stored."
-              : "Save() and Load() store its state as " + interface.state + ".");
+              : "It has no state_, so write Save() and Load():\n" + interface.state + " " +
+                    interface.why_no_state_value + ".");
   std::string out = Comment(doc, "");
   out += "class " + interface.path + "::Actor : public ::troupe::" +
          (interface.state_value.empty() ? "TypedActor<" : "ActorWithState<") + type;
@@ -193,7 +229,7 @@ std::string HeaderText(const File& file) {
     out += "#include \"troupe/actors/stream.h\"\n";
   }
   if (!file.errors.empty()) out += "#include \"troupe/actors/declared_error.h\"\n";
-  if (file.any_refs) out += "#include \"troupe/actors/calls/any_capability.h\"\n";
+  out += "#include \"troupe/actors/calls/values.h\"\n";
   const std::set<std::string> includes(file.includes.begin(), file.includes.end());
   for (const auto& include : includes) out += "#include " + include + "\n";
   out += "\n" + Namespace(file, true);

@@ -7,79 +7,91 @@ namespace {
 
 // Returns a C++ expression that reads the field from the reader `in`.
 std::string Get(const Field& field, const std::string& in) {
-  if (field.accessor.empty()) {  // The field is the whole struct.
-    return field.kind == Kind::kValue ? field.type + "::Read(" + in + ")" : in;
-  }
-  const std::string get = in + ".get" + field.accessor + "()";
-  switch (field.kind) {
-    case Kind::kBytes:
-      return "::troupe::ToString(" + get + ")";
-    case Kind::kValue:
-      return field.type + "::Read(" + get + ")";
-    case Kind::kList:
-      return "::troupe::ToVector<" + field.type + ">(" + get + ")";
-    case Kind::kRef:
-      return field.type + "(" + get + ")";
-    case Kind::kAnyRef:
-      return "::troupe::ToRef(" + get + ")";
-    case Kind::kScalar:
-    case Kind::kReader:
-    case Kind::kAny:
-    case Kind::kVoid:
-      break;
-  }
-  return get;
+  const std::string get = field.accessor.empty() ? in : in + ".get" + field.accessor + "()";
+  if (field.kind == Kind::kScalar || field.codec.empty()) return get;
+  return field.codec + "::Read(" + get + ")";
 }
 
 // Returns a C++ statement that sets the field in the builder `out` to `value`.
 std::string Set(const Field& field, const std::string& out, const std::string& value) {
   const std::string& name = field.accessor;
+  const std::string write = field.codec + "::Write(" + value + ", " + out;
   switch (field.kind) {
     case Kind::kVoid:
       return out + ".set" + name + "();";
     case Kind::kBytes:
     case Kind::kList:
-      return "::troupe::Fill(" + out + ".init" + name + "(::troupe::Room(" + value + ")), " +
-             value + ");";
+      return write + ".init" + name + "(" + field.codec + "::Size(" + value + ")));";
     case Kind::kValue:
-      return value + ".Write(" + out + ".init" + name + "());";
+      return write + (name.empty() ? ");" : ".init" + name + "());");
+    case Kind::kRef:
     case Kind::kAnyRef:
-      return out + ".set" + name + "(::troupe::ToCapability(" + value + ")" +
-             (field.interface.empty() ? "" : ".castAs<" + field.interface + ">()") + ");";
+      return out + ".set" + name + "(" + field.codec + "::ToWire(" + value + "));";
     case Kind::kAny:
       return out + ".get" + name + "().set(" + value + ");";
     case Kind::kScalar:
-    case Kind::kRef:
     case Kind::kReader:
       break;
   }
   return out + ".set" + name + "(" + value + ");";
 }
 
-std::string InlineValueText(const ValueStruct& value) {
+std::string InlineUnionText(const ValueStruct& value) {
+  const auto define = [&](const std::string& result, const std::string& head,
+                          const std::string& body) {
+    // The result comes last, because a name that begins with "::" must not follow another name.
+    return "inline auto " + value.path + "::" + head + " -> " + result + " {\n  " + body +
+           "\n}\n\n";
+  };
+  const std::string which = value.type + "::Which";
   std::string out =
-      "inline " + value.path + " " + value.path + "::Read(" + value.type + "::Reader in_) {\n";
-  if (value.fields.empty()) out += "  (void)in_;\n";
-  out += "  " + value.local + " value_;\n";
-  if (value.has_union) out += "  value_.which = in_.which();\n";
-  for (const auto& field : value.fields) {
-    if (field.kind == Kind::kVoid) continue;
-    if (!field.choice.empty()) out += "  if (value_.which == " + field.choice + ")\n  ";
-    out += "  value_." + field.name + " = " + Get(field, "in_") + ";\n";
+      define(which, "which() const", "return static_cast<" + which + ">(one_of_.which());");
+  for (size_t i = 0; i < value.alternatives.size(); ++i) {
+    const Alternative& one = value.alternatives[i];
+    const Field& field = one.field;
+    const std::string index = "<" + std::to_string(i) + ">";
+    const bool is_void = field.kind == Kind::kVoid;
+    const std::string parameter = is_void ? "()" : "(" + field.type + " value_)";
+    const std::string argument = is_void ? "();" : "(::std::move(value_));";
+    out += define(value.local, one.make + parameter,
+                  value.local + " made_;\n  made_." + one.set + argument + "\n  return made_;");
+    out += define("bool", one.is + "() const", "return which() == " + one.enumerator + ";");
+    out += define(is_void ? "void" : field.type + "&", one.set + parameter,
+                  (is_void ? "one_of_.Set" : "return one_of_.Set") + index + argument);
+    if (is_void) continue;
+    const std::string get = "return one_of_.Get" + index + "(\"" + one.label + "\");";
+    out += define("const " + field.type + "&", field.name + "() const", get);
+    out += define(field.type + "&", field.name + "()", get);
   }
-  out += "  return value_;\n}\n\n";
-  out += "inline void " + value.path + "::Write(" + value.type + "::Builder out_) const {\n";
-  if (value.fields.empty()) out += "  (void)out_;\n";
+  return out;
+}
+
+std::string InlineValueText(const ValueStruct& value) {
+  std::string read, write;
   for (const auto& field : value.fields) {
-    if (!field.choice.empty()) out += "  if (which == " + field.choice + ")\n  ";
-    out += "  " + Set(field, "out_", field.name) + "\n";
-    if (field.choice.empty() || field.kind == Kind::kVoid) continue;
-    out += "  else if (" + field.name + " != " + value.local + "()." + field.name +
-           ")\n    ::troupe::ThrowNotChosen(\"" + value.type + "." + field.name + "\");\n";
+    read += "  value_." + field.name + " = " + Get(field, "in_") + ";\n";
+    write += "  " + Set(field, "out_", field.name) + "\n";
   }
-  if (value.has_union)
-    out += "  KJ_REQUIRE(out_.which() == which, \"a union has a member of a newer schema\");\n";
-  return out + "}\n\n";
+  if (!value.alternatives.empty()) {
+    read += "  switch (in_.which()) {\n";
+    write += "  switch (which()) {\n";
+    for (const auto& one : value.alternatives) {
+      const std::string begin = "    case " + one.enumerator + ":\n      ";
+      const std::string argument = one.field.kind == Kind::kVoid ? "" : Get(one.field, "in_");
+      read += begin + "value_." + one.set + "(" + argument + ");\n      break;\n";
+      write += begin + Set(one.field, "out_", one.field.name + "()") + "\n      break;\n";
+    }
+    read += "    default:\n      value_.one_of_.SetUnknown(in_.which());\n  }\n";
+    write +=
+        "    default:\n      ::troupe::plain::ThrowUnknownMember(\"" + value.path + "\");\n  }\n";
+  } else if (value.fields.empty()) {
+    read = "  (void)in_;\n";
+    write = "  (void)out_;\n";
+  }
+  return (value.alternatives.empty() ? "" : InlineUnionText(value)) + "inline " + value.path + " " +
+         value.path + "::Read(" + value.type + "::Reader in_) {\n  " + value.local + " value_;\n" +
+         read + "  return value_;\n}\n\ninline void " + value.path + "::Write(" + value.type +
+         "::Builder out_) const {\n" + write + "}\n\n";
 }
 
 // Returns the C++ text of a function that reads the results of an answered call.
@@ -92,8 +104,6 @@ std::string Reading(const Method& method) {
       out += (i == 0 ? "" : ", ") + Get(method.result_fields[i], "in_");
     }
     out += "};\n";
-  } else if (method.results == Results::kWhole) {
-    out += "    return " + method.result_type + "::Read(" + results + ");\n";
   } else {
     out += "    return " + Get(method.result_fields[0], results) + ";\n";
   }
@@ -108,7 +118,6 @@ std::string Sending(const Method& method) {
       return "  return call_.SendForResponse<" + method.results_struct + ">();\n";
     case Results::kOne:
     case Results::kReply:
-    case Results::kWhole:
       break;
   }
   return "  return call_.Send<" + method.result_type + ">(" + Reading(method) + ");\n";
@@ -132,7 +141,7 @@ std::string SettingParams(const Method& method, const std::string& call) {
   const std::string params = call + "Params<" + method.params_struct + ">()";
   if (method.params_whole) {
     const auto& field = method.params.front();
-    return field.kind == Kind::kValue ? "  " + field.name + ".Write(" + params + ");\n"
+    return field.kind == Kind::kValue ? "  " + Set(field, params, field.name) + "\n"
                                       : "  " + call + "SetParams(" + field.name + ");\n";
   }
   if (method.params.empty()) return "  " + params + ";\n";
@@ -154,7 +163,7 @@ std::string CallingText(const Method& method, const std::string& result, const s
                     SettingParams(method, call) + sending + "}\n\n";
   if (!method.in_place) return out;
   return out + "template <typename>\n" +
-         Listed(NamedWith("::troupe::Task<" + result + "> " + name), FillParameters(method), end) +
+         Listed("::troupe::Task<" + result + "> " + name + "With", FillParameters(method), end) +
          "\n" + made + "  fill(" + call + "Params<" + method.params_struct + ">());\n" + sending +
          "}\n\n";
 }
@@ -181,9 +190,7 @@ std::string Writing(const Method& method) {
   const std::string results = "results_.Init<" + method.results_struct + ">()";
   std::string out =
       indent + "[](::troupe::MessageRoot& results_, const " + method.result_type + "& value_) {\n";
-  if (method.results == Results::kWhole) {
-    out += indent + "  value_.Write(" + results + ");\n";
-  } else if (method.results == Results::kOne && method.result_fields[0].kind != Kind::kBytes) {
+  if (method.results == Results::kOne && method.result_fields[0].kind != Kind::kBytes) {
     out += indent + "  " + Set(method.result_fields[0], results, "value_") + "\n";
   } else {
     out += indent + "  auto out_ = " + results + ";\n";

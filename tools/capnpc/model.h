@@ -17,24 +17,34 @@ namespace troupe::capnpc {
 enum class Kind {
   kScalar,  // Numbers, bools and enums.
   kBytes,   // Text and data, as std::string.
-  kValue,   // A small struct, as a plain value: Money::Value.
-  kList,    // A list within a value, as std::vector.
+  kValue,   // A struct of the schema as a plain value: Money::Value, a map, a time, ...
+  kList,    // A list, as std::vector.
   kVoid,    // A member of a union that has no content.
   kRef,     // An actor of a known type: Account::Ref.
   kAnyRef,  // An actor of any type: troupe::AnyRef.
-  kReader,  // A value of any other type, as a Cap'n Proto reader.
+  kReader,  // A Cap'n Proto reader, on request or because the type has no plain form.
   kAny,     // A message of any type (AnyPointer), as a Cap'n Proto reader.
 };
 
 struct Field {
   std::string name;      // Such as "first_name".
-  std::string accessor;  // "FirstName" if the accessor is getFirstName().
+  std::string accessor;  // "FirstName" for getFirstName(). Empty if it is a message's whole struct.
   Kind kind = Kind::kScalar;
   std::string type;           // "uint64_t", "std::string", "Money::Value" or "Money::Reader".
-  std::string interface;      // For a troupe::AnyRef: the interface that the schema names, if any.
+  std::string codec;          // For a plain value: its codec in troupe/actors/calls/values.h.
   std::string initial;        // C++ initialiser, or empty if none is needed.
   std::string default_value;  // Default argument in C++, or empty if callers must pass a value.
-  std::string choice;         // For a member of a union: its value of `which`, "Shape::CIRCLE".
+  // True if its type mentions a struct that is defined further down, as in mutual recursion.
+  bool incomplete = false;
+};
+
+// A member of a union, such as `circle`.
+struct Alternative {
+  Field field;
+  std::string label;       // For errors: "Shape.circle".
+  std::string enumerator;  // "Shape::CIRCLE".
+  // The names of its functions: "Circle", "is_circle" and "set_circle".
+  std::string make, is, set;
 };
 
 // A generated C++ struct: Money::Value, or the struct that a method returns.
@@ -44,8 +54,8 @@ struct ValueStruct {
   std::string local;  // The last part of `path`: "Value" or "BalanceReply".
   std::string doc;
   std::vector<Field> fields;
-  bool converts = false;  // True if the struct has Read() and Write().
-  bool has_union = false;
+  bool converts = false;                       // True if the struct has Read() and Write().
+  std::vector<Alternative> alternatives = {};  // The members of its union, by their numbers.
 };
 
 // A generated exception class: Overdrawn::Error.
@@ -61,7 +71,6 @@ enum class Results {
   kNone,
   kOne,      // One C++ value, such as uint64_t.
   kReply,    // Several C++ values, in a generated struct such as Account::BalanceReply.
-  kWhole,    // A C++ value for the struct that the schema names as the result: Money::Value.
   kBuilder,  // All other results. The method writes them into a Cap'n Proto builder.
 };
 
@@ -103,6 +112,7 @@ struct Interface {
   std::string doc;
   std::string state;                 // Name of the struct with the actor's state, or empty.
   std::string state_value;           // "AccountState::Value", or empty if there can be none.
+  std::string why_no_state_value;    // Such as "holds `any`, which is an AnyPointer".
   std::vector<Method> methods;       // Inherited methods come first.
   std::vector<std::string> parents;  // Parents that are actors, such as "Named".
 };
@@ -130,7 +140,6 @@ struct File {
   std::vector<ErrorClass> errors;
   std::vector<Interface> interfaces;  // An interface comes after its parents.
   std::vector<Declarations> declarations;
-  bool any_refs = false;  // True if some field is a troupe::AnyRef.
 };
 
 }  // namespace troupe::capnpc

@@ -41,7 +41,8 @@ std::vector<std::string> RefParameters(const Method& method, Defaults defaults) 
     const auto& field = method.params[i];
     std::string text = field.type + " ";
     if (field.kind == Kind::kBytes) text = "::std::string_view ";
-    if (field.kind == Kind::kValue || field.kind == Kind::kRef || field.kind == Kind::kAnyRef) {
+    if (field.kind == Kind::kValue || field.kind == Kind::kList || field.kind == Kind::kRef ||
+        field.kind == Kind::kAnyRef) {
       text = "const " + field.type + "& ";
     }
     text += field.name;
@@ -51,27 +52,20 @@ std::vector<std::string> RefParameters(const Method& method, Defaults defaults) 
   return out;
 }
 
-// A value is a forwarding reference, so that the function knows whether it is a temporary.
+std::string TemplateHead(const Method& method) {
+  const bool named = std::ranges::any_of(method.params, [](const Field& field) {
+    return field.default_value.ends_with("<Later_>()");
+  });
+  return named ? "template <typename Later_ = void>\n" : "template <typename = void>\n";
+}
+
 std::string CallingHead(const Method& method, Defaults defaults, const std::string& indent,
                         const std::string& result, const std::string& name,
                         const std::string& end) {
-  const auto or_else = [defaults](const std::string& type) {
-    return defaults == Defaults::kShown ? " = " + type : "";
-  };
-  std::vector<std::string> parameters = RefParameters(method, defaults);
-  std::string types, values;
-  for (size_t i = 0; i < parameters.size(); ++i) {
-    const Field& field = method.params[i];
-    if (field.kind != Kind::kValue) continue;
-    const std::string type = "V" + std::to_string(i) + "_";
-    types += (types.empty() ? "::troupe::ArgumentOf<" : ", ::troupe::ArgumentOf<") + field.type +
-             "> " + type + or_else(field.type);
-    values += ", " + type;
-    parameters[i] = type + "&& " + field.name;
-  }
-  const std::string task = values.empty() ? "::troupe::Task<" : "::troupe::TaskAfter<";
-  return indent + "template <" + (types.empty() ? "typename" + or_else("void") : types) + ">\n" +
-         Listed(indent + task + result + values + "> " + name, parameters, end) + "\n";
+  return indent + (defaults == Defaults::kShown ? TemplateHead(method) : "template <typename>\n") +
+         Listed(indent + "::troupe::Task<" + result + "> " + name, RefParameters(method, defaults),
+                end) +
+         "\n";
 }
 
 std::vector<std::string> FillParameters(const Method& method) {
@@ -137,11 +131,6 @@ std::string Unqualified(const File& file, const std::string& text) {
     out.push_back(c);
   }
   return out;
-}
-
-std::string NamedWith(std::string begin) {
-  const std::string_view task = "::troupe::Task<";
-  return begin.replace(begin.find(task), task.size(), "::troupe::NamedTask<") + "With";
 }
 
 }  // namespace troupe::capnpc

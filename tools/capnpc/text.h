@@ -32,8 +32,6 @@ std::vector<std::string> RefParameters(const Method& method, Defaults defaults);
 std::vector<std::string> FillParameters(const Method& method);
 std::string ActorResult(const Method& method);  // The type T in the method's Task<T>.
 std::string RefResult(const Method& method);
-// Turns "Task<uint64_t> Deposit" into "NamedTask<uint64_t> DepositWith".
-std::string NamedWith(std::string begin);
 
 // Returns `begin`, the comma-separated `items` in parentheses, and `end`. Wraps at 100 columns
 // where possible, and indents further lines four columns more than `begin`. Adds no final newline.
@@ -44,6 +42,8 @@ std::string Listed(const std::string& begin, const std::vector<std::string>& ite
 // in kUsedNamespaces. Keeps the "::" if a namespace of the user may shadow the name in this file.
 std::string Unqualified(const File& file, const std::string& text);
 
+// Returns the line "template <...>" for the declaration of a function that makes a call.
+std::string TemplateHead(const Method& method);
 // Returns the head of a function `name` that makes a call, and returns a Task<result>. `indent`
 // goes before its lines, and `end` after its parameters.
 std::string CallingHead(const Method& method, Defaults defaults, const std::string& indent,

@@ -6,8 +6,8 @@
 #
 # A schema may import "/troupe/actors/troupe.capnp" and "/capnp/c++.capnp". It may import other
 # schemas by a path relative to itself, or by a path that starts with "/" and is relative to the
-# current source directory. If an imported schema uses $Troupe.actor or $Troupe.value, also pass it
-# to troupe_schema() for the same TARGET, or for a target that TARGET links.
+# current source directory. Also pass each imported schema of yours to troupe_schema(), for the same
+# TARGET or for a target that TARGET links.
 #
 # The variables CAPNP_TOOL and CAPNPC_CXX must name the programs capnp and capnpc-c++. The target
 # troupe::capnpc-troupe must exist.
@@ -21,6 +21,10 @@ function(troupe_schema target)
     list(APPEND files ${schema})
   endforeach()
   set(includes ${out})
+  # Adds the cure to the compiler's error for a type such as Troupe.Map(Text, UInt64).
+  string(CONCAT explain [[said=`"$@" 2>&1` || ! printf '%s\n' "$said" | sed >&2 ]]
+    [['s/can be used as generic parameters\./& In Troupe.Map, Set and Optional, write ]]
+    [[Troupe.BoxedUInt64 for UInt64, and so on. For an enum, see $Troupe.boxed./']])
   foreach(schema ${files})
     set(root ${CMAKE_CURRENT_SOURCE_DIR})
     file(RELATIVE_PATH name ${root} ${schema})
@@ -40,6 +44,7 @@ function(troupe_schema target)
       COMMAND ${CMAKE_COMMAND} -E make_directory ${out}
       COMMAND ${CMAKE_COMMAND} -E env --unset=PWD  # capnp warns if make has left it behind.
               TROUPE_CAPNPC_CXX=${CAPNPC_CXX} TROUPE_SCHEMA_ROOT=${root}
+              sh -c "${explain}" sh
               ${CAPNP_TOOL} compile -o$<TARGET_FILE:troupe::capnpc-troupe>:${out}
               --src-prefix=${root} ${imports} ${schema}
       DEPENDS ${files} troupe::capnpc-troupe

@@ -18,7 +18,7 @@ interface TaskBag $Troupe.actor(state = "TaskBagState") {
   open @0 (id :UInt64, options :Data) -> (refusal :Text);
   # `options` is a packed BagSettings. `id` is random and not 0. It tells this bag from earlier bags
   # of the same name.
-  add @1 (first :UInt64, inputs :List(Data)) -> (refusal :Text);
+  add @1 (first :UInt64, inputs :List(Data) $Troupe.reader) -> (refusal :Text);
   next @2 (cursor :UInt64, watcher :BagWatcher) -> BagEnds;
   # Returns ended tasks in the order of their ends. If the caller has to wait, the bag calls
   # `watcher` once, when the next task ends. A failover may lose this call.
@@ -61,13 +61,13 @@ struct BagEnd {  # See TaskEnd.
   workers @5 :List(Data);
 }
 
-struct BagEnds {
+struct BagEnds $Troupe.reader {
   refusal @0 :Text;
   ends @1 :List(BagEnd);
   wait @2 :Bool;  # True if `ends` is empty only because tasks have not ended yet.
 }
 
-struct BagFigures {  # See BagStatus.
+struct BagFigures $Troupe.reader {  # See BagStatus.
   refusal @0 :Text;
   tasks @1 :UInt64;
   done @2 :UInt64;
@@ -77,7 +77,7 @@ struct BagFigures {  # See BagStatus.
   setAside @6 :List(Data);
 }
 
-struct BagReport {  # See WorkerReport (bag_messages.h).
+struct BagReport $Troupe.reader {  # See WorkerReport (bag_messages.h).
   name @0 :Data;
   session @1 :UInt64;
   bag @2 :UInt64;
@@ -93,7 +93,7 @@ struct BagReport {  # See WorkerReport (bag_messages.h).
   }
 }
 
-struct BagOrders {  # See WorkerOrders (bag_messages.h).
+struct BagOrders $Troupe.reader {  # See WorkerOrders (bag_messages.h).
   refusal @0 :Text;
   bag @1 :UInt64;
   function @2 :Data;

@@ -27,8 +27,7 @@ interface StoredFiles $Troupe.actor(state = "StoredFilesState") $Troupe.durable 
   discard @2 (content :UInt64) -> ();
   # Erases a content that has no name.
   remove @3 (name :Text) -> (existed :Bool);
-  find @4 (name :Text) -> (file :StoredFile, parts :List(Blob)) $Troupe.readOnly;
-  # `file` is null if there is no such file.
+  find @4 (name :Text) -> (file :Troupe.Optional(StoredFile), parts :List(Blob)) $Troupe.readOnly;
   list @5 (prefix :Text, after :Text) -> (files :List(StoredFile), more :Bool) $Troupe.readOnly;
   # Returns the first files whose names begin with `prefix` and are greater than `after`.
 }

@@ -30,8 +30,8 @@ Task<compute::StoredFiles::Ref> ReachStoredFiles(Client& client, std::optional<s
   co_return client.Get<compute::StoredFiles>(kStoredFilesKey);
 }
 
-FileInfo ReadFileInfo(compute::StoredFile::Reader in) {
-  return {in.getName(), in.getSize(), absl::FromUnixMillis(in.getStoredAt())};
+FileInfo ReadFileInfo(const compute::StoredFile::Value& file) {
+  return {file.name, file.size, absl::FromUnixMillis(file.stored_at)};
 }
 
 // Stores the bytes of `source` as blobs, and adds them as parts to the new file version with the id
@@ -44,11 +44,7 @@ Task<uint32_t> AddFileParts(const compute::StoredFiles::Ref& names, const Blobs&
       auto putting = blobs.Put(bytes.Slice(at, std::min(kFilePartBytesMax, bytes.size() - at)),
                                {.replicas = options.replicas, .durable = true});
       const Blob part = co_await putting;
-      auto adding = names.AddWith([&](compute::StoredFiles::AddParams::Builder out) {
-        out.setContent(content);
-        out.setIndex(count++);
-        part.Write(out.initPart());
-      });
+      auto adding = names.Add(content, count++, part);
       auto added = co_await Settled(adding);
       if (added.ok()) continue;
       auto erasing = blobs.Erase(part);
@@ -80,9 +76,9 @@ Task<std::optional<FileInfo>> FindStoredFile(Client& client, std::string name) {
   const auto names = co_await reaching;
   auto finding = names.Find(name);
   auto found = co_await finding;
-  if (!found.hasFile()) co_return std::nullopt;
-  FileInfo file = ReadFileInfo(found.getFile());
-  for (auto part : found.getParts()) file.parts.push_back(Blob::Read(part));
+  if (!found.file) co_return std::nullopt;
+  FileInfo file = ReadFileInfo(*found.file);
+  file.parts = std::move(found.parts);
   co_return file;
 }
 
@@ -164,8 +160,8 @@ Task<std::vector<FileInfo>> ListStoredFiles(Client& client, std::string prefix) 
   while (true) {
     auto listing = names.List(prefix, files.empty() ? "" : files.back().name);
     auto page = co_await listing;
-    for (auto file : page.getFiles()) files.push_back(ReadFileInfo(file));
-    if (!page.getMore()) co_return files;
+    for (const auto& file : page.files) files.push_back(ReadFileInfo(file));
+    if (!page.more) co_return files;
   }
 }
 

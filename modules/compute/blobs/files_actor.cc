@@ -33,12 +33,11 @@ class StoredFilesActor final : public compute::StoredFiles::Actor, public WithRe
   using PartKey = std::pair<uint64_t, uint64_t>;  // The content, and the index of the part.
   using Parts = std::vector<std::pair<PartKey, Blob>>;
 
-  Task<void> Add(uint64_t content, uint32_t index, schema::Blob::Reader part) override {
+  Task<void> Add(uint64_t content, uint32_t index, Blob blob) override {
     if (index >= kFilePartsMax) {
       co_await Fail(absl::StrCat("a file may have at most ", kFilePartsMax, " parts of up to ",
                                  kFilePartBytesMax, " bytes"));
     }
-    const Blob blob = Blob::Read(part);
     if (auto valid = CheckFilePart(blob); !valid.ok()) co_await Fail(std::string(valid.message()));
     if (content == kNoFileContent) co_await Fail("the number of a file's content must not be 0");
     if (parts_.Contains({content, index}) || (index > 0 && !IsOpenAfter(content, index))) {
@@ -75,28 +74,22 @@ class StoredFilesActor final : public compute::StoredFiles::Actor, public WithRe
     co_return files_.Erase(name);
   }
 
-  Task<void> Find(std::string name, compute::StoredFiles::FindResults::Builder out) const override {
+  Task<compute::StoredFiles::FindReply> Find(std::string name) const override {
     auto file = files_.Get(name);
-    if (!file) co_return;
+    if (!file) co_return {};
     file->name = name;
-    file->Write(out.initFile());
-    const auto parts = PartsOf(file->content);
-    auto list = out.initParts(parts.size());
-    for (unsigned i = 0; i < parts.size(); ++i) parts[i].Write(list[i]);
+    co_return {file, PartsOf(file->content)};
   }
 
-  Task<void> List(std::string prefix, std::string after,
-                  compute::StoredFiles::ListResults::Builder out) const override {
-    std::vector<compute::StoredFile::Value> found;
+  Task<compute::StoredFiles::ListReply> List(std::string prefix, std::string after) const override {
+    compute::StoredFiles::ListReply page;
     for (auto [name, file] : files_.From(std::max(prefix, after))) {
-      if (!name.starts_with(prefix) || found.size() == kFilesListedMax) break;
+      if (!name.starts_with(prefix) || page.files.size() == kFilesListedMax) break;
       file.name = name;
-      if (name != after) found.push_back(std::move(file));
+      if (name != after) page.files.push_back(std::move(file));
     }
-    out.setMore(found.size() == kFilesListedMax);
-    auto list = out.initFiles(found.size());
-    for (unsigned i = 0; i < found.size(); ++i) found[i].Write(list[i]);
-    co_return;
+    page.more = page.files.size() == kFilesListedMax;
+    co_return page;
   }
 
   Task<void> OnReminder(const DueReminder& reminder) override {
@@ -172,9 +165,6 @@ class StoredFilesActor final : public compute::StoredFiles::Actor, public WithRe
     }
     return parts;
   }
-
-  void Save(compute::StoredFilesState::Builder) const override {}
-  void Load(compute::StoredFilesState::Reader) override {}
 
   static constexpr char kGivenUp[] =
       "the cluster has given up this file, because its writer paused for a day; put it again";

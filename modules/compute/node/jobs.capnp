@@ -26,7 +26,8 @@ interface Jobs $Troupe.actor(state = "JobsState") {
   close @1 (isTeam :Bool, name :Text) -> ();
   watch @2 (node :Text, watcher :JobWatcher) -> ();
   # Replaces the earlier watcher of this node. Jobs forgets the watcher when the node ends.
-  list @3 (node :Text) -> (jobs :List(JobEntry), watcher :JobWatcher) $Troupe.readOnly;
+  list @3 (node :Text) -> (jobs :List(JobEntry) $Troupe.reader, watcher :JobWatcher)
+      $Troupe.readOnly;
   # `watcher` is the watcher of the node, if Jobs has one.
 }
 

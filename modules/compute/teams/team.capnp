@@ -62,7 +62,7 @@ struct RankResult {
   text @1 :Data;
 }
 
-struct TeamRecord {
+struct TeamRecord $Troupe.reader {
   idHi @0 :UInt64;  # Random. Tells this team from earlier teams of the same name.
   idLo @1 :UInt64;
   secretHi @21 :UInt64;
@@ -102,7 +102,7 @@ struct TeamRecord {
   absence @34 :Text;
 }
 
-struct NodeNews {
+struct NodeNews $Troupe.reader {
   # What a node knows about one epoch of a team. The actor ignores news of any other epoch.
   idHi @0 :UInt64;
   idLo @1 :UInt64;

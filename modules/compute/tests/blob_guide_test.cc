@@ -20,20 +20,16 @@ namespace {
 std::string Shrink(std::string_view photo) { return std::string(photo.substr(0, 5)); }
 
 class AlbumActor final : public Album::Actor {
-  Task<void> SetCover(troupe::schema::Blob::Reader photo) override {
-    cover_ = troupe::Blob::Read(photo);
+  Task<void> SetCover(troupe::Blob photo) override {
+    state_.cover = photo;
     co_return;
   }
-  Task<void> Thumbnail(Album::ThumbnailResults::Builder results) override {
+  Task<troupe::Blob> Thumbnail() override {
     troupe::Blobs blobs(context());
-    troupe::SharedBytes pixels = co_await blobs.Get(cover_);
+    troupe::SharedBytes pixels = co_await blobs.Get(state_.cover);
     auto putting = blobs.Put(Shrink(pixels.text()), {.here = true, .keep_unread = absl::Hours(1)});
-    troupe::Blob small = co_await putting;
-    small.Write(results.initSmall());
+    co_return co_await putting;
   }
-  void Save(AlbumState::Builder out) const override { cover_.Write(out.initCover()); }
-  void Load(AlbumState::Reader in) override { cover_ = troupe::Blob::Read(in.getCover()); }
-  troupe::Blob cover_;
 };
 
 Task<Blob> StorePhoto(troupe::Client& client, std::string bytes) {
@@ -45,8 +41,7 @@ Task<Blob> StorePhoto(troupe::Client& client, std::string bytes) {
   EXPECT_EQ(all.text().substr(0, 16), header.text());
 
   auto album = client.Get<Album>("holiday");
-  auto setting = album.SetCoverWith([&](auto params) { photo.Write(params.initPhoto()); });
-  co_await setting;
+  co_await album.SetCover(photo);
   co_return photo;
 }
 
@@ -61,17 +56,15 @@ Task<std::string> StoreModel(troupe::Client& client, std::vector<float> weights)
 }
 
 class CopyingAlbum final : public Album::Actor {
-  Task<void> SetCover(troupe::schema::Blob::Reader) override { co_return; }
-  Task<void> Thumbnail(Album::ThumbnailResults::Builder) override {
+  Task<void> SetCover(troupe::Blob) override { co_return; }
+  Task<troupe::Blob> Thumbnail() override {
     auto putting = troupe::Blobs(context()).Put(std::string("small"));
     const troupe::Blob small = co_await putting;
-    auto setting =
-        context().Get<Album>("other").SetCoverWith([&](auto to) { small.Write(to.initPhoto()); });
+    auto setting = context().Get<Album>("other").SetCover(small);
     co_await setting;
     co_await context().Sleep(absl::Seconds(1));
+    co_return small;
   }
-  void Save(AlbumState::Builder) const override {}
-  void Load(AlbumState::Reader) override {}
 };
 
 TEST(BlobGuide, AReplayPassesOnTheSameBlob) {
@@ -95,7 +88,7 @@ TEST(BlobGuide, ABlobInTheStateOfAnActorSurvivesItsNode) {
   const Blob photo = cluster.Await(StorePhoto(client, "beach" + std::string(10 << 20, '~')));
   const auto album = client.Get<Album>("holiday");
   cluster.Kill(cluster.PrimaryOf(album.id()));
-  const Blob small = Blob::Read(cluster.Await(album.Thumbnail()).getSmall());
+  const Blob small = cluster.Await(album.Thumbnail());
   EXPECT_EQ(cluster.NewestMap()->FindBoot(small.home)->name, cluster.PrimaryOf(album.id()));
   EXPECT_EQ(cluster.Await(Blobs(client).Get(small)).text(), "beach");
 

@@ -11,10 +11,7 @@ using ::testing::HasSubstr;
 
 std::string ErrorOfAdd(BlobCluster& cluster, uint64_t content, Blob part) {
   const auto names = cluster.client("user").Get<StoredFiles>(kStoredFilesKey);
-  return cluster.ErrorOf<void>(names.AddWith([&](StoredFiles::AddParams::Builder out) {
-    out.setContent(content);
-    part.Write(out.initPart());
-  }));
+  return cluster.ErrorOf<void>(names.Add(content, 0, part));
 }
 
 TEST(StoredFilesSim, RefusesAPartOfAWrongSize) {
@@ -30,7 +27,7 @@ TEST(StoredFilesSim, NobodyCanAddAPartToAnEmptyFile) {
   const Files files(cluster.client("user"));
   cluster.Await(files.Put("empty", {}));
   const auto names = cluster.client("user").Get<StoredFiles>(kStoredFilesKey);
-  const uint64_t content = cluster.Await(names.Find("empty")).getFile().getContent();
+  const uint64_t content = cluster.Await(names.Find("empty")).file->content;
   EXPECT_NE(ErrorOfAdd(cluster, content, cluster.Put("abc")), "");
   EXPECT_EQ(cluster.Await(files.Get("empty")).size(), 0u);
 }
@@ -38,22 +35,17 @@ TEST(StoredFilesSim, NobodyCanAddAPartToAnEmptyFile) {
 // A fake that reports inconsistent sizes. It says that every file has 4 bytes, but the file's parts
 // add up to 3 + 3 bytes for "long", and to 2^64 + 4 bytes for any other name.
 class LyingFilesActor final : public StoredFiles::Actor {
-  Task<void> Find(std::string name, StoredFiles::FindResults::Builder out) const override {
-    out.initFile().setSize(4);
-    auto parts = out.initParts(2);
-    Blob{{1, 2}, name == "long" ? 3 : 5u}.Write(parts[0]);
-    Blob{{3, 4}, name == "long" ? 3 : UINT64_MAX}.Write(parts[1]);
-    co_return;
+  Task<StoredFiles::FindReply> Find(std::string name) const override {
+    StoredFiles::FindReply found;
+    found.file.emplace().size = 4;
+    found.parts = {{{1, 2}, name == "long" ? 3 : 5u}, {{3, 4}, name == "long" ? 3 : UINT64_MAX}};
+    co_return found;
   }
-  Task<void> Add(uint64_t, uint32_t, schema::Blob::Reader) override { co_return; }
+  Task<void> Add(uint64_t, uint32_t, Blob) override { co_return; }
   Task<void> Commit(std::string, uint64_t, uint32_t) override { co_return; }
   Task<void> Discard(uint64_t) override { co_return; }
   Task<bool> Remove(std::string) override { co_return false; }
-  Task<void> List(std::string, std::string, StoredFiles::ListResults::Builder) const override {
-    co_return;
-  }
-  void Save(compute::StoredFilesState::Builder) const override {}
-  void Load(compute::StoredFilesState::Reader) override {}
+  Task<StoredFiles::ListReply> List(std::string, std::string) const override { co_return {}; }
 };
 
 TEST(StoredFilesSim, AReaderRefusesPartsThatDoNotFitTheSizeOfTheirFile) {

@@ -70,7 +70,7 @@ class ChargingKiosk final : public Kiosk::Actor, public WithReminders {
     co_return Kiosk::LookReply{};
   }
   Task<Kiosk::Ref> Other(std::string) override { co_return Self(); }
-  Task<void> Notify(schema::HttpRequest::Reader) override { co_return; }
+  Task<void> Notify(WebhookRequest) override { co_return; }
   void Save(KioskState::Builder) const override {}
   void Load(KioskState::Reader) override {}
 

@@ -18,12 +18,8 @@ class KioskActor final : public Kiosk::Actor {
     ++paid_;
     co_return answer.body;
   }
-  Task<void> Notify(schema::HttpRequest::Reader request) override {
-    for (auto header : request.getHeaders()) {
-      if (header.getName() == "x-signature") notes_ += header.getValue().cStr();
-    }
-    const auto body = request.getBody().asChars();
-    notes_.append(body.begin(), body.size());
+  Task<void> Notify(troupe::WebhookRequest request) override {
+    notes_ += request.Header("X-Signature").value_or("") + request.body;
     co_return;
   }
   Task<Kiosk::LookReply> Look() const override { co_return Kiosk::LookReply{paid_, notes_}; }

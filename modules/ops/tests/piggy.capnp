@@ -14,11 +14,11 @@ struct PiggyRenumbered { debt @0 :UInt64; coins @1 :UInt64; }
 
 # States whose later versions have more fields: in their own struct, or deeper. `credit` and `year`
 # fill the padding of their structs, which so keep their size.
-struct Coin $Troupe.value { worth @0 :UInt32; }
-struct DatedCoin $Troupe.value { worth @0 :UInt32; year @1 :UInt32; }
-struct Purse $Troupe.value { total @0 :UInt32; coins @1 :List(Coin); }
-struct PurseOfDated $Troupe.value { total @0 :UInt32; coins @1 :List(DatedCoin); }
-struct PurseWithCredit $Troupe.value {
+struct Coin { worth @0 :UInt32; }
+struct DatedCoin { worth @0 :UInt32; year @1 :UInt32; }
+struct Purse { total @0 :UInt32; coins @1 :List(Coin); }
+struct PurseOfDated { total @0 :UInt32; coins @1 :List(DatedCoin); }
+struct PurseWithCredit {
   total @0 :UInt32;
   coins @1 :List(Coin);
   credit @2 :UInt32;

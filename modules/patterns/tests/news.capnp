@@ -13,7 +13,8 @@ interface News extends(Topics.Listener) $Troupe.actor() {
 }
 
 interface Reader extends(News) $Troupe.actor(state = "ReaderState") {
-  read @0 () -> (numbers :List(UInt64), missed :UInt64, subjects :Text) $Troupe.readOnly;
+  read @0 () -> (numbers :List(UInt64) $Troupe.reader, missed :UInt64, subjects :Text)
+      $Troupe.readOnly;
   follow @1 (topic :Text) -> (first :UInt64);
   # follow() subscribes this reader to the topic.
   forget @2 (topic :Text) -> (was :Bool);

@@ -12,7 +12,7 @@ interface Depot $Troupe.actor(state = "DepotState") {
 interface Shed $Troupe.actor() { store @0 () -> (); }  # Lacks a state.
 struct DepotState { rounds @0 :UInt64; }
 
-struct Crate $Troupe.value {
+struct Crate {
   label @0 :Text;
   weight @1 :Float64;
 }

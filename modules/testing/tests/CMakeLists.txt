@@ -9,7 +9,7 @@ troupe_test(guide_test SOURCES guide/guide_test.cc DEPENDS troupe::testing troup
 troupe_schema(guide_test guide/guide.capnp)
 file(GLOB sources CONFIGURE_DEPENDS guide/*_page_test.cc)
 troupe_joined_tests(guide SOURCES ${sources} DEPENDS troupe::testing troupe::all)
-troupe_schema(guide_tests guide/feed.capnp guide/desk.capnp box_office.capnp)
+troupe_schema(guide_tests guide/feed.capnp guide/desk.capnp guide/device.capnp box_office.capnp)
 target_include_directories(guide_tests PRIVATE .)
 
 troupe_test(fuzzer_test SOURCES fuzzer/crash.cc fuzzer/fuzzer_test.cc fuzzer/update_test.cc

@@ -16,7 +16,7 @@ interface Guard $Troupe.actor(state = "GuardState") {
   # failByItself() starts a timer that throws at once.
   peek @9 (who :Guard) -> () $Troupe.readOnly;
   # peek() tries to watch an actor, which a read-only method may not do.
-  notices @10 () -> (state :GuardState) $Troupe.readOnly;
+  notices @10 () -> (state :GuardState $Troupe.reader) $Troupe.readOnly;
   watchAndLeave @11 (who :Guard) -> ();
   say @12 (who :Guard, times :UInt32) -> ();
   hold @13 () -> ();

@@ -61,8 +61,8 @@ class GuardActor final : public Guard::Actor, public WithWatches {
     }
   }
 
-  Task<void> Watch(capnp::List<Guard>::Reader who) override {
-    for (auto guard : who) WatchActor(context(), Guard::Ref(guard));
+  Task<void> Watch(std::vector<Guard::Ref> who) override {
+    for (const auto& guard : who) WatchActor(context(), guard);
     co_return;
   }
   Task<bool> Unwatch(Guard::Ref who) override { co_return UnwatchActor(context(), who); }

@@ -34,10 +34,9 @@ class WatchTest : public ClusterFixture {
 
   Guard::Ref At(const std::string& key) { return client_->Get<Guard>(key); }
   Task<void> StartWatch(const std::string& key, const std::vector<std::string>& whom) {
-    return At(key).WatchWith([&](Guard::WatchParams::Builder params) {
-      auto list = params.initWho(static_cast<unsigned>(whom.size()));
-      for (unsigned i = 0; i < list.size(); ++i) list.set(i, At(whom[i]));
-    });
+    std::vector<Guard::Ref> guards;
+    for (const auto& who : whom) guards.push_back(At(who));
+    return At(key).Watch(guards);
   }
   void Watch(const std::string& key, const std::vector<std::string>& whom) {
     cluster_->Await(StartWatch(key, whom));

@@ -11,5 +11,5 @@ interface Agency extends(HasWorkflows) $Troupe.actor(state = "AgencyState") {
   notes @3 () -> AgencyState $Troupe.readOnly;
   passOn @4 (text :Text) -> ();  # To the partner in the state.
 }
-struct AgencyState $Troupe.value { notes @0 :List(Text); partner @1 :Agency; }
+struct AgencyState { notes @0 :List(Text); partner @1 :Agency; }
 struct FullyBooked { until @0 :UInt8; }

@@ -31,10 +31,11 @@ interface Later $Troupe.actor() $Troupe.durable {  # error: , whose actors keep 
   again @0 () -> ();
 }
 
-struct Many $Troupe.value { all @0 :List(Many); }  # error: a value cannot contain itself, type parameters
+struct Chain { next @0 :Chain; }
 
 interface Thrower $Troupe.actor() {
   go @0 () -> () $Troupe.throws(["Missing"]);  # error: , which is not a struct of the actor's file
+  chain @1 () -> () $Troupe.throws(["Chain"]);  # error: , which is no plain value, because it holds itself other than in a list or a map
 }
 
 interface Flows $Troupe.actor(state = "Kept") {

@@ -4,7 +4,7 @@ using Cxx = import "/capnp/c++.capnp";
 
 interface Taken $Troupe.actor() {
   two @0 (userId :Text, userID :Text) -> ();  # error: would both be `user_id`
-  fill @1 (all :List(Text)) -> ();
+  fill @1 (all :List(Text) $Troupe.reader) -> ();
   fillWith @2 () -> ();  # error: method `fillWith` would be generated as FillWith(), which method `fill` is too
 }
 

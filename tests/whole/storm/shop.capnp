@@ -23,7 +23,7 @@ interface Shop $Troupe.actor(state = "ShopState") {
   show @7 () -> (state :ShopState) $Troupe.readOnly;
 }
 
-struct ShopState $Troupe.value {
+struct ShopState {
   balance @0 :Int64;
   paid @1 :List(UInt64);
   received @2 :List(UInt64);

@@ -40,7 +40,7 @@ class ClubActor final : public WithWorkflows<Club, ClubActor> {
     co_return;
   }
   Task<void> Paid() override { co_return; }
-  Task<void> Invite(Club::Ref, capnp::List<Party>::Reader) override { co_return; }
+  Task<void> Invite(Club::Ref, std::vector<Party::Value>) override { co_return; }
   Task<void> Admit(std::string user) override {
     state_.member = user;
     co_return;

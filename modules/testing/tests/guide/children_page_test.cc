@@ -41,15 +41,12 @@ class TickerActor final : public Ticker::Actor {
     auto next = feed_.Next();
     auto line = co_await Settled(next);
     if (!line.ok()) co_return "none: the feed is connected again";
-    ++lines_;
+    ++state_.lines;
     co_return line.value();
   }
-  void Save(TickerState::Builder out) const override { out.setLines(lines_); }
-  void Load(TickerState::Reader in) override { lines_ = in.getLines(); }
 
   std::optional<Children> children_;
   Reader::Ref feed_;
-  uint64_t lines_ = 0;
 };
 
 TEST(Ticker, GoesOnWithANewConnection) {

@@ -14,11 +14,7 @@ interface Desk $Troupe.actor(state = "DeskState") {
 }
 
 struct DeskState {
-  assigned @0 :List(Job);
+  assigned @0 :Troupe.Map(Text, Worker);  # By the name of the job.
   waiting @1 :List(Text);
   nodesGone @2 :UInt64;
-  struct Job {
-    name @0 :Text;
-    worker @1 :Worker;
-  }
 }

@@ -2,7 +2,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <map>
 #include <string>
 #include <vector>
 
@@ -21,7 +20,7 @@ using troupe::testing::Harness;
 
 class DeskActor final : public Desk::Actor, public troupe::WithWatches {
   Task<void> Assign(std::string job, Worker::Ref to) override {
-    assigned_[job] = to;
+    state_.assigned[job] = to;
     WatchActor(context(), to);
     context().Tell(to).Run(job);
     co_return;
@@ -31,40 +30,17 @@ class DeskActor final : public Desk::Actor, public troupe::WithWatches {
     co_return;
   }
   Task<void> OnNotice(const Notice& notice) override {
-    if (!notice.who) ++nodes_gone_;
-    std::erase_if(assigned_, [&](const auto& job) {
+    if (!notice.who) ++state_.nodes_gone;
+    std::erase_if(state_.assigned, [&](const auto& job) {
       if (job.second != notice.who) return false;
-      waiting_.push_back(job.first);
+      state_.waiting.push_back(job.first);
       return true;
     });
     co_return;
   }
-  Task<void> Waiting(Desk::WaitingResults::Builder out) const override {
-    auto list = out.initJobs(static_cast<unsigned>(waiting_.size()));
-    for (unsigned i = 0; i < list.size(); ++i) list.set(i, waiting_[i]);
-    out.setNodesGone(nodes_gone_);
-    co_return;
+  Task<Desk::WaitingReply> Waiting() const override {
+    co_return {state_.waiting, state_.nodes_gone};
   }
-  void Save(DeskState::Builder out) const override {
-    auto assigned = out.initAssigned(static_cast<unsigned>(assigned_.size()));
-    unsigned i = 0;
-    for (const auto& [job, worker] : assigned_) {
-      assigned[i].setName(job);
-      assigned[i++].setWorker(worker);
-    }
-    auto waiting = out.initWaiting(static_cast<unsigned>(waiting_.size()));
-    for (i = 0; i < waiting.size(); ++i) waiting.set(i, waiting_[i]);
-    out.setNodesGone(nodes_gone_);
-  }
-  void Load(DeskState::Reader in) override {
-    for (auto job : in.getAssigned()) assigned_[job.getName()] = Worker::Ref(job.getWorker());
-    for (auto job : in.getWaiting()) waiting_.push_back(job.cStr());
-    nodes_gone_ = in.getNodesGone();
-  }
-
-  std::map<std::string, Worker::Ref> assigned_;
-  std::vector<std::string> waiting_;
-  uint64_t nodes_gone_ = 0;
 };
 
 class ErringWorker final : public Worker::Actor {
@@ -75,11 +51,7 @@ class ErringWorker final : public Worker::Actor {
 };
 
 std::vector<std::string> Waiting(Harness& harness, Desk::Ref desk) {
-  return harness.Await(desk.Waiting().AsPromise().then([](auto&& reply) {
-    std::vector<std::string> out;
-    for (auto job : reply.getJobs()) out.push_back(job.cStr());
-    return out;
-  }));
+  return harness.Await(desk.Waiting()).jobs;
 }
 
 TEST(Desk, TakesAJobBackWhenItsWorkerHasEnded) {
@@ -113,9 +85,7 @@ TEST(Desk, HearsOfANode) {
   harness.Await(desk.Follow("a"));
   EXPECT_THAT(harness.Watched(desk), ElementsAre("node a"));
   harness.NotifyNode(desk, "a");
-  EXPECT_EQ(
-      harness.Await(desk.Waiting().AsPromise().then([](auto&& r) { return r.getNodesGone(); })),
-      1u);
+  EXPECT_EQ(harness.Await(desk.Waiting()).nodes_gone, 1u);
 }
 
 TEST(Harness, NotifiesOnlyOfWhatIsWatched) {

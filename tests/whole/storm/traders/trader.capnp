@@ -48,11 +48,11 @@ interface Trader extends(Bulletin) $Troupe.actor(state = "TraderState") {
   watchNode @11 (name :Text) -> (serial :UInt64, fresh :Bool);
   greet @12 (from :Text, serial :UInt64) -> ();
   # greet() tells this actor that the trader `from` has begun to watch it.
-  end @13 (how :Text) -> (guests :List(Guest));
+  end @13 (how :Text) -> (guests :List(Guest) $Troupe.reader);
   # end() erases the actor itself. `guests` are the watchers that must get a notice. If `how` is
   # "fail", end() then throws.
 
-  show @14 () -> (state :TraderState) $Troupe.readOnly;
+  show @14 () -> (state :TraderState $Troupe.reader) $Troupe.readOnly;
 }
 
 struct Guest {
