@@ -68,7 +68,11 @@ class LoopRef {
     auto outcome = co_await Settled(kj::evalNow(work));
     reply.Send([outcome = kj::mv(outcome)](kj::PromiseFulfiller<T>& to) mutable {
       if (!outcome.ok()) return to.reject(kj::mv(outcome.error()));
-      to.fulfill(kj::mv(outcome.value()));
+      if constexpr (std::is_void_v<T>) {
+        to.fulfill();
+      } else {
+        to.fulfill(kj::mv(outcome.value()));
+      }
     });
   }
 
