@@ -56,11 +56,13 @@ class ListedActor {
   std::string key;
   size_t bytes = 0;  // The size of its state, without rows such as those of a StateMap.
 
-  // These need ActorQuery::with_state. The result is valid as long as this object exists.
+  // Returns the state as the plain value that the actor has in `state_`. Each call makes a copy.
+  // Needs ActorQuery::with_state.
   template <typename State>
-  typename State::Reader state() const {
-    return root().getAs<State>();
+  typename State::Value state() const {
+    return State::Value::Read(root().getAs<State>());
   }
+  // Reads a large state without a copy. The result is valid as long as this object exists.
   capnp::AnyPointer::Reader root() const;
 
  private:

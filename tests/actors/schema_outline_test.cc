@@ -240,6 +240,44 @@ TEST(SchemaOutline, RemembersWhatAVersionInBetweenLacks) {
   EXPECT_THAT(FindConflict(any, state("a @1 :S;")), HasSubstr("has another type"));
 }
 
+// The ids and fields are those of troupe.capnp, which these schemas cannot import.
+const std::string kBuiltIn = R"(
+  struct Map @0xe8a1c5d27b3f6001 (K, V) { entries @0 :List(E); struct E { key @0 :K; value @1 :V; } }
+  struct Keys @0xe8a1c5d27b3f6003 (K) { entries @0 :List(E); struct E { key @0 :K; } }
+  struct Optional @0xe8a1c5d27b3f6005 (V) { union { none @0 :Void; some @1 :V; } }
+  struct Time @0xe8a1c5d27b3f6006 { seconds @0 :Int64; nanoseconds @1 :UInt32; }
+  struct Duration @0xe8a1c5d27b3f6007 { seconds @0 :Int64; nanoseconds @1 :UInt32; }
+  annotation boxed @0xd3b8e61f7a4c9026 (struct) :Void;
+  struct Narrow $boxed { value @0 :Int32; }
+  struct Wide $boxed { value @0 :Int64; }
+)";
+
+TEST(SchemaOutline, TellsTypesWithTheSameFieldsButAnotherMeaning) {
+  const auto conflict = [](const std::string& one, const std::string& other) {
+    const std::string start = kBuiltIn + R"(
+      struct Micros { count @0 :Int64; }
+      struct Grown { value @0 :Int64; unit @1 :Text; }
+      interface A {}
+      struct S { seen @0 :)";
+    return Conflict(start + one + "; }", start + other + "; }");
+  };
+  for (const auto& [one, other] :
+       std::map<std::string, std::string>{{"Time", "Duration"},
+                                          {"Micros", "Time"},
+                                          {"List(Int64)", "List(Time)"},
+                                          {"Keys(Text)", "Map(Text, Text)"},
+                                          {"Wide", "Optional(Wide)"},
+                                          {"Optional(Time)", "Optional(Duration)"},
+                                          {"Map(Text, Narrow)", "Map(Text, Wide)"},
+                                          {"Keys(Data)", "Keys(Text)"}}) {
+    EXPECT_THAT(conflict(one, other),
+                AllOf(HasSubstr("`seen`, field 0 of S"), HasSubstr("has another type")))
+        << one;
+  }
+  EXPECT_EQ(conflict("Map(Time, Wide)", "Map(Time, Grown)"), "");
+  EXPECT_EQ(conflict("List(Int64)", "List(Wide)"), "");
+}
+
 TEST(SchemaOutline, IsBoundedAndNeverTrusted) {
   std::string many = "interface A {}\nstruct S {\n";
   for (int i = 0; i < 6000; ++i) {
@@ -351,6 +389,17 @@ TEST(UnknownFields, DeeperStopTheActorOnlyIfTheyHaveAValue) {
   EXPECT_EQ(Meet(older, newer, "(next = (next = (p = (d = 0x\"00\"))))"), "stops at P.d");
   EXPECT_EQ(Meet(older, newer, "(p = (q = (x = 1)))"), "stops at P.q");
   EXPECT_EQ(Meet(older, newer, "(p = (y = true))", UnknownFields::Search::kUnionMembers), "runs");
+}
+
+TEST(UnknownFields, HaveAValueIfTheyAreZeroButNotTheirDefault) {
+  const std::string start = kBuiltIn + "struct S { m @0 :Map(Text, P); } struct P { x @0 :Int8; ";
+  const auto meet = [&](const std::string& fields) {
+    return Meet(start + "}", start + "o @1 :Optional(Wide); d @2 :Duration = (seconds = 30); }",
+                "(m = (entries = [(key = \"k\", value = (" + fields + "))]))");
+  };
+  EXPECT_EQ(meet("x = 1, o = (none = void)"), "runs");
+  EXPECT_EQ(meet("o = (some = (value = 0))"), "stops at P.o");
+  EXPECT_EQ(meet("d = (seconds = 0)"), "stops at P.d");
 }
 
 TEST(UnknownFields, AreFoundInAListThatHasBecomeOneOfStructs) {

@@ -125,6 +125,31 @@ export type RefParam<T> = (T extends keyof Actors ? Actors[T] : Actor) | string;
 /** A 64-bit integer. It is a `bigint` if it is above 2^53, because a `number` would be rounded. */
 export type Integer = number | bigint;
 
+/** A length of time. In parameters, you can also write a string, such as `"90s"` or `"1h30m"`. */
+export class Duration {
+  constructor(milliseconds: number);
+  static milliseconds(count: number): Duration;
+  static seconds(count: number): Duration;
+  static minutes(count: number): Duration;
+  static hours(count: number): Duration;
+  /** May have a fraction, or be infinite. */
+  readonly milliseconds: number;
+  readonly seconds: number;
+  /** Returns the milliseconds, so that you can compare durations with `<`. */
+  valueOf(): number;
+  /** Returns a text such as `"1.5s"`. */
+  toString(): string;
+  toJSON(): string;
+}
+/** A duration in parameters. */
+export type DurationParam = Duration | `${number}${string}${"s" | "m" | "h"}` | `${number}${"s" | "m" | "h"}`;
+/** A map in parameters: a `Map`, or an object whose names are the keys. */
+export type MapParam<Key, Value> =
+  | ReadonlyMap<Key, Value>
+  | { readonly [Name in Extract<Key, string | number>]?: Value };
+/** A set in parameters: a `Set`, or an array without repeated items. */
+export type SetParam<Key> = ReadonlySet<Key> | ReadonlyArray<Key>;
+
 /** The actor types of your cluster. `troupe-client types URL` writes them. */
 export interface Actors {}
 /** For each interface of topics, the messages and their parameters. */

@@ -21,6 +21,7 @@ const givesUpCluster = 10_000; // After so long without its cluster, one node ca
 const topicSilence = 20_000; // Nodes send something to readers of a topic every 15 seconds.
 
 export { DeclaredError, TroupeError, declaredError } from "./answers.js";
+export { Duration } from "./duration.js";
 export { SocketClient } from "./socket.js";
 
 export class Client {

@@ -60,8 +60,11 @@ function members(types, base) {
 const integers = new Set(["Int64", "UInt64"]); // Components for integers that may be above 2^53.
 const schemaIn = (body) => body.content["application/json"].schema;
 const componentOf = (schema) => schema.$ref?.split("/").pop();
-const imported = ["Actor", "Integer", "Method", "Ref", "RefParam"];
-const taken = new Set([...imported, "Array", "Uint8Array"]);
+const imported = [
+  ...["Actor", "Duration", "Integer", "Method", "Ref"],
+  ...["DurationParam", "MapParam", "RefParam", "SetParam"],
+];
+const taken = new Set([...imported, "Array", "Date", "Map", "Set", "Uint8Array"]);
 // Names in schemas have no underscores.
 const identifier = (name) => (taken.has(name) ? `${name}_` : name.replace(/\W/g, "_"));
 
@@ -71,6 +74,10 @@ function typeOf(schema, isResult, schemas, named) {
   if (schema.$ref) {
     return integers.has(componentOf(schema)) ? "Integer" : named(componentOf(schema), isResult);
   }
+  if (schema["x-troupe-optional"]) return `${inner(schema.anyOf[0])} | null`;
+  const format = schema.anyOf?.[0].format;
+  if (format === "date-time") return isResult ? "Date" : "Date | string";
+  if (format === "go-duration") return isResult ? "Duration" : "DurationParam";
   if (schema.anyOf) {
     const types = new Set(schema.anyOf.map(inner));
     // Only a struct can be null. For other parameters, null is the same as leaving them out.
@@ -85,6 +92,10 @@ function typeOf(schema, isResult, schemas, named) {
     const type = JSON.stringify(schema.description.match(/interface (.+)$/)?.[1] ?? "");
     return isResult ? `Ref<${type}> | null` : `RefParam<${type}> | null`;
   }
+  const kind = isResult ? "" : "Param";
+  const keys = schema["x-troupe-keys"];
+  if (keys) return `Map${kind}<${inner(keys)}, ${inner(schema.additionalProperties)}>`;
+  if (schema.uniqueItems) return `Set${kind}<${inner(schema.items)}>`;
   if (schema.type === "array") return `Array<${inner(schema.items)}>`;
   if (schema.type === "integer") return "number";
   if (schema.type !== "object") return schema.type;

@@ -8,6 +8,12 @@
 //   enum                 the enumerant's name, or its number if this schema does not know it
 //   struct, group        an object; of a union, only the member that is set
 //   Void                 null
+//   Troupe.Map           an object; each key is written as a string, such as "17" or "true"
+//   Troupe.Set           a list
+//   Troupe.Optional      the value, or null
+//   Troupe.Time          a string as in RFC 3339, such as "2030-01-31T12:00:00Z"
+//   Troupe.Duration      a string with seconds, such as "1.5s"; other units are read, too
+//   a box                its value
 //   a ref, ActorRef      a string such as "Account/alice", or null
 //
 // For one event loop only.

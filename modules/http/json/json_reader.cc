@@ -4,9 +4,11 @@
 #include <limits>
 #include <map>
 #include <set>
+#include <tuple>
 #include <utility>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -18,6 +20,7 @@
 #include "troupe/actors/calls/limits.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/ref.h"
+#include "troupe/actors/schemas/value_form.h"
 #include "troupe/actors/troupe.capnp.h"
 #include "troupe/http/json/json_message.h"
 #include "troupe/http/json/parse_json.h"
@@ -94,7 +97,7 @@ class JsonReader {
              const std::function<bool(uint64_t)>& hides)
       : refs_(refs), map_(map), hides_(hides) {}
 
-  void Read(const Value& in, capnp::DynamicStruct::Builder out) {
+  void ReadFields(const Value& in, capnp::DynamicStruct::Builder out) {
     if (!in.IsObject()) Refuse("an object", in);
     std::set<std::string_view> seen;
     std::map<unsigned, const Value*> values;  // By field, so that their order changes no byte.
@@ -120,12 +123,27 @@ class JsonReader {
   }
 
  private:
+  // Counts levels of the message as long as this object exists. A map or an optional takes more of
+  // them than its JSON shows.
+  class Deeper {
+   public:
+    Deeper(JsonReader& reader, size_t levels) : depth_(reader.depth_), before_(depth_) {
+      if (depth_ + levels > kJsonDepthMax) reader.Throw("the values are nested too deeply");
+      depth_ += levels;
+    }
+    ~Deeper() { depth_ = before_; }
+    KJ_DISALLOW_COPY(Deeper);
+
+   private:
+    size_t& depth_;
+    const size_t before_;
+  };
+
   // Adds a name to the path of the value that is being read, as long as this object exists. Error
   // messages show this path.
   class Within {
    public:
-    Within(JsonReader& reader, std::string name) : path_(reader.path_) {
-      if (path_.size() >= kJsonDepthMax) reader.Throw("the values are nested too deeply");
+    Within(JsonReader& reader, std::string name) : deeper_(reader, 1), path_(reader.path_) {
       path_.push_back(name.size() > kShownMax ? name.substr(0, kShownMax) + "..."
                                               : std::move(name));
     }
@@ -133,6 +151,7 @@ class JsonReader {
     KJ_DISALLOW_COPY(Within);
 
    private:
+    const Deeper deeper_;
     std::vector<std::string>& path_;
   };
 
@@ -153,20 +172,22 @@ class JsonReader {
               : absl::StrCat("there is no such field; expected ", absl::StrJoin(names, ", ")));
   }
 
+  // Null stands for a field's default. But an optional with another default must be able to be
+  // none.
   void ReadField(const Value& in, capnp::StructSchema::Field field,
                  capnp::DynamicStruct::Builder out) {
+    const bool takes_null = FormOf(field.getType()) == ValueForm::kOptional &&
+                            field.getProto().getSlot().getHadExplicitDefault();
+    if (in.IsNull() && !takes_null) return out.clear(field);
+    ReadValue(in, field, out);
+  }
+
+  void ReadValue(const Value& in, capnp::StructSchema::Field field,
+                 capnp::DynamicStruct::Builder out) {
     const capnp::Type type = field.getType();
-    if (type.isVoid()) {
-      if (!in.IsNull()) Refuse("null", in);
-      return out.set(field, capnp::VOID);
-    }
-    if (in.IsNull()) return out.clear(field);
-    if (field.getProto().isGroup() || (type.isStruct() && !IsRef(type))) {
+    if (type.isStruct()) {  // Also a group.
       if (!field.getProto().isGroup()) TakeRoom(type, 1);
-      return Read(in, out.init(field).as<capnp::DynamicStruct>());
-    }
-    if (type.isStruct()) {
-      return WriteActor(ActorIn(in), out.init(field).as<schema::ActorRef>());
+      return ReadStruct(in, out.init(field).as<capnp::DynamicStruct>());
     }
     if (type.isList()) {
       const auto items = ListIn(in, type);
@@ -181,15 +202,125 @@ class JsonReader {
     out.set(field, ValueIn(in, type));
   }
 
+  void ReadStruct(const Value& in, capnp::DynamicStruct::Builder out) {
+    const capnp::StructSchema schema = out.getSchema();
+    switch (const ValueForm form = FormOf(schema)) {
+      case ValueForm::kPlain:
+        if (!IsRef(schema)) return ReadFields(in, out);
+        return WriteActor(ActorIn(in), out.as<schema::ActorRef>());
+      case ValueForm::kOptional:
+        if (in.IsNull()) return;
+        [[fallthrough]];
+      case ValueForm::kBox: {
+        const Deeper deeper(*this, 1);
+        return ReadValue(in, InnerOf(schema), out);
+      }
+      case ValueForm::kMap:
+        return ReadEntries(MapIn(in, schema), out);
+      case ValueForm::kSet:
+        return ReadEntries(SetIn(in, schema), out);
+      case ValueForm::kTime:
+      case ValueForm::kDuration:
+        return WriteSpan(SpanIn(in, form), out);
+    }
+  }
+
+  // The entries of a map or a set, by what their keys mean. So their order in the text changes no
+  // byte, and two spellings of one key, such as "60s" and "1m", are noticed.
+  struct Entry {
+    std::string name;  // For the path.
+    const Value* key;
+    const Value* value = nullptr;
+  };
+  using Meaning = std::tuple<int64_t, uint64_t, absl::Duration, std::string>;
+  using Entries = std::map<Meaning, Entry>;
+
+  Entries MapIn(const Value& in, capnp::StructSchema map) {
+    static const Value kTrue(true), kFalse(false);
+    if (!in.IsObject()) Refuse("a map, as an object", in);
+    TakeRoom(EntriesOf(map).getType().asList().getElementType(), in.MemberCount());
+    const capnp::Type type = Unboxed(EntryKeyOf(map).getType());
+    Entries entries;
+    for (const auto& member : in.GetObject()) {
+      Entry entry{std::string(TextOf(member.name)), &member.name, &member.value};
+      if (type.isBool() && entry.name == "true") entry.key = &kTrue;
+      if (type.isBool() && entry.name == "false") entry.key = &kFalse;
+      Add(std::move(entry), type, entries);
+    }
+    return entries;
+  }
+
+  Entries SetIn(const Value& in, capnp::StructSchema set) {
+    const capnp::Type type = Unboxed(EntryKeyOf(set).getType());
+    Entries entries;
+    for (const Value& key : ListIn(in, EntriesOf(set).getType()))
+      Add({absl::StrCat(entries.size()), &key}, type, entries);
+    return entries;
+  }
+
+  void Add(Entry entry, capnp::Type key_type, Entries& entries) {
+    const Within within(*this, entry.name);
+    const Value& key = *entry.key;
+    if (!entries.emplace(MeaningOf(key, key_type), std::move(entry)).second)
+      Throw(absl::StrCat("expected each key only once, got ", Shown(key), " again"));
+  }
+
+  Meaning MeaningOf(const Value& key, capnp::Type type) const {
+    if (const ValueForm form = FormOf(type); IsSpan(form)) return {0, 0, SpanIn(key, form), ""};
+    if (type.isData()) return {0, 0, {}, BytesIn(key)};
+    if (type.isInterface() || (type.isStruct() && IsRef(type))) {
+      const ActorId actor = ActorIn(key);
+      return {0, actor.type, {}, std::string(actor.key)};
+    }
+    if (type.isStruct() || type.isList()) Throw("the schema has a struct or a list as a key");
+    switch (const auto value = ValueIn(key, type); value.getType()) {
+      case capnp::DynamicValue::BOOL:
+        return {value.as<bool>(), 0, {}, ""};
+      case capnp::DynamicValue::INT:
+        return {value.as<int64_t>(), 0, {}, ""};
+      case capnp::DynamicValue::UINT:
+        return {0, value.as<uint64_t>(), {}, ""};
+      case capnp::DynamicValue::ENUM:
+        return {value.as<capnp::DynamicEnum>().getRaw(), 0, {}, ""};
+      case capnp::DynamicValue::TEXT:
+        return {0, 0, {}, std::string(TextOf(key))};
+      default:
+        Throw("the schema has a key that is a floating-point number or Void");
+    }
+  }
+
+  void ReadEntries(const Entries& entries, capnp::DynamicStruct::Builder out) {
+    if (entries.empty()) return;
+    const capnp::StructSchema schema = out.getSchema();
+    const Deeper deeper(*this, 2);  // The list, and its elements.
+    auto list =
+        out.init(EntriesOf(schema), static_cast<unsigned>(entries.size())).as<capnp::DynamicList>();
+    unsigned index = 0;
+    for (const auto& [meaning, entry] : entries) {
+      const Within within(*this, entry.name);
+      auto fields = list[index++].as<capnp::DynamicStruct>();
+      ReadValue(*entry.key, EntryKeyOf(schema), fields);
+      if (entry.value != nullptr) ReadValue(*entry.value, EntryValueOf(schema), fields);
+    }
+  }
+
+  static bool IsSpan(ValueForm form) {
+    return form == ValueForm::kTime || form == ValueForm::kDuration;
+  }
+  // A bare number is refused, because some callers would mean seconds and others milliseconds.
+  absl::Duration SpanIn(const Value& in, ValueForm form) const {
+    const auto span = ParseSpan(form, TextOf(in));
+    if (!span) Refuse(ExpectedSpan(form), in);
+    return *span;
+  }
+
   void ReadList(Value::ConstArray items, capnp::DynamicList::Builder out) {
     const capnp::Type type = out.getSchema().getElementType();
     for (unsigned i = 0; i < items.Size(); ++i) {
       const Within within(*this, absl::StrCat(i));
       const Value& in = items[i];
-      if (type.isStruct() && IsRef(type)) {
-        WriteActor(ActorIn(in), out[i].as<schema::ActorRef>());
-      } else if (type.isStruct()) {
-        Read(in, out[i].as<capnp::DynamicStruct>());
+      if (type.isStruct()) {
+        ReadStruct(in, out[i].as<capnp::DynamicStruct>());
       } else if (type.isList()) {
         const auto inner = ListIn(in, type);
         ReadList(inner, out.init(i, inner.Size()).as<capnp::DynamicList>());
@@ -304,7 +435,9 @@ class JsonReader {
     if (in.IsString()) {
       KJ_IF_MAYBE (found, schema.findEnumerantByName(StringOf(in))) return *found;
     }
-    if (in.IsNumber()) return {schema, Integer<uint16_t>(in)};
+    // As the key of a map, a number is a string.
+    if (in.IsNumber() || (in.IsString() && absl::ascii_isdigit(*in.GetString())))
+      return {schema, Integer<uint16_t>(in)};
     std::vector<std::string> names;
     for (auto one : schema.getEnumerants()) names.push_back(one.getProto().getName().cStr());
     Refuse(absl::StrCat("one of ", absl::StrJoin(names, ", ")), in);
@@ -346,6 +479,7 @@ class JsonReader {
   const ClusterState& map_;
   const std::function<bool(uint64_t)>& hides_;
   std::vector<std::string> path_;
+  size_t depth_ = 0;
   size_t struct_bytes_ = 0;
 };
 
@@ -365,7 +499,7 @@ void FromJson(std::string_view json, capnp::DynamicStruct::Builder out,
         Failed(absl::StrCat("this is not valid JSON: ", rapidjson::GetParseError_En(parsed.Code()),
                             " At byte ", parsed.Offset(), ".")));
   }
-  JsonReader(refs, map, hides).Read(document, out);
+  JsonReader(refs, map, hides).ReadFields(document, out);
 }
 
 }  // namespace troupe

@@ -8,6 +8,7 @@
 #include "troupe/actors/any_ref.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/ref.h"
+#include "troupe/actors/schemas/value_form.h"
 #include "troupe/actors/troupe.capnp.h"
 #include "troupe/http/json/json_message.h"
 #include "troupe/runtime/json_text.h"
@@ -21,10 +22,7 @@ class JsonWriter {
  public:
   JsonWriter(const ClusterState& map, std::string& out) : map_(map), out_(out) {}
 
-  void Write(capnp::DynamicStruct::Reader value) {
-    if (value.getSchema().getProto().getId() == capnp::typeId<schema::ActorRef>()) {
-      return WriteRef(ReadActor(value.as<schema::ActorRef>()));
-    }
+  void WriteFields(capnp::DynamicStruct::Reader value) {
     out_ += '{';
     bool first = true;
     auto add = [&](capnp::StructSchema::Field field) {
@@ -42,10 +40,10 @@ class JsonWriter {
   void WriteField(capnp::DynamicStruct::Reader value, capnp::StructSchema::Field field) {
     const capnp::Type type = field.getType();
     // A struct type can have a field of its own type. Writing the default values of such a field
-    // would never end, so a struct that is not set is written as null.
+    // would never end, so a struct that is not set is written as null. A map or a time is not.
     const bool group = field.getProto().isGroup();
     const bool may_lack = !group && (type.isStruct() || type.isInterface() || type.isAnyPointer());
-    if (may_lack && !value.has(field)) {
+    if (may_lack && !value.has(field) && FormOf(type) == ValueForm::kPlain) {
       out_ += "null";
     } else {
       Write(value.get(field), type);
@@ -79,7 +77,7 @@ class JsonWriter {
       case capnp::DynamicValue::ENUM:
         return WriteEnum(value.as<capnp::DynamicEnum>());
       case capnp::DynamicValue::STRUCT:
-        return Write(value.as<capnp::DynamicStruct>());
+        return WriteStruct(value.as<capnp::DynamicStruct>());
       case capnp::DynamicValue::CAPABILITY: {
         auto hook = capnp::ClientHook::from(value.as<capnp::DynamicCapability>());
         const ActorId* actor = FindActor(*hook);
@@ -89,6 +87,49 @@ class JsonWriter {
         out_ += "null";
         return;
     }
+  }
+
+  void WriteStruct(capnp::DynamicStruct::Reader value) {
+    const capnp::StructSchema schema = value.getSchema();
+    switch (const ValueForm form = FormOf(schema)) {
+      case ValueForm::kPlain:
+        if (schema.getProto().getId() != capnp::typeId<schema::ActorRef>())
+          return WriteFields(value);
+        return WriteRef(ReadActor(value.as<schema::ActorRef>()));
+      case ValueForm::kBox:
+        return Write(Unboxed(value), InnerOf(schema).getType());
+      case ValueForm::kOptional:
+        if (const auto some = ReadOptional(value)) return Write(*some, InnerOf(schema).getType());
+        out_ += "null";
+        return;
+      case ValueForm::kMap:
+      case ValueForm::kSet:
+        return WriteEntries(value, form);
+      case ValueForm::kTime:
+      case ValueForm::kDuration:
+        out_ += QuotedJson(FormatSpan(form, ReadSpan(value)));
+        return;
+    }
+  }
+
+  void WriteEntries(capnp::DynamicStruct::Reader value, ValueForm form) {
+    const capnp::StructSchema schema = value.getSchema();
+    const auto key = EntryKeyOf(schema);
+    out_ += form == ValueForm::kMap ? '{' : '[';
+    const size_t first = out_.size();
+    for (const auto item : value.get(EntriesOf(schema)).as<capnp::DynamicList>()) {
+      const auto entry = item.as<capnp::DynamicStruct>();
+      if (out_.size() > first) out_ += ',';
+      const size_t name = out_.size();
+      Write(entry.get(key), key.getType());
+      if (form == ValueForm::kSet) continue;
+      // In JSON, a name is always a string.
+      if (out_[name] != '"') out_.replace(name, out_.npos, QuotedJson(out_.substr(name)));
+      out_ += ':';
+      const auto field = EntryValueOf(schema);
+      Write(entry.get(field), field.getType());
+    }
+    out_ += form == ValueForm::kMap ? '}' : ']';
   }
 
   template <typename T>
@@ -133,7 +174,7 @@ class JsonWriter {
 
 std::string ToJson(capnp::DynamicStruct::Reader message, const ClusterState& map) {
   std::string out;
-  JsonWriter(map, out).Write(message);
+  JsonWriter(map, out).WriteFields(message);
   return out;
 }
 

@@ -7,15 +7,18 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
 #include "kj/debug.h"
 #include "troupe/actors/schemas.capnp.h"
+#include "troupe/actors/schemas/value_form.h"
 #include "troupe/actors/troupe.capnp.h"
 #include "troupe/runtime/json_text.h"
 
 namespace troupe {
 namespace {
 
-// Ids of annotations, as in troupe.capnp.
+// Ids as in troupe.capnp.
+constexpr uint64_t kTroupeFile = 0xd8a5f9c3b1e04672ull;
 constexpr uint64_t kReadOnlyMark = 0xc0f8a7b2d3e41596ull;
 constexpr uint64_t kDeadlineMark = 0x97d3f1a86c2e4b05ull;
 // The annotations that change what a caller of the method may rely on.
@@ -25,6 +28,15 @@ constexpr std::pair<uint64_t, const char*> kMethodMarks[] = {
 };
 
 std::string ShortNameOf(capnp::Schema schema) { return schema.getShortDisplayName().cStr(); }
+
+// Returns nothing unless the field is a struct for which the schema sets a default.
+std::optional<capnp::DynamicStruct::Reader> DefaultStructOf(capnp::StructSchema::Field field) {
+  const auto proto = field.getProto();
+  if (!proto.isSlot() || !proto.getSlot().getHadExplicitDefault()) return std::nullopt;
+  const auto value = proto.getSlot().getDefaultValue();
+  if (!value.isStruct()) return std::nullopt;
+  return value.getStruct().getAs<capnp::DynamicStruct>(field.getType().asStruct());
+}
 
 // Writes schemas in the schema language of Cap'n Proto, for people who want to call the actors.
 // Leaves out what they do not need, such as most annotations.
@@ -40,7 +52,9 @@ class SchemaPrinter {
       if (schema.getProto().isEnum()) {
         WriteEnum(schema.asEnum(), out);
       } else {
-        absl::StrAppend(&out, "struct ", ShortNameOf(schema), " {\n");
+        absl::StrAppend(&out, "struct ", ShortNameOf(schema),
+                        FormOf(schema.asStruct()) == ValueForm::kBox ? " $Troupe.boxed" : "",
+                        " {\n");
         WriteFields(schema.asStruct(), "  ", out);
         out += "}\n";
       }
@@ -59,6 +73,9 @@ class SchemaPrinter {
                                              "Float32", "Float64", "Text",   "Data"};
     if (type.isList()) return absl::StrCat("List(", TypeName(type.asList().getElementType()), ")");
     if (type.isStruct()) {
+      if (FormOf(type) != ValueForm::kPlain &&
+          type.asStruct().getProto().getScopeId() == kTroupeFile)
+        return BuiltInName(type.asStruct());
       Use(type.asStruct());
       return ShortNameOf(type.asStruct());
     }
@@ -71,7 +88,19 @@ class SchemaPrinter {
     return which < std::size(kNames) ? kNames[which] : "AnyPointer";
   }
 
+  // Returns a name such as "Troupe.Set(Text)".
+  std::string BuiltInName(capnp::StructSchema schema) {
+    const std::string name = "Troupe." + ShortNameOf(schema);
+    if (!schema.getProto().getIsGeneric()) return name;
+    const auto types = schema.getBrandArgumentsAtScope(schema.getProto().getId());
+    std::vector<std::string> arguments;
+    for (unsigned i = 0; i < schema.getProto().getParameters().size(); ++i)
+      arguments.push_back(TypeName(types[i]));
+    return absl::StrCat(name, "(", absl::StrJoin(arguments, ", "), ")");
+  }
+
   static std::string Default(capnp::StructSchema::Field field) {
+    if (const auto value = DefaultStructOf(field)) return kj::str(" = ", *value).cStr();
     const auto value = DefaultOf(field);
     if (!value) return "";
     // In the schema language, the names of enums have no quotes.
@@ -184,6 +213,11 @@ std::optional<Json> DefaultOf(capnp::StructSchema::Field field) {
       const auto names = field.getType().asEnum().getEnumerants();
       if (value.getEnum() >= names.size()) return std::nullopt;
       return Json(names[value.getEnum()].getProto().getName().cStr());
+    }
+    case capnp::schema::Value::STRUCT: {
+      const ValueForm form = FormOf(field.getType());
+      if (form != ValueForm::kTime && form != ValueForm::kDuration) return std::nullopt;
+      return Json(FormatSpan(form, ReadSpan(*DefaultStructOf(field))));
     }
     default:
       return std::nullopt;

@@ -23,7 +23,7 @@ namespace troupe {
 
 // Returns the default value that the schema sets for a field, as JSON. An enum value is returned as
 // its name in quotes. Returns nullopt if the schema sets no default value, or if the field is not a
-// number, a text, an enum or a bool.
+// number, a text, an enum, a bool, a time or a duration.
 std::optional<Json> DefaultOf(capnp::StructSchema::Field field);
 
 class TypeSchema {

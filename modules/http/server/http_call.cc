@@ -7,6 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/names/observer_key.h"
+#include "troupe/actors/schemas/value_form.h"
 #include "troupe/actors/who_calls.h"
 #include "troupe/http/server/http_topics.h"
 #include "troupe/http/server/node_pages.h"
@@ -55,18 +56,25 @@ kj::Promise<HttpReply> SendElsewhere(Host& host, NodePages& pages) {
   });
 }
 
-// Returns the parameters in the query as a JSON object. The values of Bool, floating-point, list
-// and struct fields must be JSON already, such as `true` in `?dry=true`. All other values become
-// JSON strings.
+// Returns true if a value of this type can be a string in JSON.
+bool TakesString(capnp::Type type) {
+  const ValueForm form = FormOf(type);
+  if (form == ValueForm::kBox || form == ValueForm::kOptional)
+    return TakesString(InnerOf(type.asStruct()).getType());
+  if (type.isStruct()) return form == ValueForm::kTime || form == ValueForm::kDuration;
+  return !type.isBool() && !type.isFloat32() && !type.isFloat64() && !type.isList() &&
+         !type.isVoid();
+}
+
+// Returns the parameters in the query as a JSON object. The values of Bool, floating-point, list,
+// map, set and struct fields must be JSON already, such as `true` in `?dry=true`. All other values
+// become JSON strings.
 std::string JsonOf(const HttpRequest& request, const TypeSchema::Method& method) {
   std::string out;
   for (const auto& [name, value] : request.query) {
     bool quoted = true;
-    KJ_IF_MAYBE (field, method.schema.getParamType().findFieldByName(name.c_str())) {
-      const auto type = field->getType();
-      quoted = !type.isBool() && !type.isFloat32() && !type.isFloat64() && !type.isList() &&
-               !type.isVoid() && !type.isStruct();
-    }
+    KJ_IF_MAYBE (field, method.schema.getParamType().findFieldByName(name.c_str()))
+      quoted = TakesString(field->getType());
     absl::StrAppend(&out, out.empty() ? "{" : ",", QuotedJson(name), ":",
                     quoted ? QuotedJson(value) : value);
   }

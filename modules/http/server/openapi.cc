@@ -1,5 +1,6 @@
 #include "troupe/http/server/openapi.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -11,6 +12,7 @@
 #include "absl/time/time.h"
 #include "capnp/schema.h"
 #include "troupe/actors/call_origin.h"
+#include "troupe/actors/schemas/value_form.h"
 #include "troupe/actors/troupe.capnp.h"
 #include "troupe/patterns/group.capnp.h"
 #include "troupe/patterns/topic.capnp.h"
@@ -124,10 +126,12 @@ class OpenApiTypes {
     }
     Json type = Type(field.getType(), is_result);
     // In parameters, null stands for the default value.
-    const bool nullable = !is_result || field.getType().isStruct();
-    if (nullable && !field.getType().isVoid() && !field.getType().isInterface()) {
-      type = AnyOf({type, OfType("null")});
-    }
+    const capnp::Type of_field = field.getType();
+    const ValueForm form = FormOf(of_field);
+    const bool nullable = !is_result || (of_field.isStruct() && form == ValueForm::kPlain);
+    const bool has_null =
+        of_field.isVoid() || of_field.isInterface() || form == ValueForm::kOptional;
+    if (nullable && !has_null) type = AnyOf({type, OfType("null")});
     if (const auto value = DefaultOf(field); value && !is_result) type.Add({{"default", *value}});
     return type;
   }
@@ -188,16 +192,44 @@ class OpenApiTypes {
       case Which::ENUM:
         return Use(type.asEnum(), is_result);
       case Which::STRUCT:
-        if (type.asStruct().getProto().getId() == capnp::typeId<schema::ActorRef>()) {
-          return Ref("an actor of any type");
-        }
-        return Use(type.asStruct(), is_result);
+        return Struct(type.asStruct(), is_result);
       case Which::INTERFACE:
         return Ref(absl::StrCat("an actor with the interface ",
                                 type.asInterface().getShortDisplayName().cStr()));
       default:
         return OfType("null");
     }
+  }
+  // The members that begin with x-troupe tell troupe's clients what JSON Schema cannot say.
+  Json Struct(capnp::StructSchema schema, bool is_result) {
+    const auto of = [&](capnp::StructSchema::Field field) {
+      return Type(field.getType(), is_result);
+    };
+    switch (FormOf(schema)) {
+      case ValueForm::kPlain:
+        break;
+      case ValueForm::kBox:
+        return of(InnerOf(schema));
+      case ValueForm::kOptional:
+        return AnyOf({of(InnerOf(schema)), OfType("null")}).Add({{"x-troupe-optional", true}});
+      case ValueForm::kMap:
+        return OfType("object").Add({{"additionalProperties", of(EntryValueOf(schema))},
+                                     {"x-troupe-keys", of(EntryKeyOf(schema))}});
+      case ValueForm::kSet:
+        return OfType("array").Add({{"items", of(EntryKeyOf(schema))}, {"uniqueItems", true}});
+      case ValueForm::kTime:
+        return OrInfinite(OfType("string").Add({{"format", "date-time"}}));
+      case ValueForm::kDuration:
+        // The standard format "duration" has neither fractions of seconds nor a sign.
+        return OrInfinite(OfType("string").Add(
+            {{"format", "go-duration"}, {"pattern", "^-?([0-9]+([.][0-9]+)?([num]?s|m|h))+$"}}));
+    }
+    if (schema.getProto().getId() == capnp::typeId<schema::ActorRef>())
+      return Ref("an actor of any type");
+    return Use(schema, is_result);
+  }
+  static Json OrInfinite(const Json& finite) {
+    return AnyOf({finite, OneOfTexts({"Infinity", "-Infinity"})});
   }
   static Json Ref(const std::string& what) {
     return Json::Object({{"type", JsonList{"string", "null"}},
@@ -221,12 +253,19 @@ class OpenApiTypes {
     for (char& c : name) c = c == '$' ? '.' : c;
     const uint64_t first = owners_.try_emplace(name, id).first->second;
     if (first != id) absl::StrAppend(&name, ".", absl::Hex(id));
+    if (schema.getProto().getIsGeneric()) {  // Each list of arguments makes another type.
+      std::vector<capnp::Schema>& uses = generic_uses_[id];
+      const size_t index = std::find(uses.begin(), uses.end(), schema) - uses.begin();
+      if (index == uses.size()) uses.push_back(schema);
+      if (index > 0) absl::StrAppend(&name, ".", index + 1);
+    }
     return is_result || schema.getProto().isEnum() ? name : name + ".Input";
   }
 
   // For each name of a schema: the id of the type that has got this name. The names with the id 0
   // belong to schemas that are not made from a type.
   std::map<std::string, uint64_t> owners_ = {{"Int64", 0}, {"UInt64", 0}, {"Problem", 0}};
+  std::map<uint64_t, std::vector<capnp::Schema>> generic_uses_;  // By id.
   std::set<std::string> used_;
   std::vector<std::pair<capnp::Schema, bool>> waiting_;
 };

@@ -1,4 +1,5 @@
 troupe_cluster_tests(http troupe::all patterns_test_actors)
+troupe_schema(http_tests forms.capnp)
 troupe_process_tests(http_process PROGRAMS troupe-bank troupe-chat-node troupe-hello
   DEPENDS troupe::all)
 

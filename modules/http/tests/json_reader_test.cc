@@ -4,11 +4,14 @@
 #include <cstdlib>
 #include <limits>
 #include <optional>
+#include <tuple>
 
 #include "absl/strings/str_cat.h"
 #include "capnp/message.h"
 #include "capnp/schema.capnp.h"
+#include "forms.capnp.h"
 #include "troupe/http/json/json_message.h"
+#include "troupe/rpc/payload.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/random.h"
 
@@ -83,6 +86,89 @@ TEST(JsonStructs, EmptyOnesTakeNoMoreMemoryThanACall) {
   std::string json = R"({"nodes":[{})";
   for (int i = 0; i < 200'000; ++i) json += ",{}";
   ExpectRefusal<capnp::schema::CodeGeneratorRequest>(json + "]}", "bytes of a call");
+}
+
+// Returns what comes back of one member of Forms, or the error.
+std::string Echoed(const std::string& member, const std::string& json) {
+  const std::string start = absl::StrCat("{\"", member, "\":");
+  capnp::MallocMessageBuilder message;
+  const capnp::DynamicStruct::Builder root = message.initRoot<Forms>();
+  KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { FromJson(start + json + "}", root, {}, {}); }))
+    return Words(*e);
+  const Payload sent = Payload::Of(message);
+  capnp::FlatArrayMessageReader received(sent.words());  // It limits the depth, as a node does.
+  const std::string out = ToJson(received.getRoot<Forms>(), {});
+  return out.substr(start.size(), out.size() - start.size() - 1);
+}
+
+TEST(JsonForms, ComeBackAsTheyWereSent) {
+  const std::pair<const char*, const char*> cases[] = {
+      {"byText", R"({"":0,"a\"b":1.5,"entries":"NaN"})"},
+      {"byNumber",
+       R"({"-2":{"nothing":null},"10":{"byText":{}},"9007199254740993":{"next":null}})"},
+      {"byBool", R"({"false":[],"true":["a"]})"},
+      {"byShade", R"({"light":null,"dark":"","7":"newer"})"},
+      {"byData", R"({"AP8=":["a","b"]})"},
+      {"pauses", R"(["-Infinity","-0.500s","0s","0.000000001s","1.000001s","Infinity"])"},
+      {"counts", "[0,null,255]"},
+      {"time", R"("1969-12-31T23:59:59.999999999Z")"},
+      {"time", R"("0001-01-01T00:00:00Z")"},
+      {"time", R"("12030-01-31T12:00:00.250Z")"},
+      {"time", R"("Infinity")"},
+      {"time", R"("-Infinity")"},
+      {"next", R"({"next":{"nothing":null}})"}};
+  for (const auto& [member, json] : cases) EXPECT_EQ(Echoed(member, json), json);
+}
+
+TEST(JsonForms, HaveOneSpellingAndOneOrder) {
+  EXPECT_EQ(Echoed("time", R"("2030-01-31t13:30:00.5+01:30")"), R"("2030-01-31T12:00:00.500Z")");
+  EXPECT_EQ(Echoed("pauses", R"(["1h30m","250ms"])"), R"(["0.250s","5400s"])");
+  EXPECT_EQ(Echoed("byText", R"({"b":1,"a":2})"), R"({"a":2,"b":1})");
+}
+
+TEST(JsonForms, ThatAreLeftOutHaveTheirDefaults) {
+  const std::string start =
+      R"({"map":{},"set":[],"time":"1970-01-01T00:00:00Z","count":0,"period":"30s","note":null,)";
+  EXPECT_EQ(Echoed("defaults", "{}"), start + R"("unit":"kg"})");
+  EXPECT_EQ(Echoed("defaults", R"({"period":null,"note":null,"unit":null})"),
+            start + R"("unit":null})");
+}
+
+TEST(JsonForms, ThatAreWrongAreRefusedByName) {
+  const std::tuple<const char*, const char*, const char*> cases[] = {
+      {"byText", R"({"a":1,"a":2})", R"(field byText.a: expected each key only once, got "a")"},
+      {"byNumber", R"({"1":{},"01":{}})", "field byNumber.01: expected each key only once"},
+      {"pauses", R"(["60s","1m"])", R"(field pauses.1: expected each key only once, got "1m")"},
+      {"byText", R"([{"key":"a"}])", "field byText: expected a map, as an object, got a list"},
+      {"byText", R"({"a":null})", "field byText.a: expected a number, got null"},
+      {"byNumber", R"({"x":{}})", "field byNumber.x: expected a whole number"},
+      {"byNumber", R"({"1":{"time":"Infinity","counts":[]}})", "only one member of the union"},
+      {"byBool", R"({"yes":[]})", R"(expected true or false, got "yes")"},
+      {"byShade", R"({"pink":null})", "expected one of light, dark"},
+      {"pauses", "{}", "field pauses: expected a list"},
+      {"counts", "[256]", "field counts.0: expected a whole number from 0 to 255"}};
+  for (const auto& [member, json, error] : cases)
+    EXPECT_THAT(Echoed(member, json), testing::HasSubstr(error));
+  for (const char* json :
+       {"1896091200", R"("2030-01-31")", R"("2030-01-31T12:00:00")", R"("2030-02-30T12:00:00Z")",
+        R"("30-01-31T12:00:00Z")", R"("2030-01-31T12:00:00Z\u0000x")", R"("infinite-future")"})
+    EXPECT_THAT(Echoed("time", json), testing::HasSubstr("time: expected a time with its offset"));
+  for (const char* json : {"30", R"("30")", R"("")", R"("PT30S")", R"("9000000000000000000h")"})
+    EXPECT_THAT(Echoed("duration", json), testing::HasSubstr("expected a duration with its unit"));
+}
+
+// Otherwise the callee would fail, or the node that is to show them.
+TEST(JsonForms, ThatAreDeeperThanAMessageMayBeAreRefused) {
+  std::string in_map = R"({"nothing":null})", in_optional = in_map;
+  const auto refusal = testing::HasSubstr("nested too deeply");
+  for (int depth = 1; depth < 40; ++depth) {
+    in_map = absl::StrCat("{\"1\":", in_map, "}");
+    EXPECT_THAT(Echoed("byNumber", in_map), testing::Conditional(depth <= 15, in_map, refusal));
+    EXPECT_THAT(Echoed("next", in_optional),
+                testing::Conditional(depth <= 31, in_optional, refusal));
+    in_map = absl::StrCat("{\"byNumber\":", in_map, "}");
+    in_optional = absl::StrCat("{\"next\":", in_optional, "}");
+  }
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <compare>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,7 +12,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/str_split.h"
+#include "troupe/actors/schemas/value_form.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -20,6 +21,9 @@ namespace {
 using Value = capnp::DynamicValue::Reader;
 using State = capnp::DynamicStruct::Reader;
 using Test = std::function<bool(const Value&)>;
+using ActorTest = std::function<bool(const Condition::Actor&)>;
+// One part of a path. It returns nothing for what is not there, such as a key that a map lacks.
+using PathStep = std::function<std::optional<Value>(const Value&)>;
 
 enum class Operator : uint8_t { kIs, kIsNot, kLess, kAtMost, kMore, kAtLeast, kContains };
 constexpr std::string_view kOperators[] = {"=", "!=", "<", "<=", ">", ">=", "contains"};
@@ -50,11 +54,36 @@ std::string ListNames(Members members) {
                             got.empty() ? "nothing" : absl::StrCat("\"", std::string(got), "\""))));
 }
 
+bool HasEntries(capnp::Type type) {
+  return FormOf(type) == ValueForm::kMap || FormOf(type) == ValueForm::kSet;
+}
+
+capnp::DynamicList::Reader EntriesIn(const Value& map_or_set) {
+  const State in = map_or_set.as<capnp::DynamicStruct>();
+  return in.get(EntriesOf(in.getSchema())).as<capnp::DynamicList>();
+}
+
+std::optional<Value> StepIntoOptional(const Value& in) {
+  return ReadOptional(in.as<capnp::DynamicStruct>());
+}
+
+PathStep StepIntoField(capnp::StructSchema::Field field) {
+  return [field](const Value& in) -> std::optional<Value> {
+    const State parent = in.as<capnp::DynamicStruct>();
+    if (field.getProto().getDiscriminantValue() != capnp::schema::Field::NO_DISCRIMINANT) {
+      const auto set = parent.which();
+      if (set == nullptr || KJ_ASSERT_NONNULL(set) != field) return std::nullopt;
+    }
+    return parent.get(field);
+  };
+}
+
 // One comparison, as it was written.
 struct Comparison {
   std::string path;
   Operator op;
   std::string value;
+  bool is_null = false;  // The value is the word null, without quotes.
 
   [[noreturn]] void RefuseValue(const std::string& expected) const {
     Refuse(absl::StrCat(expected, " for ", path), value);
@@ -99,7 +128,7 @@ struct Comparison {
 
   Test OfList(capnp::ListSchema schema) const {
     if (op != Operator::kContains) Refuse("contains or .size after a list", path);
-    return [test = Comparison{path, Operator::kIs, value}.Of(schema.getElementType())](
+    return [test = Comparison{path, Operator::kIs, value, is_null}.Of(schema.getElementType())](
                const Value& got) {
       for (const Value element : got.as<capnp::DynamicList>()) {
         if (test(element)) return true;
@@ -108,7 +137,54 @@ struct Comparison {
     };
   }
 
+  Test OfEntries(capnp::StructSchema map_or_set) const {
+    if (op != Operator::kContains)
+      Refuse("contains or .size after a set or a map, or .KEY after a map", path);
+    return [is_wanted = IsEntryWith(value, map_or_set)](const Value& got) {
+      for (const Value entry : EntriesIn(got)) {
+        if (is_wanted(entry)) return true;
+      }
+      return false;
+    };
+  }
+
+  Test IsEntryWith(const std::string& key, capnp::StructSchema map_or_set) const {
+    const auto field = EntryKeyOf(map_or_set);
+    const Comparison with_key{"a key of " + path, Operator::kIs, key};
+    return [field, test = with_key.Of(field.getType())](const Value& entry) {
+      return test(entry.as<capnp::DynamicStruct>().get(field));
+    };
+  }
+
+  // Like a member of a union that is not set, an optional without a value meets no comparison.
+  Test OfOptional(capnp::StructSchema schema) const {
+    if (!is_null) {
+      return [test = Of(InnerOf(schema).getType())](const Value& got) {
+        const auto some = StepIntoOptional(got);
+        return some && test(*some);
+      };
+    }
+    if (op != Operator::kIs && op != Operator::kIsNot) Refuse("= or != before null", path);
+    return [wanted = op == Operator::kIsNot](const Value& got) {
+      return StepIntoOptional(got).has_value() == wanted;
+    };
+  }
+
+  Test OfSpan(ValueForm form) const {
+    const auto wanted = ParseSpan(form, value);
+    if (!wanted) RefuseValue(ExpectedSpan(form));
+    return [op = op, wanted = *wanted](const Value& got) {
+      const absl::Duration span = ReadSpan(got.as<capnp::DynamicStruct>());
+      return Holds(op, (span > wanted) <=> (span < wanted));
+    };
+  }
+
   Test Of(capnp::Type type) const {
+    const ValueForm form = FormOf(type);
+    if (form == ValueForm::kBox)
+      return [test = Of(Unboxed(type))](const Value& got) { return test(Unboxed(got)); };
+    if (form == ValueForm::kOptional) return OfOptional(type.asStruct());
+    if (HasEntries(type)) return OfEntries(type.asStruct());
     if (type.isList()) return OfList(type.asList());
     if (type.isText() || type.isData()) {
       return [op = op, wanted = value](const Value& got) {
@@ -116,7 +192,8 @@ struct Comparison {
         return Holds(op, {bytes.begin(), bytes.size()}, wanted);
       };
     }
-    if (op == Operator::kContains) Refuse("a text or a list before contains", path);
+    if (op == Operator::kContains) Refuse("a text, list, set or map before contains", path);
+    if (form == ValueForm::kTime || form == ValueForm::kDuration) return OfSpan(form);
     if (type.isEnum()) return OfEnum(type.asEnum());
     if (type.isStruct()) return OfUnion(type.asStruct());
     if (type.isBool()) {
@@ -132,54 +209,104 @@ struct Comparison {
       return WithInteger<int64_t>("a whole number");
     if (type.isUInt8() || type.isUInt16() || type.isUInt32() || type.isUInt64())
       return WithInteger<uint64_t>("a whole number from 0 on");
-    Refuse("a number, text, bool, enum, union or list to compare", path);
+    Refuse("a number, text, bool, enum, time, duration, union, list, set or map to compare", path);
   }
 
-  Condition Bind(capnp::StructSchema state) const {
-    if (path == "$key") {
-      return [op = op, wanted = value](std::string_view key, const State&) {
-        return Holds(op, key, wanted);
+  // Takes the next name from the front of `rest`: up to a dot or a bracket, or within brackets.
+  std::string TakeName(std::string_view& rest) const {
+    const bool has_brackets = rest.starts_with('[');
+    if (has_brackets || rest.starts_with('.')) rest.remove_prefix(1);
+    const size_t end = rest.find_first_of(has_brackets ? "]" : ".[");
+    if (has_brackets && end == rest.npos) Refuse("a closing bracket", path);
+    const std::string name(rest.substr(0, end));
+    rest.remove_prefix(name.size() + has_brackets);
+    return name;
+  }
+
+  // Returns the step for the next name in `rest`, and changes `type` to the one where it leads.
+  PathStep TakeStep(std::string_view& rest, capnp::Type& type) const {
+    const capnp::Type outer = type;
+    const ValueForm form = FormOf(outer);
+    if (form == ValueForm::kOptional || form == ValueForm::kBox) {
+      type = InnerOf(outer.asStruct()).getType();
+      return StepIntoField(InnerOf(outer.asStruct()));
+    }
+    if (rest == ".size" && (outer.isList() || HasEntries(outer))) {
+      rest = "";
+      type = capnp::schema::Type::UINT32;
+      return [is_list = outer.isList()](const Value& in) {
+        return Value((is_list ? in.as<capnp::DynamicList>() : EntriesIn(in)).size());
       };
     }
-    std::vector<capnp::StructSchema::Field> fields;
-    capnp::Type type = state;
-    bool size = false;
-    for (const std::string& name : std::vector<std::string>(absl::StrSplit(path, '.'))) {
-      if (type.isList() && name == "size") {
-        size = true;
-        type = capnp::schema::Type::UINT32;
-        continue;
-      }
-      if (!type.isStruct()) Refuse("a struct before each dot", path);
-      KJ_IF_MAYBE (field, type.asStruct().findFieldByName({name.c_str(), name.size()})) {
-        type = fields.emplace_back(*field).getType();
-      } else {
-        Refuse("one of the fields " + ListNames(type.asStruct().getFields()), name);
-      }
-    }
-    return [fields, size, test = Of(type)](std::string_view, const State& state) {
-      Value value = state;
-      for (const auto& field : fields) {
-        const State parent = value.as<capnp::DynamicStruct>();
-        if (field.getProto().getDiscriminantValue() != capnp::schema::Field::NO_DISCRIMINANT) {
-          const auto set = parent.which();
-          if (set == nullptr || KJ_ASSERT_NONNULL(set) != field) return false;
+    const std::string name = TakeName(rest);
+    if (form == ValueForm::kMap) {
+      const auto field = EntryValueOf(outer.asStruct());
+      type = field.getType();
+      return [field, is_wanted = IsEntryWith(name, outer.asStruct())](const Value& in) {
+        std::optional<Value> found;
+        for (const Value entry : EntriesIn(in)) {
+          if (is_wanted(entry)) found = entry.as<capnp::DynamicStruct>().get(field);
         }
-        value = parent.get(field);
+        return found;
+      };
+    }
+    if (!outer.isStruct() || form != ValueForm::kPlain)
+      Refuse("a struct or a map before each dot", path);
+    KJ_IF_MAYBE (field, outer.asStruct().findFieldByName({name.c_str(), name.size()})) {
+      type = field->getType();
+      return StepIntoField(*field);
+    }
+    Refuse("one of the fields " + ListNames(outer.asStruct().getFields()), name);
+  }
+
+  ActorTest OfState(capnp::StructSchema state) const {
+    std::vector<PathStep> steps;
+    capnp::Type type = state;
+    for (std::string_view rest = path; !rest.empty() || steps.empty();)
+      steps.push_back(TakeStep(rest, type));
+    return [steps, test = Of(type)](const Condition::Actor& actor) {
+      std::optional<Value> value = actor.state;
+      for (const PathStep& step : steps) {
+        if (value) value = step(*value);
       }
-      return test(size ? Value(value.as<capnp::DynamicList>().size()) : value);
+      return value && test(*value);
     };
+  }
+
+  ActorTest OfKey() const {
+    return [op = op, wanted = value](const Condition::Actor& actor) {
+      return Holds(op, actor.key, wanted);
+    };
+  }
+
+  ActorTest OfLabels(const std::vector<Module::Label>& labels) const {
+    std::set<std::string> lists = {"$key"};
+    std::vector<std::string> names;
+    for (const Module::Label& label : labels) {
+      lists.insert(label.list);
+      if (label.list != path) continue;
+      if (op != Operator::kContains)
+        Refuse("contains after " + path, kOperators[static_cast<int>(op)]);
+      if (label.name == value)
+        return
+            [bit = label.bit](const Condition::Actor& actor) { return (actor.labels & bit) != 0; };
+      names.push_back(label.name);
+    }
+    if (names.empty()) Refuse("a field, or " + absl::StrJoin(lists, " or "), path);
+    RefuseValue("one of " + absl::StrJoin(names, ", "));
   }
 };
 
 class Parser {
  public:
-  Parser(std::string_view text, capnp::StructSchema state) : rest_(text), state_(state) {}
+  Parser(std::string_view text, std::optional<capnp::StructSchema> state,
+         const std::vector<Module::Label>& labels)
+      : rest_(text), state_(state), labels_(labels) {}
 
   Condition Whole() {
-    Condition all = Any();
+    out_.holds = Any();
     if (!Peek().empty()) Refuse("and, or, or the end", Peek());
-    return all;
+    return out_;
   }
 
  private:
@@ -214,30 +341,24 @@ class Parser {
     return text;
   }
 
-  Condition Any() {
-    Condition left = All();
+  ActorTest Any() {
+    ActorTest left = All();
     if (!Takes("or")) return left;
-    return [left, right = Any()](std::string_view key, const State& state) {
-      return left(key, state) || right(key, state);
-    };
+    return [left, right = Any()](const auto& actor) { return left(actor) || right(actor); };
   }
 
-  Condition All() {
-    Condition left = One();
+  ActorTest All() {
+    ActorTest left = One();
     if (!Takes("and")) return left;
-    return [left, right = All()](std::string_view key, const State& state) {
-      return left(key, state) && right(key, state);
-    };
+    return [left, right = All()](const auto& actor) { return left(actor) && right(actor); };
   }
 
-  Condition One() {
+  ActorTest One() {
     if (++parts_ > kConditionPartsMax)
       Refuse(absl::StrCat("at most ", kConditionPartsMax, " parts"), rest_);
-    if (Takes("not"))
-      return
-          [inner = One()](std::string_view key, const State& state) { return !inner(key, state); };
+    if (Takes("not")) return [inner = One()](const auto& actor) { return !inner(actor); };
     if (Takes("(")) {
-      Condition inner = Any();
+      ActorTest inner = Any();
       if (!Takes(")")) Refuse("a closing parenthesis", Peek());
       return inner;
     }
@@ -245,21 +366,36 @@ class Parser {
     const std::string_view sign = Take();
     const auto op = std::ranges::find(kOperators, sign == "==" ? "=" : sign);
     if (op == std::end(kOperators)) Refuse("=, !=, <, <=, >, >= or contains after " + path, sign);
-    return Comparison{std::move(path), static_cast<Operator>(op - kOperators), TakeWord("a value")}
-        .Bind(state_);
+    const bool is_null = Peek() == "null";
+    return Bind(
+        {std::move(path), static_cast<Operator>(op - kOperators), TakeWord("a value"), is_null});
+  }
+
+  ActorTest Bind(const Comparison& comparison) {
+    if (comparison.path == "$key") return comparison.OfKey();
+    if (comparison.path.starts_with('$')) {
+      out_.reads_labels = true;
+      return comparison.OfLabels(labels_);
+    }
+    if (!state_) Refuse("no field, because actors of this type keep no state", comparison.path);
+    out_.reads_state = true;
+    return comparison.OfState(*state_);
   }
 
   std::string_view rest_;
-  const capnp::StructSchema state_;
+  const std::optional<capnp::StructSchema> state_;
+  const std::vector<Module::Label>& labels_;
+  Condition out_;
   size_t parts_ = 0;
 };
 
 }  // namespace
 
-Condition ParseCondition(std::string_view text, capnp::StructSchema state) {
+Condition ParseCondition(std::string_view text, std::optional<capnp::StructSchema> state,
+                         const std::vector<Module::Label>& labels) {
   if (text.size() > kConditionBytesMax)
     Refuse(absl::StrCat("at most ", kConditionBytesMax, " bytes"), absl::StrCat(text.size()));
-  return Parser(text, state).Whole();
+  return Parser(text, state, labels).Whole();
 }
 
 }  // namespace troupe

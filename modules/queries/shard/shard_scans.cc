@@ -1,6 +1,7 @@
 #include "troupe/queries/shard/shard_scans.h"
 
 #include <algorithm>
+#include <iterator>
 #include <optional>
 #include <vector>
 
@@ -31,13 +32,29 @@ std::string_view FinalState(const ActorStore& store, const ActorId& id, const St
   return holder == nullptr ? std::string_view() : *holder->state;
 }
 
-bool Meets(const Condition& condition, const ActorType& type, const ActorId& id,
+// Returns a condition without `holds` if the request has none.
+Condition ConditionOf(wire::ScanRequest::Reader request, const ActorType& type,
+                      const Registry& registry) {
+  Condition condition;
+  if (const auto where = request.getWhere(); where.size() > 0) {
+    std::vector<Module::Label> labels;
+    for (const auto& module : registry.modules())
+      std::ranges::move(module->labels(), std::back_inserter(labels));
+    condition = ParseCondition({where.begin(), where.size()}, type.state, labels);
+  }
+  if (!type.state && (!condition.reads_labels || request.getWithState()))
+    Throw(Failed(absl::StrCat("actors of type ", type.name, " keep no state")));
+  return condition;
+}
+
+bool Meets(const Condition& condition, const ActorType& type, const ActorId& id, uint32_t labels,
            std::string_view state) {
+  if (!condition.reads_state) return !condition.holds || condition.holds({id.key, labels});
   try {
     // A state has at least two words, so its string keeps it on the heap, where it is aligned.
     capnp::FlatArrayMessageReader reader(
         {reinterpret_cast<const capnp::word*>(state.data()), state.size() / sizeof(capnp::word)});
-    return condition(id.key, reader.getRoot<capnp::DynamicStruct>(*type.state));
+    return condition.holds({id.key, labels, reader.getRoot<capnp::DynamicStruct>(*type.state)});
   } catch (const kj::Exception& e) {
     Throw(Failed(
         absl::StrCat("the state of ", id.ToString(type.name), " cannot be read: ", Words(e))));
@@ -52,12 +69,10 @@ IdRange RangeOf(const ActorType& type, wire::ScanRequest::Reader request) {
 
 // The store has the entries before `end`. Raises `newest` to the versions that the answer depends
 // on.
-Payload Scan(const ActorStore& store, const ActorType& type, wire::ScanRequest::Reader request,
-             const ActorId& end, size_t steps, Version& newest) {
-  if (!type.state) Throw(Failed(absl::StrCat("actors of type ", type.name, " keep no state")));
-  const auto where = request.getWhere();
-  const Condition condition =
-      where.size() == 0 ? nullptr : ParseCondition({where.begin(), where.size()}, *type.state);
+Payload Scan(const ActorStore& store, const ActorType& type, const Registry& registry,
+             wire::ScanRequest::Reader request, const ActorId& end, size_t steps, Version& newest) {
+  const Condition condition = ConditionOf(request, type, registry);
+  const Payload default_state = EmptyResults();
   const IdRange range = RangeOf(type, request);
   const size_t most = request.getMost();
   const bool with_state = most > 0 && request.getWithState();
@@ -68,21 +83,25 @@ Payload Scan(const ActorStore& store, const ActorType& type, wire::ScanRequest::
   if (end < range.end) answer.setNext(DataOf(end.key));
   std::vector<std::pair<std::string_view, std::string_view>> found;
   size_t looked_at = 0, bytes = 0;
-  store.Scan(
-      {range.first, std::min(end, range.end)}, [&](const ActorId& id, const StoredActor& stored) {
-        bytes += id.key.size() + (condition || with_state ? SizeOfRow(stored.state) : 0);
-        if (looked_at++ > 0 && (looked_at > steps * kScannedAtOnce || bytes > kScannedBytesAtOnce ||
-                                (most > 0 && found.size() == most))) {
-          answer.setIsLast(false);
-          answer.setNext(DataOf(id.key));
-          return false;
-        }
-        newest = std::max(newest, stored.version);
-        const std::string_view state = FinalState(store, id, stored);
-        if (!state.empty() && (!condition || Meets(condition, type, id, state)))
-          found.emplace_back(id.key, state);
-        return true;
-      });
+  store.Scan({range.first, std::min(end, range.end)}, [&](const ActorId& id,
+                                                          const StoredActor& stored) {
+    bytes += id.key.size() + (condition.reads_state || with_state ? SizeOfRow(stored.state) : 0);
+    if (looked_at++ > 0 && (looked_at > steps * kScannedAtOnce || bytes > kScannedBytesAtOnce ||
+                            (most > 0 && found.size() == most))) {
+      answer.setIsLast(false);
+      answer.setNext(DataOf(id.key));
+      return false;
+    }
+    newest = std::max(newest, stored.version);
+    std::string_view state = FinalState(store, id, stored);
+    const uint32_t labels =
+        condition.reads_labels ? BooksSummary::Of(stored.books).agenda.labels : 0;
+    // An actor can have workflows before it has saved any state.
+    if (state.empty() && labels != 0) state = default_state.bytes();
+    if (!state.empty() && Meets(condition, type, id, labels, state))
+      found.emplace_back(id.key, state);
+    return true;
+  });
   answer.setCount(static_cast<uint32_t>(found.size()));
   auto actors = answer.initActors(most == 0 ? 0 : answer.getCount());
   for (unsigned i = 0; i < actors.size(); ++i) {
@@ -94,15 +113,15 @@ Payload Scan(const ActorStore& store, const ActorType& type, wire::ScanRequest::
   return Payload::Of(message);
 }
 
-void AnswerScan(LocalShard& shard, const ActorType& type, const ActorId& end, size_t steps,
-                kj::Own<InboundCall> call) {
+void AnswerScan(LocalShard& shard, const ActorType& type, const Registry& registry,
+                const ActorId& end, size_t steps, kj::Own<InboundCall> call) {
   Payload answer;
   Version newest;
   call->NoteBegin();
   KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] {
                  capnp::FlatArrayMessageReader reader(call->params().words());
-                 answer = Scan(shard.replica().store(), type, reader.getRoot<wire::ScanRequest>(),
-                               end, steps, newest);
+                 answer = Scan(shard.replica().store(), type, registry,
+                               reader.getRoot<wire::ScanRequest>(), end, steps, newest);
                })) {
     return call->Finish(Failed(Words(*e)));
   }
@@ -162,8 +181,9 @@ void ShardScans::Run(ShardId id, kj::Own<InboundCall> call) {
     return call->Finish(Failed(Words(*e)));
   }
   shard->Read({{range}, steps * kReadBytesAtOnce},
-              [shard, &type, steps, call = kj::mv(call)](const ActorId& end) mutable {
-                AnswerScan(*shard, type, end, steps, kj::mv(call));
+              [shard, &type, &registry = self_.registry, steps,
+               call = kj::mv(call)](const ActorId& end) mutable {
+                AnswerScan(*shard, type, registry, end, steps, kj::mv(call));
               });
 }
 

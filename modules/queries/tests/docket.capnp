@@ -33,3 +33,23 @@ struct DocketState {
     approved @1;
   }
 }
+
+struct Gauges {  # A state for the tests of conditions.
+  readings @0 :Troupe.Map(Text, Troupe.BoxedFloat64);
+  dockets @1 :Troupe.Map(Troupe.BoxedUInt32, DocketState);
+  rooms @2 :Troupe.Set(Text);
+  battery @3 :Troupe.Optional(Troupe.BoxedUInt8);
+  note @4 :Troupe.Optional(Text);
+  last @5 :Troupe.Optional(DocketState);
+  seen @6 :Troupe.Time;
+  period @7 :Troupe.Duration = (seconds = 90);
+}
+
+const someGauges :Gauges = (
+  readings = (entries = [(key = "heat", value = (value = 21.5)), (key = "a.b c", value = ()),
+                         (key = "size", value = (value = 7))]),
+  dockets = (entries = [(key = (value = 17), value = (total = 5))]),
+  rooms = (entries = [(key = "hall")]),
+  battery = (some = (value = 0)),
+  note = (some = "null"),
+  seen = (seconds = 1896091200, nanoseconds = 1));

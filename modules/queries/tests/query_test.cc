@@ -21,7 +21,7 @@ Task<int64_t> SumOfLargeDockets(Client& client) {
   int64_t sum = 0;
   do {
     ActorPage page = co_await actors.List<Docket>(query);
-    for (const ListedActor& docket : page.actors) sum += docket.state<DocketState>().getTotal();
+    for (const ListedActor& docket : page.actors) sum += docket.state<DocketState>().total;
     query.after = page.next;
   } while (query.after);
   co_return sum;

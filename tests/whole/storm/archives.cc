@@ -124,7 +124,7 @@ class Archives final : public Workload {
     for (size_t i = 0; i < kArchives; ++i) numbers[KeyOf(i)] = Invoke(KeyOf(i), "get");
     auto note = [this, numbers](ActorPage&& page) {
       std::map<std::string, uint64_t> steps;
-      for (const auto& one : page.actors) steps[one.key] = one.state<ArchiveState>().getSteps();
+      for (const auto& one : page.actors) steps[one.key] = one.state<ArchiveState>().steps;
       for (const auto& [key, number] : numbers)
         history_.Return(bed_.Now(), number, absl::StrCat(steps[key]));
     };

@@ -10,6 +10,11 @@ Nodes describe their types in the OpenAPI format. The values are converted like 
     an enum           str, the name of the value
     a struct          a dict in parameters, a Record in results
     a list            list
+    Troupe.Map        dict
+    Troupe.Set        set
+    Troupe.Optional   the value, or None
+    Troupe.Time       datetime, with a time zone
+    Troupe.Duration   timedelta
     a ref             Actor
     Void              None
 """
@@ -21,14 +26,17 @@ import keyword
 import math
 import operator
 import reprlib
-from collections.abc import Mapping
+from collections.abc import Mapping, Set
 from dataclasses import dataclass, field
+from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any, Dict, Iterable, Iterator, List, Optional, Tuple
 
 from ._actor import Actor, Call, actor_named, name_of
 from ._errors import BadRequest
+from ._times import duration_from_json, duration_to_json, time_from_json, time_to_json
 
 _JSON_INTEGER_MAX = 2**53  # JavaScript rounds larger numbers, so they are sent as strings.
+_KINDS_BY_FORMAT = {"date-time": "time", "go-duration": "duration"}
 
 
 class Record(Mapping):  # type: ignore[type-arg]
@@ -74,13 +82,15 @@ class Record(Mapping):  # type: ignore[type-arg]
 class Type:
     """The type of a value. Only the members that its kind needs are set."""
 
-    kind: str  # none, bool, int, float, text, data, enum, list, struct or ref.
+    # none, bool, int, float, text, data, time, duration, enum, list, set, map, optional, struct, ref
+    kind: str
     name: str = ""  # Under which the OpenAPI document has the type, if it does.
     interface: str = ""  # Of a ref, unless it can name any actor.
     least: int = 0
     most: int = 0
     values: List[str] = field(default_factory=list)  # Of an enum.
-    item: Optional[Type] = None  # Of a list.
+    key: Optional[Type] = None  # Of a map.
+    item: Optional[Type] = None  # Of a list, set, map or optional.
     fields: Dict[str, Type] = field(default_factory=dict)  # Of a struct.
 
 
@@ -145,15 +155,21 @@ class Schema:
 
     def to_json(self, kind: Type, value: Any, where: str) -> Any:
         """Converts a parameter. `where` names it in errors."""
-        if value is None:  # Stands for the default value.
+        if value is None:  # Stands for the default value, or for an optional without a value.
             return None
+        if kind.kind == "optional":
+            assert kind.item is not None
+            return self.to_json(kind.item, value, where)
         if kind.kind == "struct" and isinstance(value, Mapping):
             out = {}
-            for name, one in value.items() if isinstance(value, dict) else vars(value).items():
+            for name, one in _items(value):
                 known = schema_name(name, kind.fields, f"{where} has no field")
                 out[known] = self.to_json(kind.fields[known], one, f"{where}.{known}")
             return out
-        if kind.kind == "list" and isinstance(value, (list, tuple)):
+        if kind.kind == "map" and isinstance(value, Mapping):
+            return self._map_to_json(kind, value, where)
+        is_set = kind.kind == "set" and isinstance(value, Set)
+        if is_set or (kind.kind in ("list", "set") and isinstance(value, (list, tuple))):
             assert kind.item is not None
             return [self.to_json(kind.item, one, f"{where}[{i}]") for i, one in enumerate(value)]
         if kind.kind == "bool" and isinstance(value, bool):
@@ -162,6 +178,11 @@ class Schema:
             return value
         if kind.kind == "data" and isinstance(value, (bytes, bytearray, memoryview)):
             return base64.b64encode(value).decode()
+        # Without a time zone, the time would depend on the machine's settings.
+        if kind.kind == "time" and isinstance(value, datetime) and value.utcoffset() is not None:
+            return time_to_json(value)
+        if kind.kind == "duration" and isinstance(value, timedelta):
+            return duration_to_json(value)
         if kind.kind == "enum" and value in kind.values:
             return value
         if kind.kind == "ref" and isinstance(value, Actor):
@@ -179,6 +200,20 @@ class Schema:
                 return real if math.isfinite(real) else _json_infinity(real)
         raise BadRequest(f"{where}: expected {_description(kind)}, got {reprlib.repr(value)}")
 
+    def _map_to_json(self, kind: Type, value: Any, where: str) -> Dict[Any, Any]:
+        """json.dumps() writes the keys that are numbers or bools as strings."""
+        assert kind.key is not None and kind.item is not None
+        out = {}
+        for key, one in _items(value):
+            place = f"{where}[{reprlib.repr(key)}]"
+            if key is None:  # It would become the string "null".
+                raise BadRequest(f"a key of {where}: expected {_description(kind.key)}, got None")
+            name = self.to_json(kind.key, key, f"a key of {where}")
+            if name in out:
+                raise BadRequest(f"{place}: expected each key only once, got {name} again")
+            out[name] = self.to_json(kind.item, one, place)
+        return out
+
     def from_json(self, kind: Optional[Type], value: Any) -> Any:
         """Converts a result. Values of unknown types, which newer nodes may send, stay as is."""
         if kind is None and isinstance(value, dict):
@@ -191,6 +226,19 @@ class Schema:
             )
         if kind.kind == "list":
             return [self.from_json(kind.item, one) for one in value]
+        if kind.kind == "set":
+            return {self.from_json(kind.item, one) for one in value}
+        if kind.key is not None:
+            return {
+                self.from_json(kind.key, _key_named(kind.key, name)): self.from_json(kind.item, one)
+                for name, one in value.items()
+            }
+        if kind.kind == "optional":
+            return self.from_json(kind.item, value)
+        if kind.kind == "time":
+            return time_from_json(value)
+        if kind.kind == "duration":
+            return duration_from_json(value)
         if kind.kind == "int":
             return int(value)
         if kind.kind == "float":
@@ -205,6 +253,11 @@ class Schema:
         """Returns the type that a JSON schema of a node stands for."""
         if "$ref" in schema:
             return self._component(schema["$ref"].rpartition("/")[2])
+        if "x-troupe-optional" in schema:
+            return Type("optional", item=self._type(schema["anyOf"][0]))
+        if "x-troupe-keys" in schema:
+            key, item = schema["x-troupe-keys"], schema["additionalProperties"]
+            return Type("map", key=self._type(key), item=self._type(item))
         if "anyOf" in schema:  # The first member says it; the others are null or other notations.
             return self._type(schema["anyOf"][0])
         if "enum" in schema:
@@ -217,12 +270,14 @@ class Schema:
                 return Type("int", least=0, most=2**bits - 1)
             return Type("int", least=-(2 ** (bits - 1)), most=2 ** (bits - 1) - 1)
         if kind == "array":
-            return Type("list", item=self._type(schema["items"]))
+            is_set = "uniqueItems" in schema
+            return Type("set" if is_set else "list", item=self._type(schema["items"]))
         if kind == "object":
             fields = schema.get("properties", {}).items()
             return Type("struct", fields={name: self._type(one) for name, one in fields})
         if kind == "string":
-            return Type("data" if "contentEncoding" in schema else "text")
+            plain = "data" if "contentEncoding" in schema else "text"
+            return Type(_KINDS_BY_FORMAT.get(schema.get("format", ""), plain))
         if isinstance(kind, list):  # ["string", "null"]
             return Type("ref", interface=schema.get("description", "").partition("interface ")[2])
         return Type({"boolean": "bool", "number": "float"}.get(str(kind), "none"))
@@ -232,6 +287,19 @@ class Schema:
             known = self.named[name] = Type("none")  # A struct can have fields of its own type.
             known.__dict__.update(vars(self._type(self._components[name])), name=name)
         return self.named[name]
+
+
+def _items(value: Any) -> Iterable[Tuple[Any, Any]]:
+    """A Record may have a field with the name `items`."""
+    fields: Iterable[Tuple[Any, Any]] = (vars(value) if isinstance(value, Record) else value).items()
+    return fields
+
+
+def _key_named(kind: Type, name: str) -> Any:
+    """Returns the key of a map as JSON would have it as a value."""
+    if kind.kind == "bool":
+        return name == "true"
+    return int(name) if kind.kind == "enum" and name.isdigit() else name
 
 
 def _json_schema(body: Dict[str, Any]) -> Dict[str, Any]:
@@ -260,6 +328,10 @@ def _description(kind: Type) -> str:
         "text": "a string",
         "data": "bytes",
         "list": "a list",
+        "set": "a set",
+        "map": "a dict",
+        "time": "a datetime with a time zone, such as datetime.now(timezone.utc)",
+        "duration": "a timedelta",
         "struct": "a dict",
         "ref": "an actor, such as client.actor(TYPE, KEY)",
     }[kind.kind]

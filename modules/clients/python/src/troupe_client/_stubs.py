@@ -14,6 +14,7 @@ _HEAD = '''"""The actor types of a cluster. Written by `python -m troupe_client 
 from __future__ import annotations
 
 import builtins as _b
+import datetime as _d
 import typing as _t
 
 import troupe_client as _troupe
@@ -25,6 +26,15 @@ _SIMPLE = {
     "float": "_b.float",
     "text": "_b.str",
     "data": "_b.bytes",
+    "time": "_d.datetime",
+    "duration": "_d.timedelta",
+}
+# The hints for types that contain others: in parameters, and in results.
+_CONTAINERS = {
+    "list": ("_t.Sequence[{item}]", "_t.List[{item}]"),
+    "set": ("_t.Union[_t.AbstractSet[{item}], _t.List[{item}]]", "_t.Set[{item}]"),
+    "map": ("_t.Mapping[{key}, {item}]", "_t.Dict[{key}, {item}]"),
+    "optional": ("_t.Optional[{item}]", "_t.Optional[{item}]"),
 }
 # A ref that Client returns has other methods than one that AsyncClient returns. So the classes
 # with refs come in flavours, which begin their names. Both clients raise the same errors.
@@ -119,7 +129,9 @@ class _Module:
     def _sent(self, kind: Type, place: str) -> str:
         """Returns the hint for a parameter."""
         if kind.item is not None:
-            return f"_t.Sequence[{self._sent(kind.item, place)}]"
+            # The keys of a Mapping must have exactly its type, which a Union of refs would not.
+            key = kind.key and ("_t.Any" if kind.key.kind == "ref" else self._plain(kind.key))
+            return _CONTAINERS[kind.kind][0].format(key=key, item=self._sent(kind.item, place))
         if kind.kind == "ref":
             return self._actors_like(kind.interface)
         if kind.kind != "struct":
@@ -154,7 +166,9 @@ class _Module:
     def _received(self, kind: Type, place: str, flavour: str) -> str:
         """Returns the hint for a result, or a part of a message or an error."""
         if kind.item is not None:
-            return f"_t.List[{self._received(kind.item, place, flavour)}]"
+            key = kind.key and self._received(kind.key, place, flavour)
+            item = self._received(kind.item, place, flavour)
+            return _CONTAINERS[kind.kind][1].format(key=key, item=item)
         if kind.kind == "ref":
             actor = self._names.get(("actors", kind.interface, flavour))
             return f"_t.Optional[{actor}]" if actor else "_t.Any"
@@ -187,8 +201,8 @@ def _has_refs(kind: Type, seen: Set[int]) -> bool:
     if id(kind) in seen:
         return False
     seen.add(id(kind))
-    parts = [kind.item] if kind.item else list(kind.fields.values())
-    return kind.kind == "ref" or any(_has_refs(one, seen) for one in parts)
+    parts = [kind.key, kind.item, *kind.fields.values()]
+    return kind.kind == "ref" or any(one and _has_refs(one, seen) for one in parts)
 
 
 def _within(place: str, name: str) -> str:
