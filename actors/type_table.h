@@ -72,6 +72,8 @@ struct ActorType {
   StoredStructs stored;
   std::vector<MethodError> errors;
 
+  // True if `error` is one of those that this method names in $Troupe.throws.
+  bool Declares(uint64_t interface_id, uint16_t method_id, const kj::Exception& error) const;
   const MethodInfo* FindMethod(uint64_t interface_id, uint16_t method_id) const {  // Or null.
     const auto found = methods.find({interface_id, method_id});
     return found == methods.end() ? nullptr : &found->second;
@@ -122,8 +124,8 @@ class TypeTable {
     using State = std::remove_pointer_t<decltype(StateOf(static_cast<const ActorClass*>(nullptr)))>;
     if constexpr (!std::is_void_v<State>) type.state = capnp::Schema::from<State>();
     type.stored = std::move(stored);
-    if constexpr (requires { ActorClass::ListErrors(type.errors); })
-      ActorClass::ListErrors(type.errors);
+    if constexpr (requires { Interface::Actor::ListErrors(type.errors); })
+      Interface::Actor::ListErrors(type.errors);
     Add(capnp::Schema::from<typename ActorClass::ActorInterface>(), std::move(type));
   }
 

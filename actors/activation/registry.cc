@@ -99,6 +99,15 @@ void TypeTable::Add(capnp::InterfaceSchema schema, ActorType type) {
   }
 }
 
+bool ActorType::Declares(uint64_t interface_id, uint16_t method_id,
+                         const kj::Exception& error) const {
+  const auto value = internal::FindValue(error);
+  return value && std::ranges::any_of(errors, [&](const MethodError& declared) {
+           return declared.interface_id == interface_id && declared.method_id == method_id &&
+                  declared.known->id == value->id;
+         });
+}
+
 void Registry::Intercept(std::shared_ptr<Interceptor> interceptor, Place place) {
   const auto at = place == Place::kOutermost ? interceptors_->begin() : interceptors_->end();
   interceptors_->insert(at, std::move(interceptor));

@@ -335,12 +335,7 @@ void ShardChannels::OnFailure(const HeldLetter& letter, const kj::Exception& fai
 bool ShardChannels::IsDeclared(const Letter& told, const kj::Exception& failure) const {
   const Letter::Content call = told.content();
   const ActorType* const type = actors_.registry().Find(call.target.type);
-  const auto value = internal::FindValue(failure);
-  return type != nullptr && value &&
-         std::ranges::any_of(type->errors, [&](const MethodError& error) {
-           return error.interface_id == call.interface_id && error.method_id == call.method_id &&
-                  error.known->id == value->id;
-         });
+  return type != nullptr && type->Declares(call.interface_id, call.method_id, failure);
 }
 
 // ---- Dead letters
