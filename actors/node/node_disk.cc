@@ -15,7 +15,7 @@
 namespace troupe {
 namespace {
 
-constexpr uint32_t kDiskFormat = 18;
+constexpr uint32_t kDiskFormat = 19;
 
 constexpr char kSealKey[] = "i";  // The keys of shards begin with other letters.
 // This file of the data directory contains the id of the log, or kErasing. It is written before the

@@ -1,1 +1,1 @@
-troupe_module(reminders ROOMS . table)
+troupe_module(reminders ROOMS . calendar table)

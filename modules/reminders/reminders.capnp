@@ -21,6 +21,12 @@ struct Reminders {
     reckoned @6 :Int64;  # When `due` was calculated, the wall clock showed at least this time. If a
                          # clock later shows a much earlier time, the first clock was ahead
                          # (docs/protocol.md P6.13). 0: `due` was not calculated.
+
+    # A reminder that follows a calendar has these fields, and no period.
+    cron @7 :Text;
+    timeZone @8 :Text;    # A name of the IANA database.
+    utcOffset @9 :Int32;  # Of that zone at `due`, in seconds, as the calculating node knew it.
+    served @10 :Int64;    # The last due time that has run, or 0.
   }
   enum CatchUp {  # Says what happens to due times that passed while no primary served the shard.
     skip @0;

@@ -5,6 +5,8 @@
 //     Task<void> OnReminder(const troupe::DueReminder& reminder) override { ... }
 //   };
 //
+//   SetReminder(context(), "report", {.cron = "30 9 * * MON-FRI", .time_zone = "Europe/Berlin"});
+//
 // Reminders are part of the actor's state: they are set, moved and cancelled together with the
 // other changes of a turn. See docs/guide/time.md.
 #pragma once
@@ -50,20 +52,30 @@ struct DueReminder {
   uint64_t missed = 0;  // How many due times were skipped since OnReminder() last succeeded.
 };
 
-// Says when a reminder is due: at the time `at`, or when the time `after` has passed. Set at most
-// one of them. If neither is set, the reminder is first due one period (`every`) from now. In this
-// case, SetReminder() changes nothing if the actor already has a reminder with the same name,
-// `every` and `catch_up`.
+// Says when a reminder is due: at the time `at`, when the time `after` has passed, or by the
+// calendar `cron`. Set at most one of them. With none, it is first due one period from now.
+//
+// Without `at` and `after`, SetReminder() changes nothing if the actor already has a reminder with
+// the same name and equal options.
 struct ReminderOptions {
   std::optional<absl::Time> at = std::nullopt;  // Wall-clock time. A past time is due at once.
   std::optional<absl::Duration> after = std::nullopt;
   // The period, at least kReminderPeriodMin. Zero: the reminder is due only once.
   absl::Duration every = absl::ZeroDuration();
+  // In place of a period: minute, hour, day of the month, month and day of the week, as in
+  // crontab(5), or a short form such as "@daily". docs/guide/time.md has the whole syntax.
+  //
+  // If daylight saving time skips a local time, the reminder is due at the moment of the change. If
+  // it repeats one, the reminder is due only the first time. But an expression that has every hour
+  // just follows the clock, and so keeps its rhythm.
+  std::string cron = {};
+  // Needed with `cron`: a name of the IANA database, such as "Europe/Berlin", or "UTC".
+  std::string time_zone = {};
   CatchUp catch_up = CatchUp::kOnce;
 };
 
 // Sets a reminder, or replaces the one with the same name. May only be called within a turn. Throws
-// FAILED, naming the limit, if the options are out of bounds.
+// an Error if the options are out of bounds, `cron` is wrong, or this node does not know the zone.
 void SetReminder(ActorContext& context, std::string_view name, const ReminderOptions& options);
 bool CancelReminder(ActorContext& context, std::string_view name);  // False if it did not exist.
 
@@ -71,7 +83,7 @@ bool CancelReminder(ActorContext& context, std::string_view name);  // False if 
 class WithReminders {
  public:
   // Runs as a turn when a reminder is due. `reminder` is valid until the turn ends. If the turn
-  // succeeds, the reminder gets its next due time, or is removed if it has no period. This is
+  // succeeds, the reminder gets its next due time, or is removed if it does not repeat. This is
   // replicated together with the turn's other changes. If the turn fails, OnReminder() runs again
   // later.
   virtual Task<void> OnReminder(const DueReminder& reminder) = 0;

@@ -20,7 +20,7 @@
 namespace troupe {
 namespace {
 
-constexpr uint32_t kBackupFormat = 21;
+constexpr uint32_t kBackupFormat = 22;
 constexpr uint64_t kFooterMark = 0x6b6265'70756f7274;  // The text "troupebk".
 
 struct BackupFooter {

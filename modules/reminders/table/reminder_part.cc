@@ -7,9 +7,11 @@
 #include "troupe/actors/actor_part.h"
 #include "troupe/actors/module_context.h"
 #include "troupe/actors/names/shard_of.h"
+#include "troupe/reminders/calendar/time_zones.h"
 #include "troupe/reminders/table/reminder_table.h"
 #include "troupe/rpc/flat_bytes.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/log.h"
 
 namespace troupe {
 namespace {
@@ -20,12 +22,15 @@ struct FiringNote {
   uint64_t missed;
   int64_t since_ns;
   uint64_t set_by;
+  int64_t next_ns;
+  int64_t next_utc_offset_s;
 };
 
 std::string NoteOf(const ReminderTable::Firing& firing) {
-  const auto& [told, since, set_by] = firing;
+  const auto& [told, since, set_by, next] = firing;
   std::string note;
-  AppendFlat(FiringNote{absl::ToUnixNanos(told.due), told.missed, absl::ToUnixNanos(since), set_by},
+  AppendFlat(FiringNote{absl::ToUnixNanos(told.due), told.missed, absl::ToUnixNanos(since), set_by,
+                        absl::ToUnixNanos(next.at), next.utc_offset_s},
              note);
   return note + told.name;
 }
@@ -35,7 +40,36 @@ std::optional<ReminderTable::Firing> FiringOf(std::string_view note) {
   if (!TakeFlat(note, head)) return std::nullopt;
   return {{{std::string(note), absl::FromUnixNanos(head.due_ns), head.missed},
            absl::FromUnixNanos(head.since_ns),
-           head.set_by}};
+           head.set_by,
+           {absl::FromUnixNanos(head.next_ns), static_cast<int32_t>(head.next_utc_offset_s)}}};
+}
+
+// Returns the end of a sentence about the reminder, or null if the options fit together.
+const char* ContradictionIn(const ReminderOptions& options) {
+  if (options.at && options.after) return "has both `at` and `after`: give one";
+  if (options.cron.empty()) {
+    return options.time_zone.empty() ? nullptr : "has a `time_zone`, but no `cron` expression";
+  }
+  if (options.at || options.after || options.every != absl::ZeroDuration())
+    return "has `cron`, so it cannot have `at`, `after` or `every`, too";
+  if (options.time_zone.empty())
+    return "has `cron`, so it needs a `time_zone`, such as \"Europe/Berlin\" or \"UTC\"";
+  return nullptr;
+}
+
+// Needs no time zone, so that OnActivate() can set a reminder again on a node that lacks the zone.
+bool RepeatsAlike(const Reminder& present, const ReminderOptions& options) {
+  if (present.every != options.every || present.catch_up != options.catch_up ||
+      present.time_zone != options.time_zone) {
+    return false;
+  }
+  return present.cron == options.cron ||
+         CronExpression::Parse(present.cron) == CronExpression::Parse(options.cron);
+}
+
+absl::Status CheckTimeZone(const Reminder* reminder) {
+  if (reminder == nullptr || reminder->cron.empty()) return absl::OkStatus();
+  return FindTimeZone(reminder->time_zone).status();
 }
 
 class ReminderPart final : public ActorPart {
@@ -77,13 +111,12 @@ class ReminderPart final : public ActorPart {
 };
 
 void ReminderPart::Set(std::string_view name, const ReminderOptions& options) {
-  if (options.at && options.after) {
-    Throw(Failed(absl::StrCat("reminder ", std::string(name), " of actor ", actor_.Name(),
-                              " has both `at` and `after`: give one")));
+  if (const char* const contradiction = ContradictionIn(options)) {
+    Throw(Failed(absl::StrCat("reminder ", std::string(name), " of actor ",
+                                                actor_.Name(), " ", contradiction)));
   }
   const Reminder* present = row_.Get().Find(name);
-  if (present != nullptr && present->every == options.every &&
-      present->catch_up == options.catch_up) {
+  if (present != nullptr && RepeatsAlike(*present, options)) {
     // Setting the same reminder again, for example in OnActivate(), must change nothing.
     if (!options.at && !options.after) return;
     if (options.at == present->due && !(is_serving_ && served_->told.name == name)) return;
@@ -91,8 +124,15 @@ void ReminderPart::Set(std::string_view name, const ReminderOptions& options) {
   const absl::Time now = actor_.WallNow();
   const absl::Time due = options.at ? *options.at : now + options.after.value_or(options.every);
   Change([&](ReminderTable& table) {
-    const auto set = table.Set({std::string(name), due, options.every, options.catch_up, 0,
-                                actor_.turn_number(), options.at ? absl::UnixEpoch() : now});
+    const Reminder reminder{.name = std::string(name),
+                            .due = due,
+                            .every = options.every,
+                            .catch_up = options.catch_up,
+                            .set_by = actor_.turn_number(),
+                            .reckoned = options.at ? absl::UnixEpoch() : now,
+                            .cron = options.cron,
+                            .time_zone = options.time_zone};
+    const auto set = options.cron.empty() ? table.Set(reminder) : table.SetByCalendar(reminder);
     if (set.ok()) return true;
     Throw(Failed(absl::StrCat("actor ", actor_.Name(), ": ", set.message())));
   });
@@ -115,9 +155,16 @@ void ReminderPart::Wake(absl::Time now, std::optional<std::string_view> cut) {
   const Id128 id{SipHash24(served_->set_by, told,
                            {reinterpret_cast<const unsigned char*>(name.data()), name.size()}),
                  static_cast<uint64_t>(absl::ToUnixNanos(served_->since))};
-  actor_.StartTurn({id, NoteOf(*served_), [due = served_->told](ActorBase& object) {
-                      return WithReminders::Remind(object, due);
-                    }});
+  auto work = [due = served_->told,
+               zone = CheckTimeZone(row_.Get().Find(name))](ActorBase& object) {
+    if (!zone.ok()) {
+      ContextOf(object).log().Error(
+          "a reminder goes by the last known offset of its time zone",
+          {{"reminder", due.name}, {"error", std::string(zone.message())}});
+    }
+    return WithReminders::Remind(object, due);
+  };
+  actor_.StartTurn({id, NoteOf(*served_), std::move(work)});
 }
 
 void ReminderPart::OnTurnEnd(Next next) {

@@ -3,22 +3,47 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "troupe/reminders/calendar/time_zones.h"
 #include "troupe/reminders/reminders.capnp.h"
 #include "troupe/rpc/message_bytes.h"
 
 namespace troupe {
 namespace {
 
-// Returns how many whole periods have passed since the reminder was due.
-uint64_t PeriodsLate(const Reminder& reminder, absl::Time now) {
-  if (reminder.every == absl::ZeroDuration() || now < reminder.due) return 0;
-  absl::Duration rest;
-  return static_cast<uint64_t>(absl::IDivDuration(now - reminder.due, reminder.every, &rest));
+bool Repeats(const Reminder& reminder) {
+  return reminder.every != absl::ZeroDuration() || !reminder.cron.empty();
 }
 
-absl::Time After(const Reminder& reminder, uint64_t periods) {
-  return reminder.due + reminder.every * static_cast<int64_t>(periods);
+// A node that lacks the reminder's zone goes on with the zone's last known offset, which is right
+// until the clocks change. ReminderPart logs an error then.
+Calendar CalendarOf(const Reminder& reminder) {
+  const auto zone = FindTimeZone(reminder.time_zone);
+  return Calendar(CronExpression::Parse(reminder.cron).value(),
+                  zone.ok() ? *zone : absl::FixedTimeZone(reminder.utc_offset_s));
+}
+
+// Goes from `due` over at most `steps_max` later due times, but not beyond `until`.
+Calendar::Stepped StepFrom(const Reminder& reminder, const CalendarTime& due, absl::Time until,
+                           uint64_t steps_max = UINT64_MAX) {
+  if (!Repeats(reminder) || until < due.at) return {due};
+  if (!reminder.cron.empty()) return CalendarOf(reminder).Step(due, until, steps_max);
+  absl::Duration rest;
+  const int64_t periods = absl::IDivDuration(until - due.at, reminder.every, &rest);
+  const uint64_t steps = std::min(static_cast<uint64_t>(periods), steps_max);
+  return {{due.at + reminder.every * static_cast<int64_t>(steps)}, steps};
+}
+
+CalendarTime DueAfter(const Reminder& reminder, const CalendarTime& due) {
+  return StepFrom(reminder, due, absl::InfiniteFuture(), 1).due;
+}
+
+CalendarTime DueOf(const Reminder& reminder) { return {reminder.due, reminder.utc_offset_s}; }
+
+void SetDue(Reminder& reminder, const CalendarTime& due) {
+  reminder.due = due.at;
+  reminder.utc_offset_s = due.utc_offset_s;
 }
 
 bool WasAhead(const Reminder& reminder, absl::Time now) {
@@ -32,10 +57,12 @@ absl::Time ToNanos(absl::Time time) { return absl::FromUnixNanos(absl::ToUnixNan
 // Corrects a due time that was calculated while the clock was ahead. The reminder waits as long as
 // was planned, but counted from `now`. Exception: a periodic reminder whose planned wait was at
 // most one period keeps its rhythm. Its due time moves by whole periods to the first such time
-// after `now`.
+// after `now`. A reminder with a calendar asks that again.
 void ReckonAnew(Reminder& reminder, absl::Time now) {
   const absl::Duration wait = reminder.due - reminder.reckoned;
-  if (reminder.every != absl::ZeroDuration() && wait <= reminder.every) {
+  if (!reminder.cron.empty()) {
+    SetDue(reminder, CalendarOf(reminder).AfterCorrection(now, reminder.served));
+  } else if (reminder.every != absl::ZeroDuration() && wait <= reminder.every) {
     absl::Duration rest;
     (void)absl::IDivDuration(reminder.due - now, reminder.every, &rest);
     reminder.due = now + (rest == absl::ZeroDuration() ? reminder.every : rest);
@@ -72,6 +99,11 @@ std::string ReminderTable::Encode() const {
     list[i].setSkipped(from.skipped);
     list[i].setSetBy(from.set_by);
     list[i].setReckoned(absl::ToUnixNanos(from.reckoned));
+    if (from.cron.empty()) continue;
+    list[i].setCron(from.cron.c_str());
+    list[i].setTimeZone(from.time_zone.c_str());
+    list[i].setUtcOffset(from.utc_offset_s);
+    list[i].setServed(absl::ToUnixNanos(from.served));
   }
   return out.ToBytes();
 }
@@ -84,10 +116,14 @@ ReminderTable ReminderTable::Decode(const std::string& row) {
     KJ_REQUIRE(reminder.getName().size() <= kReminderNameBytesMax && reminder.getEvery() >= 0 &&
                    reminder.getCatchUp() <= wire::Reminders::CatchUp::ALL,
                "a reminder of an unknown kind");
+    const std::string cron = reminder.getCron().cStr();
+    KJ_REQUIRE(cron.empty() || CronExpression::Parse(cron).ok(), "a calendar of an unknown kind");
     out.push_back({TextOf(reminder.getName()), absl::FromUnixNanos(reminder.getDue()),
                    absl::Nanoseconds(reminder.getEvery()),
                    static_cast<CatchUp>(reminder.getCatchUp()), reminder.getSkipped(),
-                   reminder.getSetBy(), absl::FromUnixNanos(reminder.getReckoned())});
+                   reminder.getSetBy(), absl::FromUnixNanos(reminder.getReckoned()), cron,
+                   reminder.getTimeZone().cStr(), reminder.getUtcOffset(),
+                   absl::FromUnixNanos(reminder.getServed())});
   }
   return ReminderTable(std::make_shared<const List>(std::move(out)));
 }
@@ -128,6 +164,22 @@ absl::Status ReminderTable::Set(Reminder reminder) {
   }
   Take(std::move(list));
   return absl::OkStatus();
+}
+
+absl::Status ReminderTable::SetByCalendar(Reminder reminder) {
+  const auto cron = CronExpression::Parse(reminder.cron);
+  if (!cron.ok()) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "reminder ", reminder.name, " has a wrong cron expression \"",
+        absl::CEscape(reminder.cron.substr(0, kCronBytesMax)), "\": ", cron.status().message()));
+  }
+  const auto zone = FindTimeZone(reminder.time_zone);
+  if (!zone.ok()) {
+    return absl::NotFoundError(
+        absl::StrCat("reminder ", reminder.name, ": ", zone.status().message()));
+  }
+  SetDue(reminder, Calendar(*cron, *zone).FirstAfter(reminder.reckoned));
+  return Set(std::move(reminder));
 }
 
 bool ReminderTable::Cancel(std::string_view name) {
@@ -171,28 +223,32 @@ std::optional<ReminderTable::Firing> ReminderTable::Due(absl::Time now) const {
   const Reminder& first = *std::min_element(list_->begin(), list_->end(),
                                             [](auto& a, auto& b) { return a.due < b.due; });
   if (first.due > now) return std::nullopt;
-  const uint64_t late = PeriodsLate(first, now);
-  uint64_t passed_over = 0;
-  if (first.catch_up == CatchUp::kOnce) passed_over = late;
-  if (first.catch_up == CatchUp::kAll && late >= kCatchUpMax) passed_over = late + 1 - kCatchUpMax;
-  return Firing{{first.name, After(first, passed_over), first.skipped + passed_over},
+  Calendar::Stepped told{DueOf(first)};
+  if (first.catch_up == CatchUp::kOnce) told = StepFrom(first, told.due, now);
+  if (first.catch_up == CatchUp::kAll) {
+    const uint64_t late = StepFrom(first, told.due, now).steps;
+    if (late >= kCatchUpMax) told = StepFrom(first, told.due, now, late + 1 - kCatchUpMax);
+  }
+  return Firing{{first.name, told.due.at, first.skipped + told.steps},
                 first.due,
-                first.set_by};
+                first.set_by,
+                DueAfter(first, told.due)};
 }
 
 bool ReminderTable::SkipMissed(absl::Time now) {
   if (list_ == nullptr) return false;
   auto missed = [now](const Reminder& reminder) {
-    return reminder.catch_up == CatchUp::kSkip && PeriodsLate(reminder, now) > 0;
+    return reminder.catch_up == CatchUp::kSkip &&
+           StepFrom(reminder, DueOf(reminder), now, 1).steps > 0;
   };
   if (std::none_of(list_->begin(), list_->end(), missed)) return false;
   List list = Copy();
   for (auto& reminder : list) {
     if (!missed(reminder)) continue;
-    const uint64_t gone = PeriodsLate(reminder, now) + 1;
-    reminder.due = After(reminder, gone);
-    reminder.reckoned = reminder.due - reminder.every;
-    reminder.skipped += gone;
+    const Calendar::Stepped last = StepFrom(reminder, DueOf(reminder), now);
+    SetDue(reminder, DueAfter(reminder, last.due));
+    reminder.reckoned = last.due.at;
+    reminder.skipped += last.steps + 1;
   }
   Take(std::move(list));
   return true;
@@ -202,10 +258,11 @@ void ReminderTable::Advance(const Firing& served) {
   List list = Copy();
   auto at = FindIn(list, served.told.name);
   if (at == list.end() || at->due != served.since || at->set_by != served.set_by) return;
-  if (at->every == absl::ZeroDuration()) {
+  if (!Repeats(*at)) {
     list.erase(at);
   } else {
-    at->due = served.told.due + at->every;
+    SetDue(*at, served.next);
+    if (!at->cron.empty()) at->served = served.told.due;
     at->reckoned = served.told.due;
     at->skipped = 0;
   }

@@ -1,12 +1,12 @@
 // ReminderTable: the reminders of one actor. A reminder wakes the actor at a time that the actor
 // has chosen, even if its object in memory or its node is gone by then.
 //
-// Does no I/O and reads no clock. Not thread-safe. Part of the actor's replicated state: if a turn
-// (run of a method) changes the table, the new table is replicated together with the other changes
-// of the turn. When OnReminder() has run, the reminder gets its next due time, which is replicated
-// together with the changes that OnReminder() has made (docs/protocol.md P6.13). Times are
-// wall-clock times in whole nanoseconds, so they mean the same on all replicas, as far as the
-// clocks agree.
+// Reads no clock, and no files but those of time zones. Not thread-safe. Part of the actor's
+// replicated state: if a turn (run of a method) changes the table, the new table is replicated
+// together with the other changes of the turn. When OnReminder() has run, the reminder gets its
+// next due time, which is replicated together with the changes that OnReminder() has made
+// (docs/protocol.md P6.13). Times are wall-clock times in whole nanoseconds, so they mean the same
+// on all replicas, as far as the clocks agree.
 #pragma once
 
 #include <cstddef>
@@ -19,6 +19,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "troupe/reminders/calendar/calendar.h"
 #include "troupe/reminders/reminders.h"
 
 namespace troupe {
@@ -26,7 +27,7 @@ namespace troupe {
 struct Reminder {
   std::string name;
   absl::Time due;                               // The next due time.
-  absl::Duration every = absl::ZeroDuration();  // Zero: due only once.
+  absl::Duration every = absl::ZeroDuration();  // Zero: due only once, or by `cron`.
   CatchUp catch_up = CatchUp::kOnce;
   uint64_t skipped = 0;  // How many due times were skipped since OnReminder() last succeeded.
   // Number of the turn (run of a method) that set this reminder. Changes if the reminder is set
@@ -37,6 +38,12 @@ struct Reminder {
   // is recalculated. The value UnixEpoch() means that `due` is a fixed time, which is never
   // recalculated.
   absl::Time reckoned = absl::UnixEpoch();
+
+  // Only for a reminder that follows a calendar.
+  std::string cron = {};
+  std::string time_zone = {};
+  int32_t utc_offset_s = 0;               // Of the zone at `due`. See CalendarTime.
+  absl::Time served = absl::UnixEpoch();  // The last due time that has run.
 
   friend bool operator==(const Reminder&, const Reminder&) = default;
 };
@@ -56,6 +63,9 @@ class ReminderTable {
   // Adds a reminder, or replaces the one of the same name. Errors: InvalidArgument,
   // ResourceExhausted. Each names the limit.
   absl::Status Set(Reminder reminder);
+  // Like Set(), for a reminder with `cron`, which is first due after `reckoned`. Also returns
+  // NotFound if this node does not know the time zone.
+  absl::Status SetByCalendar(Reminder reminder);
   bool Cancel(std::string_view name);  // Returns false if there was none.
 
   // Returns the reminder, or null if there is none. The result is valid until the table changes.
@@ -69,6 +79,9 @@ class ReminderTable {
     // to OnReminder(), if missed due times are skipped.
     absl::Time since;
     uint64_t set_by = 0;
+    // The due time after `told.due`. It is chosen before the turn, so that a replay ends in the
+    // same way on a node that has other rules for the time zone.
+    CalendarTime next = {};
   };
   std::optional<Firing> Due(absl::Time now) const;
   // For reminders with CatchUp::kSkip: skips due times that were missed. Returns true if something
@@ -79,7 +92,7 @@ class ReminderTable {
   // Returns true if something changed.
   bool TurnBack(absl::Time now, uint64_t set_by);
   // Called when OnReminder() has run. Moves the reminder to its next due time, or removes it if it
-  // has no period. Does nothing if the reminder was set again or cancelled meanwhile.
+  // does not repeat. Does nothing if the reminder was set again or cancelled meanwhile.
   void Advance(const Firing& served);
 
   // Returns the present list. This list never changes, because the table makes a copy for each

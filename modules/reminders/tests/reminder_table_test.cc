@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "actors/start_time.h"
+#include "local_times.h"
 #include "troupe/reminders/reminders.h"
 
 namespace troupe {
@@ -203,6 +204,88 @@ TEST(ReminderTable, ComesBackFromItsRowToTheNanosecond) {
       {"once", absl::FromUnixSeconds(2'000'000'000), absl::ZeroDuration(), CatchUp::kAll, 0, 10}};
   EXPECT_EQ(carry(reminders), reminders);
   EXPECT_THROW(carry(ReminderTable::List(kRemindersMax + 1)), kj::Exception);
+}
+
+ReminderTable WithCalendar(const std::string& cron, const std::string& now,
+                           CatchUp catch_up = CatchUp::kOnce) {
+  ReminderTable table;
+  const Reminder reminder{.name = "bell",
+                          .due = {},
+                          .catch_up = catch_up,
+                          .reckoned = LocalTimeOf(now),
+                          .cron = cron,
+                          .time_zone = "Europe/Berlin"};
+  EXPECT_TRUE(table.SetByCalendar(reminder).ok());
+  return table;
+}
+
+// Runs the reminder if it is due, and passes the table through its row.
+std::optional<DueReminder> Serve(ReminderTable& table, const std::string& now) {
+  table.TurnBack(LocalTimeOf(now), 9);
+  table.SkipMissed(LocalTimeOf(now));
+  const auto firing = table.Due(LocalTimeOf(now));
+  if (firing) table.Advance(*firing);
+  const ReminderTable stored = ReminderTable::Decode(table.Encode());
+  EXPECT_EQ(*stored.snapshot(), *table.snapshot());
+  table = stored;
+  return firing ? std::optional(firing->told) : std::nullopt;
+}
+
+TEST(ReminderTable, CatchesUpWithACalendarAsWithAPeriod) {
+  const std::string set = "2024-03-28 12:00Z", now = "2024-04-02 12:00Z";  // Thursday and Tuesday.
+  auto once = WithCalendar("0 9 * * MON-FRI", set, CatchUp::kOnce);
+  const DueReminder latest = Serve(once, now).value();
+  EXPECT_EQ(latest.due, LocalTimeOf("2024-04-02 09:00+02:00"));
+  EXPECT_EQ(latest.missed, 2u);
+  EXPECT_FALSE(Serve(once, now));
+
+  auto all = WithCalendar("0 9 * * MON-FRI", set, CatchUp::kAll);
+  for (const char* due : {"03-29 09:00+01:00", "04-01 09:00+02:00", "04-02 09:00+02:00"})
+    EXPECT_EQ(Serve(all, now).value().due, LocalTimeOf(std::string("2024-") + due));
+  EXPECT_FALSE(Serve(all, now));
+
+  auto skip = WithCalendar("0 9 * * MON-FRI", set, CatchUp::kSkip);
+  EXPECT_FALSE(Serve(skip, now));
+  EXPECT_EQ(Serve(skip, "2024-04-04 08:59+02:00").value().missed, 3u);  // Late, but not missed.
+}
+
+TEST(ReminderTable, RunsOnlyTheLatestOfAYearOfMissedMinutes) {
+  auto table = WithCalendar("* * * * *", "2025-01-01 00:00Z", CatchUp::kAll);
+  const DueReminder first = Serve(table, "2026-01-01 00:00Z").value();
+  EXPECT_EQ(first.due, LocalTimeOf("2026-01-01 00:00Z") - (kCatchUpMax - 1) * kMinute);
+  EXPECT_EQ(first.missed, 365 * 24 * 60 - kCatchUpMax);
+}
+
+// The node that has calculated the due time believed that Berlin stays on summer time.
+TEST(ReminderTable, RunsADailyTimeOnceThoughNodesHaveOtherRulesForTheZone) {
+  auto table = WithCalendar("0 9 * * *", "2025-01-01 00:00Z");
+  Reminder reminder = *table.Find("bell");
+  reminder.due = LocalTimeOf("2025-01-01 09:00+02:00");
+  reminder.utc_offset_s = 7200;
+  ASSERT_TRUE(table.Set(reminder).ok());
+  EXPECT_TRUE(Serve(table, "2025-01-01 09:00+02:00"));
+  EXPECT_EQ(table.NextWake().at, LocalTimeOf("2025-01-02 09:00+01:00"));
+}
+
+TEST(ReminderTable, KeepsTheLastKnownOffsetWhileTheZoneIsMissing) {
+  auto table = WithCalendar("0 9 * * *", "2024-10-26 00:00Z");
+  {
+    const WithoutZoneDatabase without;
+    EXPECT_TRUE(Serve(table, "2024-10-26 09:00+02:00"));
+  }
+  EXPECT_TRUE(Serve(table, "2024-10-27 09:00+02:00"));  // The clocks have changed unnoticed.
+  EXPECT_EQ(table.NextWake().at, LocalTimeOf("2024-10-28 09:00+01:00"));
+}
+
+TEST(ReminderTable, RepeatsADailyTimeOnlyAfterALargeCorrectionOfTheClock) {
+  auto table = WithCalendar("0 9 * * *", "2025-01-01 00:00Z");
+  EXPECT_TRUE(Serve(table, "2025-01-01 09:00+01:00"));
+  for (const char* now : {"2025-01-01 08:58+01:00", "2025-01-01 07:00+01:00"}) {
+    EXPECT_FALSE(Serve(table, now));
+    EXPECT_EQ(table.NextWake().at, LocalTimeOf("2025-01-02 09:00+01:00"));
+  }
+  EXPECT_FALSE(Serve(table, "2024-06-01 12:00Z"));
+  EXPECT_EQ(table.NextWake().at, LocalTimeOf("2024-06-02 09:00+02:00"));
 }
 
 }  // namespace
