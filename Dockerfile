@@ -1,4 +1,5 @@
-# An image with nothing but two statically linked programs: a sample node, and the command troupe.
+# An image with two statically linked programs: a sample node, and the command troupe. Beside them,
+# it has only the time zones for reminders, and the authorities that Fetch() trusts.
 #
 #   docker build --tag troupe-hello .
 #   docker build --tag troupe-bank --build-arg SAMPLE=bank .
@@ -12,9 +13,11 @@ ARG SAMPLE=hello
 RUN /troupe/dev build release troupe-${SAMPLE}-static troupe-static && mkdir -p /out/data && \
     cp /troupe/build/release/static/troupe-${SAMPLE} /out/node && \
     cp /troupe/build/release/static/troupe /out/troupe && \
+    /troupe/deploy/system_data.sh /out/system && \
     /troupe/deploy/notices.sh >/out/NOTICES
 
 FROM scratch
+COPY --from=compiled /out/system /
 COPY --from=compiled /out/troupe /usr/bin/troupe
 COPY --from=compiled /out/node /node
 COPY --from=compiled /out/NOTICES /NOTICES

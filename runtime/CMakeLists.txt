@@ -8,7 +8,8 @@ troupe_layer(runtime ROOMS . tls os
   HEADERS certificates.h error.h flags.h ids.h kj_time.h log.h task.h tasks.h
     uv_machine.h version.h
   MODULE_HEADERS backoff.h clock.h cluster_clock.h fail.h hashed_id.h host.h json_text.h
-    log_throttle.h machine_disk.h network.h printable.h random.h read_file.h reread.h socket_address.h)
+    log_throttle.h machine_disk.h network.h printable.h random.h read_file.h reread.h
+    service_budget.h socket_address.h)
 # A program keeps only the functions of troupe that it uses.
 target_link_options(troupe_runtime INTERFACE -Wl,--gc-sections)
 if(TROUPE_COMPAT)

@@ -60,6 +60,12 @@ class FileBudget {
     return limit_ == 0 ? most : std::clamp<size_t>(Own() / 8 / threads, 2, most);
   }
 
+  // Returns how many connections each worker may have open to outside services, at most `most`.
+  // Together they get half as many descriptors as the node keeps for itself.
+  size_t OfServices(size_t most) const {
+    return limit_ == 0 ? most : std::clamp<size_t>(Own() / 2 / workers_, 8, most);
+  }
+
   // Returns the bound for the descriptors of the public port. It leaves some to the cluster's
   // clients, and some to public connections that are being told that there is no room.
   static constexpr uint64_t kPublicTurnedAway = 32;

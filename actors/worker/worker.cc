@@ -13,6 +13,7 @@
 #include "troupe/actors/schemas/encode_schema.h"
 #include "troupe/actors/worker/own_origin.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/service_budget.h"
 
 namespace troupe {
 namespace {
@@ -52,6 +53,8 @@ Worker::Worker(Host& host, const Registry& registry, WorkerControl& control, Wor
           host, tasks_, [this](absl::Time now, absl::Duration late) { Tick(now, late); },
           [this](absl::Time now) { return NextWork(now); }),
       tasks_(*this) {
+  ServiceBudget& services = ServiceBudget::Of(host);
+  services.connections = options.limits.files.OfServices(services.connections);
   for (const auto& [id, type] : registry.types())
     times_.emplace(id, CallTimes(host.clock(), host.log(), type.name));
   const WorkerParts parts{self_, links_, router_, slice_, local_shards_, times_};

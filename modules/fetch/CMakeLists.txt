@@ -1,3 +1,3 @@
-troupe_module(fetch DEPENDS CapnProto::kj-http PACKAGES kj-http
+troupe_module(fetch
   HEADERS fetch.h web_request.h
   MODULE_HEADERS recorded_answer.h web_client.h)

@@ -5,7 +5,9 @@
 #include "troupe/actors/names/child_key.h"
 #include "troupe/fetch/recorded_answer.h"
 #include "troupe/fetch/web_client.h"
+#include "troupe/fetch/web_url.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/hashed_id.h"
 
 namespace troupe {
 namespace {
@@ -19,10 +21,19 @@ bool HasEffect(const WebRequest& request) {
   return !request.read_only && method != "GET" && method != "HEAD" && method != "OPTIONS";
 }
 
+// Requests are counted for each target, so that those to different paths keep their keys in
+// whatever order they are sent. Operators see the target, so it has only a checksum of the path.
+std::string TargetOf(const WebRequest& request) {
+  const auto url = WebUrl::Parse(request.url);
+  const std::string path = url.ok() ? url->target.substr(0, url->target.find('?')) : "";
+  return absl::StrCat(MethodOf(request), " ", WithoutSecrets(request.url), " (path ",
+                      HashedId(path).ToString().substr(0, 8), ")");
+}
+
 // Other headers than the key do not count, because a replay may well send a newer token.
 OutsideRequest ForJournal(const WebRequest& request) {
   const std::string key(FindHeader(request.headers, kKeyHeader));
-  return {.target = absl::StrCat(MethodOf(request), " ", WithoutSecrets(request.url)),
+  return {.target = TargetOf(request),
           .content = PackBytes(absl::StrCat(request.url, "\n", key, "\n", request.body)),
           .has_effect = HasEffect(request)};
 }

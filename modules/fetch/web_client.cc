@@ -1,17 +1,18 @@
 #include "troupe/fetch/web_client.h"
 
 #include <algorithm>
-#include <cstring>
 #include <utility>
 
-#include "absl/strings/match.h"
-#include "absl/strings/numbers.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "kj/compat/url.h"
-#include "kj/exception.h"
+#include "troupe/fetch/answer_reader.h"
+#include "troupe/fetch/request_head.h"
 #include "troupe/runtime/backoff.h"
+#include "troupe/runtime/cluster_clock.h"
 #include "troupe/runtime/fail.h"
 #include "troupe/runtime/kj_time.h"
+#include "troupe/runtime/service_budget.h"
+#include "troupe/runtime/socket_address.h"
 
 namespace troupe {
 namespace {
@@ -19,71 +20,69 @@ namespace {
 constexpr Backoff kTryAgain{absl::Milliseconds(100), absl::Seconds(30)};
 constexpr absl::Duration kIdleLimit = absl::Seconds(20);
 constexpr size_t kIdleMax = 64;
-constexpr size_t kOpenMax = 4096;
-constexpr size_t kAnswerBytesMax = 8 << 20;
+constexpr size_t kResolverThreadsMax = 128;  // Of one event loop. They only wait.
+constexpr absl::Duration kDialLimit = absl::Seconds(5);
+// If the name has further addresses, a dead one must not use up the attempt. This is long enough
+// for the kernel to send its first packet a second time.
+constexpr absl::Duration kDialLimitBeforeOthers = absl::Seconds(2);
+constexpr size_t kFirstReadBytes = 4 << 10;
+constexpr size_t kReadBytesMax = 64 << 10;
 
-// Returns true if WebClient itself has rejected the request or the answer, for example because the
-// answer is too large. Returns false if the connection has failed.
-bool IsOwn(const kj::Exception& error) {
-  return error.getType() == kj::Exception::Type::FAILED && !IsFromCallee(error);
+// Returns "pay.example" for "eu.api.pay.example", and a numeric address as it is.
+std::string DomainOf(const std::string& host) {
+  const size_t last_dot = host.rfind('.', host.size() - 2);  // A final dot does not count.
+  if (last_dot == host.npos || last_dot == 0 || absl::ascii_isdigit(host.back())) return host;
+  return absl::AsciiStrToLower(host.substr(host.rfind('.', last_dot - 1) + 1));
+}
+
+kj::Promise<void> WriteRequest(kj::AsyncIoStream& stream, const std::string& head,
+                               const std::string& body) {
+  if (body.empty()) return stream.write(head.data(), head.size());
+  auto pieces = kj::heapArray({kj::arrayPtr(head.data(), head.size()).asBytes(),
+                               kj::arrayPtr(body.data(), body.size()).asBytes()});
+  auto written = stream.write(pieces);
+  return written.attach(kj::mv(pieces));
 }
 
 }  // namespace
 
-std::string_view FindHeader(const WebHeaders& headers, std::string_view name) {
-  for (const auto& [key, value] : headers) {
-    if (absl::EqualsIgnoreCase(key, std::string(name))) return value;
-  }
-  return {};
-}
+struct WebClient::Attempt {
+  enum class Stage : uint8_t { kQueued, kResolving, kConnecting, kSent };
 
-std::string WithoutSecrets(std::string_view url) {
-  url = url.substr(0, url.find_first_of("?#"));
-  const size_t scheme_end = url.find("://");
-  if (scheme_end == url.npos) return std::string(url);
-  const size_t host = scheme_end + 3;
-  const size_t at = url.substr(0, url.find('/', host)).rfind('@');
-  return std::string(url.substr(0, host)).append(url.substr(at == url.npos ? host : at + 1));
-}
-
-// Where a request goes.
-struct WebClient::Place {
-  std::string url;           // For error messages.
-  std::string host;          // For the header Host.
-  std::string address = {};  // host:port
-  std::string name = {};     // The name that the service's certificate must have.
-  std::string path = {};     // With the query.
-  bool encrypted = false;
-
-  static Place Of(const std::string& url) {
-    KJ_IF_MAYBE (parsed, kj::Url::tryParse(url.c_str())) {
-      const std::string scheme = parsed->scheme.cStr();
-      if ((scheme == "http" || scheme == "https") && parsed->host.size() > 0) {
-        Place out{.url = url, .host = parsed->host.cStr(), .encrypted = scheme == "https"};
-        const size_t colon = out.host.find(':', out.host.rfind(']') + 1);
-        const bool has_port = colon != out.host.npos;
-        out.name = out.host.substr(0, colon);
-        out.address = has_port ? out.host : absl::StrCat(out.host, out.encrypted ? ":443" : ":80");
-        out.path = parsed->toString(kj::Url::HTTP_REQUEST).cStr();
-        return out;
-      }
+  // Returns the error with which the request ends if this attempt, which got `cause`, is its last.
+  kj::Exception LastError(const kj::Exception& cause, absl::Duration waited) const {
+    const std::string origin = head.url.Origin();
+    if (!is_late) {
+      const std::string text = absl::StrCat(origin, ": ", Words(cause));
+      return is_too_large ? Failed(text) : Disconnected(text);
     }
-    Throw(TroupeError(
-        kj::Exception::Type::FAILED,
-        absl::StrCat("expected a URL such as https://pay.example/charges, got \"", url, "\"")));
-    KJ_UNREACHABLE;
+    const std::string late =
+        absl::StrCat(origin, " did not answer within ", absl::FormatDuration(waited));
+    switch (stage) {
+      case Stage::kQueued:
+        return Overloaded(late + ": earlier requests held all connections that it may have");
+      case Stage::kResolving:
+        return Overloaded(late + ": its name was not resolved in time");
+      case Stage::kConnecting:
+        return Overloaded(late + ": no connection was made in time");
+      default:
+        return Overloaded(late);
+    }
   }
+
+  const WebRequest& request;
+  const RequestHead& head;
+  Stage stage = Stage::kQueued;
+  bool reused = false;  // It has taken an idle connection.
+  bool is_late = false;
+  bool is_too_large = false;  // The answer is, so a retry would not help.
 };
 
-struct WebClient::Connection {
-  std::string address;
-  bool encrypted = false;
-  absl::Time idle_since;
-  kj::Own<kj::AsyncIoStream> stream;
-  kj::Own<kj::HttpClient> client;  // Destroyed before the stream.
-};
-
-WebClient::WebClient(Host& host) : host_(host) {}
+WebClient::WebClient(Host& host)
+    : host_(host),
+      connections_max_(ServiceBudget::Of(host).connections),
+      connections_(connections_max_),
+      resolver_threads_(std::min(kResolverThreadsMax, connections_max_)) {}
 WebClient::~WebClient() noexcept(false) = default;
 
 kj::Promise<WebAnswer> WebClient::Send(WebRequest request) {
@@ -92,163 +91,170 @@ kj::Promise<WebAnswer> WebClient::Send(WebRequest request) {
 
 // Sends the request until it is answered, or until there is no time for another attempt.
 Task<WebAnswer> WebClient::SendWithRetries(WebRequest request) {
-  const absl::Time deadline = host_.clock().Now() + request.give_up_after.value_or(request.timeout);
-  const Place place = Place::Of(request.url);
+  const absl::Duration patience = request.give_up_after.value_or(request.timeout);
+  const absl::Time deadline = host_.clock().Now() + patience;
+  const absl::StatusOr<RequestHead> head = RequestHead::Of(request);
+  if (!head.ok()) co_await Fail(Failed(std::string(head.status().message())));
   absl::Duration pause = absl::ZeroDuration();
   for (;;) {
-    Attempt attempt{.limit = std::min(request.timeout, deadline - host_.clock().Now())};
-    auto tried = TryInTime(place, request, attempt);
+    Attempt attempt{request, *head};
+    auto tried = TryInTime(attempt, std::min(request.timeout, deadline - host_.clock().Now()));
     auto outcome = co_await Settled(tried);
     const bool failed = !outcome.ok();
-    const bool malformed = failed && IsOwn(outcome.error());
-    const bool again = (request.may_retry || !attempt.has_begun) && !malformed &&
-                       (failed || SaysTryLater(outcome.value()));
+    const bool again = (request.may_retry || attempt.stage == Attempt::Stage::kQueued) &&
+                       (failed ? !attempt.is_too_large : SaysTryLater(outcome.value()));
     // A connection that was kept from an earlier request has failed. Most likely the service had
     // closed it and has not seen this request. So try again at once.
-    if (failed && attempt.reused && !attempt.is_late && !malformed) continue;
+    if (again && failed && attempt.reused && !attempt.is_late) continue;
     pause = kTryAgain.Next(pause);
     absl::Duration wait = pause * (0.5 + 0.5 * host_.random().Unit());
-    uint32_t seconds = 0;
-    if (!failed) {
-      const std::string after(FindHeader(outcome.value().headers, "Retry-After"));
-      if (absl::SimpleAtoi(after, &seconds)) wait = std::max(wait, absl::Seconds(seconds));
+    if (again && !failed) {
+      const auto asked = RetryAfter(outcome.value(), ClusterClock::Of(host_).Now());
+      wait = std::max(wait, asked.value_or(wait));
     }
     if (!again || host_.clock().Now() + wait >= deadline) {
       if (!failed) co_return kj::mv(outcome.value());
-      using enum kj::Exception::Type;
-      const std::string url = WithoutSecrets(request.url);
-      if (attempt.is_late) {
-        const absl::Duration limit =
-            again ? request.give_up_after.value_or(request.timeout) : request.timeout;
-        co_await Fail(TroupeError(
-            OVERLOADED, absl::StrCat(url, " did not answer within ", absl::FormatDuration(limit))));
-      }
-      const auto type = malformed ? FAILED : attempt.has_begun ? DISCONNECTED : OVERLOADED;
-      co_await Fail(TroupeError(type, absl::StrCat(url, ": ", Words(outcome.error()))));
+      auto error = attempt.LastError(outcome.error(), again ? patience : request.timeout);
+      co_await Fail(kj::mv(error));
     }
     auto waited = host_.timer().afterDelay(ToKj(wait));
     co_await waited;
   }
 }
 
-kj::Promise<WebAnswer> WebClient::TryInTime(const Place& place, const WebRequest& request,
-                                            Attempt& attempt) {
-  using enum kj::Exception::Type;
-  if (open_ >= kOpenMax)
-    return TroupeError(OVERLOADED,
-                       absl::StrCat(kOpenMax, " requests to other services are under way"));
-  ++open_;
-  attempt.has_begun = true;
-  auto counted = kj::defer([this] { --open_; });
-  auto late =
-      host_.timer().afterDelay(ToKj(attempt.limit)).then([&attempt]() -> kj::Promise<WebAnswer> {
-        attempt.is_late = true;
-        return TroupeError(OVERLOADED, "no answer");
-      });
-  auto tried = fake_ ? fake_(request) : Try(place, request, attempt.reused);
-  return kj::mv(tried).AsPromise().exclusiveJoin(kj::mv(late)).attach(kj::mv(counted));
-}
-
-kj::Own<WebClient::Connection> WebClient::TakeIdle(const Place& place) {
-  const absl::Time oldest = host_.clock().Now() - kIdleLimit;
-  std::erase_if(idle_, [&](const auto& one) { return one->idle_since < oldest; });
-  const auto at = std::ranges::find_if(idle_, [&](const auto& one) {
-    return one->address == place.address && one->encrypted == place.encrypted;
+kj::Promise<WebAnswer> WebClient::TryInTime(Attempt& attempt, absl::Duration limit) {
+  auto late = host_.timer().afterDelay(ToKj(limit)).then([&attempt]() -> kj::Promise<WebAnswer> {
+    attempt.is_late = true;
+    return Overloaded("no answer");
   });
-  if (at == idle_.end()) return {};
-  auto out = kj::mv(*at);
-  idle_.erase(at);
-  return out;
+  return Try(attempt).AsPromise().exclusiveJoin(kj::mv(late));
 }
 
-Task<kj::Own<WebClient::Connection>> WebClient::Connect(const Place& place) {
-  auto resolving = host_.network().Resolve(place.address);
-  const auto addresses = co_await resolving;
+// The connections are divided twice: among domains, because one partner may have a name for each of
+// its customers, and then within the domain, because many partners may have names in one cloud.
+Task<WebAnswer> WebClient::Try(Attempt& attempt) {
+  const std::string domain = DomainOf(attempt.head.url.host);
+  const auto within = connections_within_.try_emplace(domain, connections_max_ / 2).first;
+  KJ_DEFER(if (!within->second.has_tickets()) connections_within_.erase(within));
+  FairShare::Ticket of_origin(within->second, attempt.head.url.Origin());
+  if (!of_origin.has_place()) {
+    auto placed = of_origin.WaitForPlace();
+    co_await placed;
+  }
+  FairShare::Ticket of_domain(connections_, domain);
+  if (!of_domain.has_place()) {
+    auto placed = of_domain.WaitForPlace();
+    co_await placed;
+  }
+  attempt.stage = Attempt::Stage::kSent;
+  auto answered = fake_ ? fake_(attempt.request) : Exchange(attempt);
+  auto answer = co_await answered;
+  co_return kj::mv(answer);
+}
+
+Task<WebAnswer> WebClient::Exchange(Attempt& attempt) {
+  // Only a request that may be retried uses an idle connection from an earlier request. If such a
+  // connection fails, nobody knows whether the service has seen the new request.
+  const std::string origin = attempt.head.url.Origin();
+  Stream stream;
+  if (attempt.request.may_retry) stream = TakeIdle(origin);
+  attempt.reused = stream.get() != nullptr;
+  if (!attempt.reused) {
+    auto connecting = Connect(attempt);
+    auto connected = co_await connecting;  // g++ 14 cannot compile `stream = co_await ...`.
+    stream = kj::mv(connected);
+  }
+  attempt.stage = Attempt::Stage::kSent;
+
+  // A service may refuse a request before it has read the body, and close the connection. So the
+  // answer is read during the write, and only the read decides how the attempt ends.
+  bool is_written = false;
+  auto writing = WriteRequest(*stream, attempt.head.text, attempt.request.body)
+                     .then([&is_written] { is_written = true; })
+                     .eagerlyEvaluate([](kj::Exception&&) {});
+  AnswerReader reader(attempt.request);
+  for (std::string buffer(kFirstReadBytes, '\0'); !reader.ended();) {
+    auto reading = stream->tryRead(buffer.data(), 1, buffer.size());
+    const size_t size = co_await reading;
+    const absl::Status taken = reader.Take({buffer.data(), size});
+    attempt.is_too_large = absl::IsResourceExhausted(taken);
+    if (!taken.ok()) co_await Fail(Disconnected(std::string(taken.message())));
+    if (size == buffer.size()) buffer.resize(std::min(2 * size, kReadBytesMax));
+  }
+  writing = nullptr;
+  if (is_written && reader.keeps_connection()) KeepIdle(origin, kj::mv(stream));
+  co_return std::move(reader.answer());
+}
+
+Task<WebClient::Stream> WebClient::Connect(Attempt& attempt) {
+  const WebUrl& url = attempt.head.url;
+  attempt.stage = Attempt::Stage::kResolving;
+  auto resolving = LookUp(url);
+  const Addresses addresses = co_await resolving;
+  attempt.stage = Attempt::Stage::kConnecting;
   std::string trouble = "the name cannot be resolved";
-  for (const auto& address : addresses) {
-    auto dialing = host_.network().Dial(address, absl::Seconds(5));
+  for (const std::string& address : addresses) {
+    auto dialing = host_.network().Dial(
+        address, &address == &addresses.back() ? kDialLimit : kDialLimitBeforeOthers);
     auto dialed = co_await dialing;
     if (dialed.outcome != DialOutcome::kConnected) {
       trouble = dialed.detail;
       continue;
     }
-    auto out = kj::heap<Connection>();
-    out->address = place.address;
-    out->encrypted = place.encrypted;
-    out->stream = kj::mv(dialed.stream);
-    if (place.encrypted) {
-      auto encrypting = host_.network().EncryptToService(kj::mv(out->stream), place.name);
-      auto encrypted = co_await encrypting;  // g++ 14 cannot compile `out->stream = co_await ...`.
-      out->stream = kj::mv(encrypted);
-    }
-    out->client = kj::newHttpClient(table_, *out->stream);
-    co_return kj::mv(out);
+    if (!url.encrypted) co_return kj::mv(dialed.stream);
+    auto encrypting = host_.network().EncryptToService(kj::mv(dialed.stream), url.host);
+    auto encrypted = co_await encrypting;
+    co_return kj::mv(encrypted);
   }
-  co_await Fail(TroupeError(kj::Exception::Type::DISCONNECTED, trouble));
+  co_await Fail(Disconnected(trouble));
   KJ_UNREACHABLE;
 }
 
-Task<WebAnswer> WebClient::Try(const Place& place, const WebRequest& request, bool& reused) {
-  // Only a request that may be retried uses an idle connection from an earlier request. If such a
-  // connection fails, nobody knows whether the service has seen the new request.
-  kj::Own<Connection> connection;
-  if (request.may_retry) connection = TakeIdle(place);
-  reused = connection.get() != nullptr;
-  if (!reused) {
-    auto connecting = Connect(place);
-    auto connected = co_await connecting;
-    connection = kj::mv(connected);
+Task<WebClient::Addresses> WebClient::LookUp(const WebUrl& url) {
+  const std::string name = absl::StrCat(url.host, ":", url.port);
+  // Neither a host named "unix" nor one named "dns" may be taken for that prefix.
+  if (url.host != "unix" && SocketAddress::Parse(name).ok()) co_return Addresses(1, name);
+  kj::Own<FairShare::Ticket> ticket;
+  if (!lookups_.contains(name)) {
+    ticket = kj::heap<FairShare::Ticket>(resolver_threads_, DomainOf(url.host));
+    auto placed = ticket->WaitForPlace();
+    co_await placed;
   }
-  const std::string name = MethodOf(request);
-  kj::HttpMethod method = kj::HttpMethod::GET;
-  KJ_IF_MAYBE (known, kj::tryParseHttpMethod(name.c_str())) {
-    method = *known;
-  } else {
-    co_await Fail(TroupeError(kj::Exception::Type::FAILED,
-                              absl::StrCat("there is no HTTP method \"", name, "\"")));
+  if (!lookups_.contains(name)) {
+    // The system's resolver cannot be stopped. So the look-up keeps the ticket until it ends, even
+    // if no request waits for it any more.
+    auto& lookup =
+        lookups_.emplace(name, host_.network().Resolve("dns:" + name).fork()).first->second;
+    auto ended = lookup.addBranch().then([this, name](Addresses&&) { lookups_.erase(name); });
+    tasks_.add(ended.attach(kj::mv(ticket)));
   }
-  kj::HttpHeaders headers(table_);
-  headers.set(kj::HttpHeaderId::HOST, kj::heapString(place.host.c_str()));
-  const bool has_body = !request.body.empty() || method == kj::HttpMethod::POST;
-  if (has_body) {
-    headers.set(kj::HttpHeaderId::CONTENT_TYPE, kj::heapString(request.content_type.c_str()));
+  ticket = nullptr;
+  auto resolving = lookups_.at(name).addBranch();
+  auto addresses = co_await resolving;
+  co_return kj::mv(addresses);
+}
+
+// Takes the newest connection, which the service is least likely to have closed.
+WebClient::Stream WebClient::TakeIdle(const std::string& origin) {
+  const absl::Time oldest = host_.clock().Now() - kIdleLimit;
+  while (!idle_.empty() && idle_.front().since < oldest) idle_.pop_front();
+  for (auto at = idle_.end(); at != idle_.begin();) {
+    if ((--at)->origin != origin) continue;
+    Stream stream = kj::mv(at->stream);
+    idle_.erase(at);
+    return stream;
   }
-  for (const auto& [key, value] : request.headers) {
-    headers.add(kj::heapString(key.c_str()), kj::heapString(value.c_str()));
-  }
-  kj::Maybe<uint64_t> size;
-  if (has_body) size = request.body.size();
-  auto sent = connection->client->request(method, place.path.c_str(), headers, size);
-  if (!request.body.empty()) {
-    auto written = sent.body->write(request.body.data(), request.body.size());
-    co_await written;
-  }
-  sent.body = nullptr;
-  auto response = co_await sent.response;
-  WebAnswer answer;
-  answer.status = response.statusCode;
-  response.headers->forEach([&](kj::StringPtr key, kj::StringPtr value) {
-    answer.headers.emplace_back(key.cStr(), value.cStr());
-  });
-  auto reading = response.body->readAllBytes(kAnswerBytesMax);
-  auto read = co_await Settled(reading);
-  if (!read.ok() && read.error().getType() == kj::Exception::Type::FAILED) {
-    co_await Fail(
-        TroupeError(kj::Exception::Type::FAILED,
-                    absl::StrCat("the answer has more than ", kAnswerBytesMax, " bytes")));
-  } else if (!read.ok()) {
-    co_await Fail(kj::mv(read.error()));
-  }
-  const auto& body = read.value();
-  answer.body.assign(reinterpret_cast<const char*>(body.begin()), body.size());
-  response.body = nullptr;
-  const bool closes =
-      absl::EqualsIgnoreCase(std::string(FindHeader(answer.headers, "Connection")), "close");
-  if (!closes && idle_.size() < kIdleMax) {
-    connection->idle_since = host_.clock().Now();
-    idle_.push_back(kj::mv(connection));
-  }
-  co_return kj::mv(answer);
+  return {};
+}
+
+void WebClient::KeepIdle(const std::string& origin, Stream stream) {
+  idle_.push_back({origin, host_.clock().Now(), kj::mv(stream)});
+  if (idle_.size() > std::min(kIdleMax, connections_max_ / 8)) idle_.pop_front();
+}
+
+// Network::Resolve() never rejects, so this is a bug.
+void WebClient::taskFailed(kj::Exception&& error) {
+  host_.log().Error("the look-up of a service's name has failed", {{"error", Words(error)}});
 }
 
 }  // namespace troupe

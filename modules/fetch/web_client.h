@@ -1,5 +1,6 @@
-// WebClient: sends HTTP requests to services outside the cluster. Keeps connections open for later
-// requests.
+// WebClient: sends HTTP/1.1 requests to services outside the cluster. Keeps connections open for
+// later requests. A service that is slow to resolve, to connect or to answer delays only the
+// requests to itself (fair_share.h).
 //
 // Use it only on the event loop of its Host, and destroy it before the Host. Certificates of
 // services are checked with the authorities that the system trusts (the environment variable
@@ -7,20 +8,24 @@
 #pragma once
 
 #include <cstddef>
+#include <deque>
 #include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
 #include "absl/time/time.h"
 #include "kj/async.h"
-#include "kj/compat/http.h"
+#include "troupe/fetch/fair_share.h"
 #include "troupe/fetch/web_request.h"
 #include "troupe/runtime/host.h"
 #include "troupe/runtime/task.h"
 
 namespace troupe {
 
-class WebClient {
+struct WebUrl;
+
+class WebClient final : private kj::TaskSet::ErrorHandler {
  public:
   static WebClient& Of(Host& host) { return host.services().Get<WebClient>(host); }
   explicit WebClient(Host& host);
@@ -29,8 +34,8 @@ class WebClient {
 
   // Resolves to the answer, whatever its status is. Rejects with FAILED if the request is malformed
   // or the answer is too large, with DISCONNECTED if the service cannot be reached, and with
-  // OVERLOADED if it does not answer in time or if too many requests are under way. The error
-  // message names the service. If the promise is dropped, the service may still do its work.
+  // OVERLOADED if it does not answer in time. The error message names the service as
+  // WithoutSecrets() does. If the promise is dropped, the service may still do its work.
   kj::Promise<WebAnswer> Send(WebRequest request);
 
   // For tests: each attempt goes to `fake` instead of the network.
@@ -38,25 +43,35 @@ class WebClient {
   void SetFake(Fake fake) { fake_ = std::move(fake); }
 
  private:
-  struct Place;
-  struct Connection;
-  struct Attempt {
-    absl::Duration limit;
-    bool has_begun = false;
-    bool reused = false;  // It has taken an idle connection.
-    bool is_late = false;
+  using Addresses = std::vector<std::string>;
+  using Stream = kj::Own<kj::AsyncIoStream>;
+  struct Attempt;
+  struct IdleConnection {
+    std::string origin;
+    absl::Time since;
+    Stream stream;
   };
+
   Task<WebAnswer> SendWithRetries(WebRequest request);
-  kj::Promise<WebAnswer> TryInTime(const Place& place, const WebRequest& request, Attempt& attempt);
-  Task<WebAnswer> Try(const Place& place, const WebRequest& request, bool& reused);
-  Task<kj::Own<Connection>> Connect(const Place& place);
-  kj::Own<Connection> TakeIdle(const Place& place);
+  kj::Promise<WebAnswer> TryInTime(Attempt& attempt, absl::Duration limit);
+  Task<WebAnswer> Try(Attempt& attempt);
+  Task<WebAnswer> Exchange(Attempt& attempt);
+  Task<Stream> Connect(Attempt& attempt);
+  Task<Addresses> LookUp(const WebUrl& url);
+  Stream TakeIdle(const std::string& origin);
+  void KeepIdle(const std::string& origin, Stream stream);
+  void taskFailed(kj::Exception&& error) override;
 
   Host& host_;
+  const size_t connections_max_;
   Fake fake_;
-  const kj::HttpHeaderTable table_;
-  std::vector<kj::Own<Connection>> idle_;
-  size_t open_ = 0;  // Attempts under way.
+  std::deque<IdleConnection> idle_;                      // The oldest is first.
+  FairShare connections_;                                // Among domains.
+  std::map<std::string, FairShare> connections_within_;  // For each domain: among its origins.
+  FairShare resolver_threads_;                           // Among domains.
+  // The look-ups that are under way, by "name:port". All requests to a name share one.
+  std::map<std::string, kj::ForkedPromise<Addresses>> lookups_;
+  kj::TaskSet tasks_{*this};
 };
 
 }  // namespace troupe

@@ -4,7 +4,9 @@
 #include <cstdint>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
+#include "troupe/fetch/web_url.h"
 
 namespace troupe {
 namespace {
@@ -21,6 +23,32 @@ std::optional<absl::Time> ParseHttpDate(const std::string& text) {
 }
 
 }  // namespace
+
+std::string_view FindHeader(const WebHeaders& headers, std::string_view name) {
+  for (const auto& [key, value] : headers) {
+    if (absl::EqualsIgnoreCase(key, {name.data(), name.size()})) return value;
+  }
+  return {};
+}
+
+std::string PercentEncode(std::string_view text) {
+  constexpr char kDigits[] = "0123456789ABCDEF";
+  std::string out;
+  for (const char c : text) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (absl::ascii_isalnum(byte) || absl::StrContains("-._~", c)) {
+      out += c;
+    } else {
+      out += {'%', kDigits[byte / 16], kDigits[byte % 16]};
+    }
+  }
+  return out;
+}
+
+std::string WithoutSecrets(std::string_view url) {
+  const absl::StatusOr<WebUrl> parsed = WebUrl::Parse(url);
+  return parsed.ok() ? parsed->Origin() : "a malformed URL";
+}
 
 std::optional<absl::Duration> RetryAfter(const WebAnswer& answer, absl::Time now) {
   std::string text(FindHeader(answer.headers, "Retry-After"));

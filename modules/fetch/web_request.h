@@ -17,11 +17,21 @@ using WebHeaders = std::vector<std::pair<std::string, std::string>>;  // Names a
 // the difference between upper and lower case.
 std::string_view FindHeader(const WebHeaders& headers, std::string_view name);
 
+// Makes any text a part of a URL, such as a segment of the path, a value in the query, or a
+// password. Replaces all but letters, digits and "-._~" by their form "%2F".
+std::string PercentEncode(std::string_view text);
+
 struct WebRequest {
-  std::string url;  // Begins with http:// or https://.
+  // Begins with http:// or https://. The path and the query are sent byte for byte, so a signed URL
+  // stays valid. Only letters outside ASCII are encoded, and a space is an error. "user:password@"
+  // before the host is sent as the header Authorization.
+  std::string url;
   std::string body = {};
   std::string method = {};  // If empty: GET without a body, else POST.
+  // Sent with a body, and with every POST, PUT and PATCH. If empty, none is sent.
   std::string content_type = "application/json";
+  // One of these replaces troupe's own header of that name: Host, User-Agent, Accept, Authorization
+  // or Content-Type. A line break in a value is an error.
   WebHeaders headers = {};
   absl::Duration timeout = absl::Seconds(10);  // For each attempt.
   // Whether to retry if the connection fails, if an attempt times out, or if the service answers
@@ -41,7 +51,8 @@ inline std::string MethodOf(const WebRequest& request) {
   return !request.method.empty() ? request.method : request.body.empty() ? "GET" : "POST";
 }
 
-// Returns the URL without its query, fragment and credentials, which may be secret.
+// Returns only the scheme, host and port of a URL, for errors and logs. All else may be secret,
+// even the path, as in the URLs of many webhooks.
 std::string WithoutSecrets(std::string_view url);
 
 struct WebAnswer {

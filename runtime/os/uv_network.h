@@ -3,7 +3,7 @@
 //
 // Threads: use a UvNetwork only on the event loop of its UvEventPort. The UvEventPort must outlive
 // the network and everything that the network makes. Detach() and Attach() move streams to another
-// loop. Names are resolved on the thread pool. Source: ip(7) for IP_RECVERR, which reports a
+// loop. Each name is resolved on its own thread. Source: ip(7) for IP_RECVERR, which reports a
 // refused datagram together with its destination.
 #pragma once
 

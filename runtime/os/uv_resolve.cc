@@ -1,11 +1,17 @@
+// Looks up each name on a thread of its own. getaddrinfo(3) may block for half a minute, and cannot
+// be stopped. In a pool, a few such names would hold up all others, and in libuv's pool the node's
+// files, too. Callers limit how many look-ups they have under way.
 #include <netdb.h>
-#include <uv.h>
 
 #include <algorithm>
 #include <memory>
+#include <mutex>
+#include <system_error>
+#include <thread>
 #include <utility>
 
 #include "troupe/runtime/os/uv_sockets.h"
+#include "troupe/runtime/thread_name.h"
 
 namespace troupe {
 
@@ -13,50 +19,57 @@ namespace {
 
 using Addresses = std::vector<std::string>;
 
-class ResolveOp;
-
-struct ResolveRequest {
-  uv_getaddrinfo_t request;
-  ResolveOp* waiter;
-};
+Addresses GetAddresses(const std::string& name, const std::string& service) {
+  addrinfo hints = {};
+  hints.ai_socktype = SOCK_STREAM;
+  addrinfo* list = nullptr;
+  if (::getaddrinfo(name.c_str(), service.c_str(), &hints, &list) != 0) return {};
+  const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owned(list, &::freeaddrinfo);
+  Addresses found;
+  for (addrinfo* i = list; i != nullptr; i = i->ai_next) {
+    std::string text = SocketAddress(i->ai_addr, i->ai_addrlen).ToString();
+    if (std::find(found.begin(), found.end(), text) == found.end()) found.push_back(text);
+  }
+  return found;
+}
 
 class ResolveOp {
  public:
-  ResolveOp(kj::PromiseFulfiller<Addresses>& result, uv_loop_t* loop, const std::string& name,
+  ResolveOp(kj::PromiseFulfiller<Addresses>& result, Inbox& inbox, const std::string& name,
             const std::string& service)
-      : result_(result), request_(new ResolveRequest{{}, this}) {
-    request_->request.data = request_;
-    addrinfo hints = {};
-    hints.ai_socktype = SOCK_STREAM;
-    int error =
-        uv_getaddrinfo(loop, &request_->request, &Done, name.c_str(), service.c_str(), &hints);
-    if (error == 0) return;
-    delete std::exchange(request_, nullptr);
-    result_.fulfill(Addresses());
+      : shared_(std::make_shared<Shared>()) {
+    shared_->result = &result;
+    try {
+      std::thread(&Run, shared_, &inbox, name, service).detach();
+    } catch (const std::system_error&) {  // The system has no thread left.
+      result.fulfill(Addresses());
+    }
   }
   ~ResolveOp() {
-    if (request_ == nullptr) return;
-    request_->waiter = nullptr;
-    uv_cancel(reinterpret_cast<uv_req_t*>(&request_->request));
+    const std::lock_guard lock(shared_->mutex);
+    shared_->result = nullptr;
   }
 
  private:
-  static void Done(uv_getaddrinfo_t* r, int, addrinfo* list) {
-    std::unique_ptr<ResolveRequest> request(static_cast<ResolveRequest*>(r->data));
-    std::unique_ptr<addrinfo, void (*)(addrinfo*)> owned(list, &uv_freeaddrinfo);
-    ResolveOp* waiter = request->waiter;
-    if (waiter == nullptr) return;
-    waiter->request_ = nullptr;
-    Addresses found;
-    for (addrinfo* i = list; i != nullptr; i = i->ai_next) {
-      std::string text = SocketAddress(i->ai_addr, i->ai_addrlen).ToString();
-      if (std::find(found.begin(), found.end(), text) == found.end()) found.push_back(text);
-    }
-    waiter->result_.fulfill(std::move(found));
+  struct Shared {
+    std::mutex mutex;
+    // Null when nobody waits any more. Only the loop changes it, and holds the lock for that.
+    kj::PromiseFulfiller<Addresses>* result = nullptr;
+  };
+
+  static void Run(std::shared_ptr<Shared> shared, Inbox* inbox, const std::string& name,
+                  const std::string& service) {
+    SetThreadName("resolve");
+    Addresses found = GetAddresses(name, service);
+    // The inbox outlives the ResolveOp, whose destructor needs this lock.
+    const std::lock_guard lock(shared->mutex);
+    if (shared->result == nullptr) return;
+    inbox->PostControl([shared, found = std::move(found)]() mutable {
+      if (shared->result != nullptr) shared->result->fulfill(std::move(found));
+    });
   }
 
-  kj::PromiseFulfiller<Addresses>& result_;
-  ResolveRequest* request_;
+  const std::shared_ptr<Shared> shared_;
 };
 
 }  // namespace
@@ -66,7 +79,7 @@ kj::Promise<Addresses> UvResolve(UvEventPort& port, std::string name_and_port) {
   name_and_port = WithoutDnsPrefix(std::move(name_and_port));
   const size_t colon = name_and_port.rfind(':');
   if (colon == 0 || colon == std::string::npos) return Addresses();
-  return kj::newAdaptedPromise<Addresses, ResolveOp>(port.loop(), name_and_port.substr(0, colon),
+  return kj::newAdaptedPromise<Addresses, ResolveOp>(port.inbox(), name_and_port.substr(0, colon),
                                                      name_and_port.substr(colon + 1));
 }
 

@@ -71,7 +71,7 @@ set(CPACK_COMPONENT_TROUPE_DEPENDS tools)
 # All packages that the project of `troupe new` needs.
 set(CPACK_DEBIAN_TROUPE_PACKAGE_DEPENDS "g++ (>= 4:12), cmake (>= 3.24), make, pkgconf, capnproto, \
 libcapnp-dev, libuv1-dev, librocksdb-dev, libcjose-dev, libjansson-dev, zlib1g-dev, \
-libabsl-dev, libssl-dev, libgmock-dev")
+libabsl-dev, libssl-dev, libgmock-dev, tzdata")
 set(CPACK_COMPONENT_TROUPE_DESCRIPTION "framework for distributed actors (development files)
 ${about}
 This package has the libraries, the headers, the code generator for schemas,
@@ -84,7 +84,8 @@ set(CPACK_COMPONENT_NODE_DEPENDS tools)
 file(REAL_PATH "${pkgcfg_lib_ROCKSDB_rocksdb}" rocksdb)
 execute_process(COMMAND dpkg-query --search ${rocksdb} OUTPUT_VARIABLE rocksdb ERROR_QUIET)
 string(REGEX REPLACE ":.*" "" rocksdb "${rocksdb}")
-set(CPACK_DEBIAN_NODE_PACKAGE_DEPENDS "systemd, ${rocksdb}, libcjose0, libjansson4, zlib1g")
+set(CPACK_DEBIAN_NODE_PACKAGE_DEPENDS "systemd, ${rocksdb}, libcjose0, libjansson4, zlib1g, \
+tzdata, ca-certificates")
 set(CPACK_DEBIAN_NODE_PACKAGE_CONTROL_EXTRA ${from}/postinst)
 set(CPACK_COMPONENT_NODE_DESCRIPTION "framework for distributed actors (nodes as services)
 ${about}

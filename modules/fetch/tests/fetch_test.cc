@@ -11,6 +11,7 @@
 #include "troupe/fetch/web_client.h"
 #include "troupe/patterns/children.h"
 #include "troupe/reminders/reminders.h"
+#include "troupe/runtime/service_budget.h"
 
 namespace troupe {
 namespace {
@@ -329,6 +330,38 @@ TEST_P(FetchTest, ManyActorsWaitForASlowServiceAtTheSameTime) {
   EXPECT_LT(cluster_->world().machine("client").control().clock().Now() - start, absl::Seconds(12));
 }
 
+TEST_P(FetchTest, RequestsBeyondTheShareOfAServiceWaitForTheirTurn) {
+  Begin();
+  Host& host = cluster_->world().machine("client").control();
+  ServiceBudget::Of(host).connections = 16;
+  cashier_->work = 100 * kj::MILLISECONDS;
+  const absl::Time start = host.clock().Now();
+  std::vector<kj::Promise<WebAnswer>> sent;
+  for (int i = 0; i < 20; ++i)
+    sent.push_back(WebClient::Of(host).Send({.url = url_, .body = "x", .may_retry = false}));
+  sent.erase(sent.begin() + 2, sent.begin() + 6);  // Two have a place, and two wait.
+  for (auto& one : sent) cluster_->Await(kj::mv(one));
+  EXPECT_EQ((host.clock().Now() - start) / absl::Milliseconds(100), 16 / 4);
+}
+
+TEST_P(FetchTest, ARetryWaitsAsLongAsTheServiceAsks) {
+  Begin();
+  Host& host = cluster_->world().machine("client").control();
+  const absl::Time start = host.clock().WallNow();
+  const std::vector<std::string> asked = {
+      "2",
+      absl::FormatTime("%a, %d %b %Y %H:%M:%S GMT", start + absl::Seconds(6), absl::UTCTimeZone()),
+      "3600"};
+  std::vector<int64_t> seconds;
+  WebClient::Of(host).SetFake([&](const WebRequest&) -> Task<WebAnswer> {
+    seconds.push_back((host.clock().WallNow() - start) / absl::Seconds(1));
+    return kj::Promise<WebAnswer>(
+        WebAnswer{429, {{"Retry-After", asked.at(seconds.size() - 1)}}, ""});
+  });
+  EXPECT_EQ(cluster_->Await(WebClient::Of(host).Send({.url = url_})).status, 429u);
+  EXPECT_THAT(seconds, ::testing::ElementsAre(0, 2, ::testing::AnyOf(5, 6)));
+}
+
 TEST_P(FetchTest, AWebhookArrivesAsItWasSent) {
   Begin();
   const auto url = absl::StrCat("http://", cluster_->world().Ip("a"), ":7100/webhooks/Kiosk/x/");
@@ -371,8 +404,9 @@ TEST_P(FetchTest, AnErrorNamesTheServiceWithoutItsSecrets) {
     return ErrorOf(client_->Get<Kiosk>("x").Buy("order", url).AsPromise().ignoreResult());
   };
   cashier_->Stop();
-  EXPECT_THAT(error_of(url_), HasSubstr(url_.substr(0, url_.find('?')) + ": "));
-  EXPECT_EQ(WithoutSecrets("https://ann:pw@pay.example/a@b?key=1"), "https://pay.example/a@b");
+  EXPECT_THAT(error_of(url_), HasSubstr("http://" + cluster_->world().Ip("cashier") + ": "));
+  EXPECT_THAT(error_of(url_), ::testing::Not(HasSubstr("charges")));
+  EXPECT_EQ(WithoutSecrets("https://ann:pw@pay.example/a@b?key=1"), "https://pay.example");
   EXPECT_THAT(error_of("ftp://x"), HasSubstr("expected"));
   EXPECT_EQ(cluster_->Await(client_->Get<Kiosk>("x").Look()).paid, 0u);
 }

@@ -62,7 +62,7 @@ kj::Promise<void> SpanExport::Send(Host& host) {
       })
       .catch_([this, &host](kj::Exception&& e) {
         host.log().Warning("spans were not taken by the collector",
-                           {{"url", url_}, {"reason", Words(e)}});
+                           {{"url", WithoutSecrets(url_)}, {"reason", Words(e)}});
       })
       .then([this, &host] { return Send(host); });
 }

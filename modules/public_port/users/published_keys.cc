@@ -39,8 +39,8 @@ Task<void> PublishedKeys::Follow() {
       trouble_.clear();
     } else {
       const bool is_new = trouble_.empty();
-      trouble_ =
-          absl::StrCat("cannot fetch the keys of users from ", address_, ": ", fetched.message());
+      trouble_ = absl::StrCat("cannot fetch the keys of users from ", WithoutSecrets(address_),
+                              ": ", fetched.message());
       if (is_new) host_.log().Error("the keys of users stay as they are", {{"error", trouble_}});
     }
     const absl::Time stale = host_.clock().Now() + kKeysRefresh;
@@ -70,7 +70,8 @@ Task<absl::Status> PublishedKeys::FetchOnce() {
   if (answer.body == text_) co_return absl::OkStatus();
   auto keys = ParseJwtKeys(answer.body, KeyForm::kPublished);
   if (IsEmptyKeySet(answer.body)) {
-    host_.log().Warning("the provider has withdrawn all keys of users", {{"address", address_}});
+    host_.log().Warning("the provider has withdrawn all keys of users",
+                        {{"address", WithoutSecrets(address_)}});
     keys = JwtKeys();
   }
   if (!keys.ok()) co_return keys.status();

@@ -112,8 +112,8 @@ class ReminderPart final : public ActorPart {
 
 void ReminderPart::Set(std::string_view name, const ReminderOptions& options) {
   if (const char* const contradiction = ContradictionIn(options)) {
-    Throw(Failed(absl::StrCat("reminder ", std::string(name), " of actor ",
-                                                actor_.Name(), " ", contradiction)));
+    Throw(Failed(absl::StrCat("reminder ", std::string(name), " of actor ", actor_.Name(), " ",
+                              contradiction)));
   }
   const Reminder* present = row_.Get().Find(name);
   if (present != nullptr && RepeatsAlike(*present, options)) {

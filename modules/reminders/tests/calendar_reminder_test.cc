@@ -104,7 +104,7 @@ TEST_P(CalendarReminderTest, AClockThatWasAheadNeitherRepeatsNorSilencesIt) {
     JumpTo(time);
     cluster_->Run(absl::Seconds(2));
   }
-  ExpectServed({"2026-06-01 02:30+02:00"});
+  EXPECT_EQ(served_, (Served{{LocalTimeOf("2026-06-01 02:30+02:00"), 1}}));
 
   JumpTo("2036-01-01 12:00Z");
   cluster_->Run(absl::Seconds(2));
