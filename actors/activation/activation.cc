@@ -630,7 +630,7 @@ void Activation::AnswerTurn(kj::Maybe<kj::Exception> failure) {
   if (self_.stopped) return;
   InboundCall& call = *turn_->call;
   call.NoteEnd();
-  KJ_IF_MAYBE (error, failure) self_.DemoteIfUndeclared(call, *error);
+  if (failure != nullptr) self_.DemoteIfUndeclared(call, failure);
   CallOutcome results = turn_->context->Outcome(failure, [&] { return self_.Describe(call); });
   if (turn_->journal != nullptr && turn_->journal->has_called())
     self_.worker.slice().overload().OnAwaits(call.method);

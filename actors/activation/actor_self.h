@@ -90,7 +90,8 @@ struct ActorSelf {
   UserCode CodeFor(const char* place) const { return code.For({place}); }
   // Makes an ordinary error of a declared one that the method of `call` does not declare. Its
   // callers do not expect it, so it must be logged and counted like any other fault.
-  [[gnu::cold]] void DemoteIfUndeclared(const InboundCall& call, kj::Exception& error) const;
+  [[gnu::cold]] void DemoteIfUndeclared(const InboundCall& call,
+                                        kj::Maybe<kj::Exception>& failure) const;
   std::string Describe(const InboundCall& call) const;  // "Counter.add on Counter/alice"
 
   // When `running` has ended, calls `end` with its error or with null. Dropping the result cancels

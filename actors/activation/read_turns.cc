@@ -73,9 +73,8 @@ void ReadTurns::End(Read& read, kj::Maybe<kj::Exception> failure) {
   --kept_.reads;
   if (read.call.get() == nullptr) return;  // Abandon() has dropped the call.
   read.call->NoteEnd();
-  KJ_IF_MAYBE (error, failure) {
-    self_.DemoteIfUndeclared(*read.call, *error);
-    // The method's own error is final, whatever its kind.
+  if (failure != nullptr) self_.DemoteIfUndeclared(*read.call, failure);
+  KJ_IF_MAYBE (error, failure) {  // The method's own error is final, whatever its kind.
     if (HeldLetter* letter = LetterOf(read.call->header().id))
       letter->has_run = IsFromCallee(*error);
   }
