@@ -95,11 +95,7 @@ class FakeActor {
     return Set(method, [answer = std::move(answer), name](Params params, Results results) mutable {
       // The arguments live until the answer, because a coroutine may take them by reference.
       auto arguments = kj::heap<std::tuple<Arguments...>>();
-      Convert(name, [&] {
-        [[maybe_unused]] unsigned i = 0;
-        *arguments = std::tuple<Arguments...>{
-            internal::ReadPlain<Arguments>(params.get(params.getSchema().getFields()[i++]))...};
-      });
+      Convert(name, [&] { Read(params, *arguments, std::index_sequence_for<Arguments...>()); });
       if constexpr (std::is_void_v<Result>) {
         std::apply(answer, *arguments);
         return ReadyNow();
@@ -108,6 +104,11 @@ class FakeActor {
         return done.attach(kj::mv(arguments));
       }
     });
+  }
+  template <typename... Arguments, size_t... kIndex>
+  static void Read(Params params, std::tuple<Arguments...>& out, std::index_sequence<kIndex...>) {
+    [[maybe_unused]] const auto fields = params.getSchema().getFields();
+    out = std::tuple<Arguments...>(internal::ReadPlain<Arguments>(params.get(fields[kIndex]))...);
   }
   static kj::Promise<void> Deliver(Task<void> task, Results, const std::string&) {
     return std::move(task).AsPromise();

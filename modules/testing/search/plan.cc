@@ -36,12 +36,13 @@ void AddUpdates(const Script& script, Plan& plan) {
   if (script.updates.empty() || random.Chance(0.1)) return;
   const size_t versions = script.updates.size();
   const size_t updates = random.Chance(0.5) ? versions : 1 + random.Below(versions);
-  const auto add = [&](Step::Kind kind, size_t count) {
-    while (count-- > 0) plan.steps[random.Below(plan.steps.size())].kind = kind;
+  const auto add = [&](Step::Kind kind, size_t count, size_t first) {
+    while (count-- > 0) plan.steps[first + random.Below(plan.steps.size() - first)].kind = kind;
   };
-  add(Step::Kind::kUpdate, updates * kFuzzedNodes);
+  add(Step::Kind::kUpdate, updates * kFuzzedNodes, 0);
+  // The way back is hard only after the new version has done some work.
   if (script.options.rollbacks && random.Chance(0.5))
-    add(Step::Kind::kRollback, 1 + random.Below(kFuzzedNodes));
+    add(Step::Kind::kRollback, 1 + random.Below(kFuzzedNodes), plan.steps.size() / 2);
 }
 
 }  // namespace

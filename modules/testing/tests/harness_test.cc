@@ -58,7 +58,7 @@ TEST_F(HarnessTest, CallsAreAnsweredAndErrorsAreTexts) {
   Begin();
   EXPECT_EQ(harness_->Await(office_.Sell(2, "bob")), 8u);
   EXPECT_THAT(harness_->Fails(office_.Sell(9, "bob")), HasSubstr("sold out"));
-  EXPECT_EQ(harness_->ErrorOf(office_.Sell(9, "bob"))->kind(), ErrorKind::kFailed);
+  EXPECT_EQ(harness_->ErrorOf(office_.Sell(9, "bob"))->kind(), troupe::ErrorKind::kFailed);
   EXPECT_EQ(harness_->Fails(office_.Left()), "(no error)");
   EXPECT_EQ(Left(), 8u);
 }
