@@ -71,6 +71,8 @@ class AnyRef {
 
  private:
   friend class OutCall;
+  template <typename>
+  friend class Started;
   kj::Own<CallOrigin> origin_;
   ActorId actor_;
   CallOptions options_;

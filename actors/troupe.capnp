@@ -38,7 +38,14 @@ annotation readOnly @0xc0f8a7b2d3e41596 (method) :Void;
 
 annotation workflow @0xdb47f2a0c8196e53 (method) :Void;
 # A call of such a method starts a workflow, and is answered once that start is stored. The first
-# parameter is `id :Text`, and there are no results. See docs/guide/workflows.md.
+# parameter is `id :Text`. The results are those of the workflow: for a workflow `collect`, the actor
+# gets a further method `collectResult (id :Text)`, which waits for them. It also gets the methods of
+# HasWorkflows in workflows.capnp. See docs/guide/workflows.md.
+
+annotation signal @0xa94c61e7d20b83f5 (method) :Void;
+# A call of such a method hands its parameters to a running workflow of the actor. The first
+# parameter is the `id :Text` of that workflow, and there are no results. For a signal `decide` of
+# Invoice, the workflow receives a struct Invoice::Decide with the other parameters.
 
 annotation throws @0xa6e83c51f09d27b4 (method) :List(Text);
 # Names the errors that callers should handle, which are structs of the same file. For

@@ -33,6 +33,9 @@ namespace troupe {
 
 class FrameworkMethods;
 class Registry;
+namespace workflows {
+class Steps;
+}
 
 struct MethodInfo {
   std::string name;  // For example "Counter.add".
@@ -40,6 +43,7 @@ struct MethodInfo {
   // The method's annotations in its schema. Modules look for their own here.
   capnp::List<capnp::schema::Annotation>::Reader annotations = {};
   bool HasAnnotation(uint64_t id) const;
+  TableId screened_by = 0;  // The part that sees each call before it runs (DeepPart::Screen()).
 };
 
 struct ActorType {
@@ -71,6 +75,9 @@ struct ActorType {
   std::optional<capnp::StructSchema> state;  // The struct for the state, if the actor has one.
   StoredStructs stored;
   std::vector<MethodError> errors;
+  // Calls the static function of one of the type's workflows. Null if the type has none.
+  Task<void> (*call_workflow)(workflows::Steps& steps, uint64_t interface_id, uint16_t method_id,
+                              capnp::AnyStruct::Reader params) = nullptr;
 
   // True if `error` is one of those that this method names in $Troupe.throws.
   bool Declares(uint64_t interface_id, uint16_t method_id, const kj::Exception& error) const;
@@ -126,6 +133,8 @@ class TypeTable {
     type.stored = std::move(stored);
     if constexpr (requires { Interface::Actor::ListErrors(type.errors); })
       Interface::Actor::ListErrors(type.errors);
+    if constexpr (requires { &Interface::Actor::template CallWorkflow<ActorClass>; })
+      type.call_workflow = &Interface::Actor::template CallWorkflow<ActorClass>;
     Add(capnp::Schema::from<typename ActorClass::ActorInterface>(), std::move(type));
   }
 

@@ -457,11 +457,25 @@ void Activation::RunEntry(size_t index) {
 
 [[gnu::always_inline]] inline void Activation::RunCall(kj::Own<InboundCall> call) {
   if (calls_.WaitedInVain(*call, self_.worker.slice().asked())) return;
-  if (self_.IsRead(*call)) {
-    reads_.Start(kj::mv(call));
-  } else if (call->header().claim == nullptr || !Parts().RefusesClaim(call)) {
-    StartMutating(kj::mv(call));
+  const MethodInfo& method = self_.InfoOf(*call);
+  if (call->header().claim != nullptr) {
+    if (!Parts().RefusesClaim(call)) StartMutating(kj::mv(call));
+  } else if (method.screened_by == 0 || PassesScreen(method.screened_by, call)) {
+    method.read_only ? reads_.Start(kj::mv(call)) : StartMutating(kj::mv(call));
   }
+}
+
+// Shows the call to the part that asks for it. Returns true if the call is to run now.
+bool Activation::PassesScreen(TableId table, kj::Own<InboundCall>& call) {
+  DeepPart* const part = Parts().FindDeep(table);
+  const auto screening = part == nullptr ? DeepPart::Screening::kRun : part->Screen(call);
+  if (screening != DeepPart::Screening::kWakeFirst) return screening == DeepPart::Screening::kRun;
+  // Code that is suspected of a crash may run only by way of the mailbox.
+  if (self_.worker.quarantine().Concerns(self_.id) || !self_.worker.suspects().empty()) return true;
+  call->Keep();
+  mailbox_.PutFirst(kj::mv(call));
+  WakePart(table);
+  return false;
 }
 
 // Begins to replay the interrupted run, or ends it. Returns false if the run is paused instead.
@@ -1170,6 +1184,7 @@ void Activation::Stop() {
   if (parts_ != nullptr) {
     for (auto& call : parts_->TakeOthers()) call = nullptr;
     for (auto& call : parts_->TakeUrgent()) call = nullptr;
+    parts_->OnStop();
   }
   if (turn_) turn_->call = {};
   if (turn_ && turn_->journal) turn_->journal->Detach();

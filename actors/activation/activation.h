@@ -225,6 +225,7 @@ class Activation final : private ActorTurns,
   const char* NextPlace() const;
   void RunEntry(size_t index);
   void RunCall(kj::Own<InboundCall> call);
+  bool PassesScreen(TableId table, kj::Own<InboundCall>& call);
   bool StartReplay();
 
   // ---- The actor's object

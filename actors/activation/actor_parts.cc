@@ -344,6 +344,10 @@ void ActorParts::OnEnd(ActorEnd end, const std::string& why) {
   ForEachDeep([&](DeepPart& part) { part.OnEnd(end, why); });
 }
 
+void ActorParts::OnStop() {
+  ForEachDeep([](DeepPart& part) { part.OnStop(); });
+}
+
 bool ActorParts::NoteSavedRows() {
   if (kept.rows == nullptr || !kept.rows->TakeNews()) return false;
   ForgetColdRows();

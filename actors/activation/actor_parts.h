@@ -106,6 +106,7 @@ class ActorParts final : public ActorAccess {
   // ---- Events for all parts
   void OnErase();
   void OnEnd(ActorEnd end, const std::string& why);
+  void OnStop();
   // Updates the agenda if rows were saved since the last call, and returns true then.
   bool NoteSavedRows();
 

@@ -35,6 +35,17 @@ class DeepPart : public ActorPart {
   // the part itself decides whether the turn starts again.
   virtual bool TakesFailure(const kj::Exception&) { return false; }
   virtual void OnEnd(ActorEnd, const std::string& /*why*/) {}  // Called between turns.
+
+  // Called just before a call of one of the actor's own methods would run, if
+  // MethodInfo::screened_by names this part. No changing turn is running then.
+  enum class Screening : uint8_t {
+    kRun,
+    kWakeFirst,  // The part has work due that must come first. It then sees the call again.
+    kTaken,      // The part has answered the call, or holds it and will put it into the mailbox.
+  };
+  virtual Screening Screen(kj::Own<InboundCall>&) { return Screening::kRun; }
+  // Drops the calls that the part holds, so that their callers send them to the next activation.
+  virtual void OnStop() {}
 };
 
 class Holder : public DeepPart {

@@ -57,11 +57,15 @@ void Mailbox::Put(kj::Own<InboundCall> call) {
   entries_.insert(entries_.begin() + static_cast<ptrdiff_t>(taken_ + index), {kj::mv(call), {}});
 }
 
-void Mailbox::PutBack(kj::Own<InboundCall> call) {
+void Mailbox::PutFirst(kj::Own<InboundCall> call) {
   first_deadline_ = std::min(first_deadline_, call->deadline());
   CountIn(*call);
-  const auto first =
-      entries_.insert(entries_.begin() + static_cast<ptrdiff_t>(taken_), {kj::mv(call), {}});
+  entries_.insert(entries_.begin() + static_cast<ptrdiff_t>(taken_), {kj::mv(call), {}});
+}
+
+void Mailbox::PutBack(kj::Own<InboundCall> call) {
+  PutFirst(kj::mv(call));
+  const auto first = entries_.begin() + static_cast<ptrdiff_t>(taken_);
   std::stable_partition(first, entries_.end(), [](const Entry& entry) {
     return entry.call.get() != nullptr && IsFromActor(*entry.call);
   });

@@ -45,6 +45,7 @@ class Mailbox {
   const InboundCall* FirstCall() const;
 
   void Put(kj::Own<InboundCall> call);
+  void PutFirst(kj::Own<InboundCall> call);  // For a call that was about to run.
   // Puts back a client's call whose run was undone to break a deadlock. It goes behind the calls of
   // actors, so that the rest of the cycle runs first, but ahead of all other entries.
   void PutBack(kj::Own<InboundCall> call);

@@ -6,6 +6,7 @@
 #include "troupe/actors/activation/framework_methods.h"
 #include "troupe/actors/authorizer.h"
 #include "troupe/actors/calls/part_method.h"
+#include "troupe/actors/names/workflow_ids.h"
 #include "troupe/membership/map/outline.h"
 #include "troupe/rpc/status.h"
 
@@ -35,9 +36,11 @@ void AddMethods(capnp::InterfaceSchema schema, ActorType& type) {
   for (auto method : schema.getMethods()) {
     const auto name = method.getProto().getName();
     const auto annotations = method.getProto().getAnnotations();
-    type.methods[{schema.getProto().getId(), method.getOrdinal()}] =
-        MethodInfo{absl::StrCat(ShortName(schema), ".", std::string(name.begin(), name.size())),
-                   Has(annotations, kReadOnly), annotations};
+    const bool is_for_workflows =
+        Has(annotations, kSignalAnnotation) || IsResultInterface(schema.getProto().getId());
+    type.methods[{schema.getProto().getId(), method.getOrdinal()}] = MethodInfo{
+        absl::StrCat(ShortName(schema), ".", std::string(name.begin(), name.size())),
+        Has(annotations, kReadOnly), annotations, is_for_workflows ? kWorkflowsTable : TableId{0}};
   }
   for (auto parent : schema.getSuperclasses()) AddMethods(parent, type);
 }

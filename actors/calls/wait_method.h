@@ -8,6 +8,7 @@
 
 #include "absl/time/time.h"
 #include "troupe/actors/calls/call.h"
+#include "troupe/actors/names/workflow_ids.h"
 
 namespace troupe {
 
@@ -18,8 +19,10 @@ inline constexpr uint16_t kWaitMethod = 40;
 // so does not take the room of other calls.
 inline constexpr absl::Duration kDeadlineWithoutWait = absl::Seconds(10);
 
+// A call that waits for the result of a workflow is a long poll, too.
 inline bool IsWait(const CallHeader& call) {
-  return call.interface_id == kActivationInterface && call.method_id == kWaitMethod;
+  return call.interface_id == kActivationInterface ? call.method_id == kWaitMethod
+                                                   : IsResultInterface(call.interface_id);
 }
 
 }  // namespace troupe
