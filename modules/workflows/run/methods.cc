@@ -146,7 +146,7 @@ void Describe(ActorContext& context, const std::string& id,
     if (input.kind == kSignal) lines.push_back("has got the signal \"" + input.name + "\"");
     if (input.kind == kCancel) lines.push_back("has got a cancellation");
   }
-  Fill(out.initSteps(Room(lines)), lines);
+  plain::List<plain::Bytes>::Write(lines, out.initSteps(Room(lines)));
 }
 
 }  // namespace troupe::workflows
