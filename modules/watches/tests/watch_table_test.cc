@@ -28,7 +28,7 @@ Watched Of(ActorId target, uint64_t id, uint64_t since = 0, ShardId shard = 0) {
 
 // Returns a cluster map with the nodes a (boot number 1) and b (boot number 2), and two shards that
 // have never lost their state (lineage 1).
-ClusterState Map() {
+ClusterState ClusterMap() {
   ClusterState map;
   map.version = 1;
   map.nodes.resize(2);
@@ -91,12 +91,12 @@ TEST(WatchTable, KeepsTheNewestWatchOfAWatcher) {
 TEST(WatchTable, OfANodeEndsWhenThatRunOfItIsGone) {
   WatchTable table;
   ASSERT_TRUE(table.Watch(Of({0, "a"}, 1, 1)).ok());
-  auto map = Map();
+  auto map = ClusterMap();
   EXPECT_FALSE(table.EndByMap(map));
   map.nodes[0].state = NodeState::kDraining;  // The node is still in the cluster.
   EXPECT_FALSE(table.EndByMap(map));
   for (int way = 0; way < 4; ++way) {
-    auto gone = Map();
+    auto gone = ClusterMap();
     if (way == 0) gone.nodes[0].state = NodeState::kDown;
     if (way == 1) gone.nodes[0].state = NodeState::kLeft;
     if (way == 2) gone.nodes[0].boot = 9;
@@ -111,7 +111,7 @@ TEST(WatchTable, OfANodeEndsWhenThatRunOfItIsGone) {
 TEST(WatchTable, OfAnActorEndsWithItsShardOnlyOnceItKnowsThatItIsWatched) {
   WatchTable table;
   ASSERT_TRUE(table.Watch(Of(kX, 1)).ok());
-  auto map = Map();
+  auto map = ClusterMap();
   map.shards[1].lineage = 3;
   EXPECT_FALSE(table.EndByMap(map));
   Watched watch = Of(kX, 1);
