@@ -10,6 +10,7 @@
 #include "capnp/any.h"
 #include "capnp/capability.h"
 #include "troupe/runtime/error.h"
+#include "troupe/runtime/this_thread.h"
 
 namespace troupe {
 
@@ -45,7 +46,10 @@ class ActorHooks {
   // Returns the object of the user's class. That is this object, unless a test kit has wrapped it.
   virtual ActorBase& Unwrapped();
   // Called after the constructor. `context` must outlive the object.
-  void Attach(ActorContext& context) { context_ = &context; }
+  void Attach(ActorContext& context) {
+    context_ = &context;
+    thread_ = internal::ThisThread();
+  }
 
  private:
   friend class ActorBase;
@@ -53,12 +57,12 @@ class ActorHooks {
   ActorHooks() = default;
 
   ActorContext& AttachedContext() const {
-    if (context_ != nullptr) return *context_;
-    internal::ThrowFailed(
-        "context() cannot be used in the constructor of an actor, nor in an observer: use "
-        "it in OnActivate() or a later method");
+    if (thread_ != internal::ThisThread()) RefuseContext();
+    return *context_;
   }
+  [[noreturn, gnu::cold]] void RefuseContext() const;
 
+  uintptr_t thread_ = 0;  // The thread of the actor's event loop. It is 0 until Attach().
   ActorContext* context_ = nullptr;
 };
 

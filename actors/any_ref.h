@@ -9,8 +9,9 @@
 // nothing until it is called. Parameters, results and state can contain refs, in fields of the
 // interface's type (:Account) or of type ActorRef (troupe.capnp).
 //
-// Any thread may use the refs of a Client with its own thread. Use other refs only on the event
-// loop on which they were made. An empty ref names no actor, and its calls fail.
+// Any thread may move, compare and destroy a ref, and call one of a Client with its own thread.
+// Other refs can be called or copied only on the event loop on which they were made, and only while
+// their actor object or client exists. Otherwise the call fails, as do those of an empty ref.
 #pragma once
 
 #include <compare>
@@ -43,7 +44,7 @@ class AnyRef {
   AnyRef(const AnyRef& other);
   AnyRef(AnyRef&& other) noexcept = default;
   AnyRef& operator=(AnyRef other) noexcept;
-  ~AnyRef() noexcept {}
+  ~AnyRef() noexcept { CallOrigin::Release(origin_); }
 
   // Returns the actor that the ref names. If the ref is empty, the type in the result is 0.
   const ActorId& id() const { return actor_; }

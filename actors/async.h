@@ -13,6 +13,7 @@
 #include <type_traits>
 
 #include "troupe/runtime/task.h"
+#include "troupe/runtime/this_thread.h"
 
 namespace troupe {
 namespace internal {
@@ -29,10 +30,11 @@ std::exception_ptr ErrorOf(Outcome<T>& outcome) {
 
 }  // namespace internal
 
-// Returns a future that gets the result or the error of `call`. Any thread may wait for it, except
-// the client's own.
+// Returns a future that gets the result or the error of `call`. Throws FAILED on the thread of an
+// actor or a client, where waiting for the future would hang.
 template <typename T>
 std::future<T> AsFuture(Task<T> call) {
+  internal::RequireMayBlock("AsFuture()");
   std::promise<T> promise;
   std::future<T> future = promise.get_future();
   call.Then([promise = std::move(promise)](Outcome<T> outcome) mutable {

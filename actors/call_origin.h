@@ -14,6 +14,7 @@
 #include "troupe/actors/names/actor_id.h"
 #include "troupe/rpc/payload.h"
 #include "troupe/runtime/ids.h"
+#include "troupe/runtime/this_thread.h"
 
 namespace troupe {
 
@@ -53,24 +54,32 @@ class CallOrigin : public kj::Refcounted {
   // same way as Call() reports errors.
   virtual kj::Promise<Payload> Refuse(kj::Exception&& why);
 
-  // True if any thread may use this origin. kj::addRef() is not thread-safe, so Share() then calls
-  // ShareAcrossThreads() instead.
-  bool any_thread() const { return any_thread_; }
-  virtual kj::Own<CallOrigin> ShareAcrossThreads() { return {}; }
+  // True on the thread that has made this origin. Only there may kj::addRef() be used, because it
+  // is not thread-safe. Share() and Release() work on any thread.
+  bool is_at_home() const { return home_ == internal::ThisThread(); }
+  // By default, returns an origin that refuses all calls.
+  virtual kj::Own<CallOrigin> ShareAcrossThreads();
+  // Drops `origin`. Away from home, it is kept until its own thread drops others.
+  static void Release(kj::Own<CallOrigin>& origin) noexcept;
 
   // True if the parameters need to live only until Call() or Start() returns.
   bool copies_params() const { return copies_params_; }
 
  protected:
-  bool any_thread_ = false;
+  // For an origin that any thread may use. It must override ShareAcrossThreads().
+  void ServeAnyThread() { home_ = 0; }
+
   bool copies_params_ = false;
+
+ private:
+  uintptr_t home_ = internal::ThisThread();
 };
 
 // Returns another owning pointer to `origin`; null if `origin` is null.
 inline kj::Own<CallOrigin> Share(const kj::Own<CallOrigin>& origin) {
   if (origin.get() == nullptr) return {};
   auto& shared = const_cast<CallOrigin&>(*origin);
-  return shared.any_thread() ? shared.ShareAcrossThreads() : kj::addRef(shared);
+  return shared.is_at_home() ? kj::addRef(shared) : shared.ShareAcrossThreads();
 }
 
 }  // namespace troupe

@@ -14,8 +14,8 @@
 // Threads: a client has its own thread, unless it is given the Host of an event loop. With its own,
 // any thread may use Get(), Pool(), Run() and the refs, and the calls of one thread to one actor
 // run in order. Call all other functions on the client's event loop, through Run(). A client with a
-// Host may only be used on the loop of that Host. After fork(), the child cannot use the parent's
-// clients, and must make its own.
+// Host may only be used on the loop of that Host. After fork(), the parent's clients fail in the
+// child, which must make its own. docs/guide/rules.md says what happens if you break such a rule.
 #pragma once
 
 #include <memory>
@@ -68,7 +68,7 @@ class Client final {
   ~Client();
   KJ_DISALLOW_COPY(Client);
 
-  // Returns a ref to an actor. Sends nothing. The ref is valid as long as the client exists. Throws
+  // Returns a ref to an actor. Sends nothing. The ref works as long as the client exists. Throws
   // FAILED if the key begins with a prefix that troupe reserves, all of which begin with "\0troupe
   // ".
   template <typename Interface>
@@ -89,7 +89,7 @@ class Client final {
   template <typename Work>
   auto Run(Work work) -> decltype(work()) {
     using Result = Handoff<decltype(work().Wait())>;
-    Result result(thread_id());
+    Result result;
     decltype(work()) task(result.Receiver(), result.completion());
     Post([result = std::move(result), work = kj::mv(work)]() mutable {
       return Result::Forward(std::move(result),
@@ -100,8 +100,8 @@ class Client final {
 
   // Creates an observer: an object of this client that actors can call as long as the returned
   // handle exists. The object is a `T` made from `args`. Sends nothing. While this client has no
-  // link to a node, calls from actors on that node fail with DISCONNECTED: see Connected(). Do not
-  // destroy the client or its event loop in a method of an observer.
+  // link to a node, calls from actors on that node fail with DISCONNECTED: see Connected(). Any
+  // thread may destroy the handle, also after the client.
   template <typename T, typename... Args>
   Observer<T> Observe(Args&&... args) {
     auto object = kj::heap<T>(kj::fwd<Args>(args)...);
@@ -139,7 +139,6 @@ class Client final {
   Impl& impl() const;
   kj::Own<CallOrigin> Origin();
   kj::Own<ObserverPlace> AddObserver(uint64_t type, kj::Own<ActorBase> object);
-  std::thread::id thread_id() const;
   void Post(kj::Function<Task<void>()> work);
   // Before the first call that uses an interface, sends a hash of the interface's schema to the
   // nodes. So the nodes notice if this program was built from a schema that does not fit theirs.

@@ -34,6 +34,11 @@ class ClientAccess {
   // yet. A module that opens its own connections dials this route.
   std::optional<Route> RouteTo(std::string_view node) const;
 
+  // For a handle that users may destroy on any thread, and before or after the client. `end` runs
+  // once, on the client's loop: when the result is destroyed, which waits for it, or else when the
+  // client ends. Call this function on that loop.
+  std::shared_ptr<void> Tie(kj::Function<void()> end) const;
+
   // Like Client::Observe(), but for an object whose class does not derive from a generated class.
   // The object lives until End() is called on the result, or until the client is destroyed.
   kj::Own<ObserverPlace> Observe(uint64_t type, kj::Own<ActorBase> object) const {

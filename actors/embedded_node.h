@@ -6,14 +6,12 @@
 // The node runs on threads of its own. Unless it is asked to, it installs no signal handler,
 // changes no limit of the process, and never ends it. See docs/guide/embedding.md.
 //
-// Threads: any thread may use it. Only one thread at a time may call Stop(), and an actor must not
-// call it.
+// Threads: any thread may use it.
 #pragma once
 
 #include <functional>
 #include <memory>
 #include <string>
-#include <thread>
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
@@ -24,8 +22,8 @@ namespace troupe {
 struct EmbeddedNodeOptions {
   // Installs handlers for fatal signals, which tell the cluster whose code has crashed, and then
   // call the earlier handlers. Also ends the process when an actor takes all its memory. Without
-  // this, a call that crashes one node is retried on the next. At most one node of a process may
-  // set this.
+  // this, a call that crashes one node is retried on the next. The constructor throws if another
+  // node of the process has set this.
   bool handles_crashes = false;
   // Called on the node's thread if the node has ended without a call of Stop(). `why` is OK if an
   // operator has told the node to end.
@@ -36,7 +34,7 @@ class EmbeddedNode {
  public:
   // Returns when the node listens. Throws an Error that names the setting if it cannot start.
   explicit EmbeddedNode(Main main, EmbeddedNodeOptions options = {});
-  ~EmbeddedNode() { Stop().IgnoreError(); }
+  ~EmbeddedNode();  // Calls Stop(). Where that cannot wait, the node ends a little later.
   KJ_DISALLOW_COPY(EmbeddedNode);
 
   const std::string& address() const;  // For a Client, as "host:port".
@@ -47,12 +45,12 @@ class EmbeddedNode {
 
   // Hands the shards over, leaves the cluster, and ends the threads. After `limit`, the node ends
   // as if it were killed, and the result says so. A worker that an actor blocks is left behind.
+  // Returns FailedPrecondition, and does nothing, in an actor's code or in a child of fork().
   absl::Status Stop(absl::Duration limit = absl::Minutes(1));
 
  private:
   class Guest;
   const std::shared_ptr<Guest> guest_;
-  std::thread thread_;
 };
 
 }  // namespace troupe

@@ -1,5 +1,7 @@
 #include "troupe/runtime/handoff.h"
 
+#include "troupe/runtime/fail.h"
+
 namespace troupe {
 namespace {
 
@@ -36,17 +38,19 @@ void Completion::Set() {
   KJ_IF_MAYBE (waiting, callback) RunCallback(*waiting);
 }
 
+void Completion::RequireOwnProcess() const {
+  Require(!process_.is_inherited() || this == &Past(),
+          "this call was made before fork(), so only the parent process gets its answer");
+}
+
 void Completion::Wait() {
+  RequireOwnProcess();
   std::unique_lock lock(mutex_);
-  if (!set_ && std::this_thread::get_id() == setter_) {
-    Throw(KJ_EXCEPTION(FAILED,
-                       "Wait() was called on the client's own thread, which would wait for ever: "
-                       "use Then() or co_await"));
-  }
   changed_.wait(lock, [this] { return set_; });
 }
 
 void Completion::Then(kj::Function<void()> callback) {
+  RequireOwnProcess();
   std::unique_lock lock(mutex_);
   if (!set_) return (void)(callback_ = kj::mv(callback));
   lock.unlock();
@@ -77,7 +81,11 @@ kj::Exception internal::HandoffDropped() {
   return KJ_EXCEPTION(DISCONNECTED, "the client has ended");
 }
 
-void internal::WaitFor(Completion* completion) { Needed(completion).Wait(); }
+void internal::WaitFor(Completion* completion) {
+  Completion& needed = Needed(completion);
+  RequireMayBlock("Wait()");
+  needed.Wait();
+}
 void internal::CallAfter(Completion* completion, kj::Function<void()> callback) {
   Needed(completion).Then(kj::mv(callback));
 }

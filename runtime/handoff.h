@@ -11,23 +11,26 @@
 
 #include "kj/function.h"
 #include "troupe/runtime/task.h"
+#include "troupe/runtime/this_thread.h"
 
 namespace troupe {
 
 class Completion {
  public:
-  explicit Completion(std::thread::id setter = {}) : setter_(setter) {}
   static Completion& Past();  // Returns a completion that is set already.
 
   void Set();
-  void Wait();  // Throws FAILED on the thread `setter`, which would wait for itself.
+  // This and the next two throw FAILED in a child of fork(), where nobody would call Set().
+  void Wait();
   // Call only one of these two, and only once. `callback` runs within Set(), or at once if Set()
   // was called already. An exception from it is logged. WhenSet() needs an event loop.
   void Then(kj::Function<void()> callback);
   kj::Promise<void> WhenSet();
 
  private:
-  const std::thread::id setter_;
+  void RequireOwnProcess() const;
+
+  const internal::ProcessMark process_;
   std::mutex mutex_;
   std::condition_variable changed_;
   bool set_ = false;
@@ -42,7 +45,7 @@ kj::Exception HandoffDropped();
 template <typename T>
 class Handoff {
  public:
-  explicit Handoff(std::thread::id sender) : shared_(std::make_shared<Shared>(sender)) {}
+  Handoff() : shared_(std::make_shared<Shared>()) {}
   Handoff(Handoff&&) = default;
   ~Handoff() {
     if (shared_ != nullptr) Send({false, internal::HandoffDropped()});
@@ -57,13 +60,18 @@ class Handoff {
   // Sends the outcome of `promise`.
   static Task<void> Forward(Handoff to, Task<T> promise) {
     auto outcome = co_await Settled(promise);
-    outcome.ok() ? to.Send(kj::mv(outcome.value())) : to.Send({false, kj::mv(outcome.error())});
+    if (!outcome.ok()) {
+      to.Send({false, kj::mv(outcome.error())});
+    } else if constexpr (std::is_void_v<T>) {
+      to.Send(kj::_::Void());
+    } else {
+      to.Send(kj::mv(outcome.value()));
+    }
   }
 
  private:
   using Result = kj::_::ExceptionOr<kj::_::FixVoid<T>>;
   struct Shared : Completion {
-    using Completion::Completion;
     ~Shared() noexcept {}
     Result result;
   };

@@ -9,6 +9,7 @@ namespace troupe::internal {
 
 AwaitedNode::AwaitedNode(TaskFrameBase& frame, OwnPromiseNode node)
     : frame_(frame), node_(kj::mv(node)) {
+  if (node_.get() == nullptr) ThrowFailed("the result of a task can be taken only once");
   node_->setSelfPointer(&node_);
 }
 

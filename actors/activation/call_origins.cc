@@ -96,22 +96,29 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
 // calls Tell().
 class CallOrigins::OneWayOrigin final : public CallOrigin {
  public:
-  explicit OneWayOrigin(KeptState& kept) : kept_(kept) { copies_params_ = true; }
+  explicit OneWayOrigin(KeptState& kept) : kept_(&kept) { copies_params_ = true; }
+
+  void Detach() { kept_ = nullptr; }
 
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                             Payload params, const CallOptions& options) override {
-    kept_.Tell(target, interface_id, method_id, params, options.metadata);
+    kept().Tell(target, interface_id, method_id, params, options.metadata);
     return kj::NEVER_DONE;  // Tell() drops this promise.
   }
   StartedCall Start(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                     Payload params, const CallOptions& options) override {
-    kept_.Tell(target, interface_id, method_id, params, options.metadata);
+    kept().Tell(target, interface_id, method_id, params, options.metadata);
     return {EmptyResults()};
   }
   kj::Promise<Payload> Refuse(kj::Exception&& why) override { Throw(kj::mv(why)); }
 
  private:
-  KeptState& kept_;
+  KeptState& kept() {
+    if (kept_ == nullptr) Throw(Deactivated());
+    return *kept_;
+  }
+
+  KeptState* kept_;  // Null if a Tell object has outlived its activation.
 };
 
 // Lets a module, such as that of transactions, make calls as steps of one run (call_scope.h). These
@@ -189,7 +196,10 @@ CallOrigins::CallOrigins(ActorSelf& self, KeptState& kept)
       of_turns_(kj::refcounted<TurnOrigin>(*this)),
       told_(kj::refcounted<OneWayOrigin>(kept)) {}
 
-CallOrigins::~CallOrigins() noexcept(false) { Detach(); }
+CallOrigins::~CallOrigins() noexcept(false) {
+  Detach();
+  kj::downcast<OneWayOrigin>(*told_).Detach();
+}
 
 void CallOrigins::Detach() { of_turns_->Detach(); }
 

@@ -9,7 +9,7 @@ AnyRef::AnyRef(const AnyRef& other)
     : origin_(Share(other.origin_)), actor_(other.actor_), options_(other.options_) {}
 
 AnyRef& AnyRef::operator=(AnyRef other) noexcept {
-  origin_ = kj::mv(other.origin_);
+  std::swap(origin_, other.origin_);
   actor_ = std::move(other.actor_);
   options_ = std::move(other.options_);
   return *this;

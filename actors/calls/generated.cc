@@ -4,15 +4,8 @@
 
 #include "troupe/actors/calls/method_context.h"
 #include "troupe/rpc/status.h"
-#include "troupe/runtime/handoff.h"
 
 namespace troupe {
-
-kj::Promise<Payload> CallOrigin::Refuse(kj::Exception&& why) { return kj::mv(why); }
-
-StartedCall StartedCall::Refused(kj::Promise<Payload> rejected) {
-  return {.later = kj::mv(rejected), .completion = &Completion::Past()};
-}
 
 OutCall::OutCall(const AnyRef& ref, uint64_t interface_id, uint16_t method_id,
                  absl::Duration deadline, bool is_read)

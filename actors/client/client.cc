@@ -24,19 +24,35 @@ constexpr absl::Duration kLookForLinkEvery = absl::Milliseconds(5);
 // How many CallScopes of one client may be open at the same time.
 constexpr size_t kScopesMax = 256;
 
+// The place of an observer, for a handle that any thread may destroy.
+class TiedPlace final : public ObserverPlace {
+ public:
+  TiedPlace(ActorId name, std::shared_ptr<void> tie)
+      : name_(std::move(name)), tie_(std::move(tie)) {}
+  const ActorId& name() const override { return name_; }
+  void End() override { tie_ = nullptr; }
+
+ private:
+  const ActorId name_;
+  std::shared_ptr<void> tie_;
+};
+
 }  // namespace
 
 class Client::Impl::ClientOrigin final : public CallOrigin {
  public:
-  explicit ClientOrigin(Impl& client) : client_(client) {}
+  explicit ClientOrigin(Impl& client) : client_(&client) {}
+
+  void End() { client_ = nullptr; }  // Refs may outlive their client.
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                             Payload params, const CallOptions& options) override {
-    return client_.caller_.Call({target, interface_id, method_id}, std::move(params), options,
-                                client_.options_.metadata, client_.options_.fail_fast);
+    if (client_ == nullptr) return Disconnected("the client has ended");
+    return client_->caller_.Call({target, interface_id, method_id}, std::move(params), options,
+                                 client_->options_.metadata, client_->options_.fail_fast);
   }
 
  private:
-  Impl& client_;
+  Impl* client_;
 };
 
 // Sends the calls of one CallScope at a time, as a caller that is separate from the client. The
@@ -136,6 +152,7 @@ Client::Impl::Impl(Host& host, ClientOptions options)
 }
 
 Client::Impl::~Impl() noexcept(false) {
+  kj::downcast<ClientOrigin>(*origin_).End();
   for (auto& caller : scopes_) caller->End();
 }
 
@@ -337,11 +354,8 @@ Client::~Client() {
 }
 
 Client::Impl& Client::impl() const { return thread_ ? thread_->impl() : *impl_; }
-std::thread::id Client::thread_id() const {
-  Require(thread_ != nullptr, "a client with a Host needs no Run(): call the function itself");
-  return thread_->id();
-}
 void Client::Post(kj::Function<Task<void>()> work) {
+  if (!thread_) Throw(Failed("a client with a Host needs no Run(): call the function itself"));
   KJ_IF_MAYBE (why, thread_->Post(kj::mv(work))) Throw(*why);
 }
 
@@ -352,7 +366,17 @@ kj::Own<CallScope> ClientAccess::BeginScope(std::string_view what) const {
   return client_.impl().BeginScope(what);
 }
 kj::Own<ObserverPlace> Client::AddObserver(uint64_t type, kj::Own<ActorBase> object) {
-  return impl().Observe(type, kj::mv(object));
+  auto mailbox = impl().Observe(type, kj::mv(object));
+  ActorId name = mailbox->name();
+  auto tie = ClientAccess(*this).Tie([mailbox = kj::mv(mailbox)]() mutable { mailbox->End(); });
+  return kj::heap<TiedPlace>(std::move(name), std::move(tie));
+}
+std::shared_ptr<void> ClientAccess::Tie(kj::Function<void()> end) const {
+  auto run = [end = client_.impl().endings().Add(kj::mv(end))] { end->Run(); };
+  const auto untie = [run, thread = client_.thread_](void*) {
+    thread ? thread->RunAndWait(run) : run();
+  };
+  return std::shared_ptr<void>(nullptr, untie);
 }
 std::optional<Route> ClientAccess::RouteTo(std::string_view node) const {
   return client_.impl().RouteTo(node);

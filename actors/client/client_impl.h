@@ -18,6 +18,7 @@
 #include "troupe/actors/client.h"
 #include "troupe/actors/client/client_observers.h"
 #include "troupe/actors/client/cluster_finder.h"
+#include "troupe/actors/client/endings.h"
 #include "troupe/actors/client/worker_links.h"
 #include "troupe/actors/schemas/schema_outline.h"
 #include "troupe/rpc/link_pool.h"
@@ -45,6 +46,7 @@ class Client::Impl final : private LinkPool::Watcher,
   const SharedMap& map() const { return router_.map(); }
   void OnMapChange(kj::Function<void(const ClusterState&)> watcher) { on_map_ = kj::mv(watcher); }
   std::optional<Route> RouteTo(std::string_view node) const { return links_.RouteTo(node); }
+  Endings& endings() { return endings_; }
   Host& host() { return host_; }
   kj::Timer& timer() { return host_.timer(); }
   bool Knows(uint64_t type) const { return schemas_.contains(type); }
@@ -95,6 +97,7 @@ class Client::Impl final : private LinkPool::Watcher,
   absl::Time asked_ = absl::InfinitePast();
   // Counts the requests for a newer map. The requests go to the links in turn.
   size_t next_asked_ = 0;
+  Endings endings_;  // They run after the observers have been abandoned.
   ClientObservers observers_;
   // Each open CallScope uses a ScopeCaller of its own, which actors see as a separate
   // caller. A new ScopeCaller is added only if all others are in use.

@@ -18,7 +18,7 @@ struct Client::Thread::Loop {
 };
 
 Client::Thread::Thread(ClientOptions options) {
-  any_thread_ = true;
+  ServeAnyThread();
   std::future<void> started = started_.get_future();
   thread_ = StartGuestThread("troupe-client", [this, options = std::move(options)] {
     KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { Run(options); }))
@@ -31,6 +31,8 @@ Client::Thread::Thread(ClientOptions options) {
 
 void Client::Thread::Run(ClientOptions options) {
   const ThrowsErrors throws_errors;
+  internal::ForbidBlocking();
+  KJ_DEFER(ended_.Set());
   UvMachineOptions wanted{.node = options.name};
   const std::string certs = std::exchange(options.certs, "");
   if (!certs.empty()) {
@@ -54,6 +56,8 @@ void Client::Thread::Run(ClientOptions options) {
 }
 
 void Client::Thread::Stop() {
+  // A child of fork() has no thread to stop, so it must never destroy this object.
+  if (process_.is_inherited()) return (void)new std::shared_ptr<Thread>(shared_from_this());
   stop_.Set();
   if (std::this_thread::get_id() != id_) return thread_.join();
   // The client is being destroyed on its own thread, which cannot join itself. Keep this object
@@ -64,13 +68,15 @@ void Client::Thread::Stop() {
 }
 
 Client::Impl& Client::Thread::impl() const {
-  if (std::this_thread::get_id() != id_)
+  if (std::this_thread::get_id() != id_ || process_.is_inherited())
     Throw(Failed("this needs the event loop of the client: do it within Client::Run()"));
   if (loop_ == nullptr) Throw(Disconnected("the client has ended"));
   return loop_->client;
 }
 
 kj::Maybe<kj::Exception> Client::Thread::Post(kj::Function<Task<void>()> work) {
+  if (process_.is_inherited())
+    return Failed("this client was made before fork(): the child process must make its own");
   auto run = [this, work = kj::mv(work)]() mutable {
     if (loop_ != nullptr) loop_->tasks.add(work());
   };
@@ -81,7 +87,21 @@ kj::Maybe<kj::Exception> Client::Thread::Post(kj::Function<Task<void>()> work) {
       "too many calls are unanswered: the client's thread is behind; call again later");
 }
 
+void Client::Thread::RunAndWait(kj::Function<void()> work) {
+  if (process_.is_inherited()) return;
+  if (std::this_thread::get_id() == id_) return work();
+  const auto done = std::make_shared<Completion>();
+  std::shared_lock lock(mutex_);
+  const bool posted =
+      loop_ != nullptr &&
+      loop_->client.host().PostControl(
+          [work = kj::mv(work), set = kj::defer([done] { done->Set(); })]() mutable { work(); });
+  lock.unlock();
+  posted ? done->Wait() : ended_.Wait();
+}
+
 bool Client::Thread::Knows(uint64_t type) {
+  if (process_.is_inherited()) return true;  // The calls will say what is wrong.
   const std::shared_lock lock(mutex_);
   return known_.contains(type);
 }
@@ -101,7 +121,7 @@ kj::Own<CallOrigin> Client::Thread::ShareAcrossThreads() {
 
 StartedCall Client::Thread::Start(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                                   Payload params, const CallOptions& options) {
-  Handoff<Payload> answer(id_);
+  Handoff<Payload> answer;
   StartedCall call{.later = answer.Receiver(), .completion = answer.completion()};
   auto send = [this, target, interface_id, method_id, params = std::move(params), options,
                answer = std::move(answer)]() mutable {

@@ -22,11 +22,12 @@ class Client::Thread final : public CallOrigin, public std::enable_shared_from_t
   ~Thread() noexcept {}
   void Stop();
 
-  std::thread::id id() const { return id_; }
   Impl& impl() const;  // Throws FAILED on another thread.
   // Runs `work` on the loop, and keeps its task until that ends. Returns an error instead if the
   // client has ended, or if the loop's inbox is full.
   kj::Maybe<kj::Exception> Post(kj::Function<Task<void>()> work);
+  // Runs `work` on the loop, and waits for it. If the client ends first, waits for that instead.
+  void RunAndWait(kj::Function<void()> work);
   bool Knows(uint64_t type);
   void Know(capnp::InterfaceSchema schema);
 
@@ -43,7 +44,8 @@ class Client::Thread final : public CallOrigin, public std::enable_shared_from_t
   void Run(ClientOptions options);
 
   std::promise<void> started_;
-  Completion stop_;
+  const internal::ProcessMark process_;
+  Completion stop_, ended_;
   std::shared_mutex mutex_;  // Guards `loop_` and `known_`.
   Loop* loop_ = nullptr;     // Null after the end. Only the client's thread sets it.
   std::set<uint64_t> known_;

@@ -1,11 +1,20 @@
 #include "troupe/actors/embedded_node.h"
 
+#include <atomic>
+#include <thread>
+
 #include "troupe/actors/program/node_owner.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/guest_thread.h"
 #include "troupe/runtime/handoff.h"
 
 namespace troupe {
+namespace {
+
+// A process has only one handler for each signal.
+std::atomic<bool> a_node_handles_crashes = false;
+
+}  // namespace
 
 // The state that the node's thread shares with the program's threads.
 class EmbeddedNode::Guest final : public NodeOwner {
@@ -18,7 +27,11 @@ class EmbeddedNode::Guest final : public NodeOwner {
     bool blocked = false;
   };
 
-  explicit Guest(EmbeddedNodeOptions options) : options_(std::move(options)) {}
+  explicit Guest(EmbeddedNodeOptions options) : options_(std::move(options)) {
+    Require(!options_.handles_crashes || !a_node_handles_crashes.exchange(true),
+            "another node of this process has handles_crashes: set it for only one");
+  }
+  ~Guest() { ReleaseCrashes(); }
 
   Progress Await(Stage stage, absl::Duration limit = absl::InfiniteDuration()) {
     constexpr absl::Duration kAges = absl::Hours(1'000'000);  // More would overflow the clock.
@@ -28,23 +41,64 @@ class EmbeddedNode::Guest final : public NodeOwner {
     return progress_;
   }
 
-  Progress Stop(absl::Duration limit) {
-    Change(&Progress::stopping, true);
-    leave_.Set();
+  absl::Status Stop(absl::Duration limit) {
+    if (process.is_inherited()) return Inherited();
+    if (UserCode::Current() || (IsOwnThread() && Await(Stage::kStarting).stage != Stage::kEnded)) {
+      return absl::FailedPreconditionError(
+          "Stop() was called by the node's own code, for which it would wait: call it on a thread "
+          "of the program");
+    }
+    Leave();
     Await(Stage::kEnded, limit);
     end_.Set();
-    return Await(Stage::kEnded);
+    const Progress end = Await(Stage::kEnded);
+    const bool may_join = !end.blocked && !IsOwnThread();
+    if (std::thread own = TakeThread(); own.joinable()) may_join ? own.join() : own.detach();
+    return end.status;
+  }
+
+  void Leave() {
+    Change(&Progress::stopping, true);
+    leave_.Set();
   }
 
   void OnEnd() {
+    // The program may make its next node as soon as it knows that this one has ended.
+    ReleaseCrashes();
     const Progress before = Change(&Progress::stage, Stage::kEnded);
     const bool ran = before.stage == Stage::kListening || before.stage == Stage::kReady;
-    if (ran && !before.stopping && options_.on_end) options_.on_end(before.status);
+    if (!ran || before.stopping || !options_.on_end) return;
+    try {
+      options_.on_end(before.status);
+    } catch (...) {
+      internal::LogCaughtException();
+    }
   }
 
+  void SetThread(std::thread thread) {
+    const std::lock_guard lock(mutex_);
+    thread_ = std::move(thread);
+  }
+  std::thread TakeThread() {
+    const std::lock_guard lock(mutex_);
+    return std::move(thread_);
+  }
+  bool IsOwnThread() const { return std::this_thread::get_id() == thread_id; }
+
+  static absl::Status Inherited() {
+    return absl::FailedPreconditionError(
+        "this node was made before fork(), and runs only in the parent process");
+  }
+
+  const internal::ProcessMark process;
+  std::atomic<std::thread::id> thread_id;
   std::string address;  // Set before Stage::kListening.
 
  private:
+  void ReleaseCrashes() {
+    if (std::exchange(holds_crashes_, false)) a_node_handles_crashes = false;
+  }
+
   // Returns the progress before the change.
   template <typename T>
   Progress Change(T Progress::*member, T value) {
@@ -75,38 +129,49 @@ class EmbeddedNode::Guest final : public NodeOwner {
   }
 
   const EmbeddedNodeOptions options_;
+  bool holds_crashes_ = options_.handles_crashes;
   Completion leave_, end_;
   std::mutex mutex_;
   std::condition_variable changed_;
   Progress progress_;
+  std::thread thread_;
 };
 
 EmbeddedNode::EmbeddedNode(Main main, EmbeddedNodeOptions options)
     : guest_(std::make_shared<Guest>(std::move(options))) {
-  thread_ = StartGuestThread("troupe-control", [guest = guest_, main = std::move(main)]() mutable {
-    main.RunFor(*guest);
-    guest->OnEnd();
-  });
+  guest_->SetThread(
+      StartGuestThread("troupe-control", [guest = guest_, main = std::move(main)]() mutable {
+        guest->thread_id = std::this_thread::get_id();
+        main.RunFor(*guest);
+        guest->OnEnd();
+        guest->thread_id = std::thread::id();  // A later thread may get the same id.
+      }));
   const absl::Status status = guest_->Await(Guest::Stage::kListening).status;
   if (!address().empty()) return;
-  thread_.join();
+  guest_->TakeThread().join();
   Throw(status.ok() ? Failed("these settings start no node") : ToException(status));
+}
+
+EmbeddedNode::~EmbeddedNode() {
+  // A child of fork() has no thread to stop, so it must never destroy the Guest.
+  if (guest_->process.is_inherited()) {
+    new std::shared_ptr<Guest>(guest_);
+  } else if (absl::IsFailedPrecondition(Stop())) {
+    guest_->Leave();
+    if (std::thread own = guest_->TakeThread(); own.joinable()) own.detach();
+  }
 }
 
 const std::string& EmbeddedNode::address() const { return guest_->address; }
 
 absl::Status EmbeddedNode::WaitUntilReady(absl::Duration limit) {
+  if (guest_->process.is_inherited()) return Guest::Inherited();
   const Guest::Progress now = guest_->Await(Guest::Stage::kReady, limit);
   if (now.stage == Guest::Stage::kReady || !now.status.ok()) return now.status;
   if (now.stage == Guest::Stage::kEnded) return absl::CancelledError("the node has left");
   return absl::DeadlineExceededError("the node has not joined its cluster yet: its log says why");
 }
 
-absl::Status EmbeddedNode::Stop(absl::Duration limit) {
-  const Guest::Progress end = guest_->Stop(limit);
-  const bool within_on_end = thread_.get_id() == std::this_thread::get_id();
-  if (thread_.joinable()) end.blocked || within_on_end ? thread_.detach() : thread_.join();
-  return end.status;
-}
+absl::Status EmbeddedNode::Stop(absl::Duration limit) { return guest_->Stop(limit); }
 
 }  // namespace troupe

@@ -84,6 +84,8 @@ class WholeProcess final : public NodeOwner {
  public:
   explicit WholeProcess(std::string program) : program_(std::move(program)) {
     UseAllFileDescriptors();
+    // A file at the limit of `ulimit -f` is then an error of the write, as on a full disk.
+    ReplaceSignalAction(SIGXFSZ, SIG_DFL, SIG_IGN);
   }
 
  private:

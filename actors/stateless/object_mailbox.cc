@@ -149,6 +149,11 @@ void ObjectMailbox::Abandon() {
   for (auto& item : waiting_) {
     if (item.call.get() != nullptr) item.call->Abandon();
   }
+  // A running method may have destroyed the client itself, and still needs its object.
+  if (open_.get() != nullptr && object_.get() != nullptr) {
+    running_ = nullptr;
+    kj::evalLater([] {}).attach(kj::mv(object_), kj::addRef(*this)).detach([](kj::Exception&&) {});
+  }
   open_ = nullptr;
   waiting_.clear();
   ended_ = true;

@@ -91,7 +91,7 @@ class Bag {
 
   // Creates the bag. Does nothing if it exists with equal options. Rejects with FAILED if it exists
   // with other options, or if the options are wrong.
-  Task<void> Open(BagOptions options = {}) const;
+  Task<void> Open(BagOptions options = BagOptions()) const;
 
   // Adds one task for each input, with the numbers `first`, `first` + 1, and so on. Numbers may
   // have gaps. If a number exists already, its task stays as it is, even if the input differs.

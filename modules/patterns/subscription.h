@@ -8,10 +8,11 @@
 // end misses the oldest messages. If the observer's interface extends Listener (topic.capnp), the
 // observer then learns how many messages it has missed.
 //
-// Use a Subscription only on the event loop of its client. The client must outlive it.
+// Any thread may use and destroy a Subscription. It also ends when its client does.
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -42,9 +43,9 @@ class Subscription {
                                   std::optional<uint64_t> from);
 
  private:
-  explicit Subscription(kj::Own<Reading> reading) noexcept;
-  void End();
-  kj::Own<Reading> reading_;
+  struct Progress;
+  std::shared_ptr<const Progress> progress_;
+  std::shared_ptr<void> reading_;  // Its destructor ends the Reading.
 };
 
 }  // namespace troupe

@@ -82,11 +82,11 @@ class ActorQueries {
 
   // The deadline in `options` is for the whole page or count.
   template <typename Interface>
-  kj::Promise<ActorPage> List(ActorQuery query = {}, CallOptions options = {}) {
+  kj::Promise<ActorPage> List(ActorQuery query = ActorQuery(), CallOptions options = {}) {
     return List(TypeOf<Interface>(), std::move(query), std::move(options));
   }
   template <typename Interface>
-  kj::Promise<uint64_t> Count(ActorQuery query = {}, CallOptions options = {}) {
+  kj::Promise<uint64_t> Count(ActorQuery query = ActorQuery(), CallOptions options = {}) {
     return Count(TypeOf<Interface>(), std::move(query), std::move(options));
   }
   // Deletes the actor's state and rows, without running its code, also if it is suspended or stuck.

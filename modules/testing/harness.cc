@@ -13,6 +13,7 @@
 #include "troupe/actors/replication/actor_store.h"
 #include "troupe/actors/replication/shard_replica.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/user_code.h"
 #include "troupe/testing/watched_actor.h"
 #include "troupe/watches/protocol/shard_watches.h"
 #include "troupe/watches/protocol/watch_methods.h"
@@ -180,6 +181,10 @@ absl::Time Harness::Now() {
 
 // ---- Calls
 
+void Harness::RequireCodeOfTest() {
+  Require(!UserCode::Current(), "an actor cannot let the harness's time pass: use co_await");
+}
+
 void Harness::ThrowStillWaiting(absl::Duration limit) {
   auto& world = cluster_->world();
   const std::string open = watch_.log.DescribeOpen(world.Now());
@@ -196,6 +201,7 @@ void Harness::ThrowStillWaiting(absl::Duration limit) {
 // ---- Time
 
 void Harness::Advance(absl::Duration duration) {
+  RequireCodeOfTest();
   if (duration < absl::ZeroDuration()) {
     Refuse(absl::StrCat("time does not go back, got ", absl::FormatDuration(duration)));
   }

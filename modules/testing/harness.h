@@ -279,8 +279,10 @@ class Harness : public Awaiting<Harness> {
   friend class Awaiting<Harness>;
   template <typename T>
   std::optional<T> TryAwait(kj::Promise<T> promise, absl::Duration limit) {
+    RequireCodeOfTest();
     return cluster().TryAwait(kj::mv(promise), limit);
   }
+  static void RequireCodeOfTest();
   [[noreturn]] void ThrowStillWaiting(absl::Duration limit);
   WatchSnapshot WatchesOf(const ActorId& actor);
   void Notify(const ActorId& watcher, const ActorId& who, Notice::Why why, const std::string& text);

@@ -54,7 +54,10 @@ void LocalNode::Start() {
     machine_options.disk = MachineDisk{data_directory_};
     for (const auto& module : registry_.modules()) module->AddStores(*machine_options.disk, 0);
   }
-  auto machine = UvMachine::Create(std::move(machine_options));
+  auto machine = [&] {
+    const ThrowsErrors throws_errors;  // KJ refuses a second event loop on this thread.
+    return UvMachine::Create(std::move(machine_options));
+  }();
   if (!machine.ok()) Throw(ToException(machine.status()));
   machine_ = std::move(*machine);
   NodeOptions options;

@@ -9,6 +9,7 @@
 #include <fstream>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/runtime/os/process_limits.h"
 
 namespace troupe {
 namespace {
@@ -58,6 +59,7 @@ std::vector<std::string> OwnArguments() {
 }
 
 absl::StatusOr<std::unique_ptr<ChildProcess>> ChildProcess::Start(ProcessOptions options) {
+  ReplaceSignalAction(SIGCHLD, SIG_IGN, SIG_DFL);  // If it is ignored, exit codes are lost.
   int sockets[2] = {-1, -1}, pipe[2] = {-1, -1};
   const bool opened = ::socketpair(AF_UNIX, options.channel_type | SOCK_CLOEXEC, 0, sockets) == 0 &&
                       ::pipe2(pipe, O_CLOEXEC) == 0;

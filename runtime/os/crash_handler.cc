@@ -20,6 +20,7 @@
 #include "absl/debugging/symbolize.h"
 #include "troupe/runtime/invariant.h"
 #include "troupe/runtime/log.h"
+#include "troupe/runtime/os/process_limits.h"
 #include "troupe/runtime/socket_address.h"
 #include "troupe/runtime/task.h"
 #include "troupe/runtime/user_threads.h"
@@ -363,6 +364,8 @@ std::optional<CrashNote> InstallCrashHandler(const std::string& node,
       ::sigaction(fatal.number, nullptr, &earlier);
       if (!fatal.is_message || earlier.sa_handler == SIG_DFL)
         ::sigaction(fatal.number, &action, nullptr);
+      // If a fault's signal is blocked, the kernel ends the process without any handler.
+      if (!fatal.is_message) UnblockSignal(fatal.number);
     }
     ::on_exit(OnExit, nullptr);
     std::at_quick_exit([] { OnExit(1, nullptr); });

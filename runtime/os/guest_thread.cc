@@ -2,7 +2,10 @@
 
 #include <signal.h>
 
+#include <system_error>
+
 #include "kj/common.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/runtime/thread_name.h"
 
 namespace troupe {
@@ -14,10 +17,14 @@ std::thread StartGuestThread(std::string name, std::function<void()> body) {
     ::sigdelset(&blocked, signal);
   ::pthread_sigmask(SIG_SETMASK, &blocked, &before);
   KJ_DEFER(::pthread_sigmask(SIG_SETMASK, &before, nullptr));
-  return std::thread([name = std::move(name), body = std::move(body)] {
-    SetThreadName(name);
-    body();
-  });
+  try {
+    return std::thread([name, body = std::move(body)] {
+      SetThreadName(name);
+      body();
+    });
+  } catch (const std::system_error& error) {
+    Throw(Overloaded("the thread " + name + " cannot start, see `ulimit -u`: " + error.what()));
+  }
 }
 
 }  // namespace troupe

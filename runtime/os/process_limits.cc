@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <cinttypes>
 #include <cmath>
+#include <csignal>
 #include <cstdio>
 #include <fstream>
 #include <vector>
@@ -106,6 +107,19 @@ void UseAllFileDescriptors() {
   if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
   limit.rlim_cur = limit.rlim_max;
   ::setrlimit(RLIMIT_NOFILE, &limit);  // If setrlimit() fails, the limit stays as it was.
+}
+
+void UnblockSignal(int signal) {
+  sigset_t one;
+  ::sigemptyset(&one);
+  ::sigaddset(&one, signal);
+  ::pthread_sigmask(SIG_UNBLOCK, &one, nullptr);
+}
+
+void ReplaceSignalAction(int signal, void (*found)(int), void (*wanted)(int)) {
+  struct sigaction action = {};
+  if (::sigaction(signal, nullptr, &action) == 0 && action.sa_handler == found)
+    ::signal(signal, wanted);
 }
 
 }  // namespace troupe

@@ -35,4 +35,9 @@ uint64_t TrimHeap(int statm);
 // programs that call select(2). Threads: any.
 void UseAllFileDescriptors();
 
+// A process inherits which signals are blocked or ignored. UnblockSignal() is for this thread and
+// those that it starts. ReplaceSignalAction() keeps a handler that the program has installed.
+void UnblockSignal(int signal);
+void ReplaceSignalAction(int signal, void (*found)(int), void (*wanted)(int));
+
 }  // namespace troupe

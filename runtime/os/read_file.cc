@@ -10,7 +10,7 @@ namespace troupe {
 
 absl::StatusOr<std::string> ReadFile(const std::string& path) {
   std::string text;
-  std::FILE* file = std::fopen(path.c_str(), "rb");
+  std::FILE* file = std::fopen(path.c_str(), "rbe");
   bool failed = file == nullptr;
   char chunk[4096];
   while (!failed && text.size() <= kFileBytesMax) {

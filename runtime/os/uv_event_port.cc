@@ -7,15 +7,20 @@
 #include <uv.h>
 
 #include <unistd.h>
+#include <array>
 #include <csignal>
 #include <cstdint>
 #include <memory>
+#include <mutex>
+#include <thread>
 
 #include "kj/debug.h"
 #include "kj/exception.h"
 #include "kj/time.h"
 #include "troupe/runtime/fail.h"
 #include "troupe/runtime/os/boot_clock.h"
+#include "troupe/runtime/os/own_fd.h"
+#include "troupe/runtime/os/process_limits.h"
 
 namespace troupe {
 
@@ -62,6 +67,27 @@ constexpr kj::Duration kEndlessRound = 1 * kj::SECONDS;
 kj::TimePoint Now() { return kj::systemPreciseMonotonicClock().now(); }
 
 void Check(int result, const char* what) { KJ_REQUIRE(result == 0, what, uv_strerror(result)); }
+
+// libuv aborts if it cannot make a pipe for its first loop, or the threads of its pool. These two
+// functions try that beforehand, so that a process at its limits gets an error.
+bool HasDescriptorsForLoop() {
+  std::array<OwnFd, 3> taken;
+  for (OwnFd& fd : taken) fd = OwnFd(::epoll_create1(EPOLL_CLOEXEC));
+  return static_cast<bool>(taken.back());
+}
+
+void RequireThreadsForPool() {
+  // The pool has four. The others make up for those that still count for a moment after their end.
+  constexpr size_t kThreads = 8;
+  [[maybe_unused]] static const bool tried = [] {  // Runs again after an exception.
+    std::mutex gate;
+    std::array<std::jthread, kThreads> threads;
+    const std::lock_guard closed(gate);
+    for (auto& thread : threads)
+      thread = std::jthread([&gate] { const std::lock_guard lock(gate); });
+    return true;
+  }();
+}
 
 class OffloadWaiter;
 
@@ -135,9 +161,13 @@ UvEventPort::UvEventPort(Inbox& inbox) : inbox_(inbox), timer_(Now()), handles_(
   // A write to a closed connection must not end the process. A guest thread blocks that signal.
   sigset_t blocked;
   ::pthread_sigmask(SIG_BLOCK, nullptr, &blocked);
-  if (!::sigismember(&blocked, SIGPIPE)) ::signal(SIGPIPE, SIG_IGN);
+  if (!::sigismember(&blocked, SIGPIPE)) ReplaceSignalAction(SIGPIPE, SIG_DFL, SIG_IGN);
   Handles& h = *handles_;
   h.inbox = &inbox;
+  if (!HasDescriptorsForLoop()) {
+    delete handles_;
+    Check(UV_EMFILE, "uv_loop_init");
+  }
   if (const int error = uv_loop_init(&h.loop); error != 0) {
     // If uv_loop_init() runs out of file descriptors halfway, libuv 1.44 leaks the epoll
     // descriptor. So close it here.
@@ -194,6 +224,7 @@ kj::Timer& UvEventPort::timer() {
 }
 
 kj::Promise<void> UvEventPort::Offload(kj::Function<void()> work) {
+  KJ_IF_MAYBE (e, kj::runCatchingExceptions(&RequireThreadsForPool)) return kj::mv(*e);
   return kj::newAdaptedPromise<void, OffloadWaiter>(loop(), kj::mv(work));
 }
 

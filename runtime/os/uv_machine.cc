@@ -22,6 +22,7 @@
 #include "troupe/runtime/os/process_watch.h"
 #include "troupe/runtime/os/uv_host.h"
 #include "troupe/runtime/os/uv_threads.h"
+#include "troupe/runtime/this_thread.h"
 #include "troupe/runtime/thread_name.h"
 
 namespace troupe {
@@ -42,6 +43,7 @@ class SignalOp {
       if (error != 0) {
         result_.reject(KJ_EXCEPTION(FAILED, "signal cannot be caught", signal, uv_strerror(error)));
       }
+      UnblockSignal(signal);
     }
   }
   ~SignalOp() { Close(); }
@@ -64,6 +66,15 @@ class SignalOp {
   kj::PromiseFulfiller<int>& result_;
   std::vector<uv_signal_t*> handles_;
 };
+
+// If one of the descriptors 0 to 2 is closed, the next socket or file gets its number. The log
+// would then write into that, and libuv would abort when it closes it.
+void FillStandardDescriptors() {
+  for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; ++fd) {
+    if (::fcntl(fd, F_GETFD) >= 0) continue;
+    if (const int opened = ::open("/dev/null", O_RDWR); opened > STDERR_FILENO) ::close(opened);
+  }
+}
 
 }  // namespace
 
@@ -88,6 +99,7 @@ struct UvMachine::Worker {
 };
 
 absl::StatusOr<kj::Own<UvMachine>> UvMachine::Create(UvMachineOptions options) {
+  FillStandardDescriptors();
   auto machine = kj::heap<UvMachine>(kj::Badge<UvMachine>(), std::move(options));
   if (const auto& disk = machine->options_.disk) {
     auto opened = FileDataDirectory::Open(disk->path, machine->control_->port());
@@ -200,18 +212,21 @@ void UvMachine::RunWorker(size_t index) {
   SetThreadName(absl::StrCat("worker-", index));
   const ThrowsErrors throws_errors;
   Worker& self = *workers_[index];
-  self.host.Enter();
-  {
+  internal::ForbidBlocking();
+  const auto report = [this, start = starting_->number](kj::Maybe<kj::Exception> failure) {
+    control_->PostControl(
+        [this, start, failure = kj::mv(failure)] { WorkerStarted(start, failure); });
+  };
+  if (auto failure = kj::runCatchingExceptions([&] { self.host.Enter(); }); failure != nullptr) {
+    report(kj::mv(failure));
+  } else {
     auto stop = kj::newPromiseAndFulfiller<void>();
     self.stop = kj::mv(stop.fulfiller);
     kj::Own<WorkerBody> body;
-    const uint64_t start = starting_->number;
-    kj::Maybe<kj::Exception> failure = kj::runCatchingExceptions([&]() {
+    report(kj::runCatchingExceptions([&]() {
       std::lock_guard lock(starting_->mutex);
       body = starting_->make(index, self.host);
-    });
-    control_->PostControl(
-        [this, start, failure = kj::mv(failure)]() { WorkerStarted(start, failure); });
+    }));
     stop.promise.wait(self.host.wait_scope());
     KJ_IF_MAYBE (e, kj::runCatchingExceptions([&]() { body = nullptr; })) {
       self.host.log().Error("worker body failed while it was destroyed",

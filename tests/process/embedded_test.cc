@@ -72,7 +72,7 @@ TEST_F(Embedded, RunHasTheEventLoop) {
   Client client({node.address()});
   const auto counter = client.Get<Counter>("a");
   const auto misuse = [&]() -> Task<void> {
-    EXPECT_THAT([&] { counter.Value().Wait(); }, FailsWith("on the client's own thread"));
+    EXPECT_THAT([&] { counter.Value().Wait(); }, FailsWith("would wait for itself"));
     EXPECT_THAT([] { Task<void>(kj::READY_NOW).Wait(); }, FailsWith("belongs to an event loop"));
     co_return;
   };

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "kj/debug.h"
+#include "troupe/runtime/this_thread.h"
 #include "troupe/sim/sim_fiber.h"
 #include "troupe/sim/sim_log_files.h"
 
@@ -24,7 +25,10 @@ class SimOffload {
     event_ = process_.schedule().After(delay, SimEvent::kOffload, loop,
                                        [this, &fulfiller, work = kj::mv(work)]() mutable {
                                          event_ = 0;
-                                         if (fulfiller.rejectIfThrows(work)) fulfiller.fulfill();
+                                         pretends_other_thread = true;
+                                         const bool done = fulfiller.rejectIfThrows(work);
+                                         pretends_other_thread = false;
+                                         if (done) fulfiller.fulfill();
                                        });
   }
   ~SimOffload() noexcept { process_.schedule().Cancel(event_); }

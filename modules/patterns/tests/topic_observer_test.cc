@@ -27,6 +27,18 @@ TEST_P(TopicTest, AnObserverReadsWhileItIsSubscribed) {
   EXPECT_THAT(screen->numbers, SizeIs(4));
 }
 
+TEST_P(TopicTest, ASubscriptionMayOutliveItsClient) {
+  Begin();
+  auto client =
+      std::make_unique<Client>(client_->host(), ClientOptions{{cluster_->node("a").address()}});
+  auto screen = client->Observe<NewsScreen>();
+  auto sub = cluster_->Await(GetTopic<News>(*client, "daily").Subscribe(screen));
+  client = nullptr;
+  Publish();
+  cluster_->Run(absl::Minutes(1));
+  EXPECT_EQ(sub.next(), 1u);
+}
+
 TEST_P(TopicTest, AnObserverReadsOnceAndInOrderThroughKills) {
   Begin();
   Random random(GetParam());

@@ -1,17 +1,24 @@
 #include "troupe/patterns/subscription.h"
 
 #include <algorithm>
+#include <atomic>
 #include <utility>
 
 #include "troupe/actors/client.h"
 #include "troupe/actors/client_access.h"
 #include "troupe/patterns/topics/topic_message.h"
 #include "troupe/patterns/topics/topic_reader.h"
+#include "troupe/runtime/fail.h"
 
 namespace troupe {
 
+struct Subscription::Progress {
+  std::atomic<uint64_t> next = 0;
+  std::atomic<uint64_t> missed = 0;
+};
+
 // Reads the topic, and passes its messages to the observer.
-class Subscription::Reading final {
+class Subscription::Reading final : public kj::Refcounted {
  public:
   Reading(Client& client, ActorId topic, std::string name, ActorId observer)
       : client_(client),
@@ -20,9 +27,10 @@ class Subscription::Reading final {
         observer_(std::move(observer)) {}
 
   Task<void> Begin(uint64_t from) {
-    place_.next = from;
+    progress_->next = place_.next = from;
     auto read = reader_.Read(place_);
     TopicPage page = co_await read;
+    if (ended_) co_await Fail(Disconnected("the client has ended"));
     running_ = Run(std::move(page)).AsPromise().eagerlyEvaluate(nullptr);
   }
 
@@ -34,21 +42,21 @@ class Subscription::Reading final {
       kj::evalLater([] {}).attach(kj::mv(reading)).detach([](kj::Exception&&) {});
   }
 
-  uint64_t next() const { return place_.next; }
-  uint64_t missed() const { return missed_; }
+  std::shared_ptr<const Progress> progress() const { return progress_; }
 
  private:
   Task<void> Run(TopicPage page) {
     for (;;) {
       const TopicSpan::Located located = page.span.Locate(place_);
       place_ = located.place;
+      progress_->next = place_.next;
       if (located.missed) {
-        missed_ += *located.missed;
+        progress_->missed += *located.missed;
         auto told = Pass(MissedNotice(name_, *located.missed, place_.next));
         co_await told;
       }
       for (TopicMessage& message : page.messages) {
-        ++place_.next;
+        progress_->next = ++place_.next;
         auto passed = Pass(std::move(message));
         co_await passed;
       }
@@ -73,34 +81,29 @@ class Subscription::Reading final {
   const std::string name_;
   const ActorId observer_;
   TopicPlace place_;
-  uint64_t missed_ = 0;
+  const std::shared_ptr<Progress> progress_ = std::make_shared<Progress>();
   bool calling_ = false;
   bool ended_ = false;
   kj::Promise<void> running_ = nullptr;
 };
 
 Subscription::Subscription() noexcept = default;
-Subscription::Subscription(kj::Own<Reading> reading) noexcept : reading_(kj::mv(reading)) {}
 Subscription::Subscription(Subscription&&) noexcept = default;
-Subscription& Subscription::operator=(Subscription&& other) noexcept {
-  End();
-  reading_ = kj::mv(other.reading_);
-  return *this;
-}
-Subscription::~Subscription() noexcept { End(); }
+Subscription& Subscription::operator=(Subscription&&) noexcept = default;
+Subscription::~Subscription() noexcept = default;
 
-void Subscription::End() {
-  if (reading_.get() != nullptr) Reading::End(kj::mv(reading_));
-}
-
-uint64_t Subscription::next() const { return reading_.get() == nullptr ? 0 : reading_->next(); }
-uint64_t Subscription::missed() const { return reading_.get() == nullptr ? 0 : reading_->missed(); }
+uint64_t Subscription::next() const { return progress_ ? progress_->next.load() : 0; }
+uint64_t Subscription::missed() const { return progress_ ? progress_->missed.load() : 0; }
 
 Task<Subscription> Subscription::Begin(Client& client, ActorId topic, std::string name,
                                        ActorId observer, std::optional<uint64_t> from) {
-  Subscription out(
-      kj::heap<Reading>(client, std::move(topic), std::move(name), std::move(observer)));
-  auto begun = out.reading_->Begin(from ? std::max<uint64_t>(1, *from) : 0);
+  auto reading =
+      kj::refcounted<Reading>(client, std::move(topic), std::move(name), std::move(observer));
+  Subscription out;
+  out.progress_ = reading->progress();
+  out.reading_ = ClientAccess(client).Tie(
+      [reading = kj::addRef(*reading)]() mutable { Reading::End(kj::mv(reading)); });
+  auto begun = reading->Begin(from ? std::max<uint64_t>(1, *from) : 0);
   co_await begun;
   co_return kj::mv(out);
 }
