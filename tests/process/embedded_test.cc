@@ -145,7 +145,10 @@ TEST_F(Embedded, ANodeThatIsRefusedTellsTheProgram) {
   std::promise<absl::Status> ended;
   EmbeddedNode other(
       Main({"--listen", "127.0.0.1:0", "--join", first.address()}).Host<CrashingWord>(),
-      {.on_end = [&](const absl::Status& why) { ended.set_value(why); }});
+      {.on_end = [&](const absl::Status& why) {
+        ended.set_value(why);
+        throw std::runtime_error("this must not end the process");
+      }});
   ASSERT_THAT(other.WaitUntilReady(kLimit).ToString(), HasSubstr("Word"));
   EXPECT_THAT(ended.get_future().get().ToString(), HasSubstr("Word"));
 }

@@ -234,6 +234,7 @@ TEST_F(Rules, AnyThreadMayDestroyAnObserverBeforeOrAfterItsClient) {
     const std::function<void()> nothing = [] {};
     co_return client->Observe<Watcher>(nothing);
   };
+  EXPECT_THAT([&] { client->Observe<Watcher>([] {}); }, FailsWith("within Client::Run()"));
   auto first = client->Run(observe).Wait();
   auto second = client->Run(observe).Wait();
   const Counter::Ref ref = first.ref();

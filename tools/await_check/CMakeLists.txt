@@ -13,7 +13,13 @@ set_target_properties(check-awaits PROPERTIES UNITY_BUILD ON RUNTIME_OUTPUT_DIRE
 # clang accepts -B, too, and finds nothing there. So tools such as clangd can read the commands.
 set(installed ${CMAKE_INSTALL_LIBDIR}/troupe/await_check)
 set(either $<BUILD_INTERFACE:${folder}>$<INSTALL_INTERFACE:$<INSTALL_PREFIX>/${installed}>)
-target_compile_options(troupe_runtime PUBLIC $<$<COMPILE_LANGUAGE:CXX>:-B${either}>)
+set(option $<$<COMPILE_LANGUAGE:CXX>:-B${either}>)
+if(CMAKE_CROSSCOMPILING)
+  message(STATUS "A cross-compilation cannot check what g++ makes of co_await. Build the same "
+    "sources natively, too, or use clang++-16.")
+  set(option $<INSTALL_INTERFACE:$<$<COMPILE_LANGUAGE:CXX>:-B$<INSTALL_PREFIX>/${installed}>>)
+endif()
+target_compile_options(troupe_runtime PUBLIC ${option})
 add_dependencies(troupe_runtime check-awaits)
 if(TROUPE_INSTALL)
   install(PROGRAMS cc1plus DESTINATION ${installed} COMPONENT troupe)
