@@ -1,5 +1,8 @@
 # Tests of the libraries, on machines that have their languages. `./dev test clients` installs them.
-add_custom_target(clients_nodes ALL DEPENDS troupe troupe-bank troupe-chat-node troupe-counter troupe-hello)
+troupe_test_node(troupe-twin SOURCES twin.cc DEPENDS troupe::all)
+troupe_schema(troupe-twin twin.capnp)
+add_custom_target(clients_nodes ALL
+  DEPENDS troupe troupe-bank troupe-chat-node troupe-counter troupe-hello troupe-twin)
 
 # clients_test(name folder NEEDS program... COMMAND ...)
 function(clients_test name folder)

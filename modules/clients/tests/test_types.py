@@ -28,11 +28,12 @@ def examples(client, language):
 class Types(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        """Serves one document with the types of two samples, and with Kinds."""
+        """Serves one document with the types of two samples, of Twin and of Kinds."""
         document = {"paths": {}, "components": {"schemas": {}}}
         for name, first_call in [
             ("troupe-counter", lambda client: client.actor("Counter", "first").add()),
             ("troupe-chat-node", lambda client: client.topic("Guest", "first").said()),
+            ("troupe-twin", lambda client: client.actor("Twin", "first").get()),
         ]:
             cluster = Cluster(name)
             cls.addClassCleanup(cluster.stop)

@@ -1,7 +1,7 @@
 // Values: parameters and results have the types that the schema declares.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Client } from "troupe-client";
+import { Client, Duration } from "troupe-client";
 import { Schema, toJson } from "../schema.js";
 import { Cluster, needsNodes } from "./cluster.js";
 
@@ -17,6 +17,55 @@ test("large integers and actors go to a node and come back", needsNodes, async (
   assert.deepEqual(await alice.transfer({ to: "Account/bob", amount: 2n }), { balance: 0 });
   while ((await jose.balance()).balance === 0); // Transfers arrive a little later.
   assert.deepEqual(await jose.balance(), { balance: most - 2n });
+});
+
+test("maps, sets, optionals, times and durations", needsNodes, async (parent) => {
+  const cluster = await Cluster.start(parent, "troupe-twin", { nodes: 1 });
+  const twin = new Client(cluster.urls).actor("Twin", "a");
+  const get = async () => (await twin.get()).twin;
+  const noon = new Date("2030-01-31T12:00:00.250Z");
+
+  await parent.test("that are left out have their defaults", async () => {
+    const { reported, tags, battery, seen, period } = await get();
+    assert.deepEqual([reported, tags, battery], [new Map(), new Set(), null]);
+    assert.deepEqual([seen, period], [new Date(0), Duration.seconds(30)]);
+  });
+
+  await parent.test("come back as they were sent", async () => {
+    const visits = [noon, new Date("0001-01-01T00:00:00Z"), new Date(-8.64e15)];
+    const state = {
+      reported: new Map([["__proto__", 1.5]]).set("17", -Infinity),
+      places: new Map([[2n ** 53n + 1n, { name: "hall", visits }]]).set(-1, { name: "", visits }),
+      switches: new Map([[false, "boost"]]),
+      outages: new Map([[noon, new Duration(-1001)]]).set(new Date(8.64e15), new Duration(Infinity)),
+      peers: new Map(),
+      tags: new Set(["b", "a"]),
+      modes: new Set(["boost"]),
+      battery: 0,
+      seen: noon,
+      period: new Duration(0.000001),
+    };
+    await twin.put({ twin: state });
+    assert.deepEqual(await get(), state);
+  });
+
+  await parent.test("can be written as objects, arrays and strings", async () => {
+    const peers = new Map([[twin, null]]);
+    await twin.put({ twin: { reported: { heat: 2 }, tags: ["a"], period: "1m30s", peers } });
+    const got = await get();
+    assert.deepEqual([got.reported.get("heat"), got.tags.has("a"), +got.period], [2, true, 90_000]);
+    const [[peer, note]] = got.peers;
+    assert.deepEqual([(await peer.get()).twin.period.seconds, note], [90, null]);
+    const { time } = await twin.later({ time: noon, by: Duration.minutes(1), times: 2 });
+    assert.equal(time - noon, 120_000);
+  });
+
+  await parent.test("that do not fit are refused", async () => {
+    await assert.rejects(twin.later({ by: 30 }), /field by: expected a duration with its unit/);
+    await assert.rejects(twin.later({ time: new Date("soon") }), /time: expected a valid Date/);
+    const outages = new Map([[noon, "1s"]]).set(new Date(noon), "2s");
+    await assert.rejects(twin.put({ twin: { outages } }), /outages: expected each key only once/);
+  });
 });
 
 // The schemas are written as nodes write them.

@@ -2,9 +2,12 @@
 
 import json
 import math
+import subprocess
 import unittest
+from datetime import datetime, timedelta, timezone
+from urllib.request import ProxyHandler, build_opener
 
-from cluster import Cluster
+from cluster import Cluster, program
 from troupe_client import Actor, BadRequest, Client, Record
 from troupe_client._schema import Schema
 
@@ -119,6 +122,86 @@ class Values(unittest.TestCase):
             self.assertEqual(dict(result), {"balance": 2**64 - 1})
             ann.transfer(to=client.actor("Account", "bob"), amount=2**60 + 1)
             self.assertEqual(ann.balance(), Record({"balance": 2**64 - 2**60 - 2}))
+
+
+class PlainValues(unittest.TestCase):
+    """Maps, sets, optionals, times and durations, which a node turns into C++ values and back."""
+
+    NOON = datetime(2030, 1, 31, 13, 0, 0, 250, timezone(timedelta(hours=1)))
+
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = Cluster("troupe-twin")
+        cls.addClassCleanup(cls.cluster.stop)
+        cls.client = Client(*cls.cluster.urls)
+        cls.addClassCleanup(cls.client.close)
+
+    def setUp(self):
+        self.twin = self.client.actor("Twin", self._testMethodName)
+
+    def test_come_back_as_they_were_sent(self):
+        never = datetime.max.replace(tzinfo=timezone.utc)
+        early = datetime(1, 1, 2, tzinfo=timezone.utc)
+        state = {
+            "reported": {"heat": 21.5, "items": math.inf, "": 0.0},
+            "places": {-(2**63): {"name": "hall", "visits": [self.NOON, early]}},
+            "switches": {False: "eco", True: "boost"},
+            "outages": {self.NOON: timedelta(microseconds=-1), never: timedelta.max},
+            "peers": {self.client.actor("Twin", "ü"): None, self.twin: ""},
+            "tags": {"b", "a"},
+            "modes": {"boost"},
+            "battery": 0,
+            "seen": self.NOON,
+            "period": timedelta(days=400, microseconds=1),
+        }
+        self.twin.put(twin=state)
+        got = self.twin.get().twin
+        self.assertEqual(got, state)
+        self.twin.put(twin=got)
+        self.assertEqual(self.twin.get().twin, state)
+
+    def test_that_are_left_out_have_their_defaults(self):
+        got = self.twin.get().twin
+        self.assertEqual((got.reported, got.tags, got.battery), ({}, set(), None))
+        self.assertEqual((got.seen.timestamp(), got.period), (0, timedelta(seconds=30)))
+
+    def test_mean_the_same_in_the_actor(self):
+        by = timedelta(seconds=-1.5)
+        self.assertEqual(self.twin.later(time=self.NOON, by=by).time, self.NOON + by)
+        self.assertEqual(self.twin.later(time=self.NOON, by=by, times=0).time, self.NOON)
+        self.assertEqual(self.twin.later(time=self.NOON, by=timedelta(3e6)).time.year, 9999)
+
+    def test_that_do_not_fit_are_refused(self):
+        cases = [
+            ({"seen": datetime(2030, 1, 31)}, "twin.seen: expected a datetime with a time zone"),
+            ({"period": 30}, "twin.period: expected a timedelta, got 30"),
+            ({"tags": "ab"}, "twin.tags: expected a set"),
+            ({"tags": ["a", "a"]}, "twin.tags.1: expected each key only once"),
+            ({"places": {"1": {}}}, "a key of Twin.put.twin.places: expected an integer"),
+            ({"reported": {None: 1}}, "a key of Twin.put.twin.reported: expected a string"),
+            ({"reported": {"a": "b"}}, r"twin.reported\['a'\]: expected a number"),
+        ]
+        for state, error in cases:
+            with self.subTest(state=state), self.assertRaisesRegex(BadRequest, error):
+                self.twin.put(twin=state)
+
+    def test_are_the_same_for_the_command_in_urls_and_in_conditions(self):
+        url = self.cluster.urls[0]
+
+        def troupe(*words):
+            command = [program("troupe"), *words, "--nodes", url.removeprefix("http://")]
+            return subprocess.run(command, capture_output=True, text=True, check=True).stdout
+
+        self.twin.get()  # Waits for the node.
+        name = str(self.twin)
+        state = {"reported": {"dew": 2}, "seen": "2031-01-01T00:00:00Z", "period": "1.500s"}
+        troupe("call", name, "put", json.dumps({"twin": state}))
+        self.assertLessEqual(state.items(), json.loads(troupe("state", name)).items())
+        where = "reported.dew > 1 and seen > 2030-12-31T00:00:00Z and battery = null"
+        self.assertEqual(troupe("actors", "ls", "Twin", "--where", where), name + "\n")
+        query = "time=2030-01-31T12:00:00Z&by=1h&times=2"
+        with build_opener(ProxyHandler({})).open(f"{url}/actors/{name}/later?{query}") as answer:
+            self.assertEqual(json.load(answer), {"time": "2030-01-31T14:00:00Z"})
 
 
 if __name__ == "__main__":

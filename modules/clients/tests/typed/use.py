@@ -1,9 +1,11 @@
 """Uses the stubs of kinds.py. mypy must refuse exactly the lines that have an ignore comment."""
 
 import pickle
-from typing import TYPE_CHECKING, List, Literal, Optional
+from datetime import datetime, timedelta
+from typing import TYPE_CHECKING, Dict, List, Literal, Optional, Set
 
 from my_actors import AsyncKinds, AsyncKindsTopic, Counter, Kinds, KindsTopic, Message, TooLowError
+from my_actors import Twin
 from troupe_client import CallFailed, declared_error
 
 if TYPE_CHECKING:
@@ -30,6 +32,21 @@ def calls(kinds: Kinds, counter: Counter) -> None:
     kinds.echo(friend=counter)  # type: ignore[arg-type]
     kinds.echo(choice={"text": 1})  # type: ignore
     got.cuont  # type: ignore[attr-defined]
+
+
+def plain_values(twin: Twin, now: datetime) -> None:
+    twin.put(twin={"reported": {"heat": 1.5}, "tags": {"a"}, "peers": {twin: None}, "seen": now})
+    assert_type(twin.later(time=now, by=timedelta(1), times=None).time, datetime)
+    got = twin.get().twin
+    assert got is not None
+    twin.put(twin={"places": got.places, "modes": got.modes, "peers": got.peers})
+    assert_type(got.reported, Dict[str, float])
+    assert_type(got.places[1].visits, List[datetime])
+    assert_type(got.outages, Dict[datetime, timedelta])
+    assert_type(got.modes, Set[Literal["eco", "boost"]])
+    assert_type(got.battery, Optional[int])
+    twin.later(by=30)  # type: ignore[arg-type]
+    twin.put(twin={"tags": "abc"})  # type: ignore
 
 
 def messages(topic: KindsTopic) -> None:

@@ -1,5 +1,6 @@
 // Uses the types of kinds.py. tsc must refuse exactly the lines where an error is expected.
-import { Client, SocketClient, declaredError, type Integer, type Ref } from "troupe-client";
+import { Client, Duration, SocketClient, declaredError } from "troupe-client";
+import type { Integer, Ref } from "troupe-client";
 
 // is<T>()(value) compiles if the value is a T, and is neither `any` nor `never`.
 type Vague<V> = 0 extends 1 & V ? [never] : [V] extends [never] ? [never] : [];
@@ -31,6 +32,26 @@ await kinds.echo({ colour: "pink" });
 await kinds.echo({ friend: counter });
 // @ts-expect-error
 got.cuont;
+
+const twin = client.actor("Twin", "a");
+await twin.put({ twin: { reported: { heat: 1.5 }, tags: ["a"], battery: null, period: "1h30m" } });
+await twin.put({ twin: { places: { 1: { name: "hall" } }, peers: new Map([[twin, null]]) } });
+is<Date>()((await twin.later({ time: new Date(), by: Duration.hours(1) })).time);
+const state = (await twin.get()).twin!;
+await twin.put({ twin: state });
+is<Map<string, number>>()(state.reported);
+is<Date[]>()(state.places.get(1)!.visits);
+is<Map<Date, Duration>>()(state.outages);
+is<Set<string>>()(state.tags);
+is<number | null>()(state.battery);
+// @ts-expect-error
+state.battery.toFixed();
+// @ts-expect-error
+await twin.later({ by: 30 });
+// @ts-expect-error
+await twin.later({ by: "30" });
+// @ts-expect-error
+await twin.put({ twin: { reported: { heat: "hot" } } });
 
 const topic = client.topic("Kinds", "a");
 is<number>()((await topic.echo({ int: 1 })).number);
