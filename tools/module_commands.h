@@ -47,6 +47,7 @@ struct ModuleCommands {
 // Each of these is defined in the folder command/ of its module.
 void AddComputeCommands(ModuleCommands& modules);
 void AddWorkflowsCommands(ModuleCommands& modules);
+void AddCompensateCommand(ModuleCommands& modules);  // Of the module `workflows`, too.
 
 // Prints that `command` needs a module that this build lacks, and returns the exit code.
 int RefuseMissingModule(const std::string& command, const std::string& module);

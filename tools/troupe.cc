@@ -52,11 +52,9 @@ struct OptionalCommand {
   const char* name;
   const char* module;
 };
-constexpr OptionalCommand kOptionalCommands[] = {{"run", "compute"},
-                                                 {"keep-node", "compute"},
-                                                 {"run-node", "compute"},
-                                                 {"files", "compute"},
-                                                 {"actors workflows", "workflows"}};
+constexpr OptionalCommand kOptionalCommands[] = {
+    {"run", "compute"},   {"keep-node", "compute"},    {"run-node", "compute"},
+    {"files", "compute"}, {"compensate", "workflows"}, {"actors workflows", "workflows"}};
 
 // An entry begins with two blanks and the name of its command, by which ShowHelp() finds it. A name
 // in braces stands for the entries of an optional command, which its module has.
@@ -90,6 +88,7 @@ constexpr const char* kCommands = R"(
                            back. systemd, Kubernetes or the like must start the nodes again
   trace TYPE/KEY           shows the calls of an actor as they happen
   resume TYPE/KEY          ends the suspension of an actor, so that it is tried again at once
+{compensate}
   runs [show] [WHICH]      lists the methods that are paused, or have been running for more than a
                            second; show adds their parameters. WHICH is an id, TYPE/KEY, or the
                            beginning of such names and *
@@ -377,6 +376,7 @@ ModuleCommands CommandsOfBuiltModules() {
 #endif
 #ifdef TROUPE_HAS_WORKFLOWS
   AddWorkflowsCommands(modules);
+  AddCompensateCommand(modules);
 #endif
   return modules;
 }

@@ -1,80 +1,200 @@
 #include "troupe/workflows/workflow.h"
 
+#include <cxxabi.h>
+
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/module_context.h"
 #include "troupe/fetch/recorded_answer.h"
 #include "troupe/fetch/web_client.h"
+#include "troupe/runtime/fail.h"
+#include "troupe/runtime/handoff.h"
 
 namespace troupe {
 namespace {
 
-std::string SayAnswer(const std::string& url, const WebAnswer& answer) {
-  return absl::StrCat(WithoutSecrets(url), " answered ", answer.status, ": ",
-                      answer.body.substr(0, 200));
+using workflows::Attempted;
+using workflows::Earlier;
+using workflows::Effect;
+
+// Lets a Cancelled keep its class in a promise, as a declared error does. No struct has this id,
+// because its highest bit is not set.
+constexpr internal::ErrorClass kCancelledClass{
+    .id = 1, .raise = [](const kj::Exception&) { throw Cancelled(); }};
+
+// Returns where the path of a URL begins.
+size_t StartOfPath(const std::string& url) {
+  return std::min(url.find_first_of("/?", sizeof "https:/"), url.size());
 }
 
-kj::Promise<std::string> SendOnce(Host& host, WebRequest request, std::string key) {
-  constexpr char kHeader[] = "Idempotency-Key";
-  if (FindHeader(request.headers, kHeader).empty()) request.headers.emplace_back(kHeader, key);
+Attempted Refusal(const std::string& url, const WebAnswer& answer) {
+  const std::string words = absl::StrCat(WithoutSecrets(url), " answered ", answer.status, ": ",
+                                         answer.body.substr(0, 200));
+  return {.effect = Effect::kUnknown, .error = std::make_shared<Error>(Failed(words))};
+}
+
+// Decides about an answer that is not retried anyway.
+using Judge = std::function<Attempted(const WebRequest&, const WebAnswer&, Earlier)>;
+
+Attempted JudgeStep(const WebRequest& sent, const WebAnswer& answer, Earlier earlier) {
+  constexpr uint32_t kAttemptsAtConflict = 10;
+  const unsigned status = answer.status;
+  // A service answers 409 while it still works on an earlier attempt with the same key.
+  if (earlier.may_have_left && status == 409 && earlier.failures + 1 < kAttemptsAtConflict) {
+    Attempted refusal = Refusal(sent.url, answer);
+    refusal.retry_after = absl::Seconds(1);
+    return refusal;
+  }
+  // These statuses say nothing about an earlier attempt, because the service has not looked at it.
+  const bool is_blind = status == 401 || status == 403 || status == 404 || status == 409;
+  return {EncodeAnswer(answer), status < 400                        ? Effect::kTaken
+                                : earlier.may_have_left && is_blind ? Effect::kUnknown
+                                                                    : Effect::kNone};
+}
+
+kj::Promise<std::string> Send(workflows::Steps& steps, WebRequest request, RetryPolicy policy,
+                              Judge judge) {
+  if (!request.may_retry) policy.attempts_max = 1;
   request.may_retry = false;
-  auto judge = [url = request.url](WebAnswer&& answer) -> kj::Promise<std::string> {
-    if (SaysTryLater(answer)) return Overloaded(SayAnswer(url, answer));
-    return EncodeAnswer(answer);
+  // Hosts and headers are settings, which may change while a workflow waits.
+  const std::string what = absl::StrCat(
+      request.method, " ", request.url.substr(StartOfPath(request.url)), " ", request.body);
+  const std::string name = "request to " + WithoutSecrets(request.url);
+  auto attempt = [request = std::move(request), judge](Host& host, std::string key,
+                                                       Earlier earlier) {
+    constexpr char kHeader[] = "Idempotency-Key";
+    WebRequest sent = request;
+    if (FindHeader(sent.headers, kHeader).empty()) sent.headers.emplace_back(kHeader, key);
+    auto answered = [&host, request, judge, earlier](WebAnswer&& answer) {
+      if (!SaysTryLater(answer)) return judge(request, answer, earlier);
+      Attempted refusal = Refusal(request.url, answer);
+      refusal.retry_after = RetryAfter(answer, host.clock().WallNow()).value_or(absl::Duration());
+      return refusal;
+    };
+    return WebClient::Of(host).Send(std::move(sent)).then(std::move(answered));
   };
-  return WebClient::Of(host).Send(std::move(request)).then(std::move(judge));
+  return steps.Perform(name, what, policy, std::move(attempt));
+}
+
+// The members of a WebRequest that a compensation records.
+auto RecordedPartOf(WebRequest& request) {
+  return std::tie(request.url, request.body, request.method, request.content_type, request.headers,
+                  request.timeout, request.may_retry);
+}
+using RecordedRequest = std::tuple<std::string, std::string, std::string, std::string, WebHeaders,
+                                   absl::Duration, bool>;
+
+WebRequest DecodeRequest(const std::string& bytes) {
+  WebRequest request;
+  RecordedPartOf(request) = recorded::Decode<RecordedRequest>(bytes);
+  return request;
+}
+
+// All attempts belong to one step, and so have one key. Otherwise a service might refund twice.
+Task<void> SendUndo(workflows::Steps& steps, WebRequest request, RetryPolicy policy,
+                    Effect of_step) {
+  auto judge = [of_step](const WebRequest& sent, const WebAnswer& answer, Earlier earlier) {
+    const bool finds_nothing = answer.status == 404 || answer.status == 410;
+    if (answer.status < 300 || (finds_nothing && of_step == Effect::kUnknown)) return Attempted();
+    Attempted refusal = Refusal(sent.url, answer);
+    if (earlier.failures + 1 < workflows::kUndoAttempts)
+      refusal.retry_after = workflows::PauseOfUndo(earlier.failures);
+    return refusal;
+  };
+  return Send(steps, std::move(request), policy, judge).ignoreResult();
 }
 
 }  // namespace
 
-NamedTask<WebAnswer> AnyWorkflow::Fetch(WebRequest request, RetryPolicy policy) {
-  if (!request.may_retry) policy.attempts_max = 1;
-  // Hosts and headers are settings, which may change while a workflow waits.
-  const std::string url = WithoutSecrets(request.url);
-  const std::string path = request.url.substr(
-      std::min(request.url.find_first_of("/?", sizeof "https:/"), request.url.size()));
-  const std::string what = absl::StrCat(request.method, " ", path, " ", request.body);
-  auto attempt = [request = std::move(request)](Host& host, std::string key) {
-    return SendOnce(host, request, std::move(key));
-  };
-  return steps_.Perform("request to " + url, what, policy, std::move(attempt))
-      .then([](std::string&& bytes) { return DecodeAnswer(bytes); });
+Cancelled::Cancelled() : kj::Exception(Failed("the workflow was cancelled", kWorkflowCancelled)) {
+  internal::AttachValue(*this, {kCancelledClass.id, ""}, &kCancelledClass);
 }
 
-void AnyWorkflow::OnFailure(WebRequest request, RetryPolicy policy) {
-  steps_.AddCompensation([&steps = steps_, request = std::move(request), policy] {
-    return AnyWorkflow(steps).Fetch(request, policy).AsPromise().then([&](WebAnswer&& answer) {
-      if (answer.status >= 300) Throw(Failed(SayAnswer(request.url, answer)));
-    });
+bool workflows::IsCancelled(const kj::Exception& error) {
+  const auto value = internal::FindValue(error);
+  return value && value->id == kCancelledClass.id;
+}
+
+void workflows::ThrowOtherClass(const std::type_info& wanted) {
+  const std::unique_ptr<char, void (*)(void*)> name(
+      abi::__cxa_demangle(wanted.name(), nullptr, nullptr, nullptr), std::free);
+  Throw(Failed(absl::StrCat("a step takes a ", name ? name.get() : wanted.name(),
+                            ", which is not the class of the workflow's actor")));
+}
+
+void workflows::ThrowTimedOut(const char* signal) {
+  throw Error(absl::StrCat("the signal \"", signal, "\" has not come in time"));
+}
+
+Completion* workflows::PastCompletion() { return &Completion::Past(); }
+
+Task<WebAnswer> Fetch(Workflow& flow, WebRequest request, RetryPolicy policy) {
+  return Send(flow.steps_, std::move(request), policy, JudgeStep).then([](std::string&& bytes) {
+    return DecodeAnswer(bytes);
   });
 }
 
-kj::Promise<std::string> AnyWorkflow::RunElsewhere(std::string_view name, std::string tag,
-                                                   std::function<std::string(std::string)> work,
-                                                   RetryPolicy policy) {
-  auto attempt = [work = std::move(work), code = UserCode::Current()](Host& host, std::string key) {
-    auto result = std::make_shared<std::string>();
-    return host.Offload(code.Carry([result, work, key] { *result = work(key); }))
-        .then([result]() -> kj::Promise<std::string> { return std::move(*result); },
-              [](kj::Exception&& e) -> kj::Promise<std::string> { return Overloaded(Words(e)); });
+Compensation Workflow::Later(WebRequest request, RetryPolicy policy) {
+  workflows::Undo undo{workflows::Undo::Kind::kRequest, "request to " + WithoutSecrets(request.url),
+                       "", recorded::Encode(RecordedRequest(RecordedPartOf(request)))};
+  // The path and the body are as they were recorded. The settings are those of this program.
+  undo.run = [request, policy](workflows::Steps& steps, std::string arguments, Effect effect) {
+    WebRequest sent = DecodeRequest(arguments);
+    sent.url.replace(0, StartOfPath(sent.url), request.url, 0, StartOfPath(request.url));
+    sent.headers = request.headers;
+    sent.timeout = request.timeout;
+    return SendUndo(steps, std::move(sent), policy, effect);
+  };
+  return Compensation(std::move(undo));
+}
+
+Task<void> workflows::SendRecordedRequest(Steps& steps, std::string arguments, Effect effect) {
+  return SendUndo(steps, DecodeRequest(arguments), RetryPolicy(), effect);
+}
+
+kj::Promise<std::string> Workflow::RunElsewhere(std::string_view name, std::string tag,
+                                                std::function<std::string(std::string)> work,
+                                                RetryPolicy policy) {
+  auto attempt = [work = std::move(work), code = UserCode::Current()](Host& host, std::string key,
+                                                                      Earlier) {
+    auto ended = std::make_shared<Attempted>();
+    auto run = [ended, work, key] {
+      try {
+        ended->value = work(key);
+      } catch (const Error& error) {
+        if (error.kind() != ErrorKind::kFailed) throw;
+        *ended = {.effect = Effect::kNone, .error = std::make_shared<Error>(error)};
+      }
+    };
+    return host.Offload(code.Carry(std::move(run)))
+        .then([ended] { return std::move(*ended); },
+              [](kj::Exception&& error) {
+                return Attempted{.effect = Effect::kUnknown,
+                                 .error = std::make_shared<Error>(Failed(Words(error))),
+                                 .retry_after = absl::ZeroDuration()};
+              });
   };
   const std::string shown = absl::StrCat("effect \"", std::string(name), "\"");
   return steps_.Perform(shown, shown + tag, policy, std::move(attempt));
 }
 
-Task<bool> AnyWorkflow::Receive(std::string_view signal, absl::Duration limit) {
-  return steps_.Wait(signal, recorded::TagOf<void>(), limit).then([](std::string&& bytes) {
-    return !bytes.empty();
-  });
+Task<void> Workflow::Sleep(absl::Duration time) {
+  return steps_.Sleep(time, absl::InfinitePast()).ignoreResult();
 }
 
-absl::Time AnyWorkflow::Now() {
-  return Workflow<ActorBase>(steps_).Step("Now()",
-                                          [](ActorBase& actor) { return ContextOf(actor).Now(); });
+Task<void> Workflow::SleepUntil(absl::Time time) {
+  return steps_.Sleep(absl::ZeroDuration(), time).ignoreResult();
 }
 
-uint64_t AnyWorkflow::Random() {
-  return Workflow<ActorBase>(steps_).Step(
-      "Random()", [](ActorBase& actor) { return ContextOf(actor).Random(); });
+absl::Time Workflow::Now() {
+  return Step("Now()", [](ActorBase& actor) { return ContextOf(actor).Now(); });
+}
+
+uint64_t Workflow::Random() {
+  return Step("Random()", [](ActorBase& actor) { return ContextOf(actor).Random(); });
+}
+
+std::string Workflow::RandomId() {
+  return Step("RandomId()", [](ActorBase& actor) { return ContextOf(actor).RandomId(); });
 }
 
 }  // namespace troupe

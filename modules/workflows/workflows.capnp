@@ -1,5 +1,8 @@
-# An actor with workflows extends HasWorkflows. troupe implements these methods, so programs in any
-# language, `troupe call` and permissions treat them like the actor's own.
+# The methods by which clients look at the workflows of an actor, and end them.
+#
+# The generator lets each interface with a $Troupe.workflow extend HasWorkflows, and troupe
+# implements these methods. So programs in any language, `troupe call` and permissions treat them
+# like the actor's own.
 
 @0xe5c1b7a94d3f6082;
 
@@ -8,24 +11,43 @@ using Troupe = import "/troupe/actors/troupe.capnp";
 $Cxx.namespace("troupe::schema");
 
 interface HasWorkflows {
-  listWorkflows @0 (after :Text = "", limit :UInt16 = 100) -> (workflows :List(WorkflowInfo))
-      $Troupe.readOnly;
-  # In the order of their ids, and at most 1000. `after` is the last id of the page before.
+  listWorkflows @0 (after :Text = "", limit :UInt16 = 100, status :Text = "")
+      -> (workflows :List(WorkflowInfo)) $Troupe.readOnly;
+  # In the order of their ids, and at most 1000. `after` is the last id of the page before. A
+  # `status`, such as "stuck", leaves out the others.
 
-  describeWorkflow @1 (id :Text) -> (workflow :WorkflowInfo, steps :List(Text)) $Troupe.readOnly;
-  # A workflow that has completed keeps no steps.
+  describeWorkflow @1 (id :Text, from :UInt32 = 0, limit :UInt16 = 1000)
+      -> (workflow :WorkflowInfo, steps :List(WorkflowStep), signals :List(WorkflowSignal))
+      $Troupe.readOnly;
+  # At most 1000 steps, beginning with the number `from`, and the last 1000 signals. A workflow that
+  # has completed keeps neither, unless it has left a signal unread.
 
   cancelWorkflow @2 (id :Text, terminate :Bool = false) -> ();
-  # The workflow's present wait, or its next wait or call, fails. With `terminate`, it ends at once,
-  # and neither its code nor its compensations run.
+  # Makes the workflow's present wait and all later ones throw, so that it compensates. Fails if it
+  # has already completed or failed. With `terminate`, it ends at once, and neither its code nor its
+  # compensations run.
+
+  compensateWorkflow @3 (id :Text) -> ();
+  # For a workflow that cannot go on: runs its recorded compensations without asking its function.
+  # Calls that have been open for over a minute are given up, and count as possibly done.
 }
 
 struct WorkflowInfo {
   id @0 :Text;
   method @1 :Text;
   status @2 :Status;
-  detail @3 :Text;   # What it waits for, or its error.
-  started @4 :Text;  # As in RFC 3339.
+  detail @3 :Text;  # What it waits for, or its error.
+  started @4 :Troupe.Time;
+  ended @5 :Troupe.Optional(Troupe.Time);
+  due @6 :Troupe.Optional(Troupe.Time);  # When a sleep, a limit or a retry wakes it next.
+  onlySignals @7 :Bool;                  # Nothing but a signal can wake it.
+  cancelRequested @8 :Bool;
+  compensating @9 :Bool;  # Its function has failed or was cancelled, and it has not ended yet.
+  steps @10 :UInt32;      # The length of its history.
+  generation @11 :UInt32;           # How many times it has continued as its successor.
+  unreadSignals @12 :UInt32;        # Signals that it has accepted, and has ended without.
+  failedCompensations @13 :UInt32;  # Each of these is also a dead letter.
+  build @14 :Text;                  # Of the program that has begun this generation.
 
   enum Status {
     running @0;
@@ -34,4 +56,48 @@ struct WorkflowInfo {
     failed @3;
     cancelled @4;
   }
+}
+
+struct WorkflowStep {
+  number @0 :UInt32;  # From 0 on.
+  kind @1 :Kind;
+  name @2 :Text;
+  began @3 :Troupe.Time;
+  ended @4 :Troupe.Optional(Troupe.Time);
+  outcome @5 :Outcome;
+  due @6 :Troupe.Optional(Troupe.Time);  # Of an open step: its limit, or its next attempt.
+  failedAttempts @7 :UInt32;
+  error @8 :Text;        # With which it has failed, or its last attempt has.
+  compensates @9 :Bool;  # It is part of a compensation.
+  actor @10 :Text;       # If it concerns another workflow: that one's actor, such as "Invoice/7",
+  workflow @11 :Text;    # and its id.
+
+  enum Kind {
+    step @0;  # Workflow::Step(), Now() or Random().
+    call @1;
+    sleep @2;
+    receive @3;
+    effect @4;       # A request or an Offload().
+    result @5;       # It awaits the result of a workflow.
+    cancelChild @6;  # It cancels a child, and awaits its end.
+    note @7;         # It notes a compensation.
+    withdraw @8;
+    commit @9;
+    end @10;  # The function has failed, or a compensation has ended.
+  }
+
+  enum Outcome {
+    open @0;
+    done @1;
+    failed @2;
+    timedOut @3;
+    dropped @4;  # The workflow has stopped waiting for it.
+  }
+}
+
+struct WorkflowSignal {
+  name @0 :Text;  # Empty for a cancellation.
+  arrived @1 :Troupe.Time;
+  read @2 :Bool;
+  value @3 :Text;  # Of a signal that was not read: its parameters, cut at 1000 bytes.
 }

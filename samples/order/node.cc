@@ -1,20 +1,14 @@
 // An order is paid, waits up to three days for approval, and is refunded if that does not come.
 #include "order.troupe.h"
 #include "troupe/actors/main.h"
-#include "troupe/workflows/workflow.h"
 
-class CustomerActor final : public troupe::WithWorkflows<Customer, CustomerActor> {
+class CustomerActor final : public Customer::Actor {
  public:
   static Task<void> Order(Workflow& flow, Wallet::Ref wallet, std::string item, uint64_t price) {
-    co_await wallet.Withdraw(price);
-    flow.OnFailure(wallet).Deposit(price);
-    const auto approved = co_await flow.Receive<bool>("decision", absl::Hours(72));
-    if (approved != true) throw std::runtime_error(approved ? "rejected" : "not decided in time");
+    co_await flow.Undoable(wallet.Withdraw(price), flow.Later(wallet).Deposit(price));
+    const auto decision = co_await flow.Receive<Customer::Decide>(absl::Hours(72));
+    if (!decision->approved) throw troupe::Error("rejected");
     flow.Step("deliver", [=](CustomerActor& self) { self.state_.bought.push_back(item); });
-  }
-  Task<void> Decide(std::string id, bool approved) override {
-    Signal(id, "decision", approved);
-    co_return;
   }
 };
 

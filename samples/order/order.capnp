@@ -1,10 +1,9 @@
 @0xf1b86d2c47a9e035;
 using Troupe = import "/troupe/actors/troupe.capnp";
-using import "/troupe/workflows/workflows.capnp".HasWorkflows;
 
-interface Customer extends(HasWorkflows) $Troupe.actor(state = "CustomerState") $Troupe.durable {
+interface Customer $Troupe.actor(state = "CustomerState") $Troupe.durable {
   order @0 (id :Text, wallet :Wallet, item :Text, price :UInt64) -> () $Troupe.workflow;
-  decide @1 (id :Text, approved :Bool) -> ();
+  decide @1 (id :Text, approved :Bool) -> () $Troupe.signal;
 }
 struct CustomerState { bought @0 :List(Text); }
 

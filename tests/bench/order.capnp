@@ -3,7 +3,6 @@
 @0xa9d5f31c7e804b62;
 
 using Troupe = import "/troupe/actors/troupe.capnp";
-using import "/troupe/workflows/workflows.capnp".HasWorkflows;
 
 interface Order $Troupe.actor(state = "OrderState") $Troupe.durable {
   place @0 (number :UInt64) -> ();  # Every tenth order also sets a reminder for next month.
@@ -15,7 +14,7 @@ struct OrderState {
   items @2 :Data;
 }
 
-interface Shop extends(HasWorkflows) $Troupe.actor(state = "ShopState") $Troupe.durable {
+interface Shop $Troupe.actor(state = "ShopState") $Troupe.durable {
   sell @0 (id :Text) -> () $Troupe.workflow;
   sold @1 () -> (count :UInt64) $Troupe.readOnly;
   sellThree @2 (id :Text) -> () $Troupe.workflow;

@@ -32,7 +32,7 @@ class OrderActor final : public Order::Actor {
   uint64_t number_ = 0, amended_ = 0;
 };
 
-class ShopActor final : public troupe::WithWorkflows<Shop, ShopActor> {
+class ShopActor final : public Shop::Actor {
  public:
   static Task<void> Sell(Workflow& flow) {
     co_return flow.Step("sell", [](ShopActor& shop) { ++shop.state_.sold; });

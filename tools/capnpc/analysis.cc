@@ -108,7 +108,8 @@ constexpr TakenName kOurs[] = {
     {annotation::kDeadline, "deadline"},     {annotation::kIdleTimeout, "idleTimeout"},
     {annotation::kReader, "reader"},         {annotation::kDurable, "durable"},
     {annotation::kMemoryOnly, "memoryOnly"}, {annotation::kStartsEmpty, "startsEmpty"},
-    {annotation::kThrows, "throws"},         {annotation::kWorkflow, "workflow"}};
+    {annotation::kThrows, "throws"},         {annotation::kWorkflow, "workflow"},
+    {annotation::kSignal, "signal"}};
 
 }  // namespace
 
@@ -756,6 +757,7 @@ void Analysis::AddInterface(Node node) {
   }
   std::set<uint64_t> seen;
   AddMethods(node, nullptr, node, out, seen);
+  LinkWorkflows(node, out);
   CheckNames(node, out);
   Declare(node, "class Actor;");
   Declare(node, "class Ref;");
@@ -816,8 +818,7 @@ std::optional<Method> Analysis::MethodOf(Node of, const Bindings& within, Node a
   if (!AddParams(of, within, method, out)) return std::nullopt;
   if (!out.stream && !AddResults(of, within, actor, method, out)) return std::nullopt;
   AddErrors(of, method, out);
-  out.workflow = Find(method.getAnnotations(), annotation::kWorkflow).times > 0;
-  if (out.workflow) CheckWorkflow(of, actor, method, out);
+  AddRole(of, actor, method, out);
   return out;
 }
 
@@ -1110,22 +1111,6 @@ void Analysis::CheckNode(Node node) {
                            name + " is no actor, nor does one extend it. Add $Troupe.actor");
     }
   }
-}
-
-void Analysis::CheckWorkflow(Node of, Node actor, SchemaMethod schema, const Method& method) {
-  const auto complain = [&](const char* what) {
-    schema_.Complain(of, method.schema_name, "the workflow `" + method.schema_name + what);
-  };
-  const auto given = [&](const TakenName& ours) {
-    return Find(schema.getAnnotations(), ours.id).times > 0;
-  };
-  if (method.params.empty() || method.params[0].name != "id" ||
-      method.params[0].kind != Kind::kBytes)
-    complain("` needs `id :Text` as its first parameter");
-  if (method.results != Results::kNone || method.stream)
-    complain("` cannot have results, because its caller does not wait: store them in a step");
-  if (std::ranges::count_if(kOurs, given) > 1) complain("` can have no other annotation of troupe");
-  if (!StateOf(actor)) complain("` needs an actor with a state, whose struct may be empty");
 }
 
 // Checks that no two methods, and no two parameters or results of a method, get the same C++ name.

@@ -112,7 +112,8 @@ class Analysis {
   void AddErrors(Node of, SchemaMethod method, Method& out);
   std::optional<Node> FindStruct(Node from, const std::string& name) const;
   std::optional<Node> StateOf(Node node);
-  void CheckWorkflow(Node of, Node actor, SchemaMethod schema, const Method& method);
+  void AddRole(Node of, Node actor, SchemaMethod schema, Method& out);
+  void LinkWorkflows(Node node, Interface& interface);
   void CheckNames(Node node, const Interface& interface);
   Declarations& DeclarationsOf(Node node);
   void Declare(Node node, const std::string& line);

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "schema.h"
+#include "troupe/actors/names/workflow_ids.h"
 #include "troupe/actors/troupe.capnp.h"
 
 namespace troupe::capnpc {
@@ -22,7 +23,8 @@ inline constexpr uint64_t kDurable = 0xf30a7bd1524e9c68ull;
 inline constexpr uint64_t kMemoryOnly = 0x9b5e3c7a1d84f260ull;
 inline constexpr uint64_t kStartsEmpty = 0xc47d29e6b0a3158full;
 inline constexpr uint64_t kThrows = 0xa6e83c51f09d27b4ull;
-inline constexpr uint64_t kWorkflow = 0xdb47f2a0c8196e53ull;
+inline constexpr uint64_t kWorkflow = kWorkflowAnnotation;
+inline constexpr uint64_t kSignal = kSignalAnnotation;
 inline constexpr uint64_t kCxxNamespace = 0xb9c6f99ebf805f2cull;
 inline constexpr uint64_t kCxxName = 0xf264a779fef191ceull;
 }  // namespace annotation

@@ -3,6 +3,7 @@
 
 #include "names.h"
 #include "text.h"
+#include "workflow_text.h"
 
 namespace troupe::capnpc {
 namespace {
@@ -111,7 +112,9 @@ std::string RefText(const Interface& interface) {
   for (const auto& method : interface.methods) {
     out += "\n" + MethodComment(method);
     const std::string begin = "  ::troupe::Task<" + RefResult(method) + "> " + method.name;
-    out += CallingHead(method, Defaults::kShown, "  ", RefResult(method), method.name, " const;");
+    out += ReturningStarted(
+        interface, method,
+        CallingHead(method, Defaults::kShown, "  ", RefResult(method), method.name, " const;"));
     if (!method.in_place) continue;
     out +=
         "  // Makes the same call. `fill` runs at once and writes the parameters into the "
@@ -180,36 +183,20 @@ std::string ActorText(const Interface& interface) {
   if (!interface.state_value.empty()) out += ", " + interface.state_value;
   out += "> {\n public:\n";
   for (const auto& method : interface.methods) {
-    if (&method != &interface.methods.front()) out += "\n";
+    if (method.role != Role::kOrdinary) continue;
+    if (!out.ends_with(":\n")) out += "\n";
     out += MethodComment(method);
-    if (method.workflow) {
-      auto parameters = ActorParameters(method);
-      parameters[0] = "Workflow& flow";
-      out += Comment(Listed("static Task<void> " + method.name, parameters, ";"), "  ");
-      continue;
-    }
     out += Listed("  virtual ::troupe::Task<" + ActorResult(method) + "> " + method.name,
                   ActorParameters(method), method.read_only ? " const = 0;" : " = 0;") +
            "\n";
   }
-  if (!interface.methods.empty()) out += "\n";
+  if (!out.ends_with(":\n")) out += "\n";
   out +=
       "  // Passes each received call to one of the methods above.\n"
       "  template <typename = void>\n"
       "  static ::troupe::Dispatched Dispatch(\n"
       "      Actor& self_, uint64_t interface_, uint16_t method_, ::troupe::AnyCall call_);\n";
-  if (interface.has_workflows()) {
-    out +=
-        "\n  // For troupe::WithWorkflows, from which an actor with workflows derives.\n"
-        "  virtual ::troupe::Task<void> StartWorkflow(\n"
-        "      ::std::string id, uint64_t interface_, uint16_t method_, "
-        "::capnp::AnyStruct::Reader) = 0;\n"
-        "  template <typename Self_, typename Flow_>\n"
-        "  static ::troupe::Task<void> RunWorkflow(\n"
-        "      Flow_& flow_, uint64_t interface_, uint16_t method_, ::capnp::AnyStruct::Reader "
-        "any_);\n";
-  }
-  return out + ListErrorsText(interface) + "};\n\n";
+  return out + WorkflowMembersText(interface) + ListErrorsText(interface) + "};\n\n";
 }
 
 }  // namespace
@@ -228,6 +215,8 @@ std::string HeaderText(const File& file) {
                   [](const Interface& interface) { return interface.streams(); })) {
     out += "#include \"troupe/actors/stream.h\"\n";
   }
+  if (std::ranges::any_of(file.interfaces, &Interface::has_workflows))
+    out += "#include \"troupe/workflows/generated.h\"\n";
   if (!file.errors.empty()) out += "#include \"troupe/actors/declared_error.h\"\n";
   out += "#include \"troupe/actors/calls/values.h\"\n";
   const std::set<std::string> includes(file.includes.begin(), file.includes.end());
@@ -237,6 +226,7 @@ std::string HeaderText(const File& file) {
   for (const auto& value : file.values) out += HeaderValueText(value);
   for (const auto& reply : file.replies) out += HeaderValueText(reply);
   for (const auto& error : file.errors) out += ErrorText(error);
+  for (const auto& interface : file.interfaces) out += SignalInfoText(interface);
   for (const auto& interface : file.interfaces) out += TellText(interface);
   for (const auto& interface : file.interfaces) {
     if (interface.streams()) out += WriterText(interface);

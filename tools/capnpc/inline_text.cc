@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "text.h"
+#include "workflow_text.h"
 
 namespace troupe::capnpc {
 namespace {
@@ -205,6 +206,7 @@ std::string Writing(const Method& method) {
 std::string CaseText(const Method& method) {
   std::string out =
       "      case " + std::to_string(method.ordinal) + ": {  // " + method.schema_name + "\n";
+  if (method.role != Role::kOrdinary) return out + WorkflowCaseText(method) + "      }\n";
   const std::string params = "::troupe::ParamsOf(call_).as<" + method.params_struct + ">()";
   if (!method.params.empty()) out += "        auto params_ = " + params + ";\n";
   std::vector<std::string> arguments;
@@ -213,10 +215,7 @@ std::string CaseText(const Method& method) {
     out += "        auto results_ = call_.getResults().initAs<" + method.results_struct + ">();\n";
     arguments.push_back("results_");
   }
-  if (method.workflow) {
-    out += Listed("        return ::troupe::Answer(self_.StartWorkflow",
-                  {arguments[0], "interface_", "method_", "params_"}, ");\n");
-  } else if (method.result_type.empty()) {
+  if (method.result_type.empty()) {
     const std::string answer = method.stream ? "AnswerStream" : "Answer";
     out += Listed("        return ::troupe::" + answer + "(self_." + method.name, arguments, ");") +
            "\n";
@@ -245,25 +244,10 @@ std::string DispatchText(const Interface& interface) {
   return out + "  return self_.UnknownMethod(interface_, method_, call_);\n}\n\n";
 }
 
-std::string RunWorkflowText(const Interface& interface) {
-  std::string out =
-      "template <typename Self_, typename Flow_>\n::troupe::Task<void> " + interface.path +
-      "::Actor::RunWorkflow(\n    Flow_& flow_, uint64_t interface_, uint16_t method_, "
-      "::capnp::AnyStruct::Reader any_) {\n";
-  for (const auto& method : interface.methods) {
-    if (!method.workflow) continue;
-    std::vector<std::string> arguments;
-    for (const auto& field : method.params) arguments.push_back(Get(field, "params_"));
-    arguments[0] = "flow_";
-    out += "  if (interface_ == " + Hex(method.interface_id) +
-           " && method_ == " + std::to_string(method.ordinal) +
-           ") {\n    [[maybe_unused]] auto params_ = any_.as<" + method.params_struct + ">();\n" +
-           Listed("    return Self_::" + method.name, arguments, ";") + "\n  }\n";
-  }
-  return out + "  KJ_UNREACHABLE;\n}\n\n";
-}
-
 }  // namespace
+
+std::string ReadingText(const Field& field, const std::string& in) { return Get(field, in); }
+std::string WritingText(const Method& method) { return Writing(method); }
 
 std::string InlineText(const File& file) {
   std::string out = "// The function bodies for " + BaseName(file.schema) +
@@ -280,12 +264,13 @@ std::string InlineText(const File& file) {
              "::Ref() const {\n  return " + parent +
              "::Ref(static_cast<const ::troupe::AnyRef&>(*this));\n}\n\n";
     }
-    for (const auto& method : interface.methods) out += RefMethodText(interface, method);
+    for (const auto& method : interface.methods)
+      out += ReturningStarted(interface, method, RefMethodText(interface, method));
     for (const auto& method : interface.methods) {
       if (method.stream) out += WriterMethodText(interface, method);
     }
     out += DispatchText(interface);
-    if (interface.has_workflows()) out += RunWorkflowText(interface);
+    out += CallWorkflowText(interface);
   }
   if (out.ends_with("\n\n")) out.pop_back();
   if (!name.empty()) out += "\n}  // namespace " + name + "\n";

@@ -34,6 +34,7 @@
 #include "renames.h"
 #include "schema.h"
 #include "text.h"
+#include "workflow_schema.h"
 
 extern char** environ;
 
@@ -125,6 +126,10 @@ int Run() {
   capnp::FlatArrayMessageReader message(words, {.traversalLimitInWords = uint64_t{1} << 40});
   auto request = message.getRoot<capnp::schema::CodeGeneratorRequest>();
   if (std::getenv("TROUPE_CODECS") != nullptr) return WriteCodecs(request);
+  capnp::MallocMessageBuilder completed;
+  auto with_workflows = completed.getRoot<capnp::schema::CodeGeneratorRequest>();
+  const bool has_workflows = AddWorkflowMethods(request, with_workflows);
+  if (has_workflows) request = with_workflows.asReader();
   // Changes names and the order of declarations in those cases in which capnpc-c++ would otherwise
   // write C++ code that does not compile.
   capnp::MallocMessageBuilder changed;
@@ -134,7 +139,7 @@ int Run() {
   const bool moved = PutInOrder(request, copy);
   kj::Array<capnp::word> changed_words;
   kj::ArrayPtr<const kj::byte> for_capnpc = bytes;
-  if (renamed || moved) {
+  if (has_workflows || renamed || moved) {
     request = copy.asReader();
     changed_words = capnp::messageToFlatArray(changed);
     for_capnpc = changed_words.asBytes();

@@ -74,6 +74,9 @@ enum class Results {
   kBuilder,  // All other results. The method writes them into a Cap'n Proto builder.
 };
 
+// troupe itself implements all methods but the ordinary ones.
+enum class Role { kOrdinary, kWorkflow, kResult, kSignal, kHasWorkflows };
+
 struct Method {
   std::string schema_name;  // Such as "deposit".
   std::string name;         // Such as "Deposit".
@@ -82,7 +85,8 @@ struct Method {
   uint64_t interface_id = 0;
   uint16_t ordinal = 0;
   bool read_only = false;
-  bool workflow = false;
+  Role role = Role::kOrdinary;
+  std::string signal;         // For a signal: its struct, such as "Invoice::Decide".
   bool stream = false;        // True if the schema says `-> stream`.
   uint32_t deadline_ms = 0;   // 0 if the method has no deadline of its own.
   std::string params_struct;  // Such as "Account::DepositParams".
@@ -101,7 +105,9 @@ struct Method {
 };
 
 struct Interface {
-  bool has_workflows() const { return std::ranges::any_of(methods, &Method::workflow); }
+  bool has_workflows() const {
+    return std::ranges::count(methods, Role::kWorkflow, &Method::role) > 0;
+  }
   bool streams() const {
     return std::any_of(methods.begin(), methods.end(), [](const Method& m) { return m.stream; });
   }

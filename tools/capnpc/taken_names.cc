@@ -85,7 +85,7 @@ strdupa strndupa timeradd timerclear timercmp timerisset timersub unix
 constexpr const char* kReserved = R"(
 Actor ActorInterface Attach Dispatch Interface Load LoadState OnActivate OnDeactivate OnNotice
 OnReminder Ref Save SaveState Self Serves Task Tell ToString UnknownMethod WithDeadline
-WithMetadata ListErrors WithState RunWorkflow StartWorkflow Unwrapped
+WithMetadata ListErrors WithState CallWorkflow Unwrapped
 )";
 
 // Names that a method in the generated class Writer cannot have, because the class uses them
@@ -98,7 +98,7 @@ Done NewStreamCall SendStreamCall Stream Writer
 // not contain, and names that capnpc-c++ declares.
 constexpr const char* kMembers = R"(
 Builder Client DispatchCallResult Ended Errors HasRoom Launch Misused Of Pipeline Proceed Reader
-Server Value With Write
+Server Value With Workflow Write
 )";
 
 }  // namespace

@@ -49,6 +49,11 @@ std::string TemplateHead(const Method& method);
 std::string CallingHead(const Method& method, Defaults defaults, const std::string& indent,
                         const std::string& result, const std::string& name, const std::string& end);
 
+// Return a C++ expression that reads a field from the reader `in`, and a function that writes what
+// a method has returned into its results.
+std::string ReadingText(const Field& field, const std::string& in);
+std::string WritingText(const Method& method);
+
 std::string Hex(uint64_t id);  // As a C++ literal.
 
 }  // namespace troupe::capnpc

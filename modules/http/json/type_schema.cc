@@ -9,6 +9,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "kj/debug.h"
+#include "troupe/actors/names/workflow_ids.h"
 #include "troupe/actors/schemas.capnp.h"
 #include "troupe/actors/schemas/value_form.h"
 #include "troupe/actors/troupe.capnp.h"
@@ -24,7 +25,8 @@ constexpr uint64_t kDeadlineMark = 0x97d3f1a86c2e4b05ull;
 // The annotations that change what a caller of the method may rely on.
 constexpr std::pair<uint64_t, const char*> kMethodMarks[] = {
     {kReadOnlyMark, "readOnly"},
-    {0xdb47f2a0c8196e53ull, "workflow"},
+    {kWorkflowAnnotation, "workflow"},
+    {kSignalAnnotation, "signal"},
 };
 
 std::string ShortNameOf(capnp::Schema schema) { return schema.getShortDisplayName().cStr(); }

@@ -3,210 +3,502 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/names/child_key.h"
 #include "troupe/actors/names/observer_key.h"
-#include "troupe/runtime/backoff.h"
+#include "troupe/runtime/fail.h"
+#include "troupe/runtime/program_build.h"
 #include "troupe/workflows/run/checksums.h"
+#include "troupe/workflows/run/compensate.h"
 
 namespace troupe::workflows {
 namespace {
 
-// The replicas do not know of attempts. So a workflow with one is due this often, in case it was
-// lost. Further attempts share that time until half of it has passed, because each new time changes
-// the actor's tree and the shard's index.
-constexpr absl::Duration kAttemptLease = absl::Seconds(2);
+using Kind = Step::Kind;
 
-// Ends a function that is thrown away. It is no error, so that the function does not catch it.
+// A turn hears at most so many new inputs, so that a wide workflow does not hold up its worker.
+constexpr uint32_t kInputsOfTurnMax = 256;
+// A function that has caught so many cancellations does so in a loop, and is thrown away.
+constexpr uint32_t kRefusalsMax = 2 * kWorkflowStepsMax;
+// A healthy call is answered within this time, also through a failover.
+constexpr absl::Duration kCallOverdue = absl::Minutes(1);
+
+// Ends code that is thrown away. It is no error, so that the code does not catch it.
 struct Unwinding {};
 
-Step NamedStep(Step::Kind kind, const char* word, std::string_view name, std::string_view tag) {
-  return {{.kind = kind, .checksum = Checksum(Checksum(0, name), tag)},
-          absl::StrCat(word, " \"", std::string(name), "\"")};
+std::string Quoted(const char* word, std::string_view name) {
+  return absl::StrCat(word, " \"", std::string(name), "\"");
+}
+
+// A section does not end while such a step is open, so that no compensation overtakes it.
+bool HoldsUpSection(const Step& step) {
+  return step.kind == Kind::CALL || step.kind == Kind::EFFECT || step.kind == Kind::CANCEL_CHILD;
+}
+
+Log SilentLog() {
+  struct Silence final : LogSink {
+    bool Wants(LogLevel) const override { return false; }
+    void Write(LogLevel, std::string_view, std::string_view, std::span<const LogField>) override {}
+  };
+  static Silence silence;
+  return Log(silence, "");
+}
+
+// Returns the error that those get who await the workflow. For them it is final, and it is neither
+// their own cancellation, nor a sign that they should go on waiting, or that an effect stays.
+kj::Exception ErrorForWaiters(const kj::Exception& error, Status status) {
+  if (status == Status::CANCELLED) return Failed(Words(error), kWorkflowCancelled);
+  const bool fits = error.getType() == kj::Exception::Type::FAILED &&
+                    ErrorCodeOf(error) != kWorkflowRunning && !IsCancelled(error) &&
+                    EffectOfFailedCall(error) == Effect::kNone;
+  return fits ? kj::cp(error) : Failed(Words(error));
 }
 
 }  // namespace
 
-kj::Exception Cancelled() { return Failed("the workflow was cancelled", kWorkflowCancelled); }
-
-Execution::Execution(ActorParts& actor, Histories& histories, Owner& owner, std::string id,
-                     uint32_t alone)
-    : actor_(actor), owner_(owner), histories_(histories), id_(std::move(id)), alone_(alone) {}
+Execution::Execution(Owner& owner, Histories& histories, std::string id, uint32_t alone)
+    : owner_(owner), histories_(histories), id_(std::move(id)), alone_(alone) {}
 
 Execution::~Execution() noexcept {
-  running_.reset();
   *self_ = nullptr;
+  object_ = nullptr;
+  code_ = {};
 }
 
-bool Execution::Matches(const workflows::Record& stored) const {
-  return !stopped_ && !stored.ended() && stored.run == record_.run && stored.heard == heard_;
+bool Execution::Matches(const Record& stored) const {
+  return !stopped_ && phase_ != Phase::kEnded && !stored.ended() && stored.run == record_.run &&
+         stored.heard == heard_;
 }
 
-Task<void> Execution::Advance(ActorBase& object, absl::Duration kept) {
+// ---- What the workflow hears
+
+Task<void> Execution::Run(ActorBase& object, Goal goal) {
   object_ = &object;
   has_changes_ = false;
-  actor_.kept.turn->metadata = metadata_;
+  owner_.SetMetadata(metadata_);
   try {
-    histories_.RequireRoom();
-    while (!stopped_) {
-      record_ = histories_.Find(id_).value();  // A step may have signalled or terminated it.
-      std::erase_if(open_, [](auto& open) {
-        return open.second.step.kind == Step::Kind::kWait && !open.second.fulfiller->isWaiting();
-      });
-      if (ended_ || record_.ended() || (heard_ == record_.inputs && !AddDueInput())) break;
-      Hear(histories_.ReadInput(id_, heard_++));
-      if (!ended_ && !stopped_) {
-        auto rests = kj::newPromiseAndFulfiller<void>();
-        rests_ = kj::mv(rests.fulfiller);
-        when_loop_rests_.RequestLast();
-        co_await rests.promise;
+    if (goal == Goal::kAdvance) histories_.RequireRoom();
+    for (uint32_t fresh = 0; FindInput(goal, fresh); fresh += heard_ > record_.heard) {
+      Input input = histories_.ReadInput(id_, heard_++);
+      if (record_.forced && in_function() && !replays()) Abandon(Cancelled());
+      for (bool has_heard = false; !has_heard && !stopped_ && phase_ != Phase::kEnded;) {
+        has_heard = !EndWaitBefore(input);
+        if (has_heard) Hear(std::move(input));
+        while (Proceed(has_heard)) {
+          needs_rest_ = false;
+          auto rested = rests_.MakePromise();
+          when_loop_rests_.RequestLast();
+          co_await rested;
+        }
       }
-      if (!stopped_) CheckReplay();
     }
-    if (stopped_) record_ = histories_.Find(id_).value();
-    if (!abort_ && !record_.ended()) Store(kept);
+    if (goal == Goal::kAdvance && !abort_ && !record_.ended()) Store();
   } catch (...) {
     Abort(internal::CaughtException());
   }
-  if (stopped_) running_.reset();
+  if (stopped_) {
+    *self_ = nullptr;
+    code_ = {};
+  }
   object_ = nullptr;
 }
 
+// Returns true if there is another input that this turn should hear.
+bool Execution::FindInput(Goal goal, uint32_t fresh_inputs) {
+  if (abort_) return false;
+  record_ = histories_.Find(id_).value();  // A step may have signalled or terminated it.
+  if (stopped_ || phase_ == Phase::kEnded || record_.ended()) return false;
+  if (goal == Goal::kReplay) return heard_ < record_.heard;
+  if (fresh_inputs == kInputsOfTurnMax) return false;
+  if (heard_ < record_.inputs) return true;
+  if (timers_.empty() || timers_.begin()->first > Now()) return false;
+  histories_.Add(id_, record_, {{Input::Kind::kTime}}, owner_.Now());
+  return has_changes_ = true;
+}
+
+// Ends the first wait whose limit had passed when `input` arrived, and returns true if there is
+// one. So a late signal never beats its limit, however late the workflow hears of both (W6). But a
+// cancellation goes first, so that the function begins nothing new on its way to it.
+bool Execution::EndWaitBefore(const Input& input) {
+  if (input.kind == Input::Kind::kCancel || phase_ == Phase::kSkips) return false;
+  const int64_t passed = input.kind == Input::Kind::kTime ? input.at : input.at - 1;
+  for (const auto& [due, step] : timers_) {
+    if (due > passed) break;
+    // A wait that this very input has led to needs another, or a loop of them would never rest.
+    if (open_.at(step).step.heard == heard_) continue;
+    const uint32_t number = step;
+    Open open = Close(number);
+    const bool sleeps = open.step.kind == Kind::SLEEP;
+    MarkWait(number, open.step, sleeps ? Step::Outcome::DONE : Step::Outcome::TIMED_OUT);
+    open.node->Fulfill("");
+    return needs_rest_ = true;
+  }
+  return false;
+}
+
 void Execution::Hear(Input input) {
-  using enum Input::Kind;
-  if (input.kind == kStart) {
-    actor_.kept.turn->metadata = metadata_ = DecodeEntries(input.name);
-    return Begin(input.value);
+  switch (input.kind) {
+    case Input::Kind::kStart:
+      owner_.SetMetadata(metadata_ = DecodeEntries(input.name));
+      if (phase_ == Phase::kRuns) BeginFunction(input.value);
+      return;
+    case Input::Kind::kValue:
+    case Input::Kind::kError:
+      return HearOutcome(std::move(input));
+    case Input::Kind::kSignal:
+      if (skipped_signals_.erase(heard_ - 1) > 0) return;
+      signals_[input.signal_type()].emplace(heard_ - 1, input.signal_message());
+      return MatchSignals(input.signal_type());
+    case Input::Kind::kCancel:
+      cancelled_ = true;
+      if (in_function() && phase_ != Phase::kSkips) Interrupt();
+      return;
+    case Input::Kind::kTime:
+      return;
+    case Input::Kind::kGiveUp:
+      return GiveUpOldCalls(input.at);
   }
-  if (input.kind == kSignal) {
-    signals_.push_back(std::move(input));
-    return MatchSignals();
+}
+
+void Execution::HearOutcome(Input input) {
+  const uint32_t number = input.step;
+  effect_of_.resize(steps_, Effect::kUnknown);
+  if (number < steps_ && effect_of_[number] == Effect::kUnknown) effect_of_[number] = input.effect;
+  const auto found = open_.find(number);
+  if (found == open_.end()) return;  // The workflow no longer waits for it.
+  bytes_ += input.value.size();
+  const Kind kind = found->second.step.kind;
+  const bool has_failed = input.kind == Input::Kind::kError;
+
+  if (const auto child = children_.find(found->second.step.value); child != children_.end()) {
+    if (HearOfChild(child->second, kind, input)) children_.erase(child);
   }
-  if (input.kind == kCancel) {
-    cancelled_ = outcome_ == Status::RUNNING;
-    for (auto& [number, open] : open_) {
-      if (open.step.kind == Step::Kind::kWait) open.fulfiller->reject(Cancelled());
+
+  if (has_failed) {
+    const kj::Exception error = DecodeError(input.value);
+    // An effect or a child that has ended because of this workflow's cancellation passes it on.
+    const bool cancels = cancelled_ && in_function() && kind != Kind::CALL &&
+                         ErrorCodeOf(error) == kWorkflowCancelled;
+    return cancels ? Reject(number, Cancelled()) : Reject(number, WithClass(error));
+  }
+  const Open open = Close(number);
+  if (input.effect == Effect::kNone && !open.forgiven) {
+    unseen_errors_.emplace(number, Failed(absl::StrCat("nobody has awaited the ", open.step.name,
+                                                       ", which was refused")));
+  }
+  if (open.node == nullptr) return;
+  open.node->Fulfill(std::move(input.value));
+  needs_rest_ = true;
+}
+
+// Takes the outcome of a step that concerns `child`. Returns true if the child no longer runs.
+bool Execution::HearOfChild(Child& child, Step::Kind kind, const Input& outcome) {
+  if (kind == Kind::RESULT) return outcome.effect != Effect::kUnknown;
+  if (kind == Kind::CALL && outcome.kind != Input::Kind::kError) return false;
+  // The awaits of a refused start would get the outcome of a workflow with other arguments. Those
+  // that a cancellation has not ended wait for a workflow that another has started.
+  for (const auto& [start, await] : child.awaits) {
+    if (!open_.contains(await)) continue;
+    if (kind == Kind::CANCEL_CHILD) {
+      Reject(await, Cancelled());
+    } else if (start == outcome.step) {
+      effect_of_[await] = Effect::kNone;
+      Reject(await, DecodeError(outcome.value));
     }
-    return;
   }
-  auto open = open_.extract(input.step);
-  if (!open) return;  // The function no longer waits for it.
-  if (step_ended_.get() != nullptr) step_ended_->fulfill();
-  if (input.kind == kValue) return open.mapped().fulfiller->fulfill(std::move(input.value));
-  open.mapped().fulfiller->reject(DecodeError(input.value));
+  child.starts.erase(outcome.step);
+  return kind == Kind::CANCEL_CHILD || child.starts.empty();
 }
 
-void Execution::Begin(const std::string& params) {
-  auto* const owner = dynamic_cast<WorkflowOwner*>(object_);
-  const MethodInfo* method = actor_.type().FindMethod(record_.interface_id, record_.method_id);
-  constexpr uint64_t kWorkflowAnnotation = 0xdb47f2a0c8196e53ull;  // As in troupe.capnp.
-  if (owner == nullptr || method == nullptr || !method->HasAnnotation(kWorkflowAnnotation))
-    return Abort(Failed("its method is no workflow in this program"));
+// Their effect stays unknown, so their compensations run.
+void Execution::GiveUpOldCalls(int64_t now) {
+  std::vector<uint32_t> old;
+  for (const auto& [number, open] : open_) {
+    if (!open.step.is_wait() && open.step.kind != Kind::EFFECT &&
+        open.step.began <= now - absl::ToInt64Nanoseconds(kCallOverdue))
+      old.push_back(number);
+  }
+  for (const uint32_t number : old) {
+    Reject(number,
+           Failed("an operator has given up the " + open_.at(number).step.name, ErrorCode::kEnded));
+  }
+}
+
+void Execution::MatchSignals(uint64_t type) {
+  auto& signals = signals_[type];
+  while (!signals.empty() && receivers_.contains(type) && phase_ != Phase::kSkips) {
+    const uint32_t number = *receivers_.at(type).begin();
+    auto signal = signals.extract(signals.begin());
+    Open open = Close(number);
+    open.node->Fulfill(signal.mapped());
+    handed_.emplace(number, Handed{std::move(open.step), signal.key(), std::move(signal.mapped())});
+    needs_rest_ = true;
+  }
+}
+
+// If code that is now skipped had read a signal by this step, no later section may get it again.
+void Execution::ForgetSignal(const Step& receive) {
+  if (receive.kind != Kind::RECEIVE || receive.link == kNoStep) return;
+  if (signals_[receive.checksum].erase(receive.link) == 0) skipped_signals_.insert(receive.link);
+}
+
+// Takes a step out of `open_` and its indexes.
+Execution::Open Execution::Close(uint32_t number) {
+  Open open = std::move(open_.extract(number).mapped());
+  busy_ -= HoldsUpSection(open.step);
+  if (open.step.is_wait()) timers_.erase({open.step.due, number});
+  if (open.step.kind == Kind::EFFECT) effects_.Remove(number);
+  if (open.step.kind == Kind::RECEIVE) {
+    const auto receivers = receivers_.find(open.step.checksum);
+    receivers->second.erase(number);
+    if (receivers->second.empty()) receivers_.erase(receivers);
+  }
+  return open;
+}
+
+void Execution::Reject(uint32_t number, const kj::Exception& error) {
+  const Open open = Close(number);
+  if (open.step.is_wait()) {
+    MarkWait(number, open.step, Step::Outcome::DROPPED);
+  } else if (!open.forgiven) {
+    const std::string prefix = "nobody has awaited the " + open.step.name + ", which has failed: ";
+    unseen_errors_.emplace(number, IsCancelled(error) ? kj::cp(error) : WithPrefix(prefix, error));
+  }
+  if (open.node == nullptr) return;
+  open.node->Reject(kj::cp(error));
+  needs_rest_ = true;
+}
+
+// Notes how a wait has ended, unless the history knows that already.
+void Execution::MarkWait(uint32_t number, Step step, Step::Outcome outcome, uint32_t input) {
+  if (step.outcome != Step::Outcome::OPEN) return;
+  step.outcome = outcome;
+  step.link = input;
+  step.value = recorded::Encode(Now());
+  changed_[number] = std::move(step);
+}
+
+void Execution::OnSeen(uint32_t number, const kj::Maybe<kj::Exception>& error) {
+  KJ_IF_MAYBE (e, error) refusals_ += IsCancelled(*e);
+  unseen_errors_.erase(number);
+  if (auto handed = handed_.extract(number)) {
+    bytes_ += handed.mapped().message.size();
+    MarkWait(number, std::move(handed.mapped().step), Step::Outcome::DONE, handed.mapped().input);
+  }
+}
+
+// A wait ends with its task. All other steps go on.
+void Execution::OnDropped(uint32_t number) {
+  if (drops_losers_) Forgive(number);
+  std::optional<Step> wait;
+  if (auto handed = handed_.extract(number)) {
+    wait = std::move(handed.mapped().step);
+    signals_[wait->checksum].emplace(handed.mapped().input, std::move(handed.mapped().message));
+  } else if (const auto found = open_.find(number); found != open_.end()) {
+    found->second.node = nullptr;
+    if (drops_losers_ && found->second.step.kind == Kind::EFFECT) effects_.GiveUp(number);
+    if (found->second.step.is_wait()) wait = Close(number).step;
+  }
+  if (!wait) return;
+  if (phase_ == Phase::kSkips) ForgetSignal(*wait);
+  MarkWait(number, *wait, Step::Outcome::DROPPED);
+  if (wait->kind == Kind::RECEIVE) MatchSignals(wait->checksum);
+}
+
+// Only generated code knows that a call starts a workflow, and it says so just after the call.
+void Execution::OnChild(uint32_t number, uint64_t result_interface, std::string_view id) {
+  const auto found = open_.find(number);
+  if (found == open_.end()) return;
+  Open& open = found->second;
+  open.step.value = OtherWorkflow{open.callee, result_interface, std::string(id)}.Encode();
+  children_[open.step.value].starts.insert(number);
+  if (const auto is_new = changed_.find(number); is_new != changed_.end())
+    is_new->second.value = open.step.value;
+}
+
+void Execution::Forgive(uint32_t number) {
+  unseen_errors_.erase(number);
+  if (const auto found = open_.find(number); found != open_.end()) found->second.forgiven = true;
+}
+
+// ---- Sections
+
+// Takes the workflow through its phases as far as it gets. Returns true if code may be ready to
+// run, after which it must be called again. With `has_heard_input`, all the steps that follow from
+// the present input are due.
+bool Execution::Proceed(bool has_heard_input) {
+  while (!stopped_) {
+    if (phase_ == Phase::kSkips) {
+      if (Skip()) continue;
+      return false;
+    }
+    if (phase_ == Phase::kEnded) return false;
+    if (needs_rest_) return true;
+    if (phase_ == Phase::kRuns && returned_) {
+      OnReturned();
+    } else if (phase_ == Phase::kDrains && !error_ && !unseen_errors_.empty()) {
+      error_.emplace(kj::cp(unseen_errors_.begin()->second));
+      Interrupt();
+    } else if (phase_ == Phase::kDrains && busy_ == 0) {
+      EndSection();
+    } else if (phase_ == Phase::kBetween && busy_ == 0) {
+      BeginCompensation();
+    } else if (has_heard_input && steps_ < record_.steps &&
+               histories_.ReadStep(id_, steps_).heard <= heard_) {
+      Diverge("nothing");
+    } else if (phase_ == Phase::kRuns && open_.empty()) {
+      Reprove("it waits for something that is not recorded: await only its steps");
+    } else {
+      return false;
+    }
+  }
+  return false;
+}
+
+void Execution::BeginFunction(const std::string& params) {
+  const ActorType& type = owner_.type();
+  const MethodInfo* method = type.FindMethod(record_.interface_id, record_.method_id);
+  if (!type.call_workflow || method == nullptr || !method->HasAnnotation(kWorkflowAnnotation))
+    return Reprove("its method is no workflow in this program");
   params_.emplace(Payload::Own(CopyWords(std::string_view(params))), Origin());
-  auto function = RunAs(UserCode::Current(), [&] {
-    return owner->BeginWorkflow(*this, record_.interface_id, record_.method_id, params_->Struct());
+  BeginCode([&] {
+    return type.call_workflow(*this, record_.interface_id, record_.method_id, params_->Struct());
   });
-  if (!IsReadyNow(function) || !open_.empty())
-    return (void)running_.emplace(Finish(kj::mv(function)));
-  outcome_ = Status::COMPLETED;
-  ended_ = true;
 }
 
-// Waits for the end of the function and of all that it has begun, so that no compensation overtakes
-// what it undoes.
-Task<void> Execution::Finish(Task<void> function) {
-  auto outcome = co_await Settled(function);
-  outcome_ = outcome.ok()                                         ? Status::COMPLETED
-             : ErrorCodeOf(outcome.error()) == kWorkflowCancelled ? Status::CANCELLED
-                                                                  : Status::FAILED;
-  cancelled_ = false;
-  if (!outcome.ok()) error_ = Words(outcome.error());
-  const auto acts = [](auto& open) { return open.second.step.kind != Step::Kind::kWait; };
-  while (std::ranges::any_of(open_, acts)) {
-    auto next = kj::newPromiseAndFulfiller<void>();
-    step_ended_ = kj::mv(next.fulfiller);
-    co_await next.promise;
+// Begins the section of the last compensation that is due, or ends the workflow.
+void Execution::BeginCompensation() {
+  while (!noted_.empty()) {
+    Noted noted = std::move(noted_.extract(std::prev(noted_.end())).mapped());
+    const Effect effect = noted.step == kNoStep            ? Effect::kTaken
+                          : noted.step < effect_of_.size() ? effect_of_[noted.step]
+                                                           : Effect::kUnknown;
+    if (effect == Effect::kNone) continue;
+    compensation_ = noted.undo.name;
+    unseen_errors_.clear();
+    // Of a compensation that has ended, a replay needs only the outcome.
+    phase_ = sections_ < record_.sections ? Phase::kSkips : Phase::kRuns;
+    if (phase_ == Phase::kSkips) return;
+    const bool needs_code =
+        noted.undo.kind == Undo::Kind::kStep || noted.undo.kind == Undo::Kind::kFunction;
+    if (needs_code && !noted.undo.run) {
+      diverged_ = !may_abandon();
+      return Reprove(absl::StrCat("its code no longer gets to the ", compensation_,
+                                  ": run the earlier code, or use Patched()"));
+    }
+    return BeginCode([&] { return Compensate(*this, std::move(noted.undo), effect); });
   }
-  for (; !outcome.ok() && !compensations_.empty(); compensations_.pop_back()) {
-    auto undoing = compensations_.back()();
-    auto undone = co_await Settled(undoing);
-    if (undone.ok()) continue;
-    outcome_ = Status::FAILED;
-    error_ += "; a compensation failed, too: " + Words(undone.error());
-  }
-  ended_ = true;
+  phase_ = Phase::kEnded;
 }
 
-void Execution::MatchSignals() {
+void Execution::BeginCode(kj::FunctionParam<Task<void>()> code) {
+  kj::Promise<void> running = RunAs(UserCode::Current(), code);
+  returned_ = IsReadyNow(running);
+  if (returned_) return;
+  code_ = Continuation(kj::mv(running), [this](kj::Maybe<kj::Exception>&& error) {
+    if (phase_ != Phase::kRuns) return;
+    returned_ = true;
+    KJ_IF_MAYBE (e, error) error_.emplace(kj::mv(*e));
+  });
+  needs_rest_ = true;
+}
+
+void Execution::OnReturned() {
+  phase_ = Phase::kDrains;
+  if (in_function() && !error_ && refusals_ > 0) error_.emplace(Cancelled());
+  if (in_function() && !error_ && results_.size() > kWorkflowValueBytesMax)
+    error_.emplace(TooLarge("its results", results_.size()));
+  if (error_) Interrupt();
+}
+
+// Ends all that is open as soon as that is safe, because the section is cancelled or has failed.
+// Only calls go on as they are, since they always end soon.
+void Execution::Interrupt() {
+  std::vector<uint32_t> waits;
   for (auto& [number, open] : open_) {
-    if (!open.signal || !open.fulfiller->isWaiting()) continue;
-    const auto signal = std::ranges::find(signals_, *open.signal, &Input::name);
-    if (signal == signals_.end()) continue;
-    if (!signal->value.starts_with(open.tag))
-      return Abort(Failed(open.step.name + " was sent with another type than Receive() expects"));
-    open.fulfiller->fulfill(std::move(signal->value));
-    signals_.erase(signal);
+    if (open.step.kind == Kind::EFFECT) effects_.GiveUp(number);
+    const bool awaits_other =
+        open.step.kind == Kind::RESULT && !children_.contains(open.step.value);
+    open.forgiven |= awaits_other;
+    if (open.step.is_wait() || awaits_other) waits.push_back(number);
+  }
+  for (const uint32_t number : waits) Reject(number, Cancelled());
+  for (const auto& [child, state] : children_) {
+    if (!state.cancelled) CancelChild(child);
   }
 }
 
-// Ends the wait that is due first.
-bool Execution::AddDueInput() {
-  std::optional<Input> input;
-  int64_t first = Now() + 1;
-  for (const auto& [number, open] : open_) {
-    if (open.step.kind != Step::Kind::kWait || open.step.due >= first) continue;
-    first = open.step.due;
-    input = Input::Value(number, "");
+void Execution::EndSection() {
+  if (in_function() && !error_ && refusals_ > 0) error_.emplace(Cancelled());
+  if (in_function() && !error_) {
+    // A workflow that has completed is never replayed, so this one had gone on.
+    if (replays()) return Diverge("its end");
+    phase_ = Phase::kEnded;
+  } else if (const auto end = Take(EndStep())) {
+    CloseSection(*end);
   }
-  if (input) histories_.Add(id_, record_, *input, actor_.WallNow());
-  has_changes_ |= input.has_value();
-  return input.has_value();
 }
 
-void Execution::CheckReplay() {
-  const std::optional<Step> next = NextKnownStep();
-  if (!replays()) return;
-  if (ended_) return Diverge(error_.empty() ? "its end" : "the error " + error_);
-  if (next && next->heard <= heard_) Diverge("nothing");
+// Reads the steps of the present section, as far as the inputs so far have led. Returns true if the
+// section is closed then.
+bool Execution::Skip() {
+  code_ = {};
+  needs_rest_ = false;
+  while (steps_ < record_.steps) {
+    Step step = histories_.ReadStep(id_, steps_);
+    if (step.heard > heard_) return false;
+    const Taken taken{steps_++, std::move(step), false};
+    if (taken.step.kind == Kind::END) return CloseSection(taken), true;
+    taken.step.is_wait() ? ForgetSignal(taken.step) : Register(taken);
+  }
+  if (replays()) return false;
+  // The history has no end for this section, so an operator has asked for one.
+  if (in_function()) error_.emplace(Failed("an operator has told it to compensate"));
+  Step end = EndStep();
+  if (in_function()) end.link = static_cast<uint32_t>(Status::CANCELLED);
+  CloseSection(Append(std::move(end)));
+  return true;
 }
 
-void Execution::StoreSteps() {
-  for (const Step& step : std::exchange(new_steps_, {}))
-    histories_.Write(id_, record_.steps++, step);
-  record_.bytes += std::exchange(new_bytes_, 0);
+Step Execution::EndStep() const {
+  Step end{{Kind::END}, in_function() ? "end of the function" : "end of the " + compensation_};
+  if (!error_) return end;
+  end.failures = 1;
+  end.value = EncodeError(*error_);
+  end.link = static_cast<uint32_t>(IsCancelled(*error_) ? Status::CANCELLED : Status::FAILED);
+  return end;
 }
 
-void Execution::Store(absl::Duration kept) {
-  if (stopped_) {  // It stays due.
-    StoreSteps();
-    return histories_.Write(id_, record_);
+// The outcome is the recorded one, even if the code of this program would end otherwise.
+void Execution::CloseSection(const Taken& end) {
+  const bool has_failed = end.step.failures > 0;
+  if (in_function()) {
+    failure_.emplace(DecodeError(end.step.value));
+    status_ = static_cast<Status>(end.step.link);
+    if (end.is_new && status_ == Status::FAILED)
+      owner_.OnError(id_, record_, std::nullopt, *error_);
+  } else if (has_failed) {
+    if (failed_compensations_++ == 0)
+      first_failed_compensation_ = compensation_ + ": " + Words(DecodeError(end.step.value));
+    if (end.is_new) owner_.OnError(id_, record_, compensation_, *error_);
   }
-  if (!ended_ && open_.empty())
-    return Abort(Failed("it waits for something that is not recorded: await only its steps"));
-  if (ended_ && outcome_ == Status::COMPLETED) {
-    histories_.EraseHistory(id_, record_);
-  } else {
-    StoreSteps();
-  }
-  record_.heard = heard_;
-  record_.failures = 0;
-  record_.status = ended_ ? outcome_ : Status::RUNNING;
-  record_.due = ended_ ? Now(kept) : kNever;
-  record_.detail = error_;
-  if (ended_) return histories_.Write(id_, record_);
-  const int64_t now = Now(), lease = absl::ToInt64Nanoseconds(kAttemptLease);
-  if (lease_end_ < now + lease / 2 || lease_end_ > now + lease) lease_end_ = now + lease;
-  for (const auto& [number, open] : open_) {
-    const bool attempted_now = open.attempt && open.step.due <= now;
-    record_.due = std::min(record_.due, attempted_now ? lease_end_ : open.step.due);
-  }
-  absl::StrAppend(&record_.detail, error_.empty() ? "" : "; compensates, and ", "waits for ",
-                  Describe(open_.begin()->second.step));
-  if (open_.size() > 1) absl::StrAppend(&record_.detail, " and ", open_.size() - 1, " more");
-  histories_.Write(id_, record_);
+  ++sections_;
+  section_began_ = steps_;
+  phase_ = Phase::kBetween;
+  returned_ = false;
+  error_.reset();
+  for (auto& [number, open] : open_) open.forgiven = true;
+  if (has_failed) Interrupt();
 }
 
-// A function that catches errors in a loop might never rest.
+// Code that catches errors in a loop might never rest, so these two do not wait for that.
 void Execution::Stop() {
   stopped_ = true;
-  if (rests_.get() != nullptr) rests_->fulfill();
+  rests_.Fulfill();
+}
+
+void Execution::Abandon(kj::Exception why) {
+  if (phase_ != Phase::kRuns && phase_ != Phase::kDrains) return;
+  phase_ = Phase::kSkips;
+  error_.emplace(kj::mv(why));
+  rests_.Fulfill();
 }
 
 void Execution::Abort(kj::Exception why) {
@@ -214,143 +506,212 @@ void Execution::Abort(kj::Exception why) {
   Stop();
 }
 
+// True if the workflow can go on without the code of this section.
+bool Execution::may_abandon() const {
+  return phase_ != Phase::kBetween && (record_.forced || sections_ < record_.sections);
+}
+
+// The code has broken a rule. That makes the workflow stuck, unless it can do without this code.
+void Execution::Reprove(std::string_view mistake) {
+  may_abandon() ? Abandon(Failed(mistake)) : Abort(Failed(mistake));
+}
+
 void Execution::Diverge(const std::string& instead) {
   const std::string before =
       steps_ < record_.steps ? histories_.ReadStep(id_, steps_).name : "nothing yet";
-  Abort(Failed(absl::StrCat(
-      "its code differs from its history: step ", steps_ + 1, " was ", before, ", and is now ",
+  diverged_ = !may_abandon();
+  Reprove(absl::StrCat(
+      "its code differs from its history: step ", steps_, " was ", before, ", and is now ",
       before == instead ? "that with other arguments or at another moment" : instead,
-      "; run the earlier code, or use Patched()")));
+      "; run the earlier code, or use Patched()"));
 }
 
-// ---- Makes the steps of the workflow, or finds them in its history.
+// ---- What the workflow does
 
 class Execution::CallsOrigin final : public CallOrigin {
  public:
-  enum class When : uint8_t { kNow, kOnFailure };
-  CallsOrigin(Execution& of, When when)
-      : execution_(of.self_), of_turns_(of.actor_.origins.OfTurns()), when_(when) {}
+  enum class Use : uint8_t { kStep, kCompensation, kSuccessor };
+  CallsOrigin(Execution& of, Use use)
+      : execution_(of.self_), of_turns_(of.owner_.OriginOfTurns()), use_(use) {}
 
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
                             Payload params, const CallOptions& options) override {
-    Execution* const execution = *execution_;
-    // A step may have put the ref into the actor's state.
-    if (execution == nullptr || (execution->object_ == nullptr && when_ == When::kNow))
+    auto* const execution = static_cast<Execution*>(*execution_);
+    // A step may have put the ref into the actor's state, or may call it.
+    if (execution == nullptr || (use_ == Use::kStep && !execution->runs_own_code()))
       return of_turns_->Call(target, interface_id, method_id, std::move(params), options);
-    auto call = [=] {
+    if (use_ == Use::kStep)
       return execution->Call(target, interface_id, method_id, params, options.metadata);
-    };
-    if (when_ == When::kNow) return call();
-    execution->AddCompensation([call] { return call().ignoreResult(); });
+    if (use_ == Use::kCompensation)
+      return execution->DescribeCall(target, interface_id, method_id, params, options.metadata);
+    execution->NameSuccessor(interface_id, method_id, params);
     return kj::NEVER_DONE;
   }
   kj::Promise<Payload> Refuse(kj::Exception&& why) override { Throw(why); }
 
  private:
-  const std::shared_ptr<Execution*> execution_;
+  const StepNode::SharedListener execution_;
   kj::Own<CallOrigin> of_turns_;
-  const When when_;
+  const Use use_;
 };
 
 kj::Own<CallOrigin> Execution::Origin() {
-  return kj::refcounted<CallsOrigin>(*this, CallsOrigin::When::kNow);
+  return kj::refcounted<CallsOrigin>(*this, CallsOrigin::Use::kStep);
 }
-kj::Own<CallOrigin> Execution::CompensatingOrigin() {
-  return kj::refcounted<CallsOrigin>(*this, CallsOrigin::When::kOnFailure);
+kj::Own<CallOrigin> Execution::LaterOrigin() {
+  return kj::refcounted<CallsOrigin>(*this, CallsOrigin::Use::kCompensation);
 }
-
-void Execution::RequireOwnCode() {
-  if (object_ == nullptr) Abort(Failed("it uses its Workflow within a step, which a replay skips"));
-}
-
-void Execution::AddCompensation(kj::Function<kj::Promise<void>()> undo) {
-  RequireOwnCode();
-  compensations_.push_back(kj::mv(undo));
+kj::Own<CallOrigin> Execution::SuccessorOrigin() {
+  return kj::refcounted<CallsOrigin>(*this, CallsOrigin::Use::kSuccessor);
 }
 
-// Returns the step as the history has it, or adds it. Returns nothing if the function must stop.
-std::optional<Execution::Taken> Execution::Take(Step step) {
-  RequireOwnCode();
-  if (stopped_) return std::nullopt;
-  step.heard = heard_;
-  step.name.resize(std::min(step.name.size(), kWorkflowNameBytesMax));
-  std::optional<Step> known = NextKnownStep();
-  if (replays()) {
-    if (known && step.Repeats(*known)) return Taken{steps_++, *std::move(known), false};
-    Diverge(step.name);
-    return std::nullopt;
-  }
-  if (steps_ >= kWorkflowStepsMax || record_.bytes + new_bytes_ > kWorkflowBytesMax) {
-    Abort(Failed(absl::StrCat("its history is full, at ", kWorkflowStepsMax, " steps or ",
-                              kWorkflowBytesMax >> 20,
-                              " MiB: let it start another workflow earlier")));
-    return std::nullopt;
-  }
-  if (std::exchange(has_changes_, true) && steps_ == alone_) {
-    Stop();
-    return std::nullopt;
-  }
-  step.began = Now();
-  return Taken{steps_++, new_steps_.emplace_back(std::move(step)), true};
+const Log& Execution::log() const {
+  static const Log silent = SilentLog();
+  if (replays()) return silent;
+  if (!log_) log_ = owner_.log().With({{"actor", owner_.NameOf(actor())}, {"workflow", id_}});
+  return *log_;
 }
 
-// Skips patches: a program drops its Patched() when no workflow needs the old steps any more.
-std::optional<Step> Execution::NextKnownStep() {
-  for (; steps_ < record_.steps; ++steps_) {
-    Step next = histories_.ReadStep(id_, steps_);
-    if (next.kind != Step::Kind::kPatch || next.heard > heard_) return next;
-  }
-  return std::nullopt;
+void* Execution::FindProvided(const std::type_info& type) const {
+  Require(object_ != nullptr, "call Use() in the workflow, and not in the lambda of Offload()");
+  return owner_.FindProvided(*object_, type);
+}
+
+bool Execution::HistoryIsLong() const {
+  return steps_ >= kWorkflowStepsMax / 2 || bytes_ >= kWorkflowBytesMax / 2;
 }
 
 bool Execution::Patched(std::string_view change) {
-  Step patch = NamedStep(Step::Kind::kPatch, "patch", change, "");
-  patch.heard = heard_;
-  if (!replays()) return Take(std::move(patch)).has_value();
-  for (uint32_t number = steps_; number < record_.steps; ++number) {
-    const Step known = histories_.ReadStep(id_, number);
-    if (known.kind != Step::Kind::kPatch) break;
-    if (patch.Repeats(known)) return true;
-  }
-  return false;
+  return patches_.try_emplace(std::string(change), !replays()).first->second;
 }
 
-std::string Execution::Record(std::string_view name, std::string_view tag,
-                              kj::FunctionParam<std::string(ActorBase&)> work) {
-  const bool alone = !has_changes_;
-  auto taken = Take(NamedStep(Step::Kind::kRecorded, "step", name, tag));
-  if (!taken) throw Unwinding();
-  if (taken->step.failures > 0) Throw(WithClass(DecodeError(taken->step.value)));
-  if (!taken->is_new) return std::move(taken->step.value);
-  Step& step = new_steps_.back();
-  const auto failure = RunStep(step, work);
-  KJ_IF_MAYBE (error, failure) {
-    step.failures = 1;
-    step.value = EncodeError(*error);
-    if (!stopped_ && !IsPassing(failure)) thrown_ = {taken->number, step, alone};
-    Abort(*error);
+// Returns the step as the history has it, or adds it. Returns nothing if the code must stop.
+std::optional<Execution::Taken> Execution::Take(Step step) {
+  if (!runs_own_code()) Abort(Failed("it uses its Workflow within a step, which a replay skips"));
+  // Otherwise the successor would begin much later, and repeat the work in between.
+  if (successor_ && in_function() && phase_ == Phase::kRuns && step.kind != Kind::CANCEL_CHILD)
+    Reprove("it makes a step after ContinueAs(): write co_return before that");
+  if (stopped_ || phase_ == Phase::kSkips) return std::nullopt;
+  step.heard = heard_;
+  if (replays()) {
+    if (steps_ < record_.steps) {
+      Step known = histories_.ReadStep(id_, steps_);
+      if (step.Repeats(known)) return Taken{steps_++, std::move(known), false};
+    }
+    Diverge(step.name.substr(0, kWorkflowNameBytesMax));
+    return std::nullopt;
   }
-  if (stopped_) throw Unwinding();
+  if (record_.forced && in_function()) {
+    Abandon(Cancelled());
+    return std::nullopt;
+  }
+  // A full history must still leave room to compensate.
+  const bool is_full = steps_ - section_began_ >= kWorkflowStepsMax ||
+                       (in_function() && record_.bytes + new_bytes_ > kWorkflowBytesMax);
+  if (is_full && step.kind != Kind::END && step.kind != Kind::CANCEL_CHILD) {
+    Reprove(absl::StrCat("its history is full, at ", kWorkflowStepsMax, " steps or ",
+                         kWorkflowBytesMax >> 20, " MiB: let it ContinueAs() its successor"));
+    return std::nullopt;
+  }
+  if (has_changes_ && steps_ == alone_) {
+    Stop();
+    return std::nullopt;
+  }
+  return Append(std::move(step));
+}
+
+Execution::Taken Execution::Append(Step step) {
+  has_changes_ = true;
+  step.heard = heard_;
+  step.began = Now();
+  step.name.resize(std::min(step.name.size(), kWorkflowNameBytesMax));
   new_bytes_ += step.value.size();
-  return step.value;
+  const uint32_t number = steps_++;
+  return {number, changed_[number] = std::move(step), true};
 }
 
-kj::Maybe<kj::Exception> Execution::RunStep(Step& step,
-                                            kj::FunctionParam<std::string(ActorBase&)>& work) {
-  ActorBase* const object = std::exchange(object_, nullptr);
-  KJ_DEFER(object_ = object);
-  return kj::runCatchingExceptions([&] {
-    step.value = work(*object);
-    if (step.value.size() > kWorkflowValueBytesMax)
-      Throw(TooLarge("the result of " + step.name, step.value.size()));
-  });
+// Keeps the books for a step. It needs nothing but the step, so it also works for skipped code.
+void Execution::Register(const Taken& taken) {
+  const auto& [number, step, is_new] = taken;
+  switch (step.kind) {
+    case Kind::STEP:
+    case Kind::END:
+      return;
+    case Kind::NOTE: {
+      bytes_ += step.value.size();
+      const auto kind = static_cast<Undo::Kind>(step.value.at(0));
+      noted_.emplace(number, Noted{{kind, step.name, "", step.value.substr(1)}, step.link});
+      return;
+    }
+    case Kind::WITHDRAW:
+      noted_.erase(step.link);
+      return;
+    case Kind::COMMIT:
+      return noted_.clear();
+    case Kind::RECEIVE:
+      receivers_[step.checksum].insert(number);
+      [[fallthrough]];
+    case Kind::SLEEP:
+      if (step.due != kNever) timers_.emplace(step.due, number);
+      break;
+    case Kind::CALL:
+      if (!step.value.empty()) children_[step.value].starts.insert(number);
+      break;
+    case Kind::RESULT:
+      if (const auto child = children_.find(step.value); child != children_.end())
+        child->second.awaits.emplace_back(*child->second.starts.rbegin(), number);
+      break;
+    case Kind::CANCEL_CHILD:
+      if (const auto child = children_.find(step.value); child != children_.end())
+        child->second.cancelled = true;
+      break;
+    case Kind::EFFECT:
+      // Skipped code has no attempt. But its section has failed, so the effect is given up.
+      if (phase_ != Phase::kSkips) break;
+      effects_.Add(number, {step, "", {}, nullptr});
+      effects_.GiveUp(number);
+      break;
+  }
+  busy_ += HoldsUpSection(step);
+  open_.emplace(number, Open{.step = step, .forgiven = step.kind == Kind::CANCEL_CHILD});
+}
+
+std::string Execution::RunStep(std::string_view name, std::string_view tag,
+                               kj::FunctionParam<std::string(ActorBase&)> work) {
+  const bool alone = !has_changes_;
+  auto taken = Take(
+      {{.kind = Kind::STEP, .checksum = Checksum(Checksum(0, name), tag)}, Quoted("step", name)});
+  if (!taken) throw Unwinding();
+  Step& step = taken->step;
+  if (step.failures > 0) Throw(WithClass(DecodeError(step.value)));
+  if (taken->is_new) {
+    runs_step_ = true;
+    const auto failure = kj::runCatchingExceptions([&] {
+      step.value = work(*object_);
+      if (step.value.size() > kWorkflowValueBytesMax)
+        Throw(TooLarge("the result of " + step.name, step.value.size()));
+    });
+    runs_step_ = false;
+    // The code must not see the error before the turn is undone, and the error is recorded (W2).
+    KJ_IF_MAYBE (error, failure) {
+      step.failures = 1;
+      step.value = EncodeError(*error);
+      if (!stopped_ && !IsPassing(failure)) thrown_ = {taken->number, step, alone};
+      Abort(*error);
+    }
+    if (stopped_) throw Unwinding();
+    new_bytes_ += step.value.size();
+    changed_.at(taken->number).value = step.value;
+  }
+  bytes_ += step.value.size();
+  return std::move(step.value);
 }
 
 // A stored error knows only the id of its struct.
 kj::Exception Execution::WithClass(kj::Exception error) const {
   const auto value = internal::FindValue(error);
   if (!value) return error;
-  for (const auto& [id, type] : actor_.self.worker.registry().types()) {
+  for (const auto& [id, type] : owner_.types().types()) {
     for (const MethodError& declared : type.errors) {
       if (declared.known->id == value->id) AttachValue(error, *value, declared.known);
     }
@@ -358,132 +719,289 @@ kj::Exception Execution::WithClass(kj::Exception error) const {
   return error;
 }
 
-// The continuation runs only when the function awaits the step. Until then, the cancellation
-// fails all further steps, too.
-kj::Promise<std::string> Execution::NotingCancellation(kj::Promise<std::string> outcome) {
-  return outcome.catch_([this](kj::Exception&& error) -> std::string {
-    cancelled_ &= ErrorCodeOf(error) != kWorkflowCancelled;
-    Throw(kj::mv(error));
-  });
+// Returns the promise of a step that has not begun, and so is in no history.
+kj::Promise<std::string> Execution::Refuse(kj::Exception error) {
+  auto* const node = new StepNode(self_, kNoStep);
+  node->Reject(kj::mv(error));
+  return node->AsPromise<std::string>();
 }
 
-kj::Promise<std::string> Execution::Await(Step step,
-                                          kj::FunctionParam<void(const Taken&, Open&)> begin) {
-  if (cancelled_) return NotingCancellation(Cancelled());
-  const auto taken = Take(std::move(step));
-  if (!taken) return kj::NEVER_DONE;
-  auto outcome = kj::newPromiseAndFulfiller<std::string>();
-  Open& open =
-      open_.emplace(taken->number, Open{taken->step, kj::mv(outcome.fulfiller)}).first->second;
-  // The function must not see such an error, because a replay would not.
-  KJ_IF_MAYBE (error, kj::runCatchingExceptions([&] { begin(*taken, open); })) Abort(*error);
-  return NotingCancellation(kj::mv(outcome.promise));
+// Makes a step that ends later. `begin` does what is special to its kind.
+kj::Promise<std::string> Execution::Await(Step step, kj::FunctionParam<void(const Taken&)> begin) {
+  if (cancelled_ && in_function()) {
+    // Work that is left out counts, even if the function never awaits it.
+    refusals_ += !step.is_wait();
+    if (refusals_ < kRefusalsMax) return Refuse(Cancelled());
+    returned_ = true;
+  }
+  const auto taken = returned_ ? std::nullopt : Take(std::move(step));
+  if (!taken) return (new StepNode(self_, kNoStep))->AsPromise<std::string>();  // Never ends.
+  Register(*taken);
+  auto* const node = open_.at(taken->number).node = new StepNode(self_, taken->number);
+  auto promise = node->AsPromise<std::string>();
+  // The code must not see such an error, because a replay would not.
+  KJ_IF_MAYBE (error, kj::runCatchingExceptions([&] { begin(*taken); })) Abort(*error);
+  return promise;
 }
 
-kj::Promise<std::string> Execution::Wait(std::optional<std::string_view> signal, std::string tag,
-                                         absl::Duration limit) {
-  Step step = signal ? NamedStep(Step::Kind::kWait, "signal", *signal, "")
-                     : Step{{Step::Kind::kWait}, "sleep"};
-  step.due = Now(limit);
-  return Await(std::move(step), [&](const Taken&, Open& open) {
-    open.signal = signal;
-    open.tag = std::move(tag);
-    if (signal) MatchSignals();
-  });
+kj::Promise<std::string> Execution::Sleep(absl::Duration time, absl::Time until) {
+  const int64_t due = std::max(Now(std::max(time, absl::ZeroDuration())), absl::ToUnixNanos(until));
+  return Await({{.kind = Kind::SLEEP, .due = due}, "sleep"}, [](const Taken&) {});
+}
+
+kj::Promise<std::string> Execution::Receive(uint64_t signal, std::string_view name,
+                                            absl::Duration limit) {
+  const int64_t due = Now(std::max(limit, absl::ZeroDuration()));
+  return Await({{.kind = Kind::RECEIVE, .checksum = signal, .due = due}, Quoted("signal", name)},
+               [&](const Taken&) { MatchSignals(signal); });
 }
 
 kj::Promise<std::string> Execution::Perform(std::string name, std::string_view what,
                                             RetryPolicy policy, Attempt attempt) {
-  Step step{{.kind = Step::Kind::kEffect, .checksum = Checksum(0, what), .due = 0},
-            std::move(name)};
-  return Await(std::move(step), [&](const Taken&, Open& open) {
-    open.policy = policy;
-    open.attempt = std::move(attempt);
+  Step step{{.kind = Kind::EFFECT, .checksum = Checksum(0, what), .due = 0}, std::move(name)};
+  return Await(std::move(step), [&](const Taken& taken) {
+    std::string key = absl::StrCat(record_.run.ToString(), "-", record_.generation, "-",
+                                   taken.number, "-", absl::Hex(taken.step.checksum));
+    effects_.Add(taken.number,
+                 {taken.step, std::move(key), policy, std::move(attempt), !taken.is_new});
   });
+}
+
+std::string Execution::NameOfCall(const ActorId& target, uint64_t interface_id,
+                                  uint16_t method_id) const {
+  const ActorType* type = owner_.types().Find(target.type);
+  const MethodInfo* method = type == nullptr ? nullptr : type->FindMethod(interface_id, method_id);
+  return absl::StrCat("call ", method != nullptr ? method->name + " " : "", "on ",
+                      owner_.NameOf(target));
 }
 
 kj::Promise<Payload> Execution::Call(const ActorId& target, uint64_t interface_id,
                                      uint16_t method_id, const Payload& params,
                                      const CallMetadata& metadata) {
+  const auto to_payload = [](std::string&& results) {
+    return results.empty() ? EmptyResults() : Payload::Own(CopyWords(std::string_view(results)));
+  };
   // A client may have chosen the target. If Tell() refused it, the workflow would be stuck for
   // ever.
   if (target.type == 0 || IsObserverKey(target.key) || IsChildKey(target.key) ||
-      target.key.size() > kKeyBytesMax)
-    return Failed("a workflow can call only actors: tell an observer within a step");
-  const ActorType* type = actor_.self.worker.registry().Find(target.type);
-  const MethodInfo* method = type == nullptr ? nullptr : type->FindMethod(interface_id, method_id);
-  IncomingMessage arguments(params, Origin());
-  Step step{{.kind = Step::Kind::kCall,
-             .checksum = ChecksumOfCall(target, interface_id, method_id, arguments.Struct())},
-            absl::StrCat(method != nullptr ? method->name : "a call", " on ",
-                         actor_.self.worker.NameOf(target))};
-  auto tell = [&](const Taken& taken, Open&) {
+      target.key.size() > kKeyBytesMax) {
+    return MapResult(
+        Refuse(Failed("a workflow can call only actors: tell an observer within a step")),
+        to_payload);
+  }
+  IncomingMessage message(params, Origin());
+  const capnp::AnyStruct::Reader arguments = message.Struct();
+  Step step{
+      {.kind = Kind::CALL, .checksum = ChecksumOfCall(target, interface_id, method_id, arguments)},
+      NameOfCall(target, interface_id, method_id)};
+  const bool awaits_result = IsResultInterface(interface_id);
+  if (awaits_result) {
+    step.kind = Kind::RESULT;
+    step.value = OtherWorkflow{target, interface_id, IdIn(arguments)}.Encode();
+  }
+  auto send = [&](const Taken& taken) {
+    open_.at(taken.number).callee = target;
     if (!taken.is_new) return;
-    const CallNote note{
-        .run = record_.run, .step = taken.number, .id_bytes = static_cast<uint32_t>(id_.size())};
-    actor_.kept.Tell(target, interface_id, method_id, params, metadata,
-                     std::string(BytesOfNote(note)) + id_);
+    Send(taken.number, awaits_result ? CallNote::Purpose::kResult : CallNote::Purpose::kCall,
+         target, interface_id, method_id, params, metadata);
   };
-  return Await(std::move(step), tell).then([](std::string&& results) {
-    return Payload::Own(CopyWords(std::string_view(results)));
-  });
+  return MapResult(Await(std::move(step), send), to_payload);
 }
 
-// ---- Attempts the effects outside the cluster, beside the actor's turns (README.md, W4).
-
-bool Execution::attempts() const {
-  return std::ranges::any_of(open_, [](auto& open) { return open.second.attempting != nullptr; });
+void Execution::Send(uint32_t number, CallNote::Purpose purpose, const ActorId& target,
+                     uint64_t interface_id, uint16_t method_id, const Payload& params,
+                     const CallMetadata& metadata) {
+  const CallNote note{.run = record_.run,
+                      .generation = record_.generation,
+                      .step = number,
+                      .purpose = purpose,
+                      .id_bytes = static_cast<uint32_t>(id_.size())};
+  owner_.Tell(target, interface_id, method_id, params, metadata,
+              std::string(BytesOfNote(note)) + id_);
 }
 
-bool Execution::expects_soon() const {
-  const auto is_call = [](auto& open) { return open.second.step.kind == Step::Kind::kCall; };
-  return std::ranges::any_of(open_, is_call) || attempts();
+// The call follows the one that has started the child, and is answered when the child has ended.
+void Execution::CancelChild(const std::string& child) {
+  const OtherWorkflow other = OtherWorkflow::Decode(child);
+  refusals_ += cancelled_;
+  const auto taken =
+      Take({{.kind = Kind::CANCEL_CHILD, .checksum = Checksum(0, child)},
+            Quoted("cancellation of", other.id) + " on " + owner_.NameOf(other.actor),
+            child});
+  if (!taken) return;
+  Register(*taken);
+  if (!taken->is_new) return;
+  Send(taken->number, CallNote::Purpose::kCancelChild, other.actor, other.result_interface, 0,
+       ParamsForResult(other.id), {});
 }
 
-void Execution::StartAttempts() {
-  for (auto& [number, open] : open_) {
-    if (open.attempt && open.attempting == nullptr && open.step.due <= Now())
-      open.attempting = MakeAttempt(number, open).AsPromise();
+void Execution::DropLosers(kj::FunctionParam<void()> drop) {
+  const bool before = std::exchange(drops_losers_, true);
+  KJ_DEFER(drops_losers_ = before);
+  drop();
+}
+
+kj::Promise<Payload> Execution::DescribeCall(const ActorId& target, uint64_t interface_id,
+                                             uint16_t method_id, const Payload& params,
+                                             const CallMetadata& metadata) {
+  if (IsResultInterface(interface_id)) return kj::NEVER_DONE;  // Note() refuses it.
+  const CompensatingCall call(target, interface_id, method_id, EncodeEntries(metadata),
+                              params.bytes());
+  auto* const node =
+      new LaterNode({Undo::Kind::kCall, NameOfCall(target, interface_id, method_id),
+                     recorded::Encode(std::pair(interface_id, method_id)), recorded::Encode(call)});
+  return node->AsPromise<Payload>();
+}
+
+void Execution::Note(Undo* undo, kj::_::PromiseNode* step) {
+  if (!in_function()) return Reprove("a compensation cannot note compensations");
+  if (undo == nullptr)
+    return Reprove("it passes an ordinary call as a compensation: make it by flow.Later(ref)");
+  uint32_t undone = kNoStep;
+  if (step != nullptr) {
+    const auto* node = dynamic_cast<StepNode*>(TracedNode::Below(*step));
+    if (node == nullptr || !node->BelongsTo(*this)) {
+      return Reprove(
+          "Undoable() needs the task of one call, request, Offload() or Result(): for a function, "
+          "use it within that function");
+    }
+    if ((undone = node->step()) == kNoStep) return;  // It has never begun.
+  }
+  if (undo->arguments.size() > kWorkflowValueBytesMax)
+    return Reprove(Words(TooLarge("a compensation", undo->arguments.size())));
+  // The arguments are not compared, because the recorded ones count.
+  const auto kind = static_cast<uint64_t>(undo->kind);
+  const auto taken = Take({{.kind = Kind::NOTE,
+                            .checksum = Checksum(kind << 32 | undone, undo->identity),
+                            .link = undone},
+                           Quoted("compensation", undo->name),
+                           static_cast<char>(kind) + undo->arguments});
+  if (!taken) return;
+  Register(*taken);
+  noted_.at(taken->number).undo.run = undo->run;
+  undo->noted.push_back(taken->number);
+}
+
+void Execution::Withdraw(Undo* undo) {
+  if (undo == nullptr) return Note(undo, nullptr);
+  for (const uint32_t note : std::exchange(undo->noted, {})) {
+    const auto taken = Take({{.kind = Kind::WITHDRAW, .checksum = note, .link = note},
+                             Quoted("withdrawal of", undo->name)});
+    if (taken) Register(*taken);
   }
 }
 
-Task<void> Execution::MakeAttempt(uint32_t number, Open& open) {
-  auto step_is_safe = actor_.kept.EarlierSafe();
-  co_await step_is_safe;
-  auto attempt = kj::evalNow([&] {
-    return open.attempt(actor_.self.host, absl::StrCat(record_.run.ToString(), "-", number, "-",
-                                                       absl::Hex(open.step.checksum)));
-  });
-  auto outcome = co_await Settled(attempt);
-  open.attempted.emplace(kj::mv(outcome));
-  owner_.OnAttemptEnd(id_);
+void Execution::Commit() {
+  if (const auto taken = Take({{Kind::COMMIT}, "commit"})) Register(*taken);
 }
 
-void Execution::StoreAttempts() {
-  for (auto& [number, open] : open_) {
-    if (!open.attempted) continue;
-    Outcome<std::string> outcome = *std::exchange(open.attempted, std::nullopt);
-    workflows::Record record = histories_.Find(id_).value();
-    Step& step = open.step;
-    const RetryPolicy& policy = open.policy;
-    const bool again = !outcome.ok() && outcome.error().getType() != kj::Exception::Type::FAILED &&
-                       step.failures + 1 < policy.attempts_max &&
-                       Now(-policy.give_up_after) < step.began;
-    if (!again) {
-      const Input input = outcome.ok() ? Input::Value(number, std::move(outcome.value()))
-                                       : Input::Error(number, outcome.error());
-      histories_.Add(id_, record, input, actor_.WallNow());
-      continue;
-    }
-    const Backoff backoff{std::max(policy.pause_min, absl::Milliseconds(1)), policy.pause_max};
-    step.due = Now(backoff.Doubled(step.failures++) * (0.5 + actor_.self.host.random().Unit() / 2));
-    step.value = EncodeError(outcome.error());
-    open.attempting = nullptr;
-    if (step.failures >= 5)
-      owner_.Warn("an effect of a workflow keeps failing", id_, Describe(step));
+void Execution::NameSuccessor(uint64_t interface_id, uint16_t method_id, const Payload& params) {
+  if (!in_function() || interface_id != record_.interface_id || method_id != record_.method_id)
+    return Reprove("ContinueAs() must name the workflow's own method, and not in a compensation");
+  if (params.bytes().size() > kWorkflowValueBytesMax)
+    Throw(TooLarge("the parameters of its successor", params.bytes().size()));
+  successor_.emplace(params.bytes());
+}
+
+// ---- Storing
+
+void Execution::Store() {
+  static const uint64_t build = ProgramBuild();
+  if (record_.build == 0) record_.build = build;
+  const bool has_ended = phase_ == Phase::kEnded;
+  // The history of a workflow that has completed is only needed to find its unread signals.
+  if (!has_ended || failure_ || record_.signals > 0) StoreSteps();
+  if (stopped_) return histories_.Write(id_, record_);  // It stays due.
+  record_.heard = heard_;
+  record_.failures = 0;
+  record_.failed_compensations = failed_compensations_;
+  record_.listens.clear();
+  record_.only_signals = false;
+  record_.detail = failure_ ? Words(*failure_) : "";
+  if (failed_compensations_ > 0)
+    record_.detail += "; it has given up the " + first_failed_compensation_;
+  if (!has_ended) return StoreWaiting();
+  if (!successor_ || failure_) return StoreEnd();
+  if (!record_.cancelled) return StoreSuccessor();
+  // The cancellation has come between two generations, so nothing is left to compensate.
+  record_.detail = Words(failure_.emplace(Cancelled()));
+  status_ = Status::CANCELLED;
+  StoreSteps();
+  StoreEnd();
+}
+
+void Execution::StoreSteps() {
+  for (const auto& [number, step] : std::exchange(changed_, {}))
     histories_.Write(id_, number, step);
-    record.due = Now();  // A turn finds out what it waits for now.
-    histories_.Write(id_, record);
+  record_.steps = std::max(record_.steps, steps_);
+  record_.sections = std::max(record_.sections, sections_);
+  record_.bytes += std::exchange(new_bytes_, 0);
+}
+
+void Execution::StoreWaiting() {
+  const int64_t now = Now();
+  record_.status = Status::RUNNING;
+  record_.due = std::min(timers_.empty() ? kNever : timers_.begin()->first, effects_.NextDue(now));
+  if (heard_ < record_.inputs) record_.due = std::min(record_.due, now);
+  record_.closed = !in_function() || (phase_ != Phase::kRuns && (error_ || !successor_));
+  size_t receiving = 0;
+  for (const auto& [type, steps] : receivers_) {
+    receiving += steps.size();
+    if (!in_function()) record_.listens.push_back(type);
+  }
+  record_.only_signals = timers_.empty() && receiving == open_.size();
+
+  std::string& detail = record_.detail;
+  if (!in_function()) detail += "; compensates, and ";
+  if (in_function() && (cancelled_ || error_))
+    detail = (error_ ? Words(*error_) : "it is being cancelled") + ", and ";
+  if (!open_.empty()) {
+    const auto& [number, open] = *open_.begin();
+    absl::StrAppend(&detail, "waits for ",
+                    Describe(open.step.kind == Kind::EFFECT ? effects_.StepOf(number) : open.step));
+  }
+  if (open_.size() > 1) absl::StrAppend(&detail, " and ", open_.size() - 1, " more");
+  if (in_function() &&
+      (steps_ >= kWorkflowStepsMax / 4 * 3 || record_.bytes >= kWorkflowBytesMax / 4 * 3)) {
+    const std::string full = absl::StrCat(steps_, " of ", kWorkflowStepsMax, " steps and ",
+                                          record_.bytes, " of ", kWorkflowBytesMax, " bytes");
+    absl::StrAppend(&detail, "; its history is nearly full, with ", full);
+    if (!std::exchange(record_.warned, true))
+      owner_.Warn("the history of a workflow is nearly full", id_, full);
+  }
+  histories_.Write(id_, record_);
+}
+
+void Execution::StoreEnd() {
+  record_.status = failed_compensations_ > 0 ? Status::FAILED : status_;
+  Input outcome = Input::Value(0, std::move(results_));
+  if (failure_) {
+    // Its compensations have undone the workflow, unless one has failed.
+    outcome = Input::ErrorOfCall(0, failed_compensations_ == 0
+                                        ? ErrorForWaiters(*failure_, status_)
+                                        : Failed(record_.detail, ErrorCode::kFailedAfterEffect));
+  }
+  owner_.End(id_, record_, outcome);
+}
+
+// The successor takes the place of this generation within one turn, so no signal falls between.
+void Execution::StoreSuccessor() {
+  std::vector<Input> inputs = {{{Input::Kind::kStart}, *successor_, EncodeEntries(metadata_)}};
+  for (const uint32_t number : histories_.UnreadSignals(id_, record_))
+    inputs.push_back(histories_.ReadInput(id_, number));
+  histories_.EraseHistory(id_, record_);
+  Record next{{.run = record_.run,
+               .parent = record_.parent,
+               .interface_id = record_.interface_id,
+               .checksum = record_.checksum,
+               .started = record_.started,
+               .generation = record_.generation + 1,
+               .method_id = record_.method_id,
+               .waiters = record_.waiters}};
+  for (Input& input : inputs) {
+    const bool is_start = input.kind == Input::Kind::kStart;
+    const absl::Time arrived = is_start ? owner_.Now() : absl::FromUnixNanos(input.at);
+    histories_.Add(id_, next, std::move(input), arrived);
   }
 }
 

@@ -1,14 +1,18 @@
 #include "troupe/workflows/run/history.h"
 
+#include <set>
+
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/channels/notes.h"
+#include "troupe/actors/names/big_endian.h"
 #include "troupe/rpc/flat_bytes.h"
+#include "troupe/rpc/status.h"
 
 namespace troupe::workflows {
 namespace {
 
 // The keys of a workflow are neighbours, because no id contains a zero byte.
-constexpr char kDueMark = 'd', kWorkflowMark = 'w';
+constexpr char kDueMark = 'd', kStatusMark = 's', kWorkflowMark = 'w';
 std::string KeyOf(const std::string& id) {
   std::string key(id.size() + 2, '\0');
   key[0] = kWorkflowMark;
@@ -16,12 +20,17 @@ std::string KeyOf(const std::string& id) {
   return key;
 }
 std::string KeyOfEntry(const std::string& id, char kind, uint32_t n) {
-  char suffix[9] = {kind};
-  SetBigEndian(suffix + 1, n, 8);
+  char suffix[5] = {kind};
+  SetBigEndian(suffix + 1, n, 4);
   return std::move(KeyOf(id).append(suffix, sizeof suffix));
 }
 std::string KeyOfInput(const std::string& id, uint32_t n) { return KeyOfEntry(id, 'i', n); }
 std::string KeyOfStep(const std::string& id, uint32_t n) { return KeyOfEntry(id, 's', n); }
+std::string KeyOfWaiter(const std::string& id, uint32_t n) { return KeyOfEntry(id, 'w', n); }
+std::string KeyOfOutcome(const std::string& id) { return KeyOf(id) + 'o'; }
+std::string KeyOfStatus(const std::string& id, Status status) {
+  return std::string{kStatusMark, static_cast<char>(status)} + id;
+}
 std::string KeyOfDue(const std::string& id, int64_t at) {
   std::string key(9 + id.size(), kDueMark);
   SetBigEndian(&key[1], std::max<int64_t>(at, 0), 8);
@@ -53,16 +62,29 @@ std::optional<Record> FindRecord(PageTree& tree, const std::string& id) {
   const MapPosition found = tree.Find(KeyOf(id));
   if (!found) return std::nullopt;
   Record record;
-  Unpack<RecordHead>(found, record, record.detail);
+  if (const std::string rest = Unpack<RecordHead>(found, record, record.detail); !rest.empty()) {
+    std::tie(record.markers, record.listens) =
+        recorded::Decode<std::pair<std::string, std::vector<uint64_t>>>(rest);
+  }
   return record;
 }
 
+// Writes the record, and keeps the two indexes in step with it.
 void PutRecordOf(PageTree& tree, const std::string& id, const Record& record) {
-  const int64_t before = FindRecord(tree, id).value_or(Record()).due;
+  const std::optional<Record> before = FindRecord(tree, id);
   const auto detail = std::string_view(record.detail).substr(0, kFailureTextBytesMax);
-  tree.Put(KeyOf(id), Pack<RecordHead>(record, detail, ""));
-  if (record.due == before) return;
-  if (before != kNever) tree.Erase(KeyOfDue(id, before));
+  const bool has_rest = !record.markers.empty() || !record.listens.empty();
+  tree.Put(KeyOf(id),
+           Pack<RecordHead>(
+               record, detail,
+               has_rest ? recorded::Encode(std::pair(record.markers, record.listens)) : ""));
+  if (!before || before->status != record.status) {
+    if (before) tree.Erase(KeyOfStatus(id, before->status));
+    tree.Put(KeyOfStatus(id, record.status), "");
+  }
+  const int64_t was_due = before ? before->due : kNever;
+  if (record.due == was_due) return;
+  if (was_due != kNever) tree.Erase(KeyOfDue(id, was_due));
   if (record.due != kNever) tree.Put(KeyOfDue(id, record.due), "");
 }
 
@@ -82,19 +104,56 @@ kj::Exception DecodeError(const std::string& bytes) {
   return *DecodeOutcome(Ending::kError, Payload::Own(CopyWords(std::string_view(bytes)))).error();
 }
 
-Input Input::Value(uint32_t step, std::string value) {
-  if (value.size() <= kWorkflowValueBytesMax) return {{Kind::kValue, step}, std::move(value)};
-  return Error(step, TooLarge("the result of a step that has taken effect", value.size(),
-                              ErrorCode::kResultGone));
+// An error undoes its method, so only a few errors of troupe leave a change behind.
+Effect EffectOfFailedCall(const kj::Exception& error) {
+  switch (ErrorCodeOf(error)) {
+    case ErrorCode::kResultGone:
+      return Effect::kTaken;
+    case ErrorCode::kFailedAfterEffect:
+    case ErrorCode::kEnded:
+    case ErrorCode::kStateLost:
+      return Effect::kUnknown;
+    default:
+      return Effect::kNone;
+  }
 }
 
-Input Input::Error(uint32_t step, const kj::Exception& error) {
-  return {{Kind::kError, step}, EncodeError(error)};
+Input Input::Value(uint32_t step, std::string value, Effect effect) {
+  if (value.size() <= kWorkflowValueBytesMax)
+    return {{Kind::kValue, effect, step}, std::move(value)};
+  return Error(
+      step,
+      TooLarge("the result of a step that has taken effect", value.size(), ErrorCode::kResultGone),
+      effect);
+}
+
+Input Input::Error(uint32_t step, const kj::Exception& error, Effect effect) {
+  return {{Kind::kError, effect, step}, EncodeError(error)};
+}
+
+Input Input::ErrorOfCall(uint32_t step, const kj::Exception& error) {
+  return Error(step, error, EffectOfFailedCall(error));
+}
+
+Input Input::Signal(uint64_t type, std::string_view name, std::string_view message) {
+  return {{Kind::kSignal}, ToBigEndian(type).append(message), std::string(name)};
+}
+uint64_t Input::signal_type() const { return FromBigEndian(std::string_view(value).substr(0, 8)); }
+std::string_view Input::signal_message() const { return std::string_view(value).substr(8); }
+
+std::string OtherWorkflow::Encode() const {
+  return recorded::Encode(std::tuple(actor, result_interface, id));
+}
+
+OtherWorkflow OtherWorkflow::Decode(std::string_view bytes) {
+  auto [actor, result_interface, id] =
+      recorded::Decode<std::tuple<ActorId, uint64_t, std::string>>(bytes);
+  return {std::move(actor), result_interface, std::move(id)};
 }
 
 std::string Describe(const Step& step) {
   std::string out = step.name;
-  if (step.kind == Step::Kind::kWait && step.due != kNever)
+  if (step.is_wait() && step.due != kNever)
     out += absl::FormatTime(" until %Y-%m-%dT%H:%M:%SZ", absl::FromUnixNanos(step.due),
                             absl::UTCTimeZone());
   if (step.failures == 0) return out;
@@ -102,15 +161,12 @@ std::string Describe(const Step& step) {
                       " failed: ", Words(DecodeError(step.value)).substr(0, 300), ")");
 }
 
-Histories::Histories(ActorAccess& actor)
-    : rows_(actor.rows(Workflows::kTable, MapPage::IsWellFormed)) {}
-
 // Work that returns nothing changes the tree, and all other work only reads it.
 template <typename Work>
 auto Histories::OnTree(Work work) const {
   try {
     if (!tree_ || tree_writes_ != rows_.writes())
-      tree_.emplace(rows_, "w", "1");  // The name, and the version of the format.
+      tree_.emplace(rows_, "w", "2");  // The name, and the version of the format.
     // After an error, the tree may differ from its rows.
     tree_writes_ = UINT64_MAX;
     if constexpr (std::is_void_v<decltype(work(*tree_))>) {
@@ -131,12 +187,30 @@ std::optional<Record> Histories::Find(const std::string& id) const {
   return OnTree([&](PageTree& tree) { return FindRecord(tree, id); });
 }
 
-std::optional<std::string> Histories::IdAfter(const std::string& id) const {
-  const MapPosition next = OnTree([&](PageTree& tree) {
-    return tree.Seek(absl::StrCat(KeyOf(id).c_str(), "\1"), MapSearch::kAtOrAbove);
-  });
+std::optional<std::string> Histories::IdAfter(const std::string& id,
+                                              std::optional<Status> status) const {
+  // No id has a zero byte, so the byte 1 leads past all keys of this workflow, but past no other.
+  const std::string before(id.c_str());
+  const std::string from = (status ? KeyOfStatus(before, *status) : kWorkflowMark + before) + '\1';
+  const MapPosition next =
+      OnTree([&](PageTree& tree) { return tree.Seek(from, MapSearch::kAtOrAbove); });
   if (!next) return std::nullopt;
-  return std::string(next.key().substr(1, next.key().find('\0') - 1));
+  if (!status) return std::string(next.key().substr(1, next.key().find('\0') - 1));
+  if (!next.key().starts_with(KeyOfStatus("", *status))) return std::nullopt;
+  return std::string(next.key().substr(2));
+}
+
+uint32_t Histories::Statuses() const {
+  return OnTree([](PageTree& tree) {
+    uint32_t found = 0;
+    for (uint8_t status = 0; status <= static_cast<uint8_t>(Status::CANCELLED); ++status) {
+      const MapPosition next = tree.Seek(KeyOfStatus("", Status{status}), MapSearch::kAtOrAbove);
+      if (!next || next.key().size() < 2 || next.key()[0] != kStatusMark) break;
+      status = static_cast<uint8_t>(next.key()[1]) % 32;
+      found |= 1u << status;
+    }
+    return found;
+  });
 }
 
 Histories::Due Histories::FirstDue() const {
@@ -163,6 +237,61 @@ Step Histories::ReadStep(const std::string& id, uint32_t number) const {
   return step;
 }
 
+std::vector<uint32_t> Histories::UnreadSignals(const std::string& id, const Record& record) const {
+  if (record.signals == 0) return {};
+  std::set<uint32_t> read;
+  for (uint32_t number = 0; number < record.steps; ++number) {
+    const Step step = ReadStep(id, number);
+    if (step.kind == Step::Kind::RECEIVE) read.insert(step.link);
+  }
+  std::vector<uint32_t> unread;
+  for (uint32_t number = 0; number < record.inputs; ++number) {
+    if (!read.contains(number) && ReadInput(id, number).kind == Input::Kind::kSignal)
+      unread.push_back(number);
+  }
+  return unread;
+}
+
+// A workflow without results that has completed needs no entry.
+Input Histories::ReadOutcome(const std::string& id) const {
+  return OnTree([&](PageTree& tree) {
+    Input outcome = Input::Value(0, "");
+    if (const MapPosition found = tree.Find(KeyOfOutcome(id)))
+      outcome.value = Unpack<InputHead>(found, outcome, outcome.name);
+    return outcome;
+  });
+}
+
+void Histories::WriteOutcome(const std::string& id, const Input& outcome) {
+  if (outcome.value.empty()) return;
+  OnTree([&](PageTree& tree) {
+    tree.Put(KeyOfOutcome(id), Pack<InputHead>(outcome, "", outcome.value));
+  });
+}
+
+void Histories::AddWaiter(const std::string& id, Record& record, const Waiter& waiter) {
+  OnTree([&](PageTree& tree) {
+    tree.Put(KeyOfWaiter(id, record.waiters++),
+             recorded::Encode(std::pair(waiter.actor, waiter.note)));
+  });
+}
+
+std::vector<Waiter> Histories::TakeWaiters(const std::string& id, Record& record) {
+  std::vector<Waiter> waiters;
+  if (record.waiters == 0) return waiters;
+  OnTree([&](PageTree& tree) {
+    for (uint32_t number = 0; number < record.waiters; ++number) {
+      const MapPosition found = tree.Find(KeyOfWaiter(id, number));
+      auto [actor, note] =
+          recorded::Decode<std::pair<ActorId, std::string>>(found ? found.value() : "");
+      waiters.push_back({std::move(actor), std::move(note)});
+      tree.Erase(KeyOfWaiter(id, number));
+    }
+  });
+  record.waiters = 0;
+  return waiters;
+}
+
 void Histories::RequireRoom() const {
   if (rows_.CheckRoom() == Rows::Room::kTooManyWait)
     Throw(Overloaded("too many changes of the actor wait for its replicas; call again later"));
@@ -178,9 +307,11 @@ void Histories::Write(const std::string& id, uint32_t number, const Step& step) 
   });
 }
 
-void Histories::Add(const std::string& id, Record record, const Input& input, absl::Time now) {
+void Histories::Add(const std::string& id, Record& record, Input input, absl::Time now) {
+  input.at = absl::ToUnixNanos(now);
   record.bytes += input.name.size() + input.value.size();
-  record.due = std::min(record.due, absl::ToUnixNanos(now));
+  record.signals += input.kind == Input::Kind::kSignal;
+  record.due = std::min(record.due, input.at);
   OnTree([&](PageTree& tree) {
     tree.Put(KeyOfInput(id, record.inputs++), Pack<InputHead>(input, input.name, input.value));
     PutRecordOf(tree, id, record);
@@ -199,6 +330,8 @@ void Histories::Erase(const std::string& id) {
   EraseHistory(id, record);
   OnTree([&](PageTree& tree) {
     tree.Erase(KeyOfDue(id, record.due));
+    tree.Erase(KeyOfStatus(id, record.status));
+    tree.Erase(KeyOfOutcome(id));
     tree.Erase(KeyOf(id));
   });
 }

@@ -1,7 +1,8 @@
 // Histories: the workflows of one actor, as entries of a B+-tree in its rows.
 //
-// A workflow has a record, its *inputs* in the order in which they have arrived, and its *steps* in
-// the order in which it has made them. A further entry sorts it by the time at which it is due.
+// A workflow has a *record*, its *inputs* in the order in which they have arrived, and its *steps*
+// in the order in which it has made them. It may have *waiters*, and in the end has an *outcome*.
+// Two further entries sort it by the time at which it is due, and by its status.
 //
 // Does no I/O. Not thread-safe. Throws FAILED if the rows are damaged. The structs named Head are
 // the bytes as they are stored. Their times are nanoseconds of the wall clock.
@@ -9,8 +10,9 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
-#include "troupe/actors/actor_part.h"
+#include "troupe/actors/rows.h"
 #include "troupe/state_map/tree/page_tree.h"
 #include "troupe/workflows/workflow.h"
 
@@ -18,13 +20,17 @@ namespace troupe::workflows {
 
 using Status = schema::WorkflowInfo::Status;
 inline constexpr int64_t kNever = INT64_MAX;
+inline constexpr uint32_t kNoStep = UINT32_MAX;
 
 struct RecordHead {
-  Id128 run;  // Random, so that a later workflow with the same id has other keys and answers.
+  Id128 run;            // Random, so that a later workflow with this id has other keys and answers.
+  uint64_t parent = 0;  // The lower half of the `run` of the workflow that has started it, or 0.
   uint64_t interface_id = 0;
-  uint64_t checksum = 0;  // Of the method and its arguments.
+  uint64_t checksum = 0;  // Of the method and the arguments of its first generation.
   int64_t started = 0;
   int64_t due = kNever;  // When it must go on, or be forgotten if it has ended.
+  uint64_t build = 0;    // ProgramBuild() of the program that has first run this generation.
+  uint32_t generation = 0;
   uint32_t inputs = 0;
   uint32_t heard = 0;  // For so many inputs, all steps that follow from them are stored.
   uint32_t steps = 0;
@@ -32,55 +38,109 @@ struct RecordHead {
   uint16_t method_id = 0;
   Status status = Status::RUNNING;
   uint16_t failures = 0;  // In a row, while it is stuck.
-  uint16_t cancelled = false;
+  uint16_t sections = 0;  // How many of its steps are of the kind END.
+  uint16_t signals = 0;   // How many of its inputs are signals. Once it has ended: unread ones.
+  uint16_t waiters = 0;
+  uint16_t failed_compensations = 0;
+  bool cancelled = false;     // A cancellation is among its inputs.
+  bool forced = false;        // An operator has told it to compensate.
+  bool closed = false;        // Its function will receive no more signals.
+  bool only_signals = false;  // See WorkflowInfo.
+  uint16_t warned = false;    // The log has said that its history is nearly full.
 };
 struct Record : RecordHead {
   std::string detail = {};
+  std::string markers = {};            // The answers of Patched().
+  std::vector<uint64_t> listens = {};  // The signals for which a compensation waits now.
+
   bool ended() const { return status >= Status::COMPLETED; }
 };
 
 struct InputHead {
-  enum class Kind : uint32_t { kStart, kValue, kError, kSignal, kCancel };
+  enum class Kind : uint16_t {
+    kStart,
+    kValue,  // A call or an effect has ended with this value,
+    kError,  // or with this error.
+    kSignal,
+    kCancel,
+    kTime,    // It has only a time, at which waits have ended.
+    kGiveUp,  // An operator no longer wants the workflow to wait for old calls.
+  };
   Kind kind = Kind::kStart;
-  uint32_t step = 0;  // Which has ended with this value or error.
+  Effect effect = Effect::kUnknown;  // Of the step that has ended.
+  uint32_t step = 0;
+  int64_t at = 0;  // When it has arrived.
 };
 struct Input : InputHead {
   std::string value = {};
   std::string name = {};  // Of a signal. For the start, the metadata of its call.
 
-  static Input Value(uint32_t step, std::string value);  // An error if it is too large.
-  static Input Error(uint32_t step, const kj::Exception& error);
+  // Returns an error if `value` is too large.
+  static Input Value(uint32_t step, std::string value, Effect effect = Effect::kTaken);
+  static Input Error(uint32_t step, const kj::Exception& error, Effect effect);
+  static Input ErrorOfCall(uint32_t step, const kj::Exception& error);
+  // `type` is the id of the struct with the parameters, and `message` has them.
+  static Input Signal(uint64_t type, std::string_view name, std::string_view message);
+  uint64_t signal_type() const;
+  std::string_view signal_message() const;
 };
 
 struct StepHead {
-  enum class Kind : uint32_t { kRecorded, kCall, kWait, kEffect, kPatch };
-  Kind kind = Kind::kRecorded;
-  uint32_t heard = 0;     // How many inputs came before it.
-  uint64_t checksum = 0;  // Of all that must be the same in a replay.
+  using Kind = schema::WorkflowStep::Kind;
+  using Outcome = schema::WorkflowStep::Outcome;
+  Kind kind = Kind::STEP;
+  Outcome outcome = Outcome::OPEN;  // Only of a wait. An input has that of a call or an effect.
+  uint32_t heard = 0;               // How many inputs came before it.
+  uint64_t checksum = 0;  // Of all that must be the same in a replay. Of a RECEIVE: the signal.
   int64_t began = 0;
-  int64_t due = kNever;  // The end of a wait, or the next attempt of an effect.
-  uint64_t failures = 0;
+  int64_t due = kNever;  // The limit of a wait, or the next attempt of an effect.
+  uint32_t failures = 0;
+  // RECEIVE: the input that it has read. NOTE: the step that it undoes, or kNoStep. WITHDRAW: the
+  // NOTE. END of the function: the Status with which the workflow ends.
+  uint32_t link = kNoStep;
 
+  bool is_wait() const { return kind == Kind::SLEEP || kind == Kind::RECEIVE; }
   bool Repeats(const StepHead& other) const {
     return kind == other.kind && heard == other.heard && checksum == other.checksum;
   }
 };
 struct Step : StepHead {
-  std::string name = {};   // For people.
-  std::string value = {};  // The last error if it has failures, else the result of a kRecorded.
+  std::string name = {};  // For people.
+  // The last error if it has failures. Otherwise the result of a STEP, the time at which a wait has
+  // ended, the kind and the arguments of a NOTE, or the OtherWorkflow that it concerns.
+  std::string value = {};
+};
+
+// A workflow that another one starts, awaits or cancels.
+struct OtherWorkflow {
+  ActorId actor;
+  uint64_t result_interface = 0;  // See ResultInterfaceOf().
+  std::string id;
+
+  std::string Encode() const;
+  static OtherWorkflow Decode(std::string_view bytes);
+};
+
+// A workflow that awaits the end of this one. `note` is that of its call.
+struct Waiter {
+  ActorId actor;
+  std::string note;
 };
 
 kj::Exception TooLarge(const std::string& what, size_t bytes, ErrorCode code = ErrorCode::kNone);
 std::string EncodeError(const kj::Exception& error);
 kj::Exception DecodeError(const std::string& bytes);
+Effect EffectOfFailedCall(const kj::Exception& error);
 std::string Describe(const Step& step);
 
 class Histories {
  public:
-  explicit Histories(ActorAccess& actor);
+  explicit Histories(Rows rows) : rows_(rows) {}  // They need MapPage::IsWellFormed as their check.
 
   std::optional<Record> Find(const std::string& id) const;
-  std::optional<std::string> IdAfter(const std::string& id) const;
+  std::optional<std::string> IdAfter(const std::string& id,
+                                     std::optional<Status> status = std::nullopt) const;
+  uint32_t Statuses() const;  // Bit N is set if a workflow has the Status N.
   struct Due {
     int64_t at = kNever;
     std::string id = {};
@@ -88,13 +148,20 @@ class Histories {
   Due FirstDue() const;
   Input ReadInput(const std::string& id, uint32_t number) const;
   Step ReadStep(const std::string& id, uint32_t number) const;
+  // Returns the numbers of the signals that no step has read. Reads the whole history.
+  std::vector<uint32_t> UnreadSignals(const std::string& id, const Record& record) const;
+  Input ReadOutcome(const std::string& id) const;  // Of a workflow that has ended.
 
   void RequireRoom() const;  // Throws OVERLOADED while too many changes wait for the replicas.
   void Write(const std::string& id, const Record& record);
   void Write(const std::string& id, uint32_t number, const Step& step);
-  // Appends an input, and writes `record`, which is then due by `now`.
-  void Add(const std::string& id, Record record, const Input& input, absl::Time now);
-  void EraseHistory(const std::string& id, Record& record);  // Write or erase the record next.
+  // Appends an input that has arrived `now`, and writes `record`, which is then due.
+  void Add(const std::string& id, Record& record, Input input, absl::Time now);
+  void WriteOutcome(const std::string& id, const Input& outcome);
+  // After these three, write or erase the record.
+  void AddWaiter(const std::string& id, Record& record, const Waiter& waiter);
+  std::vector<Waiter> TakeWaiters(const std::string& id, Record& record);
+  void EraseHistory(const std::string& id, Record& record);
   void Erase(const std::string& id);
   void EraseAll();
 

@@ -1,39 +1,39 @@
-// What the methods of an actor do with its workflows: start, signal, cancel and show them.
+// What the methods of an actor do with its workflows: start, signal, cancel and show them, and
+// return their results. Each function is part of the running turn.
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "troupe/actors/calls/values.h"
+#include "troupe/actors/calls/generated.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/actors/module_context.h"
+#include "troupe/workflows/generated.h"
 #include "troupe/workflows/run/checksums.h"
+#include "troupe/workflows/run/compensate.h"
+#include "troupe/workflows/run/timeline.h"
 #include "troupe/workflows/run/workflow_part.h"
 
 namespace troupe::workflows {
 namespace {
 
-constexpr char kCalled[] = "a function for workflows";
-constexpr size_t kListedMax = 1000;
-
-WorkflowPart& PartOf(ActorContext& context) {
-  return static_cast<WorkflowPart&>(ModuleContext::Of(context).Access(kCalled).Part(
-      Workflows::kTable, "troupe::Workflows", kCalled));
-}
+using Admin = schema::HasWorkflows;
 
 WorkflowPart& PartToChange(ActorContext& context) {
-  WorkflowPart& part = PartOf(context);
-  part.actor.Require(ActorAccess::Turn::kChanging, kCalled);
+  WorkflowPart& part = WorkflowPart::Of(context);
+  part.actor.Require(ActorAccess::Turn::kChanging, "a function for workflows");
   part.histories.RequireRoom();
   return part;
 }
 
-[[noreturn]] void Refuse(WorkflowPart& part, const std::string& id, const std::string& why) {
-  Throw(
-      Failed(absl::StrCat("workflow \"", absl::Utf8SafeCEscape(id.substr(0, kWorkflowNameBytesMax)),
-                          "\" of ", part.actor.Name(), why)));
+constexpr char kUnknownWorkflow[] = " was never started, or has ended long ago";
+
+[[noreturn]] void Refuse(WorkflowPart& part, const std::string& id, const std::string& why,
+                         ErrorCode code = ErrorCode::kNone) {
+  const std::string shown = absl::Utf8SafeCEscape(id.substr(0, kWorkflowNameBytesMax));
+  Throw(Failed(absl::StrCat("workflow \"", shown, "\" of ", part.actor.Name(), why), code));
 }
 
 Record Existing(WorkflowPart& part, const std::string& id) {
   auto record = part.histories.Find(id);
-  if (!record) Refuse(part, id, " was never started, or has ended long ago");
+  if (!record) Refuse(part, id, kUnknownWorkflow);
   return *std::move(record);
 }
 
@@ -43,110 +43,149 @@ Record UnderWay(WorkflowPart& part, const std::string& id) {
   return record;
 }
 
-std::string SayTime(int64_t nanoseconds) {
-  return absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", absl::FromUnixNanos(nanoseconds),
-                          absl::UTCTimeZone());
+std::string BytesOf(capnp::AnyStruct::Reader params) {
+  OutgoingMessage message;
+  message.root().setAs<capnp::AnyStruct>(params);
+  return std::string(message.Borrow().bytes());
 }
 
-void Show(WorkflowPart& part, const std::string& id, const Record& record,
-          schema::WorkflowInfo::Builder out) {
-  out.setId(id.c_str());
-  if (const auto* method = part.actor.type().FindMethod(record.interface_id, record.method_id))
-    out.setMethod(method->name.c_str());
-  out.setStatus(record.status);
-  out.setDetail(record.detail.c_str());
-  out.setStarted(SayTime(record.started).c_str());
+Dispatched Done() { return Answer(ReadyNow()); }
+
+void Terminate(WorkflowPart& part, const std::string& id, Record& record) {
+  record.status = Status::CANCELLED;
+  record.detail = "terminated, without compensations; before that: " + record.detail;
+  part.End(id, record, Input::ErrorOfCall(0, Failed(record.detail, ErrorCode::kEnded)));
+}
+
+void Cancel(ActorContext& context, Admin::CancelWorkflowParams::Reader params) {
+  WorkflowPart& part = PartToChange(context);
+  const std::string id = ToString(params.getId());
+  if (Existing(part, id).status == Status::CANCELLED) return;
+  Record record = UnderWay(part, id);
+  params.getTerminate() ? Terminate(part, id, record) : part.Cancel(id, record);
+}
+
+// The next turn of the workflow sees the flag, and goes on without the function (W8).
+void ForceCompensation(ActorContext& context, const std::string& id) {
+  WorkflowPart& part = PartToChange(context);
+  Record record = UnderWay(part, id);
+  if (record.inputs >= 4 * kWorkflowStepsMax) Refuse(part, id, " has no room for more requests");
+  record.forced = true;
+  part.Add(id, record, {{Input::Kind::kGiveUp}});
 }
 
 }  // namespace
 
-void Start(ActorContext& context, const std::string& id, uint64_t interface_id, uint16_t method_id,
-           capnp::AnyStruct::Reader params) {
+Dispatched RunStart(ActorBase& actor, uint64_t interface_id, uint16_t method_id, AnyCall call) {
+  ActorContext& context = ContextOf(actor);
   WorkflowPart& part = PartToChange(context);
+  const capnp::AnyStruct::Reader params = ParamsOf(call);
+  const std::string id = IdIn(params);
   if (id.empty() || id.size() > kWorkflowNameBytesMax || id.find('\0') != id.npos)
     Refuse(part, id,
            absl::StrCat(": expected an id of 1 to ", kWorkflowNameBytesMax, " bytes of text"));
   const uint64_t checksum = ChecksumOfCall({}, interface_id, method_id, params);
   if (const auto known = part.histories.Find(id)) {
-    if (known->checksum == checksum) return;
+    if (known->checksum == checksum) return Done();
     Refuse(part, id, " was started before with other arguments: choose another id");
   }
-  OutgoingMessage message;
-  message.root().setAs<capnp::AnyStruct>(params);
   // A history may stay for years, so it keeps no token.
   const CallMetadata starter = context.Metadata().With(kAuthorization, "").With(kDirectCaller, "");
-  const Input start{
-      {Input::Kind::kStart}, std::string(message.Borrow().bytes()), EncodeEntries(starter)};
+  Input start{{Input::Kind::kStart}, BytesOf(params), EncodeEntries(starter)};
   if (start.value.size() > kWorkflowValueBytesMax)
     Throw(TooLarge("its parameters", start.value.size()));
-  const RecordHead head{.run = part.actor.self.host.RandomId(),
-                        .interface_id = interface_id,
-                        .checksum = checksum,
-                        .started = absl::ToUnixNanos(part.actor.WallNow()),
-                        .method_id = method_id};
-  part.Add(id, {head}, start);
+  const InboundCall* const inbound = part.actor.kept.turn->call.get();
+  const auto parent = inbound == nullptr ? std::nullopt : NoteOf(*inbound);
+  Record record{{.run = part.actor.self.host.RandomId(),
+                 .parent = parent ? parent->first.run.lo : 0,
+                 .interface_id = interface_id,
+                 .checksum = checksum,
+                 .started = absl::ToUnixNanos(part.actor.WallNow()),
+                 .method_id = method_id}};
+  part.Add(id, record, std::move(start));
+  return Done();
 }
 
-void Signal(ActorContext& context, const std::string& id, std::string_view signal,
-            std::string value) {
+void AddSignal(ActorContext& context, const std::string& id, uint64_t signal, std::string_view name,
+               std::string_view message) {
   WorkflowPart& part = PartToChange(context);
-  const Record record = UnderWay(part, id);
-  const size_t bytes = signal.size() + value.size();
-  if (bytes > kWorkflowValueBytesMax) Throw(TooLarge("a signal", bytes));
+  Record record = UnderWay(part, id);
+  if ((record.closed || record.cancelled || record.forced) &&
+      std::ranges::count(record.listens, signal) == 0)
+    Refuse(part, id, " is ending, and takes no more signals");
+  if (message.size() > kWorkflowValueBytesMax) Throw(TooLarge("a signal", message.size()));
   // Signals come from outside, and must leave the workflow room to end.
-  if (record.inputs >= kWorkflowStepsMax || record.bytes + bytes > kWorkflowBytesMax * 3 / 4)
+  if (record.signals >= kWorkflowStepsMax ||
+      record.bytes + message.size() > kWorkflowBytesMax * 3 / 4)
     Refuse(part, id, " has no room for more signals");
-  part.Add(id, record, {{Input::Kind::kSignal}, std::move(value), std::string(signal)});
+  part.Add(id, record, Input::Signal(signal, name, message));
 }
 
-void Cancel(ActorContext& context, const std::string& id) {
-  WorkflowPart& part = PartToChange(context);
-  Record record = UnderWay(part, id);
-  if (record.status == Status::STUCK)
-    Refuse(part, id, " is stuck, so it cannot compensate: correct its code, or terminate it");
-  if (!std::exchange(record.cancelled, true)) part.Add(id, record, {{Input::Kind::kCancel}});
+Dispatched RunSignal(ActorBase& actor, uint64_t signal, std::string_view name, AnyCall call) {
+  const capnp::AnyStruct::Reader params = ParamsOf(call);
+  AddSignal(ContextOf(actor), IdIn(params), signal, name, BytesOf(params));
+  return Done();
 }
 
-void Terminate(ActorContext& context, const std::string& id) {
-  WorkflowPart& part = PartToChange(context);
-  Record record = UnderWay(part, id);
-  record.status = Status::CANCELLED;
-  record.detail = "terminated, without compensations; before that: " + record.detail;
-  record.due = absl::ToUnixNanos(part.actor.WallNow() + part.kept);
-  part.histories.Write(id, record);
-  part.Review(id);
-}
-
-void List(ActorContext& context, const std::string& after, size_t limit,
-          Admin::ListWorkflowsResults::Builder out) {
-  WorkflowPart& part = PartOf(context);
-  std::vector<std::string> ids;
-  for (auto id = part.histories.IdAfter(after); id && ids.size() < std::min(limit, kListedMax);
-       id = part.histories.IdAfter(*id))
-    ids.push_back(*id);
-  auto list = out.initWorkflows(static_cast<unsigned>(ids.size()));
-  for (unsigned i = 0; i < list.size(); ++i) Show(part, ids[i], Existing(part, ids[i]), list[i]);
-}
-
-void Describe(ActorContext& context, const std::string& id,
-              Admin::DescribeWorkflowResults::Builder out) {
-  WorkflowPart& part = PartOf(context);
+// WorkflowPart::Screen() has held the call back until the workflow has ended.
+Dispatched RunResult(ActorBase& actor, uint64_t interface_id, AnyCall call) {
+  WorkflowPart& part = WorkflowPart::Of(ContextOf(actor));
+  const std::string id = IdIn(ParamsOf(call));
+  // A workflow that asks too late must not conclude that the other one has had no effect.
+  if (const InboundCall* read = part.actor.self.turns.CallOfRead();
+      read != nullptr && NoteOf(*read) && !part.histories.Find(id))
+    Refuse(part, id, kUnknownWorkflow, ErrorCode::kEnded);
   const Record record = Existing(part, id);
-  Show(part, id, record, out.initWorkflow());
-  std::vector<std::string> lines;
-  for (uint32_t i = 0; i < record.steps; ++i) {
-    const Step step = part.histories.ReadStep(id, i);
-    lines.push_back(absl::StrCat(SayTime(step.began), " ", Describe(step)));
+  if (interface_id != ResultInterfaceOf(record.interface_id, record.method_id))
+    Refuse(part, id, " was started by another method");
+  if (!record.ended()) Throw(StillRunning(part.actor.Name(), id));
+  const Input outcome = part.histories.ReadOutcome(id);
+  if (outcome.kind == Input::Kind::kError) return {DecodeError(outcome.value), false};
+  if (outcome.value.empty()) return Done();
+  IncomingMessage results(Payload::Own(CopyWords(std::string_view(outcome.value))),
+                          ContextOf(actor).Origin());
+  call.getResults().set(results.root());
+  return Done();
+}
+
+Dispatched RunHasWorkflows(ActorBase& actor, uint16_t method_id, AnyCall call) {
+  enum Method : uint16_t { kList, kDescribe, kCancel, kCompensate };  // As in workflows.capnp.
+  ActorContext& context = ContextOf(actor);
+  WorkflowPart& part = WorkflowPart::Of(context);
+  const capnp::AnyStruct::Reader params = ParamsOf(call);
+  switch (static_cast<Method>(method_id)) {
+    case kList:
+      ListWorkflows(part, params.as<Admin::ListWorkflowsParams>(),
+                    call.getResults().initAs<Admin::ListWorkflowsResults>());
+      break;
+    case kDescribe:
+      DescribeWorkflow(part, Existing(part, IdIn(params)),
+                       params.as<Admin::DescribeWorkflowParams>(),
+                       call.getResults().initAs<Admin::DescribeWorkflowResults>());
+      break;
+    case kCancel:
+      Cancel(context, params.as<Admin::CancelWorkflowParams>());
+      break;
+    case kCompensate:
+      ForceCompensation(context, IdIn(params));
+      break;
   }
-  for (uint32_t i = 0; i < record.inputs; ++i) {
-    using enum Input::Kind;
-    const Input input = part.histories.ReadInput(id, i);
-    if (input.kind == kValue) lines.at(input.step) += ": done";
-    if (input.kind == kError) lines.at(input.step) += ": " + Words(DecodeError(input.value));
-    if (input.kind == kSignal) lines.push_back("has got the signal \"" + input.name + "\"");
-    if (input.kind == kCancel) lines.push_back("has got a cancellation");
-  }
-  plain::List<plain::Bytes>::Write(lines, out.initSteps(Room(lines)));
+  return Done();
 }
 
 }  // namespace troupe::workflows
+
+std::optional<troupe::WorkflowStatus> troupe::StatusOfWorkflow(const ActorContext& context,
+                                                               const std::string& id) {
+  const auto record = workflows::WorkflowPart::Of(context).histories.Find(id);
+  if (!record) return std::nullopt;
+  return record->status;
+}
+
+bool troupe::CancelWorkflow(ActorContext& context, const std::string& id) {
+  workflows::WorkflowPart& part = workflows::PartToChange(context);
+  auto record = part.histories.Find(id);
+  if (!record || record->ended()) return record && record->status == WorkflowStatus::CANCELLED;
+  part.Cancel(id, *record);
+  return true;
+}

@@ -1,9 +1,12 @@
 #include "troupe/workflows/run/workflow_part.h"
 
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
 #include "troupe/actors/activation/framework_methods.h"
 #include "troupe/actors/channels/held_letter.h"
 #include "troupe/rpc/flat_bytes.h"
 #include "troupe/runtime/backoff.h"
+#include "troupe/workflows/run/compensate.h"
 
 namespace troupe::workflows {
 namespace {
@@ -11,12 +14,100 @@ namespace {
 constexpr Backoff kStuckAgain{absl::Milliseconds(250), absl::Minutes(5)};
 constexpr Backoff kRefusedAgain{absl::Milliseconds(250), absl::Seconds(5)};
 
+// A shorter history costs less to replay than its coroutine costs to keep. A longer one stays, and
+// its coroutine is small beside the rows that are in memory anyway.
+constexpr uint32_t kStepsWorthKeeping = 16;
+// A test replays at each wake, but not at each answer of a wide workflow.
+constexpr uint32_t kStepsReplayedInTests = 200;
+// A workflow that is always due must not keep its signals out.
+constexpr int kWakesBeforeSignalMax = 8;
+// The turn that ends a workflow tells them all. One generation of another workflow cannot have
+// more.
+constexpr uint16_t kWaitersMax = kWorkflowStepsMax;
+constexpr uint16_t kWaitersBetweenSweeps = 1000;
+
+// The parameters of kOutcomeMethod: the note of the waiter's call, whether the workflow has failed,
+// and its results or its error.
+using OutcomeLetter = std::tuple<std::string, bool, std::string>;
+
+std::string_view NoteOfLetter(const InboundCall& call) {
+  const CallId& id = call.header().id;
+  return IsToldLetter(id) ? ToldCall(id)->letter->content().note : std::string_view();
+}
+
+std::optional<std::pair<CallNote, std::string>> ReadNote(std::string_view in) {
+  CallNote note;
+  std::string_view id;
+  if (!TakeFlat(in, note) || note.reply.method != kReplyMethod || !TakeBytes(in, note.id_bytes, id))
+    return std::nullopt;
+  return std::pair(note, std::string(id));
+}
+
 }  // namespace
 
-void WorkflowPart::Add(const std::string& id, const Record& record, const Input& input) {
-  histories.Add(id, record, input, actor.WallNow());
+std::optional<std::pair<CallNote, std::string>> NoteOf(const InboundCall& call) {
+  return ReadNote(NoteOfLetter(call));
+}
+
+WorkflowPart::WorkflowPart(ActorAccess& access, absl::Duration kept)
+    : actor(ActorParts::Of(access)),
+      histories(access.rows(Workflows::kTable, MapPage::IsWellFormed)),
+      kept(kept) {}
+
+WorkflowPart& WorkflowPart::Of(const ActorContext& context) {
+  constexpr char kCalled[] = "a function for workflows";
+  ActorAccess& access = ModuleContext::Of(const_cast<ActorContext&>(context)).Access(kCalled);
+  return static_cast<WorkflowPart&>(access.Part(Workflows::kTable, "troupe::Workflows", kCalled));
+}
+
+// ---- Changes of a workflow
+
+void WorkflowPart::Add(const std::string& id, Record& record, Input input) {
+  histories.Add(id, record, std::move(input), Now());
   may_be_due_ = true;
 }
+
+void WorkflowPart::Cancel(const std::string& id, Record& record) {
+  if (!std::exchange(record.cancelled, true)) Add(id, record, {{Input::Kind::kCancel}});
+}
+
+void WorkflowPart::End(const std::string& id, Record& record, const Input& outcome) {
+  // Unread signals were answered, so the history stays to show them.
+  record.signals = static_cast<uint16_t>(histories.UnreadSignals(id, record).size());
+  if (record.status == Status::COMPLETED && record.signals == 0) histories.EraseHistory(id, record);
+  record.due = absl::ToUnixNanos(Now() + kept);
+  TellWaiters(id, record, outcome);
+  histories.WriteOutcome(id, outcome);
+  histories.Write(id, record);
+  to_review_.insert(id);
+  ended_.insert(id);
+}
+
+void WorkflowPart::TellWaiters(const std::string& id, Record& record, const Input& outcome) {
+  for (const Waiter& waiter : histories.TakeWaiters(id, record)) {
+    const OutcomeLetter letter(waiter.note, outcome.kind == Input::Kind::kError, outcome.value);
+    actor.kept.TellPart(waiter.actor, kOutcomeMethod, PackBytes(recorded::Encode(letter)));
+  }
+}
+
+void WorkflowPart::OnErase() {
+  // Damaged rows must not prevent an erasure.
+  (void)kj::runCatchingExceptions([&] {
+    const Input outcome = Input::ErrorOfCall(0, EndedByErasure("a workflow of " + actor.Name()));
+    for (const Status status : {Status::RUNNING, Status::STUCK}) {
+      for (auto id = histories.IdAfter("", status); id; id = histories.IdAfter(*id, status)) {
+        Record record = histories.Find(*id).value();
+        TellWaiters(*id, record, outcome);
+      }
+    }
+  });
+  executions_.clear();
+  alone_.clear();
+  histories.EraseAll();
+  was_erased_ = true;
+}
+
+// ---- The turns of workflows
 
 WakeTime WorkflowPart::NextWake() const {
   const int64_t at = histories.FirstDue().at;
@@ -25,30 +116,39 @@ WakeTime WorkflowPart::NextWake() const {
 
 void WorkflowPart::Wake(absl::Time now, std::optional<std::string_view>) {
   turn_.reset();
-  const auto [at, id] = histories.FirstDue();
-  if (at > absl::ToUnixNanos(now)) return;
+  const std::string id =
+      signalled_.empty() ? histories.FirstDue().id : std::exchange(signalled_, {});
+  const std::optional<Record> record = histories.Find(id);
+  if (!record || record->due > absl::ToUnixNanos(now)) return;
   may_be_due_ = true;
-  const Record record = histories.Find(id).value();
-  if (record.ended()) return histories.Erase(id);
-  const auto alone = alone_.extract(id);
-  Execution::Owner& owner = *this;
-  Execution& execution =
-      executions_.try_emplace(id, actor, histories, owner, id, alone ? alone.mapped() : kNoStep)
-          .first->second;
+  if (record->ended()) return histories.Erase(id);
+  auto found = executions_.find(id);
+  if (found == executions_.end() || !found->second.Matches(*record)) {
+    executions_.erase(id);
+    const auto alone = alone_.extract(id);
+    Execution::Owner& owner = *this;
+    found =
+        executions_.try_emplace(id, owner, histories, id, alone ? alone.mapped() : kNoStep).first;
+  }
   turn_ = id;
-  Review(id);
-  actor.StartTurn(
-      {{record.run.hi + record.heard, record.run.lo}, "", [this, &execution](ActorBase& object) {
-         return execution.Advance(object.Unwrapped(), kept).AsPromise();
-       }});
+  to_review_.insert(id);
+  const Id128 turn{record->run.hi + record->heard, record->run.lo + record->generation};
+  actor.StartTurn({turn, "", [this, &execution = found->second](ActorBase& object) {
+                     observer_ = dynamic_cast<TestObserver*>(&object);
+                     return execution.Advance(object.Unwrapped()).AsPromise();
+                   }});
 }
 
-void WorkflowPart::OnTurnEnd(Next) {
-  if (const auto& why = executions_.at(*turn_).abort()) Throw(*why);
+void WorkflowPart::OnTurnEnd(Next next) {
+  if (next == Next::kRetry) given_up_.clear();
+  const auto found = turn_ ? executions_.find(*turn_) : executions_.end();
+  if (found != executions_.end() && found->second.abort()) Throw(*found->second.abort());
 }
 
+// The turn was undone. Decides when the workflow is tried again (W2).
 bool WorkflowPart::TakesFailure(const kj::Exception& failure) {
   if (!turn_) return false;
+  given_up_.clear();
   const auto execution = executions_.extract(*turn_);
   const auto thrown = execution ? execution.mapped().thrown() : std::nullopt;
   Record record = histories.Find(*turn_).value();
@@ -62,8 +162,9 @@ bool WorkflowPart::TakesFailure(const kj::Exception& failure) {
     const absl::Duration pause = (stuck ? kStuckAgain : kRefusedAgain).Doubled(record.failures);
     record.status = stuck ? Status::STUCK : Status::RUNNING;
     record.detail = Words(failure);
-    record.due = absl::ToUnixNanos(actor.WallNow() + pause);
+    record.due = absl::ToUnixNanos(Now() + pause);
     record.failures += record.failures < UINT16_MAX;
+    record.only_signals = false;
     if (stuck) Warn("a workflow is stuck", *turn_, record.detail);
   }
   histories.Write(*turn_, record);
@@ -72,81 +173,212 @@ bool WorkflowPart::TakesFailure(const kj::Exception& failure) {
   return true;
 }
 
+void* WorkflowPart::FindProvided(ActorBase& object, const std::type_info& type) const {
+  return ContextOf(object).FindProvided(type);
+}
+
+void WorkflowPart::Tell(const ActorId& target, uint64_t interface_id, uint16_t method_id,
+                        const Payload& params, const CallMetadata& metadata,
+                        std::string_view note) {
+  actor.kept.Tell(target, interface_id, method_id, params, metadata, note);
+}
+
+void WorkflowPart::OnError(const std::string& id, const Record& record,
+                           const std::optional<std::string>& compensation,
+                           const kj::Exception& error) {
+  if (compensation) given_up_.push_back({id, *compensation, kj::cp(error)});
+  if (observer_ == nullptr) return;
+  const MethodInfo* method = type().FindMethod(record.interface_id, record.method_id);
+  observer_->OnWorkflowError(method != nullptr ? method->name : "", id, error);
+}
+
+void WorkflowPart::Warn(const char* what, const std::string& id, const std::string& why) {
+  const auto held_back = actor.self.worker.retry_warnings().Admit(actor.self.Now());
+  if (!held_back) return;
+  log().Warning(what,
+                {{"actor", actor.Name()}, {"id", id}, {"error", why}, {"not_logged", *held_back}});
+}
+
+// ---- Between turns
+
+void WorkflowPart::BetweenTurns() {
+  if (actor.kept.savepoint != nullptr) return;  // What is stored now could still be undone.
+  // The dead letters go to the replicas in one batch with the turn that has caused them.
+  for (const GivenUp& one : std::exchange(given_up_, {})) {
+    actor.self.shard.KeepDeadLetter(
+        actor.id(),
+        absl::StrCat(one.compensation, " of workflow \"", absl::Utf8SafeCEscape(one.id), "\" of ",
+                     actor.Name()),
+        one.error, {"the step that it should have undone"}, nullptr);
+  }
+  if (std::exchange(was_erased_, false)) held_.ReleaseAll();
+  for (const std::string& id : std::exchange(to_review_, {})) Review(id);
+  turn_.reset();
+  // The shard would wake the actor, too, but only at its next tick. After a failure, it knows best.
+  if (std::exchange(may_be_due_, false) && actor.self.supervisor == nullptr &&
+      NextWake().at <= Now())
+    actor.PutDueWakes(Now());
+}
+
+// Does what had to wait until a change of the workflow could no longer be undone.
+void WorkflowPart::Review(const std::string& id) {
+  if (stuck_ != nullptr && stuck_->any()) CountIfStuck(id);
+  const std::optional<Record> record = histories.Find(id);
+  if (ended_.erase(id) > 0 && record && record->ended()) OnEnded(id, *record);
+  const auto found = executions_.find(id);
+  if (found == executions_.end()) return;
+  Execution& execution = found->second;
+  if (!record || !execution.Matches(*record)) return (void)executions_.erase(found);
+  // An input that it has not heard may be a cancellation, or the outcome of this very effect.
+  const bool has_heard_all = record->heard == record->inputs;
+  if (has_heard_all) execution.effects().StartDue(*this);
+  execution.effects().Store(*this, histories);
+  actor.Commit();
+  const uint32_t steps = execution.history_steps();
+  const bool is_worth_keeping = observer_ != nullptr
+                                    ? execution.expects_soon() && steps >= kStepsReplayedInTests
+                                    : execution.expects_soon() || steps >= kStepsWorthKeeping;
+  if (has_heard_all && !is_worth_keeping && !execution.effects().running())
+    executions_.erase(found);
+}
+
+// Called once for each workflow, when its end is final.
+void WorkflowPart::OnEnded(const std::string& id, const Record& record) {
+  held_.Release(id);
+  if (record.status == Status::FAILED) Warn("a workflow has failed", id, record.detail);
+  if (record.signals == 0) return;
+  log().Warning("a workflow has ended without reading all its signals",
+                {{"actor", actor.Name()}, {"id", id}, {"unread", record.signals}});
+}
+
 void WorkflowPart::CountIfStuck(const std::string& id) {
   const auto record = histories.Find(id);
   if (!record || record->status != Status::STUCK) return stuck_->Remove(actor.Name(), id);
   stuck_->Add(actor.Name(), id, absl::FromUnixNanos(record->due));
 }
 
-void WorkflowPart::Warn(const char* what, const std::string& id, const std::string& why) {
-  const auto held_back = actor.self.worker.retry_warnings().Admit(actor.self.Now());
-  if (!held_back) return;
-  actor.self.host.log().Warning(
-      what, {{"actor", actor.Name()}, {"id", id}, {"error", why}, {"not_logged", *held_back}});
-}
-
-void WorkflowPart::BetweenTurns() {
-  if (actor.kept.savepoint != nullptr) return;  // What is stored now could still be undone.
-  for (const std::string& id : std::exchange(to_review_, {})) {
-    if (stuck_ != nullptr && stuck_->any()) CountIfStuck(id);
-    const auto found = executions_.find(id);
-    if (found == executions_.end()) continue;
-    Execution& execution = found->second;
-    const auto record = histories.Find(id);
-    const bool goes_on = record && execution.Matches(*record);
-    if (goes_on) {
-      execution.StartAttempts();
-      execution.StoreAttempts();
-      actor.Commit();
-    }
-    if (record && record->status == Status::FAILED)
-      Warn("a workflow has failed", id, record->detail);
-    if (!goes_on || !execution.expects_soon()) executions_.erase(found);
-  }
-  turn_.reset();
-  // The shard would wake the actor, too, but only at its next tick. After a failure, it knows best.
-  if (std::exchange(may_be_due_, false) && actor.self.supervisor == nullptr &&
-      NextWake().at <= actor.WallNow())
-    actor.PutDueWakes(actor.WallNow());
-}
-
 bool WorkflowPart::busy() const {
-  return std::ranges::any_of(executions_, [](auto& named) { return named.second.attempts(); });
-}
-
-void WorkflowPart::OnErase() {
-  executions_.clear();
-  alone_.clear();
-  histories.EraseAll();
-}
-
-Payload WorkflowPart::Handle(InboundCall& reply) {
-  const CallId& call = reply.header().id;
-  std::string_view in = IsToldLetter(call) ? ToldCall(call)->letter->content().note : "", name;
-  CallNote note;
-  if (!TakeFlat(in, note) || !TakeBytes(in, note.id_bytes, name))
-    Throw(Failed("only the shard of a called actor can answer a workflow"));
-  histories.RequireRoom();
-  const std::string id(name), bytes(reply.params().bytes());
-  if (const auto record = histories.Find(id);
-      record && record->run == note.run && !record->ended()) {
-    const bool failed = note.reply.outcome != Ending::kResults;
-    Add(id, *record,
-        failed ? Input::Error(note.step, DecodeError(bytes)) : Input::Value(note.step, bytes));
-  }
-  return EmptyResults();
+  return !held_.empty() || std::ranges::any_of(executions_, [](auto& named) {
+    return named.second.effects().running();
+  });
 }
 
 void WorkflowPart::OnAttemptEnd(const std::string& id) {
-  Review(id);
+  to_review_.insert(id);
   may_be_due_ = true;
   actor.self.tasks.add(kj::evalLater([this] { actor.self.turns.RunReady(); }));
 }
 
+// ---- Calls
+
+// Sees the calls of signals and of results. Whatever is wrong with one, its method will say.
+DeepPart::Screening WorkflowPart::Screen(kj::Own<InboundCall>& call) {
+  std::string id;
+  std::optional<Record> record;
+  (void)kj::runCatchingExceptions([&] {
+    id = IdIn(IncomingMessage(call->params(), {}).Struct());
+    record = histories.Find(id);
+  });
+  const int wakes = std::exchange(wakes_before_signal_, 0);
+  if (!record || record->ended()) return Screening::kRun;
+
+  const uint64_t interface_id = call->header().interface_id;
+  if (!IsResultInterface(interface_id)) {
+    // Only a workflow that has done all that is due knows whether it can still receive (W6).
+    if (record->due > absl::ToUnixNanos(Now()) || record->failures > 0 ||
+        wakes == kWakesBeforeSignalMax)
+      return Screening::kRun;
+    wakes_before_signal_ = wakes + 1;
+    signalled_ = id;
+    return Screening::kWakeFirst;
+  }
+
+  if (interface_id != ResultInterfaceOf(record->interface_id, record->method_id))
+    return Screening::kRun;
+  if (!IsToldLetter(call->header().id)) {
+    held_.Hold(id, kj::mv(call));
+    return Screening::kTaken;
+  }
+  CallOutcome outcome;
+  KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { outcome = AddWaiter(id, *record, *call); })) {
+    actor.kept.Rows().Undo();
+    outcome = *e;
+  }
+  actor.Commit();
+  actor.calls.Answer(kj::mv(call), std::move(outcome));
+  return Screening::kTaken;
+}
+
+// A workflow may wait for months, and its later calls must not wait behind this one. So its call is
+// answered at once, and the outcome follows in a message of its own (W9).
+CallOutcome WorkflowPart::AddWaiter(const std::string& id, Record& record,
+                                    const InboundCall& call) {
+  const auto note = NoteOf(call);
+  if (!note) return Failed("a one-way call cannot await the result of a workflow");
+  if (note->first.purpose == CallNote::Purpose::kCancelChild) {
+    if (record.parent != note->first.run.lo) return EmptyResults();  // Another has started it.
+    Cancel(id, record);
+  }
+  // A loop that awaits with a time limit leaves a waiter in each round.
+  if (record.waiters % kWaitersBetweenSweeps == 0) {
+    for (const Waiter& waiter : histories.TakeWaiters(id, record)) {
+      const CallNote old = ReadNote(waiter.note).value().first;
+      if (old.run != note->first.run || old.generation >= note->first.generation)
+        histories.AddWaiter(id, record, waiter);
+    }
+  }
+  if (record.waiters >= kWaitersMax) {
+    histories.Write(id, record);
+    return Failed(
+        absl::StrCat("more than ", kWaitersMax, " steps await a workflow of ", actor.Name()),
+        ErrorCode::kEnded);
+  }
+  histories.AddWaiter(id, record,
+                      {ToldCall(call.header().id)->caller, std::string(NoteOfLetter(call))});
+  histories.Write(id, record);
+  return Failed("its outcome will follow", kWorkflowRunning);
+}
+
+// Takes the outcome of a workflow's call, or of another workflow that it awaits.
+Payload WorkflowPart::Handle(InboundCall& reply) {
+  auto note = NoteOf(reply);
+  std::string value(reply.params().bytes());
+  bool has_failed = note && note->first.reply.outcome != Ending::kResults;
+  if (reply.header().method_id == kOutcomeMethod && IsToldLetter(reply.header().id)) {
+    std::string of_call;
+    std::tie(of_call, has_failed, value) =
+        recorded::Decode<OutcomeLetter>(UnpackBytes(reply.params()));
+    note = ReadNote(of_call);
+  }
+  if (!note) Throw(Failed("only the shard of a called actor can answer a workflow"));
+  histories.RequireRoom();
+  const auto& [call, id] = *note;
+  std::optional<Record> record = histories.Find(id);
+  if (!record || record->ended() || record->run != call.run ||
+      record->generation != call.generation)
+    return EmptyResults();
+  if (!has_failed) {
+    Add(id, *record, Input::Value(call.step, std::move(value)));
+  } else if (const kj::Exception error = DecodeError(value);
+             call.purpose == CallNote::Purpose::kCall || ErrorCodeOf(error) != kWorkflowRunning) {
+    Add(id, *record, Input::ErrorOfCall(call.step, error));
+  }
+  return EmptyResults();
+}
+
 }  // namespace troupe::workflows
 
+// Lets a query ask for `$workflows contains stuck`. The bits are those of Histories::Statuses().
+std::vector<troupe::Module::Label> troupe::Workflows::labels() const {
+  std::vector<Label> out;
+  for (const auto status : capnp::Schema::from<workflows::Status>().getEnumerants())
+    out.push_back({"$workflows", status.getProto().getName().cStr(), 1u << status.getOrdinal()});
+  return out;
+}
+
 void troupe::Workflows::AddMethods(FrameworkMethods& methods) const {
-  methods.Add(*this, {workflows::kReplyMethod, "an answer for a workflow"});
+  for (const uint16_t method : {workflows::kReplyMethod, workflows::kOutcomeMethod})
+    methods.Add(*this, {method, "an answer for a workflow"});
 }
 
 std::unique_ptr<troupe::ActorPart> troupe::Workflows::MakePart(ActorAccess& actor) const {

@@ -1,49 +1,102 @@
 // WorkflowPart: gives the due workflows of one actor their turns, and takes what arrives for them.
 //
+// All that must last is in `histories`. The part adds what only a live actor has: the executions
+// that are in memory, their attempts, and the calls that wait for results.
+//
 // Used on the actor's event loop.
 #pragma once
 
 #include <set>
 
+#include "troupe/actors/activation/actor_parts.h"
 #include "troupe/actors/module_context.h"
 #include "troupe/workflows/run/execution.h"
+#include "troupe/workflows/run/held_calls.h"
 #include "troupe/workflows/run/stuck_workflows.h"
+#include "troupe/workflows/test_observer.h"
 
 namespace troupe::workflows {
 
-class WorkflowPart final : public DeepPart, private Execution::Owner {
+// Returns the note of `call` and the caller's id, if a workflow has made the call.
+std::optional<std::pair<CallNote, std::string>> NoteOf(const InboundCall& call);
+
+class WorkflowPart final : public DeepPart, private Execution::Owner, private Effects::Owner {
  public:
-  WorkflowPart(ActorAccess& access, absl::Duration kept)
-      : actor(ActorParts::Of(access)), histories(access), kept(kept) {}
+  WorkflowPart(ActorAccess& access, absl::Duration kept);
+  // Throws FAILED if the program lacks the module.
+  static WorkflowPart& Of(const ActorContext& context);
 
   ActorParts& actor;
   Histories histories;
   const absl::Duration kept;
 
-  void Add(const std::string& id, const Record& record, const Input& input);
-  void Review(const std::string& id) { to_review_.insert(id); }  // After the running turn.
+  // ---- These change the rows. `record` is that of a workflow that has not ended.
+  void Add(const std::string& id, Record& record, Input input);
+  void Cancel(const std::string& id, Record& record);
+  void End(const std::string& id, Record& record, const Input& outcome) override;
 
  private:
+  // A compensation that the running turn has given up.
+  struct GivenUp {
+    std::string id;
+    std::string compensation;
+    kj::Exception error;
+  };
+
+  // ---- For the activation
   WakeTime NextWake() const override;
+  uint32_t labels() const override { return histories.Statuses(); }
   void Wake(absl::Time now, std::optional<std::string_view> cut) override;
   void OnTurnEnd(Next next) override;
   bool TakesFailure(const kj::Exception& failure) override;
   void BetweenTurns() override;
+  Screening Screen(kj::Own<InboundCall>& call) override;
+  Payload Handle(InboundCall& reply) override;
   bool busy() const override;
   void OnErase() override;
+  void OnStop() override { held_.Drop(); }
   Names names() const override { return {"a workflow", "a workflow"}; }
 
-  Payload Handle(InboundCall& reply) override;
-  void OnAttemptEnd(const std::string& id) override;
+  // ---- For executions and their effects
+  const ActorId& actor_id() const override { return actor.id(); }
+  const ActorType& type() const override { return actor.type(); }
+  const TypeTable& types() const override { return actor.self.worker.registry(); }
+  std::string NameOf(const ActorId& id) const override { return actor.self.worker.NameOf(id); }
+  absl::Time Now() const override { return actor.WallNow(); }
+  const Log& log() const override { return actor.self.host.log(); }
+  Host& host() const override { return actor.self.host; }
+  void* FindProvided(ActorBase& object, const std::type_info& type) const override;
+  kj::Own<CallOrigin> OriginOfTurns() override { return actor.origins.OfTurns(); }
+  void SetMetadata(const CallMetadata& metadata) override { actor.kept.turn->metadata = metadata; }
+  void Tell(const ActorId& target, uint64_t interface_id, uint16_t method_id, const Payload& params,
+            const CallMetadata& metadata, std::string_view note) override;
+  void OnError(const std::string& id, const Record& record,
+               const std::optional<std::string>& compensation, const kj::Exception& error) override;
   void Warn(const char* what, const std::string& id, const std::string& why) override;
+  kj::Promise<void> StepsAreSafe() override { return actor.kept.EarlierSafe(); }
+  void OnAttemptEnd(const std::string& id) override;
+
+  CallOutcome AddWaiter(const std::string& id, Record& record, const InboundCall& call);
+  void TellWaiters(const std::string& id, Record& record, const Input& outcome);
+  void Review(const std::string& id);
+  void OnEnded(const std::string& id, const Record& record);
   void CountIfStuck(const std::string& id);
 
-  // Only those that will soon go on. The others are replayed when they do.
-  std::map<std::string, Execution> executions_;
-  std::map<std::string, uint32_t> alone_;  // For the next Execution.
+  std::map<std::string, Execution> executions_;  // The others are replayed when they go on.
+  std::map<std::string, uint32_t> alone_;        // For the next Execution.
+  HeldCalls held_{actor};
+
+  // ---- Work for the time after the running turn, which may still be undone
   std::set<std::string> to_review_;
-  std::optional<std::string> turn_;  // Whose turn runs, or has just ended.
+  std::set<std::string> ended_;
+  std::vector<GivenUp> given_up_;
+  bool was_erased_ = false;
   bool may_be_due_ = false;
+
+  std::optional<std::string> turn_;   // Whose turn runs, or has just ended.
+  TestObserver* observer_ = nullptr;  // Of that turn. Null outside of tests.
+  std::string signalled_;             // The workflow that the next Wake() should prefer.
+  int wakes_before_signal_ = 0;
   StuckWorkflows* const stuck_ =
       ModuleContext::NodeParts{actor.self.host, actor.self.type.extensions}
           .Find<StuckWorkflows>();  // Null without a node.

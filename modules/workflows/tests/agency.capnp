@@ -2,14 +2,15 @@
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("troupe");
 using Troupe = import "/troupe/actors/troupe.capnp";
-using import "/troupe/workflows/workflows.capnp".HasWorkflows;
 
-interface Agency extends(HasWorkflows) $Troupe.actor(state = "AgencyState") {
-  book @0 (id :Text, partner :Agency, text :Text = "") -> () $Troupe.workflow;  # Runs the test's script.
-  approve @1 (id :Text, text :Text) -> ();
+interface Agency $Troupe.actor(state = "AgencyState") {
+  book @0 (id :Text, partner :Agency, text :Text = "") -> (receipt :Text) $Troupe.workflow;
+  # Runs the test's script.
+  approve @1 (id :Text, text :Text) -> () $Troupe.signal;
   note @2 (text :Text) -> (count :UInt64) $Troupe.throws(["FullyBooked"]);
   notes @3 () -> AgencyState $Troupe.readOnly;
   passOn @4 (text :Text) -> ();  # To the partner in the state.
+  retract @5 (id :Text) -> () $Troupe.signal;
 }
 struct AgencyState { notes @0 :List(Text); partner @1 :Agency; }
 struct FullyBooked { until @0 :UInt8; }

@@ -4,26 +4,24 @@
 #include "agency.troupe.h"
 #include "cashier.h"
 #include "cluster_fixture.h"
-#include "troupe/workflows/workflow.h"
 
 namespace troupe {
 
-class AgencyActor final : public WithWorkflows<Agency, AgencyActor> {
+class AgencyActor final : public Agency::Actor {
  public:
   static inline std::function<Task<void>(Workflow&, Agency::Ref)> script;
-  static Task<void> Book(Workflow& flow, Agency::Ref partner, std::string) {
-    return script(flow, partner);
+  static Task<std::string> Book(Workflow& flow, Agency::Ref partner, std::string) {
+    auto running = script(flow, partner);
+    co_await running;
+    co_return "receipt " + flow.id();
   }
   static void Write(Workflow& flow, std::string text) {
     flow.Step("write", [=](AgencyActor& self) { self.state_.notes.push_back(text); });
   }
-  using WithWorkflows::context;
-  using WithWorkflows::state_;
+  using Actor::context;
+  using Actor::state_;
 
  private:
-  Task<void> Approve(std::string id, std::string text) override {
-    co_return Signal(id, "approval", text);
-  }
   Task<uint64_t> Note(std::string text) override {
     if (text == "full") throw FullyBooked::Error({.until = 9});
     state_.notes.push_back(text);
@@ -35,7 +33,7 @@ class AgencyActor final : public WithWorkflows<Agency, AgencyActor> {
 
 class WorkflowFixture : public ClusterFixture {
  protected:
-  using Flow = Workflow<AgencyActor>;
+  using Flow = AgencyActor::Workflow;
   static constexpr auto Write = AgencyActor::Write;
 
   void Begin(ActorTypeOptions options = {}) {
@@ -67,10 +65,10 @@ class WorkflowFixture : public ClusterFixture {
     const auto shown = cluster_->Await(At(key).DescribeWorkflow(id));
     return kj::str(shown.getWorkflow().getStatus(), ": ", shown.getWorkflow().getDetail()).cStr();
   }
-  void Pass(absl::Duration time) {
+  void Pass(absl::Duration time, absl::Duration then = absl::Seconds(1)) {
     ahead_ += time;
     for (const auto& name : cluster_->names()) cluster_->world().SetWallClock(name, ahead_);
-    cluster_->Run(absl::Seconds(1));
+    cluster_->Run(then);
   }
 
   decltype(AgencyActor::script)& script_ = AgencyActor::script;

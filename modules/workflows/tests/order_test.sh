@@ -23,12 +23,13 @@ troupe call Wallet/w deposit '{"amount": 100}'
 for who in ann bob cy; do
   troupe call Customer/$who order '{"id": "1", "wallet": "Wallet/w", "item": "tea", "price": 30}'
 done
-until_true listed 3 'running waits for signal "decision"'
+until_true listed 3 'running waits for signal "decide"'
 kill -9 "${pids[n1]}"
 wait "${pids[n1]}" 2>/dev/null || true
 start second
 troupe call Customer/ann decide '{"id": "1", "approved": true}'
 troupe call Customer/bob decide '{"id": "1", "approved": false}'
-troupe call Customer/cy cancelWorkflow '{"id": "1"}'
+troupe compensate Customer/cy 1
+troupe call Customer/ann orderResult '{"id": "1"}'
 until_true listed 3 'ann 1 .* completed\|bob 1 .* failed\|cy 1 .* cancelled'
 [[ $(troupe state Wallet/w) == '{"balance":70}' && $(troupe state Customer/ann) == '{"bought":["tea"]}' ]]

@@ -1,6 +1,7 @@
 // Workflows through kills, partitions, moves and a restore, against the ledgers of those whom they
 // call.
 #include "agency.h"
+#include "billing.h"
 #include "exported_actors.h"
 #include "seeds.h"
 
@@ -15,14 +16,12 @@ class WorkflowFaultsTest : public WorkflowFixture {
   Task<void> Trip(Flow& flow, Agency::Ref partner) {
     const std::string id = flow.id();
     const std::string ticket = absl::StrCat(id, " ticket ", flow.Random());
-    auto paying = flow.Fetch(Charge(ticket));
+    auto paying = flow.Undoable(Fetch(flow, Charge(ticket)), flow.Later(Charge(id + " refund")));
     co_await paying;
-    flow.OnFailure(Charge(id + " refund"));
-    const auto ask = [&](const Agency::Ref& whom, std::string what) {
-      return whom.Note(id + what).AsPromise().then([what](uint64_t) { return what; });
-    };
-    auto race = ask(partner, " flight").exclusiveJoin(ask(flow.Get<Agency>("0"), " hotel"));
-    const std::string winner = co_await race;
+    auto flight = partner.Note(id + " flight");
+    auto hotel = flow.Get<Agency>("0").Note(id + " hotel");
+    const auto first = co_await flow.First(flight, hotel);
+    const std::string winner = std::to_string(first.index());
     co_await flow.Sleep(absl::Milliseconds(100));
     flow.Step(winner, [=](AgencyActor& self) { self.state_.notes.push_back(ticket); });
     try {
@@ -32,9 +31,9 @@ class WorkflowFaultsTest : public WorkflowFixture {
       });
     } catch (const FullyBooked::Error&) {
     }
-    flow.OnFailure(partner).Note(id + " undone");
-    const auto approval = co_await flow.Receive<std::string>("approval");
-    if (approval != "yes") throw std::runtime_error("rejected");
+    flow.OnFailure(flow.Later(partner).Note(id + " undone"));
+    const auto approval = co_await flow.Receive<Agency::Approve>();
+    if (approval.text != "yes") throw Error("rejected");
   }
 
   Agency::Ref OwnerOf(int trip) {
@@ -76,6 +75,36 @@ class WorkflowFaultsTest : public WorkflowFixture {
     EXPECT_EQ(cashier_->charged, charged);
   }
 
+  // Calls `work` just before and just after a fault, and returns when the cluster has recovered.
+  void WithFault(std::function<void()> work) {
+    const std::string victim = cluster_->names()[random_.Below(3)];
+    work();
+    // Only durable actors outlive all nodes, and Begin() makes them durable for even seeds.
+    const uint64_t fault = random_.Below(GetParam() % 2 == 0 ? 5 : 4);
+    if (fault == 0) cluster_->Kill(victim, SimDiskAfter::kKeep);
+    if (fault == 1) cluster_->PowerOff(victim, SimDiskAfter::kKeep);
+    if (fault == 2) {
+      const std::string added = absl::StrCat("n", added_++);
+      cluster_->Leave(victim);
+      cluster_->Add(added);
+      cluster_->world().SetWallClock(added, ahead_);
+    }
+    for (const auto& name : cluster_->names()) {
+      if (fault == 3 && name != victim) cluster_->Partition(victim, name);  // Not from the cashier.
+      if (fault == 4) cluster_->PowerOff(name, SimDiskAfter::kKeep);
+    }
+    work();
+    cluster_->Run(absl::Seconds(2));
+    cluster_->Heal();
+    ASSERT_TRUE(cluster_->RunUntil([&] { return cluster_->names().size() == 3; }));
+    for (const auto& name : cluster_->names()) {
+      if (cluster_->has(name)) continue;
+      cluster_->Restart(name);
+      cluster_->world().SetWallClock(name, ahead_);
+    }
+    ASSERT_TRUE(cluster_->AwaitStable(absl::Minutes(2))) << cluster_->Describe();
+  }
+
   void RestoreIntoANewCluster(const ExportedActors& backup) {
     const auto ledger = std::pair(cashier_->receipts, cashier_->charged);
     cashier_ = nullptr;
@@ -87,34 +116,97 @@ class WorkflowFaultsTest : public WorkflowFixture {
   }
 
   Random random_{GetParam()};
-  int trips_ = 0, open_ = 0;
+  int trips_ = 0, open_ = 0, added_ = 0;
 };
 
 TEST_P(WorkflowFaultsTest, EachStepTakesEffectOnce) {
   Begin({.idle_timeout = absl::Milliseconds(GetParam() % 4 < 2 ? 30 : 60'000)});
-  for (int round = 0; round < 6; ++round) {
-    const std::string victim = cluster_->names()[random_.Below(3)];
-    BookSome();
-    // Only durable actors outlive all nodes, and Begin() makes them durable for even seeds.
-    const uint64_t fault = random_.Below(GetParam() % 2 == 0 ? 5 : 4);
-    if (fault == 0) cluster_->Kill(victim, SimDiskAfter::kKeep);
-    if (fault == 1) cluster_->PowerOff(victim, SimDiskAfter::kKeep);
-    if (fault == 2) cluster_->Leave(victim);
-    if (fault == 2) cluster_->Add(absl::StrCat("n", round));
-    for (const auto& name : cluster_->names()) {
-      if (fault == 3 && name != victim) cluster_->Partition(victim, name);  // Not from the cashier.
-      if (fault == 4) cluster_->PowerOff(name, SimDiskAfter::kKeep);
-    }
-    BookSome();
-    cluster_->Run(absl::Seconds(2));
-    cluster_->Heal();
-    ASSERT_TRUE(cluster_->RunUntil([&] { return cluster_->names().size() == 3; }));
-    for (const auto& name : cluster_->names()) {
-      if (!cluster_->has(name)) cluster_->Restart(name);
-    }
-    ASSERT_TRUE(cluster_->AwaitStable(absl::Minutes(2))) << cluster_->Describe();
-  }
+  for (int round = 0; round < 6; ++round)
+    ASSERT_NO_FATAL_FAILURE(WithFault([this] { BookSome(); }));
   ExpectEachStepOnce();
+}
+
+// Each plan is cancelled at some moment of its invoice, while a client awaits its end.
+TEST_P(WorkflowFaultsTest, PlansAgreeWithTheLedgerOfTheProvider) {
+  constexpr int kMonths = 4, kPlans = 2 * kMonths * 2;
+  const ActorTypeOptions options{.durable = GetParam() % 2 == 0};
+  registry_.Host<billing::InvoiceActor>(options);
+  registry_.Host<billing::PlanActor>(options);
+  registry_.Host<billing::BooksActor>(options);
+  Begin();
+  billing::provider = "http://" + address_;
+  const auto plan = [this](int number) {
+    return client_->Get<billing::Plan>(std::to_string(number)).WithDeadline(kDeadlineMax);
+  };
+  for (int i = 0; i < kPlans; ++i) cluster_->Await(plan(i).Bill("plan", 0, 7));
+  int cancelled = 0;
+  for (int month = 0; month < kMonths; ++month) {
+    cluster_->Run(absl::Seconds(3));
+    Pass(absl::Hours(30 * 24), absl::ZeroDuration());
+    ASSERT_NO_FATAL_FAILURE(WithFault([&] {
+      for (int i = 0; i < 2; ++i, ++cancelled, ++open_) {
+        auto ended = plan(cancelled).BillResult("plan").AsPromise();
+        tasks_.add(ended.then([] { ADD_FAILURE() << "a plan has completed"; },
+                              [this](kj::Exception&& error) {
+                                EXPECT_EQ(ErrorCodeOf(error), kWorkflowCancelled) << Words(error);
+                                --open_;
+                              }));
+        cluster_->Run(absl::Microseconds(1 + random_.Below(60'000)));
+        tasks_.add(plan(cancelled).CancelWorkflow("plan"));
+      }
+    }));
+    ASSERT_TRUE(cluster_->RunUntil([&] { return open_ == 0; }, absl::Minutes(2)));
+  }
+
+  int64_t total = 0;
+  for (int i = 0; i < kPlans; ++i) {
+    int64_t paid = 0;
+    for (int month = 0; month <= kMonths; ++month) {
+      const std::string key = absl::StrCat(i, "-", month);
+      const std::string status = cluster_->Await(client_->Get<billing::Invoice>(key).Status());
+      const int charges = cashier_->charged["charge " + key + " 7"];
+      const int refunds = cashier_->charged["refund " + key + " 7"];
+      // A charge that may have happened is refunded, too.
+      const bool agrees = status == "paid"   ? charges == 1 && refunds == 0
+                          : status == "void" ? charges <= refunds && refunds <= 1
+                                             : status.empty() && charges + refunds == 0;
+      EXPECT_TRUE(agrees) << key << " is " << status << ": " << charges << ", " << refunds;
+      EXPECT_TRUE(month <= i / 4 + 1 || status.empty()) << key << " follows a cancellation";
+      paid += status == "paid" ? 7 : 0;
+    }
+    EXPECT_EQ(cluster_->Await(plan(i).Paid()), paid) << i;
+    total += paid;
+  }
+  EXPECT_GT(total, 7 * kPlans);
+  EXPECT_EQ(cluster_->Await(client_->Get<billing::Books>("main").Record(0)), total);
+}
+
+// A workflow books five signals, and then leaves the others to its successor.
+TEST_P(WorkflowFaultsTest, EachAnsweredSignalIsReadOnce) {
+  script_ = [](Flow& flow, Agency::Ref partner) -> Task<void> {
+    for (int i = 0; i < 5; ++i) {
+      const auto signal = co_await flow.Receive<Agency::Approve>();
+      co_await partner.Note(signal.text);
+    }
+    flow.ContinueAs().Book(partner, "");
+  };
+  Begin();
+  Book();
+  std::vector<std::string> sent;
+  for (int round = 0; round < 3; ++round) {
+    ASSERT_NO_FATAL_FAILURE(WithFault([&] {
+      for (int i = 0; i < 12; ++i, ++open_) {
+        sent.push_back(std::to_string(sent.size()));
+        auto answered = At().WithDeadline(kDeadlineMax).Approve("1", sent.back()).AsPromise();
+        tasks_.add(answered.then([this] { --open_; }));
+        cluster_->Run(absl::Microseconds(1 + random_.Below(1000)));
+      }
+    }));
+  }
+  ASSERT_TRUE(cluster_->RunUntil([&] { return open_ == 0; }, absl::Minutes(2)));
+  for (int i = 0; i < 60 && Notes("partner").size() < sent.size(); ++i)
+    cluster_->Run(absl::Seconds(1));
+  EXPECT_EQ(Notes("partner"), sent);
 }
 
 TEST_P(WorkflowFaultsTest, TheyGoOnAfterARestore) {
@@ -129,10 +221,10 @@ TEST_P(WorkflowFaultsTest, TheyGoOnAfterARestore) {
 
 TEST_P(WorkflowFaultsTest, AnotherRequestAfterARestoreHasAnotherKey) {
   script_ = [this](Flow& flow, auto) -> Task<void> {
-    const auto decision = co_await flow.Receive<std::string>("approval");
-    WebRequest request = Charge(GetParam() % 2 == 0 ? *decision : "same");
-    if (GetParam() % 2 == 1) request.url += "?for=" + *decision;
-    auto paying = flow.Fetch(request);
+    const auto decision = co_await flow.Receive<Agency::Approve>();
+    WebRequest request = Charge(GetParam() % 2 == 0 ? decision.text : "same");
+    if (GetParam() % 2 == 1) request.url += "?for=" + decision.text;
+    auto paying = Fetch(flow, request);
     co_await paying;
   };
   Begin();

@@ -16,7 +16,7 @@
 
 namespace troupe {
 
-class PorterActor final : public WithWorkflows<Porter, PorterActor>, public WithWatches {
+class PorterActor final : public Porter::Actor, public WithWatches {
  public:
   static Task<void> ByWorkflow(Workflow&, Porter::Ref to) { co_await to.Knock(); }
 

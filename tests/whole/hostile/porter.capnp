@@ -4,9 +4,8 @@
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("troupe");
 using Troupe = import "/troupe/actors/troupe.capnp";
-using import "/troupe/workflows/workflows.capnp".HasWorkflows;
 
-interface Porter extends(HasWorkflows) $Troupe.actor(state = "PorterState") {
+interface Porter $Troupe.actor(state = "PorterState") {
   # The first four have the same parameters, and knock at `to` or watch it.
   byTell @0 (id :Text, to :Porter) -> ();
   byCall @1 (id :Text, to :Porter) -> ();

@@ -9,7 +9,7 @@ class MeterActor final : public Meter::Actor {
   troupe::Task<uint64_t> Add() override { co_return ++state_.value; }
 };
 
-class CourierActor final : public troupe::WithWorkflows<Courier, CourierActor> {
+class CourierActor final : public Courier::Actor {
  public:
   static troupe::Task<void> Deliver(Workflow& flow) {
     for (int i = 0; i < 3; ++i) {

@@ -2,7 +2,6 @@
 @0xe3a94c17b85d20f6;
 
 using Troupe = import "/troupe/actors/troupe.capnp";
-using import "/troupe/workflows/workflows.capnp".HasWorkflows;
 
 interface Till $Troupe.actor() {
   paid @0 () -> ();
@@ -12,7 +11,7 @@ interface Porter $Troupe.actor() {
   who @0 () -> (who :Text);
 }
 
-interface Club extends(Till, HasWorkflows) $Troupe.actor(state = "ClubState") {
+interface Club extends(Till) $Troupe.actor(state = "ClubState") {
   admit @0 (user :Text) -> ();
   isMember @1 (user :Text) -> (is :Bool) $Troupe.readOnly;
   invite @2 (club :Club, parties :List(Party)) -> ();

@@ -27,7 +27,7 @@ class PorterActor final : public Porter::Actor {
   Task<std::string> Who() override { co_return DescribeCaller(context()); }
 };
 
-class ClubActor final : public WithWorkflows<Club, ClubActor> {
+class ClubActor final : public Club::Actor {
  public:
   static Task<void> Plan(Workflow& flow) {
     co_await flow.Sleep(absl::Seconds(20));

@@ -1,0 +1,58 @@
+#include "troupe/workflows/recorded_value.h"
+
+#include "troupe/rpc/status.h"
+
+namespace troupe::recorded {
+namespace {
+
+[[noreturn]] void ThrowCut() { Throw(Failed("a value in the history of a workflow is damaged")); }
+
+}  // namespace
+
+// Seven bits in each byte, the lowest first. The eighth bit says that more follow.
+void PutNumber(uint64_t number, std::string& out) {
+  for (; number >= 0x80; number >>= 7) out += static_cast<char>(number | 0x80);
+  out += static_cast<char>(number);
+}
+
+uint64_t TakeNumber(std::string_view& in) {
+  uint64_t number = 0;
+  for (int shift = 0; shift < 64 && !in.empty(); shift += 7) {
+    const auto byte = static_cast<unsigned char>(in.front());
+    in.remove_prefix(1);
+    number |= uint64_t{byte & 0x7fu} << shift;
+    if (byte < 0x80) return number;
+  }
+  ThrowCut();
+}
+
+void PutText(std::string_view text, std::string& out) {
+  PutNumber(text.size(), out);
+  out += text;
+}
+
+std::string_view TakeText(std::string_view& in) {
+  const uint64_t size = TakeNumber(in);
+  if (size > in.size()) ThrowCut();
+  const std::string_view text = in.substr(0, size);
+  in.remove_prefix(size);
+  return text;
+}
+
+// Whole seconds, and the nanoseconds beyond them. The extreme seconds stand for the infinities.
+void PutDuration(absl::Duration duration, std::string& out) {
+  const int64_t seconds = absl::ToInt64Seconds(absl::Floor(duration, absl::Seconds(1)));
+  PutNumber(static_cast<uint64_t>(seconds), out);
+  if (seconds == INT64_MAX || seconds == INT64_MIN) return;
+  PutNumber(static_cast<uint64_t>(absl::ToInt64Nanoseconds(duration - absl::Seconds(seconds))),
+            out);
+}
+
+absl::Duration TakeDuration(std::string_view& in) {
+  const auto seconds = static_cast<int64_t>(TakeNumber(in));
+  if (seconds == INT64_MAX) return absl::InfiniteDuration();
+  if (seconds == INT64_MIN) return -absl::InfiniteDuration();
+  return absl::Seconds(seconds) + absl::Nanoseconds(static_cast<int64_t>(TakeNumber(in)));
+}
+
+}  // namespace troupe::recorded

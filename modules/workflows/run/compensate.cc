@@ -1,0 +1,59 @@
+#include "troupe/workflows/run/compensate.h"
+
+#include "troupe/actors/channels/letter.h"
+#include "troupe/runtime/fail.h"
+
+namespace troupe::workflows {
+namespace {
+
+Task<void> CallOnce(Steps& steps, std::string arguments, Effect) {
+  std::string_view in = arguments;
+  const CompensatingCall call = recorded::Take<CompensatingCall>(in, kj::Own<CallOrigin>());
+  const ActorId& callee = std::get<0>(call);
+  kj::Own<CallOrigin> origin = steps.Origin();
+  CallOptions options;
+  options.metadata = DecodeEntries(std::get<3>(call));
+  auto called = origin->Call(callee, std::get<1>(call), std::get<2>(call),
+                             Payload::Own(CopyWords(std::string_view(std::get<4>(call)))), options);
+  const Payload results = co_await called;
+  if (in.empty()) co_return;
+  const auto workflow = recorded::Decode<std::pair<uint64_t, std::string>>(in);
+  auto ended = origin->Call(callee, workflow.first, 0, ParamsForResult(workflow.second), options);
+  const Payload outcome = co_await ended;
+}
+
+}  // namespace
+
+Payload ParamsForResult(const std::string& id) {
+  OutgoingMessage message;
+  message.root().initAsAnyStruct(0, 1).getPointerSection()[0].setAs<capnp::Text>(id.c_str());
+  return Payload::Own(message.ToWords());
+}
+
+std::string IdIn(capnp::AnyStruct::Reader params) {
+  const auto pointers = params.getPointerSection();
+  if (pointers.size() == 0) return "";
+  const auto id = pointers[0].getAs<capnp::Text>();
+  return {id.begin(), id.size()};
+}
+
+// A call or a step that has failed has changed nothing, so it can run again. A request is retried
+// within its one step. A function is not, because that would repeat what it has done so far.
+Task<void> Compensate(Steps& steps, Undo undo, Effect effect) {
+  if (undo.kind == Undo::Kind::kCall) undo.run = CallOnce;
+  if (undo.kind == Undo::Kind::kRequest && !undo.run) undo.run = SendRecordedRequest;
+  const bool repeats = undo.kind == Undo::Kind::kCall || undo.kind == Undo::Kind::kStep;
+  for (uint32_t failures = 0;; ++failures) {
+    kj::Promise<void> attempt =
+        kj::evalNow([&]() -> kj::Promise<void> { return undo.run(steps, undo.arguments, effect); });
+    auto outcome = co_await Settled(attempt);
+    if (outcome.ok()) co_return;
+    if (!repeats || failures + 1 == kUndoAttempts ||
+        EffectOfFailedCall(outcome.error()) != Effect::kNone)
+      Throw(outcome.error());
+    auto pause = steps.Sleep(PauseOfUndo(failures), absl::InfinitePast());
+    const std::string nothing = co_await pause;
+  }
+}
+
+}  // namespace troupe::workflows

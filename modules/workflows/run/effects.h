@@ -1,0 +1,75 @@
+// Effects: attempts the open effects of one workflow outside the cluster, and retries them
+// (README.md, W4).
+//
+// Attempts run beside the actor's turns. Their outcomes go into the history between turns, and the
+// workflow then hears them like any other input.
+//
+// Used on the actor's event loop.
+#pragma once
+
+#include <map>
+#include <set>
+
+#include "troupe/workflows/run/history.h"
+
+namespace troupe::workflows {
+
+class Effects {
+ public:
+  class Owner {
+   public:
+    virtual Host& host() const = 0;
+    virtual absl::Time Now() const = 0;
+    virtual kj::Promise<void> StepsAreSafe() = 0;          // No failover forgets the steps so far.
+    virtual void OnAttemptEnd(const std::string& id) = 0;  // Call Store() between turns.
+    virtual void Warn(const char* what, const std::string& id, const std::string& why) = 0;
+
+   protected:
+    ~Owner() = default;
+  };
+
+  struct Open {
+    Step step;
+    std::string key;  // For idempotency.
+    RetryPolicy policy;
+    Attempt attempt;
+    // False only if this object knows that no attempt has left. Attempts are not recorded, so that
+    // is never known for a step that a replay finds.
+    bool may_have_begun = true;
+  };
+
+  explicit Effects(const std::string& id) : id_(id) {}  // `id` outlives this object.
+
+  // ---- In a turn
+  void Add(uint32_t number, Open effect);
+  void GiveUp(uint32_t number);  // Lets a running attempt end, and makes no further one.
+  void Remove(uint32_t number);  // The workflow has heard its outcome.
+  const Step& StepOf(uint32_t number) const { return entries_.at(number).step; }
+  // Returns when the workflow must have a turn, to begin an attempt or in case one gets lost.
+  int64_t NextDue(int64_t now);
+
+  // ---- Between turns
+  bool running() const { return running_ > 0; }
+  void StartDue(Owner& owner);
+  void Store(Owner& owner, Histories& histories);
+
+ private:
+  struct Entry : Open {
+    bool given_up = false;
+    kj::Maybe<kj::Promise<void>> attempting = nullptr;
+    std::optional<Attempted> ended = std::nullopt;
+  };
+
+  Task<void> MakeAttempt(Owner& owner, uint32_t number, Entry& entry);
+  void End(uint32_t number, Entry& entry, Attempted attempted);
+  std::optional<int64_t> NextAttempt(Owner& owner, const Entry& entry) const;
+
+  const std::string& id_;
+  std::map<uint32_t, Entry> entries_;
+  std::set<std::pair<int64_t, uint32_t>> queue_;  // Those that wait for an attempt, by its time.
+  std::vector<uint32_t> ended_;                   // Their attempts have ended, and are not stored.
+  size_t running_ = 0;                            // Attempts that have begun, and are not stored.
+  int64_t lease_end_ = 0;
+};
+
+}  // namespace troupe::workflows

@@ -1,0 +1,110 @@
+// Steps: what the classes of workflow.h need of the engine that runs a workflow. Not for users.
+//
+// Used on the actor's event loop. Values are bytes of recorded_value.h.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <typeinfo>
+#include <vector>
+
+#include "troupe/actors/actor.h"
+#include "troupe/runtime/log.h"
+#include "troupe/workflows/retry_policy.h"
+
+namespace troupe {
+class Host;
+}
+
+namespace troupe::workflows {
+
+class Steps;
+
+// Whether a step has changed something, which decides whether its compensation runs.
+enum class Effect : uint16_t { kUnknown, kTaken, kNone };
+
+// How one attempt of an effect outside the cluster has ended. An attempt may also reject: a FAILED
+// error is final, and any other is retried.
+struct Attempted {
+  std::string value = {};
+  Effect effect = Effect::kTaken;
+  std::shared_ptr<const Error> error = nullptr;              // Null if it has a value.
+  std::optional<absl::Duration> retry_after = std::nullopt;  // If set, the error is temporary.
+};
+struct Earlier {
+  uint32_t failures = 0;  // The attempts that have failed. One that a failover has lost is not.
+  bool may_have_left = false;  // An earlier attempt may have reached the service.
+};
+using Attempt = std::function<kj::Promise<Attempted>(Host& host, std::string key, Earlier earlier)>;
+
+// A compensation. All but `run` and `noted` goes into the history.
+struct Undo {
+  enum class Kind : uint8_t { kCall, kRequest, kStep, kFunction };
+  // Gets the recorded `arguments`, and the effect of the step that it undoes.
+  using Run = std::function<Task<void>(Steps& steps, std::string arguments, Effect effect)>;
+
+  Kind kind;
+  std::string name;      // For people.
+  std::string identity;  // Must be the same in a replay, unlike the arguments.
+  std::string arguments;
+  Run run = nullptr;                 // A call needs none.
+  std::vector<uint32_t> noted = {};  // The steps that have noted it.
+};
+
+class Steps {
+ public:
+  virtual const std::string& id() const = 0;
+  virtual const ActorId& actor() const = 0;
+  virtual const CallMetadata& metadata() const = 0;  // Of the call that has started the workflow.
+  virtual const Log& log() const = 0;
+  virtual void* FindProvided(const std::type_info& type) const = 0;
+  virtual uint32_t history_steps() const = 0;
+  virtual bool HistoryIsLong() const = 0;
+
+  // ---- The origins of refs
+  virtual kj::Own<CallOrigin> Origin() = 0;           // Each call is a step.
+  virtual kj::Own<CallOrigin> LaterOrigin() = 0;      // Each call only describes a compensation.
+  virtual kj::Own<CallOrigin> SuccessorOrigin() = 0;  // A call names the successor.
+
+  // ---- Steps. A replay must pass the same `tag`, `signal` and `what`.
+  virtual std::string RunStep(std::string_view name, std::string_view tag,
+                              kj::FunctionParam<std::string(ActorBase&)> work) = 0;
+  virtual kj::Promise<std::string> Sleep(absl::Duration time, absl::Time until) = 0;  // The later.
+  // `signal` is the id of the struct with the parameters. The result is empty after the limit.
+  virtual kj::Promise<std::string> Receive(uint64_t signal, std::string_view name,
+                                           absl::Duration limit) = 0;
+  virtual kj::Promise<std::string> Perform(std::string name, std::string_view what,
+                                           RetryPolicy policy, Attempt attempt) = 0;
+  // Calls `drop`, which destroys the tasks that have lost a race.
+  virtual void DropLosers(kj::FunctionParam<void()> drop) = 0;
+  virtual bool Patched(std::string_view change) = 0;
+
+  // ---- Compensations. `undo` is null if the user has passed a task that is none.
+  // `step` is the promise of the step that it belongs to, or null.
+  virtual void Note(Undo* undo, kj::_::PromiseNode* step) = 0;
+  virtual void Withdraw(Undo* undo) = 0;
+  virtual void Commit() = 0;
+
+  // Keeps the message with the workflow's results, just before its function ends.
+  virtual void SetResults(std::string message) = 0;
+
+ protected:
+  ~Steps() = default;
+};
+
+// Returns the compensation that `call` stands for, or null if it is no call by a LaterOrigin().
+std::shared_ptr<Undo> UndoOf(kj::_::PromiseNode& call);
+// The Undo::Run of a request, for a workflow whose code no longer gets to note it.
+Task<void> SendRecordedRequest(Steps& steps, std::string arguments, Effect effect);
+
+// A compensation that is refused runs so many times, with these pauses, before it is reported. Its
+// temporary errors are retried for much longer, like those of any step.
+inline constexpr uint32_t kUndoAttempts = 5;
+inline absl::Duration PauseOfUndo(uint32_t failures) { return absl::Seconds(1 << failures); }
+
+bool IsCancelled(const kj::Exception& error);  // True if it is thrown as a Cancelled.
+
+}  // namespace troupe::workflows
