@@ -3,12 +3,14 @@ troupe_layer(actors DEPENDS troupe::membership
   ROOMS names schemas . calls state replication channels activation stateless client shard worker node program
   COLD schemas program
   HEADERS actor.h actor_options.h actor_timer.h any_ref.h async.h call_all.h call_metadata.h
-    call_options.h client.h containers.h declared_error.h embedded_node.h interceptor.h main.h
-    observer.h registry.h stored_structs.h stream.h webhook_request.h who_calls.h
-    names/actor_id.h gateway.capnp.h troupe.capnp.h
-  MODULE_HEADERS actor_hooks.h actor_part.h authorizer.h call_origin.h call_scope.h checks_rows.h
-    client_access.h credentials.h module.h module_context.h node.h node_extension.h provided.h ref.h
-    replica_options.h rows.h type_table.h wake_time.h call.capnp.h calls/any_capability.h calls/generated.h
+    call_options.h client.h containers.h declarations.h declared_error.h embedded_node.h
+    interceptor.h main.h observer.h program_flags.h registry.h stream.h webhook_request.h
+    who_calls.h gateway.capnp.h troupe.capnp.h names/actor_id.h
+  MODULE_HEADERS actor_factory.h actor_hooks.h actor_part.h authorizer.h call_origin.h call_scope.h
+    checks_rows.h client_access.h credentials.h module.h module_context.h node.h node_extension.h
+    observer_place.h provided.h provided_type.h ref.h replica_options.h rows.h send_options.h
+    stored_structs.h type_table.h wake_time.h call.capnp.h calls/any_capability.h
+    calls/generated.h
     calls/ref_message.h names/actor_name.h names/big_endian.h names/child_key.h names/observer_key.h
     names/pool_key.h names/row_id.h names/shard_of.h program/program_command.h program/settings.h
     calls/values.h schemas/unknown_fields.h)

@@ -25,7 +25,6 @@
 #include <string>
 #include <string_view>
 #include <type_traits>
-#include <typeinfo>
 #include <utility>
 
 #include "capnp/any.h"
@@ -36,8 +35,10 @@
 #include "troupe/actors/actor_hooks.h"
 #include "troupe/actors/actor_timer.h"
 #include "troupe/actors/any_ref.h"
+#include "troupe/actors/declarations.h"
 #include "troupe/actors/names/actor_id.h"
 #include "troupe/actors/names/pool_key.h"
+#include "troupe/actors/provided_type.h"
 #include "troupe/actors/ref.h"
 #include "troupe/runtime/error.h"
 #include "troupe/runtime/log.h"
@@ -198,11 +199,15 @@ class ActorContext {
 
   virtual const Log& log() const = 0;
 
-  // Returns the object of class `T` that the program has provided (Main::Provide()), such as its
-  // configuration or a pool of connections. Throws if there is none.
+  // Returns the object of the class `T` that the program has provided (Registry::Provide()), such
+  // as its configuration or a pool of connections. Throws if there is none: see
+  // Declarations::Uses(). The object outlives the actor and its Offload() jobs. All actors of the
+  // node share it, on several threads. troupe does not record what you do with it, so a replay does
+  // that again.
   template <typename T>
   T& Use() const {
-    return *static_cast<T*>(FindProvided(typeid(T)));
+    (void)&internal::kIsUsed<T>;
+    return *static_cast<T*>(FindProvided(ProvidedType::Of<T>()));
   }
 
  private:
@@ -211,7 +216,7 @@ class ActorContext {
   // The const functions leave the actor as it is, but troupe still notes what they do.
   ActorContext& self() const { return const_cast<ActorContext&>(*this); }
 
-  virtual void* FindProvided(const std::type_info& type) const = 0;
+  virtual void* FindProvided(ProvidedType type) const = 0;
   virtual kj::Own<CallOrigin> Origin() = 0;
   virtual kj::Own<CallOrigin> OneWayOrigin() = 0;
   virtual ActorTimer AddTimer(TimerOptions options, ActorTimer::Work work) = 0;

@@ -54,9 +54,8 @@ struct ActorTypeOptions {
   // role has its own shards. The role of a type stays the same for as long as the cluster lives.
   std::string role = "default";
   // An actor object that has had no call for this long is destroyed. The actor's state is kept, and
-  // the next call creates a new object. With zero, idle objects are never destroyed. If not set,
-  // $Troupe.idleTimeout of the interface applies, else kIdleTimeoutDefault.
-  std::optional<absl::Duration> idle_timeout = std::nullopt;
+  // the next call creates a new object. With zero, idle objects are never destroyed.
+  absl::Duration idle_timeout = kIdleTimeoutDefault;
   Supervision supervision = {};
   // A turn that takes longer than this (with a precision of a second) fails: its changes are
   // undone, and the actor continues with the waiting calls. That does not apply to a turn that has
@@ -74,15 +73,20 @@ struct ActorTypeOptions {
   // counts cents instead of euros. A node with a lower version lets the actor's calls wait. New
   // fields need no new version (docs/guide/schemas.md).
   uint32_t state_version = 0;
-  // These two options have the effects of $Troupe.durable and $Troupe.memoryOnly, for types whose
-  // schema is not yours, such as topics. With `durable`, a type does not start empty, whatever its
-  // schema says.
+  // With a data directory (--data-dir), every type is durable: a call is answered once all in-sync
+  // replicas have flushed its change. With `durable`, a node that has none does not start. With
+  // `memory_only`, the state is never written to a disk, and is lost when all nodes with a replica
+  // have ended. What these two and the next decide stays the same for as long as the cluster lives
+  // (docs/guide/durable.md).
   bool durable = false;
   bool memory_only = false;
+  // If all replicas of such an actor are lost, it starts again with empty state. Calls to other
+  // actors then fail with StateLost, until an operator runs `troupe recover`.
+  bool starts_empty = false;
   // How long the answer to a call with an idempotency key is kept (the HTTP header Idempotency-Key,
-  // or a client's CallOptions::id). In that time, a call with the same key gets this answer instead
-  // of running. The answer is kept for at least a minute after the call's deadline. A key takes
-  // about 1 kB of the cluster's memory, and four times its result.
+  // or a ref's WithIdempotencyKey()). In that time, a call with the same key gets this answer
+  // instead of running. The answer is kept for at least a minute after the call's deadline. A key
+  // takes about 1 kB of the cluster's memory, and four times its result.
   absl::Duration idempotency_ttl = absl::Minutes(10);
   // An actor that has had no call for this long is erased, within a further quarter of that time,
   // unless it still has work such as a reminder. At least 5 s. Also limits `idle_timeout`. Needs

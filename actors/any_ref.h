@@ -37,8 +37,8 @@ namespace troupe {
 class AnyRef {
  public:
   AnyRef() = default;
-  AnyRef(kj::Own<CallOrigin> origin, ActorId actor, CallOptions options)
-      : origin_(kj::mv(origin)), actor_(std::move(actor)), options_(options) {}
+  AnyRef(kj::Own<CallOrigin> origin, ActorId actor, SendOptions options)
+      : origin_(kj::mv(origin)), actor_(std::move(actor)), options_(std::move(options)) {}
   AnyRef(kj::Own<CallOrigin> origin, uint64_t type, std::string_view key)
       : origin_(kj::mv(origin)), actor_{type, std::string(key)} {}
   AnyRef(const AnyRef& other);
@@ -68,6 +68,7 @@ class AnyRef {
   capnp::Capability::Client ToCapability() const;
   AnyRef With(std::optional<absl::Duration> deadline) const;
   AnyRef With(std::string_view key, std::string_view value) const;
+  AnyRef WithKey(std::string_view idempotency_key) const;
   std::string ToString(const char* interface) const;
 
  private:
@@ -76,12 +77,31 @@ class AnyRef {
   friend class Started;
   kj::Own<CallOrigin> origin_;
   ActorId actor_;
-  CallOptions options_;
+  SendOptions options_;
 };
 
 // Write an actor's type and key into a message, and read them from a message.
 void WriteActor(const ActorId& actor, schema::ActorRef::Builder out);
 ActorId ReadActor(schema::ActorRef::Reader in);
+
+// What WithIdempotencyKey() returns. It is no ref, so that the key cannot be kept and used for
+// another call by mistake.
+template <typename Ref>
+class [[nodiscard]] OneCall {
+ public:
+  explicit OneCall(Ref ref) : ref_(std::move(ref)) {}
+  const Ref* operator->() && { return &ref_; }
+  template <typename T = Ref>
+  const Ref* operator->() const& {
+    static_assert(sizeof(T) == 0,
+                  "an idempotency key is for one call: write ref.WithIdempotencyKey(key)->Add(1), "
+                  "also for each retry");
+    return nullptr;
+  }
+
+ private:
+  Ref ref_;
+};
 
 template <typename InterfaceType>
 class RefTo : public AnyRef {
@@ -113,6 +133,19 @@ class RefTo : public AnyRef {
   // Throws FAILED if the metadata exceeds a limit.
   typename InterfaceType::Ref WithMetadata(std::string_view key, std::string_view value) const {
     return typename InterfaceType::Ref(With(key, value));
+  }
+
+  // Makes one call with an idempotency key, as the HTTP header Idempotency-Key does:
+  //
+  //   bob.WithIdempotencyKey("payment 17")->Deposit(5);
+  //
+  // If this actor has had a call with the same key and credentials, within idempotency_ttl
+  // (actor_options.h), the call gets that answer instead of running, even in another process. It
+  // fails if that call had other arguments. Throws unless the key has 1 to 256 bytes. Only for
+  // clients, because the calls of an actor take effect once without a key.
+  auto WithIdempotencyKey(std::string_view key) const {
+    using Ref = typename InterfaceType::Ref;
+    return OneCall<Ref>(Ref(WithKey(key)));
   }
 
   // Returns the type and the key, for example "Account/alice".

@@ -10,8 +10,8 @@
 #include "absl/time/time.h"
 #include "kj/async.h"
 #include "kj/refcount.h"
-#include "troupe/actors/call_options.h"
 #include "troupe/actors/names/actor_id.h"
+#include "troupe/actors/send_options.h"
 #include "troupe/rpc/payload.h"
 #include "troupe/runtime/ids.h"
 #include "troupe/runtime/this_thread.h"
@@ -42,11 +42,11 @@ class CallOrigin : public kj::Refcounted {
   // that was sent still runs.
   virtual kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id,
                                     uint16_t method_id, Payload params,
-                                    const CallOptions& options) = 0;
+                                    const SendOptions& options) = 0;
 
   // Like Call(), but needs no promise for a one-way call, or one that ends at once.
   virtual StartedCall Start(const ActorId& target, uint64_t interface_id, uint16_t method_id,
-                            Payload params, const CallOptions& options) {
+                            Payload params, const SendOptions& options) {
     return {.later = Call(target, interface_id, method_id, std::move(params), options)};
   }
 

@@ -26,7 +26,7 @@ class CallScope : public CallOrigin {
   // a replay makes its calls in the same order.
   virtual kj::Promise<void> Sleep(absl::Duration duration) = 0;
 
-  // ---- For the scope of an actor. Calls with a CallOptions::checksum are tentative, and keep
+  // ---- For the scope of an actor. Calls with a SendOptions::checksum are tentative, and keep
   // their deadlines. Any other call is an effect of the method (docs/channels.md).
 
   // Returns the deadline of the method's own call. Returns nothing if the method has had an effect,
@@ -35,7 +35,7 @@ class CallScope : public CallOrigin {
   // Undoes the method, and refuses its call with `why`. Call it to give up because of load, and
   // only while latest() returns a time.
   virtual void RefuseMethod(const kj::Exception& /*why*/) {}
-  // Says that the answered call with this CallOptions::id has changed nothing.
+  // Says that the answered call with this SendOptions::id has changed nothing.
   virtual void NoteNoEffect(const ActorId& /*callee*/, Id128 /*call*/) {}
   // Returns true if an operator has allowed a replay to take the recorded answers, although its
   // calls differ from the recorded ones.

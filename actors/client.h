@@ -11,11 +11,11 @@
 // reach its observers (observer.h). If the cluster was lost and most of its nodes now belong to a
 // new cluster, the client switches to the new cluster. Calls under way then fail with DISCONNECTED.
 //
-// Threads: a client has its own thread, unless it is given the Host of an event loop. With its own,
-// any thread may use Get(), Pool(), Run() and the refs, and the calls of one thread to one actor
-// run in order. Call all other functions on the client's event loop, through Run(). A client with a
-// Host may only be used on the loop of that Host. After fork(), the parent's clients fail in the
-// child, which must make its own. docs/guide/rules.md says what happens if you break such a rule.
+// Threads: a client has its own thread, unless ClientOptions::own_thread is false. Any thread may
+// use that client and its refs, and the calls of one thread to one actor run in order. Only
+// Observe() and Offload() need the client's event loop, which Run() leads to. A client without a
+// thread may only be used on the thread that has made it. After fork(), the parent's clients fail
+// in the child, which must make its own. docs/guide/rules.md says what happens if you break a rule.
 #pragma once
 
 #include <memory>
@@ -30,14 +30,13 @@
 #include "troupe/actors/names/pool_key.h"
 #include "troupe/actors/observer.h"
 #include "troupe/actors/ref.h"
-#include "troupe/membership/map/cluster_state.h"
-#include "troupe/rpc/payload.h"
 #include "troupe/runtime/handoff.h"
-#include "troupe/runtime/host.h"
+#include "troupe/runtime/log.h"
 
 namespace troupe {
 
 class ActorBase;
+class Host;
 
 struct ClientOptions {
   // Addresses of nodes, each as "host:port". At least one must be reachable. If a host name has
@@ -51,19 +50,22 @@ struct ClientOptions {
   // the ref's value is used.
   CallMetadata metadata = {};
   bool fail_fast = false;  // For all calls: see CallOptions.
-  // For a client with its own thread: the directory of its certificates (runtime/certificates.h).
-  std::string certs = {};
+  std::string certs = {};  // The directory with the client's certificates (docs/security.md).
+  // If set, gets the client's log from the level kInfo on, and nothing goes to standard error.
+  LogFunction log_to = nullptr;
+  // If false, the client starts no thread, and its calls move only within Wait(). This is the
+  // fastest client. A thread can have only one such client at a time.
+  bool own_thread = true;
 };
 
 class Client final {
  public:
-  // The first two constructors start the client's own thread. With the third, the client runs on
-  // the event loop of `host`, which must outlive it. Each throws FAILED if `options.nodes` is
-  // empty, or has an entry that is not "host:port". Other errors are reported by Connected() and by
-  // calls to actors.
+  // Throws if `options.nodes` is empty or has an entry that is not "host:port", or if the
+  // certificates cannot be read. Other errors are reported by Connected() and by calls to actors.
   Client(std::initializer_list<std::string> nodes) : Client(ClientOptions{.nodes = nodes}) {}
   explicit Client(ClientOptions options);
-  Client(Host& host, ClientOptions options);
+  // Runs on an event loop of a node or a simulation (docs/guide/modules.md), which must outlive it.
+  Client(Host& loop, ClientOptions options);
   // Calls that are still open fail with DISCONNECTED.
   ~Client();
   KJ_DISALLOW_COPY(Client);
@@ -98,6 +100,20 @@ class Client final {
     return task;
   }
 
+  // Blocks until `task` has ended, and returns its result or throws its error. A client without a
+  // thread runs its event loop meanwhile, so for it, `task` may be any coroutine.
+  template <typename T>
+  T Wait(Task<T> task) {
+    if (thread_ != nullptr) return task.Wait();
+    if constexpr (std::is_void_v<T>) {
+      RunLoop([&](kj::WaitScope& scope) { task.Wait(scope); });
+    } else {
+      std::optional<T> result;
+      RunLoop([&](kj::WaitScope& scope) { result.emplace(task.Wait(scope)); });
+      return *std::move(result);
+    }
+  }
+
   // Creates an observer: an object of this client that actors can call as long as the returned
   // handle exists. The object is a `T` made from `args`. Sends nothing. While this client has no
   // link to a node, calls from actors on that node fail with DISCONNECTED: see Connected(). Any
@@ -111,35 +127,43 @@ class Client final {
     return Observer<T>(kj::mv(place), known, std::move(ref));
   }
 
-  // Return the client's event loop, and the timer of that loop.
-  Host& host();
-  kj::Timer& timer();
-
-  // Resolves once a node has sent the cluster map. Rejects after `limit`. The error message then
-  // says for each node what went wrong.
-  kj::Promise<void> Connected(absl::Duration limit);
-
-  // Asks one node for the data that `troupe status` shows. The root of the result is a
-  // wire::StatusFrame (call.capnp.h). Rejects after `limit`.
-  kj::Promise<Payload> Status(std::string node, absl::Duration limit);
+  // Ends once a node has sent the cluster map. Fails after `limit`. The error message then says for
+  // each node what went wrong.
+  Task<void> Connected(absl::Duration limit);
 
   // Ends the suspension of an actor that has failed too often, so that the actor can run again at
-  // once. Rejects with FAILED if the actor is not suspended.
-  kj::Promise<void> Unsuspend(const ActorId& actor, absl::Duration limit);
+  // once. Fails if the actor is not suspended.
+  Task<void> Unsuspend(const ActorId& actor, absl::Duration limit);
 
-  const SharedMap& map() const;  // The newest cluster map. Null until a node has sent one.
-  // Sets a function that is called on this event loop for every newer cluster map. Replaces the
-  // function of an earlier OnMapChange().
-  void OnMapChange(kj::Function<void(const ClusterState&)> watcher);
+  // Ends after `duration`. A coroutine on the client's event loop waits with this, because it must
+  // not block.
+  Task<void> Sleep(absl::Duration duration);
+
+  // Lets such a coroutine run blocking `work` on another thread, and returns the result.
+  template <typename Work>
+  Task<std::invoke_result_t<Work&>> Offload(Work work) {
+    using Result = std::invoke_result_t<Work&>;
+    if constexpr (std::is_void_v<Result>) {
+      return RunElsewhere(kj::mv(work));
+    } else {
+      auto result = std::make_shared<std::optional<Result>>();
+      return RunElsewhere([result, work = kj::mv(work)]() mutable { result->emplace(work()); })
+          .then([result]() -> Result { return kj::mv(**result); });
+    }
+  }
 
  private:
   friend class ClientAccess;
   class Impl;
+  struct Loop;
   class Thread;
   Impl& impl() const;
-  kj::Own<CallOrigin> Origin();
-  kj::Own<ObserverPlace> AddObserver(uint64_t type, kj::Own<ActorBase> object);
+  kj::Own<CallOrigin> Origin() const;
+  kj::Own<ObserverPlace> AddObserver(uint64_t type, kj::Own<ActorBase> object) const;
   void Post(kj::Function<Task<void>()> work);
+  Task<void> OnLoop(kj::Function<kj::Promise<void>(Impl&)> work);  // For any thread.
+  void RunLoop(kj::FunctionParam<void(kj::WaitScope&)> wait);
+  kj::Promise<void> RunElsewhere(kj::Function<void()> work);
   // Before the first call that uses an interface, sends a hash of the interface's schema to the
   // nodes. So the nodes notice if this program was built from a schema that does not fit theirs.
   template <typename Interface>
@@ -149,7 +173,9 @@ class Client final {
   bool Knows(uint64_t type) const;
   void Know(capnp::InterfaceSchema schema);
 
-  std::unique_ptr<Impl> impl_;  // Null if the client has its own thread, which then owns the Impl.
+  // Exactly one of these is set. The last two have an Impl, too.
+  std::unique_ptr<Impl> impl_;
+  std::unique_ptr<Loop> loop_;
   std::shared_ptr<Thread> thread_;
 };
 

@@ -14,6 +14,9 @@
 #include "troupe/actors/actor.h"
 #include "troupe/actors/call_scope.h"
 #include "troupe/actors/client.h"
+#include "troupe/membership/map/cluster_state.h"
+#include "troupe/rpc/payload.h"
+#include "troupe/runtime/host.h"
 
 namespace troupe {
 
@@ -21,7 +24,20 @@ struct Route;  // Defined in rpc/route.h.
 
 class ClientAccess {
  public:
-  explicit ClientAccess(Client& client) : client_(client) {}
+  explicit ClientAccess(const Client& client) : client_(client) {}
+
+  // Return the client's event loop, and the timer of that loop.
+  Host& host() const;
+  kj::Timer& timer() const { return host().timer(); }
+
+  const SharedMap& map() const;  // The newest cluster map. Null until a node has sent one.
+  // Sets a function that is called for every newer cluster map. Replaces the function of an earlier
+  // OnMapChange().
+  void OnMapChange(kj::Function<void(const ClusterState&)> watcher) const;
+
+  // Asks one node for the data that `troupe status` shows. The root of the result is a
+  // wire::StatusFrame (call.capnp.h). Rejects after `limit`.
+  kj::Promise<Payload> Status(std::string node, absl::Duration limit) const;
 
   // Returns the sender of the client's calls. It can call any method of any actor by their ids.
   kj::Own<CallOrigin> Origin() const { return client_.Origin(); }
@@ -46,7 +62,7 @@ class ClientAccess {
   }
 
  private:
-  Client& client_;
+  const Client& client_;
 };
 
 }  // namespace troupe

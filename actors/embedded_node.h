@@ -11,11 +11,12 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
-#include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "troupe/actors/main.h"
+#include "troupe/runtime/error.h"
 
 namespace troupe {
 
@@ -25,28 +26,29 @@ struct EmbeddedNodeOptions {
   // this, a call that crashes one node is retried on the next. The constructor throws if another
   // node of the process has set this.
   bool handles_crashes = false;
-  // Called on the node's thread if the node has ended without a call of Stop(). `why` is OK if an
-  // operator has told the node to end.
-  std::function<void(const absl::Status& why)> on_end = nullptr;
+  // Called on the node's thread if the node has ended without a call of Stop(). `why` is empty if
+  // an operator has told the node to end.
+  std::function<void(const std::optional<Error>& why)> on_end = nullptr;
 };
 
 class EmbeddedNode {
  public:
   // Returns when the node listens. Throws an Error that names the setting if it cannot start.
   explicit EmbeddedNode(Main main, EmbeddedNodeOptions options = {});
-  ~EmbeddedNode();  // Calls Stop(). Where that cannot wait, the node ends a little later.
+  ~EmbeddedNode();  // Like Stop(), but never throws. Where that cannot wait, the node ends later.
   KJ_DISALLOW_COPY(EmbeddedNode);
 
   const std::string& address() const;  // For a Client, as "host:port".
 
-  // Waits until the node has joined its cluster. Calls need not wait for this. Returns
-  // DeadlineExceeded after `limit`, or why the node has ended.
-  absl::Status WaitUntilReady(absl::Duration limit);
+  // Waits until the node has joined its cluster. Calls need not wait for this. Throws an Error of
+  // the kind kOverloaded after `limit`, and of another kind if the node has ended.
+  void WaitUntilReady(absl::Duration limit);
 
   // Hands the shards over, leaves the cluster, and ends the threads. After `limit`, the node ends
-  // as if it were killed, and the result says so. A worker that an actor blocks is left behind.
-  // Returns FailedPrecondition, and does nothing, in an actor's code or in a child of fork().
-  absl::Status Stop(absl::Duration limit = absl::Minutes(1));
+  // as if it were killed. A worker that an actor blocks is left behind. Throws an Error if the node
+  // has not left in an orderly way, now or before; it has ended even then. In an actor's code or in
+  // a child of fork(), it only throws.
+  void Stop(absl::Duration limit = absl::Minutes(1));
 
  private:
   class Guest;

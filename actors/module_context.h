@@ -97,7 +97,7 @@ class ModuleContext : public ActorContext {
 
   // ---- For modules that run objects by themselves, and so implement or wrap a context
 
-  void* FindProvided(const std::type_info& type) const override = 0;  // Implements Use().
+  void* FindProvided(ProvidedType type) const override = 0;  // Implements Use().
   virtual ParentSide& AsParent() = 0;  // What the actor's children need of their parent.
   ActorTimer AddTimer(TimerOptions options, ActorTimer::Work work) override = 0;
   // Implements Offload(). If `result` is not null, `work` writes its whole result there. A replay

@@ -51,7 +51,8 @@ class Node final {
  public:
   // `machine` must outlive the node. The node hosts those types of `registry` whose role is in
   // MembershipOptions::roles, or all types if no roles are set. If the machine has a data
-  // directory, all of them are durable, except those that are memory-only.
+  // directory, all of them are durable, except those that are memory-only. Throws if an object that
+  // these types use is not provided, or cannot be made.
   Node(Machine& machine, const Registry& registry, NodeOptions options);
   ~Node() noexcept(false);
   KJ_DISALLOW_COPY(Node);

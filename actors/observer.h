@@ -23,20 +23,12 @@
 #include <utility>
 
 #include "kj/memory.h"
+#include "troupe/actors/observer_place.h"
 #include "troupe/actors/ref.h"
 
 namespace troupe {
 
-// The part of a client that receives the calls to one observer. Each Observer owns one.
-class ObserverPlace {
- public:
-  virtual ~ObserverPlace() noexcept(false) = default;
-  virtual const ActorId& name() const = 0;
-  // Destroys the observer's object. If a method of the object is running, the method is cancelled,
-  // and the object is destroyed in the next iteration of the event loop. Waiting and later calls to
-  // the observer fail with DISCONNECTED.
-  virtual void End() = 0;
-};
+class Client;
 
 template <typename T>
 requires HasRef<typename T::ActorInterface>
@@ -45,8 +37,6 @@ class Observer {
   using Interface = typename T::ActorInterface;
 
   Observer() = default;  // An empty handle, without an object.
-  Observer(kj::Own<ObserverPlace> place, T& object, typename Interface::Ref ref)
-      : place_(kj::mv(place)), object_(&object), ref_(std::move(ref)) {}
   Observer(Observer&& other) noexcept
       : place_(kj::mv(other.place_)),
         object_(std::exchange(other.object_, nullptr)),
@@ -68,6 +58,9 @@ class Observer {
   T* operator->() const { return object_; }
 
  private:
+  friend class Client;
+  Observer(kj::Own<ObserverPlace> place, T& object, typename Interface::Ref ref)
+      : place_(kj::mv(place)), object_(&object), ref_(std::move(ref)) {}
   void Drop() {
     object_ = nullptr;
     if (place_.get() != nullptr) place_->End();

@@ -21,8 +21,8 @@ namespace troupe {
 
 class AnyRef;
 
-capnp::Capability::Client ReferTo(kj::Own<CallOrigin> origin, ActorId actor, CallOptions options);
-kj::Own<capnp::ClientHook> HookOf(kj::Own<CallOrigin> origin, ActorId actor, CallOptions options);
+capnp::Capability::Client ReferTo(kj::Own<CallOrigin> origin, ActorId actor, SendOptions options);
+kj::Own<capnp::ClientHook> HookOf(kj::Own<CallOrigin> origin, ActorId actor, SendOptions options);
 
 // Return the actor to which a Cap'n Proto capability refers. Return null or nothing if the
 // capability does not refer to an actor, or is not resolved yet.
@@ -52,9 +52,11 @@ using RefOf = typename internal::RefOf<Interface>::Type;
 template <typename Interface>
 RefOf<Interface> ReferTo(kj::Own<CallOrigin> origin, ActorId actor, CallOptions options = {}) {
   if constexpr (HasRef<Interface>) {
-    return RefOf<Interface>(kj::mv(origin), std::move(actor), options);
+    return RefOf<Interface>(kj::mv(origin), std::move(actor),
+                            SendOptions::From(std::move(options)));
   } else {
-    return ReferTo(kj::mv(origin), std::move(actor), options).template castAs<Interface>();
+    return ReferTo(kj::mv(origin), std::move(actor), SendOptions::From(std::move(options)))
+        .template castAs<Interface>();
   }
 }
 // Returns a ref to the actor with this key. Throws FAILED if the key is reserved (observer_key.h).

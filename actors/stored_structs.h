@@ -3,13 +3,8 @@
 // or has changed its types incompatibly (docs/guide/schemas.md).
 //
 // Host() finds the StateMaps and DiskMaps that are members of the actor's class. For that, it makes
-// and destroys one object of such a class, on its own thread. A class lists any other map, such as
-// one that a method constructs, in a public function:
-//
-//   static void Declare(troupe::StoredStructs& stored) {
-//     stored.Add<Product>("products");  // Its values are structs.
-//     stored.Add("prices");
-//   }
+// and destroys one object of such a class, on its own thread. A class names any other map in its
+// Declarations (declarations.h).
 #pragma once
 
 #include <cstdint>
@@ -35,21 +30,10 @@ inline const bool kSetsHasMaps = (has_maps<Interface> = true);
 }  // namespace internal
 
 struct StoredStructs {
-  // Declares a map whose values are of this Cap'n Proto struct. The overload below declares a map
-  // of other values.
-  template <typename Struct>
-  void Add(std::string name) {
-    by_name.insert_or_assign(name, capnp::Schema::from<Struct>());
-    Add(std::move(name));
-  }
-  void Add(std::string name) { maps.try_emplace(std::move(name)); }
-
-  // Host() calls this. It returns the maps that `ActorClass` declares, and those of an object from
-  // `make`.
+  // Host() calls this. It returns the maps of an object from `make`.
   template <typename ActorClass, typename Factory>
   static StoredStructs Of(Factory& make) {
     StoredStructs out;
-    if constexpr (requires { ActorClass::Declare(out); }) ActorClass::Declare(out);
     if (internal::has_maps<typename ActorClass::ActorInterface>) out.AddMapsOf([&] { make(); });
     return out;
   }
@@ -59,7 +43,7 @@ struct StoredStructs {
                     std::optional<capnp::StructSchema> values);
 
   std::map<std::string, capnp::StructSchema> by_name;
-  std::map<std::string, std::string> maps;  // The code of each map. Empty for a map from Add().
+  std::map<std::string, std::string> maps;  // The code of each map. Empty if only declared.
   // Host() counts the fields of each struct in `by_name`, including those of inner structs.
   std::map<std::string, uint32_t> field_counts;
 

@@ -11,8 +11,11 @@
 #
 # The code generator capnpc-troupe, which the CMake function troupe_schema() runs, reads all
 # annotations, and refuses annotations that are used wrongly. When a node runs, it reads the
-# annotations readOnly, idleTimeout, durable, memoryOnly and startsEmpty from the schema that is
-# compiled into the program. So these annotations also work without capnpc-troupe.
+# annotation readOnly from the schema that is compiled into the program, so that one also works
+# without capnpc-troupe.
+#
+# A schema says what callers and stored data rely on. How a program keeps and runs the actors of a
+# type is not set here, but in ActorTypeOptions (actor_options.h).
 
 @0xd8a5f9c3b1e04672;
 
@@ -57,28 +60,9 @@ annotation deadline @0x97d3f1a86c2e4b05 (method) :Timeout;
 # is made. At most 5 minutes. The caller can set another deadline. Only generated refs use the
 # annotation. Calls by a plain Cap'n Proto client have a deadline of 30 s.
 
-annotation idleTimeout @0x8f61d2c95be7a340 (interface) :Timeout;
-# An actor that nobody has called for its idleTimeout is removed from memory until it is called
-# again. The actor's state is kept. If the program that hosts the type sets
-# ActorTypeOptions::idle_timeout, that value is used instead.
-
 struct Timeout {
   milliseconds @0 :UInt32;
 }
-
-annotation durable @0xf30a7bd1524e9c68 (interface) :Void;
-# Nodes that host such a type do not start without a data directory (--data-dir). With one, every
-# type is durable unless it is memoryOnly: a call is answered once all in-sync replicas have flushed
-# the change, so the change survives even if all machines lose power. See docs/guide/durable.md,
-# also for the next two annotations. What they decide cannot change during the life of a cluster.
-
-annotation memoryOnly @0x9b5e3c7a1d84f260 (interface) :Void;
-# The state of such an actor is never written to the data directories. It is lost when all nodes
-# with a replica have ended.
-
-annotation startsEmpty @0xc47d29e6b0a3158f (interface) :Void;
-# If all replicas of such an actor are lost, it starts again with empty state. Calls to other actors
-# then fail with StateLost, until an operator runs `troupe recover`.
 
 annotation reader @0xd3b8e61f7a4c9025 (param, struct) :Void;
 # Parameters, results and state are plain C++ values, which are copied out of their message. For

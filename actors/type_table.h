@@ -55,10 +55,9 @@ struct ActorType {
   std::map<uint16_t, std::string> rights;
   std::function<kj::Own<ActorBase>()> make;
   ActorTypeOptions options;
-  absl::Duration idle_timeout = kIdleTimeoutDefault;  // From `options`, the schema or the default.
+  absl::Duration idle_timeout = kIdleTimeoutDefault;  // From `options`, at most expire_after.
   bool has_state = true;                              // True if the class has a Save().
-  // These are set by the schema's annotations of the same names, or by `options`. OnDisk() makes
-  // further types durable.
+  // These begin as those of `options`. OnDisk() makes further types durable.
   bool durable = false;
   bool memory_only = false;
   bool starts_empty = false;
@@ -74,6 +73,7 @@ struct ActorType {
   capnp::InterfaceSchema interface;
   std::optional<capnp::StructSchema> state;  // The struct for the state, if the actor has one.
   StoredStructs stored;
+  std::vector<ProvidedType> uses;  // Those that the class declares.
   std::vector<MethodError> errors;
   // Calls the static function of one of the type's workflows. Null if the type has none.
   Task<void> (*call_workflow)(workflows::Steps& steps, uint64_t interface_id, uint16_t method_id,
@@ -131,12 +131,24 @@ class TypeTable {
     using State = std::remove_pointer_t<decltype(StateOf(static_cast<const ActorClass*>(nullptr)))>;
     if constexpr (!std::is_void_v<State>) type.state = capnp::Schema::from<State>();
     type.stored = std::move(stored);
+    if constexpr (requires { &ActorClass::Declare; }) {
+      Declarations declared;
+      ActorClass::Declare(declared);
+      AddDeclared(declared, type);
+    }
     if constexpr (requires { Interface::Actor::ListErrors(type.errors); })
       Interface::Actor::ListErrors(type.errors);
     if constexpr (requires { &Interface::Actor::template CallWorkflow<ActorClass>; })
       type.call_workflow = &Interface::Actor::template CallWorkflow<ActorClass>;
     Add(capnp::Schema::from<typename ActorClass::ActorInterface>(), std::move(type));
   }
+
+  const std::shared_ptr<const Provided>& provided() const { return provided_; }
+  // Calls those functions of Provide() that have not run yet, and throws if one fails. A Node does
+  // this for its own copy. Call it before if several nodes should share the objects.
+  void MakeProvided();
+  // Throws if a class has declared that it uses an object which is not provided.
+  void RequireProvided() const;
 
   // Sets ActorTypeOptions::drop_unknown_fields. Returns false if no type has this name.
   bool DropUnknownFields(const std::string& type_name);
@@ -172,6 +184,8 @@ class TypeTable {
   const Registry& AsRegistry() const;
 
   void Add(capnp::InterfaceSchema schema, ActorType type);
+  static void AddDeclared(const Declarations& declared, ActorType& type);
+  void SetProvided(Provided provided);
   void AddModule(std::shared_ptr<Module> module);
   void ListFrameworkMethods();
 
@@ -180,7 +194,7 @@ class TypeTable {
   std::vector<std::shared_ptr<Module>> modules_;
   std::shared_ptr<const FrameworkMethods> framework_methods_;
   std::shared_ptr<Interceptors> interceptors_ = std::make_shared<Interceptors>();
-  std::shared_ptr<Provided> provided_ = std::make_shared<Provided>();
+  std::shared_ptr<const Provided> provided_ = std::make_shared<const Provided>();
 };
 
 }  // namespace troupe

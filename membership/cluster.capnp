@@ -99,7 +99,7 @@ struct HostedType $Codec.type("HostedType") {
   role @2 :Text = "default";    # The actors of this type are in the shards of this role.
   durable @3 :Bool;             # Its actors are kept on disk.
   retired @4 :Bool;             # True if nodes may stop hosting the type (P1.12).
-  startsEmpty @5 :Bool;         # It has the annotation `startsEmpty` (actors/troupe.capnp).
+  startsEmpty @5 :Bool;         # See ActorTypeOptions::starts_empty.
 }
 
 struct OutlinedType $Codec.type("HostedType") {

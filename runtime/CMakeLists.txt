@@ -5,11 +5,10 @@ troupe_layer(runtime ROOMS . tls os
   DEPENDS CapnProto::kj-async CapnProto::kj absl::status absl::statusor absl::strings absl::time
           absl::flat_hash_map absl::flat_hash_set absl::hash absl::synchronization absl::symbolize
           PkgConfig::UV Threads::Threads CapnProto::kj-tls OpenSSL::SSL OpenSSL::Crypto
-  HEADERS certificates.h error.h flags.h ids.h kj_time.h log.h task.h tasks.h
-    uv_machine.h version.h
-  MODULE_HEADERS backoff.h clock.h cluster_clock.h fail.h hashed_id.h host.h json_text.h
-    log_throttle.h machine_disk.h network.h printable.h random.h read_file.h reread.h
-    service_budget.h socket_address.h)
+  HEADERS error.h ids.h log.h task.h version.h
+  MODULE_HEADERS backoff.h certificates.h clock.h cluster_clock.h fail.h flags.h hashed_id.h host.h
+    json_text.h kj_time.h log_throttle.h machine_disk.h network.h printable.h random.h read_file.h
+    reread.h service_budget.h socket_address.h tasks.h thread_owner.h uv_machine.h)
 # A program keeps only the functions of troupe that it uses.
 target_link_options(troupe_runtime INTERFACE -Wl,--gc-sections)
 if(TROUPE_COMPAT)

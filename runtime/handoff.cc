@@ -1,6 +1,7 @@
 #include "troupe/runtime/handoff.h"
 
 #include "troupe/runtime/fail.h"
+#include "troupe/runtime/thread_owner.h"
 
 namespace troupe {
 namespace {
@@ -14,7 +15,7 @@ Completion& Needed(Completion* completion) {
   if (completion != nullptr) return *completion;
   Throw(
       KJ_EXCEPTION(FAILED,
-                   "this task belongs to an event loop: use co_await or Wait(wait_scope), or make "
+                   "this task belongs to an event loop: use co_await or client.Wait(task), or make "
                    "the call by a Client that has its own thread"));
 }
 
@@ -23,7 +24,7 @@ Completion& Needed(Completion* completion) {
 Completion& Completion::Past() {
   static Completion* const past = [] {
     auto* made = new Completion;  // Is never destroyed, because threads may outlive main().
-    made->Set();
+    made->set_ = true;
     return made;
   }();
   return *past;
@@ -33,6 +34,7 @@ void Completion::Set() {
   std::unique_lock lock(mutex_);
   set_ = true;
   auto callback = std::exchange(callback_, nullptr);
+  if (callback == nullptr) owner_ = ThreadOwner::Current();
   lock.unlock();
   changed_.notify_all();
   KJ_IF_MAYBE (waiting, callback) RunCallback(*waiting);
@@ -54,6 +56,7 @@ void Completion::Then(kj::Function<void()> callback) {
   std::unique_lock lock(mutex_);
   if (!set_) return (void)(callback_ = kj::mv(callback));
   lock.unlock();
+  const ThreadOwner::Scope scope(owner_);
   RunCallback(callback);
 }
 

@@ -15,6 +15,8 @@
 
 namespace troupe {
 
+struct ThreadOwner;
+
 class Completion {
  public:
   static Completion& Past();  // Returns a completion that is set already.
@@ -35,6 +37,7 @@ class Completion {
   std::condition_variable changed_;
   bool set_ = false;
   kj::Maybe<kj::Function<void()>> callback_;
+  std::shared_ptr<const ThreadOwner> owner_;  // Its log gets the exception of a late callback.
 };
 
 namespace internal {

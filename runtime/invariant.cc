@@ -4,7 +4,7 @@
 #include <cstdlib>
 
 #include "absl/strings/str_join.h"
-#include "troupe/runtime/log.h"
+#include "troupe/runtime/thread_owner.h"
 
 namespace troupe {
 
@@ -21,9 +21,9 @@ void internal::AbortForInvariant(const char* file, int line, const char* conditi
   an_invariant_is_broken = true;
   const std::string shown =
       values.size() == 0 ? "" : absl::StrCat(names, " = ", absl::StrJoin(values, ", "));
-  Log(StandardErrorLog(), "troupe")
-      .Error("an invariant is broken, so the process ends; this is a bug in troupe",
-             {{"at", absl::StrCat(file, ":", line)}, {"condition", condition}, {"values", shown}});
+  ThreadOwner::CurrentLog().Error(
+      "an invariant is broken, so the process ends; this is a bug in troupe",
+      {{"at", absl::StrCat(file, ":", line)}, {"condition", condition}, {"values", shown}});
   std::abort();
 }
 

@@ -83,14 +83,15 @@ void AppendValue(std::string& line, std::string_view value) {
   line += '"';
 }
 
-class StandardError final : public LogSink {
+// Limits the warnings and errors of each event. Clients can cause many kinds of them, and must not
+// be able to fill the disk.
+class ThrottledSink : public LogSink {
  public:
-  bool Wants(LogLevel level) const override {
-    return level >= least_.load(std::memory_order_relaxed);
-  }
+  bool Wants(LogLevel level) const final { return level >= least_.load(std::memory_order_relaxed); }
+  void SetLeast(LogLevel least) { least_.store(least, std::memory_order_relaxed); }
 
   void Write(LogLevel level, std::string_view node, std::string_view event,
-             std::span<const LogField> fields) override {
+             std::span<const LogField> fields) final {
     const std::optional<uint64_t> left_out = level < LogLevel::kWarning ? 0 : Admit(event);
     if (!left_out) return;
     std::vector<LogField> counted;
@@ -99,42 +100,55 @@ class StandardError final : public LogSink {
       counted.insert(counted.end(), fields.begin(), fields.end());
       fields = counted;
     }
-    std::string line = format() == LogFormat::kJson ? JsonLine(level, node, event, fields)
-                                                    : TextLine(level, node, event, fields);
-    line += '\n';
-    Put(line);
+    WriteAdmitted({level, node, event, fields});
   }
 
-  LogFormat format() const { return format_.load(std::memory_order_relaxed); }
-  void SetFormat(LogFormat format) { format_.store(format, std::memory_order_relaxed); }
-  void SetLeast(LogLevel least) { least_.store(least, std::memory_order_relaxed); }
-
  private:
-  // If poll() reports that a pipe has room, the pipe accepts this many bytes without blocking.
-  static constexpr size_t kLineMax = PIPE_BUF;
+  virtual void WriteAdmitted(const LogLine& line) = 0;
 
-  // Limits the lines of each event. Clients can cause many kinds of warnings, and must not be able
-  // to fill the disk with them.
   std::optional<uint64_t> Admit(std::string_view event) {
     const auto steady = absl::FromChrono(std::chrono::steady_clock::now().time_since_epoch());
     return throttles_.Admit(event, absl::UnixEpoch() + steady);
   }
 
-  static std::string TextLine(LogLevel level, std::string_view node, std::string_view event,
-                              std::span<const LogField> fields) {
-    std::string line = TimeOfLine() + ' ';
-    line += Mark(level);
-    for (std::string_view part : {node, event}) {
-      line += ' ';
-      line += part;
+  EventThrottles throttles_{100};
+  std::atomic<LogLevel> least_{LogLevel::kInfo};
+};
+
+class FunctionSink final : public ThrottledSink {
+ public:
+  explicit FunctionSink(LogFunction function) : function_(std::move(function)) {}
+
+ private:
+  void WriteAdmitted(const LogLine& line) override {
+    try {
+      function_(line);
+    } catch (...) {
+      // There is no other log that could report this.
     }
-    for (const LogField& field : fields) {
-      line += ' ';
-      line += field.key;
-      line += '=';
-      AppendValue(line, field.value);
-    }
-    line = Printable(std::string_view(line).substr(0, kLineMax));
+  }
+
+  const LogFunction function_;
+};
+
+class StandardError final : public ThrottledSink {
+ public:
+  LogFormat format() const { return format_.load(std::memory_order_relaxed); }
+  void SetFormat(LogFormat format) { format_.store(format, std::memory_order_relaxed); }
+
+ private:
+  // If poll() reports that a pipe has room, the pipe accepts this many bytes without blocking.
+  static constexpr size_t kLineMax = PIPE_BUF;
+
+  void WriteAdmitted(const LogLine& line) override {
+    Put((format() == LogFormat::kJson ? JsonLine(line.level, line.node, line.event, line.fields)
+                                      : TextLine(line)) +
+        '\n');
+  }
+
+  static std::string TextLine(const LogLine& in) {
+    std::string line = absl::StrCat(TimeOfLine(), " ", Mark(in.level), " ", Printable(in.node), " ",
+                                    in.ToString());
     if (line.size() < kLineMax) return line;
     size_t end = kLineMax - 4;
     while ((line[end] & 0xc0) == 0x80) --end;  // Keeps UTF-8 characters whole.
@@ -185,10 +199,8 @@ class StandardError final : public LogSink {
     WriteLine(line);
   }
 
-  EventThrottles throttles_{100};
   std::mutex mutex_;
   uint64_t lost_ = 0;
-  std::atomic<LogLevel> least_{LogLevel::kInfo};
   std::atomic<LogFormat> format_{LogFormat::kText};
 };
 
@@ -199,6 +211,23 @@ StandardError& Sink() {
 }
 
 }  // namespace
+
+std::string LogLine::ToString() const {
+  std::string text(event);
+  for (const LogField& field : fields) {
+    text += ' ';
+    text += field.key;
+    text += '=';
+    AppendValue(text, field.value);
+  }
+  return Printable(text);
+}
+
+std::shared_ptr<LogSink> MakeLogSink(LogFunction function, LogLevel least) {
+  auto sink = std::make_shared<FunctionSink>(std::move(function));
+  sink->SetLeast(least);
+  return sink;
+}
 
 LogSink& StandardErrorLog() { return Sink(); }
 

@@ -5,6 +5,7 @@
 // fields.
 #pragma once
 
+#include <functional>
 #include <initializer_list>
 #include <memory>
 #include <span>
@@ -28,6 +29,23 @@ struct LogField {
   std::string value;
 };
 
+// One line of a log. It is valid only during the call of the LogFunction that gets it.
+struct LogLine {
+  // Returns "event key=value ...", with quotes where needed, and without control characters. The
+  // time, the level and the node are left to your log.
+  std::string ToString() const;
+
+  LogLevel level;
+  std::string_view node;  // The name of the node or client.
+  std::string_view event;
+  std::span<const LogField> fields;
+};
+
+// A program's own log, for Main::LogTo() and ClientOptions::log_to. Several threads call it at
+// once. They are event loops, so it must not block for long, nor call into troupe. If it throws,
+// the line is lost.
+using LogFunction = std::function<void(const LogLine&)>;
+
 // The destination of log lines. Implementations are thread-safe and never throw.
 class LogSink {
  public:
@@ -36,6 +54,9 @@ class LogSink {
   virtual void Write(LogLevel level, std::string_view node, std::string_view event,
                      std::span<const LogField> fields) = 0;
 };
+
+// Returns a sink that passes the lines from the level `least` on to `function`.
+std::shared_ptr<LogSink> MakeLogSink(LogFunction function, LogLevel least);
 
 // Writes to standard error. As text, a line has the form "time level node event key=value ...". The
 // time is in UTC (RFC 3339), and values with blanks are quoted. As JSON, each

@@ -12,6 +12,7 @@
 #include "kj/debug.h"
 #include "troupe/runtime/host.h"
 #include "troupe/runtime/thread_name.h"
+#include "troupe/runtime/thread_owner.h"
 #include "troupe/runtime/user_threads.h"
 
 namespace troupe {
@@ -85,7 +86,7 @@ WorkPool::~WorkPool() noexcept {
 
 kj::Promise<void> WorkPool::Run(Host& host, kj::Function<void()> work) {
   auto job = std::make_shared<Job>();
-  job->work = kj::mv(work);
+  job->work = kj::Function<void()>(ThreadOwner::Inherit(kj::mv(work)));
   job->host = &host;
   {
     std::lock_guard lock(state_->mutex);

@@ -34,7 +34,7 @@ ActorId FindActor(const std::string& name, const ClusterState& map) {
 void PrintActors(Connection& connection, const CallCommand& command, const ListFlags& list,
                  const ActorId& start) {
   Client& client = connection.client;
-  const SharedMap map = client.map();
+  const SharedMap map = ClientAccess(client).map();
   JsonCalls calls(
       ClientAccess(client).Origin(), [map] { return map; }, nullptr);
   const auto schema = calls.SchemaOf(start.type).wait(connection.wait_scope());
@@ -48,7 +48,7 @@ void PrintActors(Connection& connection, const CallCommand& command, const ListF
     query.limit = std::min<uint64_t>(left, list.state ? 5000 : kPageActorsMax);
     const ActorPage page = ActorQueries(client)
                                .List(start.type, query, OptionsOf(command))
-                               .wait(connection.wait_scope());
+                               .Wait(connection.wait_scope());
     std::string lines;
     for (const ListedActor& actor : page.actors) {
       lines += command.cluster.json ? JsonOf(actor, query, *schema, *map).text()
@@ -68,7 +68,7 @@ int EraseActors(Connection& connection, const CallCommand& command) {
   constexpr size_t kErasedAtOnce = 256;
   std::vector<ActorId> actors;  // A wrong name ends the command before any is erased.
   for (size_t i = 1; i < command.words.size(); ++i)
-    actors.push_back(FindActor(command.words[i], *connection.client.map()));
+    actors.push_back(FindActor(command.words[i], *ClientAccess(connection.client).map()));
   int code = 0;
   std::deque<kj::Promise<bool>> open;
   for (size_t done = 0; done < actors.size(); ++done, open.pop_front()) {
@@ -135,7 +135,7 @@ int RunActorsCommand(const std::vector<std::string>& arguments, const ModuleComm
 
   Connection connection(command.cluster);
   if (command.words[0] == "rm") return EraseActors(connection, command);
-  const ActorId start = FindActor(command.words[1], *connection.client.map());
+  const ActorId start = FindActor(command.words[1], *ClientAccess(connection.client).map());
   if (command.words[0] == "workflows")
     return modules.print_workflows(connection, command, {.prefix = start.key, .where = list.where},
                                    start.type);
@@ -146,7 +146,7 @@ int RunActorsCommand(const std::vector<std::string>& arguments, const ModuleComm
   const uint64_t count =
       ActorQueries(connection.client)
           .Count(start.type, {.prefix = start.key, .where = list.where}, OptionsOf(command))
-          .wait(connection.wait_scope());
+          .Wait(connection.wait_scope());
   std::cout << (command.cluster.json ? Json::Object({{"count", count}}) : Json(count)).text()
             << std::endl;
   return 0;

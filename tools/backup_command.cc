@@ -15,6 +15,7 @@
 #include "connection.h"
 #include "operator_command.h"
 #include "progress.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/ops/backup/backup_directory.h"
 #include "troupe/ops/backup/backup_stream.h"
@@ -145,11 +146,11 @@ int BackUpToDirectory(const BackupRequest& request, const BlobSupport& support) 
   Progress progress;
   // The event loop must keep the connections alive while a large backup is read.
   const auto offload = [&connection](kj::Function<void()> work) {
-    connection.client.host().Offload(kj::mv(work)).wait(connection.wait_scope());
+    ClientAccess(connection.client).host().Offload(kj::mv(work)).wait(connection.wait_scope());
   };
   std::optional<BackupWriter> writer;
   progress.Begin("checking the directory");
-  offload([&, cluster = connection.client.map()->cluster] {
+  offload([&, cluster = ClientAccess(connection.client).map()->cluster] {
     using enum BackupWriter::Kind;
     writer.emplace(request.path, cluster, request.full ? kFull : kChanges);
   });
@@ -195,14 +196,17 @@ int BackUpToPipe(const BackupRequest& request, const BlobSupport& support) {
   // take the end of its input for the end of the backup, and store half of one.
   const auto upload = uploads ? StartUpload(request.pipe_to, pipe) : nullptr;
   const std::string name = uploads ? request.pipe_to.front() : "the standard output";
-  stream.emplace(connection.client.host(), kj::mv(pipe), "to " + name);
+  stream.emplace(ClientAccess(connection.client).host(), kj::mv(pipe), "to " + name);
   const auto blobs = support.CopierTo(*stream, connection.client, progress);
   const auto [info, actors] = Export(connection, request.options, *stream, *blobs, progress);
   progress.Begin("waiting for " + name);
   stream->Finish(info, blobs->copied()).wait(connection.wait_scope());
   if (upload != nullptr) {
     while (!upload->ended())
-      connection.client.timer().afterDelay(kLookAtUploadEvery).wait(connection.wait_scope());
+      ClientAccess(connection.client)
+          .timer()
+          .afterDelay(kLookAtUploadEvery)
+          .wait(connection.wait_scope());
     if (const int status = upload->End(); status != 0)
       throw Failed(
           absl::StrCat("the backup is not stored, because ", name, " ", HowItEnded(status)));
@@ -250,7 +254,7 @@ int Restore(const ClusterAccess& cluster, const BackupSource& source, RestoreOpt
   const BackupOnDisk stored = OpenBackup(source, progress);
   Connection connection(cluster);
   if (!only.empty()) {
-    const auto actor = ActorNamed(only, *connection.client.map());
+    const auto actor = ActorNamed(only, *ClientAccess(connection.client).map());
     if (!actor.ok()) return RefuseArguments(actor.status());
     options.only = *actor;
   }
@@ -270,7 +274,7 @@ int Restore(const ClusterAccess& cluster, const BackupSource& source, RestoreOpt
   progress.End();
   if (only.empty() && actors + calls + skipped_shards == 0 && left_out.empty() &&
       source.path != stored.file->path() && source.path != kPipePath &&
-      backup.info.cluster == connection.client.map()->cluster) {
+      backup.info.cluster == ClientAccess(connection.client).map()->cluster) {
     throw Failed(absl::StrCat("the newest backup, ", stored.file->path(),
                               ", has no actors, and this cluster has made it itself. To restore "
                               "a cluster that was lost, name the last file from before the loss"));

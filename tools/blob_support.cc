@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -23,7 +24,7 @@ class RefusingCopier final : public BlobCopier {
  private:
   // A backup takes only durable blobs, and these are on the nodes that have a data directory.
   Task<void> RequireNoBlobNode() {
-    const SharedMap map = client_.map();
+    const SharedMap map = ClientAccess(client_).map();
     for (const NodeEntry& node : map->nodes) {
       if (node.state == NodeState::kLeft || node.storage.IsZero()) continue;
       if (!std::ranges::binary_search(node.types, kTypeOfBlobNodes)) continue;

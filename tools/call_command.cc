@@ -96,10 +96,10 @@ int RunCallCommand(const std::string& name, const std::vector<std::string>& argu
   Connection connection(command->cluster, OptionsOf(*command).metadata);
   auto& wait = connection.wait_scope();
   Client& client = connection.client;
-  const ClusterState& map = *client.map();
+  const ClusterState& map = *ClientAccess(client).map();
   JsonCalls calls(
-      ClientAccess(client).Origin(), [&client] { return client.map(); }, nullptr);
-  const CallOptions options = OptionsOf(*command);
+      ClientAccess(client).Origin(), [&client] { return ClientAccess(client).map(); }, nullptr);
+  const SendOptions options = SendOptions::From(OptionsOf(*command));
 
   if (name == "schema" && command->words.empty()) {
     std::cout << ListTypesOf(map, command->cluster.json) << std::endl;

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "troupe/actors/client_access.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -23,10 +24,11 @@ Connection::Connection(const ClusterAccess& cluster, CallMetadata metadata)
                                   .cluster_name = cluster.cluster_name,
                                   .name = "troupe",
                                   .metadata = std::move(metadata)}) {
-  const absl::Time begun = client.host().clock().Now();
-  client.Connected(kConnectLimit).wait(machine->wait_scope());
+  const absl::Time begun = ClientAccess(client).host().clock().Now();
+  client.Connected(kConnectLimit).Wait(machine->wait_scope());
   // A relay needs a second handshake. Errors show the limit, so it is a round number.
-  link_time = absl::Floor(2 * (client.host().clock().Now() - begun), absl::Milliseconds(100));
+  link_time =
+      absl::Floor(2 * (ClientAccess(client).host().clock().Now() - begun), absl::Milliseconds(100));
 }
 
 }  // namespace troupe

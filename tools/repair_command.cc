@@ -6,6 +6,7 @@
 #include "connection.h"
 #include "troupe/actors/client_access.h"
 #include "troupe/http/json/json_repairs.h"
+#include "troupe/queries/client/from_node.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/printable.h"
 
@@ -96,8 +97,8 @@ int RunRepairCommand(const std::string& name, const std::vector<std::string>& ar
   Connection connection(cluster);
   Client& client = connection.client;
   JsonCalls calls(
-      ClientAccess(client).Origin(), [&client] { return client.map(); }, nullptr);
-  RepairReport report = Repair(client, request).wait(connection.wait_scope());
+      ClientAccess(client).Origin(), [&client] { return ClientAccess(client).map(); }, nullptr);
+  RepairReport report = Repair(client, request).Wait(connection.wait_scope());
   report = WithParamsAsJson(calls, std::move(report)).wait(connection.wait_scope());
   std::cout << (cluster.json ? JsonOfRepair(request.subject, report).text() + "\n"
                              : RepairAsText(request, report))

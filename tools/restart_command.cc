@@ -99,7 +99,7 @@ class RollingRestart {
              node.answer.trouble.empty() && report_.nodes.size() >= 3 &&
              std::ranges::all_of(report_.nodes,
                                  [&](auto& other) { return &other == &node || is_well(other); }) &&
-             ShardsCanSpare(*connection_.client.map(), node.boot);
+             ShardsCanSpare(*ClientAccess(connection_.client).map(), node.boot);
     };
     bool said = false;
     const bool ready = Await([&] {
@@ -172,7 +172,10 @@ class RollingRestart {
 
   // Waits a moment, and renews report_.
   void Look() {
-    connection_.client.timer().afterDelay(ToKj(kLookEvery)).wait(connection_.wait_scope());
+    ClientAccess(connection_.client)
+        .timer()
+        .afterDelay(ToKj(kLookEvery))
+        .wait(connection_.wait_scope());
     report_ = Ask();
     if (!watches() || restarted_.empty()) return;
     if (const auto crash = judge_.FindCrash(report_)) ThrowHarm(*crash);

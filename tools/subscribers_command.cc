@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "connection.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/patterns/topic.capnp.h"
 #include "troupe/patterns/topics/named_key.h"
@@ -76,7 +77,7 @@ int RunSubscribersCommand(const std::string& name, const std::vector<std::string
   if (!read.ok()) return RefuseArguments(read);
 
   Connection connection(cluster);
-  const SharedMap map = connection.client.map();
+  const SharedMap map = ClientAccess(connection.client).map();
   const ActorId topic = TopicOrThrow(words[0], *map);
   std::vector<ListedSubscriber> listed;
   if (removes) {

@@ -73,8 +73,8 @@ int RunTraceCommand(const std::vector<std::string>& arguments) {
   auto& wait_scope = connection.wait_scope();
   Client& client = connection.client;
   JsonCalls calls(
-      ClientAccess(client).Origin(), [&client] { return client.map(); }, nullptr);
-  auto found = ActorNamed(name, *client.map());
+      ClientAccess(client).Origin(), [&client] { return ClientAccess(client).map(); }, nullptr);
+  auto found = ActorNamed(name, *ClientAccess(client).map());
   if (!found.ok()) throw Failed(std::string(found.status().message()));
   ActorId actor = *std::move(found);
   actor.key = UserKey(actor.key);
@@ -110,7 +110,7 @@ int RunTraceCommand(const std::vector<std::string>& arguments) {
       }
       std::cout << (cluster.json ? JsonText(shown) : Printable(Text(shown))) << std::endl;
     }
-    client.timer().afterDelay(ToKj(kAskEvery)).wait(wait_scope);
+    ClientAccess(client).timer().afterDelay(ToKj(kAskEvery)).wait(wait_scope);
   }
   return 0;
 }

@@ -31,6 +31,7 @@
 #include "top_command.h"
 #include "trace_command.h"
 #include "troupe/actors/client.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/ops/status/findings.h"
 #include "troupe/ops/status/status_report.h"
@@ -179,9 +180,9 @@ int ResumeActor(const StatusRequest& request) {
   Connection connection(request.cluster);
   auto& wait_scope = connection.machine->wait_scope();
   Client& client = connection.client;
-  const auto actor = ActorNamed(request.actor, *client.map());
+  const auto actor = ActorNamed(request.actor, *ClientAccess(client).map());
   if (!actor.ok()) throw Failed(std::string(actor.status().message()));
-  client.Unsuspend(*actor, kResumeLimit).wait(wait_scope);
+  client.Unsuspend(*actor, kResumeLimit).Wait(wait_scope);
   std::cout << request.actor << " is tried again with its next call, timer or reminder"
             << std::endl;
   return 0;

@@ -49,13 +49,13 @@ class CallOrigins::TurnOrigin final : public CallOrigin {
   CallOrigins* calls() const { return calls_; }  // Null after Detach().
 
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
-                            Payload params, const CallOptions& options) override {
+                            Payload params, const SendOptions& options) override {
     if (calls_ == nullptr) return Deactivated();
     return calls_->Call(target, interface_id, method_id, std::move(params), options);
   }
 
   StartedCall Start(const ActorId& target, uint64_t interface_id, uint16_t method_id,
-                    Payload params, const CallOptions& options) override {
+                    Payload params, const SendOptions& options) override {
     Activation* const callee = calls_ == nullptr ? nullptr : calls_->self_.shard.FindActive(target);
     StartedCall call;
     if (callee == nullptr ||
@@ -101,12 +101,12 @@ class CallOrigins::OneWayOrigin final : public CallOrigin {
   void Detach() { kept_ = nullptr; }
 
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
-                            Payload params, const CallOptions& options) override {
+                            Payload params, const SendOptions& options) override {
     kept().Tell(target, interface_id, method_id, params, options.metadata);
     return kj::NEVER_DONE;  // Tell() drops this promise.
   }
   StartedCall Start(const ActorId& target, uint64_t interface_id, uint16_t method_id,
-                    Payload params, const CallOptions& options) override {
+                    Payload params, const SendOptions& options) override {
     kept().Tell(target, interface_id, method_id, params, options.metadata);
     return {EmptyResults()};
   }
@@ -133,7 +133,7 @@ class CallOrigins::TurnScope final : public CallScope {
         id_(id) {}
 
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
-                            Payload params, const CallOptions& options) override {
+                            Payload params, const SendOptions& options) override {
     CallOrigins* const calls = turns_->calls();
     if (calls == nullptr) return Deactivated();
     if (journal() == nullptr) {
@@ -141,7 +141,7 @@ class CallOrigins::TurnScope final : public CallScope {
                                  " has ended: wait for it in the method"));
     }
     const bool is_effect = !options.checksum;
-    CallOptions limits = options;
+    SendOptions limits = options;
     if (is_effect) limits.deadline.reset();
     StepKey key = calls->TakeStep(target, interface_id, method_id, params, options);
     CallHeader header = calls->HeaderOfTurn(target, interface_id, method_id, key.id, options);
@@ -221,7 +221,7 @@ Journal& CallOrigins::BeginJournal() {
 }
 
 StepKey CallOrigins::TakeStep(const ActorId& callee, uint64_t interface_id, uint16_t method_id,
-                              const Payload& params, const CallOptions& options) {
+                              const Payload& params, const SendOptions& options) {
   if (records()) JournalOfRun();  // The early reads get their numbers first.
   Id128 id = options.id ? *options.id : kept_.Frame().TakeStep(callee, interface_id, method_id);
   return {id, callee, interface_id, method_id,
@@ -252,7 +252,7 @@ bool CallOrigins::IsRefusedForLoad() {
 }
 
 // A call inherits the deadline of its caller only where missing it cannot leave a run half done.
-absl::Time CallOrigins::DeadlineOf(const CallOptions& options, absl::Time now,
+absl::Time CallOrigins::DeadlineOf(const SendOptions& options, absl::Time now,
                                    const InboundCall* read) const {
   const absl::Time own = now + std::min(options.TimeLimit(), kDeadlineMax);
   if (!kept_.open()) return read == nullptr ? own : std::min(own, read->deadline());
@@ -269,7 +269,7 @@ CallChain CallOrigins::ChainOfRead(const InboundCall* read) const {
 
 [[gnu::flatten]] CallHeader CallOrigins::HeaderOfTurn(const ActorId& callee, uint64_t interface_id,
                                                       uint16_t method_id, Id128 step,
-                                                      const CallOptions& options) {
+                                                      const SendOptions& options) {
   const TurnFrame& frame = kept_.Frame();
   return {.actor = callee,
           .interface_id = interface_id,
@@ -298,7 +298,7 @@ void CallOrigins::TryLocal(CallHeader& header) {
 
 kj::Promise<Payload> CallOrigins::Call(const ActorId& target, uint64_t interface_id,
                                        uint16_t method_id, Payload params,
-                                       const CallOptions& options) {
+                                       const SendOptions& options) {
   if (!kept_.open()) {
     if (kept_.reads == 0) {
       return Failed(absl::StrCat("actor ", self_.Name(),
@@ -315,7 +315,7 @@ kj::Promise<Payload> CallOrigins::Call(const ActorId& target, uint64_t interface
   if (kept_.turn->tentative) return self_.parts->holder()->ForbidCall(target);
   if (options.id) {
     return Failed(absl::StrCat("actor ", self_.Name(),
-                               " has set CallOptions::id, which is for clients: "
+                               " has used WithIdempotencyKey(), which is for clients: "
                                "the calls of a method take effect once without it"));
   }
 
@@ -337,7 +337,7 @@ kj::Promise<Payload> CallOrigins::Call(const ActorId& target, uint64_t interface
 }
 
 kj::Promise<Payload> CallOrigins::CallByLetter(StepKey&& key, CallHeader&& header, Payload params,
-                                               const CallOptions& options, bool is_effect) {
+                                               const SendOptions& options, bool is_effect) {
   if (auto why = WhyNotCallable(header, params, &self_.worker.map())) return *std::move(why);
   if (IsRefusedForLoad()) return kj::NEVER_DONE;
   self_.worker.memory().OnTaken(sizeof(Ask) + params.size_bytes());
@@ -356,11 +356,11 @@ kj::Promise<Payload> CallOrigins::CallByLetter(StepKey&& key, CallHeader&& heade
 // Makes a read that the journal records, and retries if troupe refuses it. `begun` is the first
 // attempt, if that was a direct call.
 kj::Promise<Payload> CallOrigins::ReadInRun(StepKey&& key, CallHeader&& header, Payload params,
-                                            const CallOptions& options,
+                                            const SendOptions& options,
                                             kj::Maybe<kj::Promise<Payload>> begun) {
   TryLocal(header);
   header.only_reads = true;
-  const CallOptions limits{.deadline = options.deadline, .usual_deadline = options.usual_deadline};
+  const SendOptions limits{.deadline = options.deadline, .usual_deadline = options.usual_deadline};
   auto attempt = [this, header = std::move(header), params = std::move(params), limits,
                   begun = kj::mv(begun)]() mutable -> kj::Promise<Payload> {
     KJ_IF_MAYBE (first, std::exchange(begun, nullptr)) return kj::mv(*first);
@@ -377,7 +377,7 @@ kj::Promise<Payload> CallOrigins::ReadInRun(StepKey&& key, CallHeader&& header, 
 
 // Pools and observers have no stored answers, so a call that may have begun is not tried again.
 kj::Promise<Payload> CallOrigins::CallOutsideOfShards(StepKey&& key, CallHeader&& header,
-                                                      Payload params, const CallOptions& options) {
+                                                      Payload params, const SendOptions& options) {
   const absl::Duration limit = std::min(options.TimeLimit(), kDeadlineMax);
   auto attempt = [this, header = std::move(header), params = std::move(params), limit]() mutable {
     // A pool passes the id of its call on to services outside, so a replay must pass the same data.

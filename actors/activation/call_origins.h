@@ -39,8 +39,8 @@ class CallOrigins {
   // Returns the CallOrigin for Tell(), which adds the calls to the turn instead of sending them.
   kj::Own<CallOrigin> Told() { return kj::addRef(*told_); }
   // Makes a call to another actor on behalf of a $readOnly method or of one of this actor's helper
-  // objects (children.h). These callers run outside the turns that may change the actor. The call
-  // gets an id like that of a client's call, so the callee does not learn which actor made it.
+  // objects (child_objects.h). These callers run outside the turns that may change the actor. The
+  // call gets an id like that of a client's call, so the callee does not learn which actor made it.
   kj::Promise<Payload> CallWithoutTurn(CallHeader header, Payload params, absl::Time deadline);
   void Detach();
 
@@ -65,23 +65,23 @@ class CallOrigins {
   Journal& JournalOfRun() { return kept_.turn->journal ? *kept_.turn->journal : BeginJournal(); }
   Journal& BeginJournal();
   StepKey TakeStep(const ActorId& callee, uint64_t interface_id, uint16_t method_id,
-                   const Payload& params, const CallOptions& options);
+                   const Payload& params, const SendOptions& options);
   bool IsRefusedForLoad();
-  absl::Time DeadlineOf(const CallOptions& options, absl::Time now, const InboundCall* read) const;
+  absl::Time DeadlineOf(const SendOptions& options, absl::Time now, const InboundCall* read) const;
   CallChain ChainOfRead(const InboundCall* read) const;
   CallHeader HeaderOfTurn(const ActorId& callee, uint64_t interface_id, uint16_t method_id,
-                          Id128 step, const CallOptions& options);
+                          Id128 step, const SendOptions& options);
   void TryLocal(CallHeader& header);
 
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
-                            Payload params, const CallOptions& options);
+                            Payload params, const SendOptions& options);
   kj::Promise<Payload> CallByLetter(StepKey&& key, CallHeader&& header, Payload params,
-                                    const CallOptions& options, bool is_effect);
+                                    const SendOptions& options, bool is_effect);
   kj::Promise<Payload> ReadInRun(StepKey&& key, CallHeader&& header, Payload params,
-                                 const CallOptions& options,
+                                 const SendOptions& options,
                                  kj::Maybe<kj::Promise<Payload>> begun = nullptr);
   kj::Promise<Payload> CallOutsideOfShards(StepKey&& key, CallHeader&& header, Payload params,
-                                           const CallOptions& options);
+                                           const SendOptions& options);
   kj::Promise<Payload> Route(CallHeader header, Payload params, absl::Time deadline);
 
   // A call to an actor that is active in the same shard, and so may become a direct call.
@@ -90,7 +90,7 @@ class CallOrigins {
     uint64_t interface_id;
     uint16_t method_id;
     const Payload& params;
-    const CallOptions& options;
+    const SendOptions& options;
     // CallDirectly() sets the rest.
     const InboundCall* read = nullptr;  // The call of the $readOnly method that is calling, if any.
     absl::Time now = {}, deadline = {};

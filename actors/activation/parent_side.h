@@ -1,7 +1,6 @@
-// ParentSide: what the helper objects of an actor (children.h) can ask of their parent, which is an
-// actor or another child.
-// Used on one event loop only. Outlives the Children object, through which the
-// parent has started the helper objects.
+// ParentSide: what the helper objects of an actor (child_objects.h) can ask of their parent, which
+// is an actor or another child. Used on one event loop only. Outlives the ChildObjects object,
+// through which the parent has started the helper objects.
 #pragma once
 
 #include <string>
@@ -12,6 +11,7 @@
 #include "kj/function.h"
 #include "troupe/actors/activation/turn_slice.h"
 #include "troupe/actors/calls/call.h"
+#include "troupe/actors/provided.h"
 #include "troupe/runtime/host.h"
 
 namespace troupe {
@@ -20,6 +20,7 @@ class ParentSide {
  public:
   virtual Host& host() = 0;
   virtual TurnSlice& slice() = 0;
+  virtual std::shared_ptr<const Provided> provided() const = 0;
   virtual std::string ParentName() const = 0;  // For example "Desk/main".
   virtual UserCode ChildCode() const = 0;      // Is blamed if a child crashes outside of a call.
 

@@ -13,12 +13,8 @@
 namespace troupe {
 namespace {
 
-// Ids of the annotations, as in troupe.capnp.
+// The id of the annotation, as in troupe.capnp.
 constexpr uint64_t kReadOnly = 0xc0f8a7b2d3e41596ull;
-constexpr uint64_t kIdleTimeout = 0x8f61d2c95be7a340ull;
-constexpr uint64_t kDurable = 0xf30a7bd1524e9c68ull;
-constexpr uint64_t kMemoryOnly = 0x9b5e3c7a1d84f260ull;
-constexpr uint64_t kStartsEmpty = 0xc47d29e6b0a3158full;
 
 std::string ShortName(capnp::InterfaceSchema schema) {
   const auto name = schema.getShortDisplayName();
@@ -70,12 +66,7 @@ void TypeTable::Add(capnp::InterfaceSchema schema, ActorType type) {
   type.outline = OutlineOfType(schema, type.state, type.stored.by_name, type.stored.maps,
                                type.options.state_version);
   CountStoredFields(type);
-  for (auto annotation : schema.getProto().getAnnotations()) {
-    if (annotation.getId() != kIdleTimeout) continue;
-    const auto duration = annotation.getValue().getStruct().getAs<schema::Timeout>();
-    type.idle_timeout = absl::Milliseconds(duration.getMilliseconds());
-  }
-  if (type.options.idle_timeout) type.idle_timeout = *type.options.idle_timeout;
+  type.idle_timeout = type.options.idle_timeout;
   if (const auto life = type.options.expire_after) {
     if (*life < absl::Seconds(5) || *life == absl::InfiniteDuration()) {
       Throw(Failed(absl::StrCat("expire_after of ", type.name, " is ", absl::FormatDuration(*life),
@@ -85,15 +76,14 @@ void TypeTable::Add(capnp::InterfaceSchema schema, ActorType type) {
     if (type.idle_timeout <= absl::ZeroDuration() || type.idle_timeout > *life)
       type.idle_timeout = *life;
   }
-  // A class without state, such as a mock, demands no disk, even if its interface is marked
-  // $Troupe.durable.
-  const auto annotations = schema.getProto().getAnnotations();
-  type.durable = type.has_state && (type.options.durable || Has(annotations, kDurable));
-  type.memory_only = type.options.memory_only || Has(annotations, kMemoryOnly);
-  type.starts_empty = !type.durable && Has(annotations, kStartsEmpty);
-  if (type.durable && type.memory_only) {
-    Throw(Failed(absl::StrCat("actor type ", type.name,
-                              " is both durable and memory-only: choose one of the two")));
+  // A class without state, such as a mock, demands no disk.
+  type.durable = type.has_state && type.options.durable;
+  type.memory_only = type.options.memory_only;
+  type.starts_empty = type.options.starts_empty;
+  if (type.durable && (type.memory_only || type.starts_empty)) {
+    Throw(Failed(absl::StrCat("actor type ", type.name, " is both durable and ",
+                              type.memory_only ? "memory_only" : "starts_empty",
+                              ": choose one of the two")));
   }
   if (!types_.emplace(type.id, type).second) {
     Throw(Failed(absl::StrCat("actor type ", type.name,
@@ -109,6 +99,35 @@ bool ActorType::Declares(uint64_t interface_id, uint16_t method_id,
            return declared.interface_id == interface_id && declared.method_id == method_id &&
                   declared.known->id == value->id;
          });
+}
+
+void TypeTable::AddDeclared(const Declarations& declared, ActorType& type) {
+  type.uses = declared.uses_;
+  for (const auto& [name, values] : declared.maps_) {
+    type.stored.maps.try_emplace(name);
+    if (values) type.stored.by_name.try_emplace(name, *values);
+  }
+}
+
+// Makes a new object, because copies of this registry share the old one.
+void TypeTable::SetProvided(Provided provided) {
+  provided_ = std::make_shared<const Provided>(std::move(provided));
+  for (auto& [id, type] : types_) type.provided = provided_;
+}
+
+void TypeTable::MakeProvided() {
+  Provided made = *provided_;
+  made.Make();
+  SetProvided(std::move(made));
+}
+
+void TypeTable::RequireProvided() const {
+  for (const auto& [id, type] : types_) {
+    for (const ProvidedType used : type.uses) {
+      if (const std::string why = provided_->WhyMissing(used); !why.empty())
+        Throw(Failed(absl::StrCat("actor type ", type.name, " uses ", why)));
+    }
+  }
 }
 
 void Registry::Intercept(std::shared_ptr<Interceptor> interceptor, Place place) {
@@ -186,6 +205,7 @@ kj::Own<InboundCall> Module::Unwrap(kj::Own<InboundCall> call, const ClusterStat
 Registry TypeTable::OfRoles(const std::vector<std::string>& roles) const {
   Registry out;
   out.interceptors_ = interceptors_;
+  out.provided_ = provided_;
   out.languages_ = languages_;
   out.modules_ = modules_;
   out.framework_methods_ = framework_methods_;

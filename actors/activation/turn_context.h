@@ -52,9 +52,7 @@ class TurnContext final : public ModuleContext, private ParentSide {
     return origins_.Request(request, kj::mv(send));
   }
   NodeParts node() override;
-  void* FindProvided(const std::type_info& type) const override {
-    return self_.type.provided->Find(type);
-  }
+  void* FindProvided(ProvidedType type) const override { return self_.type.provided->Find(type); }
   ActorTimer AddTimer(TimerOptions options, ActorTimer::Work work) override;
   void Deactivate() override;
   void Erase() override;
@@ -64,6 +62,7 @@ class TurnContext final : public ModuleContext, private ParentSide {
   // Implements ParentSide.
   Host& host() override { return self_.host; }
   TurnSlice& slice() override { return self_.worker.slice(); }
+  std::shared_ptr<const Provided> provided() const override { return self_.type.provided; }
   std::string ParentName() const override { return self_.Name(); }
   UserCode ChildCode() const override { return self_.CodeFor(place::kChild); }
   Within CallsWithin() const override;

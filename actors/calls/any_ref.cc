@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/hashed_id.h"
 
 namespace troupe {
 
@@ -51,6 +52,16 @@ AnyRef AnyRef::With(std::optional<absl::Duration> deadline) const {
 AnyRef AnyRef::With(std::string_view key, std::string_view value) const {
   AnyRef out(*this);
   out.options_.metadata = out.options_.metadata.With(key, value);
+  return out;
+}
+
+AnyRef AnyRef::WithKey(std::string_view idempotency_key) const {
+  if (idempotency_key.empty() || idempotency_key.size() > kIdempotencyKeyBytesMax) {
+    Throw(Failed(absl::StrCat("an idempotency key has ", idempotency_key.size(),
+                              " bytes; expected 1 to ", kIdempotencyKeyBytesMax)));
+  }
+  AnyRef out(*this);
+  out.options_.id = HashedId(std::string(idempotency_key));
   return out;
 }
 

@@ -64,7 +64,7 @@ struct CallHeader {
   CallMetadata metadata = {};
   // True if the call comes from actor code, although `id` has the form of a client's call. This is
   // the case for calls from `$readOnly` methods, from stateless pool objects, and from an actor's
-  // helper objects (children.h).
+  // helper objects (child_objects.h).
   bool by_actor = false;
   // True if the calling code is not replayed after a failover, and so must not await a change.
   bool only_reads = false;

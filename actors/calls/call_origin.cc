@@ -19,7 +19,7 @@ class StrayOrigin final : public CallOrigin {
   kj::Own<CallOrigin> ShareAcrossThreads() override { return {this, kj::NullDisposer::instance}; }
   // Throws, because nobody would see the rejected promise of a one-way call.
   kj::Promise<Payload> Call(const ActorId&, uint64_t, uint16_t, Payload,
-                            const CallOptions&) override {
+                            const SendOptions&) override {
     Throw(
         Failed("a ref was called or copied on another thread than its own, such as in the work of "
                "Offload(): make the call in the method, or use a Client that has its own thread"));

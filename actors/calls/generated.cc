@@ -47,7 +47,7 @@ StartedCall OutCall::Begin() {
   } catch (...) {
     return StartedCall::Refused(origin->Refuse(internal::CaughtException()));
   }
-  CallOptions options = ref_.options_;
+  SendOptions options = ref_.options_;
   if (deadline_ > absl::ZeroDuration()) options.usual_deadline = deadline_;
   options.is_read = is_read_;
   return origin->Start(ref_.actor_, interface_id_, method_id_, std::move(params), options);

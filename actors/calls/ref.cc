@@ -37,7 +37,7 @@ kj::Own<capnp::PipelineHook> PipelineOf(kj::Promise<Payload> results, kj::Own<Ca
 // A request that is made through Cap'n Proto's own API. It is sent through the ref's CallOrigin.
 class ActorRequest final : public PlainRequestHook {
  public:
-  ActorRequest(kj::Own<CallOrigin> origin, ActorId actor, CallOptions options,
+  ActorRequest(kj::Own<CallOrigin> origin, ActorId actor, SendOptions options,
                uint64_t interface_id, uint16_t method_id, kj::Maybe<capnp::MessageSize> hint)
       : origin_(kj::mv(origin)),
         actor_(std::move(actor)),
@@ -78,7 +78,7 @@ class ActorRequest final : public PlainRequestHook {
 
   kj::Own<CallOrigin> origin_;
   ActorId actor_;
-  CallOptions options_;
+  SendOptions options_;
   uint64_t interface_id_;
   uint16_t method_id_;
   OutgoingMessage message_;
@@ -87,7 +87,7 @@ class ActorRequest final : public PlainRequestHook {
 // A ref of an actor in the form of a Cap'n Proto capability.
 class ActorHook final : public PlainClientHook, public kj::Refcounted {
  public:
-  ActorHook(kj::Own<CallOrigin> origin, ActorId actor, CallOptions options)
+  ActorHook(kj::Own<CallOrigin> origin, ActorId actor, SendOptions options)
       : origin_(kj::mv(origin)), actor_(std::move(actor)), options_(options) {}
 
   Request NewCall(uint64_t interface_id, uint16_t method_id,
@@ -134,16 +134,16 @@ class ActorHook final : public PlainClientHook, public kj::Refcounted {
   static constexpr int kBrand = 0;
   kj::Own<CallOrigin> origin_;
   ActorId actor_;
-  CallOptions options_;
+  SendOptions options_;
 };
 
 }  // namespace
 
-kj::Own<capnp::ClientHook> HookOf(kj::Own<CallOrigin> origin, ActorId actor, CallOptions options) {
+kj::Own<capnp::ClientHook> HookOf(kj::Own<CallOrigin> origin, ActorId actor, SendOptions options) {
   return kj::refcounted<ActorHook>(kj::mv(origin), std::move(actor), options);
 }
 
-capnp::Capability::Client ReferTo(kj::Own<CallOrigin> origin, ActorId actor, CallOptions options) {
+capnp::Capability::Client ReferTo(kj::Own<CallOrigin> origin, ActorId actor, SendOptions options) {
   return capnp::Capability::Client(HookOf(kj::mv(origin), std::move(actor), options));
 }
 

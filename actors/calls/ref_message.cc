@@ -128,7 +128,7 @@ capnp::AnyPointer::Reader IncomingMessage::root() {
       table = kj::heapArray<kj::Maybe<kj::Own<capnp::ClientHook>>>(refs.size());
       for (unsigned i = 0; i < refs.size(); ++i) {
         if (refs[i].getType() == 0) continue;
-        table[i] = HookOf(Share(origin_), DecodeActor(refs[i]), CallOptions());
+        table[i] = HookOf(Share(origin_), DecodeActor(refs[i]), SendOptions());
       }
     }
     arena_->refs.emplace(kj::mv(table));

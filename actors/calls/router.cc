@@ -73,7 +73,7 @@ kj::Promise<Payload> Router::Caller::Call(CallHeader header, Payload params, abs
 }
 
 kj::Promise<Payload> Router::Caller::Call(CallHeader header, Payload params,
-                                          const CallOptions& options, const CallMetadata& metadata,
+                                          const SendOptions& options, const CallMetadata& metadata,
                                           bool fail_fast) {
   header.metadata = metadata.And(options.metadata);
   if (fail_fast || options.fail_fast) header.patience = wire::Patience::FAIL_FAST;

@@ -54,7 +54,7 @@ class Router {
     kj::Promise<Payload> Call(CallHeader header, Payload params, absl::Time deadline);
     // Sends a call with the options of a ref. `metadata` and `fail_fast` are the settings of the
     // whole client, which apply in addition to `options`.
-    kj::Promise<Payload> Call(CallHeader header, Payload params, const CallOptions& options,
+    kj::Promise<Payload> Call(CallHeader header, Payload params, const SendOptions& options,
                               const CallMetadata& metadata = {}, bool fail_fast = false);
     // Returns true if a new call to `actor` would not have to follow an open call of this caller.
     bool IsIdle(const ActorId& actor) const {

@@ -6,6 +6,7 @@
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/calls/schema_links.h"
 #include "troupe/actors/client/client_impl.h"
+#include "troupe/actors/client/client_loop.h"
 #include "troupe/actors/client/client_thread.h"
 #include "troupe/actors/client_access.h"
 #include "troupe/actors/names/setting_values.h"
@@ -45,7 +46,7 @@ class Client::Impl::ClientOrigin final : public CallOrigin {
 
   void End() { client_ = nullptr; }  // Refs may outlive their client.
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
-                            Payload params, const CallOptions& options) override {
+                            Payload params, const SendOptions& options) override {
     if (client_ == nullptr) return Disconnected("the client has ended");
     return client_->caller_.Call({target, interface_id, method_id}, std::move(params), options,
                                  client_->options_.metadata, client_->options_.fail_fast);
@@ -86,7 +87,7 @@ class Client::Impl::ScopeCaller::Scope final : public CallScope {
   ~Scope() noexcept(false) { caller_->busy_ = false; }
 
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
-                            Payload params, const CallOptions& options) override {
+                            Payload params, const SendOptions& options) override {
     if (host() == nullptr) return Disconnected("the client has ended");
     // Pass on only the deadline and the metadata. The ids in `options` are for the journals of
     // actors, and a scope that has begun must not fail fast on overload.
@@ -147,7 +148,8 @@ Client::Impl::Impl(Host& host, ClientOptions options)
         "ClientOptions::nodes has \"", node,
         "\"; expected host:port, such as 10.0.0.1:7100, node1.example:7100 or [::1]:7100")));
   }
-  Require(options_.certs.empty(), "a client with a Host has the certificates of its UvMachine");
+  Require(options_.certs.empty() && options_.log_to == nullptr,
+          "a client with a Host has the certificates and the log of its UvMachine");
   finder_.Start();
 }
 
@@ -348,24 +350,54 @@ kj::Promise<void> Client::Impl::Unsuspend(const ActorId& actor, absl::Duration l
 
 Client::Client(Host& host, ClientOptions options)
     : impl_(std::make_unique<Impl>(host, std::move(options))) {}
-Client::Client(ClientOptions options) : thread_(std::make_shared<Thread>(std::move(options))) {}
+Client::Client(ClientOptions options) {
+  if (options.own_thread) {
+    thread_ = std::make_shared<Thread>(std::move(options));
+  } else {
+    const ThrowsErrors throws_errors;
+    const ThreadOwner::Shared owner = Loop::OwnerOf(options);
+    const ThreadOwner::Scope scope(owner);
+    loop_ = std::make_unique<Loop>(owner, options);
+  }
+}
 Client::~Client() {
   if (thread_) thread_->Stop();
+  if (loop_ == nullptr) return;
+  const ThreadOwner::Scope scope(loop_->owner);
+  loop_ = nullptr;
 }
 
-Client::Impl& Client::impl() const { return thread_ ? thread_->impl() : *impl_; }
+Client::Impl& Client::impl() const {
+  return thread_ ? thread_->impl() : loop_ ? loop_->client : *impl_;
+}
 void Client::Post(kj::Function<Task<void>()> work) {
-  if (!thread_) Throw(Failed("a client with a Host needs no Run(): call the function itself"));
+  if (!thread_) Throw(Failed("a client without a thread needs no Run(): call the function itself"));
   KJ_IF_MAYBE (why, thread_->Post(kj::mv(work))) Throw(*why);
 }
 
-kj::Own<CallOrigin> Client::Origin() {
-  return thread_ ? thread_->ShareAcrossThreads() : impl_->Origin();
+Task<void> Client::OnLoop(kj::Function<kj::Promise<void>(Impl&)> work) {
+  if (thread_ == nullptr || thread_->is_current()) return work(impl());
+  return Run([this, work = kj::mv(work)]() mutable { return AsTask(work(impl())); });
+}
+void Client::RunLoop(kj::FunctionParam<void(kj::WaitScope&)> wait) {
+  Require(loop_ != nullptr, "a client with a Host does not run its event loop: use co_await");
+  const ThrowsErrors throws_errors;
+  const ThreadOwner::Scope scope(loop_->owner);
+  wait(loop_->machine->wait_scope());
+}
+kj::Promise<void> Client::RunElsewhere(kj::Function<void()> work) {
+  // A client without a thread may get here outside of Wait().
+  const ThreadOwner::Scope scope(loop_ != nullptr ? loop_->owner : nullptr);
+  return impl().host().Offload(kj::mv(work));
+}
+
+kj::Own<CallOrigin> Client::Origin() const {
+  return thread_ ? thread_->ShareAcrossThreads() : impl().Origin();
 }
 kj::Own<CallScope> ClientAccess::BeginScope(std::string_view what) const {
   return client_.impl().BeginScope(what);
 }
-kj::Own<ObserverPlace> Client::AddObserver(uint64_t type, kj::Own<ActorBase> object) {
+kj::Own<ObserverPlace> Client::AddObserver(uint64_t type, kj::Own<ActorBase> object) const {
   auto mailbox = impl().Observe(type, kj::mv(object));
   ActorId name = mailbox->name();
   auto tie = ClientAccess(*this).Tie([mailbox = kj::mv(mailbox)]() mutable { mailbox->End(); });
@@ -381,24 +413,28 @@ std::shared_ptr<void> ClientAccess::Tie(kj::Function<void()> end) const {
 std::optional<Route> ClientAccess::RouteTo(std::string_view node) const {
   return client_.impl().RouteTo(node);
 }
-Host& Client::host() { return impl().host(); }
-kj::Timer& Client::timer() { return impl().timer(); }
-kj::Promise<void> Client::Connected(absl::Duration limit) { return impl().Connected(limit); }
-kj::Promise<Payload> Client::Status(std::string node, absl::Duration limit) {
-  return impl().Status(std::move(node), limit);
+Host& ClientAccess::host() const { return client_.impl().host(); }
+const SharedMap& ClientAccess::map() const { return client_.impl().map(); }
+void ClientAccess::OnMapChange(kj::Function<void(const ClusterState&)> watcher) const {
+  client_.impl().OnMapChange(kj::mv(watcher));
 }
-kj::Promise<void> Client::Unsuspend(const ActorId& actor, absl::Duration limit) {
-  return impl().Unsuspend(actor, limit);
+kj::Promise<Payload> ClientAccess::Status(std::string node, absl::Duration limit) const {
+  return client_.impl().Status(std::move(node), limit);
 }
-const SharedMap& Client::map() const { return impl().map(); }
-void Client::OnMapChange(kj::Function<void(const ClusterState&)> watcher) {
-  impl().OnMapChange(kj::mv(watcher));
+Task<void> Client::Connected(absl::Duration limit) {
+  return OnLoop([limit](Impl& client) { return client.Connected(limit); });
+}
+Task<void> Client::Unsuspend(const ActorId& actor, absl::Duration limit) {
+  return OnLoop([actor, limit](Impl& client) { return client.Unsuspend(actor, limit); });
+}
+Task<void> Client::Sleep(absl::Duration duration) {
+  return OnLoop([duration](Impl& client) { return client.timer().afterDelay(ToKj(duration)); });
 }
 bool Client::Knows(uint64_t type) const {
-  return thread_ ? thread_->Knows(type) : impl_->Knows(type);
+  return thread_ ? thread_->Knows(type) : impl().Knows(type);
 }
 void Client::Know(capnp::InterfaceSchema schema) {
-  thread_ ? thread_->Know(schema) : impl_->Know(schema);
+  thread_ ? thread_->Know(schema) : impl().Know(schema);
 }
 
 }  // namespace troupe

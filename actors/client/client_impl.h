@@ -34,7 +34,8 @@ class Client::Impl final : private LinkPool::Watcher,
   ~Impl() noexcept(false);
   KJ_DISALLOW_COPY(Impl);
 
-  // Each of these functions does the work of the function of Client with the same name (client.h).
+  // Each of these functions does the work of the function of Client or ClientAccess with the
+  // same name.
   kj::Own<CallOrigin> Origin();
   kj::Own<CallScope> BeginScope(std::string_view what);
   kj::Own<ObserverMailbox> Observe(uint64_t type, kj::Own<ActorBase> object) {

@@ -1,21 +1,10 @@
 #include "troupe/actors/client/client_thread.h"
 
-#include "troupe/actors/client/certificate_renewal.h"
-#include "troupe/actors/client/client_impl.h"
+#include "troupe/actors/client/client_loop.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/guest_thread.h"
-#include "troupe/runtime/uv_machine.h"
 
 namespace troupe {
-
-struct Client::Thread::Loop {
-  Loop(Host& host, ClientOptions options)
-      : client(host, std::move(options)), tasks(host.log(), "a task of the client failed") {}
-
-  Impl client;
-  kj::Own<CallOrigin> origin = client.Origin();
-  Tasks tasks;
-};
 
 Client::Thread::Thread(ClientOptions options) {
   ServeAnyThread();
@@ -33,24 +22,12 @@ void Client::Thread::Run(ClientOptions options) {
   const ThrowsErrors throws_errors;
   internal::ForbidBlocking();
   KJ_DEFER(ended_.Set());
-  UvMachineOptions wanted{.node = options.name};
-  const std::string certs = std::exchange(options.certs, "");
-  if (!certs.empty()) {
-    auto certificates = ReadCertificates(certs);
-    if (!certificates.ok()) Throw(WithPrefix("certs: ", ToException(certificates.status())));
-    wanted.certificates = *std::move(certificates);
-  }
-  auto machine = UvMachine::Create(wanted).value();  // Only a disk gives an error.
-  Loop loop(machine->control(), std::move(options));
-  if (wanted.certificates) {
-    auto renewal =
-        kj::heap<CertificateRenewal>(*machine, certs, *wanted.certificates, &CheckCertificates);
-    auto renewing = renewal->Run();
-    loop.tasks.add(renewing.attach(kj::mv(renewal)));
-  }
+  const ThreadOwner::Shared owner = Loop::OwnerOf(options);
+  const ThreadOwner::Scope scope(owner);
+  Loop loop(owner, options);
   loop_ = &loop;
   started_.set_value();
-  stop_.WhenSet().wait(machine->wait_scope());
+  stop_.WhenSet().wait(loop.machine->wait_scope());
   const std::lock_guard lock(mutex_);
   loop_ = nullptr;
 }
@@ -120,7 +97,7 @@ kj::Own<CallOrigin> Client::Thread::ShareAcrossThreads() {
 }
 
 StartedCall Client::Thread::Start(const ActorId& target, uint64_t interface_id, uint16_t method_id,
-                                  Payload params, const CallOptions& options) {
+                                  Payload params, const SendOptions& options) {
   Handoff<Payload> answer;
   StartedCall call{.later = answer.Receiver(), .completion = answer.completion()};
   auto send = [this, target, interface_id, method_id, params = std::move(params), options,

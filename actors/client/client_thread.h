@@ -22,6 +22,7 @@ class Client::Thread final : public CallOrigin, public std::enable_shared_from_t
   ~Thread() noexcept {}
   void Stop();
 
+  bool is_current() const { return std::this_thread::get_id() == id_; }
   Impl& impl() const;  // Throws FAILED on another thread.
   // Runs `work` on the loop, and keeps its task until that ends. Returns an error instead if the
   // client has ended, or if the loop's inbox is full.
@@ -33,14 +34,13 @@ class Client::Thread final : public CallOrigin, public std::enable_shared_from_t
 
   kj::Own<CallOrigin> ShareAcrossThreads() override;
   StartedCall Start(const ActorId& target, uint64_t interface_id, uint16_t method_id,
-                    Payload params, const CallOptions& options) override;
+                    Payload params, const SendOptions& options) override;
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
-                            Payload params, const CallOptions& options) override {
+                            Payload params, const SendOptions& options) override {
     return Start(target, interface_id, method_id, std::move(params), options).AsPromise();
   }
 
  private:
-  struct Loop;
   void Run(ClientOptions options);
 
   std::promise<void> started_;

@@ -1,5 +1,5 @@
 // ChildKey: the key by which a ref names a child, which is a helper object of an actor
-// (children.h).
+// (child_objects.h).
 //
 // Plain values; pure. The key is a reserved prefix and the child's name. Only the parent actor's
 // object and its children can use the key. No shard contains such a key, and users cannot choose

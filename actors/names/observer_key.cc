@@ -72,7 +72,7 @@ std::string_view CheckUserKey(std::string_view key) {
   if (IsChildKey(key)) {
     Throw(
         Failed("a key cannot begin with the bytes \"\\x00troupe child\\x00\", which are reserved "
-               "for children; use Children::Ref<...>(name)"));
+               "for children; use ChildObjects::Ref<...>(name)"));
   }
   return key;
 }

@@ -34,7 +34,7 @@ bool IsObserverKey(std::string_view key);
 
 // Returns `key` unchanged. Throws FAILED if `key` begins with the reserved prefix of observers,
 // pools or children. Refs to observers, pools and children come from Client::Observe(), Pool() and
-// Children, not from Get().
+// ChildObjects, not from Get().
 std::string_view CheckUserKey(std::string_view key);
 inline std::string UserKey(std::string_view key) { return std::string(CheckUserKey(key)); }
 

@@ -56,6 +56,8 @@ NodeOptions Announcing(NodeOptions options, const Registry& registry) {
 }
 
 Registry AsHostedOn(Machine& machine, Registry registry) {
+  registry.MakeProvided();
+  registry.RequireProvided();
   return machine.data_directory() == nullptr ? std::move(registry) : registry.OnDisk();
 }
 
@@ -68,7 +70,7 @@ absl::Status CheckDisk(Machine& machine, const Registry& registry) {
   return absl::FailedPreconditionError(absl::StrCat(
       "actor type ", durable->name,
       directory == nullptr
-          ? " is $Troupe.durable, so its state is kept on disk, but this node has no data "
+          ? " is durable, so its state is kept on disk, but this node has no data "
             "directory: set --data-dir PATH"
           : " is to be kept in the data directory, but this program lacks the module for that: "
             "link troupe::all, or add that module (docs/guide/modules.md)"));

@@ -22,9 +22,14 @@ class EmbeddedNode::Guest final : public NodeOwner {
   enum class Stage : uint8_t { kStarting, kListening, kReady, kEnded };
   struct Progress {
     Stage stage = Stage::kStarting;
-    absl::Status status;
+    std::string failure;  // Empty unless the node has had to end.
     bool stopping = false;
     bool blocked = false;
+
+    std::optional<Error> error() const {
+      if (failure.empty()) return std::nullopt;
+      return Error(Failed(failure));
+    }
   };
 
   explicit Guest(EmbeddedNodeOptions options) : options_(std::move(options)) {
@@ -41,20 +46,18 @@ class EmbeddedNode::Guest final : public NodeOwner {
     return progress_;
   }
 
-  absl::Status Stop(absl::Duration limit) {
-    if (process.is_inherited()) return Inherited();
-    if (UserCode::Current() || (IsOwnThread() && Await(Stage::kStarting).stage != Stage::kEnded)) {
-      return absl::FailedPreconditionError(
-          "Stop() was called by the node's own code, for which it would wait: call it on a thread "
-          "of the program");
-    }
+  bool WouldWaitForItself() {
+    return UserCode::Current() || (IsOwnThread() && Await(Stage::kStarting).stage != Stage::kEnded);
+  }
+
+  std::optional<Error> Stop(absl::Duration limit) {
     Leave();
     Await(Stage::kEnded, limit);
     end_.Set();
     const Progress end = Await(Stage::kEnded);
     const bool may_join = !end.blocked && !IsOwnThread();
     if (std::thread own = TakeThread(); own.joinable()) may_join ? own.join() : own.detach();
-    return end.status;
+    return end.error();
   }
 
   void Leave() {
@@ -69,7 +72,7 @@ class EmbeddedNode::Guest final : public NodeOwner {
     const bool ran = before.stage == Stage::kListening || before.stage == Stage::kReady;
     if (!ran || before.stopping || !options_.on_end) return;
     try {
-      options_.on_end(before.status);
+      options_.on_end(before.error());
     } catch (...) {
       internal::LogCaughtException();
     }
@@ -85,9 +88,9 @@ class EmbeddedNode::Guest final : public NodeOwner {
   }
   bool IsOwnThread() const { return std::this_thread::get_id() == thread_id; }
 
-  static absl::Status Inherited() {
-    return absl::FailedPreconditionError(
-        "this node was made before fork(), and runs only in the parent process");
+  void RequireOwnProcess() const {
+    Require(!process.is_inherited(),
+            "this node was made before fork(), and runs only in the parent process");
   }
 
   const internal::ProcessMark process;
@@ -120,9 +123,7 @@ class EmbeddedNode::Guest final : public NodeOwner {
     Change(&Progress::stage, Stage::kListening);
   }
   void OnReady() override { Change(&Progress::stage, Stage::kReady); }
-  void OnFailure(const std::string& why) override {
-    Change(&Progress::status, absl::AbortedError(why));
-  }
+  void OnFailure(const std::string& why) override { Change(&Progress::failure, why); }
   void OnBlockedEnd(int) override {
     Change(&Progress::blocked, true);
     OnEnd();
@@ -146,32 +147,44 @@ EmbeddedNode::EmbeddedNode(Main main, EmbeddedNodeOptions options)
         guest->OnEnd();
         guest->thread_id = std::thread::id();  // A later thread may get the same id.
       }));
-  const absl::Status status = guest_->Await(Guest::Stage::kListening).status;
+  const std::string failure = guest_->Await(Guest::Stage::kListening).failure;
   if (!address().empty()) return;
   guest_->TakeThread().join();
-  Throw(status.ok() ? Failed("these settings start no node") : ToException(status));
+  Throw(Failed(!failure.empty() ? failure
+                                : "these settings start no node: for --help and the like, call "
+                                  "Main::ReadSettings() first"));
 }
 
 EmbeddedNode::~EmbeddedNode() {
   // A child of fork() has no thread to stop, so it must never destroy the Guest.
   if (guest_->process.is_inherited()) {
     new std::shared_ptr<Guest>(guest_);
-  } else if (absl::IsFailedPrecondition(Stop())) {
+  } else if (guest_->WouldWaitForItself()) {
     guest_->Leave();
     if (std::thread own = guest_->TakeThread(); own.joinable()) own.detach();
+  } else {
+    guest_->Stop(absl::Minutes(1));
   }
 }
 
 const std::string& EmbeddedNode::address() const { return guest_->address; }
 
-absl::Status EmbeddedNode::WaitUntilReady(absl::Duration limit) {
-  if (guest_->process.is_inherited()) return Guest::Inherited();
+void EmbeddedNode::WaitUntilReady(absl::Duration limit) {
+  guest_->RequireOwnProcess();
   const Guest::Progress now = guest_->Await(Guest::Stage::kReady, limit);
-  if (now.stage == Guest::Stage::kReady || !now.status.ok()) return now.status;
-  if (now.stage == Guest::Stage::kEnded) return absl::CancelledError("the node has left");
-  return absl::DeadlineExceededError("the node has not joined its cluster yet: its log says why");
+  if (!now.failure.empty()) Throw(Failed(now.failure));
+  if (now.stage == Guest::Stage::kReady) return;
+  Throw(now.stage == Guest::Stage::kEnded
+            ? Disconnected("the node has left")
+            : Overloaded("the node has not joined its cluster yet: its log says why"));
 }
 
-absl::Status EmbeddedNode::Stop(absl::Duration limit) { return guest_->Stop(limit); }
+void EmbeddedNode::Stop(absl::Duration limit) {
+  guest_->RequireOwnProcess();
+  Require(!guest_->WouldWaitForItself(),
+          "Stop() was called by the node's own code, for which it would wait: call it on a thread "
+          "of the program");
+  if (const auto error = guest_->Stop(limit)) Throw(*error);
+}
 
 }  // namespace troupe

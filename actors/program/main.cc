@@ -20,10 +20,12 @@
 #include "troupe/actors/program/program_command.h"
 #include "troupe/actors/program/ready_line.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/flags.h"
 #include "troupe/runtime/os/process_limits.h"
 #include "troupe/runtime/program_build.h"
 #include "troupe/runtime/read_file.h"
 #include "troupe/runtime/reread.h"
+#include "troupe/runtime/thread_owner.h"
 #include "troupe/runtime/tls/certificate_notices.h"
 #include "troupe/runtime/usable_cores.h"
 #include "troupe/runtime/uv_machine.h"
@@ -79,6 +81,10 @@ int RunInstead(const ProgramSetup& setup, const std::optional<Certificates>& cer
   return setup.instead((*machine)->control()).wait((*machine)->wait_scope()) ? 0 : 1;
 }
 
+void Complain(const std::string& program, const std::string& complaint) {
+  std::cerr << program << ": " << complaint << std::endl;
+}
+
 // The owner of a node that has its process to itself. It handles signals and crashes.
 class WholeProcess final : public NodeOwner {
  public:
@@ -98,9 +104,7 @@ class WholeProcess final : public NodeOwner {
   kj::Promise<void> AskedToReloadKeys(UvMachine& machine) override {
     return machine.OnSignal({SIGHUP}).ignoreResult();
   }
-  void OnRefused(const std::string& complaint) override {
-    std::cerr << program_ << ": " << complaint << std::endl;
-  }
+  void OnRefused(const std::string& complaint) override { Complain(program_, complaint); }
   void OnBlockedEnd(int exit_code) override { std::_Exit(exit_code); }
 
   const std::string program_;
@@ -124,16 +128,58 @@ kj::Promise<void> FollowGossipKeys(Host& host, Node& node, const std::string& pa
                        [&host, read, take] { return Reread(host, read, take); });
 }
 
+// Reads the gossip keys and the certificates again at each SIGHUP. If a file is invalid, the old
+// keys or certificates stay in use.
+kj::Promise<int> ReloadKeys(NodeOwner& owner, UvMachine& machine, Node& node,
+                            std::optional<std::string> path, CertificateRenewal* renewal) {
+  return owner.AskedToReloadKeys(machine).then([&owner, &machine, &node, path, renewal] {
+    const Log& log = machine.control().log();
+    if (path) {
+      auto keys = ReadGossipKeys(*path);
+      absl::Status set = keys.ok() ? node.membership().SetGossipKeys(*keys) : keys.status();
+      if (!set.ok()) {
+        log.Error("gossip keys not changed", {{"reason", std::string(set.message())}});
+      }
+    } else {
+      log.Info("SIGHUP: there are no gossip keys to be read again");
+    }
+    auto again = ReloadKeys(owner, machine, node, path, renewal);
+    if (renewal == nullptr) return again;
+    return renewal->Look().then([again = kj::mv(again)]() mutable { return kj::mv(again); });
+  });
+}
+
+// A class that is not declared (declarations.h) may be used only by types that this node does not
+// host, so this is no error.
+void WarnOfMissingObjects(const Provided& provided, const Log& log) {
+  for (const ProvidedType used : internal::UsedTypes()) {
+    if (provided.Mentions(used)) continue;
+    log.Warning("code of this program calls Use() for a class that is not provided",
+                {{"class", used.Name()}});
+  }
+}
+
+std::string NameOfProgram(int argc, char** argv) {
+  const std::string path = argc > 0 ? argv[0] : "troupe";
+  return path.substr(path.find_last_of('/') + 1);
+}
+
 }  // namespace
 
+// What Read() has found.
+struct Main::Reading {
+  ProgramFlags flags;
+  absl::StatusOr<Settings> settings;
+  absl::StatusOr<NodeSettings> node;
+};
+
 Main::Main(int argc, char** argv, Registry registry)
-    : program_(argc > 0 ? argv[0] : "troupe"), registry_(std::move(registry)) {
-  program_.erase(0, program_.find_last_of('/') + 1);
+    : program_(NameOfProgram(argc, argv)), registry_(std::move(registry)) {
   for (int i = 1; i < argc; ++i) arguments_.emplace_back(argv[i]);
 }
 
 int Main::Refuse(const std::string& complaint, int code) const {
-  owner_->OnRefused(complaint);
+  owner_ != nullptr ? owner_->OnRefused(complaint) : Complain(program_, complaint);
   return code;
 }
 
@@ -155,31 +201,96 @@ int Main::RunFor(NodeOwner& owner) {
   }
 }
 
-int Main::ReadSettingsAndRun() {
-  SettingSources sources{arguments_, Environment(), ReadFile};
+std::vector<SettingInfo> Main::ListSettings(SettingSources& sources, ProgramFlags& flags) {
   auto table = NodeSettingTable(DefaultsHere());
   for (const auto& module : registry_.modules()) module->AddSettings(table, sources);
-  auto settings = Settings::Read(table, sources);
-  if (!settings.ok()) return Refuse(std::string(settings.status().message()), 2);
-  if (settings->request() == Settings::Request::kHelp) {
-    std::cout << settings->Help(program_) << std::flush;
+  if (!configs_.empty()) earlier_.push_back(registry_.provided());
+  for (const auto& add : configs_) add(flags, registry_);
+  flags.AddTo(table);
+  return table;
+}
+
+Main& Main::TakeFlagsFrom(int& argc, char** argv) {
+  program_ = NameOfProgram(argc, argv);
+  SettingSources sources;
+  ProgramFlags flags;
+  const auto table = ListSettings(sources, flags);
+  const std::vector<std::string> all(argv, argv + argc);
+  const size_t end = std::ranges::find(all, "--") - all.begin();  // No flag follows it.
+  int left = std::min(argc, 1);
+  for (size_t i = left; i < all.size();) {
+    size_t count = i < end ? Settings::CountArguments(table, all, i) : 0;
+    if (count == 0) {
+      const bool for_both = AsksForHelp({all[i]}) || all[i] == "--version";
+      if (for_both && i < end) arguments_.push_back(all[i]);
+      argv[left++] = argv[i++];
+    }
+    for (; count > 0; --count) arguments_.push_back(all[i++]);
+  }
+  if (left < argc) argv[left] = nullptr;
+  argc = left;
+  if (AsksForHelp(arguments_)) ReadSettings();  // The other parser may end the process.
+  return *this;
+}
+
+std::optional<int> Main::ReadSettings() {
+  Reading reading;
+  if (const auto code = Read(reading)) return code;
+  return CheckFlags(reading);
+}
+
+std::optional<int> Main::Read(Reading& out) {
+  const auto read_once = [this](const std::string& path) -> absl::StatusOr<std::string> {
+    if (const auto known = files_.find(path); known != files_.end()) return known->second;
+    auto text = ReadFile(path);
+    if (text.ok()) files_[path] = *text;
+    return text;
+  };
+  try {
+    SettingSources sources{arguments_, Environment(), read_once};
+    const auto table = ListSettings(sources, out.flags);
+    out.settings = Settings::Read(table, sources);
+    if (!out.settings.ok()) return Refuse(std::string(out.settings.status().message()), 2);
+    out.flags.Take(*out.settings);
+  } catch (const Error& error) {
+    return Refuse(error.what(), 2);
+  }
+  const Settings::Request request = out.settings->request();
+  if (request == Settings::Request::kHelp) {
+    if (!std::exchange(help_printed_, true))
+      std::cout << out.settings->Help(program_) << std::flush;
     return 0;
   }
-  if (settings->request() == Settings::Request::kVersion) {
+  if (request == Settings::Request::kVersion) {
     std::cout << program_ << " on troupe " << kVersion << std::endl;
     return 0;
   }
   for (const auto& module : registry_.modules()) {
     const auto* command = dynamic_cast<const ProgramCommand*>(module.get());
-    if (command == nullptr || settings->request() != Settings::Request::kRun) continue;
-    if (const auto exit_code = command->RunCommand(*settings, registry_)) return *exit_code;
+    if (command == nullptr || request != Settings::Request::kRun) continue;
+    if (const auto exit_code = command->RunCommand(*out.settings, registry_)) return exit_code;
   }
-  auto node = ToNodeSettings(*settings);
-  if (!node.ok()) return Refuse(std::string(node.status().message()), 2);
-  if (settings->request() == Settings::Request::kPrint) {
-    std::cout << settings->Print() << std::flush;
-    return 0;
+  out.node = ToNodeSettings(*out.settings);
+  if (!out.node.ok()) return Refuse(std::string(out.node.status().message()), 2);
+  if (request != Settings::Request::kPrint) return std::nullopt;
+  std::cout << out.settings->Print() << std::flush;
+  return 0;
+}
+
+std::optional<int> Main::CheckFlags(const Reading& reading) const {
+  try {
+    reading.flags.Check(*reading.settings);
+    return std::nullopt;
+  } catch (const Error& error) {
+    return Refuse(error.what(), 2);
   }
+}
+
+int Main::ReadSettingsAndRun() {
+  Reading reading;
+  if (const auto code = Read(reading)) return *code;
+  const auto& settings = reading.settings;
+  auto& node = reading.node;
   std::optional<Certificates> certificates;
   if (node->certificates) {
     auto read = ReadNodeCertificates(*node->certificates);
@@ -210,36 +321,24 @@ int Main::ReadSettingsAndRun() {
     }
     node->node.membership.gossip_keys = std::move(*keys);
   }
-  SetStandardErrorLogLevel(node->log_level);
-  SetStandardErrorLogFormat(node->log_format);
-  return RunNode(*node, certificates);
-}
+  // These come only now, because a probe of another node needs none of the program's objects.
+  if (const auto code = CheckFlags(reading)) return *code;
+  registry_.MakeProvided();
 
-// Reads the gossip keys and the certificates again at each SIGHUP. If a file is invalid, the old
-// keys or certificates stay in use.
-kj::Promise<int> Main::ReloadKeys(UvMachine& machine, Node& node, std::optional<std::string> path,
-                                  CertificateRenewal* renewal) const {
-  return owner_->AskedToReloadKeys(machine).then([this, &machine, &node, path, renewal] {
-    const Log& log = machine.control().log();
-    if (path) {
-      auto keys = ReadGossipKeys(*path);
-      absl::Status set = keys.ok() ? node.membership().SetGossipKeys(*keys) : keys.status();
-      if (!set.ok()) {
-        log.Error("gossip keys not changed", {{"reason", std::string(set.message())}});
-      }
-    } else {
-      log.Info("SIGHUP: there are no gossip keys to be read again");
-    }
-    auto again = ReloadKeys(machine, node, path, renewal);
-    if (renewal == nullptr) return again;
-    return renewal->Look().then([again = kj::mv(again)]() mutable { return kj::mv(again); });
-  });
+  if (log_ == nullptr) SetStandardErrorLogLevel(node->log_level);
+  if (log_ == nullptr || owner_->handles_crashes()) SetStandardErrorLogFormat(node->log_format);
+  const ThreadOwner::Scope scope(std::make_shared<const ThreadOwner>(
+      ThreadOwner{.name = node->node.membership.node,
+                  .sink = log_ == nullptr ? nullptr : MakeLogSink(log_, node->log_level),
+                  .provided = registry_.provided()}));
+  return RunNode(*node, certificates);
 }
 
 int Main::RunNode(const NodeSettings& settings, const std::optional<Certificates>& certificates) {
   UvMachineOptions options;
   options.node = settings.node.membership.node;
   options.disk = settings.disk;
+  options.log = &ThreadOwner::Current()->log();
   options.certificates = certificates;
   options.reports_crashes = owner_->handles_crashes();
   auto machine = UvMachine::Create(std::move(options));
@@ -273,6 +372,7 @@ int Main::RunOn(UvMachine& machine, const NodeSettings& settings, CertificateRen
   auto signalled = owner_->AskedToLeave(machine).exclusiveJoin(kj::mv(asked.promise));
   Node node(machine, registry_, options);
   if (auto started = node.Start(); !started.ok()) return Refuse(StartComplaint(started), 1);
+  WarnOfMissingObjects(*registry_.provided(), log);
   log.Info("listening", {{"address", node.address()}, {"cluster", membership.cluster_name}});
   owner_->OnListening(node.membership().Introduce().address);
 
@@ -308,7 +408,7 @@ int Main::RunOn(UvMachine& machine, const NodeSettings& settings, CertificateRen
   auto follows = advertise.empty()
                      ? kj::Promise<void>(kj::NEVER_DONE)
                      : FollowAdvertised(machine.control(), node, advertise, membership.listen);
-  auto reloads = ReloadKeys(machine, node, settings.gossip_key_file, renewal);
+  auto reloads = ReloadKeys(*owner_, machine, node, settings.gossip_key_file, renewal);
   auto renews = renewal != nullptr ? renewal->Run().exclusiveJoin(FollowGossipKeys(
                                          machine.control(), node, *settings.gossip_key_file))
                                    : kj::Promise<void>(kj::NEVER_DONE);

@@ -15,14 +15,6 @@ namespace {
 
 constexpr std::string_view kPrefix = "TROUPE_";
 
-std::string EnvironmentName(const std::string& name) {
-  std::string out(kPrefix);
-  for (char c : name) {
-    out += c == '-' ? '_' : static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
-  }
-  return out;
-}
-
 std::string NameOfEnvironment(std::string_view variable) {
   std::string out;
   for (char c : variable.substr(kPrefix.size())) {
@@ -100,6 +92,18 @@ bool IsServiceLink(const std::string& variable) {
 
 }  // namespace
 
+std::string EnvironmentNameOf(const std::string& name) {
+  std::string out(kPrefix);
+  for (char c : name) {
+    out += c == '-' ? '_' : static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
+  }
+  return out;
+}
+
+bool IsReservedSetting(const std::string& name) {
+  return name == "help" || name == "version" || name == "print-config" || name == "nodes";
+}
+
 absl::Status BadSetting(const Setting& setting, const std::string& complaint) {
   return absl::InvalidArgumentError(
       absl::StrCat(setting.info.name, ": ", complaint, " (", setting.where, ")"));
@@ -140,6 +144,18 @@ absl::StatusOr<Settings> Settings::Read(const std::vector<SettingInfo>& table,
   return settings;
 }
 
+size_t Settings::CountArguments(const std::vector<SettingInfo>& table,
+                                const std::vector<std::string>& arguments, size_t at) {
+  const std::string& argument = arguments[at];
+  if (argument == "--print-config") return 1;
+  if (!argument.starts_with("--")) return 0;
+  const size_t equals = argument.find('=');
+  const auto row =
+      std::ranges::find(table, argument.substr(0, equals).substr(2), &SettingInfo::name);
+  if (row == table.end()) return 0;
+  return equals != argument.npos || row->placeholder.empty() || at + 1 == arguments.size() ? 1 : 2;
+}
+
 absl::Status Settings::TakeFlags(const std::vector<std::string>& arguments) {
   auto take = [this](const std::string& name, std::string value) {
     Setting& setting = *Look(name);
@@ -166,10 +182,12 @@ absl::Status Settings::TakeEnvironment(const std::vector<std::string>& environme
     Setting* setting = Look(name);
     // TROUPE_NODES is for the command `troupe`, which may run in the same shell or container.
     if (setting == nullptr && (IsServiceLink(variable) || variable == "TROUPE_NODES")) continue;
-    if (setting == nullptr || EnvironmentName(name) != variable) {
+    // The program may well have a flag --smtp-port, while there is a service named troupe-smtp.
+    if (IsServiceLink(variable) && entry.compare(equals, 7, "=tcp://") == 0) continue;
+    if (setting == nullptr || EnvironmentNameOf(name) != variable) {
       return absl::InvalidArgumentError(absl::StrCat("unknown environment variable ", variable,
                                                      "; the nearest known is ",
-                                                     EnvironmentName(Nearest(name))));
+                                                     EnvironmentNameOf(Nearest(name))));
     }
     std::string value = equals < entry.size() ? entry.substr(equals + 1) : "";
     auto set = Set(*setting, std::move(value), SettingOrigin::kEnvironment, variable);
@@ -254,6 +272,13 @@ std::string Settings::Print() const {
   std::string out;
   for (const auto& setting : settings_) {
     std::string line = absl::StrCat(setting.info.name, " = ", AsToml(setting));
+    // The output is a settings file, which must set neither a wrong value nor an empty one.
+    if (setting.info.secret) {
+      line = absl::StrCat("# ", setting.info.name, " is secret");
+    } else if (setting.info.of_program && setting.origin == SettingOrigin::kDefault &&
+               setting.value.empty()) {
+      line = absl::StrCat("# ", setting.info.name, " is not set");
+    }
     if (line.size() < 40) line.resize(40, ' ');
     absl::StrAppend(&out, line, "  # ", setting.where, "\n");
   }

@@ -41,7 +41,13 @@ struct SettingInfo {
   std::string help;
   // Checks the value, or each item of a list. Null if any value is valid.
   bool (*valid)(const std::string& value) = nullptr;
+  bool of_program = false;  // It comes from the application's ProgramFlags.
+  bool secret = false;      // Its value is never shown.
 };
+
+std::string EnvironmentNameOf(const std::string& name);  // Such as TROUPE_DATA_DIR for data-dir.
+// Returns true for the names that mean something although they are in no table, such as "help".
+bool IsReservedSetting(const std::string& name);
 
 enum class SettingOrigin : uint8_t { kDefault, kFile, kEnvironment, kFlag };
 
@@ -82,6 +88,11 @@ class Settings {
   // else is read or checked.
   static absl::StatusOr<Settings> Read(const std::vector<SettingInfo>& table,
                                        const SettingSources& sources);
+
+  // Returns how many arguments from `at` on set a setting of `table`: 0, 1, or 2 for a flag that
+  // is followed by its value.
+  static size_t CountArguments(const std::vector<SettingInfo>& table,
+                               const std::vector<std::string>& arguments, size_t at);
 
   Request request() const { return request_; }
   const std::vector<Setting>& all() const { return settings_; }

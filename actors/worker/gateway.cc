@@ -39,8 +39,8 @@ class GatewayCalls final : public CallOrigin {
       : origin_(kj::mv(origin)), credentials_(std::move(credentials)) {}
 
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
-                            Payload params, const CallOptions& options) override {
-    CallOptions own = options;
+                            Payload params, const SendOptions& options) override {
+    SendOptions own = options;
     own.metadata = credentials_.And(options.metadata);
     return origin_->Call(target, interface_id, method_id, std::move(params), own);
   }

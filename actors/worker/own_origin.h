@@ -25,7 +25,7 @@ class OwnOrigin final : public CallOrigin {
       : self_(self), router_(router), caller_(caller) {}
 
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
-                            Payload params, const CallOptions& options) override {
+                            Payload params, const SendOptions& options) override {
     CallHeader header{target, interface_id, method_id};
     uint64_t principal = 0;
     if (self_.rights.authorizer() != nullptr && self_.map) {

@@ -62,7 +62,7 @@ struct HostedType {
   // In the cluster map, this is the merged outline of all programs that have hosted the type.
   // Clients get a map without outlines.
   SharedOutline outline = {};
-  bool starts_empty = false;  // It has the annotation `startsEmpty` (actors/troupe.capnp).
+  bool starts_empty = false;  // See ActorTypeOptions::starts_empty.
 
   ShardSetKey set_key() const { return {role, durable, starts_empty}; }
   friend bool operator==(const HostedType&, const HostedType&) = default;

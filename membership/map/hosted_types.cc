@@ -79,8 +79,8 @@ absl::Status IsOtherwiseKept(const HostedType& type, const HostedType& known,
   const char* const cause =
       type.durable == known.durable ? ""
       : known.durable ? ". A type is durable only on a node with --data-dir, and without "
-                        "$Troupe.memoryOnly"
-                      : ". With --data-dir, every type without $Troupe.memoryOnly is durable";
+                        "the option memory_only"
+                      : ". With --data-dir, every type without the option memory_only is durable";
   return absl::InvalidArgumentError(absl::StrCat(
       "node ", Shown(name), " hosts ", ListTypes({type}), ", but this cluster has ",
       ListTypes({known}), cause,

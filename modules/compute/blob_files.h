@@ -62,6 +62,11 @@ class BlobFiles {
 // use huge pages, which halves the time to fill them. Does not block.
 std::shared_ptr<std::byte> NewByteBuffer(size_t size);
 
+// Returns PermissionDenied if SharedPath(path) of shared_dirs.h would throw. If `fd` is not -1,
+// checks the file that was opened under this path instead, so that nobody can swap a link
+// meanwhile.
+absl::Status CheckShared(const std::string& path, int fd = -1);
+
 // Returns a range of the file `path` as bytes in memory. Implements MapFile()
 // (modules/compute/map_file.h).
 absl::StatusOr<FileBytes> MapFileBytes(const std::string& path, uint64_t offset, uint64_t size);

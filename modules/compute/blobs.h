@@ -16,13 +16,13 @@
 #include <string_view>
 
 #include "absl/time/time.h"
-#include "kj/exception.h"
 #include "troupe/compute/blob.h"
 #include "troupe/runtime/task.h"
 
 namespace troupe {
 
 class ActorContext;
+class BlobBackend;
 class Client;
 
 struct PutOptions {
@@ -36,15 +36,6 @@ struct PutOptions {
   bool durable = false;
   // The nodes erase the blob when nobody has read it for this long, or up to a quarter longer.
   absl::Duration keep_unread = absl::InfiniteDuration();
-};
-
-// Does the work of Blobs. Clients, nodes and other threads of a node have different backends.
-class BlobBackend {
- public:
-  virtual ~BlobBackend() = default;
-  virtual kj::Promise<Blob> Put(SharedBytes bytes, PutOptions options) = 0;
-  virtual kj::Promise<SharedBytes> Get(Blob blob, uint64_t offset, uint64_t size) = 0;
-  virtual kj::Promise<void> Erase(Blob blob) = 0;
 };
 
 class Blobs {
@@ -75,6 +66,6 @@ class Blobs {
 
 // Returns true if Blobs::Get() failed because the blob was erased, or all its replicas are lost.
 // Also works for an error that has passed through calls to actors.
-bool IsBlobLost(const kj::Exception& error);
+bool IsBlobLost(const Error& error);
 
 }  // namespace troupe

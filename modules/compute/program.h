@@ -86,6 +86,13 @@ class Program {
     return *this;
   }
 
+  // Lets actors reach an object of the program, as Main::Provide() does.
+  template <typename As = void, typename What>
+  Program& Provide(What what) {
+    registry_.Provide<As>(std::move(what));
+    return *this;
+  }
+
   // The actor types and the node extension. Register all functions before a node starts.
   Registry& registry() { return registry_; }
 

@@ -8,8 +8,6 @@
 #include <string>
 #include <vector>
 
-#include "absl/status/status.h"
-
 namespace troupe {
 
 struct SharedDirs {
@@ -26,9 +24,5 @@ SharedDirs GetSharedDirs();
 //
 //   std::ofstream out(troupe::SharedPath(me.arguments()[0]));
 std::string SharedPath(const std::string& path);
-
-// Returns PermissionDenied if SharedPath(path) would throw. If `fd` is not -1, checks the file that
-// was opened under this path instead, so that nobody can swap a link meanwhile.
-absl::Status CheckShared(const std::string& path, int fd = -1);
 
 }  // namespace troupe

@@ -10,7 +10,7 @@
 // a SpanSink that writes to a file on its own thread, so it never blocks an event loop. If
 // FileSpans cannot keep up, it drops spans, and writes how many it has dropped.
 //
-// Thread-safe. Errors: absl::Status, if the file cannot be written.
+// Thread-safe.
 // Sources: W3C Recommendation "Trace Context", 23 November 2021, www.w3.org/TR/trace-context/;
 // OpenTelemetry protocol (OTLP) 1.3, opentelemetry/proto/trace/v1/trace.proto.
 #pragma once
@@ -26,7 +26,6 @@
 #include <string_view>
 #include <thread>
 
-#include "absl/status/statusor.h"
 #include "troupe/actors/interceptor.h"
 
 namespace troupe {
@@ -58,14 +57,14 @@ class SpanSink {
 
 class FileSpans final : public SpanSink {
  public:
-  // Opens the file for appending. Creates it if it does not exist.
-  static absl::StatusOr<std::unique_ptr<FileSpans>> Open(const std::string& path);
+  // Opens the file for appending, and creates it if it does not exist. Throws an Error if it
+  // cannot.
+  explicit FileSpans(const std::string& path);
   ~FileSpans() override;  // Writes the waiting lines first.
   void Write(std::string line) override;
   uint64_t dropped() const { return dropped_; }
 
  private:
-  explicit FileSpans(int fd);
   void Run();
   uint64_t WriteLines(std::string lines);
 

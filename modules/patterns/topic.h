@@ -1,7 +1,7 @@
 // Topics: a message that is published to a topic goes to all who have subscribed to it.
 //
 //   auto lobby = GetTopic<Guest>(client, "lobby");        // An actor passes context().
-//   Subscription sub = co_await lobby.Subscribe(screen);  // An observer of this client.
+//   TopicSubscription sub = co_await lobby.Subscribe(screen);  // An observer of this client.
 //   co_await lobby.Subscribe(guest);                      // An actor whose type is Guest.
 //   auto said = lobby.Publish([&](auto& all) { all.Said("ann", "hello"); });
 //   co_await said;
@@ -35,8 +35,8 @@
 #include "troupe/actors/client.h"
 #include "troupe/actors/client_access.h"
 #include "troupe/actors/module_context.h"
-#include "troupe/patterns/subscription.h"
 #include "troupe/patterns/topic_actor.h"
+#include "troupe/patterns/topic_subscription.h"
 #include "troupe/runtime/task.h"
 
 namespace troupe {
@@ -56,7 +56,7 @@ class AnyTopic {
   class Recorder final : public CallOrigin {
    public:
     kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
-                              Payload params, const CallOptions& options) override;
+                              Payload params, const SendOptions& options) override;
     kj::Promise<Payload> Refuse(kj::Exception&& why) override;
     std::vector<TopicMessage> messages;
   };
@@ -162,16 +162,16 @@ class ClientTopic : public TopicOf<Language> {
 
   using TopicOf<Language>::Subscribe;
   // Subscribes an observer of this client. The observer gets the messages in order, and no message
-  // twice, while the observer, the client and the returned Subscription exist. The observer misses
-  // messages only if the topic's log no longer has them, because the observer is slow or the client
-  // was disconnected for a long time: see Subscription.
+  // twice, while the observer, the client and the returned TopicSubscription exist. The observer
+  // misses messages only if the topic's log no longer has them, because the observer is slow or the
+  // client was disconnected for a long time: see TopicSubscription.
   template <typename T>
   requires std::convertible_to<typename T::ActorInterface::Ref, typename Language::Ref>
-      Task<Subscription> Subscribe(const Observer<T>& observer,
-                                   const SubscribeOptions& options = {})
+      Task<TopicSubscription> Subscribe(const Observer<T>& observer,
+                                        const SubscribeOptions& options = {})
   const {
-    return Subscription::Begin(*client_, this->id(), this->name(), observer.ref().id(),
-                               options.from);
+    return TopicSubscription::Begin(*client_, this->id(), this->name(), observer.ref().id(),
+                                    options.from);
   }
 
  private:

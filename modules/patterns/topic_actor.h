@@ -7,7 +7,7 @@
 // To keep a larger log of messages (the options must be the same on every node):
 //
 //   const troupe::TopicOptions larger{.lasting_bytes = 8 << 20};
-//   main.Host<troupe::Topic>([larger] { return kj::heap<troupe::Topic>(larger); });
+//   main.Host<troupe::Topic>([larger] { return std::make_unique<troupe::Topic>(larger); });
 //
 // Programs use topics through topic.h. A subscribed actor that falls far behind slows the
 // publishers, unless TopicOptions::drops says otherwise.

@@ -16,6 +16,7 @@
 #include "troupe/patterns/topic.capnp.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/certificates.h"
+#include "troupe/runtime/fail.h"
 
 namespace troupe {
 namespace {
@@ -108,8 +109,15 @@ Permissions::Proof ProofIn(const CallMetadata& caller) {
 
 }  // namespace
 
-absl::StatusOr<Permissions> Permissions::Parse(const std::string& text, const std::string& path,
-                                               const RuleNames& names) {
+Permissions Permissions::Parse(const std::string& text, const std::string& path,
+                               const RuleNames& names) {
+  auto read = FromToml(text, path, names);
+  if (!read.ok()) Throw(Failed(std::string(read.status().message())));
+  return *std::move(read);
+}
+
+absl::StatusOr<Permissions> Permissions::FromToml(const std::string& text, const std::string& path,
+                                                  const RuleNames& names) {
   auto parsed = toml::parse(text, path);
   if (!parsed) {
     return Bad(absl::StrCat(path, " line ", parsed.error().source().begin.line),

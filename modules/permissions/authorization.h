@@ -56,9 +56,9 @@ inline constexpr size_t kPrincipalsMax = 1024;
 // "@0xd8a5f9c3b1e04672", or with a method "@0xd8a5f9c3b1e04672.look".
 class Permissions {
  public:
-  // Reads the rules from TOML text. `path` is used in error messages only.
-  static absl::StatusOr<Permissions> Parse(const std::string& text, const std::string& path,
-                                           const RuleNames& names = {});
+  // Reads the rules from TOML text. Throws an Error that names `path` and the line.
+  static Permissions Parse(const std::string& text, const std::string& path,
+                           const RuleNames& names = {});
 
   // How a caller proves who it is. If there are both a token and a certificate, the token counts.
   struct Proof {
@@ -96,6 +96,8 @@ class Permissions {
     bool storage_quota = false;
     std::optional<Rules> allow = std::nullopt;
   };
+  static absl::StatusOr<Permissions> FromToml(const std::string& text, const std::string& path,
+                                              const RuleNames& names);
   absl::Status Add(Entry entry);
   static Digest DigestOf(std::string_view token);
   static Digest DigestIn(std::string_view hex);

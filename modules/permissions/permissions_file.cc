@@ -29,9 +29,11 @@ absl::Status PermissionsFile::Configure(const Settings& settings, ProgramSetup& 
 }
 
 absl::Status PermissionsFile::Take(const std::string& text) const {
-  auto parsed = Permissions::Parse(text, path_, names_);
-  if (!parsed.ok()) return parsed.status();
-  Replace(*std::move(parsed));
+  try {
+    Replace(Permissions::Parse(text, path_, names_));
+  } catch (const Error& error) {
+    return absl::InvalidArgumentError(error.what());
+  }
   return absl::OkStatus();
 }
 

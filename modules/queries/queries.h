@@ -25,6 +25,8 @@
 #include "kj/async.h"
 #include "troupe/actors/client.h"
 #include "troupe/actors/module.h"
+#include "troupe/membership/map/cluster_state.h"
+#include "troupe/runtime/host.h"
 
 namespace troupe {
 
@@ -77,29 +79,29 @@ struct ActorPage {
 
 class ActorQueries {
  public:
-  // `client` must outlive this object and its promises. These may outlive this object.
+  // `client` must outlive this object and its tasks. These may outlive this object.
   explicit ActorQueries(Client& client);
 
   // The deadline in `options` is for the whole page or count.
   template <typename Interface>
-  kj::Promise<ActorPage> List(ActorQuery query = ActorQuery(), CallOptions options = {}) {
+  Task<ActorPage> List(ActorQuery query = ActorQuery(), CallOptions options = CallOptions()) {
     return List(TypeOf<Interface>(), std::move(query), std::move(options));
   }
   template <typename Interface>
-  kj::Promise<uint64_t> Count(ActorQuery query = ActorQuery(), CallOptions options = {}) {
+  Task<uint64_t> Count(ActorQuery query = ActorQuery(), CallOptions options = CallOptions()) {
     return Count(TypeOf<Interface>(), std::move(query), std::move(options));
   }
   // Deletes the actor's state and rows, without running its code, also if it is suspended or stuck.
   // Waits for the end of its transaction. Its open calls fail. Takes effect once, like any call,
   // and resolves to true if the actor had a state.
   template <typename Interface>
-  kj::Promise<bool> Erase(std::string_view key, CallOptions options = {}) {
+  Task<bool> Erase(std::string_view key, CallOptions options = CallOptions()) {
     return Erase({TypeOf<Interface>(), std::string(key)}, std::move(options));
   }
 
-  kj::Promise<bool> Erase(const ActorId& actor, CallOptions options = {});
-  kj::Promise<ActorPage> List(uint64_t type, ActorQuery query, CallOptions options = {});
-  kj::Promise<uint64_t> Count(uint64_t type, ActorQuery query, CallOptions options = {});
+  Task<bool> Erase(const ActorId& actor, CallOptions options = CallOptions());
+  Task<ActorPage> List(uint64_t type, ActorQuery query, CallOptions options = CallOptions());
+  Task<uint64_t> Count(uint64_t type, ActorQuery query, CallOptions options = CallOptions());
 
  private:
   friend class NodeQueries;
@@ -110,6 +112,9 @@ class ActorQueries {
     if (client_ != nullptr) client_->Get<Interface>("");  // Lets the nodes compare the schemas.
     return capnp::typeId<Interface>();
   }
+  kj::Promise<bool> SendErase(const ActorId& actor, SendOptions options);
+  kj::Promise<ActorPage> SendList(uint64_t type, ActorQuery query, SendOptions options);
+  kj::Promise<uint64_t> SendCount(uint64_t type, ActorQuery query, SendOptions options);
   kj::Promise<SharedMap> Map(absl::Duration limit);
 
   Host& host_;

@@ -2,8 +2,8 @@
 // runs and dead letters, which docs/guarantee.md explains. `troupe runs`, `troupe dead-letters` and
 // the HTTP paths of the same names use it.
 //
-//   auto retrying = Repair(client, {RepairSubject::kDeadLetters, RepairAction::kRetry,
-//   "Account/*"}); RepairReport retried = co_await retrying;
+//   const RepairRequest request{RepairSubject::kDeadLetters, RepairAction::kRetry, "Account/*"};
+//   RepairReport retried = co_await Repair(client, request);
 //
 // Used on the client's event loop. Only operators may call it.
 #pragma once
@@ -14,9 +14,7 @@
 #include <string_view>
 #include <vector>
 
-#include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "kj/async.h"
 #include "troupe/actors/client.h"
 
 namespace troupe {
@@ -39,10 +37,6 @@ enum class RepairAction : uint8_t {
   // caller gets a final error. A run that is not paused is ended only if `which` is its id.
   kEnd,
 };
-
-// Reads "show", "retry", and "accept" or "end" for runs, "discard" for dead letters. Errors:
-// InvalidArgument.
-absl::StatusOr<RepairAction> RepairActionNamed(RepairSubject subject, std::string_view name);
 
 // Returns true if `which` has one of the forms that RepairRequest allows.
 bool IsRepairTarget(std::string_view which);
@@ -70,13 +64,13 @@ struct RepairEntry {
 struct RepairReport {
   // What the action was applied to, the oldest first. Each shard lists up to 256.
   std::vector<RepairEntry> entries;
-  uint64_t count = 0;                 // Also counts those that are not listed.
-  uint64_t skipped = 0;               // So many fit `which`, but the action does not apply to them.
-  std::vector<kj::Exception> errors;  // Of the shards that have not answered.
+  uint64_t count = 0;         // Also counts those that are not listed.
+  uint64_t skipped = 0;       // So many fit `which`, but the action does not apply to them.
+  std::vector<Error> errors;  // Of the shards that have not answered.
 };
 
 // `client` must have a map. Throws FAILED if the actors of a type are only on nodes that are down.
 // If a shard fails over meanwhile, the action is still applied once, but may not be counted.
-kj::Promise<RepairReport> Repair(Client& client, const RepairRequest& request);
+Task<RepairReport> Repair(Client& client, const RepairRequest& request);
 
 }  // namespace troupe

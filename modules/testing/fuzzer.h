@@ -97,6 +97,16 @@ class Fuzzer {
   void UpdateTo() {
     UpdateTo(Version::Of<ActorClasses...>());
   }
+  // Lets actors and workflows reach an object of the test, as Main does (Registry::Provide()). Each
+  // run gets a new copy of a value, and a new result of a function. Behind a pointer, all runs
+  // share one object, which must then not change. Conditions reach it by Scenario::Use().
+  template <typename As = void, typename What>
+  Fuzzer& Provide(What what) {
+    static_assert(std::is_copy_constructible_v<What>,
+                  "each run needs its own object: provide a function that makes it");
+    Prepare([what](Harness& harness) { harness.Provide<As>(what); });
+    return *this;
+  }
   // Calls `prepare` before the nodes of each run start, for modules, fakes and factories.
   void Prepare(std::function<void(Harness&)> prepare) { script_.preparations.push_back(prepare); }
   // Answers each attempt of each Fetch(), as Harness::FakeWeb() does.

@@ -77,11 +77,17 @@ Harness::~Harness() noexcept {
   cluster_ = nullptr;
 }
 
+void Harness::RequireNoNodes() const {
+  if (cluster_) Refuse("Provide() comes before the first Get(), because the nodes have started");
+}
+
 sim::Cluster& Harness::cluster() {
   if (cluster_) return *cluster_;
   if (registry_.types().empty()) {
     Refuse("nothing is hosted here yet; call harness.Host<YourActor>() first");
   }
+  registry_.MakeProvided();
+  registry_.RequireProvided();
   auto options = options_.cluster;
   options.seed = options_.seed;
   options.on_disk = true;

@@ -97,6 +97,21 @@ class Harness : public Awaiting<Harness> {
     HostAll(Version().Host<ActorClass>(std::move(make), options));
   }
 
+  // Lets actors and workflows reach an object of the test, as Main does (Registry::Provide()). Must
+  // be called before the first Get(). All nodes share the object, and it survives their restarts.
+  template <typename As = void, typename What>
+  Harness& Provide(What what) {
+    RequireNoNodes();
+    registry_.Provide<As>(std::move(what));
+    return *this;
+  }
+  // Returns a provided object, for example to look at a fake. Starts the nodes.
+  template <typename T>
+  T& Use() {
+    cluster();
+    return registry_.provided()->Use<T>();
+  }
+
   // Adds a module, as Main does. Must be called before the first Get().
   template <typename ModuleClass, typename... Args>
   void With(Args&&... args) {
@@ -290,6 +305,7 @@ class Harness : public Awaiting<Harness> {
   std::string KillNodeOf(const ActorId& actor);
   void KillNodeWhenWhole(const ActorId& actor);
   void AdmitUsers();
+  void RequireNoNodes() const;
   void CheckFaults();
   void PrintTurns();
 

@@ -55,6 +55,13 @@ class LocalNode : public Awaiting<LocalNode> {
     RequireNotStarted();
     registry_.Host<ActorClass>(std::move(make), options);
   }
+  // Lets actors and workflows reach an object of the test, as Main does.
+  template <typename As = void, typename What>
+  LocalNode& Provide(What what) {
+    RequireNotStarted();
+    registry_.Provide<As>(std::move(what));
+    return *this;
+  }
   // Adds a module, as Main does.
   template <typename ModuleClass, typename... Args>
   void With(Args&&... args) {

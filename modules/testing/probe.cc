@@ -16,7 +16,7 @@ class Probe::Tapped : public Base {
       : real_(kj::mv(real)), probe_(probe), by_(std::move(by)), kind_(kind), limit_(limit) {}
 
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
-                            Payload params, const CallOptions& given) override {
+                            Payload params, const SendOptions& given) override {
     Watch& watch = *probe_.watch;
     const ActorType* type = watch.Find(target.type);
     const MethodInfo* method = type ? type->FindMethod(interface_id, method_id) : nullptr;
@@ -36,7 +36,7 @@ class Probe::Tapped : public Base {
     if (type != nullptr && !observer && !IsPoolKey(target.key)) probe_.last_called = target;
     if (!told && !reads) probe_.on_wait(method != nullptr && !observer ? &target : nullptr);
 
-    CallOptions options = given;
+    SendOptions options = given;
     if (limit_ < options.TimeLimit()) options.deadline = limit_;
     auto call = real_->Call(target, interface_id, method_id, std::move(params), options);
     if (told) return call;

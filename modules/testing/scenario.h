@@ -14,6 +14,7 @@
 
 #include "troupe/actors/any_ref.h"
 #include "troupe/actors/client.h"
+#include "troupe/actors/provided.h"
 #include "troupe/rpc/status.h"
 #include "troupe/testing/saved_state.h"
 
@@ -91,6 +92,11 @@ class Scenario {
     if (kept == nullptr) kept = std::make_shared<T>();
     return *static_cast<T*>(kept.get());
   }
+  // Returns the object that Fuzzer::Provide() has given to the actors of this run.
+  template <typename T>
+  T& Use() {
+    return provided().Use<T>();
+  }
   Bounds& bounds(const std::string& name = "") {
     return model<std::map<std::string, Bounds>>()[name];
   }
@@ -102,6 +108,7 @@ class Scenario {
  protected:
   ~Scenario() = default;
   virtual kj::Own<CallOrigin> Origin() = 0;
+  virtual const Provided& provided() const = 0;
   virtual std::vector<std::string> Keys() const = 0;
   virtual std::shared_ptr<void>& Model(std::type_index type) = 0;
 };

@@ -56,13 +56,14 @@ class Version {
   // These two are like those of Registry.
   template <typename ActorClass>
   Version& Host(ActorTypeOptions options = {}) {
-    return Host<ActorClass>([] { return kj::heap<ActorClass>(); }, options);
+    return Host<ActorClass>([] { return std::make_unique<ActorClass>(); }, options);
   }
   template <typename ActorClass, std::invocable Factory>
   Version& Host(Factory make, ActorTypeOptions options = {}) {
-    StoredStructs stored = StoredStructs::Of<ActorClass>(make);
+    auto owning = ::troupe::internal::Owning<ActorClass>(std::move(make));
+    StoredStructs stored = StoredStructs::Of<ActorClass>(owning);
     classes_.push_back(
-        internal::HostedClass::Of<ActorClass>(std::move(make), options, std::move(stored)));
+        internal::HostedClass::Of<ActorClass>(std::move(owning), options, std::move(stored)));
     return *this;
   }
 

@@ -64,7 +64,7 @@ class WatchedActor::Context final : public ModuleContext {
   uint64_t Random() const override { return real_.Random(); }
   absl::Time Now() const override { return real_.Now(); }
   const Log& log() const override { return real_.log(); }
-  void* FindProvided(const std::type_info& type) const override { return real_.FindProvided(type); }
+  void* FindProvided(ProvidedType type) const override { return real_.FindProvided(type); }
   NodeParts node() override { return real_.node(); }
   ActorAccess& Access(std::string_view called) override { return real_.Access(called); }
   kj::Own<CallOrigin> Origin() override { return owner_.Tap(real_.Origin()); }

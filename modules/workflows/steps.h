@@ -60,7 +60,7 @@ class Steps {
   virtual const ActorId& actor() const = 0;
   virtual const CallMetadata& metadata() const = 0;  // Of the call that has started the workflow.
   virtual const Log& log() const = 0;
-  virtual void* FindProvided(const std::type_info& type) const = 0;
+  virtual void* FindProvided(ProvidedType type) const = 0;
   virtual uint32_t history_steps() const = 0;
   virtual bool HistoryIsLong() const = 0;
 

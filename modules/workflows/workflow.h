@@ -163,7 +163,8 @@ class Workflow {
   // workflow waits, read it within a Step(), so that a replay sees the same.
   template <typename T>
   T& Use() const {
-    return *static_cast<T*>(steps_.FindProvided(typeid(T)));
+    (void)&::troupe::internal::kIsUsed<T>;
+    return *static_cast<T*>(steps_.FindProvided(ProvidedType::Of<T>()));
   }
 
   // These are steps, so a replay gets the same values.

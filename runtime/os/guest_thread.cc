@@ -7,6 +7,7 @@
 #include "kj/common.h"
 #include "troupe/runtime/fail.h"
 #include "troupe/runtime/thread_name.h"
+#include "troupe/runtime/thread_owner.h"
 
 namespace troupe {
 
@@ -18,7 +19,7 @@ std::thread StartGuestThread(std::string name, std::function<void()> body) {
   ::pthread_sigmask(SIG_SETMASK, &blocked, &before);
   KJ_DEFER(::pthread_sigmask(SIG_SETMASK, &before, nullptr));
   try {
-    return std::thread([name, body = std::move(body)] {
+    return std::thread([name, body = ThreadOwner::Inherit(std::move(body))]() mutable {
       SetThreadName(name);
       body();
     });

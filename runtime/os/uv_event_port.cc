@@ -21,6 +21,7 @@
 #include "troupe/runtime/os/boot_clock.h"
 #include "troupe/runtime/os/own_fd.h"
 #include "troupe/runtime/os/process_limits.h"
+#include "troupe/runtime/thread_owner.h"
 
 namespace troupe {
 
@@ -101,7 +102,8 @@ struct OffloadRequest {
 class OffloadWaiter {
  public:
   OffloadWaiter(kj::PromiseFulfiller<void>& fulfiller, uv_loop_t* loop, kj::Function<void()> work)
-      : fulfiller_(fulfiller), request_(new OffloadRequest{{}, kj::mv(work), nullptr, this}) {
+      : fulfiller_(fulfiller),
+        request_(new OffloadRequest{{}, ThreadOwner::Inherit(kj::mv(work)), nullptr, this}) {
     request_->request.data = request_;
     Check(uv_queue_work(loop, &request_->request, &Run, &Done), "uv_queue_work");
   }

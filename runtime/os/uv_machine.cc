@@ -24,6 +24,7 @@
 #include "troupe/runtime/os/uv_threads.h"
 #include "troupe/runtime/this_thread.h"
 #include "troupe/runtime/thread_name.h"
+#include "troupe/runtime/thread_owner.h"
 
 namespace troupe {
 namespace {
@@ -203,7 +204,7 @@ kj::Promise<void> UvMachine::StartWorkers(
     workers_.push_back(std::make_unique<Worker>(*options_.log, options_.node, pool_, *security_));
   }
   for (size_t i = 0; i < count; ++i) {
-    workers_[i]->thread = std::thread([this, i] { RunWorker(i); });
+    workers_[i]->thread = std::thread(ThreadOwner::Inherit([this, i] { RunWorker(i); }));
   }
   return kj::mv(paf.promise);
 }

@@ -13,6 +13,7 @@
 #include "kj/debug.h"
 #include "troupe/runtime/os/uv_host.h"
 #include "troupe/runtime/thread_name.h"
+#include "troupe/runtime/thread_owner.h"
 
 namespace troupe {
 namespace {
@@ -54,6 +55,7 @@ class UvThreads::Thread final : public BlockingThread,
   // null on success, or else the exception. On success, then runs the thread's body.
   void Run(const ThreadOptions& options, std::promise<kj::Maybe<kj::Exception>> entered) {
     SetThreadName(options.name);
+    const ThreadOwner::Scope scope(std::move(owner_));
     auto error = kj::runCatchingExceptions([this] {
       host_.Enter();
       host_.port().UseExactTimer();
@@ -91,6 +93,7 @@ class UvThreads::Thread final : public BlockingThread,
 
  private:
   const std::shared_ptr<Shared> shared_;
+  ThreadOwner::Shared owner_ = ThreadOwner::Current();
   ThreadBody body_;
   UvHost host_;
   std::atomic<bool> stopped_ = false;

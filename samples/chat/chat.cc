@@ -6,7 +6,6 @@
 #include "chat.troupe.h"
 #include "troupe/actors/client.h"
 #include "troupe/patterns/topic.h"
-#include "troupe/runtime/uv_machine.h"
 
 class Screen final : public Guest::Actor {
   Task<void> Said(std::string who, std::string text) override {
@@ -15,8 +14,7 @@ class Screen final : public Guest::Actor {
   }
 };
 
-troupe::Task<void> Chat(troupe::Client& client, troupe::Host& host, std::string name,
-                        std::string room) {
+troupe::Task<void> Chat(troupe::Client& client, std::string name, std::string room) {
   auto screen = client.Observe<Screen>();
   auto guests = GetTopic<Guest>(client, room);
   auto subscription = co_await guests.Subscribe(screen);
@@ -24,7 +22,7 @@ troupe::Task<void> Chat(troupe::Client& client, troupe::Host& host, std::string 
   std::string line;
   auto read = [&line] { std::getline(std::cin, line); };
   while (true) {
-    auto typed = host.Offload(read);
+    auto typed = client.Offload(read);
     co_await typed;
     if (!std::cin) co_return;
     auto said = guests.Publish([&](auto& all) { all.Said(name, line); });
@@ -37,7 +35,6 @@ int main(int argc, char** argv) {
     std::cerr << "usage: " << argv[0] << " ROOM NAME HOST:PORT...\n";
     return 2;
   }
-  auto machine = troupe::UvMachine::Create({.node = "chat"}).value();
-  troupe::Client client(machine->control(), {.nodes = {argv + 3, argv + argc}});
-  Chat(client, machine->control(), argv[2], argv[1]).Wait(machine->wait_scope());
+  troupe::Client client({.nodes = {argv + 3, argv + argc}, .name = "chat", .own_thread = false});
+  client.Wait(Chat(client, argv[2], argv[1]));
 }

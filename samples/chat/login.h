@@ -15,7 +15,7 @@
 
 class LoginActor final : public Login::Actor {
  public:
-  explicit LoginActor(troupe::JwtOptions jwt) : jwt_(std::move(jwt)) {}
+  static void Declare(troupe::Declarations& declare) { declare.Uses<troupe::JwtOptions>(); }
 
  private:
   Task<std::string> SignIn(std::string password) override {
@@ -32,7 +32,7 @@ class LoginActor final : public Login::Actor {
     }
 
     const troupe::User user{.name = name, .expires = context().Now() + absl::Hours(24)};
-    co_return troupe::SignToken(user, jwt_);
+    co_return troupe::SignToken(user, context().Use<troupe::JwtOptions>());
   }
 
   struct Hashing {
@@ -56,15 +56,17 @@ class LoginActor final : public Login::Actor {
   }
   static std::string NewSalt() {
     std::string salt(16, '\0');
-    KJ_REQUIRE(RAND_bytes(Bytes(salt), 16) == 1);
+    if (RAND_bytes(Bytes(salt), 16) != 1) throw troupe::Error("no random bytes for a salt");
     return absl::BytesToHexString(salt);
   }
   // scrypt, with costs that OWASP recommends.
   static std::string Hash(const std::string& password, std::string salt) {
     std::string hash(32, '\0');
-    KJ_REQUIRE(EVP_PBE_scrypt(password.data(), password.size(), Bytes(salt), salt.size(),
-                              /*N=*/1 << 14, /*r=*/8, /*p=*/5, /*maxmem=*/0, Bytes(hash),
-                              hash.size()) == 1);
+    if (EVP_PBE_scrypt(password.data(), password.size(), Bytes(salt), salt.size(),
+                       /*N=*/1 << 14, /*r=*/8, /*p=*/5, /*maxmem=*/0, Bytes(hash),
+                       hash.size()) != 1) {
+      throw troupe::Error("the password cannot be hashed");
+    }
     return absl::BytesToHexString(hash);
   }
   static unsigned char* Bytes(std::string& text) {
@@ -72,5 +74,4 @@ class LoginActor final : public Login::Actor {
   }
 
   static inline std::atomic<int> hashing_ = 0;
-  const troupe::JwtOptions jwt_;
 };

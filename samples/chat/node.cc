@@ -20,7 +20,8 @@ int main(int argc, char** argv) {
 
   return troupe::Main(argc, argv)
       .With<troupe::PublicPort>(port)
-      .Host<LoginActor>([&] { return kj::heap<LoginActor>(port.users.jwt); })
+      .Provide(port.users.jwt)
+      .Host<LoginActor>()
       .Host<RoomActor>()
       .Host<troupe::Topic>()
       .Know<RoomEvents>()

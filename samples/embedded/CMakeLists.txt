@@ -5,6 +5,7 @@ target_include_directories(embedded_counter PUBLIC .)
 target_link_libraries(embedded_counter PUBLIC troupe::actors PRIVATE troupe_flags)
 
 troupe_program(troupe-in-threads SOURCES threads.cc DEPENDS embedded_counter)
+troupe_program(troupe-alarm SOURCES alarm.cc DEPENDS embedded_counter)
 if(CMAKE_CROSSCOMPILING)
   return()
 endif()

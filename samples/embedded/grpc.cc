@@ -54,5 +54,5 @@ int main(int argc, char** argv) {
 
   sigwaitinfo(&end, nullptr);
   server->Shutdown();
-  return node.Stop().ok() ? 0 : 1;
+  node.Stop();
 }

@@ -21,5 +21,8 @@ class WalletActor final : public Wallet::Actor {
 };
 
 int main(int argc, char** argv) {
-  return troupe::Main(argc, argv).Host<CustomerActor>().Host<WalletActor>().Run();
+  return troupe::Main(argc, argv)
+      .Host<CustomerActor>({.durable = true})
+      .Host<WalletActor>({.durable = true})
+      .Run();
 }

@@ -11,4 +11,6 @@ class SavingsActor final : public Savings::Actor {
   Task<uint64_t> Balance() const override { co_return state_.balance; }
 };
 
-int main(int argc, char** argv) { return troupe::Main(argc, argv).Host<SavingsActor>().Run(); }
+int main(int argc, char** argv) {
+  return troupe::Main(argc, argv).Host<SavingsActor>({.durable = true}).Run();
+}

@@ -4,7 +4,7 @@
 
 using Troupe = import "/troupe/actors/troupe.capnp";
 
-interface Savings $Troupe.actor(state = "SavingsState") $Troupe.durable {
+interface Savings $Troupe.actor(state = "SavingsState") {
   deposit @0 (amount :UInt64) -> (balance :UInt64);
   withdraw @1 (amount :UInt64) -> (balance :UInt64);
   # withdraw() fails if the balance is too small.

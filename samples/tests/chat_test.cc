@@ -32,7 +32,7 @@ TEST(ChatSample, ShowsEachLineOnceAndInOneOrder) {
   };
   struct Audience {
     std::vector<troupe::Observer<Screen>> screens;
-    std::vector<troupe::Subscription> subscriptions;
+    std::vector<troupe::TopicSubscription> subscriptions;
   };
   Fuzzer fuzzer({.seeds = 50});
   fuzzer.Host<troupe::Topic>();

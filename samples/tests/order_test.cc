@@ -16,8 +16,8 @@ TEST(OrderSample, KeepsOnlyTheMoneyOfWhatIsApprovedAndDelivered) {
     std::set<std::string> approved;
   };
   Fuzzer fuzzer({.keys = 1, .jump = absl::Hours(73), .power_cuts = true});
-  fuzzer.Host<CustomerActor>();
-  fuzzer.Host<WalletActor>();
+  fuzzer.Host<CustomerActor>({.durable = true});
+  fuzzer.Host<WalletActor>({.durable = true});
   for (const char* error : {"the balance is too small", "rejected", "not decided in time",
                             "has ended already", "was never started"})
     fuzzer.AllowError(error);
@@ -54,8 +54,8 @@ TEST(OrderSample, KeepsOnlyTheMoneyOfWhatIsApprovedAndDelivered) {
 TEST(OrderSample, TakesAnApprovalForThreeDays) {
   for (const int hours : {71, 73}) {
     troupe::testing::Harness harness;
-    harness.Host<CustomerActor>();
-    harness.Host<WalletActor>();
+    harness.Host<CustomerActor>({.durable = true});
+    harness.Host<WalletActor>({.durable = true});
     auto customer = harness.Get<Customer>("ann");
     auto wallet = harness.Get<Wallet>("ann");
     harness.Await(wallet.Deposit(30));

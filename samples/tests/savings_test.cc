@@ -11,7 +11,7 @@ using troupe::testing::Scenario;
 
 TEST(SavingsSample, LosesNoMoneyWhenThePowerFails) {
   Fuzzer fuzzer({.power_cuts = true});
-  fuzzer.Host<SavingsActor>();
+  fuzzer.Host<SavingsActor>({.durable = true});
   fuzzer.AllowError("the balance is too small");
   fuzzer.Do("deposit", [](Scenario& scenario) -> Task<void> {
     const auto account = scenario.Any<Savings>();

@@ -18,6 +18,7 @@
 #include "absl/strings/str_join.h"
 #include "kill_run.h"
 #include "text.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/runtime/flags.h"
 #include "troupe/runtime/json_text.h"
 #include "troupe/runtime/task.h"
@@ -83,7 +84,7 @@ std::optional<int> ReadOptions(int argc, char** argv, Options& options) {
 class Display {
  public:
   Display(troupe::Host& host, const Load& load, const troupe::Client& client)
-      : host_(host), load_(load), client_(client), started_(host.clock().Now()), shown_(started_) {}
+      : host_(host), load_(load), access_(client), started_(host.clock().Now()), shown_(started_) {}
 
   void Say(const std::string& text) {
     Clear();
@@ -114,16 +115,16 @@ class Display {
 
  private:
   std::string Members() const {
-    if (!client_.map()) return "no cluster map yet";
-    const auto cover = Cover(*client_.map());
+    if (!access_.map()) return "no cluster map yet";
+    const auto cover = Cover(*access_.map());
     std::vector<std::string> parts;
-    for (const auto& node : client_.map()->nodes) {
+    for (const auto& node : access_.map()->nodes) {
       parts.push_back(
           absl::StrCat(node.name, " ", troupe::Name(node.state), " ",
                        cover.primaries.count(node.name) ? cover.primaries.at(node.name) : 0));
     }
     return absl::StrCat("[", absl::StrJoin(parts, ", "), " shards; replicas ",
-                        cover.fewest_replicas, "/", client_.map()->config.replicas, "]");
+                        cover.fewest_replicas, "/", access_.map()->config.replicas, "]");
   }
   void Clear() {
     if (dirty_) std::printf("\r\033[K");
@@ -132,7 +133,7 @@ class Display {
 
   troupe::Host& host_;
   const Load& load_;
-  const troupe::Client& client_;
+  const troupe::ClientAccess access_;
   const bool terminal_ = isatty(1) == 1;
   absl::Time started_;
   absl::Time shown_;
@@ -165,13 +166,13 @@ class Demo {
                                   words_.size(), options_.seed));
     began_ = host_.clock().Now();
     load_->Start();
-    auto shown = ShowLoop().AsPromise().eagerlyEvaluate(nullptr);
+    std::optional<troupe::Task<void>> shown = ShowLoop();
     KillAll().Wait(scope);
     run_.Sleep(absl::Seconds(1)).Wait(scope);
     load_->StopAfterPass();
-    load_->Done().wait(scope);
+    load_->Done().Wait(scope);
     seconds_ = absl::ToDoubleSeconds(host_.clock().Now() - began_);
-    shown = nullptr;
+    shown.reset();
     return Verify();
   }
 

@@ -9,6 +9,7 @@
 #include "absl/strings/str_format.h"
 #include "capnp/serialize.h"
 #include "troupe/actors/call.capnp.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/names/shard_of.h"
 
 namespace {
@@ -45,7 +46,7 @@ troupe::Task<KillReport> KillRun::Kill(size_t victim, By by) {
   auto coordinator = Coordinator();
   const std::string coordinator_name = co_await coordinator;
   report.coordinator = report.node == coordinator_name;
-  const troupe::Boot boot = client_->map()->FindNode(report.node)->boot;
+  const troupe::Boot boot = map()->FindNode(report.node)->boot;
 
   const absl::Time at = host_.clock().Now();
   load_->MarkKill(at);
@@ -59,7 +60,7 @@ troupe::Task<KillReport> KillRun::Kill(size_t victim, By by) {
   }
   auto noticed =
       WaitFor(absl::StrCat("the loss of ", report.node, " to be noticed"), kRecoveryLimit,
-              [this, boot](const Coverage&) { return !client_->map()->IsUp(boot); });
+              [this, boot](const Coverage&) { return !map()->IsUp(boot); });
   co_await noticed;
   auto covered =
       WaitFor("full redundancy", kRecoveryLimit, [](const Coverage& c) { return c.full(); });
@@ -82,7 +83,7 @@ troupe::Task<KillReport> KillRun::Kill(size_t victim, By by) {
 }
 
 troupe::Task<void> KillRun::Crash(size_t victim) {
-  const troupe::SharedMap map = client_->map();
+  const troupe::SharedMap map = this->map();
   const troupe::Boot boot = map->FindNode(cluster_.nodes()[victim].name)->boot;
   troupe::ActorId actor{capnp::typeId<Word>(), ""};
   for (uint64_t i = 0; i < 1000; ++i) {  // Finds an actor on that node. No word has digits.
@@ -108,14 +109,14 @@ troupe::Task<KillTally> KillRun::Compare(std::map<std::string, uint64_t> expecte
   // Also checks the words that are not in `expected`: their count must be 0.
   for (const auto& word : words_) expected.try_emplace(word, 0);
   KillTally tally;
-  std::deque<std::pair<uint64_t, kj::Promise<uint64_t>>> counts;
+  std::deque<std::pair<uint64_t, troupe::Task<uint64_t>>> counts;
   auto next = expected.begin();
   while (next != expected.end() || !counts.empty()) {
     for (; next != expected.end() && counts.size() < in_flight_; ++next) {
       counts.emplace_back(next->second, CountOf(next->first));
     }
     const uint64_t want = counts.front().first;
-    auto answer = kj::mv(counts.front().second);
+    auto answer = std::move(counts.front().second);
     counts.pop_front();
     const uint64_t have = co_await answer;
     if (have < want) tally.lost += want - have;
@@ -124,19 +125,15 @@ troupe::Task<KillTally> KillRun::Compare(std::map<std::string, uint64_t> expecte
   co_return tally;
 }
 
-troupe::Task<void> KillRun::Sleep(absl::Duration duration) {
-  auto slept = host_.timer().afterDelay(absl::ToInt64Microseconds(duration) * kj::MICROSECONDS);
-  co_await slept;
-}
+troupe::Task<void> KillRun::Sleep(absl::Duration duration) { return client_->Sleep(duration); }
 
 troupe::Task<void> KillRun::WaitFor(std::string what, absl::Duration limit,
                                     std::function<bool(const Coverage&)> done) {
   const absl::Time deadline = host_.clock().Now() + limit;
-  while (!client_->map() || !done(Cover(*client_->map()))) {
+  while (!map() || !done(Cover(*map()))) {
     if (host_.clock().Now() > deadline) {
-      auto failure = troupe::Overloaded(
+      throw troupe::Error(
           absl::StrCat("waited ", absl::FormatDuration(limit), " in vain for ", what));
-      throw troupe::Error(kj::mv(failure));
     }
     auto slept = Sleep(absl::Milliseconds(5));
     co_await slept;
@@ -145,7 +142,7 @@ troupe::Task<void> KillRun::WaitFor(std::string what, absl::Duration limit,
 
 troupe::Task<std::string> KillRun::Coordinator() {
   for (const auto& node : cluster_.nodes()) {
-    auto asked = client_->Status(node.name, kStatusLimit);
+    auto asked = troupe::ClientAccess(*client_).Status(node.name, kStatusLimit);
     auto status = co_await troupe::Settled(asked);
     if (!status.ok()) continue;
     capnp::FlatArrayMessageReader reader(status.value().words());

@@ -16,7 +16,7 @@
 #include "cluster_processes.h"
 #include "coverage.h"
 #include "load.h"
-#include "troupe/actors/client.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/runtime/host.h"
 #include "troupe/runtime/task.h"
 
@@ -60,6 +60,7 @@ class KillRun {
   troupe::Client& client() { return *client_; }
 
  private:
+  const troupe::SharedMap& map() const { return troupe::ClientAccess(*client_).map(); }
   troupe::Task<void> WaitFor(std::string what, absl::Duration limit,
                              std::function<bool(const Coverage&)> done);
   troupe::Task<void> Crash(size_t victim);

@@ -8,10 +8,8 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "kj/async.h"
 #include "troupe/actors/client.h"
 #include "troupe/runtime/host.h"
-#include "troupe/runtime/tasks.h"
 #include "wordcount.troupe.h"
 
 class Load {
@@ -25,7 +23,7 @@ class Load {
   // the words and then makes no more calls.
   void Start();
   void StopAfterPass() { stopping_ = true; }
-  kj::Promise<void> Done() { return done_.addBranch(); }
+  troupe::Task<void> Done();  // Ends when the last of those calls is answered.
 
   uint64_t answered() const { return answered_; }
   uint64_t errors() const { return errors_; }
@@ -42,20 +40,17 @@ class Load {
   absl::Duration GapSinceKill() const;
 
  private:
-  void Fill();
-  void Send(size_t word);
-  void Answered(size_t slot, kj::Maybe<kj::Exception> failure);
+  troupe::Task<void> KeepCalling(size_t slot);
+  const std::string* NextWord();  // Null once the last pass is over.
   Word::Ref& RefOf(const std::string& word);
 
   troupe::Host& host_;
   troupe::Client& client_;
   const std::vector<std::string>& words_;
-  const size_t in_flight_max_;
   std::unordered_map<std::string, Word::Ref> refs_;
   // One slot for each call that can be open at the same time: when the slot's call began, or
-  // infinite future if the slot is free.
+  // infinite future if it has none.
   std::vector<absl::Time> began_;
-  std::vector<size_t> free_slots_;
   size_t next_ = 0;
   uint64_t answered_ = 0;
   uint64_t errors_ = 0;
@@ -65,7 +60,5 @@ class Load {
   bool finished_ = false;
   absl::Time kill_ = absl::InfiniteFuture();
   absl::Duration gap_ = absl::ZeroDuration();
-  kj::Own<kj::PromiseFulfiller<void>> done_fulfiller_;
-  kj::ForkedPromise<void> done_;
-  troupe::Tasks tasks_;
+  std::vector<troupe::Task<void>> callers_;  // One for each slot.
 };

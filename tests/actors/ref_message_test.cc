@@ -18,7 +18,7 @@ namespace {
 class NotingOrigin final : public CallOrigin {
  public:
   kj::Promise<Payload> Call(const ActorId& target, uint64_t, uint16_t, Payload,
-                            const CallOptions&) override {
+                            const SendOptions&) override {
     called = target.ToString();
     return Payload();
   }
@@ -29,7 +29,7 @@ class RefMessage : public ::testing::Test {
  protected:
   ~RefMessage() noexcept override {}
   capnp::Capability::Client RefOf(ActorId actor) {
-    return ReferTo(kj::addRef(*origin_), std::move(actor), CallOptions());
+    return ReferTo(kj::addRef(*origin_), std::move(actor), SendOptions());
   }
   // Serializes `message` and then `table` into one array. `table` lists the actor references that
   // the message contains.

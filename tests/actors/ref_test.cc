@@ -17,7 +17,7 @@ namespace {
 class WaitingOrigin final : public CallOrigin {
  public:
   kj::Promise<Payload> Call(const ActorId&, uint64_t, uint16_t, Payload,
-                            const CallOptions&) override {
+                            const SendOptions&) override {
     ++waiting;
     return kj::Promise<Payload>(kj::NEVER_DONE).attach(kj::defer([this] { --waiting; }));
   }
@@ -38,7 +38,7 @@ class RefOnAConnection : public ::testing::Test {
   kj::Own<WaitingOrigin> origin_ = kj::refcounted<WaitingOrigin>();
   kj::TwoWayPipe pipe_ = kj::newTwoWayPipe();
   capnp::TwoPartyClient server_{*pipe_.ends[0],
-                                ReferTo(kj::addRef(*origin_), {7, "key"}, CallOptions()),
+                                ReferTo(kj::addRef(*origin_), {7, "key"}, SendOptions()),
                                 capnp::rpc::twoparty::Side::SERVER};
   capnp::TwoPartyClient client_{*pipe_.ends[1]};
   gateway::Node::Client actor_ = client_.bootstrap().castAs<gateway::Node>();

@@ -2,13 +2,14 @@
 
 #include <string>
 
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/names/shard_of.h"
 
 ActorPair::ActorPair(BenchCluster& cluster, Distance distance)
     : cluster_(cluster), bell_(cluster.client().Observe<BellObserver>()) {
   const std::string here = cluster.NewAffinity();
   const auto shard_of = [&](const std::string& key) {
-    return troupe::ShardOf({0, key}, *cluster.client().map());
+    return troupe::ShardOf({0, key}, *troupe::ClientAccess(cluster.client()).map());
   };
   std::string there = here;
   while (distance != Distance::kSameShard && shard_of(there) == shard_of(here)) {
@@ -26,7 +27,8 @@ troupe::Task<void> ActorPair::Adds(uint64_t count, uint64_t width) {
 }
 
 troupe::Task<void> ActorPair::Tells(uint64_t count) {
-  auto rung = cluster_.client().timer().timeoutAfter(1 * kj::MINUTES, bell_->Next());
+  auto rung =
+      troupe::ClientAccess(cluster_.client()).timer().timeoutAfter(1 * kj::MINUTES, bell_->Next());
   co_await driver_.Tells(target_, count, bell_.ref());
   co_await rung;
 }

@@ -7,6 +7,7 @@
 #include "kj/debug.h"
 #include "server_process.h"
 #include "sizes.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/names/shard_of.h"
 
 namespace {
@@ -54,8 +55,8 @@ kj::Own<troupe::Client> ConnectToFullCluster(troupe::UvMachine& machine,
     // Only a new client is sure to get the whole newest cluster map.
     auto client =
         kj::heap<troupe::Client>(host, troupe::ClientOptions{.nodes = nodes, .name = "bench"});
-    client->Connected(kStartLimit).wait(machine.wait_scope());
-    const auto cover = Cover(*client->map());
+    client->Connected(kStartLimit).Wait(machine.wait_scope());
+    const auto cover = Cover(*troupe::ClientAccess(*client).map());
     if (cover.full() && cover.up == nodes.size()) return client;
     KJ_REQUIRE(host.clock().Now() < deadline, "the cluster did not become complete in time");
     host.timer().afterDelay(50 * kj::MILLISECONDS).wait(machine.wait_scope());
@@ -91,7 +92,7 @@ void BenchCluster::Disconnect() {
 
 std::string BenchCluster::NewAffinity() {
   constexpr int kTries = 100000;
-  const auto& map = *client_->map();
+  const auto& map = *troupe::ClientAccess(*client_).map();
   for (int i = 0; i < kTries; ++i) {
     const std::string affinity = absl::StrCat("{", ++affinities_, "}");
     const auto shard = troupe::ShardOf({0, affinity}, map);

@@ -19,6 +19,7 @@
 #include "sizes.h"
 #include "troupe/actors/call_all.h"
 #include "troupe/actors/client.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/runtime/uv_machine.h"
 
 namespace {
@@ -197,10 +198,10 @@ class BusyFailover {
   }
 
   void WaitUntilComplete() {
-    client_->Connected(kWaitLimit).wait(*scope_);
+    client_->Connected(kWaitLimit).Wait(*scope_);
     const absl::Time deadline = host_->clock().Now() + kWaitLimit;
     for (;;) {
-      const auto cover = Cover(*client_->map());
+      const auto cover = Cover(*troupe::ClientAccess(*client_).map());
       if (cover.full() && cover.up == kNodes) return;
       KJ_REQUIRE(host_->clock().Now() < deadline, "the cluster did not become complete in time");
       Sleep(0.02);

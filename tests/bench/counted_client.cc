@@ -18,6 +18,7 @@
 #include "kj/debug.h"
 #include "order.troupe.h"
 #include "run_jobs.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/rpc/status.h"
 
 namespace {
@@ -45,7 +46,8 @@ Work WorkOf(const std::string& word) {
 // Returns a number that rises whenever a shard gets another primary, or other in-sync replicas.
 uint64_t ReplicaChanges(const troupe::Client& client) {
   uint64_t changes = 0;
-  for (const auto& shard : client.map()->shards) changes += shard.epoch + shard.isr_version;
+  for (const auto& shard : troupe::ClientAccess(client).map()->shards)
+    changes += shard.epoch + shard.isr_version;
   return changes;
 }
 

@@ -54,7 +54,7 @@ class FailoverBench {
     run.load().Start();
     auto kills = KillAll(run, cluster, reads).Wait(scope);
     run.load().StopAfterPass();
-    run.load().Done().wait(scope);
+    run.load().Done().Wait(scope);
     std::map<std::string, uint64_t> expected;
     for (const auto& word : words_) expected[word] += run.load().passes();
     const auto tally = run.Compare(std::move(expected)).Wait(scope);

@@ -14,6 +14,7 @@
 #include "growth_of_clusters.h"
 #include "sizes.h"
 #include "stopwatch.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/patterns/topic.h"
 #include "troupe/rpc/status.h"
 #include "troupe/transactions/transaction.h"
@@ -68,7 +69,7 @@ Task<void> Until(const Step& step, std::function<Task<uint64_t>()> read, uint64_
   for (;;) {
     const uint64_t found = co_await read();
     if (found == value) co_return;
-    auto pause = step.client.timer().afterDelay(1 * kj::MILLISECONDS);
+    auto pause = troupe::ClientAccess(step.client).timer().afterDelay(1 * kj::MILLISECONDS);
     co_await pause;
   }
 }
@@ -234,7 +235,10 @@ StepCost MeasureStep(BenchCluster& cluster, const Slope& slope, uint64_t count,
     const double before = UsedSeconds(cluster);
     const Stopwatch watch;
     const auto limit = static_cast<int64_t>(limit_seconds) * kj::SECONDS;
-    step.client.timer().timeoutAfter(limit, slope.run(step).AsPromise()).wait(cluster.scope());
+    troupe::ClientAccess(step.client)
+        .timer()
+        .timeoutAfter(limit, slope.run(step).AsPromise())
+        .wait(cluster.scope());
     seconds.push_back(watch.seconds());
     costs.push_back((UsedSeconds(cluster) - before) * 1e6 / static_cast<double>(count));
   }

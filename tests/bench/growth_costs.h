@@ -7,6 +7,7 @@
 
 #include "bench_cluster.h"
 #include "server_process.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/runtime/task.h"
 
 // The target: the cost in the largest step is at most this many times the least cost.
@@ -24,7 +25,10 @@ inline troupe::Task<void> WorkWhileLeft(uint64_t& left, const ItemWork& work) {
 // better than elapsed time, which also includes waits for other programs and for round trips.
 inline double UsedSeconds(BenchCluster& cluster) {
   // The kernel updates a thread's processor time when the thread sleeps, so let all threads sleep.
-  cluster.client().timer().afterDelay(2 * kj::MILLISECONDS).wait(cluster.scope());
+  troupe::ClientAccess(cluster.client())
+      .timer()
+      .afterDelay(2 * kj::MILLISECONDS)
+      .wait(cluster.scope());
   double seconds = ProcessorSeconds(0);
   for (const auto& node : cluster.nodes()) seconds += ProcessorSeconds(node.pid);
   return seconds;

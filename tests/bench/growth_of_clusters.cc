@@ -14,6 +14,7 @@
 #include "kj/debug.h"
 #include "sizes.h"
 #include "stopwatch.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/membership/map/limits.h"
 
 namespace {
@@ -50,7 +51,7 @@ void CallSpreadActors(BenchCluster& cluster, uint64_t calls) {
 double IdleCores(BenchCluster& cluster) {
   const double before = UsedSeconds(cluster);
   const Stopwatch watch;
-  cluster.client().timer().afterDelay(kBetweenRounds).wait(cluster.scope());
+  troupe::ClientAccess(cluster.client()).timer().afterDelay(kBetweenRounds).wait(cluster.scope());
   return (UsedSeconds(cluster) - before) / watch.seconds();
 }
 

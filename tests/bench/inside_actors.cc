@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "inside.troupe.h"
-#include "troupe/patterns/children.h"
+#include "troupe/patterns/child_objects.h"
 #include "troupe/patterns/topic_actor.h"
 #include "troupe/runtime/fail.h"
 #include "troupe/watches/watches.h"
@@ -70,7 +70,7 @@ class DriverActor final : public Driver::Actor, public troupe::WithWatches {
     co_return;
   }
   Task<void> Raise(uint64_t count) override {
-    troupe::Children children(context());
+    troupe::ChildObjects children(context());
     std::vector<Bell::Ref> refs;
     for (uint64_t i = 0; i < count; ++i) {
       refs.push_back(children.Start<BellChild>(std::to_string(i)));

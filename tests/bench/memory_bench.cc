@@ -9,6 +9,7 @@
 #include "bench.capnp.h"
 #include "troupe/actors/call.capnp.h"
 #include "troupe/actors/client.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/node.h"
 #include "troupe/actors/registry.h"
 #include "troupe/actors/state/due_heap.h"
@@ -53,7 +54,8 @@ struct Bench {
     }
   }
   uint64_t Active() {
-    return client->Status("bench", absl::Seconds(5))
+    return troupe::ClientAccess(*client)
+        .Status("bench", absl::Seconds(5))
         .then([](troupe::Payload&& payload) {
           capnp::FlatArrayMessageReader reader(payload.words());
           return reader.getRoot<troupe::wire::StatusFrame>().getActors();

@@ -4,7 +4,7 @@
 
 using Troupe = import "/troupe/actors/troupe.capnp";
 
-interface Order $Troupe.actor(state = "OrderState") $Troupe.durable {
+interface Order $Troupe.actor(state = "OrderState") {
   place @0 (number :UInt64) -> ();  # Every tenth order also sets a reminder for next month.
   amend @1 () -> (number :UInt64);
 }
@@ -14,7 +14,7 @@ struct OrderState {
   items @2 :Data;
 }
 
-interface Shop $Troupe.actor(state = "ShopState") $Troupe.durable {
+interface Shop $Troupe.actor(state = "ShopState") {
   sell @0 (id :Text) -> () $Troupe.workflow;
   sold @1 () -> (count :UInt64) $Troupe.readOnly;
   sellThree @2 (id :Text) -> () $Troupe.workflow;
@@ -22,7 +22,7 @@ interface Shop $Troupe.actor(state = "ShopState") $Troupe.durable {
 }
 struct ShopState { sold @0 :UInt64; }
 
-interface DurableCounter $Troupe.actor(state = "DurableCounterState") $Troupe.durable {
+interface DurableCounter $Troupe.actor(state = "DurableCounterState") {
   add @0 (by :UInt64) -> (value :UInt64);
   value @1 () -> (value :UInt64) $Troupe.readOnly;
 }

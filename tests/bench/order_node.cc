@@ -58,5 +58,8 @@ class DurableCounterActor final : public DurableCounter::Actor {
 
 int main(int argc, char** argv) {
   troupe::Main main(argc, argv);
-  return main.Host<OrderActor>().Host<ShopActor>().Host<DurableCounterActor>().Run();
+  return main.Host<OrderActor>({.durable = true})
+      .Host<ShopActor>({.durable = true})
+      .Host<DurableCounterActor>({.durable = true})
+      .Run();
 }

@@ -49,6 +49,6 @@ interface Clerk $Troupe.actor(state = "ClerkState") {
 }
 struct ClerkState { count @0 :UInt64; }
 
-interface DurableClerk $Troupe.actor(state = "ClerkState") $Troupe.durable {
+interface DurableClerk $Troupe.actor(state = "ClerkState") {
   add @0 (by :UInt64) -> (count :UInt64);
 }

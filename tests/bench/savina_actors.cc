@@ -146,5 +146,5 @@ class DurableClerkActor final : public DurableClerk::Actor {
 
 void HostSavinaActors(troupe::Main& main) {
   main.Host<BossActor>().Host<ClerkActor>();
-  if (std::getenv("TROUPE_DATA_DIR") != nullptr) main.Host<DurableClerkActor>();
+  if (std::getenv("TROUPE_DATA_DIR") != nullptr) main.Host<DurableClerkActor>({.durable = true});
 }

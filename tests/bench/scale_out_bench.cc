@@ -18,6 +18,7 @@
 #include "kj/debug.h"
 #include "sizes.h"
 #include "troupe/actors/client.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/membership/map/cluster_state.h"
 #include "troupe/runtime/uv_machine.h"
 
@@ -76,7 +77,7 @@ class Field {
                   .founders = kFounders}) {
     cluster_.StartAll();
     client_.emplace(machine_.control(), troupe::ClientOptions{.nodes = cluster_.addresses()});
-    client_->Connected(kStartLimit).wait(machine_.wait_scope());
+    client_->Connected(kStartLimit).Wait(machine_.wait_scope());
     for (size_t i = 0; i < kActors; ++i) {
       counters_.push_back(client_->Get<Counter>(absl::StrCat("counter", i)));
     }
@@ -112,8 +113,8 @@ class Field {
   // connected already gets only the changes that concern its calls.
   troupe::SharedMap NewestMap() {
     troupe::Client fresh(machine_.control(), {.nodes = cluster_.addresses()});
-    fresh.Connected(kStartLimit).wait(machine_.wait_scope());
-    return fresh.map();
+    fresh.Connected(kStartLimit).Wait(machine_.wait_scope());
+    return troupe::ClientAccess(fresh).map();
   }
 
   ClusterProcesses& cluster() { return cluster_; }

@@ -14,6 +14,7 @@
 #include "figures.h"
 #include "kj/io.h"
 #include "order.troupe.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/random.h"
 
@@ -108,7 +109,7 @@ class StateBench {
     return cluster_.client().Get<Order>(absl::StrCat("order-", number));
   }
   void Sleep(kj::Duration time) {
-    cluster_.client().timer().afterDelay(time).wait(cluster_.scope());
+    troupe::ClientAccess(cluster_.client()).timer().afterDelay(time).wait(cluster_.scope());
   }
 
   void Place(uint64_t orders) {
@@ -123,7 +124,8 @@ class StateBench {
         auto placed = co_await troupe::Settled(placing);
         if (placed.ok()) break;
         if (refused_ > orders) co_await troupe::Fail(kj::mv(placed.error()));
-        auto waiting = cluster_.client().timer().afterDelay(100 * kj::MILLISECONDS);
+        auto waiting =
+            troupe::ClientAccess(cluster_.client()).timer().afterDelay(100 * kj::MILLISECONDS);
         co_await waiting;
       }
     }
@@ -167,7 +169,8 @@ class StateBench {
     kj::joinPromises(calls.finish()).wait(cluster_.scope());
     Add("restart_of_all", SecondsSince(began), "s", 2,
         "from the start after kill -9, until all shards have answered");
-    while (!Cover(*cluster_.client().map()).full()) Sleep(10 * kj::MILLISECONDS);
+    while (!Cover(*troupe::ClientAccess(cluster_.client()).map()).full())
+      Sleep(10 * kj::MILLISECONDS);
   }
 
   // Kills the last node, and starts it when it has missed so many orders, or with 0 on an empty
@@ -180,7 +183,8 @@ class StateBench {
     const absl::Time began = absl::Now();
     cluster_.processes().Start(2);
     const auto await = [&](auto done) {
-      for (; !done(Cover(*cluster_.client().map())); Sleep(10 * kj::MILLISECONDS))
+      for (; !done(Cover(*troupe::ClientAccess(cluster_.client()).map()));
+           Sleep(10 * kj::MILLISECONDS))
         KJ_REQUIRE(absl::Now() < began + kCatchUpLimit, "the node has not caught up");
       return SecondsSince(began);
     };

@@ -39,7 +39,7 @@ interface Closable {
 }
 
 interface Kinds extends(Money.Named, Closable)
-    $Troupe.actor(state = "KindsState") $Troupe.idleTimeout(milliseconds = 60000) {
+    $Troupe.actor(state = "KindsState") {
   # An actor with a method of every kind.
   #
   # It stores its state.

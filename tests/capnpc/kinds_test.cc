@@ -51,10 +51,6 @@ class GeneratedCode : public ::testing::Test {
   troupe::Client* client_ = nullptr;
 };
 
-TEST_F(GeneratedCode, BringsTheIdleTimeoutToTheNode) {
-  EXPECT_EQ(registry_.Find(capnp::typeId<Kinds>())->idle_timeout, absl::Seconds(60));
-}
-
 TEST_F(GeneratedCode, PassesPlainValues) {
   auto ref = Get("a");
   Await(ref.Nothing());

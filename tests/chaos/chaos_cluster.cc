@@ -19,6 +19,7 @@
 #include "hosted.h"
 #include "node_ending.h"
 #include "troupe/actors/call.capnp.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
@@ -105,7 +106,7 @@ std::vector<std::string> ChaosCluster::names() {
 SharedMap ChaosCluster::NewestMap() {
   SharedMap newest;
   for (const auto& [name, client] : clients_) {
-    const SharedMap& map = client->map();
+    const SharedMap& map = ClientAccess(*client).map();
     if (map && (!newest || map->version > newest->version)) newest = map;
   }
   return newest;
@@ -130,7 +131,7 @@ void ChaosCluster::Kill(size_t node) { processes_->Kill(node, SIGKILL); }
 void ChaosCluster::Signal(size_t node, int signal) { processes_->Kill(node, signal); }
 
 void ChaosCluster::Misbehave(size_t node, absl::Duration time) {
-  const SharedMap map = watcher_->map();
+  const SharedMap map = ClientAccess(*watcher_).map();
   for (int i = 0; i < 1000; ++i) {
     const ActorId actor{capnp::typeId<Tally>(), absl::StrCat("bug", map->version, "-", i)};
     if (map->shards[ShardOf(actor, *map)].primary != map->FindNode(name(node))->boot) continue;
@@ -213,8 +214,8 @@ bool ChaosCluster::Ready(size_t node) const {
 }
 
 std::string ChaosCluster::ShardTrouble() const {
-  if (!watcher_->map()) return "no node has told its map";
-  const Coverage cover = Cover(*watcher_->map());
+  if (!ClientAccess(*watcher_).map()) return "no node has told its map";
+  const Coverage cover = Cover(*ClientAccess(*watcher_).map());
   if (cover.up != size()) return absl::StrCat(cover.up, " of ", size(), " nodes are up");
   if (cover.full()) return "";
   return absl::StrCat(cover.serving, " of ", cover.shards, " shards serve, some with ",
@@ -228,12 +229,12 @@ Task<std::string> ChaosCluster::Trouble() {
   }
   if (auto trouble = ShardTrouble(); !trouble.empty()) co_return trouble;
   for (size_t i = 0; i < size(); ++i) {
-    auto asked = watcher_->Status(name(i), kAnswerLimit);
+    auto asked = ClientAccess(*watcher_).Status(name(i), kAnswerLimit);
     auto answer = co_await Settled(asked);
     if (!answer.ok()) co_return Words(answer.error());
     capnp::FlatArrayMessageReader reader(answer.value().words());
     auto status = reader.getRoot<wire::StatusFrame>();
-    if (status.getMapVersion() < watcher_->map()->version) {
+    if (status.getMapVersion() < ClientAccess(*watcher_).map()->version) {
       co_return absl::StrCat(name(i), " has an older map");
     }
     for (auto member : status.getMembers()) {

@@ -14,6 +14,7 @@
 
 #include "cluster_processes.h"
 #include "ground.h"
+#include "troupe/membership/map/cluster_state.h"
 #include "troupe/runtime/task.h"
 #include "troupe/runtime/uv_machine.h"
 #include "troupe/storm/testbed.h"

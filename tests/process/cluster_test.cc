@@ -18,6 +18,7 @@
 #include "load.h"
 #include "node_ending.h"
 #include "troupe/actors/call.capnp.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/uv_machine.h"
 #include "wordcount.capnp.h"
@@ -82,7 +83,7 @@ class ProcessTest : public ::testing::Test {
   }
   // Returns true if all three nodes are up, and every shard has three in-sync replicas.
   bool IsStable() {
-    const auto& map = client_->map();
+    const auto& map = ClientAccess(*client_).map();
     if (!map || map->nodes.size() != 3) return false;
     for (const auto& node : map->nodes) {
       if (node.state != NodeState::kUp) return false;
@@ -113,18 +114,19 @@ class ProcessTest : public ::testing::Test {
   }
   size_t IndexOf(const std::string& name) { return static_cast<size_t>(cluster_->IndexOf(name)); }
   std::string Coordinator() {
-    auto status = client_->Status("n1", absl::Seconds(5)).wait(machine_->wait_scope());
+    auto status =
+        ClientAccess(*client_).Status("n1", absl::Seconds(5)).wait(machine_->wait_scope());
     capnp::FlatArrayMessageReader reader(status.words());
     return reader.getRoot<wire::StatusFrame>().getCoordinator().cStr();
   }
   bool IsUp(const std::string& name) {
-    const auto* node = client_->map()->FindNode(name);
+    const auto* node = ClientAccess(*client_).map()->FindNode(name);
     return node != nullptr && node->state == NodeState::kUp;
   }
   void KillAndRestart(const std::string& name) {
-    const Boot boot = client_->map()->FindNode(name)->boot;
+    const Boot boot = ClientAccess(*client_).map()->FindNode(name)->boot;
     cluster_->Kill(IndexOf(name), SIGKILL);
-    ASSERT_TRUE(RunUntil([&] { return !client_->map()->IsUp(boot); }))
+    ASSERT_TRUE(RunUntil([&] { return !ClientAccess(*client_).map()->IsUp(boot); }))
         << "no node noticed the death of " << name;
     Run(absl::Milliseconds(500));
     cluster_->Start(IndexOf(name));
@@ -153,11 +155,11 @@ TEST_F(ProcessTest, KillOfEachNodeInTurnLosesAndDoublesNothing) {
 
 TEST_F(ProcessTest, ARestartFasterThanDetectionLosesAndDoublesNothing) {
   Start();
-  const Boot before = client_->map()->FindNode("n2")->boot;
+  const Boot before = ClientAccess(*client_).map()->FindNode("n2")->boot;
   cluster_->Kill(IndexOf("n2"), SIGKILL);
   cluster_->Start(IndexOf("n2"));
-  ASSERT_TRUE(
-      RunUntil([&] { return client_->map()->FindNode("n2")->boot > before && IsStable(); }));
+  ASSERT_TRUE(RunUntil(
+      [&] { return ClientAccess(*client_).map()->FindNode("n2")->boot > before && IsStable(); }));
   StopAndCheck();
 }
 
@@ -177,7 +179,7 @@ TEST_F(ProcessTest, AnOrderlyStopIsNotFeltByCallers) {
   load_->MarkKill(machine_->control().clock().Now());
   cluster_->Kill(IndexOf("n2"), SIGTERM);
   ASSERT_TRUE(RunUntil([&] {
-    const auto* node = client_->map()->FindNode("n2");
+    const auto* node = ClientAccess(*client_).map()->FindNode("n2");
     return node == nullptr || node->state == NodeState::kLeft;
   }));
   Run(absl::Milliseconds(300));

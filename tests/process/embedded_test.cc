@@ -8,7 +8,6 @@
 #include "troupe/actors/async.h"
 #include "troupe/actors/client.h"
 #include "troupe/actors/embedded_node.h"
-#include "troupe/runtime/uv_machine.h"
 #include "wordcount.troupe.h"
 
 namespace troupe {
@@ -37,7 +36,7 @@ class Embedded : public ::testing::Test {
 TEST_F(Embedded, ThreadsShareARefWhileItsNodeLeaves) {
   EmbeddedNode first(Settings());
   EmbeddedNode second(Settings({"--join", first.address()}));
-  ASSERT_TRUE(second.WaitUntilReady(kLimit).ok());
+  second.WaitUntilReady(kLimit);
   Client client({first.address()});
   const Counter::Ref shared = client.Get<Counter>("shared");
   std::atomic<uint64_t> answered = shared.Add().Wait();
@@ -51,7 +50,7 @@ TEST_F(Embedded, ThreadsShareARefWhileItsNodeLeaves) {
         }
       });
     }
-    EXPECT_EQ(first.Stop(), absl::OkStatus());
+    EXPECT_NO_THROW(first.Stop());
   }
   EXPECT_EQ(shared.Value().Wait(), answered);
 }
@@ -78,16 +77,41 @@ TEST_F(Embedded, RunHasTheEventLoop) {
   };
   client.Run(misuse).Wait();
   auto added = client.Run([&]() -> Task<uint64_t> {
-    co_await client.timer().afterDelay(10 * kj::MILLISECONDS);
+    co_await client.Sleep(absl::Milliseconds(10));
     co_return co_await counter.Add(5);
   });
   EXPECT_EQ(added.Wait(), 5u);
-  EXPECT_THAT([&] { client.timer(); }, FailsWith("do it within Client::Run()"));
+  EXPECT_THAT([&] { (void)client.Offload([] {}); }, FailsWith("do it within Client::Run()"));
+}
 
-  auto machine = UvMachine::Create({.node = "app"}).value();
-  Client on_loop(machine->control(), {.nodes = {node.address()}});
-  const uint64_t value = on_loop.Get<Counter>("a").Value().Wait(machine->wait_scope());
-  EXPECT_EQ(counter.Add().Wait(machine->wait_scope()), value + 1) << "another loop can wait, too";
+TEST_F(Embedded, AnyThreadCanWaitUntilItsClientIsConnected) {
+  EmbeddedNode node(Settings());
+  EXPECT_NO_THROW(Client({node.address()}).Connected(kLimit).Wait());
+  EXPECT_THAT([] { Client({kNobody}).Connected(absl::Milliseconds(20)).Wait(); },
+              FailsWith("no node of the cluster answered"));
+}
+
+TEST_F(Embedded, AClientWithoutAThreadRunsWhileTheProgramWaits) {
+  EmbeddedNode node(Settings());
+  Client client({.nodes = {node.address()}, .own_thread = false});
+  const uint64_t value = client.Wait(client.Get<Counter>("a").Add(5));
+  EXPECT_EQ(value, 5u);
+  EXPECT_EQ(client.Wait(client.Offload([] { return 7; })), 7);
+  EXPECT_THAT([&] { client.Get<Counter>("a").Value().Wait(); }, FailsWith("client.Wait(task)"));
+  Client threaded({node.address()});
+  EXPECT_EQ(client.Wait(threaded.Get<Counter>("a").Add()), 6u) << "another loop can wait, too";
+}
+
+TEST_F(Embedded, AnIdempotencyKeyCountsOnceForAllClients) {
+  EmbeddedNode node(Settings());
+  const auto add = [&](const std::string& key, uint64_t by) {
+    return Client({node.address()}).Get<Counter>("a").WithIdempotencyKey(key)->Add(by).Wait();
+  };
+  EXPECT_EQ(add("first", 1), 1u);
+  EXPECT_EQ(add("first", 1), 1u);
+  EXPECT_EQ(add("second", 1), 2u);
+  EXPECT_THAT([&] { add("first", 2); }, FailsWith("other arguments"));
+  EXPECT_THAT([&] { add("", 1); }, FailsWith("has 0 bytes; expected 1 to 256"));
 }
 
 TEST_F(Embedded, EveryCallEndsEvenIfItsClientDoes) {
@@ -127,30 +151,32 @@ TEST_F(Embedded, WrongSettingsAreThrown) {
 
 TEST_F(Embedded, ANodeThatFindsNoClusterStillStops) {
   EmbeddedNode node(Settings({"--join", kNobody}));
-  EXPECT_TRUE(absl::IsDeadlineExceeded(node.WaitUntilReady(absl::Milliseconds(100))));
-  EXPECT_EQ(node.Stop(), absl::OkStatus());
+  EXPECT_THAT([&] { node.WaitUntilReady(absl::Milliseconds(100)); }, FailsWith("not joined"));
+  EXPECT_NO_THROW(node.Stop());
 }
 
 TEST_F(Embedded, ANodeWithoutItsVoterStopsAtTheLimit) {
   EmbeddedNode voter(Settings());
   EmbeddedNode other(Settings({"--join", voter.address()}));
-  ASSERT_TRUE(other.WaitUntilReady(kLimit).ok());
-  voter.Stop(absl::ZeroDuration()).IgnoreError();
-  EXPECT_THAT(other.Stop(absl::Milliseconds(20)).ToString(),
-              HasSubstr("could not leave within the limit"));
+  other.WaitUntilReady(kLimit);
+  try {
+    voter.Stop(absl::ZeroDuration());
+  } catch (const Error&) {  // It may or may not have had the time to leave.
+  }
+  EXPECT_THAT([&] { other.Stop(absl::Milliseconds(20)); },
+              FailsWith("could not leave within the limit"));
 }
 
 TEST_F(Embedded, ANodeThatIsRefusedTellsTheProgram) {
   EmbeddedNode first(Settings());
-  std::promise<absl::Status> ended;
+  std::promise<std::string> ended;
   EmbeddedNode other(
       Main({"--listen", "127.0.0.1:0", "--join", first.address()}).Host<CrashingWord>(),
-      {.on_end = [&](const absl::Status& why) {
-        ended.set_value(why);
-        throw std::runtime_error("this must not end the process");
+      {.on_end = [&](const std::optional<Error>& why) {
+        ended.set_value(why ? why->what() : "");
       }});
-  ASSERT_THAT(other.WaitUntilReady(kLimit).ToString(), HasSubstr("Word"));
-  EXPECT_THAT(ended.get_future().get().ToString(), HasSubstr("Word"));
+  ASSERT_THAT([&] { other.WaitUntilReady(kLimit); }, FailsWith("Word"));
+  EXPECT_THAT(ended.get_future().get(), HasSubstr("Word"));
 }
 
 TEST_F(Embedded, ACrashNamesItsActorAndReachesTheProgramsHandler) {

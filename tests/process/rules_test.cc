@@ -266,13 +266,15 @@ TEST_F(Rules, AnObserverMayDestroyItsClient) {
 TEST_F(Rules, AnActorCannotStopItsNode) {
   EmbeddedNode node(Settings());
   Scripted::script = [&](Scripted& self) {
-    EXPECT_THAT(node.Stop().ToString(), HasSubstr("by the node's own code"));
-    return self.context().Offload(
-        [&] { return uint64_t{absl::IsFailedPrecondition(node.Stop())}; });
+    EXPECT_THAT([&] { node.Stop(); }, FailsWith("by the node's own code"));
+    return self.context().Offload([&] {
+      EXPECT_THAT([&] { node.Stop(); }, FailsWith("by the node's own code"));
+      return uint64_t{1};
+    });
   };
   EXPECT_EQ(Add(node, 0), 1u);
-  std::jthread other([&] { EXPECT_EQ(node.Stop(), absl::OkStatus()); });
-  EXPECT_EQ(node.Stop(), absl::OkStatus());
+  std::jthread other([&] { EXPECT_NO_THROW(node.Stop()); });
+  EXPECT_NO_THROW(node.Stop());
 }
 
 TEST_F(Rules, AnActorMayDestroyItsNode) {
@@ -291,7 +293,7 @@ TEST_F(Rules, OnlyOneNodeHandlesCrashes) {
     const auto start = [] { return EmbeddedNode(Settings(), {.handles_crashes = true}); };
     auto first = start();
     EXPECT_THAT([&] { start(); }, FailsWith("another node of this process has handles_crashes"));
-    first.Stop().IgnoreError();
+    first.Stop();
     start();
   });
 }
@@ -319,7 +321,7 @@ TEST_F(Rules, AChildOfForkGetsErrorsAndLeavesTheParentAlone) {
     EXPECT_THAT([&] { open.Wait(); }, FailsWith("made before fork()"));
     EXPECT_THAT([&] { counter.Add().Wait(); }, FailsWith("made before fork()"));
     EXPECT_THAT([&] { client->Get<Counter>("b").Add().Wait(); }, FailsWith("made before fork()"));
-    EXPECT_THAT(node->Stop().ToString(), HasSubstr("made before fork()"));
+    EXPECT_THAT([&] { node->Stop(); }, FailsWith("made before fork()"));
     const std::string address = node->address();
     client = nullptr;
     node = nullptr;

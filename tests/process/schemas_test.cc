@@ -18,6 +18,7 @@
 #include "node_ending.h"
 #include "node_output.h"
 #include "troupe/actors/client.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/membership/map/cluster_state.h"
 #include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/uv_machine.h"
@@ -41,7 +42,7 @@ class SchemasProcessTest : public ::testing::Test {
     first_ = Start(TROUPE_LEDGER_FIRST, "first", ClusterProcesses::OnLoopback(2), {});
     client_ =
         std::make_unique<Client>(machine_->control(), ClientOptions{.nodes = first_->addresses()});
-    client_->Connected(kLimit).wait(machine_->wait_scope());
+    client_->Connected(kLimit).Wait(machine_->wait_scope());
   }
   ~SchemasProcessTest() noexcept override {
     client_ = nullptr;
@@ -97,7 +98,7 @@ TEST_F(SchemasProcessTest, ANodeWhoseMethodsHaveOtherNumbersEndsAndNamesOne) {
       AllOf(HasSubstr("node second1 was built from a schema of Ledger that does not fit"),
             ContainsRegex("is method [01] of Ledger in the cluster and method [01] in node "),
             HasSubstr("Keep the numbers, types and default values")));
-  EXPECT_EQ(client_->map()->FindNode("second1"), nullptr);
+  EXPECT_EQ(ClientAccess(*client_).map()->FindNode("second1"), nullptr);
   EXPECT_EQ(Add(1), 1);
 }
 
@@ -118,9 +119,9 @@ TEST_F(SchemasProcessTest, ANodeWithMoreOfWhatItSharesStays) {
   auto places = ClusterProcesses::OnLoopback(1);
   places[0].environment = {"LEDGER_TILL_ONLY=1"};
   second_ = Start(TROUPE_LEDGER_SECOND, "more", places, Joining());
-  ASSERT_TRUE(RunUntil([&] { return client_->map()->FindNode("more1") != nullptr; }));
+  ASSERT_TRUE(RunUntil([&] { return ClientAccess(*client_).map()->FindNode("more1") != nullptr; }));
   EXPECT_EQ(Add(3), 3);
-  client_->timer().afterDelay(2 * kj::SECONDS).wait(machine_->wait_scope());
+  ClientAccess(*client_).timer().afterDelay(2 * kj::SECONDS).wait(machine_->wait_scope());
   EXPECT_EQ(second_->Ended(0), std::nullopt);
   EXPECT_EQ(Add(3), 6);
   EXPECT_THAT(EndNodes(*second_), ::testing::IsEmpty());

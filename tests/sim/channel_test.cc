@@ -25,9 +25,9 @@ class SpringActor final : public Spring::Actor {
 class ChannelTest : public RecoveryFixture {
  protected:
   ChannelTest() {
-    registry_.Host<SluiceActor>([this] { return kj::heap<SluiceActor>(works_); });
-    registry_.Host<SpringActor>();
-    only_springs_.Host<SpringActor>();
+    registry_.Host<SluiceActor>([this] { return std::make_unique<SluiceActor>(works_); });
+    registry_.Host<SpringActor>({.durable = true});
+    only_springs_.Host<SpringActor>({.durable = true});
     options_.workers = 2;
   }
   ~ChannelTest() override { cluster_ = nullptr; }
@@ -226,7 +226,8 @@ TEST_P(ChannelTest, LettersForATypeThatNobodyHostsWaitForAnUpgrade) {
 
 TEST_P(ChannelTest, LettersThatWaitForTheirTypeAreNotOvertakenAfterAFailover) {
   Registry only_sluices;
-  only_sluices.Host<SluiceActor>([this] { return kj::heap<SluiceActor>(works_); }, {.role = "new"});
+  only_sluices.Host<SluiceActor>([this] { return std::make_unique<SluiceActor>(works_); },
+                                 {.role = "new"});
   KJ_DEFER(cluster_ = nullptr);
   for (const char* node : {"a", "b", "c"}) options_.registries[node] = &only_springs_;
   options_.registries["d"] = &only_sluices;

@@ -5,6 +5,7 @@
 #include "clerk.h"
 #include "cluster_fixture.h"
 #include "troupe/actors/call.capnp.h"
+#include "troupe/actors/client_access.h"
 
 namespace troupe {
 
@@ -12,7 +13,7 @@ class ClerkFixture : public ClusterFixture {
  protected:
   ClerkFixture() = default;
   void HostClerks(ActorTypeOptions options = {}) {
-    registry_.Host<ClerkActor>([this] { return kj::heap<ClerkActor>(office_); }, options);
+    registry_.Host<ClerkActor>([this] { return std::make_unique<ClerkActor>(office_); }, options);
   }
 
   void Finish(kj::Promise<void> promise) {
@@ -60,13 +61,15 @@ class ClerkFixture : public ClusterFixture {
     std::vector<std::string> suspended_actors;
   };
   Status StatusOf(const std::string& name) {
-    return cluster_->Await(client_->Status(name, absl::Seconds(2)).then([](Payload&& payload) {
-      capnp::FlatArrayMessageReader reader(payload.words());
-      auto frame = reader.getRoot<wire::StatusFrame>();
-      Status out{frame.getActors(), frame.getStoredActors(), frame.getSuspended(), {}};
-      for (auto actor : frame.getSuspendedActors()) out.suspended_actors.push_back(actor.cStr());
-      return out;
-    }));
+    return cluster_->Await(
+        ClientAccess(*client_).Status(name, absl::Seconds(2)).then([](Payload&& payload) {
+          capnp::FlatArrayMessageReader reader(payload.words());
+          auto frame = reader.getRoot<wire::StatusFrame>();
+          Status out{frame.getActors(), frame.getStoredActors(), frame.getSuspended(), {}};
+          for (auto actor : frame.getSuspendedActors())
+            out.suspended_actors.push_back(actor.cStr());
+          return out;
+        }));
   }
 
   ClerkOffice office_;

@@ -2,6 +2,7 @@
 // between two clusters.
 #include "cluster_fixture.h"
 #include "troupe/actors/call.capnp.h"
+#include "troupe/actors/client_access.h"
 
 namespace troupe {
 namespace {
@@ -43,8 +44,9 @@ class ClientClusterTest : public ClusterFixture {
 TEST_P(ClientClusterTest, AsksForTheStatusAgainOnANewLink) {
   Start({"a"});
   auto app = ClientOf("app", {cluster_->AddressOf("a")});
-  cluster_->Await(app->Status("a", absl::Seconds(5)));  // Asked before there is any link.
-  auto asked = app->Status("a", absl::Seconds(5));
+  cluster_->Await(
+      ClientAccess(*app).Status("a", absl::Seconds(5)));  // Asked before there is any link.
+  auto asked = ClientAccess(*app).Status("a", absl::Seconds(5));
   cluster_->world().ResetConnections("app", "a");
   const Payload status = cluster_->Await(kj::mv(asked));
   capnp::FlatArrayMessageReader reader(status.words());
@@ -101,7 +103,7 @@ TEST_P(ClientClusterTest, StaysInItsClusterThoughANodeOfAnotherAnswersLater) {
   cluster_->world().Partition("app", "p");
   cluster_->Await(app->Connected(absl::Seconds(2)));
   cluster_->world().HealAll();
-  const Id128 first = app->map()->cluster;
+  const Id128 first = ClientAccess(*app).map()->cluster;
   for (int i = 0; i < 20; ++i) {
     EXPECT_EQ(cluster_->Await(AddBy(*app, "own")), static_cast<uint64_t>(i + 1));
     // Ends and restarts nodes of both clusters, so that both cluster maps change.
@@ -113,8 +115,8 @@ TEST_P(ClientClusterTest, StaysInItsClusterThoughANodeOfAnotherAnswersLater) {
   // Not even a long outage of its own cluster drives the client to the other one.
   for (const char* node : {"a", "b", "c"}) cluster_->world().Partition("app", node);
   cluster_->Run(absl::Seconds(40));
-  ASSERT_NE(app->map(), nullptr);
-  EXPECT_EQ(app->map()->cluster, first);
+  ASSERT_NE(ClientAccess(*app).map(), nullptr);
+  EXPECT_EQ(ClientAccess(*app).map()->cluster, first);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, ClientClusterTest, ::testing::Range<uint64_t>(1, 6));

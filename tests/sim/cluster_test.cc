@@ -381,7 +381,8 @@ TEST_P(ClusterTest, LossOfAllReplicasIsSaidAndNeverSilentlyEmpty) {
   cluster_->Run(absl::Seconds(1));
   cluster_->Restart("a");
   ASSERT_TRUE(cluster_->RunUntil([&] {
-    return cluster_->node("a").ready() && client_->map()->version >= cluster_->NewestMap()->version;
+    return cluster_->node("a").ready() &&
+           ClientAccess(*client_).map()->version >= cluster_->NewestMap()->version;
   })) << cluster_->Describe();
   auto request = client_->Get<Counter>("x").getRequest();
   EXPECT_THAT(ErrorOf(request.send().ignoreResult()), HasSubstr("StateLost: no replica of shard"));

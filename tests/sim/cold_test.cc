@@ -15,7 +15,9 @@ class ColdTest : public ClusterFixture {
   static constexpr int kVaults = 300;
   static constexpr size_t kOwnRowsMax = 4 * 3;  // Of four shards.
 
-  ColdTest() { registry_.Host<VaultActor>({.idle_timeout = absl::Milliseconds(100)}); }
+  ColdTest() {
+    registry_.Host<VaultActor>({.idle_timeout = absl::Milliseconds(100), .durable = true});
+  }
   void Begin(FailureTimes times = {}) {
     sim::ClusterOptions options{.seed = GetParam(), .config = {.shards = 4}};
     options.node.replica.resident_bytes = 0;

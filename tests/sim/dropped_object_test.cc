@@ -8,7 +8,7 @@ namespace {
 class DroppedObjectTest : public ClusterFixture {
  protected:
   DroppedObjectTest() {
-    registry_.Host<PuppetActor>([this] { return kj::heap<PuppetActor>(strings_); });
+    registry_.Host<PuppetActor>([this] { return std::make_unique<PuppetActor>(strings_); });
     Start({"a", "b", "c"});
   }
 

@@ -17,7 +17,7 @@ void CopyInPlace(SimDisk& disk) { disk.CopyFrom(disk); }
 
 class DurableRecoveryTest : public RecoveryFixture {
  protected:
-  DurableRecoveryTest() { registry_.Host<VaultActor>(); }
+  DurableRecoveryTest() { registry_.Host<VaultActor>({.durable = true}); }
 
   static void ExpectDone(const OperatorReply& reply) {
     ASSERT_TRUE(reply.status.ok()) << reply.status;

@@ -18,7 +18,7 @@ using ::testing::HasSubstr;
 
 class DurableTest : public Transfers<Vault> {
  protected:
-  DurableTest() { registry_.Host<VaultActor>(); }
+  DurableTest() { registry_.Host<VaultActor>({.durable = true}); }
 
   static void PowerOffAll(sim::Cluster& cluster, Random& random, absl::Duration apart) {
     for (const auto& name : Shuffled(cluster, random)) {
@@ -76,7 +76,7 @@ INSTANTIATE_TEST_SUITE_P(Seeds, DurableTest, ::testing::ValuesIn(SeedsOr(1, 10))
 
 class DiskTest : public ClusterFixture {
  protected:
-  DiskTest() { registry_.Host<VaultActor>(); }
+  DiskTest() { registry_.Host<VaultActor>({.durable = true}); }
 
   Vault::Ref At(const std::string& key) { return client_->Get<Vault>(key); }
   uint64_t Deposit(const std::string& key, uint64_t amount) {
@@ -138,8 +138,8 @@ TEST_P(DiskTest, TypesWithoutStateGoOnAfterALossOfPower) {
   MillYard yard;
   yard.pause = [](uint32_t) -> kj::Promise<void> { return kj::READY_NOW; };
   registry_ = Registry();
-  registry_.Host<VaultActor>();
-  registry_.Host<MillActor>([&yard] { return kj::heap<MillActor>(yard); });
+  registry_.Host<VaultActor>({.durable = true});
+  registry_.Host<MillActor>([&yard] { return std::make_unique<MillActor>(yard); });
   Start({"a", "b", "c"});
   const auto grind = [&](const std::string& key) {
     return cluster_->Await(client_->Get<Mill>(key).Grind(21, 0));
@@ -172,8 +172,8 @@ TEST_P(DiskTest, AnOpenCallDoesNotRunAgainInAShardThatHasBegunAgainUnnoticed) {
   MillYard yard;
   yard.pause = [](uint32_t) -> kj::Promise<void> { return kj::NEVER_DONE; };
   registry_ = Registry();
-  registry_.Host<VaultActor>();
-  registry_.Host<MillActor>([&yard] { return kj::heap<MillActor>(yard); });
+  registry_.Host<VaultActor>({.durable = true});
+  registry_.Host<MillActor>([&yard] { return std::make_unique<MillActor>(yard); });
   Start({"a"});
   auto open = client_->Get<Mill>("m").Grind(21, 0).AsPromise();
   ASSERT_TRUE(cluster_->RunUntil([&] { return yard.begun == 1; }));

@@ -108,7 +108,7 @@ TEST_P(ForgetTest, ARunningNodeIsNotRemovedWhileItStandsInForOneThatIsAway) {
 }
 
 TEST_P(ForgetTest, AForgottenNodeReturnsWithOrWithoutItsDisk) {
-  registry_.Host<VaultActor>();
+  registry_.Host<VaultActor>({.durable = true});
   Start({"a", "b", "c"});
   DepositAndExpect(1);
   Dies("c");
@@ -127,7 +127,7 @@ TEST_P(ForgetTest, AForgottenNodeReturnsWithOrWithoutItsDisk) {
 }
 
 TEST_P(ForgetTest, AProcessThatWasOnlyCutOffJoinsAgainAndKeepsItsVote) {
-  registry_.Host<VaultActor>();
+  registry_.Host<VaultActor>({.durable = true});
   Start({"a", "b", "c"});
   DepositAndExpect(1);
   const Boot boot = cluster_->node("c").membership().boot();
@@ -210,7 +210,7 @@ TEST_P(ForgetTest, ALastReplicaIsKeptUntilAnOperatorDeclaresItLost) {
 
 // Only a and b have the last changes, and a waits for b after a loss of power (P3.27).
 TEST_P(ForgetTest, AReplicaThatShardsWaitForIsGivenUpOnlyWithAYes) {
-  registry_.Host<VaultActor>();
+  registry_.Host<VaultActor>({.durable = true});
   Start({"a", "b", "c"}, ForgettingAfter(absl::Seconds(1)));
   Dies("c");
   DepositAndExpect(1);

@@ -21,7 +21,7 @@ class HandoverTest : public ClusterFixture {
   HandoverTest() {
     registry_.Host<RelayActor>();
     registry_.Host<HandActor>();
-    registry_.Host<ClerkActor>([this] { return kj::heap<ClerkActor>(office_); });
+    registry_.Host<ClerkActor>([this] { return std::make_unique<ClerkActor>(office_); });
   }
 
   // The actors use office_, so they must end first.

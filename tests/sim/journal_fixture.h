@@ -15,7 +15,8 @@ class JournalFixture : public NeighborFixture {
   }
   std::string NodeOf(const std::string& key) { return cluster_->PrimaryOf(IdOf(key)); }
   void HostPuppets(const ActorTypeOptions& options = {}) {
-    registry_.Host<PuppetActor>([this] { return kj::heap<PuppetActor>(strings_); }, options);
+    registry_.Host<PuppetActor>([this] { return std::make_unique<PuppetActor>(strings_); },
+                                options);
   }
   // Returns the error of a call, "no error", or kPaused as soon as any run is paused.
   static constexpr const char* kPaused = "paused";

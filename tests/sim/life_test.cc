@@ -209,7 +209,7 @@ TEST_P(LifeTest, NoCallRunsAfterOnDeactivateOfARestartedActor) {
     if (events.size() < 4) context.Tell<Puppet>(std::string(context.key())).Other();
     co_return;
   };
-  registry_.Host<PuppetActor>([&strings] { return kj::heap<PuppetActor>(strings); });
+  registry_.Host<PuppetActor>([&strings] { return std::make_unique<PuppetActor>(strings); });
   auto options = Options();
   options.workers = 1;
   options.world.work = SimWork::Typical();

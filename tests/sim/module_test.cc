@@ -78,7 +78,7 @@ class ModuleTest : public ClusterFixture {
   };
 
   ModuleTest() {
-    registry_.Host<TinkerActor>([this] { return kj::heap<TinkerActor>(*this); },
+    registry_.Host<TinkerActor>([this] { return std::make_unique<TinkerActor>(*this); },
                                 {.idle_timeout = absl::Seconds(1)});
     without_ = registry_;
     registry_.With<Alarms>(hook_);
@@ -217,7 +217,7 @@ TEST_P(ModuleTest, AProgramWithoutItSaysSoAndLeavesItsDataAlone) {
   };
   SetAlarm("x");
   run(without_.OnDisk());
-  const Payload status = cluster_->Await(client_->Status("a", absl::Seconds(2)));
+  const Payload status = cluster_->Await(ClientAccess(*client_).Status("a", absl::Seconds(2)));
   EXPECT_EQ(
       capnp::FlatArrayMessageReader(status.words()).getRoot<wire::StatusFrame>().getSuspended(),
       1u);
@@ -239,7 +239,7 @@ TEST_P(ModuleTest, ACallForAMissingModuleSaysWhatIsMissing) {
                                                      EmptyResults(), {});
   EXPECT_THAT(ErrorOf(asked.ignoreResult()),
               HasSubstr("lacks the module for troupe's own method 99"));
-  const Payload status = cluster_->Await(client_->Status("a", absl::Seconds(2)));
+  const Payload status = cluster_->Await(ClientAccess(*client_).Status("a", absl::Seconds(2)));
   EXPECT_THAT(
       capnp::FlatArrayMessageReader(status.words()).getRoot<wire::StatusFrame>().getNotice().cStr(),
       HasSubstr("calls that were refused"));

@@ -187,7 +187,7 @@ class NeighborActor final : public Neighbor::Actor {
 class NeighborFixture : public ClusterFixture {
  protected:
   NeighborFixture() {
-    registry_.Host<NeighborActor>([this] { return kj::heap<NeighborActor>(log_); },
+    registry_.Host<NeighborActor>([this] { return std::make_unique<NeighborActor>(log_); },
                                   {.idle_timeout = absl::Seconds(10)});
   }
 

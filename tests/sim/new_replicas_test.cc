@@ -30,7 +30,7 @@ TEST_P(NewReplicasTest, AllShardsHaveASecondReplicaSoonAfterTwoKills) {
 }
 
 TEST_P(NewReplicasTest, DurableShardsServeSoonAfterTheLastReplicaIsRead) {
-  registry_.Host<VaultActor>();
+  registry_.Host<VaultActor>({.durable = true});
   cluster_ = std::make_unique<sim::Cluster>(Options(), registry_);
   SimDisk& disk = cluster_->world().disk("b");
   disk.Set(SimDiskFault::kReadsStall);

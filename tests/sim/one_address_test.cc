@@ -80,7 +80,7 @@ class OneAddressTest : public ClusterFixture {
   }
   Dialed AskRelayFor(const std::string& node, std::optional<Id128> id = {}) {
     const Route route(cluster_->AddressOf("a"), id.value_or(cluster_->NewestMap()->cluster), node);
-    return cluster_->Await(DialRoute(client_->host(), route, absl::Seconds(2)));
+    return cluster_->Await(DialRoute(ClientAccess(*client_).host(), route, absl::Seconds(2)));
   }
   void SendPreamble(Dialed& dialed, LinkKind kind) {
     const Preamble preamble = MakePreamble(kind, 0, false);

@@ -165,7 +165,7 @@ TEST_P(OneRunTest, ATurnEndsOnlyWhenTheEffectsThatItHasNotAwaitedAreAnswered) {
 
 TEST_P(OneRunTest, AnEffectWaitsForANodeThatHostsItsType) {
   registry_ = Registry();
-  registry_.Host<NeighborActor>([this] { return kj::heap<NeighborActor>(log_); },
+  registry_.Host<NeighborActor>([this] { return std::make_unique<NeighborActor>(log_); },
                                 {.role = "neighbors"});
   HostPuppets();
   auto options = Options();
@@ -267,13 +267,14 @@ TEST_P(OneRunTest, AClientIsNotInvitedToRetryAMethodThatHasHadAnEffect) {
     co_await context.Get<Neighbor>("from").Add(1);
     co_await Fail(Overloaded("not yet"));
   };
-  const auto puppet = client_->Get<Puppet>("{s}", {.id = Id128{1, 2}});
+  const auto puppet = client_->Get<Puppet>("{s}");
   for (int i = 0; i < 2; ++i) {
-    cluster_->Await(puppet.Act().AsPromise().catch_([](kj::Exception&& error) {
-      EXPECT_EQ(error.getType(), kj::Exception::Type::FAILED);
-      EXPECT_EQ(ErrorCodeOf(error), ErrorCode::kFailedAfterEffect);
-      EXPECT_THAT(Words(error), AllOf(HasSubstr("which stays"), HasSubstr("not yet")));
-    }));
+    cluster_->Await(
+        puppet.WithIdempotencyKey("k")->Act().AsPromise().catch_([](kj::Exception&& error) {
+          EXPECT_EQ(error.getType(), kj::Exception::Type::FAILED);
+          EXPECT_EQ(ErrorCodeOf(error), ErrorCode::kFailedAfterEffect);
+          EXPECT_THAT(Words(error), AllOf(HasSubstr("which stays"), HasSubstr("not yet")));
+        }));
   }
   EXPECT_EQ(log_.added["from"], 1u);
 }

@@ -50,7 +50,7 @@ class DoorActor final : public Actor<Doorkeeper, DoorkeeperState> {
 class OrderTest : public ClusterFixture {
  protected:
   void StartDoors(size_t workers = 1) {
-    registry_.Host<DoorActor>([this] { return kj::heap<DoorActor>(door_); });
+    registry_.Host<DoorActor>([this] { return std::make_unique<DoorActor>(door_); });
     Start({"a", "b", "c"}, {.seed = GetParam(), .workers = workers});
     primary_ = cluster_->PrimaryOf({capnp::typeId<Doorkeeper>(), "x"});
   }

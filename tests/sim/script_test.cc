@@ -110,7 +110,7 @@ class FrailMime final : public MimeActor {
 class ScriptTest : public ClusterFixture {
  protected:
   virtual void Host() {
-    registry_.Host<MimeActor>([this] { return kj::heap<MimeActor>(book_); });
+    registry_.Host<MimeActor>([this] { return std::make_unique<MimeActor>(book_); });
   }
   void SetUp() override {
     Host();
@@ -256,16 +256,20 @@ TEST_P(ScriptTest, AReadPassesOnWhoWaitsForItAndForHowLong) {
 }
 
 TEST_P(ScriptTest, AKeyKeepsNoPassingErrorOfAMethodThatHasLeftNoTrace) {
-  const Mime::Ref keyed = client_->Get<Mime>(book_.keys.at("A"), {.id = Id128{1, 2}});
-  EXPECT_EQ(ErrorOf(keyed.Play("+a refuse").AsPromise().ignoreResult()), "not now");
-  for (int i = 0; i < 2; ++i) EXPECT_EQ(cluster_->Await(keyed.Play("+a refuse")), "a");
+  const Mime::Ref mime = client_->Get<Mime>(book_.keys.at("A"));
+  EXPECT_EQ(ErrorOf(mime.WithIdempotencyKey("k")->Play("+a refuse").AsPromise().ignoreResult()),
+            "not now");
+  for (int i = 0; i < 2; ++i)
+    EXPECT_EQ(cluster_->Await(mime.WithIdempotencyKey("k")->Play("+a refuse")), "a");
 }
 
 TEST_P(ScriptTest, AnErrorThatAKeyKeepsIsFinal) {
-  const Mime::Ref keyed = client_->Get<Mime>(book_.keys.at("A"), {.id = Id128{1, 2}});
+  const Mime::Ref mime = client_->Get<Mime>(book_.keys.at("A"));
   for (int i = 0; i < 2; ++i) {
-    EXPECT_THAT(ErrorOf(keyed.Play("play B ( +b ) refuse").AsPromise().ignoreResult()),
-                ::testing::HasSubstr("changed something else, which stays: not now"));
+    EXPECT_THAT(
+        ErrorOf(
+            mime.WithIdempotencyKey("k")->Play("play B ( +b ) refuse").AsPromise().ignoreResult()),
+        ::testing::HasSubstr("changed something else, which stays: not now"));
   }
   EXPECT_EQ(StateOf("B"), "b");
 }
@@ -326,7 +330,7 @@ class UpgradeScriptTest : public ScriptTest {
   void Host() override {
     ScriptTest::Host();
     newer_.Host<CounterActor>();
-    newer_.Host<MimeActor>([this] { return kj::heap<MimeActor>(book_); });
+    newer_.Host<MimeActor>([this] { return std::make_unique<MimeActor>(book_); });
     registries_["a"] = &newer_;
     const uint64_t mime = capnp::typeId<Mime>();
     const_cast<ActorType*>(registry_.Find(mime))->methods.erase({mime, 1});
@@ -356,7 +360,7 @@ TEST_P(UpgradeScriptTest, AnOlderProgramThatTakesOverPausesTheRunForANewerOne) {
 
 class FrailScriptTest : public ScriptTest {
   void Host() override {
-    registry_.Host<FrailMime>([this] { return kj::heap<FrailMime>(book_); });
+    registry_.Host<FrailMime>([this] { return std::make_unique<FrailMime>(book_); });
   }
 };
 
@@ -390,8 +394,9 @@ TEST_P(FrailScriptTest, AMethodWithAnEffectOutlastsItsDeadlineAndItsActorsSuspen
 
 TEST_P(FrailScriptTest, AMethodThatExpiresDuringOnActivateRunsOnceWhenItIsRetried) {
   const auto play = [this] {
-    return client_->Get<Mime>(book_.keys["A"], {.id = Id128{7, 7}})
-        .Play("play B ( +b ) sleep 2000 +a");
+    return client_->Get<Mime>(book_.keys["A"])
+        .WithIdempotencyKey("once")
+        ->Play("play B ( +b ) sleep 2000 +a");
   };
   RunFor(500, play());
   book_.slow_activations = 1;

@@ -4,6 +4,7 @@
 #include "cluster_fixture.h"
 #include "seeds.h"
 #include "troupe/actors/call.capnp.h"
+#include "troupe/actors/client_access.h"
 
 namespace troupe {
 namespace {
@@ -74,7 +75,7 @@ class SilenceTest : public ClusterFixture {
     return sum;
   }
   std::string NoticeOf(const std::string& node) {
-    auto status = cluster_->Await(client_->Status(node, absl::Seconds(5)));
+    auto status = cluster_->Await(ClientAccess(*client_).Status(node, absl::Seconds(5)));
     capnp::FlatArrayMessageReader reader(status.words());
     return std::string(reader.getRoot<wire::StatusFrame>().getNotice());
   }
@@ -153,7 +154,7 @@ TEST_P(SilenceTest, AShortPauseRemovesNoReplicaOnASlowNetwork) {
 TEST_P(SilenceTest, AClientGoesOnWithTheClusterThatItsNodesFoundAgain) {
   Start({"a", "b", "c"});
   Add("x", 5);
-  const Id128 old = client_->map()->cluster;
+  const Id128 old = ClientAccess(*client_).map()->cluster;
   for (const auto* name : {"a", "b", "c"}) cluster_->Kill(name);
   cluster_->Run(absl::Seconds(1));
   auto request = client_->Get<Counter>("x").addRequest();
@@ -161,7 +162,7 @@ TEST_P(SilenceTest, AClientGoesOnWithTheClusterThatItsNodesFoundAgain) {
   auto unsent = request.send().then([](auto&& reply) { return reply.getValue(); });
   for (const auto* name : {"a", "b", "c"}) cluster_->Restart(name);
   EXPECT_EQ(cluster_->Await(kj::mv(unsent), absl::Seconds(15)), 1u);
-  EXPECT_NE(client_->map()->cluster, old);
+  EXPECT_NE(ClientAccess(*client_).map()->cluster, old);
   EXPECT_EQ(Add("x", 5), 6u);
 }
 

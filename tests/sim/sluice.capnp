@@ -13,7 +13,7 @@ interface Sluice $Troupe.actor(state = "SluiceState") {
   meet @4 (other :Sluice) -> ();
 }
 
-interface Spring $Troupe.actor(state = "SluiceState") $Troupe.durable {
+interface Spring $Troupe.actor(state = "SluiceState") {
   pour @0 (to :Text) -> ();
 }
 

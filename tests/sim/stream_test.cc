@@ -30,7 +30,7 @@ class LineReader final : public Sink::Actor {
 class StreamTest : public ClusterFixture {
  protected:
   StreamTest() {
-    registry_.Host<UploadActor>([this] { return kj::heap<UploadActor>(office_); });
+    registry_.Host<UploadActor>([this] { return std::make_unique<UploadActor>(office_); });
   }
   void Begin() {
     Start({"a", "b", "c"});

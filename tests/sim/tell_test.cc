@@ -13,7 +13,7 @@ using ::testing::HasSubstr;
 class TellTest : public ClusterFixture {
  protected:
   TellTest() {
-    registry_.Host<GiroActor>([this] { return kj::heap<GiroActor>(office_); },
+    registry_.Host<GiroActor>([this] { return std::make_unique<GiroActor>(office_); },
                               {.idle_timeout = absl::Milliseconds(300)});
   }
 

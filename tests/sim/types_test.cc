@@ -18,7 +18,7 @@ class TypesTest : public ClusterFixture {
   TypesTest() {
     newer_.Host<CounterActor>();
     for (Registry* registry : {&newer_, &other_}) {
-      registry->Host<ClerkActor>([this] { return kj::heap<ClerkActor>(office_); });
+      registry->Host<ClerkActor>([this] { return std::make_unique<ClerkActor>(office_); });
     }
   }
 
@@ -51,7 +51,7 @@ class TypesTest : public ClusterFixture {
 
   void HostCountersAndClerks(Registry& registry, ActorTypeOptions options) {
     registry.Host<CounterActor>();
-    registry.Host<ClerkActor>([this] { return kj::heap<ClerkActor>(office_); }, options);
+    registry.Host<ClerkActor>([this] { return std::make_unique<ClerkActor>(office_); }, options);
   }
   uint64_t AddToClerk(const std::string& key) {
     return cluster_->Await(client_->Get<Clerk>(key).Add(1));

@@ -5,7 +5,7 @@ using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("troupe");
 using Troupe = import "/troupe/actors/troupe.capnp";
 
-interface Vault $Troupe.actor(state = "VaultState") $Troupe.durable {
+interface Vault $Troupe.actor(state = "VaultState") {
   deposit @0 (amount :UInt64) -> (balance :UInt64);
   transfer @1 (to :Vault, amount :UInt64) -> (balance :UInt64);
   balance @2 () -> (balance :UInt64) $Troupe.readOnly;

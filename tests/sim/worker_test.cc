@@ -8,6 +8,7 @@
 #include "capnp/rpc-twoparty.h"
 #include "counter.h"
 #include "troupe/actors/calls/call_wire.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/gateway.capnp.h"
 #include "troupe/rpc/link_rpc.h"
 #include "troupe/rpc/status.h"
@@ -445,7 +446,9 @@ TEST_F(WorkerLimitsTest, ConnectionsWithoutAHelloAreClosedInTime) {
                     ->tryRead(&byte, 1, 1)
                     .then([](size_t) { return true; }, [](kj::Exception&&) { return true; });
     return Await(read.exclusiveJoin(
-        client_->timer().afterDelay(100 * kj::MILLISECONDS).then([] { return false; })));
+        ClientAccess(*client_).timer().afterDelay(100 * kj::MILLISECONDS).then([] {
+          return false;
+        })));
   };
   EXPECT_TRUE(ended(0)) << "only two connections may wait for a hello at the same time";
   EXPECT_FALSE(ended(2));

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/actor.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
@@ -71,7 +72,7 @@ std::string HistoryValue(const std::string& key, uint64_t value) {
 }  // namespace
 
 void Cells::Register(Registry& registry, std::shared_ptr<PlantedBug> planted) {
-  registry.Host<CellActor>([planted] { return kj::heap<CellActor>(planted); });
+  registry.Host<CellActor>([planted] { return std::make_unique<CellActor>(planted); });
 }
 
 const std::vector<std::string>& Cells::client_names() {
@@ -171,7 +172,7 @@ void Cells::Later(const std::string& client, std::function<void()> next) {
   if (stopped_) return;
   ++open_;
   const auto pause = kCellPause * (0.5 + random_.Unit());
-  auto& timer = bed_.client(client).timer();
+  auto& timer = ClientAccess(bed_.client(client)).timer();
   tasks_.add(timer.afterDelay(ToKj(pause)).then([this, next = std::move(next)] {
     --open_;
     if (!stopped_) next();

@@ -6,6 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/actor.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/task.h"
@@ -72,7 +73,7 @@ class BoardActor final : public Actor<Board, BoardState> {
 }  // namespace
 
 void Crowd::Register(Registry& registry, const CrowdOptions& options) {
-  registry.Host<PlayerActor>([options] { return kj::heap<PlayerActor>(options); });
+  registry.Host<PlayerActor>([options] { return std::make_unique<PlayerActor>(options); });
   registry.Host<BoardActor>();
 }
 
@@ -124,10 +125,12 @@ void Crowd::Rest(size_t caller) {
   --open_;
   if (stopped_) return;
   const auto pause = options_.pause * (0.5 + random_.Unit());
-  tasks_.add(
-      clients_[caller % clients_.size()]->timer().afterDelay(ToKj(pause)).then([this, caller] {
-        if (!stopped_) Next(caller);
-      }));
+  tasks_.add(ClientAccess(*clients_[caller % clients_.size()])
+                 .timer()
+                 .afterDelay(ToKj(pause))
+                 .then([this, caller] {
+                   if (!stopped_) Next(caller);
+                 }));
 }
 
 void Crowd::Answered(size_t player, uint64_t total, uint64_t least) {

@@ -115,7 +115,7 @@ std::string LedgerKey(int number) { return absl::StrCat("ledger", number); }
 uint64_t ExtendHash(uint64_t hash, uint64_t entry) { return Random(hash ^ (entry * 3)).Next(); }
 
 void Ledgers::Register(Registry& registry, Witness witness) {
-  registry.Host<LedgerActor>([witness] { return kj::heap<LedgerActor>(witness); });
+  registry.Host<LedgerActor>([witness] { return std::make_unique<LedgerActor>(witness); });
 }
 
 void Ledgers::OnWitness(const std::string& key, const std::string& callee, uint64_t length,

@@ -5,6 +5,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/replication/shard_replica.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
@@ -90,7 +91,7 @@ void Liveness::OnAnswer(ShardId shard) {
 void Liveness::Again(ShardId shard) {
   --open_;
   if (stopped_) return;
-  tasks_.add(client_.timer().afterDelay(ToKj(kPatientPause)).then([this, shard] {
+  tasks_.add(ClientAccess(client_).timer().afterDelay(ToKj(kPatientPause)).then([this, shard] {
     if (!stopped_) Call(shard);
   }));
 }
@@ -306,7 +307,7 @@ void Liveness::Stop() {
 }
 
 void Liveness::AskForTruth(ShardId id) {
-  if (asking_ || client_.map() == nullptr) return;
+  if (asking_ || ClientAccess(client_).map() == nullptr) return;
   asking_ = true;
   const absl::Time answered = shards_.at(id).answered;
   tasks_.add(

@@ -4,6 +4,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
 #include "troupe/storm/workload.capnp.h"
@@ -108,7 +109,9 @@ size_t Races::JudgeHistory(const LinearizabilityLimits&) {
 Task<void> Races::Caller(std::string client, absl::Duration limit, Random random) {
   ++open_;
   while (!stopped_) {
-    auto pause = bed_.client(client).timer().afterDelay((2 + random.Below(20)) * kj::MILLISECONDS);
+    auto pause = ClientAccess(bed_.client(client))
+                     .timer()
+                     .afterDelay((2 + random.Below(20)) * kj::MILLISECONDS);
     co_await pause;
     Subject& subject = Pick(random.Below(in_use_.size()));
     auto done = Perform(client, subject, Choose(subject, random), limit);

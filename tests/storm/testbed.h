@@ -10,6 +10,8 @@
 #include <vector>
 
 #include "troupe/actors/client.h"
+#include "troupe/membership/map/cluster_state.h"
+#include "troupe/runtime/host.h"
 
 namespace troupe::sim {
 

@@ -2,6 +2,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
 
@@ -9,7 +10,9 @@ namespace troupe::sim {
 
 void Workload::Repeat(const std::string& client, absl::Duration pause, std::function<void()> step) {
   if (stopped_) return;
-  auto paused = bed_.client(client).timer().afterDelay(ToKj(pause * (0.2 + 1.6 * random_.Unit())));
+  auto paused = ClientAccess(bed_.client(client))
+                    .timer()
+                    .afterDelay(ToKj(pause * (0.2 + 1.6 * random_.Unit())));
   tasks_.add(paused.then([this, client, pause, step = std::move(step)] {
     if (stopped_) return;
     step();

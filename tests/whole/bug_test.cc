@@ -6,6 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "buggy.h"
 #include "seeds.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/ops/status/findings.h"
 #include "troupe/queries/queries.h"
@@ -321,7 +322,7 @@ TEST_P(BugTest, ANodeWhoseBuildKeepsCrashingGetsNoPrimariesWhileGoodOnesStandBy)
   const auto primaries_of_a = [this] {
     Client& command = cluster_->AddClient(absl::StrCat("status", ++commands_));
     cluster_->Await(command.Connected(absl::Seconds(5)));
-    const ClusterState& map = *command.map();
+    const ClusterState& map = *ClientAccess(command).map();
     return std::ranges::count(map.shards, map.FindNode("a")->boot, &ShardEntry::primary);
   };
   Start(mended_);

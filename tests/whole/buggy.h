@@ -8,7 +8,7 @@
 
 #include "buggy.troupe.h"
 #include "troupe/actors/registry.h"
-#include "troupe/patterns/children.h"
+#include "troupe/patterns/child_objects.h"
 #include "troupe/reminders/reminders.h"
 
 namespace troupe {
@@ -50,8 +50,8 @@ class BuggyActor final : public Buggy::Actor, public WithReminders {
   ~BuggyActor() noexcept(false) { (void)In(place_ == "idle" ? "idle" : "destructor"); }
 
   static void Register(Registry& registry, const CommitBug& commit, ActorTypeOptions options = {}) {
-    registry.Host<BuggyActor>([commit] { return kj::heap<BuggyActor>(commit); }, options);
-    registry.Host<BuggyPartActor>([commit] { return kj::heap<BuggyPartActor>(commit); });
+    registry.Host<BuggyActor>([commit] { return std::make_unique<BuggyActor>(commit); }, options);
+    registry.Host<BuggyPartActor>([commit] { return std::make_unique<BuggyPartActor>(commit); });
   }
 
  private:
@@ -141,7 +141,7 @@ class BuggyActor final : public Buggy::Actor, public WithReminders {
   uint64_t value_ = 0;
   std::string place_, bug_;
   ActorTimer timer_;
-  std::optional<Children> children_;
+  std::optional<ChildObjects> children_;
 };
 
 }  // namespace troupe

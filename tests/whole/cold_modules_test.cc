@@ -62,8 +62,8 @@ class ColdModulesTest : public ClusterFixture {
   ~ColdModulesTest() noexcept override { cluster_ = nullptr; }
   void Host(std::optional<absl::Duration> expire_after = std::nullopt) {
     registry_.Host<DormouseActor>(
-        [this] { return kj::heap<DormouseActor>(woken_); },
-        {.idle_timeout = absl::Milliseconds(100), .expire_after = expire_after});
+        [this] { return std::make_unique<DormouseActor>(woken_); },
+        {.idle_timeout = absl::Milliseconds(100), .durable = true, .expire_after = expire_after});
   }
   void Begin(uint32_t shards = 2) {
     sim::ClusterOptions options{.seed = GetParam() + shards, .config = {.shards = shards}};
@@ -161,7 +161,8 @@ TEST_P(ColdModulesTest, WatchersNeedNoMemoryAndHearOfEachNode) {
 }
 
 TEST_P(ColdModulesTest, AnActiveWatcherHearsOfItsNodeAfterARestore) {
-  registry_.Host<DormouseActor>([this] { return kj::heap<DormouseActor>(woken_); });
+  registry_.Host<DormouseActor>([this] { return std::make_unique<DormouseActor>(woken_); },
+                                {.durable = true});
   Begin(1);
   cluster_->Await(At(1).Doze(0));
   ExportedActors backup;
@@ -286,7 +287,7 @@ TEST_P(ColdModulesTest, AnErasureSendsNoFloodOfNoticesIntoFullMemory) {
   for (int i = 1; i <= 20; ++i) cluster_->Await(At(i).Follow("mouse0"));
   cluster_->world().SetMemory("a", 100'000'000, [] { return 78'000'000; });
   cluster_->Run(absl::Seconds(2));
-  EXPECT_THAT(ErrorOf(ActorQueries(*client_).Erase(At(0).id()).ignoreResult()),
+  EXPECT_THAT(ErrorOf(ActorQueries(*client_).Erase(At(0).id()).AsPromise().ignoreResult()),
               ::testing::HasSubstr("is not erased, because its many watchers need notices"));
   cluster_->world().SetMemory("a", 0, [] { return 0; });
   cluster_->Run(absl::Seconds(3));

@@ -5,7 +5,7 @@ using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("troupe");
 using Troupe = import "/troupe/actors/troupe.capnp";
 
-interface Dormouse $Troupe.actor(state = "DormouseState") $Troupe.durable {
+interface Dormouse $Troupe.actor(state = "DormouseState") {
   doze @0 (seconds :UInt32) -> ();  # Sets a reminder, unless `seconds` is 0.
   guard @1 (node :Text) -> ();      # Watches the node.
   naps @2 () -> (naps :UInt64) $Troupe.readOnly;

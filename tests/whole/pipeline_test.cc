@@ -41,7 +41,7 @@ class Remembering final : public CallOrigin {
  public:
   explicit Remembering(std::vector<std::string>& seen) : seen_(seen) {}
   kj::Promise<Payload> Call(const ActorId& target, uint64_t, uint16_t, Payload,
-                            const CallOptions& options) override {
+                            const SendOptions& options) override {
     seen_.push_back(absl::StrCat(target.key, " as ", std::string(options.metadata.Find("who"))));
     OutgoingMessage message;
     const ActorId next{target.type, target.key + "+"};

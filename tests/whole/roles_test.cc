@@ -18,7 +18,7 @@ using ::testing::HasSubstr;
 class RolesTest : public ClusterFixture {
  protected:
   RolesTest() {
-    registry_.Host<ClerkActor>([this] { return kj::heap<ClerkActor>(office_); },
+    registry_.Host<ClerkActor>([this] { return std::make_unique<ClerkActor>(office_); },
                                {.role = "office"});
   }
 

@@ -104,11 +104,9 @@ struct TakenName {
 };
 
 constexpr TakenName kOurs[] = {
-    {annotation::kActor, "actor"},           {annotation::kReadOnly, "readOnly"},
-    {annotation::kDeadline, "deadline"},     {annotation::kIdleTimeout, "idleTimeout"},
-    {annotation::kReader, "reader"},         {annotation::kDurable, "durable"},
-    {annotation::kMemoryOnly, "memoryOnly"}, {annotation::kStartsEmpty, "startsEmpty"},
-    {annotation::kThrows, "throws"},         {annotation::kWorkflow, "workflow"},
+    {annotation::kActor, "actor"},       {annotation::kReadOnly, "readOnly"},
+    {annotation::kDeadline, "deadline"}, {annotation::kReader, "reader"},
+    {annotation::kThrows, "throws"},     {annotation::kWorkflow, "workflow"},
     {annotation::kSignal, "signal"}};
 
 }  // namespace
@@ -1067,29 +1065,6 @@ void Analysis::CheckNode(Node node) {
   const std::string name = schema_.ShortName(node);
   Once(node, "", annotations);
   if (node.isStruct()) return CheckStruct(node);
-  CheckDuration(node, "", annotations, annotation::kIdleTimeout, "idleTimeout");
-  if (Find(annotations, annotation::kIdleTimeout).times > 0 && !IsActor(node)) {
-    schema_.Complain(node, "",
-                     "$Troupe.idleTimeout of " + name + ", which is no actor: add $Troupe.actor");
-  }
-  const bool durable = Find(annotations, annotation::kDurable).times > 0;
-  if (durable && !IsActor(node)) {
-    schema_.Complain(node, "",
-                     "$Troupe.durable of " + name + ", which is no actor: add $Troupe.actor");
-  } else if (durable && !StateOf(node)) {
-    schema_.Complain(node, "",
-                     "$Troupe.durable of " + name +
-                         ", whose actors keep nothing: name their state with $Troupe.actor(state = "
-                         "...), or remove it");
-  }
-  for (const auto& [id, word] : {std::pair(annotation::kMemoryOnly, "$Troupe.memoryOnly of "),
-                                 std::pair(annotation::kStartsEmpty, "$Troupe.startsEmpty of ")}) {
-    if (Find(annotations, id).times == 0 || (IsActor(node) && !durable)) continue;
-    schema_.Complain(node, "",
-                     word + name +
-                         (IsActor(node) ? ", which is $Troupe.durable: remove one of the two"
-                                        : ", which is no actor: add $Troupe.actor"));
-  }
   for (auto method : node.getInterface().getMethods()) {
     const std::string member = method.getName().cStr();
     const auto of_method = method.getAnnotations();

@@ -15,13 +15,9 @@ namespace annotation {
 inline constexpr uint64_t kActor = 0xe2b7c04d9f5a3168ull;
 inline constexpr uint64_t kReadOnly = 0xc0f8a7b2d3e41596ull;
 inline constexpr uint64_t kDeadline = 0x97d3f1a86c2e4b05ull;
-inline constexpr uint64_t kIdleTimeout = 0x8f61d2c95be7a340ull;
 inline constexpr uint64_t kReader = 0xd3b8e61f7a4c9025ull;
 inline constexpr uint64_t kBoxed = 0xd3b8e61f7a4c9026ull;
 inline constexpr uint64_t kCppClass = 0xd3b8e61f7a4c9027ull;
-inline constexpr uint64_t kDurable = 0xf30a7bd1524e9c68ull;
-inline constexpr uint64_t kMemoryOnly = 0x9b5e3c7a1d84f260ull;
-inline constexpr uint64_t kStartsEmpty = 0xc47d29e6b0a3158full;
 inline constexpr uint64_t kThrows = 0xa6e83c51f09d27b4ull;
 inline constexpr uint64_t kWorkflow = kWorkflowAnnotation;
 inline constexpr uint64_t kSignal = kSignalAnnotation;

@@ -23,9 +23,11 @@ EXAMPLE_MODULES = ["dashboard", "fetch", "reminders", "state_map"]
 APPLICATIONS = ["README.md", "docs/tutorial.md", "docs/guide/*.md", "modules/*/README.md",
                 "samples/**/*", "modules/*/samples/**/*", "tools/new/*", "tools/tests/install/*"]
 # These are not applications, and may also include the headers for modules. The word count's demo is
-# a tool that inspects a cluster while it kills nodes; its application is node.cc.
+# a tool that inspects a cluster while it kills nodes; its application is node.cc. The crowd
+# of the sample "signals" simulates a hundred machines on one event loop.
 LIKE_MODULES = re.compile(
-    r"docs/guide/modules\.md|samples/own_module/|samples/wordcount/(coverage|demo|kill_run|load)\.")
+    r"docs/guide/modules\.md|samples/own_module/|samples/wordcount/(coverage|demo|kill_run|load)\."
+    r"|modules/compute/samples/signals/(crowd|main)\.")
 
 
 class Layer:

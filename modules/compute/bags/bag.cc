@@ -4,6 +4,7 @@
 #include "absl/strings/str_join.h"
 #include "bags/bag.troupe.h"
 #include "troupe/actors/client.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/compute/bags/bag_book.h"
 #include "troupe/compute/bags/bag_codec.h"
 #include "troupe/compute/node/wakeup.h"
@@ -79,7 +80,7 @@ Task<void> CancelInBag(BagRef bag, uint64_t first, uint64_t count) {
 // Calls `ask` until the bag no longer answers "wait", and returns the ended tasks from its answer.
 Task<std::vector<TaskEnd>> AwaitEnds(Client& client, BagRef bag,
                                      std::function<EndsCall(const compute::BagWatcher::Ref&)> ask) {
-  const auto watcher = client.Observe<BagWatcherObject>(client.timer());
+  const auto watcher = client.Observe<BagWatcherObject>(ClientAccess(client).timer());
   while (true) {
     auto asking = ask(watcher.ref());
     auto answer = co_await Settled(asking);
@@ -146,7 +147,7 @@ std::string Describe(const TaskEnd& end) {
 
 Task<void> Bag::Open(BagOptions options) const {
   if (options.function.empty()) options.function = name_;
-  return OpenBag(client_->Get<compute::TaskBag>(name_), client_->host().RandomId().lo,
+  return OpenBag(client_->Get<compute::TaskBag>(name_), ClientAccess(*client_).host().RandomId().lo,
                  std::move(options));
 }
 

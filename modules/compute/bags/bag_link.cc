@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "bags/bag.troupe.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/compute/bags/bag_codec.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/fail.h"
@@ -30,11 +31,12 @@ BagLink::BagLink(Owner& owner, Client& client, TaskThreads& threads, std::string
       threads_(threads),
       bag_(std::move(bag)),
       volunteer_(owner.Introduce().worker.volunteer),
-      wakeup_(client.timer()),
+      wakeup_(ClientAccess(client).timer()),
       running_(kj::evalLater([this] { return Run().AsPromise(); })
                    .catch_([this](kj::Exception&& error) {
-                     client_.host().log().Error("this worker runs no more tasks of a bag",
-                                                {{"bag", bag_}, {"reason", Words(error)}});
+                     ClientAccess(client_).host().log().Error(
+                         "this worker runs no more tasks of a bag",
+                         {{"bag", bag_}, {"reason", Words(error)}});
                    })
                    .fork()) {}
 
@@ -62,7 +64,7 @@ Task<void> BagLink::Run() {
     if (leaving) co_return;
     if (answered) continue;
     poked_ = true;
-    auto pause = client_.timer().afterDelay(ToKj(kBagCallAgain));
+    auto pause = ClientAccess(client_).timer().afterDelay(ToKj(kBagCallAgain));
     co_await pause;
   }
 }
@@ -152,7 +154,8 @@ void BagLink::Obey(const WorkerReport& report, WorkerOrders orders) {
 
 void BagLink::OnRefusal(const std::string& refusal) {
   if (std::exchange(refusal_, refusal) == refusal) return;
-  client_.host().log().Warning("a bag gives no tasks", {{"bag", bag_}, {"reason", refusal}});
+  ClientAccess(client_).host().log().Warning("a bag gives no tasks",
+                                             {{"bag", bag_}, {"reason", refusal}});
 }
 
 void BagLink::Accept(std::vector<WorkerOrders::Given> tasks) {

@@ -11,6 +11,7 @@
 #include <memory>
 #include <string>
 
+#include "troupe/actors/client_access.h"
 #include "troupe/compute/bags/bag_messages.h"
 #include "troupe/compute/bags/batch_size.h"
 #include "troupe/compute/bags/task_threads.h"
@@ -63,7 +64,7 @@ class BagLink {
   void ReturnWaiting();
   absl::Time StopOverdue();
   void Finish(uint64_t ticket, RunOutcome outcome);
-  absl::Time Now() const { return client_.host().clock().Now(); }
+  absl::Time Now() const { return ClientAccess(client_).host().clock().Now(); }
 
   Owner& owner_;
   Client& client_;

@@ -1,4 +1,5 @@
 #include "troupe/compute/bags/bag_worker.h"
+#include "troupe/actors/client_access.h"
 
 #include <algorithm>
 
@@ -14,7 +15,7 @@ BagWorker::BagWorker(Machine& machine, Client& client, WorkerId id, uint64_t ses
     : client_(client),
       self_{std::move(id), session},
       functions_(options.functions),
-      threads_(machine, client.host(), std::move(options),
+      threads_(machine, ClientAccess(client).host(), std::move(options),
                [this](const HeldTasks& tasks) { OnDone(tasks); }) {}
 
 void BagWorker::OnJobs(const std::vector<Job>& jobs) {
@@ -44,7 +45,7 @@ kj::Promise<void> BagWorker::Leave() {
     left.add(bag.link->Left());
   }
   return kj::joinPromises(left.finish())
-      .exclusiveJoin(client_.timer().afterDelay(ToKj(kWorkerLeaveLimit)));
+      .exclusiveJoin(ClientAccess(client_).timer().afterDelay(ToKj(kWorkerLeaveLimit)));
 }
 
 size_t BagWorker::ThreadsFor(const BagLink& link) const {

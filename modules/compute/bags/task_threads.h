@@ -18,6 +18,7 @@
 
 #include "troupe/actors/client.h"
 #include "troupe/compute/task_process.h"
+#include "troupe/runtime/host.h"
 
 namespace troupe {
 

@@ -1,5 +1,6 @@
 #include "troupe/compute/volunteer.h"
 
+#include "troupe/actors/client_access.h"
 #include "troupe/compute/bags/bag_worker.h"
 #include "troupe/rpc/status.h"
 
@@ -23,9 +24,10 @@ Task<void> FollowJobsAsVolunteer(Client& client, BagWorker& worker) {
       worker.OnJobs(jobs.value());
       complaint.clear();
     } else if (std::exchange(complaint, Words(jobs.error())).empty()) {
-      client.host().log().Warning("the cluster gives no list of bags", {{"reason", complaint}});
+      ClientAccess(client).host().log().Warning("the cluster gives no list of bags",
+                                                {{"reason", complaint}});
     }
-    auto pause = client.timer().afterDelay(ToKj(kVolunteerListsEvery));
+    auto pause = ClientAccess(client).timer().afterDelay(ToKj(kVolunteerListsEvery));
     co_await pause;
   }
 }

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "troupe/actors/client.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/node_extension.h"
 #include "troupe/compute/blobs.h"
 #include "troupe/compute/blobs/blob_links.h"
@@ -27,7 +28,8 @@ struct BlobAccess {
   // `newest` refers to the owner's variable that always holds the newest cluster map. That variable
   // must not be null during an operation.
   BlobAccess(Host& loop, const SharedMap& newest) : host(loop), map(newest), links(loop, newest) {}
-  explicit BlobAccess(Client& client) : host(client.host()), map(client.map()), links(client) {}
+  explicit BlobAccess(Client& client)
+      : host(ClientAccess(client).host()), map(ClientAccess(client).map()), links(client) {}
 
   Task<Blob> Put(SharedBytes bytes, PutOptions options);
   // A backup passes its `hold` (blob_protocol.h).

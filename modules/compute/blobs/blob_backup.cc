@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/compute/blobs/blob_placement.h"
 #include "troupe/compute/node/jobs.h"
 #include "troupe/runtime/fail.h"
@@ -48,8 +49,8 @@ Task<BlobVerdict> AskForBlobPage(BlobWire& wire, BlobRequest request, std::vecto
 
 BlobBackup::BlobBackup(Client& client)
     : access_(client),
-      hold_(client.host().RandomId().lo | 1),
-      renewing_(client.host().log(), "hold on blobs failed") {}
+      hold_(ClientAccess(client).host().RandomId().lo | 1),
+      renewing_(ClientAccess(client).host().log(), "hold on blobs failed") {}
 
 // Asks again until all nodes of one map have answered, because a node may just have died.
 Task<void> BlobBackup::Hold() {

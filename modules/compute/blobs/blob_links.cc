@@ -33,7 +33,8 @@ Task<BlobVerdict> AskForVerdict(BlobWire& wire, BlobRequest request) {
 
 }  // namespace
 
-BlobLinks::BlobLinks(Client& client) : host_(client.host()), map_(client.map()), client_(&client) {}
+BlobLinks::BlobLinks(Client& client)
+    : host_(ClientAccess(client).host()), map_(ClientAccess(client).map()), client_(&client) {}
 
 Task<BlobVerdict> BlobLinks::Ask(const NodeEntry& node, BlobRequest request) {
   return Run(node, [request](BlobWire& wire) { return AskForVerdict(wire, request); });

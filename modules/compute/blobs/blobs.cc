@@ -5,8 +5,10 @@
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/actor.h"
 #include "troupe/actors/client.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/module_context.h"
 #include "troupe/compute/blobs/blob_access.h"
+#include "troupe/compute/blobs/blob_backend.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {
@@ -35,7 +37,7 @@ class ClientBlobs final : public BlobBackend {
 
  private:
   kj::Promise<void> Connected() {
-    if (client_.map() != nullptr) return kj::READY_NOW;
+    if (ClientAccess(client_).map() != nullptr) return kj::READY_NOW;
     return client_.Connected(kBlobConnectLimit);
   }
 
@@ -129,6 +131,6 @@ Task<void> Blobs::Erase(const Blob& blob) const {
   return StartBlobWork(backend_->Erase(blob), backend_);
 }
 
-bool IsBlobLost(const kj::Exception& error) { return ErrorCodeOf(error) == kBlobLost; }
+bool IsBlobLost(const Error& error) { return error.code() == kBlobLost; }
 
 }  // namespace troupe

@@ -19,7 +19,7 @@ struct StoredFile {
   storedAt @3 :Int64;   # In milliseconds since 1970.
 }
 
-interface StoredFiles $Troupe.actor(state = "StoredFilesState") $Troupe.durable {
+interface StoredFiles $Troupe.actor(state = "StoredFilesState") {
   add @0 (content :UInt64, index :UInt32, part :Blob) -> ();
   # The indexes of a content rise from 0. A part has 1 byte to 64 MiB. `content` must not be 0.
   commit @1 (name :Text, content :UInt64, parts :UInt32) -> ();

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "blobs/files.troupe.h"
 #include "troupe/actors/client.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/compute/blob_files.h"
 #include "troupe/compute/blobs/files_actor.h"
 #include "troupe/rpc/status.h"
@@ -23,7 +24,7 @@ Task<compute::StoredFiles::Ref> ReachStoredFiles(Client& client, std::optional<s
   }
   auto connecting = client.Connected(kFilesConnectLimit);
   co_await connecting;
-  if (client.map()->FindType(capnp::typeId<compute::StoredFiles>()) == nullptr) {
+  if (ClientAccess(client).map()->FindType(capnp::typeId<compute::StoredFiles>()) == nullptr) {
     co_await Fail(
         Failed("this cluster stores no files: its nodes must run a troupe::Program with Files()"));
   }
@@ -59,7 +60,7 @@ Task<void> PutStoredFile(Client& client, Blobs blobs, std::string name, Files::S
                          FileOptions options) {
   auto reaching = ReachStoredFiles(client, name);
   const auto names = co_await reaching;
-  const uint64_t content = client.host().RandomId().lo | 1;  // Must not be 0.
+  const uint64_t content = ClientAccess(client).host().RandomId().lo | 1;  // Must not be 0.
   auto adding = AddFileParts(names, blobs, content, source, options);
   auto count = co_await Settled(adding);
   if (!count.ok()) {

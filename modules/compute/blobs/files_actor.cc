@@ -182,7 +182,7 @@ class StoredFilesActor final : public compute::StoredFiles::Actor, public WithRe
 
 }  // namespace
 
-void HostStoredFiles(Registry& registry) { registry.Host<StoredFilesActor>(); }
+void HostStoredFiles(Registry& registry) { registry.Host<StoredFilesActor>({.durable = true}); }
 
 absl::Status CheckFileName(std::string_view name) {
   const auto is_control = [](unsigned char c) { return c < ' ' || c == 127; };

@@ -18,6 +18,7 @@
 #include "absl/strings/str_cat.h"
 #include "kj/io.h"
 #include "node/jobs.capnp.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/compute/blobs/blob_backup.h"
 #include "troupe/rpc/status.h"
 
@@ -226,7 +227,7 @@ Task<void> ClusterCopier::Copy() {
   });
   const BlobStep save = [this](const BlobInfo& info) {
     if (stream_ != nullptr) return AddToStream(info.blob);
-    return SaveBlob(client_.host(), *backup_, directory_, info.blob);
+    return SaveBlob(ClientAccess(client_).host(), *backup_, directory_, info.blob);
   };
   BlobCount count(progress_, "copying blobs", blobs.size());
   auto together = ForEachBlob({blobs.begin(), large.begin()}, kBlobLanes, count, save);

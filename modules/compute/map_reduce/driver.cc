@@ -3,6 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/client.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/compute/map_reduce.h"
 #include "troupe/compute/map_reduce/job_bag.h"
 #include "troupe/compute/map_reduce/patience.h"
@@ -90,7 +91,8 @@ class JobDriver {
     }
     auto putting = bag_.Put(EncodePieces(inputs), settings_.Replicas(kControlReplicas));
     const Blob list = co_await putting;
-    const uint32_t nodes = client_.map() ? ComputeNodes(*client_.map()).size() : 1;
+    const uint32_t nodes =
+        ClientAccess(client_).map() ? ComputeNodes(*ClientAccess(client_).map()).size() : 1;
     auto planning = RunTasks(Step::kPlan, {0}, {.list = list, .nodes = nodes});
     co_await planning;
     const Report plan = ReportOf(Step::kPlan, 0);
@@ -267,7 +269,7 @@ Task<void> ReadParts(Client& client, std::vector<std::vector<Blob>> parts,
   for (const auto& part : parts) {
     for (const Blob& blob : part) ranges.push_back({blob, 0, blob.size});
   }
-  map_reduce::ReadAhead reads(Blobs(client), client.timer(), std::move(ranges), 1);
+  map_reduce::ReadAhead reads(Blobs(client), ClientAccess(client).timer(), std::move(ranges), 1);
   while (!reads.done()) {
     auto reading = reads.Next();
     SharedBytes bytes = co_await reading;

@@ -195,9 +195,9 @@ class InputPieces final : public internal::PieceSource {
   }
   SharedBytes Read(uint64_t offset, uint64_t size) const {
     if (rest_.blob) return task_.Get({rest_.blob, offset, size});
-    const absl::StatusOr<SharedBytes> bytes = MapFile(rest_.name, offset, size);
-    if (!bytes.ok()) RefuseInput(bytes.status().message());
-    if (bytes->size() == size) return *bytes;
+    const absl::StatusOr<FileBytes> file = MapFileBytes(rest_.name, offset, size);
+    if (!file.ok()) RefuseInput(file.status().message());
+    if (file->bytes.size() == size) return SharedBytes(file->bytes, file->owner);
     RefuseInput("the file had ", rest_.input_bytes, " bytes when the job began, but now less");
   }
 

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "troupe/actors/client.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/compute/map_reduce/patience.h"
 #include "troupe/compute/map_reduce/splits.h"
 #include "troupe/runtime/fail.h"
@@ -28,7 +29,7 @@ std::string DescribeFailure(const TaskEnd& end) {
 }  // namespace
 
 JobBag::JobBag(Client& client, const std::string& job_name)
-    : timer_(client.timer()), blobs_(client), bag_(client, BagNameOf(job_name)) {}
+    : timer_(ClientAccess(client).timer()), blobs_(client), bag_(client, BagNameOf(job_name)) {}
 
 Task<void> JobBag::Open(const BagOptions& options) {
   return Patiently(timer_, [this, options] { return bag_.Open(options); });

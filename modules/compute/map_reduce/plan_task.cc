@@ -6,6 +6,7 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/compute/blob_files.h"
 #include "troupe/compute/map_reduce/input.h"
 #include "troupe/compute/shared_dirs.h"
 #include "troupe/rpc/status.h"

@@ -5,6 +5,7 @@
 
 #include "node/jobs.troupe.h"
 #include "troupe/actors/client.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/compute/node/wakeup.h"
 #include "troupe/runtime/fail.h"
 #include "troupe/watches/watches.h"
@@ -149,7 +150,7 @@ Task<std::vector<Job>> ListJobs(Client& client) {
 
 Task<void> WatchJobs(Client& client, std::string node,
                      std::function<void(const std::vector<Job>&)> on_list) {
-  Wakeup wakeup(client.timer());
+  Wakeup wakeup(ClientAccess(client).timer());
   const auto watcher = client.Observe<JobWatcherObject>(wakeup);
   const auto jobs = client.Get<compute::Jobs>(kJobsKey, {.deadline = kListEvery});
   bool warned = false;
@@ -158,8 +159,8 @@ Task<void> WatchJobs(Client& client, std::string node,
     auto list = co_await Settled(listing);
     const bool refused = !list.ok() && list.error().getType() == kj::Exception::Type::FAILED;
     if (refused && !std::exchange(warned, true)) {
-      client.host().log().Warning("this node runs no teams and bags",
-                                  {{"reason", Words(list.error())}});
+      ClientAccess(client).host().log().Warning("this node runs no teams and bags",
+                                                {{"reason", Words(list.error())}});
     }
     if (list.ok()) {
       on_list(ReadJobs(list.value().getJobs()));

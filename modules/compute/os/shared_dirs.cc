@@ -1,4 +1,5 @@
 #include "troupe/compute/shared_dirs.h"
+#include "troupe/compute/blob_files.h"
 
 #include <algorithm>
 #include <filesystem>

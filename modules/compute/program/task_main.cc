@@ -46,6 +46,7 @@ void VolunteerUntilSignal(UvMachine& machine, const VolunteerCommand& command,
   log.Info("volunteering", {{"join", command.join}, {"threads", command.threads}});
   auto connected = volunteer.client()
                        .Connected(absl::Seconds(5))
+                       .AsPromise()
                        .then([&log] { log.Info("connected"); })
                        .eagerlyEvaluate([&log](kj::Exception&& error) {
                          log.Warning("not connected yet", {{"reason", Words(error)}});

@@ -9,6 +9,7 @@
 #include <filesystem>
 
 #include "absl/strings/str_format.h"
+#include "troupe/compute/blob_files.h"
 #include "troupe/compute/blobs/blob_sums.h"
 #include "troupe/compute/os/file_bytes.h"
 #include "troupe/compute/shared_dirs.h"

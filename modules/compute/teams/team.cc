@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "capnp/message.h"
 #include "troupe/actors/client.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/compute/teams/team_codec.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/backoff.h"
@@ -20,10 +21,10 @@ Task<void> StartTeam(Client& client, std::string name, TeamOptions options) {
   auto connected = client.Connected(absl::Seconds(30));
   co_await connected;
   TeamState wish;
-  wish.id = client.host().RandomId();
-  wish.secret = client.host().RandomId();
+  wish.id = ClientAccess(client).host().RandomId();
+  wish.secret = ClientAccess(client).host().RandomId();
   wish.options = std::move(options);
-  wish.candidates = TeamCandidates::Of(*client.map());
+  wish.candidates = TeamCandidates::Of(*ClientAccess(client).map());
   if (wish.candidates.nodes.empty()) {
     co_await Fail("no node of the cluster can run ranks: the nodes must run a troupe::Program");
   }
@@ -57,7 +58,7 @@ Task<TeamStatus> WaitForTeam(Client& client, std::string name) {
     if (status.state == TeamStatus::State::kFailed) {
       co_await Fail(absl::StrCat("team ", name, " has failed: ", status.error));
     }
-    auto pause = client.timer().afterDelay(ToKj(kAskAgain.Doubled(asked)));
+    auto pause = ClientAccess(client).timer().afterDelay(ToKj(kAskAgain.Doubled(asked)));
     co_await pause;
   }
 }

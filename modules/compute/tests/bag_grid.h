@@ -36,7 +36,7 @@ class Grid {
   explicit Grid(uint64_t seed, std::vector<std::string> nodes = {"a", "b", "c"},
                 const std::string& permissions = "") {
     if (!permissions.empty()) {
-      program.registry().With<Authorization>(Permissions::Parse(permissions, "test").value());
+      program.registry().With<Authorization>(Permissions::Parse(permissions, "test"));
     }
     program.Tasks("work", [this](TaskContext& task, Work work) { return Run(task, work); });
     program.Worker({2, [this] { return std::make_unique<FakeChild>(*this); }});

@@ -4,6 +4,7 @@
 
 #include "blob_cluster.h"
 #include "seeds.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/compute/files.h"
 
 namespace troupe::blob_test::backup {
@@ -135,7 +136,8 @@ TEST(BlobBackupSim, NamesTheBlobsAndTheNodesThatItCannotRead) {
 TEST(BlobBackupSim, FailsIfTwoBlobsHaveOneId) {
   HeldCluster cluster;
   const Blob blob = cluster.Put("x", {.replicas = 1, .durable = true});
-  BlobAccess forger(cluster.client("user").host(), cluster.client("user").map());
+  BlobAccess forger(ClientAccess(cluster.client("user")).host(),
+                    ClientAccess(cluster.client("user")).map());
   BlobInfo other{.blob = blob, .replicas = 1, .durable = 1};
   other.blob.home =
       cluster.NewestMap()->FindNode(cluster.Holders(blob)[0] == "a" ? "b" : "a")->boot;
@@ -203,7 +205,8 @@ TEST(BlobBackupSim, FilesOfTheCutAreRestoredIntoAClusterOfAnotherSize) {
     nodes.resize(seed % 2 == 0 ? 5 : 1);
     BlobCluster cluster({.seed = seed, .nodes = nodes});
     cluster.Await(cluster.client("user").Connected(absl::Seconds(5)));
-    BlobAccess access(cluster.client("user").host(), cluster.client("user").map());
+    BlobAccess access(ClientAccess(cluster.client("user")).host(),
+                      ClientAccess(cluster.client("user")).map());
     for (int twice = 0; twice < 2; ++twice) {
       for (const auto& [blob, one] : saved) {
         ASSERT_TRUE(cluster.Await(access.Restore(one.first, one.second)));

@@ -1,6 +1,7 @@
 // BlobServer with certificates: a peer without a certificate loses its connection soon, and a
 // forbidden put takes no memory from other senders.
 #include "blob_cluster.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/credentials.h"
 #include "troupe/compute/blobs/blob_server.h"
 
@@ -80,7 +81,7 @@ struct GuardedServer {
   }
 
   BlobCluster cluster;
-  HostWithHandshakes host{cluster.client("user").host()};
+  HostWithHandshakes host{ClientAccess(cluster.client("user")).host()};
   const SharedMap map = cluster.NewestMap();
   BlobStore store{host, std::make_shared<SimBlobFiles>(), {[](Id128) {}, [](Id128) {}}};
   BlobAccess access{host, map};

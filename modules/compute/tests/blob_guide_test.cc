@@ -94,7 +94,8 @@ TEST(BlobGuide, ABlobInTheStateOfAnActorSurvivesItsNode) {
 
   cluster.Await(Blobs(client).Erase(photo));
   auto lost = album.Thumbnail().AsPromise().then(
-      [](auto&&) { return false; }, [](kj::Exception&& error) { return IsBlobLost(error); });
+      [](auto&&) { return false; },
+      [](kj::Exception&& error) { return IsBlobLost(Error(kj::mv(error))); });
   EXPECT_TRUE(cluster.Await(kj::mv(lost)));
   auto refused = Files(client).List().AsPromise().then(
       [](auto&&) { return std::string(); }, [](kj::Exception&& error) { return Words(error); });
@@ -129,12 +130,13 @@ TEST_F(BlobDisk, MapFileReturnsARangeOrNamesThePath) {
   const std::string path = directory_ + "/text";
   std::ofstream(path) << std::string(1 << 20, 'a') << "end";
   SetSharedDirs({{directory_}});
-  absl::StatusOr<troupe::SharedBytes> rest = troupe::MapFile(path, /*offset=*/5000);
-  EXPECT_EQ(rest->text(), std::string((1 << 20) - 5000, 'a') + "end");
-  EXPECT_EQ(MapFile(path, 1 << 20, 100)->text(), "end");
-  EXPECT_EQ(MapFile(path, 2 << 20)->text(), "");
-  EXPECT_THAT(MapFile(path + "x").status().ToString(), ::testing::HasSubstr(path + "x"));
-  EXPECT_FALSE(MapFile(directory_).ok());
+  troupe::SharedBytes rest = troupe::MapFile(path, /*offset=*/5000);
+  EXPECT_EQ(rest.text(), std::string((1 << 20) - 5000, 'a') + "end");
+  EXPECT_EQ(MapFile(path, 1 << 20, 100).text(), "end");
+  EXPECT_EQ(MapFile(path, 2 << 20).text(), "");
+  EXPECT_THAT([&] { MapFile(path + "x"); },
+              ::testing::ThrowsMessage<Error>(::testing::HasSubstr(path + "x")));
+  EXPECT_THROW(MapFile(directory_), Error);
 }
 
 TEST_F(BlobDisk, OnlyKeptFilesAreFoundAgainAndAShortFileIsAnError) {

@@ -1,6 +1,7 @@
 // Tests that a client which sends hand-made messages of the blob protocol can harm neither a node
 // nor the node's other clients.
 #include "blob_cluster.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/compute/blobs/blob_intake.h"
 #include "troupe/compute/blobs/blob_sums.h"
 #include "troupe/compute/blobs/blob_wire.h"
@@ -14,9 +15,10 @@ using Kind = BlobRequest::Kind;
 // One connection from the client `from` to node a.
 struct Stranger {
   Stranger(BlobCluster& world, const std::string& from)
-      : cluster(world), wire(world.client(from).host()) {
-    wire.Open(cluster.Await(DialBulk(cluster.client(from).host(), cluster.AddressOf("a"),
-                                     {.cluster = cluster.NewestMap()->cluster})));
+      : cluster(world), wire(ClientAccess(world.client(from)).host()) {
+    wire.Open(
+        cluster.Await(DialBulk(ClientAccess(cluster.client(from)).host(), cluster.AddressOf("a"),
+                               {.cluster = cluster.NewestMap()->cluster})));
   }
   void Send(BlobRequest request) { cluster.Await(wire.Write(BlobMessageBytes(request))); }
   void SendOneByte() {

@@ -1,5 +1,6 @@
 // BlobStore: when a node starts, it keeps every file that may be the only good replica of a blob.
 #include "troupe/compute/blobs/blob_store.h"
+#include "troupe/actors/client_access.h"
 
 #include "blob_cluster.h"
 
@@ -44,7 +45,8 @@ class BlobStoreStart : public ::testing::Test {
   }
   // Starts a store, and returns its answer to a read of the whole blob.
   BlobAnswer StartAndRead(std::shared_ptr<BlobFiles> files) {
-    BlobStore store(cluster_.client("user").host(), files, {[](Id128) {}, [](Id128) {}});
+    BlobStore store(ClientAccess(cluster_.client("user")).host(), files,
+                    {[](Id128) {}, [](Id128) {}});
     cluster_.Await(store.Ready());
     const auto read = cluster_.Await(store.Read(blob_, 0, blob_.size, BlobCheck::kYes));
     cluster_.Run(absl::Seconds(1));

@@ -2,6 +2,7 @@
 // nodes.
 #include "blob_cluster.h"
 #include "seeds.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/compute/blobs/blob_placement.h"
 #include "troupe/compute/blobs/blob_protocol.h"
 #include "troupe/compute/bulk/bulk_connection.h"
@@ -253,8 +254,9 @@ TEST(BlobSim, ANodeSurvivesWrongRequests) {
     request.hold = random.Below(3);
     if (random.Chance(0.5)) request.info.blob.size = number();
     if (request.kind == BlobRequest::Kind::kErase) continue;
-    auto connection = cluster.Await(DialBulk(cluster.client("user").host(), cluster.AddressOf("a"),
-                                             {.cluster = cluster.NewestMap()->cluster}));
+    auto connection =
+        cluster.Await(DialBulk(ClientAccess(cluster.client("user")).host(), cluster.AddressOf("a"),
+                               {.cluster = cluster.NewestMap()->cluster}));
     const std::string bytes =
         std::string(reinterpret_cast<const char*>(&request), sizeof request) + RandomText(i, 500);
     cluster.Await(connection.stream->write(bytes.data(), bytes.size()));

@@ -16,6 +16,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "seeds.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/compute/bag.h"
 #include "troupe/compute/map_file.h"
 #include "troupe/compute/map_reduce/messages.h"
@@ -184,7 +185,8 @@ class World {
   }
   bool IsGone(const Blob& blob) {
     return cluster.Await(Blobs(client()).Get(blob).AsPromise().then(
-        [](SharedBytes) { return false; }, [](kj::Exception&& e) { return IsBlobLost(e); }));
+        [](SharedBytes) { return false; },
+        [](kj::Exception&& e) { return IsBlobLost(Error(kj::mv(e))); }));
   }
 
   std::mt19937_64 random;
@@ -340,7 +342,9 @@ TEST(MapReduceJob, ReadsOnlySharedFiles) {
         "/in/none/../door/key", "/in/door/../inner/key", "/in/dangling", "/in/keys/key"}) {
     EXPECT_THAT(error_of(path), HasSubstr("is not shared")) << path;
     // A driver can also write the input of a map task itself.
-    EXPECT_TRUE(absl::IsPermissionDenied(MapFile(top + path).status())) << path;
+    EXPECT_THAT([&] { MapFile(top + path); },
+                ::testing::ThrowsMessage<Error>(HasSubstr("is not shared")))
+        << path;
   }
   for (const std::string link : {"/in/dangling", "/in/door"}) {
     EXPECT_THAT(error_of("/in"), HasSubstr(link + " is not shared"));
@@ -441,7 +445,7 @@ TEST(MapReduceFaults, AfterARestartOfAllNodesAJobFailsAtOnceUntilAnOperatorHasRe
   const absl::Time start = cluster.world().Now();
   EXPECT_THAT(world.ErrorOf<CountLines>(options), HasSubstr("StateLost"));
   EXPECT_LT(cluster.world().Now() - start, absl::Seconds(5));
-  cluster.Await(AskNode(world.client().host(), cluster.AddressOf("a"), "troupe",
+  cluster.Await(AskNode(ClientAccess(world.client()).host(), cluster.AddressOf("a"), "troupe",
                         {OperatorRequest::Kind::kRecoverShards, {}}, absl::Seconds(20)));
   cluster.Run(absl::Seconds(1));
   world.Start<CountLines>(options);

@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/client.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/compute/bag.h"
 #include "troupe/compute/program.h"
 
@@ -61,7 +62,7 @@ Blob Append(TaskContext& task, Blob blob) {
   task.Wait(task.blobs().Erase(blob));
   try {
     task.Wait(task.blobs().Get(blob));
-  } catch (const kj::Exception& error) {
+  } catch (const Error& error) {
     if (IsBlobLost(error)) return task.Wait(task.blobs().Put(text + task.common() + task.bag()));
   }
   return {};
@@ -85,7 +86,7 @@ uint64_t ReadForEver(TaskContext& task, Blob blob) {
 void StopBusyTask(Rank& me) {
   const auto within_seconds = [&me](auto done) {
     for (int i = 0; i < 1000 && !done(); ++i) {
-      me.Wait(me.client().timer().afterDelay(10 * kj::MILLISECONDS));
+      me.Wait(ClientAccess(me.client()).timer().afterDelay(10 * kj::MILLISECONDS));
     }
     return done();
   };
@@ -121,14 +122,14 @@ void RunOnVolunteers(Rank& me) {
   me.Wait(bag.Open({.workers = BagOptions::Workers::kVolunteers}));
   const bool right = me.Wait(bag.Map<uint64_t>(NumbersBelow(100))) == NumbersBelow(100);
   while (!std::filesystem::exists(me.arguments().at(0))) {
-    me.Wait(me.client().timer().afterDelay(10 * kj::MILLISECONDS));
+    me.Wait(ClientAccess(me.client()).timer().afterDelay(10 * kj::MILLISECONDS));
   }
   me.SetResult(absl::StrCat(right ? "right, " : "wrong, ", me.Wait(bag.Status()).tasks, " tasks"));
 }
 
 void RunEmptyTasks(Rank& me) {
   const auto inputs = NumbersBelow(std::stoull(me.arguments().at(0)));
-  const Clock& clock = me.client().host().clock();
+  const Clock& clock = ClientAccess(me.client()).host().clock();
   const Bag bag(me.client(), "empty");
   me.Wait(bag.Open());
   const absl::Time start = clock.Now();

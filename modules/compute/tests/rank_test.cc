@@ -2,6 +2,7 @@
 // an error that names them.
 #include <gmock/gmock.h>
 
+#include "troupe/actors/client_access.h"
 #include "troupe/compute/ranks/pieces.h"
 
 #include <array>
@@ -234,7 +235,7 @@ TEST(RankMistakes, ARankThatGoesOnAfterItsMistakeStillReportsIt) {
     me.Barrier();
     if (me.index() == 0) {
       (void)me.StartReceive(1, one);
-      me.Wait(Task<void>(me.client().timer().afterDelay(3 * kj::SECONDS)));
+      me.Wait(Task<void>(ClientAccess(me.client()).timer().afterDelay(3 * kj::SECONDS)));
     }
     me.Barrier();
   });

@@ -50,7 +50,7 @@ class LyingFilesActor final : public StoredFiles::Actor {
 
 TEST(StoredFilesSim, AReaderRefusesPartsThatDoNotFitTheSizeOfTheirFile) {
   Program program;
-  sim::Cluster cluster({}, program.Host<LyingFilesActor>().registry());
+  sim::Cluster cluster({}, program.Host<LyingFilesActor>({.durable = true}).registry());
   const Files files(cluster.AddClient("user"));
   ASSERT_TRUE(cluster.AwaitStable());
   for (const std::string name : {"long", "huge"}) {

@@ -7,6 +7,7 @@
 #include "absl/strings/str_format.h"
 #include "seeds.h"
 #include "team_world.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/interceptor.h"
 #include "troupe/compute/bulk/bulk_connection.h"
 #include "troupe/compute/teams/team_codec.h"
@@ -192,8 +193,8 @@ TEST(TeamFaults, NodesThatJoinAgainRunRanksAgain) {
   cluster.Isolate("a");
   cluster.Pause("b");
   cluster.Run(absl::Seconds(8));
-  cluster.Await(AskNode(cluster.client("driver").host(), cluster.AddressOf("c"), "troupe",
-                        {OperatorRequest::Kind::kNewGeneration, {}}, absl::Seconds(20)));
+  cluster.Await(AskNode(ClientAccess(cluster.client("driver")).host(), cluster.AddressOf("c"),
+                        "troupe", {OperatorRequest::Kind::kNewGeneration, {}}, absl::Seconds(20)));
   cluster.Heal();
   cluster.Resume("b");
   ASSERT_TRUE(cluster.AwaitStable(absl::Minutes(1)));
@@ -205,7 +206,7 @@ TEST(TeamFaults, ANodeKeepsFewConnectionsForTeamsThatItDoesNotKnow) {
   TeamWorld world([](Rank& me) { me.Barrier(); });
   sim::Cluster& cluster = world.cluster;
   const BulkAddress to{cluster.NewestMap()->cluster, BulkAddress::Service::kRank, 0, {1, 2}};
-  Host& stranger = cluster.AddClient("stranger").host();
+  Host& stranger = ClientAccess(cluster.AddClient("stranger")).host();
   std::vector<kj::Promise<void>> reads;
   int closed = 0;
   char byte;
@@ -233,7 +234,8 @@ TEST(TeamFaults, AStrangerWhoKnowsTheTeamCannotDialAsARank) {
   auto status = cluster.Await(stranger.Get<compute::RankTeam>("crew").Status());
   const TeamState team = ReadTeam(status.getTeam());
   const BulkAddress to{cluster.NewestMap()->cluster, BulkAddress::Service::kRank, 0, team.id, 2, 0};
-  auto stream = cluster.Await(DialPlainBulk(stranger.host(), team.NodeOf(0).address, to));
+  auto stream =
+      cluster.Await(DialPlainBulk(ClientAccess(stranger).host(), team.NodeOf(0).address, to));
   char byte;
   auto read = stream->tryRead(&byte, 1, 1).catch_([](kj::Exception&&) { return size_t{0}; });
   EXPECT_EQ(cluster.Await(kj::mv(read), absl::Seconds(1)), 0u);

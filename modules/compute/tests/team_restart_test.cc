@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 
 #include "team_world.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/membership/service/operator_call.h"
 
 namespace troupe::team_restart_test {
@@ -39,8 +40,8 @@ TEST(TeamRestart, AfterARestartOfAllNodesTeamsRunOnceAnOperatorHasRecovered) {
   for (const auto& name : cluster.names()) cluster.Restart(name);
   cluster.Run(absl::Seconds(20));
   EXPECT_THAT(world.ErrorOf({.ranks = 3}), ::testing::HasSubstr("troupe recover"));
-  cluster.Await(AskNode(cluster.client("driver").host(), cluster.AddressOf("a"), "troupe",
-                        {OperatorRequest::Kind::kRecoverShards, {}}, absl::Seconds(20)));
+  cluster.Await(AskNode(ClientAccess(cluster.client("driver")).host(), cluster.AddressOf("a"),
+                        "troupe", {OperatorRequest::Kind::kRecoverShards, {}}, absl::Seconds(20)));
   cluster.Run(absl::Seconds(1));
   EXPECT_EQ(world.Run({.ranks = 3}).state, TeamStatus::State::kFinished);
 }

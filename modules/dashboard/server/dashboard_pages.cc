@@ -124,7 +124,7 @@ kj::Promise<HttpReply> DashboardPages::ShowState(const HttpRequest& request,
   auto named = ActorNamed(absl::StrCat(request.path[1], "/", request.path[2]), *map);
   if (!named.ok()) return Problem(404, std::string(named.status().message()));
   const ActorId actor{named->type, UserKey(named->key)};
-  const CallOptions options = OptionsOf(request, identify);
+  const SendOptions options = OptionsOf(request, identify);
   if (actor.key.size() > kKeyBytesMax) {
     return Problem(400, absl::StrCat("the key has more than ", kKeyBytesMax, " bytes"));
   }

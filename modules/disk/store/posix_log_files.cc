@@ -10,6 +10,7 @@
 #include "absl/strings/str_format.h"
 #include "troupe/disk/store/free_space.h"
 #include "troupe/runtime/thread_name.h"
+#include "troupe/runtime/thread_owner.h"
 
 namespace troupe {
 namespace {
@@ -36,7 +37,7 @@ void PosixLogFiles::Run(std::function<void()> job, absl::Duration pause) {
     std::lock_guard lock(mutex_);
     if (closed_) return;
     jobs_.emplace_back(std::move(job), pause);
-    if (!thread_.joinable()) thread_ = std::thread([this] { Serve(); });
+    if (!thread_.joinable()) thread_ = std::thread(ThreadOwner::Inherit([this] { Serve(); }));
   }
   changed_.notify_one();
 }

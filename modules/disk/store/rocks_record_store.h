@@ -24,6 +24,7 @@
 
 #include "absl/status/status.h"
 #include "troupe/runtime/record_store.h"
+#include "troupe/runtime/thread_owner.h"
 
 namespace troupe {
 
@@ -70,7 +71,7 @@ class RocksRecordStore final : public RecordStore {
   std::chrono::steady_clock::time_point looked_ = {};
   std::chrono::steady_clock::time_point aged_ = std::chrono::steady_clock::now();
   absl::Status failed_;  // The error of the first write that failed. All later ones get it, too.
-  std::thread writer_{[this] { Run(); }};  // Must stay last.
+  std::thread writer_{ThreadOwner::Inherit([this] { Run(); })};  // Must stay last.
 };
 
 }  // namespace troupe

@@ -8,3 +8,4 @@ troupe_process_tests(disk_process PROGRAMS troupe-savings troupe-savings-core tr
                      troupe-hello-core)
 troupe_schema(disk_process_tests ${PROJECT_SOURCE_DIR}/samples/savings/savings.capnp)
 troupe_schema(disk_process_tests ${PROJECT_SOURCE_DIR}/samples/hello/hello.capnp)
+troupe_test(disk_own_log_test SOURCES own_log_test.cc DEPENDS troupe::disk embedded_counter)

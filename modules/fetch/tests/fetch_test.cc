@@ -9,7 +9,7 @@
 #include "relay.h"
 #include "troupe/fetch/fetch.h"
 #include "troupe/fetch/web_client.h"
-#include "troupe/patterns/children.h"
+#include "troupe/patterns/child_objects.h"
 #include "troupe/reminders/reminders.h"
 #include "troupe/runtime/service_budget.h"
 
@@ -77,7 +77,7 @@ class ChargingKiosk final : public Kiosk::Actor, public WithReminders {
 
   Till& till_;
   ActorTimer timer_;
-  std::optional<Children> children_;
+  std::optional<ChildObjects> children_;
 };
 
 class FetchTest : public ClusterFixture {
@@ -87,8 +87,8 @@ class FetchTest : public ClusterFixture {
     BeginWithHostedTypes();
   }
   void BeginWithTill() {
-    registry_.Host<ChargingKiosk>([this] { return kj::heap<ChargingKiosk>(till_); });
-    registry_.Host<ChargingHand>([this] { return kj::heap<ChargingHand>(till_); });
+    registry_.Host<ChargingKiosk>([this] { return std::make_unique<ChargingKiosk>(till_); });
+    registry_.Host<ChargingHand>([this] { return std::make_unique<ChargingHand>(till_); });
     BeginWithHostedTypes();
     till_.request = {.url = url_, .body = "order"};
   }
@@ -99,7 +99,7 @@ class FetchTest : public ClusterFixture {
       context.Tell<Puppet>("payer").Act();
       return kj::READY_NOW;
     };
-    registry_.Host<PuppetActor>([this] { return kj::heap<PuppetActor>(strings_); });
+    registry_.Host<PuppetActor>([this] { return std::make_unique<PuppetActor>(strings_); });
     BeginWithHostedTypes();
     cluster_->Await(client_->Get<Puppet>("teller").Act());
   }

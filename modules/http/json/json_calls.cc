@@ -85,7 +85,7 @@ kj::Promise<JsonCalls::SharedSchema> JsonCalls::SchemaOf(uint64_t type) {
 
 kj::Promise<std::string> JsonCalls::Call(SharedSchema schema, const TypeSchema::Method& method,
                                          const ActorId& actor, Payload params,
-                                         CallOptions options) {
+                                         SendOptions options) {
   const SharedMap map = map_();
   if (!options.deadline) options.deadline = method.deadline;
   return origin_->Call(actor, method.interface_id, method.id, std::move(params), options)
@@ -122,7 +122,7 @@ std::string JsonCalls::Show(capnp::StructSchema schema, kj::ArrayPtr<const kj::b
 }
 
 kj::Promise<std::string> JsonCalls::State(SharedSchema schema, const ActorId& actor,
-                                          CallOptions options) {
+                                          SendOptions options) {
   if (!schema->state()) {
     return Failed(absl::StrCat("actors of type ", schema->name(), " keep no state"));
   }

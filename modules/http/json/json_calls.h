@@ -48,7 +48,7 @@ class JsonCalls {
   std::function<bool(uint64_t type)> hides_type;  // From the refs in parameters. May be null.
   // Calls a method, and resolves to its results as a JSON object. Rejects as any call does.
   kj::Promise<std::string> Call(SharedSchema schema, const TypeSchema::Method& method,
-                                const ActorId& actor, Payload params, CallOptions options);
+                                const ActorId& actor, Payload params, SendOptions options);
 
   struct Declared {
     std::string name;
@@ -59,7 +59,7 @@ class JsonCalls {
                                        const kj::Exception& error);
 
   // Resolves to the state of an actor, or to "null" if it has none.
-  kj::Promise<std::string> State(SharedSchema schema, const ActorId& actor, CallOptions options);
+  kj::Promise<std::string> State(SharedSchema schema, const ActorId& actor, SendOptions options);
 
   // Returns the parameters or results of a call as JSON. `message` is a whole Cap'n Proto message.
   // If it is empty, because the message was too large to be kept, returns "{...}".

@@ -69,7 +69,7 @@ kj::Promise<HttpReply> ListActors(Host& host, JsonCalls& calls, const HttpReques
   const auto type = calls.TypeNamed(request.path[1]);
   if (!type.ok()) return Problem(404, std::string(type.status().message()));
   ListRequest asked;
-  CallOptions options;
+  SendOptions options;
   KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] {
                  asked = ReadListRequest(request);
                  options = OptionsOf(request, identify);
@@ -99,7 +99,7 @@ kj::Promise<HttpReply> EraseActor(Host& host, JsonCalls& calls, const HttpReques
   if (map == nullptr) return NoMapYet();
   const auto type = calls.TypeNamed(request.path[1]);
   if (!type.ok()) return Problem(404, std::string(type.status().message()));
-  CallOptions options;
+  SendOptions options;
   KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { options = OptionsOf(request, identify); }))
     return Problem(400, Words(*e));
   const absl::Time late = host.clock().Now() + options.TimeLimit() * 0.9;
@@ -127,7 +127,7 @@ kj::Promise<HttpReply> RepairByHttp(JsonCalls& calls, const HttpRequest& request
                                        path[1], "\""));
     }
   }
-  CallOptions options;
+  SendOptions options;
   KJ_IF_MAYBE (e, kj::runCatchingExceptions([&] { options = OptionsOf(request, identify); }))
     return Problem(400, Words(*e));
   return Repair(calls.origin(), *map, asked, options)

@@ -18,7 +18,6 @@
 namespace troupe {
 namespace {
 
-constexpr size_t kIdempotencyKeyBytesMax = 256;
 // All anonymous users are one principal, and their addresses change. Only a secret tells them
 // apart.
 constexpr size_t kAnonymousKeyBytesMin = 20;
@@ -104,11 +103,11 @@ std::optional<HttpReply> WhyNotCalled(const HttpRequest& request, const std::str
 
 }  // namespace
 
-CallOptions OptionsOf(const HttpRequest& request, const Identify& identify) {
+SendOptions OptionsOf(const HttpRequest& request, const Identify& identify) {
   CallMetadata metadata;
   if (!request.token.empty()) metadata = metadata.With(kAuthorization, request.token);
   if (!request.traceparent.empty()) metadata = metadata.With(kTraceparent, request.traceparent);
-  CallOptions options{
+  SendOptions options{
       .deadline = request.timeout, .metadata = identify(metadata), .fail_fast = !request.timeout};
   if (request.idempotency_key.size() > kIdempotencyKeyBytesMax) {
     Throw(Failed(absl::StrCat("header Idempotency-Key: expected at most ", kIdempotencyKeyBytesMax,

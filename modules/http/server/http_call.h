@@ -20,7 +20,7 @@ using Identify = std::function<CallMetadata(const CallMetadata& sent)>;
 
 // Returns the options for the call that a request asks for. Throws FAILED if the idempotency key is
 // too long.
-CallOptions OptionsOf(const HttpRequest& request, const Identify& identify);
+SendOptions OptionsOf(const HttpRequest& request, const Identify& identify);
 
 // Like ProblemOf(), and adds the name and value of an error that the method declares.
 HttpReply ProblemOfCall(JsonCalls& calls, const TypeSchema::Method& method,
@@ -42,7 +42,7 @@ struct HttpCall {
   const TypeSchema::Method* method = nullptr;
   ActorId actor = {};
   Payload params = {};
-  CallOptions options = {};
+  SendOptions options = {};
 };
 
 // Answers GET /topics/TYPE/NAME with server-sent events.

@@ -39,9 +39,10 @@ class TopicFeedsTest : public TopicTest {
   void Open(size_t bytes_max = TopicFeeds::kBytesMax) {
     registry_.Know<News>();
     calls_.emplace(
-        ClientAccess(*client_).Origin(), [this] { return client_->map(); }, &registry_);
+        ClientAccess(*client_).Origin(), [this] { return ClientAccess(*client_).map(); },
+        &registry_);
     language_ = cluster_->Await(calls_->SchemaOf(capnp::typeId<News>()));
-    feeds_.emplace(client_->host(), *calls_, bytes_max);
+    feeds_.emplace(ClientAccess(*client_).host(), *calls_, bytes_max);
   }
   FeedReader& Join(TopicPlace from = {}, const std::string& topic = "daily") {
     FeedReader& reader = readers_.emplace_back();
@@ -61,7 +62,7 @@ class TopicFeedsTest : public TopicTest {
 TEST_P(TopicFeedsTest, AFullWorkerTakesReadersOnlyForItsTopics) {
   Begin();
   Open();
-  feeds_.emplace(client_->host(), *calls_, TopicFeeds::kBytesMax, 1);
+  feeds_.emplace(ClientAccess(*client_).host(), *calls_, TopicFeeds::kBytesMax, 1);
   Join();
   EXPECT_THAT(ErrorOf(kj::evalLater([&] { Join({}, "weekly"); })),
               HasSubstr("this node reads too many topics; subscribe later"));
@@ -191,7 +192,7 @@ TEST_P(TopicFeedsTest, EventsEndWhenTheirReaderLosesItsRight) {
   Begin();
   Open();
   bool allowed = true;
-  TopicEvents events(client_->host(), [&]() -> kj::Promise<void> {
+  TopicEvents events(ClientAccess(*client_).host(), [&]() -> kj::Promise<void> {
     if (allowed) return kj::READY_NOW;
     return Failed("not allowed");
   });

@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/names/row_id.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/backoff.h"
@@ -52,11 +53,11 @@ bool MissesANode(const ClusterState& before, const ClusterState& now) {
 }  // namespace
 
 Task<BackupInfo> ClusterExport::Run() {
-  const auto& clock = client_.host().clock();
+  const auto& clock = ClientAccess(client_).host().clock();
   absl::Duration pause, lost;
   absl::Time late = absl::InfiniteFuture();
   for (int failures = 0;;) {  // In a row, without a change of the cluster that explains them.
-    const SharedMap before = client_.map();
+    const SharedMap before = ClientAccess(client_).map();
     const absl::Time began = clock.Now();
     auto trying = Try();
     auto outcome = co_await Settled(trying);
@@ -66,9 +67,9 @@ Task<BackupInfo> ClusterExport::Run() {
     auto writing = sink_.Written();  // No further attempt would fix the sink.
     co_await writing;
     // The map that explains the failure may still be on its way.
-    auto waiting = client_.timer().afterDelay(ToKj(pause = kExportAgain.Next(pause)));
+    auto waiting = ClientAccess(client_).timer().afterDelay(ToKj(pause = kExportAgain.Next(pause)));
     co_await waiting;
-    const bool changed = HasChanged(*before, *client_.map());
+    const bool changed = HasChanged(*before, *ClientAccess(client_).map());
     failures = changed ? 0 : failures + 1;
     if (!changed && (failures == kExportAttempts ||
                      outcome.error().getType() != kj::Exception::Type::DISCONNECTED))
@@ -91,22 +92,22 @@ Task<BackupInfo> ClusterExport::Run() {
 // as long as the failed attempts have taken. So a short backup slips in between two restarts, and a
 // long one soon waits for the last, instead of loading the nodes with attempts that cannot succeed.
 Task<void> ClusterExport::AwaitCalm(SharedMap before, absl::Duration quiet, absl::Time late) {
-  const auto& clock = client_.host().clock();
-  SharedMap seen = client_.map();
+  const auto& clock = ClientAccess(client_).host().clock();
+  SharedMap seen = ClientAccess(client_).map();
   for (absl::Time since = clock.Now(); clock.Now() < late;) {
-    if (HasChanged(*seen, *client_.map())) since = clock.Now();
-    seen = client_.map();
+    if (HasChanged(*seen, *ClientAccess(client_).map())) since = clock.Now();
+    seen = ClientAccess(client_).map();
     const bool misses = MissesANode(*before, *seen);
     if (clock.Now() - since >= (misses ? std::max(quiet, options_.node_wait) : quiet)) break;
-    auto waiting = client_.timer().afterDelay(ToKj(kLookAtMapEvery));
+    auto waiting = ClientAccess(client_).timer().afterDelay(ToKj(kLookAtMapEvery));
     co_await waiting;
   }
 }
 
 Task<BackupInfo> ClusterExport::Try() {
   calls_.emplace(client_);
-  RequireAllTypes(*client_.map(), *calls_);
-  cut_ = client_.host().RandomId().lo;
+  RequireAllTypes(*ClientAccess(client_).map(), *calls_);
+  cut_ = ClientAccess(client_).host().RandomId().lo;
   auto beginning = options_.before_cut();
   co_await beginning;
   auto copying = CopyActors();
@@ -142,8 +143,8 @@ Task<BackupInfo> ClusterExport::CopyActors() {
   co_await preparing;
   auto cutting = MakeCut();
   const Cut cut = co_await cutting;
-  BackupInfo info{client_.host().RandomId(), client_.map()->cluster,
-                  client_.host().clock().WallNow()};
+  BackupInfo info{ClientAccess(client_).host().RandomId(), ClientAccess(client_).map()->cluster,
+                  ClientAccess(client_).host().clock().WallNow()};
   for (const ShardId shard : calls_->shards()) info.lineages[shard] = cut.shards.at(shard).lineage;
   sink_.Begin();
   auto copying = ForEachShard(calls_->shards(), kCopiedAtOnce, [this, &cut](ShardId shard) {
@@ -209,7 +210,8 @@ kj::Promise<ClusterExport::Cut> ClusterExport::AskWorkers(ShardCalls::WriteExpor
         known = std::max(known, {listed.getEpoch(), listed.getLineage()});
       }
     };
-    auto answer = client_.timer().timeoutAfter(ToKj(limit), calls_->Export(shard, ask));
+    auto answer =
+        ClientAccess(client_).timer().timeoutAfter(ToKj(limit), calls_->Export(shard, ask));
     answers.add(answer.then(kj::mv(take), [](kj::Exception&&) {}));
   }
   return kj::joinPromises(answers.finish()).then([cut] { return std::move(*cut); });
@@ -217,7 +219,7 @@ kj::Promise<ClusterExport::Cut> ClusterExport::AskWorkers(ShardCalls::WriteExpor
 
 // Never ends.
 kj::Promise<void> ClusterExport::RenewCut() {
-  return client_.timer().afterDelay(ToKj(kRenewCutEvery)).then([this] {
+  return ClientAccess(client_).timer().afterDelay(ToKj(kRenewCutEvery)).then([this] {
     return AskWorkers([](auto request) { request.setRelease(); }, kRenewCutEvery)
         .then([this](Cut&&) { return RenewCut(); });
   });

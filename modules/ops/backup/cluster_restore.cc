@@ -6,6 +6,7 @@
 #include "absl/strings/str_join.h"
 #include "troupe/actors/activation/savepoint.h"
 #include "troupe/actors/channels/journals.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/names/shard_of.h"
 #include "troupe/actors/state/actor_books.h"
@@ -115,13 +116,14 @@ kj::Promise<Payload> ClusterRestore::Import(ShardId shard, const ShardCalls::Wri
 }
 
 Task<Payload> ClusterRestore::ImportWhenThereIsRoom(ShardId shard, ShardCalls::WriteImport write) {
-  for (const kj::TimePoint late = client_.timer().now() + ToKj(kRoomLimit);;) {
+  for (const kj::TimePoint late = ClientAccess(client_).timer().now() + ToKj(kRoomLimit);;) {
     auto importing = Import(shard, write);
     auto outcome = co_await Settled(importing);
     if (outcome.ok()) co_return std::move(outcome.value());
-    if (ErrorCodeOf(outcome.error()) != ErrorCode::kMemoryFull || client_.timer().now() >= late)
+    if (ErrorCodeOf(outcome.error()) != ErrorCode::kMemoryFull ||
+        ClientAccess(client_).timer().now() >= late)
       co_await Fail(kj::mv(outcome.error()));
-    auto waiting = client_.timer().afterDelay(ToKj(kRoomAgain));
+    auto waiting = ClientAccess(client_).timer().afterDelay(ToKj(kRoomAgain));
     co_await waiting;
   }
 }
@@ -249,10 +251,10 @@ std::vector<OpenLetter> ClusterRestore::ChooseLetters() {
 // because it tells them which fields of the backup their program lacks (P6.8).
 Task<void> ClusterRestore::AddOutlines() {
   if (types_.empty()) co_return;
-  const kj::TimePoint late = client_.timer().now() + ToKj(kOutlinesLimit);
+  const kj::TimePoint late = ClientAccess(client_).timer().now() + ToKj(kOutlinesLimit);
   std::map<ReplicaId, ShardId> unasked;  // A shard of each primary.
   for (ShardId shard : shards_) unasked.emplace(map_->shards[shard].primary, shard);
-  while (client_.timer().now() < late) {
+  while (ClientAccess(client_).timer().now() < late) {
     auto asking = calls_.ReadTypes(unasked.begin()->second);
     std::vector<HostedType> known = co_await asking;
     std::vector<AddOutline> missing;
@@ -277,7 +279,7 @@ Task<void> ClusterRestore::AddOutlines() {
                                   [&](auto request) { Write(command, request.initAddOutline()); });
       co_await adding;
     }
-    auto waiting = client_.timer().afterDelay(ToKj(kOutlinesAgain));
+    auto waiting = ClientAccess(client_).timer().afterDelay(ToKj(kOutlinesAgain));
     co_await waiting;
   }
   co_await Fail("the voters have not stored the schemas of the backup: see `troupe status`");
@@ -335,7 +337,8 @@ Task<void> ClusterRestore::SendActors(ShardId shard) {
 
 Task<void> ClusterRestore::SendLetters(ShardId shard, const std::vector<OpenLetter>& letters) {
   // The few letters of actors that come alone may come twice.
-  const uint64_t sender = (HasGoneOn(shard) ? client_.host().RandomId() : backup_.info.id).lo;
+  const uint64_t sender =
+      (HasGoneOn(shard) ? ClientAccess(client_).host().RandomId() : backup_.info.id).lo;
   for (size_t first = 0, end = 0; first < letters.size(); first = end) {
     size_t bytes = letters[end++].letter.bytes().size();
     while (end < letters.size() && (bytes += letters[end].letter.bytes().size()) <= kChunkBytes)

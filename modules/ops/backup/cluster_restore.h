@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "troupe/actors/client.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/ops/backup/backup_contents.h"
 #include "troupe/ops/backup/shard_calls.h"
 #include "troupe/runtime/task.h"
@@ -69,7 +70,7 @@ class ClusterRestore {
   Task<void> SendLetters(ShardId shard, const std::vector<OpenLetter>& letters);
 
   Client& client_;
-  const SharedMap map_ = client_.map();
+  const SharedMap map_ = ClientAccess(client_).map();
   ShardCalls calls_{client_};
   const StoredBackup& backup_;
   const RestoreOptions options_;

@@ -31,7 +31,7 @@ kj::Promise<void> DoNext(const std::shared_ptr<ShardsToDo>& all) {
 }  // namespace
 
 ShardCalls::ShardCalls(Client& client)
-    : origin_(ClientAccess(client).Origin()), names_(ShardAddresses(*client.map())) {}
+    : origin_(ClientAccess(client).Origin()), names_(ShardAddresses(*ClientAccess(client).map())) {}
 
 std::vector<ShardId> ShardCalls::shards() const {
   std::vector<ShardId> out;
@@ -40,7 +40,7 @@ std::vector<ShardId> ShardCalls::shards() const {
 }
 
 kj::Promise<Payload> ShardCalls::Call(ShardId shard, uint16_t method, Payload params,
-                                      const CallOptions& options) {
+                                      const SendOptions& options) {
   return origin_->Call(names_.at(shard), kActivationInterface, method, std::move(params), options);
 }
 
@@ -51,7 +51,7 @@ kj::Promise<Payload> ShardCalls::Export(ShardId shard, const WriteExport& write)
 }
 
 kj::Promise<Payload> ShardCalls::Import(ShardId shard, const WriteImport& write,
-                                        const CallOptions& options) {
+                                        const SendOptions& options) {
   capnp::MallocMessageBuilder message;
   write(message.initRoot<wire::ImportRequest>());
   return Call(shard, kImportMethod, Payload::Of(message), options);

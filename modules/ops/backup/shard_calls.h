@@ -29,12 +29,12 @@ class ShardCalls {
   bool Has(ShardId shard) const { return names_.contains(shard); }
 
   kj::Promise<Payload> Call(ShardId shard, uint16_t method, Payload params,
-                            const CallOptions& options = {});
+                            const SendOptions& options = {});
   using WriteExport = std::function<void(wire::ExportRequest::Builder)>;
   using WriteImport = std::function<void(wire::ImportRequest::Builder)>;
   kj::Promise<Payload> Export(ShardId shard, const WriteExport& write);
   kj::Promise<Payload> Import(ShardId shard, const WriteImport& write,
-                              const CallOptions& options = {});
+                              const SendOptions& options = {});
   kj::Promise<std::vector<HostedType>> ReadTypes(ShardId shard);  // Those in the map of its node.
 
  private:

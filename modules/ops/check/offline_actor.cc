@@ -18,7 +18,7 @@ class OfflineActor::RefusingOrigin final : public CallOrigin {
   explicit RefusingOrigin(std::shared_ptr<bool> refused) : refused_(std::move(refused)) {}
 
   kj::Promise<Payload> Call(const ActorId&, uint64_t, uint16_t, Payload,
-                            const CallOptions&) override {
+                            const SendOptions&) override {
     *refused_ = true;
     return NeedsNode("a call");
   }

@@ -48,9 +48,7 @@ class OfflineActor final : private ModuleContext, public ActorAccess {
   absl::Time Now() const override { return now_; }
   uint64_t Random() const override { return host_.random().Next(); }
   const Log& log() const override { return host_.log(); }
-  void* FindProvided(const std::type_info& wanted) const override {
-    return type_.provided->Find(wanted);
-  }
+  void* FindProvided(ProvidedType wanted) const override { return type_.provided->Find(wanted); }
   NodeParts node() override { return {host_, nullptr}; }
   ActorAccess& Access(std::string_view) override { return *this; }
   kj::Own<CallOrigin> OneWayOrigin() override { return Origin(); }

@@ -127,10 +127,12 @@ absl::Status Ops::Configure(const Settings& settings, ProgramSetup& setup) {
   std::shared_ptr<SpanSink> sink;
   if (to.find("://") != std::string::npos) {
     sink = spans_ = std::make_shared<SpanExport>(to, setup.program);
-  } else if (auto file = FileSpans::Open(to); file.ok()) {
-    sink = *std::move(file);
   } else {
-    return absl::InvalidArgumentError(absl::StrCat(file.status().message(), " (setting trace)"));
+    try {
+      sink = std::make_shared<FileSpans>(to);
+    } catch (const Error& error) {
+      return absl::InvalidArgumentError(absl::StrCat(error.what(), " (setting trace)"));
+    }
   }
   setup.registry.Intercept(std::make_shared<Tracing>(sink), Registry::Place::kOutermost);
   return absl::OkStatus();

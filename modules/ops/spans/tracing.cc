@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "troupe/rpc/status.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/runtime/json_text.h"
 #include "troupe/runtime/thread_name.h"
 
@@ -118,16 +119,12 @@ void Tracing::After(const CallInfo& call, const CallResult& result) {
 
 // ---- The file
 
-absl::StatusOr<std::unique_ptr<FileSpans>> FileSpans::Open(const std::string& path) {
-  const int fd = open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
-  if (fd < 0) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("cannot write spans to ", path, ": ", std::strerror(errno)));
-  }
-  return std::unique_ptr<FileSpans>(new FileSpans(fd));
+FileSpans::FileSpans(const std::string& path)
+    : fd_(open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644)) {
+  if (fd_ < 0)
+    Throw(Failed(absl::StrCat("cannot write spans to ", path, ": ", std::strerror(errno))));
+  thread_ = std::thread([this] { Run(); });
 }
-
-FileSpans::FileSpans(int fd) : fd_(fd), thread_([this] { Run(); }) {}
 
 FileSpans::~FileSpans() {
   {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_format.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/runtime/kj_time.h"
 
 namespace troupe {
@@ -41,9 +42,9 @@ Task<void> ClusterWatch::Run() {
     // count as silence of the nodes.
     const absl::Duration late = now - std::exchange(last, now) - kLookEvery;
     for (auto& [name, peer] : peers_) peer.heard += late;
-    if (client_.map() == nullptr) continue;
+    if (ClientAccess(client_).map() == nullptr) continue;
     std::erase_if(peers_, [this](const auto& peer) {
-      const NodeEntry* node = client_.map()->FindNode(peer.first);
+      const NodeEntry* node = ClientAccess(client_).map()->FindNode(peer.first);
       const bool gone = !peer.second.asking && (node == nullptr || node->state == NodeState::kLeft);
       if (gone) rates_.Forget(peer.first);
       return gone;
@@ -79,9 +80,9 @@ bool ClusterWatch::HasNews(absl::Time now) {
   for (const auto& [name, peer] : peers_) {
     if (now >= peer.heard + kSilent) silent.push_back(name);
   }
-  const bool changed = silent != silent_ || map_ != client_.map();
+  const bool changed = silent != silent_ || map_ != ClientAccess(client_).map();
   silent_ = std::move(silent);
-  map_ = client_.map();
+  map_ = ClientAccess(client_).map();
   log_.OnMap(map_, now);
   if (reports_ == 0) {  // Wait for the first answers of all nodes that should answer.
     const bool heard = std::ranges::all_of(map_->nodes, [this](const NodeEntry& node) {

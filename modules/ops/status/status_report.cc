@@ -4,6 +4,7 @@
 #include <set>
 
 #include "troupe/actors/call.capnp.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/membership/map/placement.h"
 #include "troupe/rpc/status.h"
@@ -258,7 +259,8 @@ NodeAnswer ReadAnswer(const Payload& payload) {
 
 kj::Promise<NodeAnswer> AskForStatus(Client& client, const std::string& node,
                                      absl::Duration limit) {
-  return client.Status(node, limit)
+  return ClientAccess(client)
+      .Status(node, limit)
       .then([node](Payload&& payload) {
         auto answer = ReadAnswer(payload);
         answer.node = node;
@@ -273,7 +275,7 @@ kj::Promise<NodeAnswer> AskForStatus(Client& client, const std::string& node,
 }
 
 kj::Promise<StatusReport> AskForStatus(Client& client, absl::Duration limit) {
-  const SharedMap map = client.map();
+  const SharedMap map = ClientAccess(client).map();
   kj::Vector<kj::Promise<NodeAnswer>> questions;
   for (const auto& node : map->nodes) {
     if (node.state != NodeState::kLeft) questions.add(AskForStatus(client, node.name, limit));
@@ -281,7 +283,7 @@ kj::Promise<StatusReport> AskForStatus(Client& client, absl::Duration limit) {
   return kj::joinPromises(questions.releaseAsArray())
       .then([&client, map](kj::Array<NodeAnswer>&& all) {
         // While a node did not answer, others may have taken over. But new nodes were not asked.
-        const SharedMap newer = client.map();
+        const SharedMap newer = ClientAccess(client).map();
         const bool same = newer && std::ranges::equal(newer->nodes, map->nodes, {},
                                                       &NodeEntry::boot, &NodeEntry::boot);
         return MakeStatusReport(same ? *newer : *map, {all.begin(), all.end()});

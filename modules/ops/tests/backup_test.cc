@@ -7,6 +7,7 @@
 #include "puppet.h"
 #include "seeds.h"
 #include "sluice.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/membership/service/operator_call.h"
 #include "troupe/ops/backup/shard_import.h"
 #include "troupe/queries/repairs.h"
@@ -59,7 +60,7 @@ class BackupTest : public ClusterFixture {
 
   BackupTest() {
     registry_.Host<CofferActor>();
-    registry_.Host<SluiceActor>([this] { return kj::heap<SluiceActor>(works_); });
+    registry_.Host<SluiceActor>([this] { return std::make_unique<SluiceActor>(works_); });
     Start({"a", "b", "c"});
   }
   ~BackupTest() noexcept override { End(); }
@@ -346,7 +347,8 @@ TEST_P(BackupTest, InItsOwnClusterBringsBackErasedActorsButNoCalls) {
 
 TEST_P(BackupTest, KeepsTheKeysOfCalls) {
   const auto add = [this](int i) {
-    return cluster_->Await(client_->Get<Coffer>(absl::StrCat(i), {.id = Id128{7, 7}}).Add(5, 0));
+    return cluster_->Await(
+        client_->Get<Coffer>(absl::StrCat(i)).WithIdempotencyKey("once")->Add(5, 0));
   };
   for (int i = 0; i < kCoffers; ++i) add(i);
   BackUp();
@@ -357,7 +359,7 @@ TEST_P(BackupTest, KeepsTheKeysOfCalls) {
 
 TEST_P(BackupTest, LeavesOutTheKeysOfARefusedActorButNotThoseOfItsNeighbors) {
   const auto add = [this](const char* key) {
-    return cluster_->Await(client_->Get<Coffer>(key, {.id = Id128{7, 7}}).Add(5, 0));
+    return cluster_->Await(client_->Get<Coffer>(key).WithIdempotencyKey("once")->Add(5, 0));
   };
   add("{u}refused");
   add("{u}restored");
@@ -395,7 +397,7 @@ TEST_P(BackupTest, FillsAShardAgainThatWasLostAtTheEndOfItsRestore) {
   cluster_->Kill(node);
   cluster_->Restart(node);
   cluster_->Run(absl::Seconds(20));
-  cluster_->Await(AskNode(client_->host(), cluster_->AddressOf(node), "troupe",
+  cluster_->Await(AskNode(ClientAccess(*client_).host(), cluster_->AddressOf(node), "troupe",
                           {OperatorRequest::Kind::kRecoverShards, {}}, absl::Seconds(20)));
   cluster_->Run(absl::Seconds(2));
   const auto outcome = backup_.PutInto(*cluster_, *client_);
@@ -416,7 +418,7 @@ TEST_P(BackupTest, HasDeadLettersAndPausedRuns) {
   };
   End();
   KJ_DEFER(End());
-  registry_.Host<PuppetActor>([&strings] { return kj::heap<PuppetActor>(strings); });
+  registry_.Host<PuppetActor>([&strings] { return std::make_unique<PuppetActor>(strings); });
   StartWith({.seed = GetParam()});
   const auto repair = [this](RepairSubject subject, RepairAction action) {
     return cluster_->Await(Repair(*client_, {subject, action})).count;

@@ -4,6 +4,7 @@
 #include <map>
 #include <vector>
 
+#include "troupe/actors/client_access.h"
 #include "troupe/ops/backup/cluster_export.h"
 #include "troupe/ops/backup/cluster_restore.h"
 #include "troupe/runtime/kj_time.h"
@@ -21,7 +22,7 @@ class ExportedActors final : private BackupSink {
   Task<void> TakeSlowly(Client& client, ExportOptions options, absl::Duration page_time) {
     auto connecting = client.Connected(absl::Minutes(1));
     co_await connecting;
-    timer_ = &client.timer();
+    timer_ = &ClientAccess(client).timer();
     page_time_ = page_time;
     ClusterExport exporting(client, *this, std::move(options));
     auto running = exporting.Run();

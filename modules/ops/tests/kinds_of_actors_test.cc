@@ -3,6 +3,7 @@
 #include "mill.h"
 #include "seeds.h"
 #include "sluice.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/ops/status/status_report.h"
 
 namespace troupe {
@@ -17,8 +18,11 @@ class PoolTest : public ClusterFixture {
 };
 
 TEST_P(PoolTest, TheStatusNamesAPoolForWhichCallsWait) {
-  yard_.pause = [this](uint32_t ms) { return client_->timer().afterDelay(ms * kj::MILLISECONDS); };
-  registry_.Host<MillActor>([this] { return kj::heap<MillActor>(yard_); }, {.pool_size = 1});
+  yard_.pause = [this](uint32_t ms) {
+    return ClientAccess(*client_).timer().afterDelay(ms * kj::MILLISECONDS);
+  };
+  registry_.Host<MillActor>([this] { return std::make_unique<MillActor>(yard_); },
+                            {.pool_size = 1});
   Start({"a"});
   kj::Vector<kj::Promise<void>> ground;
   for (int i = 0; i < 20; ++i)
@@ -31,7 +35,7 @@ TEST_P(PoolTest, TheStatusNamesAPoolForWhichCallsWait) {
 class LettersTest : public ClusterFixture {
  protected:
   LettersTest() {
-    registry_.Host<SluiceActor>([this] { return kj::heap<SluiceActor>(works_); });
+    registry_.Host<SluiceActor>([this] { return std::make_unique<SluiceActor>(works_); });
     Start({"a", "b", "c"});
   }
   ~LettersTest() noexcept override { cluster_ = nullptr; }

@@ -82,7 +82,7 @@ TEST_P(RestoreTest, RefusesAnActorWhoseModuleTheNodesLack) {
 
 TEST_P(RestoreTest, OnlyAReaderThatWasAheadOfTheBackupHasAGap) {
   const auto span = [this] {
-    TopicReader reader(client_->host(), ClientAccess(*client_).Origin(), TopicId());
+    TopicReader reader(ClientAccess(*client_).host(), ClientAccess(*client_).Origin(), TopicId());
     return cluster_->Await(reader.Read({})).span;
   };
   Begin();

@@ -4,6 +4,7 @@
 #include "exported_actors.h"
 #include "piggy.troupe.h"
 #include "seeds.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/ops/status/findings.h"
 #include "troupe/state_map/state_map.h"
 
@@ -253,7 +254,7 @@ TEST_P(SchemaChangeTest, ClientsGetNoOutlines) {
   const uint64_t piggy = capnp::typeId<Piggy>();
   EXPECT_THAT(std::string(cluster_->NewestMap()->FindType(piggy)->outline.text()),
               HasSubstr("coins"));
-  EXPECT_EQ(client_->map()->FindType(piggy)->outline.text(), "");
+  EXPECT_EQ(ClientAccess(*client_).map()->FindType(piggy)->outline.text(), "");
 }
 
 TEST_P(SchemaChangeTest, ARestoreIntoAProgramThatWouldMisreadItChangesNothing) {

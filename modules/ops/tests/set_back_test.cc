@@ -17,7 +17,7 @@ using ::testing::HasSubstr;
 class SetBackTest : public ClusterFixture {
  protected:
   static constexpr int kVaults = 24;
-  SetBackTest() { registry_.Host<VaultActor>(); }
+  SetBackTest() { registry_.Host<VaultActor>({.durable = true}); }
 
   Vault::Ref At(int i) { return client_->Get<Vault>(std::to_string(i)); }
   void DepositEverywhere() {

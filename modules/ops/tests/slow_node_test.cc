@@ -4,6 +4,7 @@
 
 #include "cluster_fixture.h"
 #include "seeds.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/ops/status/findings.h"
 #include "troupe/runtime/work.h"
 #include "troupe/storm/shard_keys.h"
@@ -36,7 +37,7 @@ class SlowNodeTest : public ClusterFixture {
     cluster_->Run(Seconds(1));
   }
   void StartDurableCalls() {
-    registry_.Host<VaultActor>();
+    registry_.Host<VaultActor>({.durable = true});
     durable_ = true;
     StartCalls();
   }
@@ -50,7 +51,7 @@ class SlowNodeTest : public ClusterFixture {
     tasks_.add(sent.then([this, actor, expected](uint64_t value) {
       EXPECT_EQ(value, expected) << actor.key;
       took_[actor].push_back(Now() - began_[actor.key]);
-      auto pause = client_->timer().afterDelay(20 * kj::MILLISECONDS);
+      auto pause = ClientAccess(*client_).timer().afterDelay(20 * kj::MILLISECONDS);
       tasks_.add(pause.then([this, actor, expected] { Call(actor, expected + 1); }));
     }));
   }
@@ -106,7 +107,7 @@ class SlowNodeTest : public ClusterFixture {
 };
 
 TEST_P(SlowNodeTest, ANewClusterIsNotHealthyUntilAllDisksAreRead) {
-  registry_.Host<VaultActor>();
+  registry_.Host<VaultActor>({.durable = true});
   cluster_ = std::make_unique<sim::Cluster>(Options(), registry_);
   cluster_->world().disk("b").Set(SimDiskFault::kReadsStall);
   client_ = &cluster_->AddClient("client");

@@ -45,28 +45,27 @@ TEST(TraceContext, ReadsWhatTheSpecificationAllows) {
 TEST(FileSpans, AppendsLinesAndSaysWhatItCannotOpen) {
   const std::string path = absl::StrCat(::testing::TempDir(), "/troupe-spans-", getpid());
   for (int run = 0; run < 2; ++run) {
-    auto spans = FileSpans::Open(path);
-    ASSERT_TRUE(spans.ok()) << spans.status();
-    (*spans)->Write(absl::StrCat("{\"run\":", run, "}"));
+    FileSpans spans(path);
+    spans.Write(absl::StrCat("{\"run\":", run, "}"));
   }
   std::ifstream file(path);
   std::stringstream text;
   text << file.rdbuf();
   EXPECT_EQ(text.str(), "{\"run\":0}\n{\"run\":1}\n");
   std::remove(path.c_str());
-  EXPECT_THAT(std::string(FileSpans::Open("/nowhere/at/all").status().message()),
-              HasSubstr("cannot write spans to /nowhere/at/all: No such file"));
+  EXPECT_THAT([] { FileSpans("/nowhere/at/all"); },
+              ::testing::ThrowsMessage<Error>(
+                  HasSubstr("cannot write spans to /nowhere/at/all: No such file")));
 }
 
 TEST(FileSpans, CountsWhatItDrops) {
-  auto spans = FileSpans::Open("/dev/full");
-  ASSERT_TRUE(spans.ok());
-  for (size_t i = 0; i < 3 * kSpansWaitingMax; ++i) (*spans)->Write("{}");
+  FileSpans spans("/dev/full");
+  for (size_t i = 0; i < 3 * kSpansWaitingMax; ++i) spans.Write("{}");
   const absl::Time limit = absl::Now() + absl::Seconds(20);
-  while ((*spans)->dropped() < 3 * kSpansWaitingMax && absl::Now() < limit) {
+  while (spans.dropped() < 3 * kSpansWaitingMax && absl::Now() < limit) {
     std::this_thread::yield();
   }
-  EXPECT_EQ((*spans)->dropped(), 3 * kSpansWaitingMax);
+  EXPECT_EQ(spans.dropped(), 3 * kSpansWaitingMax);
 }
 
 }  // namespace

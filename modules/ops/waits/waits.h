@@ -10,6 +10,7 @@
 
 #include "troupe/actors/calls/call.h"
 #include "troupe/actors/client.h"
+#include "troupe/membership/map/cluster_state.h"
 #include "troupe/ops/trace.capnp.h"
 
 namespace troupe {

@@ -18,7 +18,7 @@ class ChildSet::Run::OwnOrigin final : public CallOrigin {
   void Detach() { run_ = nullptr; }
 
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
-                            Payload params, const CallOptions& options) override {
+                            Payload params, const SendOptions& options) override {
     if (run_ == nullptr) return Disconnected("the calling child has ended");
     auto within = run_->CallsWithin();
     if (IsChildKey(target.key)) {
@@ -42,7 +42,7 @@ class ChildSet::Run::OwnOrigin final : public CallOrigin {
 };
 
 ChildSet::Run::Run(ChildSet& child_set, ParentSide& parent, std::string name, ActorId id)
-    : StatelessContext(parent.host()),
+    : StatelessContext(parent.host(), parent.provided()),
       child_set_(&child_set),
       host_(parent.host()),
       parent_(parent),

@@ -39,6 +39,7 @@ class ChildSet::Run final : private StatelessContext,
   // Implements ParentSide, for the children of this child.
   Host& host() override { return host_; }
   TurnSlice& slice() override { return root_.slice(); }
+  std::shared_ptr<const Provided> provided() const override { return provided_; }
   std::string ParentName() const override { return name_; }
   UserCode ChildCode() const override { return code_; }
   Within CallsWithin() const override;

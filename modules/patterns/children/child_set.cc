@@ -14,7 +14,7 @@ namespace {
 
 constexpr absl::Duration kForever = absl::Hours(24 * 36500);
 
-Supervision RulesOf(const ChildrenOptions& options) {
+Supervision RulesOf(const ChildObjectsOptions& options) {
   return {.failures_max = options.restarts_max,
           .window = options.window,
           .pause_min = options.pause_min,
@@ -31,7 +31,7 @@ class ChildSet::ParentOrigin final : public CallOrigin {
       : child_set_(kj::mv(child_set)), others_(kj::mv(others)) {}
 
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
-                            Payload params, const CallOptions& options) override {
+                            Payload params, const SendOptions& options) override {
     if (!IsChildKey(target.key)) {  // An actor, not a child. Children can return refs to actors.
       return others_->Call(target, interface_id, method_id, std::move(params), options);
     }
@@ -46,7 +46,7 @@ class ChildSet::ParentOrigin final : public CallOrigin {
   kj::Own<CallOrigin> others_;
 };
 
-ChildSet::ChildSet(ActorContext& context, ParentSide& parent, ChildrenOptions options)
+ChildSet::ChildSet(ActorContext& context, ParentSide& parent, ChildObjectsOptions options)
     : context_(context),
       parent_(parent),
       options_(options),
@@ -99,7 +99,7 @@ void ChildSet::Add(std::string_view name, uint64_t type, Make make, ChildOptions
   }
   if (slots_.size() >= kChildrenMax) {
     refuse(absl::StrCat(" would be one too many: at most ", kChildrenMax,
-                        " can be started by one Children"));
+                        " can be started by one ChildObjects"));
   }
   slots_.push_back(std::make_unique<Slot>());
   Slot& slot = *slots_.back();
@@ -241,7 +241,7 @@ void ChildSet::Escalate(const std::string& why) {
 // ---- Calls
 
 kj::Promise<Payload> ChildSet::Call(const ActorId& target, uint64_t interface_id,
-                                    uint16_t method_id, Payload params, const CallOptions& options,
+                                    uint16_t method_id, Payload params, const SendOptions& options,
                                     ParentSide::Within within) {
   const std::string name(NameOfChildKey(target.key));
   const std::string whole = absl::StrCat("child ", name, " of ", parent_name_);
@@ -287,21 +287,21 @@ kj::Promise<Payload> ChildSet::Call(const ActorId& target, uint64_t interface_id
   return paf.promise.exclusiveJoin(kj::mv(late));
 }
 
-// ---- Children
+// ---- ChildObjects
 
-Children::Children(ActorContext& parent, ChildrenOptions options)
+ChildObjects::ChildObjects(ActorContext& parent, ChildObjectsOptions options)
     : child_set_(kj::refcounted<ChildSet>(parent, ModuleContext::Of(parent).AsParent(), options)) {}
-Children::~Children() noexcept(false) { child_set_->End(); }
+ChildObjects::~ChildObjects() noexcept(false) { child_set_->End(); }
 
-bool Children::Stop(std::string_view name) { return child_set_->Stop(name); }
-bool Children::Has(std::string_view name) const { return child_set_->Has(name); }
-size_t Children::size() const { return child_set_->size(); }
+bool ChildObjects::Stop(std::string_view name) { return child_set_->Stop(name); }
+bool ChildObjects::Has(std::string_view name) const { return child_set_->Has(name); }
+size_t ChildObjects::size() const { return child_set_->size(); }
 
-void Children::Add(std::string_view name, uint64_t type, std::function<kj::Own<ActorBase>()> make,
-                   ChildOptions options) {
+void ChildObjects::Add(std::string_view name, uint64_t type,
+                       std::function<kj::Own<ActorBase>()> make, ChildOptions options) {
   child_set_->Add(name, type, std::move(make), options);
 }
 
-kj::Own<CallOrigin> Children::Origin() { return child_set_->MakeOrigin(); }
+kj::Own<CallOrigin> ChildObjects::Origin() { return child_set_->MakeOrigin(); }
 
 }  // namespace troupe

@@ -1,8 +1,8 @@
 // ChildSet: the children of an actor or of another child. Children are helper objects that are
-// restarted when they fail (children.h). ChildSet decides which children are restarted when one
-// of them has failed.
+// restarted when they fail (child_objects.h). ChildSet decides which children are restarted when
+// one of them has failed.
 //
-// Internal to Children. Used on one event loop only.
+// Internal to ChildObjects. Used on one event loop only.
 #pragma once
 
 #include <functional>
@@ -15,14 +15,14 @@
 #include "troupe/actors/activation/parent_side.h"
 #include "troupe/actors/activation/supervisor.h"
 #include "troupe/actors/actor.h"
-#include "troupe/patterns/children.h"
+#include "troupe/patterns/child_objects.h"
 #include "troupe/runtime/tasks.h"
 
 namespace troupe {
 
 class ChildSet final : public kj::Refcounted {
  public:
-  ChildSet(ActorContext& context, ParentSide& parent, ChildrenOptions options);
+  ChildSet(ActorContext& context, ParentSide& parent, ChildObjectsOptions options);
 
   using Make = std::function<kj::Own<ActorBase>()>;
   void Add(std::string_view name, uint64_t type, Make make, ChildOptions options);
@@ -51,7 +51,7 @@ class ChildSet final : public kj::Refcounted {
 
   Slot* Find(std::string_view name) const;
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
-                            Payload params, const CallOptions& options, ParentSide::Within within);
+                            Payload params, const SendOptions& options, ParentSide::Within within);
   std::string Name(const Slot& slot) const;
   void Renew(Slot& slot, absl::Time not_before);
   void OpenDue();
@@ -64,7 +64,7 @@ class ChildSet final : public kj::Refcounted {
 
   ActorContext& context_;
   ParentSide& parent_;
-  const ChildrenOptions options_;
+  const ChildObjectsOptions options_;
   const Supervision rules_;
   Supervisor supervisor_;
   const std::string parent_name_;

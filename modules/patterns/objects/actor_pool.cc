@@ -21,7 +21,7 @@ namespace troupe {
 class ActorPool::Object final : private StatelessContext, private ObjectMailbox::Owner {
  public:
   Object(ActorPool& pool, const ActorType& type, const UserCode& code)
-      : StatelessContext(pool.host_, type.extensions),
+      : StatelessContext(pool.host_, type.provided, type.extensions),
         pool_(pool),
         type_(type),
         id_{type.id, ""},
@@ -99,7 +99,7 @@ class ActorPool::Object final : private StatelessContext, private ObjectMailbox:
     explicit OfObject(Object& object) : object_(&object) {}
     void Detach() { object_ = nullptr; }
     kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
-                              Payload params, const CallOptions& options) override {
+                              Payload params, const SendOptions& options) override {
       if (object_ == nullptr || !object_->mailbox_.busy()) {
         return Failed(
             "an actor of a pool made a call outside of its methods: wait for it in the method");
@@ -167,7 +167,7 @@ class ActorPool::Object final : private StatelessContext, private ObjectMailbox:
   }
   kj::Own<CallOrigin> Origin() override { return kj::addRef(*origin_); }
   ActorTimer AddTimer(TimerOptions, ActorTimer::Work) override { Refuse("StartTimer()"); }
-  ParentSide& AsParent() override { Refuse("Children()"); }
+  ParentSide& AsParent() override { Refuse("ChildObjects()"); }
 
   ActorPool& pool_;
   const ActorType& type_;

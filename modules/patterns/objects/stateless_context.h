@@ -11,6 +11,7 @@
 #include "kj/exception.h"
 #include "troupe/actors/actor.h"
 #include "troupe/actors/module_context.h"
+#include "troupe/actors/provided.h"
 #include "troupe/runtime/cluster_clock.h"
 #include "troupe/runtime/host.h"
 #include "troupe/runtime/kj_time.h"
@@ -19,8 +20,9 @@ namespace troupe {
 
 class StatelessContext : public ModuleContext {
  protected:
-  explicit StatelessContext(Host& host, const NodeExtensions* extensions = nullptr)
-      : host_(host), extensions_(extensions) {}
+  StatelessContext(Host& host, std::shared_ptr<const Provided> provided,
+                   const NodeExtensions* extensions = nullptr)
+      : provided_(std::move(provided)), host_(host), extensions_(extensions) {}
   // Returns a FAILED error, which names the function that was called and says why the object cannot
   // use it.
   virtual kj::Exception Refusal(std::string_view asked) const = 0;
@@ -43,11 +45,13 @@ class StatelessContext : public ModuleContext {
   absl::Time Now() const override { return ClusterClock::Of(host_).Now(); }
   uint64_t Random() const override { return host_.RandomId().lo; }
   const Log& log() const override { return host_.log(); }
-  void* FindProvided(const std::type_info&) const override { Refuse("Use()"); }
+  void* FindProvided(ProvidedType type) const override { return provided_->Find(type); }
   NodeParts node() override { return {host_, extensions_}; }
   kj::Own<CallOrigin> OneWayOrigin() override { Refuse("Tell()"); }
   kj::Own<CallScope> BeginScope(std::string_view called) override { Refuse(called); }
   ActorAccess& Access(std::string_view called) override { Refuse(called); }
+
+  const std::shared_ptr<const Provided> provided_;
 
  private:
   Host& host_;

@@ -16,7 +16,8 @@ using ::testing::UnorderedElementsAre;
 class ChildrenTest : public ClusterFixture {
  protected:
   void Begin(ActorTypeOptions options = {}, std::vector<std::string> nodes = {"a"}) {
-    registry_.Host<NurseryActor>([this] { return kj::heap<NurseryActor>(office_); }, options);
+    registry_.Host<NurseryActor>([this] { return std::make_unique<NurseryActor>(office_); },
+                                 options);
     Start(std::move(nodes));
     nursery_ = client_->Get<Nursery>("n");
     EXPECT_EQ(Count("a"), 1u);  // The first call activates the actor.
@@ -140,7 +141,7 @@ TEST_P(ChildrenTest, TooManyFailuresAreOneOfTheParent) {
 TEST_P(ChildrenTest, ThatKeepFailingSuspendTheirParent) {
   office_.options.restarts_max = 0;
   office_.fails_to_activate.insert("c");
-  registry_.Host<NurseryActor>([this] { return kj::heap<NurseryActor>(office_); },
+  registry_.Host<NurseryActor>([this] { return std::make_unique<NurseryActor>(office_); },
                                {.supervision = {.failures_max = 1}});
   Start({"a"});
   nursery_ = client_->Get<Nursery>("n");
@@ -154,7 +155,7 @@ TEST_P(ChildrenTest, ThatKeepFailingSuspendTheirParent) {
 TEST_P(ChildrenTest, OneThatCannotBeMadeIsTriedAgain) {
   office_.fails_to_make.insert("a");
   office_.options.restarts_max = 100;
-  registry_.Host<NurseryActor>([this] { return kj::heap<NurseryActor>(office_); });
+  registry_.Host<NurseryActor>([this] { return std::make_unique<NurseryActor>(office_); });
   Start({"a"});
   nursery_ = client_->Get<Nursery>("n");
   EXPECT_EQ(Count("b"), 1u);
@@ -217,7 +218,7 @@ TEST_P(ChildrenTest, AreStartedUnderNamesOfTheirOwn) {
               HasSubstr("exists already: call Stop() first, or choose another name"));
   EXPECT_THAT(Error(nursery_.Start("", 0)), HasSubstr("has a name of 0 bytes, expected 1 to 256"));
   EXPECT_THAT(Error(nursery_.StartMany(kChildrenMax)),
-              HasSubstr("would be one too many: at most 256 can be started by one Children"));
+              HasSubstr("would be one too many: at most 256 can be started by one ChildObjects"));
   EXPECT_THAT(Error(nursery_.Add("nobody", 1)),
               HasSubstr("child nobody of Nursery/n has not been started"));
 }

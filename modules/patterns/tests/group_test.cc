@@ -15,7 +15,7 @@ using ::testing::SizeIs;
 class GroupTest : public ClusterFixture {
  protected:
   void Begin() {
-    registry_.Host<ReaderActor>([this] { return kj::heap<ReaderActor>(office_); });
+    registry_.Host<ReaderActor>([this] { return std::make_unique<ReaderActor>(office_); });
     registry_.Host<Group>();
     Start({"a", "b", "c"});
   }

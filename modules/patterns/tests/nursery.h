@@ -12,7 +12,7 @@
 #include "counter.h"
 #include "nursery.troupe.h"
 #include "troupe/actors/actor.h"
-#include "troupe/patterns/children.h"
+#include "troupe/patterns/child_objects.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/task.h"
 
@@ -21,7 +21,7 @@ namespace troupe {
 // Shared by a test and the children: records what happens to the children, and tells them how to
 // behave. The sets and lists contain names of children.
 struct NurseryOffice {
-  ChildrenOptions options;
+  ChildObjectsOptions options;
   ChildOptions child;
   std::vector<std::string> made;       // Children in the order of their construction.
   std::vector<std::string> activated;  // Children in the order of their activation.
@@ -47,7 +47,7 @@ class PartActor final : public Part::Actor {
     KJ_REQUIRE(!office_.fails_to_activate.contains(name_), "told to fail to activate");
     office_.activated.push_back(name_);
     if (office_.parents.contains(name_)) {
-      own_.emplace(context(), ChildrenOptions{.restarts_max = 0});
+      own_.emplace(context(), ChildObjectsOptions{.restarts_max = 0});
       grandchild_ = own_->Start<PartActor>("a", std::ref(office_), "a of " + name_);
     }
   }
@@ -107,7 +107,7 @@ class PartActor final : public Part::Actor {
   const std::string name_;
   uint64_t value_ = 0;
   ActorTimer timer_;
-  std::optional<Children> own_;
+  std::optional<ChildObjects> own_;
   Part::Ref grandchild_;
 };
 
@@ -123,7 +123,8 @@ class NurseryActor final : public Nursery::Actor {
   }
   void Start(const std::string& name, ChildOptions options) {
     children_->StartWith<PartActor>(
-        name, [this_office = &office_, name] { return kj::heap<PartActor>(*this_office, name); },
+        name,
+        [this_office = &office_, name] { return std::make_unique<PartActor>(*this_office, name); },
         options);
   }
   Part::Ref At(const std::string& child) { return children_->Ref<Part>(child); }
@@ -187,7 +188,7 @@ class NurseryActor final : public Nursery::Actor {
   NurseryOffice& office_;
   const uint64_t object_;
   uint64_t touched_ = 0;
-  std::optional<Children> children_;
+  std::optional<ChildObjects> children_;
 };
 
 }  // namespace troupe

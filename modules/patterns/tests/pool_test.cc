@@ -23,7 +23,7 @@ class PoolTest : public ClusterFixture {
   }
   void Host(size_t pool_size = 64, absl::Duration turn_limit = kTurnLimitDefault) {
     registry_.Host<MillActor>(
-        [this] { return kj::heap<MillActor>(yard_); },
+        [this] { return std::make_unique<MillActor>(yard_); },
         {.idle_timeout = absl::Seconds(5), .turn_limit = turn_limit, .pool_size = pool_size});
     registry_.Host<MillerActor>();
   }
@@ -199,7 +199,7 @@ TEST_P(PoolTest, OneThatFailsIsReplaced) {
 }
 
 TEST_P(PoolTest, OneThatNeverEndsIsReplaced) {
-  registry_.Host<MillActor>([this] { return kj::heap<MillActor>(yard_); },
+  registry_.Host<MillActor>([this] { return std::make_unique<MillActor>(yard_); },
                             {.turn_limit = absl::Seconds(5), .pool_size = 1});
   Start({"a"});
   auto pause =

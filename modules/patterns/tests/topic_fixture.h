@@ -28,9 +28,9 @@ class TopicTest : public ClusterFixture {
   };
 
   void Begin(TopicOptions options = {}) {
-    registry_.Host<ReaderActor>([this] { return kj::heap<ReaderActor>(office_); });
+    registry_.Host<ReaderActor>([this] { return std::make_unique<ReaderActor>(office_); });
     registry_.Host<EditorActor>();
-    registry_.Host<Topic>([options] { return kj::heap<Topic>(options); },
+    registry_.Host<Topic>([options] { return std::make_unique<Topic>(options); },
                           {.idle_timeout = absl::Seconds(20)});
     Start(nodes_);
     Connect(*client_);

@@ -1,6 +1,7 @@
 // Tests of topics whose subscribers are observers (objects in client processes), also when a client
 // is cut off for a while.
 #include "topic_fixture.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/patterns/topic.h"
 #include "troupe/queries/queries.h"
 
@@ -29,8 +30,8 @@ TEST_P(TopicTest, AnObserverReadsWhileItIsSubscribed) {
 
 TEST_P(TopicTest, ASubscriptionMayOutliveItsClient) {
   Begin();
-  auto client =
-      std::make_unique<Client>(client_->host(), ClientOptions{{cluster_->node("a").address()}});
+  auto client = std::make_unique<Client>(ClientAccess(*client_).host(),
+                                         ClientOptions{{cluster_->node("a").address()}});
   auto screen = client->Observe<NewsScreen>();
   auto sub = cluster_->Await(GetTopic<News>(*client, "daily").Subscribe(screen));
   client = nullptr;
@@ -135,7 +136,7 @@ TEST_P(TopicTest, AMessageComesWithTheAnswerToItsPublisher) {
 TEST_P(TopicTest, WaitingReadersDelayNeitherCallsNorADrain) {
   Begin();
   std::vector<Observer<NewsScreen>> screens;
-  std::vector<Subscription> subs;
+  std::vector<TopicSubscription> subs;
   for (int i = 0; i < 1100; ++i) {  // More than a lane or a mailbox holds.
     screens.push_back(client_->Observe<NewsScreen>());
     subs.push_back(cluster_->Await(Daily().Subscribe(screens.back())));

@@ -97,8 +97,7 @@ TEST_P(TopicTest, AMessageReachesOnlyActorsThatItsPublisherMayCall) {
           "name = 'editor'\ntoken = '",
           kEditor, "'\nallow = ['*']\n"),
       "permissions.toml");
-  ASSERT_TRUE(permissions.ok()) << permissions.status();
-  registry_.With<Authorization>(*std::move(permissions));
+  registry_.With<Authorization>(std::move(permissions));
   Begin();
   Follow("ann");
   Publish(2);
@@ -117,8 +116,7 @@ TEST_P(TopicTest, AMessageReachesOnlyActorsThatItsPublisherMayCall) {
 TEST_P(TopicTest, AClientCannotReplayMessagesToAnActorThatItMayNotCall) {
   auto permissions = Permissions::Parse(
       "anonymous = ['Topic', 'Reader.read', 'Reader.follow', 'Editor']", "permissions.toml");
-  ASSERT_TRUE(permissions.ok()) << permissions.status();
-  registry_.With<Authorization>(*std::move(permissions));
+  registry_.With<Authorization>(std::move(permissions));
   Begin();
   Follow("ann");
   cluster_->Await(Daily().Subscribe(client_->Get<Reader>("eve"), {.from = 1}));
@@ -487,7 +485,8 @@ TEST_P(TopicTest, BoundsAreNamed) {
 
 // These seeds also apply to the tests in the other files that use the same fixture.
 TEST_P(TopicTest, ThatIsDurableKeepsItsSubscribersThroughALossOfPower) {
-  registry_.Host<ReaderActor>([this] { return kj::heap<ReaderActor>(office_); }, {.durable = true});
+  registry_.Host<ReaderActor>([this] { return std::make_unique<ReaderActor>(office_); },
+                              {.durable = true});
   registry_.Host<Topic>({.durable = true});
   Start(nodes_);
   Follow("ann");
@@ -500,7 +499,8 @@ TEST_P(TopicTest, ThatIsDurableKeepsItsSubscribersThroughALossOfPower) {
 }
 
 TEST_P(TopicTest, ThatHasLostItsSubscribersTakesNoMessagesInSilence) {
-  registry_.Host<ReaderActor>([this] { return kj::heap<ReaderActor>(office_); }, {.durable = true});
+  registry_.Host<ReaderActor>([this] { return std::make_unique<ReaderActor>(office_); },
+                              {.durable = true});
   registry_.Host<Topic>();
   Start(nodes_);
   Follow("ann");
@@ -520,7 +520,7 @@ TEST_P(TopicTest, AnErasureDeletesTheMessagesAndKeepsTheSubscribers) {
   office_.overloaded["slow"] = 1000000;
   Publish(100);
   ASSERT_TRUE(Comes("ann", 100));
-  auto erased = ActorQueries(*client_).Erase(TopicId()).eagerlyEvaluate(nullptr);
+  auto erased = ActorQueries(*client_).Erase(TopicId()).AsPromise().eagerlyEvaluate(nullptr);
   cluster_->Run(absl::Microseconds(static_cast<int64_t>(random.Below(3000))));
   KillTopic();
   EXPECT_TRUE(cluster_->Await(kj::mv(erased)));

@@ -18,7 +18,7 @@ class TopicTrustTest : public TopicTest {
  protected:
   void Allow(const std::string& rules) {
     registry_.With<Authorization>(
-        *Permissions::Parse("anonymous = [" + rules + "]", "permissions.toml"));
+        Permissions::Parse("anonymous = [" + rules + "]", "permissions.toml"));
   }
   schema::Topic::Client Raw() { return client_->Get<schema::Topic>(TopicId().key); }
   uint32_t Subscribers() {

@@ -108,7 +108,7 @@ Task<std::vector<AnyRef>> AnyGroup::Members() const {
       .then([origin = Share(origin_)](auto&& results) {
         std::vector<AnyRef> out;
         for (auto member : results.getMembers()) {
-          out.emplace_back(Share(origin), ReadActor(member), CallOptions());
+          out.emplace_back(Share(origin), ReadActor(member), SendOptions());
         }
         return out;
       });

@@ -20,7 +20,7 @@ schema::Topic::Client TopicAt(kj::Own<CallOrigin> origin, const ActorId& topic) 
 
 kj::Promise<Payload> AnyTopic::Recorder::Call(const ActorId&, uint64_t interface_id,
                                               uint16_t method_id, Payload params,
-                                              const CallOptions&) {
+                                              const SendOptions&) {
   messages.push_back({interface_id, method_id, std::move(params)});
   return kj::NEVER_DONE;  // The caller is a TellTo object, which drops this promise.
 }

@@ -1,5 +1,5 @@
-// TopicReader: reads a topic from outside, for a Subscription or a feed. The topic stores nothing
-// about it.
+// TopicReader: reads a topic from outside, for a TopicSubscription or a feed. The topic stores
+// nothing about it.
 //
 // For one event loop only. It must outlive its promises.
 #pragma once

@@ -10,7 +10,7 @@
 #include "troupe/actors/interceptor.h"
 #include "troupe/ops/status/status_report.h"
 #include "troupe/ops/tracing.h"
-#include "troupe/patterns/children.h"
+#include "troupe/patterns/child_objects.h"
 #include "troupe/permissions/authorization.h"
 #include "troupe/transactions/transaction.h"
 
@@ -23,7 +23,7 @@ class RelayWithChild final : public RelayActor {
     hand_ = children_->Start<HandActor>("hand");
     co_return;
   }
-  std::optional<Children> children_;
+  std::optional<ChildObjects> children_;
 };
 
 using ::testing::AllOf;
@@ -98,8 +98,7 @@ class InterceptTest : public ClusterFixture {
   }
   void Permit(const std::string& file) {
     auto permissions = Permissions::Parse(file, "permissions.toml");
-    ASSERT_TRUE(permissions.ok()) << permissions.status();
-    registry_.With<Authorization>(*std::move(permissions));
+    registry_.With<Authorization>(std::move(permissions));
   }
 
   std::vector<std::string> seen_;

@@ -25,15 +25,14 @@ token = "fedcba9876543210"
 allow = ["*"]
 )",
                                               "p.toml");
-  ASSERT_TRUE(permissions.ok()) << permissions.status();
-  EXPECT_EQ(permissions->WhyNot({}, "Greeter", "Greeter.greet"), "");
-  EXPECT_THAT(permissions->WhyNot({}, "Greeter", "Greeter.other"), HasSubstr("needs a token"));
-  EXPECT_EQ(permissions->WhyNot({kSomeToken}, "Order", "Order.place"), "");
-  EXPECT_EQ(permissions->WhyNot({kSomeToken}, "Stock", "Stock.look"), "");
-  EXPECT_THAT(permissions->WhyNot({kSomeToken}, "Stock", "Stock.take"),
+  EXPECT_EQ(permissions.WhyNot({}, "Greeter", "Greeter.greet"), "");
+  EXPECT_THAT(permissions.WhyNot({}, "Greeter", "Greeter.other"), HasSubstr("needs a token"));
+  EXPECT_EQ(permissions.WhyNot({kSomeToken}, "Order", "Order.place"), "");
+  EXPECT_EQ(permissions.WhyNot({kSomeToken}, "Stock", "Stock.look"), "");
+  EXPECT_THAT(permissions.WhyNot({kSomeToken}, "Stock", "Stock.take"),
               HasSubstr("principal shop may not call Stock.take"));
-  EXPECT_EQ(permissions->WhyNot({"fedcba9876543210"}, "Stock", "Stock.take"), "");
-  EXPECT_THAT(permissions->WhyNot({"0123456789abcdeF"}, "Order", "Order.place"),
+  EXPECT_EQ(permissions.WhyNot({"fedcba9876543210"}, "Stock", "Stock.take"), "");
+  EXPECT_THAT(permissions.WhyNot({"0123456789abcdeF"}, "Order", "Order.place"),
               HasSubstr("no principal of this node has"));
 }
 
@@ -46,19 +45,18 @@ certificate = "billing"
 allow = ["Invoice"]
 )",
                                               "p.toml");
-  ASSERT_TRUE(permissions.ok()) << permissions.status();
   const Permissions::Proof billing{.certificate = "billing"}, other{.certificate = "other"};
-  EXPECT_EQ(permissions->WhyNot(billing, "Invoice", "Invoice.write"), "");
-  EXPECT_THAT(permissions->WhyNot(billing, "Order", "Order.place"),
+  EXPECT_EQ(permissions.WhyNot(billing, "Invoice", "Invoice.write"), "");
+  EXPECT_THAT(permissions.WhyNot(billing, "Order", "Order.place"),
               HasSubstr("principal billing department may not call Order.place"));
-  EXPECT_EQ(permissions->WhyNot(other, "Greeter", "Greeter.greet"), "");
-  EXPECT_THAT(permissions->WhyNot(other, "Invoice", "Invoice.write"),
+  EXPECT_EQ(permissions.WhyNot(other, "Greeter", "Greeter.greet"), "");
+  EXPECT_THAT(permissions.WhyNot(other, "Invoice", "Invoice.write"),
               HasSubstr("no principal of this node has the certificate \"other\""));
 }
 
 TEST(Permissions, TellTypesOfOneNameApart) {
   auto parse = [](const std::string& rule) {
-    return Permissions::Parse("anonymous = ['" + rule + "']", "p.toml").value();
+    return Permissions::Parse("anonymous = ['" + rule + "']", "p.toml");
   };
   capnp::SchemaLoader loader;
   RuleNames names;
@@ -70,9 +68,9 @@ TEST(Permissions, TellTypesOfOneNameApart) {
     node.initInterface();
     names.types.push_back(loader.load(node).asInterface());
   }
-  EXPECT_THAT(
-      Permissions::Parse("anonymous = ['Order']", "p.toml", names).status().ToString(),
-      HasSubstr("names two types, @0x0000000000000001 and @0x0000000000000002: write the id"));
+  EXPECT_THAT([&] { Permissions::Parse("anonymous = ['Order']", "p.toml", names); },
+              ::testing::ThrowsMessage<Error>(HasSubstr(
+                  "names two types, @0x0000000000000001 and @0x0000000000000002: write the id")));
   const auto one = parse("@0x0000000000000002.place");
   EXPECT_EQ(one.WhyNot({}, "Order", "Order.place", 2), "");
   EXPECT_NE(one.WhyNot({}, "Order", "Order.place", 1), "");
@@ -81,8 +79,13 @@ TEST(Permissions, TellTypesOfOneNameApart) {
 }
 
 TEST(Permissions, SayWhatIsWrongWithTheirFile) {
-  auto complaint = [](const std::string& text) {
-    return std::string(Permissions::Parse(text, "p.toml").status().message());
+  auto complaint = [](const std::string& text) -> std::string {
+    try {
+      Permissions::Parse(text, "p.toml");
+      return "";
+    } catch (const Error& error) {
+      return error.what();
+    }
   };
   const std::string shop = "[[principal]]\nname = 'shop'\n";
   EXPECT_THAT(complaint("x"), StartsWith("p.toml line 1: not TOML: "));
@@ -121,8 +124,7 @@ TEST_P(SuspendedActorTest, OnlyWhoMayCallAnActorHearsWhatItFailedOf) {
   registry_.With<Authorization>(
       Permissions::Parse("[[principal]]\nname = 'shop'\ntoken = '0123456789abcdef-shop'\n"
                          "allow = ['*']\n",
-                         "permissions.toml")
-          .value());
+                         "permissions.toml"));
   HostClerks();
   Start({"a", "b", "c"});
   office_.fails_to_activate.insert("x");

@@ -30,8 +30,7 @@ class RightsTest : public ClusterFixture {
   static Permissions OfAnn(const std::string& rules) {
     return Permissions::Parse(absl::StrCat("[[principal]]\nname = 'ann'\ntoken = '", kAnnsToken,
                                            "'\nallow = [", rules, "]"),
-                              "file")
-        .value();
+                              "file");
   }
   void Begin(const std::string& rules, std::vector<std::string> nodes = {"a"}) {
     registry_.Host<RelayActor>();
@@ -59,7 +58,7 @@ class RightsTest : public ClusterFixture {
     if (!token.empty()) request.headers.emplace_back("Authorization", "Bearer " + token);
     return cluster_->Await(WebClient::Of(host()).Send(std::move(request)));
   }
-  Payload Status() { return cluster_->Await(client_->Status("a", absl::Seconds(2))); }
+  Payload Status() { return cluster_->Await(ClientAccess(*client_).Status("a", absl::Seconds(2))); }
   uint64_t Activations() {
     const Payload status = Status();
     return capnp::FlatArrayMessageReader(status.words()).getRoot<wire::StatusFrame>().getActors();
@@ -213,7 +212,7 @@ TEST_P(RightsTest, TheNoteOfACrashShowsItsKeyOnlyToNodes) {
   const std::string node = cluster_->PrimaryOf({kRelayType, "patient"});
   EXPECT_THAT(Try({kRelayType, "patient"}, kRelayType, 0, ann_),
               HasSubstr("Relay.add on Relay/patient has crashed"));
-  EXPECT_EQ(client_->map()->bugs.at(0).key, kRedacted);
+  EXPECT_EQ(ClientAccess(*client_).map()->bugs.at(0).key, kRedacted);
   cluster_->Restart(node);
   const CrashNote note = cluster_->world().machine(node).last_crash().value();
   EXPECT_NE(note.key(), "patient");

@@ -12,7 +12,7 @@ class PublicOrigin final : public CallOrigin {
  public:
   explicit PublicOrigin(PublicWorker& worker) : worker_(worker), caller_(worker.parts.router) {}
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
-                            Payload params, const CallOptions& options) override {
+                            Payload params, const SendOptions& options) override {
     if (auto why = worker_.WhyNoMemoryFor(params.size_bytes())) return *std::move(why);
     return caller_.Call({target, interface_id, method_id}, std::move(params), options);
   }

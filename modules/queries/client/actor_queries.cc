@@ -16,7 +16,7 @@ namespace {
 kj::Promise<kj::Own<ClusterScan>> ScanWith(kj::Promise<SharedMap> map, Host& host,
                                            kj::Own<CallOrigin> origin, uint64_t type,
                                            ActorQuery query, ClusterScan::Wanted wanted,
-                                           CallOptions options) {
+                                           SendOptions options) {
   return map.then([&host, origin = kj::mv(origin), type, query = std::move(query), wanted,
                    options](SharedMap map) mutable -> kj::Promise<kj::Own<ClusterScan>> {
     if (map->FindType(type) == nullptr) return Unimplemented(WhyNotHosted({type, "*"}, "", *map));
@@ -34,17 +34,33 @@ capnp::AnyPointer::Reader ListedActor::root() const {
 }
 
 ActorQueries::ActorQueries(Client& client)
-    : host_(client.host()), origin_(ClientAccess(client).Origin()), client_(&client) {}
+    : host_(ClientAccess(client).host()),
+      origin_(ClientAccess(client).Origin()),
+      client_(&client) {}
 
 ActorQueries::ActorQueries(Host& host, kj::Own<CallOrigin> origin, SharedMap map)
     : host_(host), origin_(kj::mv(origin)), map_(std::move(map)) {}
 
-kj::Promise<SharedMap> ActorQueries::Map(absl::Duration limit) {
-  if (client_ == nullptr) return map_;
-  return client_->Connected(limit).then([client = client_] { return client->map(); });
+Task<bool> ActorQueries::Erase(const ActorId& actor, CallOptions options) {
+  return SendErase(actor, SendOptions::From(std::move(options)));
 }
 
-kj::Promise<ActorPage> ActorQueries::List(uint64_t type, ActorQuery query, CallOptions options) {
+Task<ActorPage> ActorQueries::List(uint64_t type, ActorQuery query, CallOptions options) {
+  return SendList(type, std::move(query), SendOptions::From(std::move(options)));
+}
+
+Task<uint64_t> ActorQueries::Count(uint64_t type, ActorQuery query, CallOptions options) {
+  return SendCount(type, std::move(query), SendOptions::From(std::move(options)));
+}
+
+kj::Promise<SharedMap> ActorQueries::Map(absl::Duration limit) {
+  if (client_ == nullptr) return map_;
+  return client_->Connected(limit).AsPromise().then(
+      [client = client_] { return ClientAccess(*client).map(); });
+}
+
+kj::Promise<ActorPage> ActorQueries::SendList(uint64_t type, ActorQuery query,
+                                              SendOptions options) {
   if (query.limit < 1 || query.limit > kPageActorsMax) {
     return Failed(
         absl::StrCat("the limit of a page is ", query.limit, "; expected 1 to ", kPageActorsMax));
@@ -54,7 +70,7 @@ kj::Promise<ActorPage> ActorQueries::List(uint64_t type, ActorQuery query, CallO
       .then([](kj::Own<ClusterScan> scan) { return scan->TakePage(); });
 }
 
-kj::Promise<bool> ActorQueries::Erase(const ActorId& actor, CallOptions options) {
+kj::Promise<bool> ActorQueries::SendErase(const ActorId& actor, SendOptions options) {
   return kj::evalNow([&] {
            return origin_->Call({actor.type, UserKey(actor.key)}, kActivationInterface,
                                 kEraseMethod, EmptyResults(), options);
@@ -62,7 +78,8 @@ kj::Promise<bool> ActorQueries::Erase(const ActorId& actor, CallOptions options)
       .then([](Payload&& results) { return !IncomingMessage(results, {}).root().isNull(); });
 }
 
-kj::Promise<uint64_t> ActorQueries::Count(uint64_t type, ActorQuery query, CallOptions options) {
+kj::Promise<uint64_t> ActorQueries::SendCount(uint64_t type, ActorQuery query,
+                                              SendOptions options) {
   return ScanWith(Map(options.TimeLimit()), host_, Share(origin_), type, std::move(query),
                   ClusterScan::Wanted::kCount, options)
       .then([](kj::Own<ClusterScan> scan) { return scan->count(); });

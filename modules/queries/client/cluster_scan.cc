@@ -17,7 +17,7 @@ constexpr size_t kShardsAtOnce = 16;  // An answer may be as large as a state.
 }  // namespace
 
 ClusterScan::ClusterScan(Host& host, kj::Own<CallOrigin> origin, const ClusterState& map,
-                         uint64_t type, ActorQuery query, Wanted wanted, CallOptions options)
+                         uint64_t type, ActorQuery query, Wanted wanted, SendOptions options)
     : host_(host),
       origin_(kj::mv(origin)),
       query_(std::move(query)),

@@ -11,6 +11,7 @@
 #include <string>
 
 #include "troupe/queries/queries.h"
+#include "troupe/runtime/host.h"
 
 namespace troupe {
 
@@ -23,7 +24,7 @@ class ClusterScan {
   enum class Wanted : uint8_t { kPage, kCount };
   // `map` must know the type.
   ClusterScan(Host& host, kj::Own<CallOrigin> origin, const ClusterState& map, uint64_t type,
-              ActorQuery query, Wanted wanted, CallOptions options);
+              ActorQuery query, Wanted wanted, SendOptions options);
 
   kj::Promise<void> Run();  // This object must outlive the promise.
   uint64_t count() const { return count_; }
@@ -46,7 +47,7 @@ class ClusterScan {
   Host& host_;
   kj::Own<CallOrigin> origin_;
   const ActorQuery query_;
-  CallOptions options_;
+  SendOptions options_;
   const absl::Time deadline_;
   std::deque<Shard> unfinished_;  // Without those that are being asked.
   uint64_t count_ = 0;

@@ -19,7 +19,7 @@ constexpr absl::Duration kRepairAnswerLimit = absl::Seconds(10);
 struct OpenRepair {
   kj::Own<CallOrigin> origin;
   RepairRequest request;
-  CallOptions options;
+  SendOptions options;
   RepairReport report = {};
 };
 
@@ -84,19 +84,19 @@ bool IsRepairTarget(std::string_view which) {
   return is_id || which.ends_with('*') || which.find('/') != which.npos;
 }
 
-kj::Promise<RepairReport> Repair(Client& client, const RepairRequest& request) {
-  return Repair(ClientAccess(client).Origin(), *client.map(), request, {});
+Task<RepairReport> Repair(Client& client, const RepairRequest& request) {
+  return Repair(ClientAccess(client).Origin(), *ClientAccess(client).map(), request, {});
 }
 
 kj::Promise<RepairReport> Repair(kj::Own<CallOrigin> origin, const ClusterState& map,
-                                 const RepairRequest& request, CallOptions options) {
+                                 const RepairRequest& request, SendOptions options) {
   options.deadline = options.deadline.value_or(kRepairAnswerLimit);
   options.id.reset();  // It makes many calls, and none of them is recorded.
   const auto open = std::make_shared<OpenRepair>(OpenRepair{kj::mv(origin), request, options});
   kj::Vector<kj::Promise<void>> asked;
   for (const auto& [shard, address] : ShardAddresses(map)) {
     asked.add(RepairShard(open, address, 0).catch_([open](kj::Exception&& error) {
-      open->report.errors.push_back(kj::mv(error));
+      open->report.errors.emplace_back(kj::mv(error));
     }));
   }
   return kj::joinPromises(asked.releaseAsArray()).then([open] {

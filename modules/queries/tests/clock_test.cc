@@ -1,6 +1,7 @@
 // Expiry and reminders go by the cluster's time, whatever one node's clock shows (P9).
 #include "docket_fixture.h"
 #include "seeds.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/membership/service/operator_call.h"
 #include "troupe/ops/status/findings.h"
 
@@ -58,8 +59,8 @@ class WrongClockTest : public DocketFixture {
   }
   absl::Status Confirm() {
     const OperatorRequest request{OperatorRequest::Kind::kConfirmClock, {}};
-    auto asked =
-        AskNode(client_->host(), cluster_->AddressOf("a"), "troupe", request, absl::Seconds(5));
+    auto asked = AskNode(ClientAccess(*client_).host(), cluster_->AddressOf("a"), "troupe", request,
+                         absl::Seconds(5));
     return cluster_->Await(kj::mv(asked)).status;
   }
   // Call it right after Fill(100). Nothing may come early, and nothing late.

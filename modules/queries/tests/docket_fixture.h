@@ -58,7 +58,7 @@ class DocketFixture : public PurseFixture {
  protected:
   void Begin(ActorTypeOptions options = {}, uint32_t shards = 16) {
     registry_.Host<DocketActor>(options);
-    registry_.Host<ClerkActor>([this] { return kj::heap<ClerkActor>(office_); }, options);
+    registry_.Host<ClerkActor>([this] { return std::make_unique<ClerkActor>(office_); }, options);
     Start({"a", "b", "c"},
           {.seed = GetParam(), .workers = 1 + GetParam() % 2, .config = {.shards = shards}});
   }

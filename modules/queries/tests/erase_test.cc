@@ -1,8 +1,10 @@
 // Tests of erasing an actor from outside.
 #include "docket_fixture.h"
 #include "seeds.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/module_context.h"
 #include "troupe/permissions/authorization.h"
+#include "troupe/queries/client/from_node.h"
 
 namespace troupe {
 namespace {
@@ -106,9 +108,10 @@ class ScribblingClerk final : public ClerkActor {
 TEST_P(EraseTest, RemovesTheRowsOfAModuleThatTheProgramLacks) {
   Registry before;
   before.With<Scribbles>();
-  before.Host<ScribblingClerk>([this] { return kj::heap<ScribblingClerk>(office_); },
+  before.Host<ScribblingClerk>([this] { return std::make_unique<ScribblingClerk>(office_); },
                                {.durable = true});
-  registry_.Host<ClerkActor>([this] { return kj::heap<ClerkActor>(office_); }, {.durable = true});
+  registry_.Host<ClerkActor>([this] { return std::make_unique<ClerkActor>(office_); },
+                             {.durable = true});
   Start({"a"}, {.seed = GetParam(), .registries = {{"a", &before}}});
   for (const char* key : {"x", "y"}) cluster_->Await(ClerkAt(key).Add(7));
   cluster_->Kill("a", SimDiskAfter::kKeep);
@@ -131,9 +134,11 @@ TEST_P(EraseTest, WaitsUntilTheTransactionIsDecided) {
   }));
   cluster_->Run(absl::Milliseconds(200));
   // One that has timed out must not take effect later.
-  EXPECT_THAT(
-      ErrorOf(Actors().Erase<Purse>("p1", {.deadline = absl::Milliseconds(300)}).ignoreResult()),
-      HasSubstr("waits until its changes are final"));
+  EXPECT_THAT(ErrorOf(Actors()
+                          .Erase<Purse>("p1", {.deadline = absl::Milliseconds(300)})
+                          .AsPromise()
+                          .ignoreResult()),
+              HasSubstr("waits until its changes are final"));
   EXPECT_TRUE(Erase<Purse>("p0"));
   EXPECT_EQ(ErrorOf(kj::mv(open)), "no error");
   EXPECT_EQ(Balance("p0"), 0);
@@ -145,7 +150,7 @@ TEST_P(EraseTest, TakesEffectOnceThroughAFailover) {
   Client& other = cluster_->AddClient("other");
   Place("", 2);
   const std::string primary = cluster_->PrimaryOf(DocketId("1"));
-  auto erased = Actors().Erase<Docket>("1").eagerlyEvaluate(nullptr);
+  auto erased = Actors().Erase<Docket>("1").AsPromise().eagerlyEvaluate(nullptr);
   ASSERT_TRUE(cluster_->RunUntil([&] {
     bool gone = false;
     cluster_->node(primary).ForEachReplica([&](const ShardReplica& replica) {
@@ -167,7 +172,10 @@ TEST_P(EraseTest, LeavesNothingInTheLogsAfterFiveMinutes) {
   const std::string key = "doomed";
   auto stuck = Open(DocketAt(key).Hang("c"));
   cluster_->Run(absl::Seconds(1));
-  Erase(key, {.id = Id128{1, 2}});  // Its answer stays, and must survive the new log.
+  // The answer to a call with an idempotency key stays, and must survive the new log.
+  const ClientAccess access(*client_);
+  NodeQueries queries(access.host(), access.Origin(), access.map());
+  cluster_->Await(queries.Erase(DocketAt(key).id(), {.id = Id128{1, 2}}));
   cluster_->Run(absl::Minutes(1));
   EXPECT_GT(Traces(key), 0u);
   cluster_->Run(absl::Minutes(4));
@@ -177,10 +185,10 @@ TEST_P(EraseTest, LeavesNothingInTheLogsAfterFiveMinutes) {
 
 TEST_P(EraseTest, NeedsARightOfItsOwn) {
   registry_.With<Authorization>(
-      *Permissions::Parse("anonymous = ['Docket', 'Docket.$list', 'Clerk.$erase']", "file"));
+      Permissions::Parse("anonymous = ['Docket', 'Docket.$list', 'Clerk.$erase']", "file"));
   Begin();
   Place("", 1);
-  EXPECT_THAT(ErrorOf(Actors().Erase<Docket>("0").ignoreResult()),
+  EXPECT_THAT(ErrorOf(Actors().Erase<Docket>("0").AsPromise().ignoreResult()),
               HasSubstr("not allowed: Docket.$erase"));
   EXPECT_EQ(Count(), 1u);
   EXPECT_FALSE(Erase<Clerk>("0"));

@@ -71,7 +71,7 @@ TEST_P(QueryTest, FindsEachActorOnceThroughKills) {
   Begin();
   const auto keys = Place("", 400);
   for (const std::string name : {"a", "b", "c"}) {
-    auto count = Actors().Count<Docket>().eagerlyEvaluate(nullptr);
+    auto count = Actors().Count<Docket>().AsPromise().eagerlyEvaluate(nullptr);
     cluster_->Run(absl::Microseconds(100 * (GetParam() % 7)));
     cluster_->Kill(name);
     EXPECT_EQ(cluster_->Await(kj::mv(count)), 400u);
@@ -102,8 +102,10 @@ TEST_P(QueryTest, APrimaryThatWasReplacedDoesNotAnswer) {
   std::erase(rest, primary);
   cluster_->Partition({{primary, "client"}, rest});
   cluster_->Await(other.Get<Docket>("x").Place(1, 0));
-  EXPECT_THAT(ErrorOf(Actors().Count<Docket>({}, {.deadline = absl::Seconds(1)}).ignoreResult()),
-              HasSubstr("troupe's own method 29"));
+  EXPECT_THAT(
+      ErrorOf(
+          Actors().Count<Docket>({}, {.deadline = absl::Seconds(1)}).AsPromise().ignoreResult()),
+      HasSubstr("troupe's own method 29"));
 }
 
 TEST_P(QueryTest, DoesNotSeeOpenTransactions) {
@@ -131,11 +133,11 @@ TEST_P(QueryTest, NeedsARightOfItsOwn) {
       "anonymous = ['Docket', 'Clerk.$list']\n[[principal]]\nname = 'op'\ncertificate = 'op'\n"
       "operator = true\nallow = []\n",
       "file");
-  EXPECT_EQ(permissions->WhyNot({.certificate = "op"}, "Docket", "Docket.$list"), "");
-  EXPECT_NE(permissions->WhyNot({.certificate = "op"}, "Docket", "Docket.place"), "");
-  registry_.With<Authorization>(*permissions);
+  EXPECT_EQ(permissions.WhyNot({.certificate = "op"}, "Docket", "Docket.$list"), "");
+  EXPECT_NE(permissions.WhyNot({.certificate = "op"}, "Docket", "Docket.place"), "");
+  registry_.With<Authorization>(permissions);
   Begin();
-  EXPECT_THAT(ErrorOf(Actors().Count<Docket>().ignoreResult()),
+  EXPECT_THAT(ErrorOf(Actors().Count<Docket>().AsPromise().ignoreResult()),
               HasSubstr("not allowed: Docket.$list of Docket needs a token"));
   EXPECT_EQ(Count<Clerk>(), 0u);
 }
@@ -143,14 +145,16 @@ TEST_P(QueryTest, NeedsARightOfItsOwn) {
 TEST_P(QueryTest, SaysWhatIsWrong) {
   Begin();
   const auto error = [this](ActorQuery query, uint64_t type = capnp::typeId<Docket>()) {
-    return ErrorOf(Actors().List(type, query).ignoreResult());
+    return ErrorOf(Actors().List(type, query).AsPromise().ignoreResult());
   };
   EXPECT_THAT(error({.where = "sum = 1"}), HasSubstr("expected one of the fields total"));
   EXPECT_THAT(error({.limit = 0}), HasSubstr("the limit of a page is 0; expected 1 to 100000"));
   EXPECT_THAT(error({}, 7), HasSubstr("are hosted by any node"));
-  EXPECT_THAT(
-      ErrorOf(Actors().Count<Docket>({}, {.deadline = absl::ZeroDuration()}).ignoreResult()),
-      HasSubstr("the query has not ended before its deadline"));
+  EXPECT_THAT(ErrorOf(Actors()
+                          .Count<Docket>({}, {.deadline = absl::ZeroDuration()})
+                          .AsPromise()
+                          .ignoreResult()),
+              HasSubstr("the query has not ended before its deadline"));
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, QueryTest, ::testing::ValuesIn(SeedsOr(1, 2)));

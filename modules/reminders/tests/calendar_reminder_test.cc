@@ -34,7 +34,8 @@ class CalendarReminderTest : public ClusterFixture {
  protected:
   void Begin(const std::string& now, std::vector<std::string> names = {"a", "b", "c"}) {
     registry_.Host<DigestActor>();
-    registry_.Host<RemindedPuppet>([this] { return kj::heap<RemindedPuppet>(strings_, served_); });
+    registry_.Host<RemindedPuppet>(
+        [this] { return std::make_unique<RemindedPuppet>(strings_, served_); });
     auto options = Options();
     options.node.membership.clock_patience = absl::ZeroDuration();
     Start(std::move(names), options);

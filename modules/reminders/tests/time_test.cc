@@ -18,7 +18,8 @@ namespace {
 class TimeTest : public ClerkFixture {
  protected:
   void HostClerks(ActorTypeOptions options = {}) {
-    registry_.Host<RemindedClerk>([this] { return kj::heap<RemindedClerk>(office_); }, options);
+    registry_.Host<RemindedClerk>([this] { return std::make_unique<RemindedClerk>(office_); },
+                                  options);
   }
   void Remind(const std::string& key, absl::Duration after, absl::Duration every,
               CatchUp catch_up = CatchUp::kOnce, const std::string& name = "bell") {
@@ -444,7 +445,7 @@ TEST_P(TimeTest, AnInterruptedReminderGoesOnWhateverOnActivateDoes) {
     SetReminder(context, "expire", {.after = absl::Hours(24)});
   }};
   std::vector<std::string> ended;
-  registry_.Host<BillerActor>([&] { return kj::heap<BillerActor>(strings, ended); });
+  registry_.Host<BillerActor>([&] { return std::make_unique<BillerActor>(strings, ended); });
   for (const std::string how : {"set", "cancel", "erase"}) {
     Start({"a", "b", "c"});
     KJ_DEFER(cluster_ = nullptr);

@@ -15,11 +15,11 @@ class DepotActor final : public Depot::Actor {
   using Step = std::function<Task<uint64_t>(DepotActor&)>;
   explicit DepotActor(const std::deque<Step>& steps) : steps_(steps) {}
 
-  static void Declare(StoredStructs& stored) {
-    stored.Add<Crate>("crates");
-    stored.Add<Waybill>("waybills");
-    stored.Add("counts");
-    for (const char* name : {"prices", "n", "f"}) stored.Add(name);
+  static void Declare(Declarations& declare) {
+    declare.Map<Crate>("crates");
+    declare.Map<Waybill>("waybills");
+    declare.Map("counts");
+    for (const char* name : {"prices", "n", "f"}) declare.Map(name);
   }
 
   using Depot::Actor::context;

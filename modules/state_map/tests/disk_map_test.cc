@@ -11,6 +11,7 @@
 #include "depot.h"
 #include "exported_actors.h"
 #include "seeds.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/replication/shard_replica.h"
 #include "troupe/runtime/fail.h"
 #include "troupe/sim/sim_record_store.h"
@@ -56,7 +57,7 @@ Task<uint64_t> Clear(DepotActor& depot) {
 class DiskMapTest : public ClusterFixture {
  protected:
   DiskMapTest() {
-    registry_.Host<DepotActor>([this] { return kj::heap<DepotActor>(steps_); });
+    registry_.Host<DepotActor>([this] { return std::make_unique<DepotActor>(steps_); });
     registry_ = registry_.OnDisk();
   }
   void SetUp() override {
@@ -187,7 +188,7 @@ TEST_P(DiskMapTest, FollowsTheOutcomeOfATransactionThroughAFailover) {
     const auto body = [&](Transaction& tx) -> Task<void> {
       co_await tx.Get<Depot>(id_.key).Change(step);
       done = true;
-      auto pause = client_->timer().afterDelay(4 * kj::SECONDS);
+      auto pause = ClientAccess(*client_).timer().afterDelay(4 * kj::SECONDS);
       co_await pause;
       if (!commits) co_await Fail("changed its mind");
     };

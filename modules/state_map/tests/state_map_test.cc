@@ -1,6 +1,7 @@
 // StateMap in a cluster: the entries have the guarantees of all state, and a change costs only what
 // has changed (docs/protocol.md P6.26).
 #include "troupe/state_map/state_map.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/module_context.h"
 
 #include <gmock/gmock.h>
@@ -62,7 +63,7 @@ uint64_t DigestOfDepot(const auto& depot) {
 class StateMapFixture : public ClusterFixture {
  protected:
   StateMapFixture() {
-    registry_.Host<DepotActor>([this] { return kj::heap<DepotActor>(steps_); });
+    registry_.Host<DepotActor>([this] { return std::make_unique<DepotActor>(steps_); });
   }
   const ActorId depot_id_{capnp::typeId<Depot>(), "north"};
 
@@ -390,7 +391,7 @@ TEST_P(StateMapTest, FollowsTheOutcomeOfATransactionThroughAFailover) {
     const auto body = [&](Transaction& tx) -> Task<void> {
       co_await tx.Get<Depot>(depot_id_.key).Change(step);
       changed = true;
-      auto pause = client_->timer().afterDelay(2 * kj::SECONDS);
+      auto pause = ClientAccess(*client_).timer().afterDelay(2 * kj::SECONDS);
       co_await pause;
       if (!commits) co_await Fail("changed its mind");
     };

@@ -70,7 +70,7 @@ void UntypedStateMap::RequireDeclared(const ActorType& type) const {
   if (!is_declared) {
     Throw(Failed(absl::StrCat(
         Describe(), "the map is not declared: make it a member of the actor's class, or give that ",
-        "the public function `static void Declare(troupe::StoredStructs& stored) { stored.Add",
+        "the public function `static void Declare(troupe::Declarations& declare) { declare.Map",
         values_ ? absl::StrCat("<", values_->getShortDisplayName().cStr(), ">") : "", "(\"", name_,
         "\"); }`")));
   }

@@ -78,10 +78,12 @@ class Performance::Player final : public Scenario {
   std::string NewId() override { return absl::StrCat("id", ++run_.ids_); }
   Client& client() override { return client_; }
   size_t version() const override { return 1 + std::ranges::min(run_.versions_); }
-  absl::Time Now() override { return run_.harness_.client().host().clock().WallNow(); }
+  absl::Time Now() override {
+    return ClientAccess(run_.harness_.client()).host().clock().WallNow();
+  }
   Task<void> Sleep(absl::Duration time) override {
     sleeps_until = run_.Now() + time;
-    return client_.timer().afterDelay(ToKj(time));
+    return ClientAccess(client_).timer().afterDelay(ToKj(time));
   }
 
   const std::shared_ptr<Doer> doer;
@@ -95,6 +97,7 @@ class Performance::Player final : public Scenario {
   kj::Own<CallOrigin> Origin() override {
     return run_.probe_.Tap(ClientAccess(client_).Origin(), doer, Deed::Kind::kCalls, limit);
   }
+  const Provided& provided() const override { return *run_.harness_.registry_.provided(); }
   std::vector<std::string> Keys() const override {
     std::vector<std::string> keys;
     while (keys.size() < run_.script_.options.keys) keys.push_back(absl::StrCat("k", keys.size()));

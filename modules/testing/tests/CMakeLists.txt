@@ -22,6 +22,7 @@ set_source_files_properties(fuzzer/crash.cc PROPERTIES COMPILE_OPTIONS -g1 SKIP_
 set(samples bank chat counter leaderboard order savings)
 list(TRANSFORM samples REPLACE ".+" "${PROJECT_SOURCE_DIR}/samples/tests/\\0_test.cc" OUTPUT_VARIABLE sources)
 list(TRANSFORM samples REPLACE ".+" "${PROJECT_SOURCE_DIR}/samples/\\0/\\0.capnp" OUTPUT_VARIABLE schemas)
+list(APPEND sources ${PROJECT_SOURCE_DIR}/samples/tests/alarm_test.cc)
 troupe_joined_tests(searched SOURCES ${sources} DEPENDS troupe::testing troupe::all TIMEOUT 600
   LAUNCHER nice)
 troupe_schema(searched_tests ${schemas})

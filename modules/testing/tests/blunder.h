@@ -72,8 +72,7 @@ class BlunderActor final : public Blunder::Actor {
     } else if (what == "long key") {
       co_await context().Get<Blunder>(std::string(1025, 'k')).Take("");
     } else if (what == "an id") {
-      auto keyed = context().Get<Blunder>("other", {.id = troupe::Id128{1, 2}});
-      co_await keyed.Take("a");
+      co_await context().Get<Blunder>("other").WithIdempotencyKey("k")->Take("a");
     } else if (what == "deeper") {
       co_await context().Get<Blunder>(std::string(context().key()) + "x").Commit("deeper");
     } else if (what == "stray") {

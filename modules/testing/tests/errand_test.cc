@@ -68,7 +68,7 @@ class ErrandActor final : public Errand::Actor {
 class ErrandTest : public ::testing::Test {
  protected:
   ErrandTest() {
-    harness_.Host<ShopActor>([this] { return kj::heap<ShopActor>(world_); });
+    harness_.Host<ShopActor>([this] { return std::make_unique<ShopActor>(world_); });
     harness_.Host<ErrandActor>();
   }
   Errand::LookReply Run() {

@@ -34,7 +34,7 @@ using Words = std::vector<std::string>;
 class ErrorsTest : public ::testing::Test {
  protected:
   ErrorsTest() {
-    harness_->Host<BlunderActor>([this] { return kj::heap<BlunderActor>(scene_); });
+    harness_->Host<BlunderActor>([this] { return std::make_unique<BlunderActor>(scene_); });
     blunder_ = harness_->Get<Blunder>("x");
   }
   ~ErrorsTest() noexcept override {
@@ -160,7 +160,7 @@ TEST_F(ErrorsTest, OfCallsNameTheBoundAndWhatCame) {
                     HasSubstr("was answered, but the answer is not kept")));
   EXPECT_THAT(Commit("long key"), AllOf(HasSubstr("the actor's key has"), HasSubstr("1025 bytes")));
   EXPECT_THAT(Commit("nobody"), HasSubstr("a ref that refers to nobody was called"));
-  EXPECT_THAT(Commit("an id"), HasSubstr("CallOptions::id, which is for clients"));
+  EXPECT_THAT(Commit("an id"), HasSubstr("WithIdempotencyKey(), which is for clients"));
   EXPECT_THAT(Commit("deeper"), HasSubstr("calls within calls are"));
   EXPECT_THAT(harness_->Fails(blunder_.Take(std::string(9 << 20, 'x'))),
               HasSubstr("the parameters of the call to"));
@@ -187,7 +187,7 @@ TEST_F(ErrorsTest, OfDeadlinesSayWhereTheTimeWent) {
 TEST(Errors, OfACallThatReachesNobodyTellTheTrouble) {
   Scene scene;
   Harness harness({.nodes = 3});
-  harness.Host<BlunderActor>([&] { return kj::heap<BlunderActor>(scene); });
+  harness.Host<BlunderActor>([&] { return std::make_unique<BlunderActor>(scene); });
   auto blunder = harness.Get<Blunder>("x");
   harness.Await(blunder.Take(""));
   const std::string node = harness.cluster().PrimaryOf(blunder.id());
@@ -238,7 +238,7 @@ TEST(Errors, OfAClientSayWhichNodesItTried) {
               HasSubstr("a client needs the host:port of at least one node"));
   troupe::Client client(host, {.nodes = {"127.0.0.1:1"}});
   EXPECT_THAT(
-      Thrown([&] { client.Connected(absl::Milliseconds(50)).wait(node.machine().wait_scope()); }),
+      Thrown([&] { client.Connected(absl::Milliseconds(50)).Wait(node.machine().wait_scope()); }),
       AllOf(HasSubstr("no node of the cluster answered within"), HasSubstr("127.0.0.1:1")));
 }
 

@@ -345,7 +345,7 @@ struct Forgetful final : BoxOffice::Actor {
 
 struct ForgetfulTest : ::testing::TestWithParam<Renewal> {
   void Begin(bool saves, bool loads) {
-    harness.Host<Forgetful>([=] { return kj::heap<Forgetful>(saves, loads); });
+    harness.Host<Forgetful>([=] { return std::make_unique<Forgetful>(saves, loads); });
     office = harness.Get<BoxOffice>("hamlet");
   }
   Harness harness{{.renewal = GetParam()}};

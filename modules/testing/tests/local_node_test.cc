@@ -28,7 +28,7 @@ TEST(LocalNode, AnswersOnRealSockets) {
 
 TEST(LocalNode, HasADiskWhereATypeIsDurable) {
   LocalNode node;
-  node.Host<troupe::VaultActor>();
+  node.Host<troupe::VaultActor>({.durable = true});
   EXPECT_EQ(node.Await(node.Get<troupe::Vault>("x").Deposit(3)), 3u);
   EXPECT_EQ(node.Await(node.Get<troupe::Vault>("x").Deposit(4)), 7u);
   EXPECT_NE(node.machine().record_store(), nullptr);
@@ -50,7 +50,7 @@ struct Elsewhere final : BoxOffice::Actor {
 TEST(LocalNode, ActorsRunOnAnotherThread) {
   LocalNode node;
   const size_t here = std::hash<std::thread::id>()(std::this_thread::get_id());
-  node.Host<Elsewhere>([here] { return kj::heap<Elsewhere>(here); });
+  node.Host<Elsewhere>([here] { return std::make_unique<Elsewhere>(here); });
   EXPECT_EQ(node.Await(node.Get<BoxOffice>("hamlet").Left()), 1u);
 }
 

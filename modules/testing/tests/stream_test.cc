@@ -20,7 +20,7 @@ using testing::LocalNode;
 class RealStreamTest : public ::testing::Test {
  protected:
   RealStreamTest() {
-    node_.Host<UploadActor>([this] { return kj::heap<UploadActor>(office_); });
+    node_.Host<UploadActor>([this] { return std::make_unique<UploadActor>(office_); });
   }
   ~RealStreamTest() noexcept override {}
   Upload::Ref File(const std::string& key) { return node_.Get<Upload>(key); }

@@ -16,7 +16,7 @@ using ::testing::HasSubstr;
 TEST(TopicInAHarness, ReachesActorsAndObservers) {
   NewsOffice office;
   testing::Harness harness;
-  harness.Host<ReaderActor>([&] { return kj::heap<ReaderActor>(office); });
+  harness.Host<ReaderActor>([&] { return std::make_unique<ReaderActor>(office); });
   harness.Host<EditorActor>();
   harness.Host<Topic>();
   auto reader = harness.Get<Reader>("ann");
@@ -39,7 +39,7 @@ TEST(TopicInAHarness, ReachesActorsAndObservers) {
 TEST(TopicOnRealSockets, ReachesActorsAndObservers) {
   NewsOffice office;  // Declared first, so that it outlives the actors, which use it.
   testing::LocalNode node;
-  node.Host<ReaderActor>([&] { return kj::heap<ReaderActor>(office); });
+  node.Host<ReaderActor>([&] { return std::make_unique<ReaderActor>(office); });
   node.Host<Topic>();
   for (int i = 0; i < 20; ++i) {
     node.Await(node.Get<Reader>(std::to_string(i)).Follow("daily"));
@@ -70,7 +70,7 @@ TEST(TopicOnRealSockets, ReachesActorsAndObservers) {
 TEST(TopicOnRealSockets, ThatNobodyHostsIsRefused) {
   NewsOffice office;
   testing::LocalNode node;
-  node.Host<ReaderActor>([&] { return kj::heap<ReaderActor>(office); });
+  node.Host<ReaderActor>([&] { return std::make_unique<ReaderActor>(office); });
   auto published =
       GetTopic<News>(node.client(), "daily").Publish([](auto& all) { all.Item(1, ""); });
   EXPECT_THAT(node.Fails(kj::mv(published)), HasSubstr("no actors of type"));

@@ -65,7 +65,7 @@ kj::Maybe<kj::Exception> TransactionOrigin::WhyNot(const ActorId& target) {
 
 kj::Promise<Payload> TransactionOrigin::Call(const ActorId& target, uint64_t interface_id,
                                              uint16_t method_id, Payload params,
-                                             const CallOptions& options) {
+                                             const SendOptions& options) {
   if (lost()) return kj::NEVER_DONE;
   if (auto refusal = WhyNot(target); refusal != nullptr) {
     return kj::mv(KJ_ASSERT_NONNULL(refusal));
@@ -121,7 +121,7 @@ bool TransactionOrigin::GoesOnAsBefore(uint64_t next) {
   return false;
 }
 
-CallOptions TransactionOrigin::Until(absl::Time deadline, Id128 id) {
+SendOptions TransactionOrigin::Until(absl::Time deadline, Id128 id) {
   const auto left = deadline - scope_->host()->clock().Now();
   return {std::max<absl::Duration>(left, absl::ZeroDuration()), id, metadata_};
 }

@@ -23,7 +23,7 @@ class TransactionOrigin final : public CallOrigin, private kj::TaskSet::ErrorHan
                     absl::Time deadline);
 
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
-                            Payload params, const CallOptions& options) override;
+                            Payload params, const SendOptions& options) override;
 
   // Resolves when this run can no longer be committed, for example after a conflict. The
   // transaction may then run again.
@@ -66,7 +66,7 @@ class TransactionOrigin final : public CallOrigin, private kj::TaskSet::ErrorHan
   void Lose(std::string why);
   kj::Promise<void> ReleaseAt(const ActorId& actor);
   kj::Promise<void> ReleaseOthers();
-  CallOptions Until(absl::Time deadline, Id128 id);
+  SendOptions Until(absl::Time deadline, Id128 id);
 
   kj::Own<CallScope> scope_;
   const Id128 id_;

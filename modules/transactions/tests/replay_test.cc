@@ -11,7 +11,7 @@ namespace {
 class TransactionReplayTest : public PurseFixture {
  protected:
   TransactionReplayTest() {
-    registry_.Host<PuppetActor>([this] { return kj::heap<PuppetActor>(strings_); });
+    registry_.Host<PuppetActor>([this] { return std::make_unique<PuppetActor>(strings_); });
   }
   // Tells the puppet "clerk" to do `work`, in a new cluster.
   void StartAndTell(PuppetStrings::Work work) {

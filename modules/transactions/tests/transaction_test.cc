@@ -345,7 +345,7 @@ struct Errand {
 TEST_P(TransactionTest, OfAReplayedMethodEndsAsBeforeWhateverTimeIsLeft) {
   Errand errand;
   PuppetStrings strings{.task = std::ref(errand)};
-  registry_.Host<PuppetActor>([&] { return kj::heap<PuppetActor>(strings); });
+  registry_.Host<PuppetActor>([&] { return std::make_unique<PuppetActor>(strings); });
   for (const bool commits : {true, false}) {
     errand = {{absl::Seconds(20), absl::Milliseconds(300)}};
     if (!commits) std::ranges::reverse(errand.deadlines);
@@ -463,7 +463,7 @@ TEST_P(TransactionTest, WhoseClientDiesAtAnyMomentLeavesNoHold) {
   for (int64_t step = 0; step < 60; ++step) {
     const std::string name = "asker" + std::to_string(step);
     auto& asker = cluster_->AddClient(name);
-    cluster_->Await(asker.Connected(absl::Seconds(5)).then([] { return 0; }));
+    cluster_->Await(asker.Connected(absl::Seconds(5)).AsPromise().then([] { return 0; }));
     auto asked = Transact(asker, Moving("p0", "p1", 1), {.limit = absl::Seconds(1)})
                      .AsPromise()
                      .catch_([](kj::Exception&& e) {
@@ -500,7 +500,7 @@ TEST_P(TransactionTest, ThatIsDroppedLetsGoAtOnce) {
 TEST_P(TransactionTest, AnActorWhoseMethodHasAbortedItIsActivatedAgainWithoutACall) {
   PuppetStrings strings;
   strings.method = [](ActorContext&) { KJ_FAIL_REQUIRE("told to fail"); };
-  registry_.Host<PuppetActor>([&strings] { return kj::heap<PuppetActor>(strings); });
+  registry_.Host<PuppetActor>([&strings] { return std::make_unique<PuppetActor>(strings); });
   Start({"a", "b", "c"});
   const auto body = [](Transaction& tx) -> Task<void> { return tx.Get<Puppet>("x").Act(); };
   EXPECT_THAT(ErrorOf(Transact(*client_, body).AsPromise()), HasSubstr("told to fail"));

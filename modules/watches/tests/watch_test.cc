@@ -29,7 +29,7 @@ ActorId IdOf(const std::string& key) { return {capnp::typeId<Guard>(), key}; }
 class WatchTest : public ClusterFixture {
  protected:
   void Host(ActorTypeOptions options = {.idle_timeout = absl::Milliseconds(300)}) {
-    registry_.Host<GuardActor>([this] { return kj::heap<GuardActor>(office_); }, options);
+    registry_.Host<GuardActor>([this] { return std::make_unique<GuardActor>(office_); }, options);
   }
 
   Guard::Ref At(const std::string& key) { return client_->Get<Guard>(key); }
@@ -576,7 +576,8 @@ TEST_P(WatchTest, ANoticeThatIsDueWhenAnObjectEndsInAMoveRunsIfThatIsGivenUp) {
   };
   // It ends within the 300 ms for which the shard stays closed.
   strings.on_deactivate = [](ActorContext& actor) { return actor.Sleep(absl::Milliseconds(250)); };
-  registry_.Host<WatchingPuppet>([&] { return kj::heap<WatchingPuppet>(strings, noticed); });
+  registry_.Host<WatchingPuppet>(
+      [&] { return std::make_unique<WatchingPuppet>(strings, noticed); });
   auto options = Options();
   options.node.membership.clock_patience = absl::ZeroDuration();
   Start({"a", "b", "c"}, options);

@@ -31,7 +31,7 @@ int RunCompensateCommand(const std::vector<std::string>& arguments) {
 
   Connection connection(command.cluster);
   ClientAccess access(connection.client);
-  const auto actor = ActorNamed(command.words[0], *connection.client.map());
+  const auto actor = ActorNamed(command.words[0], *ClientAccess(connection.client).map());
   if (!actor.ok()) Throw(Unimplemented(std::string(actor.status().message())));
   auto request = ReferTo<schema::HasWorkflows>(access.Origin(), *actor, OptionsOf(command))
                      .compensateWorkflowRequest();

@@ -19,7 +19,7 @@ constexpr char kWorkflowsEntry[] = R"(
 
 Task<void> PrintWorkflowsOf(Client& client, const CallCommand& command, ActorId actor) {
   constexpr uint16_t kPage = 1000;
-  const std::string name = NameOf(actor, client.map().get());
+  const std::string name = NameOf(actor, ClientAccess(client).map().get());
   for (std::string after; std::cout;) {
     auto request =
         ReferTo<schema::HasWorkflows>(ClientAccess(client).Origin(), actor, OptionsOf(command))
@@ -32,9 +32,10 @@ Task<void> PrintWorkflowsOf(Client& client, const CallCommand& command, ActorId 
       after = one.getId().cStr();
       const auto line =
           kj::str(one.getId(), " ", one.getMethod(), " ", one.getStatus(), " ", one.getDetail());
-      std::cout << (command.cluster.json
-                        ? Json::Raw(ToJson(one, *client.map())).Add({{"actor", name}}).text()
-                        : name + " " + Printable(line.cStr()))
+      std::cout << (command.cluster.json ? Json::Raw(ToJson(one, *ClientAccess(client).map()))
+                                               .Add({{"actor", name}})
+                                               .text()
+                                         : name + " " + Printable(line.cStr()))
                 << '\n';
     }
     if (page.getWorkflows().size() < kPage) break;
@@ -49,7 +50,7 @@ int PrintWorkflows(Connection& connection, const CallCommand& command, ActorQuer
   do {
     const ActorPage page = ActorQueries(connection.client)
                                .List(type, query, OptionsOf(command))
-                               .wait(connection.wait_scope());
+                               .Wait(connection.wait_scope());
     std::vector<Task<void>> open;
     for (const ListedActor& actor : page.actors)
       open.push_back(PrintWorkflowsOf(connection.client, command, {type, actor.key}));

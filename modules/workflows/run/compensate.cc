@@ -11,7 +11,7 @@ Task<void> CallOnce(Steps& steps, std::string arguments, Effect) {
   const CompensatingCall call = recorded::Take<CompensatingCall>(in, kj::Own<CallOrigin>());
   const ActorId& callee = std::get<0>(call);
   kj::Own<CallOrigin> origin = steps.Origin();
-  CallOptions options;
+  SendOptions options;
   options.metadata = DecodeEntries(std::get<3>(call));
   auto called = origin->Call(callee, std::get<1>(call), std::get<2>(call),
                              Payload::Own(CopyWords(std::string_view(std::get<4>(call)))), options);

@@ -535,7 +535,7 @@ class Execution::CallsOrigin final : public CallOrigin {
       : execution_(of.self_), of_turns_(of.owner_.OriginOfTurns()), use_(use) {}
 
   kj::Promise<Payload> Call(const ActorId& target, uint64_t interface_id, uint16_t method_id,
-                            Payload params, const CallOptions& options) override {
+                            Payload params, const SendOptions& options) override {
     auto* const execution = static_cast<Execution*>(*execution_);
     // A step may have put the ref into the actor's state, or may call it.
     if (execution == nullptr || (use_ == Use::kStep && !execution->runs_own_code()))
@@ -572,7 +572,7 @@ const Log& Execution::log() const {
   return *log_;
 }
 
-void* Execution::FindProvided(const std::type_info& type) const {
+void* Execution::FindProvided(ProvidedType type) const {
   Require(object_ != nullptr, "call Use() in the workflow, and not in the lambda of Offload()");
   return owner_.FindProvided(*object_, type);
 }

@@ -52,7 +52,7 @@ class Execution final : private Steps, private StepNode::Listener {
     virtual std::string NameOf(const ActorId& actor) const = 0;
     virtual absl::Time Now() const = 0;
     virtual const Log& log() const = 0;
-    virtual void* FindProvided(ActorBase& object, const std::type_info& type) const = 0;
+    virtual void* FindProvided(ActorBase& object, ProvidedType type) const = 0;
     virtual kj::Own<CallOrigin> OriginOfTurns() = 0;  // For refs that a step puts into the state.
     virtual void SetMetadata(const CallMetadata& metadata) = 0;  // Of the running turn.
 
@@ -179,7 +179,7 @@ class Execution final : private Steps, private StepNode::Listener {
   const ActorId& actor() const override { return owner_.actor_id(); }
   const CallMetadata& metadata() const override { return metadata_; }
   const Log& log() const override;
-  void* FindProvided(const std::type_info& type) const override;
+  void* FindProvided(ProvidedType type) const override;
   bool HistoryIsLong() const override;
   kj::Own<CallOrigin> Origin() override;
   kj::Own<CallOrigin> LaterOrigin() override;

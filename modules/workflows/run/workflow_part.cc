@@ -173,7 +173,7 @@ bool WorkflowPart::TakesFailure(const kj::Exception& failure) {
   return true;
 }
 
-void* WorkflowPart::FindProvided(ActorBase& object, const std::type_info& type) const {
+void* WorkflowPart::FindProvided(ActorBase& object, ProvidedType type) const {
   return ContextOf(object).FindProvided(type);
 }
 

@@ -65,7 +65,7 @@ class WorkflowPart final : public DeepPart, private Execution::Owner, private Ef
   absl::Time Now() const override { return actor.WallNow(); }
   const Log& log() const override { return actor.self.host.log(); }
   Host& host() const override { return actor.self.host; }
-  void* FindProvided(ActorBase& object, const std::type_info& type) const override;
+  void* FindProvided(ActorBase& object, ProvidedType type) const override;
   kj::Own<CallOrigin> OriginOfTurns() override { return actor.origins.OfTurns(); }
   void SetMetadata(const CallMetadata& metadata) override { actor.kept.turn->metadata = metadata; }
   void Tell(const ActorId& target, uint64_t interface_id, uint16_t method_id, const Payload& params,

@@ -380,7 +380,7 @@ TEST_P(WorkflowTest, AResultCanBeAwaitedInJson) {
   Begin();
   Notes();  // The client has a cluster map now.
   JsonCalls calls(
-      ClientAccess(*client_).Origin(), [this] { return client_->map(); }, nullptr);
+      ClientAccess(*client_).Origin(), [this] { return ClientAccess(*client_).map(); }, nullptr);
   const auto schema = cluster_->Await(calls.SchemaOf(At().id().type));
   const auto call = [&](const char* name, const char* json) {
     const TypeSchema::Method& method = *schema->Find(name);

@@ -12,6 +12,7 @@
 #include "savina.troupe.h"
 #include "server_process.h"
 #include "stopwatch.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/names/shard_of.h"
 
 namespace {
@@ -112,7 +113,7 @@ void ClerkCluster::Check() {
 // Returns a key for which the hash puts the boss and the first clerk on different nodes or, on a
 // single node, on different ones of two workers. Otherwise, luck would decide the work `counting`.
 std::string ClerkCluster::ChooseBoss() {
-  const auto& map = *cluster_.client().map();
+  const auto& map = *troupe::ClientAccess(cluster_.client()).map();
   for (int i = 0;; ++i) {
     const std::string key = absl::StrCat(i);
     const auto boss = troupe::ShardOf({capnp::typeId<Boss>(), key}, map);

@@ -19,7 +19,7 @@ class ActorEcho final : public EchoPeer {
     KJ_REQUIRE(machine.ok(), machine.status().ToString().c_str());
     auto& scope = (*machine)->wait_scope();
     troupe::Client client((*machine)->control(), {.nodes = {address_}, .name = "bench"});
-    client.Connected(kConnectLimit).wait(scope);
+    client.Connected(kConnectLimit).Wait(scope);
     auto echo = client.Get<Echo>(absl::StrCat("echo-", ++measurements_));
     const size_t bytes = shape.bytes;
     auto call = [this, &echo, bytes](uint64_t sequence) {

@@ -12,24 +12,14 @@ interface Plain {
   get @0 () -> () $Troupe.readOnly;  # error: is no actor, nor does one extend it. Add $Troupe.actor
   slow @1 () -> () $Troupe.deadline(milliseconds = 5);  # error: $Troupe.deadline of `slow`: interface Plain
 }
-interface Idle $Troupe.idleTimeout(milliseconds = 5) {}  # error: , which is no actor: add $Troupe.actor
 
-interface Times $Troupe.actor() $Troupe.idleTimeout(milliseconds = 0) {  # error: $Troupe.idleTimeout of `Times` is zero
+interface Times $Troupe.actor() {
   none @0 () -> () $Troupe.deadline(milliseconds = 0);  # error: zero; write $Troupe.deadline(milliseconds = 5000)
   long @1 () -> () $Troupe.deadline(milliseconds = 300001);  # error: 300001 ms; at most 300000 ms, 5 minutes, are possible
   most @2 () -> () $Troupe.deadline(milliseconds = 300000);
 }
 
-interface OnDisk $Troupe.durable {}  # error: $Troupe.durable of OnDisk, which is no actor: add $Troupe.actor
-
-interface Secret $Troupe.memoryOnly {}  # error: $Troupe.memoryOnly of Secret, which is no actor: add $Troupe.actor
-
 struct Kept {}
-interface Both $Troupe.actor(state = "Kept") $Troupe.durable $Troupe.startsEmpty {}  # error: $Troupe.startsEmpty of Both, which is $Troupe.durable: remove one of the two
-
-interface Later $Troupe.actor() $Troupe.durable {  # error: , whose actors keep nothing: name their state with $Troupe.actor(state = ...), or remove it
-  again @0 () -> ();
-}
 
 struct Chain { next @0 :Chain; }
 

@@ -96,7 +96,7 @@ TEST_P(HostileComputeTest, AClientOfBlobsStopsNobodyAndSpoilsNoReplica) {
   blob_test::BlobCluster cluster({.seed = GetParam()});
   const std::string text = blob_test::RandomText(1, 1000);
   const Blob known = cluster.Put(text, {.replicas = 3});
-  Host& eve = cluster.AddClient("eve").host();
+  Host& eve = ClientAccess(cluster.AddClient("eve")).host();
   std::optional<BlobWire> wires[16];
   for (int i = 0; i < 300; ++i) {
     if (i == 100) cluster.Kill("c", SimDiskAfter::kKeep);

@@ -4,6 +4,7 @@
 #include "hostile_fixture.h"
 #include "seeds.h"
 #include "troupe/actors/calls/capnp_version.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/gateway.capnp.h"
 #include "troupe/ops/backup/shard_calls.h"
 #include "troupe/queries/queries.h"
@@ -31,7 +32,7 @@ class HostileGatewaysTest : public HostileFixture {
     const auto text = absl::StrCat("anonymous = [", rules, "]\n[[principal]]\nname = 'honest'\n",
                                    "allow = ['*']\ntoken = '", kHonestToken, "'");
     static_cast<const Authorization*>(AuthorizerOf(registry_))
-        ->Replace(Permissions::Parse(text, "file").value());
+        ->Replace(Permissions::Parse(text, "file"));
   }
   template <typename T>
   T OneOf(std::initializer_list<T> all) {
@@ -40,7 +41,7 @@ class HostileGatewaysTest : public HostileFixture {
   // Ends a random earlier connection, whatever is open on it.
   Connection& Dial(const std::string& node) {
     auto dialed = cluster_->Await(
-        client_->host().network().Dial(cluster_->AddressOf(node), absl::Seconds(1)));
+        ClientAccess(*client_).host().network().Dial(cluster_->AddressOf(node), absl::Seconds(1)));
     return connections_[random_.Below(std::size(connections_))].emplace(
         Connection{kj::mv(dialed.stream)});
   }

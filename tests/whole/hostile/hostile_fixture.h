@@ -70,7 +70,7 @@ class HostileFixture : public PurseFixture {
         token = "the-token-of-no-rights"
         allow = [])",
                                           "permissions.toml");
-    registry_.With<Authorization>(permissions.value());
+    registry_.With<Authorization>(permissions);
   }
   ~HostileFixture() noexcept override {}
 

@@ -14,6 +14,7 @@
 #include "node_ending.h"
 #include "run_directory.h"
 #include "troupe/actors/client.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/replication/log_format.h"
 #include "troupe/runtime/uv_machine.h"
 
@@ -40,8 +41,10 @@ class LogCostTest : public ::testing::Test {
     for (int i = 0; i < 300 * TROUPE_TEST_SLOWDOWN; ++i) {
       // Only a new client is sure to get the whole newest cluster map.
       client_.emplace(machine_->control(), ClientOptions{.nodes = nodes_->addresses()});
-      client_->Connected(absl::Minutes(1)).wait(machine_->wait_scope());
-      if (const Coverage cover = Cover(*client_->map()); cover.full() && cover.up == kNodes) return;
+      client_->Connected(absl::Minutes(1)).Wait(machine_->wait_scope());
+      if (const Coverage cover = Cover(*ClientAccess(*client_).map());
+          cover.full() && cover.up == kNodes)
+        return;
       machine_->control().timer().afterDelay(100 * kj::MILLISECONDS).wait(machine_->wait_scope());
     }
     FAIL() << "the nodes did not form a cluster in time";

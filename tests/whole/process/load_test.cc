@@ -19,6 +19,7 @@
 #include "node_ending.h"
 #include "run_directory.h"
 #include "troupe/actors/client.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/task.h"
 #include "troupe/runtime/uv_machine.h"
@@ -75,8 +76,8 @@ class LoadTest : public ::testing::Test {
     cluster_->StartAll();
     watcher_ = MakeClient(machine_->control(), "watcher");
     ASSERT_TRUE(RunUntil([&] { return Whole(); })) << "the nodes did not form a cluster in time";
-    for (const auto& node : watcher_->map()->nodes) boots_.push_back(node.boot);
-    watcher_->OnMapChange([this](const ClusterState& map) {
+    for (const auto& node : ClientAccess(*watcher_).map()->nodes) boots_.push_back(node.boot);
+    ClientAccess(*watcher_).OnMapChange([this](const ClusterState& map) {
       for (Boot boot : boots_) lost_member_ |= !map.IsUp(boot);
     });
   }
@@ -85,8 +86,8 @@ class LoadTest : public ::testing::Test {
                                     ClientOptions{.nodes = cluster_->addresses(), .name = name});
   }
   bool Whole() {
-    if (!watcher_->map()) return false;
-    const Coverage cover = Cover(*watcher_->map());
+    if (!ClientAccess(*watcher_).map()) return false;
+    const Coverage cover = Cover(*ClientAccess(*watcher_).map());
     return cover.full() && cover.up == cluster_->nodes().size();
   }
   void Run(absl::Duration duration) {
@@ -184,7 +185,7 @@ TEST_F(LoadTest, TenTimesWhatCanBeServedIsRefusedAndLosesNobody) {
   std::vector<std::unique_ptr<Client>> callers;
   for (int i = 0; i < clients; ++i) {
     callers.push_back(MakeClient(machine_->control(), "c" + std::to_string(i)));
-    callers.back()->Connected(kLimit).wait(scope());
+    callers.back()->Connected(kLimit).Wait(scope());
   }
   Tallied tally;
   Ignore ignore;
@@ -250,7 +251,7 @@ TEST_F(LoadTest, IdleAndBusyConnectionsFit) {
     for (size_t i = 0; i < 200 && clients.size() < idle; ++i) {
       clients.push_back(MakeClient(machine_->control(), "idle"));
     }
-    for (size_t i = begin; i < clients.size(); ++i) clients[i]->Connected(kLimit).wait(scope());
+    for (size_t i = begin; i < clients.size(); ++i) clients[i]->Connected(kLimit).Wait(scope());
   }
   const size_t memory_idle = MostMemory();
   size_t answered = 0;
@@ -299,7 +300,7 @@ class SlowReader {
           auto machine = std::move(UvMachine::Create({.node = "slow"})).value();
           auto& scope = machine->wait_scope();
           Client client(machine->control(), {.nodes = nodes, .name = "slow"});
-          client.Connected(kLimit).wait(scope);
+          client.Connected(kLimit).Wait(scope);
           std::vector<kj::Promise<void>> open;
           for (int i = 0; i < calls; ++i) {
             auto request =

@@ -117,7 +117,7 @@ class Archives final : public Workload {
     auto note = [this, number = Invoke(key, "erase")](bool) {
       history_.Return(bed_.Now(), number, "");
     };
-    Await(ActorQueries(client_).Erase<Archive>(key).then(kj::mv(note)));
+    Await(ActorQueries(client_).Erase<Archive>(key).AsPromise().then(kj::mv(note)));
   }
   void List() {
     std::map<std::string, History::Number> numbers;
@@ -128,7 +128,7 @@ class Archives final : public Workload {
       for (const auto& [key, number] : numbers)
         history_.Return(bed_.Now(), number, absl::StrCat(steps[key]));
     };
-    Await(ActorQueries(client_).List<Archive>({.with_state = true}).then(kj::mv(note)));
+    Await(ActorQueries(client_).List<Archive>({.with_state = true}).AsPromise().then(kj::mv(note)));
   }
 
   History::Number Invoke(const std::string& key, const char* call,

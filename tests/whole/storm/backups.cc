@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "exported_actors.h"
 #include "traders/trade.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/disk/disk.h"
 #include "troupe/patterns/topic_actor.h"
 #include "troupe/rpc/status.h"
@@ -84,7 +85,8 @@ std::string WhyBooksAreOff(TraderBooks before, TraderBooks books) {
 Task<void> RestoreTraders(Client& client, StoredBackup backup) {
   RestoreOptions options;
   for (const HostedType& type : backup.info.types) {
-    if (client.map()->FindType(type.id) == nullptr) options.without.push_back(type.name);
+    if (ClientAccess(client).map()->FindType(type.id) == nullptr)
+      options.without.push_back(type.name);
   }
   while (true) {
     auto restoring = kj::evalNow([&] {
@@ -93,7 +95,7 @@ Task<void> RestoreTraders(Client& client, StoredBackup backup) {
     });
     auto restored = co_await Settled(restoring);
     if (restored.ok()) co_return;
-    auto waiting = client.timer().afterDelay(1 * kj::SECONDS);
+    auto waiting = ClientAccess(client).timer().afterDelay(1 * kj::SECONDS);
     co_await waiting;
   }
 }
@@ -115,7 +117,8 @@ std::string CheckRestored(const MadeBackup& made, const WorkloadPlan& plan, Rand
   Storm storm(arena, DrawNemeses(random));
   // A restore is short, so it begins when the first faults have struck.
   auto restoring =
-      client.timer()
+      ClientAccess(client)
+          .timer()
           .afterDelay(ToKj(arena.Within(absl::Seconds(3))))
           .then([&] { return RestoreTraders(client, made.actors.backup()).AsPromise(); })
           .eagerlyEvaluate(nullptr);
@@ -147,7 +150,8 @@ class Backups final : public Workload {
 
   Task<void> MakeMany() {
     while (!stopped_) {
-      auto waiting = client_.timer().afterDelay(ToKj(kBetweenBackups * 2 * random_.Unit()));
+      auto waiting =
+          ClientAccess(client_).timer().afterDelay(ToKj(kBetweenBackups * 2 * random_.Unit()));
       co_await waiting;
       auto making = MakeOne(kHoldLimitDefault);
       auto made = co_await Settled(making);  // The faults may be too much for it.

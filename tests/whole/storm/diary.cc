@@ -6,6 +6,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "diary_actor.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe::sim {
@@ -41,7 +42,8 @@ DiaryHabits::DiaryHabits(Random r) : random(r) {
 }
 
 void Diaries::Register(Registry& registry, std::shared_ptr<DiaryHabits> habits) {
-  registry.Host<DiaryActor>([habits] { return kj::heap<DiaryActor>(habits); }, habits->options);
+  registry.Host<DiaryActor>([habits] { return std::make_unique<DiaryActor>(habits); },
+                            habits->options);
 }
 
 Diaries::Diaries(Testbed& bed, Random random, std::shared_ptr<DiaryHabits> habits)
@@ -198,7 +200,7 @@ void Diaries::Ask(const std::string& key) {
 
 bool Diaries::Judge(bool last) {
   // The client's wall clock is up to 50 ms off, which is much less than kLate.
-  auto& clock = bed_.client(kClients[0]).host().clock();
+  auto& clock = ClientAccess(bed_.client(kClients[0])).host().clock();
   const int64_t late = absl::ToUnixNanos(clock.WallNow() - kLate);
   const auto& tower = told_[kTower].rung;
   const std::set<std::pair<std::string, int64_t>> rung(tower.begin(), tower.end());

@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "shop.troupe.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/actors/module_context.h"
 #include "troupe/fetch/fetch.h"
 #include "troupe/fetch/web_client.h"
@@ -217,9 +218,9 @@ class Shops final : public Workload {
   // ---- The operator
 
   void Operate(RepairRequest request, std::function<void(const RepairReport&)> take = nullptr) {
-    if (client_.map() == nullptr) return;
+    if (ClientAccess(client_).map() == nullptr) return;
     ++open_;
-    auto asked = kj::evalNow([&] { return Repair(client_, request); });
+    auto asked = kj::evalNow([&] { return Repair(client_, request).AsPromise(); });
     auto taken = [take](RepairReport&& report) {
       if (take) take(report);
     };
@@ -307,7 +308,7 @@ class Shops final : public Workload {
 Workload::Maker HostShops(const WorkloadPlan& plan, Registry& registry) {
   Random random = Random(plan.seed).Fork("shops");
   const auto street = std::make_shared<Street>(random.Fork("street"));
-  registry.Host<ShopActor>([street] { return kj::heap<ShopActor>(street); },
+  registry.Host<ShopActor>([street] { return std::make_unique<ShopActor>(street); },
                            {.idle_timeout = absl::Milliseconds(60 << random.Below(7)),
                             .supervision = {.pause_min = absl::Milliseconds(20),
                                             .pause_max = absl::Milliseconds(200),

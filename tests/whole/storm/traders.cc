@@ -130,12 +130,13 @@ class Traders final : public TradeFloor {
 
 Workload::Maker HostTraders(const WorkloadPlan& plan, Registry& registry) {
   const TradeMix mix(plan);
-  registry.Host<TraderActor>([limit = mix.hold_limit] { return kj::heap<TraderActor>(limit); },
-                             mix.options);
+  registry.Host<TraderActor>(
+      [limit = mix.hold_limit] { return std::make_unique<TraderActor>(limit); }, mix.options);
   // So small that the log has an item only as long as a subscriber needs it, and that a subscriber
   // which is cut off soon holds the topic up.
   registry.Host<troupe::Topic>([] {
-    return kj::heap<troupe::Topic>(TopicOptions{.backlog_bytes = 32 << 10, .messages_max = 4});
+    return std::make_unique<troupe::Topic>(
+        TopicOptions{.backlog_bytes = 32 << 10, .messages_max = 4});
   });
   return [mix, seed = plan.seed](Testbed& bed) {
     return std::make_unique<Traders>(bed, Random(seed).Fork("merchants"), mix);

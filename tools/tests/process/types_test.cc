@@ -17,6 +17,7 @@
 #include "node_ending.h"
 #include "node_output.h"
 #include "troupe/actors/client.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/uv_machine.h"
 #include "wordcount.troupe.h"
@@ -48,7 +49,7 @@ class TypesProcessTest : public ::testing::Test {
     words_->StartAll();
     client_ =
         std::make_unique<Client>(machine_->control(), ClientOptions{.nodes = words_->addresses()});
-    client_->Connected(kLimit).wait(machine_->wait_scope());
+    client_->Connected(kLimit).Wait(machine_->wait_scope());
   }
   ~TypesProcessTest() noexcept override {
     client_ = nullptr;
@@ -105,7 +106,7 @@ TEST_F(TypesProcessTest, ANodeOfAnotherProgramEndsAndSaysWhatEachHosts) {
               AllOf(HasSubstr("node hello1 hosts Greeter, but node word1 hosts Word"),
                     HasSubstr("a cluster of its own (with another --join, or without)"),
                     HasSubstr("Nodes with which it does not fit: word1, word2")));
-  EXPECT_EQ(client_->map()->FindNode("hello1"), nullptr);
+  EXPECT_EQ(ClientAccess(*client_).map()->FindNode("hello1"), nullptr);
   EXPECT_EQ(AddWord("troupe"), before + 1);
 }
 

@@ -4,12 +4,12 @@
 
 using Troupe = import "/troupe/actors/troupe.capnp";
 
-interface SavingsAccount @0xf161b92a749e44dc $Troupe.durable {  # Was Savings.
+interface SavingsAccount @0xf161b92a749e44dc {  # Was Savings.
   deposit @0 (amount :UInt64) -> (balance :UInt64);
 }
 struct AccountState { balance @0 :UInt64; overdraft @1 :UInt64; }
 struct Renumbered { overdraft @0 :UInt64; balance @1 :UInt64; }
 
-interface Deposits $Troupe.durable {  # Renamed without care.
+interface Deposits {  # Renamed without care.
   deposit @0 (amount :UInt64) -> (balance :UInt64);
 }

@@ -19,8 +19,8 @@ int main(int argc, char** argv) {
   troupe::Main main(argc, argv);
   const char* version = std::getenv("VERSION");
   const std::string_view which = version == nullptr ? "" : version;
-  if (which == "renamed") main.Host<LaterActor<SavingsAccount, AccountState>>();
-  if (which == "renumbered") main.Host<LaterActor<SavingsAccount, Renumbered>>();
-  if (which == "other") main.Host<LaterActor<Deposits, AccountState>>();
+  if (which == "renamed") main.Host<LaterActor<SavingsAccount, AccountState>>({.durable = true});
+  if (which == "renumbered") main.Host<LaterActor<SavingsAccount, Renumbered>>({.durable = true});
+  if (which == "other") main.Host<LaterActor<Deposits, AccountState>>({.durable = true});
   return main.Run();
 }

@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/compute/node/jobs.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/kj_time.h"
@@ -207,7 +208,7 @@ void RunCluster::KillNode(size_t index, const char* why) {
 }
 
 void RunCluster::OnMap() {
-  roster_.OnMap(client_->map());
+  roster_.OnMap(ClientAccess(*client_).map());
   for (size_t i = 0; i < nodes_.size(); ++i) {
     Node& node = nodes_[i];
     if (!node.started || !roster_.IsMember(i) || std::exchange(node.joined, true)) continue;
@@ -277,7 +278,7 @@ Task<TeamOptions> RunCluster::Start() {
     }
     console_.Say(last_death_ + "; all nodes start again");
   }
-  if (ComputeNodes(*client_->map()).empty()) {
+  if (ComputeNodes(*ClientAccess(*client_).map()).empty()) {
     co_await Fail(absl::StrCat(
         options_.program, " is a node, but runs no teams: its roles must include the default one"));
   }
@@ -317,7 +318,7 @@ Task<void> RunCluster::FormCluster() {
     co_await listening;
   }
   client_.emplace(host_, ClientOptions{FounderAddresses(), cluster_name_, "troupe run"});
-  client_->OnMapChange([this](const ClusterState&) { OnMap(); });
+  ClientAccess(*client_).OnMapChange([this](const ClusterState&) { OnMap(); });
   const std::string complaint =
       "listens, but has not joined the cluster (can the machines reach each other by TCP and "
       "UDP?)";

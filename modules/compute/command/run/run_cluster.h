@@ -16,6 +16,7 @@
 #include "run_plan.h"
 #include "run_roster.h"
 #include "troupe/actors/client.h"
+#include "troupe/runtime/host.h"
 #include "troupe/runtime/task.h"
 #include "troupe/runtime/tasks.h"
 

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "run_team_report.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/compute/node/jobs.h"
 #include "troupe/compute/node/wakeup.h"
 #include "troupe/rpc/status.h"
@@ -145,7 +146,7 @@ class TeamWatch {
   RunCluster& cluster_;
   Console& console_;
   RunProgress& progress_;
-  Host& host_ = cluster_.client().host();
+  Host& host_ = ClientAccess(cluster_.client()).host();
   const Team team_{cluster_.client(), kRunTeamName};
   TeamReport report_{cluster_, console_};
   Wakeup wakeup_{host_.timer()};

@@ -3,6 +3,7 @@
 
 #include "run_cluster.h"
 #include "troupe/compute/team.h"
+#include "troupe/runtime/host.h"
 
 namespace troupe {
 

@@ -12,6 +12,7 @@
 #include "troupe/compute/volunteer.h"
 #include "troupe/runtime/error.h"
 #include "troupe/runtime/flags.h"
+#include "troupe/runtime/kj_time.h"
 #include "troupe/runtime/uv_machine.h"
 
 namespace troupe::samples {
@@ -37,14 +38,13 @@ TaskFunction Lie(uint32_t liar) {
 
 Task<void> Stay(Machine& machine, ClientOptions client, TaskFunction search) {
   const Volunteer volunteer(machine, client, {{"search", search}}, {.threads = 1});
-  kj::Promise<void> forever = kj::NEVER_DONE;
-  co_await forever;
+  while (true) co_await machine.control().timer().afterDelay(ToKj(absl::Hours(24)));
 }
 
 Task<void> ComeAndGo(Machine& machine, ClientOptions client, uint32_t seed) {
   std::minstd_rand random(seed + 1);
   const auto a_while = [&] {
-    return machine.control().timer().afterDelay((200 + random() % 1300) * kj::MILLISECONDS);
+    return machine.control().timer().afterDelay(ToKj(absl::Milliseconds(200 + random() % 1300)));
   };
   while (true) {
     auto working =
@@ -56,7 +56,7 @@ Task<void> ComeAndGo(Machine& machine, ClientOptions client, uint32_t seed) {
 }
 
 void RunVolunteers(UvMachine& machine, const std::vector<std::string>& nodes) {
-  kj::Promise<void> all = machine.OnSignal({SIGINT, SIGTERM}).ignoreResult();
+  auto all = machine.OnSignal({SIGINT, SIGTERM}).ignoreResult();
   const auto add = [&all](Task<void> one) { all = all.exclusiveJoin(std::move(one)); };
   const auto named = [&nodes](const char* kind, uint32_t i) {
     return ClientOptions{.nodes = nodes, .name = absl::StrCat(kind, "-", i)};

@@ -11,6 +11,7 @@
 #include "sample.h"
 #include "sky.h"
 #include "troupe/actors/client.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/compute/bag.h"
 #include "troupe/compute/program.h"
 #include "troupe/compute/shared_dirs.h"
@@ -28,7 +29,7 @@ std::vector<Peak> SearchByVolunteers(Rank& me, const Bag& bag) {
   for (uint32_t chunk = 0; chunk < kChunks; ++chunk) chunks.push_back(chunk);
   me.Wait(bag.Add(0, chunks));
   std::cout << "waiting for: troupe-signals --crowd --join "
-            << absl::StrJoin(AddressesOfNodes(*me.client().map()), ",") << std::endl;
+            << absl::StrJoin(AddressesOfNodes(*ClientAccess(me.client()).map()), ",") << std::endl;
 
   std::vector<Peak> peaks(kChunks);
   for (uint64_t cursor = 0; cursor < kChunks;) {

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_join.h"
 #include "bench/stopwatch.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/membership/map/placement.h"
 #include "troupe/runtime/kj_time.h"
 
@@ -59,7 +60,7 @@ FieldCluster::FieldCluster() : machine_(troupe::UvMachine::Create({.node = "benc
     }
   }
   client_.emplace(machine_->control(), troupe::ClientOptions{.nodes = addresses});
-  while (!IsWhole(client_->map())) pause();
+  while (!IsWhole(troupe::ClientAccess(*client_).map())) pause();
 }
 
 void FieldCluster::Sleep(absl::Duration time) {

@@ -9,6 +9,7 @@
 #include "cluster_processes.h"
 #include "node_ending.h"
 #include "troupe/actors/client.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/compute/team.h"
 #include "troupe/membership/map/cluster_state.h"
 #include "troupe/runtime/uv_machine.h"
@@ -30,12 +31,12 @@ TEST(ParallelProcesses, ATeamWithTasksAndBlobsSurvivesAKillAndADrain) {
   const auto run_until = [&](auto done) {
     for (int turn = 0; turn < 3000 * TROUPE_TEST_SLOWDOWN; ++turn) {
       if (done()) return true;
-      client.timer().afterDelay(10 * kj::MILLISECONDS).wait(machine->wait_scope());
+      ClientAccess(client).timer().afterDelay(10 * kj::MILLISECONDS).wait(machine->wait_scope());
     }
     return false;
   };
   const auto all_in_sync = [&] {
-    const auto& map = client.map();
+    const auto& map = ClientAccess(client).map();
     const auto is_up = [&](ReplicaId replica) { return map->IsUp(replica); };
     return map && std::ranges::all_of(map->shards, [&](const auto& shard) {
              return std::ranges::count_if(shard.isr, is_up) == 3;

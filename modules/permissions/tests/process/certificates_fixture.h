@@ -65,6 +65,7 @@ class CertificatesTest : public ::testing::Test {
     Client client(machine.control(), {.nodes = nodes.addresses()});
     std::string error = "none";
     client.Connected(absl::Seconds(2))
+        .AsPromise()
         .then([] {}, [&error](kj::Exception&& e) { error = Words(e); })
         .wait(machine.wait_scope());
     return error;

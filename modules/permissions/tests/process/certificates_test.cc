@@ -11,7 +11,7 @@ TEST_F(CertificatesTest, OnlyProgramsWithACertificateConnect) {
     auto machine = MachineWith(certs() + "/client");
     Client client(machine->control(), {.nodes = nodes.addresses()});
     auto& wait = machine->wait_scope();
-    client.Connected(kLimit).wait(wait);
+    client.Connected(kLimit).Wait(wait);
     EXPECT_EQ(client.Get<Greeter>("world").Greet("a").Wait(wait).times, 1u);
     nodes.Kill(0, SIGKILL);
     EXPECT_EQ(client.Get<Greeter>("world").Greet("a").Wait(wait).times, 2u);

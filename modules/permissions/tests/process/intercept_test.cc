@@ -66,7 +66,7 @@ TEST_F(InterceptProcessTest, ANodeAsksForTokensAndWritesSpans) {
                    .metadata = {{kAuthorization, kToken}, {kTraceparent, NewTraceparent(random)}}});
     Client stranger(machine->control(), {.nodes = nodes.addresses()});
     auto& wait = machine->wait_scope();
-    reader.Connected(kLimit).wait(wait);
+    reader.Connected(kLimit).Wait(wait);
     EXPECT_EQ(reader.Get<Greeter>("world").Greet("reader").Wait(wait).times, 1u);
     std::string refusal;
     stranger.Get<Greeter>("world")

@@ -22,7 +22,7 @@ class PublicPermissionsTest : public SocketFixture {};
 INSTANTIATE_TEST_SUITE_P(Seeds, PublicPermissionsTest, ::testing::ValuesIn(SeedsOr(1, 1)));
 
 TEST_P(PublicPermissionsTest, ThePortNeedsNoPermissionsAndLendsNone) {
-  registry_.With<Authorization>(Permissions::Parse("anonymous = []", "test").value());
+  registry_.With<Authorization>(Permissions::Parse("anonymous = []", "test"));
   registry_.Host<WardenActor>({.role = "back"});
   roles_["a"] = {"default"};  // So it has to ask for the schema.
   options_.users.types = {capnp::Schema::from<Warden>()};

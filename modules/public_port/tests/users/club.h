@@ -5,7 +5,7 @@
 
 #include "club.troupe.h"
 #include "troupe/actors/who_calls.h"
-#include "troupe/patterns/children.h"
+#include "troupe/patterns/child_objects.h"
 #include "troupe/patterns/pools.h"
 #include "troupe/testing/harness.h"
 #include "troupe/workflows/workflow.h"
@@ -72,7 +72,7 @@ class ClubActor final : public Club::Actor {
     return context().Get<Club>(via).Peek("", ms);
   }
 
-  std::optional<Children> children_;
+  std::optional<ChildObjects> children_;
   Porter::Ref child_;
 };
 

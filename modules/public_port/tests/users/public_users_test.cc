@@ -24,7 +24,8 @@ class PublicUsersTest : public ClubTest {
 
   void Start() {
     node.emplace(harness.cluster().world().machine("test"), Registry(), options);
-    users.emplace(harness.client().host(), *node, ClientAccess(harness.client()).Origin());
+    users.emplace(ClientAccess(harness.client()).host(), *node,
+                  ClientAccess(harness.client()).Origin());
   }
   std::string Token(const char* name) {
     return SignToken({name, {{"a", "1"}, {"b", "2"}}, harness.Now() + absl::Hours(1)}, options.jwt);
@@ -243,10 +244,11 @@ TEST_F(PublicUsersTest, KeysAtAnAddressRotateAndOutlastAnOutage) {
   WebAnswer answer = first.published;
   int fetches = 0;
   const absl::Time start = harness.Now();
-  WebClient::Of(harness.client().host()).SetFake([&](const WebRequest&) -> Task<WebAnswer> {
-    ++fetches;
-    co_return answer;
-  });
+  WebClient::Of(ClientAccess(harness.client()).host())
+      .SetFake([&](const WebRequest&) -> Task<WebAnswer> {
+        ++fetches;
+        co_return answer;
+      });
   options.jwt = {.keys = "https://login.example.com/keys", .issuer = "i", .audience = "a"};
   Start();
   EXPECT_EQ(Identify(first.token), kFine);
@@ -269,9 +271,8 @@ TEST_F(PublicUsersTest, KeysAtAnAddressRotateAndOutlastAnOutage) {
 TEST_F(PublicUsersTest, AProviderMayWithdrawAllKeys) {
   const ProvidedKey first("1"), second("2");
   WebAnswer answer = first.published;
-  WebClient::Of(harness.client().host()).SetFake([&](const WebRequest&) -> Task<WebAnswer> {
-    co_return answer;
-  });
+  WebClient::Of(ClientAccess(harness.client()).host())
+      .SetFake([&](const WebRequest&) -> Task<WebAnswer> { co_return answer; });
   options.jwt = {.keys = "https://login.example.com/keys", .issuer = "i", .audience = "a"};
   Start();
   EXPECT_EQ(Identify(first.token), kFine);
@@ -287,9 +288,8 @@ TEST_F(PublicUsersTest, KeysAreFetchedThroughRedirectsButNotInTheClearOrInALoop)
   const auto redirect = [&web](const char* from, const char* to) {
     web[from] = WebAnswer{302, {{"location", to}}, ""};
   };
-  WebClient::Of(harness.client().host()).SetFake([&](const WebRequest& request) -> Task<WebAnswer> {
-    co_return web[request.url];
-  });
+  WebClient::Of(ClientAccess(harness.client()).host())
+      .SetFake([&](const WebRequest& request) -> Task<WebAnswer> { co_return web[request.url]; });
   redirect("https://a.example/old", "/new");
   redirect("https://a.example/new", "http://b.example/keys");
   options.jwt = {.keys = "https://a.example/old", .issuer = "i", .audience = "a"};

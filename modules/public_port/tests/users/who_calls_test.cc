@@ -36,9 +36,8 @@ TEST_F(WhoCallsTest, ReadsThatRunAsCppCallsSeeTheUser) {
 
 TEST_F(WhoCallsTest, ConcurrentReadsWithOneIdKeepTheirUsersApart) {
   const auto peek = [this](const char* user, uint32_t ms) {
-    CallOptions options = harness.AsUser(user);
-    options.id = Id128{1, 2};
-    return harness.cluster().AddClient(user).Get<Club>("a", options).Peek("", ms);
+    const auto club = harness.cluster().AddClient(user).Get<Club>("a", harness.AsUser(user));
+    return club.WithIdempotencyKey("k")->Peek("", ms);
   };
   auto ann = peek("ann", 900);
   harness.Advance(absl::Milliseconds(300));

@@ -15,7 +15,7 @@ class RealLoopTest : public ::testing::Test {
  protected:
   explicit RealLoopTest(size_t workers = 1)
       : machine_(UvMachine::Create({.node = "test"}).value()) {
-    registry_.Host<RemindedClerk>([this] { return kj::heap<RemindedClerk>(office_); },
+    registry_.Host<RemindedClerk>([this] { return std::make_unique<RemindedClerk>(office_); },
                                   {.idle_timeout = absl::Milliseconds(200)});
     office_.counts_elsewhere = false;
     registry_.Host<LobbyActor>();

@@ -7,13 +7,13 @@
 #include <utility>
 
 #include "feed.troupe.h"
-#include "troupe/patterns/children.h"
+#include "troupe/patterns/child_objects.h"
 #include "troupe/testing/harness.h"
 
 namespace {
 
 using ::testing::HasSubstr;
-using troupe::Children;
+using troupe::ChildObjects;
 using troupe::Strategy;
 using troupe::testing::Harness;
 
@@ -33,7 +33,7 @@ class FeedReader final : public Reader::Actor {
 
 class TickerActor final : public Ticker::Actor {
   Task<void> OnActivate() override {
-    children_.emplace(context(), troupe::ChildrenOptions{.strategy = Strategy::kOneForOne});
+    children_.emplace(context(), troupe::ChildObjectsOptions{.strategy = Strategy::kOneForOne});
     feed_ = children_->Start<FeedReader>("feed", std::string("wss://example.org/ticks"));
     co_return;
   }
@@ -45,7 +45,7 @@ class TickerActor final : public Ticker::Actor {
     co_return line.value();
   }
 
-  std::optional<Children> children_;
+  std::optional<ChildObjects> children_;
   Reader::Ref feed_;
 };
 

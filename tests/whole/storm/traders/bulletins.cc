@@ -62,7 +62,7 @@ class Bulletins final : public Trade {
     screen_ = floor_.bed().client(client).Observe<Screen>();
     floor_.Watch("subscribing an observer",
                  Topic(client).Subscribe(screen_, {.from = 1}).AsPromise(),
-                 [this](Subscription&& subscription) { reading_ = std::move(subscription); });
+                 [this](TopicSubscription&& subscription) { reading_ = std::move(subscription); });
   }
   ClientTopic<Bulletin> Topic(const std::string& client) {
     return GetTopic<Bulletin>(floor_.bed().client(client), kTopic);
@@ -180,7 +180,7 @@ class Bulletins final : public Trade {
   // The number that the topic gave to each item, according to the topic's answer.
   std::map<Items::value_type, uint64_t> places_;
   Observer<Screen> screen_;
-  Subscription reading_;
+  TopicSubscription reading_;
 };
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "traders/trade.h"
+#include "troupe/actors/client_access.h"
 #include "troupe/runtime/fail.h"
 #include "troupe/runtime/kj_time.h"
 #include "troupe/transactions/transaction.h"
@@ -80,7 +81,7 @@ class Deals final : public Trade {
     const auto attempt = [this, number, &caller](Transaction& tx) {
       const Deal deal = deals_[number];
       deals_[number].stall = absl::ZeroDuration();
-      return MoveAll(tx, number, deal, caller.timer());
+      return MoveAll(tx, number, deal, ClientAccess(caller).timer());
     };
     return troupe::Transact(caller, attempt, floor_.ForDeals());
   }

@@ -1,8 +1,8 @@
-// Children: helper objects of an actor, such as a parser, a connection or a cache, which are
-// restarted when they fail.
+// ChildObjects: helper objects of an actor, such as a parser, a connection or a cache, which are
+// restarted when they fail. They have nothing to do with the children of a workflow.
 //
 //   Task<void> OnActivate() override {
-//     children_.emplace(context(), ChildrenOptions{.strategy = Strategy::kOneForOne});
+//     children_.emplace(context(), ChildObjectsOptions{.strategy = Strategy::kOneForOne});
 //     feed_ = children_->Start<FeedReader>("feed", url);
 //     co_return;
 //   }
@@ -45,12 +45,13 @@
 #include "capnp/schema.h"
 #include "kj/memory.h"
 #include "troupe/actors/actor.h"
+#include "troupe/actors/actor_factory.h"
 #include "troupe/actors/names/child_key.h"
 #include "troupe/actors/ref.h"
 
 namespace troupe {
 
-inline constexpr size_t kChildrenMax = 256;  // In one Children object.
+inline constexpr size_t kChildrenMax = 256;  // In one ChildObjects object.
 inline constexpr size_t kChildNameBytesMax = 256;
 
 // Says which children are restarted when one has failed. All these children are ended first,
@@ -63,7 +64,7 @@ enum class Strategy : uint8_t {
   kRestForOne,  // The failed child, and all children that were started after it.
 };
 
-struct ChildrenOptions {
+struct ChildObjectsOptions {
   Strategy strategy = Strategy::kOneForOne;
   // If there are more failures of children than this within `window`, the parent's object fails.
   // With 0, the parent's object fails at the first failure of a child.
@@ -73,7 +74,7 @@ struct ChildrenOptions {
   // window, up to pause_max, and is multiplied by a random factor from 0.5 to 1.5.
   absl::Duration pause_min = absl::Milliseconds(100);
   absl::Duration pause_max = absl::Seconds(5);
-  // If true, the parent does not count as idle while this Children object exists.
+  // If true, the parent does not count as idle while this ChildObjects object exists.
   bool keeps_active = false;
 };
 
@@ -91,17 +92,17 @@ struct ChildOptions {
 
 class ChildSet;
 
-class Children {
+class ChildObjects {
  public:
-  // Create the Children object in OnActivate() or later, as a member of the parent's class, so that
-  // it ends with the parent's object. For `parent`, pass context().
-  explicit Children(ActorContext& parent, ChildrenOptions options = {});
-  ~Children() noexcept(false);
-  Children(const Children&) = delete;
-  Children& operator=(const Children&) = delete;
+  // Create the ChildObjects object in OnActivate() or later, as a member of the parent's class, so
+  // that it ends with the parent's object. For `parent`, pass context().
+  explicit ChildObjects(ActorContext& parent, ChildObjectsOptions options = {});
+  ~ChildObjects() noexcept(false);
+  ChildObjects(const ChildObjects&) = delete;
+  ChildObjects& operator=(const ChildObjects&) = delete;
 
   // Starts a child. The child's object is an instance of `Class`, made from copies of `args`, now
-  // and at each restart. Returns a ref to the child. The ref is valid as long as this Children
+  // and at each restart. Returns a ref to the child. The ref is valid as long as this ChildObjects
   // object exists. Throws FAILED if the name is taken, or if there are kChildrenMax children
   // already.
   template <typename Class, typename... Args>
@@ -109,21 +110,21 @@ class Children {
     return StartWith<Class>(
         name,
         [kept = std::tuple<std::decay_t<Args>...>(std::forward<Args>(args)...)] {
-          return std::apply([](const auto&... each) { return kj::heap<Class>(each...); }, kept);
+          return std::apply([](const auto&... each) { return std::make_unique<Class>(each...); },
+                            kept);
         },
         {});
   }
   // Like Start(), but the function `make` creates the child's object, now and at each restart.
   // `make` is called on this event loop.
   template <typename Class>
-  auto StartWith(std::string_view name, std::function<kj::Own<Class>()> make,
+  auto StartWith(std::string_view name, std::function<std::unique_ptr<Class>()> make,
                  ChildOptions options = {}) {
     using Interface = typename Class::ActorInterface;
     static_assert(
         std::derived_from<Class, Actor<Interface, void>>,
         "a child keeps no state: write $Troupe.actor() without a state for its interface");
-    Add(
-        name, capnp::typeId<Interface>(), [make = std::move(make)] { return make(); }, options);
+    Add(name, capnp::typeId<Interface>(), internal::Owning<Class>(std::move(make)), options);
     return Ref<Interface>(name);
   }
 

@@ -1,4 +1,4 @@
-#include "troupe/patterns/subscription.h"
+#include "troupe/patterns/topic_subscription.h"
 
 #include <algorithm>
 #include <atomic>
@@ -12,17 +12,17 @@
 
 namespace troupe {
 
-struct Subscription::Progress {
+struct TopicSubscription::Progress {
   std::atomic<uint64_t> next = 0;
   std::atomic<uint64_t> missed = 0;
 };
 
 // Reads the topic, and passes its messages to the observer.
-class Subscription::Reading final : public kj::Refcounted {
+class TopicSubscription::Reading final : public kj::Refcounted {
  public:
   Reading(Client& client, ActorId topic, std::string name, ActorId observer)
       : client_(client),
-        reader_(client.host(), ClientAccess(client).Origin(), std::move(topic)),
+        reader_(ClientAccess(client).host(), ClientAccess(client).Origin(), std::move(topic)),
         name_(std::move(name)),
         observer_(std::move(observer)) {}
 
@@ -87,19 +87,19 @@ class Subscription::Reading final : public kj::Refcounted {
   kj::Promise<void> running_ = nullptr;
 };
 
-Subscription::Subscription() noexcept = default;
-Subscription::Subscription(Subscription&&) noexcept = default;
-Subscription& Subscription::operator=(Subscription&&) noexcept = default;
-Subscription::~Subscription() noexcept = default;
+TopicSubscription::TopicSubscription() noexcept = default;
+TopicSubscription::TopicSubscription(TopicSubscription&&) noexcept = default;
+TopicSubscription& TopicSubscription::operator=(TopicSubscription&&) noexcept = default;
+TopicSubscription::~TopicSubscription() noexcept = default;
 
-uint64_t Subscription::next() const { return progress_ ? progress_->next.load() : 0; }
-uint64_t Subscription::missed() const { return progress_ ? progress_->missed.load() : 0; }
+uint64_t TopicSubscription::next() const { return progress_ ? progress_->next.load() : 0; }
+uint64_t TopicSubscription::missed() const { return progress_ ? progress_->missed.load() : 0; }
 
-Task<Subscription> Subscription::Begin(Client& client, ActorId topic, std::string name,
-                                       ActorId observer, std::optional<uint64_t> from) {
+Task<TopicSubscription> TopicSubscription::Begin(Client& client, ActorId topic, std::string name,
+                                                 ActorId observer, std::optional<uint64_t> from) {
   auto reading =
       kj::refcounted<Reading>(client, std::move(topic), std::move(name), std::move(observer));
-  Subscription out;
+  TopicSubscription out;
   out.progress_ = reading->progress();
   out.reading_ = ClientAccess(client).Tie(
       [reading = kj::addRef(*reading)]() mutable { Reading::End(kj::mv(reading)); });

@@ -1,5 +1,5 @@
-// Subscription: delivers the messages of a topic to an observer of a client, for as long as the
-// Subscription exists.
+// TopicSubscription: delivers the messages of a topic to an observer of a client, for as long as
+// the TopicSubscription exists.
 //
 // Messages are numbered and come in batches, so no message comes twice, and missing messages are
 // noticed. If the client has no link to the cluster for a while, the subscription later continues
@@ -8,7 +8,7 @@
 // end misses the oldest messages. If the observer's interface extends Listener (topic.capnp), the
 // observer then learns how many messages it has missed.
 //
-// Any thread may use and destroy a Subscription. It also ends when its client does.
+// Any thread may use and destroy a TopicSubscription. It also ends when its client does.
 #pragma once
 
 #include <cstdint>
@@ -25,25 +25,26 @@ namespace troupe {
 
 class Client;
 
-class Subscription {
+class TopicSubscription {
  public:
-  Subscription() noexcept;  // An empty handle.
-  Subscription(Subscription&&) noexcept;
-  Subscription& operator=(Subscription&&) noexcept;
-  ~Subscription() noexcept;
+  TopicSubscription() noexcept;  // An empty handle.
+  TopicSubscription(TopicSubscription&&) noexcept;
+  TopicSubscription& operator=(TopicSubscription&&) noexcept;
+  ~TopicSubscription() noexcept;
 
   // Returns the number of the next message. Pass this number as SubscribeOptions::from to continue
   // with that message in a later subscription.
   uint64_t next() const;
   uint64_t missed() const;  // Number of messages missed so far, where that is known.
 
-  class Reading;
-  // Called by ClientTopic::Subscribe().
-  static Task<Subscription> Begin(Client& client, ActorId topic, std::string name, ActorId observer,
-                                  std::optional<uint64_t> from);
-
  private:
+  template <typename Language>
+  friend class ClientTopic;
+  class Reading;
   struct Progress;
+  static Task<TopicSubscription> Begin(Client& client, ActorId topic, std::string name,
+                                       ActorId observer, std::optional<uint64_t> from);
+
   std::shared_ptr<const Progress> progress_;
   std::shared_ptr<void> reading_;  // Its destructor ends the Reading.
 };
