@@ -145,7 +145,7 @@ class ActorContext {
   // of up to 8 MiB. Otherwise `work` runs again, and must return the same if an effect depends on
   // it.
   template <typename Work>
-  NamedTask<std::invoke_result_t<Work&>> Offload(Work work) const {
+  Task<std::invoke_result_t<Work&>> Offload(Work work) const {
     using Result = std::invoke_result_t<Work&>;
     if constexpr (std::is_void_v<Result>) {
       return self().RunElsewhere(kj::mv(work), nullptr);

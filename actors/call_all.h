@@ -80,7 +80,7 @@ auto CallEach(std::vector<Ref> all, Call call, CallAllOptions options)
 template <typename Ref, typename Call>
 auto CallAll(std::vector<Ref> all, Call call, CallAllOptions options = {}) {
   using T = typename internal::AwaitedBy<std::invoke_result_t<Call&, Ref&>>::Type;
-  return NamedTask<std::vector<Outcome<T>>>(
+  return Task<std::vector<Outcome<T>>>(
       internal::CallEach(std::move(all), std::move(call), options));
 }
 

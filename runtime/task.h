@@ -12,13 +12,12 @@
 //
 // co_await takes a kj::Promise, a Task or a kj::ForkedPromise (one branch of it); an lvalue is
 // moved from. `co_await Settled(p)` waits without throwing, and returns an Outcome.
-// Some ways to write co_await fail on some compilers (g++ 14). This way works on all compilers:
-// `auto p = F(); auto r = co_await p;`. Store the result in a variable (r) even if you do not use
-// it, when it is a capnp::Response or a kj::Own. If a coroutine has parameters of kj types, take
-// them by reference, and move them to a local variable.
+// A task's result can be taken only once, and a second attempt throws.
 //
-// g++ 12 miscompiles `c ? co_await x : y` if the value has a class type such as std::string. Use
-// `if` instead.
+// g++ miscompiles a few statements with co_await, so the build rejects those, and says what to
+// write (docs/guide/install.md). This form always works: `auto task = F(); auto result = co_await
+// task;`. If a coroutine has parameters of kj types, take them by reference, and move them to a
+// local variable.
 //
 // If a lambda is a coroutine, its captures stay in the lambda object. So keep the lambda alive
 // until the task ends, or use StartTask().
@@ -71,7 +70,10 @@ class [[nodiscard]] Task {
   Task& operator=(Task&&) = default;
   ~Task() noexcept {}
 
-  operator kj::Promise<T>() && { return kj::_::PromiseNode::to<kj::Promise<T>>(kj::mv(node_)); }
+  operator kj::Promise<T>() && {
+    RequireResult();
+    return kj::_::PromiseNode::to<kj::Promise<T>>(kj::mv(node_));
+  }
   kj::Promise<T> AsPromise() && { return kj::mv(*this); }
 
   // Runs the event loop until the task is done. Call it only from outside the loop, like
@@ -110,9 +112,12 @@ class [[nodiscard]] Task {
   friend class internal::TaskFrame<T>;
   Task(internal::OwnPromiseNode node, internal::TaskFrame<T>& frame)
       : node_(kj::mv(node)), frame_(&frame) {}
-  Completion* completion() {
+  void RequireResult() const {
     if (node_.get() == nullptr)
       internal::ThrowFailed("the result of a task can be taken only once");
+  }
+  Completion* completion() {
+    RequireResult();
     return completion_;
   }
   Outcome<T> TakeOutcome() {
@@ -154,13 +159,6 @@ kj::Promise<void> RunAs(UserCode code, Work&& work) {
   if (!IsReadyNow(running)) running = internal::AsCurrentCode(running);
   return running;
 }
-
-template <typename T>
-using NamedTask = Task<T>;
-template <typename Argument, typename Value>
-concept ArgumentOf = std::is_same_v<std::remove_cvref_t<Argument>, Value>;
-template <typename T, typename...>
-using TaskAfter = Task<T>;
 
 template <typename T>
 Task<T> AsTask(kj::Promise<T>&& promise) {

@@ -52,11 +52,11 @@ class Files {
   // Both store a file, and resolve when it is on the disks. Only then does it replace an older file
   // of this name. A name has 1 to kFileNameBytesMax bytes, and no control characters.
   Task<void> Put(std::string name, SharedBytes bytes, FileOptions options = {}) const;
-  NamedTask<void> PutFrom(std::string name, Source source, FileOptions options = {}) const;
+  Task<void> PutFrom(std::string name, Source source, FileOptions options = {}) const;
   // Both read a file. GetInto() has only one part in memory at a time. Both reject with FAILED if
   // the file is replaced or removed before they have read all of it.
   Task<SharedBytes> Get(std::string name) const;
-  NamedTask<void> GetInto(std::string name, Sink sink) const;
+  Task<void> GetInto(std::string name, Sink sink) const;
 
   Task<std::optional<FileInfo>> Find(std::string name) const;
   // Returns the files whose names begin with `prefix`, sorted by name.

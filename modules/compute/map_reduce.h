@@ -108,7 +108,7 @@ class MapReduce {
   // Calls `use(key, value)` for each pair of the output, part after part. A std::string_view is
   // valid only during the call.
   template <typename Use>
-  NamedTask<void> ForEach(const MapReduceResult& result, Use use) const {
+  Task<void> ForEach(const MapReduceResult& result, Use use) const {
     return internal::ReadParts(*client_, result.parts, [use](SharedBytes part) mutable {
       for (const auto& [key, value] : Output(std::move(part))) use(key, value);
     });

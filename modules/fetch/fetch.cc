@@ -68,7 +68,7 @@ kj::Promise<Payload> Send(const ActorContext& context, WebRequest request) {
 
 }  // namespace
 
-NamedTask<WebAnswer> Fetch(const ActorContext& context, WebRequest request) {
+Task<WebAnswer> Fetch(const ActorContext& context, WebRequest request) {
   const OutsideRequest outside = ForJournal(request);
   AddKey(context, outside, request);
   auto send = [&context, request = std::move(request)] { return Send(context, request); };

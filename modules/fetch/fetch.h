@@ -23,6 +23,6 @@ namespace troupe {
 //
 // Throws FAILED in a call that is part of a transaction. Timers, OnActivate(), OnDeactivate() and
 // $readOnly methods may only send reads.
-NamedTask<WebAnswer> Fetch(const ActorContext& context, WebRequest request);
+Task<WebAnswer> Fetch(const ActorContext& context, WebRequest request);
 
 }  // namespace troupe

@@ -93,7 +93,7 @@ class TopicOf : public AnyTopic {
   // too large for the topic's log. While a subscribed actor is far behind, a client gets
   // OVERLOADED, and an actor is refused or slowed down as by ActorContext::Tell().
   template <typename Say>
-  NamedTask<uint64_t> Publish(Say&& say) const {
+  Task<uint64_t> Publish(Say&& say) const {
     auto recorder = Listen(say);
     return AnyTopic::Publish(*recorder);
   }

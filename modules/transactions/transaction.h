@@ -94,7 +94,7 @@ template <typename Body>
 auto Transact(kj::Own<CallScope> scope, Body body, TransactOptions options) {
   using T = typename internal::ResultOf<std::invoke_result_t<Body&, Transaction&>>::Type;
   if constexpr (std::is_void_v<T>) {
-    return NamedTask<void>(RunTransaction(
+    return Task<void>(RunTransaction(
         kj::mv(scope),
         [body = std::move(body)](Transaction& tx) mutable { return body(tx).AsPromise(); },
         options));
@@ -105,7 +105,7 @@ auto Transact(kj::Own<CallScope> scope, Body body, TransactOptions options) {
       return body(tx).AsPromise().then([result](T&& value) { result->emplace(kj::mv(value)); });
     };
     auto done = RunTransaction(kj::mv(scope), std::move(run), options);
-    return NamedTask<T>(done.then([result]() -> T { return kj::mv(**result); }));
+    return Task<T>(done.then([result]() -> T { return kj::mv(**result); }));
   }
 }
 

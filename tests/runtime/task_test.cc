@@ -44,6 +44,12 @@ TEST_F(TaskTest, ReturnsAtOnce) {
   Nothing().Wait(scope_);
 }
 
+TEST_F(TaskTest, GivesItsResultOnlyOnce) {
+  auto task = Immediate(7);
+  task.Wait(scope_);
+  EXPECT_THROW(task.Wait(scope_), Error);
+}
+
 TEST_F(TaskTest, StartsBeforeTheFirstAwait) {
   bool started = false;
   auto body = [&]() -> Task<void> {

@@ -30,9 +30,7 @@ class BlobLinks {
 
   // Waits until a connection is free, and calls `talk` with it. If the node does not answer, the
   // result is kLater, and its text says why. `node` must live until the task is done.
-  NamedTask<BlobVerdict> Ask(const NodeEntry& node, Talk talk) {
-    return Run(node, std::move(talk));
-  }
+  Task<BlobVerdict> Ask(const NodeEntry& node, Talk talk) { return Run(node, std::move(talk)); }
   // Sends a request whose whole answer is one BlobReply.
   Task<BlobVerdict> Ask(const NodeEntry& node, BlobRequest request);
   // Moves the nodes that have lately failed to answer to the end.

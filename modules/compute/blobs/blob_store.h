@@ -85,7 +85,7 @@ class BlobStore {
   Task<void> ExpireForEver();
   Replica& Insert(const BlobInfo& info, std::shared_ptr<BlobFile> file);
   // Runs `work` on another thread. `work` must own its data.
-  NamedTask<void> OnDisk(std::function<void()> work) { return Offload(std::move(work)); }
+  Task<void> OnDisk(std::function<void()> work) { return Offload(std::move(work)); }
   Task<void> Offload(std::function<void()> work);
   // Destroys an object on another thread, because that may remove a file.
   Task<void> Release(std::shared_ptr<void> object);

@@ -180,7 +180,7 @@ Task<void> Files::Put(std::string name, SharedBytes bytes, FileOptions options) 
   return PutStoredFile(*client_, blobs_, std::move(name), once, options);
 }
 
-NamedTask<void> Files::PutFrom(std::string name, Source source, FileOptions options) const {
+Task<void> Files::PutFrom(std::string name, Source source, FileOptions options) const {
   return PutStoredFile(*client_, blobs_, std::move(name), std::move(source), options);
 }
 
@@ -188,7 +188,7 @@ Task<SharedBytes> Files::Get(std::string name) const {
   return GetStoredFile(*client_, blobs_, std::move(name));
 }
 
-NamedTask<void> Files::GetInto(std::string name, Sink sink) const {
+Task<void> Files::GetInto(std::string name, Sink sink) const {
   return GetStoredFileInto(*client_, blobs_, std::move(name), std::move(sink));
 }
 

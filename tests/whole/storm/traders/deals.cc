@@ -76,7 +76,7 @@ class Deals final : public Trade {
     deals_[next_] = Draw(broker);
     return next_++;
   }
-  NamedTask<void> Transact(const std::string& client, uint64_t number) {
+  Task<void> Transact(const std::string& client, uint64_t number) {
     Client& caller = floor_.bed().client(client);
     const auto attempt = [this, number, &caller](Transaction& tx) {
       const Deal deal = deals_[number];
