@@ -112,10 +112,10 @@ void AddCoroutine(const std::vector<Instruction>& code, std::vector<Coroutine>& 
   }
   if (!is_task || name == nullptr || brace == nullptr) return;
 
-  Coroutine& coroutine = out.emplace_back(Coroutine{name->file, name->line, name->line, {}});
+  Coroutine& coroutine = out.emplace_back(Coroutine{name->file, {name->line}, {}});
   for (const Instruction& instruction : code) {
     for (const Location& at : instruction.locations) {
-      if (at.file == name->file) coroutine.last_line = std::max(coroutine.last_line, at.line);
+      if (at.file == name->file && at.line > name->line) coroutine.lines.insert(at.line);
     }
   }
   const auto destroyed = DestroyedTemporaries(code);

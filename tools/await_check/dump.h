@@ -9,6 +9,7 @@
 #pragma once
 
 #include <istream>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -18,8 +19,7 @@ namespace troupe::await_check {
 
 struct Coroutine {
   std::string file;
-  int first_line = 0;
-  int last_line = 0;
+  std::set<int> lines;  // Those of `file` that its code comes from. Never empty.
   std::vector<Finding> findings;
 };
 

@@ -188,6 +188,15 @@ WORKS("3:12") { int n = 0; for (const int i : {1, 2}) n += co_await Int(i); co_r
 MAY_FAIL("2:120") { int i = 0; do { if (++i == 1) continue; Plain(i); } while (co_await Bool(i < 2)); co_return i; }
 // clang-format on
 
+// What g++ does not compile cannot be rejected.
+WORKS("2:2") {
+#ifdef __clang__
+  co_return no ? co_await Int(1) : co_await Int(2);
+#else
+  co_return co_await Int(2);
+#endif
+}
+
 }  // namespace
 
 int main() { return failures == 0 ? 0 : 1; }
