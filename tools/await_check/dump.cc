@@ -110,12 +110,15 @@ void AddCoroutine(const std::vector<Instruction>& code, std::vector<Coroutine>& 
     if (text.find("_Coro_promise [value-expr") != text.npos) name = &locations.front();
     if (brace == nullptr && text.find("[value-expr") == text.npos) brace = &locations.front();
   }
-  if (!is_task || name == nullptr || brace == nullptr) return;
+  if (!is_task || brace == nullptr) return;
+  // From g++ 13 on, variables have no location.
+  const int first_line = name == nullptr ? 0 : name->line;
+  if (name == nullptr) name = brace;
 
   Coroutine& coroutine = out.emplace_back(Coroutine{name->file, {name->line}, {}});
   for (const Instruction& instruction : code) {
     for (const Location& at : instruction.locations) {
-      if (at.file == name->file && at.line > name->line) coroutine.lines.insert(at.line);
+      if (at.file == name->file && at.line > first_line) coroutine.lines.insert(at.line);
     }
   }
   const auto destroyed = DestroyedTemporaries(code);
