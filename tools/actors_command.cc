@@ -20,6 +20,7 @@ namespace {
 struct ListFlags {
   std::string where;
   std::string after;
+  std::string status;
   uint64_t limit = 0;  // 0: all.
   bool state = false;
 };
@@ -88,11 +89,12 @@ int EraseActors(Connection& connection, const CallCommand& command) {
 
 absl::Status CheckActorsCommand(const std::vector<std::string>& words, const ListFlags& list) {
   const std::string verb = words.empty() ? "" : words[0];
-  if (verb == "rm"
-          ? words.size() < 2
-          : (verb != "ls" && verb != "count" && verb != "workflows") || words.size() != 2) {
+  const bool fits = verb == "rm"          ? words.size() >= 2
+                    : verb == "workflows" ? words.size() <= 2
+                                          : (verb == "ls" || verb == "count") && words.size() == 2;
+  if (!fits) {
     return absl::InvalidArgumentError(
-        "actors: expected ls TYPE[/PREFIX], count TYPE[/PREFIX], workflows TYPE[/PREFIX] or rm "
+        "actors: expected ls TYPE[/PREFIX], count TYPE[/PREFIX], workflows [TYPE[/PREFIX]] or rm "
         "TYPE/KEY...");
   }
   for (size_t i = 1; verb == "rm" && i < words.size(); ++i) {
@@ -100,8 +102,11 @@ absl::Status CheckActorsCommand(const std::vector<std::string>& words, const Lis
     return absl::InvalidArgumentError(
         "actors rm: expected TYPE/KEY and no --where; to erase many, give it the output of ls");
   }
-  if (verb != "ls" && (!list.after.empty() || list.limit > 0 || list.state))
+  if (verb != "ls" &&
+      (!list.after.empty() || list.state || (list.limit > 0 && verb != "workflows")))
     return absl::InvalidArgumentError("--after, --limit and --state are flags of `actors ls`");
+  if (verb != "workflows" && !list.status.empty())
+    return absl::InvalidArgumentError("--status is a flag of `actors workflows`");
   return absl::OkStatus();
 }
 
@@ -109,8 +114,11 @@ void AddListFlags(Flags& flags, ListFlags& list) {
   flags.Text("where", "CONDITION", list.where,
              "With actors: a condition on the state, such as 'total >= 100 and paid = false'.");
   flags.Text("after", "TYPE/KEY", list.after, "With actors ls: begins after this actor.");
-  flags.Number("limit", list.limit, {}, "With actors ls: how many to show. 0 shows all.");
+  flags.Number("limit", list.limit, {},
+               "With actors ls and workflows: how many to show. 0 shows all.");
   flags.Switch("state", list.state, "With actors ls: also shows the states.");
+  flags.Text("status", "STATUS", list.status,
+             "With actors workflows: running, stuck, completed, failed or cancelled.");
 }
 
 }  // namespace
@@ -135,10 +143,16 @@ int RunActorsCommand(const std::vector<std::string>& arguments, const ModuleComm
 
   Connection connection(command.cluster);
   if (command.words[0] == "rm") return EraseActors(connection, command);
-  const ActorId start = FindActor(command.words[1], *ClientAccess(connection.client).map());
-  if (command.words[0] == "workflows")
-    return modules.print_workflows(connection, command, {.prefix = start.key, .where = list.where},
-                                   start.type);
+  const bool names_type = command.words.size() > 1;
+  const ActorId start =
+      names_type ? FindActor(command.words[1], *ClientAccess(connection.client).map()) : ActorId();
+  if (command.words[0] == "workflows") {
+    const WorkflowListing listing{names_type ? std::optional(start.type) : std::nullopt,
+                                  {.prefix = start.key, .where = list.where},
+                                  list.status,
+                                  list.limit};
+    return modules.print_workflows(connection, command, listing);
+  }
   if (command.words[0] == "ls") {
     PrintActors(connection, command, list, start);
     return 0;

@@ -35,7 +35,7 @@ _troupe() {
   for ((i = 2; i < n - 1; ++i)); do
     case ${all[i]} in
       --nodes | --cluster | --certs) access+=("${all[i]}" "${all[i + 1]}"); ((++i)) ;;
-      --token | --timeout | --replicas | --where | --after | --limit) ((++i)) ;;
+      --token | --timeout | --replicas | --where | --after | --limit | --status) ((++i)) ;;
       -*) ;;
       *) words+=("${all[i]}") ;;
     esac

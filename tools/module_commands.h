@@ -9,6 +9,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -31,6 +32,14 @@ struct Subcommand {
   Help help = Help::kGenerated;
 };
 
+// What `troupe actors workflows` is asked for.
+struct WorkflowListing {
+  std::optional<uint64_t> type;  // Nothing: all types that have workflows.
+  ActorQuery actors;
+  std::string status;  // Empty: any.
+  uint64_t limit = 0;  // 0: all.
+};
+
 struct ModuleCommands {
   std::vector<Subcommand> commands;
   // The lines for `troupe help`, by the name of their command. Each line begins with a line break.
@@ -39,9 +48,8 @@ struct ModuleCommands {
   // Branches for the `case` statement that completes arguments in a shell (completion.cc).
   std::string completion;
   std::unique_ptr<BlobSupport> blobs = RefuseBlobs();
-  // Runs `troupe actors workflows` for the actors of a type that match a query, and returns the
-  // exit code. Null without the module `workflows`.
-  std::function<int(Connection&, const CallCommand&, ActorQuery, uint64_t type)> print_workflows;
+  // Runs `troupe actors workflows`, and returns the exit code. Null without the module `workflows`.
+  std::function<int(Connection&, const CallCommand&, const WorkflowListing&)> print_workflows;
 };
 
 // Each of these is defined in the folder command/ of its module.

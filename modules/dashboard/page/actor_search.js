@@ -5,10 +5,10 @@ const LOOK_EVERY_MS = 1000;
 const TYPING_PAUSE_MS = 150; // The search begins when the user has not typed for this long.
 const NODE_LIMIT_MS = 2000;
 const QUERY_LIMIT_MS = 30_000;
-const MATCHES_MAX = 20;
+const MATCHES = { limit: 20, counts: true };
 
 // Sends a request to the node with this URL. The page's own node has the URL "".
-async function ask(base, path, token, limit = NODE_LIMIT_MS) {
+export async function ask(base, path, token, limit = NODE_LIMIT_MS) {
   const answer = await fetch(base + path, {
     credentials: base ? "include" : "same-origin",
     headers: token ? { Authorization: `Bearer ${token}` } : {},
@@ -33,7 +33,7 @@ async function look(base, actor, token) {
 
 // Returns the queries for "TYPE/PREFIX where CONDITION". A text without a slash means the types
 // that have this name or a name with it, and else the beginning of a key of any type.
-function queriesOf(text, types) {
+export function queriesOf(text, types) {
   const [, name, where = ""] = text.match(/^(.*?)(?:\s+where\s+(.*))?$/s);
   const slash = name.indexOf("/");
   if (slash >= 0) return [{ type: name.slice(0, slash), prefix: name.slice(slash + 1), where }];
@@ -44,20 +44,21 @@ function queriesOf(text, types) {
   return types.map((type) => ({ type, prefix: name, where }));
 }
 
-// Returns a page of names, the queries for the next page in `more`, and the first problem.
-async function find(base, queries, token) {
+// Returns a page of names, the queries for the next page in `more`, and the first problem. `limit`
+// is for each query. `count` is wrong without `counts`, which may take a look at all actors.
+export async function findActors(base, queries, token, { limit, counts = false }) {
   const one = async ({ type, ...query }) => {
     const path = `/actors/${encodeURIComponent(type)}?${new URLSearchParams(query)}`;
     const get = (rest) =>
       ask(base, path + rest, token, QUERY_LIMIT_MS).catch(() => ({
         problem: "The node does not answer.",
       }));
-    const page = await get(`&limit=${MATCHES_MAX}`);
+    const page = await get(`&limit=${limit}`);
     if (!page.actors) return page;
     const more = page.next ? [{ type, ...query, after: page.next }] : [];
     const names = page.actors.map(({ actor }) => actor);
-    const counts = page.next || query.after;
-    return { names, more, count: counts ? (await get("&count")).count : names.length };
+    const asksAgain = counts && (page.next || query.after);
+    return { names, more, count: asksAgain ? (await get("&count")).count : names.length };
   };
   const answers = await Promise.all(queries.map(one));
   const told = answers.filter((answer) => answer.names);
@@ -127,7 +128,7 @@ export function ActorSearch({ base, types, actor, setActor, onShard }) {
     if (text === "" || text === actor) return undefined;
     let ended = false;
     const timer = setTimeout(async () => {
-      const answer = await find(base, queriesOf(text, types), token);
+      const answer = await findActors(base, queriesOf(text, types), token, MATCHES);
       if (!ended) setMatches(answer);
     }, TYPING_PAUSE_MS);
     return () => {
@@ -137,7 +138,7 @@ export function ActorSearch({ base, types, actor, setActor, onShard }) {
   }, [text, actor, token]);
 
   const showMore = async () => {
-    const page = await find(base, matches.more, token);
+    const page = await findActors(base, matches.more, token, MATCHES);
     setMatches((now) => (now === matches ? { ...page, count: matches.count } : now));
   };
   const submit = (event) => {

@@ -5,6 +5,7 @@ import { html, render, useEffect, useState } from "./htm-preact.js";
 import { Chart, Shards } from "./pictures.js";
 import { TopActors } from "./top_actors.js";
 import { count, duration, milliseconds, percent, plural, rate, timeOfDay } from "./words.js";
+import { Workflows } from "./workflows.js";
 
 const SAMPLES_MAX = 600; // Five minutes.
 const FRESH_MS = 15_000; // How long a shard that a node has taken over is shown as new.
@@ -383,6 +384,7 @@ function Page() {
         <h2>What moves, and why</h2>
         <${Moves} status=${status} />
       </section>
+      <${Workflows} base=${base} hosted=${JSON.stringify([types, status.nodes_up])} />
       <section class="panel types">
         <h2>Actor types</h2>
         <${Types} types=${calls.types} hosted=${status.types} />

@@ -50,7 +50,9 @@ HttpPages::Kind DashboardPages::KindOf(const HttpRequest& request) const {
 
 bool DashboardPages::AllowsScript(const HttpRequest& request) {
   const Kind kind = KindOf(request);
-  return kind == Kind::kFile || (kind == Kind::kData && IsNode(request.origin));
+  const bool reads = kind == Kind::kData || HasPath(request, "/actors/TYPE/KEY/listWorkflows") ||
+                     HasPath(request, "/actors/TYPE/KEY/describeWorkflow");
+  return kind == Kind::kFile || (reads && IsNode(request.origin));
 }
 
 bool DashboardPages::Has(const HttpRequest& request) const {
@@ -60,6 +62,7 @@ bool DashboardPages::Has(const HttpRequest& request) const {
 kj::Promise<HttpReply> DashboardPages::Show(const HttpRequest& request, const Identify& identify) {
   const auto& path = request.path;
   if (path.empty() || path[0] == "dashboard") return ShowFile(request);
+  if (HasPath(request, "/cluster/workflows")) return ShowTypesWithWorkflows();
   if (path[0] == "cluster") return ShowStatus();
   return ShowState(request, identify);
 }
@@ -115,6 +118,25 @@ kj::Promise<HttpReply> DashboardPages::ShowStatus() {
       .timeoutAfter(ToKj(kStatusLimit), known.Next())
       .then([&known] { return HttpReply{.body = known.Status()}; })
       .attach(kj::mv(reader));
+}
+
+// The page asks only for the workflows of these types, because a query costs time for each actor.
+kj::Promise<HttpReply> DashboardPages::ShowTypesWithWorkflows() {
+  const SharedMap map = pages_.map();
+  if (map == nullptr) return NoMapYet();
+  kj::Vector<kj::Promise<JsonCalls::SharedSchema>> asked;
+  for (const HostedType& type : map->types) {
+    // Leaves out the types that no running node hosts.
+    asked.add(calls_.SchemaOf(type.id).catch_([](auto&&) { return JsonCalls::SharedSchema(); }));
+  }
+  return kj::joinPromises(asked.releaseAsArray())
+      .then([](kj::Array<JsonCalls::SharedSchema>&& all) {
+        std::vector<std::string> types;
+        for (const auto& schema : all) {
+          if (schema != nullptr && schema->Find("listWorkflows")) types.push_back(schema->name());
+        }
+        return HttpReply{.body = Json::Object({{"types", types}}).text()};
+      });
 }
 
 kj::Promise<HttpReply> DashboardPages::ShowState(const HttpRequest& request,

@@ -1,9 +1,10 @@
 // DashboardPages: the web page at `/` that shows the cluster, and the data that the page reads.
 //
-//   GET /                  the page; its other files are under /dashboard/
-//   GET /cluster           the status of the cluster, as JSON
-//   GET /cluster/events    the same as server-sent events, about twice per second
-//   GET /actors/TYPE/KEY   the state of an actor, if the caller may see it
+//   GET /                    the page; its other files are under /dashboard/
+//   GET /cluster             the status of the cluster, as JSON
+//   GET /cluster/events      the same as server-sent events, about twice per second
+//   GET /cluster/workflows   the names of the types that have workflows
+//   GET /actors/TYPE/KEY     the state of an actor, if the caller may see it
 //
 // For one event loop only.
 #pragma once
@@ -30,6 +31,7 @@ inline constexpr HttpRoute<HttpPages::Kind> kDashboardRoutes[] = {
     {HttpPages::Kind::kFile, "GET, HEAD", "/dashboard/FILE"},
     {HttpPages::Kind::kData, "GET, HEAD", "/cluster"},
     {HttpPages::Kind::kData, "GET, HEAD", "/cluster/events"},
+    {HttpPages::Kind::kData, "GET, HEAD", "/cluster/workflows"},
     {HttpPages::Kind::kData, "GET, HEAD", "/actors/TYPE/KEY"},
 };
 
@@ -51,11 +53,13 @@ class DashboardPages final : public HttpPages {
   }
   absl::StatusOr<std::unique_ptr<Events>> OpenEvents(const std::string& address) override;
   const char* paths() const override {
-    return ", /actors/TYPE/KEY, /cluster, /cluster/events or / for the dashboard";
+    return ", /actors/TYPE/KEY, /cluster, /cluster/events, /cluster/workflows or / for the "
+           "dashboard";
   }
 
   HttpReply ShowFile(const HttpRequest& request);
   kj::Promise<HttpReply> ShowStatus();
+  kj::Promise<HttpReply> ShowTypesWithWorkflows();
   kj::Promise<HttpReply> ShowState(const HttpRequest& request, const Identify& identify);
 
   // Returns true if `origin`, such as "http://10.0.0.1:7100", is the address of a node of the

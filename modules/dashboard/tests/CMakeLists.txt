@@ -6,7 +6,8 @@ find_path(TROUPE_playwright playwright-core/package.json
 if(TROUPE_node AND TROUPE_chromium AND TROUPE_playwright)
   set(pictures ${PROJECT_BINARY_DIR}/screenshots)
   file(MAKE_DIRECTORY ${pictures})
-  add_custom_target(dashboard_test ALL DEPENDS clients_nodes)
+  add_custom_target(dashboard_test ALL)
+  add_dependencies(dashboard_test clients_nodes troupe-trips)
   troupe_add_test(dashboard_test TIMEOUT 360
     COMMAND ${TROUPE_node} --test ${CMAKE_CURRENT_SOURCE_DIR}/dashboard.test.mjs)
   set(environment NODE_BIN=${PROJECT_BINARY_DIR}/bin NODE_PATH=${TROUPE_playwright}

@@ -5,6 +5,7 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout } from "node:timers/promises";
+import { Client } from "../../clients/javascript/index.js";
 import { Cluster } from "../../clients/javascript/test/cluster.js";
 
 const { chromium } = createRequire(import.meta.url)("playwright-core");
@@ -35,6 +36,15 @@ function callActors(t, urls) {
   for (let i = 0; i < 12; ++i) call(urls[i % urls.length], `guest${i}`);
 }
 
+async function launch(t) {
+  const browser = await chromium.launch({
+    executablePath: CHROMIUM,
+    args: ["--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage"],
+  });
+  t.after(() => browser.close());
+  return browser;
+}
+
 const sees = (page, text) => page.locator("h1", { hasText: text }).waitFor();
 const picture = (page, name) =>
   page.screenshot({ path: join(SCREENSHOTS, `${name}.png`), fullPage: true });
@@ -61,11 +71,7 @@ async function timeUntilSeen(page, action, text) {
 test("the dashboard", { timeout: 180_000 * SLOWDOWN }, async (parent) => {
   const cluster = await Cluster.start(parent, "troupe-hello");
   callActors(parent, cluster.urls);
-  const browser = await chromium.launch({
-    executablePath: CHROMIUM,
-    args: ["--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage"],
-  });
-  parent.after(() => browser.close());
+  const browser = await launch(parent);
 
   async function openPage(t, options = {}) {
     const page = await browser.newPage({ viewport: { width: 1280, height: 900 }, ...options });
@@ -205,4 +211,47 @@ test("the dashboard", { timeout: 180_000 * SLOWDOWN }, async (parent) => {
       assert.deepEqual(page.problems, []);
     },
   );
+});
+
+test("workflows are listed by state, and shown as timelines", { timeout: 120_000 * SLOWDOWN }, async (t) => {
+  const cluster = await Cluster.start(t, "troupe-trips", { nodes: 1 });
+  const trip = (key) => new Client(cluster.urls).actor("Trip", key);
+  await trip("josé/1").book({ id: "long", nights: 250 });
+  await trip("kim").book({ id: "wrong" });
+  for (let i = 10; i < 22; ++i) await trip(`many${i}`).book({ id: "1" });
+
+  const page = await (await launch(t)).newPage({ viewport: { width: 1280, height: 900 } });
+  page.setDefaultTimeout(20_000 * SLOWDOWN);
+  const problems = [];
+  page.on("pageerror", (error) => problems.push(error.message));
+  await page.goto(cluster.urls[0]);
+  const press = (name) => page.locator(".workflows").getByRole("button", { name }).first().click();
+  const shows = (where, hasText) => page.locator(where, { hasText }).first().waitFor();
+
+  await press(/^running$/);
+  await press(/^Next page$/);
+  await press(/many21 1/);
+  await shows(".steps .done", "reserve");
+  await shows(".steps .open", /decide.*until/s);
+  await trip("many21").cancelWorkflow({ id: "1" }); // The page updates the timeline by itself.
+  await shows("#workflow .flow-state", /^\s*cancelled/);
+  await shows(".steps li", "cancellation");
+  await shows(".steps .done", /release.*compensation/s);
+  await picture(page, "workflows");
+
+  await press(/^running$/);
+  await press(/long/);
+  await shows(".steps .open", "decide"); // A long history begins at its end.
+  assert.equal(await page.locator(".steps li").count(), 100);
+  await press(/^15\d earlier steps$/);
+  await press(/^5\d earlier steps$/);
+  await shows(".steps .done", "reserve");
+
+  await press(/^stuck$/);
+  await press(/kim wrong/);
+  assert.equal(await page.locator("#workflows li").count(), 1);
+  await shows("#workflow", /stuck.*within a step/s);
+  await press(/^failed$/);
+  await shows("#workflows", "No workflow fits");
+  assert.deepEqual(problems, []);
 });

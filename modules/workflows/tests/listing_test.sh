@@ -1,0 +1,51 @@
+#!/usr/bin/env bash
+# listing_test.sh TROUPE NODE: `troupe actors workflows` lists workflows by their status, also after
+# a kill of their node, and activates only the actors that it shows.
+set -euo pipefail
+
+command=$1 program=$2
+source "$(dirname "${BASH_SOURCE[0]}")/../../../tests/work_directory.sh"
+node=127.0.0.1:$((29300 + $$ % 300))
+declare -A pids
+trap 'echo "line $LINENO has failed" >&2; tail -n 20 "$work"/*.log >&2' ERR
+
+start() {
+  "$program" --name n1 --listen "$node" --data-dir "$work/data" >"$work/$1.log" 2>&1 &
+  pids[n1]=$!
+  until_true grep -qs ' ready ' "$work/$1.log"
+}
+until_true() { for _ in {1..600}; do "$@" && return; sleep 0.05; done; return 1; }
+troupe() { "$command" "$@" --nodes "$node"; }
+# lists 'ACTOR ID ...' ARGUMENT...
+lists() { [[ $(troupe actors workflows "${@:2}" | cut -d ' ' -f 1,2 | xargs) == "$1" ]]; }
+refuses() { [[ $(troupe actors workflows "${@:2}" 2>&1) =~ "$1" ]] && ! troupe actors workflows "${@:2}" 2>/dev/null; }
+all_wait() { [[ $(troupe actors workflows | grep -c 'running waits for signal') == 3 ]]; }
+active() { troupe status --json | grep -o '"actors":[0-9]*' | head -n 1 | cut -d : -f 2; }
+
+start first
+for who in ann bob cy dan; do troupe call Trip/$who book '{"id": "1"}'; done
+troupe call Trip/ann book '{"id": "2"}'
+troupe call Trip/bob decide '{"id": "1", "approved": false}'
+troupe call Trip/ann decide '{"id": "2", "approved": true}'
+until_true lists 'Trip/bob 1' --status failed
+until_true lists 'Trip/ann 2' --status completed
+until_true all_wait
+
+kill -9 "${pids[n1]}"
+wait "${pids[n1]}" 2>/dev/null || true
+start second
+[[ $(troupe actors count Trip --where '$workflows contains running') == 3 ]]
+lists '' --status stuck
+lists 'Trip/bob 1' --status failed
+[[ $(active) == 1 ]]
+lists 'Trip/ann 1 Trip/cy 1 Trip/dan 1' --status running
+lists 'Trip/ann 1 Trip/ann 2 Trip/bob 1' Trip --limit 3
+lists 'Trip/cy 1' Trip/c
+
+troupe call Trip/dan book '{"id": "wrong"}'
+until_true lists 'Trip/dan wrong' --status stuck
+troupe compensate Trip/dan wrong
+until_true lists 'Trip/dan wrong' --status cancelled
+[[ $(troupe actors count Trip --where '$workflows contains stuck') == 0 ]]
+refuses 'type Hotel has no workflows' Hotel
+refuses 'completed, failed, cancelled, got "late"' --status late
