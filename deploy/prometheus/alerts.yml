@@ -82,6 +82,19 @@ groups:
         annotations:
           summary: "{{ $value }} workflows of {{ $labels.instance }} are stuck: `troupe status` names one"
 
+      # An error that the workflow's method declares, such as a rejection, has another outcome.
+      - alert: TroupeWorkflowsFail
+        expr: sum by(cluster, type, method) (increase(troupe_workflows_ended_total{outcome="failed"}[15m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Workflows of {{ $labels.type }} {{ $labels.method }} have failed in cluster {{ $labels.cluster }}: see `troupe actors workflows {{ $labels.type }}`"
+
+      - alert: TroupeCompensationsFail
+        expr: sum by(cluster, type, method) (increase(troupe_workflow_compensations_failed_total[15m])) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "Workflows of {{ $labels.type }} {{ $labels.method }} could not undo their steps in cluster {{ $labels.cluster }}: see `troupe dead-letters`"
+
       - alert: TroupeRunsPaused
         expr: troupe_runs_paused > 0
         labels: { severity: critical }

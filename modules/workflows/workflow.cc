@@ -51,10 +51,21 @@ Attempted JudgeStep(const WebRequest& sent, const WebAnswer& answer, Earlier ear
                                                                     : Effect::kNone};
 }
 
+// A client has chosen the text, and a malformed header would make the request fail.
+void AddTrace(const CallMetadata& of_start, WebHeaders& headers) {
+  constexpr size_t kTraceparentBytes = 55;
+  const std::string_view trace = of_start.Find(kTraceparent);
+  if (trace.size() == kTraceparentBytes &&
+      trace.find_first_not_of("0123456789abcdef-") == trace.npos &&
+      FindHeader(headers, kTraceparent).empty())
+    headers.emplace_back(kTraceparent, trace);
+}
+
 kj::Promise<std::string> Send(workflows::Steps& steps, WebRequest request, RetryPolicy policy,
                               Judge judge) {
   if (!request.may_retry) policy.attempts_max = 1;
   request.may_retry = false;
+  AddTrace(steps.metadata(), request.headers);
   // Hosts and headers are settings, which may change while a workflow waits.
   const std::string what = absl::StrCat(
       request.method, " ", request.url.substr(StartOfPath(request.url)), " ", request.body);

@@ -31,6 +31,7 @@
 #include <vector>
 
 #include "troupe/actors/actor.h"
+#include "troupe/actors/checks_rows.h"
 #include "troupe/actors/module.h"
 #include "troupe/actors/names/workflow_ids.h"
 #include "troupe/fetch/web_request.h"
@@ -294,8 +295,11 @@ class Workflow {
   // True once the workflow should soon continue as its successor.
   bool HistoryIsLong() const { return steps_.HistoryIsLong(); }
 
-  // Returns false for a workflow that has passed this place in a program without this call. Put the
-  // new steps under `if (flow.Patched("name of the change"))`, and the old ones under `else`.
+  // A marker, by which code can change while workflows wait (docs/guide/updates.md). Put the new
+  // steps under `if (flow.Patched("name of the change"))`, and the old ones under `else`. A
+  // workflow always gets the same answer for one name. It is true, unless the workflow had passed
+  // the first such call in a build without it. Then it is the answer that fits the workflow's
+  // history.
   bool Patched(std::string_view change) { return steps_.Patched(change); }
 
  protected:
@@ -390,7 +394,7 @@ void SignalWorkflow(ActorContext& context, const std::string& id, const Signal& 
                        workflows::kInfoOf<Signal>.name, recorded::EncodeMessage(signal));
 }
 
-class Workflows final : public Module {
+class Workflows final : public Module, public ChecksRows {
  public:
   static constexpr TableId kTable = kWorkflowsTable;
 
@@ -404,6 +408,7 @@ class Workflows final : public Module {
   std::vector<Label> labels() const override;
   void AddMethods(FrameworkMethods& methods) const override;
   std::unique_ptr<NodeExtension> Extend(NodeSelf& node) const override;
+  void CheckRows(CheckedActor& actor) const override;
 
  private:
   const absl::Duration kept_;

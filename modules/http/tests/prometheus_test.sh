@@ -35,6 +35,19 @@ tests:
         exp_samples:
           - {labels: '{alertname="TroupeBackupOld", cluster="shop"}', value: 1}
           - {labels: '{alertname="TroupeBackupMissing", cluster="new"}', value: 1}
+  # One workflow that fails is enough, but no number of those that end as they have declared.
+  - interval: 5m
+    input_series:
+      - {series: 'troupe_workflows_ended_total{type="A", outcome="failed"}', values: 0 0 1+0x9}
+      - {series: 'troupe_workflows_ended_total{type="B", outcome="declared_error"}', values: 0+9x11}
+      - {series: 'troupe_workflow_compensations_failed_total{type="C"}', values: 0 0 1+0x9}
+    promql_expr_test:
+      - eval_time: 10m
+        expr: count by(alertname, type) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="TroupeWorkflowsFail", type="A"}', value: 1}
+          - {labels: '{alertname="TroupeCompensationsFail", type="C"}', value: 1}
+      - {eval_time: 40m, expr: 'ALERTS{alertstate="firing"}', exp_samples: []}
 END
 promtool test rules "$folder/backups.yml"
 sed -e "s/\"10.0.0.1:7100\".*\]/$(printf '"127.0.0.1:%s", ' "${ports[@]}")]/" -e 's/15s/1s/' \

@@ -33,7 +33,7 @@ Row FindRow(const std::map<uint64_t, Row>& rows, uint64_t id) {
 
 }  // namespace
 
-ActorChecks::ActorChecks(UvMachine& machine, const BackupOnDisk& backup, const Registry& registry,
+ActorChecks::ActorChecks(UvMachine& machine, const BackupOnDisk& backup, Registry& registry,
                          const TypeComparison& types, CheckReport& report)
     : machine_(machine),
       backup_(backup),
@@ -156,8 +156,8 @@ void ActorChecks::Check(std::string_view kind, std::string_view item,
     check();
   });
   using enum CheckReport::Verdict;
-  const bool refused = actor_->TakeRefusal();
-  KJ_IF_MAYBE (error, failure) return report_.End(refused ? kNotChecked : kProblem, Words(*error));
+  KJ_IF_MAYBE (error, failure)
+    return report_.End(ErrorCodeOf(*error) == kNeedsNode ? kNotChecked : kProblem, Words(*error));
   report_.End(kFits);
 }
 

@@ -20,7 +20,7 @@ namespace troupe {
 class ActorChecks final : private CheckedActor {
  public:
   // The references outlive this object.
-  ActorChecks(UvMachine& machine, const BackupOnDisk& backup, const Registry& registry,
+  ActorChecks(UvMachine& machine, const BackupOnDisk& backup, Registry& registry,
               const TypeComparison& types, CheckReport& report);
 
   // Checks the items after the last one that the report has. Throws FAILED if the backup is
@@ -54,7 +54,7 @@ class ActorChecks final : private CheckedActor {
 
   UvMachine& machine_;
   const BackupOnDisk& backup_;
-  const Registry& registry_;
+  Registry& registry_;
   const TypeComparison& types_;
   CheckReport& report_;
   ClusterState names_;                // Has only the types.

@@ -127,7 +127,7 @@ bool BuildFitsBackup(const Settings& settings, Registry& registry) {
     Throw(
         Failed("this build hosts none of the backup's types, which are " + ListTypes(info.types)));
   if (!types.of_other_roles.empty())
-    std::cout << "not checked: " << ListTypes(types.of_other_roles)
+    std::cout << "left to other programs: " << ListTypes(types.of_other_roles)
               << ": this build has other roles" << std::endl;
   const bool complete = RunInChildren(
       [&](UvMachine& machine) { ActorChecks(machine, backup, registry, types, report).Run(); },
@@ -136,6 +136,8 @@ bool BuildFitsBackup(const Settings& settings, Registry& registry) {
   if (!complete)
     std::cout << "stopped after " << kLostChildrenMax << " crashes or hangs" << std::endl;
   const uint64_t problems = report.problems();
+  if (problems == 0 && report.not_checked() > 0)
+    Throw(Failed("some of its actors need a running node: see the lines with \"not checked\""));
   if (problems == 0) {
     std::cout << "this build fits the backup" << std::endl;
   } else {

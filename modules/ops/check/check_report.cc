@@ -129,6 +129,12 @@ std::optional<std::string> CheckReport::finished() const {
 
 uint64_t CheckReport::problems() const { return shared_->problems; }
 
+uint64_t CheckReport::not_checked() const {
+  uint64_t count = 0;
+  for (uint32_t i = 0; i < shared_->group_count; ++i) count += shared_->groups.at(i).not_checked;
+  return count;
+}
+
 void CheckReport::PrintGroups() const {
   std::vector<std::string> lines;
   for (uint32_t i = 0; i < shared_->group_count; ++i) {

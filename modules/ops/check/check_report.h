@@ -51,6 +51,7 @@ class CheckReport {
   void Finish(std::string_view error);
   std::optional<std::string> finished() const;
   uint64_t problems() const;
+  uint64_t not_checked() const;
   void PrintGroups() const;
 
  private:

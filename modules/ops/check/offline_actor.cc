@@ -8,26 +8,21 @@ namespace troupe {
 namespace {
 
 kj::Exception NeedsNode(std::string_view called) {
-  return Failed(absl::StrCat("it uses ", std::string(called), ", which needs a running node"));
+  return Failed(absl::StrCat("it uses ", std::string(called), ", which needs a running node"),
+                kNeedsNode);
 }
 
 }  // namespace
 
 class OfflineActor::RefusingOrigin final : public CallOrigin {
  public:
-  explicit RefusingOrigin(std::shared_ptr<bool> refused) : refused_(std::move(refused)) {}
-
   kj::Promise<Payload> Call(const ActorId&, uint64_t, uint16_t, Payload,
                             const SendOptions&) override {
-    *refused_ = true;
     return NeedsNode("a call");
   }
-
- private:
-  const std::shared_ptr<bool> refused_;
 };
 
-OfflineActor::OfflineActor(Host& host, const Registry& registry, const ActorType& type, ActorId id,
+OfflineActor::OfflineActor(Host& host, Registry& registry, const ActorType& type, ActorId id,
                            absl::Time now, ActorRows::Stored rows)
     : host_(host),
       registry_(registry),
@@ -42,7 +37,7 @@ kj::Own<ActorBase> OfflineActor::MakeObject() {
   return object;
 }
 
-kj::Own<CallOrigin> OfflineActor::Origin() { return kj::refcounted<RefusingOrigin>(refused_); }
+kj::Own<CallOrigin> OfflineActor::Origin() { return kj::refcounted<RefusingOrigin>(); }
 
 std::string OfflineActor::Name() const { return absl::StrCat(type_.name, "/", Printable(id_.key)); }
 
@@ -50,10 +45,15 @@ std::string OfflineActor::KeyBeside(std::string_view name) const {
   return troupe::KeyBeside(id_, name);
 }
 
-void OfflineActor::Refuse(std::string_view called) const {
-  *refused_ = true;
-  Throw(NeedsNode(called));
+// The functions of Provide() may connect to a database or the like, so they run only if code that
+// is checked needs the result of one.
+void* OfflineActor::FindProvided(ProvidedType wanted) const {
+  if (type_.provided->Mentions(wanted) && !type_.provided->WhyMissing(wanted).empty())
+    registry_.MakeProvided();
+  return type_.provided->Find(wanted);
 }
+
+void OfflineActor::Refuse(std::string_view called) const { Throw(NeedsNode(called)); }
 
 // This is no refusal, because a node throws it, too: Load() does not run in a turn.
 void OfflineActor::Require(Turn, std::string_view called) const {

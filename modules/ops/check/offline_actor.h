@@ -20,18 +20,18 @@
 
 namespace troupe {
 
+// The code of what an OfflineActor refuses. Such an error is no fault of the build.
+inline constexpr ErrorCode kNeedsNode{260};
+
 class OfflineActor final : private ModuleContext, public ActorAccess {
  public:
   // The references outlive this object. `now` is the time of the backup.
-  OfflineActor(Host& host, const Registry& registry, const ActorType& type, ActorId id,
-               absl::Time now, ActorRows::Stored rows);
+  OfflineActor(Host& host, Registry& registry, const ActorType& type, ActorId id, absl::Time now,
+               ActorRows::Stored rows);
 
   kj::Own<ActorBase> MakeObject();  // Without its state. Destroy it before this object.
   kj::Own<CallOrigin> Origin() override;
   ActorPart* FindPart(TableId table);  // Null if the module's part needs a node.
-  // Returns true if something was refused since the last call. An error is then no fault of the
-  // build.
-  bool TakeRefusal() { return std::exchange(*refused_, false); }
 
   const ActorId& id() const override { return id_; }
   const ActorType& type() const override { return type_; }
@@ -48,13 +48,13 @@ class OfflineActor final : private ModuleContext, public ActorAccess {
   absl::Time Now() const override { return now_; }
   uint64_t Random() const override { return host_.random().Next(); }
   const Log& log() const override { return host_.log(); }
-  void* FindProvided(ProvidedType wanted) const override { return type_.provided->Find(wanted); }
+  void* FindProvided(ProvidedType wanted) const override;
   NodeParts node() override { return {host_, nullptr}; }
   ActorAccess& Access(std::string_view) override { return *this; }
   kj::Own<CallOrigin> OneWayOrigin() override { return Origin(); }
   Task<void> Sleep(absl::Duration) const override { Refuse("Sleep()"); }
-  void Deactivate() override { Refuse("Deactivate()"); }
-  void Erase() override { Refuse("Erase()"); }
+  void Deactivate() override { Require(Turn::kChanging, "Deactivate()"); }
+  void Erase() override { Require(Turn::kChanging, "Erase()"); }
   kj::Own<CallScope> BeginScope(std::string_view called) override { Refuse(called); }
   std::optional<Id128> TakeEffectId(const std::string&) override { Refuse("a request"); }
   Effect BeginEffect(std::string_view called) override { Refuse(called); }
@@ -79,13 +79,12 @@ class OfflineActor final : private ModuleContext, public ActorAccess {
   void StartTurn(PartTurn) override { Refuse("StartTurn()"); }
 
   Host& host_;
-  const Registry& registry_;
+  Registry& registry_;
   const ActorType& type_;
   const ActorId id_;
   const absl::Time now_;
   ActorRows rows_;
   std::map<TableId, std::unique_ptr<ActorPart>> parts_;
-  const std::shared_ptr<bool> refused_ = std::make_shared<bool>();  // A ref may outlive the actor.
 };
 
 }  // namespace troupe

@@ -32,6 +32,16 @@ bool HoldsUpSection(const Step& step) {
   return step.kind == Kind::CALL || step.kind == Kind::EFFECT || step.kind == Kind::CANCEL_CHILD;
 }
 
+// A call or a request is all in its step, but a lambda exists only if the replay has come by it.
+bool LacksCode(const Undo& undo) {
+  return (undo.kind == Undo::Kind::kStep || undo.kind == Undo::Kind::kFunction) && !undo.run;
+}
+
+std::string SayCodeIsGone(const Undo& undo) {
+  return absl::StrCat("its code no longer gets to the ", undo.name,
+                      ": run the earlier code, or use Patched()");
+}
+
 Log SilentLog() {
   struct Silence final : LogSink {
     bool Wants(LogLevel) const override { return false; }
@@ -53,8 +63,8 @@ kj::Exception ErrorForWaiters(const kj::Exception& error, Status status) {
 
 }  // namespace
 
-Execution::Execution(Owner& owner, Histories& histories, std::string id, uint32_t alone)
-    : owner_(owner), histories_(histories), id_(std::move(id)), alone_(alone) {}
+Execution::Execution(Owner& owner, Histories& histories, std::string id, Lessons lessons)
+    : owner_(owner), histories_(histories), id_(std::move(id)), lessons_(std::move(lessons)) {}
 
 Execution::~Execution() noexcept {
   *self_ = nullptr;
@@ -90,6 +100,13 @@ Task<void> Execution::Run(ActorBase& object, Goal goal) {
       }
     }
     if (goal == Goal::kAdvance && !abort_ && !record_.ended()) Store();
+    // Without this, a replay would pass code that only its later compensations show to be unfit.
+    if (goal == Goal::kReplay && !record_.forced) {
+      for (const auto& [number, noted] : noted_) {
+        if (!abort_ && EffectUndoneBy(noted) != Effect::kNone && LacksCode(noted.undo))
+          Abort(Failed(SayCodeIsGone(noted.undo)));
+      }
+    }
   } catch (...) {
     Abort(internal::CaughtException());
   }
@@ -137,6 +154,7 @@ void Execution::Hear(Input input) {
   switch (input.kind) {
     case Input::Kind::kStart:
       owner_.SetMetadata(metadata_ = DecodeEntries(input.name));
+      markers_ = Markers(record_.markers, lessons_.guess);
       if (phase_ == Phase::kRuns) BeginFunction(input.value);
       return;
     case Input::Kind::kValue:
@@ -367,25 +385,22 @@ void Execution::BeginFunction(const std::string& params) {
 void Execution::BeginCompensation() {
   while (!noted_.empty()) {
     Noted noted = std::move(noted_.extract(std::prev(noted_.end())).mapped());
-    const Effect effect = noted.step == kNoStep            ? Effect::kTaken
-                          : noted.step < effect_of_.size() ? effect_of_[noted.step]
-                                                           : Effect::kUnknown;
+    const Effect effect = EffectUndoneBy(noted);
     if (effect == Effect::kNone) continue;
     compensation_ = noted.undo.name;
     unseen_errors_.clear();
     // Of a compensation that has ended, a replay needs only the outcome.
     phase_ = sections_ < record_.sections ? Phase::kSkips : Phase::kRuns;
     if (phase_ == Phase::kSkips) return;
-    const bool needs_code =
-        noted.undo.kind == Undo::Kind::kStep || noted.undo.kind == Undo::Kind::kFunction;
-    if (needs_code && !noted.undo.run) {
-      diverged_ = !may_abandon();
-      return Reprove(absl::StrCat("its code no longer gets to the ", compensation_,
-                                  ": run the earlier code, or use Patched()"));
-    }
+    if (LacksCode(noted.undo)) return Reprove(SayCodeIsGone(noted.undo));
     return BeginCode([&] { return Compensate(*this, std::move(noted.undo), effect); });
   }
   phase_ = Phase::kEnded;
+}
+
+Effect Execution::EffectUndoneBy(const Noted& noted) const {
+  if (noted.step == kNoStep) return Effect::kTaken;
+  return noted.step < effect_of_.size() ? effect_of_[noted.step] : Effect::kUnknown;
 }
 
 void Execution::BeginCode(kj::FunctionParam<Task<void>()> code) {
@@ -519,7 +534,9 @@ void Execution::Reprove(std::string_view mistake) {
 void Execution::Diverge(const std::string& instead) {
   const std::string before =
       steps_ < record_.steps ? histories_.ReadStep(id_, steps_).name : "nothing yet";
-  diverged_ = !may_abandon();
+  if (stopped_) return;
+  next_guess_ = markers_.OnDivergence(steps_);
+  if (next_guess_) return Abort(Overloaded("it is replayed with other answers of Patched()"));
   Reprove(absl::StrCat(
       "its code differs from its history: step ", steps_, " was ", before, ", and is now ",
       before == instead ? "that with other arguments or at another moment" : instead,
@@ -582,7 +599,17 @@ bool Execution::HistoryIsLong() const {
 }
 
 bool Execution::Patched(std::string_view change) {
-  return patches_.try_emplace(std::string(change), !replays()).first->second;
+  using enum Markers::Asked;
+  std::optional<bool> answer;
+  if (!runs_own_code()) {
+    Abort(Failed("it uses its Workflow within a step, which a replay skips"));
+  } else if (change.size() > kWorkflowNameBytesMax ||
+             !(answer = markers_.Answer(change, replays() ? kInReplay : kInNewWork))) {
+    Reprove(absl::StrCat("expected at most ", kMarkersMax,
+                         " different names in Patched(), of up to ", kWorkflowNameBytesMax,
+                         " bytes: give each change one fixed name"));
+  }
+  return answer.value_or(false);
 }
 
 // Returns the step as the history has it, or adds it. Returns nothing if the code must stop.
@@ -598,6 +625,7 @@ std::optional<Execution::Taken> Execution::Take(Step step) {
       Step known = histories_.ReadStep(id_, steps_);
       if (step.Repeats(known)) return Taken{steps_++, std::move(known), false};
     }
+    if (step.kind == Kind::END && error_) step.name += ", by the error: " + Words(*error_);
     Diverge(step.name.substr(0, kWorkflowNameBytesMax));
     return std::nullopt;
   }
@@ -613,7 +641,7 @@ std::optional<Execution::Taken> Execution::Take(Step step) {
                          kWorkflowBytesMax >> 20, " MiB: let it ContinueAs() its successor"));
     return std::nullopt;
   }
-  if (has_changes_ && steps_ == alone_) {
+  if (has_changes_ && steps_ == lessons_.alone) {
     Stop();
     return std::nullopt;
   }
@@ -908,6 +936,7 @@ void Execution::NameSuccessor(uint64_t interface_id, uint16_t method_id, const P
 void Execution::Store() {
   static const uint64_t build = ProgramBuild();
   if (record_.build == 0) record_.build = build;
+  record_.markers = markers_.Encode();
   const bool has_ended = phase_ == Phase::kEnded;
   // The history of a workflow that has completed is only needed to find its unread signals.
   if (!has_ended || failure_ || record_.signals > 0) StoreSteps();

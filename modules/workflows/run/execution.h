@@ -22,6 +22,7 @@
 #include "troupe/runtime/deferred.h"
 #include "troupe/workflows/run/effects.h"
 #include "troupe/workflows/run/history.h"
+#include "troupe/workflows/run/markers.h"
 #include "troupe/workflows/run/step_node.h"
 
 namespace troupe::workflows {
@@ -72,8 +73,13 @@ class Execution final : private Steps, private StepNode::Listener {
     ~Owner() = default;
   };
 
-  // The step `alone` has thrown before, so it runs only as the first change of a turn (W2).
-  Execution(Owner& owner, Histories& histories, std::string id, uint32_t alone = kNoStep);
+  // What the turns that were undone have found out.
+  struct Lessons {
+    uint32_t alone =
+        kNoStep;  // This step has thrown, so it runs only as a turn's first change (W2).
+    MarkerGuess guess = {};
+  };
+  Execution(Owner& owner, Histories& histories, std::string id, Lessons lessons);
   ~Execution() noexcept;
   KJ_DISALLOW_COPY(Execution);
 
@@ -84,7 +90,10 @@ class Execution final : private Steps, private StepNode::Listener {
 
   // Why the workflow cannot go on, if it cannot. The turn of Advance() must then be undone.
   const std::optional<kj::Exception>& abort() const { return abort_; }
-  bool diverged() const { return diverged_; }  // The reason is code that differs from the history.
+  // Set if the reason may be a wrong answer of Patched(). Replay it again with this guess.
+  const std::optional<MarkerGuess>& next_guess() const { return next_guess_; }
+  const Lessons& lessons() const { return lessons_; }
+  const Markers& markers() const { return markers_; }
   struct Thrown {
     uint32_t number;
     Step step;
@@ -160,6 +169,7 @@ class Execution final : private Steps, private StepNode::Listener {
   bool Proceed(bool has_heard_input);
   void BeginFunction(const std::string& params);
   void BeginCompensation();
+  Effect EffectUndoneBy(const Noted& noted) const;
   void BeginCode(kj::FunctionParam<Task<void>()> code);
   void OnReturned();
   void Interrupt();
@@ -241,7 +251,7 @@ class Execution final : private Steps, private StepNode::Listener {
   uint16_t sections_ = 0;       // The closed ones.
   uint32_t section_began_ = 0;  // The number of the first step after them.
   Phase phase_ = Phase::kRuns;
-  std::map<std::string, bool, std::less<>> patches_;
+  Markers markers_;
 
   // ---- The running turn
   ActorBase* object_ = nullptr;  // Null between turns.
@@ -251,11 +261,11 @@ class Execution final : private Steps, private StepNode::Listener {
   std::map<uint32_t, Step> changed_;  // The new steps, and the waits that have ended.
   size_t new_bytes_ = 0;
   bool has_changes_ = false;
-  const uint32_t alone_;
+  const Lessons lessons_;
   std::optional<Thrown> thrown_;
   bool stopped_ = false;  // The code is thrown away where it is, and so is this object.
   std::optional<kj::Exception> abort_;
-  bool diverged_ = false;
+  std::optional<MarkerGuess> next_guess_;
 
   // ---- Open steps. The maps after the first one are indexes, so that no input scans them all.
   std::map<uint32_t, Open> open_;

@@ -102,7 +102,7 @@ void WorkflowPart::OnErase() {
     }
   });
   executions_.clear();
-  alone_.clear();
+  lessons_.clear();
   histories.EraseAll();
   was_erased_ = true;
 }
@@ -125,10 +125,10 @@ void WorkflowPart::Wake(absl::Time now, std::optional<std::string_view>) {
   auto found = executions_.find(id);
   if (found == executions_.end() || !found->second.Matches(*record)) {
     executions_.erase(id);
-    const auto alone = alone_.extract(id);
+    auto learned = lessons_.extract(id);
+    Execution::Lessons lessons = learned ? std::move(learned.mapped()) : Execution::Lessons();
     Execution::Owner& owner = *this;
-    found =
-        executions_.try_emplace(id, owner, histories, id, alone ? alone.mapped() : kNoStep).first;
+    found = executions_.try_emplace(id, owner, histories, id, std::move(lessons)).first;
   }
   turn_ = id;
   to_review_.insert(id);
@@ -155,8 +155,11 @@ bool WorkflowPart::TakesFailure(const kj::Exception& failure) {
   if (thrown && thrown->alone) {
     histories.Write(*turn_, record.steps++, thrown->step);
     record.bytes += thrown->step.value.size();
+    record.markers = execution.mapped().markers().Encode();
   } else if (thrown) {
-    alone_[*turn_] = thrown->number;
+    lessons_[*turn_] = {thrown->number, execution.mapped().lessons().guess};
+  } else if (execution && execution.mapped().next_guess()) {
+    lessons_[*turn_] = {execution.mapped().lessons().alone, *execution.mapped().next_guess()};
   } else {
     const bool stuck = failure.getType() != kj::Exception::Type::OVERLOADED;
     const absl::Duration pause = (stuck ? kStuckAgain : kRefusedAgain).Doubled(record.failures);
@@ -169,7 +172,7 @@ bool WorkflowPart::TakesFailure(const kj::Exception& failure) {
   }
   histories.Write(*turn_, record);
   actor.Commit();
-  if (stuck_ != nullptr) CountIfStuck(*turn_);
+  if (metrics_ != nullptr) CountIfStuck(*turn_);
   return true;
 }
 
@@ -222,7 +225,7 @@ void WorkflowPart::BetweenTurns() {
 
 // Does what had to wait until a change of the workflow could no longer be undone.
 void WorkflowPart::Review(const std::string& id) {
-  if (stuck_ != nullptr && stuck_->any()) CountIfStuck(id);
+  if (metrics_ != nullptr && metrics_->any_stuck()) CountIfStuck(id);
   const std::optional<Record> record = histories.Find(id);
   if (ended_.erase(id) > 0 && record && record->ended()) OnEnded(id, *record);
   const auto found = executions_.find(id);
@@ -245,6 +248,7 @@ void WorkflowPart::Review(const std::string& id) {
 // Called once for each workflow, when its end is final.
 void WorkflowPart::OnEnded(const std::string& id, const Record& record) {
   held_.Release(id);
+  if (metrics_ != nullptr) metrics_->CountEnd(type(), record, histories, id);
   if (record.status == Status::FAILED) Warn("a workflow has failed", id, record.detail);
   if (record.signals == 0) return;
   log().Warning("a workflow has ended without reading all its signals",
@@ -253,8 +257,8 @@ void WorkflowPart::OnEnded(const std::string& id, const Record& record) {
 
 void WorkflowPart::CountIfStuck(const std::string& id) {
   const auto record = histories.Find(id);
-  if (!record || record->status != Status::STUCK) return stuck_->Remove(actor.Name(), id);
-  stuck_->Add(actor.Name(), id, absl::FromUnixNanos(record->due));
+  if (!record || record->status != Status::STUCK) return metrics_->RemoveStuck(actor.Name(), id);
+  metrics_->AddStuck(actor.Name(), id, absl::FromUnixNanos(record->due));
 }
 
 bool WorkflowPart::busy() const {

@@ -12,7 +12,7 @@
 #include "troupe/actors/module_context.h"
 #include "troupe/workflows/run/execution.h"
 #include "troupe/workflows/run/held_calls.h"
-#include "troupe/workflows/run/stuck_workflows.h"
+#include "troupe/workflows/run/workflow_metrics.h"
 #include "troupe/workflows/test_observer.h"
 
 namespace troupe::workflows {
@@ -82,8 +82,8 @@ class WorkflowPart final : public DeepPart, private Execution::Owner, private Ef
   void OnEnded(const std::string& id, const Record& record);
   void CountIfStuck(const std::string& id);
 
-  std::map<std::string, Execution> executions_;  // The others are replayed when they go on.
-  std::map<std::string, uint32_t> alone_;        // For the next Execution.
+  std::map<std::string, Execution> executions_;        // The others are replayed when they go on.
+  std::map<std::string, Execution::Lessons> lessons_;  // For the next Execution.
   HeldCalls held_{actor};
 
   // ---- Work for the time after the running turn, which may still be undone
@@ -97,9 +97,9 @@ class WorkflowPart final : public DeepPart, private Execution::Owner, private Ef
   TestObserver* observer_ = nullptr;  // Of that turn. Null outside of tests.
   std::string signalled_;             // The workflow that the next Wake() should prefer.
   int wakes_before_signal_ = 0;
-  StuckWorkflows* const stuck_ =
+  WorkflowMetrics* const metrics_ =
       ModuleContext::NodeParts{actor.self.host, actor.self.type.extensions}
-          .Find<StuckWorkflows>();  // Null without a node.
+          .Find<WorkflowMetrics>();  // Null without a node.
 };
 
 }  // namespace troupe::workflows

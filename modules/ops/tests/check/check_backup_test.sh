@@ -54,6 +54,8 @@ says 'problem: Shelf/throws, its state: ' 'cannot read tea' \
   'states of Shelf: 6 of 10 fit, 1 not checked' 'this build does not fit the backup: 4 problems'
 check 1 broken "$work/backups"
 says 'stopped after 10 crashes'
+check 2 offloading "$work/backups"
+says 'states of Shelf: 0 of 10 fit, 10 not checked'
 
 # What the cluster would refuse, or could not run.
 check 1 renumbered "$work/backups"

@@ -35,6 +35,7 @@ class StockActor final : public troupe::Actor<Interface, State> {
       if (!labels_.Get(i).value_or("").starts_with(name_)) throw std::runtime_error("no label");
     }
     if (build == "fragile") Misbehave(std::string(this->context().key()));
+    if (build == "offloading") Misbehave("offloads");
     if (build == "broken") std::abort();
   }
   void Misbehave(const std::string& how) {
