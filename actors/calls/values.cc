@@ -51,6 +51,13 @@ Budget::Budget(unsigned levels) : levels_(levels) {
 
 Budget::~Budget() { spent.levels -= levels_; }
 
+Uncounted::Uncounted()
+    : levels_(spent.levels), item_bytes_(spent.item_bytes), empty_items_(spent.empty_items) {
+  spent = {};
+}
+
+Uncounted::~Uncounted() { spent = {levels_, item_bytes_, empty_items_}; }
+
 void Budget::CountItems(size_t items, size_t item_bytes) const {
   spent.item_bytes += items * item_bytes;
   if (spent.item_bytes > kItemBytesMax)

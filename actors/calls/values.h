@@ -91,6 +91,28 @@ class Budget {
   const unsigned levels_;
 };
 
+// Suspends the open Budget while it lives.
+class Uncounted {
+ public:
+  Uncounted();
+  Uncounted(const Uncounted&) = delete;
+  ~Uncounted();
+
+ private:
+  const unsigned levels_;
+  const size_t item_bytes_;
+  const size_t empty_items_;
+};
+
+// Reads the default value that a schema gives to a field. Reading a struct begins with its
+// defaults, but writing does not. If they counted, a state that was saved could be too large to
+// load.
+template <typename Codec>
+auto ReadDefault(auto reader) {
+  const Uncounted uncounted;
+  return Codec::Read(reader);
+}
+
 template <typename Number>  // Also a bool or an enum.
 struct Scalar {
   using Value = Number;

@@ -5,6 +5,8 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "troupe/fetch/answer_reader.h"
 #include "troupe/fetch/request_head.h"
 #include "troupe/runtime/backoff.h"
@@ -28,11 +30,19 @@ constexpr absl::Duration kDialLimitBeforeOthers = absl::Seconds(2);
 constexpr size_t kFirstReadBytes = 4 << 10;
 constexpr size_t kReadBytesMax = 64 << 10;
 
-// Returns "pay.example" for "eu.api.pay.example", and a numeric address as it is.
+// Returns "pay.example" for "eu.api.pay.example", "pay.co.uk" for "api.pay.co.uk", and a numeric
+// address as it is.
 std::string DomainOf(const std::string& host) {
-  const size_t last_dot = host.rfind('.', host.size() - 2);  // A final dot does not count.
-  if (last_dot == host.npos || last_dot == 0 || absl::ascii_isdigit(host.back())) return host;
-  return absl::AsciiStrToLower(host.substr(host.rfind('.', last_dot - 1) + 1));
+  if (absl::ascii_isdigit(host.back())) return host;
+  const std::vector<std::string> labels =
+      absl::StrSplit(absl::AsciiStrToLower(host), '.', absl::SkipEmpty());
+  // Many countries have these below their own name, and give out the names below them.
+  constexpr std::string_view kShared[] = {"ac",  "co", "com", "edu", "go",
+                                          "gov", "ne", "net", "or",  "org"};
+  const bool is_shared = labels.size() > 2 && labels.back().size() == 2 &&
+                         std::ranges::count(kShared, labels.end()[-2]) > 0;
+  const size_t kept = std::min<size_t>(labels.size(), is_shared ? 3 : 2);
+  return absl::StrJoin(labels.end() - kept, labels.end(), ".");
 }
 
 kj::Promise<void> WriteRequest(kj::AsyncIoStream& stream, const std::string& head,
@@ -76,6 +86,33 @@ struct WebClient::Attempt {
   bool reused = false;  // It has taken an idle connection.
   bool is_late = false;
   bool is_too_large = false;  // The answer is, so a retry would not help.
+};
+
+// A connection always has a read under way, also while it is idle. If that read ends before the
+// next request is sent, the service has closed the connection, or has sent bytes that nobody has
+// asked for. The next request must not take these for its answer.
+struct WebClient::Connection {
+  Connection(std::string origin, Stream stream)
+      : origin(std::move(origin)), stream(kj::mv(stream)) {
+    Read();
+  }
+  void Read() {
+    has_read = false;
+    reading = stream->tryRead(buffer.data(), 1, buffer.size())
+                  .then([this](size_t size) { return has_read = true, size; },
+                        [this](kj::Exception&& error) {
+                          has_read = true;
+                          return kj::_::PropagateException()(kj::mv(error));
+                        })
+                  .eagerlyEvaluate(nullptr);
+  }
+
+  const std::string origin;
+  Stream stream;
+  std::string buffer = std::string(kFirstReadBytes, '\0');
+  bool has_read = false;
+  absl::Time idle_since;
+  kj::Promise<size_t> reading = nullptr;
 };
 
 WebClient::WebClient(Host& host)
@@ -156,33 +193,33 @@ Task<WebAnswer> WebClient::Exchange(Attempt& attempt) {
   // Only a request that may be retried uses an idle connection from an earlier request. If such a
   // connection fails, nobody knows whether the service has seen the new request.
   const std::string origin = attempt.head.url.Origin();
-  Stream stream;
-  if (attempt.request.may_retry) stream = TakeIdle(origin);
-  attempt.reused = stream.get() != nullptr;
+  kj::Own<Connection> connection;
+  if (attempt.request.may_retry) connection = TakeIdle(origin);
+  attempt.reused = connection.get() != nullptr;
   if (!attempt.reused) {
     auto connecting = Connect(attempt);
-    auto connected = co_await connecting;  // g++ 14 cannot compile `stream = co_await ...`.
-    stream = kj::mv(connected);
+    auto connected = co_await connecting;
+    connection = kj::heap<Connection>(origin, kj::mv(connected));
   }
   attempt.stage = Attempt::Stage::kSent;
 
   // A service may refuse a request before it has read the body, and close the connection. So the
   // answer is read during the write, and only the read decides how the attempt ends.
   bool is_written = false;
-  auto writing = WriteRequest(*stream, attempt.head.text, attempt.request.body)
+  auto writing = WriteRequest(*connection->stream, attempt.head.text, attempt.request.body)
                      .then([&is_written] { is_written = true; })
                      .eagerlyEvaluate([](kj::Exception&&) {});
   AnswerReader reader(attempt.request);
-  for (std::string buffer(kFirstReadBytes, '\0'); !reader.ended();) {
-    auto reading = stream->tryRead(buffer.data(), 1, buffer.size());
-    const size_t size = co_await reading;
+  for (std::string& buffer = connection->buffer;; connection->Read()) {
+    const size_t size = co_await connection->reading;
     const absl::Status taken = reader.Take({buffer.data(), size});
     attempt.is_too_large = absl::IsResourceExhausted(taken);
     if (!taken.ok()) co_await Fail(Disconnected(std::string(taken.message())));
+    if (reader.ended()) break;
     if (size == buffer.size()) buffer.resize(std::min(2 * size, kReadBytesMax));
   }
   writing = nullptr;
-  if (is_written && reader.keeps_connection()) KeepIdle(origin, kj::mv(stream));
+  if (is_written && reader.keeps_connection()) KeepIdle(kj::mv(connection));
   co_return std::move(reader.answer());
 }
 
@@ -235,20 +272,24 @@ Task<WebClient::Addresses> WebClient::LookUp(const WebUrl& url) {
 }
 
 // Takes the newest connection, which the service is least likely to have closed.
-WebClient::Stream WebClient::TakeIdle(const std::string& origin) {
+kj::Own<WebClient::Connection> WebClient::TakeIdle(const std::string& origin) {
   const absl::Time oldest = host_.clock().Now() - kIdleLimit;
-  while (!idle_.empty() && idle_.front().since < oldest) idle_.pop_front();
+  std::erase_if(idle_,
+                [&](const auto& idle) { return idle->has_read || idle->idle_since < oldest; });
   for (auto at = idle_.end(); at != idle_.begin();) {
-    if ((--at)->origin != origin) continue;
-    Stream stream = kj::mv(at->stream);
+    if ((*--at)->origin != origin) continue;
+    kj::Own<Connection> connection = kj::mv(*at);
     idle_.erase(at);
-    return stream;
+    return connection;
   }
   return {};
 }
 
-void WebClient::KeepIdle(const std::string& origin, Stream stream) {
-  idle_.push_back({origin, host_.clock().Now(), kj::mv(stream)});
+void WebClient::KeepIdle(kj::Own<Connection> connection) {
+  connection->idle_since = host_.clock().Now();
+  connection->buffer = std::string(kFirstReadBytes, '\0');
+  connection->Read();
+  idle_.push_back(kj::mv(connection));
   if (idle_.size() > std::min(kIdleMax, connections_max_ / 8)) idle_.pop_front();
 }
 

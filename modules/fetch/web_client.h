@@ -46,11 +46,7 @@ class WebClient final : private kj::TaskSet::ErrorHandler {
   using Addresses = std::vector<std::string>;
   using Stream = kj::Own<kj::AsyncIoStream>;
   struct Attempt;
-  struct IdleConnection {
-    std::string origin;
-    absl::Time since;
-    Stream stream;
-  };
+  struct Connection;
 
   Task<WebAnswer> SendWithRetries(WebRequest request);
   kj::Promise<WebAnswer> TryInTime(Attempt& attempt, absl::Duration limit);
@@ -58,14 +54,14 @@ class WebClient final : private kj::TaskSet::ErrorHandler {
   Task<WebAnswer> Exchange(Attempt& attempt);
   Task<Stream> Connect(Attempt& attempt);
   Task<Addresses> LookUp(const WebUrl& url);
-  Stream TakeIdle(const std::string& origin);
-  void KeepIdle(const std::string& origin, Stream stream);
+  kj::Own<Connection> TakeIdle(const std::string& origin);
+  void KeepIdle(kj::Own<Connection> connection);
   void taskFailed(kj::Exception&& error) override;
 
   Host& host_;
   const size_t connections_max_;
   Fake fake_;
-  std::deque<IdleConnection> idle_;                      // The oldest is first.
+  std::deque<kj::Own<Connection>> idle_;                 // The oldest is first.
   FairShare connections_;                                // Among domains.
   std::map<std::string, FairShare> connections_within_;  // For each domain: among its origins.
   FairShare resolver_threads_;                           // Among domains.

@@ -105,6 +105,13 @@ TEST_F(TwinTest, ParametersAndResultsAreContainers) {
   EXPECT_EQ(cluster_.Await(twin_.MeasureWith([](auto params) { params.initBytes(7); })), 7u);
 }
 
+TEST(PlainValues, DefaultsDoNotCountTowardsTheLimitOfAValueThatIsBeingRead) {
+  const troupe::plain::Budget budget(1);
+  budget.CountItems(128 << 20, 1);
+  EXPECT_NO_THROW(TwinState::Value());
+  EXPECT_THROW(budget.CountItems(1, 1), troupe::Error);
+}
+
 TEST(PlainValues, HaveTheDefaultsOfTheSchema) {
   EXPECT_EQ(TwinState::Value::Read({}), TwinState::Value());
   EXPECT_EQ(TwinState::Value().period, absl::Seconds(30));

@@ -398,7 +398,8 @@ void Analysis::SetDefault(const std::string& holder, capnp::schema::Field::Slot:
   const auto value = slot.getDefaultValue();
   if ((out.kind == Kind::kValue || out.kind == Kind::kList) && slot.getHadExplicitDefault()) {
     // An empty reader returns the default value of the field.
-    out.initial = out.codec + "::Read(" + holder + "::Reader().get" + out.accessor + "())";
+    out.initial = "::troupe::plain::ReadDefault<" + out.codec + ">(" + holder + "::Reader().get" +
+                  out.accessor + "())";
     out.default_value = NamesAClass(out) ? "" : out.initial;
   }
   if (out.kind != Kind::kScalar && out.kind != Kind::kBytes) return;

@@ -161,6 +161,18 @@ TEST_F(SlowServicesTest, ServicesThatDoNotConnectOrDoNotAnswerLeaveConnectionsTo
   ExpectOthersGoOn();
 }
 
+TEST_F(SlowServicesTest, WhatAServiceSendsUnaskedIsNotTheAnswerToTheNextRequest) {
+  const WebRequest request{.url = "http://127.0.0.1" + port(), .timeout = absl::Minutes(10)};
+  auto first = AnswerOne("HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\none");
+  EXPECT_EQ(Await(Start(request)), "one");
+  const std::string unasked = "HTTP/1.1 400 Bad\r\nContent-Length: 3\r\n\r\nbad";
+  Await(accepted_.at(0)->write(unasked.data(), unasked.size()).then([] { return true; }));
+  for (int round = 0; round < 3; ++round)  // Each lets the loop look at its sockets.
+    Await(host_.timer().afterDelay(10 * kj::MILLISECONDS).then([] { return true; }));
+  auto second = AnswerOne("HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\ntwo");
+  EXPECT_EQ(Await(Start(request)), "two");
+}
+
 TEST_F(SlowServicesTest, AnAnswerCountsThoughTheServiceNeverReadsTheBody) {
   auto answering = AnswerOne("HTTP/1.1 413 Too Large\r\nContent-Length: 2\r\n\r\nno");
   const std::string body(32 << 20, 'x');  // More than the kernel buffers.

@@ -227,12 +227,16 @@ class Schema:
         if kind.kind == "list":
             return [self.from_json(kind.item, one) for one in value]
         if kind.kind == "set":
-            return {self.from_json(kind.item, one) for one in value}
+            items = {self.from_json(kind.item, one) for one in value}
+            _check_distinct(len(items), len(value))
+            return items
         if kind.key is not None:
-            return {
+            entries = {
                 self.from_json(kind.key, _key_named(kind.key, name)): self.from_json(kind.item, one)
                 for name, one in value.items()
             }
+            _check_distinct(len(entries), len(value))
+            return entries
         if kind.kind == "optional":
             return self.from_json(kind.item, value)
         if kind.kind == "time":
@@ -293,6 +297,12 @@ def _items(value: Any) -> Iterable[Tuple[Any, Any]]:
     """A Record may have a field with the name `items`."""
     fields: Iterable[Tuple[Any, Any]] = (vars(value) if isinstance(value, Record) else value).items()
     return fields
+
+
+def _check_distinct(kept: int, received: int) -> None:
+    """Python's times have whole microseconds, so keys that troupe tells apart can become equal."""
+    if kept != received:
+        raise ValueError("the answer has times as keys that differ by less than a microsecond")
 
 
 def _key_named(kind: Type, name: str) -> Any:
