@@ -21,7 +21,7 @@
 namespace troupe {
 
 // Rises with each change of a message. A peer with another version is refused.
-inline constexpr uint16_t kProtocolVersion = 27;
+inline constexpr uint16_t kProtocolVersion = 28;
 // A connection is closed if the peer has not sent its hello within this time.
 inline constexpr absl::Duration kHelloLimit = absl::Seconds(5);
 inline constexpr size_t kHelloBytesMax = 64 << 10;  // The largest hello that is accepted.
