@@ -15,6 +15,7 @@ from pathlib import Path
 
 PUBLIC, MODULES, PRIVATE = "public", "modules", "private"
 INCLUDE = re.compile(r'^\s*#\s*include\s*["<]troupe/([^">]+)[">]', re.M)
+KJ = re.compile(r"\bkj::\w+|\bKJ_\w+")
 # A remark by which a public header would show something that applications must not use.
 FOR_MODULES = re.compile(r"//.*\bFor (troupe's own )?modules\b")
 
@@ -112,6 +113,8 @@ def check_applications(layers):
             if level_of(include, layers) not in allowed:
                 yield (f"{path} includes {include}, which is not public: use a public header. If "
                        "applications need this one, add it to HEADERS in its layer's CMakeLists.txt.")
+        if MODULES not in allowed and (found := KJ.search(path.read_text())):
+            yield f"{path} writes {found[0]}, but an application must not need KJ."
 
 
 def main(arguments):

@@ -14,7 +14,7 @@ namespace guide {
 
 class OrderActor final : public Order::Actor, public troupe::WithReminders {
   Task<void> Place(std::string item) override {
-    KJ_REQUIRE(state_.item.empty(), "this order was placed before");
+    if (!state_.item.empty()) throw troupe::Error("this order was placed before");
     state_.item = item;
     SetReminder(context(), "expire", {.after = absl::Hours(24)});
     co_return;
