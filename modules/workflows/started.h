@@ -19,7 +19,7 @@ namespace troupe {
 // The error of a workflow that was cancelled, for those who await its result.
 inline constexpr ErrorCode kWorkflowCancelled{257};
 // The deadline of a call that awaits a result has passed first. Call again to wait longer.
-inline constexpr ErrorCode kWorkflowRunning{258};
+inline constexpr ErrorCode kWorkflowRunning{259};
 
 namespace workflows {
 // Returns true if a workflow has made the call `start`, and tells it that this starts a child.

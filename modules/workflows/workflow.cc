@@ -63,15 +63,17 @@ void AddTrace(const CallMetadata& of_start, WebHeaders& headers) {
 
 kj::Promise<std::string> Send(workflows::Steps& steps, WebRequest request, RetryPolicy policy,
                               Judge judge) {
-  if (!request.may_retry) policy.attempts_max = 1;
-  request.may_retry = false;
+  const bool is_sent_once = !std::exchange(request.may_retry, false);
+  if (is_sent_once) policy.attempts_max = 1;
   AddTrace(steps.metadata(), request.headers);
   // Hosts and headers are settings, which may change while a workflow waits.
   const std::string what = absl::StrCat(
       request.method, " ", request.url.substr(StartOfPath(request.url)), " ", request.body);
   const std::string name = "request to " + WithoutSecrets(request.url);
-  auto attempt = [request = std::move(request), judge](Host& host, std::string key,
-                                                       Earlier earlier) {
+  auto attempt = [request = std::move(request), judge, is_sent_once](
+                     Host& host, std::string key, Earlier earlier) -> kj::Promise<Attempted> {
+    if (is_sent_once && earlier.may_have_left)
+      return Failed("the request may have been sent before a failover, and may not be retried");
     constexpr char kHeader[] = "Idempotency-Key";
     WebRequest sent = request;
     if (FindHeader(sent.headers, kHeader).empty()) sent.headers.emplace_back(kHeader, key);
@@ -147,12 +149,14 @@ Task<WebAnswer> Fetch(Workflow& flow, WebRequest request, RetryPolicy policy) {
 Compensation Workflow::Later(WebRequest request, RetryPolicy policy) {
   workflows::Undo undo{workflows::Undo::Kind::kRequest, "request to " + WithoutSecrets(request.url),
                        "", recorded::Encode(RecordedRequest(RecordedPartOf(request)))};
-  // The path and the body are as they were recorded. The settings are those of this program.
+  // A key for the service may have been replaced since. But another service must not get the
+  // request, because it knows nothing of the step.
   undo.run = [request, policy](workflows::Steps& steps, std::string arguments, Effect effect) {
     WebRequest sent = DecodeRequest(arguments);
-    sent.url.replace(0, StartOfPath(sent.url), request.url, 0, StartOfPath(request.url));
-    sent.headers = request.headers;
-    sent.timeout = request.timeout;
+    if (WithoutSecrets(sent.url) == WithoutSecrets(request.url)) {
+      sent.url.replace(0, StartOfPath(sent.url), request.url, 0, StartOfPath(request.url));
+      sent.headers = request.headers;
+    }
     return SendUndo(steps, std::move(sent), policy, effect);
   };
   return Compensation(std::move(undo));

@@ -284,6 +284,11 @@ class Workflow {
     steps_.Note(undo.undo_.get(), &kj::_::PromiseNode::from(promise));
     return promise;
   }
+  template <typename T>
+  void Undoable(Started<T>, const Compensation&) {
+    static_assert(sizeof(Started<T>) == 0,
+                  "a child that fails or is cancelled compensates itself: pass its Result()");
+  }
   // Notes `undo` for something that has happened, such as a Step().
   void OnFailure(const Compensation& undo) { steps_.Note(undo.undo_.get(), nullptr); }
   void Withdraw(const Compensation& undo) { steps_.Withdraw(undo.undo_.get()); }

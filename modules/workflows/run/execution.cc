@@ -125,8 +125,10 @@ bool Execution::FindInput(Goal goal, uint32_t fresh_inputs) {
   if (goal == Goal::kReplay) return heard_ < record_.heard;
   if (fresh_inputs == kInputsOfTurnMax) return false;
   if (heard_ < record_.inputs) return true;
-  if (timers_.empty() || timers_.begin()->first > Now()) return false;
-  histories_.Add(id_, record_, {{Input::Kind::kTime}}, owner_.Now());
+  const bool gives_up = TimeToGiveUp() <= Now();
+  if (!gives_up && (timers_.empty() || timers_.begin()->first > Now())) return false;
+  histories_.Add(id_, record_, {{gives_up ? Input::Kind::kGiveUp : Input::Kind::kTime}},
+                 owner_.Now());
   return has_changes_ = true;
 }
 
@@ -225,6 +227,16 @@ bool Execution::HearOfChild(Child& child, Step::Kind kind, const Input& outcome)
   return kind == Kind::CANCEL_CHILD || child.starts.empty();
 }
 
+// Returns when a workflow that was told to compensate no longer waits for its oldest call.
+int64_t Execution::TimeToGiveUp() const {
+  if (!record_.forced || phase_ != Phase::kBetween) return kNever;
+  for (const auto& [number, open] : open_) {
+    if (!open.step.is_wait() && open.step.kind != Kind::EFFECT)
+      return open.step.began + absl::ToInt64Nanoseconds(kCallOverdue);
+  }
+  return kNever;
+}
+
 // Their effect stays unknown, so their compensations run.
 void Execution::GiveUpOldCalls(int64_t now) {
   std::vector<uint32_t> old;
@@ -284,9 +296,10 @@ void Execution::Reject(uint32_t number, const kj::Exception& error) {
   needs_rest_ = true;
 }
 
-// Notes how a wait has ended, unless the history knows that already.
+// Notes how a wait has ended, unless the history knows that already. Code that was stopped drops
+// its waits, too, but the next execution goes on with them.
 void Execution::MarkWait(uint32_t number, Step step, Step::Outcome outcome, uint32_t input) {
-  if (step.outcome != Step::Outcome::OPEN) return;
+  if (stopped_ || step.outcome != Step::Outcome::OPEN) return;
   step.outcome = outcome;
   step.link = input;
   step.value = recorded::Encode(Now());
@@ -971,7 +984,7 @@ void Execution::StoreWaiting() {
   const int64_t now = Now();
   record_.status = Status::RUNNING;
   record_.due = std::min(timers_.empty() ? kNever : timers_.begin()->first, effects_.NextDue(now));
-  if (heard_ < record_.inputs) record_.due = std::min(record_.due, now);
+  record_.due = std::min(record_.due, heard_ < record_.inputs ? now : TimeToGiveUp());
   record_.closed = !in_function() || (phase_ != Phase::kRuns && (error_ || !successor_));
   size_t receiving = 0;
   for (const auto& [type, steps] : receivers_) {

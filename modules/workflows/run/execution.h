@@ -154,6 +154,7 @@ class Execution final : private Steps, private StepNode::Listener {
   void Hear(Input input);
   void HearOutcome(Input input);
   bool HearOfChild(Child& child, Step::Kind kind, const Input& outcome);
+  int64_t TimeToGiveUp() const;
   void GiveUpOldCalls(int64_t now);
   void MatchSignals(uint64_t type);
   void ForgetSignal(const Step& receive);

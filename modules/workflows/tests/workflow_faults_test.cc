@@ -209,6 +209,22 @@ TEST_P(WorkflowFaultsTest, EachAnsweredSignalIsReadOnce) {
   EXPECT_EQ(Notes("partner"), sent);
 }
 
+TEST_P(WorkflowFaultsTest, ARequestThatMayNotBeRetriedIsNotSentAgainAfterAKill) {
+  script_ = [this](Flow& flow, auto) -> Task<void> {
+    WebRequest request = Charge("once");
+    request.may_retry = false;
+    co_await Fetch(flow, request);
+  };
+  Begin({.durable = true});
+  cashier_->work = 5 * kj::SECONDS;
+  Book();
+  for (const auto& name : cluster_->names()) cluster_->Kill(name, SimDiskAfter::kKeep);
+  for (const auto& name : cluster_->names()) cluster_->Restart(name);
+  EXPECT_THAT(ErrorOf(At().BookResult("1").AsPromise().ignoreResult()),
+              ::testing::HasSubstr("may have been sent before a failover"));
+  EXPECT_EQ(cashier_->requests, 1);
+}
+
 TEST_P(WorkflowFaultsTest, TheyGoOnAfterARestore) {
   Begin();
   BookSome();

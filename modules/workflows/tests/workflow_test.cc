@@ -238,10 +238,9 @@ TEST_P(WorkflowTest, AnOperatorCanGiveUpAChildThatNeverEnds) {
   };
   Begin();
   Book();
-  Do(At().CancelWorkflow("1"));
-  Pass(absl::Minutes(2));
-  EXPECT_THAT(StatusOf(), HasSubstr("running: it is being cancelled, and waits for call "));
   Do(At().CompensateWorkflow("1"));
+  EXPECT_THAT(Notes("partner"), IsEmpty());
+  Pass(absl::Minutes(2));
   EXPECT_EQ(StatusOf(), "cancelled: an operator has told it to compensate");
   EXPECT_THAT(Notes("partner"), ElementsAre("undone"));
 }
@@ -325,6 +324,23 @@ TEST_P(WorkflowTest, TheLoserOfARaceTakesNoSignal) {
   const auto shown = cluster_->Await(At().DescribeWorkflow("1"));
   EXPECT_EQ(shown.getWorkflow().getUnreadSignals(), 1u);
   EXPECT_THAT(shown.getSignals()[2].getValue().cStr(), HasSubstr("text = \"unread\""));
+}
+
+TEST_P(WorkflowTest, AStepThatThrowsBesideAWaitDoesNotDoubleItsSignal) {
+  script_ = [](Flow& flow, Agency::Ref partner) -> Task<void> {
+    auto received = flow.Receive<Agency::Approve>();
+    try {
+      flow.Step("spoil", [] { throw Error("no"); });
+    } catch (const Error&) {
+    }
+    const auto signal = co_await received;
+    Write(flow, signal.text);
+    flow.ContinueAs().Book(partner, "");
+  };
+  Begin();
+  Book();
+  Do(At().Approve("1", "once"));
+  EXPECT_THAT(Notes(), ElementsAre("once"));
 }
 
 TEST_P(WorkflowTest, ASignalAfterItsLimitIsRefused) {
