@@ -1,6 +1,8 @@
 #include "troupe/actors/any_ref.h"
 
 #include "absl/strings/str_cat.h"
+#include "troupe/actors/names/observer_key.h"
+#include "troupe/actors/names/pool_key.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/hashed_id.h"
 
@@ -43,13 +45,18 @@ capnp::Capability::Client AnyRef::ToCapability() const {
   return ReferTo(Share(origin_), actor_, options_);
 }
 
+// A ref that kept a key would make all its calls count as one.
+constexpr char kKeyComesLast[] = "WithIdempotencyKey() must come last, just before the method";
+
 AnyRef AnyRef::With(std::optional<absl::Duration> deadline) const {
+  Require(!options_.id, kKeyComesLast);
   AnyRef out(*this);
   out.options_.deadline = deadline;
   return out;
 }
 
 AnyRef AnyRef::With(std::string_view key, std::string_view value) const {
+  Require(!options_.id, kKeyComesLast);
   AnyRef out(*this);
   out.options_.metadata = out.options_.metadata.With(key, value);
   return out;
@@ -60,6 +67,9 @@ AnyRef AnyRef::WithKey(std::string_view idempotency_key) const {
     Throw(Failed(absl::StrCat("an idempotency key has ", idempotency_key.size(),
                               " bytes; expected 1 to ", kIdempotencyKeyBytesMax)));
   }
+  Require(
+      !IsPoolKey(actor_.key) && !IsObserverKey(actor_.key),
+      "pools and observers store no answers, so an idempotency key would not prevent a second run");
   AnyRef out(*this);
   out.options_.id = HashedId(std::string(idempotency_key));
   return out;

@@ -7,6 +7,7 @@
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/guest_thread.h"
 #include "troupe/runtime/handoff.h"
+#include "troupe/runtime/thread_owner.h"
 
 namespace troupe {
 namespace {
@@ -71,6 +72,7 @@ class EmbeddedNode::Guest final : public NodeOwner {
     const Progress before = Change(&Progress::stage, Stage::kEnded);
     const bool ran = before.stage == Stage::kListening || before.stage == Stage::kReady;
     if (!ran || before.stopping || !options_.on_end) return;
+    const ThreadOwner::Scope scope(owner_);
     try {
       options_.on_end(before.error());
     } catch (...) {
@@ -120,6 +122,7 @@ class EmbeddedNode::Guest final : public NodeOwner {
   void OnRefused(const std::string& complaint) override { OnFailure(complaint); }
   void OnListening(const std::string& at) override {
     address = at;
+    owner_ = ThreadOwner::Current();
     Change(&Progress::stage, Stage::kListening);
   }
   void OnReady() override { Change(&Progress::stage, Stage::kReady); }
@@ -131,6 +134,7 @@ class EmbeddedNode::Guest final : public NodeOwner {
 
   const EmbeddedNodeOptions options_;
   bool holds_crashes_ = options_.handles_crashes;
+  ThreadOwner::Shared owner_;  // For the log of `on_end`. Set before Stage::kListening.
   Completion leave_, end_;
   std::mutex mutex_;
   std::condition_variable changed_;

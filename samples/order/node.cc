@@ -45,5 +45,8 @@ class CustomerActor final : public Customer::Actor {
 };
 
 int main(int argc, char** argv) {
-  return troupe::Main(argc, argv).ProvideFlags<Config>().Host<CustomerActor>().Run();
+  return troupe::Main(argc, argv)
+      .ProvideFlags<Config>()
+      .Host<CustomerActor>({.durable = true})
+      .Run();
 }

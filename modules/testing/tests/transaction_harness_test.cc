@@ -33,6 +33,19 @@ TEST(TransactionHarness, RunsTransactionsWhollyOrNotAtAll) {
   EXPECT_EQ(harness.Await(bob.Look()).balance, 4);
 }
 
+TEST(TransactionHarness, AnIdempotencyKeyIsRefusedWhereItWouldNotHold) {
+  Harness harness;
+  harness.Host<PurseActor>();
+  auto paid = Transact(harness.client(), [](Transaction& tx) -> Task<void> {
+    auto deposit = tx.Get<Purse>("bob").WithIdempotencyKey("payment")->Deposit(5);
+    co_await deposit;
+  });
+  EXPECT_THAT(harness.Fails(kj::mv(paid)), HasSubstr("cannot have an idempotency key"));
+  EXPECT_THROW((void)harness.Pool<Purse>().WithIdempotencyKey("k"), Error);
+  const auto bob = harness.Get<Purse>("bob");
+  EXPECT_THROW((void)bob.WithIdempotencyKey("k")->WithDeadline(absl::Seconds(1)), Error);
+}
+
 TEST(TransactionHarness, HasNoFaultsForCallsToPools) {
   Harness harness;
   harness.Host<PurseActor>();

@@ -70,6 +70,12 @@ kj::Promise<Payload> TransactionOrigin::Call(const ActorId& target, uint64_t int
   if (auto refusal = WhyNot(target); refusal != nullptr) {
     return kj::mv(KJ_ASSERT_NONNULL(refusal));
   }
+  if (options.id) {
+    return Failed(
+        "a call in a transaction cannot have an idempotency key, because each attempt makes it "
+        "again: let an actor's method run the transaction, and give the key to the call of that "
+        "method");
+  }
   if (!first_) metadata_ = options.metadata;
   if (scope_->self().type == 0 &&
       options.metadata.Find(kAuthorization) != metadata_.Find(kAuthorization))
