@@ -174,6 +174,7 @@ TEST_F(Embedded, ANodeThatIsRefusedTellsTheProgram) {
       Main({"--listen", "127.0.0.1:0", "--join", first.address()}).Host<CrashingWord>(),
       {.on_end = [&](const std::optional<Error>& why) {
         ended.set_value(why ? why->what() : "");
+        throw std::runtime_error("this must not end the process");
       }});
   ASSERT_THAT([&] { other.WaitUntilReady(kLimit); }, FailsWith("Word"));
   EXPECT_THAT(ended.get_future().get(), HasSubstr("Word"));
