@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <type_traits>
 
 #include "absl/time/time.h"
@@ -140,7 +141,17 @@ void WritePlain(const T& value, Slot out) {
   }
 }
 
-// `value` is what a method returns: its only result, or a struct of all its results.
+template <typename... T>
+void WritePlainResults(const std::tuple<T...>& values, capnp::DynamicStruct::Builder results) {
+  const auto fields = results.getSchema().getFields();
+  if (fields.size() != sizeof...(T))
+    troupe::internal::ThrowFailed("the method has another number of results");
+  unsigned i = 0;
+  std::apply([&](const T&... value) { (WritePlain(value, Slot(results, fields[i++])), ...); },
+             values);
+}
+
+// `value` is the method's only result, or the struct that its schema names in place of results.
 template <typename T>
 void WritePlainResults(const T& value, capnp::DynamicStruct::Builder results) {
   if constexpr (requires { typename WireOf<T>; }) {
@@ -148,7 +159,7 @@ void WritePlainResults(const T& value, capnp::DynamicStruct::Builder results) {
       return value.Write(results.as<WireOf<T>>());
   }
   const auto fields = results.getSchema().getFields();
-  if (fields.size() != 1) troupe::internal::ThrowFailed("the method has not exactly one result");
+  if (fields.size() != 1) troupe::internal::ThrowFailed("the method has another number of results");
   WritePlain(value, Slot(results, fields[0]));
 }
 

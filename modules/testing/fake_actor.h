@@ -54,9 +54,10 @@ class FakeActor {
   FakeActor& operator=(const FakeActor&) = delete;
 
   // Defines how `method` answers from now on. `answer` takes the same values as the method of an
-  // actor would, or none at all, and cannot have `auto` parameters. It returns the result, a Task
-  // of the result, or nothing for default values. If it throws, the call fails with this error.
-  // On() throws if the interface has no such method with so many parameters.
+  // actor would, or none at all, and cannot have `auto` parameters. It returns the result, a
+  // std::tuple of several results, a Task of either, or nothing for default values. If it throws,
+  // the call fails with this error. On() throws if the interface has no such method with so many
+  // parameters.
   template <typename Answer>
   FakeActor& On(std::string_view method, Answer answer) {
     return Define(method, std::move(answer), SignatureOf(&Answer::operator()));

@@ -348,6 +348,8 @@ void Harness::UpdateNode(const std::string& node, const Version& version) {
     if (cluster().RunUntil(done, kPatience)) return;
     Refuse(absl::StrCat("the update of node ", node, " does not end: ", cluster().Describe()));
   };
+  // A workflow that the test has just started must take its first steps with the old code.
+  Advance(absl::ZeroDuration());
   if (!has_ended()) cluster().Stop(node);
   await(has_ended);
   RestartWith(node, program);

@@ -265,7 +265,15 @@ class Harness : public Awaiting<Harness> {
   static void AddFailure(const std::string& why) { ADD_FAILURE() << why; }
   template <typename InterfaceType>
   struct OnlyStandIns : ActorBase {
-    using ActorInterface = InterfaceType;
+    // This hides the generated class, which would demand a function for each workflow.
+    struct ActorInterface : InterfaceType {
+      struct Actor {
+        static void ListErrors(std::vector<MethodError>& errors) {
+          if constexpr (requires { InterfaceType::Actor::ListErrors(errors); })
+            InterfaceType::Actor::ListErrors(errors);
+        }
+      };
+    };
   };
 
   Harness(HarnessOptions options, GoogleTest google_test);

@@ -1,6 +1,5 @@
 #include "troupe/testing/open_workflows.h"
 
-#include "absl/strings/match.h"
 #include "troupe/actors/calls/ref_message.h"
 #include "troupe/actors/client_access.h"
 #include "troupe/workflows/workflows.capnp.h"
@@ -26,15 +25,13 @@ Task<std::vector<OpenWorkflow>> AskForOpenWorkflows(Client& client, ActorId acto
     for (const auto info : page) {
       after = info.getId().cStr();
       if (info.getStatus() != Status::RUNNING && info.getStatus() != Status::STUCK) continue;
-      const std::string detail = info.getDetail().cStr();
-      const bool limited = absl::StrContains(detail, "until");
       open.push_back({.actor = actor_name,
                       .id = after,
                       .method = info.getMethod().cStr(),
-                      .detail = detail,
+                      .detail = info.getDetail().cStr(),
                       .stuck = info.getStatus() == Status::STUCK,
-                      .has_due_time = limited,
-                      .only_signals = !limited && absl::StrContains(detail, "signal")});
+                      .has_due_time = info.getDue().isSome(),
+                      .only_signals = info.getOnlySignals()});
     }
   }
 }

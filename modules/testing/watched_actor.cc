@@ -252,6 +252,14 @@ Dispatched WatchedActor::Run(uint64_t interface_id, uint16_t method_id, AnyCall 
     return fake_ != nullptr ? RunFake(*fake_, call, method).promise
                             : Dispatch(interface_id, method_id, call);
   });
+  if (probe_) {
+    // The node, too, makes an ordinary error of one that only other methods declare.
+    running = running.catch_([this, interface_id, method_id](kj::Exception&& error) {
+      const bool stays = !troupe::internal::FindValue(error) ||
+                         type_.hosted->Declares(interface_id, method_id, error);
+      return kj::Promise<void>(stays ? kj::mv(error) : CalleeError(error.getType(), Words(error)));
+    });
+  }
   auto logged = Logged(turn, what, kj::mv(running), kj::mv(answer));
   return {read_only ? kj::mv(logged) : logged.then([this, turn] {
             unsaved_ = turn;

@@ -63,11 +63,16 @@ bool ErrorFilter::Passes(const kj::Exception& error) {
   const auto is_part = [&](const std::string& text) {
     return !text.empty() && absl::StrContains(message, text);
   };
-  const bool passes = passed_.contains(message) || troupe::internal::FindValue(error) ||
-                      ComesOfFaults(error) || std::ranges::any_of(allowed_.texts, is_part) ||
-                      std::ranges::count(allowed_.codes, ErrorCodeOf(error)) > 0 ||
-                      // troupe has put its own words around an error that has passed.
-                      (!IsFromCallee(error) && std::ranges::any_of(passed_, is_part));
+  if (troupe::internal::FindValue(error)) {
+    declared_.insert(message);
+    return true;
+  }
+  // troupe may have put its own words around an error that has passed.
+  const bool wraps = !IsFromCallee(error) && (std::ranges::any_of(passed_, is_part) ||
+                                              std::ranges::any_of(declared_, is_part));
+  const bool passes = wraps || passed_.contains(message) || ComesOfFaults(error) ||
+                      std::ranges::any_of(allowed_.texts, is_part) ||
+                      std::ranges::count(allowed_.codes, ErrorCodeOf(error)) > 0;
   if (passes) passed_.insert(message);
   return passes;
 }

@@ -35,7 +35,8 @@ class ErrorFilter final : private troupe::internal::CaughtObserver {
 
   const Script::AllowedErrors& allowed_;
   std::map<std::string, std::string> classes_;  // By message.
-  std::set<std::string> passed_;                // Messages.
+  // The messages that have passed. A declared one passes only where it is declared.
+  std::set<std::string> passed_, declared_;
 };
 
 }  // namespace troupe::testing

@@ -13,8 +13,8 @@ troupe_schema(guide_tests guide/feed.capnp guide/desk.capnp guide/device.capnp b
 target_include_directories(guide_tests PRIVATE .)
 
 troupe_test(fuzzer_test SOURCES fuzzer/crash.cc fuzzer/fuzzer_test.cc fuzzer/update_test.cc
-  DEPENDS troupe::testing troupe::all TIMEOUT 600)
-troupe_schema(fuzzer_test fuzzer/shop.capnp fuzzer/suspect.capnp)
+  fuzzer/values_test.cc DEPENDS troupe::testing troupe::all TIMEOUT 600)
+troupe_schema(fuzzer_test fuzzer/shop.capnp fuzzer/suspect.capnp fuzzer/twin.capnp)
 # The stack of a crash has lines only with debug information.
 set_source_files_properties(fuzzer/crash.cc PROPERTIES COMPILE_OPTIONS -g1 SKIP_PRECOMPILE_HEADERS ON)
 

@@ -25,7 +25,7 @@ using Other = Suspect::Ref;
 using Answer = Task<int64_t>;
 
 // Runs the code of the test.
-struct Self final : WithWorkflows<Suspect, Self>, WithReminders {
+struct Self final : Suspect::Actor, WithReminders {
   struct Code {
     std::function<Answer(Self&, Other, int64_t)> act;
     std::function<int64_t(Self&)> look;
@@ -71,8 +71,8 @@ struct Self final : WithWorkflows<Suspect, Self>, WithReminders {
   }
   Other Sink(int64_t n = 0) { return context().Get<Suspect>("sink" + std::to_string(n)); }
 
-  using WithWorkflows::context;
-  using WithWorkflows::state_;
+  using Suspect::Actor::context;
+  using Suspect::Actor::state_;
   int64_t unsaved = 0;
   std::optional<int64_t> cache;
   std::unordered_set<int64_t> members;
@@ -252,12 +252,12 @@ TEST_F(FuzzerTest, MindsTheOrderOfAHashTableOnlyInWhatIsAwaited) {
 }
 
 TEST_F(FuzzerTest, FindsAWorkflowThatReplaysDifferently) {
-  code.work = [](Workflow<Self>& flow, Other other) -> Task<void> {
+  code.work = [](Workflow& flow, Other other) -> Task<void> {
     co_await other.Add(std::rand());
     co_await flow.Sleep(absl::Hours(48));
   };
   EXPECT_THAT(Search(), AllOf(HasSubstr("only in flow.Step()"), Not(HasSubstr("Patched"))));
-  code.work = [](Workflow<Self>& flow, Other other) -> Task<void> {
+  code.work = [](Workflow& flow, Other other) -> Task<void> {
     co_await other.Add(time(nullptr) / 86400);
     co_await flow.Sleep(absl::Hours(48));
   };
@@ -276,9 +276,9 @@ TEST_F(FuzzerTest, AcceptsTransactionsRemindersRequestsAndWorkflows) {
     co_return 0;
   };
   code.remind = [](Self& self) { self.state_.value = *self.map.Get(0); };
-  code.work = [](Workflow<Self>& flow, Other) -> Task<void> {
+  code.work = [](Workflow& flow, Other) -> Task<void> {
     const int number = flow.Step("draw", [](Self&) { return std::rand(); });
-    auto sent = flow.Fetch({"https://pay.example", std::to_string(number)});
+    auto sent = Fetch(flow, {"https://pay.example", std::to_string(number)});
     co_await sent;
     co_await flow.Sleep(absl::Minutes(1));
     co_await flow.Get<Suspect>("left").Add(13);
@@ -343,12 +343,14 @@ TEST_F(FuzzerTest, AllowsAnErrorByItsCode) {
   EXPECT_EQ(Search({.seeds = 2, .steps = 4, .keys = 1}), "");
 }
 
-TEST_F(FuzzerTest, ExpectsADeclaredError) {
+TEST_F(FuzzerTest, ExpectsAnErrorOnlyOfTheMethodThatDeclaresIt) {
   code.act = [](Self& self, Other, int64_t n) -> Answer {
     if (n > 5) throw TooMuch::Error({.by = n - 5});
     co_return self.state_.value += n;
   };
   EXPECT_EQ(Search({.seeds = 3}), "");
+  code.look = [](Self&) -> int64_t { throw TooMuch::Error({.by = 1}); };
+  EXPECT_THAT(Search({.steps = 8}), HasSubstr(std::string("Suspect.look") + kNotAllowed));
 }
 
 TEST_F(FuzzerTest, FindsErrorsOfTimersWorkflowsAndSave) {
@@ -361,6 +363,13 @@ TEST_F(FuzzerTest, FindsErrorsOfTimersWorkflowsAndSave) {
               AllOf(HasSubstr(std::string("a timer of Suspect") + kNotAllowed),
                     HasSubstr("no power\n  thrown at "), HasSubstr("fuzzer_test.cc:")));
   code = {};
+  code.work = [](Workflow& flow, Other) -> Task<void> {
+    co_await flow.Sleep(absl::Minutes(1));
+    throw std::length_error("no paper");
+  };
+  EXPECT_THAT(Search(few), HasSubstr(std::string("the workflow Suspect.work") + kNotAllowed +
+                                     "std::length_error: no paper"));
+  code = {};
   code.save = [](const Self& self) {
     if (self.state_.value > 5) throw Error("no room");
   };
@@ -371,15 +380,42 @@ TEST_F(FuzzerTest, FindsErrorsOfTimersWorkflowsAndSave) {
 // ---- Progress
 
 TEST_F(FuzzerTest, FindsAWorkflowThatWaitsForEver) {
-  code.work = [](Workflow<Self>& flow, Other) -> Task<void> { co_await flow.Receive("aproval"); };
+  const auto approves = [](Fuzzer& fuzzer) {
+    fuzzer.AtStart([](Scenario& scenario) -> Task<void> {
+      co_await scenario.Get<Suspect>("k0").Work("first", scenario.Any<Suspect>());
+    });
+    fuzzer.AtEnd([](Scenario& scenario) { return scenario.Get<Suspect>("k0").Approve("first"); });
+  };
+  const FuzzerOptions few = {.seeds = 2, .steps = 4};
+  more = approves;
+  code.work = [](Workflow& flow, Other) -> Task<void> {
+    if (flow.id() == "first") co_await flow.Receive<Suspect::Approve>();
+  };
+  EXPECT_EQ(Search(few), "");
+  code.work = [](Workflow& flow, Other) -> Task<void> {
+    if (flow.id() == "first") co_await flow.Receive<Suspect::Reject>();
+  };
   constexpr char kForEver[] = "the workflow Suspect.work waits for ever";
-  EXPECT_THAT(Search({.steps = 4}), AllOf(HasSubstr(kForEver), HasSubstr("aproval")));
-  more = [&](Fuzzer& fuzzer) { fuzzer.Allow(kForEver); };
+  EXPECT_THAT(Search(few), AllOf(HasSubstr(kForEver), HasSubstr("reject")));
+  more = [&](Fuzzer& fuzzer) {
+    approves(fuzzer);
+    fuzzer.Allow(kForEver);
+  };
+  EXPECT_EQ(Search(few), "");
+}
+
+TEST_F(FuzzerTest, LetsTimePassForAClientThatAwaitsAWorkflow) {
+  code.work = [](Workflow& flow, Other) { return flow.Sleep(absl::Minutes(90)); };
+  more = [](Fuzzer& fuzzer) {
+    fuzzer.AtEnd([](Scenario& scenario) -> Task<void> {
+      co_await scenario.Any<Suspect>().Work("last", scenario.Any<Suspect>()).Result();
+    });
+  };
   EXPECT_EQ(Search({.seeds = 2, .steps = 4}), "");
 }
 
 TEST_F(FuzzerTest, AcceptsAWorkflowThatWorksForEver) {
-  code.work = [](Workflow<Self>& flow, Other other) -> Task<void> {
+  code.work = [](Workflow& flow, Other other) -> Task<void> {
     for (;;) {
       co_await flow.Sleep(absl::Hours(24 * 365));
       co_await other.Add(1);
@@ -506,7 +542,7 @@ TEST_F(FuzzerTest, WaitsForAWorkflowThatStartsLate) {
     });
     co_return 0;
   };
-  code.work = [](Workflow<Self>& flow, Other other) -> Task<void> {
+  code.work = [](Workflow& flow, Other other) -> Task<void> {
     for (int i = 0; i < 6; ++i) co_await flow.Sleep(absl::Minutes(20));
     co_await other.Add(1);
   };

@@ -2,9 +2,8 @@
 # An actor whose code the tests of updates change.
 
 using Troupe = import "/troupe/actors/troupe.capnp";
-using import "/troupe/workflows/workflows.capnp".HasWorkflows;
 
-interface Shop extends(HasWorkflows) $Troupe.actor(state = "ShopState") {
+interface Shop $Troupe.actor(state = "ShopState") {
   order @0 (id :Text) -> () $Troupe.workflow;
   edition @1 () -> (number :UInt32) $Troupe.readOnly;
 }

@@ -2,13 +2,14 @@
 # An actor into which the tests of Fuzzer plant bugs.
 
 using Troupe = import "/troupe/actors/troupe.capnp";
-using import "/troupe/workflows/workflows.capnp".HasWorkflows;
 
-interface Suspect extends(HasWorkflows) $Troupe.actor(state = "SuspectState") {
+interface Suspect $Troupe.actor(state = "SuspectState") {
   act @0 (other :Suspect, n :Int64) -> (value :Int64) $Troupe.throws(["TooMuch"]);
   look @1 () -> (value :Int64) $Troupe.readOnly;
   add @2 (n :Int64) -> ();
   work @3 (id :Text, other :Suspect) -> () $Troupe.workflow;
+  approve @4 (id :Text) -> () $Troupe.signal;
+  reject @5 (id :Text) -> () $Troupe.signal;
 }
 struct SuspectState {
   value @0 :Int64;

@@ -20,8 +20,8 @@ using troupe::testing::Version;
 
 // The second edition confirms an order first. The third does so, too, but behind a marker.
 template <uint32_t kEdition>
-struct ShopActor final : troupe::WithWorkflows<Shop, ShopActor<kEdition>> {
-  static Task<void> Order(troupe::Workflow<ShopActor>& flow) {
+struct ShopActor final : Shop::Actor {
+  static Task<void> Order(Workflow& flow) {
     if (kEdition == 2 || (kEdition == 3 && flow.Patched("confirmations")))
       flow.Step("confirm", [](ShopActor& self) { ++self.state_.confirmed; });
     co_await flow.Sleep(absl::Minutes(30));
@@ -80,6 +80,13 @@ TEST(Update, ANodeThatIsUnknownOrRefusedIsAnError) {
   EXPECT_THAT([&] { harness.UpdateNode("z", Version()); }, says("the nodes are: a, b, c"));
   EXPECT_THAT([&] { harness.Update(Version().Host<NewShop>({.memory_only = true})); },
               says("node a does not run the new version"));
+}
+
+TEST(Update, AFakeCanStandInForAnActorWithWorkflows) {
+  Harness harness;
+  auto& fake = harness.Fake<Shop>("berlin");
+  harness.Await(harness.Get<Shop>("berlin").Order("1"));
+  EXPECT_THAT(fake.calls(), ElementsAre("order(id = \"1\")"));
 }
 
 Task<void> PlaceOrder(Scenario& scenario) {
