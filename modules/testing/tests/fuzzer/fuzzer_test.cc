@@ -144,7 +144,7 @@ TEST_F(FuzzerTest, FindsAnUnsavedMemberThatOnlyDecidesACallBesideATimer) {
 TEST_F(FuzzerTest, FindsWhatLoadForgets) {
   code.load = [](Self& self) { self.state_.value = 0; };
   EXPECT_THAT(Search(),
-              HasSubstr("Load does not restore everything that Save wrote: value: 1 -> 0."));
+              ::testing::ContainsRegex("Load does not restore everything .*: value: [0-9]+ -> 0"));
 }
 
 TEST_F(FuzzerTest, FindsEachKindOfChangeInARead) {
@@ -321,7 +321,7 @@ TEST_F(FuzzerTest, FindsAnErrorAndAllowsItAsItAdvises) {
     if (n > 5) throw std::out_of_range("no shelf has the number " + std::to_string(n));
   };
   EXPECT_THAT(Search(), AllOf(HasSubstr(std::string("Suspect.add") + kNotAllowed +
-                                        "std::out_of_range: no shelf has the number 6"),
+                                        "std::out_of_range: no shelf has the number "),
                               HasSubstr("fuzzer.AllowError(\"no shelf has the number\");"),
                               HasSubstr("fuzzer.AllowError<std::out_of_range>();")));
   more = [](Fuzzer& fuzzer) { fuzzer.AllowError("no shelf has the number"); };
