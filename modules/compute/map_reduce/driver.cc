@@ -269,7 +269,8 @@ Task<void> ReadParts(Client& client, std::vector<std::vector<Blob>> parts,
   for (const auto& part : parts) {
     for (const Blob& blob : part) ranges.push_back({blob, 0, blob.size});
   }
-  map_reduce::ReadAhead reads(Blobs(client), ClientAccess(client).timer(), std::move(ranges), 1);
+  kj::Timer& timer = ClientAccess(client).timer();
+  map_reduce::ReadAhead reads(Blobs{client}, timer, std::move(ranges), 1);
   while (!reads.done()) {
     auto reading = reads.Next();
     SharedBytes bytes = co_await reading;
