@@ -76,7 +76,7 @@ class ActorContext {
   template <HasRef Interface>
   RefOf<Interface> Get(const ActorId& actor, CallOptions options = {}) const {
     if (actor.type == 0) return RefOf<Interface>();
-    return RefOf<Interface>(self().Origin(), actor, options);
+    return RefOf<Interface>(self().Origin(), actor, SendOptions::From(std::move(options)));
   }
 
   // Returns a ref to the pool of a type that keeps no state. The objects of a pool are

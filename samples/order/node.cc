@@ -10,7 +10,7 @@
 #include "order.troupe.h"
 #include "troupe/actors/main.h"
 
-struct Config {
+struct ShopConfig {
   std::string payments = "http://127.0.0.1:8900";
   absl::Duration approval_time = absl::Hours(72);
 
@@ -25,7 +25,7 @@ class CustomerActor final : public Customer::Actor {
   static Task<std::string> Order(Workflow& flow, std::string item, uint64_t cents) {
     // A replay compares neither the host of a request nor a time limit, so these flags may change
     // while orders wait.
-    const Config& config = flow.Use<Config>();
+    const ShopConfig& config = flow.Use<ShopConfig>();
 
     // The order names its payment, so it can refund one whose answer has never arrived.
     const std::string payment = flow.RandomId();
@@ -46,7 +46,7 @@ class CustomerActor final : public Customer::Actor {
 
 int main(int argc, char** argv) {
   return troupe::Main(argc, argv)
-      .ProvideFlags<Config>()
+      .ProvideFlags<ShopConfig>()
       .Host<CustomerActor>({.durable = true})
       .Run();
 }

@@ -35,11 +35,10 @@ TEST(LeaderboardSample, RanksLikeAMap) {
     const size_t count = scenario.Number(0, 5);
     const auto top = co_await scenario.Any<Leaderboard>().Top(count);
     std::vector<std::pair<int64_t, std::string>> shown, expected;
-    for (auto place : top.getPlaces())
-      shown.emplace_back(place.getScore(), place.getPlayer().cStr());
+    for (const auto& place : top.places) shown.emplace_back(place.score, place.player);
     for (const auto& entry : scenario.model<Scores>())
       expected.emplace_back(entry.second, entry.first);
-    EXPECT_EQ(top.getPlayers(), expected.size());
+    EXPECT_EQ(top.players, expected.size());
     std::ranges::sort(expected, std::greater());
     expected.resize(std::min(count, expected.size()));
     EXPECT_EQ(shown, expected);

@@ -46,7 +46,7 @@ TEST(OrderSample, KeepsOnlyTheMoneyOfWhatIsApprovedAndDelivered) {
   };
   Fuzzer fuzzer({.keys = 1, .jump = absl::Hours(73), .power_cuts = true});
   fuzzer.Host<CustomerActor>({.durable = true});
-  fuzzer.Provide(Config());
+  fuzzer.Provide(ShopConfig());
   fuzzer.FakeWeb([](Scenario& scenario, const troupe::WebRequest& request) {
     return scenario.model<PaymentProvider>().Answer(request);
   });
@@ -84,7 +84,7 @@ TEST(OrderSample, TakesAnApprovalForThreeDays) {
     PaymentProvider provider;
     troupe::testing::Harness harness;
     harness.Host<CustomerActor>({.durable = true});
-    harness.Provide(Config());
+    harness.Provide(ShopConfig());
     harness.FakeWeb([&](const troupe::WebRequest& request) { return provider.Answer(request); });
     auto customer = harness.Get<Customer>("ann");
     harness.Await(customer.Order("1", "book", 30));

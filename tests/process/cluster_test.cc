@@ -104,7 +104,7 @@ class ProcessTest : public ::testing::Test {
   // Ends the load, and compares every count with the answers that the callers got.
   void StopAndCheck() {
     load_->StopAfterPass();
-    load_->Done().wait(machine_->wait_scope());
+    load_->Done().Wait(machine_->wait_scope());
     EXPECT_EQ(load_->errors(), 0u) << load_->last_error();
     std::map<std::string, uint64_t> expected;
     for (const auto& word : words_) expected[word] += load_->passes();

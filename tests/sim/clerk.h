@@ -11,6 +11,7 @@
 #include "counter.h"
 #include "kj/timer.h"
 #include "troupe/actors/actor.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/runtime/task.h"
 
 namespace troupe {

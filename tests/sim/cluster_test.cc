@@ -188,7 +188,7 @@ TEST_P(ClusterTest, ACallWhoseParametersAreNoMessageDoesNotHoldUpItsActor) {
   auto words = kj::heapArray<capnp::word>(1);
   std::memset(static_cast<void*>(words.begin()), 0x7f,
               sizeof(capnp::word));  // An invalid message: its segment table is cut off.
-  CallOptions brief;
+  SendOptions brief;
   brief.deadline = absl::Seconds(1);
   auto sent = ClientAccess(*client_).Origin()->Call(CounterId("x"), capnp::typeId<Counter>(), 0,
                                                     Payload::Copy(words), brief);

@@ -7,6 +7,7 @@
 
 #include "relay.troupe.h"
 #include "troupe/actors/actor.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/runtime/task.h"
 
 namespace troupe {

@@ -8,7 +8,6 @@
 #include "capnp/rpc-twoparty.h"
 #include "counter.h"
 #include "troupe/actors/calls/call_wire.h"
-#include "troupe/actors/client_access.h"
 #include "troupe/actors/gateway.capnp.h"
 #include "troupe/rpc/link_rpc.h"
 #include "troupe/rpc/status.h"
@@ -446,7 +445,7 @@ TEST_F(WorkerLimitsTest, ConnectionsWithoutAHelloAreClosedInTime) {
                     ->tryRead(&byte, 1, 1)
                     .then([](size_t) { return true; }, [](kj::Exception&&) { return true; });
     return Await(read.exclusiveJoin(
-        ClientAccess(*client_).timer().afterDelay(100 * kj::MILLISECONDS).then([] {
+        client_->timer().afterDelay(100 * kj::MILLISECONDS).then([] {
           return false;
         })));
   };

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "kj/exception.h"
+#include "troupe/runtime/fail.h"
 
 namespace troupe {
 namespace {
@@ -87,9 +87,7 @@ std::string SharedPath(const std::string& path) {
   const auto real = WithoutLinks(path);
   const absl::Status shared = JudgePath(path, real);
   if (shared.ok()) return real.value_or(path);
-  // The file name marks errors made by troupe itself (see rpc/status.h).
-  Throw(kj::Exception(kj::Exception::Type::FAILED, "troupe", 0,
-                      kj::str(std::string(shared.message()).c_str())));
+  Throw(Failed(std::string(shared.message())));
 }
 
 absl::Status CheckShared(const std::string& path, int fd) {

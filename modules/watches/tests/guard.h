@@ -11,6 +11,7 @@
 #include "counter.h"
 #include "guard.troupe.h"
 #include "troupe/actors/actor.h"
+#include "troupe/runtime/fail.h"
 #include "troupe/runtime/task.h"
 #include "troupe/watches/watches.h"
 
