@@ -80,7 +80,7 @@ class BlobCluster : public NodePrograms, public sim::Cluster {
   // Returns whether `get` fails with an error whose code says that the blob is lost.
   bool FindsLost(Task<SharedBytes> get) {
     const auto error = kj::runCatchingExceptions([&] { Await(kj::mv(get), absl::Minutes(2)); });
-    KJ_IF_MAYBE (thrown, error) return IsBlobLost(Error(kj::mv(*thrown)));
+    KJ_IF_MAYBE (thrown, error) return IsBlobLost(Error(kj::cp(*thrown)));
     return false;
   }
   // Returns the running nodes that have a file of the blob.
