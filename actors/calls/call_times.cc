@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/call.h"
+#include "troupe/actors/names/workflow_ids.h"
 #include "troupe/actors/registry.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/error.h"
@@ -32,6 +33,16 @@ uint64_t CallTotals::*CounterFor(const kj::Exception& error) {
   }
   if (error.getType() != kj::Exception::Type::FAILED) return &CallTotals::refused;
   return internal::FindValue(error) ? &CallTotals::declared : &CallTotals::failed;
+}
+
+// True for an error that only says how a workflow stands: that it still runs, has failed, or takes
+// no more signals. That is no fault of the call, and failed workflows have their own metrics.
+bool IsOutcomeOfWorkflow(const CallHeader& call, const MethodInfo* method,
+                         const kj::Exception& error) {
+  if (CounterFor(error) == &CallTotals::denied) return false;
+  if (IsResultInterface(call.interface_id)) return true;
+  return method != nullptr && method->HasAnnotation(kSignalAnnotation) &&
+         CounterFor(error) == &CallTotals::failed;
 }
 
 }  // namespace
@@ -82,7 +93,8 @@ bool NeededTimes::IsTooLittle(absl::Time now, Method method, absl::Duration left
 void CallTimes::NoteError(absl::Time now, const CallHeader& call, const MethodInfo* method,
                           const kj::Exception& error) {
   Method& figures = Of(method);
-  const auto counter = CounterFor(error);
+  const auto counter =
+      IsOutcomeOfWorkflow(call, method, error) ? &CallTotals::declared : CounterFor(error);
   ++(figures.totals.*counter);
   const bool failed = counter == &CallTotals::failed;
   // Logs only errors that come from the actor's code. Among the temporary errors, these are the

@@ -122,7 +122,9 @@ class EmbeddedNode::Guest final : public NodeOwner {
   void OnRefused(const std::string& complaint) override { OnFailure(complaint); }
   void OnListening(const std::string& at) override {
     address = at;
-    owner_ = ThreadOwner::Current();
+    // Without the provided objects, which must end with the node.
+    if (const auto owner = ThreadOwner::Current())
+      owner_ = std::make_shared<ThreadOwner>(ThreadOwner{owner->name, owner->sink});
     Change(&Progress::stage, Stage::kListening);
   }
   void OnReady() override { Change(&Progress::stage, Stage::kReady); }

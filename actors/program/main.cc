@@ -268,7 +268,9 @@ std::optional<int> Main::Read(Reading& out) {
   for (const auto& module : registry_.modules()) {
     const auto* command = dynamic_cast<const ProgramCommand*>(module.get());
     if (command == nullptr || request != Settings::Request::kRun) continue;
-    if (const auto exit_code = command->RunCommand(*out.settings, registry_)) return exit_code;
+    const auto exit_code = command->RunCommand(*out.settings, registry_);
+    // A command may do without the program's flags. If it has failed, a missing one may be why.
+    if (exit_code) return *exit_code == 0 ? 0 : CheckFlags(out).value_or(*exit_code);
   }
   out.node = ToNodeSettings(*out.settings);
   if (!out.node.ok()) return Refuse(std::string(out.node.status().message()), 2);

@@ -7,6 +7,7 @@ class WallActor final : public Wall::Actor {
   Task<void> Post(std::string text, uint32_t seconds) override {
     Recent::Of(context()).Add(text, absl::Seconds(seconds));
     if (text == "spam") throw troupe::Error("no spam");  // Undoes Add().
+    co_return;
   }
   Task<std::string> Read() const override {
     std::string all;

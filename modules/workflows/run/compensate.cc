@@ -6,6 +6,9 @@
 namespace troupe::workflows {
 namespace {
 
+// Longer than the default timeout of a request, and short enough not to look like a hang.
+constexpr absl::Duration kTimeForLostAttempts = absl::Seconds(15);
+
 Task<void> CallOnce(Steps& steps, std::string arguments, Effect) {
   std::string_view in = arguments;
   const CompensatingCall call = recorded::Take<CompensatingCall>(in, kj::Own<CallOrigin>());
@@ -42,6 +45,13 @@ std::string IdIn(capnp::AnyStruct::Reader params) {
 Task<void> Compensate(Steps& steps, Undo undo, Effect effect) {
   if (undo.kind == Undo::Kind::kCall) undo.run = CallOnce;
   if (undo.kind == Undo::Kind::kRequest && !undo.run) undo.run = SendRecordedRequest;
+  // An attempt whose answer was lost, by a timeout or with its node, may still be at work in the
+  // service. A refund that overtook it would find nothing, and the charge would stay.
+  if (effect == Effect::kUnknown &&
+      (undo.kind == Undo::Kind::kRequest || undo.kind == Undo::Kind::kFunction)) {
+    auto pause = steps.Sleep(kTimeForLostAttempts, absl::InfinitePast());
+    const std::string nothing = co_await pause;
+  }
   const bool repeats = undo.kind == Undo::Kind::kCall || undo.kind == Undo::Kind::kStep;
   for (uint32_t failures = 0;; ++failures) {
     kj::Promise<void> attempt =

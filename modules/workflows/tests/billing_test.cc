@@ -66,9 +66,12 @@ TEST_F(BillingTest, ACancellationReachesTheChildAndStopsItsRetries) {
   Do(plan_.Bill("plan", 1, 30));
   EXPECT_EQ(Total(), 30);
   Do(plan_.CancelWorkflow("plan"));
+  const size_t sent = requests_.size();
+  harness_.Advance(absl::Seconds(11));
+  EXPECT_EQ(requests_.size(), sent) << "neither a retry, nor a refund that may overtake its charge";
+  harness_.Advance(absl::Seconds(6));
   EXPECT_EQ(StatusOf(plan_, "plan"), WorkflowStatus::CANCELLED);
   EXPECT_EQ(StatusOf(harness_.Get<Invoice>("p-1"), "collect"), WorkflowStatus::CANCELLED);
-  harness_.Advance(absl::Seconds(3));
   EXPECT_EQ(requests_.back(), "refund p-1 30");
   EXPECT_EQ(Total(), 0);
   EXPECT_EQ(harness_.Await(harness_.Get<Invoice>("p-1").Status()), "void");
