@@ -36,6 +36,12 @@ if(TROUPE_SANITIZE)
   target_compile_options(troupe_flags INTERFACE -fno-sanitize-recover=undefined)
   target_compile_definitions(troupe_flags INTERFACE _GLIBCXX_ASSERTIONS)
 endif()
+# KJ refuses an ExceptionCallback that is not on the real stack. Newer compilers' AddressSanitizer
+# would move local variables elsewhere, to notice their use after a return.
+if("${TROUPE_SANITIZE} ${CMAKE_CXX_FLAGS}" MATCHES "address")
+  target_compile_options(troupe_flags INTERFACE
+    $<IF:$<CXX_COMPILER_ID:GNU>,--param=asan-use-after-return=0,-fsanitize-address-use-after-return=never>)
+endif()
 find_program(MOLD mold)
 if(MOLD AND PROJECT_IS_TOP_LEVEL AND NOT CMAKE_CROSSCOMPILING)
   target_link_options(troupe_flags INTERFACE -fuse-ld=mold)

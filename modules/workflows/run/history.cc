@@ -69,6 +69,24 @@ std::optional<Record> FindRecord(PageTree& tree, const std::string& id) {
   return record;
 }
 
+// Adds a workflow to the index by status, if `change` is 1, or removes it, if `change` is -1. Most
+// workflows are completed ones, so the index only counts those. Entries for them would fill pages
+// of their own, and the end of each workflow would write one more page.
+void IndexStatus(PageTree& tree, const std::string& id, Status status, int change) {
+  const bool is_counted = status == Status::COMPLETED;
+  const std::string key = KeyOfStatus(is_counted ? "" : id, status);
+  uint64_t count = change > 0;
+  if (is_counted) {
+    const MapPosition before = tree.Find(key);
+    count = (before ? FromBigEndian(before.value()) : 0) + change;
+  }
+  if (count == 0) {
+    tree.Erase(key);
+  } else {
+    tree.Put(key, is_counted ? ToBigEndian(count) : "");
+  }
+}
+
 // Writes the record, and keeps the two indexes in step with it.
 void PutRecordOf(PageTree& tree, const std::string& id, const Record& record) {
   const std::optional<Record> before = FindRecord(tree, id);
@@ -79,8 +97,8 @@ void PutRecordOf(PageTree& tree, const std::string& id, const Record& record) {
                record, detail,
                has_rest ? recorded::Encode(std::pair(record.markers, record.listens)) : ""));
   if (!before || before->status != record.status) {
-    if (before) tree.Erase(KeyOfStatus(id, before->status));
-    tree.Put(KeyOfStatus(id, record.status), "");
+    if (before) IndexStatus(tree, id, before->status, -1);
+    IndexStatus(tree, id, record.status, 1);
   }
   const int64_t was_due = before ? before->due : kNever;
   if (record.due == was_due) return;
@@ -189,6 +207,12 @@ std::optional<Record> Histories::Find(const std::string& id) const {
 
 std::optional<std::string> Histories::IdAfter(const std::string& id,
                                               std::optional<Status> status) const {
+  if (status == Status::COMPLETED) {  // The index only counts these.
+    if ((Statuses() >> static_cast<unsigned>(*status) & 1) == 0) return std::nullopt;
+    std::optional<std::string> next = IdAfter(id);
+    while (next && Find(*next).value().status != *status) next = IdAfter(*next);
+    return next;
+  }
   // No id has a zero byte, so the byte 1 leads past all keys of this workflow, but past no other.
   const std::string before(id.c_str());
   const std::string from = (status ? KeyOfStatus(before, *status) : kWorkflowMark + before) + '\1';
@@ -330,7 +354,7 @@ void Histories::Erase(const std::string& id) {
   EraseHistory(id, record);
   OnTree([&](PageTree& tree) {
     tree.Erase(KeyOfDue(id, record.due));
-    tree.Erase(KeyOfStatus(id, record.status));
+    IndexStatus(tree, id, record.status, -1);
     tree.Erase(KeyOfOutcome(id));
     tree.Erase(KeyOf(id));
   });
