@@ -5,7 +5,7 @@
 #include <memory>
 
 #include "troupe/compute/blobs.h"
-#include "troupe/compute/blobs/blob_backend.h"
+#include "troupe/compute/node/blob_backend.h"
 #include "troupe/compute/node/compute_loop.h"
 
 namespace troupe {

@@ -8,7 +8,7 @@
 #include "troupe/actors/client_access.h"
 #include "troupe/actors/module_context.h"
 #include "troupe/compute/blobs/blob_access.h"
-#include "troupe/compute/blobs/blob_backend.h"
+#include "troupe/compute/node/blob_backend.h"
 #include "troupe/rpc/status.h"
 
 namespace troupe {

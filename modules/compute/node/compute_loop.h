@@ -13,8 +13,8 @@
 
 #include "troupe/actors/client.h"
 #include "troupe/compute/blobs.h"
-#include "troupe/compute/blobs/blob_backend.h"
 #include "troupe/compute/bulk/bulk_connection.h"
+#include "troupe/compute/node/blob_backend.h"
 #include "troupe/compute/node/jobs.h"
 #include "troupe/compute/node/loop_ref.h"
 #include "troupe/compute/node/node_limits.h"

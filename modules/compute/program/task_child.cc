@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "troupe/compute/blobs/blob_backend.h"
+#include "troupe/compute/node/blob_backend.h"
 #include "troupe/compute/ranks/flush_output.h"
 #include "troupe/compute/shared_dirs.h"
 #include "troupe/rpc/status.h"
