@@ -136,6 +136,7 @@ TEST_F(BillingTest, ARefundOfAChargeThatIsRefusedIsRetriedAndThenReported) {
   refunds_.status = 400;
   Do(invoice_.Collect("1", 30));
   Do(invoice_.CancelWorkflow("1"));
+  harness_.Advance(absl::Seconds(15));  // So long, the refund waits for a lost charge.
   EXPECT_THAT(harness_.Fails(invoice_.CollectResult("1")), HasSubstr("answered 400"));
   EXPECT_EQ(std::ranges::count(requests_, "refund i 30"), 5);
   EXPECT_EQ(StatusOf(invoice_, "1"), WorkflowStatus::FAILED);
