@@ -35,14 +35,15 @@ uint64_t CallTotals::*CounterFor(const kj::Exception& error) {
   return internal::FindValue(error) ? &CallTotals::declared : &CallTotals::failed;
 }
 
-// True for an error that only says how a workflow stands: that it still runs, has failed, or takes
-// no more signals. That is no fault of the call, and failed workflows have their own metrics.
+// True for an error that only says how a workflow stands: that it still runs, has failed, or is
+// past a signal or a cancellation. That is no fault of the call, and failed workflows have their
+// own metrics.
 bool IsOutcomeOfWorkflow(const CallHeader& call, const MethodInfo* method,
                          const kj::Exception& error) {
   if (CounterFor(error) == &CallTotals::denied) return false;
   if (IsResultInterface(call.interface_id)) return true;
-  return method != nullptr && method->HasAnnotation(kSignalAnnotation) &&
-         CounterFor(error) == &CallTotals::failed;
+  if (method == nullptr || CounterFor(error) != &CallTotals::failed) return false;
+  return method->HasAnnotation(kSignalAnnotation) || method->name.starts_with("HasWorkflows.");
 }
 
 }  // namespace
