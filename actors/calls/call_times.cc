@@ -37,12 +37,12 @@ uint64_t CallTotals::*CounterFor(const kj::Exception& error) {
 
 // True for an error that only says how a workflow stands: that it still runs, has failed, or is
 // past a signal or a cancellation. That is no fault of the call, and failed workflows have their
-// own metrics.
+// own metrics. `counter` is what CounterFor() has returned for the error.
 bool IsOutcomeOfWorkflow(const CallHeader& call, const MethodInfo* method,
-                         const kj::Exception& error) {
-  if (CounterFor(error) == &CallTotals::denied) return false;
+                         uint64_t CallTotals::*counter) {
+  if (counter == &CallTotals::denied) return false;
   if (IsResultInterface(call.interface_id)) return true;
-  if (method == nullptr || CounterFor(error) != &CallTotals::failed) return false;
+  if (method == nullptr || counter != &CallTotals::failed) return false;
   return method->HasAnnotation(kSignalAnnotation) || method->name.starts_with("HasWorkflows.");
 }
 
@@ -94,8 +94,8 @@ bool NeededTimes::IsTooLittle(absl::Time now, Method method, absl::Duration left
 void CallTimes::NoteError(absl::Time now, const CallHeader& call, const MethodInfo* method,
                           const kj::Exception& error) {
   Method& figures = Of(method);
-  const auto counter =
-      IsOutcomeOfWorkflow(call, method, error) ? &CallTotals::declared : CounterFor(error);
+  auto counter = CounterFor(error);
+  if (IsOutcomeOfWorkflow(call, method, counter)) counter = &CallTotals::declared;
   ++(figures.totals.*counter);
   const bool failed = counter == &CallTotals::failed;
   // Logs only errors that come from the actor's code. Among the temporary errors, these are the
