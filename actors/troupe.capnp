@@ -71,6 +71,15 @@ annotation reader @0xd3b8e61f7a4c9025 (param, struct) :Void;
 # On a struct, the annotation holds wherever the struct is used, and for whatever contains it. It
 # changes only C++ signatures, so you may add and remove it at any time.
 
+annotation secret @0xd3b8e61f7a4c9028 (field, param) :Void;
+# Marks a password, a token or personal data. Logs, traces and errors show `<secret>` in place of
+# its value. The value is still stored and sent like any other, so backups contain it.
+
+annotation bigint @0xd3b8e61f7a4c9029 (field, param) :Void;
+# JavaScript clients show a 64-bit integer as a `number`, and fail a call with a value beyond 2^53,
+# which a `number` would round. With this annotation, the 64-bit integers of the field are `bigint`s,
+# and have their whole range. Use it for ids and hashes. It changes neither the wire nor JSON.
+
 annotation cppClass @0xd3b8e61f7a4c9027 (struct) :CppClass;
 # Generated code uses an existing class for such a struct, and makes no `Value`. The class needs a
 # default constructor, operator==, `static Class Read(Reader)` and `void Write(Builder) const`.
