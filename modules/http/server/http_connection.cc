@@ -32,6 +32,7 @@ Task<void> HttpConnection::Serve(std::function<kj::Promise<HttpReply>()> answer)
     std::optional<HttpReply> reply = co_await head;
     if (input_.empty()) co_return;
     request_.closes |= reply.has_value();
+    if (reply && on_bad_head) on_bad_head(*reply);
     if (!reply) {
       body_waits_ = request_.chunked || request_.length > 0;
       auto answered = answer();

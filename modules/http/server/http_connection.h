@@ -35,6 +35,8 @@ class HttpConnection {
   // Calls `answer` for one request() after the other, until the connection ends or is released.
   // Rejects if it breaks, or if the client does not read.
   Task<void> Serve(std::function<kj::Promise<HttpReply>()> answer);
+  // Is told the reply to a request that never reaches `answer`, because its head cannot be read.
+  std::function<void(const HttpReply&)> on_bad_head;
 
   // ---- For `answer`
   HttpRequest& request() { return request_; }

@@ -5,6 +5,24 @@
 #include "absl/strings/str_cat.h"
 
 namespace troupe {
+namespace {
+
+Refusal OverLimit(PublicReason limit, size_t most, absl::Duration wait = absl::Seconds(1)) {
+  using enum PublicReason;
+  if (limit == kPortFull) {
+    return {limit, "this server has no room for more connections",
+            absl::StrCat("the setting, ulimit -n and memory allow ", most, " connections")};
+  }
+  const char* who = limit == kUserRate || limit == kUserConnections ? "user" : "address";
+  const char* what =
+      limit == kUserRate || limit == kAddressRate ? " requests per second" : " connections";
+  return {.reason = limit,
+          .why = absl::StrCat("this ", who, " is over its limit of ", most, what, " (setting ",
+                              SettingOf(limit), ")"),
+          .wait = wait};
+}
+
+}  // namespace
 
 class PublicLimits::Counted final : public Seat {
  public:
@@ -24,25 +42,14 @@ class PublicLimits::Counted final : public Seat {
   const std::string key_;
 };
 
-PublicLimits::Refusal PublicLimits::Refuse(Limit limit, size_t most, absl::Duration wait) {
-  ++figures_.refused[limit];
-  if (limit == kOfPort) return {limit, "this server has no room for more connections", wait};
-  return {limit,
-          absl::StrCat("this ", limit == kUserRate || limit == kOfUser ? "user" : "address",
-                       " is over its limit of ", most,
-                       limit <= kAddressRate ? " requests per second" : " connections",
-                       " (setting ", kSettings[limit], ")"),
-          wait};
-}
-
-std::optional<PublicLimits::Refusal> PublicLimits::Take(absl::Time now, std::string_view user,
-                                                        std::string_view address, size_t cost) {
+std::optional<Refusal> PublicLimits::Take(absl::Time now, std::string_view user,
+                                          std::string_view address, size_t cost) {
   constexpr absl::Duration kNone = absl::ZeroDuration();
   const std::lock_guard lock(mutex_);
   if (const auto wait = user.empty() ? kNone : user_rates_.Wait(now, user); wait > kNone)
-    return Refuse(kUserRate, options_.user_rate, wait);
+    return OverLimit(PublicReason::kUserRate, options_.user_rate, wait);
   if (const auto wait = address.empty() ? kNone : address_rates_.Wait(now, address); wait > kNone)
-    return Refuse(kAddressRate, options_.address_rate, wait);
+    return OverLimit(PublicReason::kAddressRate, options_.address_rate, wait);
   user_rates_.Charge(now, user, cost);
   address_rates_.Charge(now, address, cost);
   figures_.requests += cost > 0 ? 1 : 0;
@@ -58,15 +65,16 @@ void PublicLimits::ChargeBytes(absl::Time now, std::string_view user, std::strin
   address_rates_.Charge(now, address, cost);
 }
 
-PublicLimits::Seated PublicLimits::Count(AddressCounts& counts, const std::string& key, Limit limit,
-                                         size_t most) {
-  if (counts.Of(key) >= most) return {.refusal = Refuse(limit, most)};
+PublicLimits::Seated PublicLimits::Count(AddressCounts& counts, const std::string& key,
+                                         PublicReason limit, size_t most) {
+  if (counts.Of(key) >= most) return {.refusal = OverLimit(limit, most)};
   return {.seat = kj::heap<Counted>(mutex_, counts, key)};
 }
 
 PublicLimits::Seated PublicLimits::SeatOfUser(const std::string& user) {
   const std::lock_guard lock(mutex_);
-  return Count(of_users_, user, kOfUser, user.empty() ? SIZE_MAX : options_.user_connections);
+  return Count(of_users_, user, PublicReason::kUserConnections,
+               user.empty() ? SIZE_MAX : options_.user_connections);
 }
 
 kj::Own<PublicLimits::Seat> PublicLimits::SeatOfCaller(const std::string& user) {
@@ -77,7 +85,7 @@ kj::Own<PublicLimits::Seat> PublicLimits::SeatOfCaller(const std::string& user) 
 
 PublicLimits::Seated PublicLimits::SeatOfAddress(const std::string& address) {
   const std::lock_guard lock(mutex_);
-  return Count(of_addresses_, address, kOfAddress,
+  return Count(of_addresses_, address, PublicReason::kAddressConnections,
                address.empty() ? SIZE_MAX : options_.address_connections);
 }
 
@@ -88,7 +96,7 @@ PublicLimits::Seated PublicLimits::SeatAtPort(const std::string& address, size_t
   const std::lock_guard lock(mutex_);
   size_t most = std::min(room, options_.connections);
   if (!address.empty() && of_addresses_.Of(address) > kFew) most -= most / 16;
-  Seated out = Count(of_port_, "", kOfPort, most);
+  Seated out = Count(of_port_, "", PublicReason::kPortFull, most);
   if (!out.refusal) out.seat = out.seat.attach(kj::mv(of_address.seat));
   return out;
 }

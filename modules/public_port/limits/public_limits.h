@@ -5,7 +5,6 @@
 // not logged in) or address (a proxy) has no limit of its own.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <mutex>
@@ -17,21 +16,13 @@
 #include "kj/memory.h"
 #include "troupe/actors/worker/address_counts.h"
 #include "troupe/public_port/limits/rate_table.h"
+#include "troupe/public_port/limits/refusals.h"
 #include "troupe/public_port/public_port.h"
 
 namespace troupe {
 
 class PublicLimits {
  public:
-  enum Limit : uint8_t { kUserRate, kAddressRate, kOfUser, kOfAddress, kOfPort };
-  static constexpr std::array kSettings = {"public-user-rate", "public-address-rate",
-                                           "public-user-connections", "public-address-connections",
-                                           "public-connections"};
-  struct Refusal {
-    Limit limit = kOfPort;
-    std::string why = {};  // May be told to the client.
-    absl::Duration wait = absl::Seconds(1);
-  };
   // Counts a connection while it exists. Must be destroyed before the PublicLimits.
   class Seat {
    public:
@@ -44,7 +35,6 @@ class PublicLimits {
   struct Figures {
     size_t connections = 0;
     uint64_t requests = 0;
-    std::array<uint64_t, kSettings.size()> refused = {};
   };
 
   explicit PublicLimits(const PublicLimitOptions& options)
@@ -73,8 +63,7 @@ class PublicLimits {
 
  private:
   class Counted;
-  Refusal Refuse(Limit limit, size_t most, absl::Duration wait = absl::Seconds(1));
-  Seated Count(AddressCounts& counts, const std::string& key, Limit limit, size_t most);
+  Seated Count(AddressCounts& counts, const std::string& key, PublicReason limit, size_t most);
 
   const PublicLimitOptions options_;
   mutable std::mutex mutex_;

@@ -8,7 +8,6 @@
 #include "troupe/actors/program/ready_line.h"
 #include "troupe/actors/worker/arrivals.h"
 #include "troupe/membership/membership.h"
-#include "troupe/public_port/worker/public_errors.h"
 
 namespace troupe {
 namespace {
@@ -120,7 +119,7 @@ void PublicNode::HandOver(Accepted accepted) {
   const size_t room = ConnectionsMax() / (workers.memory().level() < MemoryLevel::kFull ? 1 : 16);
   auto seated = shared_->limits.SeatAtPort(shared_->proxies.Has(peer) ? "" : CountedPart(peer),
                                            fits ? room : 0);
-  if (seated.refusal) return TurnAway(kj::mv(accepted), ProblemOf(*seated.refusal));
+  if (seated.refusal) return TurnAway(kj::mv(accepted), *seated.refusal);
   host_.services().Get<PublicFiles>(host_).open = shared_->limits.figures().connections;
   do {
     last_worker_ = (last_worker_ + 1) % blocked.size();
@@ -138,7 +137,8 @@ void PublicNode::HandOver(Accepted accepted) {
   });
 }
 
-void PublicNode::TurnAway(Accepted accepted, HttpReply why) {
+void PublicNode::TurnAway(Accepted accepted, const Refusal& refusal) {
+  const HttpReply why = refusals_.Refuse(refusal, {.address = CountedPart(accepted.peer_address)});
   auto told = shared_->Open(host_, kj::mv(accepted.stream))
                   .then([this, why](kj::Own<kj::AsyncIoStream> stream) {
                     return AnswerEarly(host_.timer(), kj::mv(stream), why);
@@ -146,26 +146,17 @@ void PublicNode::TurnAway(Accepted accepted, HttpReply why) {
   tasks_.add(turned_away_.Run(accepted.peer_address, kj::mv(told)).catch_([](kj::Exception&&) {}));
 }
 
-// Keeps the workers informed, so that the public never makes them ask this loop. Tells the operator
-// which limits are reached.
+// Keeps the workers informed, so that the public never makes them ask this loop.
 Task<void> PublicNode::Watch() {
-  auto logged = shared_->limits.figures().refused;
-  for (absl::Time quiet_until = absl::InfinitePast();;) {
+  for (uint64_t noted = 0;;) {
     shared_->ready = serves_ && !drains_ && node_.WhyNotReady().empty();
     shared_->in_cluster = serves_ && IsInCluster(node_);
     shared_->room.most_bytes = node_.workers().memory().buffers().most_bytes.load();
     host_.services().Get<PublicFiles>(host_).open = shared_->limits.figures().connections;
-    const auto refused = shared_->limits.figures().refused;
-    if (refused != logged && host_.clock().Now() >= quiet_until) {
-      for (size_t i = 0; i < refused.size(); ++i) {
-        if (refused[i] == logged[i]) continue;
-        const char* also = i == PublicLimits::kOfPort ? ", ulimit -n or memory" : "";
-        host_.log().Warning("the public port holds clients back",
-                            {{"limit", absl::StrCat(PublicLimits::kSettings[i], also)},
-                             {"times", refused[i] - logged[i]}});
-      }
-      logged = refused;
-      quiet_until = host_.clock().Now() + absl::Seconds(10);
+    if (const uint64_t ended = shared_->room.ended; ended > noted) {
+      refusals_.Note({PublicReason::kTooSlow, "slow transfers were ended to make room for others"},
+                     {}, ended - noted);
+      noted = ended;
     }
     auto pause = host_.timer().afterDelay(500 * kj::MILLISECONDS);
     co_await pause;
@@ -180,10 +171,12 @@ void PublicNode::AddMetrics(MetricsText& out) const {
           "How many the settings, files and memory allow.", static_cast<double>(ConnectionsMax()));
   out.Add("troupe_public_requests_total", "counter", "Requests within the limits of rate.",
           static_cast<double>(figures.requests));
-  out.Begin("troupe_public_limited_total", "counter", "Requests and connections over a limit.");
-  for (size_t i = 0; i < figures.refused.size(); ++i)
-    out.Add({{"limit", PublicLimits::kSettings[i]}}, static_cast<double>(figures.refused[i]));
-  out.Add({{"limit", "slow-transfers"}}, static_cast<double>(shared_->room.ended));
+  out.Begin("troupe_public_refused_total", "counter",
+            "Requests and connections that the public port has refused or slowed down.");
+  for (size_t i = 0; i < kPublicReasons; ++i) {
+    out.Add({{"reason", NameOf(static_cast<PublicReason>(i))}},
+            static_cast<double>(shared_->refused.by_reason[i]));
+  }
 }
 
 }  // namespace troupe

@@ -28,7 +28,7 @@ class PublicNode final : public NodeExtension, public MetricsSource {
  private:
   Task<void> AcceptAll();
   void HandOver(Accepted accepted);
-  void TurnAway(Accepted accepted, HttpReply why);
+  void TurnAway(Accepted accepted, const Refusal& refusal);
   void Post(size_t worker, kj::Function<void(PublicSlot&)> work);
   size_t ConnectionsMax() const;
   Task<void> Watch();
@@ -37,6 +37,7 @@ class PublicNode final : public NodeExtension, public MetricsSource {
   Host& host_;
   NodeUsers users_;
   const std::shared_ptr<PublicShared> shared_;
+  Refusals refusals_{host_, shared_->refused};
   kj::Own<Listener> listener_;
   bool serves_ = false;  // The workers have their servers.
   bool drains_ = false;

@@ -2,11 +2,11 @@
 
 #include <utility>
 
+#include "absl/strings/str_join.h"
 #include "troupe/http/server/http_origins.h"
 #include "troupe/public_port/server/user_request.h"
 #include "troupe/public_port/socket/upgrade.h"
 #include "troupe/public_port/worker/public_description.h"
-#include "troupe/public_port/worker/public_errors.h"
 #include "troupe/runtime/kj_time.h"
 
 namespace troupe {
@@ -16,6 +16,15 @@ constexpr size_t kPublicHeadBytes = 16 << 10;
 // Reading so much can cost as much as a request.
 constexpr size_t kBytesPerUncounted = 2 << 10;
 constexpr absl::Duration kPaceMax = absl::Seconds(10);
+
+// Leaves out the query, which may hold a token.
+std::string PathForLog(const HttpRequest& request) {
+  return "/" + absl::StrJoin(request.path, "/");
+}
+
+Refusal UnknownPath(const HttpRequest& request) {
+  return {PublicReason::kUnknownPath, "no page or route has the path " + PathForLog(request)};
+}
 
 }  // namespace
 
@@ -42,11 +51,20 @@ void PublicServer::Accept(kj::Own<DetachedStream> stream, std::string peer,
                           kj::Own<PublicLimits::Seat> seat) {
   Host& host = worker_.host;
   auto opened =
-      kj::evalNow([&] { return worker_.shared.Open(host, host.network().Attach(kj::mv(stream))); });
+      kj::evalNow([&] {
+        return worker_.shared.Open(host, host.network().Attach(kj::mv(stream)));
+      }).catch_([this, peer](kj::Exception&& e) -> kj::Promise<kj::Own<kj::AsyncIoStream>> {
+        worker_.refusals.Note({PublicReason::kTls, Words(e)}, {.address = CountedPart(peer)});
+        return kj::mv(e);
+      });
   auto known = kj::newPromiseAndFulfiller<void>();
-  auto pushed_out = strangers_.Run(peer, known.promise.catch_([](kj::Exception&&) {})).then([] {
-    return kj::Promise<void>(kj::NEVER_DONE);
-  });
+  auto pushed_out = strangers_.Run(peer, known.promise.catch_([](kj::Exception&&) {}))
+                        .then([] { return kj::Promise<void>(kj::NEVER_DONE); },
+                              [this, peer](kj::Exception&& e) {
+                                worker_.refusals.Note({PublicReason::kEvicted, Words(e)},
+                                                      {.address = CountedPart(peer)});
+                                return kj::Promise<void>(kj::mv(e));
+                              });
   auto served = opened
                     .then([this, peer, known = kj::mv(known.fulfiller)](
                               kj::Own<kj::AsyncIoStream> open) mutable {
@@ -62,6 +80,9 @@ kj::Promise<void> PublicServer::Serve(kj::Own<kj::AsyncIoStream> stream, const s
                                       kj::Own<kj::PromiseFulfiller<void>> known) {
   auto connection = kj::heap<Connection>(worker_, kj::mv(stream), peer);
   connection->known = kj::mv(known);
+  connection->http.on_bad_head = [this, &open = *connection](const HttpReply& reply) {
+    worker_.refusals.ForPublic(reply, "the head of a request", {.address = CountedPart(open.peer)});
+  };
   auto served =
       connection->http.Serve([this, &open = *connection] { return Answer(open); }).AsPromise();
   return served.then([connection = kj::mv(connection)]() mutable {
@@ -78,7 +99,9 @@ kj::Promise<HttpReply> PublicServer::Answer(Connection& connection) {
           [](kj::Exception&& e) { return ProblemOf(TroupeError(e.getType(), Words(e)), false); })
       .then([this, &connection](HttpReply&& inside) {
         const HttpRequest& request = connection.http.request();
-        HttpReply reply = ForPublic(worker_.host, std::move(inside));
+        const std::string what = inside.status < 400 ? "" : PathForLog(request);
+        HttpReply reply =
+            worker_.refusals.ForPublic(std::move(inside), what, {.address = connection.address});
         reply.closes |= !drain_.fulfiller->isWaiting();
         reply.headers += "Vary: Origin\r\n";
         if (reply.policy.empty() && reply.events == nullptr)
@@ -108,13 +131,20 @@ kj::Promise<HttpReply> PublicServer::Route(Connection& connection) {
   const PublicPath path = route.id;
   connection.address =
       worker_.shared.proxies.ClientOf(connection.peer, request.Header("x-forwarded-for"));
-  if (auto why = WhyNotMethod(route.methods, request)) return path == kPage ? NotPublic() : *why;
+  if (auto why = WhyNotMethod(route.methods, request))
+    return path == kPage ? Refuse(connection, UnknownPath(request)) : *why;
   if (path == kHealth) return Healthy();
   if (path == kReady)
-    return worker_.shared.ready ? HttpReply{.body = R"({"status":"ready"})"} : NotReady();
-  if (path != kPage && !AllowsScript(request)) return ForeignScript(request, "public-origins");
+    return worker_.shared.ready ? HttpReply{.body = R"({"status":"ready"})"}
+                                : ProblemOf(NotReady());
+  if (path != kPage && !AllowsScript(request)) {
+    return Refuse(connection,
+                  {PublicReason::kOrigin,
+                   absl::StrCat("scripts of the web site ", request.origin,
+                                " may not call this cluster (setting public-origins)")});
+  }
   if (request.method == kj::HttpMethod::OPTIONS) return HttpReply{.status = 204};
-  if (!drain_.fulfiller->isWaiting()) return NotReady();
+  if (!drain_.fulfiller->isWaiting()) return Refuse(connection, NotReady());
 
   const bool of_user = path == kCall || path == kEvents || path == kPublish;  // Counted later.
   if (auto why = WhyOverLimit(connection, of_user ? 0 : path == kOpenApi ? kCostOfDescription : 1))
@@ -124,20 +154,25 @@ kj::Promise<HttpReply> PublicServer::Route(Connection& connection) {
   if (of_user) return AnswerUser(connection, path);
   if (path == kSocket) return Upgrade(connection);
   if (path == kOpenApi) return sockets_.Describe();
-  HttpReply page = worker_.shared.pages.Show(request);
-  worker_.limits.ChargeBytes(worker_.self.Now(), "", connection.address, page.body.size());
-  return page;
+  auto page = worker_.shared.pages.Show(request);
+  if (!page) return Refuse(connection, UnknownPath(request));
+  worker_.limits.ChargeBytes(worker_.self.Now(), "", connection.address, page->body.size());
+  return *std::move(page);
+}
+
+HttpReply PublicServer::Refuse(const Connection& connection, const Refusal& refusal) {
+  return worker_.refusals.Refuse(refusal, {.address = connection.address});
 }
 
 std::optional<HttpReply> PublicServer::WhyOverLimit(Connection& connection, size_t cost) {
   if (worker_.shared.proxies.Has(connection.peer)) {
     connection.seat = nullptr;
     auto seated = worker_.limits.SeatOfAddress(connection.address);
-    if (seated.refusal) return ProblemOf(*seated.refusal);
+    if (seated.refusal) return Refuse(connection, *seated.refusal);
     connection.seat = kj::mv(seated.seat);
   }
   const auto refusal = worker_.limits.Take(worker_.self.Now(), "", connection.address, cost);
-  if (refusal) return ProblemOf(*refusal);
+  if (refusal) return Refuse(connection, *refusal);
   return std::nullopt;
 }
 
@@ -159,7 +194,7 @@ kj::Promise<HttpReply> PublicServer::AnswerUser(Connection& connection, PublicPa
 HttpReply PublicServer::Upgrade(Connection& connection) {
   const HttpRequest& request = connection.http.request();
   if (auto why = websocket::WhyNoUpgrade(request)) return *why;
-  if (!worker_.shared.in_cluster) return NotReady();
+  if (!worker_.shared.in_cluster) return Refuse(connection, NotReady());
   auto [stream, early_bytes] = connection.http.Release();
   connection.socket =
       sockets_.Serve({kj::mv(stream), std::move(early_bytes), websocket::UpgradeText(request)},

@@ -39,6 +39,7 @@ class PublicServer {
   kj::Promise<HttpReply> Route(Connection& connection);
   std::optional<HttpReply> WhyOverLimit(Connection& connection, size_t cost);
   kj::Promise<HttpReply> AnswerUser(Connection& connection, PublicPath path);
+  HttpReply Refuse(const Connection& connection, const Refusal& refusal);
   HttpReply Upgrade(Connection& connection);
   bool AllowsScript(const HttpRequest& request) const;
   kj::Promise<void> WhenAnswered();

@@ -2,22 +2,16 @@
 
 #include <utility>
 
-#include "troupe/public_port/worker/public_errors.h"
-
 namespace troupe {
 namespace {
 
-// Passes events on until `end` settles. If it rejects, a last event says why.
+// Passes events on until `end` resolves to the last one, which is empty or says why the stream
+// ends.
 class EndingEvents {
  public:
-  EndingEvents(decltype(HttpReply::events) events, kj::Promise<void> end)
+  EndingEvents(decltype(HttpReply::events) events, kj::Promise<std::string> end)
       : events_(std::move(events)),
-        ended_(end.then([this] { last_ = ""; },
-                        [this](kj::Exception&& e) {
-                          last_ = absl::StrCat("event: troupe-end\ndata: ", RefusalByRules(e).body,
-                                               "\n\n");
-                        })
-                   .fork()) {}
+        ended_(end.then([this](std::string&& last) { last_ = std::move(last); }).fork()) {}
 
   kj::Promise<std::string> Next() {
     if (last_) return std::exchange(*last_, "");
@@ -50,21 +44,24 @@ Task<HttpReply> UserRequest::Answer(Verb verb) {
   auto user = co_await Settled(identified);
   if (user.ok()) user_ = user.value();
   if (auto refusal = worker_.limits.Take(worker_.self.Now(), user_name(), address_))
-    co_return ProblemOf(*refusal);
-  if (!user.ok()) co_return RefusalByRules(user.error());
+    co_return Refuse(*refusal);
+  if (!user.ok()) co_return worker_.refusals.OfToken(user.error(), client());
 
   const auto type = worker_.users.TypeNamed(request_.path[1]);
+  if (!type) co_return Refuse(worker_.WhyNotOffered(verb, request_.path[1]));
   // For readers, HttpTopics looks the name up again, and must find the type that is judged here.
-  if (!type ||
-      (verb != Verb::kCall && worker_.calls.TypeNamed(request_.path[1]).value_or(0) != *type))
-    co_return NotPublic();
+  if (verb != Verb::kCall && worker_.calls.TypeNamed(request_.path[1]).value_or(0) != *type) {
+    co_return Refuse({PublicReason::kUnknownType,
+                      absl::StrCat("the program lacks Know<", request_.path[1], ">()")});
+  }
   wish_ = {verb, *type, request_.path[2]};
   if (verb == Verb::kRead) co_return co_await Stream();
 
   auto found = worker_.calls.SchemaOf(*type);
   const JsonCalls::SharedSchema schema = co_await found;
   if (const auto* method = schema->Find(request_.path[3])) wish_.method = method->schema;
-  if (!wish_.method || !worker_.users.Offers(wish_)) co_return NotPublic();
+  if (!wish_.method || !worker_.users.Offers(wish_))
+    co_return Refuse(worker_.WhyNotOffered(verb, request_.path[1], schema.get(), request_.path[3]));
   auto answered = http_.WithBody(
       [this, schema](std::string body) { return Send(schema, std::move(body)).AsPromise(); });
   HttpReply reply = co_await answered;
@@ -82,12 +79,12 @@ Task<HttpReply> UserRequest::Send(JsonCalls::SharedSchema schema, std::string bo
   std::string().swap(body);  // Only the parameters count as memory of the call.
   const std::string payer = PayerOf(user_->name, address_);
   if (!worker_.loads.HasRoom(payer))
-    co_return Problem(429, "this user or address has too many open calls; call later",
-                      "overloaded");
+    co_return Refuse(
+        {PublicReason::kOpenCalls, "this user or address has too many open calls; call later"});
   auto counted = worker_.loads.Count(payer, call.params.size_bytes());
   auto checked = worker_.users.Check(user_, wish_, call.params);
   auto verdict = co_await Settled(checked);
-  if (!verdict.ok()) co_return RefusalByRules(verdict.error());
+  if (!verdict.ok()) co_return worker_.refusals.OfRules(verdict.error(), client());
   auto sent = wish_.verb == Verb::kCall ? call.Send(worker_.host, worker_.calls, worker_.node)
                                         : worker_.topics.Publish(request_, std::move(call));
   // The call stays in its mailbox if the connection is pushed out, so it goes on counting.
@@ -100,12 +97,21 @@ Task<HttpReply> UserRequest::Send(JsonCalls::SharedSchema schema, std::string bo
 }
 
 Task<HttpReply> UserRequest::Stream() {
+  if (!worker_.users.Offers(wish_))
+    co_return Refuse(worker_.WhyNotOffered(wish_.verb, request_.path[1]));
   auto checked = worker_.users.Check(user_, wish_);
   auto verdict = co_await Settled(checked);
-  if (!verdict.ok()) co_return RefusalByRules(verdict.error());
+  if (!verdict.ok()) co_return worker_.refusals.OfRules(verdict.error(), client());
   auto seated = worker_.limits.SeatOfUser(user_->name);
-  if (seated.refusal) co_return ProblemOf(*seated.refusal);
-  auto end = worker_.users.WhileAllowed(user_, wish_).exclusiveJoin(draining_.addBranch());
+  if (seated.refusal) co_return Refuse(*seated.refusal);
+  auto end = worker_.users.WhileAllowed(user_, wish_)
+                 .exclusiveJoin(draining_.addBranch())
+                 .then([] { return std::string(); },
+                       [&refusals = worker_.refusals, user = user_,
+                        address = address_](kj::Exception&& e) {
+                         const HttpReply why = refusals.OfRules(e, {user->name, address});
+                         return absl::StrCat("event: troupe-end\ndata: ", why.body, "\n\n");
+                       });
   auto opened = StreamTopic(worker_.topics, request_, identify_);
   HttpReply reply = co_await opened;
   if (reply.events == nullptr) co_return reply;

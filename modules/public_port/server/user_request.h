@@ -22,6 +22,8 @@ class UserRequest {
   std::string user_name() const { return user_ ? user_->name : ""; }
 
  private:
+  RefusedClient client() const { return {user_ ? std::string_view(user_->name) : "", address_}; }
+  HttpReply Refuse(const Refusal& refusal) { return worker_.refusals.Refuse(refusal, client()); }
   void ReadQueryOfEvents();
   Task<HttpReply> Send(JsonCalls::SharedSchema schema, std::string body);
   Task<HttpReply> Stream();

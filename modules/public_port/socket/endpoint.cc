@@ -79,8 +79,8 @@ void Endpoint::Answer(const Received& frame) {
     peer_has_left_ = frame.code == kNormal || frame.code == kGoingAway || frame.code == kNoCode;
     Close(frame.code, "");
   }
-  if (frame.kind == kViolation) Close(frame.code, frame.data);
-  if (frame.kind == kBinary) Close(CloseCode::kUnsupportedData, "expected JSON as text");
+  if (frame.kind == kViolation) CloseForFault(frame.code, frame.data);
+  if (frame.kind == kBinary) CloseForFault(CloseCode::kUnsupportedData, "expected JSON as text");
   if (int64_t ms = 0; frame.kind == kPong && absl::SimpleAtoi(frame.data, &ms)) {
     const absl::Time sent = opened_ + absl::Milliseconds(ms);
     if (sent <= host_.clock().Now()) echoed_ = std::max(echoed_, sent);
@@ -98,7 +98,7 @@ kj::Promise<void> Endpoint::Ping() {
 
 bool Endpoint::CloseIfLagging(absl::Time now) {
   if (now - echoed_ > kLagMax)
-    Close(CloseCode::kTryAgain, "expected a pong for a ping of the last 25 s");
+    CloseForFault(CloseCode::kTryAgain, "expected a pong for a ping of the last 25 s");
   return closed_;
 }
 
@@ -140,6 +140,11 @@ void Endpoint::Close(CloseCode code, std::string_view reason) {
   AppendClose(code, reason, unsent_);
   WriteSoon();
   closing_.fulfiller->fulfill();
+}
+
+void Endpoint::CloseForFault(CloseCode code, std::string_view reason) {
+  if (!closed_ && on_fault) on_fault(code, reason);
+  Close(code, reason);
 }
 
 // Unread bytes would make the system reset the connection, and the peer could miss the close frame.

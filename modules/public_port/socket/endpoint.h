@@ -39,6 +39,8 @@ class Endpoint {
 
   // Only the first call counts, and nothing is sent after it.
   void Close(CloseCode code, std::string_view reason);
+  // Is told when this object closes the connection because the peer breaks the protocol, or lags.
+  std::function<void(CloseCode code, std::string_view reason)> on_fault;
   bool closed() const { return closed_; }
   bool peer_has_left() const { return peer_has_left_; }  // It has closed with a normal code.
   kj::Promise<void> WhenClosed() { return kj::mv(closing_.promise); }  // Call it once.
@@ -53,6 +55,7 @@ class Endpoint {
   kj::Promise<void> ReadSome();
   void Answer(const Received& frame);
   void Send(Opcode opcode, std::initializer_list<std::string_view> parts);
+  void CloseForFault(CloseCode code, std::string_view reason);
   kj::Promise<void> WriteAll();
   kj::Promise<void> IgnoreAll();
   kj::Promise<void> Ping();

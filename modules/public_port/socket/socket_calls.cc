@@ -7,7 +7,6 @@
 #include "troupe/http/json/json_message.h"
 #include "troupe/patterns/topics/named_key.h"
 #include "troupe/patterns/topics/topic_message.h"
-#include "troupe/public_port/worker/public_errors.h"
 #include "troupe/runtime/hashed_id.h"
 #include "troupe/runtime/kj_time.h"
 
@@ -47,14 +46,20 @@ bool SocketCalls::has_room() const {
 Task<void> SocketCalls::Begin(SocketMessage& message) {
   if (auto why = WhyOutOfOrder(message)) co_return self_.Refuse(0, *std::move(why));
   const auto type = worker_.users.TypeNamed(message.path[1]);
-  if (!type) co_return self_.Refuse(message, NotPublic());
+  const Verb verb = message.type == SocketRequest::kCall ? Verb::kCall : Verb::kPublish;
+  if (!type)
+    co_return self_.Refuse(message, self_.Logged(worker_.WhyNotOffered(verb, message.path[1])));
   HttpCall call;
   auto found = worker_.calls.SchemaOf(*type);
   call.schema = co_await found;
 
-  Wish wish{message.type == SocketRequest::kCall ? Verb::kCall : Verb::kPublish, *type};
+  Wish wish{verb, *type};
   if (const auto* method = call.schema->Find(message.path[3])) wish.method = method->schema;
-  if (!wish.method || !worker_.users.Offers(wish)) co_return self_.Refuse(message, NotPublic());
+  if (!wish.method || !worker_.users.Offers(wish)) {
+    const Refusal why =
+        worker_.WhyNotOffered(verb, message.path[1], call.schema.get(), message.path[3]);
+    co_return self_.Refuse(message, self_.Logged(why));
+  }
   if (auto why = Read(message, call)) co_return self_.Refuse(message, *std::move(why));
   self_.ChargeBytes(call.BytesBeyond(message.params));
   wish.key = call.actor.key;
@@ -88,7 +93,7 @@ kj::Promise<void> SocketCalls::SendHeld(HeldByActor::iterator lane, kj::Promise<
   auto send = [this, &held] {
     Send(held.message, held.sequence, held.call, worker_.self.Now() - held.since);
   };
-  auto refuse = [this, &held](kj::Exception&& e) { self_.Refuse(held.message, RefusalByRules(e)); };
+  auto refuse = [this, &held](kj::Exception&& e) { self_.Refuse(held.message, self_.ByRules(e)); };
   auto fail = [this, &held](kj::Exception&& e) { self_.Refuse(held.message, ProblemOf(e, false)); };
   auto go_on = [this, lane]() -> kj::Promise<void> {
     lane->second.pop_front();
@@ -157,7 +162,7 @@ void SocketCalls::Send(const SocketMessage& message, uint64_t sequence, HttpCall
   const absl::Duration limit =
       std::min(message.timeout.value_or(method.deadline.value_or(kDeadlineDefault)), kDeadlineMax) -
       waited;
-  if (limit <= absl::ZeroDuration()) return self_.Refuse(message, RefusalByRules(HeldTooLong()));
+  if (limit <= absl::ZeroDuration()) return self_.Refuse(message, self_.ByRules(HeldTooLong()));
   auto answer = [this, &line = *line_, &method, id = message.id,
                  type = message.type](Payload&& results) {
     if (!line.closed) self_.Answer(id, ResultsOf(type, method, std::move(results)));

@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include "troupe/public_port/worker/public_errors.h"
-
 namespace troupe {
 
 void SocketSelf::Answer(uint64_t id, std::string_view results) {
@@ -15,7 +13,7 @@ void SocketSelf::Refuse(uint64_t id, HttpReply problem) {
   using enum websocket::CloseCode;
   // The client would take this answer as final, although a new token helps.
   if (id != 0 && CloseIfExpired()) return;
-  problem = ForPublic(worker.host, std::move(problem));
+  problem = worker.refusals.ForPublic(std::move(problem), "a message on a socket", client());
   const std::string of = id == 0 ? std::string() : absl::StrCat("\"id\":", id, ",");
   endpoint.Send({R"({"type":"error",)", of, R"("problem":)", problem.body, "}"});
   const bool passes = problem.status == 429 || problem.status >= 500;
@@ -28,8 +26,9 @@ void SocketSelf::Refuse(const SocketMessage& request, HttpReply problem) {
 }
 
 bool SocketSelf::CloseIfExpired() {
+  if (endpoint.closed()) return true;
   if (const char* why = user ? worker.users.WhyVoid(*user) : nullptr)
-    Refuse(0, Problem(401, absl::StrCat("the token ", why)));
+    Refuse(0, Logged({PublicReason::kExpiredToken, absl::StrCat("the token ", why)}));
   return endpoint.closed();
 }
 

@@ -18,6 +18,10 @@ struct SocketSelf {
   void Refuse(uint64_t id, HttpReply problem);
   // Likewise, but does not deny that a `retried` call has run (README.md S5).
   void Refuse(const SocketMessage& request, HttpReply problem);
+  // These count and log a refusal, and return the problem for Refuse().
+  HttpReply Logged(const Refusal& refusal) { return worker.refusals.Refuse(refusal, client()); }
+  HttpReply ByRules(const kj::Exception& e) { return worker.refusals.OfRules(e, client()); }
+  RefusedClient client() const { return {name(), address}; }
   bool CloseIfExpired();
   void ChargeBytes(size_t bytes);
   std::string Payer() const;  // Whose limits count: the user, or the address of an anonymous user.

@@ -4,7 +4,6 @@
 
 #include "troupe/public_port/socket/socket_talk.h"
 #include "troupe/public_port/worker/public_description.h"
-#include "troupe/public_port/worker/public_errors.h"
 
 namespace troupe {
 namespace {
@@ -31,7 +30,7 @@ kj::Promise<void> SocketServer::Serve(websocket::Endpoint::Opening opening, std:
 Task<void> SocketServer::SendAllAway() {
   for (size_t left = sockets_.size(); left > 0 && !sockets_.empty(); --left) {
     sockets_.splice(sockets_.end(), sockets_, sockets_.begin());
-    sockets_.back()->Refuse(0, NotReady());
+    sockets_.back()->Refuse(0, sockets_.back()->Logged(NotReady()));
     if (left % kSentAwayAtOnce == 0) co_await worker_.host.timer().afterDelay(0 * kj::SECONDS);
   }
 }

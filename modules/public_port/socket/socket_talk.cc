@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "troupe/public_port/worker/public_errors.h"
 #include "troupe/runtime/cluster_clock.h"
 #include "troupe/runtime/json_text.h"
 #include "troupe/runtime/kj_time.h"
@@ -27,9 +26,18 @@ SocketTalk::SocketTalk(SocketServer& server, websocket::Endpoint& endpoint, std:
       known_(kj::mv(known)),
       deadline_(timer_.afterDelay(kSocketHelloLimit)
                     .then([this] { self_.Refuse(0, Problem(408, "expected a hello within 10 s")); })
-                    .eagerlyEvaluate(nullptr)) {}
+                    .eagerlyEvaluate(nullptr)) {
+  endpoint.on_fault = [this](websocket::CloseCode code, std::string_view why) {
+    using enum PublicReason;
+    const PublicReason reason = code == websocket::CloseCode::kTryAgain ? kTooSlow
+                                : code == websocket::CloseCode::kTooBig ? kTooLarge
+                                                                        : kMalformed;
+    worker_.refusals.Note({reason, std::string(why)}, self_.client());
+  };
+}
 
 SocketTalk::~SocketTalk() noexcept(false) {
+  self_.endpoint.on_fault = nullptr;
   server_.sockets_.erase(listed_);
   if (self_.endpoint.peer_has_left()) standing_.LeaveAll();
 }
@@ -102,7 +110,7 @@ Task<void> SocketTalk::Call(SocketMessage& message) {
 // Resolves to null if it has closed the connection.
 kj::Promise<SharedUser> SocketTalk::FindUser(const std::string& token) {
   return worker_.users.Identify(token, self_.address).catch_([this](kj::Exception&& e) {
-    self_.Refuse(0, RefusalByRules(e));
+    self_.Refuse(0, worker_.refusals.OfToken(e, self_.client()));
     return SharedUser();
   });
 }
@@ -111,7 +119,9 @@ Task<void> SocketTalk::Hello(const SocketMessage& message) {
   const SharedUser user = co_await FindUser(message.token);
   if (user == nullptr) co_return;
   auto seated = worker_.limits.SeatOfUser(user->name);
-  if (seated.refusal) co_return self_.Refuse(0, ProblemOf(*seated.refusal));
+  if (seated.refusal)
+    co_return self_.Refuse(0,
+                           worker_.refusals.Refuse(*seated.refusal, {user->name, self_.address}));
   seat_ = kj::mv(seated.seat);
   self_.resumable = !message.session.empty();
   self_.session = self_.resumable ? message.session : worker_.host.RandomId().ToString();
@@ -124,7 +134,8 @@ Task<void> SocketTalk::Renew(const SocketMessage& message) {
   const SharedUser user = co_await FindUser(message.token);
   if (user == nullptr) co_return;
   if (user->name != self_.user->name)
-    co_return self_.Refuse(0, Problem(403, "member token: expected one of the same user"));
+    co_return self_.Refuse(
+        0, self_.Logged({PublicReason::kForbidden, "member token: expected one of the same user"}));
   Welcome(user);
   co_await standing_.JudgeAgain();
 }
@@ -151,10 +162,12 @@ kj::Promise<void> SocketTalk::WatchExpiry() {
 
 // The pauses grow, because thousands of sockets may wait for the rate of one address.
 Task<void> SocketTalk::Pay(size_t requests) {
-  for (absl::Duration least = absl::Milliseconds(20);; least *= 2) {
+  constexpr absl::Duration kFirstPause = absl::Milliseconds(20);
+  for (absl::Duration least = kFirstPause;; least *= 2) {
     const auto refusal =
         worker_.limits.Take(worker_.self.Now(), self_.name(), self_.address, requests);
     if (!refusal) co_return;
+    if (least == kFirstPause) worker_.refusals.Note(*refusal, self_.client());
     SayWait();
     const absl::Duration pause = std::min(std::max(refusal->wait, least), kSocketPauseMax);
     co_await timer_.afterDelay(ToKj(pause));

@@ -5,7 +5,6 @@
 
 #include "troupe/actors/names/observer_key.h"
 #include "troupe/presence/protocol/seat_error.h"
-#include "troupe/public_port/worker/public_errors.h"
 #include "troupe/runtime/error.h"
 
 namespace troupe {
@@ -34,13 +33,14 @@ Task<void> StandingRequests::Add(const SocketMessage& message) {
   if (entries_.contains(id))
     co_return self_.Refuse(0, Problem(400, "member id: expected one that is not in use"));
   const auto type = worker_.users.TypeNamed(message.path[1]);
-  if (!type) co_return self_.Refuse(id, NotPublic());
-  const bool reads = message.type == SocketRequest::kSubscribe;
-  const Wish wish{reads ? Verb::kRead : Verb::kJoin, *type, message.path[2]};
+  const Verb verb = message.type == SocketRequest::kSubscribe ? Verb::kRead : Verb::kJoin;
+  const Wish wish{verb, type.value_or(0), message.path[2]};
+  if (!type || !worker_.users.Offers(wish))
+    co_return self_.Refuse(id, self_.Logged(worker_.WhyNotOffered(verb, message.path[1])));
   auto judged = worker_.users.Judge(self_.user, wish, Payload());
   if (judged && self_.user->is_anonymous()) {  // An entry would give its socket the right to stay.
     auto verdict = co_await Settled(*judged);
-    if (!verdict.ok()) co_return self_.Refuse(id, RefusalByRules(verdict.error()));
+    if (!verdict.ok()) co_return self_.Refuse(id, self_.ByRules(verdict.error()));
     judged.reset();
   }
   if (auto why = WhyNotAdded(wish)) co_return self_.Refuse(id, *std::move(why));
@@ -53,7 +53,7 @@ Task<void> StandingRequests::Add(const SocketMessage& message) {
   // A rule may ask a busy actor, for which the other requests do not wait.
   entry.judged =
       judged->then([this, &entry, schema, from = message.after] { Begin(entry, schema, from); })
-          .eagerlyEvaluate([this, &entry](kj::Exception&& e) { Refuse(entry, RefusalByRules(e)); });
+          .eagerlyEvaluate([this, &entry](kj::Exception&& e) { Refuse(entry, self_.ByRules(e)); });
 }
 
 void StandingRequests::Begin(Entry& entry, JsonCalls::SharedSchema schema, TopicPlace from) {
@@ -63,7 +63,8 @@ void StandingRequests::Begin(Entry& entry, JsonCalls::SharedSchema schema, Topic
   const auto begin = [&] { reads ? Subscribe(entry, schema, from) : Join(entry); };
   KJ_IF_MAYBE (e, kj::runCatchingExceptions(kj::cp(begin))) {
     const bool full = e->getType() == kj::Exception::Type::OVERLOADED;
-    Refuse(entry, full ? Problem(503, Words(*e), "overloaded") : Problem(400, Words(*e)));
+    Refuse(entry,
+           full ? self_.Logged({PublicReason::kOverloaded, Words(*e)}) : Problem(400, Words(*e)));
   }
 }
 
@@ -76,12 +77,12 @@ std::optional<HttpReply> StandingRequests::WhyNotAdded(const Wish& wish) const {
                    absl::StrCat("member path: expected a key of at most ", kKeyBytesMax, " bytes"));
   // Many anonymous users may share an address, so each socket gets one.
   if (!entries_.empty() && !HasShareOfWorker(wish.verb))
-    return Problem(429,
-                   "this user or address has too many subscriptions and presences; try again later",
-                   "overloaded");
+    return self_.Logged(
+        {PublicReason::kSubscriptions,
+         "this user or address has too many subscriptions and presences; try again later"});
   if (wish.verb == Verb::kRead) return std::nullopt;
   if (self_.user->is_anonymous())
-    return Problem(401, "expected a token, because only users can join");
+    return self_.Logged({PublicReason::kNoToken, "expected a token, because only users can join"});
   for (const auto& [id, entry] : entries_) {
     const Wish& other = entry->wish;
     if (other.verb == wish.verb && other.type == wish.type && other.key == wish.key)
@@ -122,7 +123,7 @@ void StandingRequests::Join(Entry& entry) {
 void StandingRequests::Guard(Entry& entry) {
   entry.allowed =
       worker_.users.WhileAllowed(self_.user, entry.wish)
-          .eagerlyEvaluate([this, &entry](kj::Exception&& e) { Refuse(entry, RefusalByRules(e)); });
+          .eagerlyEvaluate([this, &entry](kj::Exception&& e) { Refuse(entry, self_.ByRules(e)); });
 }
 
 // Each is checked now, or frequent new tokens would put off the next check for ever.
@@ -143,7 +144,7 @@ Task<void> StandingRequests::CheckOnce(uint64_t id) {
   Entry& entry = *entries_.at(id);
   entry.failed_checks = checked.ok() ? 0 : entry.failed_checks + 1;
   if (!checked.ok() && PublicUsers::EndsRight(checked.error(), entry.failed_checks))
-    Refuse(entry, RefusalByRules(checked.error()));
+    Refuse(entry, self_.ByRules(checked.error()));
 }
 
 // ---- Ending

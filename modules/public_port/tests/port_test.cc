@@ -178,7 +178,7 @@ TEST_P(PublicPortTest, RatesHoldAcrossWorkersAndAGreedyUserSparesItsNeighbours) 
   cluster_->Run(absl::Seconds(1));
   EXPECT_THAT(Ask(Call("ann", "add")), Is(200));
   EXPECT_THAT(Connect("a", "other", "7100").Ask(Get("/metrics")),
-              HasSubstr("troupe_public_limited_total{limit=\"public-user-rate\"} 4\n"));
+              HasSubstr("troupe_public_refused_total{reason=\"user-rate\"} 4\n"));
 }
 
 TEST_P(PublicPortTest, BehindAProxyEachClientCountsForItself) {

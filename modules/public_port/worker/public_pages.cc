@@ -7,7 +7,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "troupe/public_port/worker/public_errors.h"
 
 namespace troupe {
 namespace {
@@ -72,17 +71,17 @@ PublicPages::PublicPages(const Files& files) : files_(files) {
     tags_[path] = absl::StrCat("\"", absl::Hex(std::hash<std::string>()(text)), "\"");
 }
 
-HttpReply PublicPages::Show(const HttpRequest& request) const {
+std::optional<HttpReply> PublicPages::Show(const HttpRequest& request) const {
   std::string path = absl::StrJoin(request.path, "/");
   if (path.empty() || path.ends_with('/')) path += "index.html";
   const auto tag = tags_.find(path);
-  if (tag == tags_.end() || !request.reads()) return NotPublic();
+  if (tag == tags_.end() || !request.reads()) return std::nullopt;
   const bool has = absl::StrContains(request.Header("if-none-match"), tag->second);
-  return {.status = has ? 304u : 200u,
-          .content_type = MediaTypeOf(path),
-          .body = has ? std::string() : files_.at(path),
-          .policy = "frame-ancestors 'self'",
-          .headers = absl::StrCat("ETag: ", tag->second, "\r\n")};
+  return HttpReply{.status = has ? 304u : 200u,
+                   .content_type = MediaTypeOf(path),
+                   .body = has ? std::string() : files_.at(path),
+                   .policy = "frame-ancestors 'self'",
+                   .headers = absl::StrCat("ETag: ", tag->second, "\r\n")};
 }
 
 }  // namespace troupe

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 
 #include "absl/status/status.h"
@@ -19,7 +20,8 @@ class PublicPages {
   static absl::Status Read(const std::string& directory, Files& files);
 
   explicit PublicPages(const Files& files);  // They outlive this object.
-  HttpReply Show(const HttpRequest& request) const;
+  // Returns nothing if there is no such page.
+  std::optional<HttpReply> Show(const HttpRequest& request) const;
 
  private:
   const Files& files_;

@@ -2,8 +2,10 @@
 
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "troupe/actors/calls/router.h"
 #include "troupe/actors/worker/inbound_links.h"
+#include "troupe/rpc/status.h"
 
 namespace troupe {
 namespace {
@@ -44,6 +46,23 @@ std::optional<kj::Exception> PublicWorker::WhyNoMemoryFor(size_t call_bytes) {
   const size_t held = router.outstanding_bytes() + router.outstanding() * kWaitingCallBytes;
   if (auto why = self.WhyNoMemoryFor(call_bytes, 2 * held)) return Overloaded(*why);
   return std::nullopt;
+}
+
+Refusal PublicWorker::WhyNotOffered(Verb verb, const std::string& type, const TypeSchema* schema,
+                                    const std::string& method) {
+  using enum PublicReason;
+  if (!users.TypeNamed(type)) {
+    const auto known = calls.TypeNamed(type);
+    if (!known.ok()) return {kUnknownType, std::string(known.status().message())};
+    if (users.NamesType(*known))  // The cluster's port ignores the case of names.
+      return {kUnknownType, absl::StrCat("the rules spell the type ", type, " differently")};
+    return {kNoRule, absl::StrCat("no rule names the type ", type)};
+  }
+  if (schema != nullptr && schema->Find(method) == nullptr)
+    return {kUnknownMethod, absl::StrCat("the type ", type, " has no method ", method)};
+  constexpr const char* kVerbs[] = {"", "read ", "publish ", "join ", "pass "};
+  return {kNoRule, absl::StrCat("there is no rule such as '", kVerbs[static_cast<size_t>(verb)],
+                                type, method.empty() ? "" : ".", method, "/KEY'")};
 }
 
 }  // namespace troupe

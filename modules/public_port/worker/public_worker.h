@@ -38,6 +38,7 @@ struct PublicShared {
   // Unlike `ready`, it stays true while the whole cluster has trouble, and no other node is better.
   std::atomic<bool> in_cluster = false;
   PublicLimits limits{options.limits};
+  RefusalCounts refused = {};
   PeerBuffers::Room room = {};  // Apart from that of the cluster's clients.
 };
 
@@ -50,6 +51,10 @@ struct PublicWorker {
   // Returns an error if a call of this size has to be refused. The public gets only half of the
   // memory for unanswered calls. The origin of `calls` asks by itself.
   std::optional<kj::Exception> WhyNoMemoryFor(size_t call_bytes);
+  // Finds out why the port does not offer what a client has named: the type or the method does not
+  // exist, or no rule has it. `schema` is null if no rule has the type, or no method is named.
+  Refusal WhyNotOffered(Verb verb, const std::string& type, const TypeSchema* schema = nullptr,
+                        const std::string& method = "");
 
   const WorkerParts parts;
   PublicShared& shared;
@@ -57,6 +62,7 @@ struct PublicWorker {
   Host& host = self.host;
   const PublicPortOptions& options = shared.options;
   PublicLimits& limits = shared.limits;
+  Refusals refusals{host, shared.refused};
   PeerBuffers buffers{host.timer(), shared.room, kUncountedBytes};
   CallLoads loads;
   JsonCalls calls;
