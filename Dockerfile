@@ -4,26 +4,28 @@
 #   docker build --tag troupe-hello .
 #   docker build --tag troupe-bank --build-arg SAMPLE=bank .
 #
+# It needs Docker with BuildKit, which is the default since version 23, or Podman. The first build
+# compiles troupe. Later ones keep the installed packages, and compile only what has changed.
+#
 # The node runs as PID 1 and as user 65532, and writes only to /data.
 ARG BASE=debian:12-slim
 
 FROM ${BASE} AS compiled
+COPY dev /troupe/dev
+RUN /troupe/dev setup
 COPY . /troupe
 ARG SAMPLE=hello
-RUN /troupe/dev build release troupe-${SAMPLE}-static troupe-static && mkdir -p /out/data && \
-    cp /troupe/build/release/static/troupe-${SAMPLE} /out/node && \
-    cp /troupe/build/release/static/troupe /out/troupe && \
-    /troupe/deploy/system_data.sh /out/system && \
-    /troupe/deploy/notices.sh >/out/NOTICES
+RUN --mount=type=cache,target=/root/.cache/ccache cd /troupe && \
+    ./dev build release troupe-${SAMPLE}-static troupe-static && \
+    deploy/image_context.sh /out build/release/static/troupe-${SAMPLE} build/release/static/troupe && \
+    deploy/notices.sh >/out/root/NOTICES && rm -rf build
 
 FROM scratch
-COPY --from=compiled /out/system /
-COPY --from=compiled /out/troupe /usr/bin/troupe
-COPY --from=compiled /out/node /node
-COPY --from=compiled /out/NOTICES /NOTICES
+COPY --from=compiled /out/root /
 COPY --from=compiled --chown=65532:65532 /out/data /data
 USER 65532:65532
-# Each setting of a node can be an environment variable; `podman run IMAGE --help` lists them.
+ENV PATH=/usr/bin LD_LIBRARY_PATH=/lib SSL_CERT_FILE=/usr/lib/ssl/cert.pem
+# Each setting of a node can be an environment variable; `docker run IMAGE --help` lists them.
 # TROUPE_CERTS or TROUPE_INSECURE must be set, too.
 ENV TROUPE_LISTEN=0.0.0.0:7100
 EXPOSE 7100/tcp 7100/udp

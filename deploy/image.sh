@@ -9,11 +9,6 @@ engine=(podman build --format docker)
 command -v podman >/dev/null || engine=(docker build)
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
-mkdir "$folder/data"  # Becomes /data.
-install "$program" "$folder/node"
-install "$troupe" "$folder/troupe"
-"$root/deploy/system_data.sh" "$folder/system"
-"$root/deploy/notices.sh" >"$folder/NOTICES"
-# The programs are built already, so only the last stage is needed.
-sed -n '/^FROM scratch/,$ { s/--from=compiled //; s#/out/##; p }' "$root/Dockerfile" >"$folder/Dockerfile"
+"$root/deploy/image_context.sh" "$folder" "$program" "$troupe"
+"$root/deploy/notices.sh" >"$folder/root/NOTICES"
 "${engine[@]}" --tag "$name" "$folder"

@@ -37,3 +37,7 @@ install(TARGETS troupe RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT tro
 # The script that `troupe new` runs, and the project that it copies.
 install(PROGRAMS new.sh DESTINATION ${CMAKE_INSTALL_DATADIR}/troupe COMPONENT troupe)
 install(DIRECTORY new DESTINATION ${CMAKE_INSTALL_DATADIR}/troupe COMPONENT troupe)
+# What troupe_image() needs. The script finds the Dockerfile in the folder above its own.
+install(PROGRAMS ../deploy/image_context.sh DESTINATION ${CMAKE_INSTALL_DATADIR}/troupe/image
+  COMPONENT troupe)
+install(FILES ../Dockerfile DESTINATION ${CMAKE_INSTALL_DATADIR}/troupe COMPONENT troupe)

@@ -15,7 +15,7 @@ directory=$(realpath -m -- "$1")
 name=${directory##*/}
 [[ $name =~ ^[A-Za-z][A-Za-z0-9_-]*$ ]] ||
   die "\"$name\" cannot name a program: expected a letter, then letters, digits, - and _"
-[[ ! $name =~ ^(actors|counter_test|schema|all|clean|help|install|package|test)$ ]] ||
+[[ ! $name =~ ^(actors|counter_test|schema|all|clean|help|image|install|package|test)$ ]] ||
   die "\"$name\" is used for something else in the project; choose another name"
 if [[ -e $directory ]]; then
   [[ -d $directory ]] || die "$1 exists already, and is not a directory"

@@ -35,15 +35,14 @@ function(troupe_install_package)
     COMPONENT troupe)
   configure_package_config_file(
     ${PROJECT_SOURCE_DIR}/tools/cmake/troupe-config.cmake.in ${PROJECT_BINARY_DIR}/troupe-config.cmake
-    INSTALL_DESTINATION ${to} PATH_VARS CMAKE_INSTALL_INCLUDEDIR)
-  # Before 1.0 any minor version may break compatibility.
+    INSTALL_DESTINATION ${to} PATH_VARS CMAKE_INSTALL_INCLUDEDIR CMAKE_INSTALL_BINDIR CMAKE_INSTALL_DATADIR)
   write_basic_package_version_file(
-    ${PROJECT_BINARY_DIR}/troupe-config-version.cmake COMPATIBILITY SameMinorVersion)
+    ${PROJECT_BINARY_DIR}/troupe-config-version.cmake COMPATIBILITY SameMajorVersion)
   install(
     FILES ${PROJECT_BINARY_DIR}/troupe-config.cmake
           ${PROJECT_BINARY_DIR}/troupe-config-version.cmake
           ${PROJECT_SOURCE_DIR}/tools/cmake/troupe_schema.cmake
-          ${PROJECT_SOURCE_DIR}/tools/cmake/troupe_static.cmake
+          ${PROJECT_SOURCE_DIR}/tools/cmake/troupe_containers.cmake
     DESTINATION ${to} COMPONENT troupe)
   install(PROGRAMS ${PROJECT_SOURCE_DIR}/tools/cmake/link_static.sh DESTINATION ${to} COMPONENT troupe)
   install(DIRECTORY ${PROJECT_SOURCE_DIR}/tools/cmake/compat DESTINATION ${to} COMPONENT troupe)

@@ -2,7 +2,7 @@
 # link_static.sh COMMAND...: runs a link command, but with static libraries instead of the shared
 # ones that it names. The program then needs no other file, and runs in an empty container.
 #
-# troupe_link_statically() in troupe_static.cmake sets this as the linker of a target.
+# troupe_link_statically() in troupe_containers.cmake sets this as the linker of a target.
 set -euo pipefail
 
 # Static libraries do not name the libraries that they need, unlike shared ones. These are the needs

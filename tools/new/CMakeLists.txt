@@ -15,11 +15,8 @@ target_link_libraries(actors PUBLIC troupe::all)
 add_executable(my-troupe-app main.cc)
 target_link_libraries(my-troupe-app PRIVATE actors)
 
-# With -D STATIC=ON, the program needs no other file, and runs in an empty container.
-option(STATIC "Link the program statically" OFF)
-if(STATIC)
-  troupe_link_statically(my-troupe-app)
-endif()
+# The target `image` gathers the files of a container image in build/image.
+troupe_image(my-troupe-app)
 
 enable_testing()
 add_executable(counter_test counter_test.cc)

@@ -22,7 +22,6 @@ refused() {
 "$dev" new shop/my-shop 2>/dev/null
 "$dev" new other-1 2>/dev/null
 grep -q 'project(my-shop ' shop/my-shop/CMakeLists.txt || fail "the project is not named my-shop"
-grep -q 'build/my-shop' shop/my-shop/Containerfile || fail "the image has no my-shop"
 if grep -rl my-troupe-app .; then fail "the files above have the name of the template"; fi
 id() { sed -n 's/^@\(0x[8-9a-f][0-9a-f]\{15\}\);$/\1/p' "$1/counter.capnp"; }
 [[ -n $(id other-1) && $(id other-1) != "$(id shop/my-shop)" ]] || fail "the ids are not apart"

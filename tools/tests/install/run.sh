@@ -32,6 +32,14 @@ build_project() {
 build_project my-shop
 ctest --test-dir "$work/my-shop/build" --output-on-failure --no-tests=error
 "$work/my-shop/build/my-shop" --help >/dev/null
+# The image has the node and all that it needs: its own loader finds each library in the image.
+cmake --build "$work/my-shop/build" --target image
+image=$work/my-shop/build/image/root
+loader=$(find "$image" -name 'ld-linux*')
+if "$loader" --library-path "$image/lib" --list "$image/node" | grep '=>' | grep -vF "$image"; then
+  echo "the image lacks the libraries above" >&2
+  exit 1
+fi
 copy_project "$here/../../../samples/own_module"
 build_project own_module
 "$here/own_module_test.sh" "$work/installed/bin/troupe" "$work/own_module/build/wall"
@@ -60,9 +68,7 @@ check_client "$work/counter/build/count"
 copy_project "$here/../../../modules/compute/samples/pi"
 build_project pi
 "$work/installed/bin/troupe" run -n 4 "$work/pi/build/pi" | grep -q '^3\.14159265358'
-# Builds my-shop as the project's Containerfile does: linked statically, so that it needs no
-# other file.
-cmake -DSTATIC=ON "$work/my-shop/build" >/dev/null
+echo 'troupe_link_statically(my-shop)' >>"$work/my-shop/CMakeLists.txt"
 cmake --build "$work/my-shop/build" --target my-shop
 if ldd "$work/my-shop/build/my-shop" >/dev/null 2>&1; then
   echo "my-shop was not linked statically" >&2

@@ -1,0 +1,40 @@
+# Three nodes of my-troupe-app on one machine, each with a volume for its state:
+#
+#   cmake --build build --target image
+#   docker compose up --build
+#
+# The nodes trust everybody in their network, and their ports are open only to this machine. For
+# machines that others can reach, set TROUPE_CERTS instead of TROUPE_INSECURE.
+x-node: &node
+  build: build/image
+  read_only: true
+  cap_drop: [ALL]
+  restart: always
+  stop_grace_period: 60s
+  environment: &environment
+    TROUPE_INSECURE: "true"
+    TROUPE_JOIN: n1:7100,n2:7100,n3:7100
+    TROUPE_EXPECT: "3"
+    TROUPE_DATA_DIR: /data
+
+services:
+  n1:
+    <<: *node
+    environment: {<<: *environment, TROUPE_NAME: n1}
+    ports: ["127.0.0.1:7101:7100"]
+    volumes: ["n1:/data"]
+  n2:
+    <<: *node
+    environment: {<<: *environment, TROUPE_NAME: n2}
+    ports: ["127.0.0.1:7102:7100"]
+    volumes: ["n2:/data"]
+  n3:
+    <<: *node
+    environment: {<<: *environment, TROUPE_NAME: n3}
+    ports: ["127.0.0.1:7103:7100"]
+    volumes: ["n3:/data"]
+
+volumes:
+  n1:
+  n2:
+  n3:
