@@ -16,6 +16,7 @@ pack() {
 }
 
 cp build/packages/*.deb "$out"
+pack "$name-conda-$machine" --directory build/conda-channel .
 git archive --prefix "$name/" --output "$out/$name.tar.gz" HEAD
 git archive --prefix "$name-deploy/" --output "$out/$name-deploy.tar.gz" HEAD:deploy kubernetes prometheus
 deploy/notices.sh >"$static/NOTICES"
@@ -32,7 +33,8 @@ npm pack --loglevel error --pack-destination "$out" ./modules/clients/javascript
 
 cd "$out"
 for file in *; do
-  [[ $file == *[-_]"$version"[-.]* ]] || { echo "$file must have the version $version, too" >&2; exit 1; }
+  # Each kind of package has its own spelling of a version such as 1.0.0-rc.1.
+  [[ ${file//[-~_.]/} == *"${version//[-.]/}"* ]] || { echo "$file must have the version $version, too" >&2; exit 1; }
 done
 sums=$(sha256sum -- *)
 echo "$sums" >SHA256SUMS

@@ -1,8 +1,8 @@
-// The version of troupe. CMakeLists.txt reads it from here.
+// kVersion: the version of troupe, as in Semantic Versioning. CMakeLists.txt reads it from here.
 #pragma once
 
 namespace troupe {
 
-inline constexpr char kVersion[] = "0.1.0";
+inline constexpr char kVersion[] = "1.0.0-rc.1";
 
 }  // namespace troupe

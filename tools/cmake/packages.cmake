@@ -34,6 +34,7 @@ install(FILES ${from}/shop.toml ${from}/shop-backup.env DESTINATION share/doc/tr
 
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_NAME troupe)
+set(CPACK_PACKAGE_VERSION ${TROUPE_PACKAGE_VERSION})
 set(CPACK_PACKAGE_CONTACT "troupe maintainers <maintainers@troupe.example>" CACHE STRING
   "The maintainer that the Debian packages name")
 set(CPACK_PACKAGING_INSTALL_PREFIX /usr)

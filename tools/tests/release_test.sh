@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# release_test.sh DIST: installs and uses the files of a release, except the Debian packages, which
-# packages/clean_root_test.sh tests. The image is the node, and all others call it. Needs root, and
+# release_test.sh DIST: installs and uses the files of a release, except the packages for Debian and
+# conda, which the scripts in packages/ test. The image is the node, and all others call it. Needs root, and
 # has no network but its own loopback. `./dev release test` runs this script.
 set -euo pipefail
 [[ ${2:-} == inside ]] || exec unshare --net "$0" "$1" inside

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # clean_root_test.sh PACKAGES WORK: tests the .deb files of the folder PACKAGES in new Debian systems that
 # have nothing else. In the first system, it does what a new user does: creates a project, builds
-# and runs its node, and calls its actor. Prints the time of each step. The second system has only
+# it, and kills one of three nodes. Prints the time of each step. The second system has only
 # the packages for servers, and runs the program of the first one as a service.
 #
 # The systems are folders in WORK, and have the same release of Debian as this machine. Needs root,
@@ -27,7 +27,7 @@ new_system() {
   # Lets dpkg install without waiting for the disk.
   echo force-unsafe-io >"$work/$1/etc/dpkg/dpkg.cfg.d/unsafe-io"
   mkdir "$work/$1/packages"
-  cp "$packages"/*.deb "$here"/new_*.sh "$work/$1/packages"
+  cp "$packages"/*.deb "$here"/new_*.sh "$here/first_service.sh" "$work/$1/packages"
 }
 # inside NAME ARGUMENT...: runs a command in a system. The option -b starts systemd there.
 inside() {

@@ -1,0 +1,3 @@
+# The program with which `./dev conda` builds recipe.yaml.
+channels: [conda-forge]
+dependencies: [rattler-build]
