@@ -52,12 +52,16 @@ troupe_schema(tools_process_tests ${PROJECT_SOURCE_DIR}/samples/hello/hello.capn
 troupe_add_test(docs_blocks_test COMMAND ${here}/docs/check_blocks.sh ${PROJECT_SOURCE_DIR})
 if(PYTHON3)
   troupe_add_test(docs_links_test COMMAND ${PYTHON3} ${PROJECT_SOURCE_DIR}/docs/site/pages.py)
+  add_custom_target(docs_reference_test ALL DEPENDS troupe troupe-hello troupe-hello-core troupe-plaza)
+  troupe_add_test(docs_reference_test
+    COMMAND ${PYTHON3} ${PROJECT_SOURCE_DIR}/docs/site/reference.py --check $<TARGET_FILE_DIR:troupe>)
   troupe_add_test(tools_headers_test COMMAND ${PYTHON3} ${here}/check_headers.py)
 endif()
 troupe_add_test(docs_guards_test
   COMMAND ${here}/docs/check_guards.sh ${PROJECT_SOURCE_DIR})
 troupe_add_test(docs_requests_test COMMAND ${here}/docs/check_requests.sh ${PROJECT_SOURCE_DIR})
 troupe_add_test(docs_errors_test COMMAND ${here}/docs/check_errors.sh ${PROJECT_SOURCE_DIR})
+troupe_add_test(docs_runbooks_test COMMAND ${here}/docs/check_runbooks.sh ${PROJECT_SOURCE_DIR})
 troupe_add_test(docs_words_test COMMAND ${here}/docs/check_words.sh ${PROJECT_SOURCE_DIR})
 troupe_script_test(docs_deployment_test docs/deployment_test.sh troupe troupe-counter troupe-count)
 
