@@ -1,7 +1,6 @@
-find_path(RAPIDJSON_INCLUDE_DIR rapidjson/document.h REQUIRED)  # Header-only.
-# RapidJSON adds numbers to null pointers, which sanitizers report.
-set_source_files_properties(json/json_reader.cc PROPERTIES
-  COMPILE_OPTIONS -fno-sanitize=pointer-overflow)
+find_path(NLOHMANN_JSON_INCLUDE_DIR nlohmann/json.hpp REQUIRED)  # Header-only.
+# The library's header is large, so the other files are not compiled together with it.
+set_source_files_properties(json/json_document.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 troupe_module(http MODULES metrics patterns queries DEPENDS CapnProto::kj-http PACKAGES kj-http
   ROOMS . json feeds server
   HEADERS http.h
@@ -14,4 +13,4 @@ troupe_module(http MODULES metrics patterns queries DEPENDS CapnProto::kj-http P
     patterns/topics/topic_message.h patterns/topics/topic_place.h patterns/topics/topic_reader.h
     rpc/peer_buffers.h rpc/send_and_close.h runtime/machine_figures.h runtime/program_build.h
     runtime/tls/wrong_protocol.h)
-target_include_directories(troupe_http SYSTEM PRIVATE ${RAPIDJSON_INCLUDE_DIR})
+target_include_directories(troupe_http SYSTEM PRIVATE ${NLOHMANN_JSON_INCLUDE_DIR})

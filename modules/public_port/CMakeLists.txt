@@ -1,7 +1,4 @@
 pkg_check_modules(CJOSE REQUIRED IMPORTED_TARGET GLOBAL cjose jansson)
-# RapidJSON adds numbers to null pointers, which sanitizers report.
-set_source_files_properties(socket/socket_message.cc PROPERTIES
-  COMPILE_OPTIONS -fno-sanitize=pointer-overflow)
 troupe_module(public_port MODULES fetch http permissions presence
   DEPENDS PkgConfig::CJOSE PACKAGES cjose jansson
   ROOMS . limits users worker socket server
@@ -10,12 +7,11 @@ troupe_module(public_port MODULES fetch http permissions presence
     actors/program/node_settings.h actors/program/ready_line.h actors/worker/address_counts.h
     actors/worker/arrivals.h actors/worker/inbound_links.h actors/worker/new_connections.h
     actors/worker/worker_extension.h actors/worker/worker_self.h http/feeds/topic_feeds.h
-    http/json/json_message.h http/json/parse_json.h http/server/http_connection.h
+    http/json/json_document.h http/json/json_message.h http/server/http_connection.h
     http/server/http_origins.h http/server/http_topics.h http/server/openapi.h
     patterns/topics/named_key.h patterns/topics/topic_message.h patterns/topics/topic_place.h
     permissions/key_pattern.h permissions/rules.h permissions/watched_file.h
     presence/protocol/seat_error.h presence/protocol/visitor.h rpc/peer_buffers.h
     runtime/tls/certificate_notices.h runtime/tls/strangers.h runtime/tls/tls_stream.h
     runtime/tls/x509.h)
-target_include_directories(troupe_public_port SYSTEM PRIVATE ${TOMLPLUSPLUS_INCLUDE_DIR}
-  ${RAPIDJSON_INCLUDE_DIR})
+target_include_directories(troupe_public_port SYSTEM PRIVATE ${TOMLPLUSPLUS_INCLUDE_DIR})

@@ -1,9 +1,16 @@
-// Converts JSON to Cap'n Proto messages.
+// FromJson(), which json_message.h declares.
+//
+// The reader walks the parsed JSON and the schema side by side, and writes the message as it goes.
+// It recurses once for each level of the message, of which there are at most kJsonDepthMax.
+//
+// Texts that mean the same must give the same bytes, because a call that is retried with an
+// idempotency key is recognised by a checksum of its parameters. So the reader writes fields in the
+// order of the schema, and the entries of maps and sets in the order of their keys.
+#include <algorithm>
 #include <charconv>
 #include <cmath>
 #include <limits>
 #include <map>
-#include <set>
 #include <tuple>
 #include <utility>
 #include <vector>
@@ -14,35 +21,27 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "capnp/schema.h"
-#include "rapidjson/document.h"
-#include "rapidjson/error/en.h"
 #include "troupe/actors/any_ref.h"
 #include "troupe/actors/calls/limits.h"
 #include "troupe/actors/names/actor_name.h"
 #include "troupe/actors/ref.h"
 #include "troupe/actors/schemas/value_form.h"
 #include "troupe/actors/troupe.capnp.h"
+#include "troupe/http/json/json_document.h"
 #include "troupe/http/json/json_message.h"
-#include "troupe/http/json/parse_json.h"
 #include "troupe/rpc/status.h"
 #include "troupe/runtime/json_text.h"
 
 namespace troupe {
 namespace {
 
-using Value = rapidjson::Value;
+using Value = JsonValue;
 using Which = capnp::schema::Type::Which;
 
 constexpr size_t kShownMax = 60;  // Longer values are cut in error messages.
 
-// Returns the text of a string, or nothing if the value is not a string.
-std::string_view TextOf(const Value& value) {
-  if (!value.IsString()) return {};
-  return {value.GetString(), value.GetStringLength()};
-}
-
-// `value` is a string. The parser has ended it with a zero byte, as KJ requires.
-kj::StringPtr StringOf(const Value& value) { return {value.GetString(), value.GetStringLength()}; }
+// The parser has ended each text with a zero byte, as KJ requires.
+kj::StringPtr StringOf(const Value& value) { return {value.text().data(), value.text().size()}; }
 
 std::string NumberText(double value) {
   char digits[32];
@@ -51,45 +50,18 @@ std::string NumberText(double value) {
 
 // Returns a value as error messages show it.
 std::string Shown(const Value& value) {
-  if (value.IsNull()) return "null";
-  if (value.IsBool()) return value.GetBool() ? "true" : "false";
-  if (value.IsInt64()) return absl::StrCat(value.GetInt64());
-  if (value.IsUint64()) return absl::StrCat(value.GetUint64());
-  if (value.IsNumber()) return NumberText(value.GetDouble());
-  if (value.IsArray()) return "a list";
-  if (value.IsObject()) return "an object";
-  const auto text = TextOf(value);
+  if (value.is_null()) return "null";
+  if (value.is_bool()) return value.is_true() ? "true" : "false";
+  if (value.kind() == Value::Kind::kReal) return NumberText(value.real());
+  if (value.is_number()) return value.Spelling();
+  if (value.kind() == Value::Kind::kHalfPair) return "a string with half of a surrogate pair";
+  if (value.is_list()) return "a list";
+  if (value.is_object()) return "an object";
+  const auto text = value.text();
   return QuotedJson(text.size() > kShownMax
                         ? absl::StrCat(std::string(text.substr(0, kShownMax)), "...")
                         : std::string(text));
 }
-
-// Returns true if the text contains half of a surrogate pair. JSON allows this in an escape such as
-// \ud800, but UTF-8 does not.
-bool HasHalfSurrogate(std::string_view text) {
-  for (size_t at = text.find('\xed'); at != text.npos; at = text.find('\xed', at + 1)) {
-    if (at + 1 < text.size() && static_cast<unsigned char>(text[at + 1]) >= 0xa0) return true;
-  }
-  return false;
-}
-
-struct JsonDocument : rapidjson::Document {
-  rapidjson::ParseResult Read(std::string_view json) {
-    rapidjson::MemoryStream in(json.data(), json.size());
-    rapidjson::ParseResult parsed;
-    auto parse = [&](rapidjson::Document&) { return !(parsed = ParseJson(in, *this)).IsError(); };
-    Populate(parse);
-    return parsed;
-  }
-  // A number that is too large for a double becomes infinite, which no field takes.
-  bool RawNumber(const char* digits, size_t size, bool) {
-    const absl::string_view text(digits, size);
-    if (int64_t whole = 0; absl::SimpleAtoi(text, &whole)) return Int64(whole);
-    if (uint64_t whole = 0; absl::SimpleAtoi(text, &whole)) return Uint64(whole);
-    double real = 0;
-    return absl::SimpleAtod(text, &real) && Double(real);
-  }
-};
 
 class JsonReader {
  public:
@@ -98,19 +70,21 @@ class JsonReader {
       : refs_(refs), map_(map), hides_(hides) {}
 
   void ReadFields(const Value& in, capnp::DynamicStruct::Builder out) {
-    if (!in.IsObject()) Refuse("an object", in);
-    std::set<std::string_view> seen;
-    std::map<unsigned, const Value*> values;  // By field, so that their order changes no byte.
+    if (!in.is_object()) Refuse("an object", in);
+    std::vector<std::pair<unsigned, const Value*>> values;  // With the indexes of their fields.
+    values.reserve(std::min<size_t>(in.size(), out.getSchema().getFields().size()));
     int members_of_union = 0;
-    for (const auto& [key, value] : in.GetObject()) {
-      const auto name = TextOf(key);
-      const Within within(*this, std::string(name));
-      if (!seen.insert(name).second) Refuse("each field only once", value);
+    for (const auto [key, value] : in.members()) {
+      const Within within(*this, std::string(key.text()));
       KJ_IF_MAYBE (field, out.getSchema().findFieldByName(StringOf(key))) {
+        const unsigned index = field->getIndex();
+        const auto place =
+            std::ranges::lower_bound(values, index, {}, [](auto& one) { return one.first; });
+        if (place != values.end() && place->first == index) Refuse("each field only once", value);
         members_of_union +=
             field->getProto().getDiscriminantValue() != capnp::schema::Field::NO_DISCRIMINANT;
         if (members_of_union > 1) Refuse("only one member of the union", value);
-        values[field->getIndex()] = &value;
+        values.emplace(place, index, &value);
       } else {
         RefuseName(out.getSchema());
       }
@@ -178,7 +152,7 @@ class JsonReader {
                  capnp::DynamicStruct::Builder out) {
     const bool takes_null = FormOf(field.getType()) == ValueForm::kOptional &&
                             field.getProto().getSlot().getHadExplicitDefault();
-    if (in.IsNull() && !takes_null) return out.clear(field);
+    if (in.is_null() && !takes_null) return out.clear(field);
     ReadValue(in, field, out);
   }
 
@@ -190,8 +164,8 @@ class JsonReader {
       return ReadStruct(in, out.init(field).as<capnp::DynamicStruct>());
     }
     if (type.isList()) {
-      const auto items = ListIn(in, type);
-      return ReadList(items, out.init(field, items.Size()).as<capnp::DynamicList>());
+      const unsigned size = SizeOfList(in, type);
+      return ReadList(in, out.init(field, size).as<capnp::DynamicList>());
     }
     if (type.isData()) {
       const std::string bytes = BytesIn(in);
@@ -209,7 +183,7 @@ class JsonReader {
         if (!IsRef(schema)) return ReadFields(in, out);
         return WriteActor(ActorIn(in), out.as<schema::ActorRef>());
       case ValueForm::kOptional:
-        if (in.IsNull()) return;
+        if (in.is_null()) return;
         [[fallthrough]];
       case ValueForm::kBox: {
         const Deeper deeper(*this, 1);
@@ -237,12 +211,12 @@ class JsonReader {
 
   Entries MapIn(const Value& in, capnp::StructSchema map) {
     static const Value kTrue(true), kFalse(false);
-    if (!in.IsObject()) Refuse("a map, as an object", in);
-    TakeRoom(EntriesOf(map).getType().asList().getElementType(), in.MemberCount());
+    if (!in.is_object()) Refuse("a map, as an object", in);
+    TakeRoom(EntriesOf(map).getType().asList().getElementType(), in.size());
     const capnp::Type type = Unboxed(EntryKeyOf(map).getType());
     Entries entries;
-    for (const auto& member : in.GetObject()) {
-      Entry entry{std::string(TextOf(member.name)), &member.name, &member.value};
+    for (const auto member : in.members()) {
+      Entry entry{std::string(member.name.text()), &member.name, &member.value};
       if (type.isBool() && entry.name == "true") entry.key = &kTrue;
       if (type.isBool() && entry.name == "false") entry.key = &kFalse;
       Add(std::move(entry), type, entries);
@@ -253,8 +227,8 @@ class JsonReader {
   Entries SetIn(const Value& in, capnp::StructSchema set) {
     const capnp::Type type = Unboxed(EntryKeyOf(set).getType());
     Entries entries;
-    for (const Value& key : ListIn(in, EntriesOf(set).getType()))
-      Add({absl::StrCat(entries.size()), &key}, type, entries);
+    SizeOfList(in, EntriesOf(set).getType());
+    for (const Value& key : in.items()) Add({absl::StrCat(entries.size()), &key}, type, entries);
     return entries;
   }
 
@@ -283,7 +257,7 @@ class JsonReader {
       case capnp::DynamicValue::ENUM:
         return {value.as<capnp::DynamicEnum>().getRaw(), 0, {}, ""};
       case capnp::DynamicValue::TEXT:
-        return {0, 0, {}, std::string(TextOf(key))};
+        return {0, 0, {}, std::string(key.text())};
       default:
         Throw("the schema has a key that is a floating-point number or Void");
     }
@@ -309,21 +283,22 @@ class JsonReader {
   }
   // A bare number is refused, because some callers would mean seconds and others milliseconds.
   absl::Duration SpanIn(const Value& in, ValueForm form) const {
-    const auto span = ParseSpan(form, TextOf(in));
+    const auto span = ParseSpan(form, in.text());
     if (!span) Refuse(ExpectedSpan(form), in);
     return *span;
   }
 
-  void ReadList(Value::ConstArray items, capnp::DynamicList::Builder out) {
+  void ReadList(const Value& list, capnp::DynamicList::Builder out) {
     const capnp::Type type = out.getSchema().getElementType();
-    for (unsigned i = 0; i < items.Size(); ++i) {
+    unsigned next = 0;
+    for (const Value& in : list.items()) {
+      const unsigned i = next++;
       const Within within(*this, absl::StrCat(i));
-      const Value& in = items[i];
       if (type.isStruct()) {
         ReadStruct(in, out[i].as<capnp::DynamicStruct>());
       } else if (type.isList()) {
-        const auto inner = ListIn(in, type);
-        ReadList(inner, out.init(i, inner.Size()).as<capnp::DynamicList>());
+        const unsigned size = SizeOfList(in, type);
+        ReadList(in, out.init(i, size).as<capnp::DynamicList>());
       } else if (type.isData()) {
         const std::string bytes = BytesIn(in);
         out.set(i,
@@ -336,10 +311,11 @@ class JsonReader {
     }
   }
 
-  Value::ConstArray ListIn(const Value& in, capnp::Type type) {
-    if (!in.IsArray()) Refuse("a list", in);
-    TakeRoom(type.asList().getElementType(), in.Size());
-    return in.GetArray();
+  // Refuses what is no list, or a list that would take too much memory.
+  unsigned SizeOfList(const Value& in, capnp::Type type) {
+    if (!in.is_list()) Refuse("a list", in);
+    TakeRoom(type.asList().getElementType(), in.size());
+    return static_cast<unsigned>(in.size());
   }
 
   // Only structs can be far larger than their text: {} takes the room of all its fields.
@@ -356,11 +332,11 @@ class JsonReader {
   capnp::DynamicValue::Reader ValueIn(const Value& in, capnp::Type type) const {
     switch (type.which()) {
       case Which::VOID:
-        if (!in.IsNull()) Refuse("null", in);
+        if (!in.is_null()) Refuse("null", in);
         return capnp::VOID;
       case Which::BOOL:
-        if (!in.IsBool()) Refuse("true or false", in);
-        return in.GetBool();
+        if (!in.is_bool()) Refuse("true or false", in);
+        return in.is_true();
       case Which::INT8:
         return Integer<int8_t>(in);
       case Which::INT16:
@@ -382,8 +358,7 @@ class JsonReader {
       case Which::FLOAT64:
         return Number<double>(in);
       case Which::TEXT:
-        if (!in.IsString()) Refuse("a string", in);
-        if (HasHalfSurrogate(TextOf(in))) Refuse("a string without half surrogate pairs", in);
+        if (!in.is_string()) Refuse("a string", in);
         return capnp::Text::Reader(StringOf(in));
       case Which::ENUM:
         return Enumerant(in, type.asEnum());
@@ -395,36 +370,38 @@ class JsonReader {
   template <typename T>
   T Integer(const Value& in) const {
     using Limits = std::numeric_limits<T>;
-    const auto expected =
-        absl::StrCat("a whole number from ", Limits::min(), " to ", Limits::max());
-    if (in.IsString()) {
-      const auto text = TextOf(in);
+    const auto expected = [] {
+      return absl::StrCat("a whole number from ", Limits::min(), " to ", Limits::max());
+    };
+    // Clients whose numbers are doubles send large integers as strings, as do the keys of maps.
+    if (in.is_string()) {
+      const auto text = in.text();
       T value{};
       const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-      if (error != std::errc() || end != text.data() + text.size()) Refuse(expected, in);
+      if (error != std::errc() || end != text.data() + text.size()) Refuse(expected(), in);
       return value;
     }
     // A number with a point or an exponent can be whole, too, such as 1e3.
-    if (in.IsDouble()) {
-      const double value = in.GetDouble();
+    if (in.kind() == Value::Kind::kReal) {
+      const double value = in.real();
       const bool fits =
           value >= static_cast<double>(Limits::min()) && value < std::ldexp(1.0, Limits::digits);
       if (fits && std::abs(value) >= 0x1p53)  // It may have been rounded.
-        Refuse(absl::StrCat(expected, " without a point or an exponent"), in);
+        Refuse(absl::StrCat(expected(), " without a point or an exponent"), in);
       if (fits && std::floor(value) == value) return static_cast<T>(value);
     }
-    if (in.IsInt64() && std::in_range<T>(in.GetInt64())) return static_cast<T>(in.GetInt64());
-    if (in.IsUint64() && std::in_range<T>(in.GetUint64())) return static_cast<T>(in.GetUint64());
-    Refuse(expected, in);
+    if (const auto n = in.as_unsigned(); n && std::in_range<T>(*n)) return static_cast<T>(*n);
+    if (const auto n = in.as_negative(); n && std::in_range<T>(*n)) return static_cast<T>(*n);
+    Refuse(expected(), in);
   }
 
   template <typename T>
   double Number(const Value& in) const {
-    if (in.IsNumber()) {
-      if (std::isfinite(static_cast<T>(in.GetDouble()))) return in.GetDouble();
+    if (in.is_number()) {
+      if (std::isfinite(static_cast<T>(in.real()))) return in.real();
       Refuse(absl::StrCat("a number that fits into ", 8 * sizeof(T), " bits"), in);
     }
-    const auto text = TextOf(in);
+    const auto text = in.text();
     if (text == "NaN") return std::numeric_limits<double>::quiet_NaN();
     if (text == "Infinity") return std::numeric_limits<double>::infinity();
     if (text == "-Infinity") return -std::numeric_limits<double>::infinity();
@@ -432,11 +409,11 @@ class JsonReader {
   }
 
   capnp::DynamicEnum Enumerant(const Value& in, capnp::EnumSchema schema) const {
-    if (in.IsString()) {
+    if (in.is_string()) {
       KJ_IF_MAYBE (found, schema.findEnumerantByName(StringOf(in))) return *found;
     }
     // As the key of a map, a number is a string.
-    if (in.IsNumber() || (in.IsString() && absl::ascii_isdigit(*in.GetString())))
+    if (in.is_number() || (in.is_string() && absl::ascii_isdigit(*in.text().data())))
       return {schema, Integer<uint16_t>(in)};
     std::vector<std::string> names;
     for (auto one : schema.getEnumerants()) names.push_back(one.getProto().getName().cStr());
@@ -445,7 +422,7 @@ class JsonReader {
 
   std::string BytesIn(const Value& in) const {
     std::string out;
-    if (!in.IsString() || !absl::Base64Unescape(std::string(TextOf(in)), &out)) {
+    if (!in.is_string() || !absl::Base64Unescape(std::string(in.text()), &out)) {
       Refuse("a string in base64", in);
     }
     return out;
@@ -455,8 +432,8 @@ class JsonReader {
     return type.asStruct().getProto().getId() == capnp::typeId<schema::ActorRef>();
   }
   ActorId ActorIn(const Value& in) const {
-    if (in.IsNull()) return {};
-    const auto name = TextOf(in);
+    if (in.is_null()) return {};
+    const auto name = in.text();
     if (name.size() > 8 * kKeyBytesMax || name.find('/') == name.npos)
       Refuse("an actor as TYPE/KEY, such as \"Account/alice\"", in);
     auto actor = ActorNamed(name, map_);
@@ -470,7 +447,7 @@ class JsonReader {
     return *std::move(actor);
   }
   capnp::DynamicCapability::Client RefIn(const Value& in, capnp::InterfaceSchema schema) const {
-    if (in.IsNull())
+    if (in.is_null())
       return capnp::Capability::Client(nullptr).castAs<capnp::DynamicCapability>(schema);
     return ReferTo(Share(refs_), ActorIn(in), {}).castAs<capnp::DynamicCapability>(schema);
   }
@@ -478,9 +455,9 @@ class JsonReader {
   const kj::Own<CallOrigin>& refs_;
   const ClusterState& map_;
   const std::function<bool(uint64_t)>& hides_;
-  std::vector<std::string> path_;
-  size_t depth_ = 0;
-  size_t struct_bytes_ = 0;
+  std::vector<std::string> path_;  // See Within.
+  size_t depth_ = 0;               // See Deeper.
+  size_t struct_bytes_ = 0;        // See TakeRoom().
 };
 
 }  // namespace
@@ -488,18 +465,9 @@ class JsonReader {
 void FromJson(std::string_view json, capnp::DynamicStruct::Builder out,
               const kj::Own<CallOrigin>& refs, const ClusterState& map,
               const std::function<bool(uint64_t)>& hides) {
-  const bool readable =
-      json.find('\0') == json.npos && !json.starts_with("\xef\xbb\xbf");  // A byte order mark.
-  if (!readable) {
-    Throw(Failed("this is not valid JSON: it has a zero byte, or begins with a byte order mark"));
-  }
-  JsonDocument document;
-  if (const rapidjson::ParseResult parsed = document.Read(json); parsed.IsError()) {
-    Throw(
-        Failed(absl::StrCat("this is not valid JSON: ", rapidjson::GetParseError_En(parsed.Code()),
-                            " At byte ", parsed.Offset(), ".")));
-  }
-  JsonReader(refs, map, hides).ReadFields(document, out);
+  const JsonDocument document(json);
+  if (!document.ok()) Throw(Failed("this is not valid JSON: " + document.error()));
+  JsonReader(refs, map, hides).ReadFields(document.root(), out);
 }
 
 }  // namespace troupe

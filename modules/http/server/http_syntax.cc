@@ -33,11 +33,49 @@ bool HasControls(std::string_view text) {
   return std::ranges::any_of(text, [](char c) { return absl::ascii_iscntrl(c) && c != '\t'; });
 }
 
-bool IsHeader(std::string_view line) {
-  const auto end = std::ranges::find_if_not(line, [](char c) {
+// Removes a token (RFC 9110, 5.6.2), such as the name of a header, and returns it.
+std::string_view TakeToken(std::string_view& text) {
+  const auto end = std::ranges::find_if_not(text, [](char c) {
     return absl::ascii_isalnum(c) || absl::StrContains("-!#$%&'*+.^_`|~", c);
   });
-  return end != line.begin() && end != line.end() && *end == ':' && !HasControls(line);
+  const std::string_view token(text.begin(), end);
+  text.remove_prefix(token.size());
+  return token;
+}
+
+bool TakeIf(char expected, std::string_view& text) {
+  if (!text.starts_with(expected)) return false;
+  text.remove_prefix(1);
+  return true;
+}
+
+bool IsHeader(std::string_view line) {
+  return !TakeToken(line).empty() && line.starts_with(':') && !HasControls(line);
+}
+
+// Returns true for any number of ;NAME, ;NAME=TOKEN and ;NAME="TEXT". An open quote is the danger:
+// a proxy might go on looking for its end in the next lines. RFC 9112 tolerates blanks between the
+// parts, but nobody may send them, and proxies differ about them.
+bool AreChunkExtensions(std::string_view text) {
+  while (TakeIf(';', text)) {
+    if (TakeToken(text).empty()) return false;
+    if (!TakeIf('=', text) || !TakeToken(text).empty()) continue;
+    if (!TakeIf('"', text)) return false;
+    while (!TakeIf('"', text)) {
+      TakeIf('\\', text);
+      if (text.empty()) return false;
+      text.remove_prefix(1);
+    }
+  }
+  return text.empty();
+}
+
+// A proxy that merges the trailers into the head would see another end of the request, or keep
+// using a connection that this node closes.
+bool MayBeTrailer(std::string_view line) {
+  const std::string name = absl::AsciiStrToLower(std::string(TakeToken(line)));
+  return name != "content-length" && name != "transfer-encoding" && name != "connection" &&
+         name != "proxy-connection" && name != "upgrade";
 }
 
 std::string Expected(const char* where, const std::string& expected, std::string_view got) {
@@ -84,7 +122,8 @@ std::optional<HttpReply> ReadRequestLine(std::string_view line, HttpRequest& req
   std::string_view version = line;
   const std::string method(TakeUntil(' ', version));
   const std::string_view target = TakeUntil(' ', version);
-  if (HasControls(line) || target.empty() || !version.starts_with("HTTP/"))
+  if (HasControls(line) || line.find('\t') != line.npos || target.empty() ||
+      !version.starts_with("HTTP/"))
     return Problem(400, Expected("request line", "METHOD /PATH HTTP/1.1", line));
   request.is_1_0 = version == "HTTP/1.0";
   if (!request.is_1_0 && version != "HTTP/1.1")
@@ -106,7 +145,7 @@ std::optional<HttpReply> ReadFraming(HttpRequest& request) {
   const auto count = [&request](std::string_view name) {
     return std::ranges::count_if(request.headers, [name](auto& one) { return one.first == name; });
   };
-  if (count("host") > 1)
+  if (const auto hosts = count("host"); hosts > 1 || (hosts == 0 && !request.is_1_0))
     return Problem(400, Expected("header Host", "one", request.Header("host")));
   const bool has_length = count("content-length") > 0;
   request.chunked = count("transfer-encoding") > 0;
@@ -198,6 +237,10 @@ std::optional<HttpReply> ReadHead(std::string_view head, HttpRequest& request) {
       return Problem(431, absl::StrCat("the request has more than ", kHeadItemsMax, " headers"));
     std::string name(TakeUntil(':', line));
     absl::AsciiStrToLower(&name);
+    // Some proxies take "chunked" and a tab for another coding, or a length and a tab for none.
+    if ((name == "content-length" || name == "transfer-encoding") &&
+        line.find('\t', line.find_first_not_of(" \t")) != line.npos)
+      return Problem(400, Expected("header", "no tab after the value", name));
     request.headers.emplace_back(std::move(name), WithoutBlanks(line));
   }
   ReadKnownHeaders(request);
@@ -260,16 +303,20 @@ void HttpBody::OnLine(std::string_view line) {
     if (!line.empty()) return Refuse("the end of the chunk");
     next_ = Next::kSize;
   } else if (next_ == Next::kSize) {
-    const std::string_view size = TakeUntil(';', line);
-    const char* const end = size.data() + (size.find_last_not_of(" \t") + 1);
+    const std::string_view size = line.substr(0, line.find(';'));
+    const char* const end = size.data() + size.size();
     uint64_t bytes = 0;
     const auto read = std::from_chars(size.data(), end, bytes, 16);
     if (read.ec != std::errc() || read.ptr != end) return Refuse("a hexadecimal size");
+    if (!AreChunkExtensions(line.substr(size.size())))
+      return Refuse("extensions such as ;NAME=VALUE, without blanks");
     Expect(bytes, bytes == 0 ? Next::kTrailer : Next::kEndOfChunk);
   } else if (line.empty()) {
     next_ = Next::kNothing;
   } else if (!IsHeader(line)) {
     Refuse("a trailer or an empty line");
+  } else if (!MayBeTrailer(line)) {
+    Refuse("no trailer about the length or the connection");
   }
 }
 

@@ -78,11 +78,13 @@ class HttpConnectionTest : public ::testing::Test {
     }
     return out;
   }
-  static std::string Big(int kib) { return absl::StrCat("GET /big/", kib, " HTTP/1.1\r\n\r\n"); }
+  static std::string Big(int kib) {
+    return absl::StrCat("GET /big/", kib, " HTTP/1.1\r\nHost:\r\n\r\n");
+  }
 
-  const std::string post_ = "POST /a HTTP/1.1\r\n";
+  const std::string post_ = "POST /a HTTP/1.1\r\nHost:\r\n";
   const std::string chunked_ = post_ + "Transfer-Encoding: Chunked\r\n\r\n";
-  const std::string next_ = "GET /next HTTP/1.1\r\n\r\n";
+  const std::string next_ = "GET /next HTTP/1.1\r\nHost:\r\n\r\n";
   kj::EventLoop loop_;
   kj::WaitScope scope_{loop_};
   kj::TimerImpl timer_{kj::origin<kj::TimePoint>()};
@@ -95,15 +97,15 @@ class HttpConnectionTest : public ::testing::Test {
 TEST_F(HttpConnectionTest, UnderstandsRequestsInPiecesOfAnySize) {
   const std::pair<std::string, std::string> forms[] = {
       {post_ + "content-length:\t3 \r\n\r\nabc\r\n", "|a|abc"},
-      {chunked_ + "2 ;x=\"y\"\r\nab\r\n00A\r\n01\r\n456789\r\n0;z\r\nSum: 1\r\n\r\n",
+      {chunked_ + "2;x=\"\\\"; y\";v=w\r\nab\r\n00A\r\n01\r\n456789\r\n0;z\r\nSum: 1\r\n\r\n",
        "|a|ab01\r\n456789"},
       {"GET HTTP://h:1/a%2Fb/+/?q=/ HTTP/1.1\r\nHost: other\r\n\r\n", "h:1|a/b,+,|"},
-      {"GET https://h?q HTTP/1.1\r\n\r\n", "h||"},
-      {"OPTIONS * HTTP/1.1\r\n\r\n", "||"},
-      {"HEAD /a HTTP/1.1\r\n\r\n", "\r\n\r\n"},
+      {"GET https://h?q HTTP/1.1\r\nHost:\r\n\r\n", "h||"},
+      {"OPTIONS * HTTP/1.1\r\nHost:\r\n\r\n", "||"},
+      {"HEAD /a HTTP/1.1\r\nHost:\r\n\r\n", "\r\n\r\n"},
       {"GET /a HTTP/1.0\r\nConnection: Keep-Alive\r\n\r\n", "|a|"},
       {post_ + "Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\n\r\n", "|a|"},
-      {"POST /refuse HTTP/1.1\r\nContent-Length: 5\r\n\r\nGET /", "\"no\"}"}};
+      {"POST /refuse HTTP/1.1\r\nHost:\r\nContent-Length: 5\r\n\r\nGET /", "\"no\"}"}};
   for (const auto& [request, answer] : forms) {
     for (const size_t piece : {1, 2, 7, 1000}) {
       Peer& peer = Open("");
@@ -141,6 +143,14 @@ TEST_F(HttpConnectionTest, ServesNothingAfterADoubtfulRequest) {
        "the request has more than 4096 bytes"},
       {chunked_ + "1\r\nab\r\n0\r\n\r\n", "400", "chunked body: expected the end of the chunk"},
       {chunked_ + "1;\na\r\n0\r\n\r\n", "400", "ends with CR LF"},
+      {"GET /a HTTP/1.1\r\n\r\n", "400", "header Host: expected one"},
+      {"GET /a\tb HTTP/1.1\r\nHost:\r\n\r\n", "400", "request line: expected METHOD"},
+      {post_ + "Transfer-Encoding: chunked\t\r\n\r\n0\r\n\r\n", "400", "no tab after the value"},
+      {chunked_ + "0 \r\n\r\n", "400", "a hexadecimal size"},
+      {chunked_ + "0;\r\n\r\n", "400", "expected extensions such as"},
+      {chunked_ + "0;a =b\r\n\r\n", "400", "expected extensions such as"},
+      {chunked_ + "0;a=\"b\\\"\r\n\r\n", "400", "expected extensions such as"},
+      {chunked_ + "0\r\nContent-Length: 9\r\n\r\n", "400", "no trailer about the length"},
       {chunked_ + "0x0\r\n\r\n", "400", "a hexadecimal size"},
       {chunked_ + "10000000000000000\r\n\r\n", "400", "a hexadecimal size"},
       {chunked_ + "1\r\na\r\nffffffffffffffff\r\n", "413", "at most 400000 are allowed"},
@@ -150,7 +160,7 @@ TEST_F(HttpConnectionTest, ServesNothingAfterADoubtfulRequest) {
       {"GET ftp://a/ HTTP/1.1\r\n\r\n", "400", "a path or URL"},
       {"PRI * HTTP/2.0\r\n\r\n", "505", "HTTP/1.1 or HTTP/1.0"},
       {"\x16\x03\x01", "400", "does not use TLS"},
-      {"GET /a HTTP/1.1\n\n", "200", "|a|"},
+      {"GET /a HTTP/1.1\nHost:\n\n", "200", "|a|"},
       {"GET /a HTTP/1.0\r\n\r\n", "200", "|a|"},
       {post_ + "Connection: TE, close\r\n\r\n", "200", "|a|"}};
   for (const auto& [request, status, text] : forms) {
@@ -162,7 +172,7 @@ TEST_F(HttpConnectionTest, ServesNothingAfterADoubtfulRequest) {
 }
 
 TEST_F(HttpConnectionTest, AsksOnlyForABodyThatItWants) {
-  const std::string expect = " HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: ";
+  const std::string expect = " HTTP/1.1\r\nHost:\r\nExpect: 100-continue\r\nContent-Length: ";
   Peer& peer = Open("POST /a" + expect + "200000\r\n\r\n");
   EXPECT_EQ(Read(peer), "HTTP/1.1 100 Continue\r\n\r\n");
   for (const size_t part : {1, 99999, 100000}) Send(peer, std::string(part, 'x'));

@@ -10,6 +10,7 @@
 #include "capnp/message.h"
 #include "capnp/schema.capnp.h"
 #include "forms.capnp.h"
+#include "troupe/http/json/json_document.h"
 #include "troupe/http/json/json_message.h"
 #include "troupe/rpc/payload.h"
 #include "troupe/rpc/status.h"
@@ -29,7 +30,7 @@ std::optional<T> NumberAs(const char* field, const std::string& text) {
 }
 
 TEST(JsonNumbers, TinyOnesAreZero) {
-  for (const char* text : {"0e40", "0e-23", "1e-325", "1.0000000000000000000000001e-340",
+  for (const char* text : {"0e40", "0e999", "0e-23", "1e-325", "1.0000000000000000000000001e-340",
                            "0.00000000000000000001e-2147483639"})
     EXPECT_EQ(NumberAs<double>("float64", text), 0.0) << text;
 }
@@ -65,7 +66,34 @@ void ExpectRefusal(const std::string& json, const char* words) {
   EXPECT_THAT(Words(KJ_ASSERT_NONNULL(error)), testing::HasSubstr(words));
 }
 
+TEST(JsonSyntax, AnErrorSaysWhereAndWhatButQuotesNothing) {
+  const std::pair<std::string, const char*> cases[] = {
+      {R"({"a":"secret" "b")", "at byte 17: unexpected string literal; expected '}'"},
+      {R"({"a":"secret)", "at byte 12: invalid string: missing closing quote"},
+      {"{\"a\":\"secret\xff\"}", "at byte 13: invalid string: ill-formed UTF-8 byte"},
+      {"[1e999]", "at byte 7: a number is too large"},
+      {"{}{}", "at byte 3: unexpected '{'; expected end of input"},
+      {std::string("{}\0x", 4), "it has a zero byte, or begins with a byte order mark"},
+      {std::string(1'000'000, '['), "at byte 129: the values are nested too deeply"}};
+  for (const auto& [json, error] : cases) {
+    const JsonDocument document(json);
+    EXPECT_EQ(document.error(), error);
+    EXPECT_TRUE(document.root().is_null());
+  }
+}
+
+TEST(JsonSyntax, HalfOfASurrogatePairSpoilsOnlyItsOwnString) {
+  const JsonDocument document(R"(["\ud83d","\ud83d\ude00","\ude00\ud83dx","\\ud83d","\ufffd"])");
+  std::vector<std::string_view> texts;
+  for (const JsonValue& item : document.root().items()) texts.push_back(item.text());
+  EXPECT_THAT(texts, testing::ElementsAre("", "\U0001f600", "", "\\ud83d", "\ufffd"));
+  ExpectRefusal<capnp::schema::Value>(
+      R"({"text":"cut \ud83d"})",
+      "field text: expected a string, got a string with half of a surrogate pair");
+}
+
 TEST(JsonStructs, NoMemberReplacesAnother) {
+  ExpectRefusal<capnp::schema::Node>(R"({"id":1,"scopeId":2,"id":3})", "each field only once");
   ExpectRefusal<capnp::schema::Value>(R"({"int8":3,"text":null})", "only one member of the union");
   ExpectRefusal<capnp::schema::Node>(R"({"id":1,"id\u0000x":2})", "no such field");
 }

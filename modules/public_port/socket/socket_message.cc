@@ -2,71 +2,28 @@
 
 #include <algorithm>
 #include <cmath>
-#include <map>
-#include <variant>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "kj/encoding.h"
-#include "rapidjson/error/en.h"
 #include "troupe/actors/calls/proxied_call.h"
-#include "troupe/http/json/parse_json.h"
+#include "troupe/http/json/json_document.h"
 
 namespace troupe {
 namespace {
 
 constexpr uint64_t kSocketIdMax = (uint64_t{1} << 53) - 1;  // JavaScript rounds larger numbers.
 constexpr size_t kSocketMembersMax = 16;
-constexpr size_t kSocketDepthMax = 128;  // More than parameters may have.
 
-// Collects the members of the outermost object. An inner object stays JSON, as a string_view.
-struct OuterMembers : rapidjson::BaseReaderHandler<rapidjson::UTF8<>, OuterMembers> {
-  using Value = std::variant<std::monostate, bool, double, std::string, std::string_view>;
-  explicit OuterMembers(std::string_view text) : json(text) {}
-
-  template <typename T>
-  bool Set(T value) {
-    if (depth == 1) values[name].emplace<T>(std::move(value));
-    return depth > 0;
-  }
-  bool Null() { return depth > 0; }  // Counts as missing.
-  bool Bool(bool value) { return Set(value); }
-  bool RawNumber(const char* digits, size_t size, bool) {
-    double value = 0;
-    return depth > 1 || (absl::SimpleAtod({digits, size}, &value) && Set(value));
-  }
-  bool String(const char* text, size_t size, bool) {
-    return depth > 1 || Set(std::string(text, size));
-  }
-  bool Key(const char* text, size_t size, bool) {
-    return depth > 1 ||
-           (!values.contains(name.assign(text, size)) && values.size() < kSocketMembersMax);
-  }
-  bool StartArray() { return Set(std::monostate()) && ++depth < kSocketDepthMax; }
-  bool EndArray(size_t) { return --depth > 0; }
-  // The iterative parser reports a brace before it takes it.
-  bool StartObject() {
-    if (depth == 1) begin = stream.Tell();
-    return ++depth < kSocketDepthMax;
-  }
-  bool EndObject(size_t) {
-    return --depth != 1 || Set(json.substr(begin, stream.Tell() + 1 - begin));
-  }
-
-  std::string_view json;
-  rapidjson::MemoryStream stream{json.data(), json.size()};
-  size_t depth = 0, begin = 0;
-  std::string name;
-  std::map<std::string, Value, std::less<>> values;
-};
-
+// Notes the first mistake and goes on, so that even the error for a malformed request has its id.
+// A member that is null counts as missing.
 class SocketMessageReader {
  public:
-  explicit SocketMessageReader(std::string_view json) : members_(json) {}
+  explicit SocketMessageReader(std::string_view json) : document_(json) {}
 
   SocketMessage Read() && {
-    Parse();
+    CheckObject();
     out_.id = Count("id", kSocketIdMax);
     out_.retried = Flag("retried");
     ReadForm();
@@ -77,14 +34,16 @@ class SocketMessageReader {
   }
 
  private:
-  void Parse() {
-    const auto parsed = ParseJson(members_.stream, members_);
-    if (!parsed.IsError() && members_.stream.Tell() == members_.json.size()) return;
-    const bool says_why = parsed.IsError() && parsed.Code() != rapidjson::kParseErrorTermination;
-    out_.mistake =
-        absl::StrCat("expected one JSON object, but at byte ", members_.stream.Tell(), ": ",
-                     says_why ? rapidjson::GetParseError_En(parsed.Code())
-                              : "Another value, a repeated name, or too many members or levels.");
+  void CheckObject() {
+    const auto refuse = [this](const std::string& why) {
+      out_.mistake = "expected one JSON object, but " + why;
+    };
+    if (!document_.ok()) return refuse(document_.error());
+    if (!object_.is_object()) return refuse("got another value");
+    if (object_.size() > kSocketMembersMax) return refuse("it has too many members");
+    for (const auto [name, value] : object_.members()) {
+      if (name.is_string() && &object_[name.text()] != &value) refuse("it has a repeated name");
+    }
   }
 
   void ReadForm() {
@@ -97,8 +56,10 @@ class SocketMessageReader {
     }
     out_.type = form->id;
     const std::vector<absl::string_view> names = absl::StrSplit(form->members, ' ');
-    for (const auto& [name, value] : members_.values) {
-      if (name != "type" && std::count(names.begin(), names.end(), name) == 0)
+    for (const auto [key, value] : object_.members()) {
+      if (!out_.mistake.empty()) return;
+      const std::string name(key.text());
+      if (!value.is_null() && name != "type" && std::count(names.begin(), names.end(), name) == 0)
         Expected(name.substr(0, 64), absl::StrCat("only the members type ", form->members));
     }
     if (names[0] == "id" && out_.id == 0) Expected("id", "a number");
@@ -128,16 +89,16 @@ class SocketMessageReader {
   }
 
   void ReadCall() {
-    out_.params = Get<std::string_view>("params", "an object").value_or("");
-    const auto key = Get<std::string>("idempotencyKey", "a string");
-    if (key == "") Expected("idempotencyKey", "random characters");
-    out_.idempotency_key = key.value_or("");
+    out_.params = Get("params", &JsonValue::is_object, "an object").Spelling();
+    const JsonValue& key = Get("idempotencyKey", &JsonValue::is_string, "a string");
+    if (key.is_string() && key.text().empty()) Expected("idempotencyKey", "random characters");
+    out_.idempotency_key = key.text();
     out_.fail_fast = Flag("failFast");
     out_.oldest = Count("oldest", out_.id);
-    const auto seconds = Get<double>("timeout", "a number");
-    if (!seconds) return;
-    out_.timeout = absl::Seconds(*seconds);
-    if (*seconds <= 0 || *out_.timeout > kDeadlineMax)
+    const JsonValue& seconds = Get("timeout", &JsonValue::is_number, "a number");
+    if (seconds.is_null()) return;
+    out_.timeout = absl::Seconds(seconds.real());
+    if (seconds.real() <= 0 || *out_.timeout > kDeadlineMax)
       Expected("timeout", "seconds above 0, and at most 300");
   }
 
@@ -151,21 +112,24 @@ class SocketMessageReader {
       Expected("after", "the place of a message");
   }
 
-  template <typename T>
-  std::optional<T> Get(const char* name, const char* what) {
-    const auto found = members_.values.find(name);
-    if (found == members_.values.end()) return std::nullopt;
-    if (T* value = std::get_if<T>(&found->second)) return std::move(*value);
+  // Returns null if the member is missing, or is of the wrong kind.
+  const JsonValue& Get(const char* name, bool (JsonValue::*fits)() const, const char* what) {
+    static const JsonValue kMissing;
+    const JsonValue& value = object_[name];
+    if (value.is_null() || (value.*fits)()) return value;
     Expected(name, what);
-    return std::nullopt;
+    return kMissing;
   }
-  std::string Text(const char* name) { return Get<std::string>(name, "a string").value_or(""); }
-  bool Flag(const char* name) { return Get<bool>(name, "true or false").value_or(false); }
+  std::string Text(const char* name) {
+    return std::string(Get(name, &JsonValue::is_string, "a string").text());
+  }
+  bool Flag(const char* name) { return Get(name, &JsonValue::is_bool, "true or false").is_true(); }
   uint64_t Count(const char* name, uint64_t most) {
-    const auto number = Get<double>(name, "a number");
-    if (!number) return 0;
-    if (*number >= 1 && *number <= static_cast<double>(most) && *number == std::floor(*number))
-      return static_cast<uint64_t>(*number);
+    const JsonValue& value = Get(name, &JsonValue::is_number, "a number");
+    if (value.is_null()) return 0;
+    const double number = value.real();
+    if (number >= 1 && number <= static_cast<double>(most) && number == std::floor(number))
+      return static_cast<uint64_t>(number);
     Expected(name, absl::StrCat("a whole number from 1 to ", most));
     return 0;
   }
@@ -173,7 +137,8 @@ class SocketMessageReader {
     if (out_.mistake.empty()) out_.mistake = absl::StrCat("member ", name, ": expected ", what);
   }
 
-  OuterMembers members_;
+  const JsonDocument document_;
+  const JsonValue& object_ = document_.partial_root();
   SocketMessage out_;
 };
 

@@ -106,7 +106,8 @@ TEST_P(PublicPortTest, WhatIsNotPublicLooksLikeWhatDoesNotExist) {
     EXPECT_EQ(Ask(Get(path)), nothing) << path;
   }
   EXPECT_EQ(Ask(Post("/topics/Stall/ann/add", "{", ann)), nothing);
-  EXPECT_EQ(Ask("DELETE /actors/Stall/ann HTTP/1.1\r\n" + ann + "\r\n"), nothing);
+  EXPECT_EQ(Ask("DELETE /actors/Stall/ann HTTP/1.1\r\nHost: game.example\r\n" + ann + "\r\n"),
+            nothing);
   EXPECT_THAT(Ask(Get("/actors/Stall/bob/value", ann)), Is(403));
   EXPECT_THAT(Ask(Get("/topics/Crier/bob", ann)), Is(403));
   EXPECT_THAT(Ask(Post("/topics/Crier/bob/said", "", ann)), Is(403));
@@ -276,7 +277,8 @@ TEST_P(PublicPortTest, OnlyItsOwnPagesAndNamedSitesMayCall) {
   EXPECT_THAT(Ask(Call("ann", "add", "", "Origin: https://game.example\r\n")), Is(200));
   EXPECT_THAT(Ask(Call("ann", "add", "", "Origin: null\r\n")), Is(403, "public-origins"));
   EXPECT_THAT(Ask(Get("/socket", "Origin: https://game.example.evil\r\n")), Is(403));
-  EXPECT_THAT(Ask("OPTIONS /actors/A/b/c HTTP/1.1\r\nOrigin: https://friend.example\r\n\r\n"),
+  EXPECT_THAT(Ask("OPTIONS /actors/A/b/c HTTP/1.1\r\nHost: game.example\r\nOrigin: "
+                  "https://friend.example\r\n\r\n"),
               Is(204, "Allow-Origin: https://friend.example"));
   EXPECT_THAT(Ask(Get("/js/app.js?v=1")), Is(200, "text/javascript"));
   const std::string page = Ask(Get("/"));
@@ -310,9 +312,9 @@ TEST_P(PublicPortTest, BothPortsAreHealthyForAnyMonitorEvenBeforeTheNodeHasJoine
   for (const char* port : {"8080", "7100"}) {
     for (const std::string head :
          {"HEAD /health HTTP/1.0", "OPTIONS /health HTTP/1.0",
-          "GET http://n.example/health?a=% HTTP/1.1",
+          "GET http://n.example/health?a=% HTTP/1.1\r\nHost: n.example",
           "GET /health HTTP/1.1\r\nHost: n.example\r\nUser-Agent: Mozilla/5.0",
-          "GET /health HTTP/1.1\r\nOrigin: null\r\nAuthorization: Basic eA=="}) {
+          "GET /health HTTP/1.1\r\nHost: n.example\r\nOrigin: null\r\nAuthorization: Basic eA=="}) {
       for (const char* node : {"a", "c"})
         EXPECT_THAT(Connect(node, "monitor", port).Ask(head + "\r\n\r\n"), Is(200)) << head;
     }
